@@ -4,7 +4,7 @@ import os
 
 import unheard
 from access_tests import offer
-from clock_tests import HOUR, Clock, skewed
+from clock_tests import HOUR, Clock, seconds_until, skewed
 from enduring import Enduring
 from lib import OK, expect, items, wait_until
 from overlay_tests import MIB
@@ -55,3 +55,26 @@ def test_a_session_outlives_its_lease_as_long_as_its_grant_stands(env):
     later(9)
     expect(open_now["vault"].wait(20) != OK, "six hours are over", open_now["vault"].stderr.read())
     expect(talk(open_now["db1"]) == b"hello\n", "nine hours, by a lease for eight")
+
+
+def test_a_session_that_begins_in_the_last_seconds_of_a_lease_goes_on(env):
+    c = env.cluster(authorities=1, nodes=2)
+    clocks = [*skewed(env, c).values(), Clock(env, os.path.join(env.folder, "ops.clock"))]
+    offer(c.a1, "db1", c.n2, Echo(env).target)
+    ops = Person(env, "ops", c.n1).log_in(c.a1, "db1")
+    ops.environ |= clocks[-1].environment
+
+    def ends():
+        return [i["expires_at"] for i in items(c.a1.cli("lease", "list"))]
+
+    def before_its_end(seconds):
+        for clock in clocks:
+            clock.ahead(int(seconds_until(first)) - seconds)
+    ops.ok(env.rap, "connect", "db1", "--stdio", stdin="hello\n")
+    first, = ends()
+    before_its_end(25)
+    client = ops.start("connect", "db1", "--stdio")
+    expect(talk(client) == b"hello\n", "open")
+    wait_until(lambda: ends() != [first], "the lease to end, or to get a later end")
+    before_its_end(-60)
+    expect(talk(client) == b"hello\n" and ends() > [first], "it goes on", ends())

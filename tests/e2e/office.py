@@ -10,17 +10,24 @@ import time
 
 from access_tests import offer
 from attack_tests import rss_kib
+from clock_tests import Clock
 from cluster_tests import events
 from lib import expect, in_parallel, items, open_files, wait_until
 from services import Echo, Person
 
 ENTRIES = 3  # hosts on which they work
+DAY_S = 24 * 3600
 
 
 class Office:
     def __init__(self, env, people, services):
         self.env, self.lock = env, threading.Lock()
         self.c = c = env.cluster(authorities=1, nodes=1 + ENTRIES)
+        self.clock = Clock(env, os.path.join(env.folder, "clock"))  # of all hosts
+        c.stop_all()
+        for node in c.nodes.values():
+            node.environment = self.clock.environment
+        c.start_all()
         self.at = c.nodes[f"n{1 + ENTRIES}"]
         echo = Echo(env)
         self.names = [f"s{i}" for i in range(services)]
@@ -33,8 +40,8 @@ class Office:
     def visit(self, rng, longest_s):
         """Somebody uses something for a while."""
         person, name, size = rng.choice(self.people), rng.choice(self.names), rng.randrange(1, 200000)
-        p = subprocess.Popen([self.env.rap, "connect", name, "--stdio"], env=person.environ, cwd=person.home, stdin=subprocess.PIPE,
-                             stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+        p = subprocess.Popen([self.env.rap, "connect", name, "--stdio"], env=person.environ | self.clock.environment,
+                             cwd=person.home, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
         back = []
         reader = threading.Thread(target=lambda: back.append(len(p.stdout.read())), daemon=True)
         reader.start()
@@ -58,22 +65,20 @@ class Office:
         return {"memory": rss_kib(self.at.process.pid), "files": len(open_files(self.at.process.pid)),
                 "open": len(items(self.c.a1.cli("session", "list", "--limit", "500")))}
 
-    def run(self, seconds, at_once, longest_s):
-        until, seen = time.monotonic() + seconds, [self.needs()]
+    def run(self, rounds, at_once, visits, longest_s):
+        """A day: between two rounds of visits the clocks go on, so that leases end, are prolonged and are given anew."""
+        seen = [self.needs()]
 
-        def work(i):
-            rng = random.Random(i)
-            while time.monotonic() < until:
+        def work(seed):
+            rng = random.Random(seed)
+            for _ in range(visits):
                 self.visit(rng, longest_s)
-        threads = [threading.Thread(target=work, args=(i,), daemon=True) for i in range(at_once)]
-        for t in threads:
-            t.start()
-        while time.monotonic() < until:
-            time.sleep(min(60, max(0, until - time.monotonic())))
+        for n in range(rounds):
+            in_parallel(at_once, range(n * at_once, (n + 1) * at_once), work)
+            self.clock.ahead(DAY_S * (n + 1) // rounds)
             seen.append(self.needs())
-            print(f"    {sum(d['sessions'] for d in self.done.values())} sessions, {len(self.failed)} failed: {seen[-1]}", flush=True)
-        for t in threads:
-            t.join()
+            if self.env.long:
+                print(f"    {sum(d['sessions'] for d in self.done.values())} sessions, {len(self.failed)} failed: {seen[-1]}", flush=True)
         self.judge(seen)
 
     def judge(self, seen):
@@ -91,4 +96,4 @@ class Office:
         seen.append(self.needs())
         expect(seen[-1]["files"] <= seen[0]["files"] + 8, "no file stays open", seen)
         print(f"    {sum(d['sessions'] for d in self.done.values())} sessions of {len({k[0] for k in self.done})} people, "
-              f"{len(self.done)} leases: at first {seen[0]}, afterwards {seen[-1]}", flush=True)
+              f"{len(self.done)} pairs of person and service: at first {seen[0]}, afterwards {seen[-1]}", flush=True)

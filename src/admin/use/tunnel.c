@@ -24,6 +24,7 @@
 #define RENEWAL UINT64_MAX
 #define LOOK_AT_LEASE_MS 30000 /* the wall clock decides, and a host may sleep */
 #define RENEW_MIN_MS 5000
+#define NEARLY_OVER_MS (2 * LOOK_AT_LEASE_MS) /* such a lease could end between two looks */
 
 struct talk;
 struct line { /* one connection to the node */
@@ -258,15 +259,23 @@ static bool is_passing(const struct talk *k, int rc)
 
 static struct talk *talk_new(struct tunnel *t, uint64_t number);
 
-/* The lease ends then: a later end is asked for when half of the time is over. */
+/* The lease ends then: a later end is asked for when half of the time is over, and at once by a session that begins
+ * just before the end. */
 static void on_lease(struct tunnel *t, int64_t expires_at_ms)
 {
     int64_t now_ms = clock_wall_ms();
     bool first = t->renew_at_ms == 0;
     t->expires_at_ms = expires_at_ms > t->expires_at_ms ? expires_at_ms : t->expires_at_ms;
     t->renew_at_ms = now_ms + (t->expires_at_ms - now_ms) / 2;
-    if (first && !t->cfg.once) {
-        (void)uv_timer_start(&talk_new(t, RENEWAL)->again, on_again, RENEW_MIN_MS, 0);
+    if (!first || t->cfg.once) {
+        return;
+    }
+    struct talk *renewal = talk_new(t, RENEWAL);
+    if (t->expires_at_ms - now_ms <= NEARLY_OVER_MS) {
+        t->renew_at_ms = now_ms;
+        dial(renewal);
+    } else {
+        (void)uv_timer_start(&renewal->again, on_again, RENEW_MIN_MS, 0);
     }
 }
 
