@@ -150,6 +150,7 @@ def test_nobody_makes_up_when_a_node_was_seen_or_how_it_is(env):
     c.a1.ok("node", "revoke", "n1", "--reason", "gone", "--yes")
     row, = [n for n in items(c.a1.cli("node", "list")) if n["name"] == "n1"]
     expect(row["health_status"] == "unknown", "nobody listens to it", row)
+    c.n1.kill9()  # the answer needs none of its own
     r = c.a1.refused(DENIED, "revoked", "authority", "add", "n1", "--owner-dir", c.owner_dir(), "--yes")
     expect("join its host anew" in r.err, "what to do", r)
     for n in c.others(leader):

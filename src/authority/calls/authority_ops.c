@@ -15,6 +15,8 @@
 
 /* --- authority.prepare: the node makes its issuing key and asks for a CA certificate --- */
 
+#define IS_REVOKED "the node is revoked, for ever: join its host anew, with an empty data directory"
+
 static void node_doc(struct authority *a, const struct uuid *id, const char *key, char *out,
                      size_t size)
 {
@@ -43,9 +45,7 @@ static void prepared(struct fabric_call *call, int rc, struct blob body)
         rc = msg_decode(&issuer_answer_desc, MSG_LENIENT, body, &answer);
     }
     if (rc == -ERR_REVOKED || rc == -ERR_KEY_REVOKED) {
-        (void)errmsg_set(
-            &em, rc,
-            "the node is revoked, for ever: join its host anew, with an empty data directory");
+        (void)errmsg_set(&em, rc, IS_REVOKED);
     } else if (rc != 0) {
         (void)errmsg_set(&em, rc, "the node did not answer: is `rap agent run` running there? (%s)",
                          err_text(rc));
@@ -561,6 +561,11 @@ static int refuse_present(struct authority *a, const struct uuid *node_id, struc
 static int check_candidate(struct pending_call *pc, bool present, struct errmsg *em)
 {
     struct authority *a = pc->a;
+    char membership[16];
+    node_doc(a, &pc->node_id, "membership_status", membership, sizeof membership);
+    if (strcmp(membership, "revoked") == 0) {
+        return errmsg_set(em, -ERR_REVOKED, IS_REVOKED);
+    }
     int rc = refuse_leaving(a, &pc->node_id, em);
     if (rc == 0 && present) {
         rc = refuse_present(a, &pc->node_id, em);
