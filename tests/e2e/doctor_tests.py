@@ -206,7 +206,7 @@ def test_doctor_knows_what_a_host_waits_for(env):
     for a in c.others(c.a1)[:2]:
         a.kill9()
     wait_until(lambda: c.n1.status()["contact_error"] == "no_quorum", "n1 to be told")
-    found = fails(c.n1, "no_quorum")["no_quorum"]
+    found = wait_until(lambda: fails(c.n1, "no_quorum"), "doctor to ask while n1 is with a1, and not on its way round the others")["no_quorum"]
     expect("no majority" in found["text"] and found["next"] == "rap doctor on an authority", "and to say so", found)
     r = c.a1.cli("token", "create")
     expect(r.rc == UNAVAILABLE and "trying again for up to 3s" in r.err, "it says how long it waits", r)

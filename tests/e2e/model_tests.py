@@ -337,7 +337,7 @@ def test_what_is_known_of_a_host_is_what_it_is(env):
     programs = os.path.join(env.folder, "bin")
     os.mkdir(programs)
     shutil.copy("/bin/true", os.path.join(programs, "xfreerdp"))
-    for path, there in ((f"{programs}:{os.environ['PATH']}", True), (os.environ["PATH"], bool(shutil.which("xfreerdp")))):
+    for path, there in ((programs, True), (env.folder, False)):  # whatever this machine has
         c.a1.stop()
         c.a1.environment["PATH"] = path
         c.a1.start()

@@ -147,22 +147,23 @@ def test_other_names_are_as_quick_as_without(env):
     c, port, *_ = served(env)
     ana = Installed(env).log_in(c.a1, port, "ana", "echo")
     counts = """
-import socket, sys, time
-start = time.perf_counter()
+import socket
+def calls():
+    with open("/proc/self/io") as io, open("/proc/self/status") as status:
+        return sum(int(line.split()[1]) for line in [*io, *status] if line.startswith(("syscr", "syscw", "voluntary")))
+start = calls()
 for _ in range(2000):
     try:
         socket.getaddrinfo("no.such.name.invalid", 1)
     except OSError:
         pass
-print((time.perf_counter() - start) / 2000)
+print(calls() - start)
 """
-    seconds = {"files": [], "files rap": []}
-    for _ in range(5):
-        for hosts, seen in seconds.items():
-            with open(f"{ana.system}/nsswitch.conf", "w", encoding="ascii") as f:
-                f.write(f"passwd: files\nhosts: {hosts}\n")
-            seen.append(float(ana.run(sys.executable, "-c", counts).stdout))
-    without, with_names = map(min, seconds.values())
-    print(f"    a name of others: {without * 1e6:.1f} us without rap, {with_names * 1e6:.1f} us with it")
-    expect(with_names - without < 20e-6, "nobody waits for it", with_names, without)
+
+    def reads_writes_and_waits(hosts):
+        with open(f"{ana.system}/nsswitch.conf", "w", encoding="ascii") as f:
+            f.write(f"passwd: files\nhosts: {hosts}\n")
+        return int(ana.run(sys.executable, "-c", counts).stdout)
+    without, with_names = reads_writes_and_waits("files"), reads_writes_and_waits("files rap")
+    expect(with_names - without < 200, "2,000 names of others are not looked for anywhere, and wait for nobody", with_names, without)
     expect(not ana.holders(), "and nothing was started")
