@@ -250,7 +250,7 @@ static int check_signatures(const struct signed_config *msg, const struct config
                     : errmsg_set(em, -ERR_BAD_SIGNATURE, "snapshot is not signed");
 }
 
-/* A configuration is refreshed at half of its life. Nothing but the times may differ. */
+/* A configuration is refreshed before its life is over. Nothing but the times may differ. */
 static bool is_refresh(const struct config_body *body, const struct config *held)
 {
     if (held == NULL || body->issued_at_ms <= held->body.issued_at_ms) {

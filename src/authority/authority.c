@@ -170,7 +170,7 @@ static void follow_state(struct authority *a)
     if (a->self_changed && a->cfg.config_changed != NULL &&
         (a->fence.fenced || push_is_ready(a, &a->cfg.node_id))) {
         a->self_changed = false;
-        a->serve->self_told_ms = authority_mono_ms();
+        a->serve->own_agent = push_now(a);
         a->cfg.config_changed(a->cfg.data);
     }
     if (a->joins_dirty) {

@@ -149,3 +149,15 @@ def test_a_lone_authority_that_was_a_day_ahead_is_set_right(env):
     wait_until(set_back, "the log's time to be set back")
     wait_until(lambda: far.rap("group", "create", "after").rc == OK, "the administrator to decide")
     c.a1.ok("audit", "verify")
+
+
+def test_a_cluster_that_slept_through_a_weekend_is_well_when_it_wakes(env):
+    """Virtual machines on a laptop: no session notices, and every configuration is too old."""
+    c = env.cluster(authorities=3, nodes=1)
+    clocks = skewed(env, c)
+    for days in (2, 4):  # by the second time nothing is left to decide that would bring a new one anyway
+        for clock in clocks.values():
+            clock.ahead(days * 24 * HOUR)
+        for node in c.nodes.values():
+            wait_until(lambda: node.is_ready() and seconds_until(node.get("/v1/config")["expires_at"]) > days * 24 * HOUR,
+                       f"{node.name} to have a configuration of today")

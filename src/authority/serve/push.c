@@ -13,7 +13,9 @@
 #include "authority/serve/serve.h"
 #include "base/log.h"
 
-#define REFRESH_MS (CONFIG_LIFE_MS / 2)
+/* A node that subscribes may hold a configuration whose life is half over, and that life may have been a quarter
+ * shorter from the start, for it counts from the majority's signatures. */
+#define REFRESH_MS (CONFIG_LIFE_MS / 3)
 /* Signing costs some tens of microseconds: a change that touches 10,000 nodes is spread over loop
  * turns instead of holding up Raft. */
 #define PUSHES_PER_TURN 64
@@ -156,13 +158,27 @@ static bool is_ahead(const struct subscriber *s, uint64_t version)
     return version < s->held_version || version < s->node_config;
 }
 
-static bool is_due(const struct subscriber *s, uint64_t config_index, uint64_t version)
+struct told_at push_now(const struct authority *a)
+{
+    const bool witnessed = fsm_authority_set(a->fsm)->known;
+    return (struct told_at){.mono_ms = authority_mono_ms(),
+                            .signed_ms = witnessed ? a->serve->witness.done.signed_at_ms
+                                                   : authority_now_ms(a)};
+}
+
+static bool is_old(struct told_at told, struct told_at now)
+{
+    return now.mono_ms - told.mono_ms >= REFRESH_MS || now.signed_ms - told.signed_ms >= REFRESH_MS;
+}
+
+static bool is_due(const struct subscriber *s, uint64_t config_index, uint64_t version,
+                   struct told_at now)
 {
     if (is_ahead(s, version)) {
         return false;
     }
     bool changed = config_index > s->held_version || s->node_config > s->held_version;
-    return (changed && version > s->held_version) || authority_mono_ms() - s->sent_ms >= REFRESH_MS;
+    return (changed && version > s->held_version) || is_old(s->told, now);
 }
 
 static bool push(struct authority *a, struct subscriber *s, uint64_t version)
@@ -178,7 +194,7 @@ static bool push(struct authority *a, struct subscriber *s, uint64_t version)
     }
     if (rc == 0) {
         s->held_version = version;
-        s->sent_ms = authority_mono_ms();
+        s->told = push_now(a);
         if (fsm_authority_set(a->fsm)->known) {
             s->held = (struct config_held){
                 .audit_seq = a->serve->witness.done.what.audit_seq,
@@ -240,13 +256,14 @@ void push_changed(struct authority *a)
             ->push_again = true; /* if not sooner: the signatures that are missing will want it */
         return;
     }
+    const struct told_at now = push_now(a);
     LIST_FOREACH(s, &a->serve->subscribers, link)
     {
         if (!all && !s->fresh) {
             break; /* ten thousand that come one after the other are not looked through for each */
         }
         s->fresh = false;
-        if (!is_due(s, pos.config_index, version)) {
+        if (!is_due(s, pos.config_index, version, now)) {
             a->serve->push_again = a->serve->push_again || is_ahead(s, version);
             continue;
         }
@@ -290,7 +307,7 @@ static void send_away(struct authority *a)
 void push_tick(struct authority *a)
 {
     send_away(a);
-    if (authority_mono_ms() - a->serve->self_told_ms >= REFRESH_MS) {
+    if (is_old(a->serve->own_agent, push_now(a))) {
         a->self_changed = true;
         a->applied_dirty = true;
         a->core_env.want_flush(a);
@@ -324,7 +341,7 @@ static void sub_frame(struct fabric_stream *stream, void *data, struct blob fram
     s->held_version = held_of(s->a, &msg);
     s->held = (struct config_held){
         .audit_seq = msg.audit_seq, .set_epoch = msg.set_epoch, .set_seq = msg.set_seq};
-    s->sent_ms = authority_mono_ms();
+    s->told = push_now(s->a);
     s->node_config = node_config_index(s->a->fsm, &s->node_id);
     s->fresh = s->a->serve->push_fresh = true;
     LIST_REMOVE(s, link);

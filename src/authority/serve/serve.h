@@ -11,6 +11,13 @@
 #include "authority/serve/work_live.h"
 
 /* --- config subscriptions (push.c) --- */
+/* When a node got its configuration, by two clocks: the wall clock may be set back, and the other one stands still
+ * while hosts sleep. */
+struct told_at {
+    uint64_t mono_ms;
+    int64_t signed_ms; /* from when the life of that configuration counts */
+};
+
 struct subscriber {
     struct authority *a;
     struct fabric_stream *stream;
@@ -18,8 +25,8 @@ struct subscriber {
     uint64_t held_version; /* what it has, as far as we know */
     uint64_t node_config;  /* last change of its own part */
     struct config_held held;
-    uint64_t sent_ms; /* monotonic: a clock may have been set back */
-    bool fresh;       /* it asked since the last look; these come first */
+    struct told_at told;
+    bool fresh; /* it asked since the last look; these come first */
     LIST_ENTRY(subscriber) link;
 };
 LIST_HEAD(subscriber_list, subscriber);
@@ -134,8 +141,8 @@ struct serving {
     uint64_t nodes_called_ms;
     /* Our own heartbeat to the leader */
     struct fabric_call self_call;
-    bool self_busy;        /* self_call is under way */
-    uint64_t self_told_ms; /* when the leader got it; monotonic */
+    bool self_busy; /* self_call is under way */
+    struct told_at own_agent;
     int64_t self_asked_ms; /* our wall clock when the one under way was sent */
     uint64_t self_report_at_ms;
     raft_id self_told;  /* the leader that heard our last report */
@@ -178,6 +185,7 @@ void push_tick(struct authority *a);
 void push_close(struct authority *a);
 /* The version a configuration made now would have; 0 when none can be made. */
 uint64_t push_version(const struct authority *a);
+struct told_at push_now(const struct authority *a);
 /* Whether a configuration for this node can be made that says what is applied: once the state is known, and with an
  * authority set when a majority has signed that far. */
 bool push_is_ready(struct authority *a, const struct uuid *node_id);
