@@ -426,6 +426,9 @@ static void arm(struct agent *a)
     if (a->authority_news) {
         wait = 0;
     }
+    if (a->store_put_off) {
+        wait = sooner(wait, until((int64_t)a->disk_rests_ms, mono));
+    }
     if (copy_at != 0) {
         wait = sooner(wait, until(copy_at, mono));
     }
@@ -576,6 +579,7 @@ void agent_close(struct agent *a, void (*cb)(void *data), void *data)
     a->closing = true;
     a->close_cb = cb;
     a->close_data = data;
+    apply_unstored(a);
     close_stream(a);
     agent_rpc_drop(&a->copy_rpc);
     directory_cancel(a);

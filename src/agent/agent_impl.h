@@ -76,7 +76,9 @@ struct agent {
     uint8_t history[PKI_HASH_BYTES];
     /* What the disk has of them: reported, for that much is left after a restart. */
     uint64_t stored_epoch, stored_version;
-    struct buf unstored; /* the one in force, while the disk does not take it; else empty */
+    struct buf unstored;    /* the one in force, while the disk does not take it; else empty */
+    uint64_t disk_rests_ms; /* monotonic: a slow disk is given no configuration until then */
+    bool store_put_off;     /* for that reason */
     bool behind; /* the one in force was stored before others that took something away (behind.h) */
     struct buf unstored_roots; /* likewise the record of roots */
     bool revoked;
@@ -163,7 +165,7 @@ int apply_config(struct agent *a, struct blob signed_config, struct errmsg *em);
 int apply_copy(struct agent *a, struct blob signed_config, struct errmsg *em);
 /* Asks neighbours when it is time to. When to call it again, by the monotonic clock; 0: not for that. */
 uint64_t neighbour_tick(struct agent *a);
-/* Tries again to store what the disk did not take. */
+/* Stores what the disk did not take, or was not given while it rested. */
 void apply_unstored(struct agent *a);
 /* The stored one, at start: used even when it has expired, for a degraded node keeps what it had. One
  * that does not verify is logged and left alone. */

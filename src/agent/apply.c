@@ -111,10 +111,15 @@ static void load_seen(struct agent *a)
     buf_fini(&seen);
 }
 
+/* The loop hears nobody while it waits for the disk, and a hundred people who come at once bring a hundred
+ * configurations. So a disk that needs this long rests for as long again, and then takes only the newest. */
+#define SLOW_DISK_MS 20
+
 /* Both parts of what a configuration brings that outlive this process. */
 static int store(struct agent *a, struct errmsg *em)
 {
     const struct config *cfg = a->in_force;
+    const uint64_t began_ms = agent_mono_ms();
     const bool apart = cfg->witnessed && cfg->witness.statement.audit_seq != a->audit_seq;
     int rc = trust_store(a, em);
     rc = rc != 0 || !apart ? rc : store_seen(a, em);
@@ -133,12 +138,31 @@ static int store(struct agent *a, struct errmsg *em)
         }
         a->seen_apart = apart;
     }
+    const uint64_t took_ms = agent_mono_ms() - began_ms;
+    a->disk_rests_ms = rc == 0 && took_ms >= SLOW_DISK_MS ? began_ms + 2 * took_ms : 0;
     return rc;
+}
+
+/* before: the configuration that was in force until now; it does not count when several came since the last try. */
+static void store_or_warn(struct agent *a, const struct config *before)
+{
+    struct errmsg why = ERRMSG_INIT;
+    const bool several = a->store_put_off;
+    a->store_put_off = false;
+    if (store(a, &why) == 0) {
+        return;
+    }
+    log_warn(LOG_AGENT, "configuration not stored",
+             "why=\"%s\" next=\"make room: it is in force, and after a restart the one before is "
+             "until an authority answers\"",
+             why.text);
+    if (several || behind_takes_away(before, a->in_force, clock_wall_ms())) {
+        behind_mark(a->member->dir, true);
+    }
 }
 
 static int apply(struct agent *a, struct blob signed_config, bool copy, struct errmsg *em)
 {
-    struct errmsg why = ERRMSG_INIT;
     struct config *cfg;
     struct config_expect expect;
     agent_expect(a, &expect);
@@ -162,15 +186,11 @@ static int apply(struct agent *a, struct blob signed_config, bool copy, struct e
         a->cfg.config_changed(a->cfg.data, a->in_force);
     }
     /* Last: a right that was taken away counts whatever the disk says. */
-    if (store(a, &why) != 0) {
-        log_warn(
-            LOG_AGENT, "configuration not stored",
-            "why=\"%s\" next=\"make room: it is in force, and after a restart the one before is "
-            "until an authority answers\"",
-            why.text);
-        if (behind_takes_away(old, cfg, clock_wall_ms())) {
-            behind_mark(a->member->dir, true);
-        }
+    if (agent_mono_ms() < a->disk_rests_ms) {
+        a->store_put_off = true;
+        agent_wake(a);
+    } else {
+        store_or_warn(a, old);
     }
     config_free(old);
     return 0;
@@ -189,7 +209,12 @@ int apply_copy(struct agent *a, struct blob signed_config, struct errmsg *em)
 void apply_unstored(struct agent *a)
 {
     struct errmsg em = ERRMSG_INIT;
-    if (a->unstored.len > 0 && store(a, &em) == 0) {
+    if (agent_mono_ms() < a->disk_rests_ms && !a->closing) {
+        return;
+    }
+    if (a->store_put_off) {
+        store_or_warn(a, NULL);
+    } else if (a->unstored.len > 0 && store(a, &em) == 0) {
         log_info(LOG_AGENT, "configuration stored", "version=%llu",
                  (unsigned long long)a->stored_version);
     }

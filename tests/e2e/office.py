@@ -14,6 +14,7 @@ from clock_tests import Clock
 from cluster_tests import events
 from lib import expect, in_parallel, items, open_files, wait_until
 from services import Echo, Person
+from storage_tests import FailingDisk
 
 ENTRIES = 3  # hosts on which they work
 DAY_S = 24 * 3600
@@ -27,8 +28,11 @@ class Office:
         c.stop_all()
         for node in c.nodes.values():
             node.environment = self.clock.environment
-        c.start_all()
         self.at = c.nodes[f"n{1 + ENTRIES}"]
+        self.disk = FailingDisk(env, self.at, restart=False)  # of the node before the services
+        preloaded = f"{self.clock.environment['LD_PRELOAD']} {self.at.environment['LD_PRELOAD']}"
+        self.at.environment |= self.clock.environment | {"LD_PRELOAD": preloaded}
+        c.start_all()
         echo = Echo(env)
         self.names = [f"s{i}" for i in range(services)]
         for name in self.names:
@@ -75,14 +79,14 @@ class Office:
                 self.visit(rng, longest_s)
         for n in range(rounds):
             in_parallel(at_once, range(n * at_once, (n + 1) * at_once), work)
+            expect(not self.failed, "everybody is served", len(self.failed), collections.Counter(f[-1] for f in self.failed))
             self.clock.ahead(DAY_S * (n + 1) // rounds)
             seen.append(self.needs())
             if self.env.long:
-                print(f"    {sum(d['sessions'] for d in self.done.values())} sessions, {len(self.failed)} failed: {seen[-1]}", flush=True)
+                print(f"    {sum(d['sessions'] for d in self.done.values())} sessions: {seen[-1]}", flush=True)
         self.judge(seen)
 
     def judge(self, seen):
-        expect(not self.failed, "everybody is served", len(self.failed), self.failed[:3])
         wait_until(lambda: not items(self.c.a1.cli("session", "list")), "all sessions to have ended", 120)
         told = collections.defaultdict(collections.Counter)
         wait_until(lambda: len(events(self.c.a1, "access_closed")) >= sum(d["sessions"] for d in self.done.values()),
