@@ -1,4 +1,5 @@
 /* Releases in the replicated state: who may sign them, what is refused, and where a rollout is. */
+#include "authority/nouns/release.h"
 #include "authority/upkeep/rollout_next.h"
 
 #include "lib/fsm_fixture.h"
@@ -169,6 +170,94 @@ static void test_a_rollout_goes_on_where_it_was_and_back_to_what_there_was(void 
     shop_fini(&s);
 }
 
+/* release NULL: back. */
+static struct uuid begin(struct shop *s, const struct uuid *release)
+{
+    const struct rollout_start b = {.rollout_id = fsm_fake_id(71, ++s->made),
+                                    .release_id = release == NULL ? UUID_NIL : *release,
+                                    .back = release == NULL};
+    assert_int_equal(fsm_do(&s->w, CMD_ROLLOUT_START, &b), 0);
+    return b.rollout_id;
+}
+
+static void bring(struct shop *s, const struct uuid *release)
+{
+    assert_int_equal(step(s, begin(s, release), UUID_NIL, "done"), 0);
+}
+
+static void test_channels_say_what_all_run_and_what_people_went_back_from_has_none(void **state)
+{
+    struct shop s;
+    struct uuid one, two;
+    (void)state;
+    shop_init(&s);
+    assert_int_equal(name_keys(&s, &s.owner, 1, 2, 1), 0);
+    assert_int_equal(add(&s, 0, 1, "1.0", 100, 0, &one), 0);
+    assert_int_equal(add(&s, 0, 1, "2.0", 200, 0, &two), 0);
+    bring(&s, &one);
+    bring(&s, NULL); /* to what packages have */
+    assert_int_equal(fsm_count(&s.w, "SELECT count(channel) FROM releases"), 0);
+    bring(&s, &one);
+    bring(&s, &two);
+    assert_true(has_channel(&s, "1.0", "stable") && has_channel(&s, "2.0", "current"));
+    bring(&s, NULL);
+    assert_true(has_channel(&s, "1.0", "current"));
+    assert_int_equal(fsm_count(&s.w, "SELECT count(channel) FROM releases"), 1);
+    shop_fini(&s);
+}
+
+static void test_the_same_release_once_more_keeps_the_way_back(void **state)
+{
+    struct shop s;
+    struct uuid one, two;
+    (void)state;
+    shop_init(&s);
+    assert_int_equal(name_keys(&s, &s.owner, 1, 2, 1), 0);
+    assert_int_equal(add(&s, 0, 1, "1.0", 100, 0, &one), 0);
+    assert_int_equal(add(&s, 0, 1, "2.0", 200, 0, &two), 0);
+    bring(&s, &one);
+    bring(&s, &two);
+    bring(&s, &two);
+    bring(&s, NULL);
+    assert_true(has_channel(&s, "1.0", "current"));
+    shop_fini(&s);
+}
+
+static void test_levels_wait_until_a_rollout_is_done(void **state)
+{
+    struct shop s;
+    struct uuid one;
+    (void)state;
+    shop_init(&s);
+    assert_int_equal(name_keys(&s, &s.owner, 1, 2, 1), 0);
+    assert_int_equal(add(&s, 0, 1, "1.0", 100, 0, &one), 0);
+    assert_false(rollout_holds_levels(s.w.fsm));
+    const struct uuid id = begin(&s, &one);
+    assert_true(rollout_holds_levels(s.w.fsm));
+    assert_int_equal(step(&s, id, UUID_NIL, "halted"), 0);
+    assert_true(rollout_holds_levels(s.w.fsm));
+    assert_int_equal(fsm_do(&s.w, CMD_ROLLOUT_SET, &(struct rollout_set){.paused = false}), 0);
+    assert_int_equal(step(&s, id, UUID_NIL, "done"), 0);
+    assert_false(rollout_holds_levels(s.w.fsm));
+    shop_fini(&s);
+}
+
+static void test_a_release_takes_other_signatures_and_nothing_else(void **state)
+{
+    struct shop s;
+    (void)state;
+    shop_init(&s);
+    assert_int_equal(name_keys(&s, &s.owner, 1, 2, 1), 0);
+    assert_int_equal(add(&s, 0, 1, "1.0", 100, 0, NULL), 0);
+    assert_int_equal(add(&s, 0, 1, "1.0", 100, 0, NULL), -ERR_EXISTS);
+    assert_int_equal(add(&s, 1, 1, "1.0", 100, 50, NULL), -ERR_EXISTS);
+    assert_int_equal(add(&s, 2, 1, "1.0", 100, 0, NULL), -ERR_BAD_SIGNATURE);
+    assert_int_equal(add(&s, 1, 1, "1.0", 100, 0, NULL), 0);
+    assert_int_equal(add(&s, 1, 1, "1.0", 100, 0, NULL), -ERR_EXISTS); /* these are kept */
+    assert_int_equal(fsm_count(&s.w, "SELECT count(*) FROM releases"), 1);
+    shop_fini(&s);
+}
+
 /* --- who is next --- */
 
 static struct rollout_next next(const struct rollout_node *nodes, size_t count, unsigned at_most)
@@ -317,6 +406,67 @@ static void test_who_was_switched_off_after_it_was_told_asks_when_it_is_back(voi
     assert_int_equal(next(n, ARRAY_SIZE(n), 5).node, 0);
 }
 
+#define GOES(i, limit)                                         \
+    do {                                                       \
+        struct rollout_next r = next(n, ARRAY_SIZE(n), limit); \
+        assert_int_equal(r.what, NEXT_GO);                     \
+        assert_int_equal(r.node, i);                           \
+        n[i].turn = TURN_TRYING;                               \
+        n[i].asks = false;                                     \
+    } while (0)
+
+/* Nobody had the file, so one after the other was told; and then it is there. */
+static void test_nodes_that_all_ask_at_once_begin_in_their_turn(void **state)
+{
+    struct rollout_node n[5];
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(n); i++) {
+        n[i] = (struct rollout_node){
+            .ring = i == 4 ? 1 : RING_REST, .heard = true, .turn = TURN_TOLD, .asks = true};
+    }
+    GOES(4, 2);
+    WAITS(2);
+    n[4].turn = TURN_DONE;
+    n[4].watched = true;
+    WAITS(2);
+    n[4].watched = false;
+    GOES(0, 2);
+    GOES(1, 2);
+    WAITS(2);
+    n[1].asks = true; /* it was started anew, and has its place */
+    GOES(1, 2);
+    n[0].turn = TURN_DONE;
+    GOES(2, 2);
+}
+
+static void test_others_wait_for_a_canary_without_room_and_for_no_other_node(void **state)
+{
+    struct rollout_node n[] = {
+        {.ring = 0, .heard = true, .turn = TURN_TOLD, .stuck = true},
+        {.ring = RING_REST, .heard = true},
+    };
+    (void)state;
+    WAITS(5);
+    n[0].ring = 1;
+    TOLD(1, 5);
+}
+
+/* A canary was unpinned, or an authority that was told has become the leader. */
+static void test_who_was_told_before_its_turn_keeps_nobody_from_theirs(void **state)
+{
+    struct rollout_node n[] = {
+        {.ring = RING_LEADER, .heard = true, .authority = true, .turn = TURN_TOLD, .asks = true},
+        {.ring = 0, .heard = true, .authority = true},
+    };
+    (void)state;
+    TOLD(1, 5);
+    n[1].asks = true;
+    GOES(1, 5);
+    WAITS(5);
+    n[1].turn = TURN_DONE;
+    GOES(0, 5);
+}
+
 /* Nobody has said anything to it yet: who is next, and whether all have it, is not known. */
 static void test_a_new_leader_listens_before_it_goes_on(void **state)
 {
@@ -346,11 +496,18 @@ int main(void)
         cmocka_unit_test(test_a_release_needs_as_many_signers_as_the_owner_said),
         cmocka_unit_test(test_what_is_released_stays_as_it_is_and_nothing_too_old_comes_back),
         cmocka_unit_test(test_a_rollout_goes_on_where_it_was_and_back_to_what_there_was),
+        cmocka_unit_test(test_channels_say_what_all_run_and_what_people_went_back_from_has_none),
+        cmocka_unit_test(test_the_same_release_once_more_keeps_the_way_back),
+        cmocka_unit_test(test_levels_wait_until_a_rollout_is_done),
+        cmocka_unit_test(test_a_release_takes_other_signatures_and_nothing_else),
         cmocka_unit_test(test_one_tries_it_then_a_few_at_once_and_authorities_last),
         cmocka_unit_test(test_canaries_are_watched_before_others_are_told),
         cmocka_unit_test(test_a_canary_that_says_nothing_after_its_watch_keeps_others_from_it),
         cmocka_unit_test(test_nobody_tries_it_in_the_place_of_a_canary_that_is_off),
         cmocka_unit_test(test_who_was_switched_off_after_it_was_told_asks_when_it_is_back),
+        cmocka_unit_test(test_nodes_that_all_ask_at_once_begin_in_their_turn),
+        cmocka_unit_test(test_others_wait_for_a_canary_without_room_and_for_no_other_node),
+        cmocka_unit_test(test_who_was_told_before_its_turn_keeps_nobody_from_theirs),
         cmocka_unit_test(test_a_new_leader_listens_before_it_goes_on),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -27,7 +27,7 @@ export const Releases = () => (
     {({ rollout: r }) => (
       <>
         <Head title={`To ${r.version}`} command="rap rollout show" acts={acts(r).map((act) => <ActButton key={act.verb} act={act} />)}>
-          {SAYS[r.status] ?? r.status} {count(r.done_count, "node")} of {r.nodes.length}.
+          {r.status === "halted" && r.failed_count === 0 ? `It is halted: ${r.detail}.` : SAYS[r.status] ?? r.status} {count(r.done_count, "node")} of {r.nodes.length}.
         </Head>
         <Table label="Nodes" rows={r.nodes} id={(n) => n.node_id} to={(n) => href("nodes", n.node_name)} columns={[
           { name: "Node", cell: (n) => n.node_name, under: (n) => n.detail },

@@ -39,6 +39,26 @@ static bool holds(struct authority *a, struct blob row, struct db_stmt *st, cons
                                     said_ms < mp_find_int(row, "watch_ms"));
 }
 
+/* Why a rollout that runs does not get past this node; NULL: it does. */
+static const char *why_others_wait(struct authority *a, struct blob row, struct db_stmt *st,
+                                   const struct uuid *id, const char *status, bool heard)
+{
+    char running[16];
+    const bool stuck = strcmp(status, release_state_word(RELEASE_WAITING)) == 0;
+    mp_find_str(row, "status", running, sizeof running);
+    if (!heard && holds(a, row, st, id, status)) {
+        return "others wait, for it is to try this first: bring it back, or `rap rollout pin` it";
+    }
+    if (stuck && holds(a, row, st, id, "")) {
+        return "others wait, for it is to try this first";
+    }
+    return !heard && db_col_int(st, "authority") != 0 && strcmp(running, "running") == 0 &&
+                   strcmp(status, "trying") != 0
+               ? "other authorities wait, for a majority has to stay: bring it back, or `rap"
+                 " authority remove` it"
+               : NULL;
+}
+
 static void put_node(struct authority *a, struct blob row, struct db_stmt *st, struct mp_writer *w)
 {
     struct release_seen seen = {.number = 0};
@@ -77,12 +97,11 @@ static void put_node(struct authority *a, struct blob row, struct db_stmt *st, s
                : status[0] != '\0'           ? status
                : heard                       ? "waits for its turn"
                                              : "away");
-    mp_doc_str(w, &d, "detail",
-               !heard && holds(a, row, st, &id, status)
-                   ? "others wait, for it is to try this first: bring it back, or `rap rollout"
-                     " pin` it"
-               : detail[0] == '\0' ? NULL
-                                   : detail);
+    const char *wait = why_others_wait(a, row, st, &id, status, heard);
+    char *why = xasprintf("%s%s%s", detail, detail[0] != '\0' && wait != NULL ? "; " : "",
+                          wait == NULL ? "" : wait);
+    mp_doc_str(w, &d, "detail", why[0] == '\0' ? NULL : why);
+    free(why);
     mp_doc_end(w, &d);
 }
 

@@ -1,5 +1,5 @@
 /* Releases: every authority checks for itself that those whom the owner named have signed what comes in. Nothing of a release
- * ever changes but its channel, and whether it is blocked. Its files are no state: nodes keep them (node/updates.c). */
+ * ever changes but its channel, whether it is blocked, and who has signed it. Its files are no state: nodes keep them (node/updates.c). */
 #include "authority/nouns/release.h"
 
 #include "authority/nouns/trust.h"
@@ -147,6 +147,35 @@ static int make_room(struct fsm_ctx *x)
                             RELEASES_MAX);
 }
 
+/* 1: the cluster has this very manifest, with other signatures. The owner may have named other keys since. */
+static int find_signed_otherwise(struct fsm_ctx *x, struct blob release, uint64_t number,
+                                 char ret_id[UUID_TEXT_MAX])
+{
+    struct signed_release had, now;
+    struct release_manifest m;
+    struct db_stmt *st = db_prepare(x->db, "SELECT id, signed FROM releases WHERE number = ?");
+    db_bind_int(st, (int64_t)number);
+    int rc = db_step(st);
+    if (rc == 1) {
+        const struct blob stored = db_col_blob(st, "signed");
+        (void)snprintf(ret_id, UUID_TEXT_MAX, "%s", db_col_text(st, "id"));
+        rc = !blob_equal(stored, release) && release_read(stored, &had, &m, NULL) == 0 &&
+             release_read(release, &now, &m, NULL) == 0 && blob_equal(had.manifest, now.manifest);
+    }
+    db_done(st);
+    return rc;
+}
+
+static int sign_anew(struct fsm_ctx *x, const char *id, struct blob release, struct blob version)
+{
+    struct db_stmt *st = db_prepare(x->db, "UPDATE releases SET signed = ? WHERE id = ?");
+    db_bind_blob(st, release);
+    db_bind_text(st, id);
+    int rc = db_run(st);
+    rc = rc != 0 ? rc : fsm_audit_simple(x, "release_added", "release", id, "version", version);
+    return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_RELEASE " WHERE r.id = ?", id);
+}
+
 COMMAND(release_add, IN_CLUSTER, CONFIRMED,
         .asked = {ASKED(release_add, release, add, FRESH(release_id), HEX(release, "release"))});
 
@@ -157,6 +186,10 @@ int fsm_release_add(struct fsm_ctx *x, const struct release_add *b)
     struct buf systems;
     char id[UUID_TEXT_MAX];
     int rc = read_release(x, b->release, &m);
+    rc = rc != 0 ? rc : find_signed_otherwise(x, b->release, m.number, id);
+    if (rc == 1) {
+        return sign_anew(x, id, b->release, m.version);
+    }
     rc = rc != 0 ? rc : check_new(x, &m);
     rc = rc != 0 ? rc : make_room(x);
     if (rc != 0) {

@@ -35,13 +35,14 @@ struct last {
     char id[UUID_TEXT_MAX];
     char release[UUID_TEXT_MAX], before[UUID_TEXT_MAX]; /* "": what packages have */
     char status[16];
+    bool back;
 };
 
 /* 0: there was none. */
 static int get_last(struct fsm_ctx *x, struct last *ret)
 {
-    struct db_stmt *st = db_prepare(x->db, "SELECT id, release_id, before_id, status FROM rollouts"
-                                           " WHERE id = (" ROLLOUT_LATEST ")");
+    struct db_stmt *st = db_prepare(x->db, "SELECT id, release_id, before_id, status, back FROM"
+                                           " rollouts WHERE id = (" ROLLOUT_LATEST ")");
     int rc = db_step(st);
     *ret = (struct last){.id = ""};
     if (rc == 1) {
@@ -49,6 +50,7 @@ static int get_last(struct fsm_ctx *x, struct last *ret)
         (void)snprintf(ret->release, sizeof ret->release, "%s", db_col_text(st, "release_id"));
         (void)snprintf(ret->before, sizeof ret->before, "%s", db_col_text(st, "before_id"));
         (void)snprintf(ret->status, sizeof ret->status, "%s", db_col_text(st, "status"));
+        ret->back = db_col_int(st, "back") != 0;
     }
     db_done(st);
     return rc;
@@ -214,8 +216,10 @@ int fsm_rollout_start(struct fsm_ctx *x, const struct rollout_start *b)
     if (b->back && !uuid_is_nil(&b->release_id)) {
         return fsm_refuse(x, -ERR_INVALID, "the way back leads to what there was");
     }
-    /* What all had before this one: of a rollout that was never done, what was there before it. */
-    const char *before = strcmp(last.status, "done") == 0 ? last.release : last.before;
+    /* What all had before this one. A rollout that was never done leaves that as it was, and so does the same release once more. */
+    const char *before = strcmp(last.status, "done") == 0 && strcmp(last.release, release) != 0
+                             ? last.release
+                             : last.before;
     release = b->back ? last.before : release;
     rc = release[0] == '\0' ? 0 : check_release(x, release);
     rc = rc != 0 ? rc : end_last(x);
@@ -278,8 +282,7 @@ int fsm_rollout_set(struct fsm_ctx *x, const struct rollout_set *b)
                           b->paused ? "no rollout is running" : "no rollout is paused or halted");
     }
     rc = b->paused || last.release[0] == '\0' ? 0 : check_release(x, last.release);
-    if (rc == 0 &&
-        !b->paused) { /* who failed has another turn; a node refuses what it had to give back */
+    if (rc == 0 && !b->paused) { /* who failed is forgiven; another rollout tries it anew */
         struct db_stmt *st = db_prepare(x->db,
                                         "UPDATE rollouts SET failures = failures + (SELECT count(*)"
                                         " FROM node_releases WHERE rollout_id = ?1 AND status ="
@@ -338,21 +341,28 @@ static int step_node(struct fsm_ctx *x, const struct last *last, const struct ro
                : fsm_audit_simple(x, "node_release_failed", "node", node, "detail", b->detail);
 }
 
-/* What everybody runs is `current`, and what they ran before `stable`. */
+/* What everybody runs is `current`, and what they ran before `stable`, unless people went back from that. */
 static int promote(struct fsm_ctx *x, const struct last *last)
 {
-    static const char *const steps[] = {
-        "UPDATE releases SET channel = NULL WHERE id <> ?1 AND (channel = 'stable' AND EXISTS "
-        "(SELECT 1"
-        " FROM releases WHERE channel = 'current' AND id <> ?1))",
-        "UPDATE releases SET channel = 'stable' WHERE id <> ?1 AND channel = 'current'",
-        "UPDATE releases SET channel = 'current' WHERE id = ?1",
+    static const struct {
+        bool back, forth;
+        const char *sql;
+    } steps[] = {
+        {true, false, "UPDATE releases SET channel = NULL WHERE id <> ?1 AND channel = 'current'"},
+        {false, true,
+         "UPDATE releases SET channel = NULL WHERE id <> ?1 AND channel = 'stable' AND EXISTS"
+         " (SELECT 1 FROM releases WHERE channel = 'current' AND id <> ?1)"},
+        {false, true,
+         "UPDATE releases SET channel = 'stable' WHERE id <> ?1 AND channel = 'current'"},
+        {true, true, "UPDATE releases SET channel = 'current' WHERE id = ?1"},
     };
     int rc = 0;
-    for (size_t i = 0; rc == 0 && last->release[0] != '\0' && i < ARRAY_SIZE(steps); i++) {
-        struct db_stmt *st = db_prepare(x->db, steps[i]);
-        db_bind_text(st, last->release);
-        rc = db_run(st);
+    for (size_t i = 0; rc == 0 && i < ARRAY_SIZE(steps); i++) {
+        if (last->back ? steps[i].back : steps[i].forth && last->release[0] != '\0') {
+            struct db_stmt *st = db_prepare(x->db, steps[i].sql);
+            db_bind_text(st, last->release);
+            rc = db_run(st);
+        }
     }
     return rc;
 }

@@ -23,7 +23,8 @@ struct rollout_node {
     unsigned ring; /* 0: a canary */
     enum rollout_turn turn;
     bool heard;    /* lately */
-    bool left_out; /* pinned, or it waits for room: nobody waits for it */
+    bool left_out; /* pinned: nobody waits for it */
+    bool stuck;    /* it was told, and has no room or no file: others wait only for a canary */
     bool asks;     /* whether to begin */
     bool watched;  /* it has it, and may still go back */
     bool unheard;  /* it has it, and said nothing after that time: perhaps it never will again */

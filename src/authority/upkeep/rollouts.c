@@ -131,8 +131,8 @@ static void take(struct authority *a, const struct rollout *o, struct rolling *a
     n->heard = release_live_find(a, id, ret_seen);
     bool its = n->heard && uuid_equal(&ret_seen->rollout_id, &o->id);
     const int64_t told_ms = authority_now_ms(a) - db_col_int(st, "told_at");
-    n->left_out = n->left_out ||
-                  (its && ret_seen->state == RELEASE_WAITING && told_ms > o->window_ms);
+    /* A program that knows no releases never says anything of this one. */
+    n->stuck = told_ms > o->window_ms && (!its || ret_seen->state == RELEASE_WAITING);
     n->watched = n->turn == TURN_DONE && rollout_is_watched(a, o, id, db_col_int(st, "ended_at"));
     n->unheard = n->turn == TURN_DONE && rollout_is_unheard(a, o, id, db_col_int(st, "ended_at"));
     const bool under_way = n->turn == TURN_TOLD || n->turn == TURN_TRYING;
@@ -144,11 +144,12 @@ static void take(struct authority *a, const struct rollout *o, struct rolling *a
     /* Whoever was lost while it tried has failed, or was switched off: people look. */
     bool lost = !n->heard && !o->rule.new_leader && n->turn == TURN_TRYING &&
                 told_ms > o->window_ms + SILENT_MS;
-    *ret_news = lost ||
-                (its &&
-                 ((under_way && ret_seen->state == RELEASE_RUNNING) ||
-                  ((under_way || n->turn == TURN_DONE) && (ret_seen->state == RELEASE_ROLLED_BACK ||
-                                                           ret_seen->state == RELEASE_REFUSED))));
+    /* Who has failed may be well after all: it was only out of reach, or its release was signed anew. */
+    const bool well = ret_seen->state == RELEASE_RUNNING && (under_way || n->turn == TURN_FAILED);
+    const bool ill = (ret_seen->state == RELEASE_ROLLED_BACK ||
+                      ret_seen->state == RELEASE_REFUSED) &&
+                     (under_way || n->turn == TURN_DONE);
+    *ret_news = lost || (its && (well || ill));
     if (lost) {
         ret_seen->state = RELEASE_ROLLED_BACK;
         (void)snprintf(ret_seen->detail, sizeof ret_seen->detail, "not heard since it began");
