@@ -285,7 +285,7 @@ static void hold_schemas(const char *data_dir)
     struct slots s;
     char *dir = launcher_dir(data_dir);
     slots_read(dir, &s);
-    db_hold_versions(launcher_waits() && (launcher_on_trial() || !s.settled));
+    db_hold_versions(launcher_waits() && slots_hold_forms(&s));
     free(dir);
 }
 
@@ -296,11 +296,11 @@ int node_run(const struct cli_run *o, struct errmsg *em)
     if (rc >= 0) {
         exit(rc); /* as the node that we started */
     }
-    hold_schemas(o->data_dir);
     heap_keep();
     file_allow_many();
     log_start_writer();
     do {
+        hold_schemas(o->data_dir);
         rc = run_once(o, &over, em);
     } while (rc == 0 && over.again && !over.other);
     log_flush(STOP_LOG_MS);

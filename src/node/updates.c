@@ -2,8 +2,8 @@
  *
  *     on trial ── well for a while ──> promoted ── everybody has it ──> settled        (agent/update/slots.h)
  *     wanted ── signed? ── here? ── no ──> fetch, a piece at a time, from whoever keeps it
- *                            └──── yes ──> ask whether to begin ──> `trial` is written, the node stops, the launcher starts the other one
- *     kept for others ── missing ──> fetch
+ *                            └──── yes ──> does it start? ──> ask whether to begin ──> `trial` is written, and the node stops
+ *     kept for others ── missing, or found damaged after it was passed on ──> fetch
  *
  * Whoever asks for a piece gets it if the configuration of this node says that it keeps the file: a majority decided that. */
 #include "node/updates.h"
@@ -23,7 +23,8 @@
 #define WELL_MS 3000     /* for so long, and it is no trial any more */
 #define PROVED_MS 600000 /* for so long, and earlier crashes are forgotten */
 #define RETRY_MS 5000    /* where nobody has the file, or there is no room */
-#define USELESS_RETRY_MS 3600000
+#define VERIFY_MS 5000 /* between two looks at a file that was passed on */
+#define WARN_MS 600000 /* between two lines of the log that say the same */
 #define PIECE_TIMEOUT_MS 20000
 
 /* --- what is told --- */
@@ -89,14 +90,8 @@ static void begin_anew(struct node *n)
 static void try_release(struct node *n, const struct slot *what, const struct config_release *c)
 {
     struct updates *u = &n->updates;
-    struct errmsg em = ERRMSG_INIT;
     struct slots next = u->slots;
     char boot[40];
-    if (slots_reserve(u->dir, &em) != 0) {
-        say(n, RELEASE_WAITING, em.text);
-        u->not_before_ms = clock_mono_ms() + RETRY_MS;
-        return;
-    }
     launcher_boot(boot);
     slots_try(&next, what, boot);
     next.window_ms = (uint32_t)c->window_ms;
@@ -117,13 +112,49 @@ static bool read_config(struct node *n, struct config_release *ret)
             msg_decode(&config_release_desc, MSG_LENIENT, cfg->body.release, ret) == 0);
 }
 
+static void put_forms(struct node *n, unsigned ret[BUILD_STORES])
+{
+    int64_t have = 0;
+    struct authority_state st = {.level = 0};
+    if (db_version(n->member->db, &have) == 0) {
+        ret[STORE_NODE] = (unsigned)have;
+    }
+    if (n->authority != NULL) {
+        authority_state(n->authority, &st);
+        ret[STORE_STATE] = st.known ? st.level : 0;
+        ret[STORE_RAFT] = st.log_form;
+    }
+}
+
+/* The next release counts on the forms of this one, and a node that was not started since its trial has those of the one before. */
+static bool forms_are_due(struct node *n, const struct slot *next)
+{
+    const struct build *own = build_own();
+    unsigned have[BUILD_STORES] = {0};
+    put_forms(n, have);
+    return n->updates.forms_held && !slots_hold_forms(&n->updates.slots) &&
+           next->number > own->number &&
+           (have[STORE_NODE] < own->forms[STORE_NODE] ||
+            (have[STORE_RAFT] != 0 && have[STORE_RAFT] < own->forms[STORE_RAFT]));
+}
+
 /* It has all it needs, and begins when an authority says so: what this node was told earlier may have been called off. */
 static void ask_to_begin(struct node *n, const struct slot *what, const struct config_release *c)
 {
-    if (uuid_equal(&c->go, &n->updates.ask)) {
-        try_release(n, what, c);
-    } else {
+    struct errmsg em = ERRMSG_INIT;
+    /* Before it asks, for others wait for who may begin. */
+    if (slots_reserve(n->updates.dir, &em) != 0) {
+        say(n, RELEASE_WAITING, em.text);
+        n->updates.not_before_ms = clock_mono_ms() + RETRY_MS;
+    } else if (!uuid_equal(&c->go, &n->updates.ask)) {
         say(n, RELEASE_READY, "");
+    } else if (forms_are_due(n, what)) { /* in its turn, for an authority is away meanwhile */
+        log_info(LOG_BASE, "starting anew", "why=\"%s\"",
+                 "what this node keeps takes its new form");
+        n->restart = true;
+        node_stop(n);
+    } else {
+        try_release(n, what, c);
     }
 }
 
@@ -182,54 +213,89 @@ static void look_after(struct node *n, const struct config_release *c)
 /* --- fetching --- */
 
 static void ask(struct node *n);
+static void on_timer(uv_timer_t *t);
+
+static void wake(struct node *n)
+{
+    if (n->updates.open && !uv_is_active((uv_handle_t *)&n->updates.timer)) {
+        CHECK(uv_timer_start(&n->updates.timer, on_timer, 0, LOOK_MS) == 0);
+    }
+}
 
 static void end_fetch(struct node *n, int rc, const char *why)
 {
-    struct fetching *f = &n->updates.fetch;
-    f->busy = false;
-    if (rc != 0) {
-        /* What does not start on this host will not do so in five seconds: it is not fetched over and over. */
-        const bool useless = rc == -ERR_UNSUPPORTED;
-        const int wait_ms = useless ? USELESS_RETRY_MS : RETRY_MS;
-        n->updates.not_before_ms = clock_mono_ms() + (uint64_t)wait_ms;
-        log_warn(LOG_BASE, "a release was not fetched", "why=\"%s\" next=\"again in %d s\"", why,
-                 wait_ms / 1000);
-        if (f->own) {
-            say(n, useless ? RELEASE_REFUSED : RELEASE_WAITING, why);
-        }
+    struct updates *u = &n->updates;
+    const uint64_t now = clock_mono_ms();
+    u->fetch.busy = false;
+    if (rc == 0) {
+        return;
     }
+    if (strcmp(u->warned.text, why) != 0 || now - u->warned_ms >= WARN_MS) {
+        (void)errmsg_set(&u->warned, rc, "%s", why);
+        u->warned_ms = now;
+        log_warn(LOG_BASE, "a release was not fetched", "why=\"%s\" next=\"again every %d s\"", why,
+                 RETRY_MS / 1000);
+    }
+    if (u->fetch.own) {
+        u->not_before_ms = now + RETRY_MS;
+        say(n, RELEASE_WAITING, why);
+    } else {
+        u->kept_not_before_ms = now + RETRY_MS;
+    }
+    wake(n);
 }
 
 static void work(uv_work_t *w)
 {
     struct fetching *f = container_of(w, struct fetching, work);
     const struct updates *u = container_of(f, struct updates, fetch);
-    f->rc = files_finish(u->dir, f->what.sha256, f->own, &f->em);
+    switch (f->job) {
+        case JOB_FINISH:
+            f->rc = files_finish(u->dir, f->what.sha256, &f->em);
+            break;
+        case JOB_VERIFY:
+            f->rc = files_verify(u->dir, f->what.sha256, &f->em);
+            break;
+        case JOB_PREPARE:
+            f->rc = files_prepare(u->dir, f->what.sha256, &f->em);
+            break;
+    }
 }
 
 static void worked(uv_work_t *w, int status)
 {
     struct node *n = w->data;
-    struct fetching *f = &n->updates.fetch;
+    struct updates *u = &n->updates;
+    struct fetching *f = &u->fetch;
     (void)status;
     f->worked = false;
     if (n->stopping) {
-        free(n->updates.dir);
-        n->updates.dir = NULL;
+        free(u->dir);
+        u->dir = NULL;
+    } else if (f->job == JOB_PREPARE && (f->rc == 0 || f->rc == -ERR_UNSUPPORTED)) {
+        /* What does not start on this host will not do so in five seconds: it is asked once in a rollout. */
+        u->prepared_for = u->rollout_id;
+        u->useless = f->rc == 0 ? ERRMSG_INIT : f->em;
+        end_fetch(n, 0, "");
     } else {
+        f->turn += f->rc == -ERR_CORRUPT; /* whoever sent this is not asked first again */
         end_fetch(n, f->rc, f->em.text);
     }
 }
 
-static void finish(struct node *n)
+static void begin_job(struct node *n, enum file_job job, const uint8_t sha256[PKI_HASH_BYTES],
+                      bool own)
 {
     struct fetching *f = &n->updates.fetch;
-    if (f->own) {
-        say(n, RELEASE_VERIFYING, "");
-    }
+    memmove(f->what.sha256, sha256, PKI_HASH_BYTES);
+    f->busy = f->worked = true;
+    f->own = own;
+    f->job = job;
     f->em = ERRMSG_INIT;
     f->work.data = n;
-    f->worked = true;
+    if (own) {
+        say(n, RELEASE_VERIFYING, "");
+    }
     CHECK(uv_queue_work(&n->loop, &f->work, work, worked) == 0);
 }
 
@@ -306,7 +372,7 @@ static void ask(struct node *n)
     const struct release_piece_ask a = {.sha256 = blob_of(f->what.sha256, PKI_HASH_BYTES),
                                         .offset = files_part(u->dir, f->what.sha256)};
     if (a.offset >= f->size) {
-        finish(n);
+        begin_job(n, JOB_FINISH, f->what.sha256, f->own);
         return;
     }
     const size_t count = find_sources(n, sources);
@@ -349,20 +415,6 @@ static void fetch(struct node *n, const struct slot *what, uint64_t size, bool o
 
 /* --- what is wanted --- */
 
-static void put_forms(struct node *n, unsigned ret[BUILD_STORES])
-{
-    int64_t have = 0;
-    struct authority_state st = {.level = 0};
-    if (db_version(n->member->db, &have) == 0) {
-        ret[STORE_NODE] = (unsigned)have;
-    }
-    if (n->authority != NULL) {
-        authority_state(n->authority, &st);
-        ret[STORE_STATE] = st.known ? st.level : 0;
-        ret[STORE_RAFT] = st.log_form;
-    }
-}
-
 /* The program of the package, whose file is always here. */
 static void want_packaged(struct node *n, const struct wanted_by *by,
                           const struct config_release *c)
@@ -387,7 +439,7 @@ static void want(struct node *n, const struct config_release *c)
     struct updates *u = &n->updates;
     struct errmsg em = ERRMSG_INIT;
     struct slots next = u->slots;
-    struct slot what;
+    struct slot what = {.is = false};
     uint64_t size = 0;
     uint8_t root[PKI_KEY_BYTES];
     struct wanted_by by = {.root = pki_trust_root_key(n->trust, root) ? root : NULL,
@@ -395,15 +447,17 @@ static void want(struct node *n, const struct config_release *c)
                            .own = build_own()};
     u->rollout_id = c->rollout_id;
     put_forms(n, by.forms);
-    if (c->release.len == 0) {
-        want_packaged(n, &by, c);
+    const bool another = slots_follow(&next, &c->rollout_id);
+    int rc = c->release.len == 0 ? 0 : wanted_release(c, &by, &next, &what, &size, &em);
+    if ((another || next.keys_seq != u->slots.keys_seq) && !save(n, &next)) {
         return;
     }
-    if (wanted_release(c, &by, &next, &what, &size, &em) != 0) {
+    if (rc != 0) {
         say(n, RELEASE_REFUSED, em.text);
         return;
     }
-    if (next.keys_seq != u->slots.keys_seq && !save(n, &next)) {
+    if (c->release.len == 0) {
+        want_packaged(n, &by, c);
         return;
     }
     const uint8_t *runs = launcher_release();
@@ -416,39 +470,65 @@ static void want(struct node *n, const struct config_release *c)
         want_packaged(n, &by, c); /* the higher release wins */
     } else if (bad != NULL) {
         say(n, RELEASE_ROLLED_BACK, bad->why);
-    } else if (files_have(u->dir, what.sha256)) {
-        ask_to_begin(n, &what, c);
-    } else {
+    } else if (!files_have(u->dir, what.sha256)) {
         fetch(n, &what, size, true);
+    } else if (!uuid_equal(&u->prepared_for, &c->rollout_id)) {
+        begin_job(n, JOB_PREPARE, what.sha256, true);
+    } else if (u->useless.text[0] != '\0') {
+        say(n, RELEASE_REFUSED, u->useless.text);
+    } else {
+        ask_to_begin(n, &what, c);
     }
 }
 
 /* --- what is kept for others --- */
 
-static bool is_kept(const struct config_release *c, const uint8_t sha256[PKI_HASH_BYTES],
-                    bool (*also)(struct node *n, const struct release_file *f), struct node *n)
+/* Its size; 0: this node does not keep it. */
+static uint64_t kept_size(const struct config_release *c, const uint8_t sha256[PKI_HASH_BYTES])
 {
-    struct mp_reader r;
+    struct config_iter it;
     struct release_file f;
-    mp_reader_init(&r, c->kept.raw);
-    for (uint32_t i = 0; i < c->kept.count; i++) {
-        if (msg_decode(&release_file_desc, MSG_LENIENT, mp_get_bin(&r, SIZE_MAX), &f) == 0 &&
-            (sha256 != NULL ? memcmp(f.sha256.data, sha256, PKI_HASH_BYTES) == 0 : also(n, &f))) {
-            return true;
+    config_iter_init(&it, c->kept);
+    while (config_next(&it, &release_file_desc, &f) == 1) {
+        if (memcmp(f.sha256.data, sha256, PKI_HASH_BYTES) == 0) {
+            return f.size;
         }
     }
-    return false;
+    return 0;
 }
 
-static bool is_missing(struct node *n, const struct release_file *f)
+/* Fetches those that are missing in turn, so that one which nobody has keeps no other away. False: none is missing. */
+static bool fetch_kept(struct node *n, const struct config_release *c)
 {
+    struct updates *u = &n->updates;
+    struct config_iter it;
+    struct release_file f, next = {.size = 0};
     struct slot what = {.is = true};
-    if (files_have(n->updates.dir, f->sha256.data)) {
-        return false;
+    uint32_t turn = 0; /* from 1 */
+    config_iter_init(&it, c->kept);
+    for (uint32_t i = 1; turn <= u->kept_turn && config_next(&it, &release_file_desc, &f) == 1;
+         i++) {
+        if ((turn == 0 || i > u->kept_turn) && !files_have(u->dir, f.sha256.data)) {
+            next = f;
+            turn = i;
+        }
     }
-    memcpy(what.sha256, f->sha256.data, sizeof what.sha256);
-    fetch(n, &what, f->size, false);
-    return true;
+    if (turn != 0 && clock_mono_ms() >= u->kept_not_before_ms) {
+        u->kept_turn = turn;
+        memcpy(what.sha256, next.sha256.data, sizeof what.sha256);
+        fetch(n, &what, next.size, false);
+    }
+    return turn != 0;
+}
+
+/* Whoever has fetched a file finds out whether it is whole, and this node would not: so it looks, too. */
+static void verify_kept(struct node *n, const uint8_t sha256[PKI_HASH_BYTES])
+{
+    struct updates *u = &n->updates;
+    if (!n->stopping && !u->fetch.busy && clock_mono_ms() >= u->verify_not_before_ms) {
+        u->verify_not_before_ms = clock_mono_ms() + VERIFY_MS;
+        begin_job(n, JOB_VERIFY, sha256, false);
+    }
 }
 
 static void on_piece_ask(void *data, struct fabric_request *rq, struct blob ask_)
@@ -460,10 +540,14 @@ static void on_piece_ask(void *data, struct fabric_request *rq, struct blob ask_
     buf_init(&bytes, RELEASE_PIECE_BYTES);
     buf_init(&body, RELEASE_PIECE_BYTES + 64);
     int rc = msg_decode(&release_piece_ask_desc, MSG_LENIENT, ask_, &a);
-    if (rc == 0 && (!read_config(n, &c) || !is_kept(&c, a.sha256.data, NULL, n))) {
+    const uint64_t size = rc == 0 && read_config(n, &c) ? kept_size(&c, a.sha256.data) : 0;
+    if (rc == 0 && size == 0) {
         rc = -ERR_NOT_FOUND;
     }
     rc = rc != 0 ? rc : files_read(n->updates.dir, a.sha256.data, a.offset, &bytes);
+    if (rc == -ERR_IO || (rc == 0 && (bytes.len == 0 || a.offset + bytes.len >= size))) {
+        verify_kept(n, a.sha256.data);
+    }
     if (rc == 0) {
         msg_encode(&release_piece_desc, &(struct release_piece){.bytes = buf_blob(&bytes)}, &body);
     }
@@ -510,7 +594,7 @@ int here_release_put(struct node *n, struct admin_call *c, struct mp_writer *w, 
                                  buf_blob(&bytes), em);
     }
     if (rc == 0 && !have && size > 0 && files_part(u->dir, sha256) >= size) {
-        rc = files_finish(u->dir, sha256, false, em);
+        rc = files_finish(u->dir, sha256, em);
         have = rc == 0;
     }
     buf_fini(&bytes);
@@ -532,7 +616,7 @@ static bool is_wanted(void *data, const uint8_t sha256[PKI_HASH_BYTES])
     return (s->good.is && memcmp(s->good.sha256, sha256, PKI_HASH_BYTES) == 0) ||
            (s->trial.is && memcmp(s->trial.sha256, sha256, PKI_HASH_BYTES) == 0) ||
            (s->before.is && memcmp(s->before.sha256, sha256, PKI_HASH_BYTES) == 0) ||
-           (read_config(n, &c) && is_kept(&c, sha256, NULL, n));
+           (read_config(n, &c) && kept_size(&c, sha256) > 0);
 }
 
 static void look(struct node *n)
@@ -564,8 +648,7 @@ static void look(struct node *n)
         if (!n->stopping) {
             look_after(n, &c);
         }
-        if (!n->stopping && !slots_watched(&u->slots) && !u->fetch.busy &&
-            !is_kept(&c, NULL, is_missing, n) &&
+        if (!n->stopping && !u->fetch.busy && !fetch_kept(n, &c) && !slots_watched(&u->slots) &&
             (!c.wanted || u->state == RELEASE_RUNNING || u->state == RELEASE_ROLLED_BACK ||
              u->state == RELEASE_REFUSED)) {
             (void)uv_timer_stop(&u->timer); /* until there is another configuration */
@@ -582,9 +665,7 @@ static void configure(struct node *n, const struct config *cfg, const struct con
 {
     (void)cfg;
     (void)mesh;
-    if (n->updates.open && !uv_is_active((uv_handle_t *)&n->updates.timer)) {
-        CHECK(uv_timer_start(&n->updates.timer, on_timer, 0, LOOK_MS) == 0);
-    }
+    wake(n);
 }
 
 static int part_open(struct node *n, struct errmsg *em)
@@ -595,6 +676,7 @@ static int part_open(struct node *n, struct errmsg *em)
     u->opened_ms = u->good_ms = clock_mono_ms();
     u->ask = uuid_new();
     slots_read(u->dir, &u->slots);
+    u->forms_held = launcher_waits() && slots_hold_forms(&u->slots);
     buf_init(&u->report, RELEASE_REPORT_MAX);
     CHECK(uv_timer_init(&n->loop, &u->timer) == 0);
     u->timer.data = n;

@@ -12,10 +12,14 @@
 
 struct node;
 
+/* What is done to a file off the loop (agent/update/files.h). */
+enum file_job { JOB_FINISH, JOB_VERIFY, JOB_PREPARE };
+
 /* One file at a time. */
 struct fetching {
     bool busy, worked; /* worked: off the loop */
-    bool own;          /* to be run here, too */
+    enum file_job job;
+    bool own; /* to be run here, too */
     struct slot what;
     uint64_t size;
     unsigned turn;  /* whose it is to be asked */
@@ -37,8 +41,14 @@ struct updates {
     char detail[REASON_MAX_BYTES + 1];
     struct buf report;
     struct fetching fetch;
+    struct uuid prepared_for; /* the rollout whose program was tried for whether it starts */
+    struct errmsg useless;    /* why it does not; "": it does */
+    struct errmsg warned;     /* what the log said last of a file that did not come */
+    uint32_t kept_turn;       /* of the files for others, the one that was fetched last */
+    bool forms_held;          /* when the databases were opened */
     /* monotonic; good_ms: since it runs as what it is */
     uint64_t opened_ms, well_since_ms, not_before_ms, good_ms, beat_ms;
+    uint64_t kept_not_before_ms, verify_not_before_ms, warned_ms;
     bool again; /* the node stops to be another program */
 };
 

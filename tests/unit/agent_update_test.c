@@ -182,6 +182,12 @@ static size_t find(struct disk *d, const char *name)
     return i;
 }
 
+static bool is_in(const char *name, const char *dir)
+{
+    const size_t len = strlen(dir);
+    return strncmp(name, dir, len) == 0 && strrchr(name, '/') == name + len;
+}
+
 static void apply(struct disk *d, const struct step *s)
 {
     size_t i = s->kind == STEP_SYNC_DIR ? 0 : find(d, s->name), to;
@@ -208,10 +214,12 @@ static void apply(struct disk *d, const struct step *s)
         case STEP_UNLINK:
             *c = d->file[i].synced = (struct content){.there = false};
             break;
-        case STEP_SYNC_DIR: /* names; what a file holds is synced by itself */
+        case STEP_SYNC_DIR: /* its own names; what a file holds is synced by itself */
             for (i = 0; i < d->count; i++) {
-                d->file[i].named = d->file[i].now.there;
-                d->file[i].named_as = d->file[i].synced;
+                if (is_in(d->file[i].name, s->name)) {
+                    d->file[i].named = d->file[i].now.there;
+                    d->file[i].named_as = d->file[i].synced;
+                }
             }
             break;
     }
@@ -271,14 +279,16 @@ static void get(const char *dir, const struct slot *s, const char *bytes)
     size_t half = strlen(bytes) / 2;
     assert_int_equal(files_add(dir, s->sha256, 0, blob_of(bytes, half), NULL), 0);
     assert_int_equal(files_add(dir, s->sha256, half, blob_str(bytes + half), NULL), 0);
-    assert_int_equal(files_finish(dir, s->sha256, false, NULL), 0);
+    assert_int_equal(files_finish(dir, s->sha256, NULL), 0);
 }
 
 static void update(const char *dir)
 {
-    const struct slot b = slot_of("the new program", 20);
+    static const char program[] = "#!/bin/sh\n# the new program\n";
+    const struct slot b = slot_of(program, 20);
     struct slots s;
-    get(dir, &b, "the new program");
+    get(dir, &b, program);
+    assert_int_equal(files_prepare(dir, b.sha256, NULL), 0);
     slots_read(dir, &s);
     slots_try(&s, &b, "boot 1");
     assert_int_equal(slots_write(dir, &s, NULL), 0);
@@ -354,7 +364,7 @@ static void test_a_cut_at_any_step_leaves_the_old_or_the_new_release(void **stat
 
 /* --- who is run --- */
 
-static void test_a_trial_that_crashes_or_is_too_late_is_over_and_never_comes_back(void **state)
+static void test_a_trial_that_crashes_is_over_until_another_rollout_wants_it(void **state)
 {
     const struct slot a = slot_of("a", 10), b = slot_of("b", 20);
     struct slots s = {.good = a};
@@ -366,6 +376,12 @@ static void test_a_trial_that_crashes_or_is_too_late_is_over_and_never_comes_bac
     assert_int_equal(slots_next(&s, &package, "1", "it crashed"), RUN_GOOD);
     assert_string_equal(slots_find_bad(&s, b.sha256)->why, "it crashed");
     assert_false(s.trial.is);
+    const struct uuid one = uuid_new(), other = uuid_new();
+    assert_true(slots_follow(&s, &one)); /* the launcher has not kept which one it was */
+    assert_false(slots_follow(&s, &one));
+    assert_non_null(slots_find_bad(&s, b.sha256));
+    assert_true(slots_follow(&s, &other));
+    assert_null(slots_find_bad(&s, b.sha256));
 }
 
 static void test_a_trial_that_was_cut_waits_until_it_is_wanted_again(void **state)
@@ -580,7 +596,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_cut_at_any_step_leaves_the_old_or_the_new_release),
-        cmocka_unit_test(test_a_trial_that_crashes_or_is_too_late_is_over_and_never_comes_back),
+        cmocka_unit_test(test_a_trial_that_crashes_is_over_until_another_rollout_wants_it),
         cmocka_unit_test(test_a_trial_that_was_cut_waits_until_it_is_wanted_again),
         cmocka_unit_test(test_what_crashes_after_its_trial_goes_back_until_it_is_settled),
         cmocka_unit_test(test_a_release_that_is_well_between_power_cuts_stays),

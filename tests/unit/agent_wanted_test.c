@@ -104,6 +104,18 @@ static void test_an_old_release_and_an_old_list_of_keys_are_not_replayed(void **
     told_fini(&t);
 }
 
+/* The owner names others because these were stolen, and that may be all that a node hears. */
+static void test_a_newer_list_of_keys_counts_before_they_have_signed_anything(void **state)
+{
+    struct told t;
+    (void)state;
+    told_init(&t);
+    assert_int_equal(judge(&t, &(struct says){&t.owner, 2, 2, 1, .number = 100}),
+                     -ERR_BAD_SIGNATURE);
+    assert_int_equal(judge(&t, &(struct says){&t.owner, 1, 0, 2, .number = 100}), -ERR_ROLLBACK);
+    told_fini(&t);
+}
+
 static void test_no_program_is_tried_that_cannot_read_what_the_node_keeps(void **state)
 {
     struct told t;
@@ -165,6 +177,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_stolen_authority_cannot_invent_a_release),
         cmocka_unit_test(test_an_old_release_and_an_old_list_of_keys_are_not_replayed),
+        cmocka_unit_test(test_a_newer_list_of_keys_counts_before_they_have_signed_anything),
         cmocka_unit_test(test_a_migration_that_does_not_say_all_is_no_release),
         cmocka_unit_test(test_no_program_is_tried_that_cannot_read_what_the_node_keeps),
     };

@@ -119,19 +119,20 @@ static char *copy_of(const char *path)
     return xasprintf("%s.copy", path);
 }
 
-static int copy(const char *path, struct errmsg *em)
+static int copy(const char *dir, const char *path, struct errmsg *em)
 {
     char *to = copy_of(path);
     struct buf all;
     buf_init(&all, RELEASE_FILE_BYTES_MAX);
     int rc = file_read(path, &all, em);
+    rc = rc != 0 ? rc : files_room(dir, all.len, em);
     rc = rc != 0 ? rc : file_write_atomic(to, buf_blob(&all), 0700, em);
     buf_fini(&all);
     free(to);
     return rc;
 }
 
-int files_finish(const char *dir, const uint8_t sha256[PKI_HASH_BYTES], bool own, struct errmsg *em)
+int files_finish(const char *dir, const uint8_t sha256[PKI_HASH_BYTES], struct errmsg *em)
 {
     char *path = slots_file(dir, sha256), *part = part_of(dir, sha256),
          *files = path_join(dir, "files");
@@ -146,16 +147,12 @@ int files_finish(const char *dir, const uint8_t sha256[PKI_HASH_BYTES], bool own
     if (fd >= 0) {
         (void)close(fd);
     }
-    rc = rc == 0 && own ? try_to_start(part, em) : rc;
     if (rc == 0 && rename(part, path) != 0) {
         rc = file_errno("rename", part, em);
     }
     rc = rc != 0 ? rc : file_sync_dir(files, em);
     if (rc != 0) {
         (void)unlink(part);
-    }
-    if (rc == 0 && own) {
-        (void)copy(path, NULL); /* it runs without, too */
     }
     free(path);
     free(part);
@@ -181,6 +178,28 @@ int files_open(const char *dir, const uint8_t sha256[PKI_HASH_BYTES])
     free(path);
     free(other);
     return fd;
+}
+
+int files_verify(const char *dir, const uint8_t sha256[PKI_HASH_BYTES], struct errmsg *em)
+{
+    int fd = files_open(dir, sha256);
+    if (fd < 0) {
+        return errmsg_set(em, -ERR_CORRUPT, "its file was damaged on this host");
+    }
+    (void)close(fd);
+    return 0;
+}
+
+int files_prepare(const char *dir, const uint8_t sha256[PKI_HASH_BYTES], struct errmsg *em)
+{
+    char *path = slots_file(dir, sha256);
+    int rc = files_verify(dir, sha256, em);
+    rc = rc != 0 ? rc : try_to_start(path, em);
+    if (rc == 0) {
+        (void)copy(dir, path, NULL); /* it runs without, too */
+    }
+    free(path);
+    return rc;
 }
 
 int files_read(const char *dir, const uint8_t sha256[PKI_HASH_BYTES], uint64_t offset,

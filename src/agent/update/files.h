@@ -17,11 +17,14 @@ uint64_t files_part(const char *dir, const uint8_t sha256[PKI_HASH_BYTES]);
 /* The next piece. -ERR_CONFLICT: it is not the next; -ERR_IO. */
 int files_add(const char *dir, const uint8_t sha256[PKI_HASH_BYTES], uint64_t offset,
               struct blob piece, struct errmsg *em);
-/* All of it has come: it is checked, and stands under its name once it is on disk for good. It takes a while: not on the loop. own: it
- * is to run here, so it has to start, and there is a second copy: once what a node keeps has a new form, an older program is no way out.
- * On an error nothing is left of it. */
-int files_finish(const char *dir, const uint8_t sha256[PKI_HASH_BYTES], bool own,
-                 struct errmsg *em);
+/* All of it has come: it is checked, and stands under its name once it is on disk for good. It takes a while: not on the loop. On an
+ * error nothing is left of it. */
+int files_finish(const char *dir, const uint8_t sha256[PKI_HASH_BYTES], struct errmsg *em);
+/* Whether what is here is still whole; not on the loop. -ERR_CORRUPT: it is not, and is gone. */
+int files_verify(const char *dir, const uint8_t sha256[PKI_HASH_BYTES], struct errmsg *em);
+/* The same of one that is to run here, so it has to start (-ERR_UNSUPPORTED). Where there is room it has a second copy: once what a node
+ * keeps has a new form, an older program is no way out. */
+int files_prepare(const char *dir, const uint8_t sha256[PKI_HASH_BYTES], struct errmsg *em);
 /* To be run: the very file whose bytes were checked, or its copy, which takes its place. -1: neither is whole. */
 int files_open(const char *dir, const uint8_t sha256[PKI_HASH_BYTES]);
 /* At most RELEASE_PIECE_BYTES, appended. */

@@ -296,10 +296,17 @@ static enum slots_run choose(const char *dir, const char *boot, const char *ende
     return what;
 }
 
+/* The kernel calls a process after its file, which is a hash or `exe` here; `pgrep rap` and what watches hosts look for this. */
+static void keep_name(void)
+{
+    (void)prctl(PR_SET_NAME, "rap");
+}
+
 static int run_slots(const char *dir)
 {
     char boot[40];
     struct ended e = {.code = 0};
+    keep_name();
     launcher_boot(boot);
     for (;;) {
         struct slots s;
@@ -335,6 +342,7 @@ int launcher_run(const char *data_dir)
 {
     const char *hash = getenv(ENV_HASH), *as = getenv(ENV_AS), *package = getenv(ENV_PACKAGE);
     if (hash != NULL && as != NULL) {
+        keep_name();
         self.launched = hex_decode(hash, self.sha256, sizeof self.sha256) == 0;
         self.trial = strstr(as, "trial") != NULL;
         self.packaged = strstr(as, "packaged") != NULL;

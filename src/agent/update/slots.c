@@ -40,7 +40,8 @@ MSG_DEFINE(bad_kept, BAD_KEPT_FIELDS)
     X(T, 11, LIST, bad, SLOTS_BAD_MAX, 0) \
     X(T, 12, FLAG, waits, 0, 0)           \
     X(T, 13, FLAG, proving, 0, 0)         \
-    X(T, 14, BIN, before, 200, 0)
+    X(T, 14, BIN, before, 200, 0)         \
+    X(T, 15, ID, rollout_id, 0, 0)
 MSG_DECLARE(slots_kept, SLOTS_KEPT_FIELDS)
 MSG_DEFINE(slots_kept, SLOTS_KEPT_FIELDS)
 
@@ -90,6 +91,7 @@ static int decode(struct blob in, struct slots *ret)
     s.settled = k.settled;
     s.floor = k.floor;
     s.keys_seq = k.keys_seq;
+    s.rollout_id = k.rollout_id;
     mp_reader_init(&r, k.bad.raw);
     for (uint32_t i = 0; rc == 0 && i < k.bad.count; i++) {
         struct bad_kept b;
@@ -144,7 +146,8 @@ int slots_write(const char *dir, const struct slots *s, struct errmsg *em)
                            .reached = s->reached,
                            .settled = s->settled,
                            .floor = s->floor,
-                           .keys_seq = s->keys_seq};
+                           .keys_seq = s->keys_seq,
+                           .rollout_id = s->rollout_id};
     put_slot(&s->good, &good);
     put_slot(&s->trial, &trial);
     put_slot(&s->before, &before);
@@ -314,6 +317,23 @@ void slots_settle(struct slots *s)
     end_proof(s);
     s->settled = true;
     s->floor = s->good.floor > s->floor ? s->good.floor : s->floor;
+}
+
+bool slots_follow(struct slots *s, const struct uuid *rollout_id)
+{
+    if (uuid_equal(&s->rollout_id, rollout_id)) {
+        return false;
+    }
+    if (!uuid_is_nil(&s->rollout_id)) { /* else they may have failed in this one */
+        s->bad_count = 0;
+    }
+    s->rollout_id = *rollout_id;
+    return true;
+}
+
+bool slots_hold_forms(const struct slots *s)
+{
+    return slots_watched(s) || !s->settled;
 }
 
 /* Whoever goes on with one that was cut has no more tries than before. */

@@ -19,6 +19,7 @@
 #define RAP_AGENT_UPDATE_SLOTS_H
 
 #include "base/build.h"
+#include "base/id.h"
 #include "pki/pki.h"
 
 #define SLOTS_CRASHES 3 /* starts of a trial, and then again until it is settled */
@@ -42,12 +43,13 @@ struct slots {
     bool proving;       /* `good` is new, and whoever crashes too often goes back to: */
     struct slot before; /* none: the program of the package */
     unsigned crashes_left, cuts_left;
-    char boot[40];      /* id of the boot in which one of them was last started */
-    uint32_t window_ms; /* it is well by then, or it goes */
-    bool reached;       /* an authority was, before */
-    bool settled;       /* everybody has `good`: what it keeps may change its form */
-    uint64_t floor;     /* no release older than that is tried */
-    uint64_t keys_seq;  /* of the newest list of release keys that was seen */
+    char boot[40];          /* id of the boot in which one of them was last started */
+    uint32_t window_ms;     /* it is well by then, or it goes */
+    bool reached;           /* an authority was, before */
+    bool settled;           /* everybody has `good`: what it keeps may change its form */
+    uint64_t floor;         /* no release older than that is tried */
+    uint64_t keys_seq;      /* of the newest list of release keys that was seen */
+    struct uuid rollout_id; /* in which those did not do; a launcher of before drops it */
     size_t bad_count;
     struct slot_bad {
         uint8_t sha256[PKI_HASH_BYTES];
@@ -88,6 +90,11 @@ void slots_promote(struct slots *s);
 bool slots_forgive(struct slots *s);
 /* Everybody has it: there is no way back by itself. */
 void slots_settle(struct slots *s);
+/* What did not do in another rollout has a new chance in this one: the host or its network may have been at fault. False: nothing
+ * changes. */
+bool slots_follow(struct slots *s, const struct uuid *rollout_id);
+/* The program before may be back, and has to find what the node keeps in a form that it reads. */
+bool slots_hold_forms(const struct slots *s);
 void slots_try(struct slots *s, const struct slot *what, const char *boot);
 struct slot slots_packaged(const struct build *package);
 const struct slot_bad *slots_find_bad(const struct slots *s, const uint8_t sha256[PKI_HASH_BYTES]);

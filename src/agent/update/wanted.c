@@ -48,11 +48,13 @@ int wanted_release(const struct config_release *c, const struct wanted_by *by, s
     if (rc == 0 && keys.seq < slots->keys_seq) {
         rc = errmsg_set(em, -ERR_ROLLBACK, "the owner has named other keys since");
     }
+    if (rc == 0) { /* also where the release is not signed by them: earlier keys are out */
+        slots->keys_seq = keys.seq;
+    }
     rc = rc != 0 ? rc : release_verify(c->release, &keys, &m, em);
     if (rc != 0) {
         return rc;
     }
-    slots->keys_seq = keys.seq;
     if (m.number < slots->floor) {
         return errmsg_set(em, -ERR_ROLLBACK, "it is older than what this node may go back to");
     }
