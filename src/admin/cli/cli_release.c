@@ -16,6 +16,7 @@
 
 #define TEXTS 14         /* of a request, with: */
 #define TEXT_BYTES 2000  /* each; in hex they fit into a value of the API */
+#define TEXTS_SIGNED ((CMD_BODY_MAX - 512) / (2 * TEXT_BYTES + 3)) /* of a request from another host */
 
 static void hex_of(struct blob b, struct buf *out)
 {
@@ -314,6 +315,21 @@ static int compare(struct cli *c, struct blob release)
     return CLI_OK;
 }
 
+/* The first signer describes it; what a later one says otherwise would not be what they sign. */
+static int compare_options(struct cli *c, const char *path, const struct release_manifest *m)
+{
+    const char *version = cli_get(c, "version");
+    int64_t floor = 0;
+    int rc = util_get_number(c, "floor", &floor);
+    if (rc == CLI_OK && ((version != NULL && !blob_equal(m->version, blob_str(version))) ||
+                         (cli_get(c, "floor") != NULL && (uint64_t)floor != m->floor))) {
+        rc = cli_fail(c, -ERR_CONFLICT, "another release needs another file",
+                      "%s describes %.*s with floor %llu already", path, (int)m->version.len,
+                      (const char *)m->version.data, (unsigned long long)m->floor);
+    }
+    return rc;
+}
+
 int cli_run_release_sign(struct cli *c)
 {
     const char *path = c->operands[0];
@@ -333,7 +349,7 @@ int cli_run_release_sign(struct cli *c)
         int e = file_read(path, &before, &em);
         rc = e != 0 ? cli_fail_here(c, e, NULL, "not signed", &em) : compare(c, buf_blob(&before));
         rc = rc != CLI_OK                                            ? rc
-             : release_read(buf_blob(&before), &whole, &m, &em) == 0 ? CLI_OK
+             : release_read(buf_blob(&before), &whole, &m, &em) == 0 ? compare_options(c, path, &m)
                                                                      : CLI_FAILED;
     } else if (programs_count(c) == 0) {
         rc = cli_usage(c, "rap release sign next.release --key K rap_*.deb",
@@ -375,6 +391,7 @@ static int send_piece(struct cli *c, const char *hash, struct blob all, uint64_t
     struct util_body body;
     struct buf path, doc;
     uint32_t n = 0;
+    const uint32_t texts = c->remote != NULL ? TEXTS_SIGNED : TEXTS;
     util_path(&path, "/v1/releases/files", NULL, "");
     util_body_begin(&body);
     buf_init(&doc, CLIENT_DOC_MAX);
@@ -383,7 +400,7 @@ static int send_piece(struct cli *c, const char *hash, struct blob all, uint64_t
     mp_doc_int(&body.w, &body.d, "offset", (int64_t)at);
     mp_doc_key(&body.w, &body.d, "bytes");
     size_t list = mp_list_begin(&body.w);
-    for (; n < TEXTS && at < all.len && *ret_have != UINT64_MAX; n++) {
+    for (; n < texts && at < all.len && *ret_have != UINT64_MAX; n++) {
         char hex[2 * TEXT_BYTES + 1];
         size_t len = all.len - at < TEXT_BYTES ? all.len - at : TEXT_BYTES;
         hex_encode(all.data + at, len, hex);
@@ -414,6 +431,7 @@ static int send_program(struct cli *c, const char *name)
     pki_sha256(buf_blob(&bytes), hash);
     hex_encode(hash, sizeof hash, hex);
     rc = rc != CLI_OK ? rc : send_piece(c, hex, buf_blob(&bytes), 0, &have);
+    const bool missing = have < bytes.len;
     while (rc == CLI_OK && have < bytes.len) {
         uint64_t before = have;
         rc = send_piece(c, hex, buf_blob(&bytes), have, &have);
@@ -425,6 +443,9 @@ static int send_program(struct cli *c, const char *name)
             told = percent;
             cli_note(c, "%s: %u %%", name, percent);
         }
+    }
+    if (rc == CLI_OK && missing) { /* also of a release that the cluster knows already */
+        cli_note(c, "%s: the node has it now", name);
     }
     buf_fini(&bytes);
     return rc;
