@@ -1,4 +1,5 @@
-/* A release that does not do, for tests/e2e/release_tests.py, which puts another word into MODE. It starts well enough to be tried. */
+/* A release that does not do, for tests/e2e/release_tests.py, which puts another word into MODE. It starts well enough to be tried,
+ * unless that is `never`. */
 #include "base/build.h"
 
 #include <fcntl.h>
@@ -24,7 +25,7 @@ int main(int argc, char **argv)
         how[i] = mode[i];
     }
     if (build_own()->number == 0 || argc < 3 || strcmp(argv[2], "run") != 0) {
-        return 0; /* --version */
+        return strstr(how, "=never") != NULL; /* --version */
     }
     for (int i = 0; i + 1 < argc; i++) {
         if (strstr(how, "=disk ") != NULL && strcmp(argv[i], "--data-dir") == 0) {

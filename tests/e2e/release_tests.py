@@ -10,12 +10,15 @@ import sqlite3
 import subprocess
 import time
 
+from access_tests import offer
+from api_tests import Laptop
 from clock_tests import skewed
 from console_tests import Site
-from lib import CONFLICT, DENIED, NOT_FOUND, Failure, expect, need_root, wait_until
-from releasing import Signers, bad, number_of, patched
-from storage_tests import file_of
-from workload_tests import apply, end_all, manifest
+from lib import CONFLICT, DENIED, NOT_FOUND, Failure, expect, free_port, need_root, wait_until
+from releasing import Signers, bad, number_of, packed, patched
+from services import Echo, Person, talk
+from storage_tests import FailingDisk, file_of, form_of
+from workload_tests import apply, end_all, manifest, wait_state
 
 QUICK = ("--agent-heartbeat", "1s")
 SOON = ("--watch", "2s")
@@ -35,6 +38,16 @@ def wait_rollout(via, status, limit=180):
     return wait_until(lambda: rollout(via)["status"] == status and rollout(via), f"the rollout to be {status}", limit)
 
 
+def row_of(via, name):
+    return next(n for n in rollout(via)["nodes"] if n["node_name"] == name)
+
+
+def kept(node):
+    """The whole files that it has of releases."""
+    folder = os.path.join(node.dir, "update", "files")
+    return [os.path.join(folder, f) for f in (os.listdir(folder) if os.path.isdir(folder) else []) if "." not in f]
+
+
 def typed(page, given):
     """The command lines of a page of the manual, with what this cluster has in place of its examples."""
     with open(os.path.join(os.path.dirname(__file__), "../../docs/operations", page), encoding="utf-8") as f:
@@ -44,11 +57,17 @@ def typed(page, given):
 
 
 def test_release_the_manual_holds_and_every_node_follows(env):
-    """docs/operations/releases.md: its commands as they stand there, and then the way back."""
+    """docs/operations/releases.md: its commands as they stand there, and then the way back. People and workloads notice nothing."""
     c = env.cluster(authorities=1, nodes=2, run_args=QUICK)
+    env.at_end.append(lambda: end_all(env))
+    apply(env, c.a1, "name: web\nrun: sleep 5001\nnodes: [n1]\n")
+    pid = wait_state(c.a1, "web", "running")["pid"]
+    offer(c.a1, "echo", c.n1, Echo(env).target)
+    session = Person(env, "ann", c.a1).log_in(c.a1, "echo").start("connect", "echo", "--stdio")
+    expect(talk(session) == b"hello\n", "a session is open")
     good, number = patched(env, "good", 1)
     given = {name: os.path.join(env.folder, name) for name in ("release.key", "other.key", "next.release")}
-    given |= {"rap_*.deb": good, "/media/owner/demo": c.owner_dir(),
+    given |= {"rap_*.deb": packed(good), "/media/owner/demo": c.owner_dir(),
               "KEY2": c.a1.ok("release", "keys", "--new", given["other.key"])["key"]}
     c.a1.ok("group", "create", "lab")
     first, *rest = typed("releases.md", given)
@@ -59,8 +78,14 @@ def test_release_the_manual_holds_and_every_node_follows(env):
     expect(len(rest) == 6 and rest[4][:3] == ["rollout", "start", "1.4.0"], "the page has what this test knows", rest)
     c.a1.ok("rollout", "pause")
     c.a1.ok("rollout", "resume")
+    wait_until(lambda: runs(c.n1) == number and row_of(c.a1, "n1")["state"] == "done", "the canary to be well", 60)
+    expect(talk(session) == b"hello\n", "the session goes on")
     wait_rollout(c.a1, "done")
     expect([runs(n) for n in (c.a1, c.n1)] == [number] * 2, "both run it", rollout(c.a1))
+    expect(wait_state(c.a1, "web", "running")["pid"] == pid, "the workload was not touched")
+    for process in (c.n1.process.pid, program_of(c.n1)):
+        with open(f"/proc/{process}/comm", encoding="ascii") as f:
+            expect(f.read() == "rap\n", "`pgrep rap` finds it")
     c.n2.start()
     wait_until(lambda: runs(c.n2) == number, "who was off to follow", 60)
     row, = c.a1.get("/v1/releases")["items"]
@@ -69,6 +94,9 @@ def test_release_the_manual_holds_and_every_node_follows(env):
     c.a1.ok("rollout", "back")
     wait_rollout(c.a1, "done")
     expect([runs(n) for n in (c.a1, c.n1, c.n2)] == [number_of(env.rap)] * 2 + [number], "who is not pinned is back", rollout(c.a1))
+    c.a1.refused(NOT_FOUND, "not_found", "release", "show", "current")
+    c.a1.ok("release", "channel", "1.4.0", "stable")
+    expect(c.a1.ok("release", "show", "stable")["version"] == "1.4.0", "a channel is a name for it")
     c.a1.ok("rollout", "unpin", "n2")
     wait_until(lambda: runs(c.n2) == number_of(env.rap), "n2 to follow", 60)
     c.a1.ok("release", "block", "1.4.0", "--yes")
@@ -125,6 +153,15 @@ def test_release_a_thief_of_keys_or_of_an_authority_brings_nothing(env):
     one = signers.sign(good, "one", keys=signers.keys[:1])
     r = c.a1.cli("release", "add", one, good)
     expect(r.rc == DENIED and "bad_signature" in r.err, "one signature of two", r)
+    # Who has all keys that count, and a node: it keeps the program, and has no say in what runs.
+    whole = signers.sign(good, "whole")
+    for command in (("release", "add", whole, good), ("rollout", "start", "whole")):
+        r = c.n1.cli(*command)
+        expect(r.rc != 0, "keys alone decide nothing", r)
+    expect(c.a1.get("/v1/releases")["items"] == [], "the cluster knows nothing of it")
+    c.a1.refused(CONFLICT, "conflict", "release", "sign", whole, "--key", signers.keys[0], "--floor", "7")
+    for path in kept(c.n1):
+        os.unlink(path)
     # Who has an authority's disk, and puts another program under a signed release's hash, is found out.
     signers.release(good, "next")
     files = os.path.join(c.a1.dir, "update", "files")
@@ -164,6 +201,8 @@ def test_release_authorities_go_one_by_one_and_approvals_do_not_wait(env):
     print(f"    the longest of {i} decisions took {worst:.2f} s")
     wait_until(lambda: [runs(n) for n in c.nodes.values()] == [number] * (3 + nodes), "all to run it", 60)
     expect(worst < WAITS, "nobody waits long", worst)
+    before = [a.log().partition("trying a release")[0].rpartition("state=ready")[2] for a in c.authorities()]
+    expect(any("handed leadership over" in text for text in before), "who leads hands that over first", before)
 
 
 def test_release_one_that_fills_the_disk_leaves_room_for_the_old_one(env):
@@ -190,7 +229,10 @@ def test_release_one_that_fills_the_disk_leaves_room_for_the_old_one(env):
     now = wait_rollout(c.a1, "done")
     n1 = next(n for n in now["nodes"] if n["node_name"] == "n1")
     expect(runs(c.a1) == number and "no room" in n1["detail"], "one without room says so", n1)
-
+    expect(c.n1.is_ready() and runs(c.n1) == number_of(env.rap), "and goes on with what it has")
+    os.unlink(os.path.join(c.n1.dir, "filled"))
+    subprocess.run(["mount", "-o", "remount,size=96m", c.n1.dir], check=True)
+    wait_until(lambda: runs(c.n1) == number, "it to follow when there is room", 60)
 
 
 def program_of(node):
@@ -198,6 +240,15 @@ def program_of(node):
     pid = node.process.pid
     with open(f"/proc/{pid}/task/{pid}/children", encoding="ascii") as f:
         return int(f.read().split()[0])
+
+
+def tries(node):
+    """The process of a release that it runs, if there is one."""
+    with contextlib.suppress(OSError, IndexError):
+        pid = program_of(node)
+        with open(f"/proc/{pid}/cmdline", "rb") as f:
+            return os.readlink(f"/proc/{pid}/exe").startswith(node.dir) and b"--version" not in f.read() and pid
+    return None
 
 
 def is_back(c, old):
@@ -326,14 +377,12 @@ def test_release_the_console_shows_a_new_manifest_on_its_way_and_stops_it(env):
 
 
 def test_release_nodes_that_keep_files_pass_on_what_was_approved(env):
-    """A site with a slow line has one: it has the files when the authorities have lost theirs, and fetches anew what it lost."""
+    """A site with a slow line has one: it has the files when the authorities have lost theirs, and fetches anew what it lost.
+    A file that nobody has keeps it from no other."""
     c = env.cluster(authorities=1, nodes=2, run_args=QUICK)
     signers = Signers(env, c, count=1, need=1)
     c.a1.ok("role", "assign", "n1", "update-cache")
-
-    def kept(node):
-        folder = os.path.join(node.dir, "update", "files")
-        return [os.path.join(folder, f) for f in (os.listdir(folder) if os.path.isdir(folder) else []) if not f.endswith(".part")]
+    c.a1.ok("release", "add", signers.sign(bad(env, "crash", 2), "later"))
     good, number = patched(env, "good", 1)
     signers.release(good, "next")
     for path in wait_until(lambda: kept(c.n1), "n1 to keep it"):
@@ -402,15 +451,135 @@ def test_release_that_is_blocked_while_a_node_tries_it_is_given_back(env):
     good, _ = patched(env, "good", 1)
     Signers(env, c, count=1, need=1).release(good, "next")
     c.a1.ok("rollout", "start", "next", "--canary", "n1", "--window", "2m")
-
-    def tries():
-        with contextlib.suppress(OSError, IndexError):
-            pid = program_of(c.n1)
-            return os.readlink(f"/proc/{pid}/exe").startswith(c.n1.dir) and pid
-        return None
-    pid = wait_until(tries, "n1 to try it", 60)
+    pid = wait_until(lambda: tries(c.n1), "n1 to try it", 60)
     os.kill(pid, signal.SIGSTOP)
     c.a1.ok("release", "block", "next", "--yes")
     os.kill(pid, signal.SIGCONT)
     wait_until(lambda: c.n1.is_ready() and runs(c.n1) == number_of(env.rap), "n1 to be back", 60)
     expect("this release is well" not in c.n1.log(), "it was never its own", c.n1.log())
+
+
+def test_release_that_nobody_could_fetch_still_goes_to_one_node_first(env):
+    """It was added without its program, and one node after the other was told of it in vain."""
+    c = env.cluster(authorities=1, nodes=2, run_args=QUICK)
+    program = bad(env, "hang ", 1)
+    signed = Signers(env, c, count=1, need=1).sign(program, "next")
+    c.a1.ok("release", "add", signed)
+    c.a1.ok("rollout", "start", "next", "--window", "5s")
+    wait_until(lambda: "nobody has this file" in (row_of(c.a1, "n2")["detail"] or ""), "both to wait for it")
+    c.a1.refused(CONFLICT, "exists", "release", "add", signed, program)
+    wait_rollout(c.a1, "halted", BACK)
+    tried = [name for name, n in c.nodes.items() if "trying a release" in n.log()]
+    expect(len(tried) == 1, "nobody else got it", tried)
+
+
+def test_release_rollouts_say_whom_they_wait_for(env):
+    c = env.cluster(authorities=3, nodes=1, run_args=QUICK)
+    c.a1.ok("release", "add", Signers(env, c, count=1, need=1).sign(bad(env, "crash", 1), "next"))
+    via = c.wait_leader()
+    off = c.others(via)[0]
+    off.stop()
+    via.ok("rollout", "start", "next", "--canary", "n1", "--window", "5s")
+    wait_until(lambda: "; others wait" in (row_of(via, "n1")["detail"] or ""), "the canary to be named")
+    wait_until(lambda: "other authorities wait" in (row_of(via, off.name)["detail"] or ""), "the authority to be named")
+
+
+def test_release_that_failed_cuts_no_way_to_the_next_nor_to_itself(env):
+    """The first does not start on this host. The second is good, and the host stands still while it tries it."""
+    c = env.cluster(authorities=1, nodes=1, run_args=QUICK)
+    signers = Signers(env, c, count=1, need=1)
+    signers.release(bad(env, "never", 1), "broken")
+    c.a1.ok("rollout", "start", "broken", "--canary", "n1")
+    wait_rollout(c.a1, "halted", BACK)
+    expect("does not start" in row_of(c.a1, "n1")["detail"] and "trying a release" not in c.n1.log(), "it never ran", rollout(c.a1))
+    good, number = patched(env, "good", 2)
+    signers.release(good, "next")
+    c.a1.ok("rollout", "start", "next", "--canary", "n1", "--window", "5s")
+    os.kill(wait_until(lambda: tries(c.n1), "n1 to try the repaired one"), signal.SIGSTOP)
+    wait_rollout(c.a1, "halted", BACK)
+    c.a1.ok("rollout", "start", "next", "--canary", "n1")
+    wait_until(lambda: row_of(c.a1, "n1")["state"] == "done" and runs(c.n1) == number, "n1 to have another turn")
+
+
+def test_release_that_is_damaged_where_it_is_kept_comes_from_elsewhere(env):
+    c = env.cluster(authorities=1, nodes=2, run_args=QUICK)
+    c.a1.ok("role", "assign", "n1", "update-cache")
+    good, number = patched(env, "good", 1)
+    Signers(env, c, count=1, need=1).release(good, "next")
+    path, = wait_until(lambda: kept(c.n1), "n1 to keep it")
+    with open(path, "r+b") as f:
+        f.write(b"damaged")
+    c.a1.ok("rollout", "start", "next", "--canary", "n2", "--watch", "1h")
+    wait_until(lambda: runs(c.n2) == number, "n2 to have it")
+
+    def whole():
+        with contextlib.suppress(FileNotFoundError), open(path, "rb") as f:
+            return f.read(4) == b"\x7fELF"
+        return False
+    wait_until(whole, "n1 to fetch it anew")
+
+
+def test_release_from_a_laptop_outlives_a_change_of_its_keys(env):
+    api = f"127.0.0.1:{free_port()}"
+    c = env.cluster(authorities=1, nodes=0, run_args=(*QUICK, "--api", api))
+    laptop = Laptop(env).log_in(c.a1, api, "ops", "--role", "platform_admin")
+    good, number = patched(env, "good", 1)
+    laptop.ok("release", "add", Signers(env, c, count=1, need=1).sign(good, "next"), good)
+    laptop.ok("rollout", "start", "next", *SOON)
+    wait_rollout(c.a1, "done", 60)
+    others = Signers(env, c, count=2, need=1)
+    wait_until(lambda: "have signed it" in (row_of(c.a1, "a1")["detail"] or ""), "it to say that nobody vouches for what it runs")
+    laptop.ok("release", "add", others.sign(good, "next"))
+    wait_until(lambda: row_of(c.a1, "a1")["state"] == "done" and runs(c.a1) == number, "the release to count again")
+
+
+def test_release_changes_no_form_until_all_have_it_and_does_before_the_next(env):
+    """Nobody restarts the node between two rollouts."""
+    c = env.cluster(authorities=1, nodes=1, run_args=QUICK)
+    signers = Signers(env, c, count=1, need=1)
+    signers.release(patched(env, "one", 1)[0], "one")
+    c.a1.ok("rollout", "start", "one", "--canary", "n1", *SOON)
+    wait_until(lambda: row_of(c.a1, "n1")["state"] == "done", "the canary to be well", 60)
+    c.a1.ok("rollout", "pause")
+    c.n1.stop()
+    new = form_of(c.n1, "node.db")
+    with contextlib.closing(sqlite3.connect(file_of(c.n1, "node.db"))) as db:
+        db.executescript("DROP TABLE desktop_certificates; PRAGMA user_version = 4")  # as the version before left it
+    c.n1.start()
+    expect(not os.path.exists(file_of(c.n1, "node.db") + ".before"), "the version before may still be back")
+    c.a1.ok("rollout", "resume")
+    wait_rollout(c.a1, "done")
+    wait_until(lambda: "this release stays" in c.n1.log(), "n1 to hear of it")
+    program, number = patched(env, "two", 2)
+    signers.release(program, "two")
+    c.a1.ok("rollout", "start", "two", "--canary", "n1", "--watch", "1h")
+    wait_until(lambda: runs(c.n1) == number, "n1 to try the next", 60)
+    c.n1.stop()
+    expect(form_of(c.n1, "node.db") == new and form_of(c.n1, "node.db.before") == 4, "it finds the new form, and a copy of the old one")
+
+
+def test_release_a_node_that_is_killed_at_a_disk_step_has_the_old_or_the_new_one(env):
+    """With --long before each sync of an update, and of its promotion. What a disk loses besides is agent_update_test's."""
+    c = env.cluster(authorities=1, nodes=1, run_args=QUICK)
+    signers = Signers(env, c, count=1, need=1)
+    disk = FailingDisk(env, c.n1)
+    steps = [(False, nth) for nth in range(1, 9)] + [(True, 1), (True, 2)]
+    for i, (on_trial, nth) in enumerate(steps if env.long else steps[7:8], 1):
+        old, (program, new) = runs(c.n1), patched(env, f"r{i}", i)
+        signers.release(program, f"r{i}")
+        if not on_trial:
+            disk.fail(f"sync KILL /update {nth}")
+        seen = len(c.n1.log())
+        c.a1.ok("rollout", "start", f"r{i}", "--canary", "n1", "--watch", "1h")
+        if on_trial:
+            wait_until(lambda: "state=health_checking" in c.n1.log()[seen:], "its trial")  # pylint: disable=cell-var-from-loop
+            disk.fail(f"sync KILL /update {nth}")
+        pid = tries(c.n1) or c.n1.process.pid
+        wait_until(lambda p=pid: c.n1.process.poll() is not None or not os.path.exists(f"/proc/{p}"), "it to be killed", every=0.01)
+        c.n1.kill9()
+        disk.recover()
+        wait_until(lambda: not c.n1.is_ready(), "what it started to end with it")
+        c.n1.start(wait=False)
+        first = wait_until(lambda: c.n1.is_ready() and runs(c.n1), "it to serve")
+        expect(first in (old, new), "it is one of the two", first)
+        wait_until(lambda n=new: row_of(c.a1, "n1")["state"] == "done" and runs(c.n1) == n, "it to go on by itself")

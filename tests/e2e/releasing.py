@@ -31,6 +31,18 @@ def patched(env, name, by, *changes):
     return path, number
 
 
+def packed(program):
+    """A Debian package that has it as /usr/bin/rap."""
+    root = program + ".root"
+    os.makedirs(os.path.join(root, "usr/bin"))
+    os.makedirs(os.path.join(root, "DEBIAN"))
+    os.link(program, os.path.join(root, "usr/bin/rap"))
+    with open(os.path.join(root, "DEBIAN/control"), "w", encoding="ascii") as f:
+        f.write("Package: rap\nVersion: 1\nArchitecture: all\nMaintainer: none\nDescription: none\n")
+    subprocess.run(["dpkg-deb", "--nocheck", "-Znone", "--build", root, program + ".deb"], check=True, capture_output=True)
+    return program + ".deb"
+
+
 class Signers:
     """Who signs releases: keys in files, named by the owner."""
 
@@ -56,7 +68,7 @@ class Signers:
 
 
 def bad(env, mode, by):
-    """A program that crashes, hangs or fills the disk when it is to be a node."""
+    """A program that crashes, hangs or fills the disk when it is to be a node, or that never starts."""
     class Of:
         rap, folder = os.path.join(os.path.dirname(env.rap), "tests", "e2e", "badrelease"), env.folder
     changes = [] if mode == "crash" else [(b"badrelease: mode=crash", b"badrelease: mode=" + mode.encode())]
