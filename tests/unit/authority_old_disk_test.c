@@ -229,6 +229,29 @@ static void test_restart_without_a_loss_is_none(void **state)
     fx_teardown(&f);
 }
 
+/* Who has just started knows no start of the others, and cannot tell which of two is the later one. */
+static void test_straggler_does_not_silence_the_start_that_lives(void **state)
+{
+    (void)state;
+    struct fixture f;
+    fx_setup(&f);
+    now_ms = 1000;
+    f.env.mono_ms = later;
+    assert_int_equal(raft_configuration_add(&f.raft.configuration, PEER, "peer", RAFT_VOTER), 0);
+    const struct raft_digest over = {.boot = 11, .boot_term = 5, .boot_index = 9};
+    const struct raft_digest lives = {.boot = 12, .boot_term = 4, .boot_index = 9};
+    assert_int_equal(keep_talking(&f, &lives, 1, 1), 1);
+    assert_int_equal(keep_talking(&f, &over, 1, 1), 1);
+    assert_int_equal(keep_talking(&f, &lives, 20, 2400), 0);
+    assert_true(keep_talking(&f, &lives, 4, 800) > 0);
+    assert_int_equal(keep_talking(&f, &over, 1, 1), 0);
+    assert_int_equal(keep_talking(&f, &lives, 1, 1), 1);
+    assert_false(is_accused(&f));
+    raft_configuration_close(&f.raft.configuration);
+    raft_configuration_init(&f.raft.configuration);
+    fx_teardown(&f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -238,6 +261,7 @@ int main(void)
         cmocka_unit_test(
             test_last_acknowledged_entry_is_missed_before_the_member_speaks_of_it_again),
         cmocka_unit_test(test_restart_without_a_loss_is_none),
+        cmocka_unit_test(test_straggler_does_not_silence_the_start_that_lives),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

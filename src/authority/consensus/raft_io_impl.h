@@ -1,5 +1,5 @@
-/* Shared by raft_io.c (towards the disk), raft_io_send.c (towards the network) and raft_io_recv.c (what may
- * reach libraft). */
+/* Shared by raft_io.c (towards the disk), raft_io_send.c (towards the network), raft_io_recv.c (what may
+ * reach libraft) and raft_io_peer.c (what is known of each member). */
 #ifndef RAP_AUTHORITY_RAFT_IO_IMPL_H
 #define RAP_AUTHORITY_RAFT_IO_IMPL_H
 
@@ -11,11 +11,12 @@ struct raft_io_peer {
     uint64_t heard_ms, answered_ms;
     /* Of its start that we last heard from; 0 none yet. */
     uint64_t boot, boot_before;
+    uint64_t term_before, acked_before; /* how far the start before had come */
     bool old_disk; /* that start shows less than the starts before acknowledged: */
     struct raft_old_disk why;
     /* Of a member without a vote: the term in which we led and counted more entries than this start of it holds. */
     uint64_t lost_term;
-    /* A start that shows less, heard since suspect_ms and not refuted by `boot` in between. */
+    /* A start that is not believed, heard since suspect_ms and not refuted by `boot` in between. */
     uint64_t suspect, suspect_ms;
     unsigned suspect_count;
     uint64_t term;      /* the highest it acted in */
@@ -95,6 +96,11 @@ static inline struct raft_io_impl *raft_io_impl_of(const struct raft_io *io)
 struct raft_io_peer *raft_io_peer_of(struct raft_io_impl *im, raft_id from);
 /* The same to read; an empty one for a member without a slot. */
 const struct raft_io_peer *raft_io_known(const struct raft_io *io, raft_id id);
+/* Whether to drop a message with this digest: its sender has less than it acknowledged, or that start of it is over. */
+bool raft_io_shows_old_disk(struct raft_io_impl *im, struct raft_io_peer *p,
+                            const struct raft_digest *d);
+/* A message of this member reached libraft. */
+void raft_io_note_word(struct raft_io_impl *im, struct raft_io_peer *p, uint64_t term, bool answer);
 /* Entries [first, first + n) of a message as one of their own, with memory of their own. */
 struct raft_message raft_io_part_of(const struct raft_message *m, unsigned first, unsigned n);
 /* --- raft_io_refuse.c --- */

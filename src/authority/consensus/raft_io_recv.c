@@ -6,180 +6,8 @@
 
 #include "base/log.h"
 
-struct raft_io_peer *raft_io_peer_of(struct raft_io_impl *im, raft_id from)
-{
-    size_t i = 0;
-    while (i < ARRAY_SIZE(im->peers) && im->peers[i].id != from && im->peers[i].id != 0) {
-        i++;
-    }
-    if (i == ARRAY_SIZE(im->peers)) {
-        i = im->next_peer++ % ARRAY_SIZE(im->peers);
-    }
-    if (im->peers[i].id != from) {
-        im->peers[i] = (struct raft_io_peer){.id = from};
-    }
-    return &im->peers[i];
-}
-
 /* What `receive` says besides 0 and errors: nothing was made of the message, and its sender counts as silent. */
 enum { DROPPED = 1, KEPT };
-
-/* --- is it the member it was? --- */
-
-bool raft_io_votes(const struct raft_configuration *c, raft_id id)
-{
-    for (unsigned i = 0; i < c->n; i++) {
-        if (c->servers[i].id == id) {
-            return c->servers[i].role == RAFT_VOTER;
-        }
-    }
-    return false;
-}
-
-/* Term and entries are on disk before a member acts on them, so what it starts with is never below
- * what it acted on before, unless its disk went back. Such a member has forgotten a vote or an entry
- * that was counted: its word may elect a second leader, or one that lacks what was acknowledged. */
-/* Messages of a process that has ended may still be on their way: one that shows less is dropped at
- * once, but convicts only who keeps talking, with nobody newer talking in between. */
-#define SUSPECT_MS 2500
-#define SUSPECT_MESSAGES 8
-
-/* Of the leader's own term nothing is taken back while it leads, so what counts is all it has counted, committed or
- * not, and not only what was committed when the member last spoke. */
-static uint64_t acked_by(const struct raft_io_impl *im, const struct raft_io_peer *p)
-{
-    struct raft *r = im->io->data;
-    raft_index match = 0;
-    return r->state == RAFT_LEADER && raft_match_index(r, p->id, &match) == 0 && match > p->acked
-               ? match
-               : p->acked;
-}
-
-static void convict(const struct raft_io_impl *im, struct raft_io_peer *p,
-                    const struct raft_digest *d)
-{
-    p->boot_before = p->boot;
-    p->boot = d->boot;
-    p->old_disk = true;
-    p->suspect = 0;
-    p->why = (struct raft_old_disk){.acked_term = p->term,
-                                    .shown_term = d->boot_term,
-                                    .acked_index = acked_by(im, p),
-                                    .shown_index = d->boot_index};
-}
-
-static void suspect(struct raft_io_impl *im, struct raft_io_peer *p, const struct raft_digest *d)
-{
-    uint64_t now = im->env->mono_ms(im->env->data);
-    if (p->suspect != d->boot) {
-        p->suspect = d->boot;
-        p->suspect_ms = now;
-        p->suspect_count = 0;
-    }
-    if (++p->suspect_count >= SUSPECT_MESSAGES && now - p->suspect_ms >= SUSPECT_MS) {
-        convict(im, p, d);
-    }
-}
-
-/* What it acknowledged or voted before does not count any more, and it begins anew with what it has. */
-static void forget(struct raft_io_peer *p)
-{
-    p->old_disk = false;
-    p->suspect = 0;
-    p->term = 0;
-    p->acked = 0;
-}
-
-static bool is_member(const struct raft_configuration *c, raft_id id)
-{
-    unsigned i = 0;
-    while (i < c->n && c->servers[i].id != id) {
-        i++;
-    }
-    return i < c->n;
-}
-
-void raft_io_forget_non_voters(struct raft_io_impl *im)
-{
-    const struct raft *r = im->io->data;
-    for (size_t i = 0; i < ARRAY_SIZE(im->peers); i++) {
-        struct raft_io_peer *p = &im->peers[i];
-        if (!raft_io_votes(&r->configuration, p->id)) {
-            forget(p);
-        }
-        if (!is_member(&r->configuration, p->id)) {
-            p->lost_term = 0;
-        }
-    }
-}
-
-void raft_io_forget_what_was_acked(struct raft_io_impl *im)
-{
-    for (size_t i = 0; i < ARRAY_SIZE(im->peers); i++) {
-        forget(&im->peers[i]);
-    }
-}
-
-bool raft_io_has_old_disk(const struct raft_io *io, raft_id id, struct raft_old_disk *ret)
-{
-    const struct raft_io_impl *im = raft_io_impl_of(io);
-    for (size_t i = 0; i < ARRAY_SIZE(im->peers); i++) {
-        if (im->peers[i].id == id && im->peers[i].old_disk) {
-            *ret = im->peers[i].why;
-            return true;
-        }
-    }
-    return false;
-}
-
-bool raft_io_lost_tail(const struct raft_io *io, raft_id id)
-{
-    const struct raft_io_impl *im = raft_io_impl_of(io);
-    const struct raft *r = io->data;
-    for (size_t i = 0; i < ARRAY_SIZE(im->peers); i++) {
-        if (im->peers[i].id == id && r->state == RAFT_LEADER) {
-            return im->peers[i].lost_term == r->current_term;
-        }
-    }
-    return false;
-}
-
-/* Whether to drop the message. */
-static bool shows_old_disk(struct raft_io_impl *im, struct raft_io_peer *p,
-                           const struct raft_digest *d)
-{
-    const struct raft *r = im->io->data;
-    bool voter = raft_io_votes(&r->configuration, p->id);
-    if (p->old_disk && !voter) {
-        forget(p); /* taken out of the vote, as whoever leads has to see to */
-    }
-    if (d->boot == 0) {
-        return false;
-    }
-    if (d->boot == p->boot) {
-        p->suspect = 0;
-        return p->old_disk;
-    }
-    if (d->boot == p->boot_before) {
-        return true; /* a straggler of the start before: out of date, and it proves nothing */
-    }
-    bool less = d->boot_term < p->term || d->boot_index < acked_by(im, p);
-    if (voter && p->boot != 0 && less) {
-        suspect(im, p, d);
-        return true;
-    }
-    p->boot_before = p->boot;
-    p->boot = d->boot;
-    p->old_disk = false;
-    p->suspect = 0;
-    p->lost_term = 0;
-    if (!voter) {
-        bool lost = r->state == RAFT_LEADER && d->boot_index < acked_by(im, p);
-        p->lost_term = lost ? r->current_term : 0;
-        forget(p);
-    }
-    return false;
-}
 
 static uint64_t term_of(const struct raft_message *m)
 {
@@ -208,44 +36,6 @@ static uint64_t named_term(const struct raft_message *m)
         return m->request_vote.term;
     }
     return m->type == RAFT_REQUEST_VOTE_RESULT ? m->request_vote_result.term : term_of(m);
-}
-
-static void note_word(struct raft_io_impl *im, struct raft_io_peer *p, uint64_t term, bool answer)
-{
-    struct raft *r = im->io->data;
-    raft_index match = 0;
-    p->heard_ms = im->env->mono_ms(im->env->data);
-    p->answered_ms = answer ? p->heard_ms : p->answered_ms;
-    if (term > p->term) {
-        p->term = term;
-    }
-    /* Not what it says it stores: what the leader has seen to be equal, as far as it is committed. */
-    if (r->state == RAFT_LEADER && raft_match_index(r, p->id, &match) == 0) {
-        match = match < r->commit_index ? match : r->commit_index;
-        p->acked = match > p->acked ? match : p->acked;
-    }
-}
-
-const struct raft_io_peer *raft_io_known(const struct raft_io *io, raft_id id)
-{
-    static const struct raft_io_peer nobody;
-    const struct raft_io_impl *im = raft_io_impl_of(io);
-    for (size_t i = 0; i < ARRAY_SIZE(im->peers); i++) {
-        if (im->peers[i].id == id) {
-            return &im->peers[i];
-        }
-    }
-    return &nobody;
-}
-
-uint64_t raft_io_heard_ms(const struct raft_io *io, raft_id from)
-{
-    return raft_io_known(io, from)->heard_ms;
-}
-
-uint64_t raft_io_answered_ms(const struct raft_io *io, raft_id from)
-{
-    return raft_io_known(io, from)->answered_ms;
 }
 
 /* Takes over what the message holds. */
@@ -423,6 +213,12 @@ static bool is_deaf_to(const struct raft_io_impl *im, raft_id id)
            (im->deaf_to == id && im->env->mono_ms(im->env->data) < im->deaf_until_ms);
 }
 
+static bool is_storing_an_image(const struct raft_io_impl *im)
+{
+    const struct raft *r = im->io->data;
+    return im->taking || im->installing || r->snapshot.installing;
+}
+
 static int receive_install_snapshot(struct raft_io_impl *im, struct raft_message *m)
 {
     const struct raft *r = im->io->data;
@@ -437,7 +233,7 @@ static int receive_install_snapshot(struct raft_io_impl *im, struct raft_message
     }
     /* libraft crashes when one comes while our own is stored, and leaks one that comes
      * while another is. The leader sends it again. */
-    if (im->taking || im->installing || r->snapshot.installing) {
+    if (is_storing_an_image(im)) {
         raft_msg_release(m);
         return 0;
     }
@@ -630,7 +426,7 @@ static int receive_bytes(struct raft_io *io, raft_id from, struct blob bytes, bo
     struct raft_io_peer *peer = raft_io_peer_of(im, from);
     if ((!digest.only_says && raft_io_leaps_too_far(im, named_term(&m)) &&
          !PLANTED("any_term_followed")) ||
-        shows_old_disk(im, peer, &digest)) {
+        raft_io_shows_old_disk(im, peer, &digest)) {
         raft_msg_release(&m);
         return 0;
     }
@@ -661,21 +457,22 @@ static int receive_bytes(struct raft_io *io, raft_id from, struct blob bytes, bo
     if (rc == DROPPED || rc == KEPT) {
         raft_msg_release(&m);
     } else {
-        note_word(im, peer, term, answer);
+        raft_io_note_word(im, peer, term, answer);
     }
     if (im->digest_ops != NULL && !im->failed && !im->closing) {
         im->digest_ops->in(im->digest_data, from, &digest);
     }
-    return 0;
+    return rc == KEPT ? KEPT : 0;
 }
 
 void raft_io_image_again(struct raft_io *io)
 {
     struct raft_io_impl *im = raft_io_impl_of(io);
-    if (im->kept.len > 0) {
-        (void)receive_bytes(io, im->kept_from, buf_blob(&im->kept), true);
+    if (im->kept.len > 0 && is_storing_an_image(im)) {
+        return;
     }
-    if (im->kept.len == 0) {
+    /* One that is dropped, as from a start of its sender that is over, must go: that member is not heard beside it. */
+    if (im->kept.len == 0 || receive_bytes(io, im->kept_from, buf_blob(&im->kept), true) != KEPT) {
         buf_fini(&im->kept);
     }
 }
@@ -690,10 +487,12 @@ void raft_io_be_deaf(struct raft_io *io, raft_id to, uint64_t until_ms)
 
 int raft_io_receive(struct raft_io *io, raft_id from, struct blob bytes)
 {
-    return receive_bytes(io, from, bytes, false);
+    int rc = receive_bytes(io, from, bytes, false);
+    return rc < 0 ? rc : 0;
 }
 
 int raft_io_receive_unpacked(struct raft_io *io, raft_id from, struct blob bytes)
 {
-    return receive_bytes(io, from, bytes, true);
+    int rc = receive_bytes(io, from, bytes, true);
+    return rc < 0 ? rc : 0;
 }
