@@ -1,6 +1,7 @@
 /** A real OpenID provider for tests, on loopback: its key is new with each start and each SIGUSR1, its people are in a file that is read at each
- * sign-in. Their password is anything. argument: {port, people: FILE, kind: "native" or "web", redirects: [..], tls: {key: FILE, cert: FILE} or null} */
-import { readFileSync } from "node:fs";
+ * sign-in. Their password is anything. argument: {port, people: FILE, kind: "native" or "web", redirects: [..], tls: {key: FILE, cert: FILE} or null,
+ * kid: what all its keys are called, or null}. While there is a file FILE.trouble, {below, status, error}, it answers so. */
+import { existsSync, readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { createServer as createTlsServer } from "node:https";
 import { Provider, interactionPolicy } from "oidc-provider";
@@ -11,7 +12,7 @@ const issuer = `${given.tls ? "https" : "http"}://127.0.0.1:${given.port}`;
 const keys = []; // the newest first, which signs
 async function addKey() {
   const { privateKey } = await generateKeyPair(given.alg, { extractable: true });
-  keys.unshift({ ...(await exportJWK(privateKey)), kid: `k${Date.now()}`, use: "sig", alg: given.alg });
+  keys.unshift({ ...(await exportJWK(privateKey)), kid: given.kid ?? `k${Date.now()}`, use: "sig", alg: given.alg });
 }
 const policy = interactionPolicy.base(); // people of the company are not asked whether the company may know them
 policy.get("consent").checks.clear();
@@ -49,7 +50,13 @@ process.on("SIGUSR1", async () => {
   answer = begin().callback();
   console.log("another key");
 });
-const listen = (request, response) => answer(request, response);
+function listen(request, response) {
+  const trouble = existsSync(`${given.people}.trouble`) ? JSON.parse(readFileSync(`${given.people}.trouble`, "utf8")) : null;
+  if (trouble === null || !request.url.startsWith(trouble.below)) {
+    return answer(request, response);
+  }
+  return response.writeHead(trouble.status, { "Content-Type": "application/json" }).end(JSON.stringify({ error: trouble.error }));
+}
 const server = given.tls
   ? createTlsServer({ key: readFileSync(given.tls.key), cert: readFileSync(given.tls.cert) }, listen)
   : createServer(listen);

@@ -139,8 +139,9 @@ void authority_idps(struct authority *a, struct mp_writer *w, struct mp_doc *d);
  * its token. idp "": it asks to have its time prolonged, and gets the name of the one that vouched for it. */
 int authority_idp_asked(struct authority *a, struct blob person, char idp[NAME_MAX_BYTES + 1],
                         struct mp_writer *w, struct mp_doc *d, struct errmsg *em);
-/* The token came. 0: cb exactly once, never inside this call, with the device. -ERR_BUSY: try it again in a moment, for
- * authorities look at the provider's new key; other errors are for good. */
+/* Whether a token that came from a provider is signed with a key that does not count yet. Authorities then look at that provider. */
+bool authority_idp_key_is_new(struct authority *a, struct blob token);
+/* The token came. 0: cb exactly once, never inside this call, with the device. -ERR_BUSY: its key does not count yet. */
 int authority_vouch(struct authority *a, const struct authority_call *call, struct blob token,
                     struct errmsg *em);
 /* The provider does not know the code that this person brought. */

@@ -3,7 +3,7 @@
  * provider says but three texts.
  *
  *   every 2 s: authority_idp_due ──> process ──> authority_idp_seen
- *   login.provider ──> process ──> authority_vouch ── a new key: every second again, until authorities have seen it */
+ *   login.provider ──> process ──> authority_vouch ── a new key: with each tick again, until authorities have seen it */
 #include "node/node_impl.h"
 
 #include "admin/json.h"
@@ -40,7 +40,26 @@ struct idps {
     bool looking, closing;
 };
 
-static void answer_error(struct admin_call *c, int rc, const char *detail)
+/* refresh: the provider may take the one before no more, so a device that renews gets this one whatever the cluster says. */
+static void answer(struct admin_call *c, int rc, struct blob doc, struct buf *refresh)
+{
+    struct buf whole;
+    struct mp_writer w;
+    struct mp_doc d;
+    buf_init(&whole, ANSWER_MAX);
+    if (refresh->len > 0 && (rc == 0 || strcmp(c->method, "login.renew") == 0)) {
+        mp_writer_init(&w, &whole);
+        mp_doc_begin(&w, &d);
+        mp_doc_copy(&w, &d, doc);
+        mp_doc_str(&w, &d, "refresh", buf_cstr(refresh));
+        mp_doc_end(&w, &d);
+        doc = buf_blob(&whole);
+    }
+    admin_answer(c, rc, doc);
+    buf_wipe(&whole);
+}
+
+static void answer_error(struct question *q, int rc, const char *detail)
 {
     struct buf doc;
     struct mp_writer w;
@@ -50,7 +69,7 @@ static void answer_error(struct admin_call *c, int rc, const char *detail)
     mp_doc_begin(&w, &d);
     mp_doc_str(&w, &d, "detail", detail[0] == '\0' ? err_text(rc) : detail);
     mp_doc_end(&w, &d);
-    admin_answer(c, rc, buf_blob(&doc));
+    answer(q->call, rc, buf_blob(&doc), &q->refresh);
     buf_fini(&doc);
 }
 
@@ -76,25 +95,27 @@ struct vouching {
 static void on_vouched(void *data, int rc, struct blob doc)
 {
     struct vouching *v = data;
-    struct buf whole;
-    struct mp_writer w;
-    struct mp_doc d;
-    buf_init(&whole, ANSWER_MAX);
-    if (rc == 0 && v->refresh.len > 0) {
-        mp_writer_init(&w, &whole);
-        mp_doc_begin(&w, &d);
-        mp_doc_copy(&w, &d, doc);
-        mp_doc_str(&w, &d, "refresh", buf_cstr(&v->refresh));
-        mp_doc_end(&w, &d);
-        doc = buf_blob(&whole);
-    }
-    admin_answer(v->call, rc, doc);
-    buf_wipe(&whole);
+    answer(v->call, rc, doc, &v->refresh);
     buf_wipe(&v->refresh);
     free(v);
 }
 
-static void try_token(struct question *q)
+/* It confirms something, and nobody signs in by it: the device that asked shows it itself. */
+static void answer_token(struct question *q)
+{
+    struct buf doc;
+    struct mp_writer w;
+    struct mp_doc d;
+    buf_init(&doc, ANSWER_MAX);
+    mp_writer_init(&w, &doc);
+    mp_doc_begin(&w, &d);
+    mp_doc_str(&w, &d, "id_token", buf_cstr(&q->token));
+    mp_doc_end(&w, &d);
+    admin_answer(q->call, 0, buf_blob(&doc));
+    buf_wipe(&doc);
+}
+
+static void vouch(struct question *q)
 {
     struct node *n = q->s->n;
     struct errmsg em = ERRMSG_INIT;
@@ -113,13 +134,22 @@ static void try_token(struct question *q)
     if (rc != 0) {
         buf_wipe(&v->refresh);
         free(v);
+        /* The code is used up, so there is no use in asking again. */
+        answer_error(q, rc == -ERR_BUSY ? -ERR_CONFLICT : rc, em.text);
     }
-    if (rc == -ERR_BUSY && clock_mono_ms() < q->until_ms) {
+}
+
+static void try_token(struct question *q)
+{
+    struct node *n = q->s->n;
+    if (!q->s->closing && n->authority != NULL && clock_mono_ms() < q->until_ms &&
+        authority_idp_key_is_new(n->authority, buf_blob(&q->token))) {
         return; /* tried again with the next tick */
     }
-    if (rc != 0) {
-        answer_error(q->call, rc == -ERR_BUSY ? -ERR_CONFLICT : rc,
-                     em.text); /* the code is used up, so there is no use in asking again */
+    if (strcmp(q->call->method, "login.token") == 0) {
+        answer_token(q);
+    } else {
+        vouch(q);
     }
     forget(q);
 }
@@ -132,21 +162,6 @@ static void take_text(struct blob doc, const char *key, struct buf *out)
     mp_reader_init(&r, mp_find(doc, key));
     const struct blob text = mp_peek(&r) == MP_STR ? mp_get_str(&r, ID_TOKEN_MAX) : blob_of("", 0);
     buf_add(out, text.data, text.len);
-}
-
-/* It confirms something, and nobody signs in by it: the device that asked shows it itself. */
-static void answer_token(struct question *q)
-{
-    struct buf doc;
-    struct mp_writer w;
-    struct mp_doc d;
-    buf_init(&doc, ANSWER_MAX);
-    mp_writer_init(&w, &doc);
-    mp_doc_begin(&w, &d);
-    mp_doc_str(&w, &d, "id_token", buf_cstr(&q->token));
-    mp_doc_end(&w, &d);
-    admin_answer(q->call, 0, buf_blob(&doc));
-    buf_wipe(&doc);
 }
 
 static void ended(struct question *q)
@@ -165,9 +180,8 @@ static void ended(struct question *q)
             if (n->authority != NULL && mp_find(buf_blob(&doc), "code_wrong").len > 0) {
                 authority_idp_guessed(n->authority, q->call->person);
             }
-            answer_error(q->call,
-                         mp_find(buf_blob(&doc), "later").len > 0 ? -ERR_NO_SERVICE : -ERR_DENIED,
-                         text);
+            const bool later = rc != 0 || mp_find(buf_blob(&doc), "later").len > 0;
+            answer_error(q, later ? -ERR_NO_SERVICE : -ERR_DENIED, text);
         } else if (!q->s->closing) {
             log_warn(LOG_BASE, "a provider cannot be asked what it signs with",
                      "why=\"%s\" next=\"rap idp ask\"", text);
@@ -181,12 +195,6 @@ static void ended(struct question *q)
     } else {
         take_text(buf_blob(&doc), "id_token", &q->token);
         take_text(buf_blob(&doc), "refresh", &q->refresh);
-        if (strcmp(q->call->method, "login.token") == 0) {
-            answer_token(q);
-            forget(q);
-            buf_wipe(&doc);
-            return;
-        }
         q->until_ms = clock_mono_ms() + PATIENCE_MS;
         try_token(q);
     }
@@ -310,7 +318,7 @@ static void on_timer(uv_timer_t *timer)
             try_token(q);
         }
     }
-    buf_init(&doc, 4096);
+    buf_init(&doc, ANSWER_MAX);
     mp_writer_init(&w, &doc);
     mp_doc_begin(&w, &d);
     if (!s->looking && s->n->authority != NULL &&

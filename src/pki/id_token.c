@@ -225,6 +225,11 @@ static const char *alg_of(struct blob key)
     return algs[key.len <= 44 ? ED_ALG : key.len <= 91 ? EC_ALG : RSA_ALG].alg;
 }
 
+bool id_token_is_signed(const struct id_token *t, struct blob key)
+{
+    return strcmp(t->alg, alg_of(key)) == 0 && is_signed(t, key);
+}
+
 /* The token is for one audience, which is us; or for several, and then "azp" must name us. */
 static bool is_for(const struct id_token *t, const char *client_id)
 {
@@ -259,7 +264,7 @@ int id_token_check(const struct id_token *t, struct blob key, const struct id_to
 {
     char issuer[IDP_URL_MAX + 1], nonce[128];
     const int64_t since = id_token_time(t, "iat"), until = id_token_time(t, "exp");
-    if (strcmp(t->alg, alg_of(key)) != 0 || !is_signed(t, key)) {
+    if (!id_token_is_signed(t, key)) {
         return errmsg_set(em, -ERR_BAD_SIGNATURE, "the provider did not sign this");
     }
     if (!id_token_text(t, "iss", issuer, sizeof issuer) || strcmp(issuer, w->issuer) != 0) {

@@ -40,6 +40,8 @@ struct id_token_wants {
  * -ERR_DENIED, -ERR_EXPIRED. */
 int id_token_check(const struct id_token *t, struct blob key, const struct id_token_wants *w,
                    struct errmsg *em);
+/* The first of these alone. */
+bool id_token_is_signed(const struct id_token *t, struct blob key);
 
 /* A claim that is a time, such as "iat", in ms; 0: there is none. */
 int64_t id_token_time(const struct id_token *t, const char *claim);

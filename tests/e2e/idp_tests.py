@@ -1,5 +1,7 @@
 """People of a company sign in by its own provider, a real one (oidc-provider), in a browser and for a terminal."""
 
+import contextlib
+import glob
 import html
 import http.cookiejar
 import json
@@ -31,12 +33,13 @@ class Provider:
         self.url, self.redirect, self.process = f"http{'s' if tls else ''}://127.0.0.1:{self.port}", redirect, None
         self.start(alg)
 
-    def start(self, alg="RS256"):
+    def start(self, alg="RS256", kid=None):
         """With new keys."""
         if self.process is not None:
             self.process.kill()
             self.process.wait()
-        said = {"port": self.port, "people": self.file, "redirects": [self.redirect], "alg": alg, "tls": self.tls, "kind": self.kind}
+        said = {"port": self.port, "people": self.file, "redirects": [self.redirect], "alg": alg, "tls": self.tls, "kind": self.kind,
+                "kid": kid}
         self.process = spawn(self.env, [*self.prefix, "node", os.path.join(HERE, "../../console/tests/provider.mjs"), json.dumps(said)],
                              stdout=subprocess.PIPE, text=True, env=os.environ | self.more)
         expect(self.process.stdout.readline() == "ready\n", "the provider runs: `./dev deps test` brings it")
@@ -50,6 +53,12 @@ class Provider:
         with open(self.file, "w", encoding="utf-8") as f:
             json.dump({name: {"preferred_username": name, "groups": groups} for name, groups in people.items()}, f)
 
+    @contextlib.contextmanager
+    def trouble(self, below, status, error):
+        with open(f"{self.file}.trouble", "w", encoding="utf-8") as f:
+            json.dump({"below": below, "status": status, "error": error}, f)
+        yield
+        os.unlink(f.name)
 
     def code(self, address, login):
         """What a browser brings from there, when this person signs in: the code that the page would show."""
@@ -152,6 +161,9 @@ def test_people_of_a_company_sign_in_by_its_provider(env):
     expect([u["login"] for u in items(a1.cli("user", "list"))] == ["dev1"], "not even a little")
     again = [here.sign_in(provider, "eve", words)[1] for _ in range(7)]
     expect(all("no team here is for them" in said for said in again), "whom nobody invited keeps none of their office waiting", again)
+    removed = run_rap(env.rap, "team", "remove", "dev", "dev1", "--data-dir", a1.dir)
+    expect(removed.rc == OK and "corp:developers" in removed.err and "back in" in removed.err, "who takes them out by hand is warned", removed)
+    expect(here.sign_in(provider, "dev1", words)[0] == OK and a1.ok("team", "show", "dev")["member_names"] == ["dev1"], "for so it is")
     provider.has(dev1=["staff"])
     rc, said = here.sign_in(provider, "dev1", words)
     expect(rc == OK and a1.ok("team", "show", "dev")["member_names"] == [], "who left the group left the team", rc, said)
@@ -241,6 +253,69 @@ def test_a_sign_in_lasts_as_long_as_the_company_knows_them(env):
     clock.ahead(112 * HOUR + 60)
     seen = here.rap("whoami")
     expect(seen.rc == DENIED and "rap login --provider corp" in seen.err, "and is out within twelve", seen)
+
+
+def test_a_sign_in_goes_on_as_soon_as_what_stood_in_its_way_is_gone(env):
+    """Each morning the first command finds something out of order. That is no word of the company about them."""
+    clock = Clock(env, os.path.join(env.folder, "clockskew"))
+    site, a1, provider = company(env, clock=clock)
+    here = Terminal(env, prefix=["env", *(f"{k}={v}" for k, v in clock.environment.items())])
+    expect(here.sign_in(provider, "dev1", way_in(site))[0] == OK, "they are in")
+
+    @contextlib.contextmanager
+    def no_network():
+        a1.stop()
+        yield
+        a1.start()
+    troubles = {"cannot be reached": no_network(), "answers 503": provider.trouble("/", 503, "maintenance"),
+                "slow_down": provider.trouble("/token", 429, "slow_down"), "server_error": provider.trouble("/token", 500, "server_error"),
+                "invalid_client": provider.trouble("/token", 401, "invalid_client")}
+    for day, (why, trouble) in enumerate(troubles.items(), 1):
+        clock.ahead(day * 13 * HOUR)
+        with trouble:
+            refused = here.rap("whoami")
+        seen = here.rap("whoami")
+        expect(seen.rc == OK and "db" in seen.out, "the next command works", why, seen)
+        expect(refused.rc == DENIED and why in refused.err and "try again" in refused.err, "the first one said why not", why, refused)
+
+
+def test_a_sign_in_goes_on_though_no_majority_took_the_providers_last_word(env):
+    """What a provider gives for the next time is good once, and it has given that by then."""
+    site, a1, provider = company(env, authorities=3)
+    c, here = site.cluster, Terminal(env)
+    expect(here.sign_in(provider, "dev1", way_in(site))[0] == OK, "they are in")
+    file, = glob.glob(os.path.join(here.home, ".config/rap/*.sign-in"))
+
+    def renew():
+        with open(file, "r+", encoding="utf-8") as f:
+            kept = json.load(f)
+            f.seek(0)
+            json.dump(kept | {"due_ms": 1}, f)
+            f.truncate()
+        here.rap("device", "list")
+        with open(file, encoding="utf-8") as f:
+            return kept, json.load(f)
+    for a in c.others(a1):
+        a.stop()
+    renew()
+    c.start_all()
+    before, after = renew()
+    expect(after["refresh"] != "" and after["ends_ms"] > before["ends_ms"], "it lasts longer", before["ends_ms"], after["ends_ms"])
+
+
+def test_a_providers_new_key_counts_under_an_old_name_and_for_a_decision(env):
+    clock = Clock(env, os.path.join(env.folder, "clockskew"))
+    site, a1, provider = company(env, alg="EdDSA", clock=clock)
+    here, (key,) = Terminal(env), items(a1.cli("idp", "keys", "corp"))
+    provider.start("EdDSA", kid=key["kid"])  # as one does that was installed anew
+    clock.lived(15)  # authorities look again after some seconds at the earliest
+    rc, said = here.sign_in(provider, "dev1", way_in(site))
+    expect(rc == OK, "they are in", rc, said)
+    a1.ok("user", "role", "add", "dev1", "cluster_admin")
+    provider.start("EdDSA")
+    clock.lived(30)
+    rc, said = here.sign_in(provider, "dev1", ["user", "create", "new"])
+    expect(rc == OK, "and confirm what they decide, though nobody has signed in by that key", rc, said)
 
 
 def test_a_browser_is_signed_in_for_a_long_day_and_signs_out_there_too(env):
@@ -334,6 +409,10 @@ def test_a_provider_with_a_certificate_of_the_companys_own(env):
     expect(local.rc == DENIED and "--allow-local on" in local.err, "nobody asks this host by mistake", local)
     unknown = a1.cli(*words, "--allow-local", "on")
     expect(unknown.rc != OK and "--ca FILE" in unknown.err, "nor whom no CA vouches for", unknown)
+    longest = {"name": "long", "issuer": provider.url, "client_id": "rap", "local_allowed": True, "ca": 4092 * "A"}
+    expect(a1.api("POST", "/v1/idps", longest)[0] == 201, "a chain may be as long as that")
+    wait_until(lambda: a1.process.poll() is not None or "a provider cannot be asked" in a1.log(), "the authority to try it")
+    a1.expect_running()
     a1.ok(*words, "--allow-local", "on", "--ca", ca)
     wait_until(lambda: [k["state"] for k in items(a1.cli("idp", "keys", "corp"))] == ["active"], "authorities to see its key")
     a1.ok("team", "create", "dev", "--from", "corp")

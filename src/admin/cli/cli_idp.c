@@ -555,7 +555,7 @@ static void ask(struct blob doc, struct buf *out)
         if (rc == -ERR_CODE_UNKNOWN && !renews) {
             mp_doc_bool(&w, &d, "code_wrong", true);
         }
-        if (renews && (rc == -ERR_UNREACHABLE || rc == -ERR_MALFORMED)) {
+        if (renews && rc != 0 && rc != -ERR_CODE_UNKNOWN && rc != -ERR_DENIED) {
             mp_doc_bool(&w, &d, "later", true);
         }
         mp_doc_end(&w, &d);

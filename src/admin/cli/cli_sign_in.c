@@ -414,9 +414,10 @@ int join_provider(struct cli *c)
 /* --- it lasts --- */
 
 #define RENEW_MS 20000
-#define RENEW_AGAIN_MS (10LL * 60 * 1000)
+#define WHY_MAX 384
 
-static void ask_renewal(struct cli *c, struct renewal *r)
+/* why: of a failure. */
+static void ask_renewal(struct cli *c, struct renewal *r, char why[WHY_MAX])
 {
     struct util_body body;
     struct buf doc;
@@ -428,37 +429,45 @@ static void ask_renewal(struct cli *c, struct renewal *r)
     if (rc == 0) {
         renewal_take(r, buf_blob(&doc));
     } else {
-        r->due_ms = clock_wall_ms() + RENEW_AGAIN_MS;
-        if (rc == -ERR_DENIED || rc == -ERR_NOT_LOGGED_IN || rc == -ERR_SUSPENDED) {
-            r->refresh[0] = '\0'; /* it will not become true */
+        renewal_failed(r, rc, buf_blob(&doc));
+        mp_find_str(buf_blob(&doc), "detail", why, WHY_MAX);
+        if (why[0] == '\0' || !text_is_clean(why, strlen(why))) {
+            (void)snprintf(why, WHY_MAX, "the cluster: %s", err_text(rc));
         }
     }
     buf_wipe(&doc);
 }
 
+static int say_over(struct cli *c, const struct renewal *r, const char *why)
+{
+    const bool passes = r->refresh[0] != '\0';
+    char *next = xasprintf("%srap login --provider %s --context %s", passes ? "try again, or " : "",
+                           r->provider, c->remote->at.name);
+    int rc = cli_fail(c, -ERR_NOT_LOGGED_IN, next, "your sign-in by %s is over%s%s", r->provider,
+                      why[0] != '\0' ? ", and was not prolonged: " : "", why);
+    free(next);
+    return rc;
+}
+
 int context_renew(struct cli *c)
 {
     const char *context = c->remote->at.name;
+    const int64_t began_ms = clock_wall_ms();
+    char why[WHY_MAX] = "";
     struct renewal r;
-    if (!renewal_read(context, &r) || clock_wall_ms() < r.due_ms) {
+    if (!renewal_read(context, &r) || began_ms < r.due_ms) {
         return CLI_OK;
     }
     const int lock = renewal_lock();
-    (void)renewal_read(context, &r); /* somebody else may have done it */
-    if (clock_wall_ms() >= r.due_ms && r.refresh[0] != '\0') {
-        ask_renewal(c, &r);
+    (void)renewal_read(context, &r); /* somebody else may have done it, or tried to */
+    if (began_ms >= r.due_ms && r.refresh[0] != '\0') {
+        ask_renewal(c, &r, why);
         (void)renewal_keep(context, &r, NULL);
     }
     if (lock >= 0) {
         (void)close(lock);
     }
-    const bool over = r.ends_ms <= clock_wall_ms();
-    int rc = CLI_OK;
-    if (over) {
-        char *next = xasprintf("rap login --provider %s --context %s", r.provider, context);
-        rc = cli_fail(c, -ERR_NOT_LOGGED_IN, next, "your sign-in by %s is over", r.provider);
-        free(next);
-    }
+    int rc = r.ends_ms <= clock_wall_ms() ? say_over(c, &r, why) : CLI_OK;
     pki_wipe(&r, sizeof r);
     return rc;
 }

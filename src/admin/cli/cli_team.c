@@ -7,6 +7,7 @@
 int cli_run_team_member(struct cli *c)
 {
     const struct method *m = cli_method_of(c->cmd);
+    char fed_by[NAME_MAX_BYTES + IDP_GROUP_MAX + 2];
     struct buf doc;
     int worst = CLI_OK;
     size_t count = 1 + c->more_count, done = 0;
@@ -33,6 +34,13 @@ int cli_run_team_member(struct cli *c)
     }
     if (done > 0) {
         util_done(c, buf_blob(&doc), m->done);
+    }
+    mp_find_str(buf_blob(&doc), "fed_by", fed_by, sizeof fed_by);
+    if (fed_by[0] != '\0' && m == METHOD(team, remove) && !c->json) {
+        cli_note(c,
+                 "who is in %s is back in the team within hours: take them out there, too, or `rap "
+                 "user disable NAME`",
+                 fed_by);
     }
     buf_fini(&doc);
     return worst;

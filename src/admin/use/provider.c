@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #define LIMIT_MS 15000L
+#define HTTP_FORBIDDEN 403 /* the last status by which providers refuse somebody */
 #define SETOPT(curl, option, value) CHECK(curl_easy_setopt(curl, option, value) == CURLE_OK)
 
 static size_t on_body(char *data, size_t size, size_t count, void *out)
@@ -331,8 +332,8 @@ static size_t take(struct blob doc, const char *key, struct buf *out)
     return text.len;
 }
 
-static int read_tokens(const struct provider_code *c, struct blob answer, struct buf *ret_token,
-                       struct buf *ret_refresh, struct errmsg *em)
+static int read_tokens(const struct provider_code *c, long status, struct blob answer,
+                       struct buf *ret_token, struct buf *ret_refresh, struct errmsg *em)
 {
     char why[200], error[64];
     (void)take(answer, "refresh_token", ret_refresh);
@@ -342,6 +343,12 @@ static int read_tokens(const struct provider_code *c, struct blob answer, struct
     mp_find_str(answer, "error", error, sizeof error);
     mp_find_str(answer, "error_description", why, sizeof why);
     const bool wrong = strcmp(error, "invalid_grant") == 0;
+    /* Its own trouble, or a secret of this client that has expired, says nothing about the person. */
+    if (c->refresh != NULL && !wrong &&
+        (status > HTTP_FORBIDDEN || strcmp(error, "invalid_client") == 0)) {
+        return errmsg_set(em, -ERR_UNREACHABLE, "the provider answers %ld: %s", status,
+                          why[0] != '\0' ? why : error);
+    }
     return errmsg_set(em, wrong ? -ERR_CODE_UNKNOWN : -ERR_DENIED, "%s: %s%s",
                       c->refresh != NULL ? "the provider does not vouch for you any more"
                                          : "the provider gives nothing for this code",
@@ -367,7 +374,7 @@ int provider_token(const struct provider *p, const struct provider_code *c, stru
     mp_find_str(buf_blob(&said), "token_endpoint", url, sizeof url);
     write_form(c, &form);
     rc = rc != 0 ? rc : fetch(p, url, buf_cstr(&form), &status, &answer, em);
-    rc = rc != 0 ? rc : read_tokens(c, buf_blob(&answer), ret_token, ret_refresh, em);
+    rc = rc != 0 ? rc : read_tokens(c, status, buf_blob(&answer), ret_token, ret_refresh, em);
     buf_fini(&said);
     buf_wipe(&form);
     buf_wipe(&answer);

@@ -28,7 +28,8 @@ struct provider_code {
     const char *secret;  /* of this client; NULL: it has none */
 };
 /* The ID token that it gives for it, and what another one is to be had for later; that may be nothing. -ERR_CODE_UNKNOWN: it
- * gave no such code, or it was used, or does not count any more. */
+ * gave no such code, or it was used, or does not count any more. -ERR_DENIED: it refuses for another reason. All other errors of a
+ * renewal may pass. */
 int provider_token(const struct provider *p, const struct provider_code *c, struct buf *ret_token,
                    struct buf *ret_refresh, struct errmsg *em);
 

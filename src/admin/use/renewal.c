@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #define FILE_MAX 8192
+#define AGAIN_MS (10LL * 60 * 1000)
 
 static bool path_of(const char *context, char out[DEVICE_PATH_MAX])
 {
@@ -83,17 +84,33 @@ int renewal_lock(void)
     return fd;
 }
 
-void renewal_take(struct renewal *r, struct blob answer)
+static void take_refresh(struct renewal *r, struct blob answer)
 {
-    char text[sizeof r->refresh], ends[64];
-    const int64_t now_ms = clock_wall_ms();
+    char text[sizeof r->refresh];
     mp_find_str(answer, "refresh", text, sizeof text);
     if (text[0] != '\0') {
         (void)snprintf(r->refresh, sizeof r->refresh, "%s", text);
     }
+    pki_wipe(text, sizeof text);
+}
+
+void renewal_take(struct renewal *r, struct blob answer)
+{
+    char ends[64];
+    const int64_t now_ms = clock_wall_ms();
+    take_refresh(r, answer);
     mp_find_str(answer, "expires_at", ends, sizeof ends);
     r->ends_ms = now_ms; /* what nobody understands is asked for anew */
     (void)clock_parse(ends, &r->ends_ms);
     r->due_ms = now_ms + (r->ends_ms - now_ms) / 2;
-    pki_wipe(text, sizeof text);
+}
+
+void renewal_failed(struct renewal *r, int rc, struct blob problem)
+{
+    const int64_t now_ms = clock_wall_ms(), left_ms = r->ends_ms - now_ms;
+    take_refresh(r, problem);
+    r->due_ms = now_ms + (left_ms < 0 ? 0 : left_ms < AGAIN_MS ? left_ms : AGAIN_MS);
+    if (rc == -ERR_DENIED || rc == -ERR_NOT_LOGGED_IN || rc == -ERR_SUSPENDED) {
+        r->refresh[0] = '\0'; /* it will not become true */
+    }
 }

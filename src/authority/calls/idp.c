@@ -10,6 +10,7 @@
 #include "authority/calls/calls.h"
 #include "authority/calls/guesses.h"
 #include "authority/state/touch.h"
+#include "pki/id_token.h"
 #include "wire/said.h"
 #include "base/log.h"
 
@@ -199,6 +200,36 @@ static void want(struct authority *a, const char *id)
     }
 }
 
+/* Some providers call a new key as they called the one before. */
+bool authority_idp_key_is_new(struct authority *a, struct blob token)
+{
+    char issuer[IDP_URL_MAX + 1];
+    struct errmsg em = ERRMSG_INIT;
+    struct id_token t;
+    struct buf key;
+    bool lacks = false, has = false; /* several providers here may have one issuer */
+    buf_init(&key, IDP_KEY_DER_MAX);
+    if (id_token_read(token, &t, &em) == 0 && id_token_text(&t, "iss", issuer, sizeof issuer) &&
+        state_is_known(a)) {
+        struct db_stmt *st = db_prepare(state_db(a), "SELECT id FROM idps WHERE issuer = ?");
+        db_bind_text(st, issuer);
+        while (db_step(st) == 1) {
+            buf_clear(&key);
+            if (provider_key(state_db(a), db_col_text(st, "id"), t.kid, &key, &em) != 0 ||
+                !id_token_is_signed(&t, buf_blob(&key))) {
+                want(a, db_col_text(st, "id"));
+                lacks = true;
+            } else {
+                has = true;
+            }
+        }
+        db_done(st);
+    }
+    id_token_fini(&t);
+    buf_fini(&key);
+    return lacks && !has;
+}
+
 /* Each is a device in the state, and an event of the audit. */
 static const struct budget_rate sign_ins = {.burst = 200, .per_minute = 10};
 
@@ -216,11 +247,8 @@ int authority_vouch(struct authority *a, const struct authority_call *call, stru
     const struct person_proof p = {.device_key = c.device_key, .target = c.target, .body = c.body};
     rc = idp_vouches(state_db(a), fsm_level(a->fsm), cluster, authority_now_ms(a), &p, token, &v,
                      em);
-    if (rc == -ERR_BUSY) {
-        want(a, v.idp_id);
-    } else if (
-        rc ==
-        0) { /* whom it knows and nobody here invited has guessed nothing: their office goes on */
+    /* Whom it knows and nobody here invited has guessed nothing: their office goes on. */
+    if (rc == 0) {
         guesses_note(person_guesses(a), blob_str("idp"), c.address, true, authority_mono_ms());
     }
     if (rc == 0 && !authority_has_budget(a, CMD_DEVICE_VOUCH, blob_str(v.subject), &sign_ins)) {
