@@ -163,7 +163,9 @@ static int take_size(struct reading *r, const char *text, void *out)
 /* Only of the host that it runs on: no manifest makes a node call elsewhere. */
 static int take_probe(struct reading *r, const char *text, void *out)
 {
-    static const char *const hosts[] = {"127.0.0.1:", "localhost:", "[::1]:"};
+    static const char *const hosts[] = {[PROBE_AT_IPV4] = "127.0.0.1:",
+                                        [PROBE_AT_LOCALHOST] = "localhost:",
+                                        [PROBE_AT_IPV6] = "[::1]:"};
     struct workload_probe *p = out;
     const char *rest = NULL, *end;
     uint64_t port = 0;
@@ -192,6 +194,7 @@ static int take_probe(struct reading *r, const char *text, void *out)
             "not \"%.60s\"",
             r->field, strcmp(r->field, "ready") == 0 ? "notify (the program says so) " : "", text);
     }
+    p->host = (enum workload_probe_host)i;
     p->port = (uint16_t)port;
     p->path = p->kind == PROBE_HTTP ? xstrdup(*end == '\0' ? "/" : end) : NULL;
     return 0;

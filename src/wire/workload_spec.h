@@ -15,11 +15,14 @@
 enum workload_restart { RESTART_ALWAYS, RESTART_ON_FAILURE, RESTART_NEVER };
 
 enum workload_probe_kind { PROBE_NONE, PROBE_TCP, PROBE_HTTP, PROBE_RUN, PROBE_NOTIFY };
+/* A probe asks its own host: at 127.0.0.1, at either address, or at ::1. */
+enum workload_probe_host { PROBE_AT_IPV4, PROBE_AT_LOCALHOST, PROBE_AT_IPV6 };
 struct workload_probe {
     enum workload_probe_kind kind;
-    uint16_t port; /* of 127.0.0.1: a probe asks its own host */
-    char *path;    /* HTTP: "/healthz" */
-    char **run;    /* RUN: ends with a NULL */
+    enum workload_probe_host host;
+    uint16_t port;
+    char *path; /* HTTP: "/healthz" */
+    char **run; /* RUN: ends with a NULL */
     /* NOTIFY: it says so itself, as to systemd (sd_notify(3)); `ready` only */
 };
 

@@ -98,6 +98,13 @@ def containers_run(env, engine):
     wait_until(lambda: "hello" in c.a1.cli("workload", "logs", "box").json["text"], "its lines")
     expect(os.path.exists(os.path.join(own_folder(c.n1, "box", c.a1), "data/seen")), "its directory is /data")
     expect(wait_state(c.a1, "brief", "failed")["last_exit"]["code"] == 5, "the container's own exit code")
+    apply(env, c.a1, "name: asked\nimage: rap-tiny:1\nrun: [/bin/sh, -c, 'until [ -e /data/go ]; do sleep 0.1; done; exit 6']\n"
+                     "ready: [/bin/echo]\nprobe: {timeout: 20s}\nrestart: never\nnodes: n1\n")
+    wait_state(c.a1, "asked", "running")
+    with open(os.path.join(own_folder(c.n1, "asked", c.a1), "data/go"), "w", encoding="ascii"):
+        pass
+    seen = wait_until(lambda: on(c.a1, "asked")["last_exit"], "its end")
+    expect(seen["code"] == 6, "and not that of a command that asked it", seen)
     was = wait_until(lambda: len(names()) == 1 and names(), "the other to be cleared up")
     c.n1.kill9()
     c.n1.start()

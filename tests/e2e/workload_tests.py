@@ -1,8 +1,10 @@
 """Programs that nodes run because their signed configuration says so: with real processes."""
 
 import contextlib
+import datetime
 import http.client
 import os
+import resource
 import shutil
 import signal
 import socket
@@ -12,7 +14,7 @@ import threading
 import time
 import types
 
-from lib import CONFLICT, DEGRADED, NOT_FOUND, OK, USAGE, expect, free_port, need_root, run_rap, wait_until
+from lib import CONFLICT, DEGRADED, NOT_FOUND, OK, UNAVAILABLE, USAGE, clean_env, expect, free_port, need_root, run_rap, wait_until
 from releasing import patched
 
 QUICK = ("--agent-heartbeat", "1s")
@@ -121,6 +123,9 @@ def test_workload_a_web_server_of_ones_own_runs_where_its_manifest_says(env):
     c.a1.ok("workload", "start", "hello")
     wait_until(lambda: answers(port), "it to start", AT_ONCE)
     pid = wait_state(c.a1, "hello", "running", "n2")["pid"]
+    again = run_rap(env.rap, "workload", "start", "hello", "--data-dir", c.a1.dir)
+    events = [e["event_type"] for e in c.a1.get("/v1/audit?limit=500")["items"]]
+    expect(again.rc == OK and events.count("workload_started") == 1, "who starts what runs does not have it begin anew", again)
     c.a1.ok("workload", "restart", "hello")
     wait_until(lambda: not alive(pid) and answers(port), "it to begin anew", AT_ONCE)
     c.a1.ok("workload", "delete", "hello")
@@ -211,6 +216,7 @@ nodes: n1
 ---
 name: daemon
 run: [/bin/sh, -c, "setsid sleep 1001 & exit 0"]
+restart: on-failure
 nodes: n1
 ---
 name: hung
@@ -247,10 +253,50 @@ nodes: n1
     # A daemon is kept by what it left running, and ends with the workload.
     seen = wait_state(c.a1, "daemon", "running")
     expect("what it started goes on" in (seen["detail"] or ""), "it went to the background", seen)
-    background = [int(p) for p in os.listdir("/proc") if p.isdigit() and is_running(p, b"sleep\x001001\x00")]
+
+    def in_background():
+        return [int(p) for p in os.listdir("/proc") if p.isdigit() and is_running(p, b"sleep\x001001\x00") and
+                os.path.realpath(f"/proc/{p}/cwd").startswith(env.folder + "/")]
+    first, = wait_until(in_background, "its background")
+    os.kill(first, signal.SIGKILL)
+    seen = wait_until(lambda: on(c.a1, "daemon")["last_exit"] and on(c.a1, "daemon"), "its end")
+    expect(seen["last_exit"].get("signal") == 9 and seen["restarts"] == 1, "the end of that is the workload's, and a failure", seen)
+    second, = wait_until(in_background, "it to begin anew")
     c.a1.ok("workload", "delete", "daemon")
-    wait_until(lambda: not any(map(alive, background)), "its background to end, too", AT_ONCE)
-    expect(len(background) == 1, "there was one", background)
+    wait_until(lambda: not alive(second), "its background to end, too", AT_ONCE)
+    # Another manifest is not made to wait for what the one before did.
+    wait_until(lambda: on(c.a1, "flapping")["restarts"] >= 3, "pauses of four seconds and more")
+    apply(env, c.a1, 'name: flapping\nrun: [/bin/sh, -c, "exit 8"]\nnodes: n1\n')
+    seen = wait_until(lambda: (i := on(c.a1, "flapping"))["last_exit"].get("code") == 8 and i["next_try_at"] and i, "the other one to end")
+    pause = seconds_of(seen["next_try_at"]) - seconds_of(seen["last_exit"]["at"])
+    expect(pause < 6, "its pauses begin with a second", seen)
+
+
+def seconds_of(text):
+    return datetime.datetime.fromisoformat(text.replace("Z", "+00:00")).timestamp()
+
+
+def test_workload_is_asked_where_it_listens_and_has_as_many_files_as_its_host_allows(env):
+    """Some programs take `localhost` for ::1 alone."""
+    c = cluster(env, nodes=1)
+    most = 5000
+    resource.prlimit(c.n1.process.pid, resource.RLIMIT_NOFILE, (1024, most))
+    apply(env, c.a1, "name: many\nrun: [/bin/sh, -c, 'ulimit -n; exec sleep 1000']\nlimits: {files: 100000}\nnodes: n1\n")
+    said = wait_until(lambda: c.a1.get("/v1/workloads/many/logs")["text"], "its line")
+    expect(said == f"{most}\n" and f"{most} files" in wait_state(c.a1, "many", "running")["detail"], "all there are, and that is told", said)
+    with socket.socket(socket.AF_INET6) as listener:
+        try:
+            listener.bind(("::1", 0))
+        except OSError:
+            print("    without its probes: this machine has no ::1", flush=True)
+            return
+        listener.listen(128)
+        port = listener.getsockname()[1]
+        hosts = {"by-name": "localhost", "six": "[::1]", "four": "127.0.0.1"}
+        apply(env, c.a1, "---\n".join(f"name: {name}\nrun: sleep 1000\nready: 'tcp://{host}:{port}'\nnodes: n1\n" for name, host in hosts.items()))
+        for name in ("by-name", "six"):
+            wait_state(c.a1, name, "running")
+        expect(on(c.a1, "four")["state"] == "starting", "nobody listens at the other address", on(c.a1, "four"))
 
 
 def test_workload_says_itself_when_it_is_ready_and_runs_once_whatever_becomes_of_its_host(env):
@@ -394,6 +440,38 @@ def test_workload_logs_are_followed_over_files_that_come_and_go(env):
     expect(files("full") == [f"log.{i}" for i in range(2, 7)], "the last five files", files("full"))
     expect(c.a1.get("/v1/workloads/full/logs?lines=1")["text"] == "end\n", "its end")
     expect(c.a1.get("/v1/workloads/full/logs?cursor=1.0")["skipped_bytes"] >= 10 << 20, "what is gone is told")
+
+
+def test_workload_logs_of_several_nodes_are_whole_lines_and_go_on_while_one_is_off(env):
+    c = cluster(env, nodes=2)
+    # Far more than one answer has, with characters of three bytes wherever it is cut.
+    count, line = 8000, "%05d " + 50 * "\u20ac"
+    apply(env, c.a1, "name: both\nnodes: [n1, n2]\nrun:\n- /usr/bin/python3\n- -uc\n- |\n  import os, time\n"
+                     f"  for i in range({count}): print({line!a} % i)\n"
+                     "  while not os.path.exists('go'): time.sleep(0.02)\n  print('late')\n  time.sleep(1000)\n")
+    words = "workload", "logs", "both", "--data-dir", c.a1.dir
+    for n in (c.n1, c.n2):
+        wait_until(lambda n=n: c.a1.get(f"/v1/workloads/both/logs?node={n.name}&lines=1")["text"].startswith(f"{count - 1:05d}"), "all of it")
+    lines = run_rap(env.rap, *words, "-n", count).out.splitlines()
+    for n in ("n1", "n2"):
+        seen = [x for x in lines if x.startswith(n)]
+        expect(seen == [f"{n}: {line % i}" for i in range(count)], "each line as it was written", n, len(seen), seen[:1])
+
+    c.n1.stop()
+    with open(os.path.join(env.folder, "followed"), "w+", encoding="utf-8") as out:
+        env.helpers.append(subprocess.Popen([env.rap, *words, "-n", "1", "-f"], stdout=out, stderr=out, env=clean_env()))
+        once = run_rap(env.rap, *words, "-n", "1")
+        expect(once.rc == UNAVAILABLE and once.out.startswith("n2: ") and "n1" in once.err, "what can be had, and who is missing", once)
+
+        def followed():
+            with open(out.name, encoding="utf-8") as f:
+                return f.read()
+        for n in (c.n2, c.n1):
+            with open(os.path.join(own_folder(n, "both", c.a1), "data", "go"), "w", encoding="ascii"):
+                pass
+        wait_until(lambda: "n2: late\n" in followed(), "the line of the node that is there")
+        c.n1.start()
+        wait_until(lambda: "n1: late\n" in followed(), "that of the other, once it is back")
 
 
 def test_workload_manifest_is_read_as_people_save_it_and_refused_with_its_line(env):

@@ -96,6 +96,24 @@ static void test_program_says_itself_that_it_is_ready(void **state)
     }
 }
 
+/* podman's client, the first process, is still there: it fetches the image, which takes as long as the line wants. */
+static void test_container_is_not_asked_before_it_is_there(void **state)
+{
+    const struct workload_spec spec = {.alive = {.kind = PROBE_TCP, .port = 1},
+                                       .probe_every_ms = 10000,
+                                       .probe_timeout_ms = 1000,
+                                       .probe_failures = 3};
+    struct run r = {.phase = RUN_UP, .pid = INT32_MAX, .detached = true, .spec = &spec};
+    (void)state;
+    r.start.spec = &spec;
+    assert_int_equal(run_tick(&r, 1000), 0);
+    assert_int_equal(run_tick(&r, 500000), 0);
+    run_reaped(&r, INT32_MAX, 0, 500000);
+    run_counted(&r, true, 500000);
+    assert_int_equal(run_tick(&r, 500000), 510000);
+    assert_int_equal(r.up_ms, 500000);
+}
+
 /* In a process that ends with it. Root itself would be told that there is no such file. */
 static void test_calls_that_nobody_needs_are_refused(void **state)
 {
@@ -298,6 +316,31 @@ static void test_last_lines_are_counted(void **state)
     remove_all(dir, 1);
 }
 
+static void test_character_is_not_cut_by_the_end_of_an_answer_or_of_a_file(void **state)
+{
+    int dir = log_dir();
+    struct work_log l;
+    struct buf out;
+    (void)state;
+    buf_init(&out, WORKLOAD_LOG_BYTES_MAX);
+    work_log_open(&l, dir);
+    char *filling = xcalloc(1, WORK_LOG_FILE_BYTES);
+    work_log_add(&l, filling, WORK_LOG_FILE_BYTES - 2);
+    free(filling);
+    work_log_add(&l, "a\xe2\x82", 3);
+    struct workload_log at = read_log(
+        dir, (struct workload_log_ask){.file = 1, .offset = WORK_LOG_FILE_BYTES - 2}, &out);
+    assert_string_equal(buf_cstr(&out), "a");
+    at = read_log(dir, (struct workload_log_ask){.file = at.file, .offset = at.offset}, &out);
+    assert_true(out.len == 0 && !at.more);
+    work_log_add(&l, "\xac", 1);
+    (void)read_log(dir, (struct workload_log_ask){.file = at.file, .offset = at.offset}, &out);
+    assert_string_equal(buf_cstr(&out), "\xe2\x82\xac");
+    work_log_close(&l);
+    buf_fini(&out);
+    remove_all(dir, 2);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -311,6 +354,8 @@ int main(void)
         cmocka_unit_test(test_who_was_killed_for_want_of_memory_is_told_so),
         cmocka_unit_test(test_reader_gets_each_line_once_while_files_come_and_go),
         cmocka_unit_test(test_last_lines_are_counted),
+        cmocka_unit_test(test_character_is_not_cut_by_the_end_of_an_answer_or_of_a_file),
+        cmocka_unit_test(test_container_is_not_asked_before_it_is_there),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -227,6 +227,7 @@ int cli_run_vpn_join(struct cli *c);
 int cli_run_vpn_fence(struct cli *c);
 int cli_run_workload_apply(struct cli *c);
 int cli_run_workload_show(struct cli *c);
+int cli_run_workload_start(struct cli *c);
 int cli_run_session_watch(struct cli *c);
 int cli_run_ui(struct cli *c);
 int cli_run_workload_logs(struct cli *c);

@@ -318,32 +318,117 @@ int cli_run_workload_show(struct cli *c)
     return rc;
 }
 
+/* --- start --- */
+
+/* It is wanted, and no node is known where it has ended. */
+static bool runs_already(struct blob doc)
+{
+    char word[32];
+    struct mp_reader r;
+    mp_find_str(doc, "desired", word, sizeof word);
+    bool runs = strcmp(word, "running") == 0;
+    mp_reader_init(&r, mp_find(doc, "instances"));
+    bool any = false;
+    for (uint32_t n = runs ? mp_get_array(&r, UINT32_MAX) : 0; runs && n > 0 && r.err == 0; n--) {
+        mp_find_str(mp_skip(&r), "state", word, sizeof word);
+        const bool up = strcmp(word, "running") == 0 || strcmp(word, "starting") == 0;
+        any = any || up;
+        runs = up || strcmp(word, "unknown") == 0;
+    }
+    return runs && any;
+}
+
+/* Scripts say it to be sure, and mean no restart. */
+int cli_run_workload_start(struct cli *c)
+{
+    struct buf doc;
+    int rc = fetch_known(c, &doc);
+    if (rc == CLI_OK && runs_already(buf_blob(&doc))) {
+        util_done(c, buf_blob(&doc), "runs already; `rap workload restart` has it begin anew");
+    } else if (rc == CLI_OK) {
+        rc = cli_run_method(c);
+    }
+    buf_fini(&doc);
+    return rc;
+}
+
 /* --- logs --- */
+
+#define HELD_MAX 65536 /* of a line whose end has not come */
+/* The other nodes wait while one is asked that was silent: not for long, and not often. */
+#define SILENT_ASK_MS 2000
+#define SILENT_AGAIN_MS 3000
 
 struct source {
     char node[NAME_MAX_BYTES + 1];
     char cursor[64];
-    bool new_line; /* the next byte begins one */
+    struct buf held;   /* where there are several: the beginning of a line */
+    int failed;        /* exit code of what was said about it; CLI_OK: it answers */
+    bool over;         /* it is asked no more */
+    uint64_t again_ms; /* monotonic: one that failed is asked then */
 };
 
 /* A terminal obeys what a program writes: only a file or a pipe gets all of it. */
-static void print_text(struct cli *c, struct source *s, bool named, const char *text, size_t len)
+static void print_text(struct cli *c, struct blob text)
 {
-    for (size_t i = 0; i < len; i++) {
-        if (named && s->new_line) {
-            fprintf(c->out, "%s: ", s->node);
-        }
-        s->new_line = text[i] == '\n';
-        bool control = ((unsigned char)text[i] < 0x20 && text[i] != '\n' && text[i] != '\t') ||
-                       text[i] == 0x7f;
+    for (size_t i = 0; i < text.len; i++) {
+        const uint8_t one = text.data[i];
+        bool control = (one < 0x20 && one != '\n' && one != '\t') || one == 0x7f;
         if (!control || c->columns == 0) {
-            (void)fputc(text[i], c->out);
+            (void)fputc(one, c->out);
         }
     }
 }
 
+static void print_held(struct cli *c, struct source *s)
+{
+    fprintf(c->out, "%s: ", s->node);
+    print_text(c, buf_blob(&s->held));
+    (void)fputc('\n', c->out);
+    buf_clear(&s->held);
+}
+
+/* Whole lines, so that those of one node do not break into another's. */
+static void print_named(struct cli *c, struct source *s, struct blob text)
+{
+    for (size_t i = 0; i < text.len; i++) {
+        if (text.data[i] != '\n') {
+            buf_add(&s->held, &text.data[i], 1);
+        }
+        if (text.data[i] == '\n' || s->held.len == HELD_MAX) {
+            print_held(c, s);
+        }
+    }
+}
+
+/* alone: there is nothing else to do than to wait for it. Else a node that is silent, or runs it no more, is told once, and noted in s. */
+static int ask(struct cli *c, struct source *s, bool alone, struct buf *path, struct buf *doc)
+{
+    const size_t len = path->len;
+    if (alone) {
+        return client_get(c, path, doc);
+    }
+    client_query(path, "stale", c->stale ? "true" : NULL);
+    const uint32_t limit_ms = s->failed == CLI_OK ? c->timeout_ms : SILENT_ASK_MS;
+    const int rc = client_once(c, "GET", buf_cstr(path), blob_of(NULL, 0), NULL, limit_ms, doc);
+    const bool of_the_node = doc->len > 0 && (rc == -ERR_UNREACHABLE || rc == -ERR_NOT_FOUND ||
+                                              rc == -ERR_UNSUPPORTED);
+    if (rc == 0) {
+        s->failed = CLI_OK;
+    } else if (of_the_node || (s->failed != CLI_OK && rc == -ERR_TIMEOUT)) {
+        s->over = of_the_node && rc != -ERR_UNREACHABLE;
+        s->failed = s->failed == CLI_OK || s->over ? cli_problem(c, rc, buf_blob(doc)) : s->failed;
+        s->again_ms = clock_mono_ms() + SILENT_AGAIN_MS;
+    } else if (s->failed == CLI_OK || doc->len == 0 || !err_retryable(rc)) {
+        path->len = len;
+        s->failed = CLI_OK;
+        return client_get(c, path, doc);
+    }
+    return CLI_OK;
+}
+
 /* ret_more: there is more already. */
-static int fetch(struct cli *c, struct source *s, bool named, const char *wait, bool *ret_more)
+static int fetch(struct cli *c, struct source *s, bool named, bool follow, bool *ret_more)
 {
     struct buf path, doc;
     struct mp_reader r;
@@ -351,22 +436,28 @@ static int fetch(struct cli *c, struct source *s, bool named, const char *wait, 
     client_query(&path, "node", s->node);
     client_query(&path, "lines", s->cursor[0] == '\0' ? cli_get(c, "lines") : NULL);
     client_query(&path, "cursor", s->cursor[0] == '\0' ? NULL : s->cursor);
-    client_query(&path, "wait", wait);
+    client_query(&path, "wait", follow && !named && s->failed == CLI_OK ? "1500ms" : NULL);
     buf_init(&doc, CLIENT_DOC_MAX);
-    int rc = client_get(c, &path, &doc);
-    if (rc == CLI_OK && c->json) {
+    const int rc = ask(c, s, !named && !follow, &path, &doc);
+    const bool came = rc == CLI_OK && s->failed == CLI_OK;
+    s->over = s->over || (!came && !follow);
+    if (came && c->json) {
         out_json(c, buf_blob(&doc));
-    } else if (rc == CLI_OK) {
+    } else if (came) {
         int64_t skipped = mp_find_int(buf_blob(&doc), "skipped_bytes");
         if (skipped > 0) {
             cli_note(c, "%s: %lld bytes went by unread", s->node, (long long)skipped);
         }
         mp_reader_init(&r, mp_find(buf_blob(&doc), "text"));
         struct blob text = mp_get_str(&r, SIZE_MAX);
-        print_text(c, s, named, (const char *)text.data, text.len);
-        (void)fflush(c->out);
+        if (named) {
+            print_named(c, s, text);
+        } else {
+            print_text(c, text);
+        }
     }
-    if (rc == CLI_OK) {
+    (void)fflush(c->out);
+    if (came) {
         mp_find_str(buf_blob(&doc), "cursor", s->cursor, sizeof s->cursor);
         s->cursor[0] = strcmp(s->cursor, "0.0") == 0 ? '\0' : s->cursor[0];
         *ret_more = mp_find_bool(buf_blob(&doc), "more");
@@ -393,7 +484,7 @@ static int find_sources(struct cli *c, struct source **ret, size_t *ret_count)
         struct blob one = mp_skip(&r);
         if (wanted == NULL || util_is_called(one, wanted)) {
             mp_find_str(one, "node_name", s->node, sizeof s->node);
-            s->new_line = true;
+            buf_init(&s->held, HELD_MAX + 1);
             (*ret_count)++;
         }
     }
@@ -411,20 +502,30 @@ int cli_run_workload_logs(struct cli *c)
     size_t count;
     bool follow = cli_get(c, "follow") != NULL;
     int rc = find_sources(c, &all, &count);
-    bool more = true;
-    while (rc == CLI_OK && (more || follow)) {
-        more = false;
+    bool more = true, any = true;
+    while (rc == CLI_OK && any && (more || follow)) {
+        more = any = false;
         for (size_t i = 0; rc == CLI_OK && i < count; i++) {
             bool rest = false;
-            rc = fetch(c, &all[i], count > 1, follow && count == 1 ? "1500ms" : NULL, &rest);
+            if (!all[i].over && clock_mono_ms() >= all[i].again_ms) {
+                rc = fetch(c, &all[i], count > 1, follow, &rest);
+            }
             more = more || rest;
+            any = any || !all[i].over;
         }
-        if (rc == CLI_OK && follow && count > 1 && !more) {
+        if (rc == CLI_OK && follow && !more && (count > 1 || all[0].failed != CLI_OK)) {
             clock_pause_ms(LOOK_MS);
         }
         if (ferror(c->out) || (c->gone != NULL && *c->gone)) {
             break;
         }
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (all[i].held.len > 0) {
+            print_held(c, &all[i]);
+        }
+        buf_fini(&all[i].held);
+        rc = rc != CLI_OK ? rc : all[i].failed;
     }
     free(all);
     return rc;

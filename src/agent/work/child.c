@@ -12,6 +12,7 @@
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #define PATH_DEFAULT "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
@@ -142,6 +143,13 @@ static void limit(int what, uint64_t value)
     }
 }
 
+uint64_t child_files(const struct workload_spec *s)
+{
+    const uint64_t wanted = s->files == 0 ? FILES_DEFAULT : s->files;
+    struct rlimit most;
+    return getrlimit(RLIMIT_NOFILE, &most) == 0 && most.rlim_max < wanted ? most.rlim_max : wanted;
+}
+
 static void calm_signals(void)
 {
     sigset_t none;
@@ -178,7 +186,7 @@ __attribute__((noreturn)) static void become(const struct child_start *c, const 
     (void)work_group_enter(c->group);
     reset_score();
     bool engine = s->image != NULL; /* which sets the container's limits, and needs its rights */
-    limit(RLIMIT_NOFILE, engine ? 0 : s->files == 0 ? FILES_DEFAULT : s->files);
+    limit(RLIMIT_NOFILE, engine ? 0 : child_files(s));
     limit(RLIMIT_DATA, engine || c->group->memory ? 0 : s->memory_bytes);
     if (fchdir(c->own) != 0) { /* another user may not come this way */
         fail(to, "cannot enter its directory");
@@ -291,6 +299,7 @@ static int start(const struct child_start *c, const struct who *who, char *const
     close(told[1]);
     if (rc == 0 && read(told[0], &f, sizeof f) == sizeof f) {
         rc = errmsg_set(em, f.error == ENOENT ? -ERR_NOT_FOUND : -ERR_DENIED, "%s", f.why);
+        (void)waitpid(pid, NULL, 0); /* or its end would be taken for that of the program */
     }
     close(told[0]);
     *ret = rc == 0 ? pid : *ret;

@@ -23,6 +23,9 @@ struct child_start {
 /* What to do about it that this process cannot become another user; "" where no package says who it is. */
 const char *child_to_be_root(void);
 
+/* How many files a program of the host may have open: what its manifest says, as far as this host allows that. */
+uint64_t child_files(const struct workload_spec *s);
+
 /* Appends "user www-data, no new privileges, ...". 0, or why it did not start: -ERR_DENIED, -ERR_NOT_FOUND, -ERR_IO. */
 int child_start(const struct child_start *c, pid_t *ret, struct buf *layers, struct errmsg *em);
 

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #define CLEAN_MS 10000
+#define WATCHER_FILE "watcher" /* beside the directory that the container has */
 
 /* Until it is gone: podman fails as long as it waits for somebody who watched the container, and is no more. */
 #define REMOVE                                                                                     \
@@ -69,6 +70,17 @@ static void put_name(const struct child_start *c, char out[64])
     (void)snprintf(out, 64, "rap-%.32s-%08x", c->name, (unsigned)(hash >> 32));
 }
 
+bool container_is_watched_by(const struct child_start *c, pid_t pid)
+{
+    char text[16] = "";
+    int fd = openat(c->own, "../" WATCHER_FILE, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+    if (fd >= 0) {
+        (void)!read(fd, text, sizeof text - 1);
+        close(fd);
+    }
+    return strtol(text, NULL, 10) == pid;
+}
+
 /* Only what somebody approved is told to a node at all. */
 static void add_privileges(struct args *a, char *const *list)
 {
@@ -90,6 +102,7 @@ static void add_run(struct args *a, const struct child_start *c, const char *nam
     if (container_is_detached()) {
         add(a, "--detach");
         add(a, "--log-driver=passthrough"); /* it writes into our log itself */
+        add(a, "--conmon-pidfile=%s/../" WATCHER_FILE, c->own_dir);
     }
     add(a, "--network=host");
     add(a, "--security-opt=no-new-privileges");

@@ -8,24 +8,43 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+/* -1: nobody listens there. */
+static int dial(const struct sockaddr *at, socklen_t len)
+{
+    int fd = socket(at->sa_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    if (fd >= 0 && connect(fd, at, len) != 0) {
+        close(fd);
+        return -1;
+    }
+    return fd;
+}
+
 /* 0: somebody listens there. HTTP: and answers 2xx or 3xx. */
 static int ask(const struct workload_probe *what)
 {
-    struct sockaddr_in at = {.sin_family = AF_INET, .sin_port = htons(what->port)};
-    at.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    const struct sockaddr_in four = {.sin_family = AF_INET,
+                                     .sin_port = htons(what->port),
+                                     .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    const struct sockaddr_in6 six = {
+        .sin6_family = AF_INET6, .sin6_port = htons(what->port), .sin6_addr = in6addr_loopback};
     char text[1200], answer[16] = "";
+    const char *host = "127.0.0.1";
     size_t got = 0;
-    int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    if (fd < 0 || connect(fd, (struct sockaddr *)&at, sizeof at) != 0) {
+    int fd = what->host == PROBE_AT_IPV6 ? -1 : dial((const struct sockaddr *)&four, sizeof four);
+    if (fd < 0 && what->host != PROBE_AT_IPV4) {
+        host = "[::1]";
+        fd = dial((const struct sockaddr *)&six, sizeof six);
+    }
+    if (fd < 0) {
         return 1;
     }
     if (what->kind == PROBE_TCP) {
         return 0;
     }
     int len = snprintf(text, sizeof text,
-                       "GET %s HTTP/1.1\r\nHost: 127.0.0.1:%u\r\nUser-Agent: rap\r\n"
+                       "GET %s HTTP/1.1\r\nHost: %s:%u\r\nUser-Agent: rap\r\n"
                        "Connection: close\r\n\r\n",
-                       what->path, what->port);
+                       what->path, host, what->port);
     if (len >= (int)sizeof text || write(fd, text, (size_t)len) != len) {
         return 1;
     }

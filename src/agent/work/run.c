@@ -78,7 +78,8 @@ void run_start(struct run *r, uint64_t now_ms)
     r->next_ms = 0;
     r->ended = false;
     r->why = RUN_BY_ITSELF;
-    r->told_others = r->watch_ended = false;
+    r->told_others = r->in_background = false;
+    r->left_status = 0;
     r->detached = r->spec->image != NULL && container_is_detached();
     r->status = 0;
     r->up_ms = now_ms;
@@ -111,6 +112,10 @@ void run_start(struct run *r, uint64_t now_ms)
            : r->spec->writes != NULL && !confine_can()
                ? "it may write elsewhere, too: this kernel has no Landlock"
                : "");
+    if (r->detail[0] == '\0' && r->spec->image == NULL && child_files(r->spec) < r->spec->files) {
+        run_is(r, (enum workload_state)r->now.state, "this host lets it open %llu files at most",
+               (unsigned long long)child_files(r->spec));
+    }
 }
 
 /* --- ending --- */
@@ -193,6 +198,7 @@ void run_end(struct run *r, enum run_why why, uint64_t now_ms)
 {
     /* A host that stops does so whatever is wanted meanwhile: nothing begins anew on it. */
     why = r->why == RUN_HOST ? RUN_HOST : why;
+    r->pause_ms = why == RUN_ANEW ? 0 : r->pause_ms;
     if (r->phase == RUN_IDLE) {
         r->why = why;
         r->next_ms = 0;
@@ -220,7 +226,7 @@ void run_end(struct run *r, enum run_why why, uint64_t now_ms)
 static void is_over(struct run *r, uint64_t now_ms)
 {
     bool by_us = r->why != RUN_BY_ITSELF;
-    r->status = r->detached && r->status == 0 && r->watch_ended ? r->watch_status : r->status;
+    r->status = r->status == 0 ? r->left_status : r->status;
     int sig = WIFSIGNALED(r->status) ? WTERMSIG(r->status) : 0;
     bool good = !by_us && sig == 0 && WEXITSTATUS(r->status) == 0;
     bool memory = work_group_was_short(&r->group);
@@ -248,7 +254,6 @@ static void is_over(struct run *r, uint64_t now_ms)
 
 void run_reaped(struct run *r, pid_t pid, int status, uint64_t now_ms)
 {
-    (void)now_ms;
     if (pid == r->ready.pid) {
         (void)probe_ended(&r->ready, status);
     } else if (pid == r->alive.pid) {
@@ -259,9 +264,9 @@ void run_reaped(struct run *r, pid_t pid, int status, uint64_t now_ms)
         r->now.pid = 0;
         probe_cancel(&r->ready);
         probe_cancel(&r->alive);
-    } else if (!r->watch_ended) {
-        r->watch_ended = true; /* what watches a container ends as that did */
-        r->watch_status = status;
+        r->up_ms = r->detached ? now_ms : r->up_ms;
+    } else if (r->detached ? container_is_watched_by(&r->start, pid) : r->in_background) {
+        r->left_status = status;
     }
 }
 
@@ -291,8 +296,11 @@ void run_counted(struct run *r, bool left, uint64_t now_ms)
         if (r->now.state == WORKLOAD_STARTING && r->spec->ready.kind == PROBE_NONE) {
             run_is(r, WORKLOAD_RUNNING, "%s", r->detail);
         }
-    } else if (r->phase == RUN_UP && r->detail[0] == '\0') {
-        run_is(r, (enum workload_state)r->now.state, "%s", RUN_IN_BACKGROUND);
+    } else if (r->phase == RUN_UP) {
+        r->in_background = true;
+        if (r->detail[0] == '\0') {
+            run_is(r, (enum workload_state)r->now.state, "%s", RUN_IN_BACKGROUND);
+        }
     } else if (r->phase == RUN_ENDING && !r->told_others) {
         r->told_others = true; /* a shell ends before the program that it waited for */
         ask_others(r);
@@ -369,8 +377,10 @@ uint64_t run_tick(struct run *r, uint64_t now_ms)
             kill_all(r, now_ms);
         }
     }
-    uint64_t ready = r->phase == RUN_UP ? look_ready(r, now_ms) : UINT64_MAX;
-    uint64_t alive = r->phase == RUN_UP ? look_alive(r, now_ms) : UINT64_MAX;
+    /* Until podman's client has ended there is no container to ask: it may fetch the image for minutes. */
+    const bool there = r->phase == RUN_UP && !(r->detached && r->pid != 0);
+    uint64_t ready = there ? look_ready(r, now_ms) : UINT64_MAX;
+    uint64_t alive = there ? look_alive(r, now_ms) : UINT64_MAX;
     uint64_t next = r->next_ms == 0 ? UINT64_MAX : r->next_ms;
     next = ready < next ? ready : next;
     next = alive < next ? alive : next;

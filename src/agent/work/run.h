@@ -24,12 +24,12 @@ struct run {
     struct work_group group;
     enum run_phase phase;
     enum run_why why;
-    pid_t pid;        /* its first process; 0: that ended, and what it started goes on */
-    int status;       /* of that */
-    bool told_others; /* to end, once the first process had */
-    bool detached;    /* a container that is left to a process which watches it (container.h) */
-    bool watch_ended;
-    int watch_status;
+    pid_t pid;          /* its first process; 0: that ended, and what it started goes on */
+    int status;         /* of that */
+    bool told_others;   /* to end, once the first process had */
+    bool detached;      /* a container that is left to a process which watches it (container.h) */
+    bool in_background; /* its first process ended well, and others went on */
+    int left_status; /* of the last of those; of what watches a container, which ends as that did */
     uint64_t kill_ms;  /* when it was first killed */
     uint64_t up_ms;    /* monotonic; since then it runs */
     uint64_t next_ms;  /* the next try, or the end of patience; 0: none */

@@ -6,7 +6,9 @@
 #include <unistd.h>
 
 #define NAME_MAX_ 32
-#define TAIL_MAX (1u << 20) /* as far back as lines are counted */
+/* Lines are counted as far back as this, and that much further for each one that is wanted: a log may have no ends of lines. */
+#define TAIL_BYTES (1u << 20)
+#define TAIL_LINE_BYTES 1024
 
 static const char *name_of(uint64_t number, char out[NAME_MAX_])
 {
@@ -99,7 +101,8 @@ static uint64_t tail_of(int fd, uint64_t size, uint64_t *lines)
     uint8_t block[8192];
     uint64_t at = size;
     bool last = true; /* the end of the last line begins none */
-    while (at > 0 && size - at < TAIL_MAX) {
+    const uint64_t most = TAIL_BYTES + (*lines < size ? *lines : size) * TAIL_LINE_BYTES;
+    while (at > 0 && size - at < most) {
         uint64_t from = at > sizeof block ? at - sizeof block : 0;
         ssize_t n = pread(fd, block, (size_t)(at - from), (off_t)from);
         for (ssize_t i = n - 1; i >= 0; i--) {
@@ -152,6 +155,26 @@ static void find_tail(int dir, uint64_t first, uint64_t last, uint64_t lines,
     }
 }
 
+/* A character whose last bytes have not been read, or not been written yet, is left for the next answer. */
+static void leave_cut_character(uint64_t first, struct workload_log *at, struct buf *out)
+{
+    size_t n = 1;
+    while (n < 3 && n < out->len && (out->data[out->len - n] & 0xc0) == 0x80) {
+        n++;
+    }
+    const uint8_t lead = out->len == 0 ? 0 : out->data[out->len - n];
+    const size_t whole = lead >= 0xf0 ? 4 : lead >= 0xe0 ? 3 : lead >= 0xc0 ? 2 : 1;
+    if (n >= whole || (at->more && n == out->len) || (at->offset < n && at->file == first)) {
+        return;
+    }
+    if (at->offset < n) {
+        at->file--;
+        at->offset += WORK_LOG_FILE_BYTES;
+    }
+    at->offset -= n;
+    out->len -= n;
+}
+
 int work_log_read(int dir, const struct workload_log_ask *ask, struct workload_log *ret,
                   struct buf *out)
 {
@@ -196,6 +219,7 @@ int work_log_read(int dir, const struct workload_log_ask *ask, struct workload_l
         ret->file++;
         ret->offset = 0;
     }
+    leave_cut_character(first, ret, out);
     ret->bytes = buf_blob(out);
     return out->err;
 }
