@@ -15,7 +15,7 @@
 #define GRANTS_OF_ONE 10
 #define LEASES 500
 
-static struct admin people[PEOPLE];
+static struct admin *people; /* of the company at hand */
 
 static double cpu_us(void)
 {
@@ -153,44 +153,69 @@ static int by_size(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-/* What a lease takes, the median. */
-static double run(const char *how, void (*grant)(struct fsm_world *w), bool teams)
-{
+struct company {
+    const char *how;
+    void (*grant)(struct fsm_world *w);
     struct fsm_world w;
+    struct admin people[PEOPLE];
+    struct uuid node;
     double leases[LEASES];
+};
+
+static void found(struct company *c)
+{
+    people = c->people;
+    fsm_world_init(&c->w);
+    fsm_world_raise(&c->w);
+    c->node = fsm_make_node(&c->w, 31, "laptop");
+    make_people(&c->w, fsm_make_node(&c->w, 32, "dmz"));
+    c->grant(&c->w);
+}
+
+/* What a lease took, the median. */
+static double report(struct company *c)
+{
     size_t count;
-    fsm_world_init(&w);
-    fsm_world_raise(&w);
-    struct uuid node = fsm_make_node(&w, 31, "laptop");
-    make_people(&w, fsm_make_node(&w, 32, "dmz"));
-    grant(&w);
-    for (uint32_t i = 0; i < LEASES; i++) {
-        leases[i] = lease(&w, node, i);
-    }
-    qsort(leases, LEASES, sizeof leases[0], by_size);
-    double who = who_may(&w, "t7-7", &count);
-    (void)printf("%-12s a lease %6.0f us   who may: %5zu rows in %5.1f ms\n", how,
-                 leases[LEASES / 2], count, who / 1000);
-    if (teams) {
-        make_team(&w, TEAMS, "all", "*");
-        for (uint32_t i = 0; i < PEOPLE; i++) {
-            join(&w, TEAMS, i);
-        }
-        who = who_may(&w, "t7-7", &count);
-        (void)printf("%-12s %17s   who may: %5zu rows in %5.1f ms\n", "and for all", "", count,
-                     who / 1000);
-    }
+    qsort(c->leases, LEASES, sizeof c->leases[0], by_size);
+    double who = who_may(&c->w, "t7-7", &count);
+    (void)printf("%-12s a lease %6.0f us   who may: %5zu rows in %5.1f ms\n", c->how,
+                 c->leases[LEASES / 2], count, who / 1000);
+    return c->leases[LEASES / 2];
+}
+
+static void report_team_of_all(struct company *c)
+{
+    size_t count;
+    people = c->people;
+    make_team(&c->w, TEAMS, "all", "*");
     for (uint32_t i = 0; i < PEOPLE; i++) {
-        pki_key_free(people[i].key);
+        join(&c->w, TEAMS, i);
     }
-    fsm_world_fini(&w);
-    return leases[LEASES / 2];
+    double who = who_may(&c->w, "t7-7", &count);
+    (void)printf("%-12s %17s   who may: %5zu rows in %5.1f ms\n", "and for all", "", count,
+                 who / 1000);
 }
 
 int main(void)
 {
-    const double one_by_one = run("one by one", grant_one_by_one, false);
-    const double by_teams = run("by teams", grant_by_teams, true);
+    static struct company both[] = {{.how = "one by one", .grant = grant_one_by_one},
+                                    {.how = "by teams", .grant = grant_by_teams}};
+    found(&both[0]);
+    found(&both[1]);
+    for (uint32_t i = 0; i < 2 * LEASES; i++) { /* in turns: a machine's speed changes */
+        struct company *c = &both[i % 2];
+        people = c->people;
+        c->leases[i / 2] = lease(&c->w, c->node, i / 2);
+    }
+    const double one_by_one = report(&both[0]);
+    const double by_teams = report(&both[1]);
+    report_team_of_all(&both[1]);
     (void)printf("ratio lease_by_teams_vs_one_by_one %.2f target 1.10\n", by_teams / one_by_one);
+    for (size_t k = 0; k < ARRAY_SIZE(both); k++) {
+        for (uint32_t i = 0; i < PEOPLE; i++) {
+            pki_key_free(both[k].people[i].key);
+        }
+        fsm_world_fini(&both[k].w);
+    }
     return 0;
 }
