@@ -10,6 +10,7 @@
 #define OFTEN_MS 500  /* changes within that time of each other are a film's */
 #define FILM_HEAT 4
 #define QUALITY 75
+#define FULL_BYTES (BATCH_MAX / 2) /* a photograph on a large screen is more than a batch takes */
 #define SCROLL_TILES 8 /* as many have to change for a look at whether they moved */
 
 enum screen_change {
@@ -292,13 +293,16 @@ static unsigned put_films(struct screen *s, struct buf *out)
 
 /* --- all --- */
 
-/* Around all that was painted; how many tiles that is. */
+/* Around all that was painted; how many tiles that is. None while the page lacks a tile, for nothing can be copied from that one. */
 static unsigned painted(const struct screen *s, struct area *ret)
 {
     unsigned count = 0;
     *ret = (struct area){s->w, s->h, 0, 0};
     for (int j = 0; j < s->down; j++) {
         for (int i = 0; i < s->across; i++) {
+            if (tile_at(s, i, j)->change == UNKNOWN) {
+                return 0;
+            }
             if (tile_at(s, i, j)->change == PAINTED) {
                 count++;
                 ret->x0 = min(ret->x0, i * TILE);
@@ -324,14 +328,16 @@ unsigned screen_encode(struct screen *s, uint32_t now_ms, struct buf *out)
     if (painted(s, &around) >= SCROLL_TILES) {
         frames += put_scrolled(s, &around, now_ms, out);
     }
-    for (int j = 0; j < s->down; j++) {
-        for (int i = 0; i < s->across; i++) {
-            frames += put_tile(s, i, j, now_ms, out);
-        }
+    size_t left = count_of(s), films = 0; /* as JPEG a pixel takes about a byte at most */
+    for (; left > 0 && out->len + films * TILE * TILE < FULL_BYTES; left--) {
+        const size_t across = (size_t)s->across;
+        frames += put_tile(s, (int)(s->first % across), (int)(s->first / across), now_ms, out);
+        films += s->tiles[s->first].lossy == 2;
+        s->first = (s->first + 1) % count_of(s);
     }
     frames += put_films(s, out);
     s->fresh = 0;
-    s->waits = false;
+    s->waits = left > 0;
     for (size_t i = 0; i < count_of(s); i++) {
         s->waits = s->waits || s->tiles[i].lossy != 0;
     }

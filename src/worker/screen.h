@@ -24,6 +24,7 @@ struct screen {
     uint8_t *sent;          /* what the page shows */
     struct tile *tiles;
     void *jpeg;
+    size_t first;   /* tile of the next batch: the last one had no room for it */
     unsigned fresh; /* tiles painted since the last batch */
     bool waits;     /* there is something to send, now or later */
 };
@@ -34,7 +35,7 @@ void screen_fini(struct screen *s);
 void screen_damage(struct screen *s, int x, int y, int w, int h);
 /* What the page shows is not known: all is sent. */
 void screen_resync(struct screen *s);
-/* Adds frames to out, and returns how many. */
+/* Adds frames to out, and returns how many. What a batch has no room for waits for the next one. */
 unsigned screen_encode(struct screen *s, uint32_t now_ms, struct buf *out);
 
 /* The codes of QOI (qoiformat.org) without its head and end, colours only. out: w * h * 5 bytes. Returns the length. */

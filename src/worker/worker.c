@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <poll.h>
+#include <pthread.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -40,7 +41,9 @@ static void write_all(struct worker *k, struct blob what)
 void worker_send(struct worker *k, enum batch_channel channel, unsigned flags, unsigned frames,
                  struct blob body)
 {
+    static pthread_mutex_t turn = PTHREAD_MUTEX_INITIALIZER;
     uint8_t head[BATCH_HEAD];
+    CHECK(pthread_mutex_lock(&turn) == 0);
     batch_put(&(struct batch){.channel = (uint8_t)channel,
                               .flags = (uint8_t)flags,
                               .frames = (uint16_t)frames,
@@ -50,6 +53,7 @@ void worker_send(struct worker *k, enum batch_channel channel, unsigned flags, u
               head);
     write_all(k, blob_of(head, sizeof head));
     write_all(k, body);
+    CHECK(pthread_mutex_unlock(&turn) == 0);
 }
 
 void worker_say_state(struct worker *k, const char *state, const char *code, const char *text)
@@ -164,7 +168,9 @@ static void obey(struct worker *k, struct blob said)
 {
     const struct blob rest = blob_of(said.data + 1, said.len - 1);
     if (said.data[0] == CONTROL_ACK && rest.len >= 4) {
-        k->drawn = number(rest.data, 4);
+        /* One from before the page had to begin anew comes too late: those after it never will. */
+        const uint32_t drawn = number(rest.data, 4);
+        k->drawn = drawn - k->drawn <= k->sequence[CHANNEL_display] - k->drawn ? drawn : k->drawn;
     } else if (said.data[0] == CONTROL_OPEN && rest.len >= 10) {
         take_size(k, rest.data);
         k->layout = number(rest.data + 6, 4);
@@ -183,12 +189,24 @@ static void obey(struct worker *k, struct blob said)
     }
 }
 
+/* Browsers on Windows end lines as Windows does; each protocol adds what it wants there. */
+static struct blob plain_lines(struct buf *text)
+{
+    size_t len = 0;
+    for (size_t i = 0; i < text->len; i++) {
+        if (text->data[i] != '\r' || i + 1 == text->len || text->data[i + 1] != '\n') {
+            text->data[len++] = text->data[i];
+        }
+    }
+    return blob_of(text->data, len);
+}
+
 static void take_clipboard(struct worker *k, struct blob piece)
 {
     buf_add(&k->clipboard, piece.data, piece.len);
     if (piece.len < CLIPBOARD_PIECE) {
         if (k->clipboard.err == 0) {
-            k->calls->clipboard(k->data, buf_blob(&k->clipboard));
+            k->calls->clipboard(k->data, plain_lines(&k->clipboard));
         }
         buf_wipe(&k->clipboard);
         k->clipboard.err = 0;

@@ -14,7 +14,7 @@
 struct worker_calls {
     void (*input)(void *data, const uint8_t one[INPUT_BYTES]);
     void (*size)(void *data, int w, int h, int scale);
-    void (*clipboard)(void *data, struct blob text);
+    void (*clipboard)(void *data, struct blob text); /* lines end with \n */
 };
 
 struct worker {
@@ -24,7 +24,7 @@ struct worker {
     struct buf in, frames;
     struct buf clipboard; /* in pieces, until the last one */
     int target;           /* the server */
-    bool over;            /* the node has closed, or said what no node says */
+    _Atomic bool over;    /* the node has closed, or said what no node says */
     bool open;            /* the page said what it is */
     int w, h, scale;      /* ... */
     uint32_t layout;      /* ... of its keyboard */
@@ -58,6 +58,7 @@ void worker_await_page(struct worker *k);
 bool worker_await_sign_in(struct worker *k, const char *what);
 /* The first one that a server shows is told to the node. False: it is another one, and the page has heard so. */
 bool worker_check_certificate(struct worker *k, const uint8_t sha256[32]);
+/* From any thread, as is worker_say_clipboard: FreeRDP has one for the clipboard. */
 void worker_send(struct worker *k, enum batch_channel channel, unsigned flags, unsigned frames,
                  struct blob body);
 void worker_say_state(struct worker *k, const char *state, const char *code, const char *text);

@@ -78,7 +78,7 @@ static void test_a_worker_has_memory_and_no_file_network_or_other_process(void *
     assert_int_equal(bind(listener, (const struct sockaddr *)&port, sizeof port), 0);
     assert_int_equal(listen(listener, 1), 0);
     assert_int_equal(getsockname(listener, (struct sockaddr *)&port, &len), 0);
-    assert_true(a_file() && a_connection());
+    assert_true(a_file() && a_connection() && another_process());
     assert_true(has(memory));
     assert_false(has(a_file));
     assert_false(has(a_new_file));

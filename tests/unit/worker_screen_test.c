@@ -208,11 +208,43 @@ static void test_what_is_painted_again_costs_nothing_and_a_film_is_small(void **
     screen_fini(&s);
 }
 
+/* Of grain nothing can be saved, and all of it is more than a batch takes. */
+static void test_a_photograph_on_a_large_screen_comes_in_several_batches(void **state)
+{
+    enum { WIDE = 3840, HIGH = 2160 };
+    struct screen s = {.w = 0};
+    struct buf out;
+    size_t pixels = 0;
+    uint8_t *photograph = xmalloc((size_t)WIDE * HIGH * 4);
+    (void)state;
+    for (size_t i = 0; i < (size_t)WIDE * HIGH; i++) {
+        const uint32_t colour = rnd(1u << 24);
+        memcpy(photograph + 4 * i, &colour, 4);
+    }
+    buf_init(&out, BATCH_MAX);
+    screen_size(&s, WIDE, HIGH, photograph);
+    for (uint32_t t = 0; s.waits; t++) {
+        buf_clear(&out);
+        (void)screen_encode(&s, t, &out);
+        assert_int_equal(out.err, 0);
+        for (size_t at = 0; at < out.len; at += DISPLAY_HEAD + number(out.data + at + 10, 4)) {
+            pixels += (size_t)number(out.data + at + 6, 2) * number(out.data + at + 8, 2);
+        }
+    }
+    assert_int_equal(pixels, (size_t)WIDE * HIGH);
+    assert_memory_equal(s.sent + ((size_t)WIDE * HIGH - 1) * 4,
+                        photograph + ((size_t)WIDE * HIGH - 1) * 4, 3);
+    buf_fini(&out);
+    screen_fini(&s);
+    free(photograph);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_page_shows_what_was_painted),
         cmocka_unit_test(test_what_is_painted_again_costs_nothing_and_a_film_is_small),
+        cmocka_unit_test(test_a_photograph_on_a_large_screen_comes_in_several_batches),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
