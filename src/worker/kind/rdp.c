@@ -12,15 +12,21 @@
 #include <freerdp/codec/color.h>
 #include <freerdp/gdi/gdi.h>
 #include <openssl/err.h>
+#include <poll.h>
 #include <signal.h>
 #include <unistd.h>
+#include <winpr/ssl.h>
 #include <winpr/synch.h>
 
 #define EXTENDED 0x100
 #define HANDLES_MAX 64
+#define NOTED_MS 1000 /* for a desktop to hear of our clipboard, */
+#define ASKS_MS 100   /* and then to ask for it, which Windows does only when somebody pastes */
+#define LOOK_MS 2
 
 static struct worker worker;
 static bool told;                /* the page knows why it ends */
+static bool met;                 /* the server has shown its certificate */
 static char config_folder[4096]; /* two empty folders, which FreeRDP wants to see */
 
 /* --- pictures --- */
@@ -116,11 +122,23 @@ static BOOL on_pointer_moved(rdpContext *c, UINT32 x, UINT32 y)
 
 /* --- the connection --- */
 
+static UINT on_takes_sizes(DispClientContext *d, UINT32 screens, UINT32 w, UINT32 h)
+{
+    struct rdp *r = d->custom;
+    (void)screens;
+    (void)w;
+    (void)h;
+    r->takes_sizes = true;
+    return CHANNEL_RC_OK;
+}
+
 static void on_channel(void *data, RDP_CONST_EVENT ChannelConnectedEventArgs *e)
 {
     struct rdp *r = data;
     if (strcmp(e->name, DISP_DVC_CHANNEL_NAME) == 0) {
         r->display = e->pInterface;
+        r->display->custom = r;
+        r->display->DisplayControlCaps = on_takes_sizes;
     } else if (strcmp(e->name, CLIPRDR_SVC_CHANNEL_NAME) == 0) {
         rdp_cut_open(r, e->pInterface);
     }
@@ -185,10 +203,23 @@ static DWORD on_certificate(freerdp *i, const char *host, UINT16 port, const cha
     ERR_clear_error();
     read_fingerprint(fingerprint, sha256);
     told = !worker_check_certificate(&worker, sha256);
+    met = !told;
     return told ? 0 : 2; /* no; for this time */
 }
 
 /* --- the page --- */
+
+/* As UTF-16. */
+static void type_letter(rdpInput *in, uint32_t letter)
+{
+    const bool two = letter >= 0x10000;
+    const UINT16 units[] = {(UINT16)(two ? 0xd7c0 + (letter >> 10) : letter),
+                            (UINT16)(0xdc00 | (letter & 0x3ff))};
+    for (size_t i = 0; i < 1u + two; i++) {
+        (void)freerdp_input_send_unicode_keyboard_event(in, 0, units[i]);
+        (void)freerdp_input_send_unicode_keyboard_event(in, KBD_FLAGS_RELEASE, units[i]);
+    }
+}
 
 static void on_input(void *data, const uint8_t one[INPUT_BYTES])
 {
@@ -201,8 +232,7 @@ static void on_input(void *data, const uint8_t one[INPUT_BYTES])
                                       ((a & EXTENDED) != 0 ? KBD_FLAGS_EXTENDED : 0));
         (void)freerdp_input_send_keyboard_event(in, flags, a & 0xff);
     } else if (one[0] == INPUT_TEXT) {
-        (void)freerdp_input_send_unicode_keyboard_event(in, 0, b);
-        (void)freerdp_input_send_unicode_keyboard_event(in, KBD_FLAGS_RELEASE, b);
+        type_letter(in, b | (uint32_t)one[6] << 16);
     } else if (one[0] == INPUT_MOUSE) {
         static const UINT16 flags[] = {PTR_FLAGS_BUTTON1, PTR_FLAGS_BUTTON2, PTR_FLAGS_BUTTON3};
         const unsigned changed = buttons ^ one[1];
@@ -225,7 +255,21 @@ static void on_input(void *data, const uint8_t one[INPUT_BYTES])
 
 static void on_size(void *data, int w, int h, int scale)
 {
-    const struct rdp *r = data;
+    struct rdp *r = data;
+    (void)w;
+    (void)h;
+    (void)scale;
+    r->sized = false;
+}
+
+/* The window may change while somebody signs in, before the desktop takes sizes. */
+static void ask_for_size(struct rdp *r)
+{
+    const int w = worker.w, h = worker.h, scale = worker.scale;
+    if (r->sized || !r->takes_sizes) {
+        return;
+    }
+    r->sized = true;
     DISPLAY_CONTROL_MONITOR_LAYOUT all = {.Flags = DISPLAY_CONTROL_MONITOR_PRIMARY,
                                           .Width = (UINT32)w & ~1u,
                                           .Height = (UINT32)h,
@@ -233,15 +277,29 @@ static void on_size(void *data, int w, int h, int scale)
                                                                          : scale > 500 ? 500
                                                                                        : scale),
                                           .DeviceScaleFactor = 100};
-    if (r->display != NULL && w >= 200 && h >= 200 && w <= SCREEN_SIDE_MAX &&
-        h <= SCREEN_SIDE_MAX) {
+    if (w >= 200 && h >= 200 && w <= SCREEN_SIDE_MAX && h <= SCREEN_SIDE_MAX) {
         (void)r->display->SendMonitorLayout(r->display, 1, &all);
     }
 }
 
+/* The key that pastes it comes next, and keys overtake the clipboard: they wait. */
 static void on_clipboard(void *data, struct blob text)
 {
-    rdp_cut(data, text);
+    struct rdp *r = data;
+    uint32_t since_ms = worker_ms();
+    bool noted = false;
+    rdp_cut(r, text);
+    while (r->clipboard != NULL && worker_ms() - since_ms < (noted ? ASKS_MS : NOTED_MS)) {
+        const bool given = r->given;
+        if (!freerdp_check_event_handles(&r->context) || given) { /* which sends it */
+            return;
+        }
+        if (r->noted && !noted) {
+            noted = true;
+            since_ms = worker_ms();
+        }
+        (void)poll(NULL, 0, LOOK_MS);
+    }
 }
 
 /* --- a session --- */
@@ -268,7 +326,12 @@ static void settle(rdpSettings *s)
                                       "|"); /* the port is a descriptor */
     (void)freerdp_settings_set_uint32(s, FreeRDP_ServerPort, (UINT32)worker.target);
     (void)freerdp_settings_set_string(s, FreeRDP_ConfigPath, config_folder);
-    (void)freerdp_settings_set_string(s, FreeRDP_Username, worker.user);
+    char *name = strchr(worker.user, '\\'); /* DOMAIN\name */
+    if (name != NULL) {
+        *name++ = '\0';
+        (void)freerdp_settings_set_string(s, FreeRDP_Domain, worker.user);
+    }
+    (void)freerdp_settings_set_string(s, FreeRDP_Username, name != NULL ? name : worker.user);
     (void)freerdp_settings_set_string(s, FreeRDP_Password, worker.password);
     (void)freerdp_settings_set_uint32(s, FreeRDP_DesktopWidth, (UINT32)w & ~1u);
     (void)freerdp_settings_set_uint32(s, FreeRDP_DesktopHeight, (UINT32)h);
@@ -309,6 +372,12 @@ static void say_why(rdpContext *c)
             return;
         }
     }
+    /* Some say no more than that. A page that tried the same again would have the account locked. */
+    if (met && worker.screen.w == 0) {
+        worker_say_state(&worker, "closed", "password",
+                         "the desktop hung up while you signed in: name or password may be wrong");
+        return;
+    }
     worker_say_state(&worker, "closed", "closed",
                      error == 0 ? "the desktop was left" : freerdp_get_last_error_string(error));
 }
@@ -333,6 +402,7 @@ static void show(freerdp *i)
         if (WaitForSingleObject(all[0], 0) == WAIT_OBJECT_0) {
             worker_hear(&worker);
         }
+        ask_for_size((struct rdp *)c);
         if (!freerdp_check_event_handles(c)) {
             break;
         }
@@ -382,5 +452,7 @@ int main(void)
     (void)signal(SIGPIPE, SIG_IGN);
     (void)setenv("WLOG_LEVEL", "OFF", 1);
     (void)setenv("HOME", config_folder, 1); /* FreeRDP begins nothing without one */
+    /* Windows signs in by NTLM, whose MD4 is in a module of OpenSSL: it is read while there are files. */
+    (void)winpr_InitializeSSL(WINPR_SSL_INIT_DEFAULT);
     return serve(confine());
 }

@@ -29,8 +29,11 @@ struct rdp {
     rdpContext context; /* first: FreeRDP makes this */
     struct worker *k;
     DispClientContext *display;
+    _Atomic bool takes_sizes; /* the desktop has said so, to a thread of FreeRDP */
+    bool sized;               /* it was told the page's since */
     CliprdrClientContext *clipboard;
-    struct buf own; /* our clipboard, UTF-16, until the desktop asks for it */
+    struct buf own;            /* our clipboard, UTF-16, until the desktop asks for it */
+    _Atomic bool noted, given; /* the desktop knows of that one; it has it */
 };
 
 /* rdp_cut.c */

@@ -1,7 +1,12 @@
 /* The clipboard of a Windows desktop: UTF-16, which either side says that it has, and gives when the other one asks. */
 #include "worker/kind/rdp.h"
 
+#include <pthread.h>
+
 #define CUT_MAX ((size_t)1 << 20)
+
+/* Of rdp.own: the desktop asks for it in a thread of FreeRDP. */
+static pthread_mutex_t turn = PTHREAD_MUTEX_INITIALIZER;
 
 static void add_unit(struct buf *b, uint32_t unit)
 {
@@ -133,11 +138,23 @@ static UINT on_ready(CliprdrClientContext *c, const CLIPRDR_MONITOR_READY *m)
 
 static UINT on_asked(CliprdrClientContext *c, const CLIPRDR_FORMAT_DATA_REQUEST *m)
 {
-    const struct rdp *r = c->custom;
+    struct rdp *r = c->custom;
+    CHECK(pthread_mutex_lock(&turn) == 0);
     const CLIPRDR_FORMAT_DATA_RESPONSE answer = {RDP_MESSAGE(CB_RESPONSE_OK, (UINT32)r->own.len),
                                                  .requestedFormatData = r->own.data};
     (void)m;
-    return c->ClientFormatDataResponse(c, &answer);
+    const UINT rc = c->ClientFormatDataResponse(c, &answer);
+    r->given = true;
+    CHECK(pthread_mutex_unlock(&turn) == 0);
+    return rc;
+}
+
+static UINT on_noted(CliprdrClientContext *c, const CLIPRDR_FORMAT_LIST_RESPONSE *m)
+{
+    struct rdp *r = c->custom;
+    (void)m;
+    r->noted = true;
+    return CHANNEL_RC_OK;
 }
 
 void rdp_cut_open(struct rdp *r, CliprdrClientContext *c)
@@ -148,6 +165,7 @@ void rdp_cut_open(struct rdp *r, CliprdrClientContext *c)
     c->custom = r;
     c->MonitorReady = on_ready;
     c->ServerFormatList = on_formats;
+    c->ServerFormatListResponse = on_noted;
     c->ServerFormatDataRequest = on_asked;
     c->ServerFormatDataResponse = on_text;
 }
@@ -155,8 +173,11 @@ void rdp_cut_open(struct rdp *r, CliprdrClientContext *c)
 void rdp_cut(struct rdp *r, struct blob text)
 {
     if (r->clipboard != NULL) {
+        CHECK(pthread_mutex_lock(&turn) == 0);
         buf_wipe(&r->own);
         to_16(text, &r->own);
+        r->noted = r->given = false;
+        CHECK(pthread_mutex_unlock(&turn) == 0);
         (void)offer(r->clipboard);
     }
 }
