@@ -20,6 +20,12 @@ static const struct config *on_config(void *data)
     return strcmp(s.health, "revoked") == 0 ? NULL : agent_in_force(n->agent);
 }
 
+static bool on_denies(void *data, const struct uuid *node_id, const char *service_class)
+{
+    const struct node *n = data;
+    return n->mesh != NULL && mesh_driver_denies(n->mesh, node_id, service_class);
+}
+
 static bool on_cut_off(void *data)
 {
     const struct node *n = data;
@@ -143,6 +149,7 @@ static int part_open(struct node *n, struct errmsg *em)
                                                .config = on_config,
                                                .ask = on_ask,
                                                .cut_off = on_cut_off,
+                                               .denies = on_denies,
                                                .desk = workspaces_open,
                                                .network = vpns_let_in},
                        &n->access, em);

@@ -241,6 +241,15 @@ static int open_at(struct client *c, const struct uuid *egress)
     return rc != 0 ? rc : fabric_stream_send(c->stream, buf_blob(&c->request));
 }
 
+/* Streams of all leases have one name in the fabric, which so cannot tell what an intent is about. */
+static bool is_denied(const struct access *a, const struct config_lease *l,
+                      const struct uuid *egress)
+{
+    const bool network = blob_equal(l->protocol, blob_str("network"));
+    return a->cfg.denies != NULL && !uuid_equal(egress, &a->node_id) &&
+           a->cfg.denies(a->cfg.data, egress, network ? "vpn_packet" : "remote_workspace");
+}
+
 static void open_with(struct client *c, const struct config_lease *l)
 {
     struct access_request rq;
@@ -253,7 +262,20 @@ static void open_with(struct client *c, const struct config_lease *l)
         return;
     }
     bool fixed = !uuid_is_nil(&rq.egress_node_id);
-    if (!access_choose_egress(c->a, l, fixed ? &rq.egress_node_id : NULL, c->tries, &egress)) {
+    bool found, denied = false;
+    while ((found = access_choose_egress(c->a, l, fixed ? &rq.egress_node_id : NULL, c->tries,
+                                         &egress)) &&
+           is_denied(c->a, l, &egress)) {
+        denied = true;
+        c->tries++;
+    }
+    if (!found && denied) {
+        refuse(c, -ERR_DENIED,
+               "an intent keeps this host from the node behind which the service is: `rap route "
+               "explain` names it");
+        return;
+    }
+    if (!found) {
         if (fixed &&
             c->tries == 0) { /* it is not among those who serve it: the connection is not kept */
             refuse(
