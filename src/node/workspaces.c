@@ -34,15 +34,31 @@ static uint64_t number(struct blob args, const char *key, uint64_t first)
     return r.err != 0 ? UINT64_MAX : n;
 }
 
+/* The one object that every report carries. */
+static int put_desktops(struct node *n, bool terminal, uint64_t limit, struct mp_writer *w,
+                        struct errmsg *em)
+{
+    struct mp_doc d, faults;
+    mp_doc_begin(w, &d);
+    int rc = adapters_put(access_desks(n->access), terminal, limit, w, &d, em);
+    mp_doc_key(w, &d, WORKSPACE_FAULTS);
+    mp_doc_begin(w, &faults);
+    for (size_t i = 0; i < ARRAY_SIZE(n->workspaces.kinds); i++) {
+        const struct workspace_kind *k = &n->workspaces.kinds[i];
+        if (k->enabled && k->detail[0] != '\0') {
+            mp_doc_str(w, &faults, k->kind, k->detail);
+        }
+    }
+    mp_doc_end(w, &faults);
+    mp_doc_end(w, &d);
+    return rc;
+}
+
 int here_workspace_show(struct node *n, struct admin_call *c, struct mp_writer *w,
                         struct errmsg *em)
 {
-    struct mp_doc d;
-    mp_doc_begin(w, &d);
-    int rc = adapters_put(access_desks(n->access), is_true(c->args, "include_terminal"),
-                          number(c->args, "limit", ADAPTER_SESSIONS_MAX), w, &d, em);
-    mp_doc_end(w, &d);
-    return rc;
+    return put_desktops(n, is_true(c->args, "include_terminal"),
+                        number(c->args, "limit", ADAPTER_SESSIONS_MAX), w, em);
 }
 
 int here_workspace_control(struct node *n, struct admin_call *c, struct mp_writer *w,
@@ -351,9 +367,13 @@ int workspaces_open(void *data, const char *kind, struct errmsg *em)
 {
     struct node *n = data;
     for (size_t i = 0; i < ARRAY_SIZE(n->workspaces.kinds); i++) {
-        const struct workspace_kind *k = &n->workspaces.kinds[i];
+        struct workspace_kind *k = &n->workspaces.kinds[i];
         if (strcmp(k->kind, kind) != 0) {
             continue;
+        }
+        /* Somebody may have mended it, or the host was busy with its boot. */
+        if (k->enabled && k->detail[0] != '\0' && k->checking == NULL && !n->stopping) {
+            k->checking = check_worker(&n->loop, k->kind, on_checked, k);
         }
         return !k->enabled ? errmsg_set(em, -ERR_DENIED,
                                         "nobody has opened %s desktops for browsers on %s: `rap "
@@ -414,14 +434,10 @@ static void on_now(uv_timer_t *t)
     struct errmsg em = ERRMSG_INIT;
     struct buf out;
     struct mp_writer w;
-    struct mp_doc d;
     buf_init(&out, WORKSPACE_SESSIONS_BYTES);
     mp_writer_init(&w, &out);
-    mp_doc_begin(&w, &d);
     int rc = q->n->stopping ? -ERR_CANCELED
-                            : adapters_put(access_desks(q->n->access), true, ADAPTER_SESSIONS_MAX,
-                                           &w, &d, &em);
-    mp_doc_end(&w, &d);
+                            : put_desktops(q->n, true, ADAPTER_SESSIONS_MAX, &w, &em);
     q->cb(q->data, rc != 0 ? rc : out.err, buf_blob(&out));
     buf_fini(&out);
     uv_close((uv_handle_t *)t, on_now_closed);
@@ -433,6 +449,12 @@ static void on_tried(void *data, const struct check_result *r)
     struct buf out;
     struct mp_writer w;
     struct mp_doc d;
+    for (size_t i = 0; i < ARRAY_SIZE(q->n->workspaces.kinds) && r->detail[0] == '\0'; i++) {
+        struct workspace_kind *k = &q->n->workspaces.kinds[i];
+        if (strcmp(k->kind, q->kind) == 0) { /* who is told that it is well finds it used */
+            k->detail[0] = '\0';
+        }
+    }
     buf_init(&out, 4096);
     mp_writer_init(&w, &out);
     mp_doc_begin(&w, &d);
@@ -525,12 +547,9 @@ static bool is_used(struct node *n)
 static void document(struct node *n, struct mp_writer *w, struct mp_doc *doc)
 {
     struct errmsg em = ERRMSG_INIT;
-    struct mp_doc d;
     if (is_used(n)) {
         mp_doc_key(w, doc, "remote_workspace_adapter_sink");
-        mp_doc_begin(w, &d);
-        (void)adapters_put(access_desks(n->access), true, ADAPTER_SESSIONS_MAX, w, &d, &em);
-        mp_doc_end(w, &d);
+        (void)put_desktops(n, true, ADAPTER_SESSIONS_MAX, w, &em);
     }
 }
 

@@ -139,6 +139,7 @@
 #define WORKSPACE_KIND_MAX 8
 #define WORKSPACE_EVIDENCE_MAX 400
 #define WORKSPACE_SESSIONS "open" /* asked of "workspace.check" in the place of a kind: what it shows now */
+#define WORKSPACE_FAULTS "worker_faults" /* in that answer: by kind, "GATE: why" of a worker that is not used */
 #define WORKSPACE_SESSIONS_BYTES (512u << 10)
 #define RECORDING_BYTES_MAX (64u << 20) /* of one terminal */
 #define RECORDING_DESKTOP_MAX (256u << 20)

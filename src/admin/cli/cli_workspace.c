@@ -30,11 +30,12 @@ static int pass(struct cli *c, const char *gate, const char *evidence, bool stop
 static void put_evidence(struct cli *c, const char *gate, struct blob checked,
                          char out[WORKSPACE_EVIDENCE_MAX])
 {
-    static const char *const said[][2] = {
-        {"permission", "asked for by who administers the cluster"},
-        {"supervisor", "the worker starts, and is shut in"},
-        {"health_probe", "it decodes the built-in picture there"},
-        {"payload", "a batch comes through"}};
+    const char *const said[][2] = {{"permission", "asked for by who administers the cluster"},
+                                   {"supervisor", "the worker starts, and is shut in"},
+                                   {"health_probe", strcmp(c->operands[1], "rdp") == 0
+                                                        ? "it asks there who signs in"
+                                                        : "it decodes the built-in picture there"},
+                                   {"payload", "a batch comes through"}};
     const char *reason = cli_get(c, "reason");
     char sha256[80];
     mp_find_str(checked, "sha256", sha256, sizeof sha256);

@@ -251,7 +251,7 @@ static int find(const struct adapters *all, const char *id, struct adapter_sessi
     *ret = adapter_find(all, id);
     return *ret != NULL ? 0
                         : errmsg_set(em, -ERR_NOT_FOUND,
-                                     "there is no session %s here: `rap workspace list`", id);
+                                     "there is no session %s here: `rap workspace show`", id);
 }
 
 int adapter_control(struct adapters *all, const char *id, const char *action, const char *reason,
@@ -274,6 +274,7 @@ int adapter_control(struct adapters *all, const char *id, const char *action, co
     (void)snprintf(all->control_action, sizeof all->control_action, "%s", action);
     memcpy(all->control_session, s->id, sizeof s->id);
     adapter_end(all, s, how, reason, now_ms);
+    all->control_state = s->state;
     return 0;
 }
 
@@ -394,6 +395,15 @@ static void put_events(const struct adapter_session *s, const struct window *v, 
     }
 }
 
+static void put_cursor(const struct adapter_session *s, const struct adapter_consumer *c,
+                       struct mp_writer *w, struct mp_doc *d)
+{
+    mp_doc_str(w, d, "consumer_id", c->id);
+    mp_doc_int(w, d, "checkpoint_sequence", (int64_t)c->checkpoint);
+    mp_doc_int(w, d, "ack_sequence", (int64_t)c->ack);
+    mp_doc_int(w, d, "lag", (int64_t)(s->sequence - c->checkpoint));
+}
+
 /* A preflight counts that it was, and changes nothing that a reader could notice. */
 static void note_preflight(struct adapters *all, struct adapter_session *s,
                            const struct adapter_query *q, const struct window *v, int64_t now_ms)
@@ -424,6 +434,11 @@ static void note_read(struct adapters *all, struct adapter_session *s,
                       const struct window *v, int64_t now_ms)
 {
     const uint64_t returned = v->to - v->from;
+    s->read = (struct adapter_reading){
+        .at_ms = now_ms, .after = v->after, .returned = returned, .skipped = v->skipped};
+    (void)snprintf(s->read.consumer, sizeof s->read.consumer, "%s", q->consumer);
+    (void)snprintf(s->read.resume, sizeof s->read.resume, "%s", q->resume);
+    all->read = s->read;
     COUNT(all, s, mailbox_read_total, 1);
     COUNT(all, s, mailbox_wait_total, q->wait_ms > 0);
     COUNT(all, s, mailbox_wait_timeout_total, q->timed_out);
@@ -501,6 +516,9 @@ int adapter_read(struct adapters *all, const char *id, const struct adapter_quer
     } else {
         put_events(s, &v, w, &d);
         note_read(all, s, q, c, &v, now_ms);
+        if (c != NULL) {
+            put_cursor(s, c, w, &d);
+        }
         mp_doc_bool(w, &d, "empty", v.to == v.from);
         mp_doc_bool(w, &d, "waited", q->waited_ms > 0);
         mp_doc_bool(w, &d, "wait_timeout", q->timed_out);
@@ -533,10 +551,7 @@ int adapter_consumers(const struct adapters *all, const char *id, struct mp_writ
         }
         count++;
         mp_doc_begin(w, &one);
-        mp_doc_str(w, &one, "consumer_id", c->id);
-        mp_doc_int(w, &one, "checkpoint_sequence", (int64_t)c->checkpoint);
-        mp_doc_int(w, &one, "ack_sequence", (int64_t)c->ack);
-        mp_doc_int(w, &one, "lag", (int64_t)(s->sequence - c->checkpoint));
+        put_cursor(s, c, w, &one);
         mp_doc_int(w, &one, "read_total", (int64_t)c->read_total);
         mp_doc_int(w, &one, "ack_total", (int64_t)c->ack_total);
         mp_doc_time(w, &one, "created_at", c->created_ms);

@@ -1,8 +1,8 @@
 /* Sessions of desktops at the node that dials them, and what became of each batch. Pure: time is given.
  *
  *   first batch of a lease ──> probe_bound | bound <── room / full ──> backpressure
- *      control close ──> closed      control expire, lease over, 5 min without a page ──> expired
- *      control reset, worker died ──> reset        the next batch binds again, under the same id
+ *      control close, page or worker ended ──> closed      control expire, a probe's 5 min without a batch ──> expired
+ *      control reset, a batch that is none ──> reset        the next batch binds again, under the same id
  *
  * One list has all counters. A session and the node count each event together, so what reports say of either agrees. A session's
  * mailbox is a ring of its last events, which readers pass through each with a cursor of their own; a preflight is a read that writes nothing. */
@@ -78,6 +78,13 @@ struct adapter_preflight {
     unsigned state; /* enum adapter_diagnosis */
 };
 
+/* What the last read of a mailbox was given. */
+struct adapter_reading {
+    int64_t at_ms; /* 0: there was none */
+    char consumer[ADAPTER_NAME_MAX + 1], resume[16];
+    uint64_t after, returned, skipped;
+};
+
 struct adapter_session {
     char id[33]; /* "": free */
     struct uuid lease_id, resource_id, route_id, session_id;
@@ -94,6 +101,7 @@ struct adapter_session {
     uint64_t first; /* of those that are there; first > sequence: none */
     struct adapter_consumer consumers[ADAPTER_CONSUMERS];
     struct adapter_preflight preflight;
+    struct adapter_reading read;
 };
 
 struct adapter_rejection {
@@ -107,6 +115,8 @@ struct adapters {
     struct adapter_session *session[ADAPTER_SESSIONS_MAX];
     struct adapter_rejection rejected; /* the last one */
     char control_action[8], control_session[33];
+    enum adapter_state control_state; /* of that session, after it */
+    struct adapter_reading read;
     struct adapter_session *over;    /* that ended last; NULL: none did */
     struct adapter_session *current; /* that was last active; NULL: none is */
 };

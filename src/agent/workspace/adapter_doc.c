@@ -166,6 +166,22 @@ void adapter_put_preflight(const struct adapter_session *s, struct mp_writer *w,
 
 /* --- a session --- */
 
+static void put_reading(const struct adapter_reading *r, struct mp_writer *w, struct mp_doc *d)
+{
+    struct mp_doc one;
+    if (r->at_ms != 0) {
+        mp_doc_key(w, d, "last_mailbox_read");
+        mp_doc_begin(w, &one);
+        mp_doc_time(w, &one, "read_at", r->at_ms);
+        mp_doc_str(w, &one, "consumer_id", r->consumer);
+        mp_doc_str(w, &one, "resume_from", r->resume);
+        mp_doc_int(w, &one, "after_sequence", (int64_t)r->after);
+        mp_doc_int(w, &one, "returned_count", (int64_t)r->returned);
+        mp_doc_int(w, &one, "skipped_count", (int64_t)r->skipped);
+        mp_doc_end(w, &one);
+    }
+}
+
 static void put_session(const struct adapter_session *s, struct mp_writer *w)
 {
     struct mp_doc d;
@@ -192,6 +208,10 @@ static void put_session(const struct adapter_session *s, struct mp_writer *w)
     mp_doc_int(w, &d, "mailbox_capacity", ADAPTER_EVENTS);
     mp_doc_int(w, &d, "mailbox_depth", (int64_t)(s->sequence + 1 - s->first));
     mp_doc_int(w, &d, "latest_sequence", s->last.sequence);
+    mp_doc_str(w, &d, "latest_channel_class",
+               s->last.channel == 0 ? "" : batch_channel_of(s->last.channel)->name);
+    mp_doc_int(w, &d, "latest_frame_count", s->last.frames);
+    put_reading(&s->read, w, &d);
     adapter_put_counts(&s->n, w, &d);
     mp_doc_end(w, &d);
 }
@@ -308,6 +328,9 @@ int adapters_put(const struct adapters *all, bool terminal, uint64_t limit, stru
     adapter_put_counts(&all->n, w, d);
     mp_doc_str(w, d, "last_control_action", all->control_action);
     mp_doc_str(w, d, "last_control_session_id", all->control_session);
+    mp_doc_str(w, d, "last_control_state",
+               all->control_action[0] == '\0' ? "" : adapter_state_name(all->control_state));
+    put_reading(&all->read, w, d);
     if (all->rejected.reason != NULL) {
         const struct batch_channel_is *channel = batch_channel_of(all->rejected.batch.channel);
         mp_doc_str(w, d, "last_rejected_reason", all->rejected.reason);

@@ -28,13 +28,18 @@ static void put_report(const struct asking *q, int rc, struct blob body, struct 
 {
     struct mp_writer w;
     struct mp_doc d;
+    char fault[WORKSPACE_EVIDENCE_MAX] = "";
+    const bool answers = rc == 0 && is_document(body);
+    if (answers) {
+        mp_find_str(mp_find(body, WORKSPACE_FAULTS), q->kind, fault, sizeof fault);
+    }
     mp_writer_init(&w, doc);
     mp_doc_begin(&w, &d);
-    doc->err = doc->err != 0
-                   ? doc->err
-                   : workspace_put_report(state_db(q->pc->a), q->node_id, q->node, q->kind, &w, &d);
+    doc->err = doc->err != 0 ? doc->err
+                             : workspace_put_report(state_db(q->pc->a), q->node_id, q->node,
+                                                    q->kind, fault, &w, &d);
     mp_doc_key(&w, &d, "sessions");
-    if (rc == 0 && is_document(body)) {
+    if (answers) {
         mp_put_raw(&w, body);
     } else {
         mp_put_nil(&w);

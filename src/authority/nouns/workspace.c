@@ -140,7 +140,7 @@ static int put_gates(struct db *db, const char *node, const char *kind, struct r
 }
 
 int workspace_put_report(struct db *db, const char *node, const char *node_name, const char *kind,
-                         struct mp_writer *w, struct mp_doc *d)
+                         const char *fault, struct mp_writer *w, struct mp_doc *d)
 {
     struct report r = {.passed = 0};
     char next[200] = "";
@@ -155,7 +155,11 @@ int workspace_put_report(struct db *db, const char *node, const char *node_name,
     if (!r.stopped && blocking > 0) {
         (void)snprintf(r.reason, sizeof r.reason, "%s is not passed yet", gates[r.passed]);
     }
-    if (blocking > 0) {
+    const bool opens = blocking == 0 && fault[0] == '\0';
+    if (blocking == 0 && !opens) {
+        (void)snprintf(r.reason, sizeof r.reason, "its worker fails at %s", fault);
+    }
+    if (!opens) {
         (void)snprintf(next, sizeof next, "rap workspace open %s %s", node_name, kind);
     }
     mp_doc_key(w, d, "missing_gates");
@@ -167,13 +171,13 @@ int workspace_put_report(struct db *db, const char *node, const char *node_name,
     mp_doc_int(w, d, "passed_count", (int64_t)(all - blocking));
     mp_doc_int(w, d, "blocking_count", (int64_t)blocking);
     /* The contract probe is always there; a worker that people see is there once all is passed. */
-    mp_doc_str(w, d, "mode", blocking == 0 ? "real_adapter" : "contract_probe");
-    mp_doc_str(w, d, "status", blocking == 0 ? "ready" : "degraded");
-    mp_doc_str(w, d, "decision", blocking == 0 ? "enabled" : "blocked");
+    mp_doc_str(w, d, "mode", opens ? "real_adapter" : "contract_probe");
+    mp_doc_str(w, d, "status", opens ? "ready" : "degraded");
+    mp_doc_str(w, d, "decision", opens ? "enabled" : "blocked");
     mp_doc_str(w, d, "reason", r.reason);
     mp_doc_str(w, d, "next_gate", blocking == 0 ? "" : gates[all - blocking]);
     mp_doc_str(w, d, "next_action", next);
-    mp_doc_str(w, d, "payload_traffic", blocking == 0 ? "frame_batches" : "none");
+    mp_doc_str(w, d, "payload_traffic", opens ? "frame_batches" : "none");
     mp_doc_str(w, d, "digest", r.digest);
     mp_doc_str(w, d, "previous", r.previous);
     return rc;
