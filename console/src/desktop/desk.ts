@@ -6,6 +6,7 @@ import { batchReader, makeBatch, type Batch } from "./batch";
 
 const TARGET = "/v1/person/terminal";
 const SIGN_AGAIN_MS = 4 * 60_000; // the cluster believes a signature for ten minutes
+const SILENT_S = 8; // the authority says something every two
 
 export interface Wanted {
   device: Device;
@@ -29,6 +30,16 @@ export async function openDesk(w: Wanted): Promise<Desk> {
   const said: Record<number, number> = {};
   let timer: ReturnType<typeof setInterval> | undefined;
   let why = ""; // the end's own reason has little room
+  let speaks = true; // false: of an authority that may be silent for long
+  let silent = 0; // looks, not time: a tab that slept has not read yet what came meanwhile
+  const looks = setInterval(() => speaks && ++silent >= SILENT_S && ended(false, ""), 1000);
+  const ended = (clean: boolean, reason: string) => {
+    clearInterval(timer);
+    clearInterval(looks);
+    socket.onmessage = socket.onclose = null;
+    socket.close();
+    w.ended({ clean, why: why || reason });
+  };
   const read = batchReader(w.heard);
   const begin = async (node: string) => {
     const sign = async () => socket.readyState === WebSocket.OPEN && socket.send(await signedAsks(w.device, node, session, w.resource));
@@ -39,7 +50,9 @@ export async function openDesk(w: Wanted): Promise<Desk> {
   };
   socket.binaryType = "arraybuffer";
   socket.onmessage = ({ data }: MessageEvent<string | ArrayBuffer>) => {
+    silent = 0;
     if (typeof data === "string") {
+      speaks = data === "there" || (speaks && !data.startsWith("node "));
       data === "recorded" && w.recorded();
       why = data.startsWith("why ") ? data.slice(4) : why;
       data.startsWith("node ") && void begin(data.slice(5));
@@ -47,10 +60,7 @@ export async function openDesk(w: Wanted): Promise<Desk> {
       socket.close(4000, "what comes is no desktop: is the node behind which it is of an older version?");
     }
   };
-  socket.onclose = ({ code, reason }) => {
-    clearInterval(timer);
-    w.ended({ clean: code === 1000 || code === 4000, why: why || reason });
-  };
+  socket.onclose = ({ code, reason }) => ended(code === 1000 || code === 4000, reason);
   return {
     say: (channel, body) => {
       if (socket.readyState === WebSocket.OPEN) {

@@ -15,12 +15,24 @@ const SCAN = new Map<string, number>([
   ["ArrowRight", 0x14d], ["End", 0x14f], ["ArrowDown", 0x150], ["PageDown", 0x151], ["Insert", 0x152], ["Delete", 0x153],
   ["MetaLeft", 0x15b], ["MetaRight", 0x15c], ["ContextMenu", 0x15d],
 ]);
+const LOCKS = ["ScrollLock", "NumLock", "CapsLock"]; // in the order of their bits
+const SHIFTS = /^(Shift|Control|Alt|Meta)/;
 const PASTE_MS = 100; // the browser tells what is pasted right after the key
 
 const one = (kind: number, flags: number, a: number, b: number, c: number) =>
   Uint8Array.of(kind, flags, a, a >> 8, b, b >> 8, c, c >> 8);
 const letter = (key: string): number => [...key].length === 1 ? key.codePointAt(0)! : 0;
 const keyOf = (code: string, down: boolean, writes = 0) => one(INPUT.key, +down, SCAN.get(code) ?? 0, writes & 0xffff, writes >> 16);
+
+/** The keyboards of phones say what a key does, and no place. */
+const placeOf = (e: KeyboardEvent): string => e.key === "AltGraph" ? "AltRight" : e.code || e.key;
+/** As browsers tell: by the letter, and by the place on keyboards without Latin ones. */
+const pastes = (e: KeyboardEvent): boolean => !e.altKey && (e.ctrlKey || e.metaKey
+  ? /^[ -~]$/.test(e.key) ? e.key.toLowerCase() === "v" : e.code === "KeyV"
+  : e.shiftKey && e.key === "Insert");
+/** A Mac has no Num Lock, and its number block writes numbers. */
+const locksOf = (e: KeyboardEvent): number =>
+  LOCKS.reduce((all, lock, i) => all | +e.getModifierState(lock) << i, /^Numpad/.test(e.code) && /^[\d.,]$/.test(e.key) ? 2 : 0);
 
 export interface Hands {
   canvas: HTMLCanvasElement;
@@ -42,7 +54,8 @@ export interface Watch {
 export function watchHands({ canvas, field, input, pasted, byPlace }: Hands): Watch {
   const held = new Set<string>();
   let composing = false; // a dead key was pressed: the next one writes with it
-  let pasting: ReturnType<typeof setTimeout> | undefined;
+  let pasting: { code: string; writes: number; timer: ReturnType<typeof setTimeout> } | null = null;
+  let locks = -1; // as the desktop was told
   const up = (code: string) => {
     if (held.delete(code)) {
       input(keyOf(code, false));
@@ -53,10 +66,22 @@ export function watchHands({ canvas, field, input, pasted, byPlace }: Hands): Wa
     input(keyOf(code, true, writes));
   };
   const paste = () => {
-    clearTimeout(pasting);
-    pasting = undefined;
-    down("KeyV", 118);
-    up("KeyV");
+    if (pasting !== null) {
+      const { code, writes, timer } = pasting;
+      clearTimeout(timer);
+      pasting = null;
+      down(code, writes);
+      up(code);
+    }
+  };
+  const tellLocks = (e: KeyboardEvent) => {
+    if (LOCKS.includes(e.code)) {
+      locks = -1; // browsers differ in whether it counts already
+    } else if (byPlace() && locks !== locksOf(e)) {
+      locks = locksOf(e);
+      input(one(INPUT.locks, locks, 0, 0, 0));
+      [...held].filter((code) => SHIFTS.test(code)).forEach((code) => down(code, 0)); // with that Windows lets all keys go
+    }
   };
   const text = (all: string) => {
     for (const c of all) {
@@ -68,9 +93,11 @@ export function watchHands({ canvas, field, input, pasted, byPlace }: Hands): Wa
 
   const keydown = (e: KeyboardEvent) => {
     const dead = e.key === "Dead";
-    const code = e.key === "AltGraph" ? "AltRight" : e.code;
-    if (code === "KeyV" && (e.ctrlKey || e.metaKey) && !e.altKey) {
-      pasting ??= setTimeout(paste, PASTE_MS);
+    const code = placeOf(e);
+    paste();
+    tellLocks(e);
+    if (pastes(e)) {
+      pasting = { code, writes: e.key === "Insert" ? 0 : letter(e.shiftKey ? "V" : "v"), timer: setTimeout(paste, PASTE_MS) };
       return;
     }
     if (!SCAN.has(code) || e.key === "Unidentified" || e.key === "Process" || (!byPlace() && (dead || e.isComposing || composing))) {
@@ -88,7 +115,9 @@ export function watchHands({ canvas, field, input, pasted, byPlace }: Hands): Wa
     place.addEventListener("keydown", keydown);
     place.addEventListener("keyup", (e) => {
       e.preventDefault();
-      up(e.key === "AltGraph" ? "AltRight" : e.code);
+      paste();
+      up(placeOf(e));
+      e.key === "Meta" && [...held].filter((code) => !SHIFTS.test(code)).forEach(up); // a Mac tells of no key that goes up meanwhile
     });
     place.addEventListener("blur", release);
   }
@@ -110,9 +139,12 @@ export function watchHands({ canvas, field, input, pasted, byPlace }: Hands): Wa
     }
     e.preventDefault();
     pasted(e.clipboardData?.getData("text") ?? "");
-    pasting === undefined || paste();
+    paste();
   });
-  const focus = () => (byPlace() ? canvas : field).focus({ preventScroll: true });
+  const focus = () => {
+    locks = -1;
+    (byPlace() ? canvas : field).focus({ preventScroll: true });
+  };
 
   const at = (e: MouseEvent): [number, number] => {
     const box = canvas.getBoundingClientRect();
@@ -128,7 +160,7 @@ export function watchHands({ canvas, field, input, pasted, byPlace }: Hands): Wa
     });
     moved = e;
   });
-  for (const kind of ["pointerdown", "pointerup"] as const) {
+  for (const kind of ["pointerdown", "pointerup", "pointercancel"] as const) {
     canvas.addEventListener(kind, (e) => {
       e.preventDefault();
       moved = null;

@@ -6,11 +6,12 @@ import type { Person } from "../api/types";
 import { utf8 } from "../base/bytes";
 import { forget, isIdle, load, onForgotten, touched, type Session } from "../keys/keep";
 import { CHANNEL, CONTROL, type Batch } from "./batch";
+import { makeClipboard } from "./clipboard";
 import { openDesk, type Desk } from "./desk";
 import "../base/window.css";
 import "./desktop.css";
 import { watchHands, type Watch } from "./keys";
-import { layoutOf } from "./layout";
+import { offerLayouts } from "./layout";
 import { makePicture } from "./picture";
 import { watch } from "./watch";
 
@@ -18,7 +19,6 @@ const RETRY_MS = 1000;
 const WAITS_MS = 5 * 60_000;
 const RESIZE_MS = 300;
 const IDLE_LOOK_MS = 15_000;
-const PIECE = 16_384; // of the clipboard; the last one is shorter
 const TO_PAGE = 1;
 const WATCHED = "watch:"; // desktop#watch:ID plays what a session showed
 const IDLE = "Nobody typed for 30 minutes, so this browser forgot its key.";
@@ -28,6 +28,7 @@ const resource = decodeURIComponent(location.hash.slice(1));
 const canvas = part<HTMLCanvasElement>("screen");
 const field = part<HTMLTextAreaElement>("keys");
 const again = part<HTMLButtonElement>("again");
+const layouts = part<HTMLSelectElement>("layout");
 const signIn = part<HTMLFormElement>("sign-in");
 
 let desk: Desk | null = null;
@@ -36,7 +37,7 @@ let hands: Watch | null = null;
 let lostAt = 0;
 let byPlace = false;
 let secret: Uint8Array | null = null; // typed here; told again when the way was lost
-let copied: Uint8Array[] = [];
+let lastWords = ""; // of the worker: why it ends
 
 const tell = (text: string) => {
   part("status").textContent = text;
@@ -52,35 +53,28 @@ const sizeBytes = (control: number, more: number[] = []) =>
   Uint8Array.from([control, ...size().flatMap((n) => [n & 255, n >> 8]), ...more]);
 
 const picture = makePicture(canvas, () => {
-  canvas.style.width = `${canvas.width / devicePixelRatio}px`;
+  // A desktop that keeps its own size is made smaller, as a whole.
+  canvas.style.width = `min(${canvas.width / devicePixelRatio}px, ${100 * canvas.width / canvas.height}cqh)`;
 });
 
 const control = (body: Uint8Array) => desk?.say(CHANNEL.control, body);
 
-function sayClipboard(text: string): void {
-  const bytes = utf8(text);
-  if (bytes.length > 1 << 20) {
-    tell("That is more than a clipboard takes: 1 MiB.");
-    return;
-  }
-  for (let at = 0; at <= bytes.length; at += PIECE) {
-    desk?.say(CHANNEL.clipboard, bytes.subarray(at, at + PIECE));
-  }
-}
+const clipboard = makeClipboard({
+  say: (piece) => desk?.say(CHANNEL.clipboard, piece),
+  write: (text) => navigator.clipboard.writeText(text),
+  tell,
+});
 
-function takeClipboard(piece: Uint8Array): void {
-  copied.push(piece);
-  if (piece.length < PIECE) {
-    void new Blob(copied as Uint8Array<ArrayBuffer>[]).text().then((text) => navigator.clipboard.writeText(text)).catch(
-      () => tell("The browser does not let this page write the clipboard: click into the desktop, and copy again."));
-    copied = [];
-  }
+/** Size and keyboard, as they are when somebody signs in. */
+function introduce(): void {
+  const layout = Number(layouts.value);
+  control(sizeBytes(CONTROL.open, [layout & 255, layout >> 8 & 255, layout >> 16 & 255, layout >>> 24]));
 }
 
 function askPassword(why: string, user: boolean): void {
   tell(why);
   signIn.hidden = false;
-  part("for-user").hidden = part("user").hidden = !user;
+  ["for-user", "user", "for-layout", "layout"].forEach((id) => part(id).hidden = !user);
   part(user ? "user" : "password").focus();
 }
 
@@ -94,10 +88,13 @@ const states: Record<string, (code: string, text: string) => void> = {
     tell("");
     hands?.focus();
   },
-  long: (_, text) => tell(text),
+  long: (_, text) => {
+    clipboard.kept();
+    tell(text);
+  },
   closed: (code, text) => {
     secret = code === "password" ? null : secret;
-    tell(text);
+    lastWords = text;
   },
 };
 
@@ -113,18 +110,21 @@ function heard(b: Batch): void {
   } else if (b.channel === CHANNEL.cursor) {
     picture.cursor(b.body);
   } else if (b.channel === CHANNEL.clipboard) {
-    takeClipboard(b.body);
+    clipboard.heard(b.body);
   } else if (b.channel === CHANNEL.control && b.body[0] === CONTROL.state) {
     const [words = "", text = ""] = new TextDecoder().decode(b.body.subarray(1)).split("\n");
     const [state = "", code = ""] = words.split(" ");
     states[state]?.(code, text);
   } else if (b.channel === CHANNEL.control && b.body[0] === CONTROL.denied) {
+    b.body[1] === TO_PAGE ? clipboard.kept() : clipboard.left();
     tell(b.body[1] === TO_PAGE ? "What you copied stays there: your grant does not let it out."
       : "That was not pasted: your grant lets nothing in.");
   }
 }
 
 function over(text: string): void {
+  lostAt = 0;
+  signIn.hidden = true;
   tell(text);
   part("tools").hidden = true;
   again.hidden = false;
@@ -148,13 +148,14 @@ async function open(session: Session): Promise<void> {
   desk?.end();
   desk = null;
   lostAt === 0 && tell("Opening…");
-  const layout = await layoutOf();
+  lastWords = "";
+  clipboard.anew();
   const opening = await openDesk({
     device: session.device,
     resource,
     opened: () => {
       opened = true;
-      opening.say(CHANNEL.control, sizeBytes(CONTROL.open, [layout & 255, layout >> 8 & 255, layout >> 16 & 255, layout >>> 24]));
+      mine === number && introduce();
     },
     recorded: () => {
       part("recorded").hidden = mine !== number;
@@ -165,13 +166,12 @@ async function open(session: Session): Promise<void> {
         return;
       }
       desk = null;
-      const said = part("status").textContent ?? "";
       if (!how.clean && (opened || lostAt > 0) && (lostAt === 0 || Date.now() - lostAt < WAITS_MS)) {
         lostAt ||= Date.now();
         tell("The connection is gone. Looking for the desktop…");
         setTimeout(() => mine === number && void open(session), RETRY_MS);
       } else if (how.clean) {
-        over(how.why !== "" ? how.why : said !== "" && said !== "Opening…" ? said : "The desktop was closed.");
+        over(lastWords || how.why || "The desktop was closed.");
       } else {
         void why(session).then((text) => mine === number && over(text));
       }
@@ -219,9 +219,11 @@ async function begin(): Promise<void> {
       touched();
       desk?.say(CHANNEL.input, body);
     },
-    pasted: sayClipboard,
+    pasted: clipboard.pasted,
     byPlace: () => byPlace,
   });
+  addEventListener("focus", clipboard.left);
+  await offerLayouts(layouts);
   let later: ReturnType<typeof setTimeout> | undefined;
   new ResizeObserver(() => {
     clearTimeout(later);
@@ -234,12 +236,16 @@ async function begin(): Promise<void> {
     password.value = "";
     signIn.hidden = true;
     tell("Opening…");
+    introduce();
     desk === null ? void open(session) : control(secret);
   });
   again.addEventListener("click", () => void open(session));
   part("full").addEventListener("click", () => void fullScreen());
   part("keyboard").addEventListener("click", () => field.focus());
-  part("cad").addEventListener("click", () => hands?.press(["ControlLeft", "AltLeft", "Delete"]));
+  part("cad").addEventListener("click", () => {
+    hands?.focus(); // a password comes next
+    hands?.press(["ControlLeft", "AltLeft", "Delete"]);
+  });
   onForgotten(() => signOut("You signed out: this browser forgot its key."));
   setInterval(() => isIdle() && void forget().then(() => signOut(IDLE)), IDLE_LOOK_MS);
   keepRenewing(session.device);

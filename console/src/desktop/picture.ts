@@ -84,6 +84,10 @@ export function makePicture(canvas: HTMLCanvasElement, sized: () => void): Pictu
       return last;
     },
     cursor: (body) => {
+      if (body.length === 0) { // the usual one
+        canvas.style.cursor = "default";
+        return;
+      }
       const v = new DataView(body.buffer, body.byteOffset, body.byteLength);
       const [x, y, cw, ch] = [0, 2, 4, 6].map((o) => v.getUint16(o, true)) as [number, number, number, number];
       if (cw === 0 || ch === 0) {

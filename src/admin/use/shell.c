@@ -25,6 +25,7 @@
 #define OPEN_MS 20000
 #define PING_MS 25000 /* proxies end what is silent for a minute */
 #define SILENT_MS 90000
+#define THERE_MS 2000
 #define USER_MAX 64
 #define LAST_MAX (256u << 10) /* of what was shown, for whoever comes back */
 
@@ -37,7 +38,7 @@ struct shell {
     struct websocket_reader reader;
     struct buf typed, shown; /* for the terminal; for the browser */
     struct buf last;         /* of what the terminal showed */
-    uint64_t heard_ms, pinged_ms;
+    uint64_t heard_ms, pinged_ms, there_ms;
     bool over;                     /* nothing comes any more: what is left is sent */
     bool away;                     /* the browser goes, and may come back */
     int socket;                    /* the browser's WebSocket; -1: it is away */
@@ -463,6 +464,10 @@ static bool is_in_time(struct shell *s, uint64_t began_ms)
         s->pinged_ms = now_ms;
         say(s, WEBSOCKET_PING, blob_of(NULL, 0));
     }
+    if (s->says >= 0 && now_ms - s->there_ms >= THERE_MS && s->shown.len == 0 && !s->over) {
+        s->there_ms = now_ms;
+        say(s, WEBSOCKET_TEXT, blob_str("there"));
+    }
     const bool silent = now_ms - s->heard_ms >= SILENT_MS;
     return silent ? leave(s) : s->pid != 0 || now_ms - began_ms < OPEN_MS;
 }
@@ -514,7 +519,7 @@ static void serve(struct shell *s)
              .events = (short)((shows ? POLLIN : 0) | (s->typed.len > 0 ? POLLOUT : 0))},
             {.fd = s->pid == 0 || s->over ? -1 : s->door, .events = POLLIN},
             {.fd = s->over ? -1 : s->asks_for_record, .events = POLLIN}};
-        if (poll(p, ARRAY_SIZE(p), PING_MS) < 0 && errno != EINTR) {
+        if (poll(p, ARRAY_SIZE(p), s->says >= 0 ? THERE_MS / 4 : PING_MS) < 0 && errno != EINTR) {
             return;
         }
         if ((p[3].revents & POLLIN) != 0) {

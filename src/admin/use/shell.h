@@ -7,6 +7,7 @@
  *            node ID                             whose entry the browser has to ask for
  *            recorded                            what is shown goes into a file, too (recorder.h)
  *            why TEXT                            there is no desktop, or no longer: the end follows
+ *            there                               every two seconds, of a desktop: a browser notices no way that falls silent
  * It hears   signed KEY ASK SIGNATURE ASK SIGNATURE   hex: admin/use/device.h, DEVICE_ASKS; again every few minutes
  *            keep NAME                           before open: the shell outlives this connection (shell_keep.h)
  *            open COLUMNS ROWS USER RESOURCE     once; or

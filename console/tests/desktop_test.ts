@@ -1,0 +1,105 @@
+/** What the page of a desktop makes of keys and clipboards, as other computers than that of the tests have them. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { makeClipboard } from "../src/desktop/clipboard";
+import { watchHands } from "../src/desktop/keys";
+import { makePicture } from "../src/desktop/picture";
+
+const element = () => Object.assign(new EventTarget(), { focus: () => undefined, getContext: () => ({}), style: { cursor: "none" } });
+
+function sitDown(byPlace = false) {
+  const [canvas, field, window] = [element(), element(), new EventTarget()];
+  Object.assign(globalThis, { addEventListener: window.addEventListener.bind(window), document: { activeElement: field } });
+  const said: string[] = [];
+  watchHands({
+    canvas: canvas as never,
+    field: field as never,
+    input: ([kind, flags, a, high, letter]) =>
+      said.push(kind === 5 ? `locks ${flags}` : `${flags ? "+" : "-"}${(a! | high! << 8).toString(16)}${letter ? ` ${String.fromCharCode(letter)}` : ""}`),
+    pasted: (text) => said.push(text),
+    byPlace: () => byPlace,
+  });
+  const key = (type: string, code: string, key: string, more = {}) =>
+    field.dispatchEvent(Object.assign(new Event(type, { cancelable: true }), { code, key, getModifierState: () => false, ...more }));
+  /** The browser pastes, unless the page has taken the key. */
+  const paste = (code: string, writes: string, more: object) => key("keydown", code, writes, more)
+    && window.dispatchEvent(Object.assign(new Event("paste"), { clipboardData: { getData: () => "text" } }));
+  return { said, key, paste };
+}
+
+test("each key that pastes comes after the clipboard, and as it was pressed", () => {
+  for (const [code, writes, more, all] of [
+    ["KeyV", "v", { ctrlKey: true }, ["text", "+2f v", "-2f"]],
+    ["KeyV", "V", { ctrlKey: true, shiftKey: true }, ["text", "+2f V", "-2f"]], // of terminals
+    ["KeyV", "м", { ctrlKey: true }, ["text", "+2f v", "-2f"]],
+    ["Period", "v", { ctrlKey: true }, ["text", "+34 v", "-34"]], // Dvorak
+    ["KeyV", "k", { ctrlKey: true }, ["+2f k"]],
+    ["Insert", "Insert", { shiftKey: true }, ["text", "+152", "-152"]],
+  ] as const) {
+    const { said, paste } = sitDown();
+    paste(code, writes, more);
+    assert.deepEqual(said, all);
+  }
+});
+
+test("Ctrl V stays that where the browser pastes nothing and Ctrl goes up at once", () => {
+  const { said, key } = sitDown();
+  key("keydown", "ControlLeft", "Control");
+  key("keydown", "KeyV", "v", { ctrlKey: true });
+  key("keyup", "ControlLeft", "Control");
+  assert.deepEqual(said, ["+1d", "+2f v", "-2f", "-1d"]);
+});
+
+test("a key that a Mac never lets go goes up with Cmd", () => {
+  const { said, key } = sitDown();
+  key("keydown", "MetaLeft", "Meta");
+  key("keydown", "KeyA", "a", { metaKey: true });
+  key("keyup", "MetaLeft", "Meta");
+  assert.deepEqual(said, ["+15b", "+1e a", "-15b", "-1e"]);
+});
+
+test("a phone deletes", () => {
+  const { said, key } = sitDown();
+  key("keydown", "", "Backspace");
+  key("keyup", "", "Backspace");
+  assert.deepEqual(said, ["+e", "-e"]);
+});
+
+test("a Windows desktop hears of the locks before the first key, and when they changed", () => {
+  const { said, key } = sitDown(true);
+  const caps = { getModifierState: (lock: string) => lock === "CapsLock" };
+  key("keydown", "ShiftLeft", "Shift", caps);
+  key("keydown", "KeyA", "a", caps);
+  key("keydown", "Numpad1", "1");
+  assert.deepEqual(said, ["locks 4", "+2a", "+1e a", "locks 2", "+2a", "+4f 1"]);
+});
+
+test("what was copied there is not pasted over by what this computer had before", async () => {
+  const said: string[] = [];
+  const written: string[] = [];
+  const c = makeClipboard({ say: (piece) => said.push(new TextDecoder().decode(piece)), write: async (text) => void written.push(text), tell: assert.fail });
+  c.kept(); // by the grant
+  c.pasted("old");
+  c.left();
+  c.pasted(""); // a picture
+  c.pasted("new");
+  c.pasted("new"); // and a file was copied there in between
+  c.heard(new Uint8Array(16_384).fill(120)); // of which the rest is lost
+  c.anew();
+  c.heard(new TextEncoder().encode("bold\nthere"));
+  while (written.length === 0) {
+    await new Promise(setImmediate);
+  }
+  await new Promise(setImmediate);
+  c.pasted("bold\r\nthere");
+  c.left();
+  c.pasted("new");
+  assert.deepEqual([said, written], [["new", "new"], ["bold\nthere"]]);
+});
+
+test("Windows asks for the usual picture of the mouse by none", () => {
+  const canvas = element();
+  Object.assign(globalThis, { document: { createElement: element } });
+  makePicture(canvas as never, assert.fail).cursor(new Uint8Array(0));
+  assert.equal(canvas.style.cursor, "default");
+});
