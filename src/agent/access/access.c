@@ -96,8 +96,18 @@ void access_close(struct access *a, void (*cb)(void *data), void *data)
     access_release(a);
 }
 
-bool access_choose_egress(const struct access *a, const struct config_lease *l,
-                          const struct uuid *wanted, uint32_t nth, struct uuid *ret)
+/* Streams of all leases have one name in the fabric, which so cannot tell what an intent is about. */
+static bool is_denied(const struct access *a, const struct config_lease *l,
+                      const struct uuid *egress)
+{
+    const bool network = blob_equal(l->protocol, blob_str("network"));
+    return a->cfg.denies != NULL && !uuid_equal(egress, &a->node_id) &&
+           a->cfg.denies(a->cfg.data, egress, network ? "vpn_packet" : "remote_workspace");
+}
+
+/* Among those that an intent denies, or among the others. */
+static bool choose(const struct access *a, const struct config_lease *l, const struct uuid *wanted,
+                   uint32_t nth, bool denied, struct uuid *ret)
 {
     struct uuid ids[LEASE_EGRESS_MAX];
     uint32_t n = 0;
@@ -113,11 +123,39 @@ bool access_choose_egress(const struct access *a, const struct config_lease *l,
             bool near = !self && fabric_peer_connected(a->cfg.fabric, &ids[i]);
             int order = self ? 0 : near ? 1 : 2;
             bool possible = wanted == NULL || uuid_equal(wanted, &ids[i]);
-            if (order == pass && possible && place++ == nth) {
+            if (order == pass && possible && is_denied(a, l, &ids[i]) == denied && place++ == nth) {
                 *ret = ids[i];
                 return true;
             }
         }
     }
     return false;
+}
+
+bool access_choose_egress(const struct access *a, const struct config_lease *l,
+                          const struct uuid *wanted, uint32_t nth, struct uuid *ret)
+{
+    return choose(a, l, wanted, nth, false, ret);
+}
+
+int access_no_egress(const struct access *a, const struct config_lease *l,
+                     const struct uuid *wanted, uint32_t nth, const char **ret_why)
+{
+    struct uuid denied;
+    if (nth == 0 && choose(a, l, wanted, 0, true, &denied)) {
+        *ret_why = "an intent keeps this host from the node behind which the service is: `rap "
+                   "route explain` names it";
+        return -ERR_DENIED;
+    }
+    if (nth == 0 &&
+        wanted != NULL) { /* it is not among those who serve it: the connection is not kept */
+        *ret_why = "the node behind which the service is was revoked, or serves it no more: run "
+                   "the command again";
+        return -ERR_LEASE_ENDED;
+    }
+    *ret_why = l->egress.count == 0 ? "nobody serves this resource now: an administrator names a "
+                                      "node with `rap resource set`"
+                                    : "the node behind which the service is cannot be reached from "
+                                      "here: `rap doctor` looks at the ways there are";
+    return -ERR_UNREACHABLE;
 }

@@ -138,9 +138,12 @@ static inline void access_hold(struct access *a)
 void access_release(struct access *a);
 
 /* The nth of the nodes that serve the lease's resource: this one first, then those with a session, then the others;
- * each once. wanted: no other one; NULL: any. */
+ * each once, and none that an intent denies. wanted: no other one; NULL: any. */
 bool access_choose_egress(const struct access *a, const struct config_lease *l,
                           const struct uuid *wanted, uint32_t nth, struct uuid *ret);
+/* Where that finds none: the error, and what people are told. */
+int access_no_egress(const struct access *a, const struct config_lease *l,
+                     const struct uuid *wanted, uint32_t nth, const char **ret_why);
 
 /* The lease with this id; or, id NULL, the one by which this key may use what it calls `resource` from this node.
  * 0; -ERR_NOT_FOUND; -ERR_EXPIRED. ret holds views into the configuration. */

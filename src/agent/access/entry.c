@@ -241,15 +241,6 @@ static int open_at(struct client *c, const struct uuid *egress)
     return rc != 0 ? rc : fabric_stream_send(c->stream, buf_blob(&c->request));
 }
 
-/* Streams of all leases have one name in the fabric, which so cannot tell what an intent is about. */
-static bool is_denied(const struct access *a, const struct config_lease *l,
-                      const struct uuid *egress)
-{
-    const bool network = blob_equal(l->protocol, blob_str("network"));
-    return a->cfg.denies != NULL && !uuid_equal(egress, &a->node_id) &&
-           a->cfg.denies(a->cfg.data, egress, network ? "vpn_packet" : "remote_workspace");
-}
-
 static void open_with(struct client *c, const struct config_lease *l)
 {
     struct access_request rq;
@@ -262,35 +253,10 @@ static void open_with(struct client *c, const struct config_lease *l)
         return;
     }
     bool fixed = !uuid_is_nil(&rq.egress_node_id);
-    bool found, denied = false;
-    while ((found = access_choose_egress(c->a, l, fixed ? &rq.egress_node_id : NULL, c->tries,
-                                         &egress)) &&
-           is_denied(c->a, l, &egress)) {
-        denied = true;
-        c->tries++;
-    }
-    if (!found && denied) {
-        refuse(c, -ERR_DENIED,
-               "an intent keeps this host from the node behind which the service is: `rap route "
-               "explain` names it");
-        return;
-    }
-    if (!found) {
-        if (fixed &&
-            c->tries == 0) { /* it is not among those who serve it: the connection is not kept */
-            refuse(
-                c, -ERR_LEASE_ENDED,
-                "the node behind which the service is was revoked, or serves it no more: run the "
-                "command again");
-            return;
-        }
-        refuse(
-            c, -ERR_UNREACHABLE,
-            l->egress.count == 0
-                ? "nobody serves this resource now: an administrator names a node with `rap "
-                  "resource set`"
-                : "the node behind which the service is cannot be reached from here: `rap doctor` "
-                  "looks at the ways there are");
+    if (!access_choose_egress(c->a, l, fixed ? &rq.egress_node_id : NULL, c->tries, &egress)) {
+        const char *why;
+        const int rc = access_no_egress(c->a, l, fixed ? &rq.egress_node_id : NULL, c->tries, &why);
+        refuse(c, rc, why);
         return;
     }
     c->lease_id = rq.lease_id = l->lease_id;
