@@ -189,6 +189,7 @@ static void test_a_page_hears_why_its_worker_ended(void **state)
     close(e.worker);
     say(e.page, CHANNEL_input, "key");
     pass_over(e.page, BATCH_HEAD + MUCH);
+    say(e.page, CHANNEL_input, "key"); /* which finds the way open still */
     assert_string_equal(hear(e.page), "closed password");
     assert_string_equal(hear(e.page), "");
     close(e.page);

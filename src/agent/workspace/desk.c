@@ -46,7 +46,7 @@ struct desk {
     uv_poll_t page_poll, worker_poll;
     uv_timer_t tick;
     unsigned handles;
-    bool closing;
+    bool lingers, closing;
 };
 
 static void on_handle_closed(uv_handle_t *h)
@@ -261,6 +261,16 @@ static void watch(uv_poll_t *p, int events)
     CHECK((events == 0 ? uv_poll_stop(p) : uv_poll_start(p, events, on_ready)) == 0);
 }
 
+/* Until the page ends, or the next tick. A key that found the way closed would break it, before the page has read why its worker ended. */
+static void linger(struct desk *d)
+{
+    (void)shutdown(d->page, SHUT_WR);
+    d->lingers = true;
+    watch(&d->page_poll, UV_DISCONNECT);
+    watch(&d->worker_poll, 0);
+    CHECK(uv_timer_again(&d->tick) == 0);
+}
+
 static void go_on(struct desk *d)
 {
     bool good = move(d, &d->to_page) && move(d, &d->to_worker);
@@ -276,7 +286,11 @@ static void go_on(struct desk *d)
             adapter_end(d->cfg.adapters, s, good ? ADAPTER_CLOSED : ADAPTER_RESET,
                         left ? "page left" : "worker ended", clock_wall_ms());
         }
-        end(d);
+        if (good && !left) {
+            linger(d);
+        } else {
+            end(d);
+        }
         return;
     }
     watch(&d->page_poll, (wants_more(&d->to_worker) ? UV_READABLE : 0) |
@@ -290,7 +304,9 @@ static void on_ready(uv_poll_t *p, int status, int events)
     struct desk *d = p->data;
     (void)status;
     (void)events;
-    if (!d->closing) {
+    if (d->lingers) {
+        end(d);
+    } else if (!d->closing) {
         go_on(d);
     }
 }
