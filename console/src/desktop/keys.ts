@@ -55,6 +55,7 @@ export function watchHands({ canvas, field, input, pasted, byPlace }: Hands): Wa
   const held = new Set<string>();
   let composing = false; // a dead key was pressed: the next one writes with it
   let pasting: { code: string; writes: number; timer: ReturnType<typeof setTimeout> } | null = null;
+  let fromCanvas = false; // the field has the keys only for that
   let locks = -1; // as the desktop was told
   const up = (code: string) => {
     if (held.delete(code)) {
@@ -72,6 +73,7 @@ export function watchHands({ canvas, field, input, pasted, byPlace }: Hands): Wa
       pasting = null;
       down(code, writes);
       up(code);
+      fromCanvas && document.activeElement === field && canvas.focus({ preventScroll: true });
     }
   };
   const tellLocks = (e: KeyboardEvent) => {
@@ -98,6 +100,8 @@ export function watchHands({ canvas, field, input, pasted, byPlace }: Hands): Wa
     tellLocks(e);
     if (pastes(e)) {
       pasting = { code, writes: e.key === "Insert" ? 0 : letter(e.shiftKey ? "V" : "v"), timer: setTimeout(paste, PASTE_MS) };
+      fromCanvas = document.activeElement === canvas;
+      field.focus({ preventScroll: true }); // Firefox takes Shift Insert in fields alone
       return;
     }
     if (!SCAN.has(code) || e.key === "Unidentified" || e.key === "Process" || (!byPlace() && (dead || e.isComposing || composing))) {
@@ -119,7 +123,7 @@ export function watchHands({ canvas, field, input, pasted, byPlace }: Hands): Wa
       up(placeOf(e));
       e.key === "Meta" && [...held].filter((code) => !SHIFTS.test(code)).forEach(up); // a Mac tells of no key that goes up meanwhile
     });
-    place.addEventListener("blur", release);
+    place.addEventListener("blur", (e) => e.relatedTarget === field || e.relatedTarget === canvas || release());
   }
   field.addEventListener("input", (e) => {
     if (!(e as InputEvent).isComposing) {
