@@ -1,17 +1,22 @@
 /** From a key to the pixel that it changes, in the browser: for tests/bench/desktops. */
+import { execFileSync } from "node:child_process";
 import { run } from "./browser.mjs";
 import { signIn } from "./steps.mjs";
 
 await run(async (given, browser) => {
-  const { page, context, errors } = await browser();
+  const { page, errors } = await browser();
   await signIn(page, given.link);
-  const [desktop] = await Promise.all([context.waitForEvent("page"), page.getByRole("link", { name: "Open desktop desk1" }).click()]);
-  await desktop.getByLabel("Password there").fill(given.password);
-  await desktop.getByRole("button", { name: "Open", exact: true }).click();
-  await desktop.getByRole("toolbar").waitFor();
-  await desktop.mouse.click(given.x, given.y + 60);
-  await desktop.waitForTimeout(1000); // what the new size changes
-  const took = await desktop.evaluate(async ([x, y, keys]) => {
+  await page.goto(`${given.url}/desktop#desk1`);
+  await page.getByLabel("Password there").fill(given.password);
+  given.kind === "rdp" && await page.getByLabel("User there").fill("na");
+  await page.getByRole("button", { name: "Open", exact: true }).click();
+  await page.getByRole("toolbar").waitFor();
+  await page.mouse.click(given.x, given.y + 60);
+  await page.waitForTimeout(1000); // what the new size changes
+  // First, for a canvas that is read is painted in another way from then on.
+  const [left, top] = await page.locator("canvas").evaluate((c) => [screenX, screenY + outerHeight - innerHeight + c.getBoundingClientRect().top]);
+  const window = JSON.parse(execFileSync("python3", [given.shows, given.display, "keys", left + given.x, Math.round(top) + given.y, given.keys].map(String)));
+  const canvas = await page.evaluate(async ([x, y, keys]) => {
     const picture = document.querySelector("canvas").getContext("2d");
     const light = () => picture.getImageData(x, y, 1, 1).data[0] > 128;
     const turn = () => new Promise((go) => {
@@ -34,5 +39,5 @@ await run(async (given, browser) => {
     }
     return all;
   }, [given.x, given.y, given.keys]);
-  return { found: [], errors, took };
+  return { found: [], errors, window, canvas };
 });

@@ -1,6 +1,7 @@
 """An X client of some lines: looks at pixels and presses keys, as a person before a screen; and what benchmarks show on one."""
 
 import os
+import random
 import socket
 import struct
 import sys
@@ -46,10 +47,23 @@ class Screen:
         was, began = self.light(x, y), time.perf_counter()
         self.fake(PRESS, KEY_A)
         while self.light(x, y) == was and time.perf_counter() - began < 1:
-            pass
+            time.sleep(0.0003)  # or looking takes the core of who paints
         took = time.perf_counter() - began
         self.fake(RELEASE, KEY_A)
         return took * 1000 if took < 1 else None
+
+    def keys(self, x, y, count):
+        """Milliseconds for each, once a client shows the square there."""
+        limit = time.monotonic() + 60
+        while not all(self.key_to_pixel(x, y) is not None for _ in range(4)):  # the first one may be the picture that comes
+            assert time.monotonic() < limit, "a client shows the square"
+            for kind, detail in ((6, 0), (4, 1), (5, 1)):  # there, and a click
+                self.fake(kind, detail, x, y + 60)
+        took = []
+        for _ in range(count):
+            time.sleep(random.uniform(0.1, 0.16))  # in step with nobody's pictures
+            took.append(self.key_to_pixel(x, y) or 1000)
+        return took
 
     def window(self, x, y, w, h):
         """One that gets all keys, and a way to paint there."""
@@ -89,6 +103,7 @@ class Screen:
 
 if __name__ == "__main__":
     try:
-        getattr(Screen(sys.argv[1]), sys.argv[2])()
+        if told := getattr(Screen(sys.argv[1]), sys.argv[2])(*map(int, sys.argv[3:])):
+            print(told)
     except (BrokenPipeError, ConnectionResetError):
         os._exit(0)
