@@ -25,12 +25,13 @@ async function storeNothing(profile) {
 const launchChromium = (given, profile) => chromium.launchPersistentContext(profile, {
   executablePath: given.chromium,
   args: ["--no-sandbox", `--host-resolver-rules=MAP ${new URL(given.url).hostname} 127.0.0.1, MAP *.apps.test 127.0.0.1`],
-  env: { ...process.env, HOME: given.home },
-  viewport: { width: 1280, height: 800 },
+  env: { ...process.env, HOME: given.home, DISPLAY: given.display },
+  headless: !given.display,
+  viewport: given.display ? null : { width: 1280, height: 800 },
 });
 
-/** given: {url, home, folder, chromium, firefox, stores}; home knows the test's own authority of certificates. Chromium, unless there is a
- * Firefox. */
+/** given: {url, home, folder, chromium, firefox, stores, display}; home knows the test's own authority of certificates. Chromium, unless there is a
+ * Firefox; in a window, if there is a display of X. */
 export async function open(given) {
   const profile = await mkdtemp(join(given.folder, "profile-"));
   if (given.stores === false) {

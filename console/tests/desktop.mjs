@@ -1,18 +1,8 @@
 /** Who has only a browser: a click opens a desktop, where keys, mouse and clipboard do what they do at one's own. */
-import { access, readFile, writeFile } from "node:fs/promises";
+import { access, readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { inspect, run } from "./browser.mjs";
-import { signIn } from "./steps.mjs";
-
-const LIMIT_MS = 20_000;
-async function until(what, look) {
-  for (const end = Date.now() + LIMIT_MS; Date.now() < end; await new Promise((go) => setTimeout(go, 50))) {
-    if (await look()) {
-      return;
-    }
-  }
-  throw new Error(`not in time: ${what}`);
-}
+import { signIn, until } from "./steps.mjs";
 
 await run(async (given, browser) => {
   const { context, page, errors } = await browser();
@@ -60,5 +50,18 @@ await run(async (given, browser) => {
   const back = await openDesktop();
   await until("the same desktop", async () => (await size()).startsWith("900x"));
   await picture("reloaded");
+
+  // A network that is gone says nothing: so does the authority's end of this tab, when it stands still.
+  const [last] = (await readdir(given.terminals)).filter((name) => name.endsWith(".asks")).map((name) => parseInt(name));
+  process.kill(last, "SIGSTOP");
+  try {
+    await desktop.getByText("The connection is gone.").waitFor();
+    await desktop.getByText("The connection is gone.").waitFor({ state: "hidden" });
+  } finally {
+    process.kill(last, "SIGCONT");
+  }
+  await desktop.getByRole("button", { name: "Ctrl Alt Del" }).click(); // which leaves the keys with the desktop
+  await desktop.keyboard.type("still here\n");
+  await typed("still here\n");
   return { found, errors, refusal, first, again: back };
 });

@@ -1,17 +1,7 @@
 /** A desktop that has to be recorded says so; whoever may watch it sees the same picture, by the same page. */
 import { readFile } from "node:fs/promises";
 import { run } from "./browser.mjs";
-import { go, opened, signIn } from "./steps.mjs";
-
-const LIMIT_MS = 30_000;
-async function until(what, look) {
-  for (const end = Date.now() + LIMIT_MS; Date.now() < end; await new Promise((next) => setTimeout(next, 50))) {
-    if (await look()) {
-      return;
-    }
-  }
-  throw new Error(`not in time: ${what}`);
-}
+import { go, opened, signIn, until } from "./steps.mjs";
 
 /** Where the terminal writes. */
 const seen = (page) => page.locator("canvas").evaluate((c) =>

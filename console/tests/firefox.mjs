@@ -16,6 +16,7 @@ export async function launch(given, profile) {
   const settings = {
     "network.dns.localDomains": new URL(given.url).hostname,
     "marionette.port": 0, // any
+    "remote.prefs.recommended": !given.display, // with those its window has no focus of the system's, and composes no letters
     "security.webauth.webauthn_enable_softtoken": true,
     "security.webauth.webauthn_enable_usbtoken": false,
   };
@@ -23,10 +24,10 @@ export async function launch(given, profile) {
   const own = await firefox.launch({
     executablePath: given.firefox,
     ignoreDefaultArgs: true, // Playwright has a profile of its own, which nobody can fill before
-    args: ["--headless", "--marionette", "--remote-debugging-port=0", "--profile", profile],
-    env: { ...process.env, HOME: given.home },
+    args: [...given.display ? [] : ["--headless"], "--marionette", "--remote-debugging-port=0", "--profile", profile],
+    env: { ...process.env, HOME: given.home, DISPLAY: given.display },
   });
-  const context = await own.newContext({ viewport: { width: 1280, height: 800 } });
+  const context = await own.newContext({ viewport: given.display ? null : { width: 1280, height: 800 } });
   await context.newPage();
   return context;
 }

@@ -36,3 +36,13 @@ export async function opened(browser, click) {
   page.on("console", (m) => m.type() === "error" && browser.errors.push(m.text()));
   return page;
 }
+
+/** For what no locator waits for. */
+export async function until(what, look) {
+  for (const end = Date.now() + 30_000; Date.now() < end; await new Promise((next) => setTimeout(next, 50))) {
+    if (await look()) {
+      return;
+    }
+  }
+  throw new Error(`not in time: ${what}`);
+}

@@ -1,4 +1,4 @@
-"""Remote desktops as they are: xrdp and FreeRDP, where `./dev deps desktop` has installed them."""
+"""Remote desktops as they are: xrdp and FreeRDP."""
 
 import os
 import shutil
@@ -7,7 +7,7 @@ import subprocess
 
 from access_tests import offer
 from lib import FAILED, OK, expect, free_port, need_root, wait_until
-from secret_tests import PASSWORD, VncServer
+from secret_tests import PASSWORD, VncServer, need_programs, start_x
 from services import Echo, Person, spawn
 
 XRDP = """[Globals]
@@ -26,6 +26,7 @@ LogLevel=INFO
 EnableSyslog=false
 [Channels]
 cliprdr=true
+drdynvc=true
 [desk]
 name=desk
 lib=libvnc.so
@@ -59,17 +60,13 @@ def start_xrdp(env, screen, port=None):
 
 
 def start_display(env):
-    told, tell = os.pipe()
-    process = spawn(env, ["Xvfb", "-displayfd", tell, "-nolisten", "tcp"], pass_fds=[tell], stderr=subprocess.DEVNULL)
-    os.close(tell)
-    with os.fdopen(told) as f:
-        return process, f":{f.readline().strip()}"
+    return start_x(env, ["Xvfb"], stderr=subprocess.DEVNULL)
 
 
 def start_terminal(env, screen, typed):
     """What is typed there is in a file, a line at a time."""
     return spawn(env, ["xterm", "-display", screen.display, "-u8", "-geometry", "100x30+0+0", "-fa", "monospace", "-e", "sh", "-c", f"cat > {typed}"],
-                 stderr=subprocess.DEVNULL)
+                 env=os.environ | {"LC_ALL": "C.UTF-8"}, stderr=subprocess.DEVNULL)
 
 
 def type_until(display, path, text):
@@ -83,9 +80,7 @@ def test_a_windows_desktop_opens_and_ends_as_people_leave_it(env):
     """By xfreerdp through `rap connect` and `rap desktop`; whoever signs out there has made no mistake."""
     need_root()  # xrdp
     client = shutil.which("xfreerdp3") or shutil.which("xfreerdp")
-    if client is None or any(shutil.which(p) is None for p in ("xrdp", "Xvnc", "vncpasswd", "Xvfb", "xterm", "xdotool")):
-        print("    not run: `./dev deps desktop` installs xrdp and FreeRDP", flush=True)
-        return
+    need_programs(client or "xfreerdp", "xrdp", "Xvnc", "vncpasswd", "Xvfb", "xterm", "xdotool")
     c = env.cluster(authorities=1, nodes=2)
     display, name = start_display(env)
     typed = os.path.join(env.folder, "typed")

@@ -37,6 +37,10 @@ class NeedsRoot(Exception):
     """This test can be run by root only; run gives it to a worker under sudo."""
 
 
+class NotRun(Exception):
+    """This machine lacks what the text says: the test has neither passed nor failed."""
+
+
 def need_root():
     if os.geteuid() != 0:
         raise NeedsRoot

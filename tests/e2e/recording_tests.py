@@ -15,10 +15,9 @@ from browser import Browser
 from console_tests import Site
 from desktop_tests import start_terminal
 from lib import expect, free_port, items, wait_until
-from secret_tests import PASSWORD as VNC_PASSWORD, VncServer
+from secret_tests import PASSWORD as VNC_PASSWORD, VncServer, need_programs
 from services import Echo, Person, Sshd, spawn, talk
 from terminal_tests import PASSWORD, say
-from workspace_tests import has_programs
 
 
 def recordings(node):
@@ -58,8 +57,7 @@ def test_what_has_to_be_recorded_opens_in_the_browser_alone_and_the_audit_says_w
 
 def test_a_desktop_that_was_recorded_is_seen_again_by_the_same_page(env):
     """Its pictures and the mouse's, as they were sent; what was typed and copied is not there."""
-    if not has_programs("Xvnc", "xterm"):
-        return
+    need_programs("Xvnc", "xterm")
     site = Site(env)
     a1 = site.cluster.a1
     typed = os.path.join(env.folder, "typed")

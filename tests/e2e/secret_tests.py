@@ -3,6 +3,7 @@
 import base64
 import http.server
 import os
+import pathlib
 import shutil
 import socket
 import subprocess
@@ -11,7 +12,7 @@ import threading
 from access_tests import offer
 from cluster_tests import events
 from door_tests import make_certificate
-from lib import DENIED, OK, USAGE, expect, free_port, wait_until
+from lib import DENIED, OK, USAGE, NotRun, expect, free_port, wait_until
 from pg import ADMIN, Postgres
 from services import Person, spawn
 from stream_tests import read_all
@@ -33,6 +34,22 @@ def restart_with(node, *args):
     node.start()
 
 
+def need_programs(*programs):
+    if missing := [p for p in programs if shutil.which(p) is None]:
+        raise NotRun(f"`./dev deps desktop` installs {', '.join(missing)}")
+
+
+def start_x(env, command, **kw):
+    """An X server, and its display. Left to themselves, servers in two networks take the same number, and so each other's socket."""
+    display, (told, tell) = f":{free_port()}", os.pipe()
+    process = spawn(env, [*command, display, "-displayfd", tell, "-nolisten", "tcp", "-noreset"], pass_fds=[tell], **kw)
+    os.close(tell)
+    with os.fdopen(told) as f:  # all of it: the server ends when nobody reads its number
+        expect(f.readline(), f"{command} starts")
+    env.at_end.append(lambda: pathlib.Path(f"/tmp/.X11-unix/X{display[1:]}").unlink(missing_ok=True))
+    return process, display
+
+
 class VncServer:
     """TigerVNC's, with a password; prefix: on another host."""
 
@@ -42,14 +59,9 @@ class VncServer:
         path = f"{self.log_path}.passwd"
         with open(path, "wb") as f:
             f.write(subprocess.run(["vncpasswd", "-f"], input=password.encode(), capture_output=True, check=True).stdout)
-        told, tell = os.pipe()
         with open(self.log_path, "wb") as log:
-            self.process = spawn(env, [*prefix, "Xvnc", "-displayfd", tell, "-rfbport", self.port, "-localhost", "-SecurityTypes",
-                                       "VncAuth", "-PasswordFile", path, "-nolisten", "tcp"], pass_fds=[tell],
-                                 stdout=log, stderr=log)
-        os.close(tell)
-        with os.fdopen(told) as f:  # all of it: the server ends when nobody reads its number
-            self.display = f":{f.readline().strip()}"
+            self.process, self.display = start_x(env, [*prefix, "Xvnc", "-rfbport", self.port, "-localhost", "-SecurityTypes", "VncAuth",
+                                                       "-PasswordFile", path], stdout=log, stderr=log)
         wait_until(lambda: "Listening for VNC" in self.log(), "the VNC server to listen")
 
     def __enter__(self):
@@ -84,9 +96,7 @@ def vnc_name(port):
 
 def test_a_desktop_opens_without_its_password_being_typed_or_told(env):
     """By a file that an editor saved, with TigerVNC at both ends; what keeps it closed is told to whom it concerns."""
-    if shutil.which("Xvnc") is None or shutil.which("vncpasswd") is None:
-        print("    not run: `./dev deps desktop` installs TigerVNC", flush=True)
-        return
+    need_programs("Xvnc", "vncpasswd")
     c = env.cluster(authorities=1, nodes=2)
     folder = os.path.join(env.folder, "secrets")
     keep_secret(folder, "desk1", b"\xef\xbb\xbf" + PASSWORD.encode() + b"\r\n")

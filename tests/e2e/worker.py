@@ -54,6 +54,9 @@ def run_test(env, test):
         outcome = "ok"
     except lib.NeedsRoot:
         outcome = "needs_root"
+    except lib.NotRun as e:
+        outcome = "not_run"
+        print(f"NOT RUN {test.__name__.removeprefix('test_')}: {e}", file=printed)
     except lib.Failure as e:
         where = [f for f in traceback.extract_tb(e.__traceback__) if f.name.startswith("test_")]
         why = f"{e}" + "".join(f"\n    at {os.path.basename(f.filename)}:{f.lineno}: {f.line}"

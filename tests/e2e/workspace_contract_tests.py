@@ -1,7 +1,9 @@
 """What programs are told of desktops, line by line: the way of a lease tried without a desktop, its session, its mailbox, and the gates."""
 
+from concurrent.futures import ThreadPoolExecutor, wait
+
 from access_tests import offer
-from lib import OK, expect, items, wait_until
+from lib import DENIED, OK, expect, items, wait_until
 from services import Echo, Person
 from workspace_tests import GATES
 
@@ -16,6 +18,7 @@ REFUSED = [
 ]
 # frames, and what of them is accepted, dropped; whether their sender waits instead
 TAKEN = [("display", 1, 1, 0, False), ("display", 11, 8, 3, False), ("input", 11, 0, 0, True), ("input", 8, 8, 0, False)]
+SESSIONS = "/v1/remote-workspace/adapter-sessions"
 CONTRACT = ("stream_path", "stream_media_type")
 
 
@@ -35,6 +38,8 @@ def test_the_way_of_a_desktop_is_tried_without_one(env):
 
     def probe(*more):
         return n1.cli("workspace", "probe", lease["id"], *more)
+    elsewhere = c.a1.cli("workspace", "probe", lease["id"], "display")
+    expect(elsewhere.rc != OK and "serves nothing" in elsewhere.err, "a node that the lease does not name", elsewhere)
     empty = probe("display").json
     expect((empty["payload_flow"], empty["payload_traffic"], empty["accepted_count"]) == ("validated_only", "none", 0), "no batch", empty)
     for words, why in REFUSED:
@@ -54,8 +59,8 @@ def test_the_way_of_a_desktop_is_tried_without_one(env):
     version = n1.ok("status")["config_version"]
     offer(c.a1, "desk2", n1, Echo(env).target, "vnc")
     c.a1.ok("grant", "create", "--user", "ops", "--resource", "desk2")
-    c.a1.ok("resource", "set", "desk1", "--allow-local", "on")
-    wait_until(lambda: n1.ok("status")["config_version"] >= version, "another configuration")
+    c.a1.ok("workspace", "open", "n1", "vnc")  # where real ones open, a probe is still one
+    wait_until(lambda: n1.ok("status")["config_version"] > version, "another configuration")
     again = probe("display", "--frames", "1").json
     after = n1.ok("workspace", "show")
     expect(after["delivery_total"] == before["delivery_total"] + 1, "the count goes on", after)
@@ -124,3 +129,102 @@ def test_a_report_says_what_keeps_desktops_from_browsers(env):
     expect(report() == stopped, "and nothing has changed")
     expect(gate(GATES[0]).rc == OK, "a new one begins")
     expect(report()["previous"] == stopped["digest"] and report()["passed_count"] == 1, "which names the old one", report())
+
+
+def test_an_intent_that_denies_the_class_of_a_lease_keeps_its_desktop_closed(env):
+    c = env.cluster(authorities=1, nodes=2, run_args=["--overlay"])
+    offer(c.a1, "desk1", c.n2, Echo(env).target, "vnc")
+    ops = Person(env, "ops", c.n1).log_in(c.a1, "desk1")
+
+    def deny(service):
+        c.a1.ok("intent", "create", service.replace("_", "-"), "--policy", "deny", "--from", "node:n1", "--to", "node:n2", "--service", service, "--yes")
+        wait_until(lambda: service in str(c.n1.ok("route", "explain", c.n2.id)["denied_services"]), "n1 to know")
+        return ops.rap("connect", "desk1", "--stdio", stdin="hello")
+    expect((r := deny("vpn_packet")).out == "hello", "another class is no matter", r)
+    expect((r := deny("remote_workspace")).rc == DENIED and "intent" in r.err and r.out == "", "its own is", r)
+
+
+def holds(doc, **wanted):
+    expect({k: doc.get(k) for k in wanted} == wanted, f"{wanted}", doc)
+    return doc
+
+
+def test_programs_find_each_field_of_a_session_where_it_is_promised(env):
+    """By the API, from the first batch to the end: what each answer says, and what the node then says of itself and of the session."""
+    c = env.cluster(authorities=1, nodes=1)
+    lease, n1 = lease_of(env, c), c.n1
+
+    def probe(frames=1):
+        status, told, _ = n1.api("POST", "/v1/remote-workspace/frame-batches", {"lease_id": lease["id"], "channel": "display", "frames": frames, "sequence": 7})
+        expect(status == 200, "a receipt", told)
+        return told
+
+    def both(**wanted):
+        shown = holds(n1.get(f"{SESSIONS}?include_terminal=true"), **wanted)
+        expect(shown == n1.status()["remote_workspace_adapter_sink"], "the status has the same")
+        holds(shown["sessions"][0], **wanted)
+        return shown, shown["sessions"][0], shown["adapter_runtime_readiness"]
+    fresh = holds(n1.get(SESSIONS), schema_version="rap.remote_workspace_adapter_session_snapshot.v1", adapter_contract_probe=True,
+                  requires="fabric_service_channel", backend_relay_steady_state=False)
+    holds(fresh["channel_map"], display="to_page", input="to_worker", clipboard="both")
+    holds(fresh["adapter_runtime_readiness"]["no_session_summary"], summary_features=["no_history"])
+
+    receipt = holds(probe(), schema_version="rap.remote_workspace_frame_batch_delivery.v1", delivery_status="delivered_probe_only",
+                    adapter_runtime_id="node_agent_rdp_worker_contract_probe")
+    path = f"{SESSIONS}/{receipt['adapter_session_id']}"
+    n1.cli("workspace", "probe", lease["id"], "smoke", "--sequence", "9")
+    shown, session, ready = both(session_created_total=1, session_bound_total=1, delivery_total=1, frame_total=1)
+    holds(shown, last_rejected_channel="unknown", last_rejected_sequence=9)
+    holds(session, session_state="probe_bound", latest_sequence=7, latest_channel_class="display", latest_frame_count=1, queue_capacity=8,
+          queue_depth=0, payload_traffic="none", last_backpressure_at=None)
+    expect(all(session[k] for k in ("created_at", "bound_at", "last_activity_at")), "its times", session)
+    holds(ready, ready=True, preflight_attention_status="unknown", preflight_total=0, last_preflight=None)
+    probe(11)
+    _, session, ready = both(backpressure_count=1, mailbox_enqueued_total=2)
+    expect(session["last_backpressure_at"] and ready["current_session_lifecycle_state"] == "backpressure", "it is full", session, ready)
+
+    read = holds(n1.get(f"{path}/mailbox?consumer_id=viewer&ack_sequence=1"), checkpoint_sequence=2, ack_sequence=1, lag=0, mailbox_depth=2)
+    holds(read["events"][1], event_type="backpressure", sequence=2, channel_class="display", accepted_count=8, dropped_count=3,
+          resource_id=lease["resource_id"], route_id=session["route_id"])
+    holds(n1.get(f"{path}/mailbox?after_sequence=2&wait=100ms"), empty=True, waited=True, wait_timeout=True)
+    with ThreadPoolExecutor(1) as beside:
+        waiting = beside.submit(n1.get, f"{path}/mailbox?after_sequence=2&wait=9s")
+        expect(not wait([waiting], 0.3).done, "a reader waits")
+        probe()
+        holds(waiting.result(), returned_count=1, skipped_count=2, wait_timeout=False)
+    holds(n1.get(f"{path}/mailbox?consumer_id=viewer&resume_from=ack&limit=1"), resume_from="ack", resume_sequence=1, returned_count=1)
+    shown, session, ready = both(mailbox_read_total=4, mailbox_wait_total=2, mailbox_wait_timeout_total=1, mailbox_empty_read_total=1, mailbox_ack_total=1,
+                                 mailbox_after_sequence_read_total=2, mailbox_resume_read_total=1, mailbox_returned_total=4, mailbox_skipped_total=5)
+    for told in (shown, session):
+        holds(told["last_mailbox_read"], consumer_id="viewer", resume_from="ack", after_sequence=1, returned_count=1, skipped_count=1)
+    holds(ready, mailbox_depth=3, last_consumer_id="viewer", last_cursor_sequence=2, lag=1, returned_total=4, skipped_total=5)
+    holds(n1.get(f"{path}/mailbox/consumers")["consumers"][0], consumer_id="viewer", checkpoint_sequence=2, ack_sequence=1, lag=1, read_total=2, ack_total=1)
+
+    def preflight(by):
+        return n1.get(f"{path}/mailbox/preflight?consumer_id=viewer&resume_from={by}")
+    holds(preflight("ack"), cursor_sequence=1, next_window_count=2, operator_status="ready", operator_severity="info")
+    holds(n1.get(f"{path}/mailbox?consumer_id=viewer&reset_consumer=true"), returned_count=3, ack_sequence=0)
+    holds(preflight("checkpoint"), operator_status="caught_up", operator_severity="info", preflight_attention_reason="clean")
+    for _ in range(66):
+        probe()
+    stale = holds(preflight("checkpoint"), operator_status="stale", operator_severity="warning", stale_cursor=True, preflight_attention_reason="single")
+    holds(stale["action_context"], cursor_sequence=3, first_retained_sequence=6, last_retained_sequence=69, missing_dropped_count=2, next_window_count=64)
+    expect([s["step"] for s in stale["remediation_checklist"]] == ["reset_cursor", "full_adapter_resync", "resume_from_checkpoint"], "what to do", stale)
+    holds(preflight("checkpoint"), preflight_attention_reason="repeated")
+    _, _, ready = both(preflight_total=4, preflight_ack_total=1, preflight_checkpoint_total=3, consumer_reset_total=1, mailbox_dropped_total=5)
+    for told in (ready, ready["last_preflight"]):
+        holds(told, diagnostic_state="stale_cursor", operator_status_counts={"ready": 1, "caught_up": 1, "stale": 2},
+              operator_severity_counts={"info": 2, "warning": 2})
+
+    for wrong, status in ((f"{SESSIONS}?limit=0", 400), (f"{SESSIONS}/x/mailbox", 400), (f"{SESSIONS}/{32 * '0'}/mailbox", 404), (f"{path}/mailbox?limit=x", 400)):
+        expect(n1.api("GET", wrong)[0] == status, wrong, n1.api("GET", wrong))
+    expect(n1.api("POST", f"{path}/control", "close")[0] == 400, "what is no object is no order")
+    for before in ("probe_bound", "closed"):
+        holds(n1.api("POST", f"{path}/control", {"action": "close", "reason": "tests"})[1], previous_state=before,
+              schema_version="rap.remote_workspace_adapter_session_control.v1")
+    shown, _, ready = both(session_control_total=2, session_closed_total=1)
+    holds(shown, last_control_action="close", last_control_session_id=receipt["adapter_session_id"], last_control_state="closed", active_count=0, terminal_count=1)
+    holds(n1.get(SESSIONS), sessions=[])
+    summary = holds(holds(ready, ready=False, last_preflight=None)["terminal_session_summary"], summary_features=["terminal_session"],
+                    schema_version="rap.remote_workspace_adapter_terminal_session_summary.v1")
+    expect(all(summary[k] for k in summary["summary_contract"]), "all that it promises", summary)

@@ -1,5 +1,6 @@
 """Desktops in the browser: real servers, a real browser, and workers that see nothing of their host."""
 
+import contextlib
 import os
 import shutil
 import socket
@@ -10,11 +11,12 @@ import time
 import zlib
 
 from access_tests import offer
+from browser import openssl
 from console_tests import Site
-from desktop_tests import start_terminal, start_xrdp
-from lib import OK, expect, items, need_root, wait_until
+from desktop_tests import start_display, start_terminal, start_xrdp
+from lib import OK, expect, free_port, items, need_root, wait_until
 from overlay_tests import mesh, pinged
-from secret_tests import PASSWORD, VncServer
+from secret_tests import PASSWORD, VncServer, need_programs
 from services import Person, spawn
 
 PIECE = 16 << 10  # of a clipboard; the last one is shorter
@@ -52,6 +54,7 @@ class Desk:
             heard.append((batch[0], batch[2][:60]))
             if batch[0] == channel and batch[2].startswith(wanted):
                 return batch[2]
+        self.process.stdin.close()
         raise AssertionError(f"{wanted} never came, but {heard}, {self.process.stderr.read()}")
 
     def end(self):
@@ -66,22 +69,19 @@ def rubbish(said):
     def serve():
         while True:
             client, _ = listener.accept()
-            client.sendall(said)
+            with contextlib.suppress(OSError):  # a node that has no worker hangs up
+                client.sendall(said)
     threading.Thread(target=serve, daemon=True).start()
     return f"127.0.0.1:{listener.getsockname()[1]}"
 
 
-def has_programs(*programs):
-    if any(shutil.which(p) is None for p in programs):
-        print("    not run: `./dev deps desktop` installs servers of desktops, and what runs on them", flush=True)
-        return False
-    return True
+def rdp_worker(env):
+    return os.path.join(os.path.dirname(env.rap), "rdp-worker")
 
 
 def test_a_click_opens_a_desktop_that_is_used_like_ones_own(env):
     """Once somebody has opened them: before, the page says who can."""
-    if not has_programs("Xvnc", "xterm"):
-        return
+    need_programs("Xvnc", "xterm")
     site = Site(env, nodes=1)
     c = site.cluster
     typed = os.path.join(env.folder, "typed")
@@ -96,7 +96,8 @@ def test_a_click_opens_a_desktop_that_is_used_like_ones_own(env):
             open(os.path.join(env.folder, "opened"), "w", encoding="utf-8").close()
         thread = threading.Thread(target=let_in, daemon=True)
         thread.start()
-        seen = site.browse("desktop", link=f"{site.url}/#code={code}", password=PASSWORD, typed=typed)
+        seen = site.browse("desktop", link=f"{site.url}/#code={code}", password=PASSWORD, typed=typed,
+                           terminals=os.path.join(c.a1.dir, "terminals"))
         thread.join()
         print(f"    the desktop is there {seen['first']} ms after the password, and {seen['again']} ms after the page was loaded again")
         expect("rap workspace open n1 vnc" in seen["refusal"], "who can change that, and how", seen["refusal"])
@@ -106,21 +107,6 @@ def test_a_click_opens_a_desktop_that_is_used_like_ones_own(env):
         terminal.wait()
     gates = [(g["gate"], g["result"]) for g in items(c.a1.cli("workspace", "gates"))]
     expect(gates == [(g, "passed") for g in GATES], "each gate, in order", gates)
-
-
-def test_firefox_shows_a_desktop_as_well(env):
-    if not has_programs("Xvnc", "xterm", "firefox"):
-        return
-    site = Site(env)
-    a1 = site.cluster.a1
-    typed = os.path.join(env.folder, "typed")
-    with VncServer(env) as screen:
-        start_terminal(env, screen, typed)
-        offer(a1, "desk1", a1, screen.target, "vnc")
-        a1.ok("workspace", "open", a1.name, "vnc")
-        code = a1.ok("user", "create", "ops", "--grant", "desk1")["code"]
-        seen = site.browse("desktop_firefox", link=f"{site.url}/#code={code}", password=PASSWORD, typed=typed, firefox=shutil.which("firefox"))
-        print(f"    the desktop is there {seen['first']} ms after the password, and {seen['again']} ms after the page was loaded again")
 
 
 def test_no_gate_is_skipped_and_what_was_stopped_stays_so(env):
@@ -144,10 +130,11 @@ HANDSHAKE = b"RFB 003.008\n\1\1\0\0\0\0" + struct.pack(">HH16sI", 64, 48, b"\x20
 
 
 def test_a_server_that_says_rubbish_ends_its_worker_and_nothing_else(env):
-    if not has_programs("Xvnc"):
-        return
+    need_programs("Xvnc")
+    need_root()  # to look at a process that lets nobody
     c = env.cluster(authorities=1, nodes=1)
     a1, n1 = c.a1, c.n1
+    with_own_worker(env, n1)
     said = {"not-vnc": b"HTTP/1.1 200 OK\r\n\r\n" * 9, "outside": HANDSHAKE + struct.pack(">BBH4Hi", 0, 0, 1, 60, 40, 64, 48, 0),
             "no-end": HANDSHAKE + struct.pack(">BBH4HiI", 0, 0, 1, 0, 0, 64, 48, 16, 9) + b"\xff" * 64, "unknown": HANDSHAKE + b"\x99" * 99}
     with VncServer(env) as screen:
@@ -166,12 +153,13 @@ def test_a_server_that_says_rubbish_ends_its_worker_and_nothing_else(env):
             text = desk.until(b"\x10closed")
             expect((b"protocol" in text or b"not_vnc" in text) and desk.hear() is None, name, text)
             desk.end()
-        workers = subprocess.run(["pgrep", "-f", "/vnc-worker$"], capture_output=True, text=True, check=False).stdout.split()
-        own = [p for p in workers if is_of(p, env.rap)]
-        expect(len(own) == 1, "one worker is left", own)
+        own = wait_until(lambda: len(left := workers_of(n1)) == 1 and left, "one worker to be left")
         with open(f"/proc/{own[0]}/status", encoding="ascii") as f:
             status = dict(line.rstrip("\n").split(":\t", 1) for line in f)
         expect(status["Seccomp"] == "2" and status["NoNewPrivs"] == "1" and status["Uid"].split()[0] != "0", "it is shut in", status)
+        expect(os.readlink(f"/proc/{own[0]}/ns/net") != os.readlink("/proc/self/ns/net"), "in a network of its own")
+        has = sorted(os.readlink(f"/proc/{own[0]}/fd/{fd}").split(":")[0] for fd in os.listdir(f"/proc/{own[0]}/fd"))
+        expect(has == ["/dev/null", "/dev/null", "socket", "socket"], "with its node and its server alone", has)
         good.say(3, struct.pack("<BHHH", 3, 640, 480, 100))
         good.until(b"\5\0\0\0\0\0" + struct.pack("<HH", 640, 480), channel=1)
         session, = n1.ok("workspace", "show")["sessions"]
@@ -265,15 +253,19 @@ def use_desktop(env, ops, screen):
     again.end()
 
 
-def test_a_desktop_is_used_from_far_away(env):
-    """Behind two relays: a1, n1 and r1 on one side, r2 and b1 with the desktop on the other."""
-    if not has_programs("Xvnc", "xterm", "xclip"):
-        return
+def far_apart(env):
+    """Two relays in between: a1, n1 and r1 on one side, r2 and b1 on the other."""
     c = mesh(env, ["r1", "r2"], ["n1", "b1"])
     for a in (c.a1, c.n1):
         for b in (c.r2, c.b1):
             c.net.cut(a, b)
     c.net.cut(c.r1, c.b1)
+    return c
+
+
+def test_a_desktop_is_used_from_far_away(env):
+    need_programs("Xvnc", "xterm", "xclip")
+    c = far_apart(env)
     with VncServer(env, prefix=c.b1.prefix) as screen:
         offer(c.a1, "desk1", c.b1, screen.target, "vnc")
         expect(pinged(c.n1, c.b1)["path"] == "relayed", "there is no direct way")
@@ -283,8 +275,7 @@ def test_a_desktop_is_used_from_far_away(env):
 
 def test_a_desktop_is_used_from_beside(env):
     """And by who may take nothing out of it."""
-    if not has_programs("Xvnc", "xterm", "xclip"):
-        return
+    need_programs("Xvnc", "xterm", "xclip")
     a1 = env.cluster(authorities=1, nodes=0).a1
     with VncServer(env) as screen:
         offer(a1, "desk1", a1, screen.target, "vnc")
@@ -312,8 +303,7 @@ def test_a_desktop_is_used_from_beside(env):
 def test_a_windows_desktop_has_the_keyboard_of_who_signs_in(env):
     """xrdp, whose picture is that of a VNC server: a German keyboard, told by places."""
     need_root()  # xrdp
-    if not has_programs("Xvnc", "xterm", "xrdp") or not os.path.exists(os.path.join(os.path.dirname(env.rap), "rdp-worker")):
-        return
+    need_programs("Xvnc", "xterm", "xrdp", rdp_worker(env))
     a1 = env.cluster(authorities=1, nodes=0).a1
     typed = os.path.join(env.folder, "typed")
     with VncServer(env) as screen:
@@ -337,8 +327,7 @@ def test_a_windows_desktop_has_the_keyboard_of_who_signs_in(env):
 def test_a_windows_desktop_with_another_certificate_is_refused(env):
     """Until somebody says on its node that this is right."""
     need_root()  # xrdp
-    if not has_programs("Xvnc", "xrdp") or not os.path.exists(os.path.join(os.path.dirname(env.rap), "rdp-worker")):
-        return
+    need_programs("Xvnc", "xrdp", rdp_worker(env))
     a1 = env.cluster(authorities=1, nodes=0).a1
     with VncServer(env) as screen:
         target, _ = start_xrdp(env, screen)
@@ -366,6 +355,59 @@ def test_a_windows_desktop_with_another_certificate_is_refused(env):
         sign_in(b"\x10open place")
 
 
+def test_a_windows_desktop_that_wants_the_password_first_opens(env):
+    """By NLA, as Windows has it unless somebody turns that off; the server is FreeRDP's. A name may have its domain."""
+    server = shutil.which("freerdp-shadow-cli3") or "freerdp-shadow-cli"
+    need_programs("Xvfb", server, rdp_worker(env))
+    a1, port = env.cluster(authorities=1, nodes=0).a1, free_port()
+    with open(accounts := os.path.join(env.folder, "accounts"), "w", encoding="ascii") as f:
+        digest = openssl("dgst", "-provider", "legacy", "-md4", "-binary", data=PASSWORD.encode("utf-16-le")).hex()
+        f.write(f"ana:CORP::{digest}:::\n")
+    spawn(env, [server, "/bind-address:127.0.0.1", f"/port:{port}", "/sec:nla", f"/sam-file:{accounts}", "-auth"],
+          env={"DISPLAY": start_display(env)[1], "HOME": env.folder}, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+    offer(a1, "win1", a1, f"127.0.0.1:{port}", "rdp")
+    ops = Person(env, "ops", a1).log_in(a1, "win1")
+    a1.ok("workspace", "open", a1.name, "rdp")
+
+    def sign_in(password):
+        desk = wait_until(lambda: open_desk(ops, "win1"), "the node to know, and the server to listen")
+        desk.until(b"\x10asks user")
+        desk.say(3, b"\x05CORP\\ana\0" + password.encode())
+        return desk
+    desk = sign_in(PASSWORD)
+    desk.until(b"\x10open place")
+    desk.until(b"", channel=1)
+    desk.end()
+    said = sign_in("wrong").until(b"\x10")
+    expect(said.startswith(b"\x10closed password"), "the page asks again, and does not try the same", said)
+
+
+def test_a_worker_that_fails_at_a_start_is_reported_and_used_once_it_is_mended(env):
+    c = env.cluster(authorities=1, nodes=1)
+    c.a1.ok("workspace", "open", "n1", "vnc")
+    offer(c.a1, "desk1", c.n1, rubbish(HANDSHAKE), "vnc")
+    ops = Person(env, "ops", c.a1).log_in(c.a1, "desk1")
+    worker = with_own_worker(env, c.n1)
+
+    def report():
+        return c.a1.ok("workspace", "report", "n1")
+
+    def refusal():
+        desk = Desk(ops, "desk1")
+        expect(desk.hear() is None, "no desktop opens")
+        return desk.process.stderr.read().decode()
+    for mend in (lambda: c.a1.ok("workspace", "open", "n1", "vnc"), lambda: wait_until(lambda: open_desk(ops, "desk1"), "a second look").end()):
+        c.n1.stop()
+        os.chmod(worker, 0o777)
+        c.n1.start()
+        wait_until(lambda: "others may write" in refusal(), "the person to hear why")
+        r = report()
+        expect((r["status"], r["decision"]) == ("degraded", "blocked") and "binary: others may write" in r["reason"], "the report says why", r)
+        os.chmod(worker, 0o755)
+        mend()
+        expect(report()["decision"] == "enabled", "without another start")
+
+
 def type_there(desk, keys, typed):
     """Each {scan code, what it writes}, into the window under the mouse, which may not be there yet."""
     desk.say(2, struct.pack("<BBHHH", 3, 0, 200, 150, 0))
@@ -390,8 +432,16 @@ def open_desk(person, name):
     return desk if first is not None else expect(False, "the desk to open", desk.process.stderr.read())
 
 
-def is_of(pid, rap):
-    try:
-        return os.path.dirname(os.readlink(f"/proc/{pid}/exe")) == os.path.dirname(os.path.realpath(rap))
-    except OSError:
-        return False
+def with_own_worker(env, node):
+    """The node runs a copy of the programs, which no other test has. Its vnc-worker."""
+    node.stop()
+    node.rap = shutil.copy(env.rap, env.folder)
+    worker = shutil.copy(os.path.join(os.path.dirname(env.rap), "vnc-worker"), env.folder)
+    os.chmod(worker, 0o755)
+    node.start()
+    return worker
+
+
+def workers_of(node):
+    program = os.path.join(os.path.dirname(node.rap), "vnc-worker")
+    return subprocess.run(["pgrep", "-xf", program], capture_output=True, text=True, check=False).stdout.split()
