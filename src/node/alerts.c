@@ -381,6 +381,19 @@ static bool has_room(struct telling *t)
     return t->count < QUEUE_MAX;
 }
 
+/* The message in one line, under the name that the webhooks of chat programs take. */
+static void put_text(const struct node *n, struct blob alert, bool over, struct mp_writer *w,
+                     struct mp_doc *d)
+{
+    char title[ALERT_TEXT_MAX_BYTES + 1], next[ALERT_TEXT_MAX_BYTES + 1];
+    mp_find_str(alert, "title", title, sizeof title);
+    mp_find_str(alert, "next", next, sizeof next);
+    char *text = over ? xasprintf("%s: over: %s", n->member->cluster_name, title)
+                      : xasprintf("%s: %s: `%s`", n->member->cluster_name, title, next);
+    mp_doc_str(w, d, "text", text);
+    free(text);
+}
+
 void node_tell(void *data, struct blob alert)
 {
     struct node *n = data;
@@ -410,6 +423,7 @@ void node_tell(void *data, struct blob alert)
     mp_doc_copy(&w, &d, alert);
     mp_doc_str(&w, &d, "cluster_name", n->member->cluster_name);
     mp_doc_str(&w, &d, "page", n->options->api_url);
+    put_text(n, alert, m->over, &w, &d);
     mp_doc_end(&w, &d);
     good = good && doc.err == 0 && json_from_doc(buf_blob(&doc), 0, &m->json) == 0;
     buf_fini(&doc);

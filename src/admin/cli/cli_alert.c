@@ -10,6 +10,7 @@
 #include "pki/pki.h"
 
 #include <curl/curl.h>
+#include <strings.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -18,8 +19,7 @@
 #define SECRET_MAX ((size_t)1024)
 
 struct alert {
-    char id[UUID_TEXT_MAX], cluster[128], severity[16], title[512], detail[512], next[512],
-        page[512];
+    char id[64], cluster[128], severity[16], title[512], detail[512], next[512], page[512];
     bool over;
 };
 
@@ -44,10 +44,23 @@ static size_t ignore(char *data, size_t size, size_t n, void *user)
 
 #define SETOPT(curl, option, value) CHECK(curl_easy_setopt(curl, option, value) == CURLE_OK)
 
-/* An exit code. */
-static int perform(struct cli *c, CURL *curl, const char *where)
+/* The host of a URL. Its other parts are often a secret, and what fails is in the node's log. */
+static void host_of(const char *url, char *ret, size_t size)
 {
+    const char *scheme = strstr(url, "://");
+    const char *host = scheme == NULL ? url : scheme + 3;
+    const char *end = host + strcspn(host, "/?#");
+    const char *login = memrchr(host, '@', (size_t)(end - host));
+    host = login == NULL ? host : login + 1;
+    (void)snprintf(ret, size, "%.*s", (int)(end - host), host);
+}
+
+/* An exit code. */
+static int perform(struct cli *c, CURL *curl, const char *url)
+{
+    char where[300];
     long status = 0;
+    host_of(url, where, sizeof where);
     SETOPT(curl, CURLOPT_NOSIGNAL, 1L);
     SETOPT(curl, CURLOPT_TIMEOUT_MS, LIMIT_MS);
     SETOPT(curl, CURLOPT_WRITEFUNCTION, ignore);
@@ -141,6 +154,7 @@ static int send_mail(struct cli *c, const struct alert *a, const char *to)
     SETOPT(curl, CURLOPT_USE_SSL, (long)CURLUSESSL_TRY);
     SETOPT(curl, CURLOPT_MAIL_FROM, from);
     SETOPT(curl, CURLOPT_MAIL_RCPT, people);
+    SETOPT(curl, CURLOPT_MAIL_RCPT_ALLLOWFAILS, 1L); /* one who has left keeps it from nobody */
     SETOPT(curl, CURLOPT_READFUNCTION, give);
     SETOPT(curl, CURLOPT_READDATA, &letter);
     SETOPT(curl, CURLOPT_UPLOAD, 1L);
@@ -148,6 +162,11 @@ static int send_mail(struct cli *c, const struct alert *a, const char *to)
         SETOPT(curl, CURLOPT_USERPWD, buf_cstr(&login));
         SETOPT(curl, CURLOPT_USE_SSL,
                (long)CURLUSESSL_ALL); /* a password is for nobody on the way */
+    } else if (strncasecmp(smtp, "smtps:", 6) != 0) {
+        /* Without STARTTLS it would go in the clear, so any certificate is better. The mail server
+         * of a Debian host has one that it made itself. */
+        SETOPT(curl, CURLOPT_SSL_VERIFYPEER, 0L);
+        SETOPT(curl, CURLOPT_SSL_VERIFYHOST, 0L);
     }
     rc = perform(c, curl, smtp);
     curl_easy_cleanup(curl);
@@ -201,12 +220,18 @@ static int call_webhook(struct cli *c, const struct alert *a, struct blob json, 
     return rc;
 }
 
+/* Each has an id of its own: mailboxes drop a message whose id they know. */
 static void trial(struct buf *out)
 {
-    buf_add_str(out, "{\"id\":\"trial\",\"severity\":\"warn\",\"title\":\"A trial of rap alert "
-                     "send\",\"detail\":"
-                     "\"Nothing is wrong: somebody looks whether messages arrive.\",\"next\":\"rap "
-                     "alert list\"}");
+    static const char title[] = "A trial of rap alert send";
+    char id[UUID_TEXT_MAX];
+    const struct uuid made = uuid_new();
+    uuid_format(&made, id);
+    buf_addf(out,
+             "{\"id\":\"trial-%s\",\"severity\":\"warn\",\"title\":\"%s\",\"text\":\"%s\","
+             "\"detail\":\"Nothing is wrong: somebody looks whether messages arrive.\","
+             "\"next\":\"rap alert list\"}",
+             id, title, title);
 }
 
 int cli_run_alert_send(struct cli *c)
@@ -221,9 +246,11 @@ int cli_run_alert_send(struct cli *c)
     int rc = 0;
     if (isatty(fileno(c->in))) {
         buf_init(&json, ALERT_MAX);
-        trial(&json);
     } else {
         rc = text_file_read("-", ALERT_MAX, &json, &em);
+    }
+    if (rc == 0 && json.len == 0) {
+        trial(&json);
     }
     buf_init(&doc, ALERT_MAX);
     rc = rc != 0 ? rc : json_to_doc(buf_blob(&json), &doc, &em);

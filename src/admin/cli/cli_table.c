@@ -161,7 +161,7 @@ static const struct cli_cmd own[] = {
 
     {"alert", "send", "", "tell people of one alert, to see whether messages arrive",
      "Nodes do so by themselves, with what their options alert-mail and alert-webhook say. Standard input is the alert, as "
-     "`rap alert show ID -o json` prints it; from a terminal it is a trial.",
+     "`rap alert show ID -o json` prints it; without one it is a trial.",
      CLI_OFFLINE, cli_run_alert_send,
      {{"mail", "ADDRESS,...", "who gets a mail", false, false},
       {"smtp", "URL", "mail server (default smtp://127.0.0.1:25)", false, false},
