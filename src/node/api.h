@@ -21,6 +21,7 @@ int node_read_request(void *data, const struct person_call *p, char ret_method[4
 
 /* doors.c: of part calls */
 void node_doors_document(struct node *n, struct mp_writer *w, struct mp_doc *doc);
+void node_doors_report(struct node *n, struct heartbeat *hb, struct buf *links, struct buf *routes);
 void node_doors_metrics(struct node *n, struct prom *p);
 
 #endif

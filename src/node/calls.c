@@ -152,6 +152,7 @@ static void part_close(struct node *n)
 }
 
 const struct part calls_part = {.open = part_open,
+                                .report = node_doors_report,
                                 .document = node_doors_document,
                                 .metrics = node_doors_metrics,
                                 .close = part_close};

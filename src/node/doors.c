@@ -3,6 +3,7 @@
 #include "node/api.h"
 
 #include "base/clock.h"
+#include "base/text.h"
 
 struct door {
     const char *name, *at, *why; /* why NULL: it is open */
@@ -74,6 +75,34 @@ void node_doors_document(struct node *n, struct mp_writer *w, struct mp_doc *doc
     if (node_api_shown(n, &shown) && shown.ends_ms != 0) {
         mp_doc_time(w, doc, "page_certificate_expires_at", shown.ends_ms);
     }
+}
+
+static void note_closed(void *data, const struct door *d)
+{
+    struct node *n = data;
+    char text[512];
+    if (d->why != NULL && n->door_closed[0] == '\0') {
+        (void)snprintf(text, sizeof text, "%s: %s", d->name, d->why);
+        size_t len = strnlen(text, sizeof n->door_closed - 1);
+        while (!text_is_clean(text, len)) { /* cut within a character, or with an odd file name */
+            len--;
+        }
+        text_copy(n->door_closed, sizeof n->door_closed, blob_of(text, len));
+    }
+}
+
+void node_doors_report(struct node *n, struct heartbeat *hb, struct buf *links, struct buf *routes)
+{
+    struct https_shown shown;
+    (void)links;
+    (void)routes;
+    if (n->admin == NULL) {
+        return;
+    }
+    n->door_closed[0] = '\0';
+    each_door(n, note_closed, n);
+    hb->door = blob_str(n->door_closed);
+    hb->page_ends_ms = node_api_shown(n, &shown) ? shown.ends_ms : 0;
 }
 
 static void put_metric(void *data, const struct door *d)

@@ -55,9 +55,10 @@ struct node {
     struct authority *authority; /* NULL on ordinary nodes */
     struct heal *heal;           /* instead of it, while its log is damaged */
     struct admin *admin;
-    struct https_identity *api_identity; /* NULL: no API over HTTPS */
-    struct mesh_driver *mesh;            /* NULL: the overlay is off */
-    struct access *access;               /* people at services */
+    struct https_identity *api_identity;     /* NULL: no API over HTTPS */
+    char door_closed[INGRESS_MAX_BYTES + 1]; /* as the last heartbeat said it */
+    struct mesh_driver *mesh;                /* NULL: the overlay is off */
+    struct access *access;                   /* people at services */
     struct synthetic_server synthetic;
     struct cut_off cut_off;
     struct computer computer;

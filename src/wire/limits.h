@@ -31,6 +31,7 @@
 #define CONFIG_WITNESS_MAX (96u << 10)  /* signatures, paths, authority sets */
 #define IMAGE_MAX_BYTES (1u << 30)    /* the replicated state, decompressed */
 #define CLOCK_AHEAD_WARN_MS 60000    /* between two members' clocks */
+#define PAGE_WARN_MS (7LL * 24 * 3600 * 1000) /* before the certificate for browsers ends */
 #define CLOCK_LEAP_MAX_MS (300LL * 1000) /* by which an entry's stamp may be ahead of a majority's clocks */
 #define MIRROR_DSN_MAX 1024          /* connection string of PostgreSQL, without secrets */
 #define MIRROR_RING_ENTRIES 65536    /* entries that every authority keeps for PostgreSQL */

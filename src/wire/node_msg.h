@@ -92,7 +92,9 @@ MSG_DECLARE(clock_answer, CLOCK_ANSWER_FIELDS)
     X(T, 17, U64, disk, 0, 0)            /* enum disk_room, where the node keeps its data */ \
     X(T, 18, U64, disk_left_mib, 0, 0)   \
     X(T, 19, STR, ingress, INGRESS_MAX_BYTES, 0) /* with that role: "open", or what is missing */ \
-    X(T, 20, BIN, release, RELEASE_REPORT_MAX, 0) /* release_report */
+    X(T, 20, BIN, release, RELEASE_REPORT_MAX, 0) /* release_report */ \
+    X(T, 21, STR, door, INGRESS_MAX_BYTES, 0) /* one that is closed, and why */ \
+    X(T, 22, I64, page_ends_ms, 0, 0)    /* of the certificate in api-cert */
 MSG_DECLARE(heartbeat, HEARTBEAT_FIELDS)
 enum disk_room { DISK_ROOM_UNKNOWN, DISK_ROOM_GOOD, DISK_ROOM_LOW, DISK_ROOM_NONE };
 

@@ -7,11 +7,14 @@ import json
 import mailbox
 import os
 import re
+import socket
 import subprocess
 import threading
+import time
 
 from clock_tests import Clock
-from lib import OK, expect, free_port, items, need_root, wait_until
+from door_tests import make_certificate
+from lib import OK, expect, free_port, items, need_root, run_rap, wait_until
 from pg import postgres
 from services import spawn
 
@@ -19,15 +22,30 @@ KEY = "a key that only both ends know"
 
 
 class Post:
-    """A mail server (aiosmtpd), which puts letters into a folder."""
+    """A mail server (aiosmtpd), which puts letters into a folder, and knows no gone@example.org."""
 
-    def __init__(self, env):
+    HANDLER = """from aiosmtpd.handlers import Mailbox
+class Box(Mailbox):
+    async def handle_RCPT(self, server, session, envelope, address, options):
+        if address == "gone@example.org":
+            return "550 nobody is called so"
+        envelope.rcpt_tos.append(address)
+        return "250 OK"
+"""
+
+    def __init__(self, env, *options):
         self.port, self.folder = free_port(), os.path.join(env.folder, "mail")
         python = next((p for p in ("/usr/bin/python3", "python3")
                        if subprocess.run([p, "-c", "import aiosmtpd"], capture_output=True, check=False).returncode == 0), None)
         expect(python, "python3-aiosmtpd: `./dev deps test` brings it")
-        spawn(env, [python, "-m", "aiosmtpd", "-n", "-l", f"127.0.0.1:{self.port}", "-c", "aiosmtpd.handlers.Mailbox", self.folder],
-              stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        with open(os.path.join(env.folder, "box.py"), "w", encoding="ascii") as f:
+            f.write(self.HANDLER)
+        spawn(env, [python, "-B", "-m", "aiosmtpd", "-n", "-l", f"127.0.0.1:{self.port}", *options, "-c", "box.Box", self.folder],
+              stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, cwd=env.folder)
+
+    def listens(self):
+        with socket.socket() as s:
+            return s.connect_ex(("127.0.0.1", self.port)) == 0
 
     def subjects(self):
         return [subject for _, subject in self.letters()]
@@ -70,8 +88,8 @@ class Hook:
                 if mood == "hangs":
                     hook.well.wait()
                     return  # the caller has gone, and got no answer
-                time, mac = (part.split("=")[1] for part in self.headers["Rap-Signature"].split(","))
-                good = hmac.new(KEY.encode(), f"{time}.".encode() + body, hashlib.sha256).hexdigest() == mac
+                at, mac = (part.split("=")[1] for part in self.headers["Rap-Signature"].split(","))
+                good = hmac.new(KEY.encode(), f"{at}.".encode() + body, hashlib.sha256).hexdigest() == mac
                 if mood == "well" and good:
                     hook.seen.append((self.headers["Rap-Alert"], json.loads(body)))
                 self.send_response(204 if mood == "well" and good else 503)
@@ -82,7 +100,9 @@ class Hook:
         return Call(*args)
 
     def subjects(self):
-        return [f"{a['cluster_name']}: {'over: ' * (a['told'] >= 3)}{a['title']}" for _, a in self.seen]
+        said = [f"{a['cluster_name']}: {'over: ' * (a['told'] >= 3)}{a['title']}" for _, a in self.seen]
+        expect(all(a["text"].startswith(line) for line, (_, a) in zip(said, self.seen)), "a line for chat programs", self.seen)
+        return said
 
 
 class Disk:
@@ -110,13 +130,13 @@ class Disk:
         os.unlink(f"{self.path}/full")
 
 
-def told(env, authorities=3, nodes=1):
+def told(env, authorities=3, nodes=1, heartbeat="1s"):
     """A cluster that writes to a mail server and calls a webhook."""
     post, hook, key = Post(env), Hook(env), os.path.join(env.folder, "webhook.key")
     with open(key, "w", encoding="utf-8") as f:
         f.write(KEY)
     return post, hook, env.cluster(authorities=authorities, nodes=nodes, run_args=(
-        "--alert-mail", "ops@example.org", "--alert-smtp", f"smtp://127.0.0.1:{post.port}", "--agent-heartbeat", "1s",
+        "--alert-mail", "ops@example.org", "--alert-smtp", f"smtp://127.0.0.1:{post.port}", "--agent-heartbeat", heartbeat,
         "--alert-webhook", f"http://127.0.0.1:{hook.port}/rap", "--alert-webhook-key", key))
 
 
@@ -135,6 +155,79 @@ def another_leads(c, among=None):
     before = leaderships()
     c.wait_leader(among).ok("authority", "transfer", "--yes")
     wait_until(lambda: leaderships() > before, "another leader")
+
+
+def test_mail_and_webhook_have_each_trouble_within_30_seconds(env):
+    """The long form has heartbeats as they are by default, goes on until all is over, and begins with a leader whose clock is wrong."""
+    post, hook, c = told(env, nodes=0, heartbeat="15s" if env.long else "1s")
+    full = c.a2
+    disk = Disk(env, full)
+    c.settle()
+    if c.wait_leader() is full:
+        another_leads(c)
+    lost = c.wait_leader()
+    if env.long:
+        c.a1.ok("cluster", "update", "--faults", "allow", "--owner-dir", c.owner_dir())
+        c.a1.ok("fault", "inject", "clock", "--nodes", lost.name, "--amount", "5m", "--for", "10m")
+        hear(post, f"The clock of {lost.name} is 300 s ahead", limit=100)
+        c.a1.ok("fault", "clear")
+        hear(post, f"over: The clock of {lost.name} is 300 s ahead", limit=100)
+        expect(sum("The clock of" in s for s in post.subjects()) == 2, "nobody else is blamed", post.subjects())
+    aging, = c.others(lost, full)
+    troubles = [f"Authority {lost.name} is silent", f"The disk of {full.name} is nearly full", f"The CA of {aging.name} ends soon"]
+
+    def both_have(texts):
+        began, took = time.monotonic(), {}
+
+        def have():
+            took.update({t: time.monotonic() - began for t in texts if t not in took and count(post, t) == count(hook, t) == 1})
+            return len(took) == len(texts)
+        wait_until(have, f"one message each of {texts}", limit=30)
+        print("".join(f"    {seconds:.1f} s: {text}\n" for text, seconds in took.items()), end="")
+    full.ok("authority", "renew", aging.name, "--owner-dir", c.owner_dir(), "--ca-lifetime", "90s", "--yes")
+    lost.kill9()
+    disk.fill(95)
+    both_have(troubles)
+    if env.long:
+        full.ok("authority", "renew", aging.name, "--owner-dir", c.owner_dir(), "--yes")
+        lost.start()
+        disk.empty()
+        both_have([f"over: {t}" for t in troubles])
+
+
+def test_a_trial_reaches_people_through_a_mail_server_as_hosts_have_it(env):
+    """Its certificate is one that it made itself, and one of the people has left."""
+    cert, key = make_certificate(env.folder, "mail")
+    post = Post(env, "--tlscert", cert, "--tlskey", key, "--no-requiretls")
+    wait_until(post.listens, "the mail server")
+    send = (env.rap, "alert", "send", "--smtp", f"smtp://127.0.0.1:{post.port}", "--mail")
+    for people in ("ops@example.org", "gone@example.org,ops@example.org"):
+        r = run_rap(*send, people)
+        expect(r.rc == OK, f"a trial for {people}, from a script", r)
+    expect(len({message_id for message_id, _ in post.letters()}) == 2, "no mailbox takes the second for the first", post.letters())
+    expect(run_rap(*send, "gone@example.org").rc != OK, "nobody has got it")
+    r = run_rap(*send, "ops@example.org", "--smtp-login", env.token_file("ops:word"))
+    expect(r.rc != OK and "certificate" in r.err, "a password is for a server that is believed", r)
+    port = free_port()
+    r = run_rap(env.rap, "alert", "send", "--webhook", f"http://ops:secret@127.0.0.1:{port}/hooks/secret")
+    expect(r.rc != OK and f"127.0.0.1:{port}" in r.err and "secret" not in r.err, "the log learns no secret", r)
+
+
+def test_people_are_told_of_a_closed_door_and_a_certificate_for_browsers_that_ends(env):
+    post, _, c = told(env, authorities=1, nodes=0)
+    port, files = free_port(), make_certificate(env.folder, "page", days=2)
+    troubles = ("A door of a1 is closed", "The certificate that a1 shows to browsers ends soon")
+    with socket.create_server(("127.0.0.1", port)):
+        c.a1.stop()
+        c.a1.start(args=("--api", f"127.0.0.1:{port}", "--api-cert", files[0], "--api-key", files[1]))
+        for trouble in troubles:
+            hear(post, trouble)
+        door, = (a for a in items(c.a1.cli("alert", "list")) if a["kind"] == "door")
+        expect(door["detail"].startswith("api: ") and str(port) in door["detail"], "which one, and why", door)
+    for new, old in zip(make_certificate(env.folder, "next", days=90), files):
+        os.rename(new, old)
+    for trouble in troubles:
+        hear(post, f"over: {trouble}", limit=60)
 
 
 def test_each_trouble_is_one_message_through_ten_leaders_whatever_becomes_of_the_webhook(env):

@@ -48,7 +48,7 @@ class Site:
         store = os.path.join(self.home, ".pki/nssdb")
         for made in (folder, store):
             os.makedirs(made)
-        new = ("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "2")
+        new = ("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "90")
         tool(*new, "-subj", "/CN=authority of a test", "-keyout", f"{ca}.key", "-out", f"{ca}.crt")
         tool(*new, "-subj", f"/CN={NAME}", "-addext", f"subjectAltName={self.names}", "-addext", "basicConstraints=CA:FALSE",
              "-CA", f"{ca}.crt", "-CAkey", f"{ca}.key", "-keyout", f"{leaf}.key", "-out", f"{leaf}.crt")

@@ -411,8 +411,6 @@ static void check_cluster(struct doctor_run *r)
     buf_fini(&doc);
 }
 
-#define PAGE_WARN_MS (7LL * 24 * 3600 * 1000)
-
 /* What others come by: none of it keeps the node from deciding. */
 static void check_doors(struct doctor_run *r, struct blob doc)
 {

@@ -243,9 +243,12 @@ void health_seen(struct authority *a, const struct heartbeat *hb)
         work_report_take(&n->work, hb);
         release_seen_take(&n->release, hb);
         n->observed_ms = hb->sent_at_ms;
+        n->heard_ms = n->seen_ms;
         n->disk = hb->disk;
         n->disk_left_mib = hb->disk_left_mib;
         text_copy(n->ingress, sizeof n->ingress, hb->ingress);
+        text_copy(n->door, sizeof n->door, hb->door);
+        n->page_ends_ms = hb->page_ends_ms;
         (void)snprintf(n->version, sizeof n->version, "%.*s", (int)hb->agent_version.len,
                        (const char *)hb->agent_version.data);
     }

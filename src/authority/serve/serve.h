@@ -97,7 +97,9 @@ struct live_node {
     char version[33];
     uint64_t disk, disk_left_mib;        /* enum disk_room */
     char ingress[INGRESS_MAX_BYTES + 1]; /* "": it has not that role */
-    int64_t observed_ms;                 /* by its clock */
+    char door[INGRESS_MAX_BYTES + 1];    /* one that is closed, and why; "": none */
+    int64_t page_ends_ms;                /* of the certificate for browsers; 0: it names none */
+    int64_t observed_ms, heard_ms;       /* when that was, by its clock and by ours */
     int64_t sampled_ms;                  /* when it was last observed for the log */
     bool proposing;                      /* a change is under way: */
     char next_health[16];

@@ -1,5 +1,5 @@
 /* What is wrong in a cluster, or waits for somebody, each with the command that helps. From the state, and from what only the
- * leader hears: authorities, disks, clocks. */
+ * leader hears: authorities, disks, clocks, doors. */
 #include "authority/upkeep/alerts.h"
 
 #include "authority/mirror/mirror.h"
@@ -30,6 +30,20 @@ static void say(char text[ALERT_TEXT_MAX_BYTES + 1], const char *fmt, ...)
     va_start(ap, fmt);
     (void)vsnprintf(text, ALERT_TEXT_MAX_BYTES + 1, fmt, ap);
     va_end(ap);
+}
+
+static bool has_row(struct db_stmt *st)
+{
+    bool has = db_step(st) == 1;
+    db_done(st);
+    return has;
+}
+
+static int64_t number_of(struct db_stmt *st)
+{
+    const int64_t n = db_step(st) == 1 ? db_col_int(st, "n") : 0;
+    db_done(st);
+    return n;
 }
 
 /* --- authorities --- */
@@ -76,12 +90,10 @@ static const struct {
 static void find_nodes(struct authority *a, struct findings *f, const char *health,
                        const char *kind, const char *is)
 {
-    int64_t count = 0;
     const bool silent = strcmp(health, "stale") == 0;
     struct db_stmt *st = db_prepare(state_db(a), "SELECT count(*) AS n" UNWELL_NODES);
     db_bind_text(st, health);
-    count = db_step(st) == 1 ? db_col_int(st, "n") : 0;
-    db_done(st);
+    const int64_t count = number_of(st);
     if (count == 0) {
         return;
     }
@@ -92,17 +104,20 @@ static void find_nodes(struct authority *a, struct findings *f, const char *heal
         say(all->next, "rap node list --health %s", health);
         return;
     }
-    st = db_prepare(
-        state_db(a),
-        "SELECT n.id, n.name, (SELECT group_concat(name, ', ') FROM (SELECT name FROM"
-        " organization_resources WHERE node_id = n.id ORDER BY name LIMIT 5)) AS leads" UNWELL_NODES
-        " ORDER BY n.id");
+    st = db_prepare(state_db(a),
+                    "SELECT n.id, n.name, (SELECT group_concat(name, ', ') FROM (SELECT name FROM"
+                    " organization_resources WHERE node_id = n.id ORDER BY name LIMIT 3)) AS leads,"
+                    " (SELECT count(*) - 3 FROM organization_resources WHERE node_id = n.id) AS "
+                    "more" UNWELL_NODES " ORDER BY n.id");
     db_bind_text(st, health);
     while (db_step(st) == 1) {
         const char *name = db_col_text(st, "name");
         struct finding *one = add(f, kind, db_col_text(st, "id"), name, silent ? "bad" : "warn");
         say(one->title, "%s is %s", name, is);
-        if (!db_col_is_null(st, "leads") && silent) {
+        if (db_col_int(st, "more") > 0 && silent) {
+            say(one->detail, "Nobody reaches %s and %lld more through it.",
+                db_col_text(st, "leads"), (long long)db_col_int(st, "more"));
+        } else if (!db_col_is_null(st, "leads") && silent) {
             say(one->detail, "Nobody reaches %s through it.", db_col_text(st, "leads"));
         } else if (!silent) {
             say(one->detail, "`rap doctor` on that host says why.");
@@ -112,48 +127,153 @@ static void find_nodes(struct authority *a, struct findings *f, const char *heal
     db_done(st);
 }
 
-static int64_t clock_ahead_ms(const struct live_node *n)
+/* --- what nodes tell with their heartbeats, and nobody else knows --- */
+
+struct hearing {
+    struct authority *a;
+    int64_t now_ms;   /* by the clocks of a majority of the authorities */
+    int64_t ahead_ms; /* of that is the time which this leader notes for a heartbeat */
+};
+
+/* A leader whose own clock is wrong must not blame all the others. */
+static struct hearing hearing_of(struct authority *a)
 {
-    return n->observed_ms - n->seen_ms;
+    int64_t own_ms = 0;
+    if (a->core == NULL || !core_clock_ahead_ms(a->core, &own_ms)) {
+        return (struct hearing){.a = a, .now_ms = authority_now_ms(a)};
+    }
+    const int64_t now_ms = clock_wall_ms() - own_ms;
+    return (struct hearing){.a = a, .now_ms = now_ms, .ahead_ms = authority_now_ms(a) - now_ms};
 }
 
-static bool is_clock_wrong(const struct live_node *n)
+static bool is_disk_low(const struct hearing *h, const struct live_node *n)
 {
-    return llabs(clock_ahead_ms(n)) >= CLOCK_AHEAD_WARN_MS;
-}
-
-static bool is_disk_low(const struct live_node *n)
-{
+    (void)h;
     return n->disk == DISK_ROOM_LOW || n->disk == DISK_ROOM_NONE;
 }
 
-/* What nodes tell with their heartbeats, and nobody else knows. */
-static void find_by_heartbeats(struct authority *a, struct findings *f)
+static void say_disk(const struct hearing *h, const struct live_node *n, struct finding *one)
 {
-    for (const struct live_node *n = a->serve->live; n != NULL; n = n->hh.next) {
-        char id[UUID_TEXT_MAX], name[NAME_MAX_BYTES + 1];
-        if (!n->heard || (!is_clock_wrong(n) && !is_disk_low(n))) {
-            continue;
-        }
+    const bool full = n->disk == DISK_ROOM_NONE;
+    (void)h;
+    one->severity = full ? "bad" : "warn";
+    say(one->title, "The disk of %s is %s", one->subject_name, full ? "full" : "nearly full");
+    say(one->detail, "%llu MiB are left where it keeps its data.",
+        (unsigned long long)n->disk_left_mib);
+}
+
+static int64_t clock_ahead_ms(const struct hearing *h, const struct live_node *n)
+{
+    return n->observed_ms - n->heard_ms + h->ahead_ms;
+}
+
+static bool is_clock_wrong(const struct hearing *h, const struct live_node *n)
+{
+    return llabs(clock_ahead_ms(h, n)) >= CLOCK_AHEAD_WARN_MS;
+}
+
+static void say_clock(const struct hearing *h, const struct live_node *n, struct finding *one)
+{
+    const int64_t ahead_ms = clock_ahead_ms(h, n);
+    say(one->title, "The clock of %s is %lld s %s", one->subject_name,
+        (llabs(ahead_ms) + 500) / 1000, ahead_ms > 0 ? "ahead" : "behind");
+    say(one->detail, "Certificates may be refused there, or count for too long.");
+}
+
+static bool is_door_closed(const struct hearing *h, const struct live_node *n)
+{
+    (void)h;
+    return n->door[0] != '\0';
+}
+
+static void say_door(const struct hearing *h, const struct live_node *n, struct finding *one)
+{
+    (void)h;
+    one->severity = "bad";
+    say(one->title, "A door of %s is closed", one->subject_name);
+    say(one->detail, "%s", n->door);
+}
+
+/* Once it has ended the door is closed, too; this alert stays until there is a new one. */
+static bool is_page_ending(const struct hearing *h, const struct live_node *n)
+{
+    return n->page_ends_ms != 0 && n->page_ends_ms < h->now_ms + PAGE_WARN_MS;
+}
+
+static void say_page(const struct hearing *h, const struct live_node *n, struct finding *one)
+{
+    char when[CLOCK_TEXT_MAX];
+    const bool over = n->page_ends_ms <= h->now_ms;
+    clock_format(n->page_ends_ms, when);
+    one->severity = over ? "bad" : "warn";
+    say(one->title, "The certificate that %s shows to browsers %s", one->subject_name,
+        over ? "has ended" : "ends soon");
+    say(one->detail, "%s %s. Renew the file of api-cert there, which is read again by itself.",
+        over ? "It ended at" : "It ends at", when);
+}
+
+static const struct trouble {
+    const char *kind;
+    bool (*has)(const struct hearing *h, const struct live_node *n);
+    void (*say)(const struct hearing *h, const struct live_node *n, struct finding *one);
+    const char *many_have, *next; /* next: on that host */
+    uint32_t hold_ms;
+    bool twice; /* a second heartbeat has to say so, too */
+} troubles[] = {
+    {"disk", is_disk_low, say_disk, "a disk that is nearly full", "du -xh /var/lib/rap", 0, false},
+    {"clock", is_clock_wrong, say_clock, "a wrong clock", "timedatectl", 30000, false},
+    {"door", is_door_closed, say_door, "a closed door", "rap doctor", 3000, true},
+    {"page_certificate", is_page_ending, say_page, "a certificate for browsers that runs out",
+     "rap doctor", 0, false}};
+
+static struct finding *add_trouble(const struct hearing *h, struct findings *f,
+                                   const struct trouble *t, const struct live_node *n)
+{
+    char id[UUID_TEXT_MAX] = "", name[NAME_MAX_BYTES + 1] = "";
+    if (n != NULL) {
         uuid_format(&n->node_id, id);
         (void)snprintf(name, sizeof name, "%s", id);
-        (void)fsm_node_name(state_db(a), id, name);
-        if (is_disk_low(n)) {
-            const bool full = n->disk == DISK_ROOM_NONE;
-            struct finding *one = add(f, "disk", id, name, full ? "bad" : "warn");
-            say(one->title, "The disk of %s is %s", name, full ? "full" : "nearly full");
-            say(one->detail, "%llu MiB are left where it keeps its data.",
-                (unsigned long long)n->disk_left_mib);
-            say(one->next, "du -xh /var/lib/rap");
+        (void)fsm_node_name(state_db(h->a), id, name);
+    }
+    struct finding *ret = add(f, t->kind, id, name, "warn");
+    ret->hold_ms = t->hold_ms + (t->twice ? health_interval_ms(h->a) : 0);
+    say(ret->next, "%s", t->next);
+    return ret;
+}
+
+static bool is_open_for_many(struct authority *a, const char *kind)
+{
+    struct db_stmt *st = db_prepare(state_db(a), "SELECT 1 FROM cluster_alerts WHERE kind = ? AND"
+                                                 " subject_id = '' AND ended_at IS NULL");
+    db_bind_text(st, kind);
+    return has_row(st);
+}
+
+static void find_by_heartbeats(const struct hearing *h, struct findings *f, const struct trouble *t)
+{
+    const struct live_node *first = NULL;
+    size_t count = 0, awaited = 0;
+    for (const struct live_node *n = h->a->serve->live; n != NULL; n = n->hh.next) {
+        if (!n->heard) {
+            awaited += strcmp(n->committed, "stale") != 0;
+        } else if (t->has(h, n) && count++ == 0) {
+            first = n;
         }
-        if (is_clock_wrong(n)) {
-            const int64_t ahead_ms = clock_ahead_ms(n);
-            struct finding *one = add(f, "clock", id, name, "warn");
-            one->hold_ms = 30000;
-            say(one->title, "The clock of %s is %lld s %s", name, llabs(ahead_ms) / 1000,
-                ahead_ms > 0 ? "ahead" : "behind");
-            say(one->detail, "Certificates may be refused there, or count for too long.");
-            say(one->next, "timedatectl");
+    }
+    if (count > FINDINGS_NAMED_MAX) {
+        char id[UUID_TEXT_MAX], name[NAME_MAX_BYTES + 1] = "";
+        struct finding *all = add_trouble(h, f, t, NULL);
+        uuid_format(&first->node_id, id);
+        (void)fsm_node_name(state_db(h->a), id, name);
+        say(all->title, "%zu nodes have %s", count, t->many_have);
+        say(all->detail, "%s is one of them.", name);
+    } else if (count + awaited > FINDINGS_NAMED_MAX && is_open_for_many(h->a, t->kind)) {
+        (void)add(f, t->kind, "", "", NULL); /* a new leader has not heard all of them yet */
+    } else {
+        for (const struct live_node *n = first; n != NULL; n = n->hh.next) {
+            if (n->heard && t->has(h, n)) {
+                t->say(h, n, add_trouble(h, f, t, n));
+            }
         }
     }
 }
@@ -162,10 +282,20 @@ static void find_by_heartbeats(struct authority *a, struct findings *f)
 
 static void find_certificates(struct authority *a, struct findings *f)
 {
+    const int64_t of_nodes = number_of(db_prepare(
+        state_db(a), "SELECT count(*) AS n FROM certificate_alarms WHERE subject_kind = 'node'"));
+    if (of_nodes > FINDINGS_NAMED_MAX) {
+        struct finding *all = add(f, "certificate", "", "", "bad");
+        say(all->title, "The certificates of %lld nodes run out", (long long)of_nodes);
+        say(all->detail, "Nodes renew theirs by themselves: these could not.");
+        say(all->next, "rap trust show");
+    }
     struct db_stmt *st = db_prepare(
         state_db(a), "SELECT a.subject_kind, a.subject_id, a.severity, a.not_after,"
                      " coalesce(n.name, '') AS name FROM certificate_alarms a LEFT JOIN nodes n"
-                     " ON n.id = a.subject_id ORDER BY a.not_after, a.subject_id LIMIT 50");
+                     " ON n.id = a.subject_id WHERE ?1 OR a.subject_kind <> 'node'"
+                     " ORDER BY a.not_after, a.subject_id LIMIT 50");
+    db_bind_int(st, of_nodes <= FINDINGS_NAMED_MAX);
     while (db_step(st) == 1) {
         char when[32];
         const char *of = db_col_text(st, "subject_kind"), *name = db_col_text(st, "name");
@@ -197,9 +327,19 @@ static void find_certificates(struct authority *a, struct findings *f)
 
 static void find_waiting(struct authority *a, struct findings *f)
 {
+    const int64_t count = number_of(db_prepare(
+        state_db(a), "SELECT count(*) AS n FROM node_join_requests WHERE status = 'pending'"));
+    if (count > FINDINGS_NAMED_MAX) {
+        struct finding *all = add(f, "host_waits", "", "", "warn");
+        all->hold_ms = 5000;
+        say(all->title, "%lld hosts wait to join", (long long)count);
+        say(all->detail, "Compare their keys, and decide.");
+        say(all->next, "rap request list --status pending");
+        return;
+    }
     struct db_stmt *st = db_prepare(
         state_db(a), "SELECT id, node_name, coalesce(source_address, '') AS source_address FROM"
-                     " node_join_requests WHERE status = 'pending' ORDER BY id LIMIT 50");
+                     " node_join_requests WHERE status = 'pending' ORDER BY id");
     while (db_step(st) == 1) {
         const char *name = db_col_text(st, "node_name"), *from = db_col_text(st, "source_address");
         struct finding *one = add(f, "host_waits", db_col_text(st, "id"), name, "warn");
@@ -277,7 +417,9 @@ static void find_mirror(struct authority *a, struct findings *f)
 void alert_find(struct authority *a, struct findings *ret)
 {
     ret->count = 0;
-    find_authorities(a, ret);
+    if (a->core != NULL) {
+        find_authorities(a, ret);
+    }
     find_certificates(a, ret);
     find_mirror(a, ret);
     find_gaps(a, ret);
@@ -286,28 +428,23 @@ void alert_find(struct authority *a, struct findings *ret)
     for (size_t i = 0; i < ARRAY_SIZE(unwell); i++) {
         find_nodes(a, ret, unwell[i].health, unwell[i].kind, unwell[i].is);
     }
-    find_by_heartbeats(a, ret);
+    const struct hearing h = hearing_of(a);
+    for (size_t i = 0; i < ARRAY_SIZE(troubles); i++) {
+        find_by_heartbeats(&h, ret, &troubles[i]);
+    }
 }
 
 /* --- what was not found --- */
 
-static bool has_row(struct db_stmt *st)
-{
-    bool has = db_step(st) == 1;
-    db_done(st);
-    return has;
-}
-
-/* Of a node: its disk, or its clock. */
-static bool heartbeat_lasts(struct authority *a, const char *subject_id, bool disk)
+static bool heartbeat_lasts(struct authority *a, const char *subject_id, const struct trouble *t)
 {
     struct uuid id;
     const struct live_node *n = NULL;
+    const struct hearing h = hearing_of(a);
     if (uuid_parse(subject_id, &id) == 0) {
         HASH_FIND(hh, a->serve->live, &id, sizeof id, n);
     }
-    return n == NULL ? !a->serve->members_known
-                     : !n->heard || (disk ? is_disk_low(n) : is_clock_wrong(n));
+    return n == NULL ? !a->serve->members_known : !n->heard || t->has(&h, n);
 }
 
 bool alert_lasts(struct authority *a, const char *kind, const char *subject_id)
@@ -333,6 +470,10 @@ bool alert_lasts(struct authority *a, const char *kind, const char *subject_id)
             return has_row(st);
         }
     }
-    const bool disk = strcmp(kind, "disk") == 0;
-    return (disk || strcmp(kind, "clock") == 0) && heartbeat_lasts(a, subject_id, disk);
+    for (size_t i = 0; i < ARRAY_SIZE(troubles); i++) {
+        if (strcmp(troubles[i].kind, kind) == 0) {
+            return heartbeat_lasts(a, subject_id, &troubles[i]);
+        }
+    }
+    return false;
 }
