@@ -6,5 +6,11 @@ await run(async (given, browser) => {
   await page.goto(given.page);
   await page.getByRole("heading", { name: "Clusters" }).waitFor();
   const found = await inspect(page, given, "clusters");
-  return { found, errors, text: await page.innerText("main"), links: await page.locator("main a").evaluateAll((all) => all.map((a) => a.href)) };
+  const [text, links] = [await page.innerText("main"), await page.locator("main a").evaluateAll((all) => all.map((a) => a.href))];
+  await page.clock.install();
+  await page.reload();
+  await page.route(given.page, (route) => route.abort()); // as when the program has ended
+  await page.clock.runFor(10_000);
+  await page.getByText("This page has ended").waitFor();
+  return { found, errors, text, links };
 });

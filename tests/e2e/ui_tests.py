@@ -1,12 +1,13 @@
 """Several clusters on one page, on the computer of somebody who has keys for them."""
 
 import http.client
+import socket
 import subprocess
 import urllib.parse
 
 from api_tests import Laptop
 from console_tests import Site
-from lib import clean_env, expect, free_port, parse_json
+from lib import clean_env, expect, free_port, items, wait_until
 from services import spawn
 
 
@@ -19,7 +20,7 @@ def get(url):
 
 
 def test_one_page_says_in_which_cluster_somebody_is_needed(env):
-    site = Site(env)
+    site = Site(env, authorities=3)
     ports = site.port, free_port()
     other = env.new_cluster("b").bootstrap(1, 0)
     other.a1.stop()
@@ -30,7 +31,7 @@ def test_one_page_says_in_which_cluster_somebody_is_needed(env):
         laptop.log_in(admin, f"127.0.0.1:{port}", "ops", "--role", "cluster_admin")
     host = other.add("web1")
     host.join_start(other.token("--uses", "1")[0])
-    other.pending("web1")
+    request = other.pending("web1")
 
     told = {c["context"]: c for c in laptop.ok("ui")["clusters"]}
     expect(len(told) == 2 and sorted(c["state"] for c in told.values())[0] == "warn", "a host waits in one of them", told)
@@ -40,8 +41,21 @@ def test_one_page_says_in_which_cluster_somebody_is_needed(env):
     seen = site.browse("ui", page=url)
     expect("1 host waits to be let in." in seen["text"], "it says where", seen["text"])
     expect(f"{site.url}/" in seen["links"], "and leads there", seen["links"])
+    with socket.create_connection(("127.0.0.1", urllib.parse.urlsplit(url).port), 30) as early:
+        expect(early.recv(100) == b"", "a browser that connects ahead of time is not answered")
     status, text = get(url[:-6] + "00000/")
     expect(status == 404 and "web" not in text, "nobody else finds it", status, text)
+
+    def says():
+        return {c["page"]: (c["state"], c["says"]) for c in laptop.ok("ui")["clusters"]}
+    here, there = f"{site.url}/", next(page for page in says() if page != f"{site.url}/")
+    wait_until(lambda: items(other.a1.cli("alert", "list")), "an alert")
+    other.a1.ok("request", "reject", request["id"], "--reason", "not ours", "--yes")
+    for authority in site.cluster.others(site.cluster.a1):
+        authority.kill9()
+    wait_until(lambda: not items(other.a1.cli("alert", "list", "--status", "open")), "it to be over")
+    seen = says()
+    expect(seen[there] == ("well", "Nobody is needed."), "what is over needs nobody", seen)
+    expect(seen[here] == ("bad", "It has no majority: nothing is decided."), "one that decides nothing", seen)
     other.a1.kill9()
-    told = parse_json(laptop.rap("ui", "-o", "json").out)["clusters"]
-    expect("bad" in [c["state"] for c in told], "one that does not answer", told)
+    expect([state for state, _ in says().values()] == ["bad", "bad"], "one that does not answer", says())

@@ -37,16 +37,18 @@ struct known {
 
 /* --- asking --- */
 
-/* Three documents, each with a NUL behind it; an empty one for what they may not see. */
+/* Three documents, each with a NUL behind it; an empty one for what they may not see. With --stale an authority
+ * answers also when it has no majority, which is when somebody is needed most. */
 static _Noreturn void ask(const struct cli *c, const char *context, int to)
 {
-    static const char *const words[][2] = {
-        {"whoami", NULL}, {"cluster", "show"}, {"alert", "list"}};
+    static const char *const words[][6] = {{"whoami"},
+                                           {"cluster", "show", "--stale"},
+                                           {"alert", "list", "--stale", "--status", "open"}};
     FILE *out = fdopen(to, "w"), *nobody = fopen("/dev/null", "r+");
     for (size_t i = 0; out != NULL && nobody != NULL && i < ARRAY_SIZE(words); i++) {
-        char *args[12] = {(char *)(uintptr_t)"rap"};
+        char *args[16] = {(char *)(uintptr_t)"rap"};
         int n = 1;
-        for (size_t k = 0; k < 2 && words[i][k] != NULL; k++) {
+        for (size_t k = 0; words[i][k] != NULL; k++) {
             args[n++] = (char *)(uintptr_t)words[i][k];
         }
         static const char *const more[] = {"-o", "json",       "--timeout",
@@ -108,14 +110,21 @@ static unsigned count_of(struct blob alerts, const char *severity)
 /* What needs somebody most comes first. */
 static void judge(struct known *k, const struct buf doc[3])
 {
+    char health[16];
     const unsigned bad = count_of(buf_blob(&doc[2]), "bad"),
                    warn = count_of(buf_blob(&doc[2]), "warn");
     const int64_t waiting = mp_find_int(buf_blob(&doc[1]), "pending_requests_count");
     mp_find_str(buf_blob(&doc[0]), "page", k->page, sizeof k->page);
-    k->how = doc[0].len == 0 || bad > 0 ? "bad" : waiting > 0 || warn > 0 ? "warn" : "well";
+    mp_find_str(buf_blob(&doc[1]), "health", health, sizeof health);
+    const bool alone = strcmp(health, "no_quorum") == 0;
+    k->how = doc[0].len == 0 || alone || bad > 0 ? "bad"
+             : waiting > 0 || warn > 0           ? "warn"
+                                                 : "well";
     if (doc[0].len == 0) {
         (void)snprintf(k->says, sizeof k->says,
                        "It does not answer, or knows this computer no more.");
+    } else if (alone) {
+        (void)snprintf(k->says, sizeof k->says, "It has no majority: nothing is decided.");
     } else if (bad > 0) {
         (void)snprintf(k->says, sizeof k->says, "%u %s broken.", bad,
                        bad == 1 ? "thing is" : "things are");
@@ -205,13 +214,15 @@ static const char style[] =
     "border-top:1px solid var(--line)}li p{margin:0;flex:1 1 16rem}a{color:inherit}"
     "small{color:var(--quiet)}.bad p{color:var(--bad)}.warn p{color:var(--warn)}"
     "strong{flex:0 1 12rem;overflow-wrap:anywhere}";
-/* Only what is new is drawn: nobody loses their place. */
+/* Only what is new is drawn: nobody loses their place. What is old does not stay. */
 static const char script[] =
     "setInterval(async()=>{if(document.visibilityState!=='visible')return;try{"
     "const t=await(await fetch(location.href)).text();"
     "const m=new DOMParser().parseFromString(t,'text/html').querySelector('main');"
     "const o=document.querySelector('main');"
-    "if(m&&m.innerHTML!==o.innerHTML)o.replaceWith(m)}catch{}},10000)";
+    "if(m&&m.innerHTML!==o.innerHTML)o.replaceWith(m)}catch{"
+    "document.querySelector('main').innerHTML="
+    "'<h1>Clusters</h1><p>This page has ended: <code>rap ui</code> opens a new one.</p>'}},10000)";
 static const char head[] =
     "<!doctype html><html lang=\"en\"><head><meta charset=\"utf-8\"><title>Clusters · RAP</title>"
     "<meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">"
@@ -301,8 +312,10 @@ static void answer(int fd, const char *status, struct blob body)
     }
 }
 
-/* True: it asks for the page, by the name that only its owner knows. */
-static bool is_asked(int fd, const char *key)
+/* The page is asked for by a name that only its owner knows. Browsers also connect ahead of time, and would take whatever
+ * was said there for the answer to their next request. */
+enum asked { ASKED_NOTHING, ASKED_PAGE, ASKED_OTHER };
+static enum asked read_asked(int fd, const char *key)
 {
     char got[REQUEST_MAX] = "", want[64];
     size_t len = 0;
@@ -312,13 +325,13 @@ static bool is_asked(int fd, const char *key)
     while (strstr(got, "\r\n\r\n") == NULL && len + 1 < sizeof got) {
         ssize_t n = recv(fd, got + len, sizeof got - 1 - len, 0);
         if (n <= 0) {
-            return false;
+            return ASKED_NOTHING;
         }
         len += (size_t)n;
         got[len] = '\0';
     }
     const int wanted = snprintf(want, sizeof want, "GET /%s/ HTTP/1.", key);
-    return strncmp(got, want, (size_t)wanted) == 0;
+    return strncmp(got, want, (size_t)wanted) == 0 ? ASKED_PAGE : ASKED_OTHER;
 }
 
 static void open_page(const struct cli *c, const char *url)
@@ -353,7 +366,8 @@ static int serve(struct cli *c, struct known *list)
     open_page(c, url);
     for (;;) {
         int fd = accept4(door, NULL, NULL, SOCK_CLOEXEC);
-        if (fd >= 0 && is_asked(fd, key)) {
+        const enum asked asked = fd < 0 ? ASKED_NOTHING : read_asked(fd, key);
+        if (asked == ASKED_PAGE) {
             struct buf page;
             if (seen_ms == 0 || clock_mono_ms() - seen_ms > FRESH_MS) {
                 (void)look(c, list, &count);
@@ -363,7 +377,7 @@ static int serve(struct cli *c, struct known *list)
             put_page(list, count, &page);
             answer(fd, "200 OK", buf_blob(&page));
             buf_fini(&page);
-        } else if (fd >= 0) {
+        } else if (asked == ASKED_OTHER) {
             answer(fd, "404 Not Found", blob_str("This is not the address that `rap ui` printed."));
         }
         if (fd >= 0) {
