@@ -318,6 +318,21 @@ static void read_wanted(const struct web_request *rq, struct uuid *ret)
     }
 }
 
+/* A browser that comes back to its shell, perhaps from another network, names the authority that
+ * has it among the protocols of the WebSocket. */
+static void read_shells_place(const struct web_request *rq, struct uuid *ret)
+{
+    static const char mark[] = "rap-at-";
+    char id[UUID_TEXT_MAX];
+    const struct blob said = http1_value(&rq->head, "Sec-WebSocket-Protocol");
+    const uint8_t *at = said.len == 0 ? NULL : memmem(said.data, said.len, mark, sizeof mark - 1);
+    if (at != NULL) {
+        const size_t skip = (size_t)(at - said.data) + sizeof mark - 1;
+        text_copy(id, sizeof id, blob_of(said.data + skip, said.len - skip));
+        (void)uuid_parse(id, ret);
+    }
+}
+
 static void on_request(void *data, struct visit *v)
 {
     struct caller *c = data;
@@ -337,6 +352,8 @@ static void on_request(void *data, struct visit *v)
     c->wanted = c->at; /* as long as it answers */
     if (c->page) {
         read_wanted(rq, &c->wanted);
+    } else {
+        read_shells_place(rq, &c->wanted);
     }
     pass(c);
 }

@@ -111,12 +111,12 @@ def test_people_read_what_the_leader_knows_at_any_authority(env):
         expect(status == 200, "a list that the leader has", answer)
 
 
-def frames(sock, limit=60):
+def frames(sock, limit=60, until=None):
     """What a browser hears, until the end: [(kind, bytes)]"""
     sock.settimeout(limit)
     seen = b""
     try:
-        while data := sock.recv(65536):
+        while not (until and until in seen) and (data := sock.recv(65536)):
             seen += data
     except ConnectionResetError:  # it did not hear all that was said
         pass
@@ -131,8 +131,8 @@ def frames(sock, limit=60):
     return told
 
 
-def test_nobody_sees_what_there_was_no_room_to_record(env):
-    """The disk is full, as for a program that may write no long files."""
+def without_room_to_record(env, wanted):
+    """The disk is full, as for a program that may write no long files. Returns the frames, what they showed, and what the file has."""
     browser, node = socket.socketpair()
     with browser, node, socket.socket(socket.AF_UNIX) as hangs, socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as asks:
         hangs.bind(os.path.join(env.folder, "use.sock"))  # of a node that does not answer: the terminal stays open, and shows what is typed
@@ -145,7 +145,7 @@ def test_nobody_sees_what_there_was_no_room_to_record(env):
         hangs.settimeout(60)
         asked, _ = hangs.accept()
         asks.connect(os.path.join(env.folder, "terminals", f"{p.pid}.rec"))
-        asks.send(b"must")
+        asks.send(wanted)
         name = asks.recv(200).decode()
         file = os.path.join(env.folder, "recordings", f"{name}.cast")
         for i in range(400):
@@ -155,11 +155,22 @@ def test_nobody_sees_what_there_was_no_room_to_record(env):
             except BrokenPipeError:
                 break
             time.sleep(0.005)  # each is shown by itself
-        told = frames(browser)
+        told = frames(browser) if wanted == b"must" else frames(browser, until=b"line-0399")
         asked.close()
     with open(file, encoding="utf-8") as f:
         kept = "".join(json.loads(line)[2] for line in f.read().split("\n")[1:-1])  # the last one is no whole line
     shown = b"".join(data for kind, data in told if kind == 2).decode()
+    return told, shown, kept
+
+
+def test_a_terminal_goes_on_without_room_where_recording_is_only_tried(env):
+    told, shown, kept = without_room_to_record(env, b"try")
+    expect("line-0399" in shown and all(kind != 8 for kind, _ in told), "it goes on", told[-3:])
+    expect("line-0001" in kept and "line-0399" not in kept, "the file has as much as there was room for", kept[-200:])
+
+
+def test_nobody_sees_what_there_was_no_room_to_record(env):
+    told, shown, kept = without_room_to_record(env, b"must")
     expect(any(kind == 8 and b"no more room" in data for kind, data in told), "it ends, and says why", told[-3:])
     lost = [line for line in re.findall(r"line-\d{4}", shown) if line not in kept]
     expect("line-0001" in shown and not lost, "what was shown is in the file", lost, kept[-200:])
@@ -172,8 +183,8 @@ def test_what_is_not_recorded_ends_when_the_only_grant_left_wants_it(env):
     c.a1.ok("team", "create", "staff")
     c.a1.ok("team", "add", "staff", "dev")
     c.a1.ok("grant", "create", "--team", "staff", "--resource", "web1", "--record", "must")
-    own = c.a1.ok("grant", "create", "--user", "dev", "--resource", "web1")["id"]
+    own = c.a1.ok("grant", "create", "--user", "dev", "--resource", "web1", "--record", "try")["id"]
     shell = dev.start("connect", "web1", "--stdio")
-    expect(talk(shell) == b"hello\n", "a grant of their own says nothing of recordings")
+    expect(talk(shell) == b"hello\n", "a grant of their own does not insist on a recording")
     c.a1.ok("grant", "delete", own)
     expect(shell.wait(60) != 0, "it is over on a host that records nothing")

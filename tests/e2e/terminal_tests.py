@@ -28,11 +28,12 @@ def test_who_has_only_a_browser_reaches_a_shell_until_the_grant_is_gone(env):
     grant, = (g["id"] for g in items(a1.cli("grant", "list")) if g["resource_name"] == "web1")
 
     def take_away():
-        wait_until(lambda: os.path.exists(os.path.join(env.folder, "open")), "the shell", limit=100)
+        wait_until(lambda: os.path.exists(os.path.join(env.folder, "open")), "the shell", limit=200)
         a1.ok("grant", "delete", grant)
     thread = threading.Thread(target=take_away, daemon=True)
     thread.start()
-    seen = site.browse("terminal", link=f"{site.url}/#code={code}", user=getpass.getuser(), password=PASSWORD)
+    seen = site.browse("terminal", link=f"{site.url}/#code={code}", user=getpass.getuser(), password=PASSWORD,
+                       terminals=os.path.join(a1.dir, "terminals"))
     thread.join()
     print(f"    it ended {seen['seconds']:.1f} s after the browser had everything")
     expect("rap connect db1" in seen["services"] and "other" not in seen["services"] and "a1" not in seen["services"],
@@ -40,17 +41,18 @@ def test_who_has_only_a_browser_reaches_a_shell_until_the_grant_is_gone(env):
     expect(seen["seconds"] < 10, "the grant was the shell's", seen)
     closed = wait_until(lambda: items(a1.cli("audit", "list", "--event-type", "access_closed")), "the audit")
     expect(all("ops" in str(row) and "web1" in str(row) for row in closed), "the audit has it, as for `rap ssh`", closed)
-    left = os.listdir(os.path.join(a1.dir, "terminals"))
-    expect(left == ["rap"], "nothing that was signed stays there", left)
+    expect(f"rap-at-{a1.id}" in seen["protocols"], "a tab that comes back says where its shell is", seen["protocols"])
+    expect(seen["title"].startswith("web1") and seen["images"] == 0, "what a host shows stays text", seen["title"])
+    wait_until(lambda: os.listdir(os.path.join(a1.dir, "terminals")) == ["rap"], "nothing that was signed to stay there")
 
 
-def request_for_shell(browser, origin, signed=True):
+def request_for_shell(browser, origin, signed=True, more=""):
     h = browser.sign("GET", TARGET)
     words = ".".join(h[name] for name in ("Rap-Device", "Rap-Time", "Idempotency-Key", "Rap-Signature"))
     return "\r\n".join([
         f"GET {TARGET} HTTP/1.1", f"Host: 127.0.0.1:{browser.port}", "Connection: Upgrade", "Upgrade: websocket", "Sec-WebSocket-Version: 13",
         f"Origin: {origin}", "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==",
-        "Sec-WebSocket-Protocol: rap-shell" + (f", {words}" if signed else ""), "", ""]).encode()
+        "Sec-WebSocket-Protocol: rap-shell" + (f", {words}" if signed else "") + more, "", ""]).encode()
 
 
 def status_of(sock):

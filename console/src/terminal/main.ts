@@ -9,6 +9,7 @@ import type { Person } from "../api/types";
 import { fullName } from "../api/ways";
 import { read, write } from "../base/stored";
 import { forget, isIdle, load, onForgotten, touched, type Session } from "../keys/keep";
+import { guardCtrlW, offerKeys } from "./keys";
 import { openShell, type Shell } from "./shell";
 import { watch } from "./watch";
 import "../base/window.css";
@@ -64,7 +65,7 @@ async function why(session: Session): Promise<string> {
   try {
     const now = await call<Person>(session.device, "GET", "/v1/person");
     return (now.resources ?? []).length === 0 ? "Nothing is granted to you any more."
-      : "The authority opens no terminal now. Behind a proxy it has to let WebSockets through.";
+      : "The authority opens no terminal now. You may have 8 open at once, and a proxy in between has to let WebSockets through.";
   } catch (e) {
     return asProblem(e).message;
   }
@@ -98,17 +99,18 @@ async function open(session: Session, resumes = false): Promise<void> {
     resource,
     user: user.value,
     size: screen,
-    opened: (back) => {
+    opened: (how) => {
       if (mine === number) {
         lostAt = 0;
-        back && screen.reset();
-        tell("", false);
+        how === "resumed" && screen.reset();
+        tell(how === "instead" ? "The shell of before is gone: this is a new one." : "", false);
       }
     },
     recorded: () => {
       part("recorded").hidden = mine !== number;
     },
     shown: (bytes) => mine === number && screen.write(bytes),
+    drawn: (then) => screen.write("", then),
     ended: (how) => {
       if (mine !== number) {
         return;
@@ -121,7 +123,9 @@ async function open(session: Session, resumes = false): Promise<void> {
         return;
       }
       lostAt = 0;
-      if (how.clean) {
+      if (how.taken) {
+        tell("This shell goes on in another tab.", true);
+      } else if (how.clean) {
         tell(how.why === "" ? "The session has ended." : `The session has ended: ${how.why}.`, true);
       } else if (how.opened) {
         tell(how.why === "" ? "The connection to the authority is gone, and the session with it." : how.why, true);
@@ -145,7 +149,7 @@ function signOut(text: string): void {
   shell?.end();
   shell = null;
   tell(text, true);
-  part("who").hidden = true;
+  part("who").hidden = part("keys").hidden = true;
 }
 
 async function begin(): Promise<void> {
@@ -170,10 +174,12 @@ async function begin(): Promise<void> {
   screen.open(part("screen"));
   fit.fit();
   screen.attachCustomKeyEventHandler(ownKeys);
-  screen.onData((text) => {
+  const type = (text: string) => {
     touched();
     shell?.type(text);
-  });
+  };
+  screen.onData(offerKeys(part("keys"), screen, type));
+  guardCtrlW(() => shell !== null);
   screen.onBinary((text) => shell?.type(Uint8Array.from(text, (c) => c.charCodeAt(0))));
   screen.onResize((size) => shell?.resize(size));
   new ResizeObserver(() => fit.fit()).observe(part("screen"));
@@ -186,7 +192,7 @@ async function begin(): Promise<void> {
   setInterval(() => isIdle() && void forget().then(() => signOut(IDLE)), IDLE_LOOK_MS);
   keepRenewing(session.device);
   touched();
-  part("who").hidden = false;
+  part("who").hidden = part("keys").hidden = false;
   await open(session);
 }
 

@@ -8,19 +8,20 @@ import { signedAsks } from "./ask";
 const TARGET = "/v1/person/terminal";
 const PIECE = 32_768; // of what is pasted: a message has at most 64 KiB (src/wire/websocket.h)
 const SIGN_AGAIN_MS = 4 * 60_000; // the cluster believes a signature for ten minutes
+const TAKEN = 4000; // a copy of this tab has the shell now
 
 export interface Size {
   cols: number;
   rows: number;
 }
 
-/** The name of this tab's shell on a resource. */
+/** The name of this tab's shell on a resource, and the authority that has it. */
 const kept = {
   key: (w: Wanted) => `rap-shell ${w.user}@${w.resource}`,
-  get: (w: Wanted): string | null => sessionStorage.getItem(kept.key(w)),
-  make(w: Wanted): string {
+  get: (w: Wanted): string[] => sessionStorage.getItem(kept.key(w))?.split(" ") ?? [],
+  make(w: Wanted, node: string): string {
     const name = hex(random(16));
-    sessionStorage.setItem(kept.key(w), name);
+    sessionStorage.setItem(kept.key(w), `${name} ${node}`);
     return name;
   },
   forget: (w: Wanted): void => sessionStorage.removeItem(kept.key(w)),
@@ -31,12 +32,15 @@ export interface Wanted {
   resource: string;
   user: string;
   size: Size;
-  /** again: it is the shell of before, and what it showed last comes now. */
-  opened: (again: boolean) => void;
+  /** resumed: it is the shell of before, and what it showed last comes now; instead: that one is gone. */
+  opened: (how: "new" | "resumed" | "instead") => void;
   shown: (bytes: Uint8Array) => void;
+  /** Calls back when the screen has taken all that was shown. */
+  drawn: (then: () => void) => void;
   recorded: () => void;
-  /** opened: it was a shell for a while; clean: the authority said that it is over; kept: it waits for this tab. */
-  ended: (how: { opened: boolean; clean: boolean; kept: boolean; why: string }) => void;
+  /** opened: it was a shell for a while; clean: the authority said that it is over; kept: it waits for this tab; taken: another
+   * tab has it. */
+  ended: (how: { opened: boolean; clean: boolean; kept: boolean; taken: boolean; why: string }) => void;
 }
 
 export interface Shell {
@@ -47,39 +51,41 @@ export interface Shell {
 
 export async function openShell(w: Wanted): Promise<Shell> {
   const address = new URL(TARGET.slice(1), document.baseURI).href.replace(/^http/, "ws");
-  const socket = new WebSocket(address, ["rap-shell", await signedWords(w.device, "GET", TARGET)]);
+  const [name, at] = kept.get(w);
+  const place = at === undefined ? [] : [`rap-at-${at}`]; // for a web ingress, which has several authorities behind it
+  const socket = new WebSocket(address, ["rap-shell", await signedWords(w.device, "GET", TARGET), ...place]);
   const session = crypto.randomUUID();
   let size = w.size;
   let opened = false;
   let live = false; // what an old screen asks the terminal is not answered again
+  let node = "";
   let sshKey: string | undefined;
   let timer: ReturnType<typeof setInterval> | undefined;
   const say = (what: string | BufferSource) => socket.readyState === WebSocket.OPEN && socket.send(what);
-  const isOpen = (again: boolean) => {
+  const isOpen = (how: Parameters<Wanted["opened"]>[0]) => {
     opened = true;
-    live = !again;
-    w.opened(again);
+    live = how !== "resumed";
+    w.opened(how);
   };
   const openNew = () => {
-    say(`keep ${kept.make(w)}`);
+    say(`keep ${kept.make(w, node)}`);
     say(`open ${size.cols} ${size.rows} ${w.user} ${w.resource}`);
-    isOpen(false);
+    isOpen(name === undefined ? "new" : "instead");
   };
-  const begin = async (node: string) => {
+  const begin = async () => {
     const sign = async () => say(await signedAsks(w.device, node, session, w.resource, sshKey));
     await sign();
     timer = setInterval(() => void sign(), SIGN_AGAIN_MS);
-    const name = kept.get(w);
-    name === null ? openNew() : say(`resume ${size.cols} ${size.rows} ${name}`);
+    name === undefined ? openNew() : say(`resume ${size.cols} ${size.rows} ${name}`);
   };
   const told: Record<string, () => void> = {
-    resumed: () => isOpen(true),
+    resumed: () => isOpen("resumed"),
     gone: openNew,
     recorded: w.recorded,
-    live: () => {
+    live: () => w.drawn(() => {
       live = true;
       say(`size ${size.cols} ${size.rows}`);
-    },
+    }),
   };
   socket.binaryType = "arraybuffer";
   socket.onmessage = ({ data }: MessageEvent<string | ArrayBuffer>) => {
@@ -88,16 +94,18 @@ export async function openShell(w: Wanted): Promise<Shell> {
     } else if (data.startsWith("key ")) {
       sshKey = data.slice(4);
     } else if (data.startsWith("node ")) {
-      void begin(data.slice(5));
+      node = data.slice(5);
+      void begin();
     } else {
       told[data]?.();
     }
   };
   socket.onclose = ({ code, reason }) => {
     clearInterval(timer);
-    const clean = code === 1000;
+    const taken = code === TAKEN;
+    const clean = code === 1000 || taken;
     clean && kept.forget(w);
-    w.ended({ opened, clean, kept: kept.get(w) !== null, why: reason });
+    w.ended({ opened, clean, kept: kept.get(w).length > 0, taken, why: reason });
   };
   return {
     type: (text) => {

@@ -12,6 +12,9 @@
 
 struct terminal {
     uv_process_t process;
+    uv_pipe_t line; /* to it */
+    unsigned handles;
+    enum { TERMINAL_USED, TERMINAL_WAITS, TERMINAL_ENDS } state;
     struct http *http;
     char login[NAME_MAX_BYTES + 9];
     struct terminal *prev, *next;
@@ -72,8 +75,8 @@ int terminal_room(const struct http *h, struct blob doc, const char **ret_why)
     mp_find_str(doc, "login", login, sizeof login);
     DL_FOREACH(h->terminals, t)
     {
-        all++;
-        own += strcmp(t->login, login) == 0;
+        all += t->state == TERMINAL_USED;
+        own += t->state == TERMINAL_USED && strcmp(t->login, login) == 0;
     }
     DL_FOREACH(h->requests, r)
     {
@@ -92,13 +95,63 @@ int terminal_room(const struct http *h, struct blob doc, const char **ret_why)
 
 static void on_closed(uv_handle_t *handle)
 {
-    free(container_of((uv_process_t *)handle, struct terminal, process));
+    struct terminal *t = handle->data;
+    if (--t->handles == 0) {
+        free(t);
+    }
 }
 
 static void forget(struct terminal *t)
 {
     DL_DELETE(t->http->terminals, t);
     uv_close((uv_handle_t *)&t->process, on_closed);
+    uv_close((uv_handle_t *)&t->line, on_closed);
+}
+
+/* A tab that was closed looks like one that is loaded again. Of too many shells that wait, the one
+ * that has waited longest ends. login: NULL for everybody's. */
+static void limit_waiting(struct http *h, const char *login, size_t max)
+{
+    struct terminal *t, *first = NULL;
+    size_t count = 0;
+    DL_FOREACH(h->terminals, t)
+    {
+        if (t->state == TERMINAL_WAITS && (login == NULL || strcmp(t->login, login) == 0) &&
+            count++ == 0) {
+            first = t;
+        }
+    }
+    if (count > max) {
+        char end = SHELL_END;
+        const uv_buf_t said = uv_buf_init(&end, 1);
+        first->state = TERMINAL_ENDS;
+        (void)uv_try_write((uv_stream_t *)&first->line, &said, 1); /* else it has ended already */
+    }
+}
+
+static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *ret)
+{
+    static char room[16];
+    (void)handle;
+    (void)suggested;
+    *ret = uv_buf_init(room, sizeof room);
+}
+
+static void on_told(uv_stream_t *line, ssize_t n, const uv_buf_t *said)
+{
+    struct terminal *t = line->data;
+    struct http *h = t->http;
+    if (n < 0) {
+        (void)uv_read_stop(line);
+    } else if (n > 0 && said->base[n - 1] == SHELL_WAITS) {
+        t->state = TERMINAL_WAITS;
+        DL_DELETE(h->terminals, t); /* those that wait stand in the order in which they began to */
+        DL_APPEND(h->terminals, t);
+        limit_waiting(h, t->login, TERMINALS_OF_ONE_MAX);
+        limit_waiting(h, NULL, TERMINALS_MAX);
+    } else if (n > 0) {
+        t->state = TERMINAL_USED;
+    }
 }
 
 static void on_ended(uv_process_t *p, int64_t status, int signum)
@@ -114,15 +167,21 @@ static int start(struct terminal *t, struct blob doc, int fd)
     mp_find_str(doc, "data_dir", data_dir, sizeof data_dir);
     mp_find_str(doc, "node_id", node_id, sizeof node_id);
     char *args[] = {"rap", SHELL_COMMAND, data_dir, node_id, NULL};
-    uv_stdio_container_t stdio[] = {
-        {.flags = UV_INHERIT_FD, .data.fd = fd}, {.flags = UV_IGNORE}, {.flags = UV_IGNORE}};
+    uv_stdio_container_t stdio[] = {{.flags = UV_INHERIT_FD, .data.fd = fd},
+                                    {.flags = UV_CREATE_PIPE | UV_READABLE_PIPE | UV_WRITABLE_PIPE,
+                                     .data.stream = (uv_stream_t *)&t->line},
+                                    {.flags = UV_IGNORE}};
     const uv_process_options_t options = {.exit_cb = on_ended,
                                           .file = "/proc/self/exe",
                                           .args = args,
                                           .flags = UV_PROCESS_DETACHED,
                                           .stdio_count = ARRAY_SIZE(stdio),
                                           .stdio = stdio};
-    return uv_spawn(&t->http->loop, &t->process, &options);
+    CHECK(uv_pipe_init(&t->http->loop, &t->line, 0) == 0);
+    t->process.data = t->line.data = t;
+    t->handles = 2;
+    const int rv = uv_spawn(&t->http->loop, &t->process, &options);
+    return rv != 0 ? rv : uv_read_start((uv_stream_t *)&t->line, on_alloc, on_told);
 }
 
 static void serve(const struct request *r, int fd)

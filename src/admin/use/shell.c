@@ -28,6 +28,7 @@
 #define THERE_MS 2000
 #define USER_MAX 64
 #define LAST_MAX (256u << 10) /* of what was shown, for whoever comes back */
+#define TAKEN_CODE 4000 /* of a WebSocket's end: its shell goes on by another one */
 
 struct shell {
     const char *data_dir;
@@ -42,6 +43,7 @@ struct shell {
     bool over;                     /* nothing comes any more: what is left is sent */
     bool away;                     /* the browser goes, and may come back */
     int socket;                    /* the browser's WebSocket; -1: it is away */
+    int node;                      /* hears whether it is; -1: that node has ended */
     int door;                      /* where it comes back; -1: it does not */
     char name[SHELL_NAME_LEN + 1]; /* of that door */
     char key[128];                 /* of the device that signed first */
@@ -441,8 +443,12 @@ static bool send_shown(struct shell *s)
     return n > 0 || errno == EAGAIN || errno == EINTR;
 }
 
-/* Whether the shell waits for the browser to come back. */
-static bool leave(struct shell *s)
+static void tell_node(const struct shell *s, char what)
+{
+    (void)send(s->node, &what, 1, MSG_DONTWAIT | MSG_NOSIGNAL);
+}
+
+static void drop_browser(struct shell *s)
 {
     if (s->socket >= 0) {
         close(s->socket);
@@ -451,7 +457,28 @@ static bool leave(struct shell *s)
     s->away = false;
     buf_clear(&s->shown);
     buf_clear(&s->typed); /* half of what was pasted would do harm */
-    return s->door >= 0 && s->pty >= 0 && !s->over;
+}
+
+/* Whether the shell waits for the browser to come back. */
+static bool leave(struct shell *s)
+{
+    const bool waits = s->door >= 0 && s->pty >= 0 && !s->over;
+    if (waits) {
+        tell_node(s, SHELL_WAITS);
+    }
+    drop_browser(s);
+    return waits;
+}
+
+/* False: the node wants the room, and no browser has come back meanwhile. */
+static bool hear_node(struct shell *s)
+{
+    char what;
+    const ssize_t n = recv(s->node, &what, 1, MSG_DONTWAIT);
+    if (n == 0 || (n < 0 && errno != EAGAIN && errno != EINTR)) {
+        s->node = -1;
+    }
+    return n != 1 || what != SHELL_END || s->socket >= 0;
 }
 
 static bool is_in_time(struct shell *s, uint64_t began_ms)
@@ -485,7 +512,14 @@ static void come_back(struct shell *s)
         close(socket); /* another device */
         return;
     }
-    (void)leave(s); /* of two tabs the last one has it */
+    if (s->socket >=
+        0) { /* of two tabs the last one has it, and the first must not ask for it back */
+        const uint8_t taken[] = {TAKEN_CODE >> 8, TAKEN_CODE & 0xff};
+        say(s, WEBSOCKET_CLOSE, blob_of(taken, sizeof taken));
+        (void)send_shown(s);
+    }
+    drop_browser(s);
+    tell_node(s, SHELL_USED);
     s->socket = socket;
     s->heard_ms = s->pinged_ms = clock_mono_ms();
     websocket_reader_init(&s->reader, true);
@@ -518,7 +552,8 @@ static void serve(struct shell *s)
             {.fd = s->over ? -1 : s->pty,
              .events = (short)((shows ? POLLIN : 0) | (s->typed.len > 0 ? POLLOUT : 0))},
             {.fd = s->pid == 0 || s->over ? -1 : s->door, .events = POLLIN},
-            {.fd = s->over ? -1 : s->asks_for_record, .events = POLLIN}};
+            {.fd = s->over ? -1 : s->asks_for_record, .events = POLLIN},
+            {.fd = s->node, .events = POLLIN}};
         if (poll(p, ARRAY_SIZE(p), s->says >= 0 ? THERE_MS / 4 : PING_MS) < 0 && errno != EINTR) {
             return;
         }
@@ -534,6 +569,9 @@ static void serve(struct shell *s)
         if ((p[2].revents & POLLIN) != 0) {
             come_back(s);
             continue;
+        }
+        if (p[4].revents != 0 && !hear_node(s)) {
+            return;
         }
         if (hears && (p[0].revents & (POLLIN | POLLHUP | POLLERR)) != 0) {
             there = hear(s);
@@ -554,6 +592,7 @@ int shell_main(const char *data_dir, const char *node_id)
                       .pty = -1,
                       .says = -1,
                       .socket = STDIN_FILENO,
+                      .node = STDOUT_FILENO,
                       .recorder = {.fd = -1},
                       .asks_for_record = -1,
                       .door = -1,
@@ -569,7 +608,7 @@ int shell_main(const char *data_dir, const char *node_id)
     (void)unlink(s.asks); /* of one that was killed, and had this number */
     websocket_reader_init(&s.reader, true);
     buf_init(&s.typed, WAITING_MAX);
-    buf_init(&s.shown, WAITING_MAX);
+    buf_init(&s.shown, WAITING_MAX + LAST_MAX); /* who comes back gets all of that at once */
     buf_init(&s.last, LAST_MAX);
     if (ssh_file_for_browser(s.asks, ssh_key, NULL) == 0) {
         hex_encode(ssh_key, sizeof ssh_key, key);

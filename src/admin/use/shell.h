@@ -14,12 +14,16 @@
  *            resume COLUMNS ROWS NAME            the one that was kept; it says `resumed`, shows the last of it and says `live`; or `gone`
  *            size COLUMNS ROWS
  *            desktop RESOURCE                    once, instead of a shell: then bytes are batches (wire/workspace_batch.h)
- * as texts. What is typed and what is shown goes as bytes. */
+ * as texts. What is typed and what is shown goes as bytes. A connection whose shell another one has resumed ends with code 4000. */
 #ifndef RAP_ADMIN_USE_SHELL_H
 #define RAP_ADMIN_USE_SHELL_H
 
 /* `rap __shell DATA-DIR NODE-ID`, started by the node (admin/api/terminal.c). */
 #define SHELL_COMMAND "__shell"
+/* Its standard output is a socket to that node, for single bytes: */
+#define SHELL_WAITS 'w' /* the browser is gone, and may come back */
+#define SHELL_USED 'u'  /* it is back */
+#define SHELL_END 'e'   /* from the node: wait no longer */
 /* Set for the `rap connect` whose bytes are a desktop's. */
 #define SHELL_OF_DESK "RAP_DESK"
 int shell_main(const char *data_dir, const char *node_id);
