@@ -5,7 +5,7 @@ import { lookAgain, readFor, useReads } from "./api/read";
 import { optional, reads } from "./api/reads";
 import { keepRenewing } from "./api/renewal";
 import type { Factor, Page, Person } from "./api/types";
-import { go, href, takeCode, useAddress, type Answer } from "./base/address";
+import { go, href, opening, takeCode, useAddress, type Answer } from "./base/address";
 import { Confirming } from "./factors/confirming";
 import { IDLE_MS, forget, isIdle, keep, load, onForgotten, touched, type Session } from "./keys/keep";
 import type { Device } from "./keys/device";
@@ -80,7 +80,8 @@ export function App({ first, code: firstCode, answer: firstAnswer }: { first: Ke
     const entered = { device, person: await call<Person>(device, "GET", "/v1/person") };
     await keep(entered).catch(() => undefined); // some private windows keep nothing: then it ends with them
     touched();
-    (await hasNoFactor(device)) && go(href("keys"));
+    const to = opening() ?? ((await hasNoFactor(device)) ? href("keys") : null);
+    to !== null && go(to);
     stay();
     setWhy("");
     setSession(entered);

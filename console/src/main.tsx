@@ -1,7 +1,7 @@
 import { render } from "preact";
 import { passOn } from "./api/login";
 import { App, kept } from "./app";
-import { takeAnswer, takeCode } from "./base/address";
+import { takeAnswer, takeCode, takeOpening } from "./base/address";
 import { applyTheme } from "./parts/account";
 import "./style/tokens.css";
 import "./style/base.css";
@@ -12,7 +12,8 @@ import "./style/pages.css";
 import "./style/mesh.css";
 import "./style/signin.css";
 
-const code = takeCode(); // before anything else: nobody reads it over a shoulder
+takeOpening();
+const code = takeCode(); // at once: nobody reads it over a shoulder
 const answer = takeAnswer();
 const root = document.getElementById("app")!;
 

@@ -23,8 +23,17 @@ await run(async (given, browser) => {
   await button(page, "Add a passkey").click();
   await button(page, "Go to the overview").click();
   await page.getByRole("heading", { name: "My services" }).waitFor();
+  const link = `${await page.getByRole("link", { name: "Open page wiki" }).getAttribute("href")}form?q=${"long%20".repeat(150)}#code=/a?b=c%20d`;
   await signOut(page, given.login);
+  await page.goto(link);
+  await button(page, "Sign in with a passkey").waitFor();
+  await page.goto(given.url); // as a company's provider sends people back
   await button(page, "Sign in with a passkey").click();
+  await button(page, "Send").waitFor();
+  const arrived = page.url();
+  await button(page, "Send").click(); // of a page that tells no referrer
+  await page.getByText("0 bytes").waitFor();
+  await page.goto(given.url);
   await page.getByRole("heading", { name: "My services" }).waitFor();
   const found = await inspect(page, given, "pages");
 
@@ -39,6 +48,7 @@ await run(async (given, browser) => {
   const guards = {
     own: await ask("POST", `${address}upload`, { Cookie, Origin: new URL(address).origin, "Content-Length": "0" }),
     ofAnotherPage: await ask("POST", `${address}upload`, { Cookie, Origin: address.replace("wiki", "other").slice(0, -1), "Content-Length": "0" }),
+    ofANamelessPage: await ask("POST", `${address}upload`, { Cookie, Origin: "null", "Sec-Fetch-Site": "same-site", "Content-Length": "0" }),
     withoutCookie: await ask("POST", `${address}upload`, { "Content-Length": "0" }),
     signedForAnother: await ask("GET", signed[0], { Cookie: another }),
     anotherName: await ask("POST", `${address.replace("wiki", "other")}upload`, { Cookie, "Content-Length": "0" }),
@@ -96,5 +106,5 @@ await run(async (given, browser) => {
       await new Promise((resolve) => setTimeout(resolve, 100));
     }
   });
-  return { found, errors, address, back, guards, did, over, seconds: (Date.now() - began) / 1000 };
+  return { found, errors, link, arrived, address, back, guards, did, over, seconds: (Date.now() - began) / 1000 };
 });

@@ -21,6 +21,7 @@ from console_tests import NAME, Site, tool
 from lib import expect, free_port, items, wait_until
 from netns import NetCluster
 from services import spawn
+from terminal_tests import connect, request_for_shell
 
 APPS = "apps.test"
 
@@ -92,6 +93,15 @@ def test_people_come_in_at_a_node_and_an_authority_dies(env):
     expect(site.state() == ["n1: open"], "what the cluster says", site.state())
     laptop = Laptop(env, name="ops").log_in(c.a1, f"127.0.0.1:{site.port}", "ops", "--role", "cluster_admin")
     laptop.ok("node", "list")
+    offered = [k for k in items(c.a1.cli("role", "kinds")) if k["role"] == "web-ingress"]
+    expect(offered[0]["runs"] == "built in" and "console" in offered[0]["purpose"], "the role needs no workload", offered)
+    for authority in c.authorities():
+        with connect(person) as sock:
+            sock.sendall(request_for_shell(person, f"https://127.0.0.1:{site.port}", more=f", rap-at-{authority.id}"))
+            seen = b""
+            while not (at := re.search(rb"node ([0-9a-f-]{36})", seen)) and (more := sock.recv(4096)):
+                seen += more
+        expect(at and at[1].decode() == authority.id, "from any network a tab comes back to the authority that has its shell", seen)
     expect(site.status(f"wiki.{APPS}") == 303 and site.status("wiki.test") == 200, "pages are where the certificate says")
     site.renew(f"DNS:{NAME},DNS:*.test")
     wait_until(lambda: site.status("wiki.test") == 303, "pages to be where the next one says")
@@ -116,6 +126,7 @@ def test_people_come_in_at_a_node_and_an_authority_dies(env):
     began = time.monotonic()
     c.n1.stop()
     expect(time.monotonic() - began < 8, "the node waits for nobody who is connected", time.monotonic() - began)
+    wait_until(lambda: c.others(first)[0].ok("cluster", "show")["ingress"] != ["n1: open"], "a node that is silent not to be called open")
     c.n1.start()
     wait_until(lambda: c.others(first)[0].ok("cluster", "show")["ingress"] == ["n1: open"], "the door")
     sealed = site.call()
@@ -164,6 +175,10 @@ class Wiki(http.server.BaseHTTPRequestHandler):
                 self.now.wait(20)
                 self.connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
             return
+        if self.path.startswith("/form"):
+            self.tell("<!doctype html><title>Form</title><form method=post action=/upload><button>Send</button></form>",
+                      Referrer_Policy="no-referrer")
+            return
         if self.path == "/now":
             self.now.set()
         said = re.search(r"visits=(\d+)", self.headers.get("Cookie", ""))
@@ -200,10 +215,11 @@ def test_who_has_only_a_browser_opens_an_internal_page_while_an_authority_dies(e
     seen = site.browse("pages", link=f"{site.url}/#code={code}", login="ana", bytes=3 << 20)
     thread.join(10)
     expect(seen["address"] == seen["back"] == f"https://wiki.{APPS}:{site.port}/", "an origin of its own", seen)
+    expect(seen["arrived"] == seen["link"], "a link leads where it says, though its person had to sign in", seen["arrived"])
     expect(seen["did"] == {"uploaded": f"{3 << 20} bytes", "echo": "hello", "tired": [200] * 3, "whole": "part", "cut": "broken"},
            "uploads, WebSockets, and a service that ends connections",
            seen["did"])
-    expect(seen["guards"] == {"own": 200, "ofAnotherPage": 403, "withoutCookie": 401, "signedForAnother": 403, "anotherName": 401},
+    expect(seen["guards"] == {"own": 200, "ofAnotherPage": 403, "ofANamelessPage": 403, "withoutCookie": 401, "signedForAnother": 403, "anotherName": 401},
            "who may ask for what", seen["guards"])
     expect(seen["seconds"] < 5 and seen["over"] in (0, 401, 403), "the right ends", seen["over"], seen["seconds"])
     expect(not any("__Host-rap" in h.get("Cookie", "") for h in Wiki.heard), "the service does not see our cookie")

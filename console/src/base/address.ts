@@ -71,6 +71,35 @@ export function takeAnswer(): Answer | null {
   return { state: part("state"), code: part("code"), why: part("error_description") || part("error") };
 }
 
+const OPENING = "rap-opening";
+
+/** Null where the browser stores nothing for sites. */
+function ofThisTab(): Storage | null {
+  try {
+    return sessionStorage;
+  } catch {
+    return null;
+  }
+}
+
+/** An internal page sent somebody here to be signed in (src/admin/api/gate.h). What stands behind # is that page's. The tab remembers where
+ * they want to go, for signing in may lead elsewhere first. */
+export function takeOpening(): void {
+  const { open, ...rest } = Object.fromEntries(new URLSearchParams(location.search));
+  if (open !== undefined) {
+    const to = href("open", open, { ...rest, part: location.hash.slice(1) });
+    history.replaceState(null, "", location.pathname + to);
+    ofThisTab()?.setItem(OPENING, to);
+  }
+}
+
+/** Once. */
+export function opening(): string | null {
+  const to = ofThisTab()?.getItem(OPENING) ?? null;
+  ofThisTab()?.removeItem(OPENING);
+  return to;
+}
+
 /** A one-time code may come in the address, after #: browsers keep that part to themselves. */
 export function takeCode(): string {
   const code = new URLSearchParams(location.hash.slice(1)).get("code") ?? "";

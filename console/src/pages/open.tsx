@@ -3,7 +3,7 @@
 import { useEffect, useState } from "preact/hooks";
 import { Problem } from "../api/problem";
 import { fullName, pageOf } from "../api/ways";
-import { useAddress } from "../base/address";
+import { opening, useAddress } from "../base/address";
 import { Empty } from "../parts/page";
 import { usePerson, useSession } from "../parts/signed_in";
 import { signedAsk } from "../terminal/ask";
@@ -17,11 +17,12 @@ export function OpenPage() {
   const [why, setWhy] = useState("");
   const service = (person.resources ?? []).find((s) => fullName(s) === id);
   const page = service === undefined ? null : pageOf(service, person.pages);
-  const [node = "", of = "", at = "/"] = ["node", "session", "at"].map((name) => filters.get(name) ?? undefined);
+  const [node = "", of = "", at = "/", part = ""] = ["node", "session", "at", "part"].map((name) => filters.get(name) ?? undefined);
   useEffect(() => {
+    opening();
     if (page !== null && UUID.test(node) && UUID.test(of)) {
       signedAsk(session.device, node, of, id).then(
-        (signed) => location.replace(`${page}.rap/in?${new URLSearchParams({ signed, at }).toString().replaceAll("+", "%20")}`),
+        (signed) => location.replace(`${page}.rap/in?${new URLSearchParams({ signed, at }).toString().replaceAll("+", "%20")}${part && `#${part}`}`),
         (e: unknown) => setWhy(e instanceof Problem ? e.message : String(e)));
     }
   }, [page, node, of]);

@@ -1,5 +1,6 @@
 #include "admin/api/gate.h"
 
+#include "admin/api/api.h"
 #include "admin/use/visit.h"
 #include "base/clock.h"
 #include "base/rng.h"
@@ -13,7 +14,8 @@
 #define SECRET_BYTES 16
 #define SIGNED_TARGET "/.rap/in?"
 #define SIGNED_MAX 2048
-#define AT_MAX 2048
+#define AT_MAX 3072
+#define AT_ESCAPED_MAX (API_TARGET_MAX - 512) /* in an address of the console */
 #define IDLE_MS 1800000
 #define LOOK_MS 30000
 
@@ -315,10 +317,16 @@ static void ask_to_sign_in(struct caller *c, const char *resource)
     session_of(hex, &id);
     uuid_format(&id, session);
     uuid_format(&c->g->node_id, node);
-    buf_addf(out, "HTTP/1.1 303 See Other\r\nLocation: %s#/open/", c->console);
+    /* Without a # of its own, so that the browser keeps that of the page. */
+    buf_addf(out, "HTTP/1.1 303 See Other\r\nLocation: %s?open=", c->console);
     put_escaped(out, blob_str(resource));
-    buf_addf(out, "?node=%s&session=%s&at=", node, session);
-    put_escaped(out, rq->path.len < AT_MAX / 3 ? rq->path : blob_str("/"));
+    buf_addf(out, "&node=%s&session=%s&at=", node, session);
+    const size_t before = out->len;
+    put_escaped(out, rq->path.len < AT_MAX ? rq->path : blob_str("/"));
+    if (out->len - before > AT_ESCAPED_MAX) {
+        out->len = before;
+        put_escaped(out, blob_str("/"));
+    }
     buf_addf(out,
              "\r\nSet-Cookie: " WEB_PAGE_COOKIE "=%s.%s; Path=/; Secure; HttpOnly; SameSite=Lax\r\n"
              "Cache-Control: no-store\r\nContent-Length: 0\r\nConnection: close\r\n\r\n",
@@ -435,7 +443,8 @@ static void sign_in(struct caller *c, const struct uuid *session, bool has_cooki
 
 /* --- requests --- */
 
-/* Pages share a site, so cookies alone do not tell which of them asks for something to be done. */
+/* Pages share a site, so cookies alone do not tell which of them asks for something to be done. The forms of a page
+ * that sends no referrer have the Origin "null": then the browser's other word counts, which no script can set either. */
 static bool is_of_another_page(const struct web_request *rq)
 {
     static const char https[] = "https://";
@@ -444,6 +453,7 @@ static bool is_of_another_page(const struct web_request *rq)
     bool reads = blob_equal(rq->head.method, blob_str("GET")) ||
                  blob_equal(rq->head.method, blob_str("HEAD"));
     return origin.len > 0 && (!reads || rq->head.websocket) &&
+           !http1_is(http1_value(&rq->head, "Sec-Fetch-Site"), "same-origin") &&
            (origin.len != host.len + sizeof https - 1 ||
             memcmp(origin.data, https, sizeof https - 1) != 0 ||
             strncasecmp((const char *)origin.data + sizeof https - 1, (const char *)host.data,

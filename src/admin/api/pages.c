@@ -24,7 +24,7 @@ static bool is_asset(const char *target)
     return strncmp(target, ASSETS, sizeof ASSETS - 1) == 0;
 }
 
-/* A provider sent somebody back, with a code behind it. */
+/* A provider sent somebody back, with a code behind it; or an internal page sent them here. */
 static bool is_return(const char *target)
 {
     return strncmp(target, "/?", 2) == 0;

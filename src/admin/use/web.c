@@ -207,6 +207,7 @@ void web_put_page(int status, const char *title, const char *text, struct buf *o
     struct buf body;
     const char *reason = status == 200   ? "OK"
                          : status == 400 ? "Bad Request"
+                         : status == 401 ? "Unauthorized"
                          : status == 403 ? "Forbidden"
                          : status == 404 ? "Not Found"
                                          : "Bad Gateway";

@@ -86,7 +86,10 @@ static void put_ingress(struct authority *a, struct mp_writer *w)
             uuid_format(&n->node_id, id);
             (void)snprintf(name, sizeof name, "%s", id);
             (void)fsm_node_name(state_db(a), id, name);
-            (void)snprintf(text, sizeof text, "%s: %s", name, n->ingress);
+            (void)snprintf(text, sizeof text, "%s: %s", name,
+                           strcmp(n->committed, "stale") == 0
+                               ? "health: the node is silent: `rap doctor` there"
+                               : n->ingress);
             mp_put_str(w, text);
             count++;
         }

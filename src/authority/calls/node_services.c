@@ -100,7 +100,8 @@ static bool has_role(struct listing *l, const char *role)
 static void put_roles(struct listing *l)
 {
     for (const struct role_kind *k = role_kinds; k->name != NULL; k++) {
-        bool lame = (k->scope == ROLE_SCOPE_RELAY || k->scope == ROLE_SCOPE_INGRESS) && !l->overlay;
+        bool lame = (k->scope == ROLE_SCOPE_RELAY || strcmp(k->name, "entry-node") == 0) &&
+                    !l->overlay;
         if (strcmp(k->name, "core-mesh") == 0 || !has_role(l, k->name)) {
             continue; /* that is among its own */
         }
