@@ -78,7 +78,7 @@ export async function inspect(page, given, name) {
       }), rules);
       found.push(...violations.map((v) => `${view}: ${v.id}: ${v.nodes.map((n) => n.html).join(" ")}`));
       wide.length > 0 && found.push(`${view}: wider than the screen: ${wide.slice(-3).join(" ")}`);
-      given.pictures && await page.screenshot({ path: join(given.pictures, `${view}.png`), fullPage: true });
+      given.pictures && await page.screenshot({ path: join(given.pictures, `${view}.png`), fullPage: true, caret: "initial" }); // or Playwright adds a style
     }
   }
   return found;

@@ -1,16 +1,11 @@
 /** Every page that console/src/pages.ts has, and the first thing that each leads to, as whoever may see all has them; what opens over a
  * page; and what people see who may not, or not yet. given.furnished: there is something of each kind. */
-import { readFileSync } from "node:fs";
 import { inspect, run } from "./browser.mjs";
-import { go, opened, signIn } from "./steps.mjs";
-
-const table = readFileSync(new URL("../src/pages.ts", import.meta.url), "utf8").split("export const PAGES")[1];
-const PAGES = [...table.matchAll(/\{ path: "(\w*)", name: "([^"]+)"[^{]*?\}/g)].map(([row, path, name]) => ({ path, name, one: /\bpage: (\w+), one: (?!\1)/.test(row) }));
+import { arrived, go, opened, PAGES, signIn } from "./steps.mjs";
 
 await run(async (given, browser) => {
   const found = [];
   const look = async (page, name) => found.push(...(await inspect(page, given, `${given.furnished ? "" : "empty-"}${name}`)));
-  const arrived = (page) => page.waitForFunction(() => document.querySelector("main h1") !== null && document.querySelector("main .loading") === null);
   const boss = await browser();
   const { page, errors } = boss;
 
@@ -37,6 +32,7 @@ await run(async (given, browser) => {
     await go(page, name);
     await arrived(page);
     await look(page, path || "overview");
+    given.furnished && path === "mesh" && await page.getByText("n2 has no link.").waitFor(); // it is silent
     const first = page.locator(`main a[href^="#/${path}/"]`).first();
     if (path !== "" && await first.count() > 0) {
       await first.click();

@@ -1,4 +1,10 @@
 /** What people do in the console, for the tests that do it. */
+import { readFileSync } from "node:fs";
+
+const table = readFileSync(new URL("../src/pages.ts", import.meta.url), "utf8").split("export const PAGES")[1];
+export const PAGES = [...table.matchAll(/\{ path: "(\w*)", name: "([^"]+)"[^{]*?\}/g)].map(([row, path, name]) => ({ path, name, one: /\bpage: (\w+), one: (?!\1)/.test(row) }));
+
+export const arrived = (page) => page.waitForFunction(() => document.querySelector("main h1") !== null && document.querySelector("main .loading") === null);
 export const overview = (page) => page.getByRole("heading", { name: "Decided lately" }).waitFor();
 export const button = (page, name) => page.getByRole("button", { name, exact: true });
 export const go = (page, name) => page.getByRole("navigation", { name: "Pages" }).getByRole("link", { name: new RegExp(`^${name}`) }).click();

@@ -6,7 +6,7 @@ import re
 from api_tests import Laptop
 from browser import Browser
 from lib import expect, free_port, items
-from rights_tests import NOT_THERE, OF_CLUSTER, Things, all_methods
+from rights_tests import NOBODYS, NOT_THERE, OF_CLUSTER, Things, all_methods
 
 NAME = "core-alpha"  # of the node that does it all
 
@@ -44,7 +44,7 @@ def test_people_of_an_organization_are_told_no_identifier_that_is_not_theirs(env
     things = Things(env, a1)
     a1.ok("pool", "add", "pool-acme", "a1")
     a1.ok("node", "rename", "a1", NAME)
-    foreign = {NAME: "the node"} | {a1.id: "its id"} | {
+    foreign = {NAME: "the node", a1.id: "its id", a1.address: "its address", "rival": "a name of another's", NOBODYS: "a name of the platform's"} | {
         thing[place]: f"{noun} of {place}" for noun, thing in things.of.items() for place in ("other", "none") if place in thing}
     shown = {}
     for role in ("organization_admin", "organization_user"):

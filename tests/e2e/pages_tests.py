@@ -1,8 +1,11 @@
 """Every page of the console: everybody can use it, on a desktop and a phone, light and dark."""
 
+import os
+import shlex
+
 from access_tests import offer
-from console_tests import Site
-from lib import expect, free_port, items, wait_until
+from console_tests import MARKUP, Site
+from lib import OK, expect, free_port, items, need_root, wait_until
 from services import Echo, Person, talk
 from workload_tests import apply, end_all
 
@@ -47,7 +50,7 @@ def furnish(env, c):
     c.add("web2").join_start(c.token("--uses", "1", "--role", "relay-node")[0])
     c.pending("web2")
     n2.kill9()
-    wait_until(lambda: "n2 is silent" in a1.cli("alert", "list").out, "an alert")
+    wait_until(lambda: f"and {MANY - 3} more through it" in a1.cli("alert", "list").out, "an alert that says what n2 leads to")
 
 
 def test_everybody_can_use_every_page(env):
@@ -63,6 +66,35 @@ def test_everybody_can_use_every_page_of_a_cluster_that_begins(env):
     site = Site(env)
     code = site.cluster.a1.ok("user", "create", "boss", "--role", "platform_admin")["code"]
     site.browse("every_page", link=f"{site.url}/#code={code}", furnished=False)
+
+
+def test_a_script_in_a_name_a_fact_or_a_reason_stays_text(env):
+    need_root()  # for a host that says of itself what it likes
+    site = Site(env, nodes=1, run_args=QUICK)
+    c, a1, script = site.cluster, site.cluster.a1, MARKUP.replace('"', "'")
+    release = os.path.join(env.folder, "os-release")
+    with open(release, "w", encoding="utf-8") as f:
+        f.write(f'PRETTY_NAME="{script}"\n')
+    host = c.add("web1")
+    host.prefix = c.n1.prefix = ["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /etc/os-release && exec "$@"', release]
+    c.n1.stop()
+    c.n1.start()
+    host.join_start(c.token("--uses", "1")[0])
+    c.pending("web1")
+    wait_until(lambda: script in str(a1.get("/v1/nodes/n1")["facts"]), "what n1 says of itself")
+    offer(a1, "wiki", a1, f"127.0.0.1:{free_port()}", "tcp", "--org", "acme")
+    a1.ok("organization", "set", "acme", "--name", script)
+    a1.ok("resource", "describe", "wiki", script)
+    a1.ok("node", "disable", "n1", "--reason", script, "--yes")
+    for noun in (("user", "create"), ("team", "create"), ("group", "create"), ("node", "rename", "n1")):
+        expect(a1.cli(*noun, script).rc != OK, "that is no name", noun)
+    code = a1.ok("user", "create", "boss", "--role", "platform_admin", "--grant", "wiki")["code"]
+    searches = [f"{page}?q={script}" for page in ("audit", "nodes", "grants")]
+    times = {"nodes/n1": 3, "requests": 1, "organization": 2, "resources": 1, "mine": 1, "audit": 1, "": 1, f"nodes/{script}": 1}
+    times |= dict.fromkeys(searches, 0)
+    seen = site.browse("text", link=f"{site.url}/#code={code}", script=script, pages=list(times))["pages"]
+    expect(all(seen[page]["times"] >= least and seen[page]["images"] == 0 for page, least in times.items()), "it is shown, as text", seen)
+    expect(all(shlex.split(seen[page]["commands"][0])[-1] == script for page in searches), "and is one word in a command to copy", seen)
 
 
 def test_who_administers_people_uses_every_button_once(env):

@@ -4,7 +4,7 @@ import { optional, reads } from "../api/reads";
 import { byWhat, says, whoDid } from "../api/says";
 import type { AuditEvent } from "../api/types";
 import { filter } from "../base/address";
-import { number } from "../base/format";
+import { number, timeAs, word } from "../base/format";
 import { Command } from "../parts/command";
 import { Choice, Filters, Search } from "../parts/filters";
 import { Empty, Head, With } from "../parts/page";
@@ -15,8 +15,9 @@ const CATEGORIES: [string, string][] = [
   ["certificates", "Trust"], ["security", "Refused"],
 ];
 
-const day = (e: AuditEvent): string => new Date(e.created_at).toLocaleDateString("en-GB", { dateStyle: "full" });
-const time = (e: AuditEvent): string => new Date(e.created_at).toLocaleTimeString("en-GB", { timeStyle: "short" });
+const [dayOf, timeOf] = [timeAs({ dateStyle: "full" }), timeAs({ timeStyle: "short" })];
+const day = (e: AuditEvent): string => dayOf(e.created_at);
+const time = (e: AuditEvent): string => timeOf(e.created_at);
 const by = (e: AuditEvent): string => e.details?.by?.confirmed_by ?? (e.actor_kind === "owner" ? "the root key" : e.details?.by !== undefined ? "device key" : "");
 
 export function Audit() {
@@ -28,7 +29,7 @@ export function Audit() {
 function Pages({ filters }: { filters: Record<string, string> }) {
   const [cursors, setCursors] = useState([""]);
   const words = Object.entries(filters).filter(([, value]) => value !== "")
-    .map(([name, value]) => ` --${name === "q" ? "search" : name} ${value}`);
+    .map(([name, value]) => ` --${name === "q" ? "search" : name} ${word(value)}`);
   return (
     <>
       <Head title="Audit" command={`rap audit list --newest${words.join("")}`}>

@@ -3,7 +3,7 @@ import { deleteGrant } from "../api/acts";
 import { reads } from "../api/reads";
 import type { Grant, Session } from "../api/types";
 import { filter } from "../base/address";
-import { count, duration, exact, until } from "../base/format";
+import { count, duration, exact, until, word } from "../base/format";
 import { Ago } from "../parts/ago";
 import { ActButton } from "../parts/deciding";
 import { Filters, Search } from "../parts/filters";
@@ -27,7 +27,7 @@ export function Grants() {
     <With reads={{ grants: reads.grants(q), open: reads.open }}>
       {({ grants: { items, next_cursor }, open }) => (
         <>
-          <Head title="Grants" command={q === "" ? "rap grant list" : `rap grant list --search '${q}'`}>
+          <Head title="Grants" command={q === "" ? "rap grant list" : `rap grant list --search ${word(q)}`}>
             {items.length === 0 ? "A grant lets somebody use a service." : (
               <>
                 {count(items.length, "grant")}{next_cursor !== null && " and more"}, {items.filter(endsSoon).length || "none"} of them{" "}

@@ -24,15 +24,17 @@ function useNarrow(): boolean {
   return narrow;
 }
 
+/** Of more nodes than a picture has room for, relays and those that are not well are always among them. */
 export const MeshPage = () => (
-  <With reads={{ nodes: reads.allNodes, links: reads.links }}>
-    {({ nodes: { items, next_cursor }, links }) => {
+  <With reads={{ nodes: reads.allNodes, relays: reads.nodes({ role: "relay-node" }), unwell: reads.nodes({ health: "unwell", limit: "100" }), links: reads.links }}>
+    {({ nodes: { items: first, next_cursor }, relays, unwell, links }) => {
+      const items = [...new Map([...first, ...relays.items, ...unwell.items].map((n) => [n.id, n])).values()];
       const groups = [...new Set(items.map((n) => n.group_name ?? ""))].sort((x, y) => Number(x === "") - Number(y === "") || x.localeCompare(y, "en"));
       return (
         <>
           <Mesh nodes={items} groups={groups.map((name) => ({ name, place: name || (groups.length === 1 ? "" : "In no group") }))}
             links={links.items.filter((l) => l.status === "up").map((l) => ({ ...l, from: l.from_node_name, to: l.to_node_name }))} />
-          {next_cursor !== null && <p class="foot">These are the first {items.length} nodes.</p>}
+          {next_cursor !== null && <p class="foot">These are the first {count(first.length, "node")}, the relays, and those that are not well.</p>}
         </>
       );
     }}
@@ -44,8 +46,9 @@ function Mesh({ nodes: all, groups, links: told }: { nodes: Node[]; groups: Grou
   const [shown] = useFilter("as");
   const [kept, keep] = useFilter("node");
   const [pointed, point] = useState("");
+  const [searches, search] = useState(false);
   const nodes = all.filter((n) => n.membership_status === "active");
-  const names = new Set(nodes.map((n) => n.name));
+  const names = new Set(nodes.filter((n) => n.health_status !== "stale").map((n) => n.name)); // what a silent one told last is old
   const links = told.filter((l) => names.has(l.from) && names.has(l.to));
   const chosen = nodes.find((n) => n.name === (pointed || kept));
   return (
@@ -54,8 +57,8 @@ function Mesh({ nodes: all, groups, links: told }: { nodes: Node[]; groups: Grou
       <Filters>
         <Choice name="as" label="Shown as" options={[["", "Picture"], ["table", "Table"]]} />
         <input class="search" type="search" list="names" aria-label="Find a node" placeholder="Find a node" value={kept}
-          onInput={(e) => keep(e.currentTarget.value)} />
-        <datalist id="names">{nodes.map((n) => <option key={n.id} value={n.name} />)}</datalist>
+          onFocus={() => search(true)} onInput={(e) => keep(e.currentTarget.value)} />
+        <datalist id="names">{searches && nodes.map((n) => <option key={n.id} value={n.name} />)}</datalist>
       </Filters>
       {shown === "table" ? <LinkTable links={links} nodes={nodes} groups={groups} one={chosen?.name ?? ""} /> : (
         <figure class="mesh-figure">

@@ -1,7 +1,9 @@
 /** One node: is it well, what does it do, who decided what about it? */
 import { disableNode, enableNode, revokeNode, type Act } from "../api/acts";
+import { Problem } from "../api/problem";
+import { useReads } from "../api/read";
 import { optional, reads } from "../api/reads";
-import type { Alert, Node, Resource, Session } from "../api/types";
+import type { Alert, AuditEvent, Node, Page, Resource, Session } from "../api/types";
 import { here, href } from "../base/address";
 import { blocks, duration, exact, since } from "../base/format";
 import { Checks } from "../parts/checks";
@@ -20,10 +22,10 @@ export function NodePage() {
   const { id } = here();
   return (
     <With missing={<NotFound name={id} />} reads={{
-      node: reads.node(id), audit: reads.audit({ node: id }), health: reads.audit({ node: id, category: "health" }),
+      node: reads.node(id), audit: reads.audit({ node: id }),
       kinds: reads.roleKinds, alerts: optional(reads.alerts("open")), resources: optional(reads.resources), open: optional(reads.open),
     }}>
-      {({ node, audit, health, kinds, alerts, resources, open }) => {
+      {({ node, audit, kinds, alerts, resources, open }) => {
         const leadsTo = (resources?.items ?? []).filter((r) => r.node_id === node.id);
         const used = (open?.items ?? []).filter((s) => [s.egress_node_id, s.entry_node_id].includes(node.id));
         const group = node.group_name;
@@ -37,7 +39,7 @@ export function NodePage() {
             <WhatHelps alerts={(alerts?.items ?? []).filter((a) => a.subject_id === node.id)} />
             <div class="columns">
               <div>
-                <Section title="Is it well?"><Checks node={node} changes={health.items} /></Section>
+                <Section title="Is it well?"><ChecksOf node={node} audit={audit} /></Section>
                 <Section title="What does it do?"><Does node={node} kinds={kinds.items} resources={leadsTo} sessions={used} />
                   {[...new Set(leadsTo.map((r) => r.protocol).filter(isDesktop))].map((kind) => <Desktops key={kind} node={node} kind={kind} />)}</Section>
               </div>
@@ -53,6 +55,13 @@ export function NodePage() {
       }}
     </With>
   );
+}
+
+/** Its changes of health are among its last events, unless there are more of those than a page has. */
+function ChecksOf({ node, audit }: { node: Node; audit: Page<AuditEvent> }) {
+  const more = useReads(audit.next_cursor === null ? {} : { health: reads.audit({ node: node.id, category: "health" }) });
+  const changes = more instanceof Problem ? undefined : (more as { health?: Page<AuditEvent> } | null)?.health;
+  return <Checks node={node} changes={(changes ?? audit).items} />;
 }
 
 const NotFound = ({ name }: { name: string }) => (

@@ -3,7 +3,7 @@
 import { reads } from "../api/reads";
 import type { Node, NodeCount } from "../api/types";
 import { filter, href } from "../base/address";
-import { count, number } from "../base/format";
+import { count, number, word } from "../base/format";
 import { Ago } from "../parts/ago";
 import { Command } from "../parts/command";
 import { Choice, Filters, Search, Select } from "../parts/filters";
@@ -11,14 +11,14 @@ import { Empty, Head, With } from "../parts/page";
 import { State, worstFirst } from "../parts/state";
 import { Table } from "../parts/table";
 
-const SHOWN_MAX = 200;
+const SHOWN_MAX = 100;
 const NO_GROUP = "In no group";
 
 const sum = (counts: NodeCount[], of: (c: NodeCount) => number): number => counts.reduce((n, c) => n + of(c), 0);
 const unwellOf = (c: NodeCount): number => c.stale + c.unhealthy + c.degraded;
 
 function command(filters: Record<string, string>): string {
-  const words = Object.entries(filters).filter(([, value]) => value !== "").map(([name, value]) => `--${name === "q" ? "search" : name} ${value}`);
+  const words = Object.entries(filters).filter(([, value]) => value !== "").map(([name, value]) => `--${name === "q" ? "search" : name} ${word(value)}`);
   return ["rap node list", ...words].join(" ");
 }
 
@@ -71,9 +71,9 @@ function sort(nodes: Node[]): Node[] {
   }
   const rank = (n: Node) => worst.get(n.group_name ?? "")!;
   const last = (n: Node) => Number(n.group_name == null);
+  const { compare } = new Intl.Collator("en", { numeric: true });
   return [...nodes].sort((a, b) => worstFirst(rank(a), rank(b)) || last(a) - last(b) ||
-    (a.group_name ?? "").localeCompare(b.group_name ?? "", "en") || worstFirst(a.health_status, b.health_status) ||
-    a.name.localeCompare(b.name, "en", { numeric: true }));
+    compare(a.group_name ?? "", b.group_name ?? "") || worstFirst(a.health_status, b.health_status) || compare(a.name, b.name));
 }
 
 function NodeTable({ nodes, grouped }: { nodes: Node[]; grouped: boolean }) {

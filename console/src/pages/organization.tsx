@@ -4,7 +4,7 @@ import { optional, reads } from "../api/reads";
 import { saysOf } from "../api/says";
 import type { Panel } from "../api/types";
 import { filter, here } from "../base/address";
-import { count, duration, exact, named, until } from "../base/format";
+import { count, duration, named, until } from "../base/format";
 import { Ago } from "../parts/ago";
 import { ActButton } from "../parts/deciding";
 import { Choice, Filters } from "../parts/filters";
@@ -95,7 +95,7 @@ const Parts = ({ of: p }: { of: Panel }) => (
     <Section title="What happened">
       <Table label="Events" rows={p.events} id={(e) => `${e.created_at} ${e.event_type} ${e.login} ${e.resource_name}`} empty={<Empty title="Nothing yet." />} columns={[
         { name: "What", cell: (e) => <><strong>{e.actor ?? "the platform"}</strong> {saysOf(e.event_type, e.login, e.resource_name)}</> },
-        { name: "When", cell: (e) => <span title={exact(e.created_at)}><Ago at={e.created_at} /></span>, end: true },
+        { name: "When", cell: (e) => <Ago at={e.created_at} />, end: true },
       ]} />
     </Section>
   </>

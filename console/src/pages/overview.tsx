@@ -1,7 +1,7 @@
 /** Is all well, and if not, what is it? */
 import { reads, optional } from "../api/reads";
 import { isDecision } from "../api/says";
-import type { Alert, Cluster } from "../api/types";
+import type { Alert, Cluster, Health } from "../api/types";
 import { href } from "../base/address";
 import { count } from "../base/format";
 import { Ago } from "../parts/ago";
@@ -26,6 +26,10 @@ function headline(cluster: Cluster, open: Alert[]): string {
     : cluster.health === "healthy" ? "All is well" : "Something wants a look";
 }
 
+/** As the headline has it: a cluster that decides may still have something broken. */
+const markFor = (cluster: Cluster, open: Alert[]): Health =>
+  open.some((a) => a.severity === "bad") ? "unhealthy" : open.length > 0 && cluster.health === "healthy" ? "degraded" : markOf(cluster.health);
+
 export const Overview = () => (
   <With reads={{
     cluster: reads.cluster, alerts: reads.alerts("open"), counts: reads.nodeCounts(), unwell: reads.nodes({ health: "unwell", limit: UNWELL_SHOWN }),
@@ -39,7 +43,7 @@ export const Overview = () => (
       const people = waiting?.items ?? [];
       return (
         <>
-          <Head command="rap cluster show" title={<span class="headline"><Mark of={markOf(cluster.health)} />{headline(cluster, wrong)}</span>}>
+          <Head command="rap cluster show" title={<span class="headline"><Mark of={markFor(cluster, wrong)} />{headline(cluster, wrong)}</span>}>
             {count(cluster.nodes_count, "node")}, {count(authorities.items.length, "authority", "authorities")}, {leader?.name ?? "nobody"} leads.
             {decisions[0] !== undefined && <> Last decision <Ago at={decisions[0].created_at} />.</>}
           </Head>

@@ -3,7 +3,7 @@ import { codeFor, disableUser, enableUser, removeUser, revokeDevice } from "../a
 import { optional, reads } from "../api/reads";
 import type { Device, User } from "../api/types";
 import { filter, here, href } from "../base/address";
-import { count, duration, exact, until } from "../base/format";
+import { count, duration, exact, until, word } from "../base/format";
 import { Ago } from "../parts/ago";
 import { Command } from "../parts/command";
 import { ActButton } from "../parts/deciding";
@@ -21,7 +21,7 @@ export function People() {
     <With reads={{ users: reads.users(q) }}>
       {({ users: { items, next_cursor } }) => (
         <>
-          <Head title="People" command={q === "" ? "rap user list" : `rap user list --search '${q}'`}>
+          <Head title="People" command={q === "" ? "rap user list" : `rap user list --search ${word(q)}`}>
             {count(items.length, "person", "people")}{next_cursor !== null && " and more"}
             {items.some(isDisabled) && `, ${items.filter(isDisabled).length} of them disabled`}.
           </Head>

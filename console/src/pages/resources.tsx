@@ -3,7 +3,7 @@ import { optional, reads } from "../api/reads";
 import type { Node, Resource } from "../api/types";
 import { fullName } from "../api/ways";
 import { filter, href } from "../base/address";
-import { count, named } from "../base/format";
+import { count, named, word } from "../base/format";
 import { Filters, Search } from "../parts/filters";
 import { Empty, Head, With } from "../parts/page";
 import { State } from "../parts/state";
@@ -22,7 +22,7 @@ export function Resources() {
         const openOn = (r: Resource) => open.items.filter((s) => s.resource_id === r.id).length;
         return (
           <>
-            <Head title="Resources" command={q === "" ? "rap resource list" : `rap resource list --search '${q}'`}>
+            <Head title="Resources" command={q === "" ? "rap resource list" : `rap resource list --search ${word(q)}`}>
               {items.length === 0 ? "Services that people reach through a node."
                 : away.length === 0 ? `${count(items.length, "service")}${next_cursor === null ? "" : " and more"}, all can be reached.`
                 : `${named(away.map((r) => r.name), "service")} cannot be reached.`}

@@ -50,7 +50,7 @@ export function Sessions() {
           <>
             <Head title="Sessions" command="rap session list">
               {open.items.length === 0 ? "Nobody uses anything now." : `${count(open.items.length, "session is", "sessions are")} open.`}
-              {" "}What people type is sealed from end to end, but for terminals that are recorded.
+              {" "}What people type is sealed from end to end, but not in a browser: there the authority sees it.
             </Head>
             {waiting.items.length > 0 && (
               <Section title="Waits for somebody"><ul class="matters"><WaitingPeople leases={waiting.items} /></ul></Section>

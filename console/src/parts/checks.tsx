@@ -28,7 +28,7 @@ function Reached({ links }: { links: NodeLink[] }) {
 }
 
 function checksOf(node: Node): Check[] {
-  const links = node.links ?? [];
+  const links = node.health_status === "stale" ? [] : node.links ?? []; // what it told last is old
   const ends = node.certificate_not_after;
   const left = ends == null ? 0 : until(ends);
   return [
