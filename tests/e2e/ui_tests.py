@@ -41,6 +41,7 @@ def test_one_page_says_in_which_cluster_somebody_is_needed(env):
     seen = site.browse("ui", page=url)
     expect("1 host waits to be let in." in seen["text"], "it says where", seen["text"])
     expect(f"{site.url}/" in seen["links"], "and leads there", seen["links"])
+    expect(all(context in seen["text"].split() for context in told), "two of one name are told apart", seen["text"])
     with socket.create_connection(("127.0.0.1", urllib.parse.urlsplit(url).port), 30) as early:
         expect(early.recv(100) == b"", "a browser that connects ahead of time is not answered")
     status, text = get(url[:-6] + "00000/")

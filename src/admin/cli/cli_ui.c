@@ -269,7 +269,7 @@ static void put_page(const struct known *list, size_t count, struct buf *out)
                 put_text(out, k->page);
                 buf_add_str(out, "\">");
             }
-            put_text(out, k->cluster[0] != '\0' ? k->cluster : k->name);
+            put_text(out, k->name); /* two clusters may have one name, two contexts not */
             buf_add_str(out, has_page ? "</a></strong><p>" : "</strong><p>");
             put_text(out, k->says);
             buf_add_str(out, "</p><small>");
