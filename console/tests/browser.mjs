@@ -15,6 +15,7 @@ const RULES = {
   dark: ["color-contrast", "link-in-text-block"], // the others look at no colour
 };
 const LIMIT_MS = 20_000;
+const OF_PICTURES = "sha256-YjaKGiklmzC6wjXA513HAMmzus8VE61XCOT+SmwNZWA="; // "body {}", which Playwright tries to add in Firefox for each
 
 /** As a policy of companies sets it: sites store nothing. */
 async function storeNothing(profile) {
@@ -42,7 +43,8 @@ export async function open(given) {
   const page = context.pages()[0];
   const errors = [];
   page.on("pageerror", (e) => errors.push(String(e)));
-  page.on("console", (m) => m.type() === "error" && !m.text().startsWith("Failed to load") && errors.push(m.text())); // refusals are answers
+  page.on("console", (m) => m.type() === "error" && !m.text().startsWith("Failed to load") && // refusals are answers
+    !m.text().includes(OF_PICTURES) && errors.push(m.text()));
   return { context, page, errors, addPasskey: () => (given.firefox ? addPasskey(profile) : addAuthenticator(page)) };
 }
 
@@ -78,7 +80,7 @@ export async function inspect(page, given, name) {
       }), rules);
       found.push(...violations.map((v) => `${view}: ${v.id}: ${v.nodes.map((n) => n.html).join(" ")}`));
       wide.length > 0 && found.push(`${view}: wider than the screen: ${wide.slice(-3).join(" ")}`);
-      given.pictures && await page.screenshot({ path: join(given.pictures, `${view}.png`), fullPage: true, caret: "initial" }); // or Playwright adds a style
+      given.pictures && await page.screenshot({ path: join(given.pictures, `${view}.png`), fullPage: true });
     }
   }
   return found;
