@@ -133,6 +133,7 @@ struct hearing {
     struct authority *a;
     int64_t now_ms;   /* by the clocks of a majority of the authorities */
     int64_t ahead_ms; /* of that is the time which this leader notes for a heartbeat */
+    int64_t own_ms;   /* ... and its own clock, which its heartbeats do not tell as it is */
 };
 
 /* A leader whose own clock is wrong must not blame all the others. */
@@ -143,7 +144,8 @@ static struct hearing hearing_of(struct authority *a)
         return (struct hearing){.a = a, .now_ms = authority_now_ms(a)};
     }
     const int64_t now_ms = clock_wall_ms() - own_ms;
-    return (struct hearing){.a = a, .now_ms = now_ms, .ahead_ms = authority_now_ms(a) - now_ms};
+    return (struct hearing){
+        .a = a, .now_ms = now_ms, .ahead_ms = authority_now_ms(a) - now_ms, .own_ms = own_ms};
 }
 
 static bool is_disk_low(const struct hearing *h, const struct live_node *n)
@@ -164,6 +166,9 @@ static void say_disk(const struct hearing *h, const struct live_node *n, struct 
 
 static int64_t clock_ahead_ms(const struct hearing *h, const struct live_node *n)
 {
+    if (uuid_equal(&n->node_id, &h->a->cfg.node_id)) {
+        return h->own_ms;
+    }
     return n->observed_ms - n->heard_ms + h->ahead_ms;
 }
 
