@@ -42,9 +42,8 @@ export async function open(given) {
   context.setDefaultTimeout(LIMIT_MS);
   const page = context.pages()[0];
   const errors = [];
-  page.on("pageerror", (e) => errors.push(String(e)));
-  page.on("console", (m) => m.type() === "error" && !m.text().startsWith("Failed to load") && // refusals are answers
-    !m.text().includes(OF_PICTURES) && errors.push(m.text()));
+  page.on("pageerror", (e) => String(e).includes(OF_PICTURES) || errors.push(String(e)));
+  page.on("console", (m) => m.type() === "error" && !m.text().startsWith("Failed to load") && errors.push(m.text())); // refusals are answers
   return { context, page, errors, addPasskey: () => (given.firefox ? addPasskey(profile) : addAuthenticator(page)) };
 }
 
