@@ -52,4 +52,24 @@ struct updates {
     bool again; /* the node stops to be another program */
 };
 
+#define UPDATES_RETRY_MS 5000 /* where nobody has the file, or there is no room */
+
+/* --- updates.c --- */
+/* What heartbeats and the log tell of this node's release. */
+void updates_say(struct node *n, enum release_state state, const char *detail);
+/* There is something to look at again. */
+void updates_wake(struct node *n);
+/* False: there is no configuration, or it cannot be read. */
+bool updates_read_config(struct node *n, struct config_release *ret);
+
+/* --- updates_files.c; `fetch.busy` until it is done --- */
+void updates_fetch(struct node *n, const struct slot *what, uint64_t size, bool own);
+void updates_begin_job(struct node *n, enum file_job job, const uint8_t sha256[PKI_HASH_BYTES],
+                       bool own);
+/* Fetches those that are missing in turn, so that one which nobody has keeps no other away. False: none is missing. */
+bool updates_fetch_kept(struct node *n, const struct config_release *c);
+/* The size of a file; 0: this node does not keep it. */
+uint64_t updates_kept_size(const struct config_release *c, const uint8_t sha256[PKI_HASH_BYTES]);
+void updates_on_piece_ask(void *data, struct fabric_request *rq, struct blob ask_);
+
 #endif
