@@ -7,7 +7,7 @@ import shutil
 import signal
 import subprocess
 
-from lib import CONFLICT, DEGRADED, DENIED, OK, expect, free_port, items, need_root, wait_until
+from lib import CONFLICT, DEGRADED, DENIED, OK, NotRun, expect, free_port, items, need_root, wait_until
 from api_tests import Laptop
 from workload_tests import QUICK, apply, cluster, end_all, manifest, on, own_folder, parents, wait_state
 
@@ -81,8 +81,7 @@ def removing(container):
 def containers_run(env, engine):
     found = engine(env)
     if found is None:
-        print(f"    not run: {engine.__name__} runs no container on this machine", flush=True)
-        return
+        raise NotRun(f"{engine.__name__} runs no container on this machine")
     say, command = found
     c = cluster(env, nodes=1)
     c.n1.stop()
