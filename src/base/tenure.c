@@ -66,6 +66,8 @@ void tenure_learn(struct tenure *t, uint64_t token, bool owner, struct tenure_ti
         t->owner = owner;
         t->heard = now; /* the new owner has time to begin */
         forget_words(t);
+    } else if (token == t->token && owner) {
+        t->owner = true;
     }
 }
 
@@ -152,6 +154,9 @@ bool tenure_judge_word(struct tenure_judge *j, struct tenure_time leads_since, i
     bool all_over = tenure_is_over(j->changed, now, lag_ms) ||
                     (tenure_is_over(j->old, now, 0) && tenure_is_over(leads_since, now, lag_ms));
     j->heard = now;
+    if (j->dropped == j->token) { /* its owner is back, and nobody took over meanwhile */
+        j->dropped = 0;
+    }
     if (!all_over && j->dropped + 1 != j->token) {
         return false;
     }

@@ -47,13 +47,14 @@ struct tenure {
 };
 /* A process that has just started may have given its word before, so `now` counts as such a moment. */
 void tenure_init(struct tenure *t, struct tenure_time now);
-/* The configuration or an answer names a token and its owner. A token that is older than the known one says nothing. */
+/* The configuration or an answer names a token and its owner. A token that is older than the known one says nothing.
+ * Other nodes name a token alone, so it may turn out later that this node owns it. */
 void tenure_learn(struct tenure *t, uint64_t token, bool owner, struct tenure_time now);
 /* To be called when the other nodes have changed, with how many there are: the words of the former ones are void. */
 void tenure_set_others(struct tenure *t, unsigned others);
 /* The owner of this token asks for our word. True: it has it. */
 bool tenure_asked(struct tenure *t, uint64_t token, struct tenure_time now);
-/* The owner of this token has stopped for good. */
+/* The owner of this token has stopped, until it asks again. */
 void tenure_dropped(struct tenure *t, uint64_t token);
 #define TENURE_LEADER (-1)
 /* A word came from the leader (TENURE_LEADER), or from another node (its place). */

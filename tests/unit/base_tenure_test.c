@@ -391,12 +391,45 @@ static void test_another_one_runs_within_two_seconds(void **state)
     assert_false(tenure_runs(&a, last));
 }
 
+/* It was away while the token went to another node and came back, and another node answers sooner than the leader. */
+static void test_node_owns_a_token_of_which_another_told_first(void **state)
+{
+    (void)state;
+    const struct tenure_time t = {100000, 100000};
+    struct tenure a;
+    tenure_init(&a, (struct tenure_time){1, 1});
+    tenure_set_others(&a, 1);
+    tenure_learn(&a, 1, true, t);
+    tenure_learn(&a, 3, false, t);
+    tenure_learn(&a, 2, true, t);
+    assert_false(a.owner);
+    tenure_learn(&a, 3, true, t);
+    tenure_learn(&a, 3, false, t);
+    tenure_word(&a, TENURE_LEADER, 3, t);
+    assert_true(tenure_runs(&a, t));
+}
+
+/* It stopped while no other node was there, and began anew with the same token. */
+static void test_owner_that_came_back_is_waited_for_again(void **state)
+{
+    (void)state;
+    const struct tenure_time since = {1, 1}, t = {100000, 100000};
+    struct tenure_judge j = {.token = 1, .changed = since, .heard = since};
+    tenure_judge_dropped(&j, 1);
+    assert_true(tenure_judge_word(&j, since, LAG, t));
+    assert_false(tenure_judge_free(&j, since, t));
+    tenure_judge_see(&j, 2, t);
+    assert_false(tenure_judge_word(&j, since, LAG, t));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_never_two_owners),
         cmocka_unit_test(test_each_broken_rule_lets_two_run),
         cmocka_unit_test(test_another_one_runs_within_two_seconds),
+        cmocka_unit_test(test_node_owns_a_token_of_which_another_told_first),
+        cmocka_unit_test(test_owner_that_came_back_is_waited_for_again),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
