@@ -11,7 +11,8 @@
 struct vpn_live {
     struct uuid id;
     struct tenure_judge judge;
-    bool taking; /* a command is under way */
+    uint64_t leader_since_ms; /* the time as leader in which `judge` heard of a drop */
+    bool taking;              /* a command is under way */
     bool running;
     char detail[VPN_DETAIL_MAX + 1];
     uint64_t told_ms; /* monotonic: when its owner said so */
@@ -63,10 +64,10 @@ void vpn_serve_fini(struct authority *a)
 
 struct vpn_row {
     uint64_t token;
-    bool owner; /* who asks is */
+    bool owner, member; /* who asks is its owner; is one of its nodes */
 };
 
-/* -ERR_NOT_FOUND: there is no such network, or who asks does not lead there. */
+/* -ERR_NOT_FOUND: there is no such network. */
 static int read_row(struct authority *a, const struct vpn_ask *ask, struct vpn_row *ret)
 {
     char vpn[UUID_TEXT_MAX], node[UUID_TEXT_MAX];
@@ -74,16 +75,18 @@ static int read_row(struct authority *a, const struct vpn_ask *ask, struct vpn_r
         return -ERR_UNSUPPORTED;
     }
     struct db_stmt *st = db_prepare(
-        state_db(a), "SELECT v.token, v.owner_node_id = ?2 AS owner FROM vpn_connections v JOIN"
-                     " organization_resources r ON r.id = v.id JOIN egress_pool_members m ON"
-                     " m.pool_id = r.egress_pool_id AND m.node_id = ?2 WHERE v.id = ?1");
+        state_db(a), "SELECT v.token, v.owner_node_id = ?2 AS owner, EXISTS (SELECT 1 FROM"
+                     " egress_pool_members WHERE pool_id = r.egress_pool_id AND node_id = ?2) AS"
+                     " member FROM vpn_connections v JOIN organization_resources r ON r.id = v.id"
+                     " WHERE v.id = ?1");
     uuid_format(&ask->vpn_id, vpn);
     uuid_format(&ask->node_id, node);
     db_bind_text(st, vpn);
     db_bind_text(st, node);
     int rc = db_step(st);
     if (rc == 1) {
-        *ret = (struct vpn_row){(uint64_t)db_col_int(st, "token"), db_col_int(st, "owner") != 0};
+        *ret = (struct vpn_row){(uint64_t)db_col_int(st, "token"), db_col_int(st, "owner") != 0,
+                                db_col_int(st, "member") != 0};
     }
     db_done(st);
     return rc == 1 ? 0 : rc == 0 ? -ERR_NOT_FOUND : rc;
@@ -115,7 +118,8 @@ static void put_word(struct vpn_question *q, const struct vpn_row *row, struct v
 {
     struct tenure_time now = tenure_now();
     /* One that could not run it is as good as silent: another one may. */
-    bool yes = row->owner && q->ask.token <= row->token && q->ask.detail.len == 0 &&
+    bool yes = row->owner && q->ask.verb != VPN_DROP && q->ask.token <= row->token &&
+               q->ask.detail.len == 0 &&
                tenure_judge_word(&l->judge, leads_since(q->a, now), lag_ms(q->a), now);
     msg_encode(&vpn_word_desc,
                &(struct vpn_word){.token = row->token, .yes = yes, .owner = row->owner},
@@ -141,7 +145,7 @@ static void taken(void *data, int rc, struct blob doc)
         l->taking = false;
     }
     rc = rc == -ERR_CANCELED || l == NULL ? -ERR_CANCELED : read_row(q->a, &q->ask, &row);
-    rc = rc == 0 && !leads(q->a) ? -ERR_NOT_LEADER : rc;
+    rc = rc != 0 ? rc : !row.member ? -ERR_NOT_FOUND : !leads(q->a) ? -ERR_NOT_LEADER : 0;
     if (rc == 0) {
         tenure_judge_see(&l->judge, row.token, tenure_now());
         put_word(q, &row, l);
@@ -176,11 +180,24 @@ static bool judge(struct vpn_question *q)
         forget(a, &q->ask.vpn_id);
         return false;
     }
+    /* An owner that was taken out of the network's nodes may still say that it has stopped. */
+    if (!row.member && !(row.owner && q->ask.verb == VPN_DROP)) {
+        q->rc = -ERR_NOT_FOUND;
+        return false;
+    }
     struct vpn_live *l = find_live(a, &q->ask.vpn_id, true);
     struct tenure_time now = tenure_now();
+    if (l->leader_since_ms !=
+        a->leader_since_ms) { /* the owner may have asked another leader since */
+        l->leader_since_ms = a->leader_since_ms;
+        l->judge.dropped = 0;
+    }
     tenure_judge_see(&l->judge, row.token, now);
     if (q->ask.verb == VPN_DROP) {
-        tenure_judge_dropped(&l->judge, q->ask.token);
+        /* Only its owner can have stopped under the present token. */
+        if (q->ask.token < row.token || (q->ask.token == row.token && row.owner)) {
+            tenure_judge_dropped(&l->judge, q->ask.token);
+        }
     } else if (q->ask.verb == VPN_WANT && !row.owner && q->ask.token == row.token && !l->taking &&
                tenure_judge_free(&l->judge, leads_since(a, now), now)) {
         take(q, l);
