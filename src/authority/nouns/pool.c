@@ -138,7 +138,7 @@ static int check_member(struct fsm_ctx *x, const struct pool_row *pool, const st
         return fsm_refuse(x, -ERR_TOO_LARGE, "pool %s has %d nodes: remove one first", pool->name,
                           POOL_MEMBERS_MAX);
     }
-    return rc < 0 ? rc : 0;
+    return rc < 0 ? rc : removed ? 0 : fsm_vpn_has_room(x, pool->id, pool->name, count);
 }
 
 COMMAND(pool_member, IN_CLUSTER, UNCONFIRMED,

@@ -126,6 +126,23 @@ int fsm_vpn_is_none(struct fsm_ctx *x, const char *resource_id, const char *name
                : rc;
 }
 
+/* A node beyond those that all are told of would not be asked for its word. */
+int fsm_vpn_has_room(struct fsm_ctx *x, const char *pool_id, const char *name, int64_t count)
+{
+    if (x->v->level < LEVEL_27 || count < VPN_NODES_MAX) {
+        return 0;
+    }
+    struct db_stmt *st = db_prepare(x->db,
+                                    "SELECT 1 FROM vpn_connections v JOIN organization_resources r"
+                                    " ON r.id = v.id WHERE r.egress_pool_id = ?");
+    db_bind_text(st, pool_id);
+    int rc = fsm_exists(st);
+    return rc == 1 ? fsm_refuse(x, -ERR_TOO_LARGE,
+                                "%d nodes lead to %s, and no more may: `rap pool remove %s NODE`",
+                                VPN_NODES_MAX, name, name)
+                   : rc;
+}
+
 /* --- making one --- */
 
 /* Roles alone let a node have other people's packets. */

@@ -17,6 +17,8 @@ int fsm_vpn_config(struct fsm_ctx *x, const char *vpn_id);
 int fsm_vpn_pool_config(struct fsm_ctx *x, const char *pool_id);
 /* Refused when the resource is a network: where it is and who leads there are changed by commands of their own. */
 int fsm_vpn_is_none(struct fsm_ctx *x, const char *resource_id, const char *name);
+/* Refused when the pool, which has so many nodes, is a network's and has no room for another. From LEVEL_27 on. */
+int fsm_vpn_has_room(struct fsm_ctx *x, const char *pool_id, const char *name, int64_t count);
 /* Nodes that may lead to the same network as this one get a new configuration: they have to know its address. */
 int fsm_vpn_peer(struct fsm_ctx *x, const char *node_id);
 
