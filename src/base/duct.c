@@ -7,6 +7,7 @@
 
 #define HEAD 9 /* what a frame is, and its position */
 #define CONFIRM_AFTER_MS 100
+#define CONFIRM_PAUSE_MS 10
 #define LAST_WORDS_MS 1000 /* for a local side that does not read to take what came before an error */
 #define LOOK_MS 5
 
@@ -46,6 +47,7 @@ static int send_confirmation(struct duct *d)
                       : send_numbers(d, 'a', d->written, 0, 1);
     if (rc == 0) {
         d->told = d->written;
+        d->told_ms = uv_now(d->cfg.loop);
         d->granted = granted;
         d->retell = false;
     }
@@ -251,17 +253,30 @@ struct writing {
 
 static void on_confirm(uv_timer_t *t)
 {
-    pump(t->data);
+    struct duct *d = t->data;
+    if (d->plugged) {
+        duct_ring_trim(&d->kept);
+    }
+    pump(d);
+}
+
+static void confirm_later(struct duct *d)
+{
+    if (!uv_is_active((uv_handle_t *)&d->confirm)) {
+        (void)uv_timer_start(&d->confirm, on_confirm, CONFIRM_AFTER_MS, 0);
+    }
 }
 
 static void note_written(struct duct *d, size_t n)
 {
-    size_t every = window(d, d->told) / 4;
+    const size_t quarter = window(d, d->told) / 4;
+    /* A confirmation wakes each program on the way back, so a plug's fast stream has few. */
+    const bool lately = d->plugged && uv_now(d->cfg.loop) - d->told_ms < CONFIRM_PAUSE_MS;
     d->written += n;
-    if (d->written - d->told >= (every < DUCT_FIRST ? every : DUCT_FIRST)) {
+    if (d->written - d->told >= (quarter < DUCT_FIRST || lately ? quarter : DUCT_FIRST)) {
         pump(d);
-    } else if (!uv_is_active((uv_handle_t *)&d->confirm)) {
-        (void)uv_timer_start(&d->confirm, on_confirm, CONFIRM_AFTER_MS, 0);
+    } else {
+        confirm_later(d);
     }
 }
 
@@ -385,6 +400,11 @@ static int on_confirmed(struct duct *d, uint64_t n)
         d->end_confirmed = true;
     }
     duct_ring_drop(&d->kept, (size_t)bytes);
+    if (!d->plugged) {
+        duct_ring_trim(&d->kept);
+    } else if (d->kept.len == 0) { /* it is empty again and again, and growing it anew costs */
+        confirm_later(d);
+    }
     d->confirmed = n;
     start_reading(d);
     look_for_end(d);
@@ -653,8 +673,16 @@ bool duct_say(struct duct_plug *p, struct blob bytes, size_t beyond)
         return false;
     }
     keep(d, bytes, max);
-    pump(d);
     return true;
+}
+
+void duct_flush(struct duct_plug *p)
+{
+    struct duct *d = p->duct;
+    if (d != NULL && d->linked && !d->over) {
+        int rc = send_data(d);
+        d->linked = rc == 0 || rc == -ERR_BUSY;
+    }
 }
 
 int duct_link(struct duct *d, uint64_t peer_received, uint64_t peer_speaks)

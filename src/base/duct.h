@@ -77,6 +77,7 @@ struct duct {
     bool in_ended, end_confirmed; /* nothing more is read here; the other end knows */
     bool peer_ended, out_ended;   /* nothing more comes; the local side knows */
     uint64_t last_ms;             /* when `last` gives up waiting, by the loop's clock */
+    uint64_t told_ms;             /* when the last confirmation went, likewise */
     int rc;
     char why[DUCT_WHY_MAX];
     int handles;
@@ -89,8 +90,10 @@ void duct_attach(struct duct *d, uv_stream_t *in, uv_stream_t *out);
 void duct_plug_in(struct duct *d, struct duct_plug *p);
 /* The local side is gone: the other end hears of it after all that was said. */
 void duct_pull(struct duct_plug *p);
-/* All of it or, where more than `beyond` bytes would wait on top of the window, nothing. */
+/* All of it or, where more than `beyond` bytes would wait on top of the window, nothing. duct_flush has to follow. */
 bool duct_say(struct duct_plug *p, struct blob bytes, size_t beyond);
+/* Sends what was said, in as few frames as it takes. */
+void duct_flush(struct duct_plug *p);
 bool duct_has_room(struct duct_plug *p);
 /* While this is on, closing `s` resets the connection, and so does the end of this process: the client must not take
  * either for a proper end. duct_attach switches it on. Whoever makes the socket does so at once (a listener: for all

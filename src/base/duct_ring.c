@@ -29,7 +29,11 @@ void duct_ring_drop(struct duct_ring *r, size_t n)
     CHECK(n <= r->len);
     r->len -= n;
     r->at = r->len == 0 ? 0 : (r->at + n) % r->cap;
-    if (r->len == 0 && r->cap > RING_MIN) { /* an idle stream holds nothing */
+}
+
+void duct_ring_trim(struct duct_ring *r)
+{
+    if (r->len == 0 && r->cap > RING_MIN) {
         free(r->data);
         *r = (struct duct_ring){0};
     }

@@ -14,6 +14,8 @@ struct duct_ring {
 size_t duct_ring_room(struct duct_ring *r, size_t max, uint8_t **ret);
 /* Removes the first n bytes. */
 void duct_ring_drop(struct duct_ring *r, size_t n);
+/* Gives its memory back if it is empty: an idle stream holds nothing. */
+void duct_ring_trim(struct duct_ring *r);
 /* At most `max` bytes from `from` on, as far as they are contiguous. */
 struct blob duct_ring_view(const struct duct_ring *r, size_t from, size_t max);
 

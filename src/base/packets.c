@@ -8,6 +8,10 @@
 #include <string.h>
 #include <sys/ioctl.h>
 
+#define DELAY_MS 100 /* that packets may wait beyond twice the way's own time */
+#define ALONE_BYTES (16u << 10)
+#define LARGE_BYTES 1000
+
 static size_t length_of(const uint8_t *p)
 {
     return (size_t)p[0] << 24 | (size_t)p[1] << 16 | (size_t)p[2] << 8 | p[3];
@@ -105,12 +109,40 @@ void packets_fini(struct packets *p)
     p->in_len = 0;
 }
 
+bool packets_delay_drops(struct packets_delay *d, uint64_t confirmed, size_t waiting, size_t len,
+                         uint64_t now_ms)
+{
+    if (confirmed >= d->mark) {
+        const uint64_t took_ms = d->mark == 0 ? 0 : now_ms - d->marked_ms;
+        const uint64_t way_ms = d->alone || took_ms < d->way_ms ? took_ms : d->way_ms;
+        *d = (struct packets_delay){.mark = confirmed + waiting + 1,
+                                    .marked_ms = now_ms,
+                                    .due_ms = now_ms + 2 * way_ms + DELAY_MS,
+                                    .way_ms = way_ms,
+                                    .alone = waiting <= ALONE_BYTES,
+                                    .was_late = d->late};
+        return false;
+    }
+    if (now_ms < d->due_ms || len < LARGE_BYTES || waiting <= ALONE_BYTES) {
+        return false;
+    }
+    d->late = true;
+    d->due_ms = now_ms + 2 * d->way_ms + DELAY_MS;
+    return d->was_late;
+}
+
 int packets_send(struct packets *p, uint8_t *frame, size_t len)
 {
+    const struct duct *d = p->plug.duct;
     put_head(frame, len - 4, PACKETS_IP);
-    if (!duct_say(&p->plug, blob_of(frame, len), PACKETS_WAITING)) {
+    if (d == NULL ||
+        packets_delay_drops(&p->delay, d->confirmed, d->kept.len, len, uv_now(d->cfg.loop)) ||
+        !duct_say(&p->plug, blob_of(frame, len), PACKETS_WAITING)) {
         p->lost++;
         return -ERR_BUSY;
+    }
+    if (len >= ALONE_BYTES) { /* in a frame of its own it need not be put together again */
+        packets_flush(p);
     }
     return 0;
 }
@@ -123,6 +155,7 @@ void packets_say(struct packets *p, struct blob message)
     memcpy(frame + PACKETS_HEAD, message.data, message.len);
     (void)duct_say(&p->plug, blob_of(frame, PACKETS_HEAD + message.len),
                    PACKETS_WAITING + PACKETS_MAX);
+    packets_flush(p);
 }
 
 /* --- a TUN device --- */

@@ -13,10 +13,25 @@
 #define PACKETS_WAITING (256u << 10) /* bytes that may wait for a slow reader; further packets are lost, as on every wire */
 enum packets_type { PACKETS_IP = 'p', PACKETS_SAID = 's' };
 
+/* A stream loses nothing, so TCP within it would send ever faster until the window is full: seconds of a narrow line, for which
+ * every keystroke waits. So the time until a packet is confirmed is taken, of one at a time, and while that stays far above what
+ * the way itself takes, a large packet is dropped now and then. Pure. */
+struct packets_delay {
+    uint64_t mark;              /* the position that is waited for; 0: none yet */
+    uint64_t marked_ms, due_ms; /* since when; from when on it is late */
+    uint64_t way_ms;            /* what the way itself takes */
+    bool alone;                 /* hardly anything was ahead of it */
+    bool late, was_late;        /* this one; the one before */
+};
+/* A packet of `len` bytes is about to go behind `waiting` bytes that follow the position `confirmed`. True: it is to be dropped. */
+bool packets_delay_drops(struct packets_delay *d, uint64_t confirmed, size_t waiting, size_t len,
+                         uint64_t now_ms);
+
 struct packets {
     struct duct_plug plug; /* the stream: the caller plugs it in */
     uint8_t *in;           /* of a frame that is not whole yet */
     size_t in_len;
+    struct packets_delay delay;
     uint64_t lost;
     void *data;
     /* No callback may free p. */
@@ -30,8 +45,13 @@ struct packets {
 void packets_init(struct packets *p, const struct packets *is);
 /* Ends the stream. */
 void packets_fini(struct packets *p);
-/* frame: PACKETS_HEAD bytes of room, then a packet with its header. -ERR_BUSY: the packet is lost. */
+/* frame: PACKETS_HEAD bytes of room, then a packet with its header. -ERR_BUSY: the packet is lost. Small ones
+ * wait for packets_flush, and go together: each frame wakes the programs on its way. */
 int packets_send(struct packets *p, uint8_t *frame, size_t len);
+static inline void packets_flush(struct packets *p)
+{
+    duct_flush(&p->plug);
+}
 void packets_say(struct packets *p, struct blob message);
 /* Whether what is sent goes at once. */
 static inline bool packets_has_room(struct packets *p)

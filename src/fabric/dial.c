@@ -339,6 +339,33 @@ void peer_want(struct peer *p, bool bulk)
     dial_arm(p);
 }
 
+static bool has_just_dialled(const struct race *r, uint64_t now_ns)
+{
+    for (size_t i = 0; i < RACE_MAX; i++) {
+        if (r->direct[i] != NULL &&
+            now_ns - r->direct[i]->last_rx_ns < BACKOFF_MIN_MS * NS_PER_MS) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void fabric_peer_hurry(struct fabric *f, const struct uuid *id)
+{
+    struct peer *p = peer_find(f, id);
+    if (p == NULL || !peer_is_awaited(p, true)) {
+        return;
+    }
+    struct race *r = &p->race[true];
+    fabric_tick(f);
+    if (r->told_ns <= f->now_ns && !has_answer(r) && !has_just_dialled(r, f->now_ns)) {
+        dial_anew(p, true);
+        r->begun = 0; /* beside those that still run: they send ever more seldom */
+        r->next_relayed_ns = 0;
+        peer_want(p, true);
+    }
+}
+
 void dial_timer(struct timer *t)
 {
     struct peer *p = container_of(t, struct peer, timer);

@@ -144,6 +144,9 @@ void fabric_peer_set(struct fabric *f, const struct uuid *id, const struct addr 
 void fabric_peer_forget(struct fabric *f, const struct uuid *id);
 /* Keeps a session to the peer open, reconnecting with jittered exponential back-off (100 ms - 5 s). */
 void fabric_peer_keep(struct fabric *f, const struct uuid *id, bool keep);
+/* There is reason to believe that the peer is back: a data connection that is waited for is dialled now, whatever failed
+ * before. */
+void fabric_peer_hurry(struct fabric *f, const struct uuid *id);
 bool fabric_peer_connected(const struct fabric *f, const struct uuid *id);
 
 /* --- services --- */

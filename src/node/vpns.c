@@ -1,8 +1,10 @@
 /* Networks to which this node may lead: connects agent/vpn/vpn.h with what it needs of the node. */
 #include "agent/vpn/vpn.h"
+#include "base/clock.h"
 #include "node/node_impl.h"
 
 #define ASK_MS 1500
+#define OWED_MS 80 /* then the next question goes to another authority */
 
 static bool may_serve(const struct node *n, const struct config *cfg)
 {
@@ -24,6 +26,7 @@ static void configure(struct node *n, const struct config *cfg, const struct con
 struct question {
     struct fabric_call call;
     struct node *n;
+    uint32_t authority;
     vpns_answered cb;
     void *data;
 };
@@ -31,8 +34,9 @@ struct question {
 static void answered(struct fabric_call *call, int rc, struct blob body)
 {
     struct question *q = container_of(call, struct question, call);
-    if (rc != 0) {
-        q->n->vpn_authority++; /* the next question goes to another authority */
+    if (rc == 0 || q->authority == q->n->vpn_authority) {
+        q->n->vpn_authority = q->authority + (rc != 0);
+        q->n->vpn_owed_ms = 0;
     }
     q->cb(q->data, rc, body);
     free(q);
@@ -68,15 +72,23 @@ static int on_ask(void *data, struct blob ask, vpns_answered cb, void *cb_data)
         authority_vpn(n->authority, ask, cb, cb_data);
         return 0;
     }
+    const uint64_t now_ms = clock_mono_ms();
+    if (n->vpn_owed_ms != 0 && now_ms - n->vpn_owed_ms >= OWED_MS) {
+        n->vpn_authority++;
+        n->vpn_owed_ms = 0;
+    }
     if (!choose(n, &to)) {
         return -ERR_UNREACHABLE;
     }
     struct question *q = xcalloc(1, sizeof *q);
-    *q = (struct question){.n = n, .cb = cb, .data = cb_data};
+    *q = (struct question){.n = n, .authority = n->vpn_authority, .cb = cb, .data = cb_data};
     int rc = fabric_call_start(n->fabric, &q->call, &to, "vpn", ask, ASK_MS, answered);
     if (rc != 0) {
         n->vpn_authority++;
+        n->vpn_owed_ms = 0;
         free(q);
+    } else if (n->vpn_owed_ms == 0) {
+        n->vpn_owed_ms = now_ms;
     }
     return rc;
 }

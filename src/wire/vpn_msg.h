@@ -27,6 +27,7 @@ enum vpn_verb {
     VPN_ASK = 1,  /* the owner: may I go on? */
     VPN_WANT = 2, /* another one: may I? */
     VPN_DROP = 3, /* it was the owner, and has stopped */
+    VPN_HERE = 4, /* to other nodes only: it has just begun */
 };
 #define VPN_ASK_FIELDS(X, T)                                     \
     X(T, 1, U64, verb, 0, MSG_REQUIRED)                          \
@@ -55,7 +56,8 @@ MSG_DECLARE(vpn_hello, VPN_HELLO_FIELDS)
     X(T, 3, LIST, nodes, VPN_NODES_MAX, 0) /* of id: who else may lead there */ \
     X(T, 4, U64, token, 0, 0)                                           \
     X(T, 5, FLAG, running, 0, 0)                                        \
-    X(T, 6, FLAG, taken, 0, 0) /* somebody else has that address */
+    X(T, 6, FLAG, taken, 0, 0) /* somebody else has that address */     \
+    X(T, 7, ID, begun_node_id, 0, 0) /* one of them has just begun, and knows nobody */
 MSG_DECLARE(vpn_told, VPN_TOLD_FIELDS)
 
 /* "10.20.0.0/16": a network of IPv4. Refused, with the reason: one narrower than /30 or wider than /8, or one that no

@@ -60,6 +60,7 @@ static bool send_next(struct side *s, size_t *len)
         frame[PACKETS_HEAD + i] = (uint8_t)(*len + i);
     }
     bool sent = packets_send(&s->packets, frame, PACKETS_HEAD + *len) == 0;
+    packets_flush(&s->packets);
     *len = sent ? length_after(*len) : *len;
     free(frame);
     return sent;
@@ -161,11 +162,65 @@ static void test_a_stream_that_is_cut_anywhere_has_the_same_packets(void **state
     end_all(p, &a, &b);
 }
 
+/* A sender that goes by losses, as TCP does, before a line of 1,500 bytes a millisecond. It begins with `way_ms` there and back, and has
+ * `later_ms` after ten seconds. How long packets wait at most in the last ten of forty seconds, and how full the line is then. */
+static void send_over(uint64_t way_ms, uint64_t later_ms, uint64_t *ret_wait_ms, double *ret_full)
+{
+    enum { SIZE = 1500, END_MS = 40000, LAST_MS = 10000 };
+    static uint64_t carried_at[END_MS];
+    struct packets_delay d = {.mark = 0};
+    uint64_t sent = 0, carried = 0, confirmed = 0, calm_ms = 0;
+    double window = 10;
+    *ret_wait_ms = 0;
+    for (uint64_t now = 0; now < END_MS; now++) {
+        const uint64_t way = now < LAST_MS ? way_ms : later_ms;
+        carried_at[now] = carried += carried < sent;
+        for (; now >= way && confirmed < carried_at[now - way]; confirmed++) {
+            window += calm_ms == 0; /* until the first loss */
+        }
+        const double calm_s = calm_ms == 0 || now < calm_ms ? 0 : (double)(now - calm_ms) / 1000;
+        window += (5 + 1.2 * calm_s * calm_s) / 1000; /* as CUBIC: ever faster */
+        while ((double)(sent - confirmed) < window && (sent - confirmed) * SIZE < DUCT_WINDOW) {
+            if (!packets_delay_drops(&d, confirmed * SIZE, (sent - confirmed) * SIZE, SIZE, now)) {
+                sent++;
+            } else if (now >= calm_ms) {
+                window *= 0.7;
+                calm_ms = now + way + sent - carried;
+            }
+        }
+        if (now >= END_MS - LAST_MS && sent - carried > *ret_wait_ms) {
+            *ret_wait_ms = sent - carried;
+        }
+    }
+    *ret_full = (double)(carried - carried_at[END_MS - LAST_MS]) / LAST_MS;
+}
+
+static void test_sender_fills_a_narrow_line_and_not_the_window(void **state)
+{
+    static const struct {
+        uint64_t way_ms, later_ms;
+    } cases[] = {{2, 2}, {40, 40}, {600, 600}, {2, 300}, {300, 2}};
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        uint64_t wait_ms;
+        double full;
+        send_over(cases[i].way_ms, cases[i].later_ms, &wait_ms, &full);
+        print_message("%llu ms, then %llu: waits %llu ms, %.2f of the line\n",
+                      (unsigned long long)cases[i].way_ms, (unsigned long long)cases[i].later_ms,
+                      (unsigned long long)wait_ms, full);
+        const uint64_t longer_ms = cases[i].way_ms > cases[i].later_ms ? cases[i].way_ms
+                                                                       : cases[i].later_ms;
+        assert_true(wait_ms < 2 * longer_ms + 300);
+        assert_true(full > 0.9);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_packets_arrive_whole_and_who_sends_too_much_hears_of_room),
         cmocka_unit_test(test_a_stream_that_is_cut_anywhere_has_the_same_packets),
+        cmocka_unit_test(test_sender_fills_a_narrow_line_and_not_the_window),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

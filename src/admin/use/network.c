@@ -18,8 +18,9 @@
 #include <unistd.h>
 
 #define READS_A_TURN 16
-#define AGAIN_MS 1000 /* then twice as long each time */
+#define AGAIN_MS 100 /* then twice as long each time */
 #define AGAIN_MAX_MS 30000
+#define FRESH_MS 500 /* a way that was told so lately leads to the node as it runs now */
 #define THROUGH_MS 1000
 #define SILENT_MS 3000 /* who leads to the internet says something each second */
 #define LOST_MS 3000 /* another node takes over sooner */
@@ -34,9 +35,9 @@ struct way {
     struct packets packets;
     uv_timer_t again;
     bool open;
-    bool running, told; /* told: since it was opened */
-    bool lost;          /* it waits for this host to reach any other */
-    uint64_t token, pause_ms, heard_ms;
+    bool running, told;                          /* told: since it was opened */
+    bool lost;                                   /* it waits for this host to reach any other */
+    uint64_t token, pause_ms, heard_ms, told_ms; /* told_ms: the first time */
     LIST_ENTRY(way) link;
 };
 
@@ -61,6 +62,7 @@ struct network {
 
 static void way_open(struct way *w);
 static void way_end(struct way *w);
+static void way_anew(struct way *w);
 
 static void end(struct network *n, int rc, const char *detail)
 {
@@ -101,6 +103,9 @@ static void on_tun(uv_poll_t *h, int status, int events)
         acks_note(n->acks, blob_of(n->frame + PACKETS_HEAD, (size_t)len));
         (void)packets_send(&n->by->packets, n->frame, PACKETS_HEAD + (size_t)len);
     }
+    if (n->by != NULL) {
+        packets_flush(&n->by->packets);
+    }
     look_at_tun(n);
 }
 
@@ -121,6 +126,7 @@ static void say_acks(uv_timer_t *t)
             (void)packets_send(&n->by->packets, frame, sizeof frame);
         }
     }
+    packets_flush(&n->by->packets);
 }
 
 static void say_led(struct network *n, bool led)
@@ -276,7 +282,9 @@ static void on_said(void *data, struct blob message)
         say_hello(w);
         return;
     }
+    const bool changed = w->told && m.token > w->token;
     w->pause_ms = 0;
+    w->told_ms = w->told ? w->told_ms : w->heard_ms;
     w->told = true;
     w->node_id = m.node_id;
     w->token = m.token;
@@ -289,8 +297,16 @@ static void on_said(void *data, struct blob message)
     mp_reader_init(&r, m.nodes.raw);
     for (uint32_t i = 0; i < m.nodes.count && i < VPN_NODES_MAX; i++) {
         struct uuid id = mp_get_uuid(&r);
-        if (r.err == 0 && find_way(n, &id) == NULL) {
+        struct way *o = find_way(n, &id);
+        if (r.err != 0 || o == w) {
+            continue;
+        }
+        if (o == NULL) {
             way_open(way_new(n, &id));
+        } else if (uuid_equal(&id, &m.begun_node_id)
+                       ? !o->told || w->heard_ms - o->told_ms > FRESH_MS
+                       : changed && o->tunnel == NULL) {
+            way_anew(o);
         }
     }
     choose(n);
@@ -398,6 +414,19 @@ static void way_open(struct way *w)
     say_hello(w);
 }
 
+/* Without waiting for a pause to end, or for a stream to find out that its node has forgotten it. */
+static void way_anew(struct way *w)
+{
+    struct tunnel *t = w->tunnel;
+    (void)uv_timer_stop(&w->again);
+    way_end(w);
+    if (t != NULL) {
+        tunnel_close(t);
+    }
+    w->pause_ms = 0;
+    way_open(w);
+}
+
 static struct way *way_new(struct network *n, const struct uuid *node_id)
 {
     struct way *w = xcalloc(1, sizeof *w);
@@ -418,6 +447,7 @@ void network_open(const struct network_config *cfg)
                           .tun = -1,
                           .acks = xcalloc(1, sizeof *n->acks),
                           .frame = xmalloc(PACKETS_HEAD + PACKETS_MAX)};
+    heap_keep();
     LIST_INIT(&n->ways);
     CHECK(uv_timer_init(cfg->loop, &n->acks_timer) == 0);
     n->acks_timer.data = n;

@@ -266,11 +266,14 @@ static void open_with(struct client *c, const struct config_lease *l)
     msg_encode(&access_request_desc, &rq, &out);
     buf_fini(&c->request);
     c->request = out;
+    const bool network = blob_equal(l->protocol, blob_str("network"));
     int rc = open_at(c, &egress);
     if (rc != 0 && c->state == CL_OPENING) {
         c->tries++;
         drop_egress(c);
         open_next(c);
+    } else if (fixed && network) {
+        fabric_peer_hurry(c->a->cfg.fabric, &egress); /* the client has pauses of its own */
     }
 }
 

@@ -180,13 +180,14 @@ static bool comes_from(const struct vpn_network *network, uint32_t from, struct 
 static void on_tun(uv_poll_t *h, int status, int events)
 {
     struct vswitch *s = h->data;
+    struct guest *last = NULL; /* whose packets wait to go together */
     (void)status;
     (void)events;
     for (int i = 0; i < READS_A_TURN; i++) {
         uint32_t from, to;
         ssize_t n = read(s->tun, s->frame + PACKETS_HEAD, PACKETS_MAX);
         if (n <= 0) {
-            return;
+            break;
         }
         struct guest *g = ipv4_ends(blob_of(s->frame + PACKETS_HEAD, (size_t)n), &from, &to)
                               ? find(s, to)
@@ -194,8 +195,15 @@ static void on_tun(uv_poll_t *h, int status, int events)
         if (g != NULL &&
             comes_from(&g->network, from, blob_of(s->frame + PACKETS_HEAD, (size_t)n)) &&
             s->cfg.runs(s->cfg.data, &g->vpn_id)) {
+            if (last != NULL && last != g) {
+                packets_flush(&last->packets);
+            }
+            last = g;
             (void)packets_send(&g->packets, s->frame, PACKETS_HEAD + (size_t)n);
         }
+    }
+    if (last != NULL) {
+        packets_flush(&last->packets);
     }
 }
 

@@ -1,6 +1,5 @@
 #include "agent/vpn/vpn.h"
 
-#include "agent/vpn/announce.h"
 #include "agent/vpn/peer.h"
 #include "agent/vpn/switch.h"
 
@@ -15,12 +14,12 @@
 
 #define TICK_MS 50
 #define WANT_MS 100
+#define HERE_MS 1000
 #define HELPER_AGAIN_MS 2000
 #define HELPER_SLOW_MS 1000 /* then people are told */
 #define HELPER_WAIT_MS 30000
 #define SLOW "rap-net has not answered yet: `systemctl status rap-net.socket`"
 #define ALIVE_MS 1000 /* people who go to the internet by this node hear that it lives */
-#define ANNOUNCE_MS 3000 /* that an address is here now */
 
 struct vpn {
     struct vpns *v;
@@ -38,7 +37,9 @@ struct vpn {
     char why[VPN_DETAIL_MAX + 1]; /* this host does not lead there; "": it can */
     bool trying;                  /* whether that is still so */
     uint64_t again_ms;            /* monotonic: then it is tried, or was not refused */
-    uint64_t asked_ms, wanted_ms, began_ms, told_ms;                     /* monotonic */
+    bool known;                   /* another node has heard that this one has begun */
+    struct uuid begun;            /* another node that has: while people are told so */
+    uint64_t asked_ms, wanted_ms, learned_ms, here_ms, told_ms;          /* monotonic */
     char peer[VPN_PEER_MAX + 1], credential[RESOURCE_REF_MAX_BYTES + 1]; /* peer "": none */
     bool peer_asked, peer_up; /* for its keys; rap-net has them */
     bool seen;                /* in the configuration that is being read */
@@ -226,8 +227,6 @@ static void hold(struct vpn *n, int64_t left_ms)
     (void)snprintf(text, sizeof text, "hold %lld %s %s", (long long)left_ms, n->text, by);
     if (net_helper_say(n->v->helper, text) != 0) {
         helper_lost(n->v, "rap-net ended");
-    } else if (n->address[0] != '\0' && clock_mono_ms() - n->began_ms < ANNOUNCE_MS) {
-        vpn_announce(n->address, (unsigned)(clock_mono_ms() / TENURE_ASK_MS));
     }
 }
 
@@ -294,7 +293,6 @@ static void refresh(struct vpn *n)
     n->runs = runs;
     n->ran = n->ran || runs;
     if (runs) {
-        n->began_ms = clock_mono_ms();
         hold(n, tenure_left_ms(&n->tenure, tenure_now()));
     } else {
         let_go(n, false);
@@ -326,6 +324,7 @@ static void on_put_told(void *data, const struct uuid *vpn_id, bool taken, struc
         m.network = blob_str(n->text);
         m.token = n->tenure.token;
         m.running = n->runs;
+        m.begun_node_id = n->begun;
         m.nodes = (struct mp_list){.raw = buf_blob(&nodes), .count = n->nodes_count};
     }
     msg_encode(&vpn_told_desc, &m, out);
@@ -337,16 +336,28 @@ static void on_put_told(void *data, const struct uuid *vpn_id, bool taken, struc
 struct question {
     struct vpns *v;
     struct uuid vpn_id, to; /* nil: the leader */
+    enum vpn_verb verb;
     struct tenure_time asked;
     struct fabric_call call;
 };
 
 static void ask_all(struct vpn *n, enum vpn_verb verb, uint64_t token);
+static void on_timer(uv_timer_t *t);
+
+/* It may be this node's turn, and packets wait for that. */
+static void look_soon(struct vpn *n)
+{
+    n->asked_ms = n->wanted_ms = 0;
+    if (!n->v->closing) {
+        CHECK(uv_timer_start(&n->v->timer, on_timer, 0, TICK_MS) == 0);
+    }
+}
 
 /* Another token: whoever it was stops. Nodes that came since the configuration are not known, and would have to be asked. */
 static void learn(struct vpn *n, uint64_t token, bool owner)
 {
     if (token <= n->tenure.token) {
+        tenure_learn(&n->tenure, token, owner, tenure_now());
         return;
     }
     uint64_t was = n->tenure.token;
@@ -357,7 +368,8 @@ static void learn(struct vpn *n, uint64_t token, bool owner)
         n->tenure.alone = false;
     }
     n->asked = n->ran = false;
-    n->asked_ms = 0;
+    n->learned_ms = clock_mono_ms();
+    look_soon(n);
     refresh(n);
     if (stops) {
         ask_all(n, VPN_DROP, was);
@@ -376,6 +388,7 @@ static void heard(struct question *q, int rc, struct blob body)
         for (unsigned i = 0; !uuid_is_nil(&q->to) && i < n->others_count; i++) {
             who = uuid_equal(&q->to, &n->other[i]) ? (int)i : who;
         }
+        n->known = n->known || q->verb == VPN_HERE;
         learn(n, m.token, m.owner);
         if (m.yes && (uuid_is_nil(&q->to) || (who >= 0 && (unsigned)who < n->tenure.others))) {
             tenure_word(&n->tenure, who, m.token, q->asked);
@@ -401,7 +414,7 @@ static void ask(struct vpn *n, enum vpn_verb verb, uint64_t token, const struct 
     struct vpns *v = n->v;
     struct buf body;
     struct question *q = xcalloc(1, sizeof *q);
-    *q = (struct question){.v = v, .vpn_id = n->id, .to = *to, .asked = tenure_now()};
+    *q = (struct question){.v = v, .vpn_id = n->id, .to = *to, .verb = verb, .asked = tenure_now()};
     const struct vpn_ask m = {.verb = verb,
                               .vpn_id = n->id,
                               .token = token,
@@ -423,12 +436,17 @@ static void ask(struct vpn *n, enum vpn_verb verb, uint64_t token, const struct 
     }
 }
 
-static void ask_all(struct vpn *n, enum vpn_verb verb, uint64_t token)
+static void ask_others(struct vpn *n, enum vpn_verb verb, uint64_t token)
 {
-    ask(n, verb, token, &UUID_NIL);
     for (unsigned i = 0; i < n->others_count; i++) {
         ask(n, verb, token, &n->other[i]);
     }
+}
+
+static void ask_all(struct vpn *n, enum vpn_verb verb, uint64_t token)
+{
+    ask(n, verb, token, &UUID_NIL);
+    ask_others(n, verb, token);
 }
 
 static void look(struct vpn *n, uint64_t now_ms)
@@ -436,7 +454,14 @@ static void look(struct vpn *n, uint64_t now_ms)
     const struct vpns *v = n->v;
     try_again(n, now_ms);
     bool able = v->may && v->helper >= 0 && n->valid && n->why[0] == '\0';
-    if (n->tenure.owner && now_ms - n->asked_ms >= TENURE_ASK_MS) {
+    /* Who has looked for this node in vain for long tries only now and then: the owner, and people. */
+    if (!n->known && now_ms - n->here_ms >= HERE_MS) {
+        n->here_ms = now_ms;
+        ask_others(n, VPN_HERE, n->tenure.token);
+    }
+    /* A new owner asks at each tick, for the one before is about to stop. */
+    const bool eager = able && !n->ran && now_ms - n->learned_ms < 2 * TENURE_MS;
+    if (n->tenure.owner && (eager || now_ms - n->asked_ms >= TENURE_ASK_MS)) {
         n->asked_ms = now_ms;
         if (able) {
             ask_all(n, VPN_ASK, n->tenure.token);
@@ -491,6 +516,11 @@ void vpns_heard(struct vpns *v, struct fabric_request *rq, struct blob body)
     }
     if (m.verb == VPN_DROP) {
         tenure_dropped(&n->tenure, m.token);
+        look_soon(n);
+    } else if (m.verb == VPN_HERE) {
+        n->begun = fabric_request_peer(rq)->identity.node_id;
+        vswitch_tell(v->sw, &n->id);
+        n->begun = UUID_NIL;
     } else if (m.verb == VPN_ASK) {
         learn(n, m.token, false);
         word.yes = tenure_asked(&n->tenure, m.token, tenure_now());
@@ -524,6 +554,8 @@ static void read_nodes(struct vpn *n, const struct config_vpn *c)
     if (n->others_count != count || memcmp(before, n->other, count * sizeof before[0]) != 0 ||
         n->tenure.others != n->others_count) {
         tenure_set_others(&n->tenure, n->others_count);
+        look_soon(n);
+        vswitch_tell(n->v->sw, &n->id); /* people need a way to each, before this one fails */
     }
 }
 
