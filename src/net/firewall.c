@@ -125,6 +125,7 @@ bool firewall_begin(const char *tun, char *ret_why, size_t size)
         "add table arp rap { flags owner; }\n"
         "add set arp rap alive { type ipv4_addr; flags timeout; }\n"
         "add chain arp rap input { type filter hook input priority 0; policy accept; }\n"
+        "add chain arp rap output { type filter hook output priority 0; policy accept; }\n"
         "add chain inet rap names { type nat hook prerouting priority -100; policy accept; }\n",
         tun, tun, tun);
     return firewall_make(text, "rap", "names", ret_why, size);
@@ -134,6 +135,17 @@ static const char *text_of(uint32_t a, char out[16])
 {
     (void)snprintf(out, 16, "%u.%u.%u.%u", a >> 24, a >> 16 & 255, a >> 8 & 255, a & 255);
     return out;
+}
+
+/* Within 198.18.0.0/15, which no network may have. */
+static uint32_t token_of(const struct led *l)
+{
+    return 0xc6130000u | l->zone;
+}
+
+void firewall_announce(const struct led *l)
+{
+    (void)links_ask_who(l->device, token_of(l));
 }
 
 /* Its hosts would reach all that this host does, and a partner's this host itself: only tunnels lead on, and what they may is
@@ -161,11 +173,11 @@ static void guard(const struct led *l)
  * remembered at all, or it would take the port of a connection that comes back. */
 void firewall_set(const char *tun, const struct led *led, size_t count)
 {
-    char a[16], b[16];
+    char a[16], b[16], token[16];
     (void)fprintf(
-        nft,
-        "flush chain inet rap nat; flush chain inet rap input; flush chain inet rap zones;"
-        " flush chain arp rap input; flush chain inet rap names; flush chain inet rap between");
+        nft, "flush chain inet rap nat; flush chain inet rap input; flush chain inet rap zones;"
+             " flush chain arp rap input; flush chain arp rap output; flush chain inet rap names;"
+             " flush chain inet rap between");
     for (size_t i = 0; i < count; i++) {
         guard(&led[i]);
         if (led[i].network.len == 0) {
@@ -188,6 +200,10 @@ void firewall_set(const char *tun, const struct led *led, size_t count)
                 "; add rule arp rap input arp daddr ip %s arp daddr ip != @alive counter drop",
                 tun, a, led[i].network.len, b, b, tun, a, led[i].network.len, led[i].zone, b,
                 led[i].zone, b, b);
+            (void)fprintf(nft,
+                          "; add rule arp rap output arp daddr ip %s arp saddr ip set %s arp daddr"
+                          " ip set %s",
+                          text_of(token_of(&led[i]), token), b, b);
         }
     }
     for (size_t i = 0; i < count; i++) {
@@ -211,29 +227,35 @@ static void renew(const char *set, const char *element, unsigned ms)
     if (ms > 0) {
         (void)fprintf(nft, "; add element %s { %s timeout %ums }", set, element, ms);
     }
-    (void)fprintf(nft, "\n");
 }
 
 static void renew_address(uint32_t address, unsigned ms)
 {
     char text[16];
-    if (address != 0) {
-        renew("arp rap alive", text_of(address, text), ms);
-        renew("inet rap here", text, ms);
-    }
+    renew("arp rap alive", text_of(address, text), ms);
+    (void)fputs("; ", nft);
+    renew("inet rap here", text, ms);
 }
 
-void firewall_alive(const char *tun, uint32_t address, unsigned ms)
+/* One line, for each is a transaction, which takes the kernel some milliseconds. */
+void firewall_alive(const char *tun, unsigned tun_ms, uint32_t address, unsigned ms)
 {
     char text[IF_NAMESIZE + 2];
     (void)snprintf(text, sizeof text, "\"%s\"", tun);
-    renew_address(address, ms);
-    renew("inet rap alive", text, ms);
+    if (address != 0) {
+        renew_address(address, ms);
+        (void)fputs("; ", nft);
+    }
+    renew("inet rap alive", text, tun_ms);
+    (void)fputc('\n', nft);
     (void)fflush(nft);
 }
 
 void firewall_left(uint32_t address)
 {
-    renew_address(address, 0);
-    (void)fflush(nft);
+    if (address != 0) {
+        renew_address(address, 0);
+        (void)fputc('\n', nft);
+        (void)fflush(nft);
+    }
 }

@@ -15,8 +15,9 @@ struct led {
     unsigned zone;    /* of connections, 1 to 65535 */
     bool held;        /* now */
     bool guarded;     /* the device forwards for people's tunnels alone */
+    bool near;        /* it is reached by another route than the one to everywhere */
     char device[IF_NAMESIZE];
-    long long until_ms; /* held */
+    long long since_ms, until_ms; /* held */
     bool
         peer; /* the device is that of a peer of WireGuard (net/wireguard.h), and ends when it is held no more */
 };
@@ -31,8 +32,11 @@ void firewall_say(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 bool firewall_begin(const char *tun, char *ret_why, size_t size);
 /* The networks that are led to, or may be soon. */
 void firewall_set(const char *tun, const struct led *led, size_t count);
-/* For so long from now; address: that of the network, or 0. */
-void firewall_alive(const char *tun, uint32_t address, unsigned ms);
+/* The tunnel forwards for tun_ms from now, and the address of a network (0: none) is here for ms. */
+void firewall_alive(const char *tun, unsigned tun_ms, uint32_t address, unsigned ms);
+/* Tells the hosts of the network that its address is here: a gratuitous ARP request (RFC 5227 section 2.3). Only a raw socket could
+ * send one, which needs a second capability. So the kernel asks for a token address, and a rule makes the announcement of that. */
+void firewall_announce(const struct led *l);
 /* The address is not here any more. */
 void firewall_left(uint32_t address);
 /* What nft complained of is here to be read; -1: nothing yet. */

@@ -134,6 +134,35 @@ int links_up(const char *device)
     return tell(&q);
 }
 
+bool links_is_down(const char *device)
+{
+    struct request q;
+    struct answer a;
+    struct ifinfomsg i = {.ifi_family = AF_UNSPEC, .ifi_index = (int)links_index(device)};
+    begin(&q, RTM_GETLINK, 0, &i, sizeof i);
+    if (i.ifi_index == 0 || ask(&q, &a) != 0 || a.h.nlmsg_type != RTM_NEWLINK) {
+        return i.ifi_index == 0;
+    }
+    memcpy(&i, NLMSG_DATA(&a.h), sizeof i);
+    return (i.ifi_flags & IFF_RUNNING) == 0;
+}
+
+int links_ask_who(const char *device, uint32_t address)
+{
+    struct request q;
+    const uint32_t ip = htonl(address);
+    const struct ndmsg m = {
+        .ndm_family = AF_INET, .ndm_ifindex = (int)links_index(device), .ndm_flags = NTF_USE};
+    begin(&q, RTM_NEWNEIGH, NLM_F_CREATE | NLM_F_REPLACE, &m, sizeof m);
+    (void)add(&q, NDA_DST, &ip, sizeof ip);
+    int rc = tell(&q);
+    /* Else the kernel would ask again after one and two seconds. */
+    begin(&q, RTM_DELNEIGH, 0, &m, sizeof m);
+    (void)add(&q, NDA_DST, &ip, sizeof ip);
+    (void)tell(&q);
+    return rc;
+}
+
 int links_add(const char *device, const char *kind)
 {
     struct request q;
@@ -379,6 +408,21 @@ int links_way(uint32_t to, char ret_device[IF_NAMESIZE])
     uint32_t oif;
     int rc = ask_way(to, RTA_OIF, &oif);
     return rc != 0 ? rc : name_of(oif, ret_device);
+}
+
+bool links_is_near(uint32_t to)
+{
+    struct request q;
+    struct answer a;
+    const uint32_t ip = htonl(to);
+    struct rtmsg r = {.rtm_family = AF_INET, .rtm_dst_len = 32, .rtm_flags = RTM_F_FIB_MATCH};
+    begin(&q, RTM_GETROUTE, 0, &r, sizeof r);
+    (void)add(&q, RTA_DST, &ip, sizeof ip);
+    if (ask(&q, &a) != 0 || a.h.nlmsg_type != RTM_NEWROUTE) {
+        return false;
+    }
+    memcpy(&r, NLMSG_DATA(&a.h), sizeof r);
+    return r.rtm_dst_len != 0;
 }
 
 uint32_t links_router(uint32_t to)

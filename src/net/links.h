@@ -19,6 +19,10 @@ int links_tun(char ret_name[IF_NAMESIZE]);
 /* The number of a device; 0: there is none of that name. */
 unsigned links_index(const char *device);
 int links_up(const char *device);
+/* The device is gone, turned off, or without a carrier. */
+bool links_is_down(const char *device);
+/* Has the kernel ask once, by ARP on that device, who has this address. */
+int links_ask_who(const char *device, uint32_t address);
 /* A device of that kind, which stays until it is deleted. */
 int links_add(const char *device, const char *kind);
 int links_delete(const char *device);
@@ -43,6 +47,8 @@ int links_rules(struct cidr from);
 void links_rules_end(void);
 /* The device that packets to this address leave by. */
 int links_way(uint32_t to, char ret_device[IF_NAMESIZE]);
+/* They go by another route than the one to everywhere. */
+bool links_is_near(uint32_t to);
 /* The router by which it is reached; 0: there is none on the way. */
 uint32_t links_router(uint32_t to);
 /* IPv4 that comes by this device may be for others. */

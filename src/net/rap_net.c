@@ -46,6 +46,7 @@
 #define LED_MAX 64
 #define PEER_NEW_MS 2000
 #define GUARD_MS 1000
+#define ANNOUNCE_MS 2000 /* that an address is here, each time that it is held */
 #define STATE_DIR "/run/rap-net"
 #define ALLOWED "/etc/rap/networks"
 #define INNER ((struct cidr){0xc6120000u, 15}) /* 198.18.0.0/15 */
@@ -206,6 +207,22 @@ static bool is_ours(const char *device)
     return fd >= 0 && (was == '1' || !links_forwards("all"));
 }
 
+/* A device that no network is behind any more has no rule that guards it, so it must not forward. */
+static void give_back(const char *device)
+{
+    char path[160];
+    for (size_t i = 0; i < led_count; i++) {
+        if (strcmp(led[i].device, device) == 0) {
+            return;
+        }
+    }
+    if (is_ours(device)) {
+        (void)links_forward(device, false);
+    }
+    state_path(device, path);
+    (void)unlink(path);
+}
+
 /* One tunnel at a time leads this host to the internet. Whoever has the lock knows that rules of routing are nobody else's. */
 static bool lock_internet(void)
 {
@@ -248,25 +265,29 @@ static void tidy(void)
     }
 }
 
-/* The device by which this host reaches a network. */
-static int way_into(struct cidr n, uint32_t address, char ret[IF_NAMESIZE])
+/* The device by which this host reaches a network: the part of it that `address` is in, if there is one. That address may be here, so
+ * its neighbours are looked up. ret_near: by another route than the one to everywhere. */
+static int way_into(struct cidr n, uint32_t address, char ret[IF_NAMESIZE], bool *ret_near)
 {
-    int rc = links_way(n.len == 0     ? 0x01000001 /* only looked up */
-                       : address != 0 ? address
-                                      : n.base + 1,
-                       ret);
-    if (rc == 0 && strcmp(ret, "lo") == 0) { /* an address of this host: its own network */
-        rc = links_way(n.base + 2, ret);
+    const uint32_t from = n.len == 0     ? 0x01000000 /* only looked up */
+                          : address != 0 ? address
+                                         : n.base;
+    for (uint32_t i = 1;; i++) {
+        int rc = links_way(from ^ i, ret);
+        if (rc != 0 || i == 3 || strcmp(ret, "lo") != 0) { /* else it is an address of this host */
+            *ret_near = rc == 0 && n.len != 0 && links_is_near(from ^ i);
+            return rc;
+        }
     }
-    return rc;
 }
 
 /* Hosts of that network go to the other one by this host. */
 static int share(const char *device, struct cidr from)
 {
     char lan[IF_NAMESIZE];
+    bool near;
     int rc = links_forward(device, true);
-    rc = rc != 0 ? rc : way_into(from, 0, lan);
+    rc = rc != 0 ? rc : way_into(from, 0, lan, &near);
     return rc != 0 ? rc : forward(lan);
 }
 
@@ -390,7 +411,7 @@ static struct led *begin(struct cidr n, uint32_t address, const char *peer)
             0);
         return NULL;
     }
-    int rc = led_count == LED_MAX ? -ENOSPC : way_into(n, address, l.device);
+    int rc = led_count == LED_MAX ? -ENOSPC : way_into(n, address, l.device, &l.near);
     if (peer != NULL) {
         l.until_ms = links_now_ms() + PEER_NEW_MS;
         (void)snprintf(l.device, sizeof l.device, "%s", peer);
@@ -405,6 +426,51 @@ static struct led *begin(struct cidr n, uint32_t address, const char *peer)
     led[led_count] = l;
     firewall_set(tun, led, ++led_count);
     return &led[led_count - 1];
+}
+
+static void end(struct led *l);
+
+/* Follows the way into the network, whose device may come after the node, or be another one by now. False: the device is down, and the
+ * node was told, so that another one leads there. */
+static bool look_at_device(struct led *l)
+{
+    char device[IF_NAMESIZE], why[96];
+    bool near = false;
+    if (l->peer) {
+        return true;
+    }
+    bool down = links_is_down(l->device);
+    /* The way to everywhere is what remains of each network whose device is off, and is no other way there. */
+    if (way_into(l->network, l->address, device, &near) == 0 && strncmp(device, "rap", 3) != 0 &&
+        (near || !l->near || !down)) {
+        l->near = near;
+        if (strcmp(device, l->device) != 0 && forward(device) == 0) {
+            const struct led before = *l;
+            end(l);
+            (void)snprintf(l->device, sizeof l->device, "%s", device);
+            give_back(before.device);
+            l->guarded = is_ours(device);
+            firewall_set(tun, led, led_count);
+            down = links_is_down(device);
+        }
+    }
+    if (down) {
+        (void)snprintf(why, sizeof why, "%s, by which this host reaches the network, is down",
+                       l->device);
+        refuse(l->network, why, 0);
+    }
+    return !down;
+}
+
+/* The tunnel forwards as long as any network is held; the node sees to it that the others get nothing. */
+static unsigned longest_ms(void)
+{
+    long long left = 0;
+    const long long now_ms = links_now_ms();
+    for (size_t i = 0; i < led_count; i++) {
+        left = led[i].held && led[i].until_ms - now_ms > left ? led[i].until_ms - now_ms : left;
+    }
+    return (unsigned)left;
 }
 
 static void hold(char *words[4], int count)
@@ -434,7 +500,7 @@ static void hold(char *words[4], int count)
         return;
     }
     l = l != NULL ? l : begin(n, address, NULL);
-    if (l != NULL && ms > 0) {
+    if (l != NULL && look_at_device(l) && ms > 0) {
         int rc = l->address == 0
                      ? 0
                      : links_address(l->device, l->address, 32, (unsigned)(ms + 999) / 1000);
@@ -442,9 +508,14 @@ static void hold(char *words[4], int count)
             refuse(n, "the address: ", -rc);
             return;
         }
+        const long long now_ms = links_now_ms();
+        l->since_ms = l->held && l->until_ms > now_ms ? l->since_ms : now_ms;
         l->held = true;
-        l->until_ms = links_now_ms() + (long long)ms;
-        firewall_alive(tun, l->address, (unsigned)ms);
+        l->until_ms = now_ms + (long long)ms;
+        firewall_alive(tun, longest_ms(), l->address, (unsigned)ms);
+        if (l->address != 0 && now_ms - l->since_ms < ANNOUNCE_MS) {
+            firewall_announce(l);
+        }
     }
 }
 
@@ -514,6 +585,9 @@ static int look_at_peers(void)
  * for every device. How long to wait. */
 static int look_at_guards(int wait)
 {
+    static long long devices_ms;
+    const bool devices = links_now_ms() - devices_ms >= GUARD_MS / 2;
+    devices_ms = devices ? links_now_ms() : devices_ms;
     bool changed = false;
     bool mended = links_mend(tun, tun_number, INNER);
     if (links_index(tun) == tun_number && !links_forwards(tun)) {
@@ -523,6 +597,9 @@ static int look_at_guards(int wait)
         mended = (led[i].peer &&
                   links_mend(led[i].device, links_index(led[i].device), led[i].network)) ||
                  mended;
+        if (devices) { /* a node that is next has to know, too */
+            (void)look_at_device(&led[i]);
+        }
         (void)forward(led[i].device);
         bool guarded = led[i].peer || is_ours(led[i].device);
         changed = changed || guarded != led[i].guarded;
@@ -541,21 +618,17 @@ static void release(char *words[4], int count, bool forget)
 {
     struct cidr n;
     struct led *l = leads && count == 2 && read_cidr(words[1], &n) ? find(n) : NULL;
-    bool any = false;
     if (l == NULL) {
         return;
     }
     end(l);
     if (forget || l->peer) {
+        const struct led before = *l;
         *l = led[--led_count];
+        give_back(before.device);
     }
     firewall_set(tun, led, led_count);
-    for (size_t i = 0; i < led_count; i++) {
-        any = any || led[i].held;
-    }
-    if (!any) {
-        firewall_alive(tun, 0, 0);
-    }
+    firewall_alive(tun, longest_ms(), 0, 0);
 }
 
 static void take(char *text)
