@@ -7,7 +7,7 @@
     ask HOST PORT   prints that
     beat HOST       a datagram every 10 ms; on SIGTERM the times at which one came back
                     Both say "came" after SIGUSR1, when the next thing has come.
-    watch ADDRESS   on SIGTERM how many packets came from that address, and by how many nodes, in how many turns"""
+    watch ADDRESS   on SIGTERM how many packets came from that address, and by how many nodes, in how many turns; who announced it"""
 
 import contextlib
 import json
@@ -141,11 +141,13 @@ def watch(address):
     """Frames of Ethernet: who sent them, and from which address of IPv4."""
     s = socket.socket(socket.AF_PACKET, socket.SOCK_RAW, socket.htons(3))
     s.bind(("sw0", 0))
-    wanted, senders, resets = socket.inet_aton(address), [], []
+    wanted, senders, resets, announced = socket.inet_aton(address), [], [], set()
     print("ready", flush=True)
     try:
         while True:
             frame = s.recv(2048)
+            if frame[12:14] == b"\x08\x06" and frame[28:32] == frame[38:42] == wanted:
+                announced.add(frame[6:12].hex())
             if frame[12:14] != b"\x08\x00" or frame[23] != 6:
                 continue
             if frame[26:30] == wanted:
@@ -155,6 +157,7 @@ def watch(address):
     except Ended:
         pass
     print(json.dumps({"packets": len(senders), "nodes": len(set(senders)), "resets": resets,
+                      "announced": bool(senders) and senders[-1] in announced,
                       "changes": sum(a != b for a, b in zip(senders, senders[1:]))}), flush=True)
 
 

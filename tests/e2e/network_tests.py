@@ -12,7 +12,9 @@ import time
 
 from doctor_tests import doctor
 from lib import OK, clean_env, expect, items, run_rap, wait_until
+from mirror_tests import caught_up
 from netns import NetCluster, ip
+from pg import postgres
 from services import Person
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -25,7 +27,7 @@ class Site(NetCluster):
 
     def __init__(self, env, *run_args):
         super().__init__(env, *run_args)
-        self.lan = f"{self.net.tag}-lan"
+        self.lan, self.admin = f"{self.net.tag}-lan", "a1"
         self.net.space(self.lan)
         ip("-n", self.lan, "link", "add", "sw0", "type", "bridge")
         ip("-n", self.lan, "address", "add", f"{FAR}/16", "dev", "sw0")
@@ -38,12 +40,24 @@ class Site(NetCluster):
         node.environment = {"RAP_NET_SOCKET": self.tunnels(node.prefix, name)}
         node.helper = self.env.helpers[-1]
         if name in ("n5", "n6"):
-            space, port_name = self.net.space_of(name), f"{self.net.tag}l{name}"[-15:]
+            space, port_name = self.net.space_of(name), self.port_of(name)
             ip("-n", self.lan, "link", "add", port_name, "type", "veth", "peer", "name", "lan", "netns", space)
             ip("-n", self.lan, "link", "set", port_name, "master", "sw0", "up")
             ip("-n", space, "address", "add", f"10.20.0.1{name[1]}/16", "dev", "lan")
             ip("-n", space, "link", "set", "lan", "up")
         return node
+
+    def port_of(self, name):
+        """Of the switch."""
+        return f"{self.net.tag}l{name}"[-15:]
+
+    def wire(self, name, state):
+        """The node's wire into the network goes "down" or "up"."""
+        ip("-n", self.lan, "link", "set", self.port_of(name), state)
+
+    def three_authorities(self):
+        for name in ("a2", "a3"):
+            self.promote(self.enroll(name))
 
     def tunnels(self, prefix, name):
         """A host's rap-net; its socket."""
@@ -62,7 +76,7 @@ class Site(NetCluster):
         self.wait_led_by("n5")
 
     def vpn(self):
-        return items(self.a1.cli("vpn", "list"))[0]
+        return self.nodes[self.admin].get("/v1/vpn-connections")["items"][0]
 
     def wait_led_by(self, name):
         return wait_until(lambda: (v := self.vpn())["owner_name"] == name and v["state"] == "running" and v,
@@ -184,6 +198,7 @@ def take_over(env, name, harm, mend=None, way="--receive"):
     print(f"    {name}: {gap:.2f} s without an answer; {seen['packets']} packets, from {seen['nodes']}, {seen['changes']} change",
           flush=True)
     expect(seen["nodes"] == 2 and seen["changes"] == 1, "the far end saw one node at a time", seen)
+    expect(seen["announced"], "the hosts of the network were told where the address is", seen)
     return c, gap
 
 
@@ -236,16 +251,83 @@ def test_node_that_is_fenced_is_out_at_once_until_somebody_lets_it_in(env):
 
 
 def test_tunnel_outlives_the_authority_and_nobody_takes_over_without_one(env):
-    """`--long`: for ten minutes."""
+    """`--long`: three authorities and their PostgreSQL, for ten minutes."""
     c = site(env)
+    gone = [c.a1]
+    if env.long:
+        c.three_authorities()
+        pg = postgres(env)
+        pg.prepare(c.a1)
+        c.a1.ok("mirror", "enable", "--dsn", pg.dsn())
+        caught_up(c.a1)
+        gone += [c.a2, c.a3, pg]
     c.connect()
     wait_until(lambda: reaches(c), "the network to be reached")
-    c.a1.kill9()
-    always(600 if env.long else 6, lambda: reaches(c), "the tunnel ended with the authority")  # a word is good for a fifth of that
+    flow = c.peer(c.net.space_of("n1"), "flow", FAR, "--send")
+    flow.stdout.readline()
+    for one in gone:
+        one.kill9()
+    since = time.time()
+    while time.time() - since < (600 if env.long else 3):  # a word is good for 1.2 s
+        comes(flow)
+    flow.send_signal(signal.SIGTERM)
+    told = json.loads(flow.communicate()[0])
+    expect(not told["error"], "the connection went on", told["error"])
+    gap = max(b - a for a, b in zip(told["times"], told["times"][1:]))
+    print(f"    {told['times'][-1] - since:.0f} s without authorities: at most {gap:.2f} s without an answer", flush=True)
+    c.n6.kill9()
+    wait_until(lambda: not reaches(c), "n5 to stop, for it cannot know what n6 does")
+    c.n6.start(wait=False)
+    wait_until(lambda: reaches(c), "n5 to go on once n6 answers again")
     c.n5.kill9()
-    always(4, lambda: not reaches(c), "n6 took over, and nobody decided that")
+    always(3, lambda: not reaches(c), "n6 took over, and nobody decided that")
+    for one in gone[:2]:
+        one.start(wait=False)
+    wait_until(lambda: reaches(c), "n6 to lead there once there are authorities again")
+
+
+def test_node_that_is_added_takes_over_for_those_who_are_connected(env):
+    c = Site(env)
+    c.init()
+    for name in ("n1", "n5", "n6"):
+        c.enroll(name)
+        c.a1.ok("role", "assign", name, "vpn-connector", "--yes")
+    c.a1.ok("vpn", "create", "office", "--network", "10.20.0.0/16", "--node", "n5")
+    c.a1.ok("grant", "create", "--node", "n1", "--resource", "office")
+    c.connect()
+    wait_until(lambda: reaches(c), "the network to be reached")
+    c.a1.ok("pool", "add", "office", "n6")
+    wait_until(lambda: len(items(c.a1.cli("session", "list"))) == 2, "the person to have a way to n6, too")
+    c.a1.kill9()  # from here on n5 runs only as long as it asks n6
+    always(2, lambda: reaches(c), "n5 goes on")
     c.a1.start()
-    wait_until(lambda: reaches(c), "n6 to lead there once there is an authority again")
+    c.n5.kill9()
+    c.wait_led_by("n6")
+    wait_until(lambda: reaches(c), "the network to be reached by n6")
+
+
+def test_node_without_its_wire_into_the_network_leaves_it_to_the_next(env):
+    """And one whose wire comes later than the node, as at a boot, leads by that wire."""
+    c = Site(env)
+    c.init()
+    for name in ("n1", "n5", "n6"):
+        c.enroll(name)
+    n6 = c.net.space_of("n6")
+    ip("-n", n6, "link", "set", "lan", "down")
+    c.office("--address", SHARED)
+    wait_until(lambda: "snat ip to" in c.looks("n6"), "n6 to be ready")
+    ip("-n", n6, "link", "set", "lan", "up")
+    wait_until(lambda: "lan/forwarding:1" in (now := c.looks("n6")) and "eth0/forwarding:0" in now, "n6 to forward by its wire alone")
+    c.connect()
+    wait_until(lambda: reaches(c), "the network to be reached")
+    c.wire("n5", "down")
+    c.wait_led_by("n6")
+    wait_until(lambda: reaches(c), "the network to be reached by n6")
+    ip("-n", n6, "link", "set", "lan", "down")
+    v = wait_until(lambda: (v := c.vpn())["state"] == "blocked" and v, "the state to be told")
+    expect("lan, by which this host reaches the network, is down" in v["detail"], "why nobody leads there", v)
+    c.wire("n5", "up")
+    wait_until(lambda: reaches(c), "the network to be reached by n5 again")
 
 
 def test_people_are_told_what_is_wrong_with_a_network(env):
@@ -297,6 +379,10 @@ def test_network_that_a_host_cannot_lead_to_does_not_end_the_others(env):
     always(5, lambda: reaches(c) and of("office")["owner_name"] == "n5", "office is as it was")
     ip("-n", space, "address", "delete", "10.30.0.15/16", "dev", "lan")
     wait_until(lambda: of("lab")["state"] == "running", "lab to be led to once it can be")
+    expect("eth0/forwarding:1" in c.looks("n5"), "it is reached by the way to everywhere")
+    c.a1.ok("vpn", "delete", "lab", "--yes")
+    wait_until(lambda: "eth0/forwarding:0" in c.looks("n5"), "its device to forward no more")
+    expect(reaches(c), "office is as it was")
 
 
 def test_people_hear_why_a_network_is_not_reached(env):
@@ -353,8 +439,14 @@ def test_person_has_the_network_as_long_as_the_grant(env):
 
 
 def test_one_connection_goes_on_however_often_its_nodes_fail(env):
-    """Killed, frozen, cut off, stopped, and moved by hand, in turns: `--long` twenty times each."""
+    """Killed, frozen, cut off, without power, stopped, and moved by hand, in turns. `--long`: twenty times each, within the times that the
+    manual names, and while the first of three authorities is dead."""
     c = site(env, "--address", SHARED)
+    if env.long:
+        c.three_authorities()
+        c.a1.kill9()
+        c.admin = c.wait_leader().name
+    admin = c.nodes[c.admin]
     c.connect()
     wait_until(lambda: reaches(c), "the network to be reached")
 
@@ -362,9 +454,16 @@ def test_one_connection_goes_on_however_often_its_nodes_fail(env):
         for other in c.nodes.values():
             if other is not node:
                 getattr(c.net, verb)(node, other)
+
+    def power(node, state):
+        ip("-n", c.net.router, "link", "set", c.net.wires[node.name], state)
+        c.wire(node.name, state)
+        (node.start if state == "up" else node.kill9)()
     ways = {"killed": (lambda n, _: n.kill9(), lambda n: n.start()), "frozen": (lambda n, _: n.freeze(), lambda n: n.thaw()),
-            "cut off": (lambda n, _: cut(n, "cut"), lambda n: cut(n, "mend")), "stopped": (lambda n, _: n.stop(), lambda n: n.start()),
-            "moved": (lambda _, to: c.a1.ok("vpn", "move", "office", to.name), lambda n: None)}
+            "cut off": (lambda n, _: cut(n, "cut"), lambda n: cut(n, "mend")),
+            "without power": (lambda n, _: power(n, "down"), lambda n: power(n, "up")),
+            "stopped": (lambda n, _: n.stop(), lambda n: n.start()),
+            "moved": (lambda _, to: admin.ok("vpn", "move", "office", to.name), lambda n: None)}
     witness = c.peer(c.lan, "watch", SHARED)
     witness.stdout.readline()
     flow = c.peer(c.net.space_of("n1"), "flow", FAR, "--receive")
@@ -382,7 +481,7 @@ def test_one_connection_goes_on_however_often_its_nodes_fail(env):
             comes(flow)
             comes(beat)
             mend(owner)
-            owner.wait_healthy(c.a1)
+            owner.wait_healthy(admin)
             wait_until(lambda name=owner.name: "snat ip to" in c.looks(name), "the tunnel of who may be the next one to be ready")
     flow.send_signal(signal.SIGTERM)
     witness.send_signal(signal.SIGTERM)
@@ -391,15 +490,18 @@ def test_one_connection_goes_on_however_often_its_nodes_fail(env):
     expect(not told["error"], "the connection went on", told["error"], told["times"][-1:], begun, seen)
     packets = json.loads(beat.communicate()[0])
     ends = [since for _, since in begun[1:]] + [time.time()]
+    longest = {}
     for what, all_times in (("packet", packets), ("answer on the connection", told["times"])):
         gaps = {way: [] for way in ways}
         for (way, since), end in zip(begun, ends):
             times = [t for t in all_times if since - 0.5 < t < end]
             gaps[way].append(max(b - a for a, b in zip(times, times[1:])))
         for way, all_of in gaps.items():
+            longest.setdefault(way, max(all_of))  # of packets
             print(f"    {way}: {', '.join(f'{g:.2f}' for g in sorted(all_of))} s without a{'n' * (what[0] == 'a')} {what}", flush=True)
     expect(seen["changes"] == len(begun), "the far end saw one node at a time", seen, len(begun))
     expect(max(max(g) for g in gaps.values()) < 4, "it stood still for too long", gaps)
+    expect(not env.long or all(gap <= (0.3 if way == "moved" else 2) for way, gap in longest.items()), "packets flow again in time", longest)
 
 
 def test_people_are_not_reached_from_the_network_that_they_reach(env):

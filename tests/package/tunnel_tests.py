@@ -2,6 +2,7 @@
 
 import glob
 import os
+import re
 import subprocess
 import sys
 
@@ -61,6 +62,13 @@ def test_purge_leaves_the_networks_of_a_host_as_they_were(t):
     before = {h: c.looks(h) for h in c.hosts}
     c.lead()
     c.goes_on("its start")
+    helpers = {h: re.findall(r"rap-net@\S+\.service", h.run("systemctl", "list-units", "--plain", "--no-legend", "rap-net@*").out) for h in c.hosts}
+    expect(not helpers[c.a1] and c.looks(c.a1) == before[c.a1], "a node without such a role has nothing of it", helpers[c.a1])
+    units = {h.run("systemctl", "cat", "rap").out for h in (c.a1, c.n5)}
+    expect(len(units) == 1 and "CAP_NET_ADMIN" not in units.pop(), "the node's own service is the same with the role and without")
+    exposure = re.search(r"exposure level for \S+: ([\d.]+)", c.n5.run("systemd-analyze", "security", helpers[c.n5][0], check=False).out)
+    print(f"    exposure of rap-net: {exposure and exposure.group(1)}", flush=True)
+    expect(exposure and float(exposure.group(1)) <= 2.0, "rap-net is a closed service", exposure)
     for h in (c.n5, c.n1):
         expect(c.looks(h) != before[h], "there is a tunnel", h.name)
         h.run("apt-get", "-q", "-y", "purge", "rap")
