@@ -14,7 +14,7 @@ from doctor_tests import doctor
 from lib import OK, clean_env, expect, items, run_rap, wait_until
 from mirror_tests import caught_up
 from netns import NetCluster, ip
-from pg import postgres
+from pg import postgres, runs
 from services import Person
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -146,9 +146,10 @@ def test_network_is_reached_by_who_was_granted_it_and_hosts_are_as_before_afterw
         for pid in map(int, pids.split()):
             with contextlib.suppress(ProcessLookupError):  # it ended with the one before
                 os.kill(pid, signal.SIGKILL)
+            wait_until(lambda pid=pid: not runs(pid), "it to have ended, as systemd waits for")
         subprocess.run([*node.prefix, os.path.join(os.path.dirname(env.rap), "rap-net"), "--tidy"], check=True)
     for name, was in before.items():
-        wait_until(lambda name=name, was=was: c.looks(name) == was, f"{name} to be as it was")
+        wait_until(lambda name=name, was=was: expect((now := c.looks(name)) == was, "the same", now, was) or True, f"{name} to be as it was")
 
 
 def counted(c, flow, witness, since):
