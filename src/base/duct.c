@@ -1,9 +1,6 @@
-#include "base/duct.h"
+#include "base/duct_socket.h"
 
 #include <endian.h>
-#include <linux/sockios.h>
-#include <sys/ioctl.h>
-#include <sys/socket.h>
 
 #define HEAD 9 /* what a frame is, and its position */
 #define CONFIRM_AFTER_MS 100
@@ -111,15 +108,6 @@ static void on_closed(uv_handle_t *h)
     d->cfg.ended(d->cfg.data, d->rc, d->why);
 }
 
-void duct_reset_on_close(uv_stream_t *s, bool on)
-{
-    const struct linger l = {.l_onoff = on};
-    uv_os_fd_t fd;
-    if (s != NULL && s->type == UV_TCP && uv_fileno((uv_handle_t *)s, &fd) == 0) {
-        (void)setsockopt(fd, SOL_SOCKET, SO_LINGER, &l, sizeof l);
-    }
-}
-
 static void set_why(struct duct *d, int rc, const char *why)
 {
     d->rc = rc;
@@ -192,16 +180,6 @@ static void on_alloc(uv_handle_t *h, size_t suggested, uv_buf_t *buf)
     *buf = uv_buf_init((char *)at, (unsigned)n);
 }
 
-/* libuv reports an end if a reset came right behind the last bytes. The kernel knows better. */
-static bool was_reset(const uv_stream_t *s)
-{
-    int err = 0;
-    socklen_t len = sizeof err;
-    uv_os_fd_t fd;
-    return s->type == UV_TCP && uv_fileno((const uv_handle_t *)s, &fd) == 0 &&
-           getsockopt(fd, SOL_SOCKET, SO_ERROR, &err, &len) == 0 && err != 0;
-}
-
 static void on_read(uv_stream_t *s, ssize_t n, const uv_buf_t *buf)
 {
     struct duct *d = s->data;
@@ -223,7 +201,7 @@ static void on_read(uv_stream_t *s, ssize_t n, const uv_buf_t *buf)
     if (n == UV_ENOBUFS) { /* the window is full */
         return;
     }
-    if (n != UV_EOF || d->deaf || was_reset(s)) {
+    if (n != UV_EOF || d->deaf || duct_was_reset(s)) {
         local_broke(d, n != UV_EOF ? (int)n : UV_ECONNRESET);
         return;
     }
@@ -411,21 +389,10 @@ static int on_confirmed(struct duct *d, uint64_t n)
     return 0;
 }
 
-/* Whether all has reached the local side: closing with a reset drops what the kernel has not delivered. */
-static bool is_delivered(const struct duct *d)
-{
-    int waits = 0;
-    uv_os_fd_t fd;
-    if (d->out->type == UV_TCP && uv_fileno((const uv_handle_t *)d->out, &fd) == 0) {
-        (void)ioctl(fd, SIOCOUTQ, &waits);
-    }
-    return d->writing == 0 && waits == 0;
-}
-
 static void on_last_words(uv_timer_t *t)
 {
     struct duct *d = t->data;
-    if (is_delivered(d) || uv_now(d->cfg.loop) >= d->last_ms) {
+    if (duct_is_delivered(d) || uv_now(d->cfg.loop) >= d->last_ms) {
         finish(d, d->rc, d->why);
     }
 }
@@ -438,7 +405,7 @@ static int on_bye(struct duct *d, struct blob frame)
         return -ERR_MALFORMED;
     }
     d->linked = false;
-    if (rc == 0 || d->deaf || d->out == NULL || is_delivered(d)) {
+    if (rc == 0 || d->deaf || d->out == NULL || duct_is_delivered(d)) {
         finish(d, rc, why);
         return 0;
     }

@@ -1,6 +1,7 @@
 #include "base/frame_pipe.h"
 
 #include <endian.h>
+#include <sys/socket.h>
 
 #define HEADER 4
 #define READ_MIN (16u << 10)
@@ -103,6 +104,17 @@ void frame_pipe_start(struct frame_pipe *p, const struct frame_pipe_vtab *vtab, 
     p->frame_max = frame_max;
     p->pipe.data = p;
     read_on(p);
+}
+
+uid_t frame_pipe_user(const struct frame_pipe *p)
+{
+    struct ucred who;
+    socklen_t len = sizeof who;
+    uv_os_fd_t fd;
+    return uv_fileno((const uv_handle_t *)&p->pipe, &fd) == 0 &&
+                   getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &who, &len) == 0
+               ? who.uid
+               : (uid_t)-1;
 }
 
 /* --- out --- */

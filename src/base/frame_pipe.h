@@ -35,6 +35,8 @@ void frame_pipe_start(struct frame_pipe *p, const struct frame_pipe_vtab *vtab, 
 int frame_pipe_send(struct frame_pipe *p, struct blob frame);
 /* Nothing is read for now; what was read already may still come. */
 void frame_pipe_pause(struct frame_pipe *p, bool paused);
+/* Who is at the other end; -1: nobody knows. */
+uid_t frame_pipe_user(const struct frame_pipe *p);
 /* Sends what is queued first. */
 void frame_pipe_close(struct frame_pipe *p);
 

@@ -18,6 +18,7 @@
  *   forget NETWORK                  nor will it                            as above
  *
  * /etc/rap/networks, if there is one, lists the networks that it may touch, a line each. */
+#include "net/cidr.h"
 #include "net/firewall.h"
 #include "net/links.h"
 #include "net/needs.h"
@@ -48,8 +49,6 @@
 #define GUARD_MS 1000
 #define ANNOUNCE_MS 2000 /* that an address is here, each time that it is held */
 #define STATE_DIR "/run/rap-net"
-#define ALLOWED "/etc/rap/networks"
-#define INNER ((struct cidr){0xc6120000u, 15}) /* 198.18.0.0/15 */
 
 static int client;
 static char tun[IF_NAMESIZE];
@@ -85,59 +84,6 @@ static void answer(int fd, const char *fmt, ...)
         memcpy(CMSG_DATA(c), &fd, sizeof fd);
     }
     (void)sendmsg(client, &m, MSG_NOSIGNAL);
-}
-
-/* --- which networks --- */
-
-static bool read_cidr(char *text, struct cidr *ret)
-{
-    char *slash = strchr(text, '/');
-    char *end = NULL;
-    if (slash == NULL) {
-        return false;
-    }
-    *slash = '\0';
-    unsigned long len = strtoul(slash + 1, &end, 10);
-    if (!needs_address(text, &ret->base) || end == slash + 1 || *end != '\0' ||
-        (len < 8 && len != 0) || len > 32) {
-        return false;
-    }
-    ret->len = (unsigned)len;
-    return len == 0 ? ret->base == 0 : len == 32 || (ret->base & (0xffffffffu >> len)) == 0;
-}
-
-static bool is_within(struct cidr a, struct cidr b)
-{
-    return a.len >= b.len && (b.len == 0 || ((a.base ^ b.base) >> (32 - b.len)) == 0);
-}
-
-static bool may_touch(struct cidr n)
-{
-    /* This host, link-local, what goes to people in their tunnels, multicast and beyond: never. */
-    static const struct cidr never[] = {
-        {0, 8}, {0x7f000000, 8}, {0xa9fe0000, 16}, INNER, {0xe0000000, 8}};
-    static const char mark[] = "\xef\xbb\xbf"; /* as editors of Windows begin a file */
-    char *line = NULL, *rest;
-    size_t room = 0;
-    bool may = true;
-    for (size_t i = 0; n.len != 0 && i < sizeof never / sizeof never[0]; i++) {
-        may = may && !is_within(n, never[i]) && !is_within(never[i], n);
-    }
-    may = may && n.base < 0xe0000000u;
-    FILE *f = fopen(ALLOWED, "re");
-    if (f == NULL) {
-        return may && errno == ENOENT;
-    }
-    bool listed = false;
-    while (getline(&line, &room, f) > 0) {
-        struct cidr one;
-        char *word = line + (strncmp(line, mark, 3) == 0 ? 3 : 0);
-        word = strtok_r(word, " \t\r\n", &rest); /* a comment may follow */
-        listed = listed || (word != NULL && read_cidr(word, &one) && is_within(n, one));
-    }
-    free(line);
-    (void)fclose(f);
-    return may && listed;
 }
 
 /* --- forwarding stays when this process is killed: a file says that it is ours to give back --- */
@@ -298,8 +244,8 @@ static void begin_person(char *words[4], int count)
     struct person p = {.from.len = 0};
     char name[IF_NAMESIZE], why[200];
     if (count < 3 || !needs_address(words[1], &p.address) ||
-        !is_within((struct cidr){p.address, 32}, INNER) || !read_cidr(words[2], &p.to) ||
-        (count == 4 && !read_cidr(words[3], &p.from))) {
+        !cidr_is_within((struct cidr){p.address, 32}, INNER) || !cidr_read(words[2], &p.to) ||
+        (count == 4 && !cidr_read(words[3], &p.from))) {
         answer(-1, "rap-net was asked for something that it does not know");
         return;
     }
@@ -307,7 +253,7 @@ static void begin_person(char *words[4], int count)
         answer(-1, "this connection has its tunnel already");
         return;
     }
-    if (!may_touch(p.to) || (p.from.len != 0 && !may_touch(p.from))) {
+    if (!cidr_may_touch(p.to) || (p.from.len != 0 && !cidr_may_touch(p.from))) {
         answer(-1,
                "no tunnel may lead there from this host: root decides, in %s; `rap connect` again "
                "once that network is in it",
@@ -481,13 +427,13 @@ static void hold(char *words[4], int count)
     const bool by_peer = count == 4 && strcmp(words[3], "peer") == 0;
     unsigned long ms = count == 4 ? strtoul(words[1], &end, 10) : 0;
     if (!leads || end == NULL || *end != '\0' || ms > LINKS_ADDRESS_MAX_S * 1000 ||
-        !read_cidr(words[2], &n) ||
+        !cidr_read(words[2], &n) ||
         (strcmp(words[3], "-") != 0 && !by_peer &&
-         (!needs_address(words[3], &address) || !is_within((struct cidr){address, 32}, n)))) {
+         (!needs_address(words[3], &address) || !cidr_is_within((struct cidr){address, 32}, n)))) {
         answer(-1, "rap-net was asked for something that it does not know");
         return;
     }
-    if (!may_touch(n)) {
+    if (!cidr_may_touch(n)) {
         refuse(n, "no tunnel may lead there from this host: root decides, in " ALLOWED, 0);
         return;
     }
@@ -531,12 +477,12 @@ static void begin_peer(char *text)
     }
     (void)strtok_r(text, " ", &rest);
     char *network = strtok_r(NULL, " ", &rest), *own = strtok_r(NULL, " /", &rest);
-    if (!leads || conf == NULL || network == NULL || own == NULL || !read_cidr(network, &n) ||
+    if (!leads || conf == NULL || network == NULL || own == NULL || !cidr_read(network, &n) ||
         n.len == 0 || !needs_address(own, &address)) {
         answer(-1, "rap-net was asked for something that it does not know");
         return;
     }
-    if (!may_touch(n)) {
+    if (!cidr_may_touch(n)) {
         refuse(n, "no tunnel may lead there from this host: root decides, in " ALLOWED, 0);
     } else if (find(n) == NULL) {
         if (!wireguard_begin(conf, address, n, device, why, sizeof why)) {
@@ -617,7 +563,7 @@ static int look_at_guards(int wait)
 static void release(char *words[4], int count, bool forget)
 {
     struct cidr n;
-    struct led *l = leads && count == 2 && read_cidr(words[1], &n) ? find(n) : NULL;
+    struct led *l = leads && count == 2 && cidr_read(words[1], &n) ? find(n) : NULL;
     if (l == NULL) {
         return;
     }

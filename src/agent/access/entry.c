@@ -573,17 +573,6 @@ static void on_closed(void *data, int rc)
 
 /* --- the socket --- */
 
-static uid_t find_user(const struct frame_pipe *p)
-{
-    struct ucred who;
-    socklen_t len = sizeof who;
-    uv_os_fd_t fd;
-    return uv_fileno((const uv_handle_t *)&p->pipe, &fd) == 0 &&
-                   getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &who, &len) == 0
-               ? who.uid
-               : (uid_t)-1;
-}
-
 static void on_connection(uv_stream_t *listener, int status)
 {
     static const struct frame_pipe_vtab vtab = {
@@ -603,7 +592,7 @@ static void on_connection(uv_stream_t *listener, int status)
     CHECK(uv_pipe_init(a->cfg.loop, &c->pipe.pipe, 0) == 0);
     int rv = uv_accept(listener, (uv_stream_t *)&c->pipe.pipe);
     frame_pipe_start(&c->pipe, &vtab, c, ACCESS_FRAME_MAX);
-    c->uid = find_user(&c->pipe);
+    c->uid = frame_pipe_user(&c->pipe);
     if (rv != 0) {
         end(c);
     } else if (!user_has_share(c)) {

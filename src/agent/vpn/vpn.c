@@ -1,69 +1,15 @@
-#include "agent/vpn/vpn.h"
-
-#include "agent/vpn/peer.h"
-#include "agent/vpn/switch.h"
+#include "agent/vpn/vpn_impl.h"
 
 #include "base/clock.h"
 #include "base/log.h"
-#include "base/net_helper.h"
-#include "base/tenure.h"
 #include "base/text.h"
-
-#include <sys/queue.h>
-#include <unistd.h>
 
 #define TICK_MS 50
 #define WANT_MS 100
 #define HERE_MS 1000
-#define HELPER_AGAIN_MS 2000
-#define HELPER_SLOW_MS 1000 /* then people are told */
-#define HELPER_WAIT_MS 30000
-#define SLOW "rap-net has not answered yet: `systemctl status rap-net.socket`"
 #define ALIVE_MS 1000 /* people who go to the internet by this node hear that it lives */
 
-struct vpn {
-    struct vpns *v;
-    struct uuid id;
-    char name[NAME_MAX_BYTES + 1], text[VPN_NETWORK_MAX_BYTES + 1],
-        address[VPN_NETWORK_MAX_BYTES + 1];
-    struct vpn_network network;
-    struct uuid nodes[VPN_NODES_MAX], other[VPN_NODES_MAX]; /* all; all but this one */
-    unsigned nodes_count, others_count;
-    uint64_t configured; /* the token that the configuration had */
-    struct tenure tenure;
-    bool asked;                   /* by the owner of the token that is known */
-    bool runs, ran;               /* now; since it is ours */
-    bool valid;                   /* the network makes sense */
-    char why[VPN_DETAIL_MAX + 1]; /* this host does not lead there; "": it can */
-    bool trying;                  /* whether that is still so */
-    uint64_t again_ms;            /* monotonic: then it is tried, or was not refused */
-    bool known;                   /* another node has heard that this one has begun */
-    struct uuid begun;            /* another node that has: while people are told so */
-    uint64_t asked_ms, wanted_ms, learned_ms, here_ms, told_ms;          /* monotonic */
-    char peer[VPN_PEER_MAX + 1], credential[RESOURCE_REF_MAX_BYTES + 1]; /* peer "": none */
-    bool peer_asked, peer_up; /* for its keys; rap-net has them */
-    bool seen;                /* in the configuration that is being read */
-    LIST_ENTRY(vpn) link;
-};
-
-struct vpns {
-    struct vpns_config cfg;
-    LIST_HEAD(, vpn) all;
-    struct vswitch *sw;
-    uv_timer_t timer;
-    bool may;
-    int helper; /* -1: none */
-    int asked;  /* one that has not made the tunnel yet; -1: none */
-    char why[VPN_DETAIL_MAX + 1];
-    uint64_t helper_ms;
-    unsigned questions; /* under way */
-    unsigned open;
-    bool closing;
-    void (*close_cb)(void *data);
-    void *close_data;
-};
-
-static struct vpn *find(const struct vpns *v, const struct uuid *id)
+struct vpn *vpns_find(const struct vpns *v, const struct uuid *id)
 {
     struct vpn *n;
     LIST_FOREACH(n, &v->all, link)
@@ -73,207 +19,6 @@ static struct vpn *find(const struct vpns *v, const struct uuid *id)
         }
     }
     return NULL;
-}
-
-/* --- the helper --- */
-
-static void hang_up(struct vpns *v)
-{
-    if (v->helper >= 0) {
-        (void)close(v->helper);
-    }
-    if (v->asked >= 0) {
-        (void)close(v->asked);
-    }
-    v->helper = v->asked = -1;
-}
-
-static void helper_lost(struct vpns *v, const char *why)
-{
-    hang_up(v);
-    v->helper_ms = clock_mono_ms();
-    (void)snprintf(v->why, sizeof v->why, "%s", why);
-    vswitch_tun(v->sw, -1);
-    log_warn(LOG_AGENT, "no tunnel here", "why=\"%s\"", why);
-}
-
-static void helper_begin(struct vpns *v)
-{
-    struct errmsg em = ERRMSG_INIT;
-    int fd = net_helper_try("lead", &em);
-    if (fd < 0) {
-        helper_lost(v, em.text);
-        return;
-    }
-    v->asked = fd;
-    v->helper_ms = clock_mono_ms();
-}
-
-/* The loop goes on meanwhile: an authority may be on it. True: there is a tunnel now. */
-static bool helper_answered(struct vpns *v)
-{
-    struct errmsg em = ERRMSG_INIT;
-    char device[64];
-    int tun = -1;
-    int rc = net_helper_answer(v->asked, &tun, device, sizeof device, &em);
-    uint64_t waited_ms = clock_mono_ms() - v->helper_ms;
-    if (rc == 0 && waited_ms < HELPER_WAIT_MS) {
-        if (waited_ms >= HELPER_SLOW_MS) {
-            (void)snprintf(v->why, sizeof v->why, "%s", SLOW);
-        }
-        return false;
-    }
-    rc = rc == 0 ? errmsg_set(&em, -ERR_TIMEOUT, "%s", SLOW) : rc < 0 ? rc : tun_begin(tun, &em);
-    if (rc != 0) {
-        if (tun >= 0) {
-            (void)close(tun);
-        }
-        helper_lost(v, em.text);
-        return false;
-    }
-    v->helper = v->asked;
-    v->asked = -1;
-    v->why[0] = '\0';
-    vswitch_tun(v->sw, tun);
-    log_info(LOG_AGENT, "tunnel ready", "device=%s", device);
-    return true;
-}
-
-/* "hold 0": its rules are to be there when the time comes; a peer's are made when it is led to. */
-static void prepare(const struct vpn *n)
-{
-    char text[96];
-    (void)snprintf(text, sizeof text, "hold 0 %s %s", n->text,
-                   n->address[0] == '\0' ? "-" : n->address);
-    if (n->v->helper >= 0 && n->valid && n->peer[0] == '\0') {
-        (void)net_helper_say(n->v->helper, text);
-    }
-}
-
-/* Another node may be able to. */
-static void cannot(struct vpn *n, const char *why)
-{
-    if (n->why[0] == '\0') {
-        log_warn(LOG_AGENT, "cannot lead to a network", "network=%s why=\"%s\"", n->name, why);
-    }
-    text_copy(n->why, sizeof n->why, blob_str(why));
-    n->trying = false;
-    n->again_ms = clock_mono_ms() + HELPER_AGAIN_MS;
-}
-
-/* "no NETWORK WHY": of one network, and the others go on. */
-static bool is_refusal(struct vpns *v, const char *text)
-{
-    struct vpn *n;
-    LIST_FOREACH(n, &v->all, link)
-    {
-        size_t len = strlen(n->text);
-        if (strncmp(text, "no ", 3) == 0 && strncmp(text + 3, n->text, len) == 0 &&
-            text[3 + len] == ' ') {
-            cannot(n, text + 4 + len);
-            return true;
-        }
-    }
-    return strncmp(text, "no ", 3) == 0; /* it has gone since */
-}
-
-/* Root may have let it meanwhile. */
-static void try_again(struct vpn *n, uint64_t now_ms)
-{
-    if (n->why[0] == '\0' || n->v->helper < 0 || now_ms < n->again_ms) {
-        return;
-    }
-    if (n->trying) {
-        n->why[0] = '\0';
-    } else {
-        prepare(n);
-        n->again_ms = now_ms + HELPER_AGAIN_MS;
-    }
-    n->trying = !n->trying;
-}
-
-static void helper_look(struct vpns *v)
-{
-    char text[VPN_DETAIL_MAX];
-    if (v->helper < 0 && v->asked < 0 && clock_mono_ms() - v->helper_ms >= HELPER_AGAIN_MS) {
-        helper_begin(v);
-    }
-    if (v->asked >= 0 && helper_answered(v)) {
-        const struct vpn *n;
-        LIST_FOREACH(n, &v->all, link)
-        {
-            prepare(n);
-        }
-    }
-    int rc = v->helper < 0 ? 0 : net_helper_heard(v->helper, text, sizeof text);
-    while (rc > 0 && is_refusal(v, text)) {
-        rc = net_helper_heard(v->helper, text, sizeof text);
-    }
-    if (rc != 0) {
-        helper_lost(v, rc > 0 ? text : "rap-net ended");
-    }
-}
-
-static void ask_keys(struct vpn *n);
-
-static void hold(struct vpn *n, int64_t left_ms)
-{
-    char text[96];
-    if (n->peer[0] != '\0' && !n->peer_up) {
-        ask_keys(n);
-        return;
-    }
-    const char *by = n->peer[0] != '\0' ? "peer" : n->address[0] == '\0' ? "-" : n->address;
-    (void)snprintf(text, sizeof text, "hold %lld %s %s", (long long)left_ms, n->text, by);
-    if (net_helper_say(n->v->helper, text) != 0) {
-        helper_lost(n->v, "rap-net ended");
-    }
-}
-
-static void let_go(struct vpn *n, bool forget)
-{
-    char text[64];
-    n->peer_up = false;
-    (void)snprintf(text, sizeof text, "%s %s", forget ? "forget" : "release", n->text);
-    if (n->v->helper >= 0) {
-        (void)net_helper_say(n->v->helper, text);
-    }
-}
-
-static void maybe_closed(struct vpns *v);
-
-static void on_keys(void *data, const struct uuid *vpn_id, const char *message, const char *why)
-{
-    struct vpns *v = data;
-    struct vpn *n = find(v, vpn_id);
-    v->questions--;
-    if (n != NULL) {
-        n->peer_asked = false;
-        if (message == NULL) {
-            cannot(n, why);
-        } else if (n->runs && v->helper >= 0) {
-            n->peer_up = net_helper_say(v->helper, message) == 0;
-            hold(n, tenure_left_ms(&n->tenure, tenure_now()));
-        }
-    }
-    maybe_closed(v);
-}
-
-static void ask_keys(struct vpn *n)
-{
-    if (!n->peer_asked) {
-        n->peer_asked = true;
-        n->v->questions++;
-        vpn_peer_ask(&(struct vpn_peer_question){.loop = n->v->cfg.loop,
-                                                 .secrets = &n->v->cfg.secrets,
-                                                 .vpn_id = n->id,
-                                                 .credential = n->credential,
-                                                 .name = n->name,
-                                                 .peer = n->peer,
-                                                 .network = n->text,
-                                                 .data = n->v,
-                                                 .cb = on_keys});
-    }
 }
 
 /* --- whether it runs --- */
@@ -293,9 +38,9 @@ static void refresh(struct vpn *n)
     n->runs = runs;
     n->ran = n->ran || runs;
     if (runs) {
-        hold(n, tenure_left_ms(&n->tenure, tenure_now()));
+        vpn_host_hold(n, tenure_left_ms(&n->tenure, tenure_now()));
     } else {
-        let_go(n, false);
+        vpn_host_let_go(n, false);
     }
     log_info(LOG_AGENT, runs ? "leads to a network" : "leads to a network no more",
              "network=%s token=%llu", n->name, (unsigned long long)n->tenure.token);
@@ -304,14 +49,14 @@ static void refresh(struct vpn *n)
 
 static bool on_runs(void *data, const struct uuid *vpn_id)
 {
-    const struct vpn *n = find(data, vpn_id);
+    const struct vpn *n = vpns_find(data, vpn_id);
     return n != NULL && n->runs && may_run(n);
 }
 
 static void on_put_told(void *data, const struct uuid *vpn_id, bool taken, struct buf *out)
 {
     const struct vpns *v = data;
-    const struct vpn *n = find(v, vpn_id);
+    const struct vpn *n = vpns_find(v, vpn_id);
     struct vpn_told m = {.node_id = v->cfg.node_id, .taken = taken};
     struct mp_writer w;
     struct buf nodes;
@@ -379,7 +124,7 @@ static void learn(struct vpn *n, uint64_t token, bool owner)
 static void heard(struct question *q, int rc, struct blob body)
 {
     struct vpns *v = q->v;
-    struct vpn *n = find(v, &q->vpn_id);
+    struct vpn *n = vpns_find(v, &q->vpn_id);
     struct vpn_word m;
     v->questions--;
     if (n != NULL && !v->closing && rc == 0 &&
@@ -396,7 +141,7 @@ static void heard(struct question *q, int rc, struct blob body)
         refresh(n);
     }
     free(q);
-    maybe_closed(v);
+    vpns_maybe_closed(v);
 }
 
 static void on_leader(void *data, int rc, struct blob body)
@@ -452,7 +197,7 @@ static void ask_all(struct vpn *n, enum vpn_verb verb, uint64_t token)
 static void look(struct vpn *n, uint64_t now_ms)
 {
     const struct vpns *v = n->v;
-    try_again(n, now_ms);
+    vpn_host_try_again(n, now_ms);
     bool able = v->may && v->helper >= 0 && n->valid && n->why[0] == '\0';
     /* Who has looked for this node in vain for long tries only now and then: the owner, and people. */
     if (!n->known && now_ms - n->here_ms >= HERE_MS) {
@@ -469,7 +214,7 @@ static void look(struct vpn *n, uint64_t now_ms)
             ask(n, VPN_ASK, n->tenure.token, &UUID_NIL); /* says why not */
         }
         if (n->runs) {
-            hold(n, tenure_left_ms(&n->tenure, tenure_now()));
+            vpn_host_hold(n, tenure_left_ms(&n->tenure, tenure_now()));
         }
     } else if (able && now_ms - n->wanted_ms >= WANT_MS && tenure_wants(&n->tenure, tenure_now())) {
         n->wanted_ms = now_ms;
@@ -487,10 +232,10 @@ static void on_timer(uv_timer_t *t)
     struct vpns *v = t->data;
     struct vpn *n;
     if (v->closing) {
-        maybe_closed(v);
+        vpns_maybe_closed(v);
         return;
     }
-    helper_look(v);
+    vpn_host_look(v);
     LIST_FOREACH(n, &v->all, link)
     {
         look(n, clock_mono_ms());
@@ -505,7 +250,7 @@ void vpns_heard(struct vpns *v, struct fabric_request *rq, struct blob body)
     struct vpn_word word = {.yes = false};
     struct buf out;
     int rc = msg_decode(&vpn_ask_desc, MSG_LENIENT, body, &m);
-    struct vpn *n = rc == 0 ? find(v, &m.vpn_id) : NULL;
+    struct vpn *n = rc == 0 ? vpns_find(v, &m.vpn_id) : NULL;
     bool known = false;
     for (unsigned i = 0; n != NULL && i < n->others_count; i++) {
         known = known || uuid_equal(&n->other[i], &fabric_request_peer(rq)->identity.node_id);
@@ -562,7 +307,7 @@ static void read_nodes(struct vpn *n, const struct config_vpn *c)
 static void take(struct vpns *v, const struct config_vpn *c)
 {
     struct errmsg em = ERRMSG_INIT;
-    struct vpn *n = find(v, &c->vpn_id);
+    struct vpn *n = vpns_find(v, &c->vpn_id);
     char text[VPN_NETWORK_MAX_BYTES + 1], address[VPN_NETWORK_MAX_BYTES + 1];
     char peer[VPN_PEER_MAX + 1];
     if (n == NULL) {
@@ -580,7 +325,7 @@ static void take(struct vpns *v, const struct config_vpn *c)
     if (strcmp(text, n->text) != 0 || strcmp(address, n->address) != 0 ||
         strcmp(peer, n->peer) != 0) {
         if (n->text[0] != '\0') { /* begins anew with what it is now */
-            let_go(n, true);
+            vpn_host_let_go(n, true);
             n->runs = false;
         }
         (void)snprintf(n->text, sizeof n->text, "%s", text);
@@ -589,7 +334,7 @@ static void take(struct vpns *v, const struct config_vpn *c)
         n->valid = vpn_network_parse(c->network, &n->network, &em) == 0;
         n->why[0] = '\0';
         n->trying = false;
-        prepare(n);
+        vpn_host_prepare(n);
     }
     n->configured = c->token > n->configured ? c->token : n->configured;
     learn(n, c->token, uuid_equal(&c->owner_node_id, &v->cfg.node_id));
@@ -628,14 +373,14 @@ void vpns_configure(struct vpns *v, const struct config *cfg, bool may)
             if (told) {
                 ask_all(n, VPN_DROP, n->tenure.token);
             }
-            let_go(n, true);
+            vpn_host_let_go(n, true);
             LIST_REMOVE(n, link);
             free(n);
         }
     }
     if (LIST_EMPTY(&v->all)) {
         (void)uv_timer_stop(&v->timer);
-        hang_up(v);
+        vpn_host_hang_up(v);
         vswitch_tun(v->sw, -1);
         v->helper_ms = 0;
     } else if (!uv_is_active((uv_handle_t *)&v->timer)) {
@@ -646,7 +391,7 @@ void vpns_configure(struct vpns *v, const struct config *cfg, bool may)
 int vpns_join(struct vpns *v, const struct config_lease *l, struct duct_plug **ret,
               struct errmsg *em)
 {
-    const struct vpn *n = find(v, &l->resource_id);
+    const struct vpn *n = vpns_find(v, &l->resource_id);
     if (n == NULL || !n->valid) {
         return errmsg_set(em, -ERR_TARGET_REFUSED,
                           "the node does not lead to that network: `rap vpn show %.*s` says why",
@@ -704,7 +449,7 @@ static void on_timer_closed(uv_handle_t *h)
 }
 
 /* Once everybody has heard that it stopped, or would not. */
-static void maybe_closed(struct vpns *v)
+void vpns_maybe_closed(struct vpns *v)
 {
     if (v->closing && !uv_is_closing((uv_handle_t *)&v->timer) && v->questions == 0) {
         v->open = 2;
@@ -727,6 +472,6 @@ void vpns_close(struct vpns *v, void (*cb)(void *data), void *data)
             ask_all(n, VPN_DROP, n->tenure.token);
         }
     }
-    hang_up(v);
+    vpn_host_hang_up(v);
     CHECK(uv_timer_start(&v->timer, on_timer, 0, TICK_MS) == 0);
 }

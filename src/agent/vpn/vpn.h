@@ -1,6 +1,6 @@
 /* Networks that this node may lead to. One node at a time does (base/tenure.h); the others have their tunnel ready.
  *
- *   configuration ── vpn.c: whose turn it is ── rap-net: device, address, firewall
+ *   configuration ── vpn.c: whose turn it is ── host.c, rap-net: device, address, firewall
  *                      │                              │ descriptor
  *   people's streams ──┴── switch.c ──────────────────┴── the network */
 #ifndef RAP_AGENT_VPN_VPN_H

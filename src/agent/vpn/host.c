@@ -1,0 +1,212 @@
+/* What a node asks of its host for the networks that it may lead to, by way of rap-net. */
+#include "agent/vpn/peer.h"
+#include "agent/vpn/vpn_impl.h"
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "base/net_helper.h"
+#include "base/text.h"
+
+#include <unistd.h>
+
+#define HELPER_AGAIN_MS 2000
+#define HELPER_SLOW_MS 1000 /* then people are told */
+#define HELPER_WAIT_MS 30000
+#define SLOW "rap-net has not answered yet: `systemctl status rap-net.socket`"
+
+void vpn_host_hang_up(struct vpns *v)
+{
+    if (v->helper >= 0) {
+        (void)close(v->helper);
+    }
+    if (v->asked >= 0) {
+        (void)close(v->asked);
+    }
+    v->helper = v->asked = -1;
+}
+
+static void helper_lost(struct vpns *v, const char *why)
+{
+    vpn_host_hang_up(v);
+    v->helper_ms = clock_mono_ms();
+    (void)snprintf(v->why, sizeof v->why, "%s", why);
+    vswitch_tun(v->sw, -1);
+    log_warn(LOG_AGENT, "no tunnel here", "why=\"%s\"", why);
+}
+
+static void helper_begin(struct vpns *v)
+{
+    struct errmsg em = ERRMSG_INIT;
+    int fd = net_helper_try("lead", &em);
+    if (fd < 0) {
+        helper_lost(v, em.text);
+        return;
+    }
+    v->asked = fd;
+    v->helper_ms = clock_mono_ms();
+}
+
+/* The loop goes on meanwhile: an authority may be on it. True: there is a tunnel now. */
+static bool helper_answered(struct vpns *v)
+{
+    struct errmsg em = ERRMSG_INIT;
+    char device[64];
+    int tun = -1;
+    int rc = net_helper_answer(v->asked, &tun, device, sizeof device, &em);
+    uint64_t waited_ms = clock_mono_ms() - v->helper_ms;
+    if (rc == 0 && waited_ms < HELPER_WAIT_MS) {
+        if (waited_ms >= HELPER_SLOW_MS) {
+            (void)snprintf(v->why, sizeof v->why, "%s", SLOW);
+        }
+        return false;
+    }
+    rc = rc == 0 ? errmsg_set(&em, -ERR_TIMEOUT, "%s", SLOW) : rc < 0 ? rc : tun_begin(tun, &em);
+    if (rc != 0) {
+        if (tun >= 0) {
+            (void)close(tun);
+        }
+        helper_lost(v, em.text);
+        return false;
+    }
+    v->helper = v->asked;
+    v->asked = -1;
+    v->why[0] = '\0';
+    vswitch_tun(v->sw, tun);
+    log_info(LOG_AGENT, "tunnel ready", "device=%s", device);
+    return true;
+}
+
+/* "hold 0": its rules are to be there when the time comes; a peer's are made when it is led to. */
+void vpn_host_prepare(const struct vpn *n)
+{
+    char text[96];
+    (void)snprintf(text, sizeof text, "hold 0 %s %s", n->text,
+                   n->address[0] == '\0' ? "-" : n->address);
+    if (n->v->helper >= 0 && n->valid && n->peer[0] == '\0') {
+        (void)net_helper_say(n->v->helper, text);
+    }
+}
+
+/* Another node may be able to. */
+static void cannot(struct vpn *n, const char *why)
+{
+    if (n->why[0] == '\0') {
+        log_warn(LOG_AGENT, "cannot lead to a network", "network=%s why=\"%s\"", n->name, why);
+    }
+    text_copy(n->why, sizeof n->why, blob_str(why));
+    n->trying = false;
+    n->again_ms = clock_mono_ms() + HELPER_AGAIN_MS;
+}
+
+/* "no NETWORK WHY": of one network, and the others go on. */
+static bool is_refusal(struct vpns *v, const char *text)
+{
+    struct vpn *n;
+    LIST_FOREACH(n, &v->all, link)
+    {
+        size_t len = strlen(n->text);
+        if (strncmp(text, "no ", 3) == 0 && strncmp(text + 3, n->text, len) == 0 &&
+            text[3 + len] == ' ') {
+            cannot(n, text + 4 + len);
+            return true;
+        }
+    }
+    return strncmp(text, "no ", 3) == 0; /* it has gone since */
+}
+
+/* Root may have let it meanwhile. */
+void vpn_host_try_again(struct vpn *n, uint64_t now_ms)
+{
+    if (n->why[0] == '\0' || n->v->helper < 0 || now_ms < n->again_ms) {
+        return;
+    }
+    if (n->trying) {
+        n->why[0] = '\0';
+    } else {
+        vpn_host_prepare(n);
+        n->again_ms = now_ms + HELPER_AGAIN_MS;
+    }
+    n->trying = !n->trying;
+}
+
+void vpn_host_look(struct vpns *v)
+{
+    char text[VPN_DETAIL_MAX];
+    if (v->helper < 0 && v->asked < 0 && clock_mono_ms() - v->helper_ms >= HELPER_AGAIN_MS) {
+        helper_begin(v);
+    }
+    if (v->asked >= 0 && helper_answered(v)) {
+        const struct vpn *n;
+        LIST_FOREACH(n, &v->all, link)
+        {
+            vpn_host_prepare(n);
+        }
+    }
+    int rc = v->helper < 0 ? 0 : net_helper_heard(v->helper, text, sizeof text);
+    while (rc > 0 && is_refusal(v, text)) {
+        rc = net_helper_heard(v->helper, text, sizeof text);
+    }
+    if (rc != 0) {
+        helper_lost(v, rc > 0 ? text : "rap-net ended");
+    }
+}
+
+static void ask_keys(struct vpn *n);
+
+void vpn_host_hold(struct vpn *n, int64_t left_ms)
+{
+    char text[96];
+    if (n->peer[0] != '\0' && !n->peer_up) {
+        ask_keys(n);
+        return;
+    }
+    const char *by = n->peer[0] != '\0' ? "peer" : n->address[0] == '\0' ? "-" : n->address;
+    (void)snprintf(text, sizeof text, "hold %lld %s %s", (long long)left_ms, n->text, by);
+    if (net_helper_say(n->v->helper, text) != 0) {
+        helper_lost(n->v, "rap-net ended");
+    }
+}
+
+void vpn_host_let_go(struct vpn *n, bool forget)
+{
+    char text[64];
+    n->peer_up = false;
+    (void)snprintf(text, sizeof text, "%s %s", forget ? "forget" : "release", n->text);
+    if (n->v->helper >= 0) {
+        (void)net_helper_say(n->v->helper, text);
+    }
+}
+
+static void on_keys(void *data, const struct uuid *vpn_id, const char *message, const char *why)
+{
+    struct vpns *v = data;
+    struct vpn *n = vpns_find(v, vpn_id);
+    v->questions--;
+    if (n != NULL) {
+        n->peer_asked = false;
+        if (message == NULL) {
+            cannot(n, why);
+        } else if (n->runs && v->helper >= 0) {
+            n->peer_up = net_helper_say(v->helper, message) == 0;
+            vpn_host_hold(n, tenure_left_ms(&n->tenure, tenure_now()));
+        }
+    }
+    vpns_maybe_closed(v);
+}
+
+static void ask_keys(struct vpn *n)
+{
+    if (!n->peer_asked) {
+        n->peer_asked = true;
+        n->v->questions++;
+        vpn_peer_ask(&(struct vpn_peer_question){.loop = n->v->cfg.loop,
+                                                 .secrets = &n->v->cfg.secrets,
+                                                 .vpn_id = n->id,
+                                                 .credential = n->credential,
+                                                 .name = n->name,
+                                                 .peer = n->peer,
+                                                 .network = n->text,
+                                                 .data = n->v,
+                                                 .cb = on_keys});
+    }
+}

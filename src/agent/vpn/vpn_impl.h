@@ -1,0 +1,69 @@
+/* What vpn.c and host.c share. */
+#ifndef RAP_AGENT_VPN_VPN_IMPL_H
+#define RAP_AGENT_VPN_VPN_IMPL_H
+
+#include "agent/vpn/switch.h"
+#include "agent/vpn/vpn.h"
+#include "base/tenure.h"
+
+#include <sys/queue.h>
+
+struct vpn {
+    struct vpns *v;
+    struct uuid id;
+    char name[NAME_MAX_BYTES + 1], text[VPN_NETWORK_MAX_BYTES + 1],
+        address[VPN_NETWORK_MAX_BYTES + 1];
+    struct vpn_network network;
+    struct uuid nodes[VPN_NODES_MAX], other[VPN_NODES_MAX]; /* all; all but this one */
+    unsigned nodes_count, others_count;
+    uint64_t configured; /* the token that the configuration had */
+    struct tenure tenure;
+    bool asked;                   /* by the owner of the token that is known */
+    bool runs, ran;               /* now; since it is ours */
+    bool valid;                   /* the network makes sense */
+    char why[VPN_DETAIL_MAX + 1]; /* this host does not lead there; "": it can */
+    bool trying;                  /* whether that is still so */
+    uint64_t again_ms;            /* monotonic: then it is tried, or was not refused */
+    bool known;                   /* another node has heard that this one has begun */
+    struct uuid begun;            /* another node that has: while people are told so */
+    uint64_t asked_ms, wanted_ms, learned_ms, here_ms, told_ms;          /* monotonic */
+    char peer[VPN_PEER_MAX + 1], credential[RESOURCE_REF_MAX_BYTES + 1]; /* peer "": none */
+    bool peer_asked, peer_up; /* for its keys; rap-net has them */
+    bool seen;                /* in the configuration that is being read */
+    LIST_ENTRY(vpn) link;
+};
+
+struct vpns {
+    struct vpns_config cfg;
+    LIST_HEAD(, vpn) all;
+    struct vswitch *sw;
+    uv_timer_t timer;
+    bool may;
+    int helper; /* -1: none */
+    int asked;  /* one that has not made the tunnel yet; -1: none */
+    char why[VPN_DETAIL_MAX + 1];
+    uint64_t helper_ms;
+    unsigned questions; /* under way */
+    unsigned open;
+    bool closing;
+    void (*close_cb)(void *data);
+    void *close_data;
+};
+
+/* vpn.c */
+struct vpn *vpns_find(const struct vpns *v, const struct uuid *id);
+/* To be called when a question has its answer. */
+void vpns_maybe_closed(struct vpns *v);
+
+/* host.c */
+/* At each tick: starts rap-net where there is none, and reads what it says. */
+void vpn_host_look(struct vpns *v);
+void vpn_host_hang_up(struct vpns *v);
+void vpn_host_prepare(const struct vpn *n);
+void vpn_host_try_again(struct vpn *n, uint64_t now_ms);
+/* The host leads to the network for so long from now. */
+void vpn_host_hold(struct vpn *n, int64_t left_ms);
+/* It does not any more; forget: nor will it. */
+void vpn_host_let_go(struct vpn *n, bool forget);
+
+#endif

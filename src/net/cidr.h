@@ -1,0 +1,16 @@
+/* Which networks rap-net is asked for, and which of them it may touch. */
+#ifndef RAP_NET_CIDR_H
+#define RAP_NET_CIDR_H
+
+#include "net/links.h"
+
+#define ALLOWED "/etc/rap/networks"
+#define INNER ((struct cidr){0xc6120000u, 15}) /* 198.18.0.0/15 */
+
+/* "10.20.0.0/16"; the text is changed. False: it is no network. */
+bool cidr_read(char *text, struct cidr *ret);
+bool cidr_is_within(struct cidr a, struct cidr b);
+/* False for what no host is led to, and for what ALLOWED, if it is there, does not list. */
+bool cidr_may_touch(struct cidr n);
+
+#endif

@@ -1,0 +1,250 @@
+"""Whole networks, while their nodes and the authorities fail: the next node leads there, and never two at once."""
+
+import json
+import signal
+import time
+
+from lib import OK, expect, items, run_rap, wait_until
+from mirror_tests import caught_up
+from netns import ip
+from network_tests import FAR, SHARED, Site, always, reaches, site
+from pg import postgres
+
+
+def counted(c, flow, witness, since):
+    """The longest silence that the client saw after that, and how often the far end saw another node."""
+    flow.send_signal(signal.SIGTERM)
+    witness.send_signal(signal.SIGTERM)
+    told, seen = json.loads(flow.communicate()[0]), json.loads(witness.communicate()[0])
+    expect(not told["error"], "the connection went on", told)
+    times = [*told["times"], time.time()]
+    gap = max(b - a for a, b in zip(times, times[1:]) if b > since)
+    return gap, seen
+
+
+def comes(peer):
+    """Returns when something new has come back to it."""
+    peer.send_signal(signal.SIGUSR1)
+    line = peer.stdout.readline()
+    expect(line == "came\n", "the connection went on", line)
+
+
+def take_over(env, name, harm, mend=None, way="--receive"):
+    """n5 leads, and is harmed: an open TCP connection goes on by n6, and packets come from one node at a time."""
+    c = site(env, "--address", SHARED)
+    c.connect()
+    wait_until(lambda: reaches(c), "the network to be reached")
+    witness = c.peer(c.lan, "watch", SHARED)
+    witness.stdout.readline()
+    flow = c.peer(c.net.space_of("n1"), "flow", FAR, way)
+    flow.stdout.readline()
+    comes(flow)
+    since = time.time()
+    harm(c)
+    c.wait_led_by("n6")
+    comes(flow)
+    if mend is not None:
+        mend(c)
+        c.n5.wait_healthy(c.a1)
+        comes(flow)
+    gap, seen = counted(c, flow, witness, since)
+    print(f"    {name}: {gap:.2f} s without an answer; {seen['packets']} packets, from {seen['nodes']}, {seen['changes']} change",
+          flush=True)
+    expect(seen["nodes"] == 2 and seen["changes"] == 1, "the far end saw one node at a time", seen)
+    expect(seen["announced"], "the hosts of the network were told where the address is", seen)
+    return c, gap
+
+
+def test_network_goes_on_by_the_next_node_when_the_first_is_killed(env):
+    _, gap = take_over(env, "killed", lambda c: c.n5.kill9())
+    expect(gap < 4, "the connection stood still for too long", gap)
+
+
+def test_network_goes_on_by_the_next_node_when_the_first_is_frozen_and_wakes(env):
+    take_over(env, "frozen", lambda c: c.n5.freeze(), lambda c: c.n5.thaw(), "--send")
+
+
+def test_network_goes_on_by_the_next_node_when_the_first_is_cut_off(env):
+    def cut(c):
+        for other in (c.a1, c.n1, c.n6):
+            c.net.cut(c.n5, other)
+
+    def mend(c):
+        for other in (c.a1, c.n1, c.n6):
+            c.net.mend(c.n5, other)
+    take_over(env, "cut off", cut, mend)
+
+
+def test_network_moves_when_somebody_says_so(env):
+    c, gap = take_over(env, "moved", lambda c: c.a1.ok("vpn", "move", "office", "n6"))
+    expect(gap < 1, "the connection stood still for too long", gap)
+    expect(c.a1.cli("vpn", "move", "office", "n6").rc != OK, "it is there already")
+    expect(c.vpn()["cause"] == "moved", "why it is there", c.vpn())
+    c.a1.ok("vpn", "delete", "office", "--yes")
+    wait_until(lambda: not reaches(c), "the network to be gone")
+
+
+def test_node_that_is_fenced_is_out_at_once_until_somebody_lets_it_in(env):
+    c = site(env)
+    c.connect()
+    wait_until(lambda: reaches(c), "the network to be reached")
+    c.n5.freeze()  # it neither hears of it nor answers
+    said = run_rap(env.rap, "vpn", "fence", "office", "--data-dir", c.a1.dir)
+    expect(said.rc == OK and "rap pool add office n5" in said.err + said.out, "who lets it in again", said)
+    v = c.vpn()
+    expect(v["owner_name"] == "n6" and v["node_names"] == ["n6"], "n5 is out", v)
+    wait_until(lambda: reaches(c), "the network to be reached by n6", 10)
+    c.n5.thaw()
+    c.n5.wait_healthy(c.a1)
+    c.n6.kill9()
+    wait_until(lambda: c.vpn()["state"] != "running", "n6 to be missed")
+    expect(c.a1.cli("vpn", "move", "office", "n5").rc != OK, "n5 leads there again, and nobody let it in")
+    alone = run_rap(env.rap, "vpn", "fence", "office", "--data-dir", c.a1.dir)
+    expect(alone.rc == OK and "nobody does now" in alone.err + alone.out, "the last one", alone)
+
+
+def test_tunnel_outlives_the_authority_and_nobody_takes_over_without_one(env):
+    """`--long`: three authorities and their PostgreSQL, for ten minutes."""
+    c = site(env)
+    gone = [c.a1]
+    if env.long:
+        c.three_authorities()
+        pg = postgres(env)
+        pg.prepare(c.a1)
+        c.a1.ok("mirror", "enable", "--dsn", pg.dsn())
+        caught_up(c.a1)
+        gone += [c.a2, c.a3, pg]
+    c.connect()
+    wait_until(lambda: reaches(c), "the network to be reached")
+    flow = c.peer(c.net.space_of("n1"), "flow", FAR, "--send")
+    flow.stdout.readline()
+    for one in gone:
+        one.kill9()
+    since = time.time()
+    while time.time() - since < (600 if env.long else 3):  # a word is good for 1.2 s
+        comes(flow)
+    flow.send_signal(signal.SIGTERM)
+    told = json.loads(flow.communicate()[0])
+    expect(not told["error"], "the connection went on", told["error"])
+    gap = max(b - a for a, b in zip(told["times"], told["times"][1:]))
+    print(f"    {told['times'][-1] - since:.0f} s without authorities: at most {gap:.2f} s without an answer", flush=True)
+    c.n6.kill9()
+    wait_until(lambda: not reaches(c), "n5 to stop, for it cannot know what n6 does")
+    c.n6.start(wait=False)
+    wait_until(lambda: reaches(c), "n5 to go on once n6 answers again")
+    c.n5.kill9()
+    always(3, lambda: not reaches(c), "n6 took over, and nobody decided that")
+    for one in gone[:2]:
+        one.start(wait=False)
+    wait_until(lambda: reaches(c), "n6 to lead there once there are authorities again")
+
+
+def test_node_that_is_added_takes_over_for_those_who_are_connected(env):
+    c = Site(env)
+    c.init()
+    for name in ("n1", "n5", "n6"):
+        c.enroll(name)
+        c.a1.ok("role", "assign", name, "vpn-connector", "--yes")
+    c.a1.ok("vpn", "create", "office", "--network", "10.20.0.0/16", "--node", "n5")
+    c.a1.ok("grant", "create", "--node", "n1", "--resource", "office")
+    c.connect()
+    wait_until(lambda: reaches(c), "the network to be reached")
+    c.a1.ok("pool", "add", "office", "n6")
+    wait_until(lambda: len(items(c.a1.cli("session", "list"))) == 2, "the person to have a way to n6, too")
+    c.a1.kill9()  # from here on n5 runs only as long as it asks n6
+    always(2, lambda: reaches(c), "n5 goes on")
+    c.a1.start()
+    c.n5.kill9()
+    c.wait_led_by("n6")
+    wait_until(lambda: reaches(c), "the network to be reached by n6")
+
+
+def test_node_without_its_wire_into_the_network_leaves_it_to_the_next(env):
+    """And one whose wire comes later than the node, as at a boot, leads by that wire."""
+    c = Site(env)
+    c.init()
+    for name in ("n1", "n5", "n6"):
+        c.enroll(name)
+    n6 = c.net.space_of("n6")
+    ip("-n", n6, "link", "set", "lan", "down")
+    c.office("--address", SHARED)
+    wait_until(lambda: "snat ip to" in c.looks("n6"), "n6 to be ready")
+    ip("-n", n6, "link", "set", "lan", "up")
+    wait_until(lambda: "lan/forwarding:1" in (now := c.looks("n6")) and "eth0/forwarding:0" in now, "n6 to forward by its wire alone")
+    c.connect()
+    wait_until(lambda: reaches(c), "the network to be reached")
+    c.wire("n5", "down")
+    c.wait_led_by("n6")
+    wait_until(lambda: reaches(c), "the network to be reached by n6")
+    ip("-n", n6, "link", "set", "lan", "down")
+    v = wait_until(lambda: (v := c.vpn())["state"] == "blocked" and v, "the state to be told")
+    expect("lan, by which this host reaches the network, is down" in v["detail"], "why nobody leads there", v)
+    c.wire("n5", "up")
+    wait_until(lambda: reaches(c), "the network to be reached by n5 again")
+
+
+def test_one_connection_goes_on_however_often_its_nodes_fail(env):
+    """Killed, frozen, cut off, without power, stopped, and moved by hand, in turns. `--long`: twenty times each, within the times that the
+    manual names, and while the first of three authorities is dead."""
+    c = site(env, "--address", SHARED)
+    c.connect()
+    wait_until(lambda: reaches(c), "the network to be reached")
+    if env.long:
+        c.three_authorities()
+        c.a1.kill9()
+        c.admin = c.wait_leader().name
+        always(3, lambda: reaches(c), "the tunnel goes on")  # a new leader waits until the words of the one before are over
+    admin = c.nodes[c.admin]
+
+    def cut(node, verb):
+        for other in c.nodes.values():
+            if other is not node:
+                getattr(c.net, verb)(node, other)
+
+    def power(node, state):
+        ip("-n", c.net.router, "link", "set", c.net.wires[node.name], state)
+        c.wire(node.name, state)
+        (node.start if state == "up" else node.kill9)()
+    ways = {"killed": (lambda n, _: n.kill9(), lambda n: n.start()), "frozen": (lambda n, _: n.freeze(), lambda n: n.thaw()),
+            "cut off": (lambda n, _: cut(n, "cut"), lambda n: cut(n, "mend")),
+            "without power": (lambda n, _: power(n, "down"), lambda n: power(n, "up")),
+            "stopped": (lambda n, _: n.stop(), lambda n: n.start()),
+            "moved": (lambda _, to: admin.ok("vpn", "move", "office", to.name), lambda n: None)}
+    witness = c.peer(c.lan, "watch", SHARED)
+    witness.stdout.readline()
+    flow = c.peer(c.net.space_of("n1"), "flow", FAR, "--receive")
+    flow.stdout.readline()
+    beat = c.peer(c.net.space_of("n1"), "beat", FAR)
+    beat.stdout.readline()
+    begun = []
+    for _ in range(20 if env.long else 1):
+        for way, (harm, mend) in ways.items():
+            owner, other = (c.n5, c.n6) if c.vpn()["owner_name"] == "n5" else (c.n6, c.n5)
+            comes(flow)
+            begun.append((way, time.time()))
+            harm(owner, other)
+            c.wait_led_by(other.name)
+            comes(flow)
+            comes(beat)
+            mend(owner)
+            owner.wait_healthy(admin)
+            wait_until(lambda name=owner.name: "snat ip to" in c.looks(name), "the tunnel of who may be the next one to be ready")
+    flow.send_signal(signal.SIGTERM)
+    witness.send_signal(signal.SIGTERM)
+    beat.send_signal(signal.SIGTERM)
+    told, seen = json.loads(flow.communicate()[0]), json.loads(witness.communicate()[0])
+    expect(not told["error"], "the connection went on", told["error"], told["times"][-1:], begun, seen)
+    packets = json.loads(beat.communicate()[0])
+    ends = [since for _, since in begun[1:]] + [time.time()]
+    longest = {}
+    for what, all_times in (("packet", packets), ("answer on the connection", told["times"])):
+        gaps = {way: [] for way in ways}
+        for (way, since), end in zip(begun, ends):
+            times = [t for t in all_times if since - 0.5 < t < end]
+            gaps[way].append(max(b - a for a, b in zip(times, times[1:])))
+        for way, all_of in gaps.items():
+            longest.setdefault(way, max(all_of))  # of packets
+            print(f"    {way}: {', '.join(f'{g:.2f}' for g in sorted(all_of))} s without a{'n' * (what[0] == 'a')} {what}", flush=True)
+    expect(seen["changes"] == len(begun), "the far end saw one node at a time", seen, len(begun))
+    expect(max(max(g) for g in gaps.values()) < 4, "it stood still for too long", gaps)
+    expect(not env.long or all(gap <= (0.3 if way == "moved" else 2) for way, gap in longest.items()), "packets flow again in time", longest)
