@@ -11,6 +11,7 @@
 
 import contextlib
 import json
+import select
 import signal
 import socket
 import sys
@@ -132,6 +133,8 @@ def beat(host):
                 s.recv(64)
                 note(times)
                 time.sleep(EVERY)
+                while select.select([s], [], [], 0)[0]:  # answers to what waited would hide the next silence
+                    s.recv(64)
     except Ended:
         pass
     print(json.dumps(times), flush=True)
