@@ -198,12 +198,13 @@ static void tidy(void)
         wireguard_tidy();
         others_tidy();
     }
-    for (struct dirent *e = d == NULL ? NULL : readdir(d); e != NULL; e = readdir(d)) {
+    const int at = d == NULL ? -1 : dirfd(d);
+    for (struct dirent *e = at < 0 ? NULL : readdir(d); e != NULL; e = readdir(d)) {
         if (strncmp(e->d_name, prefix, strlen(prefix)) == 0) {
             if (is_ours(e->d_name + strlen(prefix))) {
                 (void)links_forward(e->d_name + strlen(prefix), false);
             }
-            (void)unlinkat(dirfd(d), e->d_name, 0);
+            (void)unlinkat(at, e->d_name, 0);
         }
     }
     if (d != NULL) {

@@ -29,7 +29,7 @@ struct vpns *vpns_open(const struct vpns_config *cfg);
 /* may: the node may serve people. cfg NULL: it is told of no network. */
 void vpns_configure(struct vpns *v, const struct config *cfg, bool may);
 /* Another node asks: a vpn_ask of the service "vpn.word", which is answered. */
-void vpns_heard(struct vpns *v, struct fabric_request *rq, struct blob ask);
+void vpns_heard(struct vpns *v, struct fabric_request *rq, struct blob body);
 /* Somebody with this lease comes in: what their stream is to be plugged into, at once. */
 int vpns_join(struct vpns *v, const struct config_lease *l, struct duct_plug **ret,
               struct errmsg *em);
