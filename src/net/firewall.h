@@ -9,6 +9,7 @@
 #include <stddef.h>
 
 struct led {
+    long long since_ms, until_ms; /* held */
     struct cidr network;
     uint32_t address; /* 0: that of the device */
     uint32_t names;   /* the internet: a server of names that this host asks */
@@ -16,10 +17,9 @@ struct led {
     bool held;        /* now */
     bool guarded;     /* the device forwards for people's tunnels alone */
     bool near;        /* it is reached by another route than the one to everywhere */
-    char device[IF_NAMESIZE];
-    long long since_ms, until_ms; /* held */
     bool
         peer; /* the device is that of a peer of WireGuard (net/wireguard.h), and ends when it is held no more */
+    char device[IF_NAMESIZE];
 };
 
 /* Starts nft and has it make a table, whose chain `last` is the last thing that it makes. False, with a text, as below. */
