@@ -64,7 +64,7 @@ static const struct sim_bug bugs[] = {
     {"healed_before_it_left", "begins an empty log while its vote still counts", ANY},
     {"mirror_claim_ignored", "PostgreSQL lets an outranked leader write", .has = WORLD_MIRRORS},
     {"mirror_claim_superseded", "PostgreSQL lets a claim write that another took the place of",
-     .has = WORLD_MIRRORS},
+     .has = WORLD_MIRRORS | WORLD_PROXIED},
     {"mirror_previous_ignored", "PostgreSQL takes entries that do not follow",
      .has = WORLD_MIRRORS},
     {"mirror_position_remembered", "goes on from where it was, not where PostgreSQL is",

@@ -26,7 +26,7 @@ void mirrors_new(struct world *w)
     if (!chance(w, 600) && (w->has & WORLD_MIRRORS) == 0) {
         return;
     }
-    w->pg = pg_new();
+    w->pg = pg_new((w->has & WORLD_PROXIED) != 0);
     for (int i = 0; i < w->n; i++) {
         w->nodes[i].mirror = xcalloc(1, sizeof *w->nodes[i].mirror);
         w->nodes[i].mirror->n = &w->nodes[i];

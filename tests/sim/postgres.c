@@ -10,6 +10,7 @@
 
 #define KILL_BEFORE 6 /* connections cut, per mille of groups: before, and */
 #define KILL_AFTER 6  /* after the commit */
+#define HALF_CUT 30   /* by a proxy, for the writer alone: what it has sent still arrives */
 #define STALL 200     /* ways of who has just claimed */
 #define FAIL 10       /* groups that are undone by an error of the server, the connection staying up */
 
@@ -27,7 +28,7 @@ struct fencing_token {
 
 struct pg {
     struct rows now, backup;
-    bool down, has_backup;
+    bool down, has_backup, proxied;
     uint64_t frozen_until_us;
     bool *dead; /* connections, by number */
     size_t conns, conns_cap;
@@ -39,9 +40,11 @@ struct pg {
     uint64_t rebuilds;
 };
 
-struct pg *pg_new(void)
+struct pg *pg_new(bool proxied)
 {
-    return xcalloc(1, sizeof(struct pg));
+    struct pg *pg = xcalloc(1, sizeof *pg);
+    pg->proxied = proxied;
+    return pg;
 }
 
 void pg_free(struct pg *pg)
@@ -72,20 +75,24 @@ static uint64_t in_order(struct world *w, uint64_t *last_us, uint64_t delay_us)
     return at - w->now_us;
 }
 
-void pg_send(struct world *w, const struct pg_request *r)
-{
-    uint64_t takes = between(w, 200, 3 * MS);
-    takes += r->what == PG_RESYNC ? between(w, 5 * MS, 400 * MS) : 0;
-    takes += chance(w, 30) ? between(w, 0, 300 * MS) : 0;
-    w->pg->last_conn[r->node] = r->conn;
-    (void)world_send(w, in_order(w, &w->pg->to_us[r->node], takes), EV_PG, r->node, r, sizeof *r);
-}
-
 static void answer(struct world *w, int node, const struct pg_reply *r)
 {
     uint64_t takes = between(w, 100, 2 * MS);
     (void)world_send(w, in_order(w, &w->pg->from_us[node], takes), EV_PG_ANSWER, node, r,
                      sizeof *r);
+}
+
+void pg_send(struct world *w, const struct pg_request *r)
+{
+    uint64_t takes = between(w, 200, 3 * MS);
+    takes += r->what == PG_RESYNC ? between(w, 5 * MS, 400 * MS) : 0;
+    takes += chance(w, 30) ? between(w, 0, 300 * MS) : 0;
+    if (w->pg->proxied && r->what == PG_GROUP && w->now_us < w->calm_us && chance(w, HALF_CUT)) {
+        takes += between(w, 100 * MS, 2 * SEC);
+        answer(w, r->node, &(struct pg_reply){.conn = r->conn, .lost = true});
+    }
+    w->pg->last_conn[r->node] = r->conn;
+    (void)world_send(w, in_order(w, &w->pg->to_us[r->node], takes), EV_PG, r->node, r, sizeof *r);
 }
 
 static void kill_connection(struct world *w, int node, uint64_t conn)

@@ -303,6 +303,7 @@ struct world {
 #define WORLD_RECOVERS 1u /* what it has in any case, whatever its seed */
 #define WORLD_MIRRORS 2u
 #define WORLD_HOSTS 4u
+#define WORLD_PROXIED 8u /* the way to its PostgreSQL */
 struct world_options {
     int nodes; /* voters at first; 0: 3 or 5 */
     uint64_t seconds;
@@ -478,7 +479,7 @@ struct pg_reply {
     uint64_t claim, index, rebuilds;
     uint8_t digest[32];
 };
-struct pg *pg_new(void);
+struct pg *pg_new(bool proxied);
 void pg_free(struct pg *pg);
 uint64_t pg_connection(struct world *w, int node); /* a number for a new one */
 void pg_send(struct world *w, const struct pg_request *r);
