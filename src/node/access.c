@@ -93,12 +93,22 @@ static int ask_one(struct question *q)
                              ASK_MS - (uint32_t)spent_ms, answered);
 }
 
+/* Whether it does no harm when two authorities hear this. A login's code is used up by the first. */
+static bool may_repeat(const struct question *q)
+{
+    struct access_request rq;
+    return msg_decode(&access_request_desc, MSG_LENIENT, buf_blob(&q->request), &rq) == 0 &&
+           (rq.verb == ACCESS_LEASE || rq.verb == ACCESS_WHOAMI);
+}
+
 static void answered(struct fabric_call *call, int rc, struct blob body)
 {
     struct question *q = container_of(call, struct question, call);
     bool goes_on = !q->n->stopping && q->n->agent != NULL;
-    /* The authority has not heard the question, so another one may be in reach. */
-    if (rc == -ERR_UNREACHABLE && !call->answered && goes_on && ask_one(q) == 0) {
+    /* The authority has not heard the question, or has died over it: another one may be in reach. */
+    bool again = rc == -ERR_UNREACHABLE ||
+                 ((rc == -ERR_TIMEOUT || rc == -ERR_CLOSED) && may_repeat(q));
+    if (again && !call->answered && goes_on && ask_one(q) == 0) {
         return;
     }
     q->cb(q->data, rc, body);

@@ -78,3 +78,12 @@ def test_a_session_that_begins_in_the_last_seconds_of_a_lease_goes_on(env):
     wait_until(lambda: ends() != [first], "the lease to end, or to get a later end")
     before_its_end(-60)
     expect(talk(client) == b"hello\n" and ends() > [first], "it goes on", ends())
+
+
+def test_who_connects_just_after_the_authority_of_their_host_died_gets_a_lease_from_another(env):
+    c = env.cluster(authorities=3, nodes=1)
+    offer(c.a1, "db1", c.n1, Echo(env).target)
+    ops = Person(env, "ops", c.n1).log_in(c.a1, "db1")
+    follows, = [a for a in c.authorities() if a.id == c.n1.status()["connected_to"]]
+    follows.kill9()
+    expect(ops.ok(env.rap, "connect", "db1", "--stdio", stdin="hello\n") == "hello\n", "the service answers")
