@@ -14,7 +14,7 @@ from access_tests import offer
 from api_tests import Laptop
 from clock_tests import skewed
 from console_tests import Site
-from lib import CONFLICT, DENIED, NOT_FOUND, Failure, expect, free_port, need_root, wait_until
+from lib import CONFLICT, DENIED, NOT_FOUND, Failure, expect, free_port, items, need_root, wait_until
 from releasing import Signers, bad, number_of, packed, patched
 from services import Echo, Person, talk
 from storage_tests import FailingDisk, file_of, form_of
@@ -120,6 +120,8 @@ def test_release_a_bad_one_is_gone_within_a_minute_and_nobody_else_gets_it(env):
         wait_until(lambda: c.n1.is_ready() and runs(c.n1) == old, "the old one to serve", BACK)
         expect("trying a release" not in c.n2.log() + c.a1.log(), "nobody else got it")
     c.a1.refused(CONFLICT, "conflict", "rollout", "pause")
+    wait_until(lambda: [a["next"] for a in items(c.a1.cli("alert", "list")) if a["kind"] == "rollout"] == ["rap rollout show"],
+               "somebody to be told, of the last one alone")
 
 
 def test_release_canaries_are_those_whom_people_named(env):

@@ -36,4 +36,7 @@ int rollout_work_approve(struct fsm_ctx *x, const char *workload);
 /* What was on its way is nobody's any more: all nodes have what the workload says. */
 int rollout_work_forget(struct fsm_ctx *x, const char *workload);
 
+/* The columns id and workload, which is "" for that of a release. From LEVEL_27 on. */
+struct db_stmt *rollouts_halted(struct fsm *f);
+
 #endif

@@ -5,6 +5,7 @@
 #include "authority/mirror/mirror.h"
 #include "authority/nouns/cluster.h"
 #include "authority/nouns/cluster_health.h"
+#include "authority/nouns/rollout.h"
 #include "authority/serve/serve.h"
 #include "base/clock.h"
 
@@ -372,6 +373,23 @@ static void find_faults(struct authority *a, struct findings *f)
     db_done(st);
 }
 
+static void find_rollouts(struct authority *a, struct findings *f)
+{
+    if (fsm_level(a->fsm) < LEVEL_27) {
+        return;
+    }
+    struct db_stmt *st = rollouts_halted(a->fsm);
+    while (db_step(st) == 1) {
+        const char *workload = db_col_text(st, "workload");
+        const bool release = workload[0] == '\0';
+        struct finding *one = add(f, "rollout", db_col_text(st, "id"), workload, "warn");
+        say(one->title, "The rollout of %s is halted", release ? "a release" : workload);
+        say(one->detail, "No more nodes get it until somebody resumes it or takes it back.");
+        say(one->next, "rap rollout show%s%s", release ? "" : " ", workload);
+    }
+    db_done(st);
+}
+
 static void find_gaps(struct authority *a, struct findings *f)
 {
     struct db_stmt *st = db_prepare(state_db(a), "SELECT role FROM required_roles ORDER BY role");
@@ -429,6 +447,7 @@ void alert_find(struct authority *a, struct findings *ret)
     find_mirror(a, ret);
     find_gaps(a, ret);
     find_faults(a, ret);
+    find_rollouts(a, ret);
     find_waiting(a, ret);
     for (size_t i = 0; i < ARRAY_SIZE(unwell); i++) {
         find_nodes(a, ret, unwell[i].health, unwell[i].kind, unwell[i].is);
