@@ -1,8 +1,10 @@
 #include "fabric/around_known.h"
 
 #include "base/around.h"
+#include "base/clock.h"
 
 #define PLACES 256
+#define SHARED_MS 100
 
 struct around_known {
     struct {
@@ -11,10 +13,23 @@ struct around_known {
     } at[PLACES];
 };
 
+/* Asking takes some fifty system calls, and the answer is the host's: fabrics of one thread share it. */
+static bool is_needed(void)
+{
+    static _Thread_local uint64_t asked_ms;
+    static _Thread_local bool is;
+    const uint64_t now_ms = clock_mono_ms();
+    if (asked_ms == 0 || now_ms - asked_ms >= SHARED_MS) {
+        asked_ms = now_ms;
+        is = around_is_needed();
+    }
+    return is;
+}
+
 void around_sweep(struct endpoint *ep)
 {
     free(ep->around);
-    ep->around = around_is_needed() ? xcalloc(1, sizeof *ep->around) : NULL;
+    ep->around = is_needed() ? xcalloc(1, sizeof *ep->around) : NULL;
 }
 
 unsigned around_way(struct endpoint *ep, const struct addr *to)
