@@ -4,6 +4,7 @@ A test gets an Env; Env.cluster(...) gives a running cluster. Nothing here sleep
 and then hopes: wait_until() polls a condition and says what it last saw when it gives up."""
 
 import collections
+import contextlib
 import ctypes
 import glob
 import http.client
@@ -541,6 +542,20 @@ class Env:
             p.wait()
         for end in self.at_end:
             end()
+        wait_until(lambda: not self.end_what_outlives_nodes(), "what nodes started to end")
+
+    def end_what_outlives_nodes(self):
+        """Terminals, parents of workloads and the program under a launcher are no children of ours. Whether there were any."""
+        ours, found = self.folder + "/", False
+        for pid in filter(str.isdigit, os.listdir("/proc")):
+            with contextlib.suppress(OSError):  # it ended since, or is another user's
+                with open(f"/proc/{pid}/cmdline", encoding="utf-8", errors="replace") as f:
+                    words = f.read().split("\0")
+                if words[1:2] in (["__shell"], ["__workload"], ["agent"]) and any(
+                        x.startswith(ours) for x in words + [os.readlink(fd) for fd in glob.glob(f"/proc/{pid}/fd/*")]):
+                    os.kill(int(pid), signal.SIGTERM if words[1] == "__workload" else signal.SIGKILL)
+                    found = True
+        return found
 
     def log_tails(self, lines=12):
         """The ends of the nodes' logs, for a failure report."""
