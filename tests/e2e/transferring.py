@@ -77,7 +77,7 @@ class Transferring:
         offer(self.c.a1, "files", self.c.n2, f"127.0.0.1:{self.service_port}")
         self.ops = Person(env, "ops", self.c.n1).log_in(self.c.a1, "files")
         self.port, self.holder = self.ops.connect("files")
-        self.asker, self.from_n, self.count, self.happened = None, 0, 0, []
+        self.asker, self.from_n, self.skipped, self.count, self.happened = None, 0, 0, 0, []
 
     # --- the programs ---
     def serve(self):
@@ -95,7 +95,7 @@ class Transferring:
 
     def ask(self):
         self.asker = spawn(self.env, [*self.ops.prefix, sys.executable, ENDS, "ask", self.port, self.asked, self.seed, self.from_n,
-                                      self.count - self.from_n, JOBS, self.env.rap, "connect", "files", "--stdio"],
+                                      self.count + self.skipped - self.from_n, JOBS, self.env.rap, "connect", "files", "--stdio"],
                            env=self.ops.environ, cwd=self.ops.home, start_new_session=True)
 
     # --- what happens; each leaves everything running ---
@@ -159,7 +159,9 @@ class Transferring:
         """With the programs that it started; what was not begun is done by the next one."""
         os.killpg(self.asker.pid, signal.SIGKILL)
         self.asker.wait()
-        self.from_n = max(read_diary(self.asked), default=-1) + 1
+        began = read_diary(self.asked)
+        self.from_n = max(began, default=-1) + 1
+        self.skipped = self.from_n - len(began)  # numbers that it had taken, and not begun
         self.ask()
 
     def the_network_is_cut(self):
@@ -210,7 +212,7 @@ class Transferring:
     def judge(self):
         wait_until(lambda: self.still_open() == 0, "the service to hear how each ended", 330)
         asked, served = read_diary(self.asked), read_diary(self.served)
-        expect(set(asked) == set(range(self.count)), "each began", len(asked))
+        expect(len(asked) == self.count, "each began", len(asked))
         wrong = list(faults_of(asked, served))
         expect(not wrong, f"nobody is told what is not so: {len(wrong)}",
                *((w, self.around(asked[w[0]]["at"])) for w in wrong[:5]))
