@@ -48,7 +48,7 @@ int agent_rpc_start(struct agent *a, struct agent_rpc **slot, const struct uuid 
 {
     CHECK(*slot == NULL);
     struct agent_rpc *r = xcalloc(1, sizeof *r);
-    *r = (struct agent_rpc){.agent = a, .slot = slot, .done = done};
+    *r = (struct agent_rpc){.call.routine = true, .agent = a, .slot = slot, .done = done};
     int rc = fabric_call_start(a->fabric, &r->call, to, service, body, deadline_ms, on_rpc);
     if (rc != 0) {
         free(r);
@@ -241,7 +241,8 @@ static int subscribe(struct agent *a, const struct uuid *to)
         .set_epoch = a->set.epoch,
         .recovery = a->in_force == NULL ? blob_of(NULL, 0) : a->in_force->body.recovery,
     };
-    const struct fabric_stream_to target = {.node_id = *to, .service = "config", .prompt = true};
+    const struct fabric_stream_to target = {
+        .node_id = *to, .service = "config", .prompt = true, .routine = true};
     struct buf frame;
     buf_init(&frame, 256 + SIGNED_RECOVERY_MAX);
     msg_encode(&config_subscribe_desc, &msg, &frame);

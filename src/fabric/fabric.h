@@ -148,6 +148,8 @@ void fabric_peer_keep(struct fabric *f, const struct uuid *id, bool keep);
  * before. */
 void fabric_peer_hurry(struct fabric *f, const struct uuid *id);
 bool fabric_peer_connected(const struct fabric *f, const struct uuid *id);
+/* Whether a control session with the peer goes by no relay. */
+bool fabric_peer_is_direct(const struct fabric *f, const struct uuid *id);
 
 /* --- services --- */
 enum fabric_service_flags {
@@ -155,6 +157,9 @@ enum fabric_service_flags {
                                  nobody else lets in: ALPN rap-enroll/1 */
     FABRIC_SVC_AUTHORITY = 2, /* only for peers with an authority name */
     FABRIC_SVC_SUSPENDED = 4, /* also for members that are disabled (pki_trust_suspend) */
+    /* What every node does now and then. A session in use is tested four times a second, so that a dead way is left
+     * soon; routine traffic does not count as use. */
+    FABRIC_SVC_ROUTINE = 8,
 };
 
 struct fabric_service {
@@ -188,6 +193,7 @@ struct fabric_call;
 typedef void (*fabric_call_cb)(struct fabric_call *call, int rc, struct blob body);
 struct fabric_call {
     void *data;        /* the caller's */
+    bool routine;      /* the caller's: as FABRIC_SVC_ROUTINE */
     fabric_call_cb cb; /* set by fabric_call_start */
     void *impl;        /* the fabric's */
     bool answered;     /* by the service at the other end: during cb */
@@ -224,8 +230,9 @@ struct fabric_stream_to {
     struct addr enroll_addr; /* ALPN rap-enroll/1 to this address; the server must show an
                                 *authority* name under the trusted (or pinned) root */
     const char *service;
-    bool bulk;   /* use the bulk connection */
-    bool prompt; /* ends with its session, as a call does: the caller has others to ask */
+    bool bulk;    /* use the bulk connection */
+    bool prompt;  /* ends with its session, as a call does: the caller has others to ask */
+    bool routine; /* as FABRIC_SVC_ROUTINE */
     size_t frame_max_bytes; /* 0: as the service of this name here, else RPC_FRAME_MAX */
 };
 /* The stream is usable at once; frames wait for the session. Failure to connect ends it through
@@ -373,5 +380,7 @@ struct fabric_session_info {
 /* Calls fn for each live session. */
 void fabric_sessions(const struct fabric *f,
                      void (*fn)(void *data, const struct fabric_session_info *info), void *data);
+/* Rises whenever a session begins, ends, or moves between a direct and a relayed way. */
+uint64_t fabric_sessions_version(const struct fabric *f);
 
 #endif

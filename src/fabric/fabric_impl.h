@@ -148,6 +148,7 @@ struct fabric_stream {
     uint32_t retry_ms; /* -ERR_RATE_LIMITED: what the peer said */
     bool local;        /* we opened it */
     bool bulk;
+    bool routine;         /* FABRIC_SVC_ROUTINE */
     bool silent;          /* the user is not to be called again */
     bool held;            /* waits, or has waited, for its session's proof */
     bool in_user;         /* a callback of the user is running: do not free */
@@ -309,7 +310,7 @@ struct path_state {
     uint64_t since_ns;    /* what came before says nothing: this way, or its keep-alive, is new */
     uint64_t progress_ns; /* something of ours was acknowledged, or nothing was under way */
     uint64_t carried_ns;  /* last packet relayed over it */
-    uint64_t active_ns;   /* last data of a stream, or its acknowledgement */
+    uint64_t active_ns;   /* last data of a stream that is not routine, or its acknowledgement */
     struct uuid asked_by; /* accepted: who brought the last packet of another generation */
     uint8_t asked_generation; /* ... which may be a challenge, and no proof that the peer moved */
     struct uuid shunned;      /* accepted: nothing of ours arrives over this neighbour */
@@ -543,6 +544,8 @@ void path_direct_works(struct session *ss);
 void path_sweep(struct session *ss);
 /* How often this end says something when there is nothing to say. */
 void path_keepalive(struct session *ss);
+void path_note_use(struct session *ss,
+                   const struct fabric_stream *s); /* bytes of s have arrived, here or there */
 /* Whether a new connection for data should expect losses that are not its own doing. */
 bool path_is_far(const struct peer *p);
 void path_validated(struct session *ss, const ngtcp2_path *path, bool ok);
@@ -651,6 +654,7 @@ struct fabric {
     bool enroll_served; /* a service for hosts without a certificate is registered */
     struct timer sweep;
     size_t session_count, half_open, enroll_count;
+    uint64_t sessions_version;
     size_t held_bytes[2], held_max[2]; /* of members, of guests: holding.c */
     struct fabric_counters counters;
     struct parted parted;

@@ -52,3 +52,8 @@ void fabric_sessions(const struct fabric *f,
         fn(data, &info);
     }
 }
+
+uint64_t fabric_sessions_version(const struct fabric *f)
+{
+    return f->sessions_version;
+}

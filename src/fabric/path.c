@@ -186,6 +186,13 @@ static void remeasure(struct session *ss, const ngtcp2_conn_info *ci)
     }
 }
 
+void path_note_use(struct session *ss, const struct fabric_stream *s)
+{
+    if (s->state != STREAM_HEADER && !s->routine) {
+        ss->path.active_ns = ss->f->now_ns;
+    }
+}
+
 /* Ten thousand idle subscriptions must not cost an authority forty thousand packets a second. But when a connection
  * in use dies, that must be noticed soon, from its first packet on. */
 static void choose_keepalive(struct session *ss)
@@ -213,6 +220,7 @@ void path_settle(struct session *ss)
     if (relayed != p->relayed) {
         struct fabric_overlay_counters *c = &ss->f->relay.counters;
         *(relayed ? &c->moved_to_relay : &c->moved_to_direct) += 1;
+        ss->f->sessions_version++;
         p->relayed = relayed;
         p->since_ns = ss->f->now_ns;
         p->via = UUID_NIL;

@@ -291,6 +291,7 @@ void peer_session_up(struct session *ss)
 {
     struct fabric *f = ss->f;
     bool bulk = ss->kind == KIND_BULK;
+    f->sessions_version++;
     if (pki_trust_is_banned(f->cfg.trust, ss->who.identity.fingerprint) ||
         pki_trust_is_banned(f->cfg.trust, ss->who.identity.issuer_fingerprint)) {
         session_close(ss, FABRIC_CLOSE_REVOKED, -ERR_REVOKED);
@@ -512,6 +513,17 @@ bool fabric_peer_connected(const struct fabric *f, const struct uuid *id)
 {
     struct peer *p = peer_find((struct fabric *)(uintptr_t)f, id);
     return p != NULL && peer_session(p, false) != NULL;
+}
+
+bool fabric_peer_is_direct(const struct fabric *f, const struct uuid *id)
+{
+    const struct peer *p = peer_find((struct fabric *)(uintptr_t)f, id);
+    for (int i = 0; p != NULL && i < 2; i++) {
+        if (p->up[0][i] != NULL && !p->up[0][i]->path.relayed) {
+            return true;
+        }
+    }
+    return false;
 }
 
 int fabric_datagram_send(struct fabric *f, const struct uuid *to, struct blob payload)

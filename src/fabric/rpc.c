@@ -79,6 +79,7 @@ static struct rpc_call *call_new(struct fabric *f, struct fabric_call *call, con
     *c = (struct rpc_call){.f = f, .call = call, .s = s};
     s->vtab = call_vtab;
     s->data = c;
+    s->routine = call->routine;
     s->rx.max = max + RPC_ANSWER_PREFIX;
     stream_put_header(s, service, STREAM_HEADER_RPC, deadline_ms);
     stream_put_frame(s, blob_of(NULL, 0), body);

@@ -277,6 +277,7 @@ static void session_end(struct session *ss, enum session_state state, int rc)
     leave_source(ss, was_up, rc);
     if (was_up) {
         f->counters.sessions--;
+        f->sessions_version++;
     }
     /* The stream that was malformed has been told so where that was found (stream.c). The others only lose their
      * connection. */
@@ -498,6 +499,7 @@ static void session_up(struct event *e)
     path_keepalive(ss);
     if (ss->kind == KIND_ENROLL) {
         f->enroll_count++;
+        f->sessions_version++;
         if (ss->dialled) {
             session_open_streams(ss);
         } else {

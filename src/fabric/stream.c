@@ -337,6 +337,8 @@ static void dispatch(struct fabric_stream *s, struct blob frame)
                   svc->answer_max_bytes != 0 ? svc->answer_max_bytes : max);
     s->svc = svc;
     s->state = STREAM_OPEN;
+    s->routine = (svc->flags & FABRIC_SVC_ROUTINE) != 0;
+    path_note_use(s->ss, s);
     if (svc->request != NULL) {
         s->vtab = request_vtab;
         uint64_t ms = h.deadline_ms > UINT32_MAX ? UINT32_MAX : h.deadline_ms;
@@ -533,6 +535,7 @@ int fabric_stream_open(struct fabric *f, const struct fabric_stream_to *to,
     struct fabric_stream *s = stream_new(f, true, to->bulk);
     s->vtab = *vtab;
     s->data = data;
+    s->routine = to->routine;
     const struct fabric_service *svc = fabric_service_find(f, blob_str(to->service));
     size_t max = to->frame_max_bytes;
     if (max == 0) {

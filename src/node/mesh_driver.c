@@ -124,10 +124,15 @@ static void note_session(void *data, const struct fabric_session_info *info)
     s->id[s->count++] = info->peer.identity.node_id;
 }
 
-/* A session can turn from direct to relayed and back without any event, so all sessions are looked through. */
+/* A session can turn from direct to relayed and back without any event, so all sessions are looked through when
+ * any has changed. */
 static void sync_sessions(struct mesh_driver *md)
 {
     struct seen now = {.id = NULL};
+    if (md->sessions_version == fabric_sessions_version(md->cfg.fabric)) {
+        return;
+    }
+    md->sessions_version = fabric_sessions_version(md->cfg.fabric);
     fabric_sessions(md->cfg.fabric, note_session, &now);
     if (now.count > 0) {
         qsort(now.id, now.count, sizeof *now.id, uuid_compare);
@@ -159,6 +164,22 @@ static void sync_sessions(struct mesh_driver *md)
     md->up_cap = now.cap;
 }
 
+/* A session's first message comes right after the handshake, before the next look at all sessions. Only this one is
+ * added, because ten thousand nodes may come one after the other. */
+static void add_session(struct mesh_driver *md, const struct uuid *id)
+{
+    if (md->up_count == md->up_cap) {
+        md->up_cap = md->up_cap == 0 ? 16 : md->up_cap * 2;
+        md->up = xrealloc(md->up, md->up_cap * sizeof *md->up);
+    }
+    size_t at = md->up_count++;
+    for (; at > 0 && uuid_compare(&md->up[at - 1], id) > 0; at--) {
+        md->up[at] = md->up[at - 1];
+    }
+    md->up[at] = *id;
+    mesh_driver_step(md, &(struct mesh_event){.kind = MESH_SESSION_UP, .peer = *id});
+}
+
 static void on_datagram(void *data, const struct fabric_peer *from, struct blob payload)
 {
     struct mesh_driver *md = data;
@@ -166,9 +187,10 @@ static void on_datagram(void *data, const struct fabric_peer *from, struct blob 
     if (md->closing) {
         return;
     }
-    if (md->up_count == 0 ||
-        bsearch(id, md->up, md->up_count, sizeof *md->up, uuid_compare) == NULL) {
-        sync_sessions(md); /* the session's first message comes right after the handshake */
+    const bool known = md->up_count > 0 &&
+                       bsearch(id, md->up, md->up_count, sizeof *md->up, uuid_compare) != NULL;
+    if (!known && fabric_peer_is_direct(md->cfg.fabric, id)) {
+        add_session(md, id);
     }
     struct mesh_event ev = {.kind = MESH_DATAGRAM, .peer = *id, .payload = payload};
     uint64_t refused = route_refused_from(mesh_routes(md->mesh), id);

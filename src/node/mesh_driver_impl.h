@@ -17,6 +17,7 @@ struct mesh_driver {
     bool closing;
     struct uuid *up; /* who has a direct session, sorted */
     size_t up_count, up_cap;
+    uint64_t sessions_version; /* the fabric's, when `up` was made */
     uint64_t next_sync_us, next_save_us, young_until_us;
     uint64_t generation;
     struct uuid want[MESH_DRIVER_WANTS_MAX]; /* asked for by the fabric since the last tick */

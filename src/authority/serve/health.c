@@ -461,6 +461,10 @@ static void find_stale(struct authority *a)
         return;
     }
     a->serve->stale_looked_ms = now_ms;
+    if (!a->serve->members_known && authority_is_current(a)) {
+        a->serve->members_known = true;
+        watch_members(a);
+    }
     struct live_node *n;
     struct live_node *tmp;
     HASH_ITER(hh, a->serve->live, n, tmp)
@@ -482,10 +486,6 @@ void health_tick(struct authority *a)
     core_status(a->core, &s);
     report_self(a, &s);
     if (s.role == CORE_LEADER && s.quorum) {
-        if (!a->serve->members_known && authority_is_current(a)) {
-            a->serve->members_known = true;
-            watch_members(a);
-        }
         see_members(a);
         find_stale(a);
         call_nodes_tick(a);
@@ -685,8 +685,10 @@ static void on_renew(void *data, struct fabric_request *rq, struct blob body)
 
 void health_serve(struct authority *a)
 {
-    fabric_serve(a->cfg.fabric,
-                 &(struct fabric_service){.name = "heartbeat", .data = a, .request = on_heartbeat});
+    fabric_serve(a->cfg.fabric, &(struct fabric_service){.name = "heartbeat",
+                                                         .flags = FABRIC_SVC_ROUTINE,
+                                                         .data = a,
+                                                         .request = on_heartbeat});
     fabric_serve(a->cfg.fabric,
                  &(struct fabric_service){.name = "renew", .data = a, .request = on_renew});
 }
