@@ -16,9 +16,10 @@
 /* A node that subscribes may hold a configuration whose life is half over, and that life may have been a quarter
  * shorter from the start, for it counts from the majority's signatures. */
 #define REFRESH_MS (CONFIG_LIFE_MS / 3)
-/* Signing costs some tens of microseconds: a change that touches 10,000 nodes is spread over loop
- * turns instead of holding up Raft. */
-#define PUSHES_PER_TURN 64
+/* A configuration takes about 0.1 ms, and a change that touches 10,000 nodes is spread over many turns of the loop. Turns
+ * must be short, on a busy host too: a node nearby repeats each packet that is not acknowledged within 25 ms, and the
+ * repetitions of all nodes make the next turn longer still. */
+#define PUSHES_PER_TURN 8
 /* Well past an election, which takes 500 ms to twice that. */
 #define CUT_OFF_MS 2500
 #define SEND_AWAY_AGAIN_MS 15000
@@ -129,9 +130,17 @@ int authority_sign_config(struct authority *a, const struct uuid *node_id,
 
 /* --- subscriptions --- */
 
+static void unlist(struct subscriber *s)
+{
+    if (s->a->serve->push_next == s) {
+        s->a->serve->push_next = LIST_NEXT(s, link);
+    }
+    LIST_REMOVE(s, link);
+}
+
 static void forget(struct subscriber *s)
 {
-    LIST_REMOVE(s, link);
+    unlist(s);
     free(s);
 }
 
@@ -234,46 +243,58 @@ void push_note(struct authority *a)
     db_done(st);
 }
 
+/* What one turn of the loop may send. */
+struct push_turn {
+    uint64_t config_index, version;
+    struct told_at now;
+    unsigned left;
+};
+
+static void offer(struct authority *a, struct subscriber *s, struct push_turn *t)
+{
+    bool again = is_ahead(s, t->version);
+    s->fresh = false;
+    if (is_due(s, t->config_index, t->version, t->now)) {
+        t->left--;
+        again = !push(a, s, t->version);
+    }
+    a->serve->push_again = a->serve->push_again || again;
+}
+
+/* Those who have just asked come first. Then a round through all subscribers goes on, and ends before the next one
+ * begins, so that changes which follow each other closely leave nobody out. */
 void push_changed(struct authority *a)
 {
+    struct serving *sv = a->serve;
     struct fsm_position pos;
-    struct subscriber *s;
-    unsigned sent = 0;
     push_note(a);
-    const bool all = a->push_wanted;
-    if (!all && !a->serve->push_fresh) {
+    if (a->push_wanted && sv->push_next == NULL) {
+        a->push_wanted = sv->push_again = false;
+        sv->pushed_ms = authority_mono_ms();
+        sv->push_next = LIST_FIRST(&sv->subscribers);
+    }
+    struct subscriber *s = LIST_FIRST(&sv->subscribers);
+    if (sv->push_next == NULL && !sv->push_fresh) {
         return;
     }
-    a->serve->push_fresh = false;
-    if (all) {
-        a->push_wanted = a->serve->push_again = false;
-        a->serve->pushed_ms = authority_mono_ms();
-    }
+    sv->push_fresh = false;
     fsm_position(a->fsm, &pos);
-    uint64_t version = push_version(a);
-    if (version == 0) {
-        a->serve
-            ->push_again = true; /* if not sooner: the signatures that are missing will want it */
+    struct push_turn t = {pos.config_index, push_version(a), push_now(a), PUSHES_PER_TURN};
+    if (t.version == 0) {
+        sv->push_again = true; /* if not sooner: the signatures that are missing will want it */
         return;
     }
-    const struct told_at now = push_now(a);
-    LIST_FOREACH(s, &a->serve->subscribers, link)
-    {
-        if (!all && !s->fresh) {
-            break; /* ten thousand that come one after the other are not looked through for each */
-        }
-        s->fresh = false;
-        if (!is_due(s, pos.config_index, version, now)) {
-            a->serve->push_again = a->serve->push_again || is_ahead(s, version);
-            continue;
-        }
-        if (sent++ == PUSHES_PER_TURN) {
-            a->push_wanted = true; /* the rest on the next turn */
-            a->applied_dirty = true;
-            a->core_env.want_flush(a);
-            return;
-        }
-        a->serve->push_again = !push(a, s, version) || a->serve->push_again;
+    for (; s != NULL && s->fresh && t.left > 0; s = LIST_NEXT(s, link)) {
+        offer(a, s, &t);
+    }
+    a->push_wanted = a->push_wanted || (s != NULL && s->fresh);
+    while ((s = sv->push_next) != NULL && t.left > 0) {
+        sv->push_next = LIST_NEXT(s, link);
+        offer(a, s, &t);
+    }
+    if (sv->push_next != NULL || a->push_wanted) {
+        a->applied_dirty = true;
+        a->core_env.want_flush(a);
     }
 }
 
@@ -344,7 +365,7 @@ static void sub_frame(struct fabric_stream *stream, void *data, struct blob fram
     s->told = push_now(s->a);
     s->node_config = node_config_index(s->a->fsm, &s->node_id);
     s->fresh = s->a->serve->push_fresh = true;
-    LIST_REMOVE(s, link);
+    unlist(s);
     LIST_INSERT_HEAD(&s->a->serve->subscribers, s, link);
     s->a->applied_dirty = true;
     s->a->core_env.want_flush(s->a);
@@ -387,12 +408,13 @@ static void on_config_stream(void *data, struct fabric_stream *stream)
 
 void push_serve(struct authority *a)
 {
-    fabric_serve(a->cfg.fabric, &(struct fabric_service){.name = "config",
-                                                         .flags = FABRIC_SVC_SUSPENDED,
-                                                         .frame_max_bytes = 4096,
-                                                         .answer_max_bytes = RPC_FRAME_MAX,
-                                                         .data = a,
-                                                         .stream = on_config_stream});
+    fabric_serve(a->cfg.fabric,
+                 &(struct fabric_service){.name = "config",
+                                          .flags = FABRIC_SVC_SUSPENDED | FABRIC_SVC_ROUTINE,
+                                          .frame_max_bytes = 4096,
+                                          .answer_max_bytes = RPC_FRAME_MAX,
+                                          .data = a,
+                                          .stream = on_config_stream});
 }
 
 void push_close(struct authority *a)

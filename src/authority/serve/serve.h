@@ -122,6 +122,7 @@ struct live_node {
 struct serving {
     /* Configurations (push.c) */
     struct subscriber_list subscribers;
+    struct subscriber *push_next; /* in the round through all of them; NULL: none is under way */
     struct copying_list copying;
     bool push_again;          /* at the next tick */
     bool push_fresh;          /* some subscriber has just asked */
