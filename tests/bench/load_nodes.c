@@ -13,6 +13,7 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/rng.h"
+#include "fabric/fabric_impl.h"
 #include "wire/node_msg.h"
 
 #include <dirent.h>
@@ -27,7 +28,6 @@
 struct node {
     struct nodes *all;
     uv_loop_t loop;
-    uint64_t due_ms; /* its loop's next timer */
     struct uuid id;
     struct fabric *fabric;
     struct fabric_stream *config;
@@ -46,6 +46,7 @@ struct nodes {
     struct uuid authority;
     struct addr address;
     struct node *node;
+    uint64_t *due_ms; /* of each node: its loop's next timer */
     unsigned count, begun;
     uint64_t began_ms;             /* the first one */
     uint64_t interval_ms, mark_ms; /* mark_ms 0: nobody waits */
@@ -109,7 +110,7 @@ static void subscribe(struct node *n)
 {
     static const struct fabric_stream_vtab vtab = {.frame = on_config, .closed = on_config_closed};
     const struct fabric_stream_to to = {
-        .node_id = n->all->authority, .service = "config", .prompt = true};
+        .node_id = n->all->authority, .service = "config", .prompt = true, .routine = true};
     const struct config_subscribe msg = {.epoch = 0};
     struct buf frame;
     buf_init(&frame, 256);
@@ -149,14 +150,20 @@ static void report(struct nodes *all, uint64_t now)
     free(took);
 }
 
+/* A real node waits in its loop's poll: it reads before its timers run, and answers what it has read before it waits
+ * again. A loop that is run from outside begins with its timers and ends with its poll. */
 static void run(struct node *n)
 {
+    const uint64_t *packets = &n->fabric->counters.packets_in;
+    uint64_t answered;
     int wait_ms;
+    endpoint_read(n->fabric);
     do {
+        answered = *packets;
         (void)uv_run(&n->loop, UV_RUN_NOWAIT);
         wait_ms = uv_backend_timeout(&n->loop);
-    } while (wait_ms == 0 && uv_loop_alive(&n->loop));
-    n->due_ms = wait_ms < 0 ? UINT64_MAX : now_ms() + (uint64_t)wait_ms;
+    } while ((wait_ms == 0 || answered != *packets) && uv_loop_alive(&n->loop));
+    n->all->due_ms[n - n->all->node] = wait_ms < 0 ? UINT64_MAX : now_ms() + (uint64_t)wait_ms;
 }
 
 static void tick(struct nodes *all, uint64_t now)
@@ -170,11 +177,11 @@ static void tick(struct nodes *all, uint64_t now)
         struct node *n = &all->node[i];
         if (n->config == NULL && now >= n->retry_ms) {
             subscribe(n);
-            n->due_ms = now;
+            all->due_ms[i] = now;
         }
         if (now >= n->beat_ms && !n->asking && n->got_ms != 0) {
             beat(n);
-            n->due_ms = now;
+            all->due_ms[i] = now;
             n->beat_ms = now + all->interval_ms;
         }
     }
@@ -219,7 +226,7 @@ static void serve(struct nodes *all)
             tick(all, now);
         }
         for (unsigned i = 0; i < all->count; i++) {
-            if (now >= all->node[i].due_ms) {
+            if (now >= all->due_ms[i]) {
                 run(&all->node[i]);
             }
         }
@@ -259,6 +266,7 @@ static int open_node(struct nodes *all, struct node *n, unsigned number, const c
     char address[32]; /* of its own, as limits go by address */
     (void)snprintf(address, sizeof address, "127.2.%u.%u:0", number / 250, number % 250 + 1);
     n->all = all;
+    n->heartbeat.routine = true;
     CHECK(uv_loop_init(&n->loop) == 0);
     struct epoll_event ev = {.events = EPOLLIN, .data.ptr = n};
     CHECK(epoll_ctl(all->poll, EPOLL_CTL_ADD, uv_backend_fd(&n->loop), &ev) == 0);
@@ -280,6 +288,7 @@ static int open_nodes(struct nodes *all, const char *folder, unsigned first, str
     char **names = read_names(folder, &count);
     int rc = first + all->count > count ? errmsg_set(em, -ERR_INVALID, "only %zu keys", count) : 0;
     all->node = xcalloc(all->count, sizeof *all->node);
+    all->due_ms = xcalloc(all->count, sizeof *all->due_ms);
     for (unsigned i = 0; i < all->count && rc == 0; i++) {
         rc = open_node(all, &all->node[i], first + i, folder, names[first + i], em);
     }
@@ -319,6 +328,7 @@ int main(int argc, char **argv)
     serve(&all);
     end(&all);
     free(all.node);
+    free(all.due_ms);
     load_ca_fini(&all.ca);
     return 0;
 }
