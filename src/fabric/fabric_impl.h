@@ -7,7 +7,7 @@
  *     backlog.c   packets of handshakes wait (pure)
  *     demux.c     connection ids, reset tokens; packets of strangers: accept, Retry, resets
  *     session.c   one QUIC connection: dial, accept, timers, closing (session_glue.c: what the
- *                 library calls; session_write.c: packets out; packet_size.c: how large)
+ *                 library calls; session_write.c: packets out; packet_size.c: how large; pace.c: when)
  *     told.c      when to come again
  *     tls.c       credentials, verification, ALPN
  *     handshake.c TLS of accepted sessions, on a thread of its own
@@ -43,6 +43,7 @@
 #include "fabric/fabric.h"
 #include "fabric/follow.h"
 #include "fabric/handshake.h"
+#include "fabric/pace.h"
 #include "fabric/packet_size.h"
 #include "fabric/peer.h"
 #include "fabric/relay_guard.h"
@@ -338,7 +339,8 @@ struct session {
     enum session_kind kind;
     enum session_state state;
     bool dialled;
-    bool far; /* losses may not be its own doing: path_is_far */
+    bool far;        /* losses may not be its own doing: path_is_far */
+    bool pace_waits; /* it is to write at pace.next_ns */
     bool half_open;
     bool proven;         /* accepted: the peer does receive at its address */
     bool entered;        /* counted in its source's sessions */
@@ -355,6 +357,7 @@ struct session {
     uint32_t retry_ms; /* verify_rc or end_rc -ERR_RATE_LIMITED */
     int end_rc;
     struct source src;
+    struct pace pace;
     struct link cids, tokens;
     struct link streams, unopened, sendq, blocked;
     struct link datagrams;

@@ -611,6 +611,7 @@ void session_arm(struct session *ss)
     at = own < at ? own : at;
     own = path_deadline(ss);
     at = own < at ? own : at;
+    at = ss->pace_waits && ss->pace.next_ns < at ? ss->pace.next_ns : at;
     /* Data that waits for its pacing interval should not wait for a millisecond. */
     ss->timer.precise = !list_empty(&ss->sendq) || !list_empty(&ss->datagrams) || relay_pending(ss);
     if (at != UINT64_MAX) {
@@ -649,6 +650,8 @@ static void session_timer(struct timer *t)
             session_failed(ss, rv);
             return;
         }
+        session_dirty(ss);
+    } else if (ss->pace_waits) {
         session_dirty(ss);
     } else {
         session_arm(ss);

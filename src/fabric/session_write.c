@@ -228,16 +228,40 @@ static bool write_next(struct writer *w, ngtcp2_ssize *ret)
     return *ret >= 0 || *ret == NGTCP2_ERR_WRITE_MORE;
 }
 
+/* How much is sent at once. More would overflow a short queue on a far way. */
+static size_t burst_bytes(struct session *ss)
+{
+    return ss->pace.own ? ngtcp2_conn_get_send_quantum(ss->conn) : BURST_BYTES;
+}
+
+static void note_sent(struct session *ss, uint64_t bytes)
+{
+    if (ss->far && ss->state == SESSION_UP) {
+        ngtcp2_conn_info ci;
+        ngtcp2_conn_get_conn_info(ss->conn, &ci);
+        const struct pace_way way = {.quantum_bytes = ngtcp2_conn_get_send_quantum(ss->conn),
+                                     .window_bytes = ci.cwnd,
+                                     .smoothed_rtt_ns = ci.smoothed_rtt,
+                                     .min_rtt_ns = ci.min_rtt};
+        pace_sent(&ss->pace, &way, bytes, ss->f->now_ns);
+    }
+    if (!ss->pace.own) {
+        ngtcp2_conn_update_pkt_tx_time(ss->conn, ss->f->now_ns);
+    }
+}
+
 bool session_write(struct session *ss)
 {
     struct fabric *f = ss->f;
-    if (handshake_is_busy(ss->handshake)) {
+    const uint64_t sent_before = ss->bytes_out;
+    ss->pace_waits = f->now_ns < ss->pace.next_ns;
+    if (handshake_is_busy(ss->handshake) || ss->pace_waits) {
         session_arm(ss);
         return true;
     }
     struct writer w = {.ss = ss, .probe_tries = 2};
     ngtcp2_path_storage_zero(&w.ps);
-    size_t budget = BURST_BYTES;
+    size_t budget = burst_bytes(ss);
     bool room = true;
     bool more = false;
     w.out = endpoint_reserve(f, TX_PACKET_MAX);
@@ -268,7 +292,7 @@ bool session_write(struct session *ss)
         w.out = endpoint_reserve(f, TX_PACKET_MAX);
         room = w.out != NULL;
     }
-    ngtcp2_conn_update_pkt_tx_time(ss->conn, f->now_ns);
+    note_sent(ss, ss->bytes_out - sent_before);
     if (!room) {
         return false;
     }
