@@ -9,6 +9,7 @@ import bench_lib as b
 import lib
 
 TUNNEL = {"n1": "192.168.77.1", "b1": "192.168.77.2"}
+BEHIND = "10.20.0.0/16"  # the tunnels lead there, too, by b1
 
 
 class Sides:
@@ -45,15 +46,15 @@ def sides(net):
         s.end()
 
 
-def listening(s, port):
-    lib.wait_until(lambda: f":{port} " in s.run("b1", "ss", "-ltn", text=True).stdout,
+def listening(s, port, where="b1"):
+    lib.wait_until(lambda: f":{port} " in s.run(where, "ss", "-ltn", text=True).stdout,
                    f"a listener on port {port}", 20)
 
 
-def iperf(s, address, seconds):
-    """Bytes a second of one TCP stream from n1 to that address of b1."""
-    s.start("b1", "iperf3", "--server", "--one-off", "--bind", address)
-    listening(s, 5201)
+def iperf(s, address, seconds, where="b1"):
+    """Bytes a second of one TCP stream from n1 to that address."""
+    s.start(where, "iperf3", "--server", "--one-off", "--bind", address)
+    listening(s, 5201, where)
     out = s.run("n1", "iperf3", "--client", address, "--time", str(seconds), "--json")
     return b.json.loads(out.stdout)["end"]["sum_received"]["bits_per_second"] / 8
 
@@ -82,14 +83,15 @@ def nebula(s, folder):
         at = os.path.join(folder, name)
         subprocess.run(["nebula-cert", "sign", "-name", name, "-ip", f"{TUNNEL[name]}/24", "-ca-crt",
                         f"{ca}.crt", "-ca-key", f"{ca}.key", "-out-crt", f"{at}.crt", "-out-key",
-                        f"{at}.key"], check=True, capture_output=True)
+                        f"{at}.key", *(("-subnets", BEHIND) if name == "b1" else ())], check=True, capture_output=True)
+        routes = f"{{route: {BEHIND}, via: {TUNNEL[other]}}}" if name == "n1" else ""
         with open(f"{at}.yml", "w", encoding="ascii") as f:
             f.write(f"""pki: {{ca: {ca}.crt, cert: {at}.crt, key: {at}.key}}
 static_host_map: {{"{TUNNEL[other]}": ["{s.net.addresses[other]}:4242"]}}
 lighthouse: {{am_lighthouse: false, hosts: []}}
 listen: {{host: 0.0.0.0, port: 4242}}
 cipher: aes
-tun: {{dev: neb, mtu: 1300}}
+tun: {{dev: neb, mtu: 1300, unsafe_routes: [{routes}]}}
 firewall:
   outbound: [{{port: any, proto: any, host: any}}]
   inbound: [{{port: any, proto: any, host: any}}]
@@ -115,23 +117,26 @@ def wireguard(s, folder):
             lib.wait_until(lambda d=device: os.path.exists(f"/var/run/wireguard/{d}.sock"),
                            "wireguard-go to start")
         s.run(name, "wg", "set", device, "listen-port", "51820", "private-key", keys[name][0],
-              "peer", keys[other][1], "allowed-ips", f"{TUNNEL[other]}/32", "endpoint",
+              "peer", keys[other][1], "allowed-ips", f"{TUNNEL[other]}/32,{BEHIND}", "endpoint",
               f"{s.net.addresses[other]}:51820")
         s.run(name, "ip", "address", "add", f"{TUNNEL[name]}/24", "dev", device)
         s.run(name, "ip", "link", "set", device, "mtu", "1420", "up")
+        if name == "n1":
+            s.run(name, "ip", "route", "add", BEHIND, "dev", device)
     return processes
 
 
-def tunnel_round(net, env, start, seconds):
+def tunnel_round(net, env, start, seconds, where="b1", address=TUNNEL["b1"]):
+    """where: the namespace that has the address."""
     folder = os.path.join(env.folder, f"{start.__name__}-{b.now()}")
     os.makedirs(folder)
     with sides(net) as s:
         processes = start(s, folder)
-        lib.wait_until(lambda: attempt(lambda: s.run("n1", "ping", "-c", "1", "-W", "1",
-                                                     TUNNEL["b1"])), f"{start.__name__} to work", 20)
-        rtt = ping_ms(s, TUNNEL["b1"])
+        lib.wait_until(lambda: attempt(lambda: s.run("n1", "ping", "-c", "1", "-W", "1", address)),
+                       f"{start.__name__} to work", 20)
+        rtt = ping_ms(s, address)
         before = [b.cpu_seconds(p.pid) for p in processes]
-        rate = iperf(s, TUNNEL["b1"], seconds)
+        rate = iperf(s, address, seconds, where)
         cpu = sum(b.cpu_seconds(p.pid) - x for p, x in zip(processes, before))
     for name in TUNNEL:  # a kernel device has no process to end with
         for i in range(2):
