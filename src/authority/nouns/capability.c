@@ -201,3 +201,28 @@ int fsm_capabilities_set(struct fsm_ctx *x, const char *node_id, const struct mp
     }
     return rc;
 }
+
+static bool lists(const struct mp_list *list, const char *word)
+{
+    struct mp_reader r;
+    mp_reader_init(&r, list->raw);
+    for (uint32_t i = 0; i < list->count; i++) {
+        if (blob_equal(mp_get_str(&r, SIZE_MAX), blob_str(word))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool capabilities_are(struct db *db, const char *node_id, const struct mp_list *list)
+{
+    uint32_t count = 0;
+    bool same = true;
+    struct db_stmt *st = fsm_select(
+        db, "SELECT capability FROM node_capabilities WHERE node_id = ?", node_id);
+    for (; same && db_step(st) == 1; count++) {
+        same = lists(list, db_col_text(st, "capability"));
+    }
+    db_done(st);
+    return same && count == list->count;
+}

@@ -9,5 +9,7 @@ int fsm_capabilities_set(struct fsm_ctx *x, const char *node_id, const struct mp
                          bool *ret_changed);
 /* What policy verifies by itself is verified. */
 int fsm_capabilities_by_policy(struct fsm_ctx *x, const char *node_id);
+/* Whether the node has these, and no others. */
+bool capabilities_are(struct db *db, const char *node_id, const struct mp_list *list);
 
 #endif

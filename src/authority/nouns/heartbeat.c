@@ -1,5 +1,6 @@
 /* Observations of nodes: heartbeats as they were, now and then one of each. */
 #include "authority/state/command.h"
+#include "authority/nouns/capability.h"
 #include "authority/nouns/heartbeat.h"
 
 #define FSM_SQL_HEARTBEAT                                                                      \
@@ -110,3 +111,17 @@ static int query_heartbeats(struct db *db, const struct query_args *args, struct
 }
 
 ROWS(heartbeats, .query = {{.level = LEVEL_MEMBERS, .run = query_heartbeats}});
+
+bool heartbeat_is_recorded(struct db *db, const struct heartbeat *hb)
+{
+    char id[UUID_TEXT_MAX];
+    const struct blob said[] = {hb->agent_version, hb->address, hb->facts};
+    struct db_stmt *st = fsm_select(db,
+                                    "SELECT 1 FROM nodes WHERE id = ?1 AND agent_version = ?2"
+                                    " AND (address = ?3 OR ?3 = '') AND (facts = ?4 OR ?4 = '')",
+                                    fsm_id(&hb->node_id, id));
+    for (size_t i = 0; i < ARRAY_SIZE(said); i++) {
+        db_bind_textn(st, (const char *)said[i].data, said[i].len);
+    }
+    return fsm_exists(st) == 1 && capabilities_are(db, id, &hb->capabilities);
+}

@@ -3,6 +3,9 @@
 #define RAP_AUTHORITY_NOUN_HEARTBEAT_H
 
 #include "authority/state/fsm_impl.h"
+#include "wire/node_msg.h"
 int64_t heartbeat_sample_ms(struct fsm *f);
+/* Whether the state has what the heartbeat says of version, address, facts and capabilities already. */
+bool heartbeat_is_recorded(struct db *db, const struct heartbeat *hb);
 
 #endif

@@ -288,3 +288,17 @@ bool member_is_watched(struct fsm *f, const struct uuid *node_id)
 ROWS(memberships,
      .query = {{.page = FSM_SQL_MEMBERSHIP " WHERE m.node_id > ?1 ORDER BY m.node_id LIMIT ?2",
                 .cursor = "node_id"}});
+
+#define ACTIVE \
+    "SELECT n.id, n.name, n.health_status FROM nodes n JOIN cluster_memberships m" \
+    " ON m.node_id = n.id WHERE m.membership_status = 'active'"
+
+struct db_stmt *members_active(struct db *db)
+{
+    return db_prepare(db, ACTIVE);
+}
+
+struct db_stmt *members_watched(struct fsm *f)
+{
+    return db_prepare(f->db, fsm_level(f) >= LEVEL_26 ? ACTIVE " AND n.device_id IS NULL" : ACTIVE);
+}

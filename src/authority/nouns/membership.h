@@ -40,5 +40,9 @@ int fsm_membership_write(struct fsm_ctx *x, const struct fsm_node *n, bool disab
                          struct blob reason);
 /* That of a person's computer means nothing: it is closed and opened as they like. */
 bool member_is_watched(struct fsm *f, const struct uuid *node_id);
+/* The active members: id, name, health_status. */
+struct db_stmt *members_active(struct db *db);
+/* The same without people's computers. */
+struct db_stmt *members_watched(struct fsm *f);
 
 #endif

@@ -393,17 +393,6 @@ int fsm_node_update(struct fsm_ctx *x, const struct node_update *b)
     return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_NODE " WHERE n.id = ?", n.id);
 }
 
-uint64_t node_config_index(struct fsm *f, const struct uuid *node_id)
-{
-    char id[UUID_TEXT_MAX];
-    uuid_format(node_id, id);
-    struct db_stmt *st = db_prepare(fsm_db(f), "SELECT config_index FROM nodes WHERE id = ?");
-    db_bind_text(st, id);
-    uint64_t index = db_step(st) == 1 ? (uint64_t)db_col_int(st, "config_index") : 0;
-    db_done(st);
-    return index;
-}
-
 /* --- what is told of them --- */
 
 #define UNWELL "('stale', 'unhealthy', 'degraded')"
@@ -594,14 +583,3 @@ ROWS(nodes,
           .by_part = PART_OF("nodes", "id"),
           .hosts = true},
      .query = {{.level = LEVEL_26, .run = query_nodes}, {.run = query_nodes_before}});
-
-void node_address(struct db *db, const struct uuid *id, char out[ADDRESS_MAX_BYTES + 1])
-{
-    char text[UUID_TEXT_MAX];
-    uuid_format(id, text);
-    struct db_stmt *st = db_prepare(db, "SELECT address FROM nodes WHERE id = ?");
-    db_bind_text(st, text);
-    (void)snprintf(out, ADDRESS_MAX_BYTES + 1, "%s",
-                   db_step(st) == 1 ? db_col_text(st, "address") : "");
-    db_done(st);
-}

@@ -45,5 +45,7 @@ int fsm_node_forget(struct fsm_ctx *x, const char *node_id);
 uint64_t node_config_index(struct fsm *f, const struct uuid *node_id);
 /* Where it said it is; "" when it did not. */
 void node_address(struct db *db, const struct uuid *id, char out[ADDRESS_MAX_BYTES + 1]);
+/* The nodes whose own configuration changed after this index, in that order: id, config_index. */
+struct db_stmt *nodes_changed_since(struct db *db, uint64_t index);
 
 #endif

@@ -108,52 +108,6 @@ static void propose(struct authority *a, struct live_node *n, const struct node_
     buf_fini(&args);
 }
 
-static bool lists(const struct mp_list *list, const char *word)
-{
-    struct mp_reader r;
-    mp_reader_init(&r, list->raw);
-    for (uint32_t i = 0; i < list->count; i++) {
-        if (blob_equal(mp_get_str(&r, SIZE_MAX), blob_str(word))) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static bool has_capabilities(struct authority *a, const char *id, const struct mp_list *list)
-{
-    uint32_t count = 0;
-    bool same = true;
-    struct db_stmt *st = db_prepare(state_db(a),
-                                    "SELECT capability FROM node_capabilities WHERE node_id = ?");
-    db_bind_text(st, id);
-    while (same && db_step(st) == 1) {
-        same = lists(list, db_col_text(st, "capability"));
-        count++;
-    }
-    db_done(st);
-    return same && count == list->count;
-}
-
-/* Whether the state says the same of this node already: asked once a node and leadership. */
-static bool is_recorded(struct authority *a, const struct heartbeat *hb)
-{
-    char id[UUID_TEXT_MAX];
-    uuid_format(&hb->node_id, id);
-    struct db_stmt *st = db_prepare(state_db(a),
-                                    "SELECT 1 AS same FROM nodes WHERE id = ? AND agent_version = ?"
-                                    " AND (address = ? OR ? = '') AND (facts = ? OR ? = '')");
-    db_bind_text(st, id);
-    const struct blob values[] = {hb->agent_version, hb->address, hb->address, hb->facts,
-                                  hb->facts};
-    for (size_t i = 0; i < ARRAY_SIZE(values); i++) {
-        db_bind_textn(st, (const char *)values[i].data, values[i].len);
-    }
-    bool same = db_step(st) == 1;
-    db_done(st);
-    return same && has_capabilities(a, id, &hb->capabilities);
-}
-
 /* Version, address, facts and capabilities: what a heartbeat says beside health. */
 static bool report_changed(struct authority *a, struct live_node *n, const struct heartbeat *hb)
 {
@@ -163,7 +117,7 @@ static bool report_changed(struct authority *a, struct live_node *n, const struc
     const struct blob parts[] = {hb->agent_version, hb->address, hb->facts, hb->capabilities.raw};
     pki_sha256_parts(parts, ARRAY_SIZE(parts), n->next_report);
     n->next_report_known = true;
-    if (!n->report_known && is_recorded(a, hb)) {
+    if (!n->report_known && heartbeat_is_recorded(state_db(a), hb)) {
         memcpy(n->report, n->next_report, sizeof n->report);
         n->report_known = true;
     }
@@ -325,16 +279,11 @@ static void sample(struct authority *a)
     buf_fini(&list);
 }
 
-#define WATCHED                                                                               \
-    "SELECT n.id, n.health_status FROM nodes n JOIN cluster_memberships m ON m.node_id = n.id" \
-    " WHERE m.membership_status = 'active'"
-
 /* Every active node gets a full period before it is called stale,
  * and what is committed already is not committed again. When it was seen is not made up. */
 static void watch_members(struct authority *a)
 {
-    struct db_stmt *st = db_prepare(
-        state_db(a), fsm_level(a->fsm) >= LEVEL_26 ? WATCHED " AND n.device_id IS NULL" : WATCHED);
+    struct db_stmt *st = members_watched(a->fsm);
     while (db_step(st) == 1) {
         struct uuid id;
         if (uuid_parse(db_col_text(st, "id"), &id) != 0 || find_live(a, &id) != NULL) {

@@ -220,10 +220,7 @@ static bool push(struct authority *a, struct subscriber *s, uint64_t version)
 
 void push_note(struct authority *a)
 {
-    struct db_stmt *st = db_prepare(state_db(a),
-                                    "SELECT id, config_index FROM nodes WHERE config_index > ?"
-                                    " ORDER BY config_index");
-    db_bind_int(st, (int64_t)a->serve->node_config_seen);
+    struct db_stmt *st = nodes_changed_since(state_db(a), a->serve->node_config_seen);
     while (db_step(st) == 1) {
         struct uuid id;
         struct subscriber *s;

@@ -38,6 +38,29 @@ int fsm_exists(struct db_stmt *st)
     return rc;
 }
 
+int fsm_one_text(struct db_stmt *st, char *out, size_t size)
+{
+    int rc = db_step(st);
+    const unsigned char *text = rc == 1 ? sqlite3_column_text(db_stmt_handle(st), 0) : NULL;
+    (void)snprintf(out, size, "%s", text == NULL ? "" : (const char *)text);
+    db_done(st);
+    return rc;
+}
+
+int64_t fsm_number(struct db_stmt *st)
+{
+    int64_t n = 0;
+    (void)fsm_one_int(st, &n);
+    return n;
+}
+
+struct db_stmt *fsm_select(struct db *db, const char *sql, const char *key)
+{
+    struct db_stmt *st = db_prepare(db, sql);
+    db_bind_text(st, key);
+    return st;
+}
+
 static bool capability_shaped(struct blob w)
 {
     for (size_t i = 0; i < w.len; i++) {
