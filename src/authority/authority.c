@@ -8,6 +8,8 @@
 
 #include "authority/calls/person.h"
 #include "authority/nouns/release.h"
+#include "authority/nouns/request.h"
+#include "authority/nouns/trust.h"
 #include "authority/recovery/heal.h"
 #include "authority/mirror/mirror.h"
 #include "authority/consensus/raft_log.h"
@@ -134,18 +136,11 @@ static void env_role_changed(void *data)
 
 static void load_root(struct authority *a)
 {
-    struct db_stmt *st = db_prepare(state_db(a), "SELECT certificate FROM cluster_trust_roots"
-                                                 " WHERE status = 'active' LIMIT 1");
-    if (db_step(st) == 1) {
-        struct blob der = db_col_blob(st, "certificate");
-        struct pki_cert root;
-        buf_clear(&a->root_der);
-        buf_add(&a->root_der, der.data, der.len);
-        if (pki_cert_parse(der, &root, NULL) == 0) {
-            memcpy(a->root_fingerprint, root.fingerprint, sizeof a->root_fingerprint);
-        }
+    struct pki_cert root;
+    if (trust_root_now(state_db(a), &a->root_der) &&
+        pki_cert_parse(buf_blob(&a->root_der), &root, NULL) == 0) {
+        memcpy(a->root_fingerprint, root.fingerprint, sizeof a->root_fingerprint);
     }
-    db_done(st);
 }
 
 static void follow_state(struct authority *a)
@@ -245,12 +240,8 @@ static void expire_joins(struct authority *a)
     if (since_ms < EXPIRE_EVERY_MS) {
         return;
     }
-    struct db_stmt *st = db_prepare(state_db(a), "SELECT count(*) AS n FROM node_join_requests"
-                                                 " WHERE status = 'pending' AND expires_at <= ?");
-    db_bind_int(st, authority_now_ms(a));
-    bool due = db_step(st) == 1 && db_col_int(st, "n") > 0;
-    db_done(st);
-    if (due || since_ms >= 60 * (uint64_t)EXPIRE_EVERY_MS) {
+    if (requests_overdue(state_db(a), authority_now_ms(a)) ||
+        since_ms >= 60 * (uint64_t)EXPIRE_EVERY_MS) {
         a->last_expire_ms = authority_mono_ms();
         call_internal(a, "join.expire", blob_of(NULL, 0), NULL, ACTOR_SYSTEM, "", ignore_answer,
                       NULL);

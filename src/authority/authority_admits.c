@@ -1,21 +1,14 @@
 /* What the applied state knows of a peer: a certificate alone, whoever signed it, is not enough. */
 #include "authority/state/rows.h"
 #include "authority/authority_impl.h"
+#include "authority/nouns/membership.h"
 
 #include "base/text.h"
 
-static bool knows(struct authority *a, const struct fabric_peer *peer, const char *sql)
+static bool knows(struct authority *a, const struct fabric_peer *peer, bool or_disabled)
 {
-    char id[UUID_TEXT_MAX];
-    char fingerprint[2 * PKI_HASH_BYTES + 1];
-    uuid_format(&peer->identity.node_id, id);
-    hex_encode(peer->identity.fingerprint, PKI_HASH_BYTES, fingerprint);
-    struct db_stmt *st = db_prepare(state_db(a), sql);
-    db_bind_text(st, id);
-    db_bind_text(st, fingerprint);
-    bool known = peer->authenticated && db_step(st) == 1;
-    db_done(st);
-    return known;
+    return peer->authenticated && member_has_key(state_db(a), &peer->identity.node_id,
+                                                 peer->identity.fingerprint, or_disabled);
 }
 
 /* Many requests come from a few peers between two changes of the state, and what it says of them is the same
@@ -32,9 +25,7 @@ static bool is_active(struct authority *a, const struct fabric_peer *peer)
     if (peer->authenticated && memcmp(&now, last, sizeof now) == 0) {
         return true;
     }
-    if (!knows(a, peer,
-               "SELECT 1 AS known FROM nodes n JOIN cluster_memberships m ON m.node_id = n.id"
-               " WHERE n.id = ? AND n.fingerprint = ? AND m.membership_status = 'active'")) {
+    if (!knows(a, peer, false)) {
         return false;
     }
     *last = now;
@@ -43,10 +34,7 @@ static bool is_active(struct authority *a, const struct fabric_peer *peer)
 
 static bool is_listed(struct authority *a, const struct fabric_peer *peer)
 {
-    return knows(a, peer,
-                 "SELECT 1 AS known FROM nodes n JOIN cluster_memberships m ON m.node_id = n.id"
-                 " WHERE n.id = ? AND n.fingerprint = ?"
-                 " AND m.membership_status IN ('active', 'disabled')");
+    return knows(a, peer, true);
 }
 
 /* An entry of this term is applied only after all that was decided before the term. */

@@ -6,6 +6,8 @@
 #include "authority/consensus/raft_log.h"
 #include "authority/mirror/mirror.h"
 #include "authority/nouns/fault.h"
+#include "authority/nouns/node.h"
+#include "authority/nouns/request.h"
 #include "authority/serve/serve.h"
 #include "authority/upkeep/upkeep.h"
 #include "base/file.h"
@@ -23,18 +25,9 @@ static uint64_t file_bytes(const char *dir, const char *name)
     return bytes;
 }
 
-static uint64_t pragma(struct authority *a, const char *sql, const char *column)
-{
-    struct db_stmt *st = db_prepare(state_db(a), sql);
-    uint64_t n = db_step(st) == 1 ? (uint64_t)db_col_int(st, column) : 0;
-    db_done(st);
-    return n;
-}
-
 static void count_joins(struct authority *a)
 {
-    struct db_stmt *st = db_prepare(state_db(a), "SELECT status, count(*) AS n"
-                                                 " FROM node_join_requests GROUP BY status");
+    struct db_stmt *st = requests_by_status(state_db(a));
     while (db_step(st) == 1) {
         const char *status = db_col_text(st, "status");
         uint64_t n = (uint64_t)db_col_int(st, "n");
@@ -47,9 +40,7 @@ static void count_joins(struct authority *a)
 
 static void count_nodes(struct authority *a)
 {
-    struct db_stmt *st = db_prepare(state_db(a), "SELECT health_status, count(*) AS n FROM nodes"
-                                                 " WHERE enrollment_status = 'enrolled'"
-                                                 " GROUP BY health_status");
+    struct db_stmt *st = nodes_by_health(state_db(a));
     while (db_step(st) == 1) {
         const char *health = db_col_text(st, "health_status");
         uint64_t n = (uint64_t)db_col_int(st, "n");
@@ -121,8 +112,7 @@ void authority_stats(struct authority *a, struct authority_stats *ret)
         .commands = cs->commands,
         .commit = &cs->commit,
         .lost_proposals = cs->lost_proposals,
-        .state_bytes = pragma(a, "PRAGMA page_count", "page_count") *
-                       pragma(a, "PRAGMA page_size", "page_size"),
+        .state_bytes = fsm_bytes(a->fsm),
         .log_bytes = file_bytes(a->dir, "raft.db") + file_bytes(a->dir, "raft.db-wal"),
         .audit_seq = pos.audit_seq,
         .refused = a->serve->refused,

@@ -1,6 +1,8 @@
 /* The owner's changes of what certificates stand on. The root keys never come here: the command line
  * signs, the leader checks the signatures and says in rows what they say, and each authority follows
  * what was committed. */
+#include "authority/nouns/authority.h"
+#include "authority/nouns/membership.h"
 #include "authority/nouns/trust.h"
 #include "authority/state/rows.h"
 #include "authority/calls/call_impl.h"
@@ -23,7 +25,6 @@ static bool is_newer(struct blob der, struct blob held)
 
 void trust_follow(struct authority *a)
 {
-    char id[UUID_TEXT_MAX];
     struct buf der;
     struct errmsg em = ERRMSG_INIT;
     struct buf record;
@@ -34,17 +35,8 @@ void trust_follow(struct authority *a)
         a->cfg.roots_changed(a->cfg.data, buf_blob(&record));
     }
     buf_fini(&record);
-    uuid_format(&a->cfg.node_id, id);
     buf_init(&der, CERT_DER_MAX);
-    struct db_stmt *st = db_prepare(state_db(a),
-                                    "SELECT issuer_certificate FROM cluster_authorities"
-                                    " WHERE node_id = ? AND status <> 'removed'");
-    db_bind_text(st, id);
-    if (db_step(st) == 1) {
-        struct blob b = db_col_blob(st, "issuer_certificate");
-        buf_add(&der, b.data, b.len);
-    }
-    db_done(st);
+    authority_issuer_of(a->fsm, &a->cfg.node_id, &der);
     if (der.len > 0 && a->cfg.issuer_changed != NULL &&
         is_newer(buf_blob(&der), buf_blob(&a->issuer_der))) {
         int rc = a->cfg.issuer_changed(a->cfg.data, buf_blob(&der), &em);
@@ -178,9 +170,7 @@ static int everybody_confirmed(struct authority *a, struct errmsg *em)
     unsigned waiting = 0;
     char names[200] = "";
     core_status(a->core, &s);
-    struct db_stmt *st = db_prepare(state_db(a), "SELECT n.id, n.name FROM nodes n"
-                                                 " JOIN cluster_memberships m ON m.node_id = n.id"
-                                                 " WHERE m.membership_status = 'active'");
+    struct db_stmt *st = members_active(state_db(a));
     while (db_step(st) == 1) {
         struct uuid id;
         if (uuid_parse(db_col_text(st, "id"), &id) != 0 || has_confirmed(a, &s, &id, index)) {

@@ -1,5 +1,6 @@
 /* Factors, as the authority that is asked looks at them before anything is proposed: whether a person has to confirm what they
  * ask for, and who signs in on a new device. Guesses end here. Apply decides it again (nouns/factor.c, nouns/sign_in.c). */
+#include "authority/nouns/device.h"
 #include "authority/nouns/user.h"
 #include "authority/calls/call_impl.h"
 #include "authority/calls/guesses.h"
@@ -89,21 +90,6 @@ static uint64_t totp_step(const struct touch_by *by, const char *totp, int64_t n
     return step;
 }
 
-/* It was decided, and the answer lost: what was good once then is not looked at again. That device is this person's since. */
-static bool is_decided(struct authority *a, const struct person_call *c, const char *user)
-{
-    char id[UUID_TEXT_MAX], key[HEX32];
-    struct db_stmt *st = db_prepare(
-        state_db(a), "SELECT 1 FROM request_results r JOIN admin_devices d ON d.public_key = ?"
-                     " WHERE r.request_id = ? AND r.kind = ? AND r.rc = 0 AND d.user_id = ?");
-    uuid_format(&c->request_id, id);
-    db_bind_text(st, fsm_hex(c->device_key, key));
-    db_bind_text(st, id);
-    db_bind_int(st, CMD_DEVICE_SIGN_IN);
-    db_bind_text(st, user);
-    return fsm_exists(st) == 1;
-}
-
 /* What somebody shows to sign in. */
 struct showing {
     const struct person_call *c;
@@ -121,7 +107,7 @@ static bool is_good(struct authority *a, const struct showing *s, char ret_user[
     if (s->login[0] != '\0') {
         user_by_login(a->fsm, s->login, user);
     }
-    bool again = is_decided(a, s->c, user);
+    bool again = device_sign_in_is_decided(state_db(a), s->c, user);
     if (s->touch.kind == FACTOR_RECOVERY && again) {
         (void)snprintf(ret_user, UUID_TEXT_MAX, "%s", user);
         return true;
@@ -139,18 +125,12 @@ static bool is_good(struct authority *a, const struct showing *s, char ret_user[
 /* Said to who has shown a factor, without an entry of the log for each time they do. */
 static int check_active(struct authority *a, const char *user, struct errmsg *em)
 {
-    char actor[AUTHORITY_ACTOR_MAX] = "";
-    struct db_stmt *st = db_prepare(
-        state_db(a), "SELECT login FROM admin_users WHERE id = ? AND status = 'disabled'");
-    db_bind_text(st, user);
-    if (db_step(st) == 1) {
-        (void)snprintf(actor, sizeof actor, ACTOR_USER "%s", db_col_text(st, "login"));
-    }
-    db_done(st);
-    if (actor[0] == '\0') {
+    char actor[AUTHORITY_ACTOR_MAX], login[NAME_MAX_BYTES + 1];
+    if (!user_is_disabled(state_db(a), user, login)) {
         return 0;
     }
-    int rc = errmsg_set(em, -ERR_SUSPENDED, "user %s is disabled", actor + sizeof ACTOR_USER - 1);
+    (void)snprintf(actor, sizeof actor, ACTOR_USER "%s", login);
+    int rc = errmsg_set(em, -ERR_SUSPENDED, "user %s is disabled", login);
     refused_call(a,
                  &(struct op_input){
                      .method = "device.sign_in", .actor_kind = ACTOR_ADMIN, .actor_id = actor},

@@ -1,6 +1,7 @@
 /* What nodes ask for, in the name of whoever works there, and people for themselves, before it is an entry of the log that every
  * authority keeps. */
 #include "authority/calls/call_impl.h"
+#include "authority/nouns/role.h"
 #include "authority/nouns/session.h"
 
 /* So many entries has each source. people: who asks over HTTPS, for what everybody may have. */
@@ -79,14 +80,5 @@ bool call_enters(struct pending_call *pc)
 bool authority_has_role(struct authority *a, const struct uuid *node_id, const char *role)
 {
     char id[UUID_TEXT_MAX];
-    struct db_stmt *st = db_prepare(
-        fsm_db(a->fsm), "SELECT 1 FROM node_role_assignments r JOIN cluster_memberships m ON"
-                        " m.node_id = r.node_id WHERE r.node_id = ?1 AND r.role = ?2 AND r.status ="
-                        " 'active' AND m.membership_status = 'active'");
-    uuid_format(node_id, id);
-    db_bind_text(st, id);
-    db_bind_text(st, role);
-    bool has = db_step(st) == 1;
-    db_done(st);
-    return has;
+    return member_has_role(state_db(a), fsm_id(node_id, id), role);
 }

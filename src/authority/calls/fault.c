@@ -160,13 +160,8 @@ static void befallen(struct authority *a, const struct uuid *fault_id, struct bu
     ret->count = 1;
     uuid_format(fault_id, id);
     if (fsm_level(a->fsm) >= LEVEL_FAULTS) {
-        struct db_stmt *st = db_prepare(
-            state_db(a),
-            "SELECT DISTINCT p.node_id FROM cluster_fault_nodes p JOIN cluster_faults f"
-            " ON f.id = p.fault_id WHERE f.ended_at IS NULL AND p.befallen = 1 AND"
-            " (?1 = '' OR f.id = ?1) ORDER BY p.node_id LIMIT ?2");
-        db_bind_text(st, uuid_is_nil(fault_id) ? "" : id);
-        db_bind_int(st, CLEARED_NODES_MAX);
+        struct db_stmt *st = faults_befall(state_db(a), uuid_is_nil(fault_id) ? "" : id,
+                                           CLEARED_NODES_MAX);
         while (db_step(st) == 1) {
             struct uuid node;
             if (uuid_parse(db_col_text(st, "node_id"), &node) == 0 &&

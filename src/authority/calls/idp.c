@@ -9,6 +9,7 @@
 #include "authority/calls/call_impl.h"
 #include "authority/calls/calls.h"
 #include "authority/calls/guesses.h"
+#include "authority/nouns/device.h"
 #include "authority/state/touch.h"
 #include "pki/id_token.h"
 #include "wire/said.h"
@@ -18,8 +19,6 @@
 #define AGAIN_MS 10000u        /* when there is reason to */
 
 /* Where it is asked, for the process that does. */
-#define ASKED_NOW "i.issuer, i.client_id, coalesce(i.ca, '') AS ca, i.local_allowed"
-#define ASKED_26 "i.issuer, i.client_id, '' AS ca, 1 AS local_allowed" /* below LEVEL_27 */
 static void put_asked(struct db_stmt *st, struct mp_writer *w, struct mp_doc *d)
 {
     mp_doc_str(w, d, "issuer", db_col_text(st, "issuer"));
@@ -54,14 +53,10 @@ static void put_provider(const struct authority *a, struct db_stmt *st, struct m
     mp_doc_end(w, &d);
 }
 
-#define IDPS_(seen)                                                                              \
-    "SELECT * FROM (SELECT i.id, i.name, i.client_id, (" IDP_AGREED("i.id", "''") ") AS"          \
-    " sign_in_url FROM idps i ORDER BY i.name) WHERE sign_in_url IS " seen
-
 void authority_idps(struct authority *a, struct mp_writer *w, struct mp_doc *d)
 {
     const bool knows = state_is_known(a) && fsm_level(a->fsm) >= LEVEL_26;
-    struct db_stmt *st = knows ? db_prepare(state_db(a), IDPS_("NOT NULL")) : NULL;
+    struct db_stmt *st = knows ? idps_listed(state_db(a), true) : NULL;
     uint32_t count = 0;
     mp_doc_key(w, d, "providers");
     size_t at = mp_list_begin(w);
@@ -73,7 +68,7 @@ void authority_idps(struct authority *a, struct mp_writer *w, struct mp_doc *d)
         return;
     }
     db_done(st);
-    st = db_prepare(state_db(a), IDPS_("NULL"));
+    st = idps_listed(state_db(a), false);
     mp_doc_key(w, d, "unseen_names");
     at = mp_list_begin(w);
     for (count = 0; db_step(st) == 1; count++) {
@@ -98,23 +93,16 @@ static int wait(struct authority *a, const struct person_call *c, struct errmsg 
 static int check_joining(struct authority *a, const struct person_call *c,
                          const uint8_t touch[PKI_HASH_BYTES], struct errmsg *em)
 {
-    char key[HEX32], user[UUID_TEXT_MAX] = "";
+    struct device_owner o;
     struct factor_touch t;
     struct touch_by by;
-    struct db_stmt *st = db_prepare(state_db(a),
-                                    "SELECT user_id FROM admin_devices WHERE public_key = ?");
-    db_bind_text(st, fsm_hex(c->device_key, key));
-    if (db_step(st) == 1) {
-        (void)snprintf(user, sizeof user, "%s", db_col_text(st, "user_id"));
-    }
-    db_done(st);
-    if (user[0] == '\0' || touch_is_possible(state_db(a), user) != 1) {
+    if (!device_owner(a->fsm, c->device_key, &o) || touch_is_possible(state_db(a), o.user) != 1) {
         return 0;
     }
     return c->touch.len == 0
                ? errmsg_set(em, -ERR_TOUCH_NEEDED, "confirm it with your passkey or password")
            : touch_parse(c->touch, fsm_level(a->fsm), &t, em) != 0 ||
-                   touch_verify(state_db(a), user, &t, touch, &by) != 1
+                   touch_verify(state_db(a), o.user, &t, touch, &by) != 1
                ? errmsg_set(em, -ERR_TOUCH_WRONG,
                             "no passkey, password or recovery code of yours confirms this")
                : 0;
@@ -143,12 +131,8 @@ int authority_idp_asked(struct authority *a, struct blob person, char idp[NAME_M
     if (rc != 0) {
         return rc;
     }
-    struct db_stmt *st = db_prepare(
-        state_db(a), renews ? "SELECT i.name, " ASKED_NOW " FROM idps i JOIN admin_devices"
-                              " d ON d.idp_id = i.id WHERE d.public_key = ?"
-                     : now  ? "SELECT i.name, " ASKED_NOW " FROM idps i WHERE i.name = ?"
-                            : "SELECT i.name, " ASKED_26 " FROM idps i WHERE i.name = ?");
-    db_bind_text(st, renews ? fsm_hex(c.device_key, key) : idp);
+    struct db_stmt *st = renews ? idp_of_device(a->fsm, fsm_hex(c.device_key, key))
+                                : idp_named(a->fsm, idp);
     rc = db_step(st);
     if (rc == 1) {
         (void)snprintf(idp, NAME_MAX_BYTES + 1, "%s", db_col_text(st, "name"));
@@ -211,8 +195,7 @@ bool authority_idp_key_is_new(struct authority *a, struct blob token)
     buf_init(&key, IDP_KEY_DER_MAX);
     if (id_token_read(token, &t, &em) == 0 && id_token_text(&t, "iss", issuer, sizeof issuer) &&
         state_is_known(a)) {
-        struct db_stmt *st = db_prepare(state_db(a), "SELECT id FROM idps WHERE issuer = ?");
-        db_bind_text(st, issuer);
+        struct db_stmt *st = idps_of_issuer(state_db(a), issuer);
         while (db_step(st) == 1) {
             buf_clear(&key);
             if (provider_key(state_db(a), db_col_text(st, "id"), t.kid, &key, &em) != 0 ||
@@ -280,12 +263,6 @@ static size_t find_look(struct authority *a, const char *id)
     return at;
 }
 
-/* Sightings are recorded when they are news: others_at is when another authority saw something new. */
-#define LOOKS_(asked)                                                                            \
-    "SELECT i.id, " asked ", NOT EXISTS (SELECT 1 FROM idp_sightings WHERE idp_id ="  \
-    " i.id AND node_id = ?1) AS unseen, coalesce((SELECT max(seen_at) FROM idp_sightings WHERE"   \
-    " idp_id = i.id AND node_id NOT IN (?1, '')), 0) AS others_at FROM idps i ORDER BY i.id"
-
 bool authority_idp_due(struct authority *a, struct uuid *ret, struct mp_writer *w, struct mp_doc *d)
 {
     char self[UUID_TEXT_MAX];
@@ -295,9 +272,7 @@ bool authority_idp_due(struct authority *a, struct uuid *ret, struct mp_writer *
         return false;
     }
     uuid_format(&a->cfg.node_id, self);
-    struct db_stmt *st = db_prepare(state_db(a), fsm_level(a->fsm) >= LEVEL_27 ? LOOKS_(ASKED_NOW)
-                                                                               : LOOKS_(ASKED_26));
-    db_bind_text(st, self);
+    struct db_stmt *st = idps_to_look_at(a->fsm, self);
     while (!due && db_step(st) == 1) {
         const size_t at = find_look(a, db_col_text(st, "id"));
         const uint64_t last = a->calling->idps[at].at_ms;
@@ -325,40 +300,6 @@ static void told(void *data, int rc, struct blob doc)
         log_warn(LOG_AUTHORITY, "what a provider signs with is not recorded", "error=%s why=\"%s\"",
                  err_slug(rc), why);
     }
-}
-
-/* Whether the state has the same of this authority already. */
-static bool is_known(struct authority *a, const struct idp_seen *b)
-{
-    char idp[UUID_TEXT_MAX], self[UUID_TEXT_MAX], hex[2 * IDP_KEY_DER_MAX + 1],
-        address[IDP_URL_MAX + 1];
-    struct mp_reader r;
-    int64_t same = 0, all = 0;
-    uuid_format(&b->idp_id, idp);
-    uuid_format(&b->node_id, self);
-    (void)snprintf(address, sizeof address, "%.*s", (int)b->address.len,
-                   (const char *)b->address.data);
-    mp_reader_init(&r, b->keys.raw);
-    for (uint32_t i = 0; i <= b->keys.count; i++) {
-        struct idp_key k = {.kid = blob_of("", 0)};
-        if (i > 0) {
-            CHECK(msg_decode(&idp_key_desc, MSG_STRICT, mp_get_bin(&r, CMD_BODY_MAX), &k) == 0);
-        }
-        struct db_stmt *st = db_prepare(state_db(a),
-                                        "SELECT 1 FROM idp_sightings WHERE idp_id = ? AND"
-                                        " node_id = ? AND kid = ? AND value = ?");
-        db_bind_text(st, idp);
-        db_bind_text(st, self);
-        db_bind_textn(st, (const char *)k.kid.data, k.kid.len);
-        db_bind_text(st, i == 0 ? address : fsm_hex(k.public_key, hex));
-        same += fsm_exists(st) == 1;
-    }
-    struct db_stmt *st = db_prepare(state_db(a),
-                                    "SELECT count(*) FROM idp_sightings WHERE idp_id = ? AND"
-                                    " node_id = ?");
-    db_bind_text(st, idp);
-    db_bind_text(st, self);
-    return fsm_one_int(st, &all) >= 0 && all == same && same == (int64_t)b->keys.count + 1;
 }
 
 static uint32_t read_keys(struct blob doc, struct buf *out)
@@ -415,7 +356,7 @@ void authority_idp_seen(struct authority *a, const struct uuid *idp_id, struct b
     b.address = blob_str(address);
     b.keys.count = read_keys(doc, &keys);
     b.keys.raw = buf_blob(&keys);
-    if (!a->closing && keys.err == 0 && b.keys.count > 0 && !is_known(a, &b)) {
+    if (!a->closing && keys.err == 0 && b.keys.count > 0 && !idp_seen_is_known(state_db(a), &b)) {
         uuid_format(&a->cfg.cluster_id, cluster);
         uuid_format(&a->cfg.node_id, self);
         idp_seen_said(cluster, &b, &said);

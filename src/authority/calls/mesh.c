@@ -1,6 +1,7 @@
 /* What nodes report of the overlay, for who asks: its links and its ways. */
 #include "authority/nouns/cluster.h"
 #include "authority/nouns/mesh.h"
+#include "authority/nouns/mesh_log.h"
 #include "authority/serve/mesh_live.h"
 #include "authority/calls/call_impl.h"
 #include "authority/state/fsm_impl.h"
@@ -171,31 +172,15 @@ static void put_items(struct mesh_page *p)
 /* What the log has of it, for whoever asks an authority that does not lead and takes what it knows. */
 static void put_stored(struct mesh_page *p)
 {
-    char from[UUID_TEXT_MAX];
-    char to[UUID_TEXT_MAX];
-    char about[UUID_TEXT_MAX] = "";
+    char from[UUID_TEXT_MAX], to[UUID_TEXT_MAX], about[UUID_TEXT_MAX];
     size_t at = mp_list_begin(p->w);
     if (fsm_level(p->a->fsm) < LEVEL_MESH_LOG) {
         mp_list_end(p->w, at, 0);
         return;
     }
-    struct db_stmt *st = db_prepare(
-        state_db(p->a),
-        p->routes ? FSM_SQL_MESH_ROUTE " WHERE (r.from_node_id, r.to_node_id) > (?1, ?2) AND"
-                                       " (?3 = '' OR r.from_node_id = ?3 OR r.to_node_id = ?3)"
-                                       " ORDER BY r.from_node_id, r.to_node_id LIMIT ?4"
-                  : FSM_SQL_MESH_LINK " WHERE (l.from_node_id, l.to_node_id) > (?1, ?2) AND"
-                                      " (?3 = '' OR l.from_node_id = ?3 OR l.to_node_id = ?3)"
-                                      " ORDER BY l.from_node_id, l.to_node_id LIMIT ?4");
-    uuid_format(&p->after.from, from);
-    uuid_format(&p->after.to, to);
-    if (p->about != NULL) {
-        uuid_format(p->about, about);
-    }
-    db_bind_text(st, from);
-    db_bind_text(st, to);
-    db_bind_text(st, about);
-    db_bind_int(st, (int64_t)p->limit + 1);
+    struct db_stmt *st = mesh_stored_page(
+        state_db(p->a), p->routes, fsm_id(&p->after.from, from), fsm_id(&p->after.to, to),
+        p->about == NULL ? "" : fsm_id(p->about, about), (int64_t)p->limit + 1);
     while (db_step(st) == 1) {
         if (p->count == p->limit) {
             p->more = true;

@@ -1,7 +1,9 @@
 /* `rap node services N`: what a node does for the cluster. Three services each node has by itself; the rest are its roles. What no
  * program of ours does is done by a workload for that role, and without one it is degraded: nothing is said to run that nobody heard of. */
 #include "authority/calls/call_impl.h"
+#include "authority/nouns/mesh.h"
 #include "authority/nouns/node.h"
+#include "authority/nouns/role.h"
 #include "authority/nouns/workload.h"
 #include "authority/serve/serve.h"
 #include "authority/state/rows.h"
@@ -30,20 +32,10 @@ static void put(struct listing *l, const char *type, const char *runs, const cha
     l->count++;
 }
 
-static bool is_on(struct listing *l, const char *sql)
-{
-    int64_t on = 0;
-    struct db_stmt *st = db_prepare(state_db(l->a), sql);
-    db_bind_text(st, l->id);
-    return fsm_one_int(st, &on) == 1 && on != 0;
-}
-
 static void put_own(struct listing *l)
 {
     char address[ADDRESS_MAX_BYTES + 1];
-    bool echo = is_on(l, "SELECT CASE coalesce((SELECT synthetic FROM node_mesh_settings WHERE"
-                         " node_id = ?1), 'inherit') WHEN 'on' THEN 1 WHEN 'off' THEN 0 ELSE"
-                         " coalesce((SELECT synthetic FROM mesh_settings), 0) END");
+    bool echo = mesh_synthetic_is_on(state_db(l->a), l->id);
     node_address(state_db(l->a), &l->node, address);
     put(l, "core-mesh", "built in", l->overlay ? "running" : "stopped",
         l->overlay ? NULL : "the overlay is off: `rap mesh set --overlay on`");
@@ -57,11 +49,7 @@ static void put_own(struct listing *l)
 static void put_workloads(struct listing *l, const struct role_kind *k)
 {
     uint32_t before = l->count;
-    struct db_stmt *st = db_prepare(
-        state_db(l->a),
-        "SELECT w.id, w.name, w.manifest FROM workloads w JOIN workload_places p ON"
-        " p.workload_id = w.id WHERE p.kind = 'role' AND p.ref = ? ORDER BY w.name");
-    db_bind_text(st, k->name);
+    struct db_stmt *st = workloads_of_role(state_db(l->a), k->name);
     while (db_step(st) == 1) {
         struct workload_sample s = {.state = 0};
         struct uuid id = UUID_NIL;
@@ -87,22 +75,12 @@ static void put_workloads(struct listing *l, const struct role_kind *k)
     }
 }
 
-static bool has_role(struct listing *l, const char *role)
-{
-    struct db_stmt *st = db_prepare(state_db(l->a),
-                                    "SELECT 1 FROM node_role_assignments WHERE"
-                                    " node_id = ? AND role = ? AND status = 'active'");
-    db_bind_text(st, l->id);
-    db_bind_text(st, role);
-    return fsm_exists(st) == 1;
-}
-
 static void put_roles(struct listing *l)
 {
     for (const struct role_kind *k = role_kinds; k->name != NULL; k++) {
         bool lame = (k->scope == ROLE_SCOPE_RELAY || strcmp(k->name, "entry-node") == 0) &&
                     !l->overlay;
-        if (strcmp(k->name, "core-mesh") == 0 || !has_role(l, k->name)) {
+        if (strcmp(k->name, "core-mesh") == 0 || !node_has_role(state_db(l->a), l->id, k->name)) {
             continue; /* that is among its own */
         }
         if (k->workload != NULL) {

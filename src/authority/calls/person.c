@@ -6,6 +6,8 @@
 #include "authority/state/fsm_impl.h"
 #include "authority/nouns/cluster.h"
 #include "authority/nouns/device.h"
+#include "authority/nouns/user.h"
+#include "authority/nouns/user_role.h"
 #include "authority/serve/serve.h"
 #include "authority/calls/calls.h"
 #include "base/text.h"
@@ -90,41 +92,22 @@ int person_check(const struct uuid *cluster_id, int64_t now_ms, const struct per
 static int find_device(struct authority *a, const struct person_call *c, struct person_who *ret,
                        struct errmsg *em)
 {
-    static const char before[] =
-        "SELECT d.name, d.trust_state, u.id, u.login, u.status, 0 AS accredited, 0 AS ends_at, '' "
-        "AS reach FROM"
-        " admin_devices d JOIN admin_users u ON u.id = d.user_id WHERE d.public_key = ?";
-#define NOW_(reach)                                                                             \
-    "SELECT d.name, d.trust_state, u.id, u.login, u.status, d.accredited_at IS NOT NULL AS"      \
-    " accredited, coalesce(d.expires_at, 0) AS ends_at, " reach " AS reach FROM admin_devices d" \
-    " JOIN admin_users u ON u.id = d.user_id WHERE d.public_key = ?"
-    char key[HEX32];
-    bool revoked = false, disabled = false, over = false;
-    struct db_stmt *st = db_prepare(state_db(a), fsm_level(a->fsm) >= LEVEL_27
-                                                     ? NOW_("coalesce(d.organization_id, '')")
-                                                 : fsm_level(a->fsm) >= LEVEL_FACTORS ? NOW_("''")
-                                                                                      : before);
-    db_bind_text(st, fsm_hex(c->device_key, key));
-    if (db_step(st) == 1) {
-        int64_t ends_at = db_col_int(st, "ends_at");
-        over = ends_at != 0 && ends_at <= authority_now_ms(a);
-        ret->accredited = db_col_int(st, "accredited") != 0;
-        (void)snprintf(ret->reach, sizeof ret->reach, "%s", db_col_text(st, "reach"));
-        (void)snprintf(ret->user, sizeof ret->user, "%s", db_col_text(st, "id"));
-        (void)snprintf(ret->login, sizeof ret->login, "%s", db_col_text(st, "login"));
-        (void)snprintf(ret->device, sizeof ret->device, "%s", db_col_text(st, "name"));
-        revoked = strcmp(db_col_text(st, "trust_state"), "revoked") == 0;
-        disabled = strcmp(db_col_text(st, "status"), "disabled") == 0;
-    }
-    db_done(st);
+    struct device_owner o;
+    (void)device_owner(a->fsm, c->device_key, &o);
+    const bool over = o.ends_at_ms != 0 && o.ends_at_ms <= authority_now_ms(a);
+    (void)snprintf(ret->user, sizeof ret->user, "%s", o.user);
+    (void)snprintf(ret->login, sizeof ret->login, "%s", o.login);
+    (void)snprintf(ret->device, sizeof ret->device, "%s", o.device);
+    (void)snprintf(ret->reach, sizeof ret->reach, "%s", o.reach);
+    ret->accredited = o.accredited;
     return ret->user[0] == '\0' ? errmsg_set(em, -ERR_NOT_LOGGED_IN,
                                              "no person of this cluster has this device: `rap "
                                              "login URL --code CODE`")
-           : revoked            ? errmsg_set(em, -ERR_REVOKED,
+           : o.revoked          ? errmsg_set(em, -ERR_REVOKED,
                                              "this device was revoked: an administrator gives %s a "
-                                                        "code for a new one (`rap user code %s`)",
+                                                      "code for a new one (`rap user code %s`)",
                                              ret->login, ret->login)
-           : disabled           ? errmsg_set(em, -ERR_SUSPENDED, "user %s is disabled", ret->login)
+           : o.disabled         ? errmsg_set(em, -ERR_SUSPENDED, "user %s is disabled", ret->login)
            : over               ? errmsg_set(em, -ERR_NOT_LOGGED_IN,
                                              "%s signed in on this device for a time, and that is "
                                                            "over: sign in again",
@@ -138,14 +121,10 @@ static bool is_enough(struct authority *a, enum method_right needed, bool reads,
 {
     bool may = needed == RIGHT_SELF;
     enum method_right role;
-    struct db_stmt *st = db_prepare(
-        state_db(a), "SELECT role, organization_id FROM admin_role_bindings WHERE user_id = ?");
-    db_bind_text(st, ret->user);
+    struct db_stmt *st = user_roles(state_db(a), ret->user, ret->reach);
     ret->scoped = true;
     while (db_step(st) == 1) {
-        if ((ret->reach[0] == '\0' ||
-             strcmp(ret->reach, db_col_text(st, "organization_id")) == 0) &&
-            right_parse(blob_str(db_col_text(st, "role")), &role)) {
+        if (right_parse(blob_str(db_col_text(st, "role")), &role)) {
             may = may || right_allows(role, needed, reads);
             ret->scoped = ret->scoped && db_col_text(st, "organization_id")[0] != '\0';
         }
@@ -265,38 +244,6 @@ int authority_person(struct authority *a, const struct authority_call *call,
     return rc;
 }
 
-/* Whose code this is the id of. */
-static bool find_code(struct authority *a, struct blob code_id, uint8_t ret_hash[PKI_HASH_BYTES])
-{
-    char text[HEX32];
-    struct db_stmt *st = db_prepare(state_db(a), "SELECT code_hash FROM admin_login_codes WHERE"
-                                                 " code_id = ? AND expires_at > ?");
-    db_bind_text(st, fsm_hex(code_id, text));
-    db_bind_int(st, authority_now_ms(a));
-    bool found = db_step(st) == 1 &&
-                 hex_decode(db_col_text(st, "code_hash"), ret_hash, PKI_HASH_BYTES) == 0;
-    db_done(st);
-    return found;
-}
-
-/* Below LEVEL_FACTORS each code is looked at. */
-static bool seek_code(struct authority *a, struct blob code_id, uint8_t ret_hash[PKI_HASH_BYTES])
-{
-    uint8_t id[PKI_HASH_BYTES];
-    bool found = false;
-    struct db_stmt *st = db_prepare(state_db(a),
-                                    "SELECT code_hash FROM admin_login_codes WHERE expires_at > ?");
-    db_bind_int(st, authority_now_ms(a));
-    while (!found && db_step(st) == 1) {
-        if (hex_decode(db_col_text(st, "code_hash"), ret_hash, PKI_HASH_BYTES) == 0) {
-            person_code_id(ret_hash, id);
-            found = pki_equal(blob_of(id, sizeof id), code_id);
-        }
-    }
-    db_done(st);
-    return found;
-}
-
 int authority_code_root(struct authority *a, struct blob person, struct blob code_id,
                         struct mp_writer *w, struct errmsg *em)
 {
@@ -317,8 +264,7 @@ int authority_code_root(struct authority *a, struct blob person, struct blob cod
     if (rc != 0) {
         return rc;
     }
-    if (level < LEVEL_RIGHTS ||
-        !(level >= LEVEL_FACTORS ? find_code : seek_code)(a, code_id, hash)) {
+    if (level < LEVEL_RIGHTS || !user_code_find(a->fsm, code_id, authority_now_ms(a), hash)) {
         return errmsg_set(em, -ERR_CODE_UNKNOWN,
                           "there is no such code, or it was used, has expired or its user was "
                           "disabled: ask for another, an administrator makes one with `rap user "
@@ -348,14 +294,8 @@ void authority_tell_cluster(struct authority *a, struct mp_writer *w, struct mp_
 
 bool authority_knows_code(struct authority *a, struct blob code_hash)
 {
-    char text[HEX32];
-    if (!state_is_known(a) || fsm_level(a->fsm) < LEVEL_RIGHTS) {
-        return false;
-    }
-    struct db_stmt *st = db_prepare(state_db(a),
-                                    "SELECT 1 FROM admin_login_codes WHERE code_hash = ?");
-    db_bind_text(st, fsm_hex(code_hash, text));
-    return fsm_exists(st) == 1;
+    return state_is_known(a) && fsm_level(a->fsm) >= LEVEL_RIGHTS &&
+           user_code_exists(state_db(a), code_hash);
 }
 
 /* What they may use. */
@@ -379,28 +319,15 @@ unsigned authority_roles(struct authority *a, struct blob person, struct mp_writ
 {
     unsigned roles = 1u << RIGHT_SELF;
     enum method_right role;
-    char key[HEX32];
+    struct device_owner o;
     struct person_call c;
     uint32_t count = 0;
     CHECK(msg_decode(&person_call_desc, MSG_LENIENT, person, &c) == 0);
-    struct db_stmt *st = db_prepare(
-        state_db(a), "SELECT u.login, d.name AS device FROM admin_devices d JOIN admin_users u ON"
-                     " u.id = d.user_id WHERE d.public_key = ?");
-    db_bind_text(st, fsm_hex(c.device_key, key));
-    if (db_step(st) == 1) {
-        mp_doc_str(w, d, "login", db_col_text(st, "login"));
-        mp_doc_str(w, d, "device", db_col_text(st, "device"));
+    if (device_owner(a->fsm, c.device_key, &o)) {
+        mp_doc_str(w, d, "login", o.login);
+        mp_doc_str(w, d, "device", o.device);
     }
-    db_done(st);
-#define ROLES_(reach)                                                                       \
-    "SELECT b.role, b.organization_id FROM admin_devices d JOIN admin_role_bindings b ON b.user_id" \
-    " = d.user_id WHERE d.public_key = ?" reach " ORDER BY b.role, b.id"
-    st = db_prepare(state_db(a),
-                    fsm_level(a->fsm) >= LEVEL_27
-                        ? ROLES_(" AND coalesce(nullif(d.organization_id, ''), b.organization_id)"
-                                 " = b.organization_id")
-                        : ROLES_(""));
-    db_bind_text(st, key);
+    struct db_stmt *st = user_roles(state_db(a), o.user, o.reach);
     mp_doc_key(w, d, "roles");
     size_t at = mp_list_begin(w);
     for (; db_step(st) == 1; count++) {

@@ -2,84 +2,28 @@
 #include "authority/calls/person.h"
 
 #include "authority/calls/call_impl.h"
-#include "authority/state/fsm_impl.h"
+#include "authority/nouns/organization.h"
 
-/* ?1 who, ?2 what, ?3 the organization that their device is good for; "": all. */
-#define IN_REACH(column) "(?3 = '' OR " column " = ?3)"
-#define OF(organization)                                                              \
-    "SELECT 1 FROM admin_role_bindings b WHERE b.user_id = ?1 AND b.role ="           \
-    " 'organization_admin' AND " IN_REACH("b.organization_id") " AND " organization
-#define PANEL(id) \
-    "SELECT 1 FROM admin_role_bindings WHERE user_id = ?1 AND " IN_REACH("organization_id") " AND organization_id = " id
-#define ORGANIZATION(id) OF("b.organization_id = " id)
-#define OF_ROW(table, id) OF("b.organization_id = (SELECT organization_id FROM " table " WHERE id = " id ")")
-#define OF_RESOURCE(table, id)                                                                \
-    OF("b.organization_id = (SELECT r.organization_id FROM " table " x JOIN"                   \
-       " organization_resources r ON r.id = x.resource_id WHERE x.id = " id ")")
-#define USER(id)                                                                              \
-    OF("EXISTS (SELECT 1 FROM admin_role_bindings t WHERE t.user_id = " id " AND"               \
-       " t.organization_id = b.organization_id)")
-#define DEVICE(id)                                                                            \
-    OF("EXISTS (SELECT 1 FROM admin_devices d JOIN admin_role_bindings t ON t.user_id ="        \
-       " d.user_id WHERE d.id = " id " AND t.organization_id = b.organization_id)")
-/* The first of theirs behind ?2. */
-#define NEXT(table, theirs) \
-    "SELECT one.id FROM " table " one WHERE one.id > ?2 AND EXISTS (" theirs ") ORDER BY one.id LIMIT 1"
-#define ROWS_OF(kind, table, theirs) {kind, theirs(table, "?2"), NEXT(table, theirs(table, "one.id"))}
-#define ROWS_BY(kind, table, theirs) {kind, theirs("?2"), NEXT(table, theirs("one.id"))}
-static const struct scope {
-    const char *kind, *theirs, *next;
-} scopes[] = {
-    {"panels", PANEL("?2"), NULL},
-    {"who", OF_ROW("organization_resources", "?2"), NULL}, /* of one resource */
-    ROWS_BY("organizations", "organizations", ORGANIZATION),
-    ROWS_OF("resources", "organization_resources", OF_ROW),
-    ROWS_OF("grants", "access_grants", OF_RESOURCE),
-    ROWS_OF("leases", "service_channel_leases", OF_ROW),
-    ROWS_OF("sessions", "access_sessions", OF_RESOURCE),
-    ROWS_OF("pools", "egress_pools", OF_ROW),
-    ROWS_OF("intents", "cluster_route_intents", OF_ROW),
-    ROWS_BY("users", "admin_users", USER),
-    ROWS_BY("devices", "admin_devices", DEVICE),
-};
+static struct viewer viewer_of(const struct person_who *who)
+{
+    return (struct viewer){.user_id = who->user, .reach = who->reach};
+}
 
-static bool is_theirs(struct authority *a, const struct person_who *who, const char *sql,
+static bool is_theirs(struct authority *a, const struct person_who *who, const struct scope *s,
                       struct blob row)
 {
+    const struct viewer v = viewer_of(who);
     char id[ORGANIZATION_MAX_BYTES + 1];
     mp_find_str(row, "id", id, sizeof id);
     if (id[0] == '\0') { /* of who may use one */
         mp_find_str(row, "resource_id", id, sizeof id);
     }
-    struct db_stmt *st = db_prepare(state_db(a), sql);
-    db_bind_text(st, who->user);
-    db_bind_text(st, id);
-    db_bind_text(st, who->reach);
-    return fsm_exists(st) == 1;
+    return scope_has(state_db(a), s, &v, id);
 }
 
-/* What they have in other organizations is not told. */
-#define IN_THEIRS(column)                                                                       \
-    column " IN (SELECT organization_id FROM admin_role_bindings WHERE user_id = ?1 AND role =" \
-           " 'organization_admin') AND " IN_REACH(column)
-static const char *const of_users[][2] = {
-    {"roles",
-     "SELECT role || '@' || organization_id AS name FROM admin_role_bindings WHERE user_id = ?2"
-     " AND " IN_THEIRS("organization_id") " ORDER BY 1"},
-    {"resources",
-     "SELECT r.name FROM access_grants g JOIN organization_resources r ON r.id ="
-     " g.resource_id WHERE g.subject_kind = 'user' AND g.subject_id = ?2 AND " IN_THEIRS(
-         "r.organization_id") " ORDER BY 1"},
-};
-
-static void put_names(struct authority *a, const char *sql, const struct person_who *who,
-                      const char *id, struct mp_writer *w)
+static void put_names(struct db_stmt *st, struct mp_writer *w)
 {
     uint32_t count = 0;
-    struct db_stmt *st = db_prepare(state_db(a), sql);
-    db_bind_text(st, who->user);
-    db_bind_text(st, id);
-    db_bind_text(st, who->reach);
     size_t at = mp_list_begin(w);
     for (; db_step(st) == 1; count++) {
         mp_put_str(w, db_col_text(st, "name"));
@@ -91,6 +35,7 @@ static void put_names(struct authority *a, const char *sql, const struct person_
 void person_put_user(struct authority *a, const struct person_who *who, struct blob user,
                      struct mp_writer *w)
 {
+    const struct viewer v = viewer_of(who);
     char id[UUID_TEXT_MAX];
     struct mp_reader r;
     mp_find_str(user, "id", id, sizeof id);
@@ -98,14 +43,11 @@ void person_put_user(struct authority *a, const struct person_who *who, struct b
     uint32_t n = mp_get_map(&r, UINT16_MAX);
     mp_put_map(w, n);
     for (; n > 0 && r.err == 0; n--) {
-        const char *sql = NULL;
         struct blob key = mp_get_str(&r, 64), value = mp_skip(&r);
-        for (size_t i = 0; i < ARRAY_SIZE(of_users); i++) {
-            sql = blob_equal(key, blob_str(of_users[i][0])) ? of_users[i][1] : sql;
-        }
+        struct db_stmt *names = scope_of_user(state_db(a), key, &v, id);
         mp_put_strn(w, (const char *)key.data, key.len);
-        if (sql != NULL) {
-            put_names(a, sql, who, id, w);
+        if (names != NULL) {
+            put_names(names, w);
         } else {
             mp_put_raw(w, value);
         }
@@ -127,20 +69,13 @@ void person_forget_meant(char *text)
 static void put_next(struct authority *a, const struct person_who *who, const struct scope *s,
                      struct blob doc, struct mp_writer *w)
 {
+    const struct viewer v = viewer_of(who);
     char after[128], next[ORGANIZATION_MAX_BYTES + 2] = "";
     mp_find_str(doc, "next_cursor", after, sizeof after);
-    if (s->next == NULL || after[0] == '\0') {
+    if (after[0] == '\0' || !scope_next(state_db(a), s, &v, after, next, sizeof next - 1)) {
         mp_put_raw(w, mp_find(doc, "next_cursor"));
         return;
     }
-    struct db_stmt *st = db_prepare(state_db(a), s->next);
-    db_bind_text(st, who->user);
-    db_bind_text(st, after);
-    db_bind_text(st, who->reach);
-    if (db_step(st) == 1) {
-        (void)snprintf(next, sizeof next, "%s", db_col_text(st, "id"));
-    }
-    db_done(st);
     const size_t len = strlen(next);
     if (len == 0) {
         mp_put_nil(w);
@@ -165,13 +100,10 @@ static void put_row(struct authority *a, const struct person_who *who, const cha
 int person_filter(struct authority *a, const struct person_who *who, const char *kind,
                   struct blob doc, struct buf *out, struct errmsg *em)
 {
-    const struct scope *scope = NULL;
+    const struct scope *scope = scope_find(kind);
     struct mp_writer w;
     struct mp_doc d;
     struct mp_reader r;
-    for (size_t i = 0; i < ARRAY_SIZE(scopes); i++) {
-        scope = strcmp(scopes[i].kind, kind) == 0 ? &scopes[i] : scope;
-    }
     if (scope == NULL) {
         return errmsg_set(em, -ERR_DENIED, "this needs a role in the cluster: auditor is enough");
     }
@@ -179,7 +111,7 @@ int person_filter(struct authority *a, const struct person_who *who, const char 
     struct blob items = mp_find(doc, "items");
     if (items.len == 0) {
         put_row(a, who, kind, doc, &w);
-        return is_theirs(a, who, scope->theirs, doc) ? out->err : -ERR_NOT_FOUND;
+        return is_theirs(a, who, scope, doc) ? out->err : -ERR_NOT_FOUND;
     }
     mp_reader_init(&r, items);
     uint32_t count = 0;
@@ -188,7 +120,7 @@ int person_filter(struct authority *a, const struct person_who *who, const char 
     size_t at = mp_list_begin(&w);
     for (uint32_t n = mp_get_array(&r, PAGE_MAX); n > 0 && r.err == 0; n--) {
         struct blob row = mp_skip(&r);
-        if (is_theirs(a, who, scope->theirs, row)) {
+        if (is_theirs(a, who, scope, row)) {
             put_row(a, who, kind, row, &w);
             count++;
         }

@@ -62,19 +62,6 @@ static void reached(struct reach *r, int rc, struct blob body)
     asking_free(q);
 }
 
-/* Whoever is asked about is who asks now. */
-static bool is_watching(struct pending_call *pc, const char *session)
-{
-    struct db_stmt *st = db_prepare(state_db(pc->a),
-                                    "SELECT 1 FROM cluster_audit_events WHERE subject_id = ?1 AND"
-                                    " event_type = 'recording_watched' AND actor_id = ?2 AND"
-                                    " created_at > ?3 LIMIT 1");
-    db_bind_text(st, session);
-    db_bind_text(st, pc->actor_id);
-    db_bind_int(st, authority_now_ms(pc->a) - WATCH_MS);
-    return fsm_exists(st) == 1;
-}
-
 static int find_recording(struct pending_call *pc, struct asking *q, struct errmsg *em)
 {
     char name[128], id[UUID_TEXT_MAX];
@@ -90,13 +77,13 @@ static int find_recording(struct pending_call *pc, struct asking *q, struct errm
         return rc;
     }
     uuid_format(&session, id);
-    if (!is_watching(pc, id)) {
+    if (!session_is_watched(state_db(pc->a), id, pc->actor_id,
+                            authority_now_ms(pc->a) - WATCH_MS)) {
         return errmsg_set(em, -ERR_CONFLICT,
                           "the audit has to know first who watches: POST /v1/sessions/%s/watch",
                           id);
     }
-    struct db_stmt *st = db_prepare(state_db(pc->a), FSM_SQL_SESSION_NOW " WHERE s.id = ?");
-    db_bind_text(st, id);
+    struct db_stmt *st = session_row(state_db(pc->a), id);
     rc = db_step(st) == 1 && uuid_parse(db_col_text(st, "entry_node_id"), &q->reach.node_id) == 0 &&
                  uuid_parse(db_col_text(st, "recording"), &ask.recording_id) == 0
              ? 0

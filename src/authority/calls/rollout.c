@@ -1,27 +1,9 @@
 /* A rollout as people see it: what is decided, and what each node says it runs (serve/release_live.h). */
 #include "authority/calls/call_impl.h"
-#include "authority/nouns/place.h"
 #include "authority/nouns/release.h"
+#include "authority/nouns/rollout.h"
 #include "authority/nouns/workload.h"
 #include "authority/serve/serve.h"
-
-/* Whether people named it, or a place where it is, for the first to try this. */
-static bool is_canary(struct db *db, const char *rollout, const char *node)
-{
-    struct db_stmt *st = db_prepare(
-        db, "SELECT kind, ref FROM rollout_places WHERE rollout_id = ? AND ring = 0");
-    bool found = false;
-    db_bind_text(st, rollout);
-    while (!found && db_step(st) == 1) {
-        struct db_stmt *in = place_nodes(db, db_col_text(st, "kind"), db_col_text(st, "ref"));
-        while (!found && db_step(in) == 1) {
-            found = strcmp(db_col_text(in, "node_id"), node) == 0;
-        }
-        db_done(in);
-    }
-    db_done(st);
-    return found;
-}
 
 /* Whether others wait for this node, which is not heard: nobody has tried it yet, or those who did say nothing any more. */
 static bool holds(struct authority *a, struct blob row, struct db_stmt *st, const struct uuid *id,
@@ -32,7 +14,7 @@ static bool holds(struct authority *a, struct blob row, struct db_stmt *st, cons
     const int64_t said_ms = work_live_said_ms(a, id) - db_col_int(st, "ended_at");
     mp_find_str(row, "id", rollout, sizeof rollout);
     mp_find_str(row, "status", running, sizeof running);
-    const bool canary = is_canary(state_db(a), rollout, db_col_text(st, "id"));
+    const bool canary = rollout_is_canary(state_db(a), rollout, db_col_text(st, "id"));
     return strcmp(running, "running") == 0 && db_col_int(st, "pinned") == 0 &&
            (status[0] == '\0' ? canary && done + failed == 0
                               : strcmp(status, "done") == 0 && (canary || done == 1) &&
@@ -64,7 +46,7 @@ static void put_node(struct authority *a, struct blob row, struct db_stmt *st, s
     struct release_seen seen = {.number = 0};
     struct uuid id;
     struct mp_doc d;
-    char number[24], own[UUID_TEXT_MAX], rollout[UUID_TEXT_MAX];
+    char version[NAME_MAX_BYTES + 1], own[UUID_TEXT_MAX], rollout[UUID_TEXT_MAX];
     mp_find_str(row, "id", rollout, sizeof rollout);
     bool heard = uuid_parse(db_col_text(st, "id"), &id) == 0 && release_live_find(a, &id, &seen);
     const char *status = db_col_text(st, "status"), *detail = db_col_text(st, "detail");
@@ -79,18 +61,13 @@ static void put_node(struct authority *a, struct blob row, struct db_stmt *st, s
     if (!heard) {
         call_nodes_unheard(a, &id);
     }
-    struct db_stmt *v = db_prepare(state_db(a), "SELECT version FROM releases WHERE number = ?");
-    db_bind_int(v, (int64_t)seen.number);
-    bool named = db_step(v) == 1;
-    (void)snprintf(number, sizeof number, "%llu", (unsigned long long)seen.number);
+    if (!release_version(state_db(a), seen.number, version, sizeof version)) {
+        (void)snprintf(version, sizeof version, "%llu", (unsigned long long)seen.number);
+    }
     mp_doc_begin(w, &d);
     mp_doc_str(w, &d, "node_id", db_col_text(st, "id"));
     mp_doc_str(w, &d, "node_name", db_col_text(st, "name"));
-    mp_doc_str(w, &d, "version",
-               seen.number == 0 ? NULL
-               : named          ? db_col_text(v, "version")
-                                : number);
-    db_done(v);
+    mp_doc_str(w, &d, "version", seen.number == 0 ? NULL : version);
     mp_doc_bool(w, &d, "packaged", seen.packaged);
     mp_doc_str(w, &d, "state",
                db_col_int(st, "pinned") != 0 ? "pinned"
@@ -143,19 +120,11 @@ static bool put_manifest_nodes(struct authority *a, const char *rollout, struct 
 {
     char workload[UUID_TEXT_MAX];
     struct uuid id;
-    struct db_stmt *st = db_prepare(state_db(a), "SELECT workload_id FROM rollouts WHERE id = ?");
-    db_bind_text(st, rollout);
-    (void)snprintf(workload, sizeof workload, "%s",
-                   db_step(st) == 1 ? db_col_text(st, "workload_id") : "");
-    db_done(st);
+    rollout_workload(state_db(a), rollout, workload);
     if (uuid_parse(workload, &id) != 0) {
         return false;
     }
-    st = db_prepare(state_db(a), "SELECT n.id, n.name, r.status, r.detail FROM"
-                                 " (" FSM_SQL_WORKLOAD_NODES ") n LEFT JOIN rollout_nodes r ON"
-                                 " r.node_id = n.id AND r.rollout_id = ?2 ORDER BY n.name, n.id");
-    db_bind_text(st, workload);
-    db_bind_text(st, rollout);
+    struct db_stmt *st = rollout_work_nodes(state_db(a), rollout, workload);
     for (; db_step(st) == 1; (*ret_count)++) {
         put_manifest_node(a, &id, st, w);
     }
@@ -175,8 +144,7 @@ static void put_rollout(struct authority *a, struct blob row, bool alone, struct
         mp_doc_key(w, &d, "nodes");
         size_t at = mp_list_begin(w);
         if (!put_manifest_nodes(a, id, w, &count)) {
-            struct db_stmt *st = db_prepare(state_db(a), FSM_SQL_ROLLOUT_NODES);
-            db_bind_text(st, id);
+            struct db_stmt *st = rollout_nodes(state_db(a), id);
             for (; db_step(st) == 1; count++) {
                 put_node(a, row, st, w);
             }

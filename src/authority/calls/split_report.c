@@ -3,6 +3,7 @@
 #include "authority/calls/call_impl.h"
 #include "authority/nouns/cluster.h"
 #include "authority/nouns/cluster_health.h"
+#include "authority/nouns/split.h"
 #include "authority/serve/serve.h"
 
 static const struct core_member *member_of(const struct core_status *s, const struct uuid *id)
@@ -66,12 +67,7 @@ static int put_nodes(struct report *r, const char *wanted, struct errmsg *em)
     uint32_t count = 0;
     int rc;
     size_t at = mp_list_begin(r->w);
-    struct db_stmt *st = db_prepare(state_db(r->a),
-                                    "SELECT n.id, n.name, n.health_status, n.config_index,"
-                                    " coalesce(a.status, '') AS authority FROM nodes n"
-                                    " JOIN cluster_memberships m ON m.node_id = n.id"
-                                    " LEFT JOIN cluster_authorities a ON a.node_id = n.id"
-                                    " WHERE m.membership_status = 'active' ORDER BY n.name");
+    struct db_stmt *st = split_members(state_db(r->a));
     while ((rc = db_step(st)) == 1) {
         if (!is_wanted(wanted, db_col_text(st, "name"))) {
             continue;

@@ -149,8 +149,7 @@ static void put_workload(struct authority *a, struct blob row, bool alone, struc
         mp_doc_key(w, &d, "instances");
         at = mp_list_begin(w);
     }
-    struct db_stmt *st = db_prepare(state_db(a), FSM_SQL_WORKLOAD_NODES);
-    db_bind_text(st, id);
+    struct db_stmt *st = workload_nodes(state_db(a), id);
     for (; db_step(st) == 1; count++) {
         take_node(a, &workload, st, &sum, alone ? w : NULL);
     }

@@ -107,8 +107,7 @@ static int find_node(struct pending_call *pc, const char *workload, struct askin
     if (wanted[0] != '\0') {
         uuid_format(&node, id);
     }
-    struct db_stmt *st = db_prepare(state_db(pc->a), FSM_SQL_WORKLOAD_NODES);
-    db_bind_text(st, workload);
+    struct db_stmt *st = workload_nodes(state_db(pc->a), workload);
     while (db_step(st) == 1) {
         if (id[0] == '\0' || strcmp(id, db_col_text(st, "id")) == 0) {
             (void)uuid_parse(db_col_text(st, "id"), &q->node_id);

@@ -4,6 +4,7 @@
  *   untold ──> telling ──> told that it began ──> telling that it is over ──> told
  *                 └── a minute later another authority may begin anew: the first one is gone */
 #include "authority/state/command.h"
+#include "authority/nouns/alert.h"
 
 #define FSM_SQL_ALERT                                                                         \
     "SELECT a.id, a.cluster_id, a.kind, a.subject_id, a.subject_name, a.severity, a.title,"    \
@@ -235,3 +236,42 @@ static int query_alerts(struct db *db, const struct query_args *args, struct mp_
 ROWS(alerts, .find = {.noun = "alert", .list = "rap alert list", QUERY_IDS("cluster_alerts", "id")},
      .said = {.by_part = PART_OF("cluster_alerts", "id")},
      .query = {{.level = LEVEL_26, .run = query_alerts}});
+
+bool alert_is_open_for_many(struct db *db, const char *kind)
+{
+    return fsm_exists(fsm_select(db,
+                                 "SELECT 1 FROM cluster_alerts WHERE kind = ? AND"
+                                 " subject_id = '' AND ended_at IS NULL",
+                                 kind)) == 1;
+}
+
+struct db_stmt *alerts_open(struct db *db)
+{
+    return db_prepare(db, "SELECT id, kind, subject_id, severity, title FROM"
+                          " cluster_alerts WHERE ended_at IS NULL"
+                          " ORDER BY id LIMIT 500");
+}
+
+struct db_stmt *alerts_to_tell(struct db *db, int64_t now_ms, int64_t lost_ms)
+{
+    struct db_stmt *st = db_prepare(
+        db,
+        "SELECT a.id, CASE WHEN a.told IN (1, 3) THEN a.told ELSE a.told + 1 END AS step FROM"
+        " cluster_alerts a WHERE (a.told = 0 AND a.ended_at IS NULL AND NOT EXISTS (SELECT 1 FROM"
+        " alert_mutes m WHERE m.kind = a.kind AND m.subject_id = a.subject_id AND m.ends_at > ?1))"
+        " OR (a.told = 2 AND a.ended_at IS NOT NULL) OR (a.told IN (1, 3) AND a.told_at <= ?2)"
+        " ORDER BY a.id LIMIT 16");
+    db_bind_int(st, now_ms);
+    db_bind_int(st, lost_ms);
+    return st;
+}
+
+unsigned alert_told(struct db *db, const struct uuid *alert_id)
+{
+    char id[UUID_TEXT_MAX];
+    int64_t told = ALERT_TOLD_OVER;
+    (void)fsm_one_int(
+        fsm_select(db, "SELECT told FROM cluster_alerts WHERE id = ?", fsm_id(alert_id, id)),
+        &told);
+    return (unsigned)told;
+}

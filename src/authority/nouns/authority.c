@@ -429,3 +429,45 @@ ROWS(authorities,
                 .page = FSM_SQL_AUTHORITY
                 " WHERE a.node_id > ?1 AND a.status <> 'removed' ORDER BY a.node_id LIMIT ?2",
                 .cursor = "node_id"}});
+
+void authority_issuer_of(struct fsm *f, const struct uuid *node_id, struct buf *out)
+{
+    char id[UUID_TEXT_MAX];
+    struct db_stmt *st = fsm_select(f->db,
+                                    "SELECT issuer_certificate FROM cluster_authorities"
+                                    " WHERE node_id = ? AND status <> 'removed'",
+                                    fsm_id(node_id, id));
+    if (db_step(st) == 1) {
+        struct blob der = db_col_blob(st, "issuer_certificate");
+        buf_add(out, der.data, der.len);
+    }
+    db_done(st);
+}
+
+bool authority_waits_since(struct fsm *f, int64_t since_ms, struct uuid *ret)
+{
+    char id[UUID_TEXT_MAX];
+    struct db_stmt *st = db_prepare(f->db,
+                                    "SELECT node_id FROM cluster_authorities"
+                                    " WHERE status IN ('joining', 'standby') AND waiting_since <= ?"
+                                    " ORDER BY node_id LIMIT 1");
+    db_bind_int(st, since_ms);
+    return fsm_one_text(st, id, sizeof id) == 1 && uuid_parse(id, ret) == 0;
+}
+
+struct db_stmt *authorities_present(struct db *db)
+{
+    return db_prepare(db, "SELECT a.node_id, n.name, a.address, a.status"
+                          " FROM cluster_authorities a JOIN nodes n ON n.id = a.node_id"
+                          " WHERE a.status <> 'removed' ORDER BY a.node_id");
+}
+
+struct db_stmt *authority_called(struct db *db, const char *text)
+{
+    return fsm_select(db,
+                      "SELECT a.node_id, n.name FROM cluster_authorities a"
+                      " JOIN nodes n ON n.id = a.node_id"
+                      " WHERE a.status <> 'removed'"
+                      " AND (n.name = ?1 OR n.id = ?1)",
+                      text);
+}

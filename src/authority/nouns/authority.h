@@ -38,5 +38,13 @@ struct authority_row {
 /* Each there ever was, in the order of ids: until authority_next is false, then db_done. */
 struct db_stmt *authority_rows(struct fsm *f);
 bool authority_next(struct db_stmt *st, struct authority_row *ret);
+/* Appends the certificate of its issuing CA; nothing unless it is a present authority. */
+void authority_issuer_of(struct fsm *f, const struct uuid *node_id, struct buf *out);
+/* One that has been on its way to a vote since then, or longer. From LEVEL_VOTES on. */
+bool authority_waits_since(struct fsm *f, int64_t since_ms, struct uuid *ret);
+/* The present ones, in the order of ids: node_id, name, address, status. */
+struct db_stmt *authorities_present(struct db *db);
+/* The present one of this name or id: node_id, name. */
+struct db_stmt *authority_called(struct db *db, const char *text);
 
 #endif

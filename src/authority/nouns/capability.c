@@ -226,3 +226,8 @@ bool capabilities_are(struct db *db, const char *node_id, const struct mp_list *
     db_done(st);
     return same && count == list->count;
 }
+
+struct db_stmt *roles_required(struct db *db)
+{
+    return db_prepare(db, "SELECT role FROM required_roles ORDER BY role");
+}

@@ -195,3 +195,33 @@ int fsm_identity_insert(struct fsm_ctx *x, const char *node_id, const struct cmd
     db_bind_blob(st, c->issuer_der);
     return db_run(st);
 }
+
+void node_certificate(struct db *db, const char *node_id, struct buf *leaf, struct buf *issuer)
+{
+    struct db_stmt *st = fsm_select(db,
+                                    "SELECT certificate, issuer_certificate FROM node_identities"
+                                    " WHERE node_id = ? AND identity_status = 'active'"
+                                    " ORDER BY certificate_not_before DESC LIMIT 1",
+                                    node_id);
+    if (db_step(st) == 1) {
+        struct blob l = db_col_blob(st, "certificate"), i = db_col_blob(st, "issuer_certificate");
+        buf_add(leaf, l.data, l.len);
+        buf_add(issuer, i.data, i.len);
+    }
+    db_done(st);
+}
+
+bool node_public_key(struct db *db, const struct uuid *node_id, uint8_t ret[PKI_KEY_BYTES])
+{
+    char id[UUID_TEXT_MAX];
+    struct db_stmt *st = fsm_select(db,
+                                    "SELECT public_key FROM node_identities"
+                                    " WHERE node_id = ? AND identity_status = 'active'",
+                                    fsm_id(node_id, id));
+    bool known = db_step(st) == 1 && db_col_blob(st, "public_key").len == PKI_KEY_BYTES;
+    if (known) {
+        memcpy(ret, db_col_blob(st, "public_key").data, PKI_KEY_BYTES);
+    }
+    db_done(st);
+    return known;
+}

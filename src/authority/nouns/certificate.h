@@ -18,5 +18,9 @@ int fsm_identity_insert(struct fsm_ctx *x, const char *node_id, const struct cmd
 /* The new certificate becomes the active one, the one before it overlaps until it expires (S8).
  * Refused: another key, a banned key. */
 int fsm_cert_rotate(struct fsm_ctx *x, const struct fsm_node *n, const struct cmd_cert *cert);
+/* Appends the active certificate of a node, and that of its issuer; nothing when there is none. */
+void node_certificate(struct db *db, const char *node_id, struct buf *leaf, struct buf *issuer);
+/* The key in its active certificate; false: it has none. */
+bool node_public_key(struct db *db, const struct uuid *node_id, uint8_t ret[PKI_KEY_BYTES]);
 
 #endif

@@ -7,24 +7,18 @@
 #include "authority/nouns/membership.h"
 #include "authority/nouns/node.h"
 
-static int one_name(struct db_stmt *st, char out[NAME_MAX_BYTES + 1])
-{
-    int rc = db_step(st);
-    (void)snprintf(out, NAME_MAX_BYTES + 1, "%s", rc == 1 ? db_col_text(st, "name") : "");
-    db_done(st);
-    return rc < 0 ? rc : 0;
-}
-
 int fsm_node_name(struct db *db, const char *node_id, char out[NAME_MAX_BYTES + 1])
 {
-    struct db_stmt *st = db_prepare(db, "SELECT name FROM nodes WHERE id = ?");
-    db_bind_text(st, node_id);
-    return one_name(st, out);
+    int rc = fsm_one_text(fsm_select(db, "SELECT name FROM nodes WHERE id = ?", node_id), out,
+                          NAME_MAX_BYTES + 1);
+    return rc < 0 ? rc : 0;
 }
 
 int fsm_cluster_name(struct db *db, char out[NAME_MAX_BYTES + 1])
 {
-    return one_name(db_prepare(db, "SELECT name FROM clusters LIMIT 1"), out);
+    int rc = fsm_one_text(db_prepare(db, "SELECT name FROM clusters LIMIT 1"), out,
+                          NAME_MAX_BYTES + 1);
+    return rc < 0 ? rc : 0;
 }
 
 static int insert_cluster(struct fsm_ctx *x, const struct cluster_init *b)

@@ -235,3 +235,17 @@ int fsm_config_copies(struct fsm_ctx *x, const struct config_copies *b)
     mp_doc_end(&x->doc, &d);
     return rc;
 }
+
+/* By the id: what was sent meanwhile does not come again. Few changed, most of the time: an index finds those. */
+#define DUE_(id)                                                                               \
+    "SELECT n.id, i.public_key FROM nodes n JOIN node_identities i ON i.node_id = n.id AND"     \
+    " i.identity_status = 'active' WHERE " id " > ?1 AND n.config_index > ?2 AND n.device_id"   \
+    " IS NULL ORDER BY " id " LIMIT ?3"
+
+struct db_stmt *copies_due(struct db *db, const char *after, int64_t since, size_t max)
+{
+    struct db_stmt *st = fsm_select(db, since < 0 ? DUE_("n.id") : DUE_("+n.id"), after);
+    db_bind_int(st, since);
+    db_bind_int(st, (int64_t)max);
+    return st;
+}

@@ -16,5 +16,7 @@ struct keepers {
 };
 /* Who keep this node's configuration; nobody that of an authority or of a person's computer. */
 int keepers_of(struct db *state, unsigned level, const char *node_id, struct keepers *ret);
+/* The hosts behind the id `after` whose configuration changed after index `since` (-1: all), in the order of ids: id, public_key. */
+struct db_stmt *copies_due(struct db *db, const char *after, int64_t since, size_t max);
 
 #endif

@@ -30,5 +30,19 @@ int fsm_devices_expire(struct fsm_ctx *x, int64_t before_ms);
 /* Whose device has this key, and what that person may use. -ERR_NOT_LOGGED_IN. */
 int query_of_device(struct fsm *f, struct blob key, int64_t now_ms, struct mp_writer *w,
                     struct errmsg *em);
+/* Whether this very sign-in was decided, and the answer lost. The device is that person's since, and what was good once then is not
+ * looked at again. */
+bool device_sign_in_is_decided(struct db *db, const struct person_call *c, const char *user);
+struct device_owner {
+    char user[UUID_TEXT_MAX];
+    char login[NAME_MAX_BYTES + 1], device[NAME_MAX_BYTES + 1];
+    /* The device is good for this organization alone; "": for all. */
+    char reach[ORGANIZATION_MAX_BYTES + 1];
+    bool revoked, accredited; /* the device */
+    bool disabled;            /* the user */
+    int64_t ends_at_ms;       /* of a sign-in; 0: no end */
+};
+/* Whose device has this key, whatever became of either. False, and all zeros: nobody's. */
+bool device_owner(struct fsm *f, struct blob key, struct device_owner *ret);
 
 #endif

@@ -3,6 +3,7 @@
  *
  *     (none) --first part--> receiving --last part--> reported --partition_merge--> merged */
 #include "authority/state/command.h"
+#include "authority/nouns/divergence.h"
 #include "authority/nouns/membership.h"
 #include "authority/nouns/trust.h"
 #include "pki/statement.h"
@@ -315,3 +316,23 @@ ROWS(reports, .query = {/* One a node: the last one. */
                          .cursor = "node_id"}});
 
 ROWS(divergence, .query = {{.level = LEVEL_RECOVERY, .run = query_divergence}});
+
+struct db_stmt *divergence_report_row(struct db *db, const char *node_id, uint64_t epoch)
+{
+    struct db_stmt *st = fsm_select(db,
+                                    "SELECT status, rows_total, rows_stored FROM divergence_reports"
+                                    " WHERE node_id = ? AND epoch = ?",
+                                    node_id);
+    db_bind_int(st, (int64_t)epoch);
+    return st;
+}
+
+struct db_stmt *divergence_kinds(struct db *db, const char *node_id, uint64_t epoch)
+{
+    struct db_stmt *st = fsm_select(db,
+                                    "SELECT DISTINCT kind FROM divergence_entries"
+                                    " WHERE node_id = ? AND epoch = ?",
+                                    node_id);
+    db_bind_int(st, (int64_t)epoch);
+    return st;
+}

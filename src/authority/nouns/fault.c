@@ -457,3 +457,35 @@ ROWS(faults,
           .page = FSM_SQL_FAULT " WHERE f.id > ?1 ORDER BY f.id LIMIT ?2",
           .status = "on",
           .some = FSM_SQL_FAULT " WHERE f.id > ?1 AND f.ended_at IS NULL ORDER BY f.id LIMIT ?2"}});
+
+struct db_stmt *faults_befall(struct db *db, const char *fault_id, int64_t max)
+{
+    struct db_stmt *st = fsm_select(
+        db,
+        "SELECT DISTINCT p.node_id FROM cluster_fault_nodes p JOIN cluster_faults f"
+        " ON f.id = p.fault_id WHERE f.ended_at IS NULL AND p.befallen = 1 AND"
+        " (?1 = '' OR f.id = ?1) ORDER BY p.node_id LIMIT ?2",
+        fault_id);
+    db_bind_int(st, max);
+    return st;
+}
+
+struct db_stmt *faults_open(struct db *db)
+{
+    return db_prepare(
+        db, "SELECT id, kind FROM cluster_faults WHERE ended_at IS NULL ORDER BY id LIMIT 20");
+}
+
+bool fault_is_open(struct db *db, const char *id)
+{
+    return fsm_exists(fsm_select(
+               db, "SELECT 1 FROM cluster_faults WHERE id = ? AND ended_at IS NULL", id)) == 1;
+}
+
+bool faults_overdue(struct db *db, int64_t now_ms)
+{
+    struct db_stmt *st = db_prepare(
+        db, "SELECT 1 FROM cluster_faults WHERE ended_at IS NULL AND ends_at <= ?");
+    db_bind_int(st, now_ms);
+    return fsm_exists(st) == 1;
+}

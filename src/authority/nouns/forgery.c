@@ -1,5 +1,6 @@
 /* What a node was shown that no majority signed. */
 #include "authority/state/command.h"
+#include "authority/nouns/forgery.h"
 #include "authority/nouns/membership.h"
 
 COMMAND_OF_NOBODY(forgery_reported, .alone = ALONE_NODE);
@@ -39,4 +40,16 @@ int fsm_forgery_reported(struct fsm_ctx *x, const struct forgery_reported *b)
     mp_doc_int(&x->doc, &d, "audit_seq", (int64_t)x->v->audit_seq);
     mp_doc_end(&x->doc, &d);
     return rc;
+}
+
+int64_t forgeries_since(struct fsm *f, int64_t since_ms)
+{
+    if (fsm_level(f) < LEVEL_WITNESS) {
+        return 0;
+    }
+    struct db_stmt *st = db_prepare(f->db,
+                                    "SELECT count(*) FROM cluster_audit_events"
+                                    " WHERE event_type = 'forgery_reported' AND created_at > ?");
+    db_bind_int(st, since_ms);
+    return fsm_number(st);
 }

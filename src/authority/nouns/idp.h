@@ -39,5 +39,17 @@ int idp_vouches(struct db *db, unsigned level, const char *cluster_id, int64_t n
 void vouched_fini(struct vouched *v);
 /* Whom an administrator removed does not come back because their provider still knows them. */
 int fsm_idps_forget_user(struct fsm_ctx *x, const char *user_id, const char *login);
+/* By name, those of which it is agreed where people sign in, or the others: id, name, client_id, sign_in_url. */
+struct db_stmt *idps_listed(struct db *db, bool agreed);
+/* The next three say where a provider is asked: issuer, client_id, ca, local_allowed. The first two have its name, too. */
+struct db_stmt *idp_named(struct fsm *f, const char *name);
+/* The one by which somebody signed in on the device of this key (in hex). From LEVEL_27 on. */
+struct db_stmt *idp_of_device(struct fsm *f, const char *key);
+/* All, with id; unseen: this authority has recorded nothing of it; others_at: when another one last saw something new. */
+struct db_stmt *idps_to_look_at(struct fsm *f, const char *self);
+/* Several may have one issuer: id. */
+struct db_stmt *idps_of_issuer(struct db *db, const char *issuer);
+/* Whether the state has the same of this authority already. */
+bool idp_seen_is_known(struct db *db, const struct idp_seen *b);
 
 #endif

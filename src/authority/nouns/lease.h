@@ -54,5 +54,7 @@ int fsm_lease_recorded(struct fsm_ctx *x, const char *entry, const char *resourc
 /* 1: the next grant of this lease wants that, and what is open by the one before may not be recorded: it ends, and is opened anew. */
 struct grant_found;
 int fsm_lease_unrecorded(struct fsm_ctx *x, const struct grant_found *next, const char *id);
+/* Whether lease_expire would find something: a lease, a grant, a one-time code or a sign-in that is over. */
+bool leases_overdue(struct fsm *f, int64_t now_ms);
 
 #endif

@@ -1,4 +1,5 @@
 /* How many leases nodes can be told: those that begin at one of two nodes, or end there. */
+#include "authority/nouns/device.h"
 #include "authority/nouns/lease.h"
 
 /* Of an encoded config_lease, without the names in it. */
@@ -87,4 +88,21 @@ int fsm_lease_room(struct fsm_ctx *x, const char *entry, const char *resource)
                             "(`rap lease list`)",
                             LEASES_OF_NODE_MAX)
                : 0;
+}
+
+#define DUE                                                                         \
+    "SELECT EXISTS (SELECT 1 FROM service_channel_leases WHERE expires_at <= ?1)"    \
+    " OR EXISTS (SELECT 1 FROM access_grants WHERE expires_at <= ?1)"                \
+    " OR EXISTS (SELECT 1 FROM admin_login_codes WHERE expires_at <= ?1)"
+#define DUE_OR_DEVICES(over) DUE " OR EXISTS (SELECT 1 FROM admin_devices WHERE " over ")"
+
+bool leases_overdue(struct fsm *f, int64_t now_ms)
+{
+    struct db_stmt *st = db_prepare(
+        f->db, fsm_level(f) >= LEVEL_27        ? DUE_OR_DEVICES(DEVICE_FORGOTTEN("?2"))
+               : fsm_level(f) >= LEVEL_FACTORS ? DUE_OR_DEVICES("expires_at <= ?2")
+                                               : DUE " AND ?2 > 0");
+    db_bind_int(st, now_ms);
+    db_bind_int(st, now_ms - SIGN_IN_KEPT_MS);
+    return fsm_number(st) != 0;
 }

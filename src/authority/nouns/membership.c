@@ -302,3 +302,18 @@ struct db_stmt *members_watched(struct fsm *f)
 {
     return db_prepare(f->db, fsm_level(f) >= LEVEL_26 ? ACTIVE " AND n.device_id IS NULL" : ACTIVE);
 }
+
+bool member_has_key(struct db *db, const struct uuid *node_id,
+                    const uint8_t fingerprint[PKI_HASH_BYTES], bool or_disabled)
+{
+    char id[UUID_TEXT_MAX], hex[HEX32];
+    struct db_stmt *st = fsm_select(
+        db,
+        "SELECT 1 FROM nodes n JOIN cluster_memberships m ON m.node_id = n.id WHERE n.id = ?"
+        " AND n.fingerprint = ? AND (m.membership_status = 'active'"
+        " OR (? AND m.membership_status = 'disabled'))",
+        fsm_id(node_id, id));
+    db_bind_text(st, fsm_hex(blob_of(fingerprint, PKI_HASH_BYTES), hex));
+    db_bind_int(st, or_disabled);
+    return fsm_exists(st) == 1;
+}

@@ -44,5 +44,8 @@ bool member_is_watched(struct fsm *f, const struct uuid *node_id);
 struct db_stmt *members_active(struct db *db);
 /* The same without people's computers. */
 struct db_stmt *members_watched(struct fsm *f);
+/* Whether this is the key of an active member; or_disabled: of a disabled one, too. */
+bool member_has_key(struct db *db, const struct uuid *node_id,
+                    const uint8_t fingerprint[PKI_HASH_BYTES], bool or_disabled);
 
 #endif

@@ -271,3 +271,13 @@ void query_node_mesh(struct fsm *f, const char *node_id, struct mp_writer *w, st
 
 ROWS(mesh, .query = {{.level = LEVEL_CUT_OFF, .run = query_mesh},
                      {.level = LEVEL_MESH, .run = query_mesh_before}});
+
+bool mesh_synthetic_is_on(struct db *db, const char *node_id)
+{
+    return fsm_number(
+               fsm_select(db,
+                          "SELECT CASE coalesce((SELECT synthetic FROM node_mesh_settings WHERE"
+                          " node_id = ?1), 'inherit') WHEN 'on' THEN 1 WHEN 'off' THEN 0 ELSE"
+                          " coalesce((SELECT synthetic FROM mesh_settings), 0) END",
+                          node_id)) != 0;
+}

@@ -155,3 +155,60 @@ int fsm_mesh_forget_node(struct fsm_ctx *x, const char *node_id)
     }
     return rc;
 }
+
+#define SQL_LINK                                                                     \
+    "SELECT l.from_node_id, f.name AS from_node_name, l.to_node_id, t.name AS to_node_name,"   \
+    " l.status, l.latency AS rtt_us, l.loss AS loss_permille, l.reported_at FROM mesh_links l" \
+    " LEFT JOIN nodes f ON f.id = l.from_node_id LEFT JOIN nodes t ON t.id = l.to_node_id"
+#define SQL_ROUTE                                                                    \
+    "SELECT r.from_node_id, f.name AS from_node_name, r.to_node_id, t.name AS to_node_name,"   \
+    " r.health AS status, r.path_kind, r.path AS next_hop_id, h.name AS next_hop_name,"        \
+    " r.score AS metric_us, r.intent_id, r.reported_at, r.expires_at FROM mesh_routes r"       \
+    " LEFT JOIN nodes f ON f.id = r.from_node_id LEFT JOIN nodes t ON t.id = r.to_node_id"     \
+    " LEFT JOIN nodes h ON h.id = r.path"
+
+struct db_stmt *mesh_stored_page(struct db *db, bool routes, const char *from, const char *to,
+                                 const char *about, int64_t max)
+{
+    struct db_stmt *st = fsm_select(
+        db,
+        routes ? SQL_ROUTE " WHERE (r.from_node_id, r.to_node_id) > (?1, ?2) AND"
+                           " (?3 = '' OR r.from_node_id = ?3 OR r.to_node_id = ?3)"
+                           " ORDER BY r.from_node_id, r.to_node_id LIMIT ?4"
+               : SQL_LINK " WHERE (l.from_node_id, l.to_node_id) > (?1, ?2) AND"
+                          " (?3 = '' OR l.from_node_id = ?3 OR l.to_node_id = ?3)"
+                          " ORDER BY l.from_node_id, l.to_node_id LIMIT ?4",
+        from);
+    db_bind_text(st, to);
+    db_bind_text(st, about);
+    db_bind_int(st, max);
+    return st;
+}
+
+void mesh_stored(struct db *db, bool route, const char *from, const char *to,
+                 struct mesh_stored *ret)
+{
+    struct db_stmt *st = db_prepare(
+        db, route ? "SELECT health AS status, coalesce(path, '') AS path, intent_id, reported_at"
+                    " FROM mesh_routes WHERE id = ?1 || '.' || ?2"
+                  : "SELECT status, '' AS path, '' AS intent_id, reported_at FROM mesh_links"
+                    " WHERE from_node_id = ?1 AND to_node_id = ?2");
+    *ret = (struct mesh_stored){.status = ""};
+    db_bind_text(st, from);
+    db_bind_text(st, to);
+    if (db_step(st) == 1) {
+        (void)snprintf(ret->status, sizeof ret->status, "%s", db_col_text(st, "status"));
+        (void)snprintf(ret->path, sizeof ret->path, "%s", db_col_text(st, "path"));
+        (void)snprintf(ret->intent, sizeof ret->intent, "%s", db_col_text(st, "intent_id"));
+        ret->reported_at_ms = db_col_int(st, "reported_at");
+    }
+    db_done(st);
+}
+
+struct db_stmt *mesh_links_up(struct db *db, const char *from)
+{
+    return fsm_select(db,
+                      "SELECT to_node_id FROM mesh_links WHERE from_node_id = ?"
+                      " AND status <> 'down'",
+                      from);
+}

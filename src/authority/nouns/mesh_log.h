@@ -7,5 +7,18 @@
 
 /* Forgets what was observed of a node's links and routes. */
 int fsm_mesh_forget_node(struct fsm_ctx *x, const char *node_id);
+/* The links, or routes, behind a pair of nodes, as the API tells them; about: a node at either end, "" any. */
+struct db_stmt *mesh_stored_page(struct db *db, bool routes, const char *from, const char *to,
+                                 const char *about, int64_t max);
+/* What the state has of a pair: "" and 0 when nothing. */
+struct mesh_stored {
+    char status[17], path[UUID_TEXT_MAX], intent[UUID_TEXT_MAX];
+    int64_t reported_at_ms;
+};
+/* Of the link between two nodes, or of the route. */
+void mesh_stored(struct db *db, bool route, const char *from, const char *to,
+                 struct mesh_stored *ret);
+/* Where the links of a node lead that are not down: to_node_id. */
+struct db_stmt *mesh_links_up(struct db *db, const char *from);
 
 #endif

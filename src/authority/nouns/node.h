@@ -47,5 +47,14 @@ uint64_t node_config_index(struct fsm *f, const struct uuid *node_id);
 void node_address(struct db *db, const struct uuid *id, char out[ADDRESS_MAX_BYTES + 1]);
 /* The nodes whose own configuration changed after this index, in that order: id, config_index. */
 struct db_stmt *nodes_changed_since(struct db *db, uint64_t index);
+/* The highest config_index of any node. */
+uint64_t nodes_last_change(struct db *db);
+/* How many enrolled nodes there are of each health: health_status, n. */
+struct db_stmt *nodes_by_health(struct db *db);
+/* The active hosts of this health that are no authorities: id, name; leads, three resources behind it, and how many more.
+ * From LEVEL_26 on, as are the next two. */
+struct db_stmt *nodes_unwell(struct db *db, const char *health);
+int64_t nodes_unwell_count(struct db *db, const char *health);
+bool node_is_unwell(struct db *db, const char *health, const char *node_id);
 
 #endif

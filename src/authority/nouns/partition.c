@@ -1,5 +1,6 @@
 /* Whom the leader hears: rows of cluster_partitions. */
 #include "authority/state/command.h"
+#include "authority/nouns/partition.h"
 
 #define FSM_SQL_PARTITION                                                                      \
     "SELECT p.id, p.cluster_id, p.members, p.reachable, p.has_quorum, p.status,"               \
@@ -151,3 +152,10 @@ ROWS(partitions,
      .query = {{.level = LEVEL_RECOVERY,
                 .one = PARTITIONS_NAMED " WHERE q.id = ?",
                 .page = PARTITIONS_NAMED " WHERE q.id > ?1 ORDER BY q.id LIMIT ?2"}});
+
+bool partition_members(struct db *db, char ret_members[JSON_LIST_MAX])
+{
+    struct db_stmt *st = db_prepare(
+        db, "SELECT members FROM cluster_partitions WHERE status = 'open' LIMIT 1");
+    return fsm_one_text(st, ret_members, JSON_LIST_MAX) == 1;
+}

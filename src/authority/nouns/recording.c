@@ -65,3 +65,20 @@ int fsm_session_watch(struct fsm_ctx *x, const struct session_watch *b)
     fsm_json_fini(&j);
     return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_SESSION_NOW " WHERE s.id = ?", id);
 }
+
+bool session_is_watched(struct db *db, const char *id, const char *actor_id, int64_t since_ms)
+{
+    struct db_stmt *st = fsm_select(db,
+                                    "SELECT 1 FROM cluster_audit_events WHERE subject_id = ?1 AND"
+                                    " event_type = 'recording_watched' AND actor_id = ?2 AND"
+                                    " created_at > ?3 LIMIT 1",
+                                    id);
+    db_bind_text(st, actor_id);
+    db_bind_int(st, since_ms);
+    return fsm_exists(st) == 1;
+}
+
+struct db_stmt *session_row(struct db *db, const char *id)
+{
+    return fsm_select(db, FSM_SQL_SESSION_NOW " WHERE s.id = ?", id);
+}

@@ -319,3 +319,10 @@ ROWS(release_keys, .find = {.noun = "list of release keys", .list = "rap release
      .query = {{.level = LEVEL_27,
                 .page = FSM_SQL_RELEASE_KEYS " WHERE k.cluster_id > ?1 ORDER BY k.cluster_id"
                                              " LIMIT ?2"}});
+
+bool release_version(struct db *db, uint64_t number, char *out, size_t size)
+{
+    struct db_stmt *st = db_prepare(db, "SELECT version FROM releases WHERE number = ?");
+    db_bind_int(st, (int64_t)number);
+    return fsm_one_text(st, out, size) == 1;
+}

@@ -29,20 +29,11 @@
     " + (SELECT count(*) FROM rollout_nodes WHERE rollout_id = o.id AND status = 'failed')" \
     " AS failed_count, o.created_at, o.ended_at FROM rollouts o"
 
-/* The nodes that a rollout is about: people's computers are nobody's to replace. */
-#define FSM_SQL_ROLLOUT_NODES                                                                   \
-    "SELECT n.id, n.name, n.config_index, r.status, r.detail, r.go, r.told_at, r.ended_at, EXISTS (SELECT 1 FROM"     \
-    " cluster_authorities a WHERE a.node_id = n.id AND a.status <> 'removed') AS authority, EXISTS"  \
-    " (SELECT 1 FROM node_role_assignments a WHERE a.node_id = n.id AND a.role IN ('relay-node',"    \
-    " 'core-mesh', 'entry-node') AND a.status = 'active') AS relay, coalesce(s.region, '') AS region,"   \
-    " EXISTS (SELECT 1 FROM rollout_pins p WHERE p.node_id = n.id) AS pinned"                        \
-    " FROM nodes n JOIN cluster_memberships m ON m.node_id = n.id LEFT JOIN node_mesh_settings s ON" \
-    " s.node_id = n.id LEFT JOIN node_releases r ON r.node_id = n.id AND r.rollout_id = ?1"         \
-    " WHERE m.membership_status = 'active' AND n.device_id IS NULL ORDER BY n.name, n.id"
-
 /* Some release is on its way, and may still be taken back: nothing is changed that an older program could not live with. */
 bool rollout_holds_levels(struct fsm *f);
 
 extern const struct rows rows_releases, rows_rollouts;
+/* What the release of this number is called; false: there is none. */
+bool release_version(struct db *db, uint64_t number, char *out, size_t size);
 
 #endif

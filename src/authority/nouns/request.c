@@ -610,37 +610,6 @@ bool request_is_known(struct fsm *f, struct blob args, struct buf *ret_doc)
            query_rows(f, &rows_requests, &(struct query_args){.id = id}, &w, NULL) == 0;
 }
 
-int request_key(struct prepare *p, const struct uuid *join_id, const char *fingerprint,
-                uint8_t ret_key[PKI_KEY_BYTES])
-{
-    char id[UUID_TEXT_MAX];
-    uuid_format(join_id, id);
-    struct db_stmt *st = db_prepare(
-        fsm_db(p->fsm), "SELECT status, node_fingerprint, public_key FROM node_join_requests"
-                        " WHERE id = ?");
-    db_bind_text(st, id);
-    int rc = 0;
-    if (db_step(st) != 1) {
-        rc = errmsg_set(p->em, -ERR_NOT_FOUND, "no join request %s", id);
-    } else if (strcmp(db_col_text(st, "status"), "pending") != 0) {
-        rc = errmsg_set(p->em, -ERR_DECIDED, "join request %s is %s", id,
-                        db_col_text(st, "status"));
-    } else if (strcmp(db_col_text(st, "node_fingerprint"), fingerprint) != 0) {
-        rc = errmsg_set(p->em, -ERR_FINGERPRINT,
-                        "the request's key is %s: compare it with what the host printed",
-                        db_col_text(st, "node_fingerprint"));
-    } else {
-        struct blob key = db_col_blob(st, "public_key");
-        if (key.len == PKI_KEY_BYTES) {
-            memcpy(ret_key, key.data, PKI_KEY_BYTES);
-        } else {
-            rc = -ERR_CORRUPT;
-        }
-    }
-    db_done(st);
-    return rc;
-}
-
 /* --- what is told of them --- */
 
 static int check_status(const char *status, struct errmsg *em)

@@ -15,5 +15,22 @@ bool request_is_known(struct fsm *f, struct blob args, struct buf *ret_doc);
 /* The key of a join request: what the approver saw must be what gets the certificate (S7). */
 int request_key(struct prepare *p, const struct uuid *join_id, const char *fingerprint,
                 uint8_t ret_key[PKI_KEY_BYTES]);
+struct request_fate {
+    char status[16]; /* "": there is no such request */
+    char node_id[UUID_TEXT_MAX];
+    char reason[REASON_MAX_BYTES + 1];
+    int64_t expires_at_ms;
+};
+void request_fate(struct db *db, const struct uuid *join_id, struct request_fate *ret);
+/* Whether some wait whose time is over. */
+bool requests_overdue(struct db *db, int64_t now_ms);
+/* How many there are of each status: status, n. */
+struct db_stmt *requests_by_status(struct db *db);
+/* Those that wait: id, node_name, source_address. */
+struct db_stmt *requests_pending(struct db *db);
+int64_t requests_pending_count(struct db *db);
+bool request_is_pending(struct db *db, const char *id);
+/* Those that wait, and whose token admits by itself: id, node_fingerprint, join_token_id. From LEVEL_AUTO_APPROVE on. */
+struct db_stmt *requests_to_admit(struct fsm *f, int64_t now_ms, int64_t max);
 
 #endif

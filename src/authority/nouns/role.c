@@ -279,3 +279,26 @@ static int query_role_kinds(struct db *db, const struct query_args *args, struct
 }
 
 ROWS(role_kinds, .query = {{.level = LEVEL_MEMBERS, .run = query_role_kinds}});
+
+bool node_has_role(struct db *db, const char *node_id, const char *role)
+{
+    struct db_stmt *st = fsm_select(
+        db,
+        "SELECT 1 FROM node_role_assignments WHERE node_id = ? AND role = ?"
+        " AND status = 'active'",
+        node_id);
+    db_bind_text(st, role);
+    return fsm_exists(st) == 1;
+}
+
+bool member_has_role(struct db *db, const char *node_id, const char *role)
+{
+    struct db_stmt *st = fsm_select(
+        db,
+        "SELECT 1 FROM node_role_assignments r JOIN cluster_memberships m ON"
+        " m.node_id = r.node_id WHERE r.node_id = ?1 AND r.role = ?2 AND r.status ="
+        " 'active' AND m.membership_status = 'active'",
+        node_id);
+    db_bind_text(st, role);
+    return fsm_exists(st) == 1;
+}

@@ -7,5 +7,8 @@
 
 int fsm_role_insert(struct fsm_ctx *x, const char *id, const char *node_id, struct blob role,
                     struct blob organization, struct blob policy);
+bool node_has_role(struct db *db, const char *node_id, const char *role);
+/* As node_has_role, and its membership is active. */
+bool member_has_role(struct db *db, const char *node_id, const char *role);
 
 #endif

@@ -464,11 +464,3 @@ ROWS(rollouts,
      .query = {{.level = LEVEL_27,
                 .one = FSM_SQL_ROLLOUT " WHERE o.id = ?",
                 .page = FSM_SQL_ROLLOUT " WHERE o.id > ?1 ORDER BY o.id LIMIT ?2"}});
-
-struct db_stmt *rollouts_halted(struct fsm *f)
-{
-    return db_prepare(fsm_db(f),
-                      "SELECT o.id, w.name AS workload FROM rollouts o LEFT JOIN workloads w ON"
-                      " w.id = o.workload_id WHERE o.status = 'halted' AND (w.id IS NOT NULL OR"
-                      " o.id = (" ROLLOUT_LATEST ")) ORDER BY o.id LIMIT 50");
-}

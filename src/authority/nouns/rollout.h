@@ -36,7 +36,23 @@ int rollout_work_approve(struct fsm_ctx *x, const char *workload);
 /* What was on its way is nobody's any more: all nodes have what the workload says. */
 int rollout_work_forget(struct fsm_ctx *x, const char *workload);
 
+/* --- rollout_find.c --- */
 /* The columns id and workload, which is "" for that of a release. From LEVEL_27 on. */
 struct db_stmt *rollouts_halted(struct fsm *f);
+/* Whether people named the node, or a place where it is, for the first to try this. */
+bool rollout_is_canary(struct db *db, const char *rollout, const char *node);
+/* The id of the workload whose manifest it brings; "": it brings a release. */
+void rollout_workload(struct db *db, const char *id, char ret[UUID_TEXT_MAX]);
+/* Of a release, the nodes by name, and how far each is: id, name, config_index, status, detail, go, told_at, ended_at, authority,
+ * relay, region, pinned. People's computers are nobody's to replace. */
+struct db_stmt *rollout_nodes(struct db *db, const char *id);
+/* Of a manifest, the nodes by name, and how far each is: id, name, config_index, status, detail, told_at, ended_at. */
+struct db_stmt *rollout_work_nodes(struct db *db, const char *id, const char *workload);
+/* The last one of a release: id, status, back, at_most, failures, window_ms, watch_ms. */
+struct db_stmt *rollout_latest(struct db *db);
+/* The open one behind the id `after` whose workload is to run: the same, workload_id, and updated_at of the workload. */
+struct db_stmt *rollout_work_after(struct db *db, const char *after);
+/* The places that people named, from the last ring to the canaries, which are ring 0: ring, kind, ref. */
+struct db_stmt *rollout_places(struct db *db, const char *id);
 
 #endif

@@ -17,5 +17,9 @@
 int fsm_sessions_forget_node(struct fsm_ctx *x, const char *node_id, const char *reason);
 /* Whether there is the lease that a report of a session names, or that session is open at the node that reports. */
 bool query_knows_session(struct fsm *f, const struct session_report *r);
+/* Whether the audit says that somebody began to watch its recording after that time. */
+bool session_is_watched(struct db *db, const char *id, const char *actor_id, int64_t since_ms);
+/* With the columns of FSM_SQL_SESSION_NOW. */
+struct db_stmt *session_row(struct db *db, const char *id);
 
 #endif

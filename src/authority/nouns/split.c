@@ -277,3 +277,12 @@ ROWS(
     .query = {{.level = LEVEL_SPLITS,
                .one = FSM_SQL_SPLIT " WHERE s.id = ?",
                .page = FSM_SQL_SPLIT " WHERE s.id > ?1 ORDER BY s.id LIMIT ?2"}});
+
+struct db_stmt *split_members(struct db *db)
+{
+    return db_prepare(db, "SELECT n.id, n.name, n.health_status, n.config_index,"
+                          " coalesce(a.status, '') AS authority FROM nodes n"
+                          " JOIN cluster_memberships m ON m.node_id = n.id"
+                          " LEFT JOIN cluster_authorities a ON a.node_id = n.id"
+                          " WHERE m.membership_status = 'active' ORDER BY n.name");
+}

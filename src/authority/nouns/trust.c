@@ -533,29 +533,6 @@ int64_t trust_leaf_life_ms(struct fsm *f)
     return ms;
 }
 
-void trust_record_now(struct fsm *f, struct buf *out)
-{
-    if (fsm_level(f) < LEVEL_MODEL) {
-        return;
-    }
-    struct db_stmt *st = db_prepare(
-        fsm_db(f), "SELECT record FROM cluster_trust_records ORDER BY seq DESC LIMIT 1");
-    if (db_step(st) == 1) {
-        struct blob record = db_col_blob(st, "record");
-        buf_add(out, record.data, record.len);
-    }
-    db_done(st);
-}
-
-uint64_t trust_phase_index(struct fsm *f)
-{
-    struct db_stmt *st = db_prepare(fsm_db(f), "SELECT authority_index FROM cluster_trust_records"
-                                               " ORDER BY seq DESC LIMIT 1");
-    uint64_t index = db_step(st) == 1 ? (uint64_t)db_col_int(st, "authority_index") : 0;
-    db_done(st);
-    return index;
-}
-
 bool trust_root_is_active(struct fsm *f, const uint8_t root_id[PKI_HASH_BYTES])
 {
     char hex[2 * PKI_HASH_BYTES + 1];
@@ -578,15 +555,4 @@ bool trust_root_is_known(struct fsm *f, const uint8_t root_id[PKI_HASH_BYTES])
     bool known = db_step(st) == 1;
     db_done(st);
     return known;
-}
-
-unsigned trust_alarms(struct fsm *f)
-{
-    if (fsm_level(f) < LEVEL_MODEL) {
-        return 0;
-    }
-    struct db_stmt *st = db_prepare(fsm_db(f), "SELECT count(*) AS n FROM certificate_alarms");
-    unsigned n = db_step(st) == 1 ? (unsigned)db_col_int(st, "n") : 0;
-    db_done(st);
-    return n;
 }

@@ -33,5 +33,11 @@ int fsm_user_vouched(struct fsm_ctx *x, const char *wanted, struct user_row *ret
 int fsm_access_end(struct fsm_ctx *x, const char *by, const char *id, const char *reason);
 /* The id of this login, or "nobody", which then fails as a wrong password does: it takes as long, and says as much. */
 void user_by_login(struct fsm *f, const char *login, char ret[UUID_TEXT_MAX]);
+bool user_is_disabled(struct db *db, const char *id, char ret_login[NAME_MAX_BYTES + 1]);
+/* The hash of the one-time code that has this id, if that still counts. */
+bool user_code_find(struct fsm *f, struct blob code_id, int64_t now_ms,
+                    uint8_t ret_hash[PKI_HASH_BYTES]);
+/* Also when its time is over. */
+bool user_code_exists(struct db *db, struct blob code_hash);
 
 #endif

@@ -170,3 +170,14 @@ int fsm_user_role(struct fsm_ctx *x, const struct user_role *b)
     rc = rc != 0 ? rc : audit_role(x, "user_role_removed", id, b->role, b->organization_id);
     return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_USER " WHERE u.id = ?", id);
 }
+
+struct db_stmt *user_roles(struct db *db, const char *user_id, const char *reach)
+{
+    struct db_stmt *st = fsm_select(
+        db,
+        "SELECT role, organization_id FROM admin_role_bindings WHERE user_id = ?1"
+        " AND (?2 = '' OR organization_id = ?2) ORDER BY role, id",
+        user_id);
+    db_bind_text(st, reach);
+    return st;
+}

@@ -8,5 +8,7 @@
 /* The role of a user who is made with one; "" none. */
 int fsm_role_bind(struct fsm_ctx *x, const char *user_id, const struct user_role *b);
 int fsm_role_unbind_all(struct fsm_ctx *x, const char *user_id);
+/* The roles that count on a device which is good for the organization `reach` ("": for all), in their order: role, organization_id. */
+struct db_stmt *user_roles(struct db *db, const char *user_id, const char *reach);
 
 #endif

@@ -388,3 +388,16 @@ ROWS(workloads,
                {.level = LEVEL_26,
                 .one = FSM_SQL_WORKLOAD_26 " WHERE w.id = ?",
                 .page = FSM_SQL_WORKLOAD_26 " WHERE w.id > ?1 ORDER BY w.id LIMIT ?2"}});
+
+struct db_stmt *workloads_of_role(struct db *db, const char *role)
+{
+    return fsm_select(db,
+                      "SELECT w.id, w.name, w.manifest FROM workloads w JOIN workload_places p ON"
+                      " p.workload_id = w.id WHERE p.kind = 'role' AND p.ref = ? ORDER BY w.name",
+                      role);
+}
+
+struct db_stmt *workload_nodes(struct db *db, const char *id)
+{
+    return fsm_select(db, FSM_SQL_WORKLOAD_NODES, id);
+}

@@ -46,6 +46,10 @@ int workload_digest(struct fsm_ctx *x, const char *id, struct blob manifest,
 
 /* Whether a manifest of so many bytes has room beside those of all others. */
 int workload_check_room(struct fsm_ctx *x, const char *id, size_t len);
+/* Those that run where this role is, by name: id, name, manifest. */
+struct db_stmt *workloads_of_role(struct db *db, const char *role);
+/* With the columns of FSM_SQL_WORKLOAD_NODES. */
+struct db_stmt *workload_nodes(struct db *db, const char *id);
 
 extern const struct rows rows_workloads;
 

@@ -1,5 +1,6 @@
 #include "authority/authority_impl.h"
 #include "authority/consensus/raft_log.h"
+#include "authority/nouns/divergence.h"
 #include "base/file.h"
 #include "base/log.h"
 #include "pki/statement.h"
@@ -265,10 +266,7 @@ static bool is_voter(const struct core_status *s, raft_id id)
 static bool has_notes_alone(struct authority *a, const char *node_id, uint64_t epoch)
 {
     bool notes = true;
-    struct db_stmt *st = db_prepare(state_db(a), "SELECT DISTINCT kind FROM divergence_entries"
-                                                 " WHERE node_id = ? AND epoch = ?");
-    db_bind_text(st, node_id);
-    db_bind_int(st, (int64_t)epoch);
+    struct db_stmt *st = divergence_kinds(state_db(a), node_id, epoch);
     while (notes && db_step(st) == 1) {
         notes = divergence_is_note(blob_str(db_col_text(st, "kind")));
     }
@@ -283,11 +281,7 @@ static uint64_t verdict_for(struct authority *a, const struct uuid *node_id, uin
     uint64_t verdict = RECOVERY_SAYS_REPORT;
     uuid_format(node_id, id);
     fsm_position(a->fsm, &pos);
-    struct db_stmt *st = db_prepare(state_db(a),
-                                    "SELECT status, rows_total, rows_stored FROM divergence_reports"
-                                    " WHERE node_id = ? AND epoch = ?");
-    db_bind_text(st, id);
-    db_bind_int(st, (int64_t)pos.epoch);
+    struct db_stmt *st = divergence_report_row(state_db(a), id, pos.epoch);
     if (db_step(st) == 1) {
         const char *status = db_col_text(st, "status");
         bool whole = db_col_int(st, "rows_total") == db_col_int(st, "rows_stored");

@@ -4,6 +4,10 @@
 #include "authority/state/fsm_impl.h"
 #include "authority/consensus/raft_image.h"
 #include "authority/consensus/raft_log.h"
+#include "authority/nouns/authority.h"
+#include "authority/nouns/certificate.h"
+#include "authority/nouns/cluster.h"
+#include "authority/nouns/trust.h"
 #include "base/file.h"
 #include "base/log.h"
 #include "pki/statement.h"
@@ -141,12 +145,7 @@ int recovery_plan_of_backup(const struct backup_file *f, const struct uuid *node
 int recovery_plan_find(const struct recovery_plan *p, const char *text, struct uuid *ret,
                        char ret_name[NAME_MAX_BYTES + 1])
 {
-    struct db_stmt *st = db_prepare(p->fsm->db,
-                                    "SELECT a.node_id, n.name FROM cluster_authorities a"
-                                    " JOIN nodes n ON n.id = a.node_id"
-                                    " WHERE a.status <> 'removed'"
-                                    " AND (n.name = ?1 OR n.id = ?1)");
-    db_bind_text(st, text);
+    struct db_stmt *st = authority_called(p->fsm->db, text);
     int rc = db_step(st) == 1 ? uuid_parse(db_col_text(st, "node_id"), ret) : -ERR_NOT_FOUND;
     if (rc == 0) {
         (void)snprintf(ret_name, NAME_MAX_BYTES + 1, "%s", db_col_text(st, "name"));
@@ -222,17 +221,7 @@ static void put_set(const struct recovery_plan *p, const struct recovery_terms *
                     const struct uuid *cluster_id, struct buf *out)
 {
     struct witness_member voter = {.node_id = p->node_id};
-    char id[UUID_TEXT_MAX];
-    uuid_format(&p->node_id, id);
-    struct db_stmt *st = db_prepare(p->fsm->db,
-                                    "SELECT public_key FROM node_identities"
-                                    " WHERE node_id = ? AND identity_status = 'active'");
-    db_bind_text(st, id);
-    bool known = db_step(st) == 1 && db_col_blob(st, "public_key").len == PKI_KEY_BYTES;
-    if (known) {
-        memcpy(voter.public_key, db_col_blob(st, "public_key").data, PKI_KEY_BYTES);
-    }
-    db_done(st);
+    bool known = node_public_key(p->fsm->db, &p->node_id, voter.public_key);
     if (t->node_key.len == PKI_KEY_BYTES) {
         memcpy(voter.public_key, t->node_key.data, PKI_KEY_BYTES);
         known = true;
@@ -283,10 +272,7 @@ static void encode_statement(const struct recovery_plan *p, const struct recover
 
 static void put_authorities(const struct recovery_plan *p, struct mp_writer *w, struct mp_doc *doc)
 {
-    struct db_stmt *st = db_prepare(p->fsm->db,
-                                    "SELECT a.node_id, n.name, a.address, a.status"
-                                    " FROM cluster_authorities a JOIN nodes n ON n.id = a.node_id"
-                                    " WHERE a.status <> 'removed' ORDER BY a.node_id");
+    struct db_stmt *st = authorities_present(p->fsm->db);
     uint32_t count = 0;
     mp_doc_key(w, doc, "authorities");
     size_t at = mp_list_begin(w);
@@ -306,17 +292,11 @@ static void put_authorities(const struct recovery_plan *p, struct mp_writer *w, 
 
 static void put_names(const struct recovery_plan *p, struct mp_writer *w, struct mp_doc *doc)
 {
-    char id[UUID_TEXT_MAX];
-    uuid_format(&p->node_id, id);
-    struct db_stmt *st = db_prepare(p->fsm->db,
-                                    "SELECT (SELECT name FROM clusters) AS cluster_name,"
-                                    " (SELECT name FROM nodes WHERE id = ?) AS node_name");
-    db_bind_text(st, id);
-    if (db_step(st) == 1) {
-        mp_doc_str(w, doc, "cluster_name", db_col_text(st, "cluster_name"));
-        mp_doc_str(w, doc, "node_name", db_col_text(st, "node_name"));
-    }
-    db_done(st);
+    char id[UUID_TEXT_MAX], name[NAME_MAX_BYTES + 1];
+    (void)fsm_cluster_name(p->fsm->db, name);
+    mp_doc_str(w, doc, "cluster_name", name);
+    (void)fsm_node_name(p->fsm->db, fsm_id(&p->node_id, id), name);
+    mp_doc_str(w, doc, "node_name", name);
 }
 
 int recovery_plan_doc(const struct recovery_plan *p, const struct recovery_terms *t,
@@ -379,12 +359,12 @@ static int verify(const struct recovery_plan *p, struct blob statement,
 {
     uint8_t key[PKI_KEY_BYTES];
     struct uuid cluster_id;
-    struct db_stmt *st = db_prepare(p->fsm->db,
-                                    "SELECT certificate FROM cluster_trust_roots"
-                                    " WHERE status = 'active' ORDER BY root_id LIMIT 1");
-    int rc = db_step(st) == 1 ? root_public_key(db_col_blob(st, "certificate"), key, em)
-                              : errmsg_set(em, -ERR_NOT_FOUND, "the state has no trust root");
-    db_done(st);
+    struct buf root;
+    buf_init(&root, CERT_DER_MAX);
+    int rc = trust_root_now(p->fsm->db, &root)
+                 ? root_public_key(buf_blob(&root), key, em)
+                 : errmsg_set(em, -ERR_NOT_FOUND, "the state has no trust root");
+    buf_fini(&root);
     CHECK(uuid_parse(p->fsm->vars.cluster_id, &cluster_id) == 0);
     return rc != 0 ? rc : statement_verify(statement, key, &cluster_id, ret, em);
 }

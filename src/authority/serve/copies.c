@@ -7,6 +7,7 @@
 #include "authority/authority_impl.h"
 #include "authority/nouns/config.h"
 #include "authority/nouns/node.h"
+#include "authority/nouns/role.h"
 #include "authority/serve/serve.h"
 #include "pki/sealed.h"
 #include "wire/copy_msg.h"
@@ -34,14 +35,6 @@ static void forget(struct copying *c)
 {
     LIST_REMOVE(c, link);
     free(c);
-}
-
-static bool keeps(struct db *state, const char *node_id)
-{
-    struct db_stmt *st = db_prepare(state, "SELECT 1 FROM node_role_assignments WHERE node_id = ?"
-                                           " AND role = 'config-storage' AND status = 'active'");
-    db_bind_text(st, node_id);
-    return fsm_exists(st) == 1;
 }
 
 static int tell(struct copying *c, const struct config_copy *msg)
@@ -98,19 +91,11 @@ struct due {
     uint8_t public_key[PKI_KEY_BYTES];
 };
 
-/* By the id: what was sent meanwhile does not come again. Few changed, most of the time: an index finds those. */
-#define DUE_(id)                                                                               \
-    "SELECT n.id, i.public_key FROM nodes n JOIN node_identities i ON i.node_id = n.id AND"     \
-    " i.identity_status = 'active' WHERE " id " > ?1 AND n.config_index > ?2 AND n.device_id"   \
-    " IS NULL ORDER BY " id " LIMIT ?3"
-
 static size_t next_due(const struct copying *c, size_t max, struct due *list)
 {
     size_t count = 0;
-    struct db_stmt *st = db_prepare(state_db(c->a), c->all ? DUE_("n.id") : DUE_("+n.id"));
-    db_bind_text(st, c->after);
-    db_bind_int(st, c->all ? -1 : (int64_t)c->held.config_version);
-    db_bind_int(st, (int64_t)max);
+    struct db_stmt *st = copies_due(state_db(c->a), c->after,
+                                    c->all ? -1 : (int64_t)c->held.config_version, max);
     while (db_step(st) == 1) {
         struct blob key = db_col_blob(st, "public_key");
         if (key.len == PKI_KEY_BYTES) {
@@ -133,10 +118,8 @@ static void begin(struct copying *c, uint64_t version)
     }
     bool behind = c->held.epoch != pos.epoch || pos.config_index > c->held.config_version;
     c->all = behind || now - c->held.all_at_ms >= ALL_ANEW_MS || now < c->held.all_at_ms;
-    int64_t changed = 0;
-    (void)fsm_one_int(db_prepare(state_db(c->a), "SELECT max(config_index) FROM nodes"), &changed);
-    if (!c->all &&
-        (version <= c->held.config_version || (uint64_t)changed <= c->held.config_version)) {
+    const uint64_t changed = nodes_last_change(state_db(c->a));
+    if (!c->all && (version <= c->held.config_version || changed <= c->held.config_version)) {
         return;
     }
     c->on = true;
@@ -178,7 +161,7 @@ void copying_tick(struct authority *a)
     c = LIST_FIRST(&a->serve->copying);
     while (c != NULL) {
         struct copying *next = LIST_NEXT(c, link);
-        if (!keeps(state_db(a), c->node_id)) {
+        if (!node_has_role(state_db(a), c->node_id, "config-storage")) {
             fabric_stream_reset(c->stream, -ERR_DENIED);
             forget(c);
         } else if (version != 0 && c->asked) {

@@ -1,5 +1,8 @@
 /* Enrolment, the authority's side. Any authority takes the request and passes it to the leader; the
  * host waits on the stream for what *committed* state says. */
+#include "authority/nouns/certificate.h"
+#include "authority/nouns/cluster.h"
+#include "authority/nouns/request.h"
 #include "authority/nouns/token.h"
 #include "authority/authority_impl.h"
 #include "authority/serve/serve.h"
@@ -91,27 +94,12 @@ static void approved(struct enrolling *e, const char *node_text)
     struct buf issuer;
     struct buf config;
     struct errmsg em = ERRMSG_INIT;
+    char cluster_name[NAME_MAX_BYTES + 1];
     buf_init(&leaf, CERT_DER_MAX);
     buf_init(&issuer, CERT_DER_MAX);
     buf_init(&config, CONFIG_MAX_BYTES);
-    struct db_stmt *st = db_prepare(state_db(a),
-                                    "SELECT certificate, issuer_certificate FROM node_identities"
-                                    " WHERE node_id = ? AND identity_status = 'active'"
-                                    " ORDER BY certificate_not_before DESC LIMIT 1");
-    db_bind_text(st, node_text);
-    if (db_step(st) == 1) {
-        struct blob l = db_col_blob(st, "certificate");
-        struct blob i = db_col_blob(st, "issuer_certificate");
-        buf_add(&leaf, l.data, l.len);
-        buf_add(&issuer, i.data, i.len);
-    }
-    db_done(st);
-    char cluster_name[NAME_MAX_BYTES + 1] = "";
-    st = db_prepare(state_db(a), "SELECT name FROM clusters");
-    if (db_step(st) == 1) {
-        (void)snprintf(cluster_name, sizeof cluster_name, "%s", db_col_text(st, "name"));
-    }
-    db_done(st);
+    node_certificate(state_db(a), node_text, &leaf, &issuer);
+    (void)fsm_cluster_name(state_db(a), cluster_name);
     int rc = uuid_parse(node_text, &msg.node_id);
     if (rc == 0) {
         rc = authority_sign_config(a, &msg.node_id, &(struct config_held){0}, &config, &em);
@@ -141,34 +129,19 @@ static void approved(struct enrolling *e, const char *node_text)
 /* Ends the wait when the request is decided; says "pending" once when asked to. */
 static void look(struct enrolling *e, bool say_pending)
 {
-    char id[UUID_TEXT_MAX];
-    char status[16] = "";
-    char node[UUID_TEXT_MAX] = "";
-    char reason[REASON_MAX_BYTES + 1] = "";
-    int64_t expires_at_ms = 0;
-    uuid_format(&e->join_id, id);
-    struct db_stmt *st = db_prepare(state_db(e->a),
-                                    "SELECT status, approved_node_id, rejection_reason, expires_at"
-                                    " FROM node_join_requests WHERE id = ?");
-    db_bind_text(st, id);
-    if (db_step(st) == 1) {
-        (void)snprintf(status, sizeof status, "%s", db_col_text(st, "status"));
-        (void)snprintf(node, sizeof node, "%s", db_col_text(st, "approved_node_id"));
-        (void)snprintf(reason, sizeof reason, "%s", db_col_text(st, "rejection_reason"));
-        expires_at_ms = db_col_int(st, "expires_at");
-    }
-    db_done(st);
-    if (strcmp(status, "approved") == 0) {
-        approved(e, node);
-    } else if (strcmp(status, "rejected") == 0) {
-        refuse(e, -ERR_REJECTED, reason);
-    } else if (strcmp(status, "expired") == 0) {
+    struct request_fate r;
+    request_fate(state_db(e->a), &e->join_id, &r);
+    if (strcmp(r.status, "approved") == 0) {
+        approved(e, r.node_id);
+    } else if (strcmp(r.status, "rejected") == 0) {
+        refuse(e, -ERR_REJECTED, r.reason);
+    } else if (strcmp(r.status, "expired") == 0) {
         refuse(e, -ERR_EXPIRED, "nobody decided in time: join again with a new token");
     } else if (say_pending) {
         /* Not applied here yet, or pending: the same to the host. */
         send_status(e, &(struct enroll_status){.state = ENROLL_PENDING,
                                                .join_id = e->join_id,
-                                               .expires_at_ms = expires_at_ms});
+                                               .expires_at_ms = r.expires_at_ms});
     }
 }
 

@@ -1,6 +1,7 @@
 /* Forgeries that nodes were shown and refused (decision 0008), as they report them: each becomes an
  * audited command, at a bounded rate. */
 #include "authority/authority_impl.h"
+#include "authority/nouns/forgery.h"
 #include "authority/serve/serve.h"
 
 #define REPORTS_PER_MINUTE 60
@@ -90,16 +91,7 @@ void authority_forgery(struct authority *a, struct blob report)
 
 uint64_t forgery_count(const struct authority *a)
 {
-    if (fsm_level(a->fsm) < LEVEL_WITNESS) {
-        return 0;
-    }
-    struct db_stmt *st = db_prepare(state_db(a),
-                                    "SELECT count(*) AS n FROM cluster_audit_events"
-                                    " WHERE event_type = 'forgery_reported' AND created_at > ?");
-    db_bind_int(st, authority_now_ms(a) - RECENT_MS);
-    uint64_t n = db_step(st) == 1 ? (uint64_t)db_col_int(st, "n") : 0;
-    db_done(st);
-    return n;
+    return (uint64_t)forgeries_since(a->fsm, authority_now_ms(a) - RECENT_MS);
 }
 
 void forgery_serve(struct authority *a)

@@ -1,6 +1,7 @@
 /* The leader's word about who leads to a network (base/tenure.h). Words are given from memory, several a second; only another owner
  * is an entry of the log. Any authority is asked, and passes the question on. */
 #include "authority/authority_impl.h"
+#include "authority/nouns/vpn_owner.h"
 #include "authority/serve/serve.h"
 #include "base/tenure.h"
 #include "base/text.h"
@@ -62,36 +63,6 @@ void vpn_serve_fini(struct authority *a)
 
 /* --- what the state says --- */
 
-struct vpn_row {
-    uint64_t token;
-    bool owner, member; /* who asks is its owner; is one of its nodes */
-};
-
-/* -ERR_NOT_FOUND: there is no such network. */
-static int read_row(struct authority *a, const struct vpn_ask *ask, struct vpn_row *ret)
-{
-    char vpn[UUID_TEXT_MAX], node[UUID_TEXT_MAX];
-    if (fsm_level(a->fsm) < LEVEL_26) {
-        return -ERR_UNSUPPORTED;
-    }
-    struct db_stmt *st = db_prepare(
-        state_db(a), "SELECT v.token, v.owner_node_id = ?2 AS owner, EXISTS (SELECT 1 FROM"
-                     " egress_pool_members WHERE pool_id = r.egress_pool_id AND node_id = ?2) AS"
-                     " member FROM vpn_connections v JOIN organization_resources r ON r.id = v.id"
-                     " WHERE v.id = ?1");
-    uuid_format(&ask->vpn_id, vpn);
-    uuid_format(&ask->node_id, node);
-    db_bind_text(st, vpn);
-    db_bind_text(st, node);
-    int rc = db_step(st);
-    if (rc == 1) {
-        *ret = (struct vpn_row){(uint64_t)db_col_int(st, "token"), db_col_int(st, "owner") != 0,
-                                db_col_int(st, "member") != 0};
-    }
-    db_done(st);
-    return rc == 1 ? 0 : rc == 0 ? -ERR_NOT_FOUND : rc;
-}
-
 /* --- judging --- */
 
 /* With a majority that answered within half an election timeout from now: a process that was frozen knows that it may be none. */
@@ -144,7 +115,8 @@ static void taken(void *data, int rc, struct blob doc)
     if (l != NULL) {
         l->taking = false;
     }
-    rc = rc == -ERR_CANCELED || l == NULL ? -ERR_CANCELED : read_row(q->a, &q->ask, &row);
+    rc = rc == -ERR_CANCELED || l == NULL ? -ERR_CANCELED
+                                          : vpn_owner_find(q->a->fsm, &q->ask, &row);
     rc = rc != 0 ? rc : !row.member ? -ERR_NOT_FOUND : !leads(q->a) ? -ERR_NOT_LEADER : 0;
     if (rc == 0) {
         tenure_judge_see(&l->judge, row.token, tenure_now());
@@ -175,7 +147,7 @@ static bool judge(struct vpn_question *q)
 {
     struct authority *a = q->a;
     struct vpn_row row;
-    q->rc = read_row(a, &q->ask, &row);
+    q->rc = vpn_owner_find(a->fsm, &q->ask, &row);
     if (q->rc != 0) {
         forget(a, &q->ask.vpn_id);
         return false;

@@ -104,6 +104,9 @@ int fsm_sum(struct db *db, uint8_t ret[32]);
 void fsm_adopt(struct fsm *f, struct fsm_prepared *p);
 void fsm_prepared_free(struct fsm_prepared *p);
 
+/* How much memory its rows take. */
+uint64_t fsm_bytes(struct fsm *f);
+
 /* For queries (SELECT only). Valid until the next fsm_restore. */
 struct db *fsm_db(struct fsm *f);
 

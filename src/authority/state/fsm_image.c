@@ -415,3 +415,9 @@ int fsm_restore(struct fsm *f, struct blob image, struct errmsg *em)
     }
     return rc;
 }
+
+uint64_t fsm_bytes(struct fsm *f)
+{
+    return (uint64_t)fsm_number(db_prepare(f->db, "PRAGMA page_count")) *
+           (uint64_t)fsm_number(db_prepare(f->db, "PRAGMA page_size"));
+}

@@ -3,9 +3,15 @@
 #include "authority/upkeep/alerts.h"
 
 #include "authority/mirror/mirror.h"
+#include "authority/nouns/alert.h"
+#include "authority/nouns/capability.h"
 #include "authority/nouns/cluster.h"
 #include "authority/nouns/cluster_health.h"
+#include "authority/nouns/fault.h"
+#include "authority/nouns/node.h"
+#include "authority/nouns/request.h"
 #include "authority/nouns/rollout.h"
+#include "authority/nouns/trust.h"
 #include "authority/serve/serve.h"
 #include "base/clock.h"
 
@@ -31,20 +37,6 @@ static void say(char text[ALERT_TEXT_MAX_BYTES + 1], const char *fmt, ...)
     va_start(ap, fmt);
     (void)vsnprintf(text, ALERT_TEXT_MAX_BYTES + 1, fmt, ap);
     va_end(ap);
-}
-
-static bool has_row(struct db_stmt *st)
-{
-    bool has = db_step(st) == 1;
-    db_done(st);
-    return has;
-}
-
-static int64_t number_of(struct db_stmt *st)
-{
-    const int64_t n = db_step(st) == 1 ? db_col_int(st, "n") : 0;
-    db_done(st);
-    return n;
 }
 
 /* --- authorities --- */
@@ -76,11 +68,6 @@ static void find_authorities(struct authority *a, struct findings *f)
 /* --- nodes --- */
 
 /* CROSS JOIN: few of ten thousand are like that, and only their memberships are looked up. */
-#define UNWELL_NODES                                                                              \
-    " FROM nodes n CROSS JOIN cluster_memberships m ON m.node_id = n.id WHERE"                     \
-    " m.membership_status = 'active' AND n.device_id IS NULL AND n.health_status = ?1 AND n.id"    \
-    " NOT IN (SELECT node_id FROM cluster_authorities WHERE status <> 'removed')"
-
 static const struct {
     const char *health, *kind, *is;
 } unwell[] = {{"stale", "node_silent", "silent"},
@@ -92,9 +79,7 @@ static void find_nodes(struct authority *a, struct findings *f, const char *heal
                        const char *kind, const char *is)
 {
     const bool silent = strcmp(health, "stale") == 0;
-    struct db_stmt *st = db_prepare(state_db(a), "SELECT count(*) AS n" UNWELL_NODES);
-    db_bind_text(st, health);
-    const int64_t count = number_of(st);
+    const int64_t count = nodes_unwell_count(state_db(a), health);
     if (count == 0) {
         return;
     }
@@ -105,12 +90,7 @@ static void find_nodes(struct authority *a, struct findings *f, const char *heal
         say(all->next, "rap node list --health %s", health);
         return;
     }
-    st = db_prepare(state_db(a),
-                    "SELECT n.id, n.name, (SELECT group_concat(name, ', ') FROM (SELECT name FROM"
-                    " organization_resources WHERE node_id = n.id ORDER BY name LIMIT 3)) AS leads,"
-                    " (SELECT count(*) - 3 FROM organization_resources WHERE node_id = n.id) AS "
-                    "more" UNWELL_NODES " ORDER BY n.id");
-    db_bind_text(st, health);
+    struct db_stmt *st = nodes_unwell(state_db(a), health);
     while (db_step(st) == 1) {
         const char *name = db_col_text(st, "name");
         struct finding *one = add(f, kind, db_col_text(st, "id"), name, silent ? "bad" : "warn");
@@ -247,14 +227,6 @@ static struct finding *add_trouble(const struct hearing *h, struct findings *f,
     return ret;
 }
 
-static bool is_open_for_many(struct authority *a, const char *kind)
-{
-    struct db_stmt *st = db_prepare(state_db(a), "SELECT 1 FROM cluster_alerts WHERE kind = ? AND"
-                                                 " subject_id = '' AND ended_at IS NULL");
-    db_bind_text(st, kind);
-    return has_row(st);
-}
-
 static void find_by_heartbeats(const struct hearing *h, struct findings *f, const struct trouble *t)
 {
     const struct live_node *first = NULL;
@@ -273,7 +245,8 @@ static void find_by_heartbeats(const struct hearing *h, struct findings *f, cons
         (void)fsm_node_name(state_db(h->a), id, name);
         say(all->title, "%zu nodes have %s", count, t->many_have);
         say(all->detail, "%s is one of them.", name);
-    } else if (count + awaited > FINDINGS_NAMED_MAX && is_open_for_many(h->a, t->kind)) {
+    } else if (count + awaited > FINDINGS_NAMED_MAX &&
+               alert_is_open_for_many(state_db(h->a), t->kind)) {
         (void)add(f, t->kind, "", "", NULL); /* a new leader has not heard all of them yet */
     } else {
         for (const struct live_node *n = first; n != NULL; n = n->hh.next) {
@@ -288,20 +261,14 @@ static void find_by_heartbeats(const struct hearing *h, struct findings *f, cons
 
 static void find_certificates(struct authority *a, struct findings *f)
 {
-    const int64_t of_nodes = number_of(db_prepare(
-        state_db(a), "SELECT count(*) AS n FROM certificate_alarms WHERE subject_kind = 'node'"));
+    const int64_t of_nodes = trust_alarms_of_nodes(state_db(a));
     if (of_nodes > FINDINGS_NAMED_MAX) {
         struct finding *all = add(f, "certificate", "", "", "bad");
         say(all->title, "The certificates of %lld nodes run out", (long long)of_nodes);
         say(all->detail, "Nodes renew theirs by themselves: these could not.");
         say(all->next, "rap trust show");
     }
-    struct db_stmt *st = db_prepare(
-        state_db(a), "SELECT a.subject_kind, a.subject_id, a.severity, a.not_after,"
-                     " coalesce(n.name, '') AS name FROM certificate_alarms a LEFT JOIN nodes n"
-                     " ON n.id = a.subject_id WHERE ?1 OR a.subject_kind <> 'node'"
-                     " ORDER BY a.not_after, a.subject_id LIMIT 50");
-    db_bind_int(st, of_nodes <= FINDINGS_NAMED_MAX);
+    struct db_stmt *st = trust_alarms_first(state_db(a), of_nodes <= FINDINGS_NAMED_MAX);
     while (db_step(st) == 1) {
         char when[32];
         const char *of = db_col_text(st, "subject_kind"), *name = db_col_text(st, "name");
@@ -333,8 +300,7 @@ static void find_certificates(struct authority *a, struct findings *f)
 
 static void find_waiting(struct authority *a, struct findings *f)
 {
-    const int64_t count = number_of(db_prepare(
-        state_db(a), "SELECT count(*) AS n FROM node_join_requests WHERE status = 'pending'"));
+    const int64_t count = requests_pending_count(state_db(a));
     if (count > FINDINGS_NAMED_MAX) {
         struct finding *all = add(f, "host_waits", "", "", "warn");
         all->hold_ms = 5000;
@@ -343,9 +309,7 @@ static void find_waiting(struct authority *a, struct findings *f)
         say(all->next, "rap request list --status pending");
         return;
     }
-    struct db_stmt *st = db_prepare(
-        state_db(a), "SELECT id, node_name, coalesce(source_address, '') AS source_address FROM"
-                     " node_join_requests WHERE status = 'pending' ORDER BY id");
+    struct db_stmt *st = requests_pending(state_db(a));
     while (db_step(st) == 1) {
         const char *name = db_col_text(st, "node_name"), *from = db_col_text(st, "source_address");
         struct finding *one = add(f, "host_waits", db_col_text(st, "id"), name, "warn");
@@ -360,9 +324,7 @@ static void find_waiting(struct authority *a, struct findings *f)
 
 static void find_faults(struct authority *a, struct findings *f)
 {
-    struct db_stmt *st = db_prepare(state_db(a), "SELECT id, kind, coalesce(injected_by, '') AS who"
-                                                 " FROM cluster_faults WHERE ended_at IS NULL"
-                                                 " ORDER BY id LIMIT 20");
+    struct db_stmt *st = faults_open(state_db(a));
     while (db_step(st) == 1) {
         struct finding *one = add(f, "fault", db_col_text(st, "id"), db_col_text(st, "kind"),
                                   "warn");
@@ -392,7 +354,7 @@ static void find_rollouts(struct authority *a, struct findings *f)
 
 static void find_gaps(struct authority *a, struct findings *f)
 {
-    struct db_stmt *st = db_prepare(state_db(a), "SELECT role FROM required_roles ORDER BY role");
+    struct db_stmt *st = roles_required(state_db(a));
     char roles[32][ROLE_MAX_BYTES + 1];
     size_t count = 0;
     while (count < ARRAY_SIZE(roles) && db_step(st) == 1) {
@@ -474,24 +436,21 @@ static bool heartbeat_lasts(struct authority *a, const char *subject_id, const s
 bool alert_lasts(struct authority *a, const char *kind, const char *subject_id)
 {
     /* Lists that find no more than so many. */
-    static const char *const rows[][2] = {
-        {"certificate", "SELECT 1 FROM certificate_alarms WHERE subject_id = ?"},
-        {"ca", "SELECT 1 FROM certificate_alarms WHERE subject_id = ?"},
-        {"host_waits", "SELECT 1 FROM node_join_requests WHERE id = ? AND status = 'pending'"},
-        {"fault", "SELECT 1 FROM cluster_faults WHERE id = ? AND ended_at IS NULL"}};
+    static const struct {
+        const char *kind;
+        bool (*lasts)(struct db *db, const char *subject_id);
+    } rows[] = {{"certificate", trust_has_alarm},
+                {"ca", trust_has_alarm},
+                {"host_waits", request_is_pending},
+                {"fault", fault_is_open}};
     for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
-        if (strcmp(rows[i][0], kind) == 0) {
-            struct db_stmt *st = db_prepare(state_db(a), rows[i][1]);
-            db_bind_text(st, subject_id);
-            return has_row(st);
+        if (strcmp(rows[i].kind, kind) == 0) {
+            return rows[i].lasts(state_db(a), subject_id);
         }
     }
     for (size_t i = 0; i < ARRAY_SIZE(unwell); i++) {
         if (strcmp(unwell[i].kind, kind) == 0) {
-            struct db_stmt *st = db_prepare(state_db(a), "SELECT 1" UNWELL_NODES " AND n.id = ?2");
-            db_bind_text(st, unwell[i].health);
-            db_bind_text(st, subject_id);
-            return has_row(st);
+            return node_is_unwell(state_db(a), unwell[i].health, subject_id);
         }
     }
     for (size_t i = 0; i < ARRAY_SIZE(troubles); i++) {

@@ -5,6 +5,7 @@
  *     └──── somebody has to hear of it ─────> alert.tell "telling" ──> cfg.tell ──> authority_told ──> alert.tell "told"
  */
 #include "authority/upkeep/alerts.h"
+#include "authority/nouns/alert.h"
 #include "authority/upkeep/upkeep.h"
 
 #include "base/log.h"
@@ -87,9 +88,7 @@ static void forget_unseen(struct alerting *s)
 static void read_open(struct authority *a, struct alerting *s)
 {
     s->open_count = 0;
-    struct db_stmt *st = db_prepare(state_db(a), "SELECT id, kind, subject_id, severity, title FROM"
-                                                 " cluster_alerts WHERE ended_at IS NULL"
-                                                 " ORDER BY id LIMIT 500");
+    struct db_stmt *st = alerts_open(state_db(a));
     while (s->open_count < ALERTS_OPEN_MAX && db_step(st) == 1) {
         struct open_alert *o = &s->open[s->open_count];
         *o = (struct open_alert){.found = false};
@@ -194,15 +193,8 @@ static void tell(struct authority *a)
     size_t count = 0;
     const int64_t now_ms = authority_now_ms(a);
     const bool is_new = authority_mono_ms() - a->leader_since_ms < NOTES_MS;
-    struct db_stmt *st = db_prepare(
-        state_db(a),
-        "SELECT a.id, CASE WHEN a.told IN (1, 3) THEN a.told ELSE a.told + 1 END AS step FROM"
-        " cluster_alerts a WHERE (a.told = 0 AND a.ended_at IS NULL AND NOT EXISTS (SELECT 1 FROM"
-        " alert_mutes m WHERE m.kind = a.kind AND m.subject_id = a.subject_id AND m.ends_at > ?1))"
-        " OR (a.told = 2 AND a.ended_at IS NOT NULL) OR (a.told IN (1, 3) AND a.told_at <= ?2)"
-        " ORDER BY a.id LIMIT 16");
-    db_bind_int(st, now_ms);
-    db_bind_int(st, is_new ? 0 : now_ms - ALERT_TELLING_MS);
+    struct db_stmt *st = alerts_to_tell(state_db(a), now_ms,
+                                        is_new ? 0 : now_ms - ALERT_TELLING_MS);
     while (count < ARRAY_SIZE(due) && db_step(st) == 1) {
         due[count] = (struct alert_tell){.told = (uint64_t)db_col_int(st, "step")};
         count += uuid_parse(db_col_text(st, "id"), &due[count].alert_id) == 0;
@@ -222,13 +214,7 @@ void authority_told(struct authority *a, const struct uuid *alert_id, bool over)
 
 unsigned authority_alert_told(struct authority *a, const struct uuid *alert_id)
 {
-    char id[UUID_TEXT_MAX];
-    uuid_format(alert_id, id);
-    struct db_stmt *st = db_prepare(state_db(a), "SELECT told FROM cluster_alerts WHERE id = ?");
-    db_bind_text(st, id);
-    const unsigned told = db_step(st) == 1 ? (unsigned)db_col_int(st, "told") : ALERT_TOLD_OVER;
-    db_done(st);
-    return told;
+    return alert_told(state_db(a), alert_id);
 }
 
 void alerts_tick(struct authority *a)

@@ -1,6 +1,7 @@
 /* Hosts that a token admits by itself. The token's limits were checked when the request was recorded. The leader then
  * approves it as a person would: the same call, the same command, and an actor that names the token. */
 #include "authority/authority_impl.h"
+#include "authority/nouns/request.h"
 #include "authority/upkeep/upkeep.h"
 
 #include "base/log.h"
@@ -52,16 +53,7 @@ void auto_approve(struct authority *a)
         return;
     }
     a->upkeep->auto_failed = false;
-    struct db_stmt *st = db_prepare(
-        state_db(a), "SELECT r.id, r.node_fingerprint, r.join_token_id FROM node_join_requests r"
-                     " INDEXED BY node_join_requests_ending"
-                     " CROSS JOIN node_join_tokens t ON t.id = r.join_token_id"
-                     " WHERE r.status = 'pending' AND r.expires_at > ? AND t.auto_approve = 1"
-                     " AND t.revoked_at IS NULL AND (? = 0 OR t.created_by_user_id GLOB"
-                     " '" ACTOR_USER "*') LIMIT ?");
-    db_bind_int(st, authority_now_ms(a));
-    db_bind_int(st, fsm_local_read_only(a->fsm));
-    db_bind_int(st, AT_ONCE);
+    struct db_stmt *st = requests_to_admit(a->fsm, authority_now_ms(a), AT_ONCE);
     while (db_step(st) == 1) {
         approve(a, db_col_text(st, "id"), db_col_text(st, "node_fingerprint"),
                 db_col_text(st, "join_token_id"));

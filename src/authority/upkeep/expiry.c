@@ -44,9 +44,8 @@ static void tell(struct look *l, const char *kind, const char *id, const char *s
     buf_fini(&args);
 }
 
-static void look_at_ders(struct look *l, const char *kind, const char *sql)
+static void look_at_ders(struct look *l, const char *kind, struct db_stmt *st)
 {
-    struct db_stmt *st = db_prepare(state_db(l->a), sql);
     while (db_step(st) == 1) {
         struct pki_cert c;
         if (pki_cert_parse(db_col_blob(st, "der"), &c, NULL) == 0) {
@@ -75,14 +74,7 @@ static void look_at_nodes(struct look *l)
 /* Alarms about what is gone: a revoked node, a removed authority. */
 static void look_at_the_gone(struct look *l)
 {
-    struct db_stmt *st = db_prepare(
-        state_db(l->a),
-        "SELECT a.subject_kind, a.subject_id, a.severity, a.not_after FROM certificate_alarms a"
-        " WHERE (a.subject_kind = 'node' AND a.subject_id NOT IN (SELECT i.node_id"
-        "     FROM node_identities i JOIN cluster_memberships m ON m.node_id = i.node_id"
-        "     WHERE i.identity_status = 'active' AND m.membership_status = 'active'))"
-        " OR (a.subject_kind = 'issuer' AND a.subject_id NOT IN"
-        "     (SELECT node_id FROM cluster_authorities WHERE status <> 'removed'))");
+    struct db_stmt *st = trust_alarms_of_the_gone(state_db(l->a));
     while (db_step(st) == 1) {
         tell(l, db_col_text(st, "subject_kind"), db_col_text(st, "subject_id"), "ok",
              db_col_text(st, "severity"), db_col_int(st, "not_after"));
@@ -99,16 +91,8 @@ void expiry_tick(struct authority *a)
     }
     a->upkeep->last_expiry_look_ms = now;
     struct look l = {.a = a, .now_ms = authority_now_ms(a)};
-    look_at_ders(&l, "root",
-                 "SELECT r.root_id AS id, r.certificate AS der, a.severity"
-                 " FROM cluster_trust_roots r LEFT JOIN certificate_alarms a"
-                 " ON a.subject_kind = 'root' AND a.subject_id = r.root_id"
-                 " WHERE r.status IN ('active', 'prepared', 'retiring')");
-    look_at_ders(&l, "issuer",
-                 "SELECT c.node_id AS id, c.issuer_certificate AS der, a.severity"
-                 " FROM cluster_authorities c LEFT JOIN certificate_alarms a"
-                 " ON a.subject_kind = 'issuer' AND a.subject_id = c.node_id"
-                 " WHERE c.status <> 'removed'");
+    look_at_ders(&l, "root", trust_roots_watched(state_db(a)));
+    look_at_ders(&l, "issuer", trust_issuers_watched(state_db(a)));
     look_at_nodes(&l);
     look_at_the_gone(&l);
 }

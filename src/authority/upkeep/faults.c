@@ -1,5 +1,6 @@
 /* On the leader: faults whose time was up are over in the state too. The nodes have ended them by themselves. */
 #include "authority/authority_impl.h"
+#include "authority/nouns/fault.h"
 #include "authority/upkeep/upkeep.h"
 
 static void done(void *data, int rc, struct blob doc)
@@ -16,12 +17,7 @@ void faults_tick(struct authority *a)
         return;
     }
     int64_t now_ms = authority_now_ms(a);
-    struct db_stmt *st = db_prepare(state_db(a), "SELECT EXISTS (SELECT 1 FROM cluster_faults WHERE"
-                                                 " ended_at IS NULL AND ends_at <= ?) AS due");
-    db_bind_int(st, now_ms);
-    bool due = db_step(st) == 1 && db_col_int(st, "due") != 0;
-    db_done(st);
-    if (due) {
+    if (faults_overdue(state_db(a), now_ms)) {
         const struct fault_over body = {.before_ms = now_ms};
         struct buf args;
         buf_init(&args, 64);

@@ -177,13 +177,8 @@ bool members_votes_fit(void *data, struct fsm *state, const struct raft_configur
 static bool expire_one(struct authority *a)
 {
     struct authority_expire body;
-    struct db_stmt *st = db_prepare(state_db(a),
-                                    "SELECT node_id FROM cluster_authorities"
-                                    " WHERE status IN ('joining', 'standby') AND waiting_since <= ?"
-                                    " ORDER BY node_id LIMIT 1");
-    db_bind_int(st, authority_now_ms(a) - AUTHORITY_WAIT_MAX_MS);
-    bool found = db_step(st) == 1 && uuid_parse(db_col_text(st, "node_id"), &body.node_id) == 0;
-    db_done(st);
+    bool found = authority_waits_since(a->fsm, authority_now_ms(a) - AUTHORITY_WAIT_MAX_MS,
+                                       &body.node_id);
     if (found) {
         struct buf args;
         buf_init(&args, CMD_BODY_MAX);

@@ -2,6 +2,7 @@
  * as health is. A node's report is compared with the state only when it differs from the one
  * before; what does not fit into an entry waits for the next. */
 #include "authority/authority_impl.h"
+#include "authority/nouns/mesh_log.h"
 #include "authority/serve/serve.h"
 #include "authority/upkeep/upkeep.h"
 
@@ -17,35 +18,8 @@ struct changes {
     bool full, early; /* some did not fit; some were written too lately */
 };
 
-/* What the state has of a pair: "" and 0 when nothing. */
-struct stored {
-    char status[17], path[UUID_TEXT_MAX], intent[UUID_TEXT_MAX];
-    int64_t reported_at_ms;
-};
-
-static void read_stored(struct changes *c, bool route, const char *from, const char *to,
-                        struct stored *ret)
-{
-    struct db_stmt *st = db_prepare(
-        state_db(c->a),
-        route ? "SELECT health AS status, coalesce(path, '') AS path, intent_id, reported_at"
-                " FROM mesh_routes WHERE id = ?1 || '.' || ?2"
-              : "SELECT status, '' AS path, '' AS intent_id, reported_at FROM mesh_links"
-                " WHERE from_node_id = ?1 AND to_node_id = ?2");
-    *ret = (struct stored){.status = ""};
-    db_bind_text(st, from);
-    db_bind_text(st, to);
-    if (db_step(st) == 1) {
-        (void)snprintf(ret->status, sizeof ret->status, "%s", db_col_text(st, "status"));
-        (void)snprintf(ret->path, sizeof ret->path, "%s", db_col_text(st, "path"));
-        (void)snprintf(ret->intent, sizeof ret->intent, "%s", db_col_text(st, "intent_id"));
-        ret->reported_at_ms = db_col_int(st, "reported_at");
-    }
-    db_done(st);
-}
-
 /* Whether it may be written now; else it is looked at again. */
-static bool may_write(struct changes *c, const struct stored *held, uint32_t count)
+static bool may_write(struct changes *c, const struct mesh_stored *held, uint32_t count)
 {
     if (count == MESH_CHANGES_MAX) {
         c->full = true;
@@ -61,11 +35,11 @@ static bool may_write(struct changes *c, const struct stored *held, uint32_t cou
 static void put_link(struct changes *c, const struct live_node *n, const char *from,
                      const struct uuid *peer, const struct live_link *l)
 {
-    struct stored held;
+    struct mesh_stored held;
     char to[UUID_TEXT_MAX];
     const char *status = l == NULL ? "down" : l->status;
     uuid_format(peer, to);
-    read_stored(c, false, from, to, &held);
+    mesh_stored(state_db(c->a), false, from, to, &held);
     if (strcmp(held.status, status) == 0 || !may_write(c, &held, c->link_count)) {
         return;
     }
@@ -95,10 +69,7 @@ static void put_lost(struct changes *c, const struct live_node *n, const char *f
 {
     struct uuid lost[MESH_LINKS_KEPT];
     size_t count = 0;
-    struct db_stmt *st = db_prepare(state_db(c->a),
-                                    "SELECT to_node_id FROM mesh_links WHERE from_node_id = ?"
-                                    " AND status <> 'down'");
-    db_bind_text(st, from);
+    struct db_stmt *st = mesh_links_up(state_db(c->a), from);
     while (count < ARRAY_SIZE(lost) && db_step(st) == 1) {
         if (uuid_parse(db_col_text(st, "to_node_id"), &lost[count]) == 0 &&
             reported(n, &lost[count]) == NULL) {
@@ -114,7 +85,7 @@ static void put_lost(struct changes *c, const struct live_node *n, const char *f
 static void put_route(struct changes *c, const struct live_node *n, const char *from,
                       const struct live_route *r)
 {
-    struct stored held;
+    struct mesh_stored held;
     char to[UUID_TEXT_MAX];
     char hop[UUID_TEXT_MAX] = "";
     char intent[UUID_TEXT_MAX] = "";
@@ -125,7 +96,7 @@ static void put_route(struct changes *c, const struct live_node *n, const char *
     if (!uuid_is_nil(&r->intent)) {
         uuid_format(&r->intent, intent);
     }
-    read_stored(c, true, from, to, &held);
+    mesh_stored(state_db(c->a), true, from, to, &held);
     bool same = strcmp(held.intent, intent) == 0 &&
                 (intent[0] == '\0' ||
                  (strcmp(held.status, r->status) == 0 && strcmp(held.path, hop) == 0));

@@ -2,6 +2,7 @@
  * PARTITION_AFTER_MS becomes a command; rows of cluster_partitions follow. And: a voter
  * that shows an old disk is taken out of the vote by a command (docs/decisions/0007). */
 #include "authority/nouns/authority.h"
+#include "authority/nouns/partition.h"
 #include "authority/authority_impl.h"
 #include "authority/serve/serve.h"
 #include "authority/upkeep/upkeep.h"
@@ -83,13 +84,9 @@ static void look(struct authority *a, const struct core_status *s, struct seen *
 
 static bool is_known(struct authority *a, const struct seen *seen)
 {
-    struct db_stmt *st = db_prepare(
-        state_db(a), "SELECT members FROM cluster_partitions WHERE status = 'open' LIMIT 1");
-    bool open = db_step(st) == 1;
-    bool same = open ? strcmp(db_col_text(st, "members"), seen->members) == 0
-                     : seen->out.count == 0;
-    db_done(st);
-    return same;
+    char members[JSON_LIST_MAX];
+    return partition_members(state_db(a), members) ? strcmp(members, seen->members) == 0
+                                                   : seen->out.count == 0;
 }
 
 static bool is_steady(struct authority *a, const struct seen *seen)

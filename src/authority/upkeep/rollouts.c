@@ -2,6 +2,7 @@
 #include "authority/authority_impl.h"
 #include "authority/nouns/place.h"
 #include "authority/nouns/release.h"
+#include "authority/nouns/rollout.h"
 #include "authority/serve/serve.h"
 #include "authority/upkeep/rollouts.h"
 
@@ -59,9 +60,7 @@ bool rollout_is_watched(const struct authority *a, const struct rollout *o, cons
 
 static bool read_rollout(struct authority *a, struct rollout *ret)
 {
-    struct db_stmt *st = db_prepare(state_db(a),
-                                    "SELECT id, status, back, at_most, failures, window_ms,"
-                                    " watch_ms FROM rollouts WHERE id = (" ROLLOUT_LATEST ")");
+    struct db_stmt *st = rollout_latest(state_db(a));
     bool any = db_step(st) == 1;
     if (any) {
         const char *status = db_col_text(st, "status");
@@ -163,9 +162,7 @@ void rolling_set_rings(struct authority *a, const struct rollout *o, struct roll
         struct place at;
     } rows[2 * ROLLOUT_RINGS_MAX];
     size_t count = 0;
-    struct db_stmt *st = db_prepare(state_db(a), "SELECT ring, kind, ref FROM rollout_places WHERE"
-                                                 " rollout_id = ? ORDER BY ring DESC, number");
-    db_bind_text(st, o->text);
+    struct db_stmt *st = rollout_places(state_db(a), o->text);
     while (count < ARRAY_SIZE(rows) && db_step(st) == 1) {
         rows[count].ring = (unsigned)db_col_int(st, "ring");
         (void)snprintf(rows[count].at.kind, sizeof rows[0].at.kind, "%s", db_col_text(st, "kind"));
@@ -194,8 +191,7 @@ static void look(struct authority *a, const struct rollout *o)
     struct release_seen seen, news_seen = {.number = 0};
     struct rollout_next next;
     size_t news_at = SIZE_MAX;
-    struct db_stmt *st = db_prepare(state_db(a), FSM_SQL_ROLLOUT_NODES);
-    db_bind_text(st, o->text);
+    struct db_stmt *st = rollout_nodes(state_db(a), o->text);
     while (db_step(st) == 1) {
         bool news = false;
         take(a, o, &all, st, &seen, &news);

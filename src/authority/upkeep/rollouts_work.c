@@ -20,12 +20,7 @@ struct manifest_rollout {
 /* The next one after `after`. Nobody judges what people stopped. */
 static bool read_next(struct authority *a, const char *after, struct manifest_rollout *ret)
 {
-    struct db_stmt *st = db_prepare(
-        state_db(a), "SELECT o.id, o.workload_id, o.status, o.back, o.at_most, o.failures,"
-                     " o.window_ms, o.watch_ms, w.updated_at FROM rollouts o JOIN workloads w ON"
-                     " w.id = o.workload_id WHERE o.id > ? AND o.status IN (" ROLLOUT_OPEN
-                     ") AND w.desired = 'running' ORDER BY o.id LIMIT 1");
-    db_bind_text(st, after);
+    struct db_stmt *st = rollout_work_after(state_db(a), after);
     bool any = db_step(st) == 1;
     if (any) {
         struct rollout *o = &ret->o;
@@ -161,12 +156,7 @@ static void look(struct authority *a, const struct manifest_rollout *m)
     struct seen seen, news = {.heard = false};
     const char *step = NULL;
     size_t at = 0;
-    struct db_stmt *st = db_prepare(
-        state_db(a), "SELECT n.id, n.config_index, r.status, r.told_at, r.ended_at FROM"
-                     " (" FSM_SQL_WORKLOAD_NODES ") n LEFT JOIN rollout_nodes r ON r.node_id = n.id"
-                     " AND r.rollout_id = ?2 ORDER BY n.name, n.id");
-    db_bind_text(st, m->workload_text);
-    db_bind_text(st, m->o.text);
+    struct db_stmt *st = rollout_work_nodes(state_db(a), m->o.text, m->workload_text);
     while (db_step(st) == 1) {
         const char *one = take(a, m, st, &all, &seen);
         if (one != NULL && step == NULL) {

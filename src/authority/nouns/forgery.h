@@ -1,0 +1,10 @@
+/* What others ask of reports of forgeries. */
+#ifndef RAP_AUTHORITY_NOUN_FORGERY_H
+#define RAP_AUTHORITY_NOUN_FORGERY_H
+
+#include "authority/state/fsm_impl.h"
+
+/* How many were reported after this time. */
+int64_t forgeries_since(struct fsm *f, int64_t since_ms);
+
+#endif
