@@ -35,6 +35,7 @@ struct db_stmt *nodes_by_health(struct db *db)
                           " GROUP BY health_status");
 }
 
+/* CROSS JOIN: few of ten thousand nodes are unwell, and only their memberships are looked up. */
 #define UNWELL_NODES                                                                              \
     " FROM nodes n CROSS JOIN cluster_memberships m ON m.node_id = n.id WHERE"                     \
     " m.membership_status = 'active' AND n.device_id IS NULL AND n.health_status = ?1 AND n.id"    \

@@ -67,7 +67,6 @@ static void find_authorities(struct authority *a, struct findings *f)
 
 /* --- nodes --- */
 
-/* CROSS JOIN: few of ten thousand are like that, and only their memberships are looked up. */
 static const struct {
     const char *health, *kind, *is;
 } unwell[] = {{"stale", "node_silent", "silent"},
