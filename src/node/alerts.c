@@ -13,6 +13,7 @@
 #include "node/node_impl.h"
 
 #include "admin/json.h"
+#include "base/child.h"
 #include "base/clock.h"
 #include "base/log.h"
 
@@ -209,10 +210,9 @@ static void start(struct lane *l, struct message *m)
     }
     args[count] = NULL;
     CHECK(uv_pipe_init(&n->loop, &l->in, 0) == 0);
-    uv_stdio_container_t stdio[] = {
-        {.flags = UV_CREATE_PIPE | UV_READABLE_PIPE, .data.stream = (uv_stream_t *)&l->in},
-        {.flags = UV_IGNORE},
-        {.flags = UV_INHERIT_FD, .data.fd = 2}};
+    uv_stdio_container_t stdio[] = {child_pipe(&l->in, UV_READABLE_PIPE),
+                                    {.flags = UV_IGNORE},
+                                    {.flags = UV_INHERIT_FD, .data.fd = 2}};
     const uv_process_options_t options = {.exit_cb = on_exit_,
                                           /* So that what the process runs can be ended, too. */
                                           .flags = UV_PROCESS_DETACHED,

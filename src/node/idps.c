@@ -7,6 +7,7 @@
 #include "node/node_impl.h"
 
 #include "admin/json.h"
+#include "base/child.h"
 #include "base/clock.h"
 #include "base/log.h"
 
@@ -272,10 +273,9 @@ static void ask(struct idps *s, const struct uuid *idp, struct admin_call *call,
     s->looking = s->looking || call == NULL;
     CHECK(json_from_doc(text, 0, &q->text) == 0);
     CHECK(uv_pipe_init(&n->loop, &q->in, 0) == 0 && uv_pipe_init(&n->loop, &q->out, 0) == 0);
-    uv_stdio_container_t stdio[] = {
-        {.flags = UV_CREATE_PIPE | UV_READABLE_PIPE, .data.stream = (uv_stream_t *)&q->in},
-        {.flags = UV_CREATE_PIPE | UV_WRITABLE_PIPE, .data.stream = (uv_stream_t *)&q->out},
-        {.flags = UV_INHERIT_FD, .data.fd = 2}};
+    uv_stdio_container_t stdio[] = {child_pipe(&q->in, UV_READABLE_PIPE),
+                                    child_pipe(&q->out, UV_WRITABLE_PIPE),
+                                    {.flags = UV_INHERIT_FD, .data.fd = 2}};
     const uv_process_options_t options = {.exit_cb = on_exit_,
                                           .file = "/proc/self/exe",
                                           .args = args,

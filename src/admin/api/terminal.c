@@ -3,6 +3,7 @@
 #include "admin/api/http_guard.h"
 #include "admin/api/http_reply.h"
 #include "admin/use/shell.h"
+#include "base/child.h"
 #include "base/log.h"
 #include "wire/http1.h"
 
@@ -168,8 +169,7 @@ static int start(struct terminal *t, struct blob doc, int fd)
     mp_find_str(doc, "node_id", node_id, sizeof node_id);
     char *args[] = {"rap", SHELL_COMMAND, data_dir, node_id, NULL};
     uv_stdio_container_t stdio[] = {{.flags = UV_INHERIT_FD, .data.fd = fd},
-                                    {.flags = UV_CREATE_PIPE | UV_READABLE_PIPE | UV_WRITABLE_PIPE,
-                                     .data.stream = (uv_stream_t *)&t->line},
+                                    child_pipe(&t->line, UV_READABLE_PIPE | UV_WRITABLE_PIPE),
                                     {.flags = UV_IGNORE}};
     const uv_process_options_t options = {.exit_cb = on_ended,
                                           .file = "/proc/self/exe",
