@@ -241,20 +241,14 @@ static void on_bound(void *data, int rc, struct blob bytes)
     struct access_answer a = {.error = 0};
     char detail[384] = "";
     struct buf doc;
-    struct mp_writer w;
-    struct mp_doc d;
     rc = rc != 0 ? rc : msg_decode(&access_answer_desc, MSG_LENIENT, bytes, &a);
     rc = rc != 0 ? rc : err_from_wire(a.error);
     if (a.detail.len > 0) {
         (void)snprintf(detail, sizeof detail, "%.*s", (int)a.detail.len,
                        (const char *)a.detail.data);
     }
-    buf_init(&doc, 4096);
-    mp_writer_init(&w, &doc);
-    mp_doc_begin(&w, &d);
-    mp_doc_str(&w, &d, "detail", detail[0] == '\0' ? err_text(rc) : detail);
-    mp_doc_end(&w, &d);
-    admin_answer(data, rc, rc == 0 ? a.doc : buf_blob(&doc));
+    const struct blob why = mp_detail(detail[0] == '\0' ? err_text(rc) : detail, &doc);
+    admin_answer(data, rc, rc == 0 ? a.doc : why);
     buf_fini(&doc);
 }
 

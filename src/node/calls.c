@@ -7,14 +7,7 @@
 static void answer_error(struct admin_call *c, int rc, const char *detail)
 {
     struct buf out;
-    struct mp_writer w;
-    struct mp_doc doc;
-    buf_init(&out, 4096);
-    mp_writer_init(&w, &out);
-    mp_doc_begin(&w, &doc);
-    mp_doc_str(&w, &doc, "detail", detail);
-    mp_doc_end(&w, &doc);
-    admin_answer(c, rc, buf_blob(&out));
+    admin_answer(c, rc, mp_detail(detail, &out));
     buf_fini(&out);
 }
 

@@ -252,16 +252,10 @@ static void on_request(void *data, struct fabric_request *rq, struct blob body)
     struct fault_ask ask;
     struct errmsg em = ERRMSG_INIT;
     struct buf doc;
-    struct mp_writer w;
-    struct mp_doc d;
     int rc = msg_decode(&fault_ask_desc, MSG_LENIENT, body, &ask);
     rc = rc != 0 ? rc : faults_handle(n, &ask, &em);
-    buf_init(&doc, 4096);
-    mp_writer_init(&w, &doc);
-    mp_doc_begin(&w, &d);
-    mp_doc_str(&w, &d, "detail", em.text);
-    mp_doc_end(&w, &d);
-    fabric_answer(rq, rc, rc == 0 ? blob_of(NULL, 0) : buf_blob(&doc));
+    const struct blob why = mp_detail(em.text, &doc);
+    fabric_answer(rq, rc, rc == 0 ? blob_of(NULL, 0) : why);
     buf_fini(&doc);
 }
 

@@ -63,14 +63,7 @@ static void answer(struct admin_call *c, int rc, struct blob doc, struct buf *re
 static void answer_error(struct question *q, int rc, const char *detail)
 {
     struct buf doc;
-    struct mp_writer w;
-    struct mp_doc d;
-    buf_init(&doc, 4096);
-    mp_writer_init(&w, &doc);
-    mp_doc_begin(&w, &d);
-    mp_doc_str(&w, &d, "detail", detail[0] == '\0' ? err_text(rc) : detail);
-    mp_doc_end(&w, &d);
-    answer(q->call, rc, buf_blob(&doc), &q->refresh);
+    answer(q->call, rc, mp_detail(detail[0] == '\0' ? err_text(rc) : detail, &doc), &q->refresh);
     buf_fini(&doc);
 }
 

@@ -210,6 +210,18 @@ void mp_doc_end(struct mp_writer *w, struct mp_doc *d)
     header_end(w, d->at, d->count);
 }
 
+struct blob mp_detail(const char *text, struct buf *ret)
+{
+    struct mp_writer w;
+    struct mp_doc d;
+    buf_init(ret, 4096);
+    mp_writer_init(&w, ret);
+    mp_doc_begin(&w, &d);
+    mp_doc_str(&w, &d, "detail", text);
+    mp_doc_end(&w, &d);
+    return buf_blob(ret);
+}
+
 size_t mp_list_begin(struct mp_writer *w)
 {
     return header_begin(w, 0xdd);

@@ -49,6 +49,8 @@ void mp_doc_time(struct mp_writer *w, struct mp_doc *d, const char *key, int64_t
 /* Copies every pair of an encoded document (a valid map) into the open one. */
 void mp_doc_copy(struct mp_writer *w, struct mp_doc *d, struct blob doc);
 void mp_doc_end(struct mp_writer *w, struct mp_doc *d);
+/* Begins `ret` as the document of a refusal, {"detail": text}, and returns its bytes. The caller ends it with buf_fini. */
+struct blob mp_detail(const char *text, struct buf *ret);
 /* The same trick for an array whose length is found on the way: count items yourself. */
 size_t mp_list_begin(struct mp_writer *w);
 void mp_list_end(struct mp_writer *w, size_t at, uint32_t count);

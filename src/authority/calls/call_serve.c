@@ -91,14 +91,7 @@ static int take_person(struct authority *a, const struct op_request *op, struct 
 static void refuse_text(struct fabric_request *rq, int rc, const char *detail)
 {
     struct buf doc;
-    struct mp_writer w;
-    struct mp_doc d;
-    buf_init(&doc, 4096);
-    mp_writer_init(&w, &doc);
-    mp_doc_begin(&w, &d);
-    mp_doc_str(&w, &d, "detail", detail[0] == '\0' ? err_text(rc) : detail);
-    mp_doc_end(&w, &d);
-    fabric_answer(rq, rc, buf_blob(&doc));
+    fabric_answer(rq, rc, mp_detail(detail[0] == '\0' ? err_text(rc) : detail, &doc));
     buf_fini(&doc);
 }
 

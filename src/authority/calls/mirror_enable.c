@@ -102,14 +102,7 @@ void mirror_attempt_stop(struct authority *a)
 static void answer_leader(void *data, int rc, const char *detail)
 {
     struct buf doc;
-    struct mp_writer w;
-    struct mp_doc d;
-    buf_init(&doc, RPC_FRAME_MAX);
-    mp_writer_init(&w, &doc);
-    mp_doc_begin(&w, &d);
-    mp_doc_str(&w, &d, "detail", detail);
-    mp_doc_end(&w, &d);
-    fabric_answer(data, rc, buf_blob(&doc));
+    fabric_answer(data, rc, mp_detail(detail, &doc));
     buf_fini(&doc);
 }
 

@@ -153,14 +153,7 @@ static void answer_verify(struct mirror *m, int rc, struct blob doc)
 static void answer_verify_text(struct mirror *m, int rc, const char *text)
 {
     struct buf doc;
-    struct mp_writer w;
-    struct mp_doc d;
-    buf_init(&doc, 1024);
-    mp_writer_init(&w, &doc);
-    mp_doc_begin(&w, &d);
-    mp_doc_str(&w, &d, "detail", text);
-    mp_doc_end(&w, &d);
-    answer_verify(m, rc, buf_blob(&doc));
+    answer_verify(m, rc, mp_detail(text, &doc));
     buf_fini(&doc);
 }
 
@@ -317,15 +310,8 @@ void mirror_tick(struct mirror *m)
 void mirror_verify(struct mirror *m, bool preview, mirror_verify_cb cb, void *data)
 {
     if (m->verify_cb != NULL || m->closing) {
-        struct mp_writer w;
-        struct mp_doc d;
         struct buf doc;
-        buf_init(&doc, 256);
-        mp_writer_init(&w, &doc);
-        mp_doc_begin(&w, &d);
-        mp_doc_str(&w, &d, "detail", "a verification is under way: wait for it");
-        mp_doc_end(&w, &d);
-        cb(data, -ERR_BUSY, buf_blob(&doc));
+        cb(data, -ERR_BUSY, mp_detail("a verification is under way: wait for it", &doc));
         buf_fini(&doc);
         return;
     }
