@@ -37,12 +37,12 @@ static int next_bin(struct config_iter *it, struct blob *ret)
     return it->r.err != 0 ? it->r.err : 1;
 }
 
-int config_next(struct config_iter *it, const struct msg_desc *d, void *msg)
+int config_next(struct config_iter *it, const struct msg_desc *kind, void *ret)
 {
     struct blob item;
     int rc = next_bin(it, &item);
     if (rc == 1) {
-        int err = msg_decode(d, MSG_LENIENT, item, msg);
+        int err = msg_decode(kind, MSG_LENIENT, item, ret);
         rc = err != 0 ? err : 1;
     }
     return rc;
@@ -72,19 +72,26 @@ static int check_ids(struct mp_list list)
     return mp_reader_finish(&r);
 }
 
-static int check_rows(struct mp_list list, const struct config_section *s)
+static int check_fingerprints(struct mp_list list)
 {
     struct config_iter it;
     const uint8_t *fingerprint;
-    void *row = s->kind == NULL ? NULL : xcalloc(1, s->kind->size);
     int rc;
     config_iter_init(&it, list);
-    while ((rc = row == NULL ? config_next_fingerprint(&it, &fingerprint)
-                             : config_next(&it, s->kind, row)) == 1) {
-        rc = s->ids == 0 ? 0 : check_ids(*(const struct mp_list *)((const char *)row + s->ids));
-        if (rc != 0) {
-            break;
-        }
+    do {
+        rc = config_next_fingerprint(&it, &fingerprint);
+    } while (rc == 1);
+    return rc;
+}
+
+static int check_rows(struct mp_list list, const struct config_section *s)
+{
+    struct config_iter it;
+    char *row = xcalloc(1, s->kind->size);
+    int rc = 0;
+    config_iter_init(&it, list);
+    while (rc == 0 && (rc = config_next(&it, s->kind, row)) == 1) {
+        rc = s->ids == 0 ? 0 : check_ids(*(const struct mp_list *)(const void *)(row + s->ids));
     }
     free(row);
     return rc;
@@ -94,7 +101,8 @@ static int check_section(const struct config_body *b, const struct config_sectio
 {
     const void *at = (const char *)b + s->at;
     if (!s->single) {
-        return check_rows(*(const struct mp_list *)at, s);
+        const struct mp_list *list = at;
+        return s->kind == NULL ? check_fingerprints(*list) : check_rows(*list, s);
     }
     const struct blob *message = at;
     void *row = xcalloc(1, s->kind->size);

@@ -169,7 +169,7 @@ void authority_access(struct authority *a, const struct uuid *node_id, struct bl
                       authority_access_cb cb, void *data);
 
 /* This node's own question about a network that it may lead to: a vpn_ask, answered by a vpn_word (wire/vpn_msg.h). As above. */
-void authority_vpn(struct authority *a, struct blob ask, authority_access_cb cb, void *data);
+void authority_vpn(struct authority *a, struct blob body, authority_access_cb cb, void *data);
 
 /* What the one who gets a configuration holds already: 0 when nothing. */
 struct config_held {

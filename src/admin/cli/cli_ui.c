@@ -25,8 +25,6 @@
 #define REQUEST_MAX 8192
 #define KEY_BYTES 16
 
-extern char **environ;
-
 struct known {
     char name[NAME_MAX_BYTES + 1], cluster[NAME_MAX_BYTES + 1], login[NAME_MAX_BYTES + 9];
     char page[512], says[300];

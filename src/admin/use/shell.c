@@ -293,7 +293,7 @@ static bool resume(struct shell *s, const char *name)
 static void obey(struct shell *s, struct blob text)
 {
     enum { VERB, COLUMNS, ROWS, USER, RESOURCE, WORDS };
-    char line[8192];
+    char line[8192] = "";
     char *word[WORDS + 1] = {NULL};
     int count = 0;
     if (text.len >= sizeof line || !text_is_clean((const char *)text.data, text.len)) {

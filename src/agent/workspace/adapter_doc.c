@@ -293,7 +293,7 @@ static void put_channels(struct mp_writer *w, struct mp_doc *d)
     struct mp_doc map;
     mp_doc_key(w, d, "channel_map");
     mp_doc_begin(w, &map);
-    for (uint8_t i = 1; i < CHANNELS_END; i++) {
+    for (uint8_t i = 1; i < (uint8_t)CHANNELS_END; i++) {
         mp_doc_str(w, &map, batch_channel_of(i)->name, ways[batch_channel_of(i)->way]);
     }
     mp_doc_end(w, &map);

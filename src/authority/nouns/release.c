@@ -186,7 +186,10 @@ int fsm_release_add(struct fsm_ctx *x, const struct release_add *b)
     struct buf systems;
     char id[UUID_TEXT_MAX];
     int rc = read_release(x, b->release, &m);
-    rc = rc != 0 ? rc : find_signed_otherwise(x, b->release, m.number, id);
+    if (rc != 0) {
+        return rc;
+    }
+    rc = find_signed_otherwise(x, b->release, m.number, id);
     if (rc == 1) {
         return sign_anew(x, id, b->release, m.version);
     }
