@@ -225,13 +225,6 @@ static void on_prepare(uv_prepare_t *h)
     }
 }
 
-static void ignore_answer(void *data, int rc, struct blob doc)
-{
-    (void)data;
-    (void)rc;
-    (void)doc;
-}
-
 /* Abandoned joins; and once an hour a small entry, so that snapshots of an idle cluster can be
  * refreshed with a version of their own. */
 static void expire_joins(struct authority *a)
@@ -243,7 +236,7 @@ static void expire_joins(struct authority *a)
     if (requests_overdue(state_db(a), authority_now_ms(a)) ||
         since_ms >= 60 * (uint64_t)EXPIRE_EVERY_MS) {
         a->last_expire_ms = authority_mono_ms();
-        call_internal(a, "join.expire", blob_of(NULL, 0), NULL, ACTOR_SYSTEM, "", ignore_answer,
+        call_internal(a, "join.expire", blob_of(NULL, 0), NULL, ACTOR_SYSTEM, "", call_ignore,
                       NULL);
     }
 }

@@ -51,3 +51,20 @@ void call_internal(struct authority *a, const char *method, struct blob args,
                    .data = data,
                });
 }
+
+void call_system(struct authority *a, const char *method, const struct msg_desc *kind,
+                 const void *body, authority_call_cb cb, void *data)
+{
+    struct buf args;
+    buf_init(&args, CMD_BODY_MAX);
+    msg_encode(kind, body, &args);
+    call_internal(a, method, buf_blob(&args), NULL, ACTOR_SYSTEM, "", cb, data);
+    buf_fini(&args);
+}
+
+void call_ignore(void *data, int rc, struct blob doc)
+{
+    (void)data;
+    (void)rc;
+    (void)doc;
+}

@@ -165,6 +165,11 @@ struct pending_call;
 void call_internal(struct authority *a, const char *method, struct blob args,
                    const struct uuid *request_id, const char *actor_kind, const char *actor_id,
                    authority_call_cb cb, void *data);
+/* The same in the name of the system, with a message as its arguments. */
+void call_system(struct authority *a, const char *method, const struct msg_desc *kind,
+                 const void *body, authority_call_cb cb, void *data);
+/* The callback of a call whose answer nobody needs. */
+void call_ignore(void *data, int rc, struct blob doc);
 
 /* ops.c: what each mutation becomes. */
 struct op_prepared {

@@ -27,24 +27,13 @@ struct mirror_check {
     struct errmsg em;
 };
 
-static void ignore_answer(void *data, int rc, struct blob doc)
-{
-    (void)data;
-    (void)rc;
-    (void)doc;
-}
-
 /* An alarm is repeated until the state has it (mirror_core.c), so a lost proposal is no loss. */
 static void on_report(void *data, const char *event, const char *kind, const char *detail)
 {
     struct authority *a = data;
-    struct buf args;
     struct mirror_event body = {
         .event = blob_str(event), .kind = blob_str(kind), .detail = blob_str(detail)};
-    buf_init(&args, CMD_BODY_MAX);
-    msg_encode(&mirror_event_desc, &body, &args);
-    call_internal(a, "mirror.event", buf_blob(&args), NULL, ACTOR_SYSTEM, "", ignore_answer, NULL);
-    buf_fini(&args);
+    call_system(a, "mirror.event", &mirror_event_desc, &body, call_ignore, NULL);
 }
 
 static int on_seal(void *data, struct backup_header *h, struct buf *out)

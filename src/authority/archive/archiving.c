@@ -67,11 +67,8 @@ static void sealed(void *data, int rc, struct blob doc)
 
 static void propose(struct authority *a, uint64_t number)
 {
-    struct buf args;
-    buf_init(&args, CMD_BODY_MAX);
-    msg_encode(&audit_seal_desc, &(struct audit_seal){.number = number}, &args);
-    call_internal(a, "audit.seal", buf_blob(&args), NULL, ACTOR_SYSTEM, "", sealed, a);
-    buf_fini(&args);
+    call_system(a, "audit.seal", &audit_seal_desc, &(struct audit_seal){.number = number}, sealed,
+                a);
 }
 
 static void written(uv_work_t *req, int status)

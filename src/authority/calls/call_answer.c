@@ -1,5 +1,6 @@
 /* How a call ends: with a document, a refusal with a text, or the news that nobody can decide. */
 #include "authority/calls/call_impl.h"
+#include "authority/calls/calls.h"
 #include "authority/serve/serve.h"
 
 void call_forget_prepared(struct op_prepared *p)
@@ -70,12 +71,24 @@ void call_answer(struct pending_call *pc, int rc, struct blob doc)
     release(pc);
 }
 
+static struct op_input input_of(const struct pending_call *pc)
+{
+    return (struct op_input){.args = buf_blob(&pc->args),
+                             .method = pc->method,
+                             .actor_kind = pc->actor_kind,
+                             .actor_id = pc->actor_id};
+}
+
+int call_prepare(struct pending_call *pc, struct errmsg *em)
+{
+    const struct op_input in = input_of(pc);
+    call_begin_prepared(&pc->prep);
+    return op_prepare(pc->a, &in, &pc->prep, em);
+}
+
 void call_note_refused(struct pending_call *pc, int rc, const char *detail)
 {
-    const struct op_input in = {.args = buf_blob(&pc->args),
-                                .method = pc->method,
-                                .actor_kind = pc->actor_kind,
-                                .actor_id = pc->actor_id};
+    const struct op_input in = input_of(pc);
     if (!pc->dry_run) {
         refused_call(pc->a, &in, pc->kind, rc, detail);
     }

@@ -34,17 +34,9 @@ void fault_put_cluster(struct authority *a, struct mp_writer *w, struct mp_doc *
 
 /* --- inject --- */
 
-static void ignore_answer(void *data, int rc, struct blob doc)
-{
-    (void)data;
-    (void)rc;
-    (void)doc;
-}
-
 /* Some may have begun to wait for its beginning. */
 static void call_off(struct fault_round *r, const struct fault *f, const struct errmsg *why)
 {
-    struct buf args;
     const struct fault_ask end = {.step = FAULT_END, .fault_id = f->fault_id};
     char reason[REASON_MAX_BYTES];
     (void)snprintf(reason, sizeof reason, "%.255s", why->text);
@@ -52,11 +44,7 @@ static void call_off(struct fault_round *r, const struct fault *f, const struct 
         .fault_id = f->fault_id, .outcome = blob_str("failed"), .reason = blob_str(reason)};
     fault_tell(
         &(struct fault_told_to){.a = r->a, .nodes = &f->nodes, .ask = &end, .deadline_ms = END_MS});
-    buf_init(&args, CMD_BODY_MAX);
-    msg_encode(&fault_clear_desc, &body, &args);
-    call_internal(r->a, "fault.failed", buf_blob(&args), NULL, ACTOR_SYSTEM, "", ignore_answer,
-                  NULL);
-    buf_fini(&args);
+    call_system(r->a, "fault.failed", &fault_clear_desc, &body, call_ignore, NULL);
 }
 
 static void begun(struct fault_round *r)
@@ -121,15 +109,10 @@ static void inject(struct pending_call *pc)
     struct errmsg em = ERRMSG_INIT;
     struct fault_inject body;
     struct fault f;
-    const struct op_input in = {.args = buf_blob(&pc->args),
-                                .method = pc->method,
-                                .actor_kind = pc->actor_kind,
-                                .actor_id = pc->actor_id};
     if (call_answer_again(pc)) {
         return;
     }
-    call_begin_prepared(&pc->prep);
-    int rc = op_prepare(pc->a, &in, &pc->prep, &em);
+    int rc = call_prepare(pc, &em);
     rc = rc != 0 ? rc : call_would(pc, &em);
     if (rc != 0) {
         call_refuse(pc, rc, &em);

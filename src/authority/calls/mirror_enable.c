@@ -314,15 +314,10 @@ void call_mirror_enable(struct pending_call *pc)
 {
     struct errmsg em = ERRMSG_INIT;
     struct mirror_set want;
-    const struct op_input in = {.args = buf_blob(&pc->args),
-                                .method = pc->method,
-                                .actor_kind = pc->actor_kind,
-                                .actor_id = pc->actor_id};
     if (call_answer_again(pc)) {
         return;
     }
-    call_begin_prepared(&pc->prep);
-    int rc = op_prepare(pc->a, &in, &pc->prep, &em);
+    int rc = call_prepare(pc, &em);
     if (rc != 0) {
         call_refuse(pc, rc, &em);
         return;

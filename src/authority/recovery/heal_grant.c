@@ -18,12 +18,8 @@ static void recorded(void *data, int rc, struct blob doc)
 static void take_out(struct authority *a, const struct uuid *from, struct blob why)
 {
     const struct authority_damaged body = {.node_id = *from, .why = why};
-    struct buf args;
-    buf_init(&args, CMD_BODY_MAX);
-    msg_encode(&authority_damaged_desc, &body, &args);
     a->damaged_busy = true;
-    call_internal(a, "authority.damaged", buf_blob(&args), NULL, ACTOR_SYSTEM, "", recorded, a);
-    buf_fini(&args);
+    call_system(a, "authority.damaged", &authority_damaged_desc, &body, recorded, a);
 }
 
 uint64_t heal_verdict(struct authority *a, const struct core_status *s, const struct uuid *from,

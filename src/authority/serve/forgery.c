@@ -74,18 +74,11 @@ static void on_report(void *data, struct fabric_request *rq, struct blob body)
     }
 }
 
-static void noted(void *data, int rc, struct blob doc)
-{
-    (void)data;
-    (void)rc; /* it is in this node's log */
-    (void)doc;
-}
-
 void authority_forgery(struct authority *a, struct blob report)
 {
     struct forgery_report r;
     if (!a->closing && msg_decode(&forgery_report_desc, MSG_LENIENT, report, &r) == 0) {
-        (void)propose(a, &r, noted, NULL);
+        (void)propose(a, &r, call_ignore, NULL);
     }
 }
 

@@ -96,16 +96,12 @@ static void committed(void *data, int rc, struct blob doc)
 static void propose(struct authority *a, struct live_node *n, const struct node_health *body)
 {
     struct change *c = xcalloc(1, sizeof *c);
-    struct buf args;
     c->a = a;
     c->node_id = n->node_id;
     n->proposing = true;
     (void)snprintf(n->next_health, sizeof n->next_health, "%.*s", (int)body->health.len,
                    (const char *)body->health.data);
-    buf_init(&args, CMD_BODY_MAX);
-    msg_encode(&node_health_desc, body, &args);
-    call_internal(a, "node.health", buf_blob(&args), NULL, ACTOR_SYSTEM, "", committed, c);
-    buf_fini(&args);
+    call_system(a, "node.health", &node_health_desc, body, committed, c);
 }
 
 /* Version, address, facts and capabilities: what a heartbeat says beside health. */
@@ -243,7 +239,6 @@ static void sampled(void *data, int rc, struct blob doc)
 static void sample(struct authority *a)
 {
     struct buf list;
-    struct buf args;
     uint32_t count = 0;
     if (a->serve->sampling || fsm_level(a->fsm) < LEVEL_MEMBERS) {
         return;
@@ -270,11 +265,8 @@ static void sample(struct authority *a)
     }
     if (count > 0) {
         const struct heartbeat_log body = {.samples = {.raw = buf_blob(&list), .count = count}};
-        buf_init(&args, CMD_BODY_MAX);
-        msg_encode(&heartbeat_log_desc, &body, &args);
         a->serve->sampling = true;
-        call_internal(a, "heartbeat.log", buf_blob(&args), NULL, ACTOR_SYSTEM, "", sampled, a);
-        buf_fini(&args);
+        call_system(a, "heartbeat.log", &heartbeat_log_desc, &body, sampled, a);
     }
     buf_fini(&list);
 }

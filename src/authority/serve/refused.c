@@ -55,11 +55,7 @@ static void write_row(struct authority *a, const struct refusal *r)
         .actor_kind = clean(r->actor_kind),
         .actor_id = clean(r->actor_id),
     };
-    struct buf args;
-    buf_init(&args, CMD_BODY_MAX);
-    msg_encode(&refusal_noted_desc, &body, &args);
-    call_internal(a, "refusal.noted", buf_blob(&args), NULL, ACTOR_SYSTEM, "", written, w);
-    buf_fini(&args);
+    call_system(a, "refusal.noted", &refusal_noted_desc, &body, written, w);
 }
 
 /* While the group runs two versions, refusals are counted and wait. */

@@ -114,23 +114,6 @@ static struct open_alert *find_open(struct alerting *s, const struct finding *f)
 
 /* --- commands --- */
 
-static void done(void *data, int rc, struct blob doc)
-{
-    (void)data;
-    (void)rc; /* looked at again anyhow */
-    (void)doc;
-}
-
-static void propose(struct authority *a, const char *method, const struct msg_desc *desc,
-                    const void *body, authority_call_cb cb, void *data)
-{
-    struct buf args;
-    buf_init(&args, CMD_BODY_MAX);
-    msg_encode(desc, body, &args);
-    call_internal(a, method, buf_blob(&args), NULL, ACTOR_SYSTEM, "", cb, data);
-    buf_fini(&args);
-}
-
 static void set(struct authority *a, const struct finding *f)
 {
     const struct alert_set body = {.alert_id = uuid_new(),
@@ -141,7 +124,7 @@ static void set(struct authority *a, const struct finding *f)
                                    .title = blob_str(f->title),
                                    .detail = blob_str(f->detail),
                                    .next = blob_str(f->next)};
-    propose(a, "alert.set", &alert_set_desc, &body, done, NULL);
+    call_system(a, "alert.set", &alert_set_desc, &body, call_ignore, NULL);
 }
 
 static void look(struct authority *a, struct alerting *s)
@@ -169,7 +152,7 @@ static void look(struct authority *a, struct alerting *s)
         if (!o->found && !alert_lasts(a, o->kind, o->subject_id) &&
             has_held(s, o->kind, o->subject_id, false, OVER_MS) && proposed++ < AT_ONCE) {
             const struct alert_over body = {.alert_id = o->id};
-            propose(a, "alert.over", &alert_over_desc, &body, done, NULL);
+            call_system(a, "alert.over", &alert_over_desc, &body, call_ignore, NULL);
         }
     }
     forget_unseen(s);
@@ -201,7 +184,7 @@ static void tell(struct authority *a)
     }
     db_done(st);
     for (size_t i = 0; i < count; i++) {
-        propose(a, "alert.tell", &alert_tell_desc, &due[i], begun_to_tell, a);
+        call_system(a, "alert.tell", &alert_tell_desc, &due[i], begun_to_tell, a);
     }
 }
 
@@ -209,7 +192,7 @@ void authority_told(struct authority *a, const struct uuid *alert_id, bool over)
 {
     const struct alert_tell body = {.alert_id = *alert_id,
                                     .told = over ? ALERT_TOLD_OVER : ALERT_TOLD_BEGUN};
-    propose(a, "alert.tell", &alert_tell_desc, &body, done, NULL);
+    call_system(a, "alert.tell", &alert_tell_desc, &body, call_ignore, NULL);
 }
 
 unsigned authority_alert_told(struct authority *a, const struct uuid *alert_id)

@@ -31,7 +31,6 @@ static void warn(const struct authority *a)
 void clock_tick(struct authority *a)
 {
     struct fsm_position at;
-    struct buf args;
     const uint64_t mono_ms = authority_mono_ms();
     warn(a);
     fsm_position(a->fsm, &at);
@@ -46,9 +45,6 @@ void clock_tick(struct authority *a)
     } else if (mono_ms - a->upkeep->clock_wrong_since_ms >= STEADY_MS) {
         a->upkeep
             ->clock_wrong_since_ms = mono_ms; /* and again after as long, if nothing comes of it */
-        buf_init(&args, CMD_BODY_MAX);
-        msg_encode(&clock_set_desc, &body, &args);
-        call_internal(a, "clock.set", buf_blob(&args), NULL, ACTOR_SYSTEM, "", set, a);
-        buf_fini(&args);
+        call_system(a, "clock.set", &clock_set_desc, &body, set, a);
     }
 }

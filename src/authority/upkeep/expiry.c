@@ -16,13 +16,6 @@ struct look {
     unsigned proposed;
 };
 
-static void done(void *data, int rc, struct blob doc)
-{
-    (void)data;
-    (void)rc; /* looked at again anyhow */
-    (void)doc;
-}
-
 static void tell(struct look *l, const char *kind, const char *id, const char *severity,
                  const char *standing, int64_t not_after_ms)
 {
@@ -32,16 +25,12 @@ static void tell(struct look *l, const char *kind, const char *id, const char *s
         .severity = blob_str(severity),
         .not_after_ms = not_after_ms,
     };
-    struct buf args;
     if (strcmp(severity, standing[0] == '\0' ? "ok" : standing) == 0 ||
         l->proposed == ALARMS_AT_ONCE) {
         return;
     }
     l->proposed++;
-    buf_init(&args, CMD_BODY_MAX);
-    msg_encode(&cert_alarm_desc, &body, &args);
-    call_internal(l->a, "certificate.alarm", buf_blob(&args), NULL, ACTOR_SYSTEM, "", done, NULL);
-    buf_fini(&args);
+    call_system(l->a, "certificate.alarm", &cert_alarm_desc, &body, call_ignore, NULL);
 }
 
 static void look_at_ders(struct look *l, const char *kind, struct db_stmt *st)

@@ -19,11 +19,7 @@ void faults_tick(struct authority *a)
     int64_t now_ms = authority_now_ms(a);
     if (faults_overdue(state_db(a), now_ms)) {
         const struct fault_over body = {.before_ms = now_ms};
-        struct buf args;
-        buf_init(&args, 64);
-        msg_encode(&fault_over_desc, &body, &args);
         a->upkeep->faults_busy = true;
-        call_internal(a, "fault.over", buf_blob(&args), NULL, ACTOR_SYSTEM, "", done, a);
-        buf_fini(&args);
+        call_system(a, "fault.over", &fault_over_desc, &body, done, a);
     }
 }

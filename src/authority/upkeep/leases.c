@@ -6,13 +6,6 @@
 
 #define LOOK_EVERY_MS 5000
 
-static void done(void *data, int rc, struct blob doc)
-{
-    (void)data;
-    (void)rc; /* looked at again anyhow */
-    (void)doc;
-}
-
 void leases_tick(struct authority *a)
 {
     uint64_t mono_ms = authority_mono_ms();
@@ -23,10 +16,6 @@ void leases_tick(struct authority *a)
     int64_t now_ms = authority_now_ms(a);
     if (leases_overdue(a->fsm, now_ms)) {
         const struct lease_expire body = {.before_ms = now_ms};
-        struct buf args;
-        buf_init(&args, 64);
-        msg_encode(&lease_expire_desc, &body, &args);
-        call_internal(a, "lease.expire", buf_blob(&args), NULL, ACTOR_SYSTEM, "", done, NULL);
-        buf_fini(&args);
+        call_system(a, "lease.expire", &lease_expire_desc, &body, call_ignore, NULL);
     }
 }

@@ -40,12 +40,8 @@ static void status_done(void *data, int rc, struct blob doc)
 static void propose_status(struct authority *a, const struct uuid *id, const char *status)
 {
     struct authority_status body = {.node_id = *id, .status = blob_str(status)};
-    struct buf args;
-    buf_init(&args, CMD_BODY_MAX);
-    msg_encode(&authority_status_desc, &body, &args);
     a->upkeep->change_busy = true;
-    call_internal(a, "authority.status", buf_blob(&args), NULL, ACTOR_SYSTEM, "", status_done, a);
-    buf_fini(&args);
+    call_system(a, "authority.status", &authority_status_desc, &body, status_done, a);
 }
 
 /* What was decided when more could be reached waits until they can be again: the change could not be committed,
@@ -180,13 +176,8 @@ static bool expire_one(struct authority *a)
     bool found = authority_waits_since(a->fsm, authority_now_ms(a) - AUTHORITY_WAIT_MAX_MS,
                                        &body.node_id);
     if (found) {
-        struct buf args;
-        buf_init(&args, CMD_BODY_MAX);
-        msg_encode(&authority_expire_desc, &body, &args);
         a->upkeep->change_busy = true;
-        call_internal(a, "authority.expire", buf_blob(&args), NULL, ACTOR_SYSTEM, "", status_done,
-                      a);
-        buf_fini(&args);
+        call_system(a, "authority.expire", &authority_expire_desc, &body, status_done, a);
     }
     return found;
 }

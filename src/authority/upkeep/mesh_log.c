@@ -162,12 +162,8 @@ void mesh_log_tick(struct authority *a)
         const struct mesh_log body = {
             .links = {.raw = buf_blob(&c.links), .count = c.link_count},
             .routes = {.raw = buf_blob(&c.routes), .count = c.route_count}};
-        struct buf args;
-        buf_init(&args, CMD_BODY_MAX);
-        msg_encode(&mesh_log_desc, &body, &args);
         a->upkeep->mesh_logging = true;
-        call_internal(a, "mesh.log", buf_blob(&args), NULL, ACTOR_SYSTEM, "", logged, a);
-        buf_fini(&args);
+        call_system(a, "mesh.log", &mesh_log_desc, &body, logged, a);
     }
     buf_fini(&c.links);
     buf_fini(&c.routes);

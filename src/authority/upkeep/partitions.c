@@ -114,12 +114,8 @@ static void proposed(void *data, int rc, struct blob doc)
 static void propose(struct authority *a, const char *method, const struct msg_desc *desc,
                     const void *body)
 {
-    struct buf args;
-    buf_init(&args, CMD_BODY_MAX);
-    msg_encode(desc, body, &args);
     a->upkeep->partition_busy = true;
-    call_internal(a, method, buf_blob(&args), NULL, ACTOR_SYSTEM, "", proposed, a);
-    buf_fini(&args);
+    call_system(a, method, desc, body, proposed, a);
 }
 
 static void look_around(struct authority *a, const struct core_status *s)

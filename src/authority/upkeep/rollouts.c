@@ -29,12 +29,8 @@ void rollout_step_ask(struct authority *a, const struct rollout *o, const struct
                                       .go = go == NULL ? UUID_NIL : *go,
                                       .status = blob_str(status),
                                       .detail = blob_str(detail)};
-    struct buf args;
-    buf_init(&args, 1024);
-    msg_encode(&rollout_step_desc, &body, &args);
     a->upkeep->rollout_busy = true;
-    call_internal(a, "rollout.step", buf_blob(&args), NULL, ACTOR_SYSTEM, "", stepped, a);
-    buf_fini(&args);
+    call_system(a, "rollout.step", &rollout_step_desc, &body, stepped, a);
 }
 
 bool rollouts_new_leader(const struct authority *a)
