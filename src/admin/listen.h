@@ -17,7 +17,7 @@ int listen_share(const char *path, const char *group, struct errmsg *em);
 /* "127.0.0.1:9464" or "[::1]:9464". -ERR_INVALID, also for an address that others can reach: what is
  * served there asks nobody who they are. */
 int listen_parse_loopback(const char *text, struct addr *ret, struct errmsg *em);
-/* The same, and a socket that listens there. -ERR_BUSY when the port is taken, -ERR_IO. */
+/* As listen_parse_loopback, and opens a socket that listens there. -ERR_BUSY when the port is taken, -ERR_IO. */
 int listen_loopback(const char *text, int *ret_fd, struct errmsg *em);
 /* Whether a Host header names this very host: "localhost", 127.x.x.x, [::1], with or without a port. */
 bool listen_host_is_local(const char *host);

@@ -15,10 +15,10 @@
  * no address yet but loopback. *ret stays then. */
 int address_of(const char *advertise, const struct addr *toward, char ret[ADDRESS_MAX_BYTES + 1],
                struct errmsg *em);
-/* The same for m->address. */
+/* As address_of, for m->address. */
 int address_find(struct member *m, const struct addr *toward, struct errmsg *em);
-/* The same for a host that is to join the cluster of these authorities ("HOST:PORT,..."): looks names up, so
- * it blocks. -ERR_INVALID also when they are on other hosts and would be told loopback. */
+/* As address_find, for a host that is to join the cluster of these authorities ("HOST:PORT,..."). Looks names up, so it
+ * blocks. -ERR_INVALID also when the authorities are on other hosts and would be told loopback. */
 int address_find_for(struct member *m, const char *authorities, struct errmsg *em);
 /* Whether somebody at `to`, on another host, is told loopback. */
 bool address_misleads(const struct member *m, const struct addr *to);

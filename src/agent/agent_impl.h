@@ -160,12 +160,12 @@ void agent_rpc_drop(struct agent_rpc **slot);
 
 /* Verifies, puts in force, stores. On an error what was in force stays. That it cannot be stored is none. */
 int apply_config(struct agent *a, struct blob signed_config, struct errmsg *em);
-/* The same of one that a neighbour kept: it may have expired, and has no proof that the audit goes on from what was seen here. That is
- * asked of the next one from an authority. */
+/* As apply_config, for a copy that a neighbour kept. The copy may have expired, and has no proof that the audit goes on
+ * from what this node has seen; the next configuration from an authority has to bring that proof. */
 int apply_copy(struct agent *a, struct blob signed_config, struct errmsg *em);
 /* Asks neighbours when it is time to. When to call it again, by the monotonic clock; 0: not for that. */
 uint64_t neighbour_tick(struct agent *a);
-/* Stores what the disk did not take, or was not given while it rested. */
+/* Stores the configuration that the disk refused before, or that was held back while the disk rested. */
 void apply_unstored(struct agent *a);
 /* The stored one, at start: used even when it has expired, for a degraded node keeps what it had. One
  * that does not verify is logged and left alone. */
@@ -199,7 +199,7 @@ void directory_refresh(struct agent *a, const struct uuid *id);
 void directory_cancel(struct agent *a);
 /* What the configuration says of it; false: nothing. */
 bool directory_stated(const struct agent *a, const struct uuid *id, struct blob *ret);
-/* The same as an address; false also when it is a name. */
+/* As directory_stated, as an address; false also when the configuration gives a name. */
 bool directory_address(const struct agent *a, const struct uuid *id, struct addr *ret);
 
 void seek_load(struct agent *a);

@@ -96,7 +96,7 @@ void config_iter_init(struct config_iter *it, struct mp_list list);
 /* Over all whose address this node is told beside relays and authorities. */
 void config_iter_peers(struct config_iter *it, const struct config_body *b);
 int config_next(struct config_iter *it, const struct msg_desc *kind, void *ret);
-/* Of revocations or retired_issuers. */
+/* The next item of a list of fingerprints, such as revocations or retired_issuers. */
 int config_next_fingerprint(struct config_iter *it, const uint8_t **ret);
 
 /* sections.c: a member of config_body, and what is in it. */

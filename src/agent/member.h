@@ -45,7 +45,7 @@ struct member {
     char form_waits[200]; /* why node.db keeps the form of the version before; "" */
 };
 
-/* The oldest form of node.db that this program does with: whoever uses what is newer asks db_version. */
+/* The oldest form of node.db that this program works with. Code that uses a newer form asks db_version first. */
 #define MEMBER_FORM_LEAST 4
 
 /* Makes the directory, the key pair and node.db with these settings (ids may be nil). -ERR_EXISTS
@@ -109,7 +109,8 @@ int member_drop(struct member *m, const char *key, struct errmsg *em);
  * buffer is appended to. -ERR_NOT_FOUND. */
 int member_save_config(struct member *m, struct blob signed_config, uint64_t epoch,
                        uint64_t config_version, int64_t now_ms, struct errmsg *em);
-/* The same, and the authority set that was believed with it (empty: as before), in one transaction. */
+/* As member_save_config, and in the same transaction the authority set that was believed with the configuration (empty:
+ * as before). */
 int member_save_witnessed(struct member *m, struct blob signed_config, uint64_t epoch,
                           uint64_t config_version, struct blob set_statement, int64_t now_ms,
                           struct errmsg *em);

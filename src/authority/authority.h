@@ -35,8 +35,8 @@ struct authority_config {
     /* How this node's own signed configuration proves its epoch; empty: it does not. Valid during
      * authority_open. */
     struct blob statement;
-    /* Who the authorities are by that configuration (config_authority): before its log says so, this one asks them whether its
-     * leader's state is theirs. Valid during authority_open. */
+    /* The authorities by that configuration (config_authority). Until its own log names the authorities, this authority
+     * asks these whether its leader's state is theirs. Valid during authority_open. */
     struct mp_list authorities;
     /* Set when authority_open fails because raft.db does not verify, and for nothing else: heal.h. Then it
      * names no runbook: the others may help. */
@@ -56,7 +56,7 @@ struct authority_config {
     /* What the service "workload.log" does on other nodes, here: 0, and cb exactly once, never inside this call. May be NULL. */
     int (*workload_log)(void *data, struct blob ask,
                         void (*cb)(void *cb_data, int rc, struct blob answer), void *cb_data);
-    /* Likewise "workspace.check". */
+    /* As workload_log, for the service "workspace.check". */
     int (*workspace_check)(void *data, struct blob kind,
                            void (*cb)(void *cb_data, int rc, struct blob answer), void *cb_data);
     /* "recording.read", at once: wire/recording_msg.h. May be NULL. */
@@ -92,9 +92,10 @@ int authority_issuer_installed(struct authority *a, struct blob leaf, struct blo
 
 /* This node has news for its own heartbeat. */
 void authority_report_soon(struct authority *a);
-/* Somebody has heard of the alert. It may be lost on the way to a majority: said again until the state knows. */
+/* Call when somebody has heard of the alert. The news may be lost on the way to a majority, so the caller repeats it
+ * until the state has it. */
 void authority_told(struct authority *a, const struct uuid *alert_id, bool over);
-/* enum alert_told, as this authority knows it; ALERT_TOLD_OVER for one that is forgotten. */
+/* The alert's enum alert_told, as this authority knows it; ALERT_TOLD_OVER for an alert that is forgotten. */
 unsigned authority_alert_told(struct authority *a, const struct uuid *alert_id);
 
 /* --- calls (admin/api/admin.h lists methods and arguments) --- */
@@ -155,7 +156,8 @@ void authority_idp_seen(struct authority *a, const struct uuid *idp_id, struct b
 void authority_tell_cluster(struct authority *a, struct mp_writer *w, struct mp_doc *d);
 /* Whether a login with this code may be tried: the log is not for guesses. */
 bool authority_knows_code(struct authority *a, struct blob code_hash);
-/* Who they are, into an open document: login, device, roles[]; the roles as bits by enum method_right. */
+/* Writes who the person is into an open document: login, device, roles[]. Returns the roles as bits by enum
+ * method_right. */
 unsigned authority_roles(struct authority *a, struct blob person, struct mp_writer *w,
                          struct mp_doc *d);
 

@@ -47,7 +47,7 @@ struct deferred {
 };
 STAILQ_HEAD(deferred_list, deferred);
 
-/* Who was an active member at which state (peers.c). */
+/* Who was an active member at which state (authority_admits.c). */
 struct admitted {
     struct uuid node_id;
     uint8_t fingerprint[PKI_HASH_BYTES];
@@ -136,7 +136,7 @@ uint64_t authority_mono_ms(void);
 bool authority_has_budget(struct authority *a, unsigned kind, struct blob who,
                           const struct budget_rate *rate);
 
-/* peers.c */
+/* authority_admits.c */
 /* 0: this is the key that the applied state lists for this node, with an active membership; a certificate
  * alone, whoever signed it, is not enough to be served. -ERR_DENIED: it is not. -ERR_NO_QUORUM: it is not,
  * but the state here is not current, as after a start: the peer may ask again. */
@@ -159,19 +159,19 @@ void state_look(struct authority *a);
     "the state is not known here yet: since its start this authority has seen no majority, which "  \
     "says what of its log counts"
 
-/* call.c */
+/* authority_base.c */
 struct pending_call;
 /* A call the leader makes to itself or to the leader, in the name of `actor`. */
 void call_internal(struct authority *a, const char *method, struct blob args,
                    const struct uuid *request_id, const char *actor_kind, const char *actor_id,
                    authority_call_cb cb, void *data);
-/* The same in the name of the system, with a message as its arguments. */
+/* As call_internal, in the name of the system and with a message as the arguments. */
 void call_system(struct authority *a, const char *method, const struct msg_desc *kind,
                  const void *body, authority_call_cb cb, void *data);
 /* The callback of a call whose answer nobody needs. */
 void call_ignore(void *data, int rc, struct blob doc);
 
-/* ops.c: what each mutation becomes. */
+/* calls/ops.c: what each mutation becomes. */
 struct op_prepared {
     uint64_t kind;
     struct buf body;  /* encoded command body */

@@ -1,5 +1,5 @@
-/* Which release a program is: a line of text that stands in its file as it does in its memory, so that another program reads it
- * without running it. */
+/* Says which release a program is. A line of text stands in the program's file as it does in its memory, so that
+ * another program can read the line without running the program. */
 #ifndef RAP_BASE_BUILD_H
 #define RAP_BASE_BUILD_H
 
@@ -8,7 +8,7 @@
 #define BUILD_VERSION_MAX 31
 #define BUILD_SYSTEM_MAX 31
 
-/* What a node keeps, and a program may bring a newer form of. X(NAME, word) */
+/* The stores that a node keeps. A program may bring a newer form of each. X(NAME, word) */
 #define BUILD_STORES_(X) X(NODE, "node") X(RAFT, "raft") X(STATE, "state") X(POSTGRES, "postgres")
 enum build_store {
 #define STORE_(NAME, word) STORE_##NAME,
@@ -27,12 +27,12 @@ struct build {
         forms[BUILD_STORES]; /* the newest that it reads of each (db_version); 0: it does not say */
 };
 
-/* Of this program. */
+/* The build of this program. */
 const struct build *build_own(void);
-/* Of the program whose bytes these are; they may begin anywhere. False: there is no such line. */
+/* Finds the build's line in bytes of a program, which may begin anywhere in the file. False: there is no such line. */
 bool build_find(struct blob bytes, struct build *ret);
 #define BUILD_LINE_MAX 192
-/* Such a line, for build_find. */
+/* Writes the line that build_find reads. */
 void build_write(const struct build *b, char ret[BUILD_LINE_MAX]);
 
 #endif

@@ -27,7 +27,7 @@ struct ingress_to {
 };
 void ingress_way_add(void *to, const struct tunnel_stream *s);
 
-/* Who came in at others, with their streams: an authority serves them. */
+/* A person who came in at another node's ingress, with their streams. An authority serves such guests. */
 struct ingress_guest {
     struct node *n;
     struct ingress *in;
@@ -38,9 +38,9 @@ struct ingress_guest {
 };
 LIST_HEAD(ingress_guests, ingress_guest);
 void ingress_serve(struct node *n);
-/* Ends what came by a node that has lost the role. */
+/* Ends the guests that came by a node which has lost the role. */
 void ingress_recheck(struct ingress_guests *all);
-/* Of ingress.c: it is rechecked once a second while there is anybody. */
+/* In ingress.c: adds a guest. The guests are rechecked once a second while there are any. */
 void ingress_guest_add(struct ingress *in, struct ingress_guest *g);
 void ingress_guest_gone(struct ingress_guest *g);
 

@@ -20,9 +20,9 @@ bool route_is_selector(const char *text);
 int route_choose(struct node *n, const char *selector, const char *service, struct uuid *now,
                  struct errmsg *em);
 
-/* The same, or the node of this id; by name or the beginning of its id where that is known: on an authority
- * in its state, elsewhere (no names) among those that the overlay has heard of. Whether there is a way to it is
- * not asked. */
+/* As route_choose, but the text may also be a node: its id, its name or the beginning of its id. An authority looks for
+ * the node in its state; another node knows no names, and looks among the nodes that the overlay has heard of. Whether
+ * there is a way to the node is not asked. */
 int route_target(struct node *n, const char *text, const char *service, struct uuid *ret,
                  struct errmsg *em);
 

@@ -1,5 +1,5 @@
-/* A node brings itself to the release that its signed configuration wants, and keeps files of releases for others. What it decides
- * stands on the disk (agent/update/slots.h), and whether it stays is the launcher's word. */
+/* A node brings itself to the release that its signed configuration wants, and keeps files of releases for others. The
+ * node's decisions stand on the disk (agent/update/slots.h), and the launcher decides whether a new release stays. */
 #ifndef RAP_NODE_UPDATES_H
 #define RAP_NODE_UPDATES_H
 
@@ -57,7 +57,7 @@ struct updates {
 /* --- updates.c --- */
 /* What heartbeats and the log tell of this node's release. */
 void updates_say(struct node *n, enum release_state state, const char *detail);
-/* There is something to look at again. */
+/* Call when something has changed that this part must look at again. */
 void updates_wake(struct node *n);
 /* False: there is no configuration, or it cannot be read. */
 bool updates_read_config(struct node *n, struct config_release *ret);
@@ -66,7 +66,8 @@ bool updates_read_config(struct node *n, struct config_release *ret);
 void updates_fetch(struct node *n, const struct slot *what, uint64_t size, bool own);
 void updates_begin_job(struct node *n, enum file_job job, const uint8_t sha256[PKI_HASH_BYTES],
                        bool own);
-/* Fetches those that are missing in turn, so that one which nobody has keeps no other away. False: none is missing. */
+/* Fetches the missing files in turn, so that a file which nobody has does not hold up the others. False: no file is
+ * missing. */
 bool updates_fetch_kept(struct node *n, const struct config_release *c);
 /* The size of a file; 0: this node does not keep it. */
 uint64_t updates_kept_size(const struct config_release *c, const uint8_t sha256[PKI_HASH_BYTES]);

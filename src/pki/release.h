@@ -11,13 +11,14 @@ void release_keys_sign(const struct pki_key *root, const struct release_keys *k,
 int release_keys_verify(struct blob in, const uint8_t root_key[PKI_KEY_BYTES],
                         const struct uuid *cluster_id, struct release_keys *ret, struct errmsg *em);
 
-/* Appends `in` with one signature more; what this key signed already stays as it is. `in` may have none yet. */
+/* Appends `in` with one more signature. If this key has signed already, `in` stays as it is. `in` may have no signature
+ * yet. */
 int release_sign(const struct pki_key *key, const struct signed_release *in, struct buf *out,
                  struct errmsg *em);
 /* What a release says, whoever signed it; views into `in`. ret_whole may be NULL. */
 int release_read(struct blob in, struct signed_release *ret_whole, struct release_manifest *ret,
                  struct errmsg *em);
-/* As many of these keys signed it as have to. -ERR_MALFORMED, -ERR_BAD_SIGNATURE. */
+/* Checks that as many of these keys signed the release as have to. -ERR_MALFORMED, -ERR_BAD_SIGNATURE. */
 int release_verify(struct blob in, const struct release_keys *keys, struct release_manifest *ret,
                    struct errmsg *em);
 /* The file for a system. -ERR_NOT_FOUND. */

@@ -1,6 +1,6 @@
 /* The key by which a person's device signs in with OpenSSH. It follows from the device's own key, so no program has
  * to ask another one for it, and by itself it opens nothing: a host takes it only on a connection that the device
- * asked for (agent/access/ssh.h). */
+ * asked for (agent/access/ssh.c). */
 #ifndef RAP_PKI_SSH_KEY_H
 #define RAP_PKI_SSH_KEY_H
 

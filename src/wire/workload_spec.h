@@ -49,8 +49,8 @@ int workload_spec_parse(struct blob manifest, struct workload_spec *ret, const c
                         struct errmsg *em);
 void workload_spec_fini(struct workload_spec *s);
 
-/* Somebody else than who wrote it has to approve it (authority/nouns/workload.c). Whatever a later release makes of manifests,
- * this stays as it is: each authority says the same of an entry of the log. */
+/* Whether another person than the manifest's author has to approve it (authority/nouns/workload.c). This function must
+ * not change in a later release, because every authority has to say the same of an entry of the log. */
 bool workload_asks_privileges(struct blob manifest);
 
 /* The members there are, and whether one holds a list. NULL-terminated; "stop_signal" is `signal` of `stop` for people. */

@@ -12,7 +12,7 @@ struct MHD_Connection;
  * target NULL: too long. */
 int http_refuse(struct MHD_Connection *mhd, const char *method, const char *target, bool metrics,
                 const char **ret_why);
-/* Whether it asks to become a WebSocket (RFC 6455, section 4.2.1). */
+/* Whether the request asks to become a WebSocket (RFC 6455, section 4.2.1). */
 bool http_asks_websocket(struct MHD_Connection *mhd);
 /* The headers by which a person signs, as views until the request ends, and into ret itself. A browser cannot set
  * headers of a WebSocket, but protocols: one of them is "DEVICE.TIME.ID.SIGNATURE". */

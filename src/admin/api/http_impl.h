@@ -93,7 +93,7 @@ void request_over(void *door, struct MHD_Connection *mhd, void **ctx,
                   enum MHD_RequestTerminationCode why);
 void connection_changed(void *door, struct MHD_Connection *mhd, void **socket_ctx,
                         enum MHD_ConnectionNotificationCode what);
-/* Who waits for an answer is told that the node stops. */
+/* Tells every client that waits for an answer that the node stops. */
 void requests_cancel(struct http *h);
 
 /* --- http_carry.c --- */
@@ -106,7 +106,7 @@ bool http_carry_send(struct request *r);
 /* Serves who has come since. */
 void ingress_take_guests(struct http *h);
 void ingress_close(struct http *h);
-/* Whom to believe about who asked: an ingress always, for it says who came to it. */
+/* The proxies that may say who asked. An ingress always may, because it reports who came to it. */
 const struct proxies *ingress_or_proxies(const struct request *r);
 /* admin_call.pages */
 void ingress_pages(const struct request *r, char *ret, size_t size);

@@ -7,7 +7,7 @@
 
 #include "admin/api/http_impl.h"
 
-/* With a browser; as many again may wait for theirs to come back. */
+/* The most terminals that have a browser. As many again may wait for their browser to come back. */
 #define TERMINALS_MAX 64
 #define TERMINALS_OF_ONE_MAX 8
 /* What the WebSocket speaks. The browser offers a second protocol, its signature: scripts can set no header there. */

@@ -5,7 +5,7 @@
 
 #include "admin/check/op_history.h"
 
-/* Of one object, this many are told one by one. */
+/* So many findings about one object are told one by one. */
 #define CHECK_TOLD_MAX 5
 
 struct check_finding {

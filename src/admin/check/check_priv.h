@@ -35,7 +35,7 @@ struct moment {
     uint32_t line, op;
     bool ends;
 };
-/* Of those operations that took place, or may have; the caller frees it. */
+/* The moments of the operations that took place, or may have. The caller frees the array. */
 struct moment *check_moments(const struct history_op *ops, uint32_t count, uint32_t *ret_count);
 
 #endif

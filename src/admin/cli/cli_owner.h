@@ -34,7 +34,7 @@ void owner_close(struct owner_root *root);
 int owner_certify(struct cli *c, const struct owner_root *root, struct pki_cert *spec,
                   struct buf *out);
 
-/* Of a trust document (GET /v1/trust). */
+/* Reads the cluster's id and the active root from a trust document (GET /v1/trust). */
 int owner_read_trust(struct cli *c, struct blob trust, struct uuid *ret_cluster_id,
                      char ret_active[2 * PKI_HASH_BYTES + 1]);
 /* What the CA certificate of this authority (name, id, prefix of an id) says now. */

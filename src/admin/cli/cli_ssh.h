@@ -18,8 +18,8 @@ struct ssh_way {
 int ssh_find_way(struct cli *c, struct ssh_way *ret);
 /* As ssh reads it: % twice. */
 void ssh_put_path(struct buf *out, const char *path);
-/* node "": whichever serves it. resource: for a shell, and so quoted. Of users and hosts ssh takes no name that a shell would read as
- * more than a word. */
+/* node "": any node that serves the resource. `resource` goes to a shell, and so is quoted. Names of users and hosts
+ * need no quotes, because ssh accepts none that a shell would read as more than a word. */
 void ssh_put_proxy_command(const struct ssh_way *w, const char *resource, const char *node,
                            struct buf *out);
 /* What ssh looks for itself as long as nobody names a file: the nth that is there, as an option. False: there are no more. */

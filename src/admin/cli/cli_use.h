@@ -74,7 +74,8 @@ int computer_look(struct cli *c);
 bool computer_host_is_node(const struct cli *c);
 /* c->remote is a cluster that somebody logged in to: its computer is a node of it from now on. Exit code. */
 int computer_join(struct cli *c);
-/* The same after a login, which may be one anew: a node that the person has there already stays, with what is open. */
+/* As computer_join, after a login, which may be a repeated one: a node that the person already has in that cluster
+ * stays, with what is open. */
 int computer_logged_in(struct cli *c);
 /* The key of the person whose node this is: several may be logged in to one cluster. */
 int computer_device(const char *data_dir, const struct uuid *cluster_id, struct device *ret,

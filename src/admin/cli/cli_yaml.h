@@ -14,7 +14,7 @@ struct cli_yaml {
  * file's name and the line. */
 int cli_yaml_read(const char *path, const struct cli_cmd *cmd, struct cli_yaml *ret,
                   struct errmsg *em);
-/* The same of a text. name: for messages. */
+/* As cli_yaml_read, from a text. name: for messages. */
 int cli_yaml_parse(const char *name, struct blob text, const struct cli_cmd *cmd,
                    struct cli_yaml *ret, struct errmsg *em);
 /* Whether an option may stand in a file: not what is about the file itself, or about one start. */

@@ -14,7 +14,8 @@ struct yaml_doc {
 
 /* -ERR_INVALID. */
 PRINTF_LIKE(3, 4) int yaml_wrong(const struct yaml_doc *d, size_t line, const char *fmt, ...);
-/* The next document of the text into d->doc, which yaml_document_delete ends when this returned 0. It has no root at the end. */
+/* Loads the next document of the text into d->doc. After 0 the caller calls yaml_document_delete. At the end of the
+ * text the document has no root. */
 int yaml_load(struct yaml_doc *d, yaml_parser_t *parser);
 size_t yaml_line(const yaml_node_t *n);
 const yaml_node_t *yaml_at(struct yaml_doc *d, int index);

@@ -26,7 +26,7 @@ void fault_load_note(struct fault_load *l, const char *what, const char *whom);
 int fault_load_read(struct fault_load *l, uint32_t timeout_ms, uint64_t *ret);
 /* Opens a stream of test traffic to a node and keeps it busy for so long, a little at a time. Once. */
 void fault_load_stream(struct fault_load *l, const char *node, int64_t for_ms);
-/* Whether it has ended; rc and problem: how. */
+/* Whether the stream has ended; ret_rc and why say how. */
 bool fault_load_stream_ended(struct fault_load *l, int *ret_rc, char *why, size_t size);
 /* Ends the clients and the stream, and removes what they made. */
 void fault_load_stop(struct fault_load *l);

@@ -34,7 +34,7 @@ void out_json(struct cli *c, struct blob doc);
 #define OUT_NAME_MAX 256
 /* What a thing is called where it is typed; "" when it has no name. */
 void out_name(struct blob doc, char ret[OUT_NAME_MAX]);
-/* Its name, and below it those of the columns that say something. JSON and --wide: all of it. */
+/* Prints the thing's name, and below the name those columns that say something. JSON and --wide print everything. */
 void out_brief(struct cli *c, const struct out_col *cols, size_t count, struct blob doc);
 /* As the user chose: out_json or out_fields. */
 void out_doc(struct cli *c, struct blob doc);

@@ -15,7 +15,8 @@ struct sshd_says {
     char pid_file[256];
     bool keys; /* it takes keys at all */
 };
-/* For whoever comes as this user. -ERR_IO: em says what sshd said against it. Only root may ask. */
+/* Asks what sshd's configuration says for a client that comes as this user. -ERR_IO: em has sshd's objection. Only root
+ * may ask. */
 int sshd_ask(const char *config, const char *address, const char *user, struct sshd_says *ret,
              struct errmsg *em);
 /* A check of `rap doctor`: 1 there is something to say, 0 nothing. */

@@ -19,7 +19,8 @@ struct background {
 
 /* One process at a time starts or ends the program: the lock is held until the descriptor is closed. */
 int background_lock(const struct background *b, int *ret_fd, struct errmsg *em);
-/* Its socket takes connections when this returns. any_build false: one of another build than this program is replaced. */
+/* Starts the program, whose socket takes connections when this returns. any_build false: a running program of another
+ * build than this one is replaced. */
 int background_start(const struct background *b, bool any_build, struct errmsg *em);
 /* Under the lock. */
 void background_stop(const struct background *b);

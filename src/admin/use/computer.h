@@ -13,10 +13,10 @@ int computer_dir(const char *context, char out[DEVICE_PATH_MAX], struct errmsg *
 /* Whether a data directory is that of such a node, and whether it holds a membership. */
 bool computer_is(const char *data_dir);
 bool computer_has_joined(const char *data_dir);
-/* One at a time prepares or removes it: the lock is held until the descriptor is closed. */
+/* One process at a time prepares or removes the computer's node: the lock is held until the descriptor is closed. */
 int computer_lock(const char *data_dir, int *ret_fd, struct errmsg *em);
-/* Its socket takes connections when this returns. A node of another build than this program is replaced; what is open
- * through it goes on. */
+/* Starts the node, whose socket takes connections when this returns. A node of another build than this program is
+ * replaced; what is open through that node goes on. */
 int computer_start(const char *data_dir, struct errmsg *em);
 /* For a program that runs for long. The node may have ended or been killed meanwhile: when this returns, one runs, of
  * whatever build, for this program may be older than the others. -ERR_NOT_FOUND: there is no such directory. */

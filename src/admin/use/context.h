@@ -31,7 +31,7 @@ struct context {
 int context_all(struct buf *ret_doc, struct errmsg *em);
 /* name NULL: the one in use. -ERR_NOT_FOUND: there is none (of that name). */
 int context_find(const char *name, struct context *ret, struct errmsg *em);
-/* One of this cluster. */
+/* Finds a context of this cluster. */
 int context_of(const struct uuid *cluster_id, struct context *ret, struct errmsg *em);
 int context_key(const struct context *x, struct pki_key **ret, struct errmsg *em);
 /* What a context of this cluster may be called: name, or name-2, -3 ... when that is another cluster's. */

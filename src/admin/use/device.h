@@ -24,9 +24,10 @@ struct device {
 #define DEVICE_PATH_MAX 4096
 /* ~/.config/rap (or below XDG_CONFIG_HOME), made if it is not there. */
 int device_dir(char out[DEVICE_PATH_MAX], struct errmsg *em);
-/* Whoever changes a file there holds this, until the descriptor is closed: waits for others of this person's programs. */
+/* A program holds this lock while it changes a file in device_dir, until the descriptor is closed. Waits for the
+ * person's other programs. */
 int device_lock(int *ret_fd, struct errmsg *em);
-/* The same, and nothing is made. */
+/* As device_dir, but the folder is not made. */
 int device_dir_name(char out[DEVICE_PATH_MAX], struct errmsg *em);
 /* 0 also when there is no key: ret->key is NULL then, and without `asks` nobody is logged in. */
 int device_load(const struct uuid *cluster_id, struct device *ret, struct errmsg *em);
@@ -44,7 +45,7 @@ void device_fini(struct device *d);
 /* Signs that the key is to be bound by this code. */
 void access_bind_sign(const struct access_bind *bind, const struct pki_key *key,
                       uint8_t signature[PKI_SIG_BYTES]);
-/* The same signature by the code's own key (pki/code_key.h). */
+/* As access_bind_sign, by the code's own key (pki/code_key.h). */
 void access_code_sign(const struct access_bind *bind, const struct pki_key *code,
                       uint8_t signature[PKI_SIG_BYTES]);
 

@@ -11,10 +11,10 @@ struct nearer_config {
     uv_loop_t *loop;
     const char *device, *network; /* the tunnel, and where it leads: "10.20.0.0/16" */
     void *data;
-    /* On each change, first within the call. NULL: there is none any more. */
+    /* Called on each change, and first inside nearer_open. way NULL: there is no nearer way any more. */
     void (*found)(void *data, const struct route_line *way);
 };
-/* For as long as this process lives. */
+/* Watches for as long as this process lives. */
 void nearer_open(const struct nearer_config *cfg);
 
 #endif

@@ -43,7 +43,7 @@ int port_listen_unix(struct port *p, uv_loop_t *loop, const char *path,
 int port_adopt(struct port *p, uv_loop_t *loop, int fd,
                void (*client)(void *data, uv_stream_t *client), void *data, struct errmsg *em);
 void port_close(struct port *p);
-/* The same for one on the heap, which goes with it. NULL ok. */
+/* As port_close, for a port on the heap, which is freed, too. NULL ok. */
 void port_free(struct port *p);
 
 #endif

@@ -14,8 +14,8 @@ struct provider {
     bool local_allowed; /* it may be this very host */
 };
 
-/* Certificates of a PEM file as one line, for a text that people sign has no others: the Base64 of each, with blanks between.
- * False: there are none. */
+/* Puts the certificates of a PEM file on one line, because a text that people sign has no line breaks: the Base64 of
+ * each certificate, with blanks between. False: the file has none. */
 bool provider_ca_read(const char *pem, struct buf *out);
 
 /* What it says of itself, as a document: {issuer, sign_in_url, token_url, keys: [{kid, public_key}]}. sign_in_url names the scopes

@@ -39,22 +39,24 @@ struct recorder_screen {
 
 /* A socket at that path; -1: there can be none, and then nothing is recorded. */
 int recorder_listen(const char *path);
-/* Somebody asks at the door. dir: of the recordings. True: a recording has begun. */
+/* Takes a caller at the socket `door`. dir: the folder of the recordings. True: a recording has begun. */
 bool recorder_begin(struct recorder *r, int door, const char *dir, const struct recorder_screen *s);
-/* False: it had to be recorded, and cannot be any more. */
+/* Records what the terminal shows. False: the terminal must be recorded, and that is no longer possible. */
 bool recorder_show(struct recorder *r, struct blob shown);
-/* The same of a desktop: its batches as they are (wire/workspace_batch.h), but for pictures and the mouse's no others, since people copy
- * secrets. Lines [time, "d", "base64"], which together are the stream. */
+/* As recorder_show, for a desktop. Only batches of the picture and of the mouse are kept (wire/workspace_batch.h), as
+ * they are, because people copy secrets by the other channels. The lines [time, "d", "base64"] together are the
+ * stream. */
 bool recorder_show_desktop(struct recorder *r, struct blob batches);
 bool recorder_resize(struct recorder *r, unsigned columns, unsigned rows);
 void recorder_end(struct recorder *r);
 
-/* In the other process: the id of the recording, which has begun; nil: there is none. */
+/* In `rap connect`: asks the terminal's process to begin a recording, and returns its id; nil: there is no
+ * recording. */
 struct uuid recorder_ask(const char *path, bool must, struct errmsg *em);
 
-/* Those that are older than RECORDINGS_AGE_MS go. Bytes that the others have. */
+/* Deletes recordings older than RECORDINGS_AGE_MS. Returns the bytes of those that stay. */
 uint64_t recordings_prune(const char *dir, int64_t now_ms);
-/* Whole lines from `from` on, up to RECORDING_PART_MAX. -ERR_NOT_FOUND: it is gone. */
+/* Reads whole lines from `from` on, up to RECORDING_PART_MAX. -ERR_NOT_FOUND: the recording is gone. */
 int recording_read(const char *dir, const struct uuid *id, uint64_t from, struct buf *out,
                    bool *ret_more);
 

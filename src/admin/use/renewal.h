@@ -21,7 +21,8 @@ int renewal_lock(void);
 
 /* The answer to a sign-in, or to a renewal, which may leave out "refresh": the one before stays. */
 void renewal_take(struct renewal *r, struct blob answer);
-/* A renewal was refused, or got no answer. It is tried again after some minutes; by each command once the sign-in is over. */
+/* Call when a renewal was refused or got no answer. The renewal is tried again after some minutes, and by each command
+ * once the sign-in is over. */
 void renewal_failed(struct renewal *r, int rc, struct blob problem);
 
 #endif

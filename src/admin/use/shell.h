@@ -20,7 +20,7 @@
 
 /* `rap __shell DATA-DIR NODE-ID`, started by the node (admin/api/terminal.c). */
 #define SHELL_COMMAND "__shell"
-/* Its standard output is a socket to that node, for single bytes: */
+/* The command's standard output is a socket to that node, for single bytes: */
 #define SHELL_WAITS 'w' /* the browser is gone, and may come back */
 #define SHELL_USED 'u'  /* it is back */
 #define SHELL_END 'e'   /* from the node: wait no longer */

@@ -14,7 +14,8 @@ bool shell_is_name(const char *text);
 /* -1: it cannot be kept. */
 int shell_door_open(const char *dir, const char *name);
 void shell_door_close(const char *dir, const char *name, int door);
-/* Somebody is there. The connection that is handed over, -1: none; line: what came with it. */
+/* Call when somebody is at the door. Returns the connection that is handed over, or -1; line: what came with the
+ * connection. */
 int shell_door_take(int door, char line[SHELL_SIGNED_MAX]);
 /* false: nobody waits behind that door. */
 bool shell_hand_over(const char *dir, const char *name, int connection, const char *line);

@@ -4,8 +4,8 @@
 
 #include "admin/use/device.h"
 
-/* What ssh shows in the name of this device; or of this host, whose own key is its node's, to root where nobody is logged in. NULL:
- * nothing. */
+/* The key that ssh shows for this device. For root on a host where nobody is logged in, it is the host's key, which
+ * follows from the node's. NULL: there is no key. */
 struct pki_key *ssh_key_shown(const struct device *d);
 /* Written when it is not there. -ERR_NOT_FOUND: there is no such key. */
 int ssh_file(const struct device *d, char ret[DEVICE_PATH_MAX], struct errmsg *em);

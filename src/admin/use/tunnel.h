@@ -30,8 +30,8 @@ struct tunnel_config {
     void (*ended)(void *data, int rc, const char *detail, const struct uuid *lease_id);
     /* Each time it answers: the node behind which the service is, of so many. May be NULL. */
     void (*at)(void *data, const struct uuid *node_id, uint64_t of);
-    /* The grant wants a recording; must: nothing is opened without one. Its id; nil: there is none, and why is in em. NULL: this is no
-     * terminal of the node's own. */
+    /* Called when the grant wants a recording; must: nothing is opened without one. Returns the recording's id, or nil
+     * with the reason in em. The callback is NULL unless the terminal is one of the node's own. */
     struct uuid (*record)(void *data, bool must, struct errmsg *em);
     /* up false: the way is gone, and looked for. May be NULL. */
     void (*way)(void *data, bool up);

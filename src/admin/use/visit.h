@@ -46,7 +46,7 @@ void visit_say(struct visit *v);
 /* Whether the request can go where the one before went: no tunnel is needed then. */
 bool visit_is_at(const struct visit *v, const char *site_id);
 void visit_pass(struct visit *v, struct tunnel *t, const char *site_id);
-/* The same by other ways than a tunnel: add(to, s) does as tunnel_add. */
+/* visit_pass_by is visit_pass by another way than a tunnel: add(to, s) does as tunnel_add. */
 typedef void (*visit_add)(void *to, const struct tunnel_stream *s);
 void visit_pass_by(struct visit *v, visit_add add, void *to, const char *site_id);
 

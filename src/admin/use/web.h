@@ -38,7 +38,7 @@ int web_read_head(struct blob in, struct web_request *ret);
 bool web_may_repeat(const struct web_request *rq);
 /* The head as the site gets it: in its own form, without what was meant for the proxy. */
 void web_put_head(const struct web_request *rq, struct buf *out);
-/* The same without fields of these names (the last one is NULL), and with these lines. */
+/* As web_put_head, without the fields named in `less` (which ends with NULL), and with these lines added. */
 void web_put_head_with(const struct web_request *rq, const char *const *less, const char *lines,
                        struct buf *out);
 

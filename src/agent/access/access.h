@@ -36,7 +36,7 @@ struct access_config {
     int (*ask)(void *data, struct blob request, access_answered cb, void *cb_data);
     /* Services are to end: no authority was heard for longer than the owner allows. */
     bool (*cut_off)(void *data);
-    /* An intent keeps this node from that class of services behind that one. NULL: none does. */
+    /* Whether an intent keeps this node from that class of services behind the node `node_id`. NULL: no intent does. */
     bool (*denies)(void *data, const struct uuid *node_id, const char *service_class);
     /* Whether desktops of this kind open in browsers behind this node: 0, or why not. */
     int (*desk)(void *data, const char *kind, struct errmsg *em);

@@ -71,7 +71,7 @@ void egress_close(struct access *a);
 /* --- ssh.c: this host's own sshd asks whom it may let in --- */
 /* Whether sshd asks this node: `rap ssh-server on` was said. */
 bool ssh_server_asks(const struct access *a);
-/* As whom it lets in who comes by this lease, now. */
+/* The accounts that sshd now opens to the person who comes by this lease. */
 struct blob lease_ssh_logins(const struct config_lease *l);
 /* Where who has this key may come from, as this user of the host: [{from, port, login}], a row for each open connection. */
 void ssh_server_answer(struct access *a, struct blob login, struct blob key, struct buf *out);

@@ -90,7 +90,7 @@ struct session {
     bool left;                        /* the next process goes on with it */
     LIST_ENTRY(session) entry_;
 };
-/* Whose it is, and what for. */
+/* Whose session this is, and what for. */
 struct session_is {
     struct uuid id, asked, entry, lease_id, resource_id, recording;
     struct blob device_key, ssh_key, resource_name, login, organization;

@@ -1,5 +1,5 @@
-/* The parent of a node that runs another program than its package has. It is the package's program itself: what an update replaces
- * never decides whether the update stays. */
+/* The launcher is the parent of a node that runs another program than its package has. The launcher is the package's
+ * own program, so that what an update replaces never decides whether the update stays. */
 #ifndef RAP_AGENT_UPDATE_LAUNCHER_H
 #define RAP_AGENT_UPDATE_LAUNCHER_H
 
@@ -9,18 +9,20 @@
 /* Where a node's releases are. Caller frees. */
 char *launcher_dir(const char *data_dir);
 
-/* Runs what the slots say, with the command line of this process, until it is told to stop or that ends by itself: -1 when this
- * very process is to be the node; else the exit code of the one that was. A node that a launcher started gets -1 at once. */
+/* Runs the program that the slots name, with the command line of this process, until the launcher is told to stop or
+ * that program ends by itself. Returns the program's exit code, or -1 when this very process is to be the node. A node
+ * that a launcher started gets -1 at once. */
 int launcher_run(const char *data_dir);
-/* A launcher waits for this process to end. */
+/* Whether a launcher waits for this process to end. */
 bool launcher_waits(void);
-/* What this node was started as: its hash, or NULL for the package's program. */
+/* The hash of the release that this node was started as; NULL for the package's program. */
 const uint8_t *launcher_release(void);
 /* The program of the package: this one, or the launcher. */
 const struct build *launcher_package(void);
-/* It is on trial: nothing on disk may change its form. */
+/* Whether this program is on trial. Nothing on disk may change its form then. */
 bool launcher_on_trial(void);
-/* The slots have changed: begins anew, as the program of the package. Returns only if that fails. */
+/* Call when the slots have changed: this process begins anew, as the program of the package. Returns only if that
+ * fails. */
 void launcher_again(void);
 /* Id of this boot. */
 void launcher_boot(char ret[40]);

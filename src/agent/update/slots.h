@@ -58,42 +58,44 @@ struct slots {
 };
 
 /* --- on disk: dir is the data directory's `update` --- */
-/* Without a file, or with a damaged one: all zero, and so the package's program. */
+/* A missing or damaged file reads as all zero, which means the package's program. */
 void slots_read(const char *dir, struct slots *ret);
 /* On a full disk the room that slots_reserve kept is used. */
 int slots_write(const char *dir, const struct slots *s, struct errmsg *em);
-/* Room for whoever has to go back while a bad release has filled the disk. */
+/* Keeps room on the disk, so that a node can still go back when a bad release has filled the disk. */
 int slots_reserve(const char *dir, struct errmsg *em);
 void slots_release(const char *dir);
-/* The node says, every few seconds, that it does not hang; 0: it never did. */
+/* The node calls slots_beat every few seconds to show that it does not hang. slots_beat_ns is the time of the last
+ * beat; 0: none. */
 void slots_beat(const char *dir);
 int64_t slots_beat_ns(const char *dir);
 #define SLOTS_BEAT_MS 3000
-/* Caller frees. */
+/* The path of the program with this hash. The caller frees it. */
 char *slots_file(const char *dir, const uint8_t sha256[PKI_HASH_BYTES]);
 
 /* --- decisions, without a disk --- */
 enum slots_run { RUN_PACKAGED, RUN_GOOD, RUN_TRIAL };
-/* Who is started next. The slots may change, and are written before it starts: so a program that ends the host is counted, too.
- * ended: how that ended which ran before; "" when it is not known. */
+/* Decides which program starts next. The caller writes the changed slots before that start, so that a program which
+ * brings down the host is counted, too. ended: how the previous program ended; "" when that is not known. */
 enum slots_run slots_next(struct slots *s, const struct build *own, const char *boot,
                           const char *ended);
-/* It is on trial or new, and somebody has to watch it. */
+/* Whether the program is on trial or new, so that a launcher has to watch it. */
 bool slots_watched(const struct slots *s);
-/* What is on trial did not do, or what is new and not on trial any more: the one before is back. */
+/* The program on trial has failed, or the new program after its trial: goes back to the program before. */
 void slots_fail(struct slots *s, const char *why);
-/* The file of what was to run is damaged, which is no fault of the release: it may come again. */
+/* The file of the program that was to run is damaged. That is no fault of the release, so the release may be tried
+ * again. */
 void slots_lose(struct slots *s);
-/* The trial did. */
+/* The program on trial has passed, and becomes `good`. */
 void slots_promote(struct slots *s);
-/* What is new ran for a while: earlier crashes and cuts do not count. False: there were none. */
+/* The new program has run for a while: forgets its earlier crashes and power cuts. False: there were none. */
 bool slots_forgive(struct slots *s);
-/* Everybody has it: there is no way back by itself. */
+/* Every node has the new program: from now on this node does not go back by itself. */
 void slots_settle(struct slots *s);
-/* What did not do in another rollout has a new chance in this one: the host or its network may have been at fault. False: nothing
- * changes. */
+/* Gives programs that failed in another rollout a new chance in this one, because the host or its network may have been
+ * at fault. False: the slots did not change. */
 bool slots_follow(struct slots *s, const struct uuid *rollout_id);
-/* The program before may be back, and has to find what the node keeps in a form that it reads. */
+/* Whether the program before may come back, so that the node's data must stay in a form which that program reads. */
 bool slots_hold_forms(const struct slots *s);
 void slots_try(struct slots *s, const struct slot *what, const char *boot);
 struct slot slots_packaged(const struct build *package);

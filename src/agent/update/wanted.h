@@ -1,4 +1,5 @@
-/* Whether a node runs what its configuration wants: it believes neither the authorities alone nor those who sign. Pure. */
+/* Decides whether a node runs the release that its configuration wants. The node believes neither the authorities alone
+ * nor the signers alone. Pure. */
 #ifndef RAP_AGENT_UPDATE_WANTED_H
 #define RAP_AGENT_UPDATE_WANTED_H
 
@@ -12,12 +13,14 @@ struct wanted_by {
     unsigned forms[BUILD_STORES]; /* of what this node keeps; 0: it has none, or does not know */
 };
 
-/* The file for this system, if those have signed it whom the owner named, it is no older than this node allows, and it reads what the node
- * keeps. A list of keys that is the newest so far is noted in *slots. Errors: -ERR_BAD_SIGNATURE, -ERR_ROLLBACK, -ERR_SCHEMA,
- * -ERR_NOT_FOUND: it has nothing for this system, -ERR_BAD_CERT, -ERR_MALFORMED, -ERR_WRONG_CLUSTER. */
+/* Finds the release's file for this system. The signers whom the owner named must have signed the release; the release
+ * must be no older than this node allows, and must read the node's data. The newest list of keys so far is noted in
+ * *slots. Errors: -ERR_BAD_SIGNATURE, -ERR_ROLLBACK, -ERR_SCHEMA, -ERR_NOT_FOUND (no file for this system),
+ * -ERR_BAD_CERT, -ERR_MALFORMED, -ERR_WRONG_CLUSTER. */
 int wanted_release(const struct config_release *c, const struct wanted_by *by, struct slots *slots,
                    struct slot *ret, uint64_t *ret_size, struct errmsg *em);
-/* The same of the package's program, which nobody signs: who administers the host has installed it. */
+/* As wanted_release, for the package's program. That program needs no signature, because the host's administrator
+ * installed it. */
 int wanted_package(const struct build *package, const struct wanted_by *by,
                    const struct slots *slots, struct errmsg *em);
 

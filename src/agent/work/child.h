@@ -20,7 +20,7 @@ struct child_start {
     const struct work_group *group;
 };
 
-/* What to do about it that this process cannot become another user; "" where no package says who it is. */
+/* Advice for when this process cannot become another user; "" where no package decides which user the process is. */
 const char *child_to_be_root(void);
 
 /* How many files a program of the host may have open: what its manifest says, as far as this host allows that. */

@@ -9,7 +9,8 @@
 /* podman leaves the container to conmon, which becomes a child of ours and ends as the container does. An attached podman 4.3 waits
  * for ever for one that ends at once. docker's client stays. */
 bool container_is_detached(void);
-/* Whether that is the container's conmon: each command inside it has another one, which becomes a child of ours, too. */
+/* Whether pid is the container's own conmon. Each command inside the container has another conmon, which becomes our
+ * child, too. */
 bool container_is_watched_by(const struct child_start *c, pid_t pid);
 /* What runs instead of c->run: the container itself, or for a probe a command inside it. The caller ends it with container_argv_free.
  * -ERR_UNSUPPORTED with the reason when this host runs none. */

@@ -14,7 +14,7 @@ struct probe {
 
 void probe_begin(struct probe *p, const struct workload_probe *what, const struct child_start *c,
                  uint64_t now_ms);
-/* Its process has ended: 1 passed, 0 failed; it counts. */
+/* Call when the probe's process has ended. True: the probe passed; false: it failed. The result counts. */
 bool probe_ended(struct probe *p, int status);
 void probe_cancel(struct probe *p);
 

@@ -54,7 +54,7 @@ void run_start(struct run *r, uint64_t now_ms);
 void run_end(struct run *r, enum run_why why, uint64_t now_ms);
 /* A process of ours ended. */
 void run_reaped(struct run *r, pid_t pid, int status, uint64_t now_ms);
-/* It said this, as to systemd: lines, of which READY=1 counts. */
+/* Call with what the program said, as to systemd: lines, of which READY=1 counts. */
 void run_notified(struct run *r, struct blob said);
 /* After all that ended were reaped. left: there are others. */
 void run_counted(struct run *r, bool left, uint64_t now_ms);

@@ -4,7 +4,7 @@
 
 #include "authority/authority_impl.h"
 
-/* --- events of the audit that left the state (upkeep/archive.c, calls/audit.c) --- */
+/* --- events of the audit that left the state (archiving.c, calls/audit.c) --- */
 struct archive_walk;
 struct archiving {
     char *dir;
@@ -33,7 +33,7 @@ void archiving_fini(struct authority *a);
 void archiving_follow(struct authority *a); /* once there is a state */
 void archiving_serve(struct authority *a);
 void archiving_tick(struct authority *a, uint64_t now_ms);
-/* Something is missing, or damaged: looks for it now. */
+/* Call when a file of the archive is missing or damaged: looks for the file now. */
 void archiving_look(struct authority *a);
 /* The entries of a part that proofs need (history_needs_part), until the next call. -ERR_BUSY: not here yet. */
 int archiving_part(struct authority *a, uint64_t at, const struct history **ret, struct errmsg *em);

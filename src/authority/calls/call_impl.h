@@ -145,7 +145,7 @@ void call_answer_fenced(struct pending_call *pc);
 void call_note_refused(struct pending_call *pc, int rc, const char *detail);
 /* Both clear *p: what was prepared for one attempt says nothing about the next. */
 void call_begin_prepared(struct op_prepared *p);
-/* Makes pc->prep of the call as it was asked: op_prepare. */
+/* Prepares the call as it was asked (op_prepare), into pc->prep. */
 int call_prepare(struct pending_call *pc, struct errmsg *em);
 void call_forget_prepared(struct op_prepared *p);
 /* Prepares the method with these arguments (NULL: the call's own) and proposes. */

@@ -71,8 +71,8 @@ void mirror_enable_serve(struct authority *a);
 /* An attempt that is under way ends soon. */
 void mirror_attempt_stop(struct authority *a);
 
-/* backup.c: the applied state as a signed file. 0: cb once, on a later turn; it may take over what is in file. Else -ERR_BUSY, for there
- * is one at a time, or as fsm_freeze. */
+/* backup.c: makes a signed file of the applied state. 0: cb runs once, on a later turn, and may take over the buffer
+ * `file`. -ERR_BUSY while another backup is being made; other errors as fsm_freeze. */
 struct backup_header;
 typedef void (*backup_cb)(void *data, int rc, const struct backup_header *h, struct buf *file);
 int backup_make(struct authority *a, backup_cb cb, void *data);

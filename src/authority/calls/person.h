@@ -44,7 +44,7 @@ void person_find(struct authority *a, struct blob person, struct person_who *ret
 struct uuid person_request(struct blob person);
 /* Writes what the log keeps of the call, at this level of the state. */
 void person_put_proof(const struct person_call *c, unsigned level, struct buf *out);
-/* The same with a hash of the body. */
+/* As person_put_proof, with a hash of the body. */
 void person_put_proof_only(const struct person_call *c, struct buf *out);
 
 /* --- person_hide.c --- */

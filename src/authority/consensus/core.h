@@ -47,8 +47,8 @@ struct core_env {
     size_t (*voters)(void *data, raft_id ret[RAFT_MSG_SERVERS_MAX]);
     /* run on another thread, then done on this one, with arg. NULL: at once. */
     void (*work)(void *data, void (*run)(void *arg), void (*done)(void *arg), void *arg);
-    /* Whether the schema level stays for now, though every member knows a higher one. Asked of who follows, too: it
-     * takes no offence at a leader that does as it would. NULL: never. */
+    /* Whether the schema level stays for now, though every member knows a higher one. A follower asks this, too, so
+     * that it does not leave a leader that holds the level for the same reason. NULL: never. */
     bool (*level_held)(void *data);
     /* This replica must stop: it differs from the majority, or an entry does not apply. Does not
      * return in the product; the simulator takes the node down. */
@@ -152,7 +152,8 @@ int core_remove(struct core *c, struct core_change *ch, raft_id id, core_change_
  * (-ERR_TIMEOUT). id 0: any voter. -ERR_NOT_LEADER, -ERR_BUSY, -ERR_NOT_FOUND. */
 int core_transfer(struct core *c, raft_id id, void (*cb)(void *data, int rc), void *data);
 
-/* The leader leaves undone what it is asked for: this member does not hear it for a while, if the others find another one. */
+/* Call when the leader leaves undone what it is asked for: this member ignores that leader for a while, provided that
+ * the others find another one. */
 void core_leave(struct core *c, raft_id leader);
 
 /* --- what time it is (core_clock.c) ---

@@ -54,7 +54,7 @@ struct core_said {
     bool late;        /* core_level.c */
 };
 
-/* As who follows: since when it would have raised the schema level, were it in its leader's place. */
+/* On a follower: since when this member would have raised the schema level, if it were the leader. */
 struct core_late {
     raft_id leader;
     uint64_t since_ms, left_ms; /* left_ms: that leader, or one before; 0 none */
@@ -86,17 +86,17 @@ struct core_word {
 };
 
 struct core_images {
-    /* As who is asked what rows add up to. */
+    /* When another member asks what this member's rows add up to. */
     uint64_t asked, asked_ms, added_ms; /* after which entry; 0 never */
     struct fsm_sum sum;                 /* index: where the state was frozen for it */
     bool added;
     struct core_adding *adding; /* on its way */
     size_t answer_count;
     raft_id answer[RAFT_MSG_SERVERS_MAX]; /* to whom */
-    /* As who asks: whose word there is. */
+    /* When this member asks: the members that have answered. */
     struct core_word words[RAFT_MSG_SERVERS_MAX];
     size_t words_count;
-    /* As who is given an image. */
+    /* When this member is given an image. */
     bool judging, too_old;
     raft_id from;
     uint64_t end;         /* of the log that it stands for */
@@ -104,7 +104,7 @@ struct core_images {
     uint64_t since_ms, said_ms;
     raft_id voters[2 * RAFT_MSG_SERVERS_MAX];
     size_t voters_count;
-    /* As who leads: nothing is proposed until an image is made and the others have frozen the same state. */
+    /* When this member leads: nothing is proposed until an image is made and the others have frozen the same state. */
     bool holding;
     uint64_t holding_ms, hold_index;
     uint64_t made_index; /* of the last image */
@@ -229,7 +229,8 @@ int core_prepare_image(struct core *c, struct blob packed, struct errmsg *em);
 /* core_clock.c */
 void core_clock_tick(struct core *c);
 void core_clock_note(struct core *c, raft_id from, const struct raft_digest *d);
-/* What it last said, unless it was silent for long by that time (mono_ms): then, or if it said nothing, zeros. */
+/* What the member last said of itself. Zeros when the member has said nothing, or had been silent for long at at_ms
+ * (monotonic). */
 const struct core_said *core_told_by(const struct core *c, raft_id id, uint64_t at_ms);
 bool core_vouches(void *data, uint64_t index, struct blob padded);
 /* A majority of the voters say that they have applied the entry. */
@@ -243,7 +244,8 @@ extern const struct raft_io_digest_ops core_digest_ops;
 void core_digest_reset(struct core *c);
 
 /* core_level.c */
-/* To which the state's schema is to be raised by who leads: every member knows it, and nothing speaks against it. 0: it stays. */
+/* The level to which the leader is to raise the schema: every member knows it, and nothing speaks against it. 0: the
+ * level stays. */
 unsigned core_level_due(const struct core *c);
 void core_level_tick(struct core *c);
 

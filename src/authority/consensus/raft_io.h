@@ -140,7 +140,7 @@ struct raft_io_digest_ops {
     void (*in)(void *data, raft_id from, const struct raft_digest *digest);
     /* Whether this member stores a leader's entry at this index, by the time that its commands are stamped with. */
     bool (*vouches)(void *data, uint64_t index, struct blob padded);
-    /* The same of a leader's change of the configuration. */
+    /* Whether this member stores a leader's change of the configuration at this index. */
     bool (*allows)(void *data, uint64_t index, struct blob change);
     enum raft_io_image (*image)(void *data, raft_id from, const struct raft_install_snapshot *s);
 };
@@ -158,7 +158,7 @@ void raft_io_say(struct raft_io *io, raft_id to);
  * -ERR_MALFORMED, -ERR_TOO_LARGE, -ERR_DIVERGED (contradicts what is committed here) or
  * -ERR_CLOSED. A message that is merely out of date is dropped and counts as 0. */
 int raft_io_receive(struct raft_io *io, raft_id from, struct blob bytes);
-/* The same for a message whose image was unpacked before. */
+/* As raft_io_receive, for a message whose image was unpacked before. */
 int raft_io_receive_unpacked(struct raft_io *io, raft_id from, struct blob bytes);
 /* The image that was kept comes again. */
 void raft_io_image_again(struct raft_io *io);
@@ -168,7 +168,8 @@ void raft_io_be_deaf(struct raft_io *io, raft_id to, uint64_t until_ms);
 /* After raft_start: applies what this member knew to be committed before it stopped. Else it learns that from the
  * next leader, or as the next leader, whom nobody hears while it applies thousands of entries. */
 void raft_io_replay(struct raft_io *io);
-/* It leads, and does not do what a leader has to, as `why` says: it counts as silent for a while, if the others find another leader. */
+/* Call when the leader `id` does not do what a leader has to, as `why` says: that leader counts as silent for a while,
+ * provided that the others find another one. */
 void raft_io_leave(struct raft_io *io, raft_id id, const char *why);
 /* Ends all traffic, both ways: a fenced member decides nothing and helps nobody decide. */
 void raft_io_fence(struct raft_io *io);

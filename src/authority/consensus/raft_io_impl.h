@@ -9,7 +9,7 @@
 struct raft_io_peer {
     raft_id id;
     uint64_t heard_ms, answered_ms;
-    /* Of its start that we last heard from; 0 none yet. */
+    /* Names the member's start that we last heard from; 0: none yet. */
     uint64_t boot, boot_before;
     uint64_t term_before, acked_before; /* how far the start before had come */
     bool old_disk; /* that start shows less than the starts before acknowledged: */
@@ -94,7 +94,7 @@ static inline struct raft_io_impl *raft_io_impl_of(const struct raft_io *io)
 
 /* A member's slot; one is made if it has none. */
 struct raft_io_peer *raft_io_peer_of(struct raft_io_impl *im, raft_id from);
-/* The same to read; an empty one for a member without a slot. */
+/* A member's slot, to read; an empty slot for a member that has none. */
 const struct raft_io_peer *raft_io_known(const struct raft_io *io, raft_id id);
 /* Whether to drop a message with this digest: its sender has less than it acknowledged, or that start of it is over. */
 bool raft_io_shows_old_disk(struct raft_io_impl *im, struct raft_io_peer *p,

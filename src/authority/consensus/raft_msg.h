@@ -66,7 +66,7 @@ int raft_msg_encode(const struct raft_message *m, const struct raft_digest *d, s
 /* The whole of `in` is one message. On success entries (with one batch), conf and image are
  * raft_malloc'ed and the caller's, as libraft's recv wants them. -ERR_MALFORMED, -ERR_TOO_LARGE. */
 int raft_msg_decode(struct blob in, struct raft_message *ret, struct raft_digest *ret_digest);
-/* The same for one whose image was unpacked before: it is not looked at again. */
+/* As raft_msg_decode, for a message whose image was unpacked before: the image is not looked at again. */
 int raft_msg_decode_unpacked(struct blob in, struct raft_message *ret,
                              struct raft_digest *ret_digest);
 /* The packed image in a message, a view, and the end of the log that it stands for; empty when it has none or does not
@@ -83,7 +83,7 @@ int raft_msg_conf_decode(struct blob in, struct raft_configuration *ret);
 /* The data of a RAFT_CHANGE entry is in libraft's own encoding, and its decoder trusts lengths:
  * 0 when it may be handed over, else -ERR_MALFORMED. */
 int raft_msg_change_check(struct blob data);
-/* The same, as raft_msg_conf_decode. */
+/* Checks as raft_msg_change_check, and decodes as raft_msg_conf_decode. */
 int raft_msg_change_decode(struct blob data, struct raft_configuration *ret);
 /* An entry may be handed to libraft: its type, its length and what is in it. */
 int raft_msg_entry_check(unsigned type, struct blob data);

@@ -23,7 +23,7 @@ struct mirror_ring {
 
 /* Empty: nothing after `floor` has been applied yet. No allocation until the first entry. */
 void mirror_ring_init(struct mirror_ring *r, uint64_t floor);
-/* Of fewer entries than MIRROR_RING_ENTRIES: in tests, a reader who comes too late. */
+/* A ring of fewer entries than MIRROR_RING_ENTRIES, so that tests can have a reader that comes too late. */
 void mirror_ring_init_of(struct mirror_ring *r, uint64_t floor, size_t most);
 void mirror_ring_fini(struct mirror_ring *r);
 /* Forgets all; as init. */

@@ -20,7 +20,7 @@ struct mirror_sums {
     struct mirror_sum *list; /* of the same places */
 };
 
-/* Of no rows at all. tables must stay. */
+/* Begins with the sums of no rows. `tables` must outlive s. */
 void mirror_sums_init(struct mirror_sums *s, const struct mirror_tables *tables);
 /* NULL-safe parts: also of one that was never initialised (all zero). */
 void mirror_sums_fini(struct mirror_sums *s);

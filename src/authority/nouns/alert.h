@@ -4,13 +4,14 @@
 
 #include "authority/state/fsm_impl.h"
 
-/* Whether one of this kind is open that names no subject. */
+/* Whether an alert of this kind is open that stands for many subjects, and so names none. */
 bool alert_is_open_for_many(struct db *db, const char *kind);
-/* The first 500 that are open: id, kind, subject_id, severity, title. */
+/* The first 500 open alerts: id, kind, subject_id, severity, title. */
 struct db_stmt *alerts_open(struct db *db);
-/* The first 16 that people have to hear of: id, and step, which `told` becomes. A telling that began by lost_ms is begun anew. */
+/* The first 16 alerts that people have to hear of: id, and step, the next value of `told`. An alert whose telling began
+ * at lost_ms or earlier, and never ended, is told again. */
 struct db_stmt *alerts_to_tell(struct db *db, int64_t now_ms, int64_t lost_ms);
-/* How far people have been told; ALERT_TOLD_OVER of one that is gone. */
+/* How far people have been told of this alert; ALERT_TOLD_OVER when the alert is gone. */
 unsigned alert_told(struct db *db, const struct uuid *alert_id);
 
 #endif

@@ -23,9 +23,9 @@ int fsm_authority_waits(struct fsm_ctx *x, const char *node_id, bool waits);
 int fsm_authority_insert(struct fsm_ctx *x, const struct fsm_new_authority *a);
 /* Refused with -ERR_NOT_FOUND unless the node is a present authority. */
 int fsm_authority_get(struct fsm_ctx *x, const struct uuid *id, struct fsm_node *ret);
-/* Of the state: "" when it is no authority. */
+/* The node's status as an authority, as the state has it; "" when the node is no authority. */
 void authority_status_of(struct fsm *f, const struct uuid *node_id, char *out, size_t size);
-/* Whether it was added, and not removed since. */
+/* Whether the node was added as an authority, and not removed since. */
 bool authority_is_present(struct fsm *f, const struct uuid *node_id);
 
 struct authority_row {
@@ -35,16 +35,16 @@ struct authority_row {
     bool votes; /* or is to */
     int64_t added_at_ms;
 };
-/* Each there ever was, in the order of ids: until authority_next is false, then db_done. */
+/* Every authority there ever was, in the order of ids. Call authority_next until it returns false, then db_done. */
 struct db_stmt *authority_rows(struct fsm *f);
 bool authority_next(struct db_stmt *st, struct authority_row *ret);
-/* Appends the certificate of its issuing CA; nothing unless it is a present authority. */
+/* Appends the certificate of the node's issuing CA; nothing unless the node is a present authority. */
 void authority_issuer_of(struct fsm *f, const struct uuid *node_id, struct buf *out);
-/* One that has been on its way to a vote since then, or longer. From LEVEL_VOTES on. */
+/* Finds an authority that has been on its way to a vote since since_ms, or longer. From LEVEL_VOTES on. */
 bool authority_waits_since(struct fsm *f, int64_t since_ms, struct uuid *ret);
-/* The present ones, in the order of ids: node_id, name, address, status. */
+/* The present authorities, in the order of ids: node_id, name, address, status. */
 struct db_stmt *authorities_present(struct db *db);
-/* The present one of this name or id: node_id, name. */
+/* The present authority with this name or id: node_id, name. */
 struct db_stmt *authority_called(struct db *db, const char *text);
 
 #endif

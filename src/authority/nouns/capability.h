@@ -7,9 +7,9 @@
 
 int fsm_capabilities_set(struct fsm_ctx *x, const char *node_id, const struct mp_list *list,
                          bool *ret_changed);
-/* What policy verifies by itself is verified. */
+/* Marks those capabilities of the node as verified that a policy verifies without a person. */
 int fsm_capabilities_by_policy(struct fsm_ctx *x, const char *node_id);
-/* Whether the node has these, and no others. */
+/* Whether the node has the listed capabilities, and no others. */
 bool capabilities_are(struct db *db, const char *node_id, const struct mp_list *list);
 /* The roles that the cluster needs somebody for, in the column role. */
 struct db_stmt *roles_required(struct db *db);

@@ -20,7 +20,7 @@ int fsm_identity_insert(struct fsm_ctx *x, const char *node_id, const struct cmd
 int fsm_cert_rotate(struct fsm_ctx *x, const struct fsm_node *n, const struct cmd_cert *cert);
 /* Appends the active certificate of a node, and that of its issuer; nothing when there is none. */
 void node_certificate(struct db *db, const char *node_id, struct buf *leaf, struct buf *issuer);
-/* The key in its active certificate; false: it has none. */
+/* The key in the node's active certificate. False: the node has no such certificate. */
 bool node_public_key(struct db *db, const struct uuid *node_id, uint8_t ret[PKI_KEY_BYTES]);
 
 #endif

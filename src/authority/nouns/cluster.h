@@ -19,7 +19,7 @@
     " FROM clusters c LEFT JOIN authority_applied p ON p.cluster_id = c.id"
 #define FSM_SQL_CLUSTER FSM_SQL_CLUSTER_("", "")
 
-/* The name of a node, of the cluster; "" when there is none, and with an error: <0 of the database. */
+/* The name of a node, and of the cluster. `out` is "" when there is none, and after an error of the database (<0). */
 int fsm_node_name(struct db *db, const char *node_id, char out[NAME_MAX_BYTES + 1]);
 int fsm_cluster_name(struct db *db, char out[NAME_MAX_BYTES + 1]);
 

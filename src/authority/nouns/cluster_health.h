@@ -19,7 +19,7 @@ struct query_live {
 };
 void query_cluster_more(struct fsm *f, const struct query_live *live, struct mp_writer *w,
                         struct mp_doc *d);
-/* Who has the role, and who of them is well and can do it now. */
+/* Counts the nodes that have the role, and those among them that are well and can do it now. */
 void query_role_holders(struct db *db, const char *role, int64_t *ret_assigned,
                         int64_t *ret_effective);
 /* "effective"; "unverified": the capability it needs is only reported; "capability_gone": not even that

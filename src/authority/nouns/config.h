@@ -14,7 +14,7 @@ struct keepers {
         char address[ADDRESS_MAX_BYTES + 1];
     } list[KEEPERS_MAX];
 };
-/* Who keep this node's configuration; nobody that of an authority or of a person's computer. */
+/* The nodes that keep a copy of this node's configuration. An authority and a person's computer have no keepers. */
 int keepers_of(struct db *state, unsigned level, const char *node_id, struct keepers *ret);
 /* The hosts behind the id `after` whose configuration changed after index `since` (-1: all), in the order of ids: id, public_key. */
 struct db_stmt *copies_due(struct db *db, const char *after, int64_t since, size_t max);

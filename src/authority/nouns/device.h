@@ -6,22 +6,25 @@
 #include "authority/state/rows.h"
 #include "wire/person_msg.h"
 
-/* Refused when somebody has this key (in hex), or the user too many devices without an end. Of too many others the oldest
- * sign-in ends. */
+/* Checks that the user may have a new device with this key (in hex). Refused when some device has the key, or when the
+ * user has too many devices without an end. When the user has too many devices that signed in, the oldest sign-in
+ * ends. */
 int fsm_device_new(struct fsm_ctx *x, const char *user_id, const char *login, const char *key);
-/* Of who signed in: theirs until then. */
+/* Records the device on which a user signed in. The device is the user's until until_ms. */
 int fsm_device_signed_in(struct fsm_ctx *x, const char *user_id, const struct person_proof *p,
                          struct blob name, int64_t until_ms, char ret_id[UUID_TEXT_MAX]);
-/* This provider says who has it, and said so at that time: it is theirs for another SIGN_IN_LIFE_MS. */
+/* Records that the provider vouched at at_ms for the device's person. The device stays theirs for another
+ * SIGN_IN_LIFE_MS. */
 int fsm_device_vouched(struct fsm_ctx *x, const char *id, const char *idp_id, int64_t at_ms);
-/* Of a sign-in that ended SIGN_IN_KEPT_MS before; one by a provider may be prolonged after a long weekend, too. From LEVEL_27 on. */
+/* SQL: true for a device whose sign-in ended SIGN_IN_KEPT_MS ago. A sign-in by a provider is kept three days longer, so
+ * that it can be prolonged after a long weekend. From LEVEL_27 on. */
 #define DEVICE_FORGOTTEN(before) "expires_at <= " before " - iif(idp_id IS NULL, 0, 259200000)"
-/* It is good for this organization alone, as the code or the factor was by which somebody signed in. */
+/* Limits the device to one organization, because the code or factor by which its person signed in had that limit. */
 int fsm_device_reaches(struct fsm_ctx *x, const char *id, const char *organization);
-/* Those in the statement's column id end now, with all that is open by them. Takes over the statement. */
+/* Ends the devices in the statement's column id, and all that is open by them. Takes over the statement. */
 int fsm_devices_end(struct fsm_ctx *x, struct db_stmt *ids, const char *reason);
 int fsm_device_audit(struct fsm_ctx *x, const char *event, const char *id, struct blob reason);
-/* As the result's document. */
+/* Makes the device's row the document of the command's result. */
 int fsm_device_put(struct fsm_ctx *x, const char *id);
 /* Until when a device belongs to somebody who signed in with a factor; 0: without end, or it belongs to nobody. */
 int fsm_device_end(struct fsm_ctx *x, const char *device_id, int64_t *ret_ms);
@@ -30,8 +33,8 @@ int fsm_devices_expire(struct fsm_ctx *x, int64_t before_ms);
 /* Whose device has this key, and what that person may use. -ERR_NOT_LOGGED_IN. */
 int query_of_device(struct fsm *f, struct blob key, int64_t now_ms, struct mp_writer *w,
                     struct errmsg *em);
-/* Whether this very sign-in was decided, and the answer lost. The device is that person's since, and what was good once then is not
- * looked at again. */
+/* Whether this very sign-in was decided before, and only its answer was lost. The device then belongs to the person
+ * already, and the caller must not check again what can be shown only once. */
 bool device_sign_in_is_decided(struct db *db, const struct person_call *c, const char *user);
 struct device_owner {
     char user[UUID_TEXT_MAX];
@@ -42,7 +45,8 @@ struct device_owner {
     bool disabled;            /* the user */
     int64_t ends_at_ms;       /* of a sign-in; 0: no end */
 };
-/* Whose device has this key, whatever became of either. False, and all zeros: nobody's. */
+/* Finds the device with this key and its user, even when revoked or disabled. False, and all zeros: no device has the
+ * key. */
 bool device_owner(struct fsm *f, struct blob key, struct device_owner *ret);
 
 #endif

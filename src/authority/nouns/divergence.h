@@ -1,4 +1,4 @@
-/* What others ask of what fenced authorities handed over. */
+/* What others ask of the reports that fenced authorities handed over. */
 #ifndef RAP_AUTHORITY_NOUN_DIVERGENCE_H
 #define RAP_AUTHORITY_NOUN_DIVERGENCE_H
 
@@ -6,7 +6,7 @@
 
 /* What a node reported in this epoch: status, rows_total, rows_stored. */
 struct db_stmt *divergence_report_row(struct db *db, const char *node_id, uint64_t epoch);
-/* The kinds of commands in that report, each once, in the column kind. */
+/* The kinds of commands in a node's report of this epoch, each once, in the column kind. */
 struct db_stmt *divergence_kinds(struct db *db, const char *node_id, uint64_t epoch);
 
 #endif

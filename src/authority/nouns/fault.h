@@ -9,16 +9,16 @@ struct fault_settings {
     bool allowed;
     int64_t seq; /* of the owner's last permit */
 };
-/* All zero below LEVEL_FAULTS, and as long as nobody set it. */
+/* All zero below LEVEL_FAULTS, and until the owner has given a permit. */
 int fault_settings_get(struct db *state, unsigned level, struct fault_settings *ret);
-/* How many are on at this time. */
+/* Counts the faults that are on at now_ms. */
 int faults_on(struct db *state, unsigned level, int64_t now_ms, int64_t *ret);
-/* Whom this fault befalls, or with "" any that is on: node_id. From LEVEL_FAULTS on. */
+/* The nodes that this fault befalls, or with "" that any open fault befalls: node_id. From LEVEL_FAULTS on. */
 struct db_stmt *faults_befall(struct db *db, const char *fault_id, int64_t max);
-/* The first 20 that have not ended: id, kind. */
+/* The first 20 faults that have not ended: id, kind. */
 struct db_stmt *faults_open(struct db *db);
 bool fault_is_open(struct db *db, const char *id);
-/* Whether the time of some is up that have not ended. */
+/* Whether some fault has not ended although its time is up. */
 bool faults_overdue(struct db *db, int64_t now_ms);
 
 #endif

@@ -4,7 +4,7 @@
 
 #include "authority/state/fsm_impl.h"
 
-/* How many were reported after this time. */
+/* Counts the forgeries that were reported after since_ms. */
 int64_t forgeries_since(struct fsm *f, int64_t since_ms);
 
 #endif

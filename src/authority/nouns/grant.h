@@ -5,7 +5,7 @@
 #include "authority/state/fsm_impl.h"
 #include "authority/state/rows.h"
 
-/* The grants g of a user for a resource r, their teams' with them: a FROM. From LEVEL_26 on. */
+/* SQL for a FROM: the grants g that a user or the user's teams have for a resource r. From LEVEL_26 on. */
 #define FSM_GRANT_COVERS                                                                      \
     "(g.resource_id = r.id OR (g.pattern IS NOT NULL AND g.organization_id ="                  \
     " r.organization_id AND r.name GLOB g.pattern))"
@@ -13,7 +13,7 @@
     "(SELECT 'user' AS kind, " user " AS id UNION ALL SELECT 'team', team_id FROM team_members" \
     " WHERE user_id = " user ") w JOIN access_grants g ON g.subject_kind = w.kind AND"         \
     " g.subject_id = w.id JOIN organization_resources r ON " FSM_GRANT_COVERS
-/* The same of a node, of the group it is in, and of the networks that it may lead to. */
+/* SQL for a FROM: the grants g of a node, of the node's group, and of the networks that the node may lead to. */
 #define FSM_GRANTS_OF_NODE(node)                                                              \
     "(SELECT 'node' AS kind, " node " AS id UNION ALL SELECT 'group', group_id FROM"           \
     " cluster_memberships WHERE node_id = " node " UNION ALL SELECT 'network', v.id FROM"      \
@@ -22,15 +22,16 @@
     " g.subject_kind = w.kind AND g.subject_id = w.id JOIN organization_resources r ON "       \
     FSM_GRANT_COVERS
 
-/* The user of a host that somebody is where grants say nothing: as who they are. Not so when a provider named them, where people
- * may choose their name. `user` is an expression that gives their id. */
+/* SQL: the account that a person gets on a host when no grant names one, which is the person's own login. A person whom
+ * a provider named has none, because people may choose their name at a provider. `user` is an expression that gives the
+ * person's id. */
 #define OWN_SSH_LOGIN(user) OWN_SSH_LOGIN_(user, " WHERE joined = 0")
 #define OWN_SSH_LOGIN_26(user) OWN_SSH_LOGIN_(user, "") /* below LEVEL_27 */
 #define OWN_SSH_LOGIN_(user, named)                                                              \
     "(SELECT nullif(login, 'root') FROM admin_users WHERE id = " user " AND id NOT IN (SELECT"    \
     " user_id FROM idp_people" named "))"
-/* As whom the host of a resource lets its person in who comes by this lease: "dev,root", "" nobody. From LEVEL_26 on; until_ms
- * from LEVEL_27 on. */
+/* The accounts that the host of a resource opens to the person who comes by a lease: "dev,root", or "" for none. From
+ * LEVEL_26 on; until_ms from LEVEL_27 on. */
 struct ssh_logins {
     char now[SSH_LOGINS_MAX_BYTES + 1];
     int64_t until_ms; /* a grant for one of them ends then, and the lease later; 0: none does */
@@ -42,14 +43,15 @@ int fsm_grants_end_about(struct fsm_ctx *x, const char *subject_kind, const char
                          const char *reason);
 int fsm_grants_end_resource(struct fsm_ctx *x, const char *resource_id, const char *reason);
 int fsm_grants_expire(struct fsm_ctx *x, int64_t before_ms);
-/* What a lease may be, by the grants there are. */
+/* The terms of a lease, as the grant that counts allows them. */
 struct grant_found {
     char id[UUID_TEXT_MAX];
     bool approval;
     bool must_record; /* from LEVEL_27 on */
     int64_t until_ms; /* a lease that begins now ends by then */
 };
-/* user_id NULL: for the node itself, or a group it is in. 1, 0 none counts now, why in the refusal's text. */
+/* Finds the grant that counts now for this user and resource; with user_id NULL, for the node or a group that the node
+ * is in. Returns 1, or 0 when no grant counts: *ret_why then has the word for the refusal's text. */
 int fsm_grant_find(struct fsm_ctx *x, const char *user_id, const char *node_id,
                    const char *resource_id, struct grant_found *ret, const char **ret_why);
 

@@ -1,4 +1,4 @@
-/* What others ask of when a grant counts. */
+/* The hours in which a grant counts. */
 #ifndef RAP_AUTHORITY_NOUN_GRANT_HOURS_H
 #define RAP_AUTHORITY_NOUN_GRANT_HOURS_H
 

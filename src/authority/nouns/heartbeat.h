@@ -5,7 +5,7 @@
 #include "authority/state/fsm_impl.h"
 #include "wire/node_msg.h"
 int64_t heartbeat_sample_ms(struct fsm *f);
-/* Whether the state has what the heartbeat says of version, address, facts and capabilities already. */
+/* Whether the state already has the version, address, facts and capabilities that the heartbeat reports. */
 bool heartbeat_is_recorded(struct db *db, const struct heartbeat *hb);
 
 #endif

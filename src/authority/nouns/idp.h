@@ -7,11 +7,11 @@
 #include "authority/state/rows.h"
 #include "wire/person_msg.h"
 
-/* The bytes that an authority signs of what it saw, with the domain. */
+/* The bytes that an authority signs of what it saw at a provider, with the domain. */
 #define IDP_SEEN_DOMAIN "rap-idp-seen"
 void idp_seen_said(const char *cluster_id, const struct idp_seen *b, struct buf *out);
 
-/* Elsewhere than on the authority's own host only HTTPS says whom one talks to. */
+/* A provider needs HTTPS unless it runs on the authority's own host, because only HTTPS says who answers. */
 bool idp_is_url(struct blob url);
 
 /* Whom a provider vouches for. */
@@ -23,7 +23,7 @@ struct vouched {
     struct buf groups;              /* each with a NUL behind it */
     bool has_groups;                /* it says of them, even if they are in none */
     int64_t at_ms;                  /* it said so then */
-    /* Of a device that signed in by it before, and has its time prolonged; "": it signs in. */
+    /* The device that signed in by this provider before, and has its time prolonged; "": a device signs in. */
     char device[UUID_TEXT_MAX];
     int64_t last_ms;
     char joins
@@ -31,25 +31,28 @@ struct vouched {
 };
 /* What a device asks for to have its time prolonged. */
 #define RENEW_TARGET "/v1/login/renew" /* from LEVEL_27 on */
-/* What the token says, if it is this provider's, for this very device. -ERR_BUSY: signed with a key that too few authorities have
- * seen yet. ret is to be ended either way. */
+/* Checks that the token is this provider's and was made for this very device, and reads what it says. -ERR_BUSY: too
+ * few authorities have seen the key that signed the token. The caller calls vouched_fini on ret, after errors too. */
 int idp_vouches(struct db *db, unsigned level, const char *cluster_id, int64_t now_ms,
                 const struct person_proof *p, struct blob token, struct vouched *ret,
                 struct errmsg *em);
 void vouched_fini(struct vouched *v);
-/* Whom an administrator removed does not come back because their provider still knows them. */
+/* Keeps a user whom an administrator removed from coming back just because a provider still knows that user. */
 int fsm_idps_forget_user(struct fsm_ctx *x, const char *user_id, const char *login);
-/* By name, those of which it is agreed where people sign in, or the others: id, name, client_id, sign_in_url. */
+/* The providers whose sign-in address the authorities agree on (or, without `agreed`, the others), by name: id, name,
+ * client_id, sign_in_url. */
 struct db_stmt *idps_listed(struct db *db, bool agreed);
-/* The next three say where a provider is asked: issuer, client_id, ca, local_allowed. The first two have its name, too. */
+/* The next three statements say where a provider is asked: issuer, client_id, ca, local_allowed. The first two also
+ * have the provider's name. idp_named finds the provider by that name. */
 struct db_stmt *idp_named(struct fsm *f, const char *name);
-/* The one by which somebody signed in on the device of this key (in hex). From LEVEL_27 on. */
+/* The provider by which somebody signed in on the device with this key (in hex). From LEVEL_27 on. */
 struct db_stmt *idp_of_device(struct fsm *f, const char *key);
-/* All, with id; unseen: this authority has recorded nothing of it; others_at: when another one last saw something new. */
+/* All providers, also with id; unseen: this authority has recorded nothing of the provider; others_at: when another
+ * authority last saw something new there. */
 struct db_stmt *idps_to_look_at(struct fsm *f, const char *self);
-/* Several may have one issuer: id. */
+/* The providers with this issuer, of which there may be several: id. */
 struct db_stmt *idps_of_issuer(struct db *db, const char *issuer);
-/* Whether the state has the same of this authority already. */
+/* Whether the state already has exactly this sighting from this authority. */
 bool idp_seen_is_known(struct db *db, const struct idp_seen *b);
 
 #endif

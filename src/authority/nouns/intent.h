@@ -12,8 +12,8 @@
     " coalesce(i.organization_id, '') AS organization_id,"                                     \
     " coalesce(i.service_class, '') AS service_class"
 
-/* Of the intents i, those whose source is the node ?1 by more than being a node - "any" is told to all of
- * them at once - and whose organization, if they have one, it serves. */
+/* SQL: those intents i whose source is the node ?1, and whose organization, if they have one, the node serves. Intents
+ * whose source is "any" are left out, because all nodes are told of them at once. */
 #define INTENT_CONCERNS                                                                       \
     "((i.organization_id IS NULL OR i.organization_id IN (SELECT organization_id FROM"          \
     " node_role_assignments WHERE node_id = ?1 AND status = 'active')) AND ("                   \
@@ -26,16 +26,17 @@
 
 /* Refuses when an intent is about this pool or resource. */
 int fsm_intents_none_about(struct fsm_ctx *x, const char *kind, const char *id, const char *name);
-/* Whoever obeys an intent on the way to this pool, or may use it, gets a new configuration. */
+/* Every node that obeys an intent on the way to this pool, or may use the pool, gets a new configuration. */
 int fsm_intents_pool(struct fsm_ctx *x, const char *pool_id);
-/* Likewise for a resource: whoever obeys an intent on the way to it, or may use it. */
+/* Every node that obeys an intent on the way to this resource, or may use the resource, gets a new configuration. */
 int fsm_intents_resource(struct fsm_ctx *x, const char *resource_id);
-/* Whoever obeys an intent on the way to this node. */
+/* Every node that obeys an intent on the way to this node gets a new configuration. */
 int fsm_intents_node(struct fsm_ctx *x, const char *node_id);
-/* What is said of a node holds for whoever takes its name after it was revoked: the intents that name such a one name this
- * node from now on. Not those that let it reach, or be reached: what it had ended. Nothing below LEVEL_26. */
+/* Call when a node takes the name of a revoked node: intents that named the revoked node name the new one from now on.
+ * Intents that let a node reach or be reached do not move, because access ends with the revocation. Nothing below
+ * LEVEL_26. */
 int fsm_intents_follow(struct fsm_ctx *x, const char *node_id);
-/* Whoever is told this node's address by an intent. */
+/* Every node that an intent tells this node's address gets a new configuration. */
 int fsm_intents_grant(struct fsm_ctx *x, const char *node_id);
 /* The nodes that a selector of sources means get a new configuration; "any": all of them. */
 int fsm_selector_config(struct fsm_ctx *x, const char *kind, const char *ref);

@@ -29,29 +29,32 @@
 /* Every lease that the statement names in its column id ends, and both its ends hear of it. Takes over the
  * statement. reason is audited. */
 int fsm_leases_end(struct fsm_ctx *x, struct db_stmt *ids, const char *reason);
-/* Of those who work on this node. */
+/* Ends the leases of the people who work on this node. */
 int fsm_leases_end_from(struct fsm_ctx *x, const char *node_id, const char *reason);
-/* Likewise when the grant they are by counts no more: what another grant of the same person covers goes on. */
+/* As fsm_leases_end, for leases whose grant counts no more. A lease goes on when another grant of the same person
+ * covers it. */
 int fsm_leases_lost(struct fsm_ctx *x, struct db_stmt *ids, const char *reason);
 /* Both ends of every lease for this resource get a new configuration: call it before and after what they
  * are told of the resource changes. 0 below LEVEL_ACCESS. */
 int fsm_leases_resource(struct fsm_ctx *x, const char *resource_id);
-/* Likewise for every resource that this pool serves. */
+/* Both ends of every lease for a resource that this pool serves get a new configuration. */
 int fsm_leases_pool(struct fsm_ctx *x, const char *pool_id);
 /* Entry nodes whose leases lead to this node: they are told its address. */
 int fsm_leases_peer(struct fsm_ctx *x, const char *node_id);
-/* lease_room.c: refuses when neither node could be told of one more; what nobody uses makes room. */
+/* lease_room.c: refuses a new lease when the nodes at its ends cannot be told of one more. Leases that nobody uses end
+ * first, to make room. */
 int fsm_lease_room(struct fsm_ctx *x, const char *entry, const char *resource);
-/* It left the cluster: nothing begins there any more, and what it served is over. */
+/* Call when the node has left the cluster: ends the leases that begin there, and those that the node served. */
 int fsm_leases_forget_node(struct fsm_ctx *x, const char *node_id);
 
 /* The nodes that leases let this node reach: a statement with the column node_id, ?1 bound. */
 struct db_stmt *fsm_leases_peers(struct db *state, const char *node_id);
 
-/* A grant may want that terminals are recorded: refuses what nobody could. From LEVEL_27 on. */
+/* For a grant that demands a recording: refuses a lease that nobody could record. From LEVEL_27 on. */
 int fsm_lease_recorded(struct fsm_ctx *x, const char *entry, const char *resource,
                        const char *name);
-/* 1: the next grant of this lease wants that, and what is open by the one before may not be recorded: it ends, and is opened anew. */
+/* Returns 1 when the lease's next grant demands a recording and its present grant does not. What is open may then be
+ * unrecorded, so the lease has to end and be opened anew. */
 struct grant_found;
 int fsm_lease_unrecorded(struct fsm_ctx *x, const struct grant_found *next, const char *id);
 /* Whether lease_expire would find something: a lease, a grant, a one-time code or a sign-in that is over. */

@@ -33,16 +33,17 @@ int fsm_node_last_expiry(struct fsm_ctx *x, const char *node_id, int64_t *ret);
 /* Membership, identities and roles of a node end; its key is banned for ever. */
 int fsm_node_shut_out(struct fsm_ctx *x, const struct fsm_node *n, struct blob reason);
 
-/* Whether one more member can be disabled: every node is told of all. */
+/* Whether one more member can be disabled. There is a bound, because every node is told of all disabled members. */
 int fsm_disabled_room(struct fsm_ctx *x, bool *ret);
 /* A node's membership ends, or goes on, and everybody is told; audited. */
 int fsm_membership_write(struct fsm_ctx *x, const struct fsm_node *n, bool disabled,
                          struct blob reason);
-/* That of a person's computer means nothing: it is closed and opened as they like. */
+/* Whether the node's health is watched: true for an active member, but not for a person's computer, which people close
+ * and open as they like. */
 bool member_is_watched(struct fsm *f, const struct uuid *node_id);
 /* The active members: id, name, health_status. */
 struct db_stmt *members_active(struct db *db);
-/* The same without people's computers. */
+/* As members_active, without people's computers. */
 struct db_stmt *members_watched(struct fsm *f);
 /* Whether this is the key of an active member; or_disabled: of a disabled one, too. */
 bool member_has_key(struct db *db, const struct uuid *node_id,

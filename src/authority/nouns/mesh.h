@@ -16,7 +16,7 @@
     " m.bandwidth_mbps, m.trust, m.updated_at FROM node_mesh_settings m"                       \
     " LEFT JOIN nodes n ON n.id = m.node_id"
 void query_node_mesh(struct fsm *f, const char *node_id, struct mp_writer *w, struct mp_doc *d);
-/* Whether the node answers test traffic, by its own setting or by that of the cluster. */
+/* Whether the node answers test traffic, by its own setting or by the cluster's. */
 bool mesh_synthetic_is_on(struct db *db, const char *node_id);
 
 #endif

@@ -7,7 +7,8 @@
 
 /* Forgets what was observed of a node's links and routes. */
 int fsm_mesh_forget_node(struct fsm_ctx *x, const char *node_id);
-/* The links, or routes, behind a pair of nodes, as the API tells them; about: a node at either end, "" any. */
+/* One page of links, or of routes, after the pair (from, to), with the columns of the API. about: only rows that have
+ * this node at either end; "": all rows. */
 struct db_stmt *mesh_stored_page(struct db *db, bool routes, const char *from, const char *to,
                                  const char *about, int64_t max);
 /* What the state has of a pair: "" and 0 when nothing. */
@@ -15,10 +16,10 @@ struct mesh_stored {
     char status[17], path[UUID_TEXT_MAX], intent[UUID_TEXT_MAX];
     int64_t reported_at_ms;
 };
-/* Of the link between two nodes, or of the route. */
+/* Reads what the state has of the link, or of the route, between two nodes. */
 void mesh_stored(struct db *db, bool route, const char *from, const char *to,
                  struct mesh_stored *ret);
-/* Where the links of a node lead that are not down: to_node_id. */
+/* The nodes to which this node has a link that is not down: to_node_id. */
 struct db_stmt *mesh_links_up(struct db *db, const char *from);
 
 #endif

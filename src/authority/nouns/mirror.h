@@ -3,8 +3,9 @@
 #define RAP_AUTHORITY_NOUN_MIRROR_H
 
 #include "authority/state/fsm_impl.h"
-/* Whether it could leave the cluster worse off than it is: not, when the same string stays and nothing new depends
- * on it. So the way out of a PostgreSQL that is lost is open: the same string with --mode async. */
+/* Whether these settings could leave the cluster worse off than it is. They cannot when the connection string stays and
+ * nothing new depends on PostgreSQL. So an operator can always leave a lost PostgreSQL: the same string with --mode
+ * async. */
 bool mirror_is_new(struct fsm *f, const struct mirror_set *want);
 
 #endif

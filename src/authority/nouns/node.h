@@ -20,16 +20,17 @@
     " FROM nodes n JOIN cluster_memberships m ON m.node_id = n.id"                             \
     " LEFT JOIN node_identities i ON i.node_id = n.id AND i.identity_status = 'active'"
 #define FSM_SQL_NODE FSM_SQL_NODE_("n.health_status,")
-/* For who asks now; answers to commands are state, and stay as they are. Nobody listens to a node that is not
- * active, so what it said last is no news. */
+/* For queries. Answers to commands are state, and keep FSM_SQL_NODE. The health of a node that is not active is
+ * 'unknown', because nobody listens to such a node. */
 #define FSM_SQL_NODE_NOW                                                                       \
     FSM_SQL_NODE_("CASE m.membership_status WHEN 'active' THEN n.health_status"                \
                   " ELSE 'unknown' END AS health_status,")
 
-/* What one node's own configuration says changed: its roles, its name. From LEVEL_26 on the rows say so (told.c), and
- * what commands say of it, by this or anything that calls it, counts for nothing. */
+/* Notes that a node's own configuration changed, for example its roles or its name. From LEVEL_26 on the changed rows
+ * decide who is told (told.c), and what a command notes by this function has no effect. */
 int fsm_node_config(struct fsm_ctx *x, const char *node_id);
-/* Something that every node is told of relays has changed about this node, if it is one. */
+/* Call when something about this node changed that every node is told of relays. Does nothing unless the node is a
+ * relay. */
 int fsm_note_relay(struct fsm_ctx *x, const char *node_id);
 struct fsm_new_node {
     const char *id;
@@ -40,10 +41,10 @@ struct fsm_new_node {
 };
 /* The node and its active membership. */
 int fsm_node_insert(struct fsm_ctx *x, const struct fsm_new_node *n);
-/* One that was shut out leaves every list. */
+/* Deletes a node that was shut out, so that no list shows it. */
 int fsm_node_forget(struct fsm_ctx *x, const char *node_id);
 uint64_t node_config_index(struct fsm *f, const struct uuid *node_id);
-/* Where it said it is; "" when it did not. */
+/* The address that the node reported; "" when it reported none. */
 void node_address(struct db *db, const struct uuid *id, char out[ADDRESS_MAX_BYTES + 1]);
 /* The nodes whose own configuration changed after this index, in that order: id, config_index. */
 struct db_stmt *nodes_changed_since(struct db *db, uint64_t index);
@@ -51,8 +52,8 @@ struct db_stmt *nodes_changed_since(struct db *db, uint64_t index);
 uint64_t nodes_last_change(struct db *db);
 /* How many enrolled nodes there are of each health: health_status, n. */
 struct db_stmt *nodes_by_health(struct db *db);
-/* The active hosts of this health that are no authorities: id, name; leads, three resources behind it, and how many more.
- * From LEVEL_26 on, as are the next two. */
+/* The active hosts of this health that are no authorities: id, name, leads (the names of up to three resources behind
+ * the host) and more (how many others there are). This function and the next two need LEVEL_26. */
 struct db_stmt *nodes_unwell(struct db *db, const char *health);
 int64_t nodes_unwell_count(struct db *db, const char *health);
 bool node_is_unwell(struct db *db, const char *health, const char *node_id);

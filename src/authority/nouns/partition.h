@@ -4,7 +4,7 @@
 
 #include "authority/state/fsm_impl.h"
 
-/* Who is cut off, as a JSON list of ids. False: no partition is open. */
+/* The members that are cut off, as a JSON list of ids. False: no partition is open. */
 bool partition_members(struct db *db, char ret_members[JSON_LIST_MAX]);
 
 #endif

@@ -1,4 +1,4 @@
-/* What others ask of who is told whose address. */
+/* Which nodes are told whose address. */
 #ifndef RAP_AUTHORITY_NOUN_PEERS_H
 #define RAP_AUTHORITY_NOUN_PEERS_H
 
@@ -8,20 +8,21 @@
 /* Whose addresses a node is told, PEERS_MAX at most. Some of them may have none, or be no active member.
  * ret: the caller's to end, on errors too. */
 int peers_of(struct db *state, unsigned level, const char *node_id, struct node_ids *ret);
-/* The nodes that its leases lead to, without those in `told`: whoever works on many hosts at once is told of all. ret: as
- * above, empty. */
+/* The nodes that this node's leases lead to, without those in `told`, so that a person who works on many hosts at once
+ * reaches all of them. ret: empty before the call; the caller ends it, on errors too. */
 int peers_of_leases(struct db *state, const char *node_id, const struct node_ids *told,
                     struct node_ids *ret);
 
 /* Every node that a statement names in the column node_id gets a new configuration. Takes over the
  * statement. */
 int fsm_nodes_config(struct fsm_ctx *x, struct db_stmt *ids);
-/* Whoever is told of this node gets a new configuration. Its roles must be those that count: call it
- * before they end and after they begin. */
+/* Every node that is told of this node gets a new configuration. The node's roles decide who that is, so call this
+ * before a role ends and after a role begins. */
 int fsm_peers_changed(struct fsm_ctx *x, const char *node_id);
-/* Whoever knows this node, or would, because both serve the organization ("": none) gets a new configuration. */
+/* Every node that knows this node, or would know it, because both serve the organization ("": none) gets a new
+ * configuration. */
 int fsm_ring_changed(struct fsm_ctx *x, const char *organization, const char *node_id);
-/* At the level that brings peers, everybody who has some. */
+/* Call at the level that brings peers: every node that has peers gets a new configuration. */
 int fsm_peers_begin(struct fsm_ctx *x);
 
 #endif

@@ -10,17 +10,17 @@ struct place {
     char ref[UUID_TEXT_MAX > ROLE_MAX_BYTES ? UUID_TEXT_MAX : ROLE_MAX_BYTES + 1];
 };
 
-/* The id of the row that ?1 names in a statement of two rows at most: 0 none, 1, 2 several. */
+/* Runs `sql` with `name` as ?1, and gives the id of the first row. Returns 0 for no row, 1 for one, 2 for several. */
 int place_find_row(struct fsm_ctx *x, const char *sql, struct blob name, char ret[UUID_TEXT_MAX]);
-/* Refuses what names nobody. */
+/* Reads a place from its text. Refused when the text names nothing that exists. */
 int place_read(struct fsm_ctx *x, struct blob text, struct place *ret);
-/* The same of each; place is called with the place and its number, from 0. */
+/* As place_read for each text. `take` is called with each place and its number, from 0. */
 int place_read_all(struct fsm_ctx *x, const struct mp_list *texts, void *data,
                    int (*take)(struct fsm_ctx *x, void *data, uint32_t number,
                                const struct place *p));
-/* On the leader: a name that was mistyped is told with the likeliest one. */
+/* On the leader: refuses a mistyped name, and names the likeliest one. */
 int place_judge(struct prepare *p, const struct mp_list *texts);
-/* Who is there, in the column node_id. kind and ref must outlive the statement. */
+/* The nodes in a place, in the column node_id. kind and ref must outlive the statement. */
 struct db_stmt *place_nodes(struct db *db, const char *kind, const char *ref);
 
 #endif

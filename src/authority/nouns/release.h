@@ -5,7 +5,7 @@
 #include "authority/state/fsm_impl.h"
 #include "authority/state/rows.h"
 
-/* Of releases, whose last one counts for all nodes. */
+/* SQL: the id of the last rollout of a release, which counts for all nodes. */
 #define ROLLOUT_LATEST "SELECT id FROM rollouts WHERE workload_id IS NULL ORDER BY created_at DESC, id DESC LIMIT 1"
 
 #define FSM_SQL_ROLLOUT_PLACES_(where)                                                          \
@@ -29,11 +29,12 @@
     " + (SELECT count(*) FROM rollout_nodes WHERE rollout_id = o.id AND status = 'failed')" \
     " AS failed_count, o.created_at, o.ended_at FROM rollouts o"
 
-/* Some release is on its way, and may still be taken back: nothing is changed that an older program could not live with. */
+/* Whether a release is on its way and may still be taken back. The level must not rise then, because the older program
+ * could not live with the change. */
 bool rollout_holds_levels(struct fsm *f);
 
 extern const struct rows rows_releases, rows_rollouts;
-/* What the release of this number is called; false: there is none. */
+/* The version of the release with this number. False: there is no such release. */
 bool release_version(struct db *db, uint64_t number, char *out, size_t size);
 
 #endif

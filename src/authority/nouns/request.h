@@ -9,8 +9,8 @@
 /* Whether a join_submit would be refused if it were applied now, and why. Changes nothing. The leader
  * asks before it proposes: a refusal needs no log entry that a stranger could multiply. */
 int fsm_check_join(struct fsm *f, const struct join_submit *b, int64_t now_ms, struct errmsg *em);
-/* The request that this key made with this token before, whatever became of it: asking again changes nothing.
- * args: of join.submit. A document as request.show has it. */
+/* Finds the request that this key made with this token before, whatever became of the request, so that asking again
+ * changes nothing. args: those of join.submit. ret_doc: the document of request.show. */
 bool request_is_known(struct fsm *f, struct blob args, struct buf *ret_doc);
 /* The key of a join request: what the approver saw must be what gets the certificate (S7). */
 int request_key(struct prepare *p, const struct uuid *join_id, const char *fingerprint,
@@ -22,15 +22,16 @@ struct request_fate {
     int64_t expires_at_ms;
 };
 void request_fate(struct db *db, const struct uuid *join_id, struct request_fate *ret);
-/* Whether some wait whose time is over. */
+/* Whether some request still waits although its time is over. */
 bool requests_overdue(struct db *db, int64_t now_ms);
-/* How many there are of each status: status, n. */
+/* Counts the requests of each status: status, n. */
 struct db_stmt *requests_by_status(struct db *db);
-/* Those that wait: id, node_name, source_address. */
+/* The requests that wait: id, node_name, source_address. */
 struct db_stmt *requests_pending(struct db *db);
 int64_t requests_pending_count(struct db *db);
 bool request_is_pending(struct db *db, const char *id);
-/* Those that wait, and whose token admits by itself: id, node_fingerprint, join_token_id. From LEVEL_AUTO_APPROVE on. */
+/* The waiting requests whose token admits hosts by itself: id, node_fingerprint, join_token_id. From LEVEL_AUTO_APPROVE
+ * on. */
 struct db_stmt *requests_to_admit(struct fsm *f, int64_t now_ms, int64_t max);
 
 #endif

@@ -8,10 +8,11 @@
 
 /* A node serves no resource any more. */
 int fsm_resource_forget_node(struct fsm_ctx *x, const char *node_id);
-/* By the host of its target: of several, one that the device's person was granted. */
+/* Finds a web resource by the host name of its target. Among several, a resource that the device's person was granted
+ * comes first. */
 bool resource_by_alias(struct prepare *p, const char *host, struct blob device_key,
                        struct uuid *ret);
-/* By its name without an organization: the one that this device may use. 1, 0 none, -ERR_AMBIGUOUS. */
+/* Finds the resource that this device may use, by a name without an organization. 1, 0 none, -ERR_AMBIGUOUS. */
 int resource_by_name(struct prepare *p, const char *name, const struct uuid *entry,
                      struct blob device_key, struct uuid *ret);
 

@@ -8,7 +8,7 @@
 int fsm_role_insert(struct fsm_ctx *x, const char *id, const char *node_id, struct blob role,
                     struct blob organization, struct blob policy);
 bool node_has_role(struct db *db, const char *node_id, const char *role);
-/* As node_has_role, and its membership is active. */
+/* As node_has_role, but the node's membership must be active, too. */
 bool member_has_role(struct db *db, const char *node_id, const char *role);
 
 #endif

@@ -6,7 +6,7 @@
 #include "authority/state/prepare.h"
 #include "wire/nouns.h"
 
-/* Some nodes may have what is on its way, and others what there was before. */
+/* SQL: the statuses of an open rollout, in which some nodes may have the new version and others the old one. */
 #define ROLLOUT_OPEN "'running', 'paused', 'halted'"
 
 #define ROLLOUT_NODES_MAX 9999 /* who wants more at once wants all */
@@ -20,37 +20,39 @@ int rollout_put_places(struct fsm_ctx *x, const char *id, const struct mp_list *
                        const struct mp_list *rings);
 
 /* --- of manifests --- */
-/* On the leader. Refused: the manifest that nodes would go back to is to run once, and would do so again. Of the workload of that name,
- * or, for the way back after the end, of that id. */
+/* On the leader: refuses when the manifest that nodes would go back to is to run once, because it would run again.
+ * Looks at the workload with this name or, for the way back after a finished rollout, with this id. */
 int rollout_work_judge(struct prepare *p, struct blob name, const struct uuid *id);
-/* 1: the last one is done, and this is what it brought: there is a way back. */
+/* Returns 1 when the workload's last rollout is done and brought this manifest, so that there is a way back. */
 int rollout_work_brought(struct fsm_ctx *x, const char *workload, struct blob manifest);
 int rollout_work_begin(struct fsm_ctx *x, const struct workload_apply *b, const char *workload);
 int rollout_work_set(struct fsm_ctx *x, const struct rollout_set *b);
 int rollout_work_back(struct fsm_ctx *x, const struct rollout_start *b);
-/* 1: the rollout is of a manifest. */
+/* Returns 1 when the rollout brings a manifest, not a release. */
 int rollout_work_has(struct fsm_ctx *x, const char *id);
 int rollout_work_step(struct fsm_ctx *x, const struct rollout_step *b, const char *id);
-/* 1: there is one that waited for it, and begins; 0: none. */
+/* Starts the workload's rollout if it waited for approval, and returns 1. Returns 0 when no rollout waited. */
 int rollout_work_approve(struct fsm_ctx *x, const char *workload);
-/* What was on its way is nobody's any more: all nodes have what the workload says. */
+/* Deletes the workload's rollout, so that all nodes get the manifest that the workload has. */
 int rollout_work_forget(struct fsm_ctx *x, const char *workload);
 
 /* --- rollout_find.c --- */
-/* The columns id and workload, which is "" for that of a release. From LEVEL_27 on. */
+/* The halted rollouts: id, and workload, which is "" for the rollout of a release. From LEVEL_27 on. */
 struct db_stmt *rollouts_halted(struct fsm *f);
-/* Whether people named the node, or a place where it is, for the first to try this. */
+/* Whether people named the node, or a place that the node is in, as a canary of this rollout. */
 bool rollout_is_canary(struct db *db, const char *rollout, const char *node);
-/* The id of the workload whose manifest it brings; "": it brings a release. */
+/* The id of the workload whose manifest the rollout brings; "" when the rollout brings a release. */
 void rollout_workload(struct db *db, const char *id, char ret[UUID_TEXT_MAX]);
-/* Of a release, the nodes by name, and how far each is: id, name, config_index, status, detail, go, told_at, ended_at, authority,
- * relay, region, pinned. People's computers are nobody's to replace. */
+/* The nodes of a release's rollout by name, and how far each is: id, name, config_index, status, detail, go, told_at,
+ * ended_at, authority, relay, region, pinned. People's computers are left out: no rollout replaces their program. */
 struct db_stmt *rollout_nodes(struct db *db, const char *id);
-/* Of a manifest, the nodes by name, and how far each is: id, name, config_index, status, detail, told_at, ended_at. */
+/* The nodes of a manifest's rollout by name, and how far each is: id, name, config_index, status, detail, told_at,
+ * ended_at. */
 struct db_stmt *rollout_work_nodes(struct db *db, const char *id, const char *workload);
-/* The last one of a release: id, status, back, at_most, failures, window_ms, watch_ms. */
+/* The last rollout of a release: id, status, back, at_most, failures, window_ms, watch_ms. */
 struct db_stmt *rollout_latest(struct db *db);
-/* The open one behind the id `after` whose workload is to run: the same, workload_id, and updated_at of the workload. */
+/* The first open rollout after the id `after` whose workload is to run: the columns of rollout_latest, workload_id, and
+ * the workload's updated_at. */
 struct db_stmt *rollout_work_after(struct db *db, const char *after);
 /* The places that people named, from the last ring to the canaries, which are ring 0: ring, kind, ref. */
 struct db_stmt *rollout_places(struct db *db, const char *id);

@@ -13,13 +13,13 @@
     " s.bytes_out, s.reason, s.recording FROM access_sessions s LEFT JOIN nodes e ON"          \
     " e.id = s.entry_node_id LEFT JOIN nodes g ON g.id = s.egress_node_id"
 
-/* What was open at services behind this node has ended: it may not report so itself any more. */
+/* Ends the open sessions at services behind this node, because the node may not report their end any more. */
 int fsm_sessions_forget_node(struct fsm_ctx *x, const char *node_id, const char *reason);
 /* Whether there is the lease that a report of a session names, or that session is open at the node that reports. */
 bool query_knows_session(struct fsm *f, const struct session_report *r);
-/* Whether the audit says that somebody began to watch its recording after that time. */
+/* Whether the audit says that this actor began to watch the session's recording after since_ms. */
 bool session_is_watched(struct db *db, const char *id, const char *actor_id, int64_t since_ms);
-/* With the columns of FSM_SQL_SESSION_NOW. */
+/* The session with this id, with the columns of FSM_SQL_SESSION_NOW. */
 struct db_stmt *session_row(struct db *db, const char *id);
 
 #endif

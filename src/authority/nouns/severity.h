@@ -1,4 +1,4 @@
-/* What others ask of an expiry. */
+/* How urgent the end of a certificate is. */
 #ifndef RAP_AUTHORITY_NOUN_SEVERITY_H
 #define RAP_AUTHORITY_NOUN_SEVERITY_H
 

@@ -17,16 +17,16 @@ struct split {
 };
 /* 1 there is one, 0 none, <0. */
 int split_get(struct db *db, const struct uuid *id, struct split *ret);
-/* The open one whose seed this node is: 1, 0, <0. */
+/* Finds the open split whose seed this node is: 1, 0, <0. */
 int split_of_seed(struct db *db, const char *node_id, struct split *ret);
 
-/* The open one that this node is in: 1, 0, <0. */
+/* Finds the open split that this node is in: 1, 0, <0. */
 int split_of_node(struct db *db, const char *node_id, struct split *ret);
 
-/* The next of its nodes that has not left, the seed after all others: 1, 0 none, <0. */
+/* The split's next node that has not left; the seed comes after all others. 1, 0 none, <0. */
 int split_next_to_leave(struct db *db, const struct split *s, struct uuid *ret);
 
-/* Writes the names of its nodes that have not left, as an array. <0: the rows cannot be read. */
+/* Writes the names of the split's nodes that have not left, as an array. <0: the rows cannot be read. */
 int split_put_staying(struct db *db, const char *split_id, struct mp_writer *w);
 
 /* What keeps the nodes from leaving. */

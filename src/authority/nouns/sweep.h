@@ -1,4 +1,4 @@
-/* What others ask of rows that are over. */
+/* Deletes rows that are over. */
 #ifndef RAP_AUTHORITY_NOUN_SWEEP_H
 #define RAP_AUTHORITY_NOUN_SWEEP_H
 

@@ -7,12 +7,13 @@
 
 /* Takes a user who is gone out of every team. */
 int fsm_teams_forget_user(struct fsm_ctx *x, const char *user_id);
-/* Whether people in these groups of the provider (each with a NUL behind it) are in a team by that. */
+/* Whether one of these groups of the provider (each with a NUL behind it) puts its people into a team. */
 bool teams_take(struct db *db, const char *idp_id, struct blob groups);
-/* Somebody signed in: what the provider says of them is so from now on. Who was put into a team by hand stays there. */
+/* Call when a user signed in: from now on the user is in the teams that the provider's groups lead to. A user who was
+ * put into a team by hand stays there. */
 int fsm_teams_follow(struct fsm_ctx *x, const char *user_id, const char *idp_id,
                      struct blob groups);
-/* The provider is gone, and with it who was in a team by its word. */
+/* Call when the provider is gone: takes out of their teams the people who were in them by the provider's groups. */
 int fsm_teams_forget_idp(struct fsm_ctx *x, const char *idp_id);
 
 #endif

@@ -19,8 +19,8 @@
                    "   AS scope_sources,")
 #define FSM_SQL_TOKEN_BEFORE FSM_SQL_TOKEN_("") /* LEVEL_AUTO_APPROVE: byte for byte what older authorities answer */
 
-/* 0 when this command's approver is no token, or one that may approve by itself. Whether a host may still come in with
- * it was decided before: request.c. */
+/* Returns 0 when this command's approver is no token, or is a token that may approve by itself. request.c has decided
+ * before whether a host may still come in with the token. */
 int fsm_token_admits(struct fsm_ctx *x, const char *join_id);
 bool token_exists(struct fsm *f, const uint8_t hash[PKI_HASH_BYTES]);
 

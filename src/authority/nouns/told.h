@@ -12,7 +12,7 @@
 /* One version of a row that changed. */
 struct told_row;
 #define TOLD_TEXT_MAX (SELECTOR_REF_MAX + ORGANIZATION_MAX_BYTES)
-/* "" for NULL. */
+/* The text of a column of the changed row; "" for NULL. */
 const char *told_text(const struct told_row *v, const char *column, char ret[TOLD_TEXT_MAX + 1]);
 
 struct told_way {
@@ -22,12 +22,12 @@ struct told_way {
 };
 struct telling {
     unsigned since; /* the level from which on there is that section */
-    /* Into its member of the body, whose bytes are in raw. */
+    /* Cuts the noun's section into its member of the body. `raw` holds the section's bytes. */
     int (*cut)(struct db *state, unsigned level, const char *node_id, struct config_body *ret,
                struct buf *raw);
     const struct told_way *ways;
 };
-/* For such a cut: a list of what `put` makes of each row that the node ?1 has to do with. */
+/* A helper for `cut`: makes a list of what `put` writes for each row of `sql`, which gets the node as ?1. */
 typedef int (*told_put)(struct db *state, struct db_stmt *row, struct buf *raw, uint32_t *count);
 int told_rows(struct db *state, const char *sql, const char *node_id, told_put put, struct buf *raw,
               struct mp_list *ret);
@@ -38,10 +38,10 @@ int told_cut(struct db *state, unsigned level, const char *node_id, struct cut *
  * *config_changed when all of them are told. Nothing below LEVEL_26, where each command says so itself. */
 int fsm_tell(struct fsm *f, bool *config_changed);
 
-/* What was written so far is nobody's news: a new level says itself who is told. */
+/* Treats all changes so far as told, because a new level says itself who is told. */
 void fsm_told_all(struct fsm *f);
 
-/* Whether a change of this column leads to somebody: for the test. */
+/* For the test: whether a change of this column makes some node get a new configuration. */
 bool fsm_told_knows(const char *table, const char *column);
 
 #endif

@@ -21,15 +21,15 @@ bool trust_root_is_active(struct fsm *f, const uint8_t root_id[PKI_HASH_BYTES]);
 bool trust_root_is_known(struct fsm *f, const uint8_t root_id[PKI_HASH_BYTES]);
 /* How many alarms stand. */
 unsigned trust_alarms(struct fsm *f);
-/* The certificate of the active root takes the place of what der holds. False: there is none, and der stays. */
+/* Replaces what `der` holds with the certificate of the active root. False: there is no such root, and `der` stays. */
 bool trust_root_now(struct db *db, struct buf *der);
 int64_t trust_alarms_of_nodes(struct db *db);
-/* The 50 whose certificates end first: subject_kind, subject_id, severity, not_after, name. */
+/* The 50 alarms whose certificates end first: subject_kind, subject_id, severity, not_after, name. */
 struct db_stmt *trust_alarms_first(struct db *db, bool with_nodes);
 bool trust_has_alarm(struct db *db, const char *subject_id);
 /* The roots in use, with the alarm that stands: id, der, severity. */
 struct db_stmt *trust_roots_watched(struct db *db);
-/* The same of the CAs of present authorities. */
+/* The CAs of present authorities, with the alarm that stands: id, der, severity. */
 struct db_stmt *trust_issuers_watched(struct db *db);
 /* Alarms about a revoked node or a removed authority: subject_kind, subject_id, severity, not_after. */
 struct db_stmt *trust_alarms_of_the_gone(struct db *db);

@@ -13,12 +13,13 @@
     "  organization_resources r ON r.id = g.resource_id WHERE g.subject_kind = 'user'"         \
     "  AND g.subject_id = u.id ORDER BY r.name)) AS resources,"                                \
     " u.created_by_user_id, u.created_at, u.updated_at FROM admin_users u"
-/* For who asks now; answers to commands are state, and stay as they are. */
+/* For queries. Answers to commands are state, and keep FSM_SQL_USER. */
 #define FSM_SQL_USER_NOW                                                                      \
     "SELECT q.*, (SELECT json_group_array(role) FROM (SELECT b.role || CASE b.organization_id" \
     " WHEN '' THEN '' ELSE '@' || b.organization_id END AS role FROM admin_role_bindings b"    \
     " WHERE b.user_id = q.id ORDER BY 1)) AS roles FROM (" FSM_SQL_USER ") q"
-/* From LEVEL_FACTORS on a code is found by what somebody who has it says of it: the codes of before get that. */
+/* From LEVEL_FACTORS on a one-time code is found by an id that its holder derives from it. Gives the older codes that
+ * id. */
 int fsm_codes_begin(struct fsm_ctx *x);
 
 struct user_row {
@@ -27,17 +28,18 @@ struct user_row {
     bool disabled;
 };
 
-/* Somebody for whom a provider vouches: the wanted login, or that with a number when somebody has it. */
+/* Creates a user for whom a provider vouches. The login is `wanted`, with a number behind it when somebody has that
+ * login. */
 int fsm_user_vouched(struct fsm_ctx *x, const char *wanted, struct user_row *ret);
-/* What somebody uses services with has ended, their computers included. */
+/* Ends the leases and the computers of a device (`by` is "device") or of a user. */
 int fsm_access_end(struct fsm_ctx *x, const char *by, const char *id, const char *reason);
 /* The id of this login, or "nobody", which then fails as a wrong password does: it takes as long, and says as much. */
 void user_by_login(struct fsm *f, const char *login, char ret[UUID_TEXT_MAX]);
 bool user_is_disabled(struct db *db, const char *id, char ret_login[NAME_MAX_BYTES + 1]);
-/* The hash of the one-time code that has this id, if that still counts. */
+/* The hash of the one-time code with this id, if the code still counts. */
 bool user_code_find(struct fsm *f, struct blob code_id, int64_t now_ms,
                     uint8_t ret_hash[PKI_HASH_BYTES]);
-/* Also when its time is over. */
+/* Whether there is a one-time code with this hash, even an expired one. */
 bool user_code_exists(struct db *db, struct blob code_hash);
 
 #endif

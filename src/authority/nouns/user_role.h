@@ -5,10 +5,11 @@
 #include "authority/state/fsm_impl.h"
 #include "authority/state/rows.h"
 
-/* The role of a user who is made with one; "" none. */
+/* Gives a user the role of `b`. An empty role is for a new user who gets none. */
 int fsm_role_bind(struct fsm_ctx *x, const char *user_id, const struct user_role *b);
 int fsm_role_unbind_all(struct fsm_ctx *x, const char *user_id);
-/* The roles that count on a device which is good for the organization `reach` ("": for all), in their order: role, organization_id. */
+/* The user's roles that count on a device which is good for the organization `reach` ("": for all), in order: role,
+ * organization_id. */
 struct db_stmt *user_roles(struct db *db, const char *user_id, const char *reach);
 
 #endif

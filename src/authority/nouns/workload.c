@@ -1,4 +1,4 @@
-/* Workloads: programs that people have nodes run. A node is told of those whose places it is one of (fsm_cut_workload.c),
+/* Workloads: programs that people have nodes run. A node is told of those whose places it is one of (cut_workload.c),
  * and of no others. How they are there is not state: nodes report it (serve/work_live.h). */
 #include "authority/nouns/node.h"
 #include "authority/nouns/peers.h"

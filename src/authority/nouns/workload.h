@@ -32,23 +32,24 @@
     " workload_id = ?1 AND kind = 'group' UNION SELECT g.id FROM node_groups g JOIN inside i ON"     \
     " g.parent_group_id = i.id) SELECT id FROM inside)) ORDER BY n.name, n.id"
 
-/* So many digits of its digest are compared. Whoever applies manifests could make two that have the same 16, and exchange them before
- * the approval. */
+/* An approval compares so many digits of the workload's digest. With only 16, a person who applies manifests could make
+ * two with the same digits, and exchange them before the approval. */
 #define WORKLOAD_DIGEST_SEEN 32
 
 /* told.c: a place leads to these nodes, a group to those inside it. */
 int fsm_workload_place_config(struct fsm_ctx *x, const char *kind, const char *ref);
 int fsm_workload_config(struct fsm_ctx *x, const char *workload_id);
 
-/* Of what would be approved: the manifest, and where the workload runs. "": it asks for no privileges. */
+/* The digest of what a person approves: the manifest, and where the workload runs. "": the manifest asks for no
+ * privileges. */
 int workload_digest(struct fsm_ctx *x, const char *id, struct blob manifest,
                     char ret[WORKLOAD_DIGEST_SIZE]);
 
 /* Whether a manifest of so many bytes has room beside those of all others. */
 int workload_check_room(struct fsm_ctx *x, const char *id, size_t len);
-/* Those that run where this role is, by name: id, name, manifest. */
+/* The workloads that run where this role is, by name: id, name, manifest. */
 struct db_stmt *workloads_of_role(struct db *db, const char *role);
-/* With the columns of FSM_SQL_WORKLOAD_NODES. */
+/* The hosts that are to run this workload, with the columns of FSM_SQL_WORKLOAD_NODES. */
 struct db_stmt *workload_nodes(struct db *db, const char *id);
 
 extern const struct rows rows_workloads;

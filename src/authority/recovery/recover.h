@@ -18,11 +18,11 @@ struct recovery_plan;
  * -ERR_CONFLICT: the log is empty. */
 int recovery_plan_open(const char *dir, const struct uuid *node_id, struct recovery_plan **ret,
                        struct errmsg *em);
-/* The same of what was loaded already; takes it over. */
+/* As recovery_plan_open, for a log that was loaded already; takes over `loaded`. */
 int recovery_plan_of(struct raft_store_loaded *loaded, const struct uuid *node_id,
                      struct recovery_plan **ret, struct errmsg *em);
-/* Of the image of a backup, for a host whose log is empty. -ERR_CORRUPT: it is no state, or not the one
- * the head speaks of. */
+/* As recovery_plan_open, from the image of a backup, for a host whose log is empty. -ERR_CORRUPT: the image is no
+ * state, or not the state that the backup's head speaks of. */
 int recovery_plan_of_backup(const struct backup_file *f, const struct uuid *node_id,
                             struct recovery_plan **ret, struct errmsg *em);
 /* The id of an authority by name or id, as the state at the end of the log has it. -ERR_NOT_FOUND. */
@@ -55,7 +55,8 @@ int recovery_plan_check(const struct recovery_plan *p, struct blob statement, st
 int recovery_plan_apply(const struct recovery_plan *p, const char *dir,
                         const struct epoch_start *start, struct errmsg *em);
 
-/* The same into another log than <dir>/raft.db: `write` does what raft_log_restart does. */
+/* recovery_plan_write is recovery_plan_apply into another log than <dir>/raft.db: `write` does what raft_log_restart
+ * does. */
 typedef int (*recovery_write_fn)(void *data, const struct raft_log_restart *r, struct errmsg *em);
 int recovery_plan_write(const struct recovery_plan *p, const struct epoch_start *start,
                         recovery_write_fn write, void *data, struct errmsg *em);

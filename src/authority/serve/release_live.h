@@ -15,7 +15,7 @@ struct release_seen {
 };
 
 void release_seen_take(struct release_seen *s, const struct heartbeat *hb);
-/* False: not heard lately. */
+/* False: the node was not heard lately. */
 bool release_live_find(const struct authority *a, const struct uuid *node_id,
                        struct release_seen *ret);
 

@@ -261,7 +261,7 @@ void health_became_leader(struct authority *a);
 void health_fini(struct authority *a);
 /* call_nodes.c: the leader calls those it does not hear. */
 void call_nodes_tick(struct authority *a);
-/* Somebody wants to know of this node, and it has not reported since we lead: it is asked to. */
+/* Call when somebody asks about a node that has not reported since we lead: asks the node to report. */
 void call_nodes_unheard(struct authority *a, const struct uuid *node_id);
 /* What the leader knows now; 0 when it has not heard of the node. */
 int64_t health_last_seen(const struct authority *a, const struct uuid *node_id);

@@ -17,7 +17,7 @@ struct work_report {
 void work_report_take(struct work_report *r, const struct heartbeat *hb);
 /* Whether the node has said that it holds a configuration of this index; authorities do not say, and have it. */
 bool work_live_has(const struct authority *a, const struct uuid *node_id, uint64_t index);
-/* When the node said something last; 0: not to this leader. */
+/* When the node last reported; 0: it has not reported to this leader. */
 int64_t work_live_said_ms(const struct authority *a, const struct uuid *node_id);
 /* How the workload is on that node. False: the node has said nothing of it; *ret_heard, whether it was heard lately at all. Views
  * into the report. */

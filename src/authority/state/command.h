@@ -86,7 +86,8 @@ struct command {
     /* The way out, which stays open however far PostgreSQL is behind: also for people who have to sign in first, and for the
      * owner where root decides nothing. */
     bool way_out;
-    /* Who they are, and what they may: whoever asked is answered when the authority they asked knows it, too. */
+    /* The command changes who people are, or what they may do. The caller is answered only when the authority that it
+     * asked knows the change, too. */
     bool about_people;
     unsigned alone; /* ALONE_*: who may ask while people alone decide; 0: as CMD_KINDS says */
     /* On the leader: what it refuses before there is an entry in the log. The handler checks it all again. */
@@ -100,7 +101,7 @@ struct command {
 #define COMMAND_DECLARE_(NAME, num, name, ...) extern const struct command command_##name;
 CMD_KINDS(COMMAND_DECLARE_)
 #undef COMMAND_DECLARE_
-/* Of a kind that there is. */
+/* The kind must exist. */
 const struct command *command_of(uint64_t kind);
 /* The request of that method; NULL: it is made in another way. */
 const struct asked *command_asked(uint64_t kind, const struct method *m);
@@ -166,7 +167,7 @@ enum { CMD_KINDS(COMMAND_COUNT_) };
 
 /* --- fields by their place, and by their name, of a decoded body --- */
 void *command_field(const struct msg_desc *d, size_t i, const void *body);
-/* Of numbers, flags and ids: 0 is none. */
+/* The value of a field that is a number, a flag or an id; 0 means none. */
 uint64_t command_number(enum msg_type type, const void *field);
 /* As the row has it: an id, or a text. */
 void command_text(enum msg_type type, const void *field, char *out, size_t size);

@@ -91,20 +91,20 @@ struct db_migration;
 const struct db_migration *fsm_schema(const struct fsm *f);
 int fsm_prepare(const struct db_migration *schema, struct blob image, struct fsm_prepared **ret,
                 struct errmsg *em);
-/* Its last entry, and what its rows add up to (fsm_sum); any thread. */
+/* A state's last entry, and what its rows add up to (fsm_sum); any thread. */
 struct fsm_sum {
     uint64_t index;
     uint8_t hash[32];
 };
 int fsm_prepared_sum(struct fsm_prepared *p, struct fsm_sum *ret);
 struct fsm *fsm_prepared_state(struct fsm_prepared *p); /* to be read */
-/* Of all rows: the same wherever the same entries were applied. Any thread. */
+/* The sum of all rows, which is the same wherever the same entries were applied. Any thread. */
 int fsm_sum(struct db *db, uint8_t ret[32]);
 /* Takes p over. */
 void fsm_adopt(struct fsm *f, struct fsm_prepared *p);
 void fsm_prepared_free(struct fsm_prepared *p);
 
-/* How much memory its rows take. */
+/* How much memory the state's rows take. */
 uint64_t fsm_bytes(struct fsm *f);
 
 /* For queries (SELECT only). Valid until the next fsm_restore. */
@@ -196,11 +196,11 @@ uint64_t fsm_generation(const struct fsm *f);
 uint8_t *fsm_copy_bytes(struct db_image *frozen);
 int fsm_copy_open(uint8_t *bytes, size_t len, struct db **ret, struct errmsg *em);
 
-/* The same changes one by one for the watch feed: in order, before fsm_apply's transaction commits,
- * rows as maps with the columns' names. May be NULL. */
+/* Gives the changes of rows one by one, for the watch feed: in order, before fsm_apply's transaction commits, rows as
+ * maps with the columns' names. May be NULL. */
 typedef void (*fsm_change_cb)(void *data, char op, const char *table, struct blob row_msgpack);
 void fsm_on_change(struct fsm *f, fsm_change_cb cb, void *data);
-/* The same for who only wants to know which table: no row is put together for it. */
+/* As fsm_change_cb, for a caller that only wants to know the table: no row is put together. */
 typedef void (*fsm_touch_cb)(void *data, char op, const char *table);
 void fsm_on_touch(struct fsm *f, fsm_touch_cb cb, void *data);
 

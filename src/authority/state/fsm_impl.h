@@ -237,7 +237,8 @@ void db_bind_opt(struct db_stmt *st, struct blob text); /* empty binds NULL */
 int fsm_one_int(struct db_stmt *st, int64_t *ret);
 /* 1 there is a row, 0 none, <0. Takes over the statement. */
 int fsm_exists(struct db_stmt *st);
-/* The same with one text, which is "" when there is no row. */
+/* The first column of the first row as text, "" when there is no row. Returns as fsm_exists, and takes over the
+ * statement. */
 int fsm_one_text(struct db_stmt *st, char *out, size_t size);
 /* For readers that do not tell an error from nothing: the integer, or 0. Takes over the statement. */
 int64_t fsm_number(struct db_stmt *st);

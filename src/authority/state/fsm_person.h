@@ -25,7 +25,7 @@ int fsm_person_refuse(struct fsm_ctx *x, enum method_right needed);
 int fsm_person_needs(struct fsm_ctx *x, enum method_right needed, struct blob organization);
 /* Refused unless a factor of x->person confirmed it, if they have one. */
 int fsm_touch_needed(struct fsm_ctx *x, struct blob touch, const uint8_t said[PKI_HASH_BYTES]);
-/* The same, if the command has to be confirmed. */
+/* As fsm_touch_needed, if the command has to be confirmed. */
 int fsm_touch_take(struct fsm_ctx *x, struct blob touch, const uint8_t said[PKI_HASH_BYTES],
                    const void *body);
 

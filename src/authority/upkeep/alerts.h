@@ -25,7 +25,8 @@ struct findings {
 
 /* As the leader sees it. */
 void alert_find(struct authority *a, struct findings *ret);
-/* Of what was not found: it is still so, among too many to be named, or nobody can know yet. */
+/* For an open alert that was not found again: whether its cause lasts among too many to be named, or nobody can know
+ * yet. */
 bool alert_lasts(struct authority *a, const char *kind, const char *subject_id);
 
 #endif

@@ -1,4 +1,4 @@
-/* Who is next in a rollout: a function of what the state has and what the leader hears. */
+/* Decides which node is next in a rollout, from what the state has and what the leader hears. */
 #ifndef RAP_AUTHORITY_ROLLOUT_NEXT_H
 #define RAP_AUTHORITY_ROLLOUT_NEXT_H
 
@@ -13,7 +13,7 @@ enum rollout_turn {
     TURN_FAILED,
 };
 
-/* Whoever is in no ring comes after all of them. */
+/* Nodes that are in no ring come after all rings. */
 #define RING_REST (ROLLOUT_RINGS_MAX + 1)
 #define RING_RELAYS (RING_REST + 1)      /* one of a region at once */
 #define RING_AUTHORITIES (RING_REST + 2) /* one at once, when all of them are well */
@@ -44,7 +44,7 @@ struct rollout_next {
     size_t node; /* TELL, GO */
 };
 
-/* One step; asked again when that is taken. */
+/* Decides one step. The caller asks again once that step is taken. */
 void rollout_next(const struct rollout_node *nodes, size_t count, const struct rollout_rule *rule,
                   struct rollout_next *ret);
 

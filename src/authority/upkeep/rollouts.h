@@ -19,27 +19,29 @@ struct rolling {
     struct uuid *ids;
     size_t count, size;
 };
-/* The next one, all zeros; valid until another is added. */
+/* Adds a node, all zeros. The pointer is valid until another node is added. */
 struct rollout_node *rolling_add(struct rolling *all, const struct uuid *id);
 void rolling_fini(struct rolling *all);
 /* Authorities and relays keep their own order, unless they are canaries. */
 void rolling_set_rings(struct authority *a, const struct rollout *o, struct rolling *all);
 
-/* Not all nodes can have reported to it yet. */
+/* Whether this authority has led so briefly that not all nodes can have reported to it. */
 bool rollouts_new_leader(const struct authority *a);
 
-/* Whether a node that is well since then has said nothing after the time for which it is watched. */
+/* Whether a node that has been well since since_ms has not reported since its time of watching ended. */
 bool rollout_is_unheard(const struct authority *a, const struct rollout *o, const struct uuid *id,
                         int64_t since_ms);
-/* Whether it may still turn out not to be well: until then, or until it counts as silent. */
+/* Whether the node may still turn out unwell: until it reports after its time of watching, or until it counts as
+ * silent. */
 bool rollout_is_watched(const struct authority *a, const struct rollout *o, const struct uuid *id,
                         int64_t since_ms);
 
-/* node NULL: of the rollout itself. go NULL ok. Until it is committed, a->upkeep->rollout_busy. */
+/* Proposes a step. node NULL: a step of the rollout itself. go may be NULL. a->upkeep->rollout_busy is set until the
+ * step is committed. */
 void rollout_step_ask(struct authority *a, const struct rollout *o, const struct uuid *node,
                       const struct uuid *go, const char *status, const char *detail);
 
-/* One step of one of them at most. */
+/* Takes at most one step of one rollout of a manifest. */
 void rollouts_work_look(struct authority *a);
 
 #endif
