@@ -142,14 +142,30 @@ static void grow(struct screen *s, unsigned columns, unsigned rows)
     s->rows = rows > s->rows ? rows : s->rows;
 }
 
-/* Before anything is drawn. */
+/* Reads `before` and a number of up to five digits, and moves *at behind them. */
+static bool take_number(const char **at, const char *before, unsigned *ret)
+{
+    if (strncmp(*at, before, strlen(before)) != 0) {
+        return false;
+    }
+    const char *digits = *at + strlen(before);
+    const size_t count = strspn(digits, "0123456789");
+    if (count == 0 || count > 5) {
+        return false;
+    }
+    *ret = (unsigned)strtoul(digits, NULL, 10);
+    *at = digits + count;
+    return true;
+}
+
+/* Reads the first line of a recording, before anything is drawn. */
 static void take_head(struct cli *c, struct screen *s, const char *line, size_t len)
 {
     static const char desktop[] = "\", \"desktop\": true}";
     unsigned columns, rows;
     s->desktop = len >= sizeof desktop && strcmp(line + len + 1 - sizeof desktop, desktop) == 0;
-    if (!s->desktop &&
-        sscanf(line, "{\"version\": 2, \"width\": %5u, \"height\": %5u,", &columns, &rows) == 2) {
+    if (!s->desktop && take_number(&line, "{\"version\": 2, \"width\": ", &columns) &&
+        take_number(&line, ", \"height\": ", &rows)) {
         grow(s, columns, rows);
         tell_size(c, s);
     }
@@ -167,7 +183,8 @@ static void play_line(struct cli *c, struct screen *s, const char *line, size_t 
     }
     const double when = line[0] == '[' ? strtod(line + 1, &end) : 0;
     if (line[0] != '[' || strncmp(end, middle, sizeof middle - 1) != 0 || len < 3) {
-        if (line[0] == '[' && sscanf(end, ", \"r\", \"%5ux%5u\"", &columns, &rows) == 2) {
+        const char *rest = line[0] == '[' ? end : "";
+        if (take_number(&rest, ", \"r\", \"", &columns) && take_number(&rest, "x", &rows)) {
             grow(s, columns, rows);
         }
         return;

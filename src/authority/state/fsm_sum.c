@@ -41,10 +41,9 @@ static void put_value(struct mp_writer *w, sqlite3_stmt *st, int i)
             mp_put_bin(w, blob_of(&number, sizeof number));
             return;
         }
-        case SQLITE_NULL:
-            break;
+        default: /* SQLITE_NULL, the last of SQLite's five types */
+            mp_put_nil(w);
     }
-    mp_put_nil(w);
 }
 
 /* In the order of the key, or of all columns: that of the pages is each authority's own. */
