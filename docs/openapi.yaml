@@ -1432,8 +1432,8 @@ paths:
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/heartbeat_page'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/cluster/roles:
-    post: {operationId: role.require, tags: [role], x-right: cluster_admin, summary: "have a gap shown while nobody
-      can do this role", parameters: [{$ref: '#/components/parameters/idempotency_key'},
+    post: {operationId: role.require, tags: [role], x-right: cluster_admin, summary: "require a role: show a gap while
+      no node can do it", parameters: [{$ref: '#/components/parameters/idempotency_key'},
       {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
       requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
       required: [role], properties: {role: {type: string}, not: {type: boolean, description: "not any more"}}}}}},

@@ -14,7 +14,7 @@ ANSWER(role_kind, COL("ROLE", "role", TEXT) COL("NODES", "assigned", NUMBER)
 ANSWER(requirement, KEYS(TEXT, "role") KEYS(FLAG, "required"))
 
 CHANGE(role, require, ROLE_REQUIRE, CLUSTER_ADMIN, "POST", "/v1/cluster/roles", 200,
-    "have a gap shown while nobody can do this role", .answer = "requirement", .command = "cluster require",
+    "require a role: show a gap while no node can do it", .answer = "requirement", .command = "cluster require",
     .fields = {WORD("role", "ROLE", ""), FLAG("not", "not any more")},
     .done = "noted; `rap cluster show` has gaps")
 
