@@ -158,15 +158,16 @@ def test_what_a_node_does_for_the_cluster_is_told_and_never_pretended(env):
     c = cluster(env, nodes=1)
     def services():
         return {s["service_type"]: s for s in c.a1.get("/v1/nodes/n1/services")["items"]}
-    c.a1.ok("role", "assign", "n1", "update-cache")
+    for role in ("file-storage-cache", "update-cache"):
+        c.a1.ok("role", "assign", "n1", role)
     c.a1.ok("mesh", "set", "--overlay", "on", "--synthetic", "on", "--yes")
-    wait_until(lambda: [services()[s]["reported_state"] for s in ("core-mesh", "mesh-listener", "synthetic.echo")] == ["running"] * 3,
+    wait_until(lambda: [services()[s]["reported_state"] for s in ("core-mesh", "mesh-listener", "synthetic.echo", "update-cache")] == ["running"] * 4,
                "what each node does by itself")
-    seen = services()["update-cache"]
-    expect(seen["reported_state"] == "degraded" and seen["runtime_mode"] == "container" and "role: update-cache" in seen["detail"],
+    seen = services()["file-storage-cache"]
+    expect(seen["reported_state"] == "degraded" and seen["runtime_mode"] == "container" and "role: file-storage-cache" in seen["detail"],
            "nothing does it, and how to have it done", seen)
-    apply(env, c.a1, "name: cache\nrun: sleep 1000\nrole: update-cache\n")
-    wait_until(lambda: services()["update-cache"]["reported_state"] == "running", "the workload to do it")
+    apply(env, c.a1, "name: cache\nrun: sleep 1000\nrole: file-storage-cache\n")
+    wait_until(lambda: services()["file-storage-cache"]["reported_state"] == "running", "the workload to do it")
     c.a1.ok("mesh", "set", "--synthetic", "off", "--yes")
     expect(services()["synthetic.echo"]["reported_state"] == "stopped", "as it is set", services())
     c.n1.kill9()
