@@ -299,14 +299,14 @@ struct relay_arrival {
 struct path_state {
     bool relayed;
     bool half_open;            /* counted among the relayed handshakes */
+    uint8_t generation;        /* dialled: of our virtual address */
+    bool waiting;              /* for an acknowledgement */
+    bool genuine;              /* the packet being read had something in it */
     struct link opening;       /* in relay->openings, */
     struct uuid opener;        /* the neighbour that brought the handshake */
-    uint8_t generation;        /* dialled: of our virtual address */
     struct uuid remote;        /* relayed: the other end's id */
     struct uuid via;           /* relayed: where our packets went last; nil: nowhere yet */
     struct relay_arrival came; /* relayed: the first packet, then the last genuine one */
-    bool waiting;              /* for an acknowledgement */
-    bool genuine;              /* the packet being read had something in it */
     struct link parked;        /* in relay->parked: its queue is full */
     uint64_t since_ns;    /* what came before says nothing: this way, or its keep-alive, is new */
     uint64_t progress_ns; /* something of ours was acknowledged, or nothing was under way */
@@ -622,7 +622,8 @@ struct fabric {
     unsigned open_handles;
     const struct seam *seam;      /* NULL: every datagram passes */
     struct packet_faults *faults; /* NULL: there were none yet */
-    bool closing, mute;
+    bool closing, mute, armed_precise;
+    bool enroll_served;         /* a service for hosts without a certificate is registered */
     uint64_t suspect_margin_ns; /* silence beyond two keep-alives that is no sign yet */
     void (*close_cb)(void *data);
     void *close_data;
@@ -631,7 +632,6 @@ struct fabric {
     unsigned pause_count;
     struct timer_heap timers;
     uint64_t armed_ns;
-    bool armed_precise;
     struct link events, guest_events;
     struct link sessions, dirty, dirty_strangers, dead, streams;
     int strangers_turn; /* whose it was last: fabric.c */
@@ -654,7 +654,6 @@ struct fabric {
     size_t refusal_count;
     struct event refusal_event;
     struct source_limit *sources;
-    bool enroll_served; /* a service for hosts without a certificate is registered */
     struct timer sweep;
     size_t session_count, half_open, enroll_count;
     uint64_t sessions_version;

@@ -65,7 +65,7 @@ static bool has(const struct vpn_network *wide, const struct vpn_network *n)
 /* As `wg` reads it: "10.50.0.1/16" is 10.50.0.0/16, and an address alone is one host. */
 static bool read_network(const char *text, struct vpn_network *ret)
 {
-    char address[INET_ADDRSTRLEN] = "", *end = NULL;
+    char address[INET_ADDRSTRLEN], *end = NULL;
     struct in_addr a;
     const char *slash = strchr(text, '/');
     const size_t n = slash == NULL ? strlen(text) : (size_t)(slash - text);
@@ -73,7 +73,7 @@ static bool read_network(const char *text, struct vpn_network *ret)
     if (n >= sizeof address || len > 32 || (slash != NULL && (end == slash + 1 || *end != '\0'))) {
         return false;
     }
-    memcpy(address, text, n);
+    (void)snprintf(address, sizeof address, "%.*s", (int)n, text);
     ret->mask = len == 0 ? 0 : 0xffffffffu << (32 - len);
     if (inet_pton(AF_INET, address, &a) != 1) {
         return false;
