@@ -24,6 +24,9 @@ int firewall_errors(void)
 static void run(int in, int out, const char *const *words)
 {
     int null = open("/dev/null", O_RDWR);
+    if (null < 0) {
+        _exit(127);
+    }
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
     (void)dup2(in < 0 ? null : in, 0);
     (void)dup2(null, 1);
