@@ -27,20 +27,21 @@ class Host:
         wait_until(lambda: os.path.exists(self.path), "rap-net to listen")
 
     def ask(self, *lines, kept=None):
-        """A connection that has said this, and what the last line was answered within a moment. kept: gets its tunnel, which else ends."""
+        """A connection that has said this, and what the last line was answered. kept: gets its tunnel, which else ends."""
         s = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
         s.connect(self.path)
+        s.settimeout(30)
         answer = ""
         for line in lines:
-            s.settimeout(5 if line.split()[0] in ("lead", "person") else 0.5)
             s.send(line.encode())
-            try:
-                told, tunnels, *_ = socket.recv_fds(s, 500, 1)
-                answer = told.decode()
-                for fd in tunnels:
-                    os.close(fd) if kept is None else kept.append(fd)
-            except TimeoutError:
-                answer = ""
+            if line.startswith("hold"):  # only a refusal is answered, and it comes before the answer to what follows
+                s.send(b"lead")
+                answer = "".join(iter(lambda: s.recv(500).decode() or expect(False, "rap-net ended"), "this connection has its tunnel already"))
+                continue
+            told, tunnels, *_ = socket.recv_fds(s, 500, 1)
+            answer = told.decode()
+            for fd in tunnels:
+                os.close(fd) if kept is None else kept.append(fd)
         return s, answer
 
     def forwards(self):
@@ -65,12 +66,13 @@ def test_tunnel_of_a_person_that_ends_takes_nothing_from_the_node_of_that_host(e
 
 def test_address_of_a_node_is_one_of_the_network_that_nobody_has(env):
     h = Host(env)
-    for address in ("10.77.1.1", "10.20.0.15"):
+    for address, why in (("10.77.1.1", "does not know"), ("10.20.0.15", "this host's own")):
         s, answer = h.ask("lead", f"hold 0 10.20.0.0/16 {address}")
-        expect(answer, "this address was taken", address)
-        s.close()
+        expect(why in answer, "why this address is refused", address, answer)
         rules = subprocess.run([*h.prefix, "nft", "list", "ruleset"], capture_output=True, text=True, check=True).stdout
         expect(address not in rules, "rules of it", rules)
+        s.shutdown(socket.SHUT_WR)
+        expect(s.recv(500) == b"", "it ends, and the next one may lead")
 
 
 def test_node_is_no_router_between_the_networks_that_it_leads_to(env):
