@@ -39,8 +39,9 @@ struct client {
     struct uuid egress;           /* or */
     struct way *way;              /* this one */
     uint32_t tries;               /* egress nodes that did not answer */
-    bool asked;                   /* for a lease: once is enough */
-    bool asking; /* an authority has our question: the client waits for it even when it is gone */
+    bool has_next; /* of a network: another node tells who leads there, should this one refuse */
+    bool asked;    /* for a lease: once is enough */
+    bool asking;   /* an authority has our question: the client waits for it even when it is gone */
     bool gone;
     LIST_ENTRY(client) entry_;
 };
@@ -125,6 +126,11 @@ static void on_stream_frame(struct fabric_stream *s, void *data, struct blob fra
     }
     int refused = c->state == CL_OPENING ? take_answer(c, frame) : 0;
     if (refused == -ERR_LEASE_ENDED && ask_anew(c)) {
+        return;
+    }
+    if (refused == -ERR_TARGET_REFUSED && c->has_next) {
+        c->tries++;
+        open_next(c);
         return;
     }
     int rc = frame_pipe_send(&c->pipe, frame);
@@ -267,6 +273,8 @@ static void open_with(struct client *c, const struct config_lease *l)
     buf_fini(&c->request);
     c->request = out;
     const bool network = blob_equal(l->protocol, blob_str("network"));
+    struct uuid next;
+    c->has_next = network && !fixed && access_choose_egress(c->a, l, NULL, c->tries + 1, &next);
     int rc = open_at(c, &egress);
     if (rc != 0 && c->state == CL_OPENING) {
         c->tries++;
