@@ -498,6 +498,9 @@ components:
     vpn: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/vpn'}}}}
+    vpn_route: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+      Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
+      {$ref: '#/components/schemas/vpn_route'}}}}
     release_page: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {type: object, required: [items, next_cursor],
@@ -1048,10 +1051,16 @@ components:
       owned_at: {type: [string, 'null'], format: date-time}, node_names: {type: [array, 'null'], items: {type: string},
       description: "who may lead there"}, detail: {type: [string, 'null']}, cause: {type: [string, 'null'],
       description: "of the last change: created, moved, taken_over"}, address: {type: [string, 'null']},
+      route_count: {type: [integer, 'null'], description: "how many route policies it has"},
       created_at: {type: [string, 'null'], format: date-time}, id: {type: [string, 'null']},
-      cluster_id: {type: [string, 'null']}, owner_node_id: {type: [string, 'null']}, peer: {type: [string, 'null']},
-      credential_ref: {type: [string, 'null']}, token: {type: [integer, 'null'], description: "rises with each change
-      of the node"}}}
+      routes: {type: [array, 'null'], items: {type: object}, description: "of one network: its route policies in the
+      order in which they decide, each cidr, action, priority, qos_class"}, cluster_id: {type: [string, 'null']},
+      owner_node_id: {type: [string, 'null']}, peer: {type: [string, 'null']}, credential_ref: {type: [string, 'null']},
+      token: {type: [integer, 'null'], description: "rises with each change of the node"}}}
+    vpn_route: {type: object, properties: {name: {type: [string, 'null']}, cidr: {type: [string, 'null']},
+      action: {type: [string, 'null'], description: "reach, around, refuse"}, priority: {type: [integer, 'null']},
+      qos_class: {type: [string, 'null']}, created_at: {type: [string, 'null'], format: date-time},
+      id: {type: [string, 'null']}, cluster_id: {type: [string, 'null']}, vpn_connection_id: {type: [string, 'null']}}}
     release: {type: object, properties: {version: {type: [string, 'null']}, channel: {type: [string, 'null'],
       description: "current, candidate, stable: the one before"},
       systems: {type: [array, 'null'], items: {type: string}}, blocked: {type: [boolean, 'null']},
@@ -2530,6 +2539,27 @@ paths:
       requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
       required: [node], properties: {node: {type: string}}}}}},
       responses: {'200': {$ref: '#/components/responses/vpn'}, default: {$ref: '#/components/responses/problem'}}}
+  /v1/vpn-connections/{id}/routes:
+    post: {operationId: vpn.route, tags: [vpn], x-right: cluster_admin, summary: "say what becomes of packets for a
+      part of a network", parameters: [{$ref: '#/components/parameters/id'},
+      {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
+      {$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
+      content: {application/json: {schema: {type: object, additionalProperties: false, required: [cidr, action],
+      properties: {cidr: {type: string, description: "such as 10.20.7.0/24, or one address"}, action: {type: string,
+      enum: ["reach", "around", "refuse"], description: "reach: by the tunnel; around: the usual way of each host;
+      refuse: not at all"}, priority: {type: integer, minimum: 0, description: "1 to 65535; the lowest decides, then
+      the longest prefix (default 100)"}, qos_class: {type: string, enum: ["interactive", "reliable", "bulk",
+      "droppable"], description: "in the queues of relays, of what comes from there (default bulk)"}}}}}},
+      responses: {'200': {$ref: '#/components/responses/vpn_route'},
+      default: {$ref: '#/components/responses/problem'}}}
+  /v1/vpn-connections/{id}/routes/remove:
+    post: {operationId: vpn.unroute, tags: [vpn], x-right: cluster_admin, summary: "remove the policy for a part of a
+      network", parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/idempotency_key'},
+      {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
+      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
+      required: [cidr], properties: {cidr: {type: string, description: "as `rap vpn show` lists it"}}}}}},
+      responses: {'200': {$ref: '#/components/responses/vpn_route'},
+      default: {$ref: '#/components/responses/problem'}}}
   /v1/releases:
     get: {operationId: release.list, tags: [release], x-right: auditor, summary: "versions that nodes may be brought
       to", parameters: [{$ref: '#/components/parameters/limit'}, {$ref: '#/components/parameters/cursor'},

@@ -2,6 +2,7 @@
 
 #include "net/needs.h"
 
+#include <arpa/inet.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -27,6 +28,27 @@ bool cidr_read(char *text, struct cidr *ret)
 bool cidr_is_within(struct cidr a, struct cidr b)
 {
     return a.len >= b.len && (b.len == 0 || ((a.base ^ b.base) >> (32 - b.len)) == 0);
+}
+
+size_t cidr_routes(struct cidr within, struct cidr_route *ret, size_t max)
+{
+    char line[256];
+    size_t n = 0;
+    FILE *f = fopen("/proc/net/route", "re");
+    if (f == NULL) {
+        return 0;
+    }
+    while (n < max && fgets(line, sizeof line, f) != NULL) {
+        struct cidr_route *r = &ret[n];
+        unsigned base, mask;
+        if (sscanf(line, "%15s %8X %*X %*X %*d %*d %u %8X", r->device, &base, &r->metric, &mask) ==
+            4) {
+            r->to = (struct cidr){ntohl(base), (unsigned)__builtin_popcount(mask)};
+            n += cidr_is_within(r->to, within);
+        }
+    }
+    (void)fclose(f);
+    return n;
 }
 
 bool cidr_may_touch(struct cidr n)

@@ -14,8 +14,6 @@
 #include <time.h>
 #include <unistd.h>
 
-#define METRIC 7400
-
 struct request {
     struct nlmsghdr h;
     char body[256];
@@ -265,18 +263,18 @@ bool links_owns(uint32_t address)
     return own;
 }
 
-static int route(const char *device, struct cidr to, uint32_t table)
+static int route(int type, int flags, uint32_t table, const char *device, struct cidr to)
 {
     struct request q;
     const uint32_t base = htonl(to.base), oif = links_index(device),
-                   metric = to.len == 0 ? UINT32_MAX - 1 : METRIC;
+                   metric = to.len == 0 ? UINT32_MAX - 1 : LINKS_METRIC;
     const struct rtmsg r = {.rtm_family = AF_INET,
                             .rtm_dst_len = (uint8_t)to.len,
                             .rtm_table = table > 255 ? RT_TABLE_UNSPEC : (uint8_t)table,
                             .rtm_protocol = RTPROT_STATIC,
                             .rtm_scope = RT_SCOPE_LINK,
                             .rtm_type = RTN_UNICAST};
-    begin(&q, RTM_NEWROUTE, NLM_F_CREATE | NLM_F_EXCL, &r, sizeof r);
+    begin(&q, type, flags, &r, sizeof r);
     (void)add(&q, RTA_DST, &base, sizeof base);
     (void)add(&q, RTA_OIF, &oif, sizeof oif);
     (void)add(&q, RTA_PRIORITY, &metric, sizeof metric);
@@ -284,9 +282,20 @@ static int route(const char *device, struct cidr to, uint32_t table)
     return tell(&q);
 }
 
+int links_route_in(uint32_t table, const char *device, struct cidr to)
+{
+    return route(RTM_NEWROUTE, NLM_F_CREATE | NLM_F_EXCL, table, device, to);
+}
+
+int links_route_end(uint32_t table, const char *device, struct cidr to)
+{
+    /* To the kernel the device 0 is any. */
+    return links_index(device) == 0 ? -ENODEV : route(RTM_DELROUTE, 0, table, device, to);
+}
+
 int links_route(const char *device, struct cidr to)
 {
-    return route(device, to, RT_TABLE_MAIN);
+    return links_route_in(LINKS_MAIN, device, to);
 }
 
 bool links_mend(const char *device, unsigned number, struct cidr to)
@@ -302,35 +311,11 @@ bool links_mend(const char *device, unsigned number, struct cidr to)
     return rc == 0;
 }
 
-/* All of `in` but what is nobody's on the internet. */
-static int route_public(const char *device, struct cidr in)
-{
-    static const struct cidr others[] = {{0, 8},           {0x0a000000, 8},  {0x64400000, 10},
-                                         {0x7f000000, 8},  {0xa9fe0000, 16}, {0xac100000, 12},
-                                         {0xc0a80000, 16}, {0xc6120000, 15}, {0xe0000000, 3}};
-    bool part = false;
-    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
-        unsigned len = in.len < others[i].len ? in.len : others[i].len;
-        bool meets = len == 0 || ((in.base ^ others[i].base) >> (32 - len)) == 0;
-        if (meets && in.len >= others[i].len) {
-            return 0;
-        }
-        part = part || meets;
-    }
-    if (!part) {
-        return route(device, in, LINKS_TABLE);
-    }
-    int rc = route_public(device, (struct cidr){in.base, in.len + 1});
-    return rc != 0 ? rc
-                   : route_public(device, (struct cidr){in.base | 1u << (31 - in.len), in.len + 1});
-}
-
 int links_internet(const char *device)
 {
-    int rc = route_public(device, (struct cidr){0, 0});
-    rc = rc != 0 ? rc : route(device, (struct cidr){0xc6120001, 32}, RT_TABLE_MAIN);
+    int rc = links_route(device, (struct cidr){0xc6120001, 32});
     /* Never the best way to anywhere: it shows programs that pack into this tunnel what to go around (base/around.h). */
-    return rc != 0 ? rc : route(device, (struct cidr){0, 0}, RT_TABLE_MAIN);
+    return rc != 0 && rc != -EEXIST ? rc : links_route(device, (struct cidr){0, 0});
 }
 
 /* from NULL: what table main knows, but its way to everywhere. */

@@ -34,14 +34,19 @@ bool links_owns(uint32_t address);
 int links_address_end(const char *device, uint32_t address, unsigned len);
 /* What another route knows better, or as well, wins. */
 int links_route(const char *device, struct cidr to);
+#define LINKS_METRIC 7400
+#define LINKS_MAIN 254 /* the table that all use */
+int links_route_in(uint32_t table, const char *device, struct cidr to);
+int links_route_end(uint32_t table, const char *device, struct cidr to);
 /* Other programs of a host turn devices off and on, and remove routes that are not theirs. True: it was gone, and is there again.
  * number: of the device, whose name another one may have by now. */
 bool links_mend(const char *device, unsigned number, struct cidr to);
 /* --- the internet: a table of its own, LINKS_TABLE ---
- * All public addresses are led there by the device. Rules ask that table for what this host sends and nobody bound to an address, and
+ * All public addresses are led there by the device (net/parts.h). Rules ask that table for what this host sends and nobody bound to an address, and
  * for what the hosts of `from` send (len 0: nobody). So answers to people who came by another way go back by that way. Rules stay when
  * this program is killed, and lead to an empty table. */
 #define LINKS_TABLE 7400
+/* What table main has of it: the server of names, and a sign for programs that must go around. */
 int links_internet(const char *device);
 int links_rules(struct cidr from);
 void links_rules_end(void);

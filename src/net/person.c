@@ -1,6 +1,7 @@
 #include "net/person.h"
 
 #include "net/firewall.h"
+#include "net/parts.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -44,7 +45,8 @@ int person_begin(const struct person *p, char ret_name[IF_NAMESIZE], char *ret_w
     (void)snprintf(tun, sizeof tun, "%s", ret_name);
     int rc = fd < 0 ? fd : links_address(tun, me.address, 32, 0);
     rc = rc != 0 ? rc : links_up(tun);
-    rc = rc != 0 ? rc : me.to.len == 0 ? links_internet(tun) : links_route(tun, me.to);
+    rc = rc != 0 ? rc : parts_begin(tun, me.to);
+    rc = rc != 0 || me.to.len != 0 ? rc : links_internet(tun);
     if (rc == 0 && (me.to.len == 0 || me.from.len != 0) && !make_table(ret_why, size)) {
         rc = PERSON_FIREWALL;
     }
@@ -99,19 +101,23 @@ static void usual(void)
     }
 }
 
-/* What other programs took away of it (links_mend). */
+/* What other programs took away of it. */
 static void mend(void)
 {
-    static const struct cidr names = {0xc6120001, 32};
-    if (links_mend(tun, number, me.to.len == 0 ? names : me.to)) {
+    if (parts_mend()) {
         (void)fprintf(stderr, "%s: its way was gone, and is there again\n", tun);
     }
     if (me.to.len == 0) {
-        (void)links_internet(tun); /* ends at the first that is there */
+        (void)links_internet(tun);
     }
     if (until_ms != 0) {
         (void)links_rules(me.from);
     }
+}
+
+int person_parts(char *text)
+{
+    return number == 0 || links_index(tun) != number ? -ENODEV : parts_set(text);
 }
 
 int person_look(void)

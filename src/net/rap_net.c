@@ -9,6 +9,7 @@
  *
  *   person ADDRESS NETWORK [FROM]   a tunnel of somebody who connects, and
  *                                   of the hosts of FROM, who come by here ok DEVICE, and its descriptor
+ *   parts -PART +PART ...           which parts of it go the usual way (net/parts.h)       ok parts
  *   through PRIORITY                to the internet by it, for 4 s from now; but what sockets of that priority send
  *   lead                            a tunnel of a node that leads there    ok DEVICE, and its descriptor
  *   hold MS NETWORK ADDRESS|-|peer  it does, for so long from now; 0: it may soon       only a refusal: no NETWORK WHY
@@ -24,31 +25,26 @@
 #include "net/needs.h"
 #include "net/others.h"
 #include "net/person.h"
+#include "net/state.h"
 #include "net/wireguard.h"
 
 #include <arpa/inet.h>
-#include <dirent.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/file.h>
 #include <sys/random.h>
 #include <sys/socket.h>
-#include <sys/stat.h>
 #include <sys/un.h>
-#include <time.h>
 #include <unistd.h>
 
 #define LED_MAX 64
 #define PEER_NEW_MS 2000
 #define GUARD_MS 1000
 #define ANNOUNCE_MS 2000 /* that an address is here, each time that it is held */
-#define STATE_DIR "/run/rap-net"
 
 static int client;
 static char tun[IF_NAMESIZE];
@@ -86,130 +82,15 @@ static void answer(int fd, const char *fmt, ...)
     (void)sendmsg(client, &m, MSG_NOSIGNAL);
 }
 
-/* --- forwarding stays when this process is killed: a file says that it is ours to give back --- */
-
-static void state_path(const char *device, char out[160])
-{
-    struct stat ns = {0};
-    (void)stat("/proc/self/ns/net", &ns);
-    (void)snprintf(out, 160, "%s/%lu.%s", STATE_DIR, (unsigned long)ns.st_ino, device);
-}
-
-/* Who leads has the lock: whoever else ends here, such as the tunnel of a person, gives nothing back that is in use. */
-static bool lock(void)
-{
-    static bool has;
-    char path[160];
-    state_path("", path);
-    path[strlen(path) - 1] = '\0'; /* beside the names of devices */
-    (void)mkdir(STATE_DIR, 0755);
-    int fd = has ? -1 : open(path, O_RDONLY | O_CREAT | O_CLOEXEC, 0644);
-    has = has || fd < 0 || flock(fd, LOCK_EX | LOCK_NB) == 0; /* and keeps it until it ends */
-    if (!has) {
-        (void)close(fd);
-    }
-    return has;
-}
-
-/* One that ends gives back what it had first. */
-static int soon(bool (*take_lock)(void))
-{
-    for (int i = 0; i < 50; i++) {
-        if (take_lock()) {
-            return 0;
-        }
-        (void)nanosleep(&(struct timespec){.tv_nsec = 20000000}, NULL);
-    }
-    return -EEXIST;
-}
-
-static int forward(const char *device)
-{
-    char path[160];
-    if (links_forwards(device)) {
-        return 0;
-    }
-    state_path(device, path);
-    (void)mkdir(STATE_DIR, 0755);
-    int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
-    if (fd < 0) {
-        return -errno;
-    }
-    (void)!write(fd, links_forwards("all") ? "1" : "0", 1);
-    (void)close(fd);
-    return links_forward(device, true);
-}
-
-/* It forwards because of us alone. Not so any more once the whole host became a router, as Docker makes it. */
-static bool is_ours(const char *device)
-{
-    char path[160], was = '0';
-    state_path(device, path);
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd >= 0) {
-        (void)!read(fd, &was, 1);
-        (void)close(fd);
-    }
-    return fd >= 0 && (was == '1' || !links_forwards("all"));
-}
-
 /* A device that no network is behind any more has no rule that guards it, so it must not forward. */
 static void give_back(const char *device)
 {
-    char path[160];
     for (size_t i = 0; i < led_count; i++) {
         if (strcmp(led[i].device, device) == 0) {
             return;
         }
     }
-    if (is_ours(device)) {
-        (void)links_forward(device, false);
-    }
-    state_path(device, path);
-    (void)unlink(path);
-}
-
-/* One tunnel at a time leads this host to the internet. Whoever has the lock knows that rules of routing are nobody else's. */
-static bool lock_internet(void)
-{
-    char path[160];
-    state_path("internet", path);
-    *strrchr(path, '.') = '-'; /* beside the names of devices */
-    (void)mkdir(STATE_DIR, 0755);
-    int fd = open(path, O_RDONLY | O_CREAT | O_CLOEXEC, 0644);
-    const bool has = fd < 0 || flock(fd, LOCK_EX | LOCK_NB) == 0; /* and keeps it until it ends */
-    if (!has) {
-        (void)close(fd);
-    }
-    return has;
-}
-
-static void tidy(void)
-{
-    if (lock_internet()) {
-        links_rules_end();
-    }
-    char mine[160];
-    state_path("", mine);
-    const char *prefix = strrchr(mine, '/') + 1;
-    bool alone = lock();
-    DIR *d = alone ? opendir(STATE_DIR) : NULL;
-    if (alone) {
-        wireguard_tidy();
-        others_tidy();
-    }
-    const int at = d == NULL ? -1 : dirfd(d);
-    for (struct dirent *e = at < 0 ? NULL : readdir(d); e != NULL; e = readdir(d)) {
-        if (strncmp(e->d_name, prefix, strlen(prefix)) == 0) {
-            if (is_ours(e->d_name + strlen(prefix))) {
-                (void)links_forward(e->d_name + strlen(prefix), false);
-            }
-            (void)unlinkat(at, e->d_name, 0);
-        }
-    }
-    if (d != NULL) {
-        (void)closedir(d);
-    }
+    state_give_back(device);
 }
 
 /* The device by which this host reaches a network: the part of it that `address` is in, if there is one. That address may be here, so
@@ -235,7 +116,7 @@ static int share(const char *device, struct cidr from)
     bool near;
     int rc = links_forward(device, true);
     rc = rc != 0 ? rc : way_into(from, 0, lan, &near);
-    return rc != 0 ? rc : forward(lan);
+    return rc != 0 ? rc : state_forward(lan);
 }
 
 /* --- what is asked --- */
@@ -261,14 +142,15 @@ static void begin_person(char *words[4], int count)
                ALLOWED);
         return;
     }
-    if (p.to.len == 0 && soon(lock_internet) != 0) {
+    if (p.to.len == 0 && state_claim(p.to) != 0) {
         answer(-1,
                "this host goes to the internet by another tunnel already; `rap connect` again once "
                "the other one has ended");
         return;
     }
     is_person = true;
-    int fd = person_begin(&p, name, why, sizeof why);
+    int fd = p.to.len == 0 ? 0 : state_claim(p.to);
+    fd = fd < 0 ? fd : person_begin(&p, name, why, sizeof why);
     int rc = fd < 0 || p.from.len == 0 ? 0 : share(name, p.from);
     if (fd == -EEXIST) {
         answer(-1, "this host has a tunnel there already, and everybody who is logged in to it may "
@@ -283,6 +165,18 @@ static void begin_person(char *words[4], int count)
     }
     if (fd >= 0) {
         (void)close(fd);
+    } else {
+        state_end_claim();
+    }
+}
+
+static void set_parts(char *text)
+{
+    int rc = person_parts(text);
+    if (rc == 0) {
+        answer(-1, "ok parts");
+    } else {
+        answer(-1, "the routes of the tunnel: %s", strerror(-rc));
     }
 }
 
@@ -296,7 +190,7 @@ static void lead(void)
     int fd = links_tun(tun);
     int rc = fd < 0 ? fd : links_up(tun);
     rc = rc != 0 ? rc : links_route(tun, INNER);
-    rc = rc != 0 ? rc : soon(lock);
+    rc = rc != 0 ? rc : state_lead();
     rc = rc != 0 ? rc : links_forward(tun, true);
     if (rc != 0) {
         answer(-1, "a tunnel: %s",
@@ -364,12 +258,12 @@ static struct led *begin(struct cidr n, uint32_t address, const char *peer)
         (void)snprintf(l.device, sizeof l.device, "%s", peer);
         rc = led_count == LED_MAX ? -ENOSPC : 0;
     }
-    rc = rc != 0 ? rc : forward(l.device);
+    rc = rc != 0 ? rc : state_forward(l.device);
     if (rc != 0) {
         refuse(n, "this host has no way into that network: ", -rc);
         return NULL;
     }
-    l.guarded = peer != NULL || is_ours(l.device);
+    l.guarded = peer != NULL || state_is_ours(l.device);
     led[led_count] = l;
     firewall_set(tun, led, ++led_count);
     return &led[led_count - 1];
@@ -391,12 +285,12 @@ static bool look_at_device(struct led *l)
     if (way_into(l->network, l->address, device, &near) == 0 && strncmp(device, "rap", 3) != 0 &&
         (near || !l->near || !down)) {
         l->near = near;
-        if (strcmp(device, l->device) != 0 && forward(device) == 0) {
+        if (strcmp(device, l->device) != 0 && state_forward(device) == 0) {
             const struct led before = *l;
             end(l);
             (void)snprintf(l->device, sizeof l->device, "%s", device);
             give_back(before.device);
-            l->guarded = is_ours(device);
+            l->guarded = state_is_ours(device);
             firewall_set(tun, led, led_count);
             down = links_is_down(device);
         }
@@ -547,8 +441,8 @@ static int look_at_guards(int wait)
         if (devices) { /* a node that is next has to know, too */
             (void)look_at_device(&led[i]);
         }
-        (void)forward(led[i].device);
-        bool guarded = led[i].peer || is_ours(led[i].device);
+        (void)state_forward(led[i].device);
+        bool guarded = led[i].peer || state_is_ours(led[i].device);
         changed = changed || guarded != led[i].guarded;
         led[i].guarded = guarded;
     }
@@ -584,6 +478,10 @@ static void take(char *text)
     int n = 0;
     if (strncmp(text, "peer ", 5) == 0) {
         begin_peer(text);
+        return;
+    }
+    if (strncmp(text, "parts ", 6) == 0) {
+        set_parts(text + 6);
         return;
     }
     for (char *w = strtok_r(text, " ", &rest); w != NULL && n < 4; w = strtok_r(NULL, " ", &rest)) {
@@ -639,12 +537,13 @@ static int serve(int fd)
             take(text);
         }
     }
+    state_end_claim();
     person_end();
     others_end();
     while (led_count > 0) { /* addresses go at once, not with their time, and before the rules */
         end(&led[--led_count]);
     }
-    tidy();
+    state_tidy();
     return rc != 0;
 }
 
@@ -678,7 +577,7 @@ int main(int argc, char **argv)
     if (argc == 2 && strcmp(argv[1], "--tidy") == 0) {
         int rc = links_open();
         if (rc == 0) {
-            tidy();
+            state_tidy();
         }
         return rc != 0;
     }

@@ -8,7 +8,7 @@
 
 #include "base/log.h"
 #include "base/text.h"
-#include "wire/vpn_msg.h"
+#include "wire/vpn_routes.h"
 
 #include <signal.h>
 
@@ -147,6 +147,7 @@ static void read_config(struct joins *all, const struct config *cfg)
     struct mp_reader r;
     config_iter_init(&it, cfg->body.vpns);
     while (config_next(&it, &config_vpn_desc, &v) == 1) {
+        config_vpn_unveil(&v);
         mp_reader_init(&r, v.joined.raw);
         for (uint32_t i = 0; i < v.joined.count && !vpn_is_internet(v.network); i++) {
             struct blob to = mp_get_str(&r, NAME_MAX_BYTES);

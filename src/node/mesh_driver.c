@@ -331,10 +331,17 @@ static bool may_use(void *data, const struct uuid *peer, struct blob service)
     return mesh_denies_service(md->mesh, peer, service) == NULL;
 }
 
+enum overlay_class mesh_driver_class(const struct mesh_driver *md, const struct uuid *dst)
+{
+    const enum overlay_class intended = mesh_class_to(md->mesh, dst);
+    return intended != OVERLAY_BULK || md->cfg.class_to == NULL
+               ? intended
+               : md->cfg.class_to(md->cfg.data, dst);
+}
+
 static enum overlay_class data_class(void *data, const struct uuid *to)
 {
-    const struct mesh_driver *md = data;
-    return mesh_class_to(md->mesh, to);
+    return mesh_driver_class(data, to);
 }
 
 /* --- time --- */

@@ -20,6 +20,8 @@ struct mesh_driver_config {
     /* A node without a relay role goes on advertising routes to others: for a while, not for the moment
      * that a change of roles takes. Once a life of its link. */
     void (*liar)(void *data, const struct fabric_peer *who);
+    /* The class of data for that node, where intents leave it bulk. NULL: it stays that. */
+    enum overlay_class (*class_to)(void *data, const struct uuid *to);
 };
 
 struct mesh_driver *mesh_driver_open(const struct mesh_driver_config *config);

@@ -276,7 +276,7 @@ void mesh_driver_explain_doc(struct mesh_driver *md, const struct uuid *dst, str
     const struct mesh_intent *decided = mesh_driver_decided(md, dst);
     mp_doc_str(w, &doc, "decided_by", decided == NULL ? NULL : decided->name);
     mp_doc_bool(w, &doc, "direct_allowed", !mesh_judge_way(md->mesh, dst, dst).refused);
-    mp_doc_str(w, &doc, "data_class", overlay_class_name(mesh_class_to(md->mesh, dst)));
+    mp_doc_str(w, &doc, "data_class", overlay_class_name(mesh_driver_class(md, dst)));
     put_denied_services(md, dst, w, &doc);
     struct rows rows = {.md = md, .w = w};
     mp_doc_key(w, &doc, "paths");

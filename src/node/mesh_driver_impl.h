@@ -35,6 +35,9 @@ uint32_t mesh_driver_word_hash(struct blob word);
 /* The intent that decided which way packets to dst go, or that there is none; NULL: none did. */
 const struct mesh_intent *mesh_driver_decided(const struct mesh_driver *md, const struct uuid *dst);
 
+/* The class that data for dst has in the queues of relays now. */
+enum overlay_class mesh_driver_class(const struct mesh_driver *md, const struct uuid *dst);
+
 void mesh_driver_step(struct mesh_driver *md, struct mesh_event *ev);
 uint64_t mesh_driver_now_us(void);
 

@@ -118,6 +118,9 @@ bool node_is_ready(const struct node *n);
 int vpns_let_in(void *data, const struct config_lease *l, struct duct_plug **ret,
                 struct errmsg *em);
 
+/* mesh_driver_config.class_to. data: the node. */
+enum overlay_class vpns_class_to(void *data, const struct uuid *to);
+
 /* --- alerts.c --- */
 /* Whether the options name somebody to tell of alerts; and telling them of one (authority_config). */
 bool node_tells(const struct node *n);

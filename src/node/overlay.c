@@ -29,7 +29,8 @@ static void configure(struct node *n, const struct config *cfg, const struct con
                                          .guest = n->options->use_listener != 0,
                                          .member = n->member,
                                          .data = n,
-                                         .liar = on_liar});
+                                         .liar = on_liar,
+                                         .class_to = vpns_class_to});
     } else if (!on && n->mesh != NULL) {
         mesh_driver_close(n->mesh);
         n->mesh = NULL;

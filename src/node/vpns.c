@@ -127,6 +127,13 @@ int vpns_let_in(void *data, const struct config_lease *l, struct duct_plug **ret
                            : vpns_join(n->vpns, l, ret, em);
 }
 
+enum overlay_class vpns_class_to(void *data, const struct uuid *to)
+{
+    const struct node *n = data;
+    const unsigned place = n->vpns == NULL ? 0 : vpns_class(n->vpns, to);
+    return place == 0 ? OVERLAY_BULK : (enum overlay_class)(place - 1);
+}
+
 static void document(struct node *n, struct mp_writer *w, struct mp_doc *doc)
 {
     uint32_t all = 0, running = 0;

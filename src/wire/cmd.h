@@ -50,6 +50,7 @@
 /* From here on a release is one level. */
 #define LEVEL_26 26
 #define LEVEL_27 27
+#define LEVEL_28 28
 
 /*   X(NAME, number, lower-case name, high risk, level, who) : numbers are never reused.
  * The struct of the body is called name, its handler fsm_name. level: the state's schema level (migrations/state)
@@ -172,6 +173,8 @@
     X(VPN_TAKE, 197, vpn_take, 0, LEVEL_26, CMD_BY_SYSTEM) \
     X(VPN_MOVE, 198, vpn_move, 0, LEVEL_26, CMD_BY_PEOPLE) \
     X(VPN_DELETE, 199, vpn_delete, 0, LEVEL_26, CMD_BY_PEOPLE) \
+    X(VPN_ROUTE, 231, vpn_route, 1, LEVEL_28, CMD_BY_PEOPLE) \
+    X(VPN_UNROUTE, 232, vpn_unroute, 1, LEVEL_28, CMD_BY_PEOPLE) \
     X(IDP_CREATE, 169, idp_create, 1, LEVEL_26, CMD_BY_PEOPLE) \
     X(IDP_DELETE, 170, idp_delete, 1, LEVEL_26, CMD_BY_PEOPLE) \
     X(IDP_SEEN, 171, idp_seen, 0, LEVEL_26, CMD_BY_NODE) \

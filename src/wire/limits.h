@@ -157,6 +157,7 @@
 #define VPNS_MAX 64                /* networks behind nodes, of a cluster */
 #define VPN_NODES_MAX 8            /* that may lead to one */
 #define VPN_NETWORK_MAX_BYTES 18   /* 255.255.255.255/30 */
+#define VPN_ROUTES_MAX 64          /* route policies of one */
 #define VPN_DETAIL_MAX 200
 #define VPN_PEER_MAX 1000          /* what a partner sent, without keys that are secret */
 #define VPN_INNER 0xc6120000u      /* 198.18.0.0/15: addresses within tunnels */

@@ -2,6 +2,7 @@
 
 #include <arpa/inet.h>
 
+MSG_DEFINE(vpn_policy, VPN_POLICY_FIELDS)
 MSG_DEFINE(config_vpn, CONFIG_VPN_FIELDS)
 MSG_DEFINE(vpn_ask, VPN_ASK_FIELDS)
 MSG_DEFINE(vpn_word, VPN_WORD_FIELDS)
@@ -29,18 +30,25 @@ bool vpn_is_internet(struct blob text)
     return blob_equal(text, blob_str(VPN_INTERNET));
 }
 
-bool vpn_network_has(const struct vpn_network *n, uint32_t address)
+bool vpn_is_private(const struct vpn_network *n)
 {
     /* Behind a node that leads to the internet are neighbours, and what a cloud tells its hosts. */
     static const struct vpn_network private[] = {
         {0x00000000, 0xff000000}, {0x0a000000, 0xff000000},    {0x64400000, 0xffc00000},
         {0x7f000000, 0xff000000}, {0xa9fe0000, 0xffff0000},    {0xac100000, 0xfff00000},
         {0xc0a80000, 0xffff0000}, {VPN_INNER, VPN_INNER_MASK}, {0xe0000000, 0xe0000000}};
-    bool has = (address & n->mask) == n->base;
-    for (size_t i = 0; has && n->mask == 0 && i < ARRAY_SIZE(private); i++) {
-        has = (address & private[i].mask) != private[i].base;
+    bool is = false;
+    for (size_t i = 0; !is && i < ARRAY_SIZE(private); i++) {
+        is = n->mask >= private[i].mask && (n->base & private[i].mask) == private[i].base;
     }
-    return has || (n->mask == 0 && address == VPN_DNS);
+    return is;
+}
+
+bool vpn_network_has(const struct vpn_network *n, uint32_t address)
+{
+    return n->mask != 0
+               ? (address & n->mask) == n->base
+               : address == VPN_DNS || !vpn_is_private(&(struct vpn_network){address, UINT32_MAX});
 }
 
 int vpn_subnet_parse(struct blob text, struct vpn_network *ret, struct errmsg *em)

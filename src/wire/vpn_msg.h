@@ -9,6 +9,15 @@
 #include "wire/limits.h"
 #include "wire/msg.h"
 
+/* A route policy (wire/vpn_routes.h). Decoded strictly: a field that is skipped may be one that forbids. */
+#define VPN_POLICY_FIELDS(X, T)                                       \
+    X(T, 1, U64, base, 0, 0)                                          \
+    X(T, 2, U64, length, 0, 0)                                        \
+    X(T, 3, U64, action, 0, MSG_REQUIRED) /* enum vpn_action */       \
+    X(T, 4, U64, priority, 0, 0)                                      \
+    X(T, 5, U64, qos_class, 0, 0)         /* place in qos_class_names */
+MSG_DECLARE(vpn_policy, VPN_POLICY_FIELDS)
+
 /* A network that this node may lead to. */
 #define CONFIG_VPN_FIELDS(X, T)                                \
     X(T, 1, ID, vpn_id, 0, MSG_REQUIRED) /* also of its resource */ \
@@ -20,7 +29,10 @@
     X(T, 7, U64, token, 0, MSG_REQUIRED)                       \
     X(T, 8, LIST, joined, VPNS_MAX, 0) /* of str: networks that its hosts reach by this node */ \
     X(T, 9, STR, peer, VPN_PEER_MAX, 0) /* it is behind this peer of WireGuard: a configuration without its keys, which */ \
-    X(T, 10, STR, credential_ref, RESOURCE_REF_MAX_BYTES, 0) /* names */
+    X(T, 10, STR, credential_ref, RESOURCE_REF_MAX_BYTES, 0) /* names */ \
+    X(T, 11, LIST, routes, VPN_ROUTES_MAX, 0) /* of bin: vpn_policy */ \
+    X(T, 12, STR, veiled_network, VPN_NETWORK_MAX_BYTES, 0) /* these two: config_vpn_veil (wire/vpn_routes.h) */ \
+    X(T, 13, LIST, veiled_joined, VPNS_MAX, 0)
 MSG_DECLARE(config_vpn, CONFIG_VPN_FIELDS)
 
 enum vpn_verb {
@@ -57,8 +69,10 @@ MSG_DECLARE(vpn_hello, VPN_HELLO_FIELDS)
     X(T, 4, U64, token, 0, 0)                                           \
     X(T, 5, FLAG, running, 0, 0)                                        \
     X(T, 6, FLAG, taken, 0, 0) /* somebody else has that address */     \
-    X(T, 7, ID, begun_node_id, 0, 0) /* one of them has just begun, and knows nobody */
+    X(T, 7, ID, begun_node_id, 0, 0) /* one of them has just begun, and knows nobody */ \
+    X(T, 8, LIST, routes, VPN_ROUTES_MAX, 0) /* of bin: vpn_policy */
 MSG_DECLARE(vpn_told, VPN_TOLD_FIELDS)
+#define VPN_TOLD_MAX 2048
 
 /* "10.20.0.0/16": a network of IPv4. Refused, with the reason: one narrower than /30 or wider than /8, or one that no
  * host may be led to. */
@@ -70,6 +84,8 @@ int vpn_network_parse(struct blob text, struct vpn_network *ret, struct errmsg *
 int vpn_subnet_parse(struct blob text, struct vpn_network *ret,
                      struct errmsg *em); /* without that word */
 bool vpn_is_internet(struct blob text);
+/* Whether all of it is nobody's on the internet. */
+bool vpn_is_private(const struct vpn_network *n);
 /* Whether somebody who was let into that network may send there. */
 bool vpn_network_has(const struct vpn_network *n, uint32_t address);
 /* "10.20.0.4": an address of the network, but neither its first nor its last. */

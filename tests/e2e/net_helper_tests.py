@@ -197,6 +197,38 @@ def test_what_other_programs_take_away_of_a_tunnel_comes_back(env):
     wait_until(lambda: "7400" not in shown("rule"), "the usual way, for nobody carries packets")
 
 
+def test_parts_of_a_network_go_the_usual_way_and_what_the_host_knows_better_stays(env):
+    h = Host(env)
+    tunnels = []
+    env.at_end.append(lambda: [os.close(fd) for fd in tunnels])
+
+    def ways(*hosts):
+        return [ip("-n", h.space, "route", "get", host).partition(" dev ")[2].split()[0] for host in hosts]
+
+    def parts(s, text):
+        s.send(f"parts {text}".encode())
+        return s.recv(500).decode()
+    hosts = ("10.30.7.8", "10.30.7.9", "10.30.6.255", "10.30.200.1")
+    person, answer = h.ask("person 198.18.0.9 10.30.0.0/16", "parts +10.30.7.9/32 -10.30.7.0/24 +10.30.7.8/32", kept=tunnels)
+    cut = ["eth0", "rap0", "rap0", "rap0"]
+    expect(answer == "ok parts" and ways(*hosts) == cut, "the first part that has an address decides", answer, ways(*hosts))
+    expect("tunnel there already" in h.ask("person 198.18.0.8 10.30.0.0/16")[1], "a second tunnel takes what goes around the first")
+    for bad in ("10.30.8.0/24", "-10.30.8.1/24", "-10.30.8.0/24 " * 65):
+        expect("Invalid" in parts(person, bad) and ways(*hosts) == cut, "what makes no sense changes nothing", bad)
+    ip("-n", h.space, "link", "set", "rap0", "down")
+    wait_until(lambda: ways(*hosts) == cut, "the pieces to come back", 10)
+    ip("-n", h.space, "address", "add", "10.30.0.15/16", "dev", "lan")
+    wait_until(lambda: ways(*hosts) == ["lan"] * 4, "a host that came into that network to reach it directly", 10)
+    ip("-n", h.space, "address", "delete", "10.30.0.15/16", "dev", "lan")
+    wait_until(lambda: ways(*hosts) == cut, "the tunnel to be taken again", 10)
+    parts(person, "")
+    expect(ip("-n", h.space, "route", "show", "dev", "rap0").split()[::7] == ["10.30.0.0/16"], "one route is left")
+
+    out, answer = h.ask("person 198.18.0.7 0.0.0.0/0", "parts -203.0.113.0/24 +0.0.0.0/0", kept=tunnels)
+    out.send(b"through 4")
+    wait_until(lambda: ways("203.0.113.9", "198.51.100.9", "192.168.1.1") == ["eth0", "rap1", "eth0"], "a part of the internet to go around", 3)
+
+
 SIX = """
 import contextlib, socket, sys
 kind, host, port, mark = sys.argv[1], sys.argv[2], int(sys.argv[3]), int(sys.argv[4])

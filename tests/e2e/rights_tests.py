@@ -30,7 +30,7 @@ OF_CLUSTER = {"nodes": "a1", "authorities": "a1", "groups": "site", "teams": "cr
 # What bodies and queries say, by name; what is an organization's is in Things.
 SAID = {"read_only": False, "seq": 1, "signature": "00" * 64, "capability": "relay", "name": "new", "user": "user-common", "purpose": "to see", "fingerprint": "00" * 8,
         "reason": "to see", "test_telemetry": True, "role": "relay-node", "node": "a1", "issuer": "00", "authority_set": "00",
-        "allowed": False, "kind": "delay", "nodes": ["a1"], "for": "1s", "statement": "00", "epoch": 1, "rows": 0,
+        "allowed": False, "kind": "delay", "cidr": "10.20.7.0/24", "action": "refuse", "nodes": ["a1"], "for": "1s", "statement": "00", "epoch": 1, "rows": 0,
         "id": NOT_THERE, "cluster_id": NOT_THERE, "root_pin": "00" * 32, "seed": "a1", "report": ["00"], "offset": 0,
         "leaf_lifetime": "30d", "record": "00", "dsn": "host=/nowhere", "policy": "deny", "to": "node:a1", "protocol": "tcp",
         "code_hash": "00" * 32, "secret_hash": "00" * 32, "code_id": "00" * 32, "public_key": "00" * 32, "public_keys": ["00" * 32] * 10,

@@ -92,6 +92,8 @@ static const char *usual(struct any_command *a, const char *field)
         {"source_kind", {"any", "node", "role", "region", "organization"}},
         {"destination_kind", {"any", "node", "pool", "resource"}},
         {"via_kind", {"any", "direct", "node", "region"}},
+        {"cidr", {"10.20.7.0/24", "10.20.0.9", "0.0.0.0/0"}},
+        {"action", {"reach", "around", "refuse"}},
         {"qos_class", {"interactive", "bulk"}},
         {"channel_class", {"bulk", "control", "interactive"}},
         {"service_class", {"synthetic", "remote_workspace"}},

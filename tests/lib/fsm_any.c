@@ -96,6 +96,8 @@ static const char *const words[][9] = {
     {"region", "eu", "us", ""},
     {"role", "relay-node", "core-mesh", "update-cache", "vpn-connector"},
     {"network", "10.20.0.0/16", "10.30.0.0/16", "10.20.7.0/24"},
+    {"cidr", "10.20.7.0/25", "10.20.7.0/25", "10.30.7.0/24"},
+    {"action", "reach", "around", "refuse"},
     {"protocol", "ssh", "https", "tcp"},
     {"target_ref", "10.0.0.7:22", "web1:443"},
     {"credential_ref", ""},

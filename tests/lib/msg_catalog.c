@@ -55,6 +55,7 @@ const struct msg_catalog_entry msg_catalog[] = {
     {&config_resource_desc, false},
     {&config_lease_desc, false},
     {&config_vpn_desc, false},
+    {&vpn_policy_desc, true},
     {&vpn_ask_desc, false},
     {&vpn_word_desc, false},
     {&vpn_hello_desc, false},

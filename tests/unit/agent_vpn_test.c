@@ -1,6 +1,7 @@
 /* Networks behind a node: what its loop does while rap-net, which makes the tunnel, is slow. */
 #include "agent/vpn/vpn.h"
 #include "agent/vpn/peer.h"
+#include "agent/vpn/refusal.h"
 
 #include "base/clock.h"
 
@@ -150,10 +151,61 @@ static void test_keys_come_to_what_is_known_of_a_peer(void **state)
     }
 }
 
+/* From 198.18.0.9 to 10.20.7.9; returns the length of the answer. */
+static size_t refused(uint8_t protocol, uint8_t fragment, const char *rest, size_t len,
+                      uint8_t ret[REFUSAL_MAX])
+{
+    uint8_t packet[PACKETS_VNET + 60] = {[PACKETS_VNET] = 0x45,
+                                         0,
+                                         0,
+                                         0,
+                                         0,
+                                         0,
+                                         0,
+                                         fragment,
+                                         64,
+                                         protocol,
+                                         0,
+                                         0,
+                                         198,
+                                         18,
+                                         0,
+                                         9,
+                                         10,
+                                         20,
+                                         7,
+                                         9};
+    memcpy(packet + PACKETS_VNET + 20, rest, len);
+    return refusal_for_sender(blob_of(packet, PACKETS_VNET + 20 + len), ret);
+}
+
+/* Ports 1 and 2, sequence 0x0a0b0c0d, acknowledgement 0x01020304. */
+#define TCP(flags) "\0\1\0\2\x0a\x0b\x0c\x0d\1\2\3\4\x50" flags "\0\0\0\0\0\0"
+
+static void test_refusal_fits_what_was_sent_and_errors_get_none(void **state)
+{
+    uint8_t out[REFUSAL_MAX];
+    const uint8_t *behind = out + PACKETS_VNET + 20;
+    uint32_t from, to;
+    (void)state;
+    assert_int_equal(refused(6, 0, TCP("\x02"), 20, out), PACKETS_VNET + 40);
+    assert_memory_equal(behind, "\0\2\0\1\0\0\0\0\x0a\x0b\x0c\x0e\x50\x14", 14);
+    assert_int_equal(refused(6, 0, TCP("\x18") "data", 24, out), PACKETS_VNET + 40);
+    assert_memory_equal(behind, "\0\2\0\1\1\2\3\4\0\0\0\0\x50\x04", 14);
+    const struct blob error = blob_of(out, refused(1, 0, "\x08\0\0\0\0\0\0\0", 8, out));
+    assert_true(ipv4_ends(error, &from, &to) && from == 0x0a140709 && to == 0xc6120009);
+    assert_true(ipv4_returned(error, &to) && to == 0x0a140709);
+    assert_int_equal(refused(6, 0, TCP("\x04"), 20, out), 0);
+    assert_int_equal(refused(6, 0, TCP("\x02"), 19, out), 0);
+    assert_int_equal(refused(1, 0, "\x03\x03\0\0\0\0\0\0", 8, out), 0);
+    assert_int_equal(refused(17, 1, "fragment", 8, out), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_keys_come_to_what_is_known_of_a_peer),
+        cmocka_unit_test(test_refusal_fits_what_was_sent_and_errors_get_none),
         cmocka_unit_test(test_loop_goes_on_while_rap_net_is_slow),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

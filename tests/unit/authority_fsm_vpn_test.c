@@ -1,10 +1,14 @@
 /* Networks in the state: who may own one, and the token that rises with each other owner. */
 #include "lib/fsm_fixture.h"
 
+#include "authority/nouns/told.h"
 #include "wire/cmd.h"
+#include "wire/vpn_routes.h"
 
 #include <setjmp.h>
 #include <cmocka.h>
+
+extern const struct telling vpn_telling;
 
 static struct uuid connector(struct fsm_world *w, uint32_t n)
 {
@@ -88,11 +92,110 @@ static void test_no_more_nodes_lead_to_a_network_than_are_told_of(void **state)
     assert_int_equal(add(w, connector(w, VPN_NODES_MAX + 1)), -ERR_TOO_LARGE);
 }
 
+static int route(struct fsm_world *w, const char *cidr, const char *action, uint64_t priority,
+                 const char *qos_class)
+{
+    static uint32_t n;
+    return fsm_do(w, CMD_VPN_ROUTE,
+                  &(struct vpn_route){.vpn_id = fsm_fake_id(70, 1),
+                                      .policy_id = fsm_fake_id(72, ++n),
+                                      .cidr = blob_str(cidr),
+                                      .action = blob_str(action),
+                                      .priority = priority,
+                                      .qos_class = blob_str(qos_class)});
+}
+
+static int unroute(struct fsm_world *w, const char *cidr)
+{
+    return fsm_do(w, CMD_VPN_UNROUTE,
+                  &(struct vpn_unroute){.vpn_id = fsm_fake_id(70, 1), .cidr = blob_str(cidr)});
+}
+
+#define POLICIES "SELECT count(*) FROM vpn_connection_route_policies"
+
+static void test_part_has_one_policy_which_goes_with_its_network(void **state)
+{
+    struct fsm_world *w = *state;
+    (void)connector(w, 1);
+    assert_int_equal(route(w, "10.20.7.9", "refuse", 100, ""), -ERR_NOT_FOUND);
+    create(w, (const char *const[]){"n1", NULL});
+    assert_int_equal(route(w, "10.30.7.9", "refuse", 100, ""), -ERR_INVALID);
+    assert_int_equal(route(w, "10.20.7.9", "deny", 100, ""), -ERR_INVALID);
+    assert_int_equal(route(w, "10.20.7.9", "refuse", 65536, ""), -ERR_INVALID);
+    assert_int_equal(route(w, "10.20.7.9", "refuse", 100, "bulk"), -ERR_INVALID);
+    assert_int_equal(route(w, "10.20.7.9", "reach", 100, "control"), -ERR_INVALID);
+    assert_int_equal(route(w, "10.20.7.9", "reach", 100, "fast"), -ERR_INVALID);
+    assert_int_equal(unroute(w, "10.20.7.9"), -ERR_NOT_FOUND);
+    for (int i = 0; i < VPN_ROUTES_MAX; i++) {
+        char cidr[32];
+        (void)snprintf(cidr, sizeof cidr, "10.20.7.%d", i);
+        assert_int_equal(route(w, cidr, "reach", 100, "interactive"), 0);
+    }
+    assert_int_equal(route(w, "10.20.8.0/24", "refuse", 100, ""), -ERR_TOO_LARGE);
+    assert_int_equal(route(w, "10.20.7.9/32", "refuse", 7, ""), 0);
+    assert_int_equal(fsm_count(w, POLICIES), VPN_ROUTES_MAX);
+    assert_int_equal(
+        fsm_count(w, POLICIES " WHERE action = 'refuse' AND priority = 7 AND qos_class IS NULL"),
+        1);
+    assert_int_equal(unroute(w, "10.20.7.9"), 0);
+    assert_int_equal(fsm_count(w, POLICIES), VPN_ROUTES_MAX - 1);
+    assert_int_equal(
+        fsm_count(w,
+                  "SELECT count(*) FROM cluster_audit_events WHERE event_type GLOB 'vpn_route_*'"),
+        VPN_ROUTES_MAX + 2);
+    assert_int_equal(fsm_do(w, CMD_VPN_DELETE, &(struct vpn_delete){.vpn_id = fsm_fake_id(70, 1)}),
+                     0);
+    assert_int_equal(fsm_count(w, POLICIES), 0);
+}
+
+/* Whether a node that reads no more of its configuration than versions without policies did can lead to the network. */
+static bool older_node_leads(struct fsm_world *w, const struct uuid *node, uint32_t policies)
+{
+    struct errmsg em = ERRMSG_INIT;
+    struct config_body body = {.schema = 0};
+    struct config_vpn v;
+    struct vpn_network network;
+    struct mp_reader r;
+    struct buf raw;
+    char id[UUID_TEXT_MAX];
+    uuid_format(node, id);
+    buf_init(&raw, CONFIG_MAX_BYTES);
+    assert_int_equal(vpn_telling.cut(fsm_db(w->fsm), fsm_level(w->fsm), id, &body, &raw), 0);
+    mp_reader_init(&r, body.vpns.raw);
+    assert_int_equal(
+        msg_decode(&config_vpn_desc, MSG_LENIENT, mp_get_bin(&r, CONFIG_MAX_BYTES), &v), 0);
+    const bool leads = vpn_network_parse(v.network, &network, &em) == 0;
+    config_vpn_unveil(&v);
+    assert_true(blob_equal(v.network, blob_str("10.20.0.0/16")));
+    assert_int_equal(v.routes.count, policies);
+    buf_fini(&raw);
+    return leads;
+}
+
+static void test_node_that_knows_no_policies_cannot_lead_to_a_network_that_they_restrict(
+    void **state)
+{
+    struct fsm_world *w = *state;
+    const struct uuid n1 = connector(w, 1);
+    create(w, (const char *const[]){"n1", NULL});
+    assert_int_equal(route(w, "10.20.7.0/24", "reach", 100, "interactive"), 0);
+    assert_true(older_node_leads(w, &n1, 1));
+    assert_int_equal(route(w, "10.20.8.0/24", "refuse", 100, ""), 0);
+    assert_false(older_node_leads(w, &n1, 2));
+    assert_int_equal(route(w, "10.20.8.0/24", "around", 100, ""), 0);
+    assert_false(older_node_leads(w, &n1, 2));
+    assert_int_equal(unroute(w, "10.20.8.0/24"), 0);
+    assert_true(older_node_leads(w, &n1, 1));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         FSM_TEST_RAISED(test_of_two_that_take_over_one_wins_and_only_who_may),
         FSM_TEST_RAISED(test_no_more_nodes_lead_to_a_network_than_are_told_of),
+        FSM_TEST_RAISED(test_part_has_one_policy_which_goes_with_its_network),
+        FSM_TEST_RAISED(
+            test_node_that_knows_no_policies_cannot_lead_to_a_network_that_they_restrict),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

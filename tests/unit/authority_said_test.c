@@ -218,6 +218,12 @@ static const struct row {
      "", "workload_id"},
     {"rollout.resume", "", "{\"workload\":\"hello\"}", "", ""},
     {"rollout.back", "", "{\"workload\":\"hello\"}", "", "rollout_id release_id"},
+    {"vpn.route", "db1", "{\"cidr\":\"10.20.7.0/24\",\"action\":\"refuse\"}", "", "policy_id"},
+    {"vpn.route", "db1",
+     "{\"cidr\":\"10.20.8.0/24\",\"action\":\"reach\",\"priority\":7,"
+     "\"qos_class\":\"interactive\"}",
+     "", "policy_id"},
+    {"vpn.unroute", "db1", "{\"cidr\":\"10.20.7.0/24\"}", "", ""},
 };
 
 union body {
@@ -521,13 +527,13 @@ static void test_a_signed_request_is_its_own_command_alone(void **state)
     struct people_world *p = *state;
     for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
         const struct made *asked = &p->made[i];
-        if (!passes(p, asked, asked->kind, &asked->body, LEVEL_27)) {
+        if (!passes(p, asked, asked->kind, &asked->body, LEVEL_28)) {
             fail_msg("%s %s %s is not the command made of it", asked->method->http, asked->target,
                      asked->json);
         }
         for (size_t k = 0; k < ARRAY_SIZE(rows); k++) {
             const struct made *other = &p->made[k];
-            if (!is_same(asked, other) && passes(p, asked, other->kind, &other->body, LEVEL_27)) {
+            if (!is_same(asked, other) && passes(p, asked, other->kind, &other->body, LEVEL_28)) {
                 fail_msg("%s %s became %s", asked->method->name, asked->json, other->method->name);
             }
         }
@@ -538,7 +544,7 @@ static void test_a_signed_request_is_its_own_command_alone(void **state)
                 continue;
             }
             msg_sample_fixed(cmd_body_desc(kind), &arena, &body);
-            if (passes(p, asked, kind, &body, LEVEL_27)) {
+            if (passes(p, asked, kind, &body, LEVEL_28)) {
                 fail_msg("%s became any %s", asked->method->name, cmd_kind_name(kind));
             }
             msg_arena_free(&arena);
@@ -600,7 +606,7 @@ static void test_each_field_of_a_command_is_what_was_signed(void **state)
         for (size_t k = 0; k < d->count; k++) {
             union body body = asked->body;
             alter(&d->fields[k], &body, memory);
-            bool passed = passes(p, asked, asked->kind, &body, LEVEL_27);
+            bool passed = passes(p, asked, asked->kind, &body, LEVEL_28);
             if (passed != is_free(rows[i].free, d->fields[k].name)) {
                 fail_msg("%s %s: %s of %s %s", asked->method->name, asked->json, d->fields[k].name,
                          d->name, passed ? "is the leader's to choose" : "is not free");
@@ -660,7 +666,7 @@ static void test_a_class_that_nobody_set_is_as_the_program_has_it(void **state)
                                .limit_kib = d[i].limit_bytes >> 10,
                                .life_ms = d[i].life_ms};
         (void)snprintf(asked.target, sizeof asked.target, "/v1/qos/%s", qos_class_names[i]);
-        assert_true(passes(p, &asked, CMD_QOS_SET, &body, LEVEL_27));
+        assert_true(passes(p, &asked, CMD_QOS_SET, &body, LEVEL_28));
     }
 }
 

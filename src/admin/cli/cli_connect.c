@@ -140,6 +140,23 @@ static void on_led(void *data, bool led)
              n->resource);
 }
 
+static void on_policies(void *data, const char *described, const char *unheeded)
+{
+    const struct connection *n = data;
+    if (described[0] == '\0') {
+        cli_note(n->c, "no policy keeps this host from a part of %s any more", n->resource);
+    } else {
+        cli_note(n->c, "%s has policies, of which the first that fits decides: %s", n->resource,
+                 described);
+    }
+    if (unheeded[0] != '\0') {
+        cli_note(n->c,
+                 "what is to go around the tunnel is refused instead, until this host has a newer "
+                 "package: %s",
+                 unheeded);
+    }
+}
+
 /* The host takes the tunnel back with the process. */
 static void on_network_ended(void *data, int rc, const char *detail)
 {
@@ -170,6 +187,7 @@ static void enter_network(struct connection *n)
                                           .data = n,
                                           .opened = on_network,
                                           .led = on_led,
+                                          .policies = on_policies,
                                           .way = on_way,
                                           .ended = on_network_ended});
 }

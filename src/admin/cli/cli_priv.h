@@ -223,6 +223,7 @@ int cli_run_authority_backup(struct cli *c);
 int cli_run_authority_verify(struct cli *c);
 int cli_run_authority_restore(struct cli *c);
 int cli_run_vpn_create(struct cli *c);
+int cli_run_vpn_show(struct cli *c);
 int cli_run_vpn_join(struct cli *c);
 int cli_run_vpn_fence(struct cli *c);
 int cli_run_workload_apply(struct cli *c);

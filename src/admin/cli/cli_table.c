@@ -492,10 +492,10 @@ static const struct cli_cmd own[] = {
      "which `asciinema play` knows.",
      CLI_MUTATES, cli_run_session_watch, {{"speed", "N", "so many times as fast", false, false}}},
 
+    {"vpn", "show", "V", "one network, how it is, and its route policies", NULL, CLI_READS, cli_run_vpn_show, {{0}}},
     {"vpn", "join", "A B", "let the hosts of two networks reach each other",
      "Each side goes by the node that leads to its own network, as `rap grant create --network A --resource B` says. Its router needs "
-     "one route, which this prints. `rap grant delete` ends a direction.",
-     CLI_MUTATES, cli_run_vpn_join, {{0}}},
+     "one route, which this prints. `rap grant delete` ends a direction.", CLI_MUTATES, cli_run_vpn_join, {{0}}},
     {"vpn", "fence", "NETWORK", "take the node that leads to a network out of it, until `rap pool add NETWORK NODE`",
      "Another one of its nodes leads there at once. Where no authority reaches the one that is out, see that it is off.", CLI_MUTATES, cli_run_vpn_fence, {{0}}},
     {"vpn", "create", "NAME", "let people reach a whole network behind nodes",

@@ -1,6 +1,7 @@
 /* Commands about networks that are more than one request, or read a file. */
 #include "admin/cli/cli_util.h"
 #include "admin/cli/vpn_file.h"
+#include "wire/method.h"
 
 static void put_nodes(struct cli *c, struct util_body *b)
 {
@@ -92,6 +93,45 @@ int cli_run_vpn_create(struct cli *c)
     buf_fini(&doc);
     util_body_fini(&body);
     buf_fini(&path);
+    return rc;
+}
+
+/* --- `rap vpn show` --- */
+
+static void show_routes(struct cli *c, struct blob routes)
+{
+    static const struct out_col cols[] = {{"PART", "cidr", OUT_TEXT},
+                                          {"ACTION", "action", OUT_TEXT},
+                                          {"PRIORITY", "priority", OUT_TEXT},
+                                          {"CLASS", "qos_class", OUT_TEXT}};
+    struct mp_reader r;
+    struct buf rows;
+    mp_reader_init(&r, routes);
+    buf_init(&rows, CLIENT_DOC_MAX);
+    const uint32_t count = mp_get_array(&r, VPN_ROUTES_MAX);
+    for (uint32_t i = 0; i < count; i++) {
+        const struct blob row = mp_skip(&r);
+        buf_add(&rows, row.data, row.len);
+    }
+    if (count > 0 && r.err == 0) {
+        fputc('\n', c->out);
+        out_table(c, cols, ARRAY_SIZE(cols), buf_blob(&rows), count, "");
+    }
+    buf_fini(&rows);
+}
+
+int cli_run_vpn_show(struct cli *c)
+{
+    struct out_col cols[OUT_COLS_MAX];
+    struct buf doc;
+    int rc = util_fetch(c, "/v1/vpn-connections/", c->operands[0], &doc);
+    if (rc == CLI_OK) {
+        out_brief(c, cols, cli_method_cols(METHOD(vpn, show), cols), buf_blob(&doc));
+    }
+    if (rc == CLI_OK && !c->json) {
+        show_routes(c, mp_find(buf_blob(&doc), "routes"));
+    }
+    buf_fini(&doc);
     return rc;
 }
 

@@ -6,6 +6,7 @@
 #include "admin/use/network.h"
 
 #include "admin/use/acks.h"
+#include "admin/use/policies.h"
 #include "admin/use/tunnel.h"
 
 #include "base/around.h"
@@ -53,6 +54,7 @@ struct network {
     struct acks *acks;
     uv_timer_t acks_timer;
     bool internet;
+    struct vpn_routes routes; /* that this host follows */
     uv_timer_t through, patience;
     bool lost; /* and people know */
     unsigned acks_said;
@@ -203,7 +205,29 @@ static void on_helper(uv_poll_t *h, int status, int events)
     }
 }
 
-static int make_tun(struct network *n, const char *network)
+static void say_policies(const struct network *n, const char *unheeded)
+{
+    struct buf text;
+    buf_init(&text, VPN_TOLD_MAX);
+    policies_describe(&n->routes, &text);
+    n->cfg.policies(n->cfg.data, buf_cstr(&text), unheeded);
+    buf_fini(&text);
+}
+
+/* The node enforces them, whatever this host does. True: people are to hear of it; em says what could not be done. */
+static bool follow(struct network *n, struct mp_list list, struct errmsg *em)
+{
+    struct vpn_routes routes;
+    if (vpn_routes_read(list, &routes) != 0 || vpn_routes_equal(&routes, &n->routes)) {
+        return false;
+    }
+    const bool matters = vpn_routes_restrict(&routes) || vpn_routes_restrict(&n->routes);
+    (void)policies_follow(n->helper, &n->routes, &routes, em);
+    n->routes = routes;
+    return matters;
+}
+
+static int make_tun(struct network *n, const char *network, struct mp_list routes)
 {
     struct errmsg em = ERRMSG_INIT;
     char text[96], device[64], address[16];
@@ -227,7 +251,11 @@ static int make_tun(struct network *n, const char *network)
     n->helper_poll.data = n;
     CHECK(uv_poll_start(&n->helper_poll, UV_READABLE, on_helper) == 0);
     n->tun_open = n->waits = true;
+    const bool has_policies = follow(n, routes, &em);
     n->cfg.opened(n->cfg.data, device, n->internet ? VPN_INTERNET : network);
+    if (has_policies) {
+        say_policies(n, em.text);
+    }
     if (n->internet) {
         (void)uv_timer_start(&n->through, say_through, 0, THROUGH_MS);
     }
@@ -269,6 +297,7 @@ static void on_said(void *data, struct blob message)
     struct way *w = data;
     struct network *n = w->n;
     struct vpn_told m;
+    struct errmsg em = ERRMSG_INIT;
     struct mp_reader r;
     char network[VPN_NETWORK_MAX_BYTES + 1];
     w->heard_ms = clock_mono_ms();
@@ -291,7 +320,7 @@ static void on_said(void *data, struct blob message)
     w->running = m.running;
     (void)snprintf(network, sizeof network, "%.*s", (int)m.network.len,
                    (const char *)m.network.data);
-    if (!n->tun_open && make_tun(n, network) != 0) {
+    if (!n->tun_open && make_tun(n, network, m.routes) != 0) {
         return;
     }
     mp_reader_init(&r, m.nodes.raw);
@@ -310,6 +339,9 @@ static void on_said(void *data, struct blob message)
         }
     }
     choose(n);
+    if (w == n->by && follow(n, m.routes, &em)) {
+        say_policies(n, em.text);
+    }
 }
 
 /* --- from there --- */

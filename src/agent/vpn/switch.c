@@ -1,10 +1,13 @@
 #include "agent/vpn/switch.h"
 
+#include "agent/vpn/refusal.h"
+
 #include <sys/queue.h>
 #include <unistd.h>
 
 #define READS_A_TURN 16
 #define PLACES 4096 /* by the end of the address */
+#define CLASS_MS 1000
 
 struct guest {
     struct vswitch *s;
@@ -14,7 +17,11 @@ struct guest {
     struct packets packets;
     uv_idle_t last; /* what it is freed by */
     bool gone;
-    LIST_ENTRY(guest) all, same;
+    struct uuid entry_node_id;
+    uint64_t class_until_ms[VPN_CLASSES +
+                            1]; /* of the loop: so long it counts that a packet had that class */
+    LIST_ENTRY(guest) all, same, beside;
+    struct vpn_routes routes;
 };
 LIST_HEAD(guests, guest);
 
@@ -23,8 +30,8 @@ struct vswitch {
     int tun;
     uv_poll_t *tun_poll; /* freed when it is closed */
     uint8_t *frame;
-    struct guests all, at[PLACES];
-    unsigned open; /* handles */
+    struct guests all, at[PLACES], by[256]; /* by: the last byte of their entry node's id */
+    unsigned open;                          /* handles */
     bool closing;
     void (*close_cb)(void *data);
     void *close_data;
@@ -75,6 +82,7 @@ static void leave(struct guest *g)
     if (!g->gone) {
         g->gone = true;
         LIST_REMOVE(g, all);
+        LIST_REMOVE(g, beside);
         if (g->address != 0) {
             LIST_REMOVE(g, same);
         }
@@ -91,7 +99,7 @@ static void on_left(void *data)
 static void tell(struct guest *g, bool taken)
 {
     struct buf out;
-    buf_init(&out, 1024);
+    buf_init(&out, VPN_TOLD_MAX);
     g->s->cfg.put_told(g->s->cfg.data, &g->vpn_id, taken, &out);
     if (out.err == 0 && out.len > 0) {
         packets_say(&g->packets, buf_blob(&out));
@@ -117,31 +125,54 @@ static void on_said(void *data, struct blob message)
     tell(g, taken);
 }
 
+/* Whether a policy keeps them from that address; then they hear so. */
+static bool refuses(struct guest *g, const struct vpn_rule *rule, struct blob packet,
+                    size_t (*make)(struct blob packet, uint8_t *ret))
+{
+    uint8_t frame[PACKETS_HEAD + REFUSAL_MAX];
+    if (rule->action == VPN_REACH) {
+        return false;
+    }
+    const size_t len = make(packet, frame + PACKETS_HEAD);
+    if (len > 0) {
+        (void)packets_send(&g->packets, frame, PACKETS_HEAD + len);
+        packets_flush(&g->packets);
+    }
+    return true;
+}
+
 static void on_packet(void *data, struct blob packet)
 {
     struct guest *g = data;
     struct vswitch *s = g->s;
     uint32_t from, to;
     if (s->tun >= 0 && ipv4_ends(packet, &from, &to) && from == g->address && from != 0 &&
-        vpn_network_has(&g->network, to) && s->cfg.runs(s->cfg.data, &g->vpn_id)) {
+        vpn_network_has(&g->network, to) && s->cfg.runs(s->cfg.data, &g->vpn_id) &&
+        !refuses(g, vpn_routes_decide(&g->routes, to), packet, refusal_for_sender)) {
         (void)!write(s->tun, packet.data, packet.len); /* what the kernel does not take is lost */
     }
 }
 
 struct duct_plug *vswitch_join(struct vswitch *s, const struct uuid *vpn_id,
-                               const struct vpn_network *network)
+                               const struct vpn_network *network, const struct vpn_routes *routes,
+                               const struct uuid *entry_node_id)
 {
     if (s->closing) {
         return NULL;
     }
     struct guest *g = xcalloc(1, sizeof *g);
-    *g = (struct guest){.s = s, .vpn_id = *vpn_id, .network = *network};
+    *g = (struct guest){.s = s,
+                        .vpn_id = *vpn_id,
+                        .network = *network,
+                        .routes = *routes,
+                        .entry_node_id = *entry_node_id};
     packets_init(&g->packets,
                  &(struct packets){.data = g, .ip = on_packet, .said = on_said, .ended = on_left});
     CHECK(uv_idle_init(s->cfg.loop, &g->last) == 0);
     g->last.data = g;
     s->open++;
     LIST_INSERT_HEAD(&s->all, g, all);
+    LIST_INSERT_HEAD(&s->by[entry_node_id->b[15]], g, beside);
     return &g->packets.plug;
 }
 
@@ -154,6 +185,32 @@ void vswitch_tell(struct vswitch *s, const struct uuid *vpn_id)
             tell(g, false);
         }
     }
+}
+
+void vswitch_routes(struct vswitch *s, const struct uuid *vpn_id, const struct vpn_routes *routes)
+{
+    struct guest *g;
+    LIST_FOREACH(g, &s->all, all)
+    {
+        if (uuid_equal(&g->vpn_id, vpn_id)) {
+            g->routes = *routes;
+        }
+    }
+    vswitch_tell(s, vpn_id);
+}
+
+unsigned vswitch_class(const struct vswitch *s, const struct uuid *entry_node_id)
+{
+    const struct guest *g;
+    unsigned worst = 0;
+    LIST_FOREACH(g, &s->by[entry_node_id->b[15]], beside)
+    {
+        for (unsigned c = VPN_CLASSES; c > worst && uuid_equal(&g->entry_node_id, entry_node_id);
+             c--) {
+            worst = g->class_until_ms[c] > uv_now(s->cfg.loop) ? c : worst;
+        }
+    }
+    return worst;
 }
 
 uint32_t vswitch_count(const struct vswitch *s, const struct uuid *vpn_id)
@@ -177,6 +234,20 @@ static bool comes_from(const struct vpn_network *network, uint32_t from, struct 
            (ipv4_returned(packet, &to) && (to & network->mask) == network->base);
 }
 
+/* What a router says of a packet counts as from where that one was to go. */
+static bool may_get(struct guest *g, uint32_t from, struct blob packet)
+{
+    uint32_t to;
+    const struct vpn_rule *rule = vpn_routes_decide(
+        &g->routes, g->routes.count > 0 && ipv4_returned(packet, &to) ? to : from);
+    if (refuses(g, rule, packet, refusal_for_receiver)) {
+        return false;
+    }
+    g->class_until_ms[rule->qos_class == 0 ? VPN_CLASS_USUAL : rule->qos_class] =
+        uv_now(g->s->cfg.loop) + CLASS_MS;
+    return true;
+}
+
 static void on_tun(uv_poll_t *h, int status, int events)
 {
     struct vswitch *s = h->data;
@@ -194,7 +265,8 @@ static void on_tun(uv_poll_t *h, int status, int events)
                               : NULL;
         if (g != NULL &&
             comes_from(&g->network, from, blob_of(s->frame + PACKETS_HEAD, (size_t)n)) &&
-            s->cfg.runs(s->cfg.data, &g->vpn_id)) {
+            s->cfg.runs(s->cfg.data, &g->vpn_id) &&
+            may_get(g, from, blob_of(s->frame + PACKETS_HEAD, (size_t)n))) {
             if (last != NULL && last != g) {
                 packets_flush(&last->packets);
             }

@@ -3,7 +3,7 @@
 #define RAP_AGENT_VPN_SWITCH_H
 
 #include "base/packets.h"
-#include "wire/vpn_msg.h"
+#include "wire/vpn_routes.h"
 
 #include <uv.h>
 
@@ -22,9 +22,15 @@ struct vswitch *vswitch_new(const struct vswitch_config *cfg);
 void vswitch_close(struct vswitch *s, void (*cb)(void *data), void *data);
 /* The descriptor of the tunnel, which is taken; -1: there is none. */
 void vswitch_tun(struct vswitch *s, int fd);
-/* Somebody is let into this network: what their stream is to be plugged into, at once. NULL: it closes. */
+/* Somebody is let into this network, by way of that node: what their stream is to be plugged into, at once. NULL: it closes. */
 struct duct_plug *vswitch_join(struct vswitch *s, const struct uuid *vpn_id,
-                               const struct vpn_network *network);
+                               const struct vpn_network *network, const struct vpn_routes *routes,
+                               const struct uuid *entry_node_id);
+/* The network has these policies from the next packet on, and all who are connected hear of it. */
+void vswitch_routes(struct vswitch *s, const struct uuid *vpn_id, const struct vpn_routes *routes);
+/* The least urgent class of what went to people at that node within the last second, as a place in qos_class_names; 0: nothing
+ * did. Relays know one class for all that a node sends to another, so a download takes nothing from the class of a call. */
+unsigned vswitch_class(const struct vswitch *s, const struct uuid *entry_node_id);
 /* Something has changed at this network: all who are connected to it hear of it. */
 void vswitch_tell(struct vswitch *s, const struct uuid *vpn_id);
 uint32_t vswitch_count(const struct vswitch *s, const struct uuid *vpn_id);

@@ -59,7 +59,8 @@ static void on_put_told(void *data, const struct uuid *vpn_id, bool taken, struc
     const struct vpn *n = vpns_find(v, vpn_id);
     struct vpn_told m = {.node_id = v->cfg.node_id, .taken = taken};
     struct mp_writer w;
-    struct buf nodes;
+    struct buf nodes, routes;
+    buf_init(&routes, VPN_TOLD_MAX);
     buf_init(&nodes, (size_t)VPN_NODES_MAX * 32);
     mp_writer_init(&w, &nodes);
     for (unsigned i = 0; n != NULL && i < n->nodes_count; i++) {
@@ -70,10 +71,12 @@ static void on_put_told(void *data, const struct uuid *vpn_id, bool taken, struc
         m.token = n->tenure.token;
         m.running = n->runs;
         m.begun_node_id = n->begun;
+        m.routes = vpn_routes_write(&n->routes, &routes);
         m.nodes = (struct mp_list){.raw = buf_blob(&nodes), .count = n->nodes_count};
     }
     msg_encode(&vpn_told_desc, &m, out);
     buf_fini(&nodes);
+    buf_fini(&routes);
 }
 
 /* --- questions --- */
@@ -165,7 +168,7 @@ static void ask(struct vpn *n, enum vpn_verb verb, uint64_t token, const struct 
                               .token = token,
                               .running = n->runs,
                               .asked = n->asked,
-                              .detail = blob_str(!n->valid ? "the network makes no sense here"
+                              .detail = blob_str(!n->valid           ? VPN_NO_SENSE
                                                  : n->why[0] != '\0' ? n->why
                                                                      : v->why)};
     buf_init(&body, RPC_FRAME_MAX);
@@ -304,7 +307,23 @@ static void read_nodes(struct vpn *n, const struct config_vpn *c)
     }
 }
 
-static void take(struct vpns *v, const struct config_vpn *c)
+/* Policies that cannot be read leave the network as a version without policies finds it. */
+static void take_routes(struct vpn *n, struct config_vpn *c)
+{
+    struct vpn_routes routes;
+    if (vpn_routes_read(c->routes, &routes) != 0) {
+        c->network = blob_str(VPN_VEILED);
+        return;
+    }
+    config_vpn_unveil(c);
+    /* A network that is new here may have people from the last time. */
+    if (n->text[0] == '\0' || !vpn_routes_equal(&routes, &n->routes)) {
+        n->routes = routes;
+        vswitch_routes(n->v->sw, &n->id, &routes);
+    }
+}
+
+static void take(struct vpns *v, struct config_vpn *c)
 {
     struct errmsg em = ERRMSG_INIT;
     struct vpn *n = vpns_find(v, &c->vpn_id);
@@ -317,6 +336,7 @@ static void take(struct vpns *v, const struct config_vpn *c)
         LIST_INSERT_HEAD(&v->all, n, link);
     }
     n->seen = true;
+    take_routes(n, c);
     text_copy(n->name, sizeof n->name, c->name);
     text_copy(text, sizeof text, vpn_is_internet(c->network) ? blob_str("0.0.0.0/0") : c->network);
     text_copy(address, sizeof address, c->address);
@@ -397,8 +417,13 @@ int vpns_join(struct vpns *v, const struct config_lease *l, struct duct_plug **r
                           "the node does not lead to that network: `rap vpn show %.*s` says why",
                           (int)l->resource_name.len, (const char *)l->resource_name.data);
     }
-    *ret = vswitch_join(v->sw, &n->id, &n->network);
+    *ret = vswitch_join(v->sw, &n->id, &n->network, &n->routes, &l->entry_node_id);
     return *ret != NULL ? 0 : errmsg_set(em, -ERR_CANCELED, "the node stops");
+}
+
+unsigned vpns_class(const struct vpns *v, const struct uuid *entry_node_id)
+{
+    return vswitch_class(v->sw, entry_node_id);
 }
 
 void vpns_counts(const struct vpns *v, uint32_t *ret_all, uint32_t *ret_running)

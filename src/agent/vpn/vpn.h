@@ -33,6 +33,8 @@ void vpns_heard(struct vpns *v, struct fabric_request *rq, struct blob body);
 /* Somebody with this lease comes in: what their stream is to be plugged into, at once. */
 int vpns_join(struct vpns *v, const struct config_lease *l, struct duct_plug **ret,
               struct errmsg *em);
+/* As vswitch_class (agent/vpn/switch.h). */
+unsigned vpns_class(const struct vpns *v, const struct uuid *entry_node_id);
 void vpns_counts(const struct vpns *v, uint32_t *ret_all, uint32_t *ret_running);
 /* Says that it stops, so that another node can begin at once. cb on a later turn. */
 void vpns_close(struct vpns *v, void (*cb)(void *data), void *data);

@@ -14,6 +14,7 @@ struct vpn {
     char name[NAME_MAX_BYTES + 1], text[VPN_NETWORK_MAX_BYTES + 1],
         address[VPN_NETWORK_MAX_BYTES + 1];
     struct vpn_network network;
+    struct vpn_routes routes;
     struct uuid nodes[VPN_NODES_MAX], other[VPN_NODES_MAX]; /* all; all but this one */
     unsigned nodes_count, others_count;
     uint64_t configured; /* the token that the configuration had */

@@ -2,23 +2,54 @@
 #include "authority/calls/call_impl.h"
 #include "authority/nouns/vpn.h"
 #include "authority/serve/serve.h"
+#include "wire/vpn_routes.h"
+
+static void put_routes(const struct vpn_routes *routes, struct mp_writer *w)
+{
+    size_t at = mp_list_begin(w);
+    for (uint32_t i = 0; i < routes->count; i++) {
+        const struct vpn_rule *r = &routes->rule[i];
+        char cidr[VPN_NETWORK_MAX_BYTES + 1];
+        struct mp_doc d;
+        vpn_part_format(&r->part, cidr);
+        mp_doc_begin(w, &d);
+        mp_doc_str(w, &d, "cidr", cidr);
+        mp_doc_str(w, &d, "action", vpn_action_names[r->action - 1]);
+        mp_doc_int(w, &d, "priority", r->priority);
+        mp_doc_str(w, &d, "qos_class",
+                   r->qos_class == 0 ? NULL : qos_class_names[r->qos_class - 1]);
+        mp_doc_end(w, &d);
+    }
+    mp_list_end(w, at, routes->count);
+}
 
 static void put_vpn(struct authority *a, struct blob row, bool alone, struct mp_writer *w)
 {
     char id[UUID_TEXT_MAX], detail[VPN_DETAIL_MAX + 1];
     struct uuid vpn = UUID_NIL;
     struct mp_doc d;
-    (void)alone;
+    struct vpn_routes routes = {.count = 0};
     mp_find_str(row, "id", id, sizeof id);
     (void)uuid_parse(id, &vpn);
+    if (fsm_level(a->fsm) >= LEVEL_28) {
+        (void)fsm_vpn_routes(state_db(a), id, &routes);
+    }
     mp_doc_begin(w, &d);
     mp_doc_copy(w, &d, row);
     mp_doc_str(w, &d, "state", vpn_live_state(a, &vpn, detail));
     mp_doc_key(w, &d, "detail");
     if (detail[0] == '\0') {
         mp_put_nil(w);
+    } else if (vpn_routes_restrict(&routes) && strcmp(detail, VPN_NO_SENSE) == 0) {
+        mp_put_str(
+            w, "its node has a version that cannot obey these route policies: upgrade that node");
     } else {
         mp_put_str(w, detail);
+    }
+    mp_doc_int(w, &d, "route_count", routes.count);
+    if (alone) {
+        mp_doc_key(w, &d, "routes");
+        put_routes(&routes, w);
     }
     mp_doc_end(w, &d);
 }

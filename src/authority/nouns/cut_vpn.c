@@ -2,6 +2,7 @@
 #include "authority/nouns/grant.h"
 #include "authority/nouns/told.h"
 #include "authority/nouns/vpn.h"
+#include "wire/vpn_routes.h"
 
 /* peer: a column that came later. */
 #define LEADS_TO_(peer)                                                                         \
@@ -59,7 +60,8 @@ static int put_joined(struct db *state, const char *id, struct buf *raw, struct 
     return rc;
 }
 
-static int put(struct db *state, struct db_stmt *row, struct buf *raw, uint32_t *count)
+static int put_with(struct db *state, struct db_stmt *row, const struct vpn_routes *routes,
+                    struct buf *raw, uint32_t *count)
 {
     struct config_vpn v = {.name = blob_str(db_col_text(row, "name")),
                            .network = blob_str(db_col_text(row, "network")),
@@ -67,7 +69,9 @@ static int put(struct db *state, struct db_stmt *row, struct buf *raw, uint32_t 
                            .peer = blob_str(db_col_text(row, "peer")),
                            .credential_ref = blob_str(db_col_text(row, "credential_ref")),
                            .token = (uint64_t)db_col_int(row, "token")};
-    struct buf nodes, joined;
+    struct buf nodes, joined, policies;
+    buf_init(&policies, VPN_TOLD_MAX);
+    v.routes = vpn_routes_write(routes, &policies);
     buf_init(&nodes, (size_t)VPN_NODES_MAX * 32);
     buf_init(&joined, (size_t)VPNS_MAX * (NAME_MAX_BYTES + 8));
     int rc = uuid_parse(db_col_text(row, "id"), &v.vpn_id) == 0 &&
@@ -75,19 +79,35 @@ static int put(struct db *state, struct db_stmt *row, struct buf *raw, uint32_t 
                  ? put_nodes(state, db_col_text(row, "egress_pool_id"), &nodes, &v.nodes)
                  : -ERR_CORRUPT;
     rc = rc != 0 ? rc : put_joined(state, db_col_text(row, "id"), &joined, &v.joined);
+    if (vpn_routes_restrict(routes)) {
+        config_vpn_veil(&v);
+    }
     if (rc == 0) {
         msg_list_add(&config_vpn_desc, &v, raw, count);
     }
     buf_fini(&nodes);
     buf_fini(&joined);
+    buf_fini(&policies);
     return rc;
+}
+
+static int put_27(struct db *state, struct db_stmt *row, struct buf *raw, uint32_t *count)
+{
+    return put_with(state, row, &(struct vpn_routes){.count = 0}, raw, count);
+}
+
+static int put(struct db *state, struct db_stmt *row, struct buf *raw, uint32_t *count)
+{
+    struct vpn_routes routes;
+    int rc = fsm_vpn_routes(state, db_col_text(row, "id"), &routes);
+    return rc != 0 ? rc : put_with(state, row, &routes, raw, count);
 }
 
 static int cut(struct db *state, unsigned level, const char *id, struct config_body *ret,
                struct buf *raw)
 {
     return told_rows(state, level >= LEVEL_27 ? LEADS_TO_("coalesce(v.peer, '')") : LEADS_TO_("''"),
-                     id, put, raw, &ret->vpns);
+                     id, level >= LEVEL_28 ? put : put_27, raw, &ret->vpns);
 }
 
 /* Its nodes ask each other, so one that comes or goes concerns all. */
@@ -103,6 +123,12 @@ static int of_the_vpn(struct fsm_ctx *x, const struct told_row *v)
     return fsm_vpn_config(x, told_text(v, "id", id));
 }
 
+static int of_the_policy(struct fsm_ctx *x, const struct told_row *v)
+{
+    char id[TOLD_TEXT_MAX + 1];
+    return fsm_vpn_config(x, told_text(v, "vpn_connection_id", id));
+}
+
 static int of_the_joined(struct fsm_ctx *x, const struct told_row *v)
 {
     char word[TOLD_TEXT_MAX + 1];
@@ -116,6 +142,8 @@ static const struct told_way ways[] = {
      of_the_joined},
     {"egress_pool_members", " pool_id node_id ", of_the_vpns_pool},
     {"organization_resources", " id name target_ref egress_pool_id ", of_the_vpn},
+    {"vpn_connection_route_policies", " vpn_connection_id cidr action priority qos_class ",
+     of_the_policy},
     {"vpn_connections", " id address peer owner_node_id token ", of_the_vpn},
     {0},
 };

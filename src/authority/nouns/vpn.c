@@ -434,6 +434,7 @@ int fsm_vpn_delete(struct fsm_ctx *x, const struct vpn_delete *b)
     struct db_stmt *st = db_prepare(x->db, "DELETE FROM vpn_connections WHERE id = ?");
     db_bind_text(st, v.id);
     rc = db_run(st);
+    rc = rc != 0 ? rc : fsm_vpn_routes_end(x, v.id);
     rc = rc != 0 ? rc : uuid_parse(v.pool, &pool.pool_id);
     rc = rc != 0 || x->v->level < LEVEL_27
              ? rc

@@ -25,6 +25,12 @@ int fsm_vpn_peer(struct fsm_ctx *x, const char *node_id);
 /* What the node was let for the hosts of that pool's network is over. From LEVEL_27 on. */
 int fsm_vpn_left(struct fsm_ctx *x, const char *pool_id, const char *node_id);
 
+/* vpn_route.c. The route policies of a network; from LEVEL_28 on. */
+struct vpn_routes;
+int fsm_vpn_routes(struct db *state, const char *vpn_id, struct vpn_routes *ret);
+/* They go with their network. */
+int fsm_vpn_routes_end(struct fsm_ctx *x, const char *vpn_id);
+
 extern const struct rows rows_vpns;
 
 #endif

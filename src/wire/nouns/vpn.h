@@ -7,8 +7,14 @@ ANSWER(vpn, COL("NAME", "name", TEXT) COL("NETWORK", "network", TEXT)
        COL("NODE", "owner_name", TEXT, "that leads there") COL("SINCE", "owned_at", TIME)
        COL("NEXT", "node_names", LIST, "who may lead there") COL("WHY", "detail", TEXT)
        WIDE("CAUSE", "cause", TEXT, "of the last change: created, moved, taken_over") WIDE("ADDRESS", "address", TEXT)
+       WIDE("POLICIES", "route_count", NUMBER, "how many route policies it has")
        WIDE("CREATED", "created_at", TIME) WIDE("ID", "id", ID)
+       KEYS(DOCS, "routes", "of one network: its route policies in the order in which they decide, each cidr, action, priority, qos_class")
        KEYS(TEXT, "cluster_id owner_node_id peer credential_ref") KEYS(NUMBER, "token", "rises with each change of the node"))
+
+ANSWER(vpn_route, COL("NETWORK", "name", TEXT) COL("PART", "cidr", TEXT) COL("ACTION", "action", TEXT, "reach, around, refuse")
+       COL("PRIORITY", "priority", NUMBER) COL("CLASS", "qos_class", TEXT) WIDE("CREATED", "created_at", TIME) WIDE("ID", "id", ID)
+       KEYS(TEXT, "cluster_id vpn_connection_id"))
 
 CALL(vpn, list, STALE, READ, AUDITOR, "GET", "/v1/vpn-connections", 200, "networks behind nodes, and which node leads there",
     .many = true, .fields = {PAGE},
@@ -29,10 +35,25 @@ CHANGE(vpn, create, VPN_CREATE, CLUSTER_ADMIN, "POST", "/v1/vpn-connections", 20
 CHANGE(vpn, move, VPN_MOVE, CLUSTER_ADMIN, "POST", "/v1/vpn-connections/{id}/move", 200,
     "have another of its nodes lead to a network", .fields = {ID("V"), WORD("node", "N", "")}, .done = "moved")
 
+CHANGE(vpn, route, VPN_ROUTE, CLUSTER_ADMIN, "POST", "/v1/vpn-connections/{id}/routes", 200,
+    "say what becomes of packets for a part of a network", .answer = "vpn_route",
+    .fields = {ID("V"), WORD("cidr", "CIDR", "such as 10.20.7.0/24, or one address"),
+    NEED("action", "reach|around|refuse", "reach: by the tunnel; around: the usual way of each host; refuse: not at all"),
+    NUMBER("priority", "N", "1 to 65535; the lowest decides, then the longest prefix (default 100)"),
+    OPTION("qos_class", "interactive|reliable|bulk|droppable", "in the queues of relays, of what comes from there (default bulk)",
+    .option = "class")},
+    .details = "What no policy is about is reached. A part has one policy: saying another replaces it. Connections that are open "
+    "follow at once. While a network has a policy that is around or refuse, nodes of a version without policies do not lead there.",
+    .done = "set; `rap vpn show` lists the policies of a network in the order in which they decide")
+
+CHANGE(vpn, unroute, VPN_UNROUTE, CLUSTER_ADMIN, "POST", "/v1/vpn-connections/{id}/routes/remove", 200,
+    "remove the policy for a part of a network", .answer = "vpn_route",
+    .fields = {ID("V"), WORD("cidr", "CIDR", "as `rap vpn show` lists it")}, .done = "removed")
+
 CHANGE(vpn, delete, VPN_DELETE, CLUSTER_ADMIN, "DELETE", "/v1/vpn-connections/{id}", 200,
     "end a network for everybody, with its resource and grants", .fields = {ID("V")}, .done = "deleted")
 
-EVENTS("vpn_created", "vpn_deleted", "vpn_moved", "vpn_taken_over")
+EVENTS("vpn_created", "vpn_deleted", "vpn_moved", "vpn_route_removed", "vpn_route_set", "vpn_taken_over")
 /* clang-format on */
 
 #elif !defined(RAP_WIRE_NOUN_VPN_H)
@@ -66,6 +87,21 @@ MSG_DECLARE(vpn_take, VPN_TAKE_FIELDS)
     X(T, 1, ID, vpn_id, 0, MSG_REQUIRED) \
     X(T, 2, ID, node_id, 0, MSG_REQUIRED)
 MSG_DECLARE(vpn_move, VPN_MOVE_FIELDS)
+
+#define VPN_PART_MAX_BYTES 64 /* so that what is no IPv4 is told so, and not that it is long */
+#define VPN_ROUTE_FIELDS(X, T)                                                         \
+    X(T, 1, ID, vpn_id, 0, MSG_REQUIRED)                                               \
+    X(T, 2, ID, policy_id, 0, MSG_REQUIRED) /* unless that part has a policy already */ \
+    X(T, 3, STR, cidr, VPN_PART_MAX_BYTES, MSG_REQUIRED)                               \
+    X(T, 4, STR, action, 16, MSG_REQUIRED)  /* vpn_action_names */                     \
+    X(T, 5, U64, priority, 0, MSG_REQUIRED)                                            \
+    X(T, 6, STR, qos_class, 16, 0)          /* qos_class_names, but control */
+MSG_DECLARE(vpn_route, VPN_ROUTE_FIELDS)
+
+#define VPN_UNROUTE_FIELDS(X, T)         \
+    X(T, 1, ID, vpn_id, 0, MSG_REQUIRED) \
+    X(T, 2, STR, cidr, VPN_PART_MAX_BYTES, MSG_REQUIRED)
+MSG_DECLARE(vpn_unroute, VPN_UNROUTE_FIELDS)
 
 #define VPN_DELETE_FIELDS(X, T) X(T, 1, ID, vpn_id, 0, MSG_REQUIRED)
 MSG_DECLARE(vpn_delete, VPN_DELETE_FIELDS)

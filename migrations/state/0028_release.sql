@@ -1,0 +1,14 @@
+-- What this release adds to the state, a paragraph for each matter.
+
+-- Which parts of a network are reached (nouns/vpn_route.c): the lowest priority decides, then the longest prefix.
+CREATE TABLE vpn_connection_route_policies (
+    id TEXT PRIMARY KEY NOT NULL,
+    cluster_id TEXT NOT NULL,
+    vpn_connection_id TEXT NOT NULL,
+    cidr TEXT NOT NULL,
+    action TEXT NOT NULL,      -- reach, around, refuse
+    priority INTEGER NOT NULL,
+    qos_class TEXT,            -- NULL: as the rest of the network
+    created_at INTEGER NOT NULL,
+    UNIQUE (vpn_connection_id, cidr)
+) STRICT;
