@@ -153,14 +153,23 @@ void firewall_announce(const struct led *l)
 
 /* Its hosts would reach all that this host does, and a partner's this host itself: only tunnels lead on, and what they may is
  * checked there. Bridges pass packets of one device on to the same. */
+static void guard_device(const char *device)
+{
+    (void)fprintf(nft,
+                  "; add rule inet rap between meta nfproto ipv4 iifname \"%s\" oifname != \"%s\""
+                  " oifname != \"rap*\" counter drop",
+                  device, device);
+}
+
 static void guard(const struct led *l)
 {
     if (l->guarded) {
-        (void)fprintf(nft,
-                      "; add rule inet rap between meta nfproto ipv4 iifname \"%s\" oifname != "
-                      "\"%s\" oifname != "
-                      "\"rap*\" counter drop",
-                      l->device, l->device);
+        guard_device(l->device);
+    }
+    for (size_t i = 0; i < LED_MORE_MAX; i++) {
+        if (l->more[i].guarded) {
+            guard_device(l->more[i].name);
+        }
     }
     if (l->peer) {
         (void)fprintf(nft,

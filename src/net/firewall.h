@@ -8,6 +8,14 @@
 
 #include <stddef.h>
 
+#define LED_MORE_MAX 16
+
+/* Another device by which a part of a network is reached, such as a VLAN. */
+struct led_device {
+    char name[IF_NAMESIZE]; /* "": this and the rest are none */
+    bool guarded;
+};
+
 struct led {
     long long since_ms, until_ms; /* held */
     struct cidr network;
@@ -20,6 +28,7 @@ struct led {
     bool
         peer; /* the device is that of a peer of WireGuard (net/wireguard.h), and ends when it is held no more */
     char device[IF_NAMESIZE];
+    struct led_device more[LED_MORE_MAX];
 };
 
 /* Starts nft and has it make a table, whose chain `last` is the last thing that it makes. False, with a text, as below. */

@@ -22,6 +22,7 @@
 #include "net/cidr.h"
 #include "net/firewall.h"
 #include "net/links.h"
+#include "net/more.h"
 #include "net/needs.h"
 #include "net/others.h"
 #include "net/person.h"
@@ -86,11 +87,27 @@ static void answer(int fd, const char *fmt, ...)
 static void give_back(const char *device)
 {
     for (size_t i = 0; i < led_count; i++) {
-        if (strcmp(led[i].device, device) == 0) {
+        if (more_has(&led[i], device)) {
             return;
         }
     }
     state_give_back(device);
+}
+
+static void give_back_more(const struct led *before)
+{
+    for (size_t i = 0; i < LED_MORE_MAX && before->more[i].name[0] != '\0'; i++) {
+        give_back(before->more[i].name);
+    }
+}
+
+/* True: its devices are others now. */
+static bool look_at_more(struct led *l)
+{
+    const struct led before = *l;
+    more_look(l);
+    give_back_more(&before);
+    return memcmp(before.more, l->more, sizeof l->more) != 0;
 }
 
 /* The device by which this host reaches a network: the part of it that `address` is in, if there is one. That address may be here, so
@@ -264,6 +281,7 @@ static struct led *begin(struct cidr n, uint32_t address, const char *peer)
         return NULL;
     }
     l.guarded = peer != NULL || state_is_ours(l.device);
+    more_look(&l);
     led[led_count] = l;
     firewall_set(tun, led, ++led_count);
     return &led[led_count - 1];
@@ -440,6 +458,7 @@ static int look_at_guards(int wait)
                  mended;
         if (devices) { /* a node that is next has to know, too */
             (void)look_at_device(&led[i]);
+            changed = look_at_more(&led[i]) || changed;
         }
         (void)state_forward(led[i].device);
         bool guarded = led[i].peer || state_is_ours(led[i].device);
@@ -467,6 +486,7 @@ static void release(char *words[4], int count, bool forget)
         const struct led before = *l;
         *l = led[--led_count];
         give_back(before.device);
+        give_back_more(&before);
     }
     firewall_set(tun, led, led_count);
     firewall_alive(tun, longest_ms(), 0, 0);

@@ -103,6 +103,31 @@ def test_node_is_no_router_between_the_networks_that_it_leads_to(env):
     expect(reach("2001:db8:30::9"), "a host that is a router for IPv6 stays one")
 
 
+def test_network_behind_several_devices_is_reached_by_each_and_they_are_kept_apart(env):
+    """A VLAN for a part, and the router for the rest."""
+    h = Host(env)
+    h.net.inside(h.space, "sysctl", "-q", "-w", "net.ipv4.ip_forward=0")
+
+    def forwarding():
+        return {nic for nic in ("lan", "far", "eth0") if subprocess.run(
+            [*h.prefix, "cat", f"/proc/sys/net/ipv4/conf/{nic}/forwarding"], capture_output=True, text=True, check=True).stdout == "1\n"}
+
+    def guarded():
+        rules = subprocess.run([*h.prefix, "nft", "list", "chain", "inet", "rap", "between"], capture_output=True, text=True, check=True).stdout
+        return {nic for nic in ("lan", "far", "eth0") if f'iifname "{nic}"' in rules}
+    node, _ = h.ask("lead", "hold 5000 10.20.0.0/16 -")
+    expect(forwarding() == {"lan"}, "one device has all of it", forwarding())
+    ip("-n", h.space, "address", "add", "10.20.7.1/24", "dev", "far")
+    wait_until(lambda: forwarding() == guarded() == {"lan", "far"}, "answers of a part to be forwarded, and nothing else", 10)
+    ip("-n", h.space, "address", "add", "10.20.0.15/24", "dev", "lan")
+    ip("-n", h.space, "address", "delete", "10.20.0.15/16", "dev", "lan")
+    wait_until(lambda: forwarding() == guarded() == {"lan", "far", "eth0"}, "the rest to be reached by the router", 10)
+    ip("-n", h.space, "address", "delete", "10.20.7.1/24", "dev", "far")
+    wait_until(lambda: forwarding() == {"lan", "eth0"}, "a device that has no part any more to be given back", 10)
+    node.send(b"forget 10.20.0.0/16")
+    wait_until(lambda: not forwarding(), "all to be given back", 10)
+
+
 def test_nobody_takes_what_goes_to_people_in_their_tunnels(env):
     h = Host(env)
     for network in ("198.18.0.0/16", "198.18.0.0/15", "198.0.0.0/8"):
