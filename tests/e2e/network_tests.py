@@ -172,6 +172,8 @@ def test_people_are_told_what_is_wrong_with_a_network(env):
     refused("keeps for itself", "office", "--network", "127.0.0.0/8", "--node", "n5")
     refused("no host \\\"n7\\\"", "office", "--network", "10.20.0.0/16", "--node", "n7")
     refused("is an IPv4 address and /8 to /30", "office", "--network", "10.20.0.0 /16", "--node", "n5")
+    for network, why in (("0.0.0.0/0", "--network internet"), ("10.20.0.9/32", "For single hosts"), ("10.20.0.0/24,10.21.0.0/24", "one for each")):
+        refused(why, "office", "--network", network, "--node", "n5")
     refused("which network?", "office", "--node", "n5")
     refused("rap resource create", "office", "--network", "2001:db8:1234:5678::/64", "--node", "n5")
     sent = os.path.join(env.folder, "sent.conf")

@@ -493,7 +493,7 @@ static const struct cli_cmd own[] = {
      CLI_MUTATES, cli_run_session_watch, {{"speed", "N", "so many times as fast", false, false}}},
 
     {"vpn", "show", "V", "one network, how it is, and its route policies", NULL, CLI_READS, cli_run_vpn_show, {{0}}},
-    {"vpn", "join", "A B", "let the hosts of two networks reach each other",
+    {"vpn", "join", "A B", "let the hosts of two networks reach each other: site to site",
      "Each side goes by the node that leads to its own network, as `rap grant create --network A --resource B` says. Its router needs "
      "one route, which this prints. `rap grant delete` ends a direction.", CLI_MUTATES, cli_run_vpn_join, {{0}}},
     {"vpn", "fence", "NETWORK", "take the node that leads to a network out of it, until `rap pool add NETWORK NODE`",
@@ -501,7 +501,7 @@ static const struct cli_cmd own[] = {
     {"vpn", "create", "NAME", "let people reach a whole network behind nodes",
      "NETWORK is one that the nodes reach, such as 10.20.0.0/16. The first node leads there; when it is gone, another one does "
      "within two seconds. With --address, a free address of that network that goes along, open connections go on. Each node "
-     "needs the role vpn-connector, and for the internet vpn-exit. `rap connect NAME` is what people type.",
+     "needs the role vpn-connector, and for the internet vpn-exit. `rap connect NAME` is what people type. Others call such a node a subnet router, or an exit node.",
      CLI_MUTATES, cli_run_vpn_create,
      {{"network", "CIDR", "what is reached; internet: all public addresses", false, false},
       {"wireguard", "FILE", "it is behind a peer that others run: the file they sent, as wg-quick reads it", false, false},

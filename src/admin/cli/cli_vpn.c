@@ -28,6 +28,27 @@ static int check_four(struct cli *c, const char *text)
                            text);
 }
 
+/* What other overlays take for a network. */
+static int check_habits(struct cli *c, const char *network)
+{
+    const char *len = strchr(network, '/');
+    if (strchr(network, ',') != NULL) {
+        return cli_usage(c, NULL,
+                         "a name stands for one network: make one for each, or a wider one of "
+                         "which `rap vpn route` refuses the rest");
+    }
+    if (strcmp(network, "0.0.0.0/0") == 0) {
+        return cli_usage(c, NULL, "an exit node is made by --network internet");
+    }
+    if (len != NULL && (strcmp(len, "/32") == 0 || strcmp(len, "/31") == 0)) {
+        return cli_usage(
+            c, NULL,
+            "a network is /8 to /30. For single hosts make the network that they are in, and "
+            "let `rap vpn route` refuse the rest; for one service: `rap resource create`");
+    }
+    return CLI_OK;
+}
+
 static int put_place(struct cli *c, struct util_body *b)
 {
     const char *file = cli_get(c, "wireguard"), *network = cli_get(c, "network");
@@ -36,6 +57,7 @@ static int put_place(struct cli *c, struct util_body *b)
     char text[NAME_MAX_BYTES + 8];
     int rc = check_four(c, network);
     rc = rc != CLI_OK ? rc : check_four(c, cli_get(c, "address"));
+    rc = rc != CLI_OK || network == NULL ? rc : check_habits(c, network);
     if (rc != CLI_OK) {
         return rc;
     }
