@@ -1046,17 +1046,19 @@ components:
       blocking_count: {type: [integer, 'null']}, sessions: {type: [object, 'null'], description: "as `rap workspace
       show` there; null: the node does not answer"}}}
     vpn: {type: object, properties: {name: {type: [string, 'null']}, network: {type: [string, 'null']},
-      state: {type: string, description: "running, waiting, blocked; unknown: its node is silent"},
+      state: {type: string, description: "running, waiting, blocked, disabled; unknown: its node is silent"},
       owner_name: {type: [string, 'null'], description: "that leads there"},
       owned_at: {type: [string, 'null'], format: date-time}, node_names: {type: [array, 'null'], items: {type: string},
       description: "who may lead there"}, detail: {type: [string, 'null']}, cause: {type: [string, 'null'],
-      description: "of the last change: created, moved, taken_over"}, address: {type: [string, 'null']},
-      route_count: {type: [integer, 'null'], description: "how many route policies it has"},
+      description: "of the last change: created, moved, taken_over, fenced"}, address: {type: [string, 'null']},
+      real_network: {type: [string, 'null'], description: "what its hosts have, if people reach them by other
+      addresses"}, route_count: {type: [integer, 'null'], description: "how many route policies it has"},
       created_at: {type: [string, 'null'], format: date-time}, id: {type: [string, 'null']},
       routes: {type: [array, 'null'], items: {type: object}, description: "of one network: its route policies in the
       order in which they decide, each cidr, action, priority, qos_class"}, cluster_id: {type: [string, 'null']},
       owner_node_id: {type: [string, 'null']}, peer: {type: [string, 'null']}, credential_ref: {type: [string, 'null']},
-      token: {type: [integer, 'null'], description: "rises with each change of the node"}}}
+      desired_state: {type: [string, 'null'], description: "enabled, disabled"}, token: {type: [integer, 'null'],
+      description: "rises with each change of the node"}}}
     vpn_route: {type: object, properties: {name: {type: [string, 'null']}, cidr: {type: [string, 'null']},
       action: {type: [string, 'null'], description: "reach, around, refuse"}, priority: {type: [integer, 'null']},
       qos_class: {type: [string, 'null']}, created_at: {type: [string, 'null'], format: date-time},
@@ -2518,10 +2520,11 @@ paths:
       required: [name, network, nodes], properties: {name: {type: string}, network: {type: string, description: "such
       as 10.20.0.0/16; internet: all public addresses"}, nodes: {type: array, items: {type: string}, description: "who
       may lead there; the first one begins"}, address: {type: string, description: "of that network, free: it goes
-      where the network is led, and connections go on"}, peer: {type: string, description: "it is behind this peer of
-      WireGuard: a configuration without secret keys"}, credential_ref: {type: string, description: "file:NAME or
-      exec:NAME: its private key, on the nodes"}}}}}}, responses: {'201': {$ref: '#/components/responses/vpn'},
-      default: {$ref: '#/components/responses/problem'}}}
+      where the network is led, and connections go on"}, real_network: {type: string, description: "what its hosts
+      have, if that is not `network`: of the same size, and mapped one to one"}, peer: {type: string, description: "it
+      is behind this peer of WireGuard: a configuration without secret keys"}, credential_ref: {type: string,
+      description: "file:NAME or exec:NAME: its private key, on the nodes"}}}}}},
+      responses: {'201': {$ref: '#/components/responses/vpn'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/vpn-connections/{id}:
     get: {operationId: vpn.show, tags: [vpn], x-right: auditor, summary: "one network, and how it is",
       parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/stale'},
@@ -2538,6 +2541,25 @@ paths:
       {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
       requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
       required: [node], properties: {node: {type: string}}}}}},
+      responses: {'200': {$ref: '#/components/responses/vpn'}, default: {$ref: '#/components/responses/problem'}}}
+  /v1/vpn-connections/{id}/fence:
+    post: {operationId: vpn.fence, tags: [vpn], x-right: recovery_admin, summary: "take a node out of a network; if it
+      leads there, the next one does", parameters: [{$ref: '#/components/parameters/id'},
+      {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
+      {$ref: '#/components/parameters/timeout'}], requestBody: {required: false,
+      content: {application/json: {schema: {type: object, additionalProperties: false, properties: {node: {type: string,
+      description: "without it, the one that leads there now"}}}}}},
+      responses: {'200': {$ref: '#/components/responses/vpn'}, default: {$ref: '#/components/responses/problem'}}}
+  /v1/vpn-connections/{id}/disable:
+    post: {operationId: vpn.disable, tags: [vpn], x-right: cluster_admin, summary: "keep a network with its grants,
+      but have no node lead there", parameters: [{$ref: '#/components/parameters/id'},
+      {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
+      {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/vpn'},
+      default: {$ref: '#/components/responses/problem'}}}
+  /v1/vpn-connections/{id}/enable:
+    post: {operationId: vpn.enable, tags: [vpn], x-right: cluster_admin, summary: "have a node lead to a network again",
+      parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/idempotency_key'},
+      {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/vpn'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/vpn-connections/{id}/routes:
     post: {operationId: vpn.route, tags: [vpn], x-right: cluster_admin, summary: "say what becomes of packets for a

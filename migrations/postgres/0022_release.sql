@@ -11,3 +11,5 @@ CREATE TABLE rap.vpn_connection_route_policies (
     PRIMARY KEY ("cluster_id", "id")
 );
 SELECT rap.protect('vpn_connection_route_policies');
+ALTER TABLE rap.vpn_connections ADD COLUMN "desired_state" text;
+ALTER TABLE rap.vpn_connections ADD COLUMN "real_network" text;

@@ -12,3 +12,9 @@ CREATE TABLE vpn_connection_route_policies (
     created_at INTEGER NOT NULL,
     UNIQUE (vpn_connection_id, cidr)
 ) STRICT;
+
+-- A network that is disabled keeps its nodes, grants and policies, and nobody leads there.
+ALTER TABLE vpn_connections ADD COLUMN desired_state TEXT; -- enabled, disabled; NULL: enabled
+
+-- The addresses that the hosts of a network have, where people reach them by others. NULL: they are the same.
+ALTER TABLE vpn_connections ADD COLUMN real_network TEXT;

@@ -124,6 +124,7 @@ bool firewall_begin(const char *tun, char *ret_why, size_t size)
         "add chain inet rap nat { type nat hook postrouting priority 100; }\n"
         "add set inet rap here { type ipv4_addr; flags timeout; }\n"
         "add chain inet rap zones { type filter hook prerouting priority -300; policy accept; }\n"
+        "add chain inet rap own { type filter hook output priority -300; policy accept; }\n"
         "add chain inet rap between { type filter hook forward priority -10; policy accept; }\n"
         "add table arp rap { flags owner; }\n"
         "add set arp rap alive { type ipv4_addr; flags timeout; }\n"
@@ -179,6 +180,31 @@ static void guard(const struct led *l)
     }
 }
 
+/* What people send to this host itself stays out of the network's zone, for answers of a container that has the port come by another
+ * device, and would not be found there. Of a mapped network that is not known yet, so this host's answers go into the zone. */
+static void sort_people(const char *tun, const struct led *l)
+{
+    char real[16], as[16], rest[16];
+    const unsigned len = l->network.len;
+    (void)text_of(l->network.base, real);
+    (void)text_of(l->as != 0 ? l->as : l->network.base, as);
+    if (l->address != 0) {
+        (void)fprintf(nft,
+                      "; add rule inet rap zones iifname \"%s\" ip daddr %s/%u%s ct zone set %u",
+                      tun, as, len, l->as != 0 ? "" : " fib daddr type != local", l->zone);
+    }
+    if (l->as != 0) {
+        (void)fprintf(nft,
+                      "; add rule inet rap names iifname \"%s\" ip daddr %s/%u dnat ip to ip daddr"
+                      " & %s | %s",
+                      tun, as, len, text_of(len == 32 ? 0 : 0xffffffffu >> len, rest), real);
+    }
+    if (l->as != 0 && l->address != 0) {
+        (void)fprintf(nft, "; add rule inet rap own oifname \"%s\" ip saddr %s/%u ct zone set %u",
+                      tun, real, len, l->zone);
+    }
+}
+
 /* In one transaction. A frozen node does not answer for an address that another one has by now. Packets of connections that this host has never seen get no answer of its own: they belong to one that
  * another node led until now, and whose other end is about to speak. What this host remembers of connections from the last time that it
  * led there is old, so each time has a zone of its own; and what it only passes on to the node that has the address by now is not
@@ -189,12 +215,13 @@ void firewall_set(const char *tun, const struct led *led, size_t count)
     (void)fprintf(
         nft, "flush chain inet rap nat; flush chain inet rap input; flush chain inet rap zones;"
              " flush chain arp rap input; flush chain arp rap output; flush chain inet rap names;"
-             " flush chain inet rap between");
+             " flush chain inet rap between; flush chain inet rap own");
     for (size_t i = 0; i < count; i++) {
         guard(&led[i]);
         if (led[i].network.len == 0) {
             continue; /* last, for it is everywhere */
         }
+        sort_people(tun, &led[i]);
         (void)text_of(led[i].network.base, a);
         (void)text_of(led[i].address, b);
         if (led[i].address == 0) {
@@ -206,12 +233,10 @@ void firewall_set(const char *tun, const struct led *led, size_t count)
                 "; add rule inet rap nat iifname \"%s\" ip daddr %s/%u snat ip to %s"
                 "; add rule inet rap input ip daddr %s ip protocol tcp ct state != "
                 "{ established, related } counter drop"
-                "; add rule inet rap zones iifname \"%s\" ip daddr %s/%u ct zone set %u"
                 "; add rule inet rap zones ip daddr %s ip daddr @here ct zone set %u"
                 "; add rule inet rap zones ip daddr %s ip daddr != @here notrack"
                 "; add rule arp rap input arp daddr ip %s arp daddr ip != @alive counter drop",
-                tun, a, led[i].network.len, b, b, tun, a, led[i].network.len, led[i].zone, b,
-                led[i].zone, b, b);
+                tun, a, led[i].network.len, b, b, b, led[i].zone, b, b);
             (void)fprintf(nft,
                           "; add rule arp rap output arp daddr ip %s arp saddr ip set %s arp daddr"
                           " ip set %s",

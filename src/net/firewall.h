@@ -19,6 +19,7 @@ struct led_device {
 struct led {
     long long since_ms, until_ms; /* held */
     struct cidr network;
+    uint32_t as;      /* where it begins for people, if that is not network.base; else 0 */
     uint32_t address; /* 0: that of the device */
     uint32_t names;   /* the internet: a server of names that this host asks */
     unsigned zone;    /* of connections, 1 to 65535 */

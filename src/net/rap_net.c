@@ -12,7 +12,8 @@
  *   parts -PART +PART ...           which parts of it go the usual way (net/parts.h)       ok parts
  *   through PRIORITY                to the internet by it, for 4 s from now; but what sockets of that priority send
  *   lead                            a tunnel of a node that leads there    ok DEVICE, and its descriptor
- *   hold MS NETWORK ADDRESS|-|peer  it does, for so long from now; 0: it may soon       only a refusal: no NETWORK WHY
+ *   hold MS NETWORK ADDRESS|-|peer [AS]   it does, for so long from now; 0: it may soon. People know it as AS
+ *                                                                          only a refusal: no NETWORK WHY
  *   peer NETWORK ADDRESS            it is behind a peer of WireGuard, whose configuration follows in the next lines;
  *                                   until it is released                   as above
  *   release NETWORK                 it does not any more                   as above
@@ -142,7 +143,7 @@ static void begin_person(char *words[4], int count)
 {
     struct person p = {.from.len = 0};
     char name[IF_NAMESIZE], why[200];
-    if (count < 3 || !needs_address(words[1], &p.address) ||
+    if (count < 3 || count > 4 || !needs_address(words[1], &p.address) ||
         !cidr_is_within((struct cidr){p.address, 32}, INNER) || !cidr_read(words[2], &p.to) ||
         (count == 4 && !cidr_read(words[3], &p.from))) {
         answer(-1, "rap-net was asked for something that it does not know");
@@ -332,15 +333,25 @@ static unsigned longest_ms(void)
     return (unsigned)left;
 }
 
-static void hold(char *words[4], int count)
+static void map(struct led *l, struct cidr as)
 {
-    struct cidr n;
+    const uint32_t base = as.base == l->network.base ? 0 : as.base;
+    if (base != l->as) {
+        l->as = base;
+        firewall_set(tun, led, led_count);
+    }
+}
+
+static void hold(char *words[5], int count)
+{
+    struct cidr n, as = {0};
     uint32_t address = 0;
     char *end = NULL;
-    const bool by_peer = count == 4 && strcmp(words[3], "peer") == 0;
-    unsigned long ms = count == 4 ? strtoul(words[1], &end, 10) : 0;
+    const bool by_peer = count >= 4 && strcmp(words[3], "peer") == 0;
+    unsigned long ms = count >= 4 ? strtoul(words[1], &end, 10) : 0;
     if (!leads || end == NULL || *end != '\0' || ms > LINKS_ADDRESS_MAX_S * 1000 ||
         !cidr_read(words[2], &n) ||
+        (count == 5 && (!cidr_read(words[4], &as) || as.len != n.len)) ||
         (strcmp(words[3], "-") != 0 && !by_peer &&
          (!needs_address(words[3], &address) || !cidr_is_within((struct cidr){address, 32}, n)))) {
         answer(-1, "rap-net was asked for something that it does not know");
@@ -359,6 +370,9 @@ static void hold(char *words[4], int count)
         return;
     }
     l = l != NULL ? l : begin(n, address, NULL);
+    if (l != NULL) {
+        map(l, count == 5 ? as : n);
+    }
     if (l != NULL && look_at_device(l) && ms > 0) {
         int rc = l->address == 0
                      ? 0
@@ -494,7 +508,7 @@ static void release(char *words[4], int count, bool forget)
 
 static void take(char *text)
 {
-    char *words[4], *rest = NULL;
+    char *words[5], *rest = NULL;
     int n = 0;
     if (strncmp(text, "peer ", 5) == 0) {
         begin_peer(text);
@@ -504,7 +518,7 @@ static void take(char *text)
         set_parts(text + 6);
         return;
     }
-    for (char *w = strtok_r(text, " ", &rest); w != NULL && n < 4; w = strtok_r(NULL, " ", &rest)) {
+    for (char *w = strtok_r(text, " ", &rest); w != NULL && n < 5; w = strtok_r(NULL, " ", &rest)) {
         words[n++] = w;
     }
     if (n > 0 && strcmp(words[0], "person") == 0) {

@@ -152,7 +152,7 @@ static void read_config(struct joins *all, const struct config *cfg)
         for (uint32_t i = 0; i < v.joined.count && !vpn_is_internet(v.network); i++) {
             struct blob to = mp_get_str(&r, NAME_MAX_BYTES);
             if (r.err == 0) {
-                want(all, v.network, to);
+                want(all, v.real_network.len > 0 ? v.real_network : v.network, to);
             }
         }
     }

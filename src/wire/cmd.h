@@ -175,6 +175,8 @@
     X(VPN_DELETE, 199, vpn_delete, 0, LEVEL_26, CMD_BY_PEOPLE) \
     X(VPN_ROUTE, 231, vpn_route, 1, LEVEL_28, CMD_BY_PEOPLE) \
     X(VPN_UNROUTE, 232, vpn_unroute, 1, LEVEL_28, CMD_BY_PEOPLE) \
+    X(VPN_SET, 233, vpn_set, 1, LEVEL_28, CMD_BY_PEOPLE) \
+    X(VPN_FENCE, 234, vpn_fence, 1, LEVEL_28, CMD_BY_PEOPLE) \
     X(IDP_CREATE, 169, idp_create, 1, LEVEL_26, CMD_BY_PEOPLE) \
     X(IDP_DELETE, 170, idp_delete, 1, LEVEL_26, CMD_BY_PEOPLE) \
     X(IDP_SEEN, 171, idp_seen, 0, LEVEL_26, CMD_BY_NODE) \

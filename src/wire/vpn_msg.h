@@ -32,7 +32,8 @@ MSG_DECLARE(vpn_policy, VPN_POLICY_FIELDS)
     X(T, 10, STR, credential_ref, RESOURCE_REF_MAX_BYTES, 0) /* names */ \
     X(T, 11, LIST, routes, VPN_ROUTES_MAX, 0) /* of bin: vpn_policy */ \
     X(T, 12, STR, veiled_network, VPN_NETWORK_MAX_BYTES, 0) /* these two: config_vpn_veil (wire/vpn_routes.h) */ \
-    X(T, 13, LIST, veiled_joined, VPNS_MAX, 0)
+    X(T, 13, LIST, veiled_joined, VPNS_MAX, 0)                 \
+    X(T, 14, STR, real_network, VPN_NETWORK_MAX_BYTES, 0) /* what its hosts have; none: the same */
 MSG_DECLARE(config_vpn, CONFIG_VPN_FIELDS)
 
 enum vpn_verb {

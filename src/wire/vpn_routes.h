@@ -48,8 +48,8 @@ const struct vpn_rule *vpn_routes_decide(const struct vpn_routes *r, uint32_t ad
 /* Whether any of them is `around` or `refuse`. */
 bool vpn_routes_restrict(const struct vpn_routes *r);
 
-/* A node of a version without policies would skip them and forward everything. So a network whose policies restrict is told in
- * fields that only later versions read, and older ones find VPN_VEILED in the place of the network: they cannot lead there, say
+/* A node of a version without policies would skip them and forward everything. So a network whose policies restrict, or that is mapped, is
+ * told in fields that only later versions read, and older ones find VPN_VEILED in the place of the network: they cannot lead there, say
  * VPN_NO_SENSE, and still give their word to who does. */
 #define VPN_VEILED "has-policies"
 #define VPN_NO_SENSE "the network makes no sense here"

@@ -1,17 +1,21 @@
-"""Route policies of a network: what is reached, what goes around the tunnel, and what is refused."""
+"""What administrators say of a network that runs: route policies, that it is disabled, that its node is out."""
 
 import contextlib
 import json
 import os
+import shutil
+import signal
 import subprocess
 import sys
 
-from lib import OK, expect, items, run_rap, wait_until
+from lib import CONFLICT, OK, expect, items, run_rap, wait_until
 from netns import ip
-from network_tests import FAR, Site, asked_by, reaches
+from network_tests import FAR, SHARED, Site, asked_by, reaches, reaches_from, second_site, site
+from recovery_tests import backup, owner_copy
+from services import Person
 
 OTHER = "10.20.7.9"
-# Says how a connection ends, or that it is there. "listen": it only hears; "udp": a datagram.
+# Says how a connection ends, or that it is there. "listen": it only hears; "udp": a datagram, of three fragments.
 TRY = """
 import errno, socket, sys
 host, way = sys.argv[1:]
@@ -19,7 +23,7 @@ s = socket.socket(type=socket.SOCK_DGRAM if way == "udp" else socket.SOCK_STREAM
 s.settimeout(10)
 try:
     s.connect((host, 7000))
-    s.send(b"r")
+    s.send(b"r" * (4000 if way == "udp" else 1))
     s.recv(1)
     print("there", flush=True)
     while way == "listen" and s.recv(65536):
@@ -71,6 +75,7 @@ def test_policies_decide_what_of_a_network_is_reached_also_for_open_connections(
 
     def class_is(name):
         return c.n5.ok("route", "explain", c.n1.status()["node_id"])["data_class"] == name
+    expect(tried(FAR, "udp") == "there", "fragments go there and back")
     download = begin(OTHER, "listen")
     expect(download.readline() == "there\n", "a host is reached")
     wait_until(lambda: class_is("interactive"), "what comes from there to have its class")
@@ -105,3 +110,99 @@ def test_policies_decide_what_of_a_network_is_reached_also_for_open_connections(
     wait_until(lambda: hears("around 10.20.200.0/24"), "the person to hear of it")
     p.kill()
     wait_until(lambda: c.looks("n1") == before, "n1 to be as it was")
+
+
+def test_network_is_disabled_and_enabled_and_both_kinds_of_admin_fence_its_node(env):
+    c = site(env)
+    c.a1.ok("vpn", "route", "office", "10.20.0.0/24", "--action", "refuse")
+    c.connect()
+    c.a1.ok("vpn", "disable", "office")
+    wait_until(lambda: c.n5.status()["networks"] == c.n6.status()["networks"] == 0, "its nodes to let go of it")
+    c.a1.ok("vpn", "unroute", "office", "10.20.0.0/24")
+    expect(c.vpn()["state"] == "disabled" and not reaches(c), "nobody leads there", c.vpn())
+    c.a1.ok("vpn", "enable", "office")
+    wait_until(lambda: reaches(c), "who stayed connected to reach it, by the policies that it has now")
+    # A second time, as somebody does who has not seen that the next node took over.
+    for role, cause, out, stays in (("recovery_admin", "fenced", "n5", "n6"), ("cluster_admin", "moved", "n6", "n5")):
+        c.a1.cli("vpn", "move", "office", out)
+        admin = Person(env, role.replace("_", "-"), c.a1).log_in(c.a1)
+        c.a1.ok("user", "role", "add", admin.name, role)
+        if stays == "n5":
+            c.a1.ok("pool", "add", "office", "n5")
+        first, second = (admin.rap("vpn", "fence", "office", out) for _ in range(2))
+        expect(first.rc == OK and second.rc == CONFLICT and c.vpn()["node_names"] == [stays], "that node alone is out", role, first, second, c.vpn())
+        expect(c.wait_led_by(stays)["cause"] in (cause, "taken_over"), "why the other one leads there", c.vpn())
+
+
+def test_node_takes_over_after_the_cluster_went_back_to_a_backup(env):
+    """The nodes have heard of changes that the backup does not know."""
+    c = site(env)
+    c.a1.ok("vpn", "route", "office", OTHER, "--action", "refuse")
+    file, owner = os.path.join(env.folder, "backup"), owner_copy(c)
+    backup(c.a1, file)
+    for name in ("n6", "n5", "n6"):
+        c.a1.ok("vpn", "move", "office", name)
+        c.wait_led_by(name)
+    c.a1.kill9()
+    shutil.rmtree(c.a1.dir)
+    c.a1.ok("authority", "restore", file, "--listen", c.a1.address, "--owner-dir", owner, "--as", "a1", "--yes")
+    c.a1.start()
+    leads = wait_until(lambda: (v := c.vpn())["state"] == "running" and v, "a node to lead there, by what the authority knows")["owner_name"]
+    expect(c.vpn()["route_count"] == 1, "the policy is kept", c.vpn())
+    c.connect()
+    c.nodes[leads].kill9()
+    c.wait_led_by("n6" if leads == "n5" else "n5")
+    wait_until(lambda: reaches(c), "the network to be reached by the next node")
+
+
+def test_node_that_slept_is_ready_for_a_network_that_was_made_anew_meanwhile(env):
+    """It hears of the end of the one and of the other one at once."""
+    c = site(env)
+    c.a1.ok("vpn", "route", "office", FAR, "--action", "refuse")
+    c.n6.stop()
+    c.a1.ok("vpn", "delete", "office", "--yes")
+    c.a1.ok("vpn", "create", "office", "--network", "10.20.0.0/16", "--node", "n5", "--node", "n6", "--address", SHARED)
+    c.a1.ok("grant", "create", "--node", "n1", "--resource", "office")
+    c.a1.freeze()  # n6 begins with what it has stored
+    c.n6.start(wait=False)
+    wait_until(lambda: "10.20.0.0/16 masquerade" in c.looks("n6"), "n6 to be ready for the network of before")
+    c.a1.thaw()
+    wait_until(lambda: f"snat ip to {SHARED}" in c.looks("n6"), "its rules to stand before it leads there", 15)
+    c.connect()
+    wait_until(lambda: reaches(c), "the policies to have gone with the network of before")
+
+
+def test_two_networks_with_the_same_addresses_are_reached_by_others(env):
+    c = Site(env)
+    c.init()
+    for name in ("n1", "n5", "n6", "m1"):
+        c.enroll(name)
+        if name != "n1":
+            c.a1.ok("role", "assign", name, "vpn-connector", "--yes")
+    lab, n1 = second_site(c, "10.20"), c.net.space_of("n1")
+    before = c.looks("n6")
+    c.a1.ok("vpn", "create", "office", "--network", "10.20.0.0/16", "--as", "10.121.0.0/16", "--node", "n5", "--node", "n6", "--address", SHARED)
+    c.a1.ok("vpn", "create", "lab", "--network", "10.20.0.0/16", "--as", "10.122.0.0/16", "--node", "m1")
+    said = run_rap(env.rap, "vpn", "join", "office", "lab", "--data-dir", c.a1.dir)
+    expect(f"ip route add 10.122.0.0/16 via {SHARED}" in said.err + said.out, "the route of each router", said)
+    ip("-n", c.lan, "route", "add", "10.122.0.0/16", "via", SHARED)
+    ip("-n", lab, "route", "add", "10.121.0.0/16", "via", "10.20.0.11")
+    for space, what in ((c.lan, "who"), (lab, "who"), (c.net.space_of("n5"), "serve")):
+        c.peer(space, what).stdout.readline()
+    for name, network in (("office", "10.121.0.0/16"), ("lab", "10.122.0.0/16")):
+        c.a1.ok("grant", "create", "--node", "n1", "--resource", name)
+        c.connect(name, network)
+    wait_until(lambda: (asked_by(c, "10.121.0.9"), asked_by(c, "10.122.0.9")) == (SHARED, "10.20.0.11"), "each host to be reached by its node")
+    expect(c.peer(n1, "flow", "10.121.0.15", "--send").stdout.readline() == "ready\n", "the node itself is reached")
+    wait_until(lambda: reaches_from(c.lan, "10.122.0.9") and reaches_from(lab, "10.121.0.9"), "the sites to reach each other")
+    flow = c.peer(n1, "flow", "10.121.0.9", "--receive")
+    flow.stdout.readline()
+    c.n5.kill9()
+    wait_until(lambda: reaches_from(n1, "10.121.0.9"), "the next node to map it, too")
+    flow.send_signal(signal.SIGUSR1)
+    expect(flow.stdout.readline() == "came\n", "an open connection goes on")
+    c.a1.ok("vpn", "route", "office", "10.121.0.9", "--action", "refuse")
+    wait_until(lambda: not reaches_from(n1, "10.121.0.9") and not reaches_from(lab, "10.121.0.9"), "a policy to count for people and sites")
+    expect(reaches_from(c.lan, "10.122.0.9"), "a host that is refused still reaches the other site")
+    c.a1.ok("vpn", "delete", "office", "--yes")
+    wait_until(lambda: c.looks("n6") == before, "n6 to be as it was")

@@ -326,13 +326,13 @@ def test_session_of_a_network_ends_in_time_though_a_node_began_anew(env):
     expect("run the command again" in (text := p.stderr.read()), "it says why", text)
 
 
-def second_site(c):
+def second_site(c, prefix="10.30"):
     """The network lab behind m1, and a router in each of the two that knows the one route it needs."""
     lab, space = f"{c.net.tag}-lab", c.net.space_of("m1")
     c.net.space(lab)
     ip("-n", lab, "link", "add", "lan", "type", "veth", "peer", "name", "lan", "netns", space)
-    ip("-n", lab, "address", "add", "10.30.0.9/16", "dev", "lan")
-    ip("-n", space, "address", "add", "10.30.0.11/16", "dev", "lan")
+    ip("-n", lab, "address", "add", f"{prefix}.0.9/16", "dev", "lan")
+    ip("-n", space, "address", "add", f"{prefix}.0.11/16", "dev", "lan")
     for where in (lab, space):
         ip("-n", where, "link", "set", "lan", "up")
     c.peer(lab, "serve").stdout.readline()
@@ -431,6 +431,9 @@ def test_host_goes_to_the_internet_by_a_node_and_the_usual_way_when_anything_die
     expect(asked_by(c, "198.51.100.1", 53) == "10.99.0.5", "names are looked up where n5 asks for them", asked_by(c, "198.51.100.1", 53))
     expect(asked_by(c, "10.99.0.9") == "", "who reaches the internet by a node does not reach what is private there")
     expect(asked_by(c, c.net.addresses["a1"]) == "", "nobody answers there, and that is no matter of the tunnel")
+    for action, seen in (("refuse", ""), ("around", usual), ("reach", "203.0.113.5")):
+        c.a1.ok("vpn", "route", "out", "203.0.113.0/24", "--action", action)
+        wait_until(lambda seen=seen: asked_by(c, "203.0.113.9") == seen, f"a part of the internet to follow {action}", 10)
     os.set_blocking(p.stderr.fileno(), False)
     said = [""]
 
@@ -506,6 +509,15 @@ def test_partner_is_reached_by_the_file_that_they_sent_and_by_one_node_at_a_time
     c.a1.ok("vpn", "move", "partner", owner.name)
     c.wait_led_by(owner.name)
     wait_until(lambda: reaches_from(c.net.space_of("n1"), "10.50.0.1"), "the partner to be reached by the node that was frozen", 30)
+    for verb, more, reached in (("route", ("--action", "refuse"), False), ("unroute", (), True)):
+        c.a1.ok("vpn", verb, "partner", "10.50.0.1", *more)
+        wait_until(lambda reached=reached: reaches_from(c.net.space_of("n1"), "10.50.0.1") == reached, f"the partner to follow {verb}", 10)
+    c.a1.ok("vpn", "delete", "partner", "--yes")
+    c.a1.ok("vpn", "create", "partner", "--wireguard", f"{env.folder}/partner.conf", "--as", "10.150.0.0/16", "--node", "n5")
+    c.a1.ok("grant", "create", "--node", "n1", "--resource", "partner")
+    wait_until(lambda: c.vpn()["state"] == "running", "n5 to lead there")
+    c.connect("partner", "10.150.0.0/16")
+    wait_until(lambda: reaches_from(c.net.space_of("n1"), "10.150.0.1"), "the partner to be reached by other addresses")
     c.a1.ok("vpn", "delete", "partner", "--yes")
     for name, was in before.items():
         wait_until(lambda name=name, was=was: c.looks(name) == was, f"{name} to be as it was")

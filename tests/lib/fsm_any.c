@@ -244,7 +244,9 @@ static void fill(struct fsm_any *a, const struct msg_desc *d, void *body)
                 break;
             case MSG_STR: {
                 struct blob text = text_for(a, f->name, kind);
-                text = network && (strcmp(f->name, "address") == 0 || strcmp(f->name, "peer") == 0)
+                text = network &&
+                               (strcmp(f->name, "address") == 0 || strcmp(f->name, "peer") == 0 ||
+                                strcmp(f->name, "real_network") == 0)
                            ? blob_str("")
                            : text;
                 text = strcmp(d->name, "workload_approve") == 0

@@ -217,6 +217,8 @@ static uint64_t audit_rows(uint64_t kind, int rc)
         case CMD_VPN_TAKE:
         case CMD_VPN_MOVE:
         case CMD_VPN_DELETE:
+        case CMD_VPN_SET:
+        case CMD_VPN_FENCE:
         case CMD_VPN_ROUTE:
         case CMD_VPN_UNROUTE:
         case CMD_IDP_CREATE:

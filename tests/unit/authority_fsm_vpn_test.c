@@ -149,7 +149,8 @@ static void test_part_has_one_policy_which_goes_with_its_network(void **state)
 }
 
 /* Whether a node that reads no more of its configuration than versions without policies did can lead to the network. */
-static bool older_node_leads(struct fsm_world *w, const struct uuid *node, uint32_t policies)
+static bool older_node_leads(struct fsm_world *w, const struct uuid *node, const char *is,
+                             uint32_t policies)
 {
     struct errmsg em = ERRMSG_INIT;
     struct config_body body = {.schema = 0};
@@ -166,7 +167,7 @@ static bool older_node_leads(struct fsm_world *w, const struct uuid *node, uint3
         msg_decode(&config_vpn_desc, MSG_LENIENT, mp_get_bin(&r, CONFIG_MAX_BYTES), &v), 0);
     const bool leads = vpn_network_parse(v.network, &network, &em) == 0;
     config_vpn_unveil(&v);
-    assert_true(blob_equal(v.network, blob_str("10.20.0.0/16")));
+    assert_true(blob_equal(v.network, blob_str(is)));
     assert_int_equal(v.routes.count, policies);
     buf_fini(&raw);
     return leads;
@@ -179,13 +180,92 @@ static void test_node_that_knows_no_policies_cannot_lead_to_a_network_that_they_
     const struct uuid n1 = connector(w, 1);
     create(w, (const char *const[]){"n1", NULL});
     assert_int_equal(route(w, "10.20.7.0/24", "reach", 100, "interactive"), 0);
-    assert_true(older_node_leads(w, &n1, 1));
+    assert_true(older_node_leads(w, &n1, "10.20.0.0/16", 1));
     assert_int_equal(route(w, "10.20.8.0/24", "refuse", 100, ""), 0);
-    assert_false(older_node_leads(w, &n1, 2));
+    assert_false(older_node_leads(w, &n1, "10.20.0.0/16", 2));
     assert_int_equal(route(w, "10.20.8.0/24", "around", 100, ""), 0);
-    assert_false(older_node_leads(w, &n1, 2));
+    assert_false(older_node_leads(w, &n1, "10.20.0.0/16", 2));
     assert_int_equal(unroute(w, "10.20.8.0/24"), 0);
-    assert_true(older_node_leads(w, &n1, 1));
+    assert_true(older_node_leads(w, &n1, "10.20.0.0/16", 1));
+}
+
+static int set(struct fsm_world *w, bool disabled)
+{
+    return fsm_do(w, CMD_VPN_SET,
+                  &(struct vpn_set){.vpn_id = fsm_fake_id(70, 1), .disabled = disabled});
+}
+
+static void test_nobody_takes_over_a_network_that_is_disabled(void **state)
+{
+    struct fsm_world *w = *state;
+    (void)connector(w, 1);
+    const struct uuid n2 = connector(w, 2);
+    create(w, (const char *const[]){"n1", "n2", NULL});
+    assert_int_equal(set(w, false), -ERR_DECIDED);
+    assert_int_equal(set(w, true), 0);
+    assert_int_equal(take(w, n2, 1, true), -ERR_CONFLICT);
+    assert_int_equal(set(w, false), 0);
+    assert_int_equal(take(w, n2, 1, true), 0);
+}
+
+static void test_after_a_fence_the_next_node_leads_that_may_and_is_known(void **state)
+{
+    struct fsm_world *w = *state;
+    const struct vpn_fence fence = {.vpn_id = fsm_fake_id(70, 1)};
+    static const char n3_leads[] = "SELECT token FROM vpn_connections v JOIN nodes n ON n.id = "
+                                   "v.owner_node_id WHERE n.name = 'n3'";
+    (void)connector(w, 1);
+    (void)connector(w, 3);
+    const struct uuid late = connector(w, 2);
+    create(w, (const char *const[]){"n1", "n3", NULL});
+    assert_int_equal(add(w, fsm_make_node(w, 40, "a-plain-one")), 0);
+    w->now_ms += 60000;
+    assert_int_equal(add(w, late), 0);
+    assert_int_equal(fsm_do(w, CMD_VPN_FENCE, &fence), 0);
+    assert_int_equal(fsm_count(w, n3_leads), 2);
+    assert_int_equal(fsm_count(w, "SELECT count(*) FROM egress_pool_members"), 3);
+}
+
+static void test_fence_that_names_its_node_takes_no_other_one_out(void **state)
+{
+    struct fsm_world *w = *state;
+    const struct vpn_fence fence = {.vpn_id = fsm_fake_id(70, 1), .node_id = connector(w, 1)};
+    const struct uuid n2 = connector(w, 2);
+    (void)connector(w, 3);
+    create(w, (const char *const[]){"n1", "n2", "n3", NULL});
+    assert_int_equal(take(w, n2, 1, true), 0);
+    assert_int_equal(fsm_do(w, CMD_VPN_FENCE, &fence), 0);
+    assert_int_equal(fsm_do(w, CMD_VPN_FENCE, &fence), -ERR_DECIDED);
+    assert_int_equal(fsm_count(w, "SELECT token FROM vpn_connections"), 2);
+    assert_int_equal(fsm_count(w, "SELECT count(*) FROM egress_pool_members"), 2);
+}
+
+static int create_as(struct fsm_world *w, const char *as, const char *node, const char *address)
+{
+    return fsm_do(w, CMD_VPN_CREATE,
+                  &(struct vpn_create){.vpn_id = fsm_fake_id(70, 2),
+                                       .pool_id = fsm_fake_id(71, 2),
+                                       .name = blob_str("lab"),
+                                       .network = blob_str(as),
+                                       .real_network = blob_str("10.20.7.0/24"),
+                                       .address = blob_str(address),
+                                       .nodes = fsm_list((const char *const[]){node, NULL})});
+}
+
+static void test_network_that_exists_twice_is_mapped_by_nodes_of_its_own(void **state)
+{
+    struct fsm_world *w = *state;
+    (void)connector(w, 1);
+    const struct uuid n2 = connector(w, 2);
+    create(w, (const char *const[]){"n1", NULL});
+    assert_int_equal(create_as(w, "10.120.0.0/16", "n2", ""), -ERR_INVALID);
+    assert_int_equal(create_as(w, "internet", "n2", ""), -ERR_INVALID);
+    assert_int_equal(create_as(w, "10.120.7.0/24", "n2", "10.120.7.4"), -ERR_INVALID);
+    assert_int_equal(create_as(w, "10.20.8.0/24", "n2", ""), -ERR_CONFLICT);
+    assert_int_equal(create_as(w, "10.120.7.0/24", "n1", ""), -ERR_CONFLICT);
+    assert_int_equal(create_as(w, "10.120.7.0/24", "n2", "10.20.7.4"), 0);
+    assert_int_equal(add(w, n2), -ERR_CONFLICT);
+    assert_false(older_node_leads(w, &n2, "10.120.7.0/24", 0));
 }
 
 int main(void)
@@ -193,6 +273,10 @@ int main(void)
     const struct CMUnitTest tests[] = {
         FSM_TEST_RAISED(test_of_two_that_take_over_one_wins_and_only_who_may),
         FSM_TEST_RAISED(test_no_more_nodes_lead_to_a_network_than_are_told_of),
+        FSM_TEST_RAISED(test_nobody_takes_over_a_network_that_is_disabled),
+        FSM_TEST_RAISED(test_after_a_fence_the_next_node_leads_that_may_and_is_known),
+        FSM_TEST_RAISED(test_fence_that_names_its_node_takes_no_other_one_out),
+        FSM_TEST_RAISED(test_network_that_exists_twice_is_mapped_by_nodes_of_its_own),
         FSM_TEST_RAISED(test_part_has_one_policy_which_goes_with_its_network),
         FSM_TEST_RAISED(
             test_node_that_knows_no_policies_cannot_lead_to_a_network_that_they_restrict),

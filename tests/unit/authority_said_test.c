@@ -224,6 +224,13 @@ static const struct row {
      "\"qos_class\":\"interactive\"}",
      "", "policy_id"},
     {"vpn.unroute", "db1", "{\"cidr\":\"10.20.7.0/24\"}", "", ""},
+    {"vpn.fence", "db1", "{\"node\":\"web1\"}", "", ""},
+    {"vpn.create", "",
+     "{\"name\":\"lab\",\"network\":\"10.30.0.0/16\",\"nodes\":[\"web1\"],"
+     "\"real_network\":\"10.20.0.0/16\"}",
+     "", "vpn_id pool_id"},
+    {"vpn.disable", "db1", "", "", ""},
+    {"vpn.enable", "db1", "", "", ""},
 };
 
 union body {

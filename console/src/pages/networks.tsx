@@ -8,7 +8,7 @@ import { Empty, Head, With } from "../parts/page";
 import { State } from "../parts/state";
 import { Table } from "../parts/table";
 
-const CAUSES: Record<string, string> = { created: "made so", moved: "moved by hand", taken_over: "took over" };
+const CAUSES: Record<string, string> = { created: "made so", moved: "moved by hand", taken_over: "took over", fenced: "the one before was fenced" };
 const next = (n: Network): string[] => (n.node_names ?? []).filter((name) => name !== n.owner_name);
 
 export const Networks = () => (
@@ -25,9 +25,9 @@ export const Networks = () => (
           <Table label="Networks" rows={[...still, ...items.filter((n) => n.state === "running")]} id={(n) => n.id}
             to={(n) => href("resources", n.name)} empty={<NoNetwork />} columns={[
               { name: "Name", cell: (n) => n.name, under: (n) => `${n.network}${n.owner_name == null ? "" : ` by ${n.owner_name}`}` },
-              { name: "Network", cell: (n) => n.network, wide: true },
+              { name: "Network", cell: (n) => (n.real_network == null ? n.network : `${n.real_network} as ${n.network}`), wide: true },
               { name: "Led to by", cell: (n) => n.owner_name ?? "nobody", wide: true },
-              { name: "State", cell: (n) => <>{n.state !== "running" && <State of="unhealthy" />} <span class="note">{n.detail ?? n.state}</span></> },
+              { name: "State", cell: (n) => <>{n.state !== "running" && n.state !== "disabled" && <State of="unhealthy" />} <span class="note">{n.detail ?? n.state}</span></> },
               { name: "Next in line", cell: (n) => list(next(n)) || "nobody", wide: true },
               { name: "Last change", cell: (n) => <>{CAUSES[n.cause ?? ""] ?? n.cause} {n.owned_at != null && <Ago at={n.owned_at} />}</>, wide: true },
             ]} />

@@ -496,18 +496,18 @@ static const struct cli_cmd own[] = {
     {"vpn", "join", "A B", "let the hosts of two networks reach each other: site to site",
      "Each side goes by the node that leads to its own network, as `rap grant create --network A --resource B` says. Its router needs "
      "one route, which this prints. `rap grant delete` ends a direction.", CLI_MUTATES, cli_run_vpn_join, {{0}}},
-    {"vpn", "fence", "NETWORK", "take the node that leads to a network out of it, until `rap pool add NETWORK NODE`",
-     "Another one of its nodes leads there at once. Where no authority reaches the one that is out, see that it is off.", CLI_MUTATES, cli_run_vpn_fence, {{0}}},
+    {"vpn", "fence", "NETWORK [NODE]", "take a node out of a network, until `rap pool add NETWORK NODE`",
+     "Without NODE it is the one that leads there now, which may be the one that took over a moment ago. Another one of its nodes leads there at once. Where no authority reaches the one that is out, see that it is off.", CLI_MUTATES, cli_run_vpn_fence, {{0}}},
     {"vpn", "create", "NAME", "let people reach a whole network behind nodes",
      "NETWORK is one that the nodes reach, such as 10.20.0.0/16. The first node leads there; when it is gone, another one does "
      "within two seconds. With --address, a free address of that network that goes along, open connections go on. Each node "
-     "needs the role vpn-connector, and for the internet vpn-exit. `rap connect NAME` is what people type. Others call such a node a subnet router, or an exit node.",
-     CLI_MUTATES, cli_run_vpn_create,
+     "needs the role vpn-connector, and for the internet vpn-exit. `rap connect NAME` is what people type. Others call such a node a subnet router, or an exit node.", CLI_MUTATES, cli_run_vpn_create,
      {{"network", "CIDR", "what is reached; internet: all public addresses", false, false},
       {"wireguard", "FILE", "it is behind a peer that others run: the file they sent, as wg-quick reads it", false, false},
       {"credential", "REF", "where nodes have its private key (default file:NAME)", false, false},
       {"node", "N", "who may lead there; once for each", true, true},
-      {"address", "IP", "of that network, free", false, false}}},
+      {"address", "IP", "of that network, free", false, false},
+      {"as", "CIDR", "people reach it by these addresses instead: for a network that exists twice", false, false}}},
 
     {"workload", "apply", "[FILE...]", "run programs on nodes, as a file says, or change them",
      "FILE is YAML or JSON. `name: hello`, `run: [/usr/bin/python3, -m, http.server, \"8600\"]` and `nodes: [n1]`, a line "

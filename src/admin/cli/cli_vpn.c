@@ -49,6 +49,15 @@ static int check_habits(struct cli *c, const char *network)
     return CLI_OK;
 }
 
+static void put_network(struct cli *c, struct util_body *b, const char *network)
+{
+    const char *as = cli_get(c, "as");
+    mp_doc_str(&b->w, &b->d, "network", as != NULL ? as : network);
+    if (as != NULL) {
+        mp_doc_str(&b->w, &b->d, "real_network", network);
+    }
+}
+
 static int put_place(struct cli *c, struct util_body *b)
 {
     const char *file = cli_get(c, "wireguard"), *network = cli_get(c, "network");
@@ -57,6 +66,7 @@ static int put_place(struct cli *c, struct util_body *b)
     char text[NAME_MAX_BYTES + 8];
     int rc = check_four(c, network);
     rc = rc != CLI_OK ? rc : check_four(c, cli_get(c, "address"));
+    rc = rc != CLI_OK ? rc : check_four(c, cli_get(c, "as"));
     rc = rc != CLI_OK || network == NULL ? rc : check_habits(c, network);
     if (rc != CLI_OK) {
         return rc;
@@ -65,7 +75,7 @@ static int put_place(struct cli *c, struct util_body *b)
         if (network == NULL) {
             return cli_usage(c, NULL, "which network? --network 10.20.0.0/16, or --wireguard FILE");
         }
-        mp_doc_str(&b->w, &b->d, "network", network);
+        put_network(c, b, network);
         return CLI_OK;
     }
     rc = vpn_file_read(file, network, &f, &em);
@@ -73,7 +83,7 @@ static int put_place(struct cli *c, struct util_body *b)
         return cli_fail(c, rc, NULL, "%s", em.text);
     }
     (void)snprintf(text, sizeof text, "file:%.63s", c->operands[0]);
-    mp_doc_str(&b->w, &b->d, "network", f.network);
+    put_network(c, b, f.network);
     mp_doc_str(&b->w, &b->d, "peer", f.peer);
     mp_doc_str(&b->w, &b->d, "credential_ref",
                cli_get(c, "credential") != NULL ? cli_get(c, "credential") : text);
@@ -162,15 +172,18 @@ int cli_run_vpn_show(struct cli *c)
 struct joined {
     char name[NAME_MAX_BYTES + 1], network[32], address[32], owner[NAME_MAX_BYTES + 1];
     char next[NAME_MAX_BYTES + 1]; /* another node that may lead there; "": none */
+    bool owner_is_in;              /* it is still one of the network's nodes */
 };
 
 static void find_next(struct blob doc, struct joined *ret)
 {
     struct mp_reader r;
     mp_reader_init(&r, mp_find(doc, "node_names"));
-    for (uint32_t n = mp_get_array(&r, VPN_NODES_MAX); n > 0 && ret->next[0] == '\0'; n--) {
+    for (uint32_t n = mp_get_array(&r, VPN_NODES_MAX); n > 0; n--) {
         const struct blob one = mp_get_str(&r, NAME_MAX_BYTES);
-        if (r.err == 0 && !blob_equal(one, blob_str(ret->owner))) {
+        if (blob_equal(one, blob_str(ret->owner))) {
+            ret->owner_is_in = true;
+        } else if (r.err == 0 && ret->next[0] == '\0') {
             text_copy(ret->next, sizeof ret->next, one);
         }
     }
@@ -248,17 +261,41 @@ static int say_node(struct cli *c, const char *of, const char *name, const char 
 }
 
 /* Out first: whoever is next takes over by itself, should it not be told. */
+static int remove_and_move(struct cli *c, const struct joined *v, const char *node)
+{
+    struct joined now = {.name = ""};
+    int rc = say_node(c, "/v1/egress-pools/", v->name, "/members/remove", node);
+    rc = rc != CLI_OK ? rc : look_up(c, v->name, &now);
+    return rc != CLI_OK || now.owner_is_in || now.next[0] == '\0'
+               ? rc
+               : say_node(c, "/v1/vpn-connections/", v->name, "/move", now.next);
+}
+
+/* To fence is a recovery admin's, and needs authorities that know it. Who administers the cluster may take its two steps. */
+static int fence(struct cli *c, const struct joined *v, const char *node)
+{
+    struct buf trial, doc;
+    util_path(&trial, "/v1/vpn-connections/", v->name, "/fence?dry_run=true");
+    buf_init(&doc, CLIENT_DOC_MAX);
+    int rc = client_once(c, "POST", buf_cstr(&trial), blob_of(NULL, 0), NULL,
+                         (uint32_t)c->timeout_ms, &doc);
+    buf_fini(&doc);
+    buf_fini(&trial);
+    return rc == -ERR_DENIED || rc == -ERR_UNSUPPORTED || rc == -ERR_NOT_FOUND
+               ? remove_and_move(c, v, node)
+               : say_node(c, "/v1/vpn-connections/", v->name, "/fence", node);
+}
+
 int cli_run_vpn_fence(struct cli *c)
 {
-    struct joined v = {.name = ""};
+    struct joined v = {.name = ""}, now = {.name = ""};
+    const char *node = c->operands[1] != NULL ? c->operands[1] : v.owner;
     int rc = look_up(c, c->operands[0], &v);
-    rc = rc != CLI_OK ? rc : say_node(c, "/v1/egress-pools/", v.name, "/members/remove", v.owner);
-    if (rc == CLI_OK && v.next[0] != '\0') {
-        rc = say_node(c, "/v1/vpn-connections/", v.name, "/move", v.next);
-    }
+    rc = rc != CLI_OK ? rc : fence(c, &v, node);
+    rc = rc != CLI_OK ? rc : look_up(c, v.name, &now);
     if (rc == CLI_OK) {
-        cli_note(c, "%s leads to %s no more, until `rap pool add %s %s`; %s%s", v.owner, v.name,
-                 v.name, v.owner, v.next[0] != '\0' ? "next is " : "nobody does now", v.next);
+        cli_note(c, "%s leads to %s no more, until `rap pool add %s %s`; %s does now", node, v.name,
+                 v.name, node, now.owner_is_in ? now.owner : "nobody");
     }
     return rc;
 }

@@ -80,8 +80,8 @@ static bool helper_answered(struct vpns *v)
 void vpn_host_prepare(const struct vpn *n)
 {
     char text[96];
-    (void)snprintf(text, sizeof text, "hold 0 %s %s", n->text,
-                   n->address[0] == '\0' ? "-" : n->address);
+    (void)snprintf(text, sizeof text, "hold 0 %s %s %s", n->real,
+                   n->address[0] == '\0' ? "-" : n->address, n->text);
     if (n->v->helper >= 0 && n->valid && n->peer[0] == '\0') {
         (void)net_helper_say(n->v->helper, text);
     }
@@ -104,8 +104,8 @@ static bool is_refusal(struct vpns *v, const char *text)
     struct vpn *n;
     LIST_FOREACH(n, &v->all, link)
     {
-        size_t len = strlen(n->text);
-        if (strncmp(text, "no ", 3) == 0 && strncmp(text + 3, n->text, len) == 0 &&
+        size_t len = strlen(n->real);
+        if (strncmp(text, "no ", 3) == 0 && strncmp(text + 3, n->real, len) == 0 &&
             text[3 + len] == ' ') {
             cannot(n, text + 4 + len);
             return true;
@@ -161,7 +161,8 @@ void vpn_host_hold(struct vpn *n, int64_t left_ms)
         return;
     }
     const char *by = n->peer[0] != '\0' ? "peer" : n->address[0] == '\0' ? "-" : n->address;
-    (void)snprintf(text, sizeof text, "hold %lld %s %s", (long long)left_ms, n->text, by);
+    (void)snprintf(text, sizeof text, "hold %lld %s %s %s", (long long)left_ms, n->real, by,
+                   n->text);
     if (net_helper_say(n->v->helper, text) != 0) {
         helper_lost(n->v, "rap-net ended");
     }
@@ -171,7 +172,7 @@ void vpn_host_let_go(struct vpn *n, bool forget)
 {
     char text[64];
     n->peer_up = false;
-    (void)snprintf(text, sizeof text, "%s %s", forget ? "forget" : "release", n->text);
+    (void)snprintf(text, sizeof text, "%s %s", forget ? "forget" : "release", n->real);
     if (n->v->helper >= 0) {
         (void)net_helper_say(n->v->helper, text);
     }
@@ -205,7 +206,7 @@ static void ask_keys(struct vpn *n)
                                                  .credential = n->credential,
                                                  .name = n->name,
                                                  .peer = n->peer,
-                                                 .network = n->text,
+                                                 .network = n->real,
                                                  .data = n->v,
                                                  .cb = on_keys});
     }

@@ -50,7 +50,8 @@ static void refresh(struct vpn *n)
 static bool on_runs(void *data, const struct uuid *vpn_id)
 {
     const struct vpn *n = vpns_find(data, vpn_id);
-    return n != NULL && n->runs && may_run(n);
+    /* Until a peer has its device, what is for the partner would leave by another one. */
+    return n != NULL && n->runs && may_run(n) && (n->peer[0] == '\0' || n->peer_up);
 }
 
 static void on_put_told(void *data, const struct uuid *vpn_id, bool taken, struct buf *out)
@@ -328,7 +329,7 @@ static void take(struct vpns *v, struct config_vpn *c)
     struct errmsg em = ERRMSG_INIT;
     struct vpn *n = vpns_find(v, &c->vpn_id);
     char text[VPN_NETWORK_MAX_BYTES + 1], address[VPN_NETWORK_MAX_BYTES + 1];
-    char peer[VPN_PEER_MAX + 1];
+    char peer[VPN_PEER_MAX + 1], real[VPN_NETWORK_MAX_BYTES + 1];
     if (n == NULL) {
         n = xcalloc(1, sizeof *n);
         *n = (struct vpn){.v = v, .id = c->vpn_id};
@@ -339,16 +340,18 @@ static void take(struct vpns *v, struct config_vpn *c)
     take_routes(n, c);
     text_copy(n->name, sizeof n->name, c->name);
     text_copy(text, sizeof text, vpn_is_internet(c->network) ? blob_str("0.0.0.0/0") : c->network);
+    text_copy(real, sizeof real, c->real_network.len > 0 ? c->real_network : blob_str(text));
     text_copy(address, sizeof address, c->address);
     text_copy(peer, sizeof peer, c->peer);
     text_copy(n->credential, sizeof n->credential, c->credential_ref);
     if (strcmp(text, n->text) != 0 || strcmp(address, n->address) != 0 ||
-        strcmp(peer, n->peer) != 0) {
+        strcmp(peer, n->peer) != 0 || strcmp(real, n->real) != 0) {
         if (n->text[0] != '\0') { /* begins anew with what it is now */
             vpn_host_let_go(n, true);
             n->runs = false;
         }
         (void)snprintf(n->text, sizeof n->text, "%s", text);
+        (void)snprintf(n->real, sizeof n->real, "%s", real);
         (void)snprintf(n->address, sizeof n->address, "%s", address);
         (void)snprintf(n->peer, sizeof n->peer, "%s", peer);
         n->valid = vpn_network_parse(c->network, &n->network, &em) == 0;
@@ -363,6 +366,19 @@ static void take(struct vpns *v, struct config_vpn *c)
         n->tenure.alone = n->others_count == 0;
     }
     refresh(n);
+}
+
+/* rap-net knows a network by its addresses. So with one that is gone it has forgotten one that was made in its place, or another exit. */
+static void prepare_same(struct vpns *v, const char *real)
+{
+    struct vpn *n;
+    LIST_FOREACH(n, &v->all, link)
+    {
+        if (n->seen && strcmp(n->real, real) == 0) {
+            vpn_host_prepare(n);
+            look_soon(n);
+        }
+    }
 }
 
 void vpns_configure(struct vpns *v, const struct config *cfg, bool may)
@@ -395,6 +411,7 @@ void vpns_configure(struct vpns *v, const struct config *cfg, bool may)
             }
             vpn_host_let_go(n, true);
             LIST_REMOVE(n, link);
+            prepare_same(v, n->real);
             free(n);
         }
     }
@@ -414,7 +431,8 @@ int vpns_join(struct vpns *v, const struct config_lease *l, struct duct_plug **r
     const struct vpn *n = vpns_find(v, &l->resource_id);
     if (n == NULL || !n->valid) {
         return errmsg_set(em, -ERR_TARGET_REFUSED,
-                          "the node does not lead to that network: `rap vpn show %.*s` says why",
+                          "the node does not lead to that network, which may be disabled: `rap vpn "
+                          "show %.*s` says why",
                           (int)l->resource_name.len, (const char *)l->resource_name.data);
     }
     *ret = vswitch_join(v->sw, &n->id, &n->network, &n->routes, &l->entry_node_id);

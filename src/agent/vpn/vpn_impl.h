@@ -13,6 +13,7 @@ struct vpn {
     struct uuid id;
     char name[NAME_MAX_BYTES + 1], text[VPN_NETWORK_MAX_BYTES + 1],
         address[VPN_NETWORK_MAX_BYTES + 1];
+    char real[VPN_NETWORK_MAX_BYTES + 1]; /* as this host knows it; `text` is as people do */
     struct vpn_network network;
     struct vpn_routes routes;
     struct uuid nodes[VPN_NODES_MAX], other[VPN_NODES_MAX]; /* all; all but this one */

@@ -23,9 +23,39 @@ static void put_routes(const struct vpn_routes *routes, struct mp_writer *w)
     mp_list_end(w, at, routes->count);
 }
 
+/* A node that is added later does not take over by itself: the one that is out may still lead there, and does not know of it. */
+static bool owner_is_out(struct blob row, char ret_owner[NAME_MAX_BYTES + 1])
+{
+    struct mp_reader r;
+    bool out = true;
+    mp_find_str(row, "owner_name", ret_owner, NAME_MAX_BYTES + 1);
+    mp_reader_init(&r, mp_find(row, "node_names"));
+    for (uint32_t n = mp_get_array(&r, POOL_MEMBERS_MAX); n > 0; n--) {
+        out = !blob_equal(mp_get_str(&r, NAME_MAX_BYTES), blob_str(ret_owner)) && out;
+    }
+    return out && r.err == 0;
+}
+
+static const char *state_of(struct authority *a, const struct uuid *vpn, struct blob row,
+                            char ret_detail[VPN_DETAIL_MAX + 1])
+{
+    char desired[16], owner[NAME_MAX_BYTES + 1];
+    mp_find_str(row, "desired_state", desired, sizeof desired);
+    if (strcmp(desired, "disabled") == 0) {
+        return "disabled";
+    }
+    if (owner_is_out(row, owner)) {
+        (void)snprintf(ret_detail, VPN_DETAIL_MAX + 1,
+                       "%s is out of it: `rap vpn move` names the next node, if none takes over",
+                       owner);
+        return "waiting";
+    }
+    return vpn_live_state(a, vpn, ret_detail);
+}
+
 static void put_vpn(struct authority *a, struct blob row, bool alone, struct mp_writer *w)
 {
-    char id[UUID_TEXT_MAX], detail[VPN_DETAIL_MAX + 1];
+    char id[UUID_TEXT_MAX], real[VPN_NETWORK_MAX_BYTES + 1], detail[VPN_DETAIL_MAX + 1] = "";
     struct uuid vpn = UUID_NIL;
     struct mp_doc d;
     struct vpn_routes routes = {.count = 0};
@@ -36,13 +66,16 @@ static void put_vpn(struct authority *a, struct blob row, bool alone, struct mp_
     }
     mp_doc_begin(w, &d);
     mp_doc_copy(w, &d, row);
-    mp_doc_str(w, &d, "state", vpn_live_state(a, &vpn, detail));
+    mp_find_str(row, "real_network", real, sizeof real);
+    mp_doc_str(w, &d, "state", state_of(a, &vpn, row, detail));
     mp_doc_key(w, &d, "detail");
     if (detail[0] == '\0') {
         mp_put_nil(w);
     } else if (vpn_routes_restrict(&routes) && strcmp(detail, VPN_NO_SENSE) == 0) {
         mp_put_str(
             w, "its node has a version that cannot obey these route policies: upgrade that node");
+    } else if (real[0] != '\0' && strcmp(detail, VPN_NO_SENSE) == 0) {
+        mp_put_str(w, "its node has a version that cannot map addresses: upgrade that node");
     } else {
         mp_put_str(w, detail);
     }

@@ -4,16 +4,17 @@
 #include "authority/nouns/vpn.h"
 #include "wire/vpn_routes.h"
 
-/* peer: a column that came later. */
-#define LEADS_TO_(peer)                                                                         \
+/* The arguments: columns that came later. */
+#define LEADS_TO_(peer, real, enabled)                                                                \
     "SELECT v.id, r.name, coalesce(r.target_ref, '') AS network, coalesce(v.address, '') AS"     \
     " address, " peer " AS peer, coalesce(r.credential_ref, '') AS credential_ref,"   \
+    " " real " AS real_network,"                                                                 \
     " v.owner_node_id, v.token, r.egress_pool_id FROM vpn_connections v JOIN"           \
     " organization_resources r ON r.id = v.id WHERE r.egress_pool_id IN (SELECT pool_id FROM"    \
     " egress_pool_members WHERE node_id = ?1) AND EXISTS (SELECT 1 FROM node_role_assignments"   \
     " WHERE node_id = ?1 AND status = 'active' AND (role = 'vpn-exit' OR (role = 'vpn-connector'" \
     " AND r.target_ref <> '" VPN_INTERNET "')))"                                                 \
-    " ORDER BY v.id"
+    enabled " ORDER BY v.id"
 
 static int put_nodes(struct db *state, const char *pool_id, struct buf *raw, struct mp_list *ret)
 {
@@ -66,6 +67,7 @@ static int put_with(struct db *state, struct db_stmt *row, const struct vpn_rout
     struct config_vpn v = {.name = blob_str(db_col_text(row, "name")),
                            .network = blob_str(db_col_text(row, "network")),
                            .address = blob_str(db_col_text(row, "address")),
+                           .real_network = blob_str(db_col_text(row, "real_network")),
                            .peer = blob_str(db_col_text(row, "peer")),
                            .credential_ref = blob_str(db_col_text(row, "credential_ref")),
                            .token = (uint64_t)db_col_int(row, "token")};
@@ -79,7 +81,7 @@ static int put_with(struct db *state, struct db_stmt *row, const struct vpn_rout
                  ? put_nodes(state, db_col_text(row, "egress_pool_id"), &nodes, &v.nodes)
                  : -ERR_CORRUPT;
     rc = rc != 0 ? rc : put_joined(state, db_col_text(row, "id"), &joined, &v.joined);
-    if (vpn_routes_restrict(routes)) {
+    if (vpn_routes_restrict(routes) || v.real_network.len > 0) {
         config_vpn_veil(&v);
     }
     if (rc == 0) {
@@ -106,8 +108,12 @@ static int put(struct db *state, struct db_stmt *row, struct buf *raw, uint32_t 
 static int cut(struct db *state, unsigned level, const char *id, struct config_body *ret,
                struct buf *raw)
 {
-    return told_rows(state, level >= LEVEL_27 ? LEADS_TO_("coalesce(v.peer, '')") : LEADS_TO_("''"),
-                     id, level >= LEVEL_28 ? put : put_27, raw, &ret->vpns);
+    const char *sql = level >= LEVEL_28
+                          ? LEADS_TO_("coalesce(v.peer, '')", "coalesce(v.real_network, '')",
+                                      " AND v.desired_state IS NOT 'disabled'")
+                      : level >= LEVEL_27 ? LEADS_TO_("coalesce(v.peer, '')", "''", "")
+                                          : LEADS_TO_("''", "''", "");
+    return told_rows(state, sql, id, level >= LEVEL_28 ? put : put_27, raw, &ret->vpns);
 }
 
 /* Its nodes ask each other, so one that comes or goes concerns all. */
@@ -144,7 +150,8 @@ static const struct told_way ways[] = {
     {"organization_resources", " id name target_ref egress_pool_id ", of_the_vpn},
     {"vpn_connection_route_policies", " vpn_connection_id cidr action priority qos_class ",
      of_the_policy},
-    {"vpn_connections", " id address peer owner_node_id token ", of_the_vpn},
+    {"vpn_connections", " id address peer owner_node_id token desired_state real_network ",
+     of_the_vpn},
     {0},
 };
 

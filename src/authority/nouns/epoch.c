@@ -11,6 +11,7 @@
 #include "authority/nouns/membership.h"
 #include "authority/nouns/node.h"
 #include "authority/nouns/trust.h"
+#include "authority/nouns/vpn.h"
 #include "pki/statement.h"
 #include "authority/nouns/authority_set.h"
 
@@ -307,6 +308,9 @@ int fsm_epoch_start(struct fsm_ctx *x, const struct epoch_start *b)
     }
     if (rc == 0) {
         rc = resolve_partition(x, &s, node_id, others);
+    }
+    if (rc == 0) {
+        rc = fsm_vpn_new_epoch(x);
     }
     if (rc != 0) {
         return rc;

@@ -174,7 +174,7 @@ int fsm_pool_member(struct fsm_ctx *x, const struct pool_member *b)
         db_bind_int(st, x->now_ms);
     }
     rc = db_run(st);
-    rc = rc != 0 || !b->removed ? rc : fsm_vpn_left(x, pool.id, n.id);
+    rc = rc != 0 ? rc : b->removed ? fsm_vpn_left(x, pool.id, n.id) : fsm_vpn_is_apart(x, pool.id);
     rc = rc != 0 ? rc : fsm_intents_pool(x, pool.id);
     rc = rc != 0 ? rc : fsm_leases_pool(x, pool.id);
     rc = rc != 0

@@ -10,8 +10,10 @@
 #include "wire/vpn_msg.h"
 
 #define VPN_PROTOCOL "network"
+#define NEW_NODE_MS 10000 /* by then the owner has heard of a node that was added */
 
-#define FSM_SQL_VPN VPN_WITH_(" v.peer, r.credential_ref,")
+#define FSM_SQL_VPN VPN_WITH_(" v.peer, r.credential_ref, coalesce(v.desired_state, 'enabled') AS desired_state," " v.real_network,")
+#define FSM_SQL_VPN_27 VPN_WITH_(" v.peer, r.credential_ref,")
 #define FSM_SQL_VPN_26 VPN_WITH_("") /* below LEVEL_27 */
 #define VPN_WITH_(more)                                                                         \
     "SELECT v.id, v.cluster_id, r.name, r.target_ref AS network, v.address," more " v.owner_node_id,"    \
@@ -23,8 +25,9 @@
 
 static const char *sql_vpn(const struct fsm_ctx *x)
 {
-    return x->v->level >= LEVEL_27 ? FSM_SQL_VPN " WHERE v.id = ?"
-                                   : FSM_SQL_VPN_26 " WHERE v.id = ?";
+    return x->v->level >= LEVEL_28   ? FSM_SQL_VPN " WHERE v.id = ?"
+           : x->v->level >= LEVEL_27 ? FSM_SQL_VPN_27 " WHERE v.id = ?"
+                                     : FSM_SQL_VPN_26 " WHERE v.id = ?";
 }
 
 static int put(struct fsm_ctx *x, const char *id)
@@ -143,6 +146,57 @@ int fsm_vpn_has_room(struct fsm_ctx *x, const char *pool_id, const char *name, i
                    : rc;
 }
 
+static bool overlap(const char *one, const struct vpn_network *other)
+{
+    struct vpn_network n;
+    struct errmsg em = ERRMSG_INIT;
+    return vpn_network_parse(blob_str(one), &n, &em) == 0 && n.mask != 0 && other->mask != 0 &&
+           ((n.base ^ other->base) & n.mask & other->mask) == 0;
+}
+
+int fsm_vpn_is_apart(struct fsm_ctx *x, const char *pool_id)
+{
+    if (x->v->level < LEVEL_28) {
+        return 0;
+    }
+    struct errmsg em = ERRMSG_INIT;
+    struct vpn_network own;
+    int rc;
+    struct db_stmt *st = db_prepare(
+        x->db,
+        "SELECT coalesce(v.real_network, r.target_ref) AS own, coalesce(w.real_network,"
+        " s.target_ref) AS other, s.name, n.name AS node FROM organization_resources r JOIN"
+        " vpn_connections v ON v.id = r.id JOIN egress_pool_members m ON m.pool_id ="
+        " r.egress_pool_id JOIN nodes n ON n.id = m.node_id JOIN egress_pool_members o ON o.node_id"
+        " = m.node_id JOIN organization_resources s ON s.egress_pool_id = o.pool_id AND s.id <> "
+        "r.id"
+        " JOIN vpn_connections w ON w.id = s.id WHERE r.egress_pool_id = ? ORDER BY s.id, n.id");
+    db_bind_text(st, pool_id);
+    while ((rc = db_step(st)) == 1) {
+        if (vpn_network_parse(blob_str(db_col_text(st, "own")), &own, &em) == 0 &&
+            overlap(db_col_text(st, "other"), &own)) {
+            rc = fsm_refuse(x, -ERR_CONFLICT,
+                            "node %s leads to %s, whose hosts have %s, too: give another node",
+                            db_col_text(st, "node"), db_col_text(st, "name"),
+                            db_col_text(st, "other"));
+            break;
+        }
+    }
+    db_done(st);
+    return rc;
+}
+
+/* The time is above every token that was counted up from an earlier one. */
+int fsm_vpn_new_epoch(struct fsm_ctx *x)
+{
+    if (x->v->level < LEVEL_28) {
+        return 0;
+    }
+    struct db_stmt *st = db_prepare(x->db, "UPDATE vpn_connections SET token = max(token + 1, ?)");
+    db_bind_int(st, x->now_ms);
+    return db_run(st);
+}
+
 /* --- making one --- */
 
 /* Roles alone let a node have other people's packets. */
@@ -197,13 +251,10 @@ static int check_overlap(struct fsm_ctx *x, const struct vpn_network *n)
     char name[NAME_MAX_BYTES + 1] = "", text[VPN_NETWORK_MAX_BYTES + 1] = "";
     bool same = false;
     while (!same && (rc = db_step(st)) == 1) {
-        struct vpn_network o;
-        struct errmsg em = ERRMSG_INIT;
         (void)snprintf(name, sizeof name, "%s", db_col_text(st, "name"));
         (void)snprintf(text, sizeof text, "%.*s", VPN_NETWORK_MAX_BYTES,
                        db_col_text(st, "target_ref"));
-        same = vpn_network_parse(blob_str(text), &o, &em) == 0 && o.mask != 0 && n->mask != 0 &&
-               ((o.base ^ n->base) & o.mask & n->mask) == 0;
+        same = overlap(text, n);
         count++;
     }
     db_done(st);
@@ -211,9 +262,9 @@ static int check_overlap(struct fsm_ctx *x, const struct vpn_network *n)
         return rc;
     }
     if (same) {
-        return fsm_refuse(x, -ERR_CONFLICT,
-                          "%s is at %s already, and an address can lead to one of them", name,
-                          text);
+        return fsm_refuse(
+            x, -ERR_CONFLICT, "%s is at %s already, and an address can lead to one of them%s", name,
+            text, x->v->level < LEVEL_28 ? "" : ": --as gives this one other addresses");
     }
     return count >= VPNS_MAX
                ? fsm_refuse(x, -ERR_TOO_LARGE, "there are %d networks: delete one first", VPNS_MAX)
@@ -255,11 +306,19 @@ static int make_pool(struct fsm_ctx *x, const struct vpn_create *b, char first[U
 static int check_place(struct fsm_ctx *x, const struct vpn_create *b)
 {
     struct errmsg em = ERRMSG_INIT;
-    struct vpn_network n;
+    struct vpn_network n = {0};
     uint32_t address;
     int rc = (x->v->level >= LEVEL_27 ? vpn_network_parse : vpn_subnet_parse)(b->network, &n, &em);
+    struct vpn_network real = n;
+    if (rc == 0 && b->real_network.len > 0) {
+        rc = vpn_subnet_parse(b->real_network, &real, &em);
+    }
+    if (rc == 0 && real.mask != n.mask) {
+        rc = errmsg_set(&em, -ERR_INVALID,
+                        "addresses are mapped one to one: give two networks of the same size");
+    }
     if (rc == 0 && b->address.len > 0) {
-        rc = vpn_address_parse(b->address, &n, &address, &em);
+        rc = vpn_address_parse(b->address, &real, &address, &em);
     }
     if (rc == 0 && b->peer.len > 0 && n.mask == 0) {
         rc = errmsg_set(&em, -ERR_INVALID,
@@ -282,6 +341,9 @@ static int audit(struct fsm_ctx *x, const char *event, const char *id, int64_t s
     if (rc == 1) {
         fsm_json_int(&j, "token", db_col_int(st, "token"));
     }
+    if (rc == 1 && x->v->level >= LEVEL_28 && db_col_text(st, "real_network")[0] != '\0') {
+        fsm_json_text(&j, "real_network", db_col_text(st, "real_network"));
+    }
     if (silent_ms > 0) {
         fsm_json_int(&j, "silent_ms", silent_ms);
     }
@@ -292,11 +354,26 @@ static int audit(struct fsm_ctx *x, const char *event, const char *id, int64_t s
     return rc;
 }
 
+static int map(struct fsm_ctx *x, const struct vpn_create *b, const char *id)
+{
+    char pool[UUID_TEXT_MAX];
+    if (x->v->level < LEVEL_28) {
+        return 0;
+    }
+    struct db_stmt *st = db_prepare(x->db,
+                                    "UPDATE vpn_connections SET real_network = ? WHERE id = ?");
+    db_bind_opt(st, b->real_network);
+    db_bind_text(st, id);
+    int rc = db_run(st);
+    return rc != 0 ? rc : fsm_vpn_is_apart(x, fsm_id(&b->pool_id, pool));
+}
+
 COMMAND(vpn_create, IN_CLUSTER, CONFIRMED,
         .asked = {ASKED(vpn_create, vpn, create, FRESH(vpn_id), FRESH(pool_id), TEXT(name, "name"),
                         TEXT(network, "network"), LIST(nodes, "nodes"), TEXT(address, "address"),
                         TEXT(peer, "peer", .since = LEVEL_27),
-                        TEXT(credential_ref, "credential_ref", .since = LEVEL_27))});
+                        TEXT(credential_ref, "credential_ref", .since = LEVEL_27),
+                        TEXT(real_network, "real_network", .since = LEVEL_28))});
 int fsm_vpn_create(struct fsm_ctx *x, const struct vpn_create *b)
 {
     char id[UUID_TEXT_MAX], first[UUID_TEXT_MAX] = "";
@@ -329,6 +406,7 @@ int fsm_vpn_create(struct fsm_ctx *x, const struct vpn_create *b)
     db_bind_opt(st, b->peer);
     db_bind_int(st, x->now_ms);
     rc = db_run(st);
+    rc = rc != 0 ? rc : map(x, b, id);
     rc = rc != 0 ? rc : audit(x, "vpn_created", id, 0);
     return rc != 0 ? rc : put(x, id);
 }
@@ -370,6 +448,18 @@ static int check_member(struct fsm_ctx *x, const struct vpn_row *v, const struct
                     : check_role(x, id, name, v->internet);
 }
 
+/* 1: it is. */
+static int is_disabled(struct fsm_ctx *x, const struct vpn_row *v)
+{
+    if (x->v->level < LEVEL_28) {
+        return 0;
+    }
+    struct db_stmt *st = db_prepare(
+        x->db, "SELECT 1 FROM vpn_connections WHERE id = ? AND desired_state = 'disabled'");
+    db_bind_text(st, v->id);
+    return fsm_exists(st);
+}
+
 COMMAND_OF_NOBODY(vpn_take);
 int fsm_vpn_take(struct fsm_ctx *x, const struct vpn_take *b)
 {
@@ -378,8 +468,9 @@ int fsm_vpn_take(struct fsm_ctx *x, const struct vpn_take *b)
     int64_t added_at = 0;
     int rc = get_vpn(x, &b->vpn_id, &v);
     rc = rc != 0 ? rc : check_member(x, &v, &b->node_id, id, &added_at);
+    rc = rc != 0 ? rc : is_disabled(x, &v);
     if (rc != 0) {
-        return rc;
+        return rc < 0 ? rc : fsm_refuse(x, -ERR_CONFLICT, "%s is disabled", v.name);
     }
     if (v.token != b->token || strcmp(v.owner, id) == 0) {
         return fsm_refuse(x, -ERR_CONFLICT, "another node was first");
@@ -409,12 +500,94 @@ int fsm_vpn_move(struct fsm_ctx *x, const struct vpn_move *b)
     if (strcmp(v.owner, id) == 0) {
         return fsm_refuse(x, -ERR_DECIDED, "that node leads to %s already", v.name);
     }
-    if (added_at > v.owned_at && x->now_ms - added_at < 10000) {
+    if (added_at > v.owned_at && x->now_ms - added_at < NEW_NODE_MS) {
         return fsm_refuse(x, -ERR_BUSY,
                           "that node was added a moment ago: try again in ten seconds");
     }
     rc = set_owner(x, &v, id, "moved");
     rc = rc != 0 ? rc : audit(x, "vpn_moved", v.id, 0);
+    return rc != 0 ? rc : put(x, v.id);
+}
+
+/* The first by name that `rap vpn move` would take. 0: there is none. */
+static int find_next(struct fsm_ctx *x, const struct vpn_row *v, char ret[UUID_TEXT_MAX])
+{
+    struct db_stmt *st = db_prepare(
+        x->db,
+        "SELECT n.id FROM egress_pool_members p JOIN nodes n ON n.id = p.node_id JOIN"
+        " cluster_memberships m ON m.node_id = n.id WHERE p.pool_id = ?1 AND m.membership_status"
+        " = 'active' AND p.added_at <= max(?2, ?3) AND EXISTS (SELECT 1 FROM"
+        " node_role_assignments WHERE node_id = n.id AND status = 'active' AND (role ="
+        " 'vpn-exit' OR (role = 'vpn-connector' AND ?4 = 0))) ORDER BY n.name, n.id LIMIT 1");
+    db_bind_text(st, v->pool);
+    db_bind_int(st, v->owned_at);
+    db_bind_int(st, x->now_ms - NEW_NODE_MS);
+    db_bind_int(st, v->internet);
+    int rc = db_step(st);
+    if (rc == 1) {
+        (void)snprintf(ret, UUID_TEXT_MAX, "%s", db_col_text(st, "id"));
+    }
+    db_done(st);
+    return rc;
+}
+
+/* 1: it is one of its nodes. */
+static int has_node(struct fsm_ctx *x, const struct vpn_row *v, const char *node_id)
+{
+    struct db_stmt *st = db_prepare(
+        x->db, "SELECT 1 FROM egress_pool_members WHERE pool_id = ? AND node_id = ?");
+    db_bind_text(st, v->pool);
+    db_bind_text(st, node_id);
+    return fsm_exists(st);
+}
+
+/* Who names the node may say it twice, or after another one took over, and harms none that works. */
+COMMAND(vpn_fence, IN_CLUSTER, UNCONFIRMED, TAKES_AWAY,
+        .asked = {ASKED(vpn_fence, vpn, fence, AT(vpn_id, vpns), NAMED(node_id, "node", nodes))});
+int fsm_vpn_fence(struct fsm_ctx *x, const struct vpn_fence *b)
+{
+    struct vpn_row v;
+    struct pool_member out = {.node_id = b->node_id, .removed = true};
+    char id[UUID_TEXT_MAX], next[UUID_TEXT_MAX];
+    const size_t len = x->doc.out->len;
+    int rc = get_vpn(x, &b->vpn_id, &v);
+    rc = rc != 0 ? rc : uuid_parse(v.pool, &out.pool_id);
+    rc = rc != 0 || !uuid_is_nil(&out.node_id) ? rc : uuid_parse(v.owner, &out.node_id);
+    rc = rc != 0 ? rc : has_node(x, &v, fsm_id(&out.node_id, id));
+    if (rc != 1) {
+        return rc < 0 ? rc : fsm_refuse(x, -ERR_DECIDED, "that node is out of %s already", v.name);
+    }
+    rc = quietly(x, len, fsm_pool_member(x, &out));
+    rc = rc != 0 ? rc : fsm_audit_simple(x, "vpn_fenced", "vpn", v.id, "node_id", blob_str(id));
+    rc = rc != 0 || strcmp(id, v.owner) != 0 ? rc : find_next(x, &v, next);
+    if (rc == 1) {
+        rc = set_owner(x, &v, next, "fenced");
+        rc = rc != 0 ? rc : audit(x, "vpn_moved", v.id, 0);
+    }
+    return rc != 0 ? rc : put(x, v.id);
+}
+
+COMMAND(vpn_set, IN_CLUSTER, CONFIRMED_UNLESS(disabled), TAKES_AWAY_IF(disabled),
+        .asked = {ASKED(vpn_set, vpn, disable, AT(vpn_id, vpns), IS(disabled, 1)),
+                  ASKED(vpn_set, vpn, enable, AT(vpn_id, vpns), IS(disabled, 0))});
+int fsm_vpn_set(struct fsm_ctx *x, const struct vpn_set *b)
+{
+    const char *wanted = b->disabled ? "disabled" : "enabled";
+    struct vpn_row v;
+    int rc = get_vpn(x, &b->vpn_id, &v);
+    rc = rc != 0 ? rc : is_disabled(x, &v);
+    if (rc < 0) {
+        return rc;
+    }
+    if ((rc == 1) == b->disabled) {
+        return fsm_refuse(x, -ERR_DECIDED, "%s is %s already", v.name, wanted);
+    }
+    struct db_stmt *st = db_prepare(x->db,
+                                    "UPDATE vpn_connections SET desired_state = ? WHERE id = ?");
+    db_bind_text(st, wanted);
+    db_bind_text(st, v.id);
+    rc = db_run(st);
+    rc = rc != 0 ? rc : audit(x, b->disabled ? "vpn_disabled" : "vpn_enabled", v.id, 0);
     return rc != 0 ? rc : put(x, v.id);
 }
 
@@ -459,9 +632,12 @@ ROWS(vpns,
               .names = "SELECT r.name FROM vpn_connections v JOIN organization_resources r ON r.id"
                        " = v.id"},
      .said = {.by_name = VPN_BY_NAME, .by_part = PART_OF("vpn_connections", "id")},
-     .query = {{.level = LEVEL_27,
+     .query = {{.level = LEVEL_28,
                 .one = FSM_SQL_VPN " WHERE v.id = ?",
                 .page = FSM_SQL_VPN " WHERE v.id > ?1 ORDER BY v.id LIMIT ?2"},
+               {.level = LEVEL_27,
+                .one = FSM_SQL_VPN_27 " WHERE v.id = ?",
+                .page = FSM_SQL_VPN_27 " WHERE v.id > ?1 ORDER BY v.id LIMIT ?2"},
                {.level = LEVEL_26,
                 .one = FSM_SQL_VPN_26 " WHERE v.id = ?",
                 .page = FSM_SQL_VPN_26 " WHERE v.id > ?1 ORDER BY v.id LIMIT ?2"}});

@@ -19,6 +19,10 @@ int fsm_vpn_pool_config(struct fsm_ctx *x, const char *pool_id);
 int fsm_vpn_is_none(struct fsm_ctx *x, const char *resource_id, const char *name);
 /* Refused when the pool, which has so many nodes, is a network's and has no room for another. From LEVEL_27 on. */
 int fsm_vpn_has_room(struct fsm_ctx *x, const char *pool_id, const char *name, int64_t count);
+/* Refused when a node of that pool's network leads to another one whose hosts have the same addresses: it knows one way there. */
+int fsm_vpn_is_apart(struct fsm_ctx *x, const char *pool_id);
+/* A new epoch may begin with older rows than nodes have seen, and nodes ignore a token below one that they know. */
+int fsm_vpn_new_epoch(struct fsm_ctx *x);
 /* Nodes that may lead to the same network as this one get a new configuration: they have to know its address. */
 int fsm_vpn_peer(struct fsm_ctx *x, const char *node_id);
 

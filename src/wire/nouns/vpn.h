@@ -3,14 +3,16 @@
 /* clang-format off */
 
 ANSWER(vpn, COL("NAME", "name", TEXT) COL("NETWORK", "network", TEXT)
-       COL("STATE", "state", STATE, "running, waiting, blocked; unknown: its node is silent")
+       COL("STATE", "state", STATE, "running, waiting, blocked, disabled; unknown: its node is silent")
        COL("NODE", "owner_name", TEXT, "that leads there") COL("SINCE", "owned_at", TIME)
        COL("NEXT", "node_names", LIST, "who may lead there") COL("WHY", "detail", TEXT)
-       WIDE("CAUSE", "cause", TEXT, "of the last change: created, moved, taken_over") WIDE("ADDRESS", "address", TEXT)
+       WIDE("CAUSE", "cause", TEXT, "of the last change: created, moved, taken_over, fenced") WIDE("ADDRESS", "address", TEXT)
+       WIDE("REAL", "real_network", TEXT, "what its hosts have, if people reach them by other addresses")
        WIDE("POLICIES", "route_count", NUMBER, "how many route policies it has")
        WIDE("CREATED", "created_at", TIME) WIDE("ID", "id", ID)
        KEYS(DOCS, "routes", "of one network: its route policies in the order in which they decide, each cidr, action, priority, qos_class")
-       KEYS(TEXT, "cluster_id owner_node_id peer credential_ref") KEYS(NUMBER, "token", "rises with each change of the node"))
+       KEYS(TEXT, "cluster_id owner_node_id peer credential_ref") KEYS(TEXT, "desired_state", "enabled, disabled")
+       KEYS(NUMBER, "token", "rises with each change of the node"))
 
 ANSWER(vpn_route, COL("NETWORK", "name", TEXT) COL("PART", "cidr", TEXT) COL("ACTION", "action", TEXT, "reach, around, refuse")
        COL("PRIORITY", "priority", NUMBER) COL("CLASS", "qos_class", TEXT) WIDE("CREATED", "created_at", TIME) WIDE("ID", "id", ID)
@@ -28,12 +30,24 @@ CHANGE(vpn, create, VPN_CREATE, CLUSTER_ADMIN, "POST", "/v1/vpn-connections", 20
     NEED("network", "CIDR", "such as 10.20.0.0/16; internet: all public addresses"),
     NEED("nodes", NULL, "who may lead there; the first one begins", .type = METHOD_STRS),
     OPTION("address", "IP", "of that network, free: it goes where the network is led, and connections go on"),
+    OPTION("real_network", "CIDR", "what its hosts have, if that is not `network`: of the same size, and mapped one to one"),
     OPTION("peer", "TEXT", "it is behind this peer of WireGuard: a configuration without secret keys"),
     OPTION("credential_ref", "REF", "file:NAME or exec:NAME: its private key, on the nodes", .option = "credential")},
     .done = "created; `rap grant create --user NAME --resource NETWORK` lets somebody use it")
 
 CHANGE(vpn, move, VPN_MOVE, CLUSTER_ADMIN, "POST", "/v1/vpn-connections/{id}/move", 200,
     "have another of its nodes lead to a network", .fields = {ID("V"), WORD("node", "N", "")}, .done = "moved")
+
+CHANGE(vpn, fence, VPN_FENCE, RECOVERY_ADMIN, "POST", "/v1/vpn-connections/{id}/fence", 200,
+    "take a node out of a network; if it leads there, the next one does",
+    .fields = {ID("V"), OPTION("node", "N", "without it, the one that leads there now")})
+
+CHANGE(vpn, disable, VPN_SET, CLUSTER_ADMIN, "POST", "/v1/vpn-connections/{id}/disable", 200,
+    "keep a network with its grants, but have no node lead there", .fields = {ID("V")},
+    .done = "disabled; no node leads there until `rap vpn enable`")
+
+CHANGE(vpn, enable, VPN_SET, CLUSTER_ADMIN, "POST", "/v1/vpn-connections/{id}/enable", 200,
+    "have a node lead to a network again", .fields = {ID("V")}, .done = "enabled")
 
 CHANGE(vpn, route, VPN_ROUTE, CLUSTER_ADMIN, "POST", "/v1/vpn-connections/{id}/routes", 200,
     "say what becomes of packets for a part of a network", .answer = "vpn_route",
@@ -53,7 +67,8 @@ CHANGE(vpn, unroute, VPN_UNROUTE, CLUSTER_ADMIN, "POST", "/v1/vpn-connections/{i
 CHANGE(vpn, delete, VPN_DELETE, CLUSTER_ADMIN, "DELETE", "/v1/vpn-connections/{id}", 200,
     "end a network for everybody, with its resource and grants", .fields = {ID("V")}, .done = "deleted")
 
-EVENTS("vpn_created", "vpn_deleted", "vpn_moved", "vpn_route_removed", "vpn_route_set", "vpn_taken_over")
+EVENTS("vpn_created", "vpn_deleted", "vpn_disabled", "vpn_enabled", "vpn_fenced",
+       "vpn_moved", "vpn_route_removed", "vpn_route_set", "vpn_taken_over")
 /* clang-format on */
 
 #elif !defined(RAP_WIRE_NOUN_VPN_H)
@@ -71,7 +86,8 @@ EVENTS("vpn_created", "vpn_deleted", "vpn_moved", "vpn_route_removed", "vpn_rout
     X(T, 5, LIST, nodes, VPN_NODES_MAX, MSG_REQUIRED) /* of str: names or ids */ \
     X(T, 6, STR, address, VPN_NETWORK_MAX_BYTES, 0)                              \
     X(T, 7, STR, peer, VPN_PEER_MAX, MSG_SINCE(LEVEL_27)) /* WireGuard's configuration, without secrets */ \
-    X(T, 8, STR, credential_ref, RESOURCE_REF_MAX_BYTES, MSG_SINCE(LEVEL_27))
+    X(T, 8, STR, credential_ref, RESOURCE_REF_MAX_BYTES, MSG_SINCE(LEVEL_27))   \
+    X(T, 9, STR, real_network, VPN_NETWORK_MAX_BYTES, MSG_SINCE(LEVEL_28))
 MSG_DECLARE(vpn_create, VPN_CREATE_FIELDS)
 
 /* This node takes the network over, because the owner is silent. */
@@ -87,6 +103,16 @@ MSG_DECLARE(vpn_take, VPN_TAKE_FIELDS)
     X(T, 1, ID, vpn_id, 0, MSG_REQUIRED) \
     X(T, 2, ID, node_id, 0, MSG_REQUIRED)
 MSG_DECLARE(vpn_move, VPN_MOVE_FIELDS)
+
+#define VPN_FENCE_FIELDS(X, T)           \
+    X(T, 1, ID, vpn_id, 0, MSG_REQUIRED) \
+    X(T, 2, ID, node_id, 0, 0) /* nil: the one that leads there */
+MSG_DECLARE(vpn_fence, VPN_FENCE_FIELDS)
+
+#define VPN_SET_FIELDS(X, T)             \
+    X(T, 1, ID, vpn_id, 0, MSG_REQUIRED) \
+    X(T, 2, FLAG, disabled, 0, 0)
+MSG_DECLARE(vpn_set, VPN_SET_FIELDS)
 
 #define VPN_PART_MAX_BYTES 64 /* so that what is no IPv4 is told so, and not that it is long */
 #define VPN_ROUTE_FIELDS(X, T)                                                         \
