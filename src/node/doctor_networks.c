@@ -9,12 +9,12 @@
 
 #define RULES_MAX (4u << 20)
 
-/* Reads the rules from nft. false: there is no nft, or this user may not ask it. */
-static bool read_rules(struct buf *out)
+/* false: there is no such program, or this user may not ask it. */
+static bool read_rules(const char *command, struct buf *out)
 {
     char part[4096];
     size_t n;
-    FILE *f = popen("nft list ruleset 2>/dev/null", "re");
+    FILE *f = popen(command, "re");
     while (f != NULL && (n = fread(part, 1, sizeof part, f)) > 0) {
         buf_add(out, part, n);
     }
@@ -66,6 +66,21 @@ static bool next_table(const char **rules, const char *device, struct forward_ch
     return false;
 }
 
+/* Neither nft nor rap-net sees these rules. To ask for a table that is not there would make it. */
+static bool older_iptables_drops(void)
+{
+    struct buf text;
+    buf_init(&text, RULES_MAX);
+    (void)file_read("/proc/net/ip_tables_names", &text, NULL);
+    bool drops = strstr(buf_cstr(&text), "filter") != NULL;
+    buf_clear(&text);
+    drops = drops && read_rules("iptables-legacy -w 2 -S 2>/dev/null", &text) &&
+            strstr(buf_cstr(&text), "-P FORWARD DROP") != NULL &&
+            strstr(buf_cstr(&text), " -i rap") == NULL;
+    buf_fini(&text);
+    return drops;
+}
+
 /* An accept in a table of ours does not overrule that. What iptables has is mended by rap-net (net/others.h), and firewalld knows our
  * tunnels once it has read what the package brings. */
 static void check_rules(const char *rules, const char *device, struct cli_check *c)
@@ -85,22 +100,33 @@ static void check_rules(const char *rules, const char *device, struct cli_check 
         } else {
             (void)snprintf(
                 c->next, sizeof c->next,
-                "until its rules are made anew: nft insert rule %s %s iifname %s accept; "
-                "nft insert rule %s %s oifname %s accept",
-                f.table, f.name, device, f.table, f.name, device);
+                "until its rules are made anew: nft insert rule %s %s iifname 'rap*' accept; "
+                "nft insert rule %s %s oifname 'rap*' accept",
+                f.table, f.name, f.table, f.name);
         }
+        return;
+    }
+    if (older_iptables_drops()) {
+        doctor_check_set(c, "network", CLI_CHECK_WARN, "forward_dropped",
+                         "iptables-legacy drops what none of its rules knows, and so what comes by "
+                         "%s to a network",
+                         device);
+        (void)snprintf(
+            c->next, sizeof c->next, "%s",
+            "until its rules are made anew: iptables-legacy -A FORWARD -i rap+ -j ACCEPT; "
+            "iptables-legacy -A FORWARD -o rap+ -j ACCEPT");
         return;
     }
     doctor_check_set(c, "network", CLI_CHECK_PASS, "ok",
                      "no other firewall on this host drops what is forwarded to a network");
 }
 
-/* Finds the next "ip daddr 10.20.0.0/16" in a rule of ours. */
+/* Finds the next "ip daddr 10.20.0.0/16" before the end of the chain. */
 static bool next_network(const char **rules, const char *device, struct route_line *ret)
 {
     unsigned a, b, c, d, len;
-    const char *at;
-    while ((at = strstr(*rules, "ip daddr ")) != NULL) {
+    const char *at, *end = strstr(*rules, "\n\t}");
+    while ((at = strstr(*rules, "ip daddr ")) != NULL && end != NULL && at < end) {
         *rules = at + 9;
         if (sscanf(*rules, "%3u.%3u.%3u.%3u/%2u", &a, &b, &c, &d, &len) == 5 && len > 0 &&
             len <= 32) {
@@ -180,7 +206,7 @@ void doctor_networks(void (*found)(void *data, const struct cli_check *check), v
         leads = r.base == VPN_INNER && r.mask == VPN_INNER_MASK;
     }
     check_tunnels(buf_cstr(&routes), found, data);
-    if (leads && read_rules(&rules)) {
+    if (leads && read_rules("nft list ruleset 2>/dev/null", &rules)) {
         const char *at = strstr(buf_cstr(&rules), "table inet rap {");
         struct route_line n;
         check_rules(buf_cstr(&rules), r.device, &c);

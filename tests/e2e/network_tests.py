@@ -542,12 +542,12 @@ def test_doctor_names_what_keeps_people_from_a_network(env):
     c.net.inside(n5, "nft", "insert rule ip filter FORWARD udp dport 7000 drop")
     expect(not reaches(c), "a rule of somebody else is overruled")
     c.net.inside(n5, "nft", "delete table ip filter")
-    expect("forward_dropped" not in said(c.n5), "nothing drops it", said(c.n5))
+    c.net.inside(n5, "nft", "add table ip later; add chain ip later of; add rule ip later of ip daddr 224.0.0.0/4 accept")
+    expect(set(said(c.n5)) == {"ok"}, "nothing drops it, and a network in the rules of others is none of this node", said(c.n5))
     # As people write it.
     c.net.inside(n5, "nft", "add table inet own; add chain inet own to { type filter hook forward priority 0; }; add rule inet own to counter drop")
     wait_until(lambda: not reaches(c), "another firewall to drop it")
     drop = said(c.n5)["forward_dropped"]
-    for command in drop["next"].partition(": ")[2].split("; "):
-        c.net.inside(n5, *command.split())
+    c.net.inside(n5, "sh", "-c", drop["next"].partition(": ")[2])
     wait_until(lambda: reaches(c), "what doctor says to help", 10)
     expect("forward_dropped" not in said(c.n5), "it helped", said(c.n5))
