@@ -18,3 +18,13 @@ ALTER TABLE vpn_connections ADD COLUMN desired_state TEXT; -- enabled, disabled;
 
 -- The addresses that the hosts of a network have, where people reach them by others. NULL: they are the same.
 ALTER TABLE vpn_connections ADD COLUMN real_network TEXT;
+
+-- A row that is older than a column with a default is written anew. Else SQLite reports NULL as what it had there when it changes, and
+-- the sums that the mirror signs are wrong from then on.
+UPDATE cluster_authorities SET votes = votes;
+UPDATE node_join_tokens SET auto_approve = auto_approve;
+UPDATE organization_resources SET local_allowed = local_allowed;
+UPDATE service_channel_leases SET by_name = by_name;
+UPDATE idps SET local_allowed = local_allowed;
+UPDATE idp_people SET joined = joined;
+UPDATE clusters SET config_copies = config_copies;

@@ -260,6 +260,30 @@ static void on_summed_entry(void *data, const struct fsm_position *at, struct bl
     s->entries++;
 }
 
+/* SQLite does not write a column's default into the rows that are older than the column. */
+static void test_sums_follow_a_row_that_is_older_than_one_of_its_columns(void **state)
+{
+    (void)state;
+    struct fsm_world w;
+    struct mirror_tables t;
+    struct summed moved = {.entries = 0};
+    struct mirror_sums fresh;
+    fsm_world_init(&w);
+    const struct token_revoke revoke = {.token_id = fsm_make_token(&w, 77, 1)};
+    fsm_world_raise(&w);
+    mirror_tables_load(&t, fsm_db(w.fsm));
+    sums_of_state(&moved.sums, &t, fsm_db(w.fsm));
+    fsm_on_entry(w.fsm, on_summed_entry, &moved);
+    assert_int_equal(fsm_do(&w, CMD_TOKEN_REVOKE, &revoke), 0);
+    sums_of_state(&fresh, &t, fsm_db(w.fsm));
+    assert_true(same_sums(&moved.sums, &fresh));
+    fsm_on_entry(w.fsm, NULL, NULL);
+    mirror_sums_fini(&fresh);
+    mirror_sums_fini(&moved.sums);
+    mirror_tables_fini(&t);
+    fsm_world_fini(&w);
+}
+
 static void test_sums_follow_every_change_of_the_state(void **state)
 {
     (void)state;
@@ -533,6 +557,7 @@ int main(void)
         cmocka_unit_test(test_copy_stays_as_it_was),
         cmocka_unit_test(test_sql_is_made_from_the_schema),
         cmocka_unit_test(test_a_group_has_each_row_once),
+        cmocka_unit_test(test_sums_follow_a_row_that_is_older_than_one_of_its_columns),
         cmocka_unit_test(test_sums_follow_every_change_of_the_state),
         cmocka_unit_test(test_values_are_postgresqls_text),
         cmocka_unit_test(test_connection_strings),
