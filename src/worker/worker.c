@@ -1,6 +1,7 @@
 #include "worker/worker.h"
 
 #include "base/clock.h"
+#include "worker/watchdog.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -32,6 +33,7 @@ static void write_all(struct worker *k, struct blob what)
         } else if (n < 0 && errno == EAGAIN) {
             struct pollfd p = {.fd = STDIN_FILENO, .events = POLLOUT};
             (void)poll(&p, 1, IDLE_MS);
+            watchdog_allow(WATCHDOG_S); /* a slow page is not our fault */
         } else if (n >= 0 || errno != EINTR) {
             k->over = true;
         }
@@ -288,7 +290,8 @@ void worker_hear(struct worker *k)
 static void wait_for_node(struct worker *k)
 {
     struct pollfd p = {.fd = STDIN_FILENO, .events = POLLIN};
-    if (poll(&p, 1, -1) == 1) {
+    watchdog_allow(WATCHDOG_S);
+    if (poll(&p, 1, IDLE_MS) == 1) {
         worker_hear(k);
     }
 }
@@ -340,6 +343,10 @@ static bool is_settled(struct worker *k, uint32_t now_ms)
 int worker_flush(struct worker *k)
 {
     const uint32_t now_ms = worker_ms();
+    if (now_ms - k->alive_ms >= IDLE_MS / 2) {
+        k->alive_ms = now_ms;
+        watchdog_allow(WATCHDOG_S);
+    }
     if (k->screen.w == 0 || !k->screen.waits || !worker_has_room(k)) {
         return IDLE_MS;
     }

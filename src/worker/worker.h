@@ -36,6 +36,7 @@ struct worker {
     uint32_t sequence[CHANNELS_END], drawn;
     unsigned seen; /* of screen.fresh, and since when: */
     uint32_t first_ms, last_ms;
+    uint32_t alive_ms;         /* the watchdog has heard of it */
     bool shown;                /* a picture was sent */
     bool held[SCAN_CODES];     /* keys */
     uint8_t hand[INPUT_BYTES]; /* the last that the mouse did */
@@ -69,7 +70,8 @@ void worker_say_cursor(struct worker *k, int x, int y, int w, int h, const uint8
 void worker_say_clipboard(struct worker *k, struct blob text);
 /* The desktop has this size from here on. */
 void worker_sized(struct worker *k, int w, int h, const uint8_t *pixels);
-/* Sends what changed, if the page has drawn what it was sent. How long it may be until it has to be called again. */
+/* Sends what changed, if the page has drawn what it was sent. How long it may be until it has to be called again: a worker that
+ * does not call it counts as one that hangs (worker/watchdog.h). */
 int worker_flush(struct worker *k);
 /* Whether the page could be sent something. */
 bool worker_has_room(const struct worker *k);

@@ -3,6 +3,7 @@
 import contextlib
 import os
 import shutil
+import signal
 import socket
 import struct
 import subprocess
@@ -168,6 +169,40 @@ def test_a_server_that_says_rubbish_ends_its_worker_and_nothing_else(env):
         while good.hear() is not None:
             pass
         good.end()
+
+
+def test_a_worker_that_hangs_is_ended_and_one_that_waits_is_not(env):
+    """The other two were there first: one has a desktop on which nothing happens, the other waits for a password."""
+    need_programs("Xvnc")
+    need_root()  # to stop a process of another user
+    c = env.cluster(authorities=1, nodes=1)
+    with_own_worker(env, c.n1)
+    with VncServer(env) as screen:
+        offer(c.a1, "desk1", c.n1, screen.target, "vnc")
+        c.a1.ok("workspace", "open", "n1", "vnc")
+        ops = Person(env, "ops", c.a1).log_in(c.a1, "desk1")
+
+        def sign_in(desk):
+            desk.say(3, b"\x05\0" + PASSWORD.encode())
+            desk.until(b"\x10open")
+            return desk
+        idle = sign_in(wait_until(lambda: open_desk(ops, "desk1"), "the node to know"))
+        asking = open_desk(ops, "desk1")
+        asking.until(b"\x10asks")
+        others = wait_until(lambda: len(found := workers_of(c.n1)) == 2 and found, "two workers")
+        hung = sign_in(open_desk(ops, "desk1"))
+        pid, = set(workers_of(c.n1)) - set(others)
+        os.kill(int(pid), signal.SIGSTOP)
+        try:
+            wait_until(lambda: workers_of(c.n1) == others, "that worker to be ended, and no other")
+        except BaseException:
+            os.kill(int(pid), signal.SIGKILL)
+            raise
+        expect(b"open it again" in hung.until(b"\x10closed worker"), "the person is told")
+        wait_until(lambda: c.n1.ok("workspace", "show")["session_reset_total"] == 1, "the node to count it")
+        idle.say(3, b"\x04")
+        idle.until(b"\5\0", channel=1)
+        sign_in(asking)
 
 
 def hands(client, seen):

@@ -93,7 +93,7 @@ static void say(int fd, enum batch_channel channel, const char *text)
 /* The text of the next batch there; "": it is over. */
 static const char *hear(int fd)
 {
-    static char in[BATCH_HEAD + 65];
+    static char in[BATCH_HEAD + 201];
     size_t len = 0;
     struct batch b = {.length = 0};
     memset(in, 0, sizeof in);
@@ -110,7 +110,7 @@ static const char *hear(int fd)
         len += (size_t)n;
         if (len == BATCH_HEAD) {
             batch_get((const uint8_t *)in, &b);
-            assert_true(b.length <= 64);
+            assert_true(b.length <= 200);
         }
     }
     return in + BATCH_HEAD;
@@ -185,13 +185,26 @@ static void test_a_page_hears_why_its_worker_ended(void **state)
     say(e.page, CHANNEL_input, "key");
     assert_string_equal(hear(e.worker), "key");
     show_much(e.worker);
-    say(e.worker, CHANNEL_control, "closed password");
+    say(e.worker, CHANNEL_control, "\020closed password");
     close(e.worker);
     say(e.page, CHANNEL_input, "key");
     pass_over(e.page, BATCH_HEAD + MUCH);
     say(e.page, CHANNEL_input, "key"); /* which finds the way open still */
-    assert_string_equal(hear(e.page), "closed password");
+    assert_string_equal(hear(e.page), "\020closed password");
     assert_string_equal(hear(e.page), "");
+    close(e.page);
+}
+
+static void test_a_page_hears_of_a_worker_that_ended_without_a_word(void **state)
+{
+    (void)state;
+    struct ends e = open_desk();
+    say(e.worker, CHANNEL_control, "\020open ");
+    close(e.worker);
+    assert_string_equal(hear(e.page), "\020open ");
+    assert_non_null(strstr(hear(e.page), "\020closed worker\nThe program"));
+    assert_string_equal(hear(e.page), "");
+    assert_int_equal(all.n.session_reset_total, 1);
     close(e.page);
 }
 
@@ -294,6 +307,7 @@ int main(void)
         CASE(test_two_pages_of_one_lease_end_each_alone),
         CASE(test_a_desktop_that_was_closed_does_not_live_on_when_it_is_opened_again),
         CASE(test_a_page_hears_why_its_worker_ended),
+        CASE(test_a_page_hears_of_a_worker_that_ended_without_a_word),
         CASE(test_a_clipboard_goes_only_where_the_grant_lets_it),
         CASE(test_a_node_hears_which_certificate_a_server_has),
         CASE(test_a_node_does_not_wait_for_who_starts_workers),

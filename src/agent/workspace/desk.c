@@ -13,6 +13,7 @@
 #define TICK_MS 1000
 #define BATCHES_MAX 64
 #define SHOWN_BYTES 33u /* CONTROL_SHOWN */
+#define CLOSED "\020closed " /* CONTROL_STATE */
 
 struct flow {
     int from, to;
@@ -39,8 +40,10 @@ struct desk {
     uint64_t bound;             /* and begun anew by somebody else: how often it was bound */
     bool spoilt;                /* the page lacks something that the worker thinks it has */
     unsigned denied;            /* the page is to hear that the clipboard does not go there */
-    uint8_t shown[SHOWN_BYTES]; /* perhaps */
-    bool reads;                 /* it comes now */
+    uint8_t words[SHOWN_BYTES]; /* how a batch of `control` from the worker begins */
+    uint32_t words_len;         /* of all that batch; 0: another one comes now */
+    bool said_why;              /* the worker ends */
+    bool died;                  /* it ended without that */
     struct flow to_page, to_worker;
     int page, worker;
     uv_poll_t page_poll, worker_poll;
@@ -122,11 +125,41 @@ static bool is_denied(struct desk *d, const struct flow *f, const struct batch *
     return is;
 }
 
-static void read_shown(struct desk *d, struct blob part)
+static void read_words(struct desk *d, struct blob part)
 {
-    memcpy(d->shown + SHOWN_BYTES - d->to_page.left, part.data, part.len);
-    if (d->to_page.left == part.len && d->shown[0] == CONTROL_SHOWN && d->cfg.shown != NULL) {
-        d->cfg.shown(d->cfg.data, d->shown + 1);
+    const size_t at = d->words_len - d->to_page.left;
+    if (at < sizeof d->words) {
+        memcpy(d->words + at, part.data,
+               part.len < sizeof d->words - at ? part.len : sizeof d->words - at);
+    }
+    if (d->to_page.left > part.len) {
+        return;
+    }
+    if (d->words_len == SHOWN_BYTES && d->words[0] == CONTROL_SHOWN && d->cfg.shown != NULL) {
+        d->cfg.shown(d->cfg.data, d->words + 1);
+    }
+    if (d->words_len >= strlen(CLOSED) && memcmp(d->words, CLOSED, strlen(CLOSED)) == 0) {
+        d->said_why = true;
+    }
+}
+
+/* The kernel has ended it: it hung (worker/watchdog.h), or broke. After half a batch nothing more can be said. */
+static void tell_died(struct desk *d)
+{
+    static const char text[] = CLOSED
+        "worker\nThe program that shows this desktop hung or broke, and was "
+        "ended. What runs on the desktop goes on: open it again.";
+    uint8_t head[BATCH_HEAD];
+    if (!d->to_page.ended || d->said_why || d->died) {
+        return;
+    }
+    d->died = true;
+    if (d->to_page.left == 0 || d->to_page.drops) {
+        batch_put(
+            &(struct batch){.channel = CHANNEL_control, .frames = 1, .length = sizeof text - 1},
+            head);
+        add(&d->to_page, blob_of(head, sizeof head));
+        add(&d->to_page, blob_str(text));
     }
 }
 
@@ -146,7 +179,7 @@ static bool begin_batch(struct desk *d, struct flow *f)
     f->left = b.length;
     f->head_len = 0;
     if (f->way == BATCH_TO_PAGE) {
-        d->reads = b.channel == CHANNEL_control && b.length == SHOWN_BYTES;
+        d->words_len = b.channel == CHANNEL_control ? b.length : 0;
     }
     f->drops = is_denied(d, f, &b);
     if (f->drops) {
@@ -173,8 +206,8 @@ static bool take(struct desk *d, struct flow *f, struct blob in)
         size_t n = f->left > 0 ? f->left : BATCH_HEAD - f->head_len;
         n = n < in.len ? n : in.len;
         if (f->left > 0) {
-            if (d->reads && f->way == BATCH_TO_PAGE) {
-                read_shown(d, blob_of(in.data, n));
+            if (d->words_len > 0 && f->way == BATCH_TO_PAGE) {
+                read_words(d, blob_of(in.data, n));
             }
             f->left -= (uint32_t)n;
             if (!f->drops) {
@@ -276,6 +309,7 @@ static void go_on(struct desk *d)
     bool good = move(d, &d->to_page) && move(d, &d->to_worker);
     ask_for_all(d);
     tell_denied(d);
+    tell_died(d);
     note_held(d, &d->to_page);
     note_held(d, &d->to_worker);
     /* Of a worker that listens no more the last words are still to come: why it ends. */
@@ -283,8 +317,12 @@ static void go_on(struct desk *d)
     if (!good || left || (d->to_page.ended && d->to_page.out.len == 0)) {
         struct adapter_session *s = session_of(d);
         if (s != NULL) { /* a page that comes back has another one */
-            adapter_end(d->cfg.adapters, s, good ? ADAPTER_CLOSED : ADAPTER_RESET,
-                        left ? "page left" : "worker ended", clock_wall_ms());
+            adapter_end(d->cfg.adapters, s,
+                        good && (left || !d->died) ? ADAPTER_CLOSED : ADAPTER_RESET,
+                        left      ? "page left"
+                        : d->died ? "worker died"
+                                  : "worker ended",
+                        clock_wall_ms());
         }
         if (good && !left) {
             linger(d);

@@ -4,6 +4,7 @@
 #include "base/text.h"
 #include "pki/pki.h"
 #include "worker/confine.h"
+#include "worker/watchdog.h"
 
 #include <freerdp/addin.h>
 #include <freerdp/channels/channels.h>
@@ -23,6 +24,7 @@
 #define NOTED_MS 1000 /* for a desktop to hear of our clipboard, */
 #define ASKS_MS 100   /* and then to ask for it, which Windows does only when somebody pastes */
 #define LOOK_MS 2
+#define CONNECT_S 60 /* FreeRDP does not return meanwhile, and Windows may ask a domain's controller */
 
 static struct worker worker;
 static bool told;                /* the page knows why it ends */
@@ -431,6 +433,7 @@ static int serve(unsigned layers)
     worker_await_page(&worker);
     if (worker_await_sign_in(&worker, "user")) {
         settle(i->context->settings);
+        watchdog_allow(CONNECT_S);
         if (freerdp_connect(i)) {
             show(i);
         }
@@ -454,5 +457,6 @@ int main(void)
     (void)setenv("HOME", config_folder, 1); /* FreeRDP begins nothing without one */
     /* Windows signs in by NTLM, whose MD4 is in a module of OpenSSL: it is read while there are files. */
     (void)winpr_InitializeSSL(WINPR_SSL_INIT_DEFAULT);
+    watchdog_begin();
     return serve(confine());
 }

@@ -2,6 +2,7 @@
 #include "pki/password.h"
 #include "worker/confine.h"
 #include "worker/rfb.h"
+#include "worker/watchdog.h"
 #include "worker/worker.h"
 
 #include <errno.h>
@@ -60,6 +61,7 @@ static void on_write(void *data, struct blob what)
             if (poll(&p, 1, v->k.over ? LAST_MS : -1) == 0) {
                 return;
             }
+            watchdog_allow(WATCHDOG_S); /* it reads, if slowly */
         } else if (n >= 0 || errno != EINTR) {
             return; /* whoever reads there notices */
         }
@@ -241,5 +243,6 @@ int main(void)
     (void)signal(SIGPIPE, SIG_IGN);
     password_vnc(blob_str(""), nothing,
                  nothing); /* libcrypto reads its files while there are some */
+    watchdog_begin();
     return serve(&v, confine());
 }
