@@ -1,5 +1,6 @@
 """An X client of some lines: looks at pixels and presses keys, as a person before a screen; and what benchmarks show on one."""
 
+import json
 import os
 import random
 import socket
@@ -9,6 +10,8 @@ import time
 
 KEY_A, PRESS, RELEASE, EXPOSE = 38, 2, 3, 12
 WIDTH, HEIGHT, FRAMES = 640, 360, 30  # of the film, which begins again each second
+TO_FILM = 430, 50  # from the square
+LOOK_S = 0.005  # between two looks at the film
 
 
 class Screen:
@@ -25,6 +28,7 @@ class Screen:
         self.base, vendor, formats = struct.unpack_from("<4xI8xH3xB", setup)[0:3]
         self.root, = struct.unpack_from("<I", setup, 32 + (vendor + 3 & ~3) + 8 * formats)
         self.xtest = self.ask(struct.pack("<BxHHxx8s", 98, 4, 5, b"XTEST"))[9]
+        self.looked, self.red, self.pictures = 0, 0, 0  # of the film
 
     def ask(self, request):
         """The answer; events that come before it are for nobody."""
@@ -35,9 +39,20 @@ class Screen:
                 return head + self.file.read(4 * struct.unpack_from("<I", head, 4)[0])
             assert head[0] != 0, head
 
+    def pixel(self, x, y):
+        """Blue, green, red."""
+        return self.ask(struct.pack("<BBHIhhHHI", 73, 2, 5, self.root, x, y, 1, 1, 0xffffffff))[32:35]
+
     def light(self, x, y):
         """Whether that pixel is."""
-        return self.ask(struct.pack("<BBHIhhHHI", 73, 2, 5, self.root, x, y, 1, 1, 0xffffffff))[32] > 128
+        return self.pixel(x, y)[0] > 128
+
+    def count_pictures(self, x, y):
+        """Of the film beside that square: each is redder by 8 than the one before, and a JPEG is wrong by less."""
+        if time.perf_counter() - self.looked >= LOOK_S:
+            self.looked, red = time.perf_counter(), self.pixel(x + TO_FILM[0], y + TO_FILM[1])[2]
+            self.pictures += abs(red - self.red) > 3
+            self.red = red
 
     def fake(self, kind, detail, x=0, y=0):
         self.socket.sendall(struct.pack("<BBHBBxxII8xhh8x", self.xtest, 2, 9, kind, detail, 0, 0, x, y))
@@ -48,22 +63,28 @@ class Screen:
         self.fake(PRESS, KEY_A)
         while self.light(x, y) == was and time.perf_counter() - began < 1:
             time.sleep(0.0003)  # or looking takes the core of who paints
+            self.count_pictures(x, y)
         took = time.perf_counter() - began
         self.fake(RELEASE, KEY_A)
         return took * 1000 if took < 1 else None
 
     def keys(self, x, y, count):
-        """Milliseconds for each, once a client shows the square there."""
+        """Once a client shows the square there: milliseconds for each, and the film's pictures a second meanwhile."""
         limit = time.monotonic() + 60
         while not all(self.key_to_pixel(x, y) is not None for _ in range(4)):  # the first one may be the picture that comes
             assert time.monotonic() < limit, "a client shows the square"
             for kind, detail in ((6, 0), (4, 1), (5, 1)):  # there, and a click
                 self.fake(kind, detail, x, y + 60)
-        took = []
+        self.count_pictures(x, y)
+        took, began, self.pictures = [], time.perf_counter(), 0
         for _ in range(count):
-            time.sleep(random.uniform(0.1, 0.16))  # in step with nobody's pictures
+            due = time.perf_counter() + random.uniform(0.1, 0.16)  # in step with nobody's pictures
+            while (left := due - time.perf_counter()) > 0:
+                self.count_pictures(x, y)
+                time.sleep(min(left, LOOK_S))
             took.append(self.key_to_pixel(x, y) or 1000)
-        return took
+        self.light(x, y)  # X forgets what a client said last if that one hangs up, and the key would repeat itself
+        return {"ms": took, "film": self.pictures / (time.perf_counter() - began)}
 
     def window(self, x, y, w, h):
         """One that gets all keys, and a way to paint there."""
@@ -104,6 +125,6 @@ class Screen:
 if __name__ == "__main__":
     try:
         if told := getattr(Screen(sys.argv[1]), sys.argv[2])(*map(int, sys.argv[3:])):
-            print(told)
+            print(json.dumps(told))
     except (BrokenPipeError, ConnectionResetError):
         os._exit(0)
