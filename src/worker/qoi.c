@@ -30,14 +30,16 @@ static uint8_t *put_new(uint8_t *out, const uint8_t *p, uint32_t before)
     return out;
 }
 
-size_t qoi_put(const uint8_t *pixels, size_t stride, int w, int h, uint8_t *out)
+size_t qoi_put(const uint8_t *pixels, size_t stride, int w, int h, bool blue_first, uint8_t *out)
 {
     uint32_t index[64] = {0}, before = 0;
     const uint8_t *begin = out;
+    const size_t red = blue_first ? 2 : 0;
     int run = 0;
     for (int y = 0; y < h; y++) {
-        const uint8_t *p = pixels + (size_t)y * stride;
-        for (int x = 0; x < w; x++, p += 4) {
+        const uint8_t *at = pixels + (size_t)y * stride;
+        for (int x = 0; x < w; x++, at += 4) {
+            const uint8_t p[] = {at[red], at[1], at[2 - red]};
             uint32_t v = (uint32_t)p[0] | (uint32_t)p[1] << 8 | (uint32_t)p[2] << 16;
             if (v == before) {
                 run++;

@@ -3,6 +3,8 @@
 #include "pki/password.h"
 #include "worker/screen.h"
 
+#include <turbojpeg.h>
+
 #define VERSION_BYTES 12
 #define REASON_MAX 100
 #define NAME_MAX_LEN 65536
@@ -165,19 +167,26 @@ static unsigned read_version(struct rfb *r)
     return v[6] > '3' || v[10] >= '8' || v[9] != '0' ? 8 : v[10] == '7' ? 7 : 3;
 }
 
+void rfb_say_encodings(const struct rfb *r)
+{
+    /* Tight, ZRLE, CopyRect, raw; cursor, sizes, last rectangle, clipboard; zlib at level 1; last, JPEG of middling quality */
+    static const int32_t ways[] = {7,    16, 1, 0, -239, -223, -308, -224, (int32_t)0xc0a1e5ce,
+                                   -255, -27};
+    const size_t count = ARRAY_SIZE(ways) - !r->lossy;
+    uint8_t out[4 + 4 * ARRAY_SIZE(ways)] = {ASK_ENCODINGS, 0, 0, (uint8_t)count};
+    for (size_t i = 0; i < count; i++) {
+        rfb_put(out + 4 + 4 * i, (uint32_t)ways[i], 4);
+    }
+    say(r, out, 4 + 4 * count);
+}
+
 static void say_how(const struct rfb *r)
 {
     /* 32 bits, of them 24; little endian; red first */
     static const uint8_t format[] = {ASK_FORMAT, 0,   0, 0,   32, 24, 0,  1, 0, 255,
                                      0,          255, 0, 255, 0,  8,  16, 0, 0, 0};
-    /* ZRLE, CopyRect, raw; cursor, sizes, last rectangle, clipboard */
-    static const int32_t ways[] = {16, 1, 0, -239, -223, -308, -224, (int32_t)0xc0a1e5ce};
-    uint8_t out[4 + 4 * ARRAY_SIZE(ways)] = {ASK_ENCODINGS, 0, 0, ARRAY_SIZE(ways)};
-    for (size_t i = 0; i < ARRAY_SIZE(ways); i++) {
-        rfb_put(out + 4 + 4 * i, (uint32_t)ways[i], 4);
-    }
     say(r, format, sizeof format);
-    say(r, out, sizeof out);
+    rfb_say_encodings(r);
 }
 
 bool rfb_open(struct rfb *r)
@@ -247,6 +256,16 @@ void rfb_ask(struct rfb *r, bool all)
     r->asked = true;
 }
 
+void rfb_ask_for(struct rfb *r, const struct rfb_rect *a)
+{
+    const int v[] = {a->x, a->y, a->w, a->h};
+    uint8_t out[10] = {ASK_UPDATE, 0};
+    for (size_t i = 0; i < ARRAY_SIZE(v); i++) {
+        rfb_put(out + 2 + 2 * i, (uint32_t)v[i], 2);
+    }
+    say(r, out, sizeof out);
+}
+
 void rfb_key(struct rfb *r, uint32_t keysym, bool pressed)
 {
     uint8_t out[8] = {ASK_KEY, pressed};
@@ -287,9 +306,15 @@ void rfb_init(struct rfb *r, const struct rfb_config *cfg)
 
 void rfb_fini(struct rfb *r)
 {
-    if (r->inflates) {
-        (void)inflateEnd(&r->pictures);
+    for (size_t i = 0; i < ARRAY_SIZE(r->streams); i++) {
+        if (r->streams[i].begun) {
+            (void)inflateEnd(&r->streams[i].z);
+        }
     }
+    if (r->jpeg != NULL) {
+        (void)tjDestroy(r->jpeg);
+    }
+    free(r->rough);
     free(r->pixels);
     buf_wipe(&r->own);
 }

@@ -1,5 +1,5 @@
 /* A viewer of the Remote Framebuffer protocol (RFC 6143): versions 3.3 to 3.8, no password or the VNC one, and of what came later the
- * sizes and the clipboard that TigerVNC, RealVNC and QEMU have. What the server says is believed in nothing: a length, a place or
+ * encoding Tight, the sizes and the clipboard that TigerVNC, RealVNC and QEMU have. What the server says is believed in nothing: a length, a place or
  * a size that cannot be ends it. */
 #ifndef RAP_WORKER_RFB_H
 #define RAP_WORKER_RFB_H
@@ -25,6 +25,15 @@ struct rfb_config {
                 struct blob text); /* UTF-8; of what has more than RFB_CUT_MAX, the length alone */
 };
 
+struct rfb_rect {
+    int x, y, w, h;
+};
+
+struct rfb_stream {
+    z_stream z;
+    bool begun;
+};
+
 struct rfb {
     struct rfb_config cfg;
     const char *error; /* a code for programs; NULL: all is well */
@@ -32,12 +41,18 @@ struct rfb {
     uint8_t room[65536];
     size_t at, len;
     int w, h;
-    uint8_t *pixels;    /* R G B x */
-    bool sizes;         /* the server takes a size from us */
-    uint8_t screen[16]; /* of its screen, as it was told */
-    bool asked;         /* for what changes next */
-    z_stream pictures;
-    bool inflates;
+    uint8_t *pixels;              /* R G B x */
+    bool sizes;                   /* the server takes a size from us */
+    uint8_t screen[16];           /* of its screen, as it was told */
+    bool asked;                   /* for what changes next */
+    bool paints;                  /* an update has begun, and not ended */
+    struct rfb_stream streams[5]; /* ZRLE's, and the four of Tight */
+    void *jpeg;
+    bool lossy;      /* the server may send JPEG */
+    uint32_t *rough; /* for each tile: when it came as JPEG; 0: it is without loss */
+    bool has_rough;
+    bool mends; /* some were asked for again, and no picture has come since */
+    uint32_t now_ms, mended_ms;
     bool long_cuts; /* it knows the clipboard that is more than Latin-1 */
     struct buf own; /* our clipboard, UTF-8, until it is asked for */
     int buttons;
@@ -54,15 +69,29 @@ static inline bool rfb_has_more(const struct rfb *r)
 }
 /* The next message of the server, to its end. False: r->error. */
 bool rfb_hear(struct rfb *r);
-/* For what changed since; all: for the whole picture. */
-void rfb_ask(struct rfb *r, bool all);
+/* Asks for what changes next, unless that was done. film: one plays, so the server may send JPEG. To be called again within 100 ms while
+ * r->has_rough or r->lossy. */
+void rfb_want(struct rfb *r, bool film, uint32_t now_ms);
 
 void rfb_key(struct rfb *r, uint32_t keysym, bool pressed);
 void rfb_pointer(struct rfb *r, int x, int y, int buttons);
 void rfb_size(struct rfb *r, int w, int h);
 void rfb_cut(struct rfb *r, struct blob text);
 
-/* --- for rfb_picture.c and rfb_cut.c --- */
+/* --- for the other files of rfb_ --- */
+static inline uint8_t *rfb_pixel(const struct rfb *r, int x, int y)
+{
+    return r->pixels + ((size_t)y * (size_t)r->w + (size_t)x) * 4;
+}
+/* For what changed since; all: for the whole picture. */
+void rfb_ask(struct rfb *r, bool all);
+void rfb_ask_for(struct rfb *r, const struct rfb_rect *a); /* changed or not */
+void rfb_say_encodings(const struct rfb *r);
+/* The next len bytes of the server. Returns how many came out of them. */
+size_t rfb_unpack(struct rfb *r, struct rfb_stream *s, uint32_t len, uint8_t *out, size_t room);
+void rfb_tight(struct rfb *r, const struct rfb_rect *a);
+void rfb_roughen(struct rfb *r, const struct rfb_rect *a);
+bool rfb_is_rough(const struct rfb *r, const struct rfb_rect *a); /* somewhere */
 void rfb_get(struct rfb *r, void *to, size_t len); /* zeroes once there is an error */
 uint32_t rfb_number(struct rfb *r, size_t bytes);
 void rfb_skip(struct rfb *r, size_t len);

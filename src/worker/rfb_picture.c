@@ -8,21 +8,13 @@
 enum encoding {
     RAW = 0,
     COPY = 1,
+    TIGHT = 7,
     ZRLE = 16,
     NEW_SIZE = -223,
     LAST = -224,
     CURSOR = -239,
     SCREENS = -308
 };
-
-struct rect {
-    int x, y, w, h;
-};
-
-static uint8_t *pixel(const struct rfb *r, int x, int y)
-{
-    return r->pixels + ((size_t)y * (size_t)r->w + (size_t)x) * 4;
-}
 
 bool rfb_resize(struct rfb *r, int w, int h)
 {
@@ -33,6 +25,8 @@ bool rfb_resize(struct rfb *r, int w, int h)
     if (r->pixels == NULL || w != r->w || h != r->h) {
         uint8_t *old = r->pixels;
         r->pixels = xcalloc((size_t)w * (size_t)h, 4);
+        free(r->rough);
+        r->rough = xcalloc((size_t)(w / TILE + 1) * (size_t)(h / TILE + 1), sizeof *r->rough);
         r->w = w;
         r->h = h;
         r->cfg.sized(r->cfg.data, w, h, r->pixels);
@@ -41,23 +35,26 @@ bool rfb_resize(struct rfb *r, int w, int h)
     return true;
 }
 
-static void read_raw(struct rfb *r, const struct rect *a)
+static void read_raw(struct rfb *r, const struct rfb_rect *a)
 {
     for (int y = a->y; y < a->y + a->h; y++) {
-        rfb_get(r, pixel(r, a->x, y), (size_t)a->w * 4);
+        rfb_get(r, rfb_pixel(r, a->x, y), (size_t)a->w * 4);
     }
 }
 
-static void read_copy(struct rfb *r, const struct rect *a)
+static void read_copy(struct rfb *r, const struct rfb_rect *a)
 {
     int x = (int)rfb_number(r, 2), y = (int)rfb_number(r, 2);
     if (x + a->w > r->w || y + a->h > r->h) {
         rfb_fail(r, "protocol", "the desktop copies from outside of itself");
         return;
     }
+    if (rfb_is_rough(r, &(struct rfb_rect){x, y, a->w, a->h})) {
+        rfb_roughen(r, a);
+    }
     for (int i = 0; i < a->h; i++) {
         int row = y > a->y ? i : a->h - 1 - i;
-        memmove(pixel(r, a->x, a->y + row), pixel(r, x, y + row), (size_t)a->w * 4);
+        memmove(rfb_pixel(r, a->x, a->y + row), rfb_pixel(r, x, y + row), (size_t)a->w * 4);
     }
 }
 
@@ -96,17 +93,17 @@ static size_t next_run(struct codes *c)
     return run;
 }
 
-static void fill(const struct rfb *r, const struct rect *t, size_t *at, size_t run,
+static void fill(const struct rfb *r, const struct rfb_rect *t, size_t *at, size_t run,
                  const uint8_t colour[4])
 {
     size_t all = (size_t)t->w * (size_t)t->h;
     for (; run > 0 && *at < all; run--, (*at)++) {
-        memcpy(pixel(r, t->x + (int)(*at % (size_t)t->w), t->y + (int)(*at / (size_t)t->w)), colour,
-               4);
+        memcpy(rfb_pixel(r, t->x + (int)(*at % (size_t)t->w), t->y + (int)(*at / (size_t)t->w)),
+               colour, 4);
     }
 }
 
-static void packed_tile(const struct rfb *r, const struct rect *t, struct codes *c,
+static void packed_tile(const struct rfb *r, const struct rfb_rect *t, struct codes *c,
                         uint8_t palette[][4], unsigned colours)
 {
     unsigned bits = colours == 2 ? 1 : colours <= 4 ? 2 : 4;
@@ -120,12 +117,12 @@ static void packed_tile(const struct rfb *r, const struct rect *t, struct codes 
             }
             left -= bits;
             unsigned which = (unsigned)byte >> left & ((1u << bits) - 1);
-            memcpy(pixel(r, t->x + x, t->y + y), palette[which < colours ? which : 0], 4);
+            memcpy(rfb_pixel(r, t->x + x, t->y + y), palette[which < colours ? which : 0], 4);
         }
     }
 }
 
-static void read_tile(const struct rfb *r, const struct rect *t, struct codes *c)
+static void read_tile(const struct rfb *r, const struct rfb_rect *t, struct codes *c)
 {
     uint8_t palette[128][4], colour[4];
     const size_t all = (size_t)t->w * (size_t)t->h;
@@ -156,13 +153,12 @@ static void read_tile(const struct rfb *r, const struct rect *t, struct codes *c
     }
 }
 
-/* One stream of zlib for the whole connection. Returns how many bytes came out of it. */
-static size_t unpack(struct rfb *r, uint32_t len, uint8_t *out, size_t room)
+size_t rfb_unpack(struct rfb *r, struct rfb_stream *s, uint32_t len, uint8_t *out, size_t room)
 {
     uint8_t in[16384];
-    z_stream *z = &r->pictures;
-    if (!r->inflates) {
-        r->inflates = inflateInit(z) == Z_OK;
+    z_stream *z = &s->z;
+    if (!s->begun) {
+        s->begun = inflateInit(z) == Z_OK;
     }
     z->next_out = out;
     z->avail_out = (uInt)room;
@@ -172,7 +168,7 @@ static size_t unpack(struct rfb *r, uint32_t len, uint8_t *out, size_t room)
         len -= (uint32_t)n;
         z->next_in = in;
         z->avail_in = (uInt)n;
-        int rc = r->inflates ? inflate(z, Z_SYNC_FLUSH) : Z_MEM_ERROR;
+        int rc = s->begun ? inflate(z, Z_SYNC_FLUSH) : Z_MEM_ERROR;
         if ((rc != Z_OK && rc != Z_BUF_ERROR) || z->avail_in > 0) {
             rfb_fail(r, "protocol", "a picture of the desktop does not unpack");
         }
@@ -180,7 +176,7 @@ static size_t unpack(struct rfb *r, uint32_t len, uint8_t *out, size_t room)
     return room - z->avail_out;
 }
 
-static void read_zrle(struct rfb *r, const struct rect *a)
+static void read_zrle(struct rfb *r, const struct rfb_rect *a)
 {
     uint32_t len = rfb_number(r, 4);
     size_t tiles = (size_t)((a->w + TILE - 1) / TILE) * (size_t)((a->h + TILE - 1) / TILE);
@@ -192,11 +188,11 @@ static void read_zrle(struct rfb *r, const struct rect *a)
     }
     uint8_t *codes = xmalloc(room);
     struct codes c = {.at = codes};
-    c.end = codes + unpack(r, len, codes, room);
+    c.end = codes + rfb_unpack(r, &r->streams[0], len, codes, room);
     for (int y = a->y; y < a->y + a->h && r->error == NULL; y += TILE) {
         for (int x = a->x; x < a->x + a->w; x += TILE) {
-            const struct rect t = {x, y, a->x + a->w - x < TILE ? a->x + a->w - x : TILE,
-                                   a->y + a->h - y < TILE ? a->y + a->h - y : TILE};
+            const struct rfb_rect t = {x, y, a->x + a->w - x < TILE ? a->x + a->w - x : TILE,
+                                       a->y + a->h - y < TILE ? a->y + a->h - y : TILE};
             read_tile(r, &t, &c);
         }
     }
@@ -208,7 +204,7 @@ static void read_zrle(struct rfb *r, const struct rect *a)
 
 /* --- the rest --- */
 
-static void read_cursor(struct rfb *r, const struct rect *a)
+static void read_cursor(struct rfb *r, const struct rfb_rect *a)
 {
     size_t row = ((size_t)a->w + 7) / 8;
     if (a->w > CURSOR_MAX || a->h > CURSOR_MAX) {
@@ -231,7 +227,7 @@ static void read_cursor(struct rfb *r, const struct rect *a)
 }
 
 /* x: who asked for it; y: what came of that. */
-static void read_screens(struct rfb *r, const struct rect *a)
+static void read_screens(struct rfb *r, const struct rfb_rect *a)
 {
     uint8_t one[16];
     size_t count = rfb_number(r, 1);
@@ -250,11 +246,12 @@ static void read_screens(struct rfb *r, const struct rect *a)
 
 void rfb_update(struct rfb *r)
 {
-    bool sized = false;
+    bool sized = false, painted = false;
+    r->paints = true;
     rfb_skip(r, 1);
     size_t count = rfb_number(r, 2);
     for (size_t i = 0; i < count && r->error == NULL; i++) {
-        struct rect a;
+        struct rfb_rect a;
         a.x = (int)rfb_number(r, 2);
         a.y = (int)rfb_number(r, 2);
         a.w = (int)rfb_number(r, 2);
@@ -273,8 +270,12 @@ void rfb_update(struct rfb *r)
             sized = sized || w != r->w || h != r->h;
         } else if (a.x + a.w > r->w || a.y + a.h > r->h) {
             rfb_fail(r, "protocol", "the desktop paints outside of itself");
-        } else if (how == RAW || how == COPY || how == ZRLE) {
-            (how == RAW ? read_raw : how == COPY ? read_copy : read_zrle)(r, &a);
+        } else if (how == RAW || how == COPY || how == ZRLE || how == TIGHT) {
+            (how == RAW    ? read_raw
+             : how == COPY ? read_copy
+             : how == ZRLE ? read_zrle
+                           : rfb_tight)(r, &a);
+            painted = true;
             if (r->error == NULL) {
                 r->cfg.painted(r->cfg.data, a.x, a.y, a.w, a.h);
             }
@@ -282,7 +283,8 @@ void rfb_update(struct rfb *r)
             rfb_fail(r, "protocol", "the desktop paints in a way that was not asked for");
         }
     }
-    r->asked = false;
+    r->asked = r->paints = false;
+    r->mends = r->mends && !painted; /* TigerVNC answers such a request with its size first */
     if (sized && r->error == NULL) {
         rfb_ask(r, true);
     }

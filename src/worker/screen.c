@@ -9,9 +9,12 @@
 #define REST_MS 300   /* then what was sent as JPEG is sent without loss */
 #define OFTEN_MS 500  /* changes within that time of each other are a film's */
 #define FILM_HEAT 4
+#define FILM_TILES 8 /* so many of them, */
+#define FILM_MS 500  /* for so long, are one for the server, too */
 #define QUALITY 75
 #define FULL_BYTES (BATCH_MAX / 2) /* a photograph on a large screen is more than a batch takes */
 #define SCROLL_TILES 8 /* as many have to change for a look at whether they moved */
+#define LOOK_MS 250 /* between two such looks while a film plays */
 
 enum screen_change {
     SAME,
@@ -227,14 +230,14 @@ static unsigned put_tile(struct screen *s, int column, int row, uint32_t now_ms,
     }
     if (is_one_colour(s, &a)) {
         const uint8_t *p = now_at(s, a.x0, a.y0);
-        const uint8_t colour[] = {p[0], p[1], p[2], 0};
+        const uint8_t colour[] = {p[s->blue_first ? 2 : 0], p[1], p[s->blue_first ? 0 : 2], 0};
         put_frame(out, DISPLAY_FILL, &a, blob_of(colour, sizeof colour));
         return 1;
     }
     const bool often = how == PAINTED && t->heat > FILM_HEAT;
     size_t n = often && t->lossy != 0
                    ? 0
-                   : qoi_put(now_at(s, a.x0, a.y0), (size_t)s->w * 4, w, h, codes);
+                   : qoi_put(now_at(s, a.x0, a.y0), (size_t)s->w * 4, w, h, s->blue_first, codes);
     if (often && (n == 0 || n > (size_t)w * (size_t)h)) {
         t->lossy = 2;
         return 0;
@@ -282,7 +285,8 @@ static unsigned put_films(struct screen *s, struct buf *out)
                 }
             }
             CHECK(tjCompress2(s->jpeg, now_at(s, a.x0, a.y0), a.x1 - a.x0, s->w * 4, a.y1 - a.y0,
-                              TJPF_RGBX, &picture, &len, TJSAMP_420, QUALITY, TJFLAG_FASTDCT) == 0);
+                              s->blue_first ? TJPF_BGRX : TJPF_RGBX, &picture, &len, TJSAMP_420,
+                              QUALITY, TJFLAG_FASTDCT) == 0);
             put_frame(out, DISPLAY_JPEG, &a, blob_of(picture, len));
             tjFree(picture);
             frames++;
@@ -315,6 +319,11 @@ static unsigned painted(const struct screen *s, struct area *ret)
     return count;
 }
 
+bool screen_has_film(const struct screen *s, uint32_t now_ms)
+{
+    return s->film_until_ms - s->film_from_ms >= FILM_MS && now_ms - s->film_until_ms < OFTEN_MS;
+}
+
 unsigned screen_encode(struct screen *s, uint32_t now_ms, struct buf *out)
 {
     struct area around;
@@ -325,9 +334,12 @@ unsigned screen_encode(struct screen *s, uint32_t now_ms, struct buf *out)
             t->change = RESTS;
         }
     }
-    if (painted(s, &around) >= SCROLL_TILES) {
+    if ((!screen_has_film(s, now_ms) || now_ms - s->looked_ms >= LOOK_MS) &&
+        painted(s, &around) >= SCROLL_TILES) {
+        s->looked_ms = now_ms;
         frames += put_scrolled(s, &around, now_ms, out);
     }
+    const bool scrolled = frames > 0;
     size_t left = count_of(s), films = 0; /* as JPEG a pixel takes about a byte at most */
     for (; left > 0 && out->len + films * TILE * TILE < FULL_BYTES; left--) {
         const size_t across = (size_t)s->across;
@@ -336,6 +348,11 @@ unsigned screen_encode(struct screen *s, uint32_t now_ms, struct buf *out)
         s->first = (s->first + 1) % count_of(s);
     }
     frames += put_films(s, out);
+    if (scrolled || (films >= FILM_TILES && now_ms - s->film_until_ms >= OFTEN_MS)) {
+        s->film_from_ms = s->film_until_ms = now_ms;
+    } else if (films >= FILM_TILES) {
+        s->film_until_ms = now_ms;
+    }
     s->fresh = 0;
     s->waits = left > 0;
     for (size_t i = 0; i < count_of(s); i++) {

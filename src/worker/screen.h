@@ -21,12 +21,15 @@ struct tile {
 struct screen {
     int w, h, across, down; /* pixels; tiles */
     const uint8_t *now;     /* what the server painted: R G B x, w * 4 bytes a row */
+    bool blue_first;        /* B G R x instead; set after screen_size */
     uint8_t *sent;          /* what the page shows */
     struct tile *tiles;
     void *jpeg;
     size_t first;   /* tile of the next batch: the last one had no room for it */
     unsigned fresh; /* tiles painted since the last batch */
-    bool waits;     /* there is something to send, now or later */
+    uint32_t film_from_ms, film_until_ms; /* batches had a film, one after the other */
+    uint32_t looked_ms;                   /* for what scrolled */
+    bool waits;                           /* there is something to send, now or later */
 };
 
 /* now: w * h * 4 bytes, until the next call or screen_fini. */
@@ -38,7 +41,10 @@ void screen_resync(struct screen *s);
 /* Adds frames to out, and returns how many. What a batch has no room for waits for the next one. */
 unsigned screen_encode(struct screen *s, uint32_t now_ms, struct buf *out);
 
+/* Whether a film has played for a while, and still does. What scrolls is none. */
+bool screen_has_film(const struct screen *s, uint32_t now_ms);
+
 /* The codes of QOI (qoiformat.org) without its head and end, colours only. out: w * h * 5 bytes. Returns the length. */
-size_t qoi_put(const uint8_t *pixels, size_t stride, int w, int h, uint8_t *out);
+size_t qoi_put(const uint8_t *pixels, size_t stride, int w, int h, bool blue_first, uint8_t *out);
 
 #endif

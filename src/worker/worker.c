@@ -4,6 +4,8 @@
 #include "worker/watchdog.h"
 
 #include <errno.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <pthread.h>
 #include <sys/socket.h>
@@ -323,6 +325,11 @@ void worker_sized(struct worker *k, int w, int h, const uint8_t *pixels)
     k->shown = false;
 }
 
+void worker_confirm(const struct worker *k)
+{
+    (void)setsockopt(k->target, IPPROTO_TCP, TCP_QUICKACK, &(int){1}, sizeof(int));
+}
+
 bool worker_has_room(const struct worker *k)
 {
     return k->sequence[CHANNEL_display] - k->drawn < UNDER_WAY;
@@ -335,6 +342,10 @@ static bool is_settled(struct worker *k, uint32_t now_ms)
         k->last_ms = now_ms;
         k->first_ms = k->seen == 0 ? now_ms : k->first_ms;
         k->seen = k->screen.fresh;
+    }
+    if (k->picture != PICTURE_UNTOLD) {
+        return k->picture == PICTURE_WHOLE ||
+               (k->seen > 0 && now_ms - k->first_ms >= SETTLED_MAX_MS);
     }
     return k->seen < LARGE_TILES || now_ms - k->last_ms >= SETTLED_MS ||
            now_ms - k->first_ms >= SETTLED_MAX_MS;

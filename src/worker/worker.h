@@ -17,6 +17,13 @@ struct worker_calls {
     void (*clipboard)(void *data, struct blob text); /* lines end with \n */
 };
 
+/* Of the picture that the server paints. */
+enum worker_picture {
+    PICTURE_UNTOLD /* its protocol does not say */,
+    PICTURE_BEGUN,
+    PICTURE_WHOLE
+};
+
 struct worker {
     const struct worker_calls *calls;
     void *data;
@@ -36,6 +43,7 @@ struct worker {
     uint32_t sequence[CHANNELS_END], drawn;
     unsigned seen; /* of screen.fresh, and since when: */
     uint32_t first_ms, last_ms;
+    enum worker_picture picture;
     uint32_t alive_ms;         /* the watchdog has heard of it */
     bool shown;                /* a picture was sent */
     bool held[SCAN_CODES];     /* keys */
@@ -73,6 +81,9 @@ void worker_sized(struct worker *k, int w, int h, const uint8_t *pixels);
 /* Sends what changed, if the page has drawn what it was sent. How long it may be until it has to be called again: a worker that
  * does not call it counts as one that hangs (worker/watchdog.h). */
 int worker_flush(struct worker *k);
+/* After reading from the server. One that keeps the end of a picture back until its beginning is acknowledged (Nagle's algorithm) would wait
+ * 40 ms for that. */
+void worker_confirm(const struct worker *k);
 /* Whether the page could be sent something. */
 bool worker_has_room(const struct worker *k);
 

@@ -60,6 +60,7 @@ static BOOL tell_size(const rdpGdi *g)
         return FALSE;
     }
     worker_sized(&worker, g->width, g->height, g->primary_buffer);
+    worker.screen.blue_first = true;
     return TRUE;
 }
 
@@ -157,7 +158,7 @@ static BOOL on_connected(freerdp *i)
 {
     rdpContext *c = i->context;
     rdpPointer p = {0};
-    if (!gdi_init(i, PIXEL_FORMAT_RGBX32)) {
+    if (!gdi_init(i, PIXEL_FORMAT_BGRX32)) { /* as servers send it: FreeRDP turns pixels slowly */
         return FALSE;
     }
     p.size = sizeof(struct pointer);
@@ -408,6 +409,9 @@ static void show(freerdp *i)
         if (!freerdp_check_event_handles(c)) {
             break;
         }
+        worker_confirm(&worker);
+        struct pollfd more = {.fd = worker.target, .events = POLLIN};
+        worker.picture = poll(&more, 1, 0) == 1 ? PICTURE_BEGUN : PICTURE_UNTOLD;
     }
     if (!rdp_is_over(i)) {
         worker_let_go(&worker);

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #define EXTENDED 0x100
+#define ROUGH_MS 100 /* between two looks at what came as JPEG */
 #define LAST_MS 1000 /* for a server that does not read any more */
 
 struct vnc {
@@ -27,10 +28,15 @@ static size_t on_read(void *data, uint8_t *to, size_t room)
 {
     struct vnc *v = data;
     while (!v->k.over) {
-        if (!v->rfb.asked && v->rfb.w > 0 && v->k.screen.w > 0 && worker_has_room(&v->k)) {
-            rfb_ask(&v->rfb, false);
+        if (v->k.screen.w > 0 && worker_has_room(&v->k)) {
+            const uint32_t now_ms = worker_ms();
+            rfb_want(&v->rfb, screen_has_film(&v->k.screen, now_ms), now_ms);
         }
+        v->k.picture = v->rfb.paints ? PICTURE_BEGUN : PICTURE_WHOLE;
         int wait_ms = worker_flush(&v->k);
+        if ((v->rfb.has_rough || v->rfb.lossy) && wait_ms > ROUGH_MS) {
+            wait_ms = ROUGH_MS;
+        }
         struct pollfd p[] = {{.fd = STDIN_FILENO, .events = POLLIN},
                              {.fd = v->k.target, .events = POLLIN}};
         if (poll(p, ARRAY_SIZE(p), wait_ms) < 0 && errno != EINTR) {
@@ -42,6 +48,7 @@ static size_t on_read(void *data, uint8_t *to, size_t room)
         if (p[1].revents != 0) {
             ssize_t n = recv(v->k.target, to, room, MSG_DONTWAIT);
             if (n >= 0 || (errno != EAGAIN && errno != EINTR)) {
+                worker_confirm(&v->k);
                 return n > 0 ? (size_t)n : 0;
             }
         }
