@@ -1,4 +1,4 @@
-/* A VNC server that says whatever it likes: nothing is painted outside of the desktop, and the worker ends by itself. */
+/* A VNC server that says whatever it likes: nothing is painted or asked for outside of the desktop, and the worker ends by itself. */
 #include "fuzz/fuzz.h"
 #include "worker/rfb.h"
 
@@ -21,8 +21,13 @@ static size_t on_read(void *data, uint8_t *to, size_t room)
 
 static void on_write(void *data, struct blob what)
 {
-    (void)data;
-    CHECK(what.data != NULL);
+    const struct said *s = data;
+    const uint8_t *p = what.data;
+    CHECK(p != NULL);
+    if (what.len == 10 && p[0] == 3) { /* a part of the desktop is asked for */
+        CHECK((p[2] << 8 | p[3]) + (p[6] << 8 | p[7]) <= s->w);
+        CHECK((p[4] << 8 | p[5]) + (p[8] << 8 | p[9]) <= s->h);
+    }
 }
 
 static bool on_password(void *data, char ret[256])
@@ -72,7 +77,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                                       .cut = on_cut});
     /* A desktop is 256 MiB at most: one of that size a run is enough. */
     if (rfb_open(&r) && r.w * r.h <= 1 << 20) {
-        while (rfb_hear(&r) && r.w * r.h <= 1 << 20) {
+        for (uint32_t now_ms = 0; rfb_hear(&r) && r.w * r.h <= 1 << 20; now_ms += 400) {
+            rfb_want(&r, true, now_ms);
         }
     }
     rfb_fini(&r);

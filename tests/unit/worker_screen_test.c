@@ -122,10 +122,12 @@ static void draw(struct blob frames, unsigned count)
     assert_int_equal(at, frames.len);
 }
 
-static void assert_same(void)
+static void assert_same(bool blue_first)
 {
+    const size_t red = blue_first ? 2 : 0;
     for (size_t i = 0; i < sizeof now; i += 4) {
-        if (memcmp(now + i, page + i, 3) != 0) {
+        const uint8_t painted[] = {now[i + red], now[i + 1], now[i + 2 - red]};
+        if (memcmp(painted, page + i, 3) != 0) {
             fail_msg("pixel %zu, %zu differs", i / 4 % W, i / 4 / W);
         }
     }
@@ -178,7 +180,7 @@ static void test_the_page_shows_what_was_painted(void **state)
             send(&s, t);
         }
         send(&s, t + 1000);
-        assert_same();
+        assert_same(false);
         assert_false(s.waits);
         screen_fini(&s);
     }
@@ -205,6 +207,56 @@ static void test_what_is_painted_again_costs_nothing_and_a_film_is_small(void **
     }
     assert_true(out.len < before / 2);
     buf_fini(&out);
+    screen_fini(&s);
+}
+
+static void test_pixels_that_begin_with_blue_keep_their_colour(void **state)
+{
+    struct screen s = {.w = 0};
+    (void)state;
+    screen_size(&s, W, H, now);
+    s.blue_first = true;
+    for (uint32_t t = 1000; t < 1300; t += 30) {
+        paint(&s, 0, 0, W, H, true);
+        for (size_t i = 0; i < sizeof now; i += 4) {
+            now[i] = 0;
+            now[i + 2] = 255;
+        }
+        send(&s, t);
+    }
+    assert_int_equal(s.tiles[0].lossy, 1);
+    assert_true(page[0] > page[2] + 100);
+    for (size_t i = 0; i < (size_t)TILE * W * 4; i += 4) { /* tiles of one colour */
+        memcpy(now + i, "\1\2\3", 4);
+    }
+    screen_damage(&s, 0, 0, W, TILE);
+    send(&s, 2000);
+    send(&s, 3000);
+    assert_same(true);
+    screen_fini(&s);
+}
+
+/* A server that hears of a film sends JPEG, in which nothing could be found to have scrolled. */
+static void test_a_film_is_one_after_a_while_and_what_scrolls_is_none(void **state)
+{
+    struct screen s = {.w = 0};
+    uint32_t t = 1000;
+    (void)state;
+    screen_size(&s, W, H, now);
+    for (; t < 2500; t += 30) {
+        memmove(now, now + (size_t)100 * W * 4, (size_t)(H - 100) * W * 4);
+        paint(&s, 0, H - 100, W, 100, true);
+        screen_damage(&s, 0, 0, W, H);
+        send(&s, t);
+        assert_false(screen_has_film(&s, t));
+    }
+    for (; t < 3500; t += 30) {
+        paint(&s, 0, 0, W, H, true);
+        send(&s, t);
+        assert_true(t > 2900 || !screen_has_film(&s, t));
+    }
+    assert_true(screen_has_film(&s, t));
+    assert_false(screen_has_film(&s, t + 600));
     screen_fini(&s);
 }
 
@@ -244,6 +296,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_page_shows_what_was_painted),
         cmocka_unit_test(test_what_is_painted_again_costs_nothing_and_a_film_is_small),
+        cmocka_unit_test(test_pixels_that_begin_with_blue_keep_their_colour),
+        cmocka_unit_test(test_a_film_is_one_after_a_while_and_what_scrolls_is_none),
         cmocka_unit_test(test_a_photograph_on_a_large_screen_comes_in_several_batches),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
