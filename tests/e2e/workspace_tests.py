@@ -2,9 +2,12 @@
 
 import contextlib
 import os
+import random
+import select
 import shutil
 import signal
 import socket
+import ssl
 import struct
 import subprocess
 import threading
@@ -169,6 +172,74 @@ def test_a_server_that_says_rubbish_ends_its_worker_and_nothing_else(env):
         while good.hear() is not None:
             pass
         good.end()
+
+
+def turns_bad(target, cert, said, due):
+    """Stands before that xrdp, inside its TLS, and from the event `due` on says this instead. Its address."""
+    listener = socket.create_server(("127.0.0.1", 0))
+    inward, outward = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT), ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    inward.check_hostname = False
+    inward.load_verify_locations(cert)
+    outward.load_cert_chain(cert, f"{cert}.key")
+
+    def serve():
+        with listener, contextlib.suppress(OSError):
+            client, server = listener.accept()[0], socket.create_connection(("127.0.0.1", int(target.rsplit(":", 1)[1])))
+            server.sendall(client.recv(4096))  # they agree on TLS
+            client.sendall(server.recv(4096))
+            with outward.wrap_socket(client, server_side=True) as client:
+                with inward.wrap_socket(server) as server:
+                    while not due.is_set():
+                        for one in select.select([client, server], [], [], 0.05)[0]:
+                            (server if one is client else client).sendall(one.recv(65536))
+                client.sendall(said)
+                while client.recv(65536):  # the worker has to end by itself
+                    pass
+    threading.Thread(target=serve, daemon=True).start()
+    return f"127.0.0.1:{listener.getsockname()[1]}"
+
+
+def test_a_windows_desktop_that_says_rubbish_ends_its_worker_and_nothing_else(env):
+    """At once, instead of TLS, and in the middle of a session."""
+    need_root()  # xrdp
+    need_programs("Xvnc", "xrdp", rdp_worker(env))
+    a1 = env.cluster(authorities=1, nodes=0).a1
+    noise = random.Random(1).randbytes(200_000)
+    early = {"not-rdp": b"HTTP/1.1 200 OK\r\n\r\n" * 9, "not-tls": bytes.fromhex("030000130ed00000123400 0200080001000000") + noise}
+    bitmap = struct.pack("<HH9H", 1, 1, 60000, 60000, 60063, 60063, 64, 64, 32, 0, 16) + bytes(16)  # far outside, and too short
+    late = {"noise": noise, "outside": struct.pack(">BH", 0, 0x8006 + len(bitmap)) + struct.pack("<BH", 1, len(bitmap)) + bitmap}
+    due = {name: threading.Event() for name in late}
+    with VncServer(env) as screen:
+        offer(a1, "good", a1, start_xrdp(env, screen)[0], "rdp")
+        for name, said in early.items():
+            offer(a1, name, a1, rubbish(said), "rdp")
+        for name, said in late.items():
+            cert = os.path.join(env.folder, f"xrdp{len(env.helpers)}.pem")
+            offer(a1, name, a1, turns_bad(start_xrdp(env, screen)[0], cert, said, due[name]), "rdp")
+        ops = Person(env, "ops", a1).log_in(a1, "good", *early, *late)
+        a1.ok("workspace", "open", a1.name, "rdp")
+
+        def sign_in(name):
+            desk = wait_until(lambda: open_desk(ops, name), "the node to know")
+            desk.say(3, b"\x05na\0na")
+            return desk
+        good = sign_in("good")
+        good.until(b"", channel=1)
+        for name in (*early, *late):
+            desk = sign_in(name)
+            if name in late:
+                desk.until(b"", channel=1)
+                due[name].set()
+            text = desk.until(b"\x10closed")
+            expect(text.startswith(b"\x10closed protocol" if name in late else b"\x10closed") and desk.hear() is None, name, text)
+            desk.end()
+        good.say(3, b"\x04")
+        good.until(b"\5\0", channel=1)
+        session, = a1.ok("workspace", "show")["sessions"]
+        expect(session["session_state"] == "bound", "the good one goes on", session)
+    text = good.until(b"\x10closed")
+    expect(text.startswith(b"\x10closed closed"), "a desktop that ends has said no rubbish", text)
+    good.end()
 
 
 def test_a_worker_that_hangs_is_ended_and_one_that_waits_is_not(env):

@@ -407,6 +407,12 @@ static void show(freerdp *i)
         }
         ask_for_size((struct rdp *)c);
         if (!freerdp_check_event_handles(c)) {
+            /* FreeRDP notes a server that hangs up or takes its leave, but not one that it cannot read. */
+            if (!rdp_is_over(i) && freerdp_get_last_error(c) == 0) {
+                worker_say_state(&worker, "closed", "protocol",
+                                 "the desktop's server says what no RDP server says");
+                told = true;
+            }
             break;
         }
         worker_confirm(&worker);
