@@ -94,6 +94,28 @@ await run(async (given, browser) => {
   await copy(given.there, back);
   await until("the clipboard here", async () => await clipboardOf(given.display) === back);
 
+  // A film goes as JPEG, from the server too. Once it stands still, it is there to the bit, and so is the text beside it.
+  const AREA = [0, 0, 1000, 380];
+  const film = spawn("python3", [given.shows, given.there, "film"], { stdio: "ignore" });
+  try {
+    let [pictures, last] = [0, 0];
+    await until("the film to play", async () => { // here its green stands still
+      const [red, green] = await page.locator("canvas").evaluate((c) => [...c.getContext("2d").getImageData(420, 80, 1, 1).data]);
+      pictures += red !== last && Math.abs(green - 174) < 12;
+      last = red;
+      return pictures >= 15;
+    });
+    await picture("film");
+    film.kill("SIGSTOP");
+    await until("the film without loss", async () => JSON.parse(await on(given.there, "python3", given.shows, given.there, "digest", ...AREA))
+      === await page.locator("canvas").evaluate(async (c, area) => {
+        const digest = await crypto.subtle.digest("SHA-256", c.getContext("2d").getImageData(...area).data);
+        return [...new Uint8Array(digest)].map((byte) => byte.toString(16).padStart(2, "0")).join("");
+      }, AREA));
+  } finally {
+    film.kill("SIGKILL");
+  }
+
   await resize(900, 700);
   await shown();
   await picture("resized");

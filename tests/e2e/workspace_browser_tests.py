@@ -11,6 +11,7 @@ from lib import LIBC, OK, NotRun, expect, free_port, need_root, wait_until
 from overlay_tests import pinged
 from secret_tests import PASSWORD, VncServer, need_programs
 from workspace_tests import far_apart, rdp_worker
+from x_screen import SHOWS
 
 CLONE_NEWNET = 0x40000000
 ALL = [("firefox", "rdp"), ("chromium", "vnc"), ("chromium", "rdp"), ("firefox", "vnc")]
@@ -59,7 +60,7 @@ def sit_before(env, site, node, browser, kind):
     with screen, on_host_of(a1):
         computer, display = start_display(env)
         seen = site.browse("desktop_german", link=f"{site.url}/#code={code}", resource=name, kind=kind, password=PASSWORD, typed=typed,
-                           display=display, there=screen.display, many=MANY[kind], name=f"{name}-{node.name}",
+                           display=display, there=screen.display, shows=SHOWS, many=MANY[kind], name=f"{name}-{node.name}",
                            firefox=shutil.which("firefox") if browser == "firefox" else None)
         computer.terminate()
     print(f"    {name}: the same desktop {seen['again']} ms after the page was loaded again")

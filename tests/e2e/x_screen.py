@@ -1,5 +1,6 @@
-"""An X client of some lines: looks at pixels and presses keys, as a person before a screen; and what benchmarks show on one."""
+"""An X client of some lines: looks at pixels and presses keys, as a person before a screen; and what tests and benchmarks show on one."""
 
+import hashlib
 import json
 import os
 import random
@@ -8,6 +9,7 @@ import struct
 import sys
 import time
 
+SHOWS = os.path.abspath(__file__)  # as a program: DISPLAY METHOD [NUMBER...]
 KEY_A, PRESS, RELEASE, EXPOSE = 38, 2, 3, 12
 WIDTH, HEIGHT, FRAMES = 640, 360, 30  # of the film, which begins again each second
 TO_FILM = 430, 50  # from the square
@@ -42,6 +44,12 @@ class Screen:
     def pixel(self, x, y):
         """Blue, green, red."""
         return self.ask(struct.pack("<BBHIhhHHI", 73, 2, 5, self.root, x, y, 1, 1, 0xffffffff))[32:35]
+
+    def digest(self, x, y, w, h):
+        """SHA-256 of an area, as a canvas has it: red, green, blue, 255."""
+        pixels = bytearray(self.ask(struct.pack("<BBHIhhHHI", 73, 2, 5, self.root, x, y, w, h, 0xffffffff))[32:])
+        pixels[0::4], pixels[2::4], pixels[3::4] = pixels[2::4], pixels[0::4], b"\xff" * (w * h)
+        return hashlib.sha256(pixels).hexdigest()
 
     def light(self, x, y):
         """Whether that pixel is."""
