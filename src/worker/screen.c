@@ -324,6 +324,28 @@ bool screen_has_film(const struct screen *s, uint32_t now_ms)
     return s->film_until_ms - s->film_from_ms >= FILM_MS && now_ms - s->film_until_ms < OFTEN_MS;
 }
 
+static bool is_beside(const struct tile *t)
+{
+    return t->change == PAINTED && t->lossy == 0;
+}
+
+unsigned screen_encode_beside(struct screen *s, unsigned most, uint32_t now_ms, struct buf *out)
+{
+    unsigned count = 0, frames = 0;
+    for (size_t i = 0; i < count_of(s); i++) {
+        count += is_beside(&s->tiles[i]);
+    }
+    if (count == 0 || count > most) {
+        return 0;
+    }
+    for (int j = 0; j < s->down; j++) {
+        for (int i = 0; i < s->across; i++) {
+            frames += is_beside(tile_at(s, i, j)) ? put_tile(s, i, j, now_ms, out) : 0;
+        }
+    }
+    return frames + put_films(s, out);
+}
+
 unsigned screen_encode(struct screen *s, uint32_t now_ms, struct buf *out)
 {
     struct area around;

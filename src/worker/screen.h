@@ -41,6 +41,9 @@ void screen_resync(struct screen *s);
 /* Adds frames to out, and returns how many. What a batch has no room for waits for the next one. */
 unsigned screen_encode(struct screen *s, uint32_t now_ms, struct buf *out);
 
+/* The same for what was painted beside a film, if that is at most `most` tiles. The film waits for screen_encode. */
+unsigned screen_encode_beside(struct screen *s, unsigned most, uint32_t now_ms, struct buf *out);
+
 /* Whether a film has played for a while, and still does. What scrolls is none. */
 bool screen_has_film(const struct screen *s, uint32_t now_ms);
 

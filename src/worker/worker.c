@@ -15,6 +15,7 @@
 #define LARGE_TILES 16  /* so many changes wait until they are all there: */
 #define SETTLED_MS 4    /* nothing new for so long, */
 #define SETTLED_MAX_MS 25 /* at most */
+#define ANSWER_MS 250 /* what is painted so soon after a key may be its answer */
 #define AGAIN_MS 100
 #define IDLE_MS 1000
 #define CLIPBOARD_MAX ((size_t)1 << 20)
@@ -225,6 +226,7 @@ static void take_input(struct worker *k, const uint8_t one[INPUT_BYTES])
     } else if (one[0] == INPUT_MOUSE) {
         memcpy(k->hand, one, sizeof k->hand);
     }
+    k->input_ms = worker_ms();
     k->calls->input(k->data, one);
 }
 
@@ -351,6 +353,21 @@ static bool is_settled(struct worker *k, uint32_t now_ms)
            now_ms - k->first_ms >= SETTLED_MAX_MS;
 }
 
+/* What a key changed does not wait until a picture of a film is all there, and encoded. It leaves room for that picture. */
+static void send_answer(struct worker *k, uint32_t now_ms)
+{
+    if (!k->shown || now_ms - k->input_ms > ANSWER_MS || !screen_has_film(&k->screen, now_ms) ||
+        k->sequence[CHANNEL_display] - k->drawn + 1 >= UNDER_WAY) {
+        return;
+    }
+    buf_clear(&k->frames);
+    const unsigned frames = screen_encode_beside(&k->screen, LARGE_TILES, now_ms, &k->frames);
+    CHECK(k->frames.err == 0);
+    if (frames > 0) {
+        worker_send(k, CHANNEL_display, 0, frames, buf_blob(&k->frames));
+    }
+}
+
 int worker_flush(struct worker *k)
 {
     const uint32_t now_ms = worker_ms();
@@ -361,6 +378,7 @@ int worker_flush(struct worker *k)
     if (k->screen.w == 0 || !k->screen.waits || !worker_has_room(k)) {
         return IDLE_MS;
     }
+    send_answer(k, now_ms);
     if (!is_settled(k, now_ms)) {
         return SETTLED_MS;
     }

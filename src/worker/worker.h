@@ -43,6 +43,7 @@ struct worker {
     uint32_t sequence[CHANNELS_END], drawn;
     unsigned seen; /* of screen.fresh, and since when: */
     uint32_t first_ms, last_ms;
+    uint32_t input_ms; /* the last key or move of the mouse */
     enum worker_picture picture;
     uint32_t alive_ms;         /* the watchdog has heard of it */
     bool shown;                /* a picture was sent */

@@ -260,6 +260,33 @@ static void test_a_film_is_one_after_a_while_and_what_scrolls_is_none(void **sta
     screen_fini(&s);
 }
 
+static void test_a_little_beside_a_film_goes_ahead_of_it(void **state)
+{
+    const size_t corner = sizeof now - 4;
+    struct screen s = {.w = 0};
+    struct buf out;
+    (void)state;
+    buf_init(&out, BATCH_MAX);
+    screen_size(&s, W, H, now);
+    for (uint32_t t = 1000; t < 1300; t += 30) {
+        paint(&s, 0, 0, 4 * TILE, 2 * TILE, true);
+        send(&s, t);
+    }
+    paint(&s, 0, 0, 4 * TILE, 2 * TILE, true);
+    paint(&s, W - TILE, H - 1, TILE, 1, true); /* two tiles */
+    assert_int_equal(screen_encode_beside(&s, 1, 1300, &out), 0);
+    assert_int_equal(screen_encode_beside(&s, 2, 1300, &out), 2);
+    draw(buf_blob(&out), 2);
+    assert_memory_equal(page + corner, now + corner, 3);
+    buf_clear(&out);
+    assert_int_equal(screen_encode(&s, 1305, &out), 1);
+    assert_int_equal(out.data[0], DISPLAY_JPEG);
+    send(&s, 2000);
+    assert_same(false);
+    buf_fini(&out);
+    screen_fini(&s);
+}
+
 /* Of grain nothing can be saved, and all of it is more than a batch takes. */
 static void test_a_photograph_on_a_large_screen_comes_in_several_batches(void **state)
 {
@@ -298,6 +325,7 @@ int main(void)
         cmocka_unit_test(test_what_is_painted_again_costs_nothing_and_a_film_is_small),
         cmocka_unit_test(test_pixels_that_begin_with_blue_keep_their_colour),
         cmocka_unit_test(test_a_film_is_one_after_a_while_and_what_scrolls_is_none),
+        cmocka_unit_test(test_a_little_beside_a_film_goes_ahead_of_it),
         cmocka_unit_test(test_a_photograph_on_a_large_screen_comes_in_several_batches),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
