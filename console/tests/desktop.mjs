@@ -31,6 +31,9 @@ await run(async (given, browser) => {
     await desktop.waitForTimeout(300);
     return desktop.getByLabel("Password there").isVisible();
   });
+  await desktop.getByLabel("Password there").fill("wrong");
+  await desktop.getByRole("button", { name: "Open", exact: true }).click();
+  await again.click(); // a worker's end reaches a page that says nothing
   const first = await openDesktop();
   const found = await inspect(desktop, given, "desktop");
 

@@ -257,7 +257,7 @@ static int open_local(struct connection *n, bool stdio)
     if (!stdio) {
         return listen_for_clients(n);
     }
-    int rv = stdio_open(&n->stdio, &n->loop);
+    int rv = stdio_open(&n->stdio, &n->loop, getenv(SHELL_OF_DESK) != NULL);
     return rv == 0 ? CLI_OK
                    : cli_fail(n->c, -ERR_IO, NULL, "standard input or output: %s", uv_strerror(rv));
 }

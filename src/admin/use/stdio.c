@@ -27,7 +27,11 @@ static void *pump(void *arg)
         }
     }
     close(p->from);
-    close(p->to); /* whoever reads there waits for it */
+    if (p->ends_input) {
+        (void)shutdown(p->to, SHUT_RD);
+    } else {
+        close(p->to); /* whoever reads there waits for it */
+    }
     return NULL;
 }
 
@@ -75,9 +79,9 @@ static int near_end(struct stdio_pump *p, int fd, bool input)
     return p->runs ? pair[0] : -1;
 }
 
-int stdio_open(struct stdio *s, uv_loop_t *loop)
+int stdio_open(struct stdio *s, uv_loop_t *loop, bool one_socket)
 {
-    *s = (struct stdio){.pumps = {{.runs = false}}};
+    *s = (struct stdio){.pumps = {[1] = {.ends_input = one_socket}}};
     int in = near_end(&s->pumps[0], STDIN_FILENO, true);
     int out = near_end(&s->pumps[1], STDOUT_FILENO, false);
     int rv = in < 0 || out < 0 ? UV_EMFILE : uv_pipe_init(loop, &s->in, 0);

@@ -13,14 +13,16 @@ struct stdio_pump {
     pthread_t thread;
     int from, to;
     bool runs;
+    bool ends_input; /* with the output */
 };
 struct stdio {
     uv_pipe_t in, out;
     struct stdio_pump pumps[2];
 };
 
-/* 0 or an error of libuv. */
-int stdio_open(struct stdio *s, uv_loop_t *loop);
+/* 0 or an error of libuv. one_socket: both are one socket that nobody shares. The input then ends with the
+ * output, and the socket closes with the process: whoever has its other end finds standard error complete by then. */
+int stdio_open(struct stdio *s, uv_loop_t *loop, bool one_socket);
 /* After both streams were closed: until all output is written. */
 void stdio_finish(struct stdio *s);
 
