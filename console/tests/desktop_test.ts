@@ -103,3 +103,34 @@ test("Windows asks for the usual picture of the mouse by none", () => {
   makePicture(canvas as never, assert.fail).cursor(new Uint8Array(0));
   assert.equal(canvas.style.cursor, "default");
 });
+
+test("memory is not painted over a film, until the film's tile has come without loss", async () => {
+  let calls: string[] = [];
+  const paint = {
+    putImageData: (_: unknown, ...at: number[]) => calls.push(`memory ${at.slice(2)}`),
+    drawImage: (what: unknown, ...at: number[]) => calls.push(`${what === canvas ? "canvas" : "film"} ${at}`),
+  };
+  const canvas = { getContext: () => paint };
+  Object.assign(globalThis, {
+    ImageData: class { data = new Uint8ClampedArray(256 * 128 * 4); },
+    createImageBitmap: async () => ({ close: () => undefined }),
+  });
+  const picture = makePicture(canvas as never, () => undefined);
+  const [COPY, FILL, JPEG, SIZE] = [1, 2, 4, 5];
+  /** Each frame is its kind and area; a copy is from the film's place. */
+  const draw = async (...frames: number[][]) => {
+    const body = new Uint8Array(Uint16Array.from(frames.flatMap((f) => [...f, 4, 0, 64, 0])).buffer);
+    calls = [];
+    await picture.draw({ channel: 1, frames: frames.length, sequence: 1, timeMs: 0, body });
+    return calls;
+  };
+  const dots = (y: number) => [[FILL, 0, y, 1, 1], [FILL, 200, y, 1, 1]];
+  await draw([SIZE, 0, 0, 256, 128]);
+  assert.deepEqual(await draw([JPEG, 64, 0, 64, 64], [FILL, 0, 0, 1, 1]), ["memory 0,0,1,1", "film 64,0"]);
+  assert.deepEqual(await draw(...dots(0)), ["memory 0,0,1,1", "memory 200,0,1,1"]);
+  assert.deepEqual(await draw(...dots(64)), ["memory 0,64,201,1"]);
+  assert.deepEqual(await draw([COPY, 64, 64, 64, 64]), ["canvas 64,0,64,64,64,64,64,64"]);
+  await draw([FILL, 64, 0, 64, 64], [FILL, 64, 64, 64, 63]);
+  assert.deepEqual(await draw(...dots(0)), ["memory 0,0,201,1"]);
+  assert.deepEqual(await draw(...dots(64)), ["memory 0,64,1,1", "memory 200,64,1,1"]);
+});
