@@ -30,7 +30,7 @@ OF_CLUSTER = {"nodes": "a1", "authorities": "a1", "groups": "site", "teams": "cr
 # What bodies and queries say, by name; what is an organization's is in Things.
 SAID = {"read_only": False, "seq": 1, "signature": "00" * 64, "capability": "relay", "name": "new", "user": "user-common", "purpose": "to see", "fingerprint": "00" * 8,
         "reason": "to see", "test_telemetry": True, "role": "relay-node", "node": "a1", "issuer": "00", "authority_set": "00",
-        "allowed": False, "kind": "delay", "cidr": "10.20.7.0/24", "action": "refuse", "nodes": ["a1"], "for": "1s", "statement": "00", "epoch": 1, "rows": 0,
+        "allowed": False, "kind": "delay", "cidr": "10.20.7.0/24", "nodes": ["a1"], "for": "1s", "statement": "00", "epoch": 1, "rows": 0,
         "id": NOT_THERE, "cluster_id": NOT_THERE, "root_pin": "00" * 32, "seed": "a1", "report": ["00"], "offset": 0,
         "leaf_lifetime": "30d", "record": "00", "dsn": "host=/nowhere", "policy": "deny", "to": "node:a1", "protocol": "tcp",
         "code_hash": "00" * 32, "secret_hash": "00" * 32, "code_id": "00" * 32, "public_key": "00" * 32, "public_keys": ["00" * 32] * 10,
@@ -41,7 +41,8 @@ SAID = {"read_only": False, "seq": 1, "signature": "00" * 64, "capability": "rel
 # More than a method needs, so that it is about something.
 MORE = {"cluster.update": {"region": "here"}, "group.move": {"name": "there"}, "organization.set": {"name": "New"},
         "node.mesh": {"trust": 50}, "mesh.set": {"synthetic": True}, "qos.set": {"priority": 5},
-        "resource.set": {"protocol": "ssh"}, "resource.create": {"node": "a1"}, "release.trust": {"keys": "00"}}
+        "resource.set": {"protocol": "ssh"}, "resource.create": {"node": "a1"}, "release.trust": {"keys": "00"},
+        "vpn.route": {"action": "refuse"}}
 # Almost what another organization calls its own: the answer does not say what may have been meant.
 MISTYPED = {"organizations": "riva", "users": "user-riva", "resources": "db-riva", "egress-pools": "pool-riva",
             "route-intents": "way-riva"}
