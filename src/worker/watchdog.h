@@ -8,5 +8,7 @@
 void watchdog_begin(void);
 /* The process is killed unless this is called again within that time. From any thread. */
 void watchdog_allow(unsigned seconds);
+/* From here on the time does not count in which that socket takes nothing, as long as the node is there. Once, and after confine(). */
+void watchdog_excuse(int server);
 
 #endif

@@ -30,7 +30,7 @@ uint32_t worker_ms(void)
 static void write_all(struct worker *k, struct blob what)
 {
     while (what.len > 0 && !k->over) {
-        ssize_t n = send(STDIN_FILENO, what.data, what.len, MSG_NOSIGNAL);
+        ssize_t n = send(STDIN_FILENO, what.data, what.len, MSG_DONTWAIT | MSG_NOSIGNAL);
         if (n > 0) {
             what = blob_of(what.data + n, what.len - (size_t)n);
         } else if (n < 0 && errno == EAGAIN) {

@@ -66,7 +66,7 @@ class Desk:
         self.process.wait(10)
 
 
-def rubbish(said):
+def rubbish(said, reads=False):
     """A server that says this to everybody. Its address."""
     listener = socket.create_server(("127.0.0.1", 0))
 
@@ -75,6 +75,8 @@ def rubbish(said):
             client, _ = listener.accept()
             with contextlib.suppress(OSError):  # a node that has no worker hangs up
                 client.sendall(said)
+                while reads and client.recv(65536):
+                    pass
     threading.Thread(target=serve, daemon=True).start()
     return f"127.0.0.1:{listener.getsockname()[1]}"
 
@@ -242,37 +244,95 @@ def test_a_windows_desktop_that_says_rubbish_ends_its_worker_and_nothing_else(en
     good.end()
 
 
+class Jam:
+    """A line to that server, which takes 50 kB from its client and then nothing until `over`."""
+
+    def __init__(self, env, target):
+        self.listener, self.begun, self.over, self.taken = socket.socket(), threading.Event(), threading.Event(), 0
+        self.listener.setsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG, 1400)  # or the kernel takes megabytes
+        self.listener.bind(("127.0.0.1", 0))
+        self.listener.listen()
+        self.target = f"127.0.0.1:{self.listener.getsockname()[1]}"
+        env.at_end.append(self.over.set)
+        threading.Thread(target=self.serve, args=(int(target.rsplit(":", 1)[1]),), daemon=True).start()
+
+    def serve(self, port):
+        with self.listener, self.listener.accept()[0] as client, socket.create_connection(("127.0.0.1", port)) as server, contextlib.suppress(OSError):
+            while True:
+                for one in select.select([client, server], [], [])[0]:
+                    if not (some := one.recv(16384)):
+                        return
+                    (server if one is client else client).sendall(some)
+                    self.taken += len(some) if one is client else 0
+                if self.taken > 50_000:
+                    self.begun.set()
+                    self.over.wait()
+
+    def paste(self, desk, seconds):
+        """Whether the line is full within that time."""
+        text = b"x" * 1_000_000
+        for at in range(0, len(text) + 1, PIECE):
+            desk.say(5, text[at:at + PIECE])
+        return self.begun.wait(seconds)
+
+    def clear(self):
+        self.over.set()
+        wait_until(lambda: self.taken > 1_000_000, "all of the clipboard to arrive")
+
+
 def test_a_worker_that_hangs_is_ended_and_one_that_waits_is_not(env):
-    """The other two were there first: one has a desktop on which nothing happens, the other waits for a password."""
-    need_programs("Xvnc")
+    """The others were there first. They wait for something to happen, for a password, for a page that takes no more of a photograph, and
+    for servers that take no more of a clipboard."""
+    need_programs("Xvnc", "xrdp", rdp_worker(env))
     need_root()  # to stop a process of another user
     c = env.cluster(authorities=1, nodes=1)
     with_own_worker(env, c.n1)
+    grain = random.Random(1).randbytes(2048 * 2048 * 4)
+    photograph = HANDSHAKE[:18] + struct.pack(">HH", 2048, 2048) + HANDSHAKE[22:] + struct.pack(">BBH4Hi", 0, 0, 1, 0, 0, 2048, 2048, 0) + grain
     with VncServer(env) as screen:
-        offer(c.a1, "desk1", c.n1, screen.target, "vnc")
+        jams = {"vnc": Jam(env, rubbish(HANDSHAKE, reads=True)), "left": Jam(env, rubbish(HANDSHAKE, reads=True)),
+                "rdp": Jam(env, start_xrdp(env, screen)[0])}
+        for name, target in {"desk1": screen.target, "photo": rubbish(photograph, reads=True), "vnc": jams["vnc"].target, "left": jams["left"].target}.items():
+            offer(c.a1, name, c.n1, target, "vnc")
+        offer(c.a1, "rdp", c.a1, jams["rdp"].target, "rdp")
+        c.a1.ok("workspace", "open", c.a1.name, "rdp")
         c.a1.ok("workspace", "open", "n1", "vnc")
-        ops = Person(env, "ops", c.a1).log_in(c.a1, "desk1")
+        ops = Person(env, "ops", c.a1).log_in(c.a1, "desk1", "photo", *jams)
 
-        def sign_in(desk):
-            desk.say(3, b"\x05\0" + PASSWORD.encode())
+        def sign_in(desk, who=b"\0" + PASSWORD.encode()):
+            desk.say(3, b"\x05" + who)
             desk.until(b"\x10open")
             return desk
         idle = sign_in(wait_until(lambda: open_desk(ops, "desk1"), "the node to know"))
         asking = open_desk(ops, "desk1")
         asking.until(b"\x10asks")
-        others = wait_until(lambda: len(found := workers_of(c.n1)) == 2 and found, "two workers")
+        slow = open_desk(ops, "photo")
+        wait_until(lambda: c.n1.ok("workspace", "show")["backpressure_count"] > 0, "the photograph to fill the way")
+        pasting = {name: sign_in(open_desk(ops, name), b"na\0na") for name in ("vnc", "rdp")}
+        pasting["rdp"].until(b"", channel=1)
+        wait_until(lambda: jams["rdp"].paste(pasting["rdp"], 1), "xrdp to ask for the clipboard")
+        others = wait_until(lambda: len(found := workers_of(c.n1)) == 4 and found, "four workers")
+        left = sign_in(open_desk(ops, "left"))
+        expect(jams["vnc"].paste(pasting["vnc"], 20) and jams["left"].paste(left, 20), "the clipboards are on their way")
+        left.process.kill()
+        before = workers_of(c.n1)
         hung = sign_in(open_desk(ops, "desk1"))
-        pid, = set(workers_of(c.n1)) - set(others)
+        pid, = set(workers_of(c.n1)) - set(before)
         os.kill(int(pid), signal.SIGSTOP)
         try:
-            wait_until(lambda: workers_of(c.n1) == others, "that worker to be ended, and no other")
+            wait_until(lambda: set(workers_of(c.n1)) <= set(others), "that worker to be ended, and the one whose page left")
         except BaseException:
             os.kill(int(pid), signal.SIGKILL)
             raise
         expect(b"open it again" in hung.until(b"\x10closed worker"), "the person is told")
+        going = sorted(s["resource_name"] for node in (c.a1, c.n1) for s in node.ok("workspace", "show")["sessions"])
+        expect(workers_of(c.n1) == others and going == ["desk1", "desk1", "photo", "rdp", "vnc"], "the others go on", going, workers_of(c.n1), others)
         wait_until(lambda: c.n1.ok("workspace", "show")["session_reset_total"] == 1, "the node to count it")
-        idle.say(3, b"\x04")
-        idle.until(b"\5\0", channel=1)
+        for name in pasting:
+            jams[name].clear()
+        for desk in (idle, slow, *pasting.values()):
+            desk.say(3, b"\x04")
+            desk.until(b"\5\0", channel=1)
         sign_in(asking)
 
 

@@ -445,6 +445,7 @@ static int serve(unsigned layers)
         settle(i->context->settings);
         watchdog_allow(CONNECT_S);
         if (freerdp_connect(i)) {
+            watchdog_excuse(worker.target);
             show(i);
         }
         if (!told) {

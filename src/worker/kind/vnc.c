@@ -68,7 +68,6 @@ static void on_write(void *data, struct blob what)
             if (poll(&p, 1, v->k.over ? LAST_MS : -1) == 0) {
                 return;
             }
-            watchdog_allow(WATCHDOG_S); /* it reads, if slowly */
         } else if (n >= 0 || errno != EINTR) {
             return; /* whoever reads there notices */
         }
@@ -226,6 +225,7 @@ static int serve(struct vnc *v, unsigned layers)
     worker_await_page(&v->k);
     if (rfb_open(&v->rfb)) {
         bool sized = false;
+        watchdog_excuse(v->k.target);
         worker_say_state(&v->k, "open", "", "");
         while (rfb_hear(&v->rfb)) {
             if (!sized && v->rfb.sizes) { /* known with the first picture */
