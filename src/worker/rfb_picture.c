@@ -49,7 +49,8 @@ static void read_copy(struct rfb *r, const struct rfb_rect *a)
         rfb_fail(r, "protocol", "the desktop copies from outside of itself");
         return;
     }
-    if (rfb_is_rough(r, &(struct rfb_rect){x, y, a->w, a->h})) {
+    /* What was asked for again counts as exact, but has not come yet. */
+    if (r->mends || rfb_is_rough(r, &(struct rfb_rect){x, y, a->w, a->h})) {
         rfb_roughen(r, a);
     }
     for (int i = 0; i < a->h; i++) {

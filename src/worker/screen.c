@@ -207,6 +207,11 @@ static bool is_one_colour(const struct screen *s, const struct area *a)
     return true;
 }
 
+static bool rests(const struct tile *t, uint32_t now_ms)
+{
+    return t->lossy != 0 && now_ms - t->last_ms > REST_MS;
+}
+
 static unsigned put_tile(struct screen *s, int column, int row, uint32_t now_ms, struct buf *out)
 {
     static uint8_t codes[TILE * TILE * 5];
@@ -214,9 +219,13 @@ static unsigned put_tile(struct screen *s, int column, int row, uint32_t now_ms,
     const struct area whole = {column * TILE, row * TILE, min(column * TILE + TILE, s->w),
                                min(row * TILE + TILE, s->h)};
     struct area a = whole;
-    const enum screen_change how = t->change;
+    enum screen_change how = t->change;
     t->change = SAME;
-    if (how == SAME || (how == PAINTED && !differing(s, &whole, &a))) {
+    if (how == PAINTED && !differing(s, &whole, &a)) {
+        how = rests(t, now_ms) ? RESTS : SAME;
+        a = whole;
+    }
+    if (how == SAME) {
         return 0;
     }
     t->heat = (uint16_t)((now_ms - t->last_ms < OFTEN_MS ? t->heat : 0) + (how == PAINTED));
@@ -352,7 +361,7 @@ unsigned screen_encode(struct screen *s, uint32_t now_ms, struct buf *out)
     unsigned frames = 0;
     for (size_t i = 0; i < count_of(s); i++) {
         struct tile *t = &s->tiles[i];
-        if (t->lossy != 0 && t->change == SAME && now_ms - t->last_ms > REST_MS) {
+        if (t->change == SAME && rests(t, now_ms)) {
             t->change = RESTS;
         }
     }

@@ -348,6 +348,10 @@ static void test_a_copy_of_a_jpeg_is_asked_for_again_too(void **state)
     say_number(0, 4);
     assert_true(rfb_hear(&r));
     assert_wants(false, 6500, "lossless;0,0 128x64;changes;");
+    say_update((struct rfb_rect){130, 70, 8, 8}, 1); /* which was under way by then */
+    say_number(0, 4);
+    assert_true(rfb_hear(&r));
+    assert_wants(false, 7600, "128,64 64x36;changes;");
 }
 
 #define CASE(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)

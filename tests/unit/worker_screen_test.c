@@ -287,6 +287,25 @@ static void test_a_little_beside_a_film_goes_ahead_of_it(void **state)
     screen_fini(&s);
 }
 
+/* A player that is paused, or the still part of a window that is painted as a whole. */
+static void test_what_stands_still_is_exact_though_it_is_painted_again_and_again(void **state)
+{
+    struct screen s = {.w = 0};
+    uint32_t t = 1000;
+    (void)state;
+    screen_size(&s, W, H, now);
+    for (; t < 1300; t += 30) {
+        paint(&s, 0, 0, W, H, true);
+        send(&s, t);
+    }
+    for (; t < 2000; t += 30) {
+        screen_damage(&s, 0, 0, W, H);
+        send(&s, t);
+    }
+    assert_same(false);
+    screen_fini(&s);
+}
+
 /* Of grain nothing can be saved, and all of it is more than a batch takes. */
 static void test_a_photograph_on_a_large_screen_comes_in_several_batches(void **state)
 {
@@ -326,6 +345,7 @@ int main(void)
         cmocka_unit_test(test_pixels_that_begin_with_blue_keep_their_colour),
         cmocka_unit_test(test_a_film_is_one_after_a_while_and_what_scrolls_is_none),
         cmocka_unit_test(test_a_little_beside_a_film_goes_ahead_of_it),
+        cmocka_unit_test(test_what_stands_still_is_exact_though_it_is_painted_again_and_again),
         cmocka_unit_test(test_a_photograph_on_a_large_screen_comes_in_several_batches),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
