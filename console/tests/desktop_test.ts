@@ -104,19 +104,22 @@ test("Windows asks for the usual picture of the mouse by none", () => {
   assert.equal(canvas.style.cursor, "default");
 });
 
-test("memory is not painted over a film, until the film's tile has come without loss", async () => {
+const [COPY, FILL, JPEG, SIZE] = [1, 2, 4, 5];
+
+/** A canvas that notes what is painted on it. */
+function easel() {
   let calls: string[] = [];
   const paint = {
     putImageData: (_: unknown, ...at: number[]) => calls.push(`memory ${at.slice(2)}`),
     drawImage: (what: unknown, ...at: number[]) => calls.push(`${what === canvas ? "canvas" : "film"} ${at}`),
   };
-  const canvas = { getContext: () => paint };
+  const canvas = Object.assign(new EventTarget(), { getContext: () => paint });
   Object.assign(globalThis, {
     ImageData: class { data = new Uint8ClampedArray(256 * 128 * 4); },
+    ImageDecoder: undefined,
     createImageBitmap: async () => ({ close: () => undefined }),
   });
   const picture = makePicture(canvas as never, () => undefined);
-  const [COPY, FILL, JPEG, SIZE] = [1, 2, 4, 5];
   /** Each frame is its kind and area; a copy is from the film's place. */
   const draw = async (...frames: number[][]) => {
     const body = new Uint8Array(Uint16Array.from(frames.flatMap((f) => [...f, 4, 0, 64, 0])).buffer);
@@ -124,6 +127,11 @@ test("memory is not painted over a film, until the film's tile has come without 
     await picture.draw({ channel: 1, frames: frames.length, sequence: 1, timeMs: 0, body });
     return calls;
   };
+  return { canvas, draw };
+}
+
+test("memory is not painted over a film, until the film's tile has come without loss", async () => {
+  const { draw } = easel();
   const dots = (y: number) => [[FILL, 0, y, 1, 1], [FILL, 200, y, 1, 1]];
   await draw([SIZE, 0, 0, 256, 128]);
   assert.deepEqual(await draw([JPEG, 64, 0, 64, 64], [FILL, 0, 0, 1, 1]), ["memory 0,0,1,1", "film 64,0"]);
@@ -133,4 +141,30 @@ test("memory is not painted over a film, until the film's tile has come without 
   await draw([FILL, 64, 0, 64, 64], [FILL, 64, 64, 64, 63]);
   assert.deepEqual(await draw(...dots(0)), ["memory 0,0,201,1"]);
   assert.deepEqual(await draw(...dots(64)), ["memory 0,64,1,1", "memory 200,64,1,1"]);
+});
+
+test("a film goes on by another decoder, and the desktop after a picture that none decodes", async () => {
+  const { draw } = easel();
+  const fail = () => Promise.reject(new Error("no memory"));
+  await draw([SIZE, 0, 0, 256, 128]);
+  Object.assign(globalThis, { ImageDecoder: class { decode = fail; close = () => undefined; } });
+  assert.deepEqual(await draw([JPEG, 64, 0, 64, 64]), ["film 64,0"]);
+  Object.assign(globalThis, { createImageBitmap: fail });
+  assert.deepEqual(await draw([JPEG, 64, 0, 64, 64]), []);
+  assert.deepEqual(await draw([FILL, 0, 0, 1, 1]), ["memory 0,0,1,1"]);
+});
+
+test("a canvas that the browser has lost is painted again", async () => {
+  const { canvas, draw } = easel();
+  await draw([SIZE, 0, 0, 256, 128]);
+  const calls = await draw();
+  canvas.dispatchEvent(new Event("contextrestored"));
+  assert.deepEqual(calls, ["memory 0,0,256,128"]);
+});
+
+test("who goes back in a recording does not wait for what was still to be drawn", async () => {
+  const { draw } = easel();
+  await draw([SIZE, 0, 0, 256, 128]);
+  void draw([JPEG, 64, 0, 64, 64]);
+  assert.deepEqual(await draw([SIZE, 0, 0, 256, 128]), ["memory 0,0,256,128"]);
 });

@@ -47,19 +47,22 @@ function tilesOf(a: Area): string[] {
 
 /** Without a Blob where the browser can: each one is a trip to another process. */
 async function decode(jpeg: Uint8Array): Promise<VideoFrame | ImageBitmap> {
+  const byBlob = () => createImageBitmap(new Blob([jpeg.slice()], { type: "image/jpeg" }));
   if (typeof ImageDecoder === "undefined") {
-    return createImageBitmap(new Blob([jpeg.slice()], { type: "image/jpeg" }));
+    return byBlob();
   }
   const decoder = new ImageDecoder({ data: jpeg, type: "image/jpeg" });
   try {
     return (await decoder.decode()).image;
+  } catch {
+    return await byBlob();
   } finally {
     decoder.close();
   }
 }
 
 export interface Picture {
-  /** Resolves when it is drawn. */
+  /** Resolves when it is drawn, or a later one has made it needless. */
   draw: (b: Batch) => Promise<void>;
   cursor: (body: Uint8Array) => void;
 }
@@ -72,6 +75,7 @@ export function makePicture(canvas: HTMLCanvasElement, sized: () => void): Pictu
   let image: ImageData | null = null;
   const filmed = new Set<string>(); // tiles of which the canvas has more than memory
   let last = Promise.resolve();
+  let beginnings = 0; // batches that begin with the size, and so need none before them
 
   const isFilmed = (a: Area) => filmed.size > 0 && tilesOf(a).some((t) => filmed.has(t));
   const film = (a: Area) => tilesOf(a).forEach((t) => filmed.add(t));
@@ -117,8 +121,7 @@ export function makePicture(canvas: HTMLCanvasElement, sized: () => void): Pictu
   };
   const show = (a: Area) => image !== null && paint.putImageData(image, 0, 0, a.x, a.y, a.w, a.h);
   /** In one batch nothing overlaps but a copy, which comes first. So what a key changed does not wait for a film. */
-  const drawNow = async (b: Batch) => {
-    const frames = framesOf(b);
+  const drawNow = async (frames: Frame[]) => {
     const films = frames.filter((f) => f.op === OP.jpeg).map(async (f) => {
       const picture = await decode(f.body);
       paint.drawImage(picture, f.x, f.y);
@@ -128,11 +131,15 @@ export function makePicture(canvas: HTMLCanvasElement, sized: () => void): Pictu
     const plain = frames.filter((f) => f.op !== OP.jpeg && remember(f));
     const all = plain.reduce<Area | null>(around, null);
     all !== null && (isFilmed(all) ? plain : [all]).forEach(show);
-    await Promise.all(films);
+    await Promise.allSettled(films); // one that is missing is made good by the next, or when the film rests
   };
+  // Browsers lose a canvas with their graphics, as after a computer slept.
+  canvas.addEventListener("contextrestored", () => show({ x: 0, y: 0, w, h }));
   return {
     draw: (b) => {
-      last = last.then(() => drawNow(b));
+      const frames = framesOf(b);
+      const mine = frames[0]?.op === OP.size ? ++beginnings : beginnings;
+      last = last.then(() => mine === beginnings ? drawNow(frames) : undefined);
       return last;
     },
     cursor: (body) => {
