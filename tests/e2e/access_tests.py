@@ -4,6 +4,7 @@ import getpass
 import os
 import re
 import shutil
+import socket
 import subprocess
 import time
 
@@ -314,6 +315,25 @@ def test_a_lease_is_worth_something_to_one_device_on_one_host_until_it_ends(env)
     for what, r in zip(tries, in_parallel(2, tries.values(), lambda t: t[0].rap("connect", t[1], "--stdio", stdin="x"))):
         expect(r.rc == UNAVAILABLE and "no lease" in r.err, what, r)
     expect(service.total == total, "nothing came of it")
+
+
+def test_a_program_with_one_socket_for_both_ways_hears_that_a_service_is_done(env):
+    """So socat and inetd start programs. What it says after that still arrives."""
+    a1 = env.cluster(authorities=1, nodes=0).a1
+    near, far = socket.socketpair()
+    with socket.create_server(("127.0.0.1", 0)) as listener, near, far:
+        offer(a1, "db1", a1, f"127.0.0.1:{listener.getsockname()[1]}")
+        client = Person(env, "ops", a1).log_in(a1, "db1").start("connect", "db1", "--stdio", stdin=far, stdout=far)
+        far.close()
+        listener.settimeout(20)
+        with listener.accept()[0] as service:
+            for one, other in ((service, near), (near, service)):
+                one.sendall(b"done")
+                one.shutdown(socket.SHUT_WR)
+                other.settimeout(10)
+                with other.makefile("rb") as f:
+                    expect(f.read() == b"done", "all of it, and its end")
+        expect(client.wait(10) == OK, "and that is all")
 
 
 def test_a_target_that_is_no_name_of_a_host_ends_a_connection_and_no_node(env):

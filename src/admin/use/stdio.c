@@ -29,9 +29,12 @@ static void *pump(void *arg)
     close(p->from);
     if (p->ends_input) {
         (void)shutdown(p->to, SHUT_RD);
-    } else {
-        close(p->to); /* whoever reads there waits for it */
+        return NULL;
     }
+    if (p->is_input) { /* which stays open, so a close would tell nobody */
+        (void)shutdown(p->to, SHUT_WR);
+    }
+    close(p->to); /* whoever reads there waits for it */
     return NULL;
 }
 
@@ -79,9 +82,16 @@ static int near_end(struct stdio_pump *p, int fd, bool input)
     return p->runs ? pair[0] : -1;
 }
 
-int stdio_open(struct stdio *s, uv_loop_t *loop, bool one_socket)
+static bool is_one_socket(void)
 {
-    *s = (struct stdio){.pumps = {[1] = {.ends_input = one_socket}}};
+    struct stat in, out;
+    return fstat(STDIN_FILENO, &in) == 0 && fstat(STDOUT_FILENO, &out) == 0 &&
+           S_ISSOCK(in.st_mode) && in.st_dev == out.st_dev && in.st_ino == out.st_ino;
+}
+
+int stdio_open(struct stdio *s, uv_loop_t *loop, bool ends_input)
+{
+    *s = (struct stdio){.pumps = {[1] = {.ends_input = ends_input, .is_input = is_one_socket()}}};
     int in = near_end(&s->pumps[0], STDIN_FILENO, true);
     int out = near_end(&s->pumps[1], STDOUT_FILENO, false);
     int rv = in < 0 || out < 0 ? UV_EMFILE : uv_pipe_init(loop, &s->in, 0);

@@ -14,15 +14,16 @@ struct stdio_pump {
     int from, to;
     bool runs;
     bool ends_input; /* with the output */
+    bool is_input;   /* `to` is a socket that is the standard input, too */
 };
 struct stdio {
     uv_pipe_t in, out;
     struct stdio_pump pumps[2];
 };
 
-/* 0 or an error of libuv. one_socket: both are one socket that nobody shares. The input then ends with the
- * output, and the socket closes with the process: whoever has its other end finds standard error complete by then. */
-int stdio_open(struct stdio *s, uv_loop_t *loop, bool one_socket);
+/* 0 or an error of libuv. Where both are one socket, the end of the output is told to its other end. With ends_input the
+ * input ends then instead, and the socket closes with the process: whoever has its other end finds standard error complete by then. */
+int stdio_open(struct stdio *s, uv_loop_t *loop, bool ends_input);
 /* After both streams were closed: until all output is written. */
 void stdio_finish(struct stdio *s);
 
