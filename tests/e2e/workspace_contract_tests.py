@@ -42,6 +42,7 @@ def test_the_way_of_a_desktop_is_tried_without_one(env):
     expect(elsewhere.rc != OK and "serves nothing" in elsewhere.err, "a node that the lease does not name", elsewhere)
     empty = probe("display").json
     expect((empty["payload_flow"], empty["payload_traffic"], empty["accepted_count"]) == ("validated_only", "none", 0), "no batch", empty)
+    expect("probe_only required" in (r := probe("display", "--probe-only", "off")).err, "which is a probe all the same", r)
     for words, why in REFUSED:
         r = probe(*words, "--frames", "1")
         expect(r.rc != OK and why in r.err, why, r)
@@ -52,6 +53,7 @@ def test_the_way_of_a_desktop_is_tried_without_one(env):
         expect((got["accepted_count"], got["dropped_count"], got["backpressure"]) == (accepted, dropped, waits), channel, got)
         expect(("delivery_status" in got) != waits and got["payload_flow"] == "validated_probe_only", "a receipt, or none", got)
         expect(got["session_state"] == ("backpressure" if waits or dropped else "probe_bound"), "its state", got)
+        holds(got, acked_count=accepted, payload_traffic="none")
     before = n1.ok("workspace", "show")
     session, = before["sessions"]
     expect(before["acked_total"] == before["accepted_total"] == 17 and before["dropped_total"] == 3, "all are counted", before)
@@ -61,7 +63,7 @@ def test_the_way_of_a_desktop_is_tried_without_one(env):
     c.a1.ok("grant", "create", "--user", "ops", "--resource", "desk2")
     c.a1.ok("workspace", "open", "n1", "vnc")  # where real ones open, a probe is still one
     wait_until(lambda: n1.ok("status")["config_version"] > version, "another configuration")
-    again = probe("display", "--frames", "1").json
+    again = holds(probe("display", "--frames", "1").json, payload_traffic="none", delivery_status="delivered_probe_only")
     after = n1.ok("workspace", "show")
     expect(after["delivery_total"] == before["delivery_total"] + 1, "the count goes on", after)
     expect(again["adapter_session_id"] == session["adapter_session_id"] == after["sessions"][0]["adapter_session_id"], "in the same session")
@@ -88,7 +90,9 @@ def test_a_session_is_controlled_and_read_by_programs(env):
         n1.ok("workspace", "probe", lease["id"], "display", "--frames", "1")
         done = n1.ok("workspace", "control", session, action, "--reason", "tests")
         expect((done["previous_state"], done["session_state"]) == ("probe_bound", state), action, done)
-        ready = n1.ok("workspace", "show")["adapter_runtime_readiness"]
+        shown = holds(n1.ok("workspace", "show"), active_count=0, last_control_action=action, last_control_state=state, **{f"session_{state}_total": 1})
+        ready = holds(shown["adapter_runtime_readiness"], ready=False, no_session_summary=None)
+        holds(ready["terminal_session_summary"], adapter_session_id=session, session_state=state)
         expect((ready["status"], ready["last_session_state"], ready["terminal_session_summary"]["reason"]) == ("idle", state, "tests"), state, ready)
     for words in (("close", "--reason", "x" * 201), ("stop",)):
         expect(n1.cli("workspace", "control", session, *words).rc != OK, "refused", words)
@@ -103,6 +107,9 @@ def test_a_report_says_what_keeps_desktops_from_browsers(env):
         r = a1.ok("workspace", "report", a1.name)
         expect(r["total_count"] == len(GATES) == r["passed_count"] + r["blocking_count"], "all gates", r)
         expect(r["missing_gates"] == GATES[r["passed_count"]:], "which are missing", r)
+        expect(r["next_gate"] == (*r["missing_gates"], "")[0], "which is next", r)
+        # The rows of a chain that was stopped stay as they were.
+        expect("stopped" in r["reason"] or [g["gate"] for g in r["gates"] if g["blocking"]] == r["missing_gates"], "which block", r)
         enabled = r["blocking_count"] == 0
         expect((r["decision"], r["status"], r["mode"], r["payload_traffic"]) ==
                (("enabled", "ready", "real_adapter", "frame_batches") if enabled else ("blocked", "degraded", "contract_probe", "none")), "what follows", r)
@@ -174,11 +181,12 @@ def test_programs_find_each_field_of_a_session_where_it_is_promised(env):
     path = f"{SESSIONS}/{receipt['adapter_session_id']}"
     n1.cli("workspace", "probe", lease["id"], "smoke", "--sequence", "9")
     shown, session, ready = both(session_created_total=1, session_bound_total=1, delivery_total=1, frame_total=1)
-    holds(shown, last_rejected_channel="unknown", last_rejected_sequence=9)
+    holds(shown, last_rejected_channel="unknown", last_rejected_sequence=9, rejected_total=1)
+    holds(session, adapter_session_id=receipt["adapter_session_id"], adapter_runtime_id=receipt["adapter_runtime_id"])
     holds(session, session_state="probe_bound", latest_sequence=7, latest_channel_class="display", latest_frame_count=1, queue_capacity=8,
           queue_depth=0, payload_traffic="none", last_backpressure_at=None)
     expect(all(session[k] for k in ("created_at", "bound_at", "last_activity_at")), "its times", session)
-    holds(ready, ready=True, preflight_attention_status="unknown", preflight_total=0, last_preflight=None)
+    holds(ready, ready=True, preflight_attention_status="unknown", preflight_total=0, last_preflight=None, terminal_session_summary=None)
     probe(11)
     _, session, ready = both(backpressure_count=1, mailbox_enqueued_total=2)
     expect(session["last_backpressure_at"] and ready["current_session_lifecycle_state"] == "backpressure", "it is full", session, ready)
@@ -186,7 +194,8 @@ def test_programs_find_each_field_of_a_session_where_it_is_promised(env):
     read = holds(n1.get(f"{path}/mailbox?consumer_id=viewer&ack_sequence=1"), checkpoint_sequence=2, ack_sequence=1, lag=0, mailbox_depth=2)
     holds(read["events"][1], event_type="backpressure", sequence=2, channel_class="display", accepted_count=8, dropped_count=3,
           resource_id=lease["resource_id"], route_id=session["route_id"])
-    holds(n1.get(f"{path}/mailbox?after_sequence=2&wait=100ms"), empty=True, waited=True, wait_timeout=True)
+    late = holds(n1.get(f"{path}/mailbox?after_sequence=2&wait=100ms"), empty=True, waited=True, wait_timeout=True)
+    expect(late["wait_ms"] >= 100, "for so long", late)
     with ThreadPoolExecutor(1) as beside:
         waiting = beside.submit(n1.get, f"{path}/mailbox?after_sequence=2&wait=9s")
         expect(not wait([waiting], 0.3).done, "a reader waits")
@@ -201,9 +210,15 @@ def test_programs_find_each_field_of_a_session_where_it_is_promised(env):
     holds(n1.get(f"{path}/mailbox/consumers")["consumers"][0], consumer_id="viewer", checkpoint_sequence=2, ack_sequence=1, lag=1, read_total=2, ack_total=1)
 
     def preflight(by):
-        return n1.get(f"{path}/mailbox/preflight?consumer_id=viewer&resume_from={by}")
+        told = holds(n1.get(f"{path}/mailbox/preflight?consumer_id=viewer&resume_from={by}"), cursor_provenance=by)
+        steps = told["remediation_checklist"]
+        holds(told["operator_summary_fields"], consumer_id="viewer", missing_dropped_count=told["missing_dropped_count"], next_window_count=told["next_window_count"])
+        expect(told["operator_summary"] and told["action_reason"] and all(s["required"] and not s["satisfied"] for s in steps), "in words", told)
+        return holds(told, remediation_total_count=len(steps), remediation_checklist_status="pending" if steps else "satisfied")
     holds(preflight("ack"), cursor_sequence=1, next_window_count=2, operator_status="ready", operator_severity="info")
     holds(n1.get(f"{path}/mailbox?consumer_id=viewer&reset_consumer=true"), returned_count=3, ack_sequence=0)
+    reader, = holds(n1.get(f"{path}/mailbox/consumers"), consumer_count=1, consumer_capacity=8)["consumers"]
+    expect(all(reader[k] for k in ("created_at", "last_read_at", "last_reset_at")), "its times", reader)
     holds(preflight("checkpoint"), operator_status="caught_up", operator_severity="info", preflight_attention_reason="clean")
     for _ in range(66):
         probe()
@@ -211,10 +226,14 @@ def test_programs_find_each_field_of_a_session_where_it_is_promised(env):
     holds(stale["action_context"], cursor_sequence=3, first_retained_sequence=6, last_retained_sequence=69, missing_dropped_count=2, next_window_count=64)
     expect([s["step"] for s in stale["remediation_checklist"]] == ["reset_cursor", "full_adapter_resync", "resume_from_checkpoint"], "what to do", stale)
     holds(preflight("checkpoint"), preflight_attention_reason="repeated")
-    _, _, ready = both(preflight_total=4, preflight_ack_total=1, preflight_checkpoint_total=3, consumer_reset_total=1, mailbox_dropped_total=5)
+    _, _, ready = both(preflight_total=4, preflight_ack_total=1, preflight_checkpoint_total=3, consumer_created_total=1, consumer_reset_total=1,
+                       mailbox_dropped_total=5)
     for told in (ready, ready["last_preflight"]):
         holds(told, diagnostic_state="stale_cursor", operator_status_counts={"ready": 1, "caught_up": 1, "stale": 2},
               operator_severity_counts={"info": 2, "warning": 2})
+
+    holds(n1.get(f"{path}/mailbox?drain=true&limit=60"), returned_count=60, mailbox_depth=4)
+    both(mailbox_drained_total=60)
 
     for wrong, status in ((f"{SESSIONS}?limit=0", 400), (f"{SESSIONS}/x/mailbox", 400), (f"{SESSIONS}/{32 * '0'}/mailbox", 404), (f"{path}/mailbox?limit=x", 400)):
         expect(n1.api("GET", wrong)[0] == status, wrong, n1.api("GET", wrong))

@@ -93,6 +93,10 @@ static void test_an_id_is_that_of_lease_resource_and_route(void **state)
     adapter_id(&b, other);
     assert_string_not_equal(same, other);
     b = binding;
+    b.route_id = uuid_new();
+    adapter_id(&b, other);
+    assert_string_not_equal(same, other);
+    b = binding;
     b.lease_id = binding.resource_id;
     b.resource_id = binding.lease_id;
     adapter_id(&b, other);
