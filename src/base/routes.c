@@ -7,13 +7,14 @@
 bool routes_next(const char **text, struct route_line *ret)
 {
     while (**text != '\0') {
-        unsigned to, mask;
-        int n = sscanf(*text, "%15s %8X %*X %*X %*d %*d %*d %8X", ret->device, &to, &mask);
+        unsigned to, router, mask;
+        int n = sscanf(*text, "%15s %8X %8X %*X %*d %*d %*d %8X", ret->device, &to, &router, &mask);
         *text += strcspn(*text, "\n");
         *text += **text == '\n';
-        if (n == 3) { /* the first line has names */
+        if (n == 4) { /* the first line has names */
             ret->base = ntohl(to);
             ret->mask = ntohl(mask);
+            ret->by_router = router != 0;
             return true;
         }
     }

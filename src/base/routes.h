@@ -7,6 +7,7 @@
 struct route_line {
     char device[16];
     uint32_t base, mask; /* in the host's order; both 0: the way to everywhere */
+    bool by_router;      /* else what it leads to is on the device's wire */
 };
 /* Reads the next route and moves *text behind it. False: there is none. */
 bool routes_next(const char **text, struct route_line *ret);

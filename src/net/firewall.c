@@ -153,13 +153,15 @@ void firewall_announce(const struct led *l)
 }
 
 /* Its hosts would reach all that this host does, and a partner's this host itself: only tunnels lead on, and what they may is
- * checked there. Bridges pass packets of one device on to the same. */
+ * checked there. That to a partner is none of them. Bridges pass packets of one device on to the same. */
 static void guard_device(const char *device)
 {
     (void)fprintf(nft,
                   "; add rule inet rap between meta nfproto ipv4 iifname \"%s\" oifname != \"%s\""
-                  " oifname != \"rap*\" counter drop",
-                  device, device);
+                  " oifname != \"rap*\" counter drop"
+                  "; add rule inet rap between meta nfproto ipv4 iifname \"%s\" oifname"
+                  " \"" LINKS_PEER "*\" counter drop",
+                  device, device, device);
 }
 
 static void guard(const struct led *l)

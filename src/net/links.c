@@ -263,11 +263,16 @@ bool links_owns(uint32_t address)
     return own;
 }
 
+static uint32_t metric_of(const char *device, struct cidr to)
+{
+    const bool peer = strncmp(device, LINKS_PEER, strlen(LINKS_PEER)) == 0;
+    return to.len == 0 ? UINT32_MAX - 1 : peer ? LINKS_METRIC - 1 : LINKS_METRIC;
+}
+
 static int route(int type, int flags, uint32_t table, const char *device, struct cidr to)
 {
     struct request q;
-    const uint32_t base = htonl(to.base), oif = links_index(device),
-                   metric = to.len == 0 ? UINT32_MAX - 1 : LINKS_METRIC;
+    const uint32_t base = htonl(to.base), oif = links_index(device), metric = metric_of(device, to);
     const struct rtmsg r = {.rtm_family = AF_INET,
                             .rtm_dst_len = (uint8_t)to.len,
                             .rtm_table = table > 255 ? RT_TABLE_UNSPEC : (uint8_t)table,

@@ -35,6 +35,8 @@ int links_address_end(const char *device, uint32_t address, unsigned len);
 /* What another route knows better, or as well, wins. */
 int links_route(const char *device, struct cidr to);
 #define LINKS_METRIC 7400
+/* How the devices of WireGuard's peers are called. Their routes come before that of a tunnel to the same network, which a node may have. */
+#define LINKS_PEER "rapwg"
 #define LINKS_MAIN 254 /* the table that all use */
 int links_route_in(uint32_t table, const char *device, struct cidr to);
 int links_route_end(uint32_t table, const char *device, struct cidr to);

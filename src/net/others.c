@@ -41,6 +41,9 @@ static char *run(const char *const *words)
     pid_t pid = fork();
     if (pid == 0) {
         int null = open("/dev/null", O_RDWR);
+        if (null < 0) {
+            _exit(127);
+        }
         (void)dup2(null, 0);
         (void)dup2(out[1], 1);
         (void)dup2(null, 2);
@@ -71,16 +74,15 @@ static char *read_chain(void)
 /* "iifname "rap0" counter packets 0 bytes 0 accept # handle 7": its handle; 0: it is no rule of ours. tun NULL: of any tunnel. */
 static unsigned handle_of(const char *line, const char *tun)
 {
-    char device[IF_NAMESIZE], end[8];
-    unsigned long long packets, bytes;
-    unsigned handle;
+    char device[IF_NAMESIZE], end[8], handle[10];
     line += strspn(line, " \t");
     return sscanf(line,
-                  "%*1[io]ifname \"%15[^\"]\" counter packets %llu bytes %llu %7s # handle %u",
-                  device, &packets, &bytes, end, &handle) == 5 &&
+                  "%*1[io]ifname \"%15[^\"]\" counter packets %*[0-9] bytes %*[0-9] %7s # handle "
+                  "%9[0-9]",
+                  device, end, handle) == 3 &&
                    strcmp(end, "accept") == 0 && strncmp(device, "rap", 3) == 0 &&
                    (tun == NULL || strcmp(device, tun) == 0)
-               ? handle
+               ? (unsigned)strtoul(handle, NULL, 10)
                : 0;
 }
 

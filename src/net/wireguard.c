@@ -21,6 +21,9 @@ static pid_t run(int in, int out, char *const *words)
     pid_t parent = getpid(), pid = fork();
     if (pid == 0) {
         int null = open("/dev/null", O_RDWR);
+        if (null < 0) {
+            _exit(127);
+        }
         (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
         (void)dup2(in < 0 ? null : in, 0);
         (void)dup2(null, 1);
@@ -87,7 +90,7 @@ bool wireguard_begin(const char *conf, uint32_t address, struct cidr network,
     unsigned number = 0;
     int rc = -EEXIST;
     for (; number < DEVICES && rc == -EEXIST; number++) {
-        (void)snprintf(ret_device, IF_NAMESIZE, "rapwg%u", number);
+        (void)snprintf(ret_device, IF_NAMESIZE, LINKS_PEER "%u", number);
         rc = programs[number] != 0 ? -EEXIST : make(number, ret_device);
     }
     if (rc != 0) {
@@ -114,7 +117,7 @@ bool wireguard_begin(const char *conf, uint32_t address, struct cidr network,
 
 void wireguard_end(const char *device)
 {
-    unsigned number = (unsigned)strtoul(device + 5, NULL, 10);
+    unsigned number = (unsigned)strtoul(device + strlen(LINKS_PEER), NULL, 10);
     if (number < DEVICES && programs[number] > 0) {
         (void)kill(programs[number], SIGKILL);
         (void)waitpid(programs[number], NULL, 0);
@@ -131,7 +134,7 @@ void wireguard_tidy(void)
 {
     char device[IF_NAMESIZE];
     for (unsigned i = 0; i < DEVICES; i++) {
-        (void)snprintf(device, sizeof device, "rapwg%u", i);
+        (void)snprintf(device, sizeof device, LINKS_PEER "%u", i);
         (void)links_delete(device);
     }
 }

@@ -5,6 +5,7 @@
 #include "node/doctor_path.h"
 #include "wire/limits.h"
 
+#include <arpa/inet.h>
 #include <errno.h>
 
 #define RULES_MAX (4u << 20)
@@ -151,9 +152,28 @@ static bool has_way(const char *routes, const struct route_line *network)
     return false;
 }
 
-static void check_network(const char *routes, const struct route_line *n, struct cli_check *c)
+/* Whether the rule gives people an --address that is on no wire of this host. Only there is it asked for. */
+static bool address_is_far(const char *routes, const char *rule, char ret[INET_ADDRSTRLEN])
 {
-    char text[ROUTE_TEXT_MAX];
+    struct route_line r, best = {.by_router = false};
+    struct in_addr a;
+    if (sscanf(rule, "%*s snat ip to %15[0-9.]", ret) != 1 || inet_pton(AF_INET, ret, &a) != 1) {
+        return false;
+    }
+    while (routes_next(&routes, &r)) {
+        if ((ntohl(a.s_addr) & r.mask) == r.base &&
+            (best.device[0] == '\0' || r.mask > best.mask)) {
+            best = r;
+        }
+    }
+    return best.by_router;
+}
+
+/* rule: what follows "ip daddr " in the one that masks people. */
+static void check_network(const char *routes, const struct route_line *n, const char *rule,
+                          struct cli_check *c)
+{
+    char text[ROUTE_TEXT_MAX], address[INET_ADDRSTRLEN];
     route_format(n, text);
     if (!has_way(routes, n)) {
         doctor_check_set(
@@ -161,6 +181,15 @@ static void check_network(const char *routes, const struct route_line *n, struct
             "this host leads people to %s, and knows no way there but the one to everywhere", text);
         (void)snprintf(c->next, sizeof c->next,
                        "ip route add %s via ROUTER, or have another node lead there", text);
+    } else if (address_is_far(routes, rule, address)) {
+        doctor_check_set(c, "network", CLI_CHECK_WARN, "network_no_way_back",
+                         "%s sees people as %s, which is behind a router: answers find no way back "
+                         "to this host by themselves",
+                         text, address);
+        (void)snprintf(c->next, sizeof c->next,
+                       "on that router: `ip route add %s via THIS_HOST`, which follows no "
+                       "takeover; or make the network without --address",
+                       address);
     } else {
         doctor_check_set(c, "network", CLI_CHECK_PASS, "ok", "this host has a way to %s", text);
     }
@@ -214,7 +243,7 @@ void doctor_networks(void (*found)(void *data, const struct cli_check *check), v
         at = at == NULL ? NULL : strstr(at, "chain nat {");
         while (at != NULL && next_network(&at, r.device, &n)) {
             c = (struct cli_check){.check = NULL};
-            check_network(buf_cstr(&routes), &n, &c);
+            check_network(buf_cstr(&routes), &n, at, &c);
             found(data, &c);
         }
     }

@@ -101,6 +101,16 @@ def test_node_is_no_router_between_the_networks_that_it_leads_to(env):
     expect(answer == "", "it leads to both", answer)
     wait_until(lambda: not reach("10.30.0.9"), "the hosts of the one not to reach the other, for nobody joined them")
     expect(reach("2001:db8:30::9"), "a host that is a router for IPv6 stays one")
+    # The device of a partner, whose name begins as those of tunnels do.
+    ip("-n", h.space, "link", "add", "rapwg9", "type", "veth", "peer", "name", "theirs")
+    for nic in ("rapwg9", "theirs"):
+        ip("-n", h.space, "link", "set", nic, "up")
+    ip("-n", h.space, "route", "add", "10.50.0.0/16", "dev", "rapwg9")
+    h.net.inside(h.space, "nft", "add table ip seen; add chain ip seen out { type filter hook postrouting priority 0; };"
+                 " add rule ip seen out ip daddr 10.50.0.1 counter")
+    reach("10.50.0.1")
+    seen = ip("netns", "exec", h.space, "nft", "list", "table", "ip", "seen")
+    expect("packets 0 " in seen, "hosts of a network send to a partner, though nobody joined them", seen)
 
 
 def test_network_behind_several_devices_is_reached_by_each_and_they_are_kept_apart(env):

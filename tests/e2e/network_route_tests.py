@@ -10,7 +10,7 @@ import sys
 
 from lib import CONFLICT, OK, expect, items, run_rap, wait_until
 from netns import ip
-from network_tests import FAR, SHARED, Site, asked_by, reaches, reaches_from, second_site, site
+from network_tests import FAR, SHARED, Site, asked_by, internet, partner, reaches, reaches_from, second_site, site
 from recovery_tests import backup, owner_copy
 from services import Person
 
@@ -182,6 +182,10 @@ def test_two_networks_with_the_same_addresses_are_reached_by_others(env):
     lab, n1 = second_site(c, "10.20"), c.net.space_of("n1")
     before = c.looks("n6")
     c.a1.ok("vpn", "create", "office", "--network", "10.20.0.0/16", "--as", "10.121.0.0/16", "--node", "n5", "--node", "n6", "--address", SHARED)
+    c.a1.ok("vpn", "create", "lab", "--network", "10.20.0.0/16", "--node", "m1")
+    said = run_rap(env.rap, "vpn", "join", "lab", "office", "--data-dir", c.a1.dir)
+    expect(said.rc == CONFLICT and "--as" in said.err + said.out and not items(c.a1.cli("grant", "list")), "a route into their own network", said)
+    c.a1.ok("vpn", "delete", "lab", "--yes")
     c.a1.ok("vpn", "create", "lab", "--network", "10.20.0.0/16", "--as", "10.122.0.0/16", "--node", "m1")
     said = run_rap(env.rap, "vpn", "join", "office", "lab", "--data-dir", c.a1.dir)
     expect(f"ip route add 10.122.0.0/16 via {SHARED}" in said.err + said.out, "the route of each router", said)
@@ -206,3 +210,61 @@ def test_two_networks_with_the_same_addresses_are_reached_by_others(env):
     expect(reaches_from(c.lan, "10.122.0.9"), "a host that is refused still reaches the other site")
     c.a1.ok("vpn", "delete", "office", "--yes")
     wait_until(lambda: c.looks("n6") == before, "n6 to be as it was")
+
+
+def test_exit_leads_to_no_other_network_of_its_node(env):
+    """They have public addresses, of their own or by --as. n1 is granted the internet alone."""
+    c = Site(env)
+    names, n1 = f"/etc/netns/{c.net.space_of('n5')}", c.net.space_of("n1")
+    os.makedirs(names)
+    env.at_end.append(lambda: shutil.rmtree(names))
+
+    def ask_for_names(server):
+        with open(f"{names}/resolv.conf", "w", encoding="ascii") as f:
+            f.write(f"nameserver {server}\n")
+
+    def all_are(state):
+        wait_until(lambda: {v["state"] for v in items(c.a1.cli("vpn", "list"))} == {state}, f"each network to be {state}", 20)
+    ask_for_names("127.0.0.53")
+    c.init()
+    for name in ("n1", "n5"):
+        c.enroll(name)
+    internet(c)
+    c.a1.ok("role", "assign", "n5", "vpn-exit", "--yes")
+    for name in ("out", "guests"):
+        c.a1.ok("vpn", "create", name, "--network", "internet", "--node", "n5")
+    all_are("blocked")  # what the host refuses, it refuses to both
+    ask_for_names("10.99.0.9")
+    c.a1.ok("grant", "create", "--node", "n1", "--resource", "out")
+    c.a1.ok("vpn", "create", "office", "--network", "10.20.0.0/24", "--as", "192.0.2.0/24", "--node", "n5")
+    all_are("running")
+    c.connect("out", "internet")
+    wait_until(lambda: asked_by(c, "203.0.113.9") == "203.0.113.5", "n1 to go there by n5")
+    expect(not reaches_from(n1, "192.0.2.9"), "a private network is reached without its grant")
+    for more in ((), ("--as", "10.130.0.0/24")):
+        c.a1.ok("vpn", "create", "campus", "--network", "203.0.113.0/24", "--node", "n5", *more)
+        wait_until(lambda: asked_by(c, "203.0.113.9") == "", "a network with public addresses to need its grant", 10)
+        c.a1.ok("vpn", "delete", "campus", "--yes")
+        wait_until(lambda: asked_by(c, "203.0.113.9") == "203.0.113.5", "it to be a part of the internet again", 10)
+
+
+def test_partner_that_is_joined_to_a_network_of_its_own_nodes_stays_reached(env):
+    """Each node has a tunnel to the partner for the hosts of office, before it leads there itself."""
+    secrets = os.path.join(env.folder, "secrets")
+    os.makedirs(secrets, mode=0o700)
+    c = Site(env, "--secrets-dir", secrets)
+    c.init()
+    for name in ("n1", "n5", "n6"):
+        c.enroll(name)
+    with open(f"{secrets}/partner", "w", encoding="ascii", opener=lambda path, flags: os.open(path, flags, 0o600)) as f:
+        f.write(partner(c, env.folder) + "\n")
+    c.office()
+    c.a1.ok("vpn", "create", "partner", "--wireguard", f"{env.folder}/partner.conf", "--node", "n5", "--node", "n6")
+    said = run_rap(env.rap, "vpn", "join", "office", "partner", "--data-dir", c.a1.dir)
+    wait_until(lambda: any(f"10.50.0.0/16 dev rap{i}" in c.looks("n6") for i in (1, 2)), "n6 to have its tunnel there")
+    c.a1.cli("vpn", "move", "partner", "n6")
+    wait_until(lambda: "10.50.0.0/16 dev rapwg" in c.looks("n6"), "n6 to lead there", 15)
+    c.a1.ok("grant", "create", "--node", "n1", "--resource", "partner")
+    c.connect("partner", "10.50.0.0/16")
+    wait_until(lambda: reaches_from(c.net.space_of("n1"), "10.50.0.1"), "the partner to be reached", 15)
+    expect("is a node of both" in said.err and "office has no --address" in said.err, "what the printed route does not do", said)

@@ -551,3 +551,19 @@ def test_doctor_names_what_keeps_people_from_a_network(env):
     c.net.inside(n5, "sh", "-c", drop["next"].partition(": ")[2])
     wait_until(lambda: reaches(c), "what doctor says to help", 10)
     expect("forward_dropped" not in said(c.n5), "it helped", said(c.n5))
+    # FAR is the router between n5 and lab, where nobody asks n5 for the address.
+    ip("-n", c.lan, "address", "add", "10.30.0.9/32", "dev", "sw0")
+    ip("-n", n5, "route", "add", "10.30.0.0/16", "via", FAR)
+    c.a1.ok("vpn", "create", "lab", "--network", "10.30.0.0/16", "--node", "n5", "--address", "10.30.0.4")
+    c.a1.ok("grant", "create", "--node", "n1", "--resource", "lab")
+    back = wait_until(lambda: said(c.n5).get("network_no_way_back"), "the missing way back to be named", 10)
+    c.connect("lab", "10.30.0.0/16")
+
+    def answers():
+        return subprocess.run([*c.n1.prefix, "ping", "-c", "1", "-W", "1", "10.30.0.9"], capture_output=True, check=False).returncode == 0
+    wait_until(lambda: c.n5.status()["networks_led"] == 2, "n5 to lead there")
+    expect(not answers(), "answers come back all the same")
+    c.net.inside(c.lan, *back["next"].partition("`")[2].partition("`")[0].replace("THIS_HOST", "10.20.0.15").split())
+    wait_until(answers, "what doctor says to help", 10)
+    ip("-n", n5, "route", "add", "10.30.0.0/24", "dev", "lan")
+    expect("network_no_way_back" not in said(c.n5), "an address on a wire of the host needs no route", said(c.n5))

@@ -2,6 +2,7 @@
 #include "lib/fsm_fixture.h"
 
 #include "authority/nouns/told.h"
+#include "authority/nouns/vpn_owner.h"
 #include "wire/cmd.h"
 #include "wire/vpn_routes.h"
 
@@ -203,9 +204,26 @@ static void test_nobody_takes_over_a_network_that_is_disabled(void **state)
     create(w, (const char *const[]){"n1", "n2", NULL});
     assert_int_equal(set(w, false), -ERR_DECIDED);
     assert_int_equal(set(w, true), 0);
-    assert_int_equal(take(w, n2, 1, true), -ERR_CONFLICT);
+    assert_int_equal(take(w, n2, 2, true), -ERR_CONFLICT);
     assert_int_equal(set(w, false), 0);
-    assert_int_equal(take(w, n2, 1, true), 0);
+    assert_int_equal(take(w, n2, 2, true), 0);
+}
+
+/* A node that is alone needs nobody's word: only a higher token that is not its own stops it. */
+static void test_leader_tells_the_owner_of_a_disabled_network_that_it_is_none(void **state)
+{
+    struct fsm_world *w = *state;
+    const struct vpn_ask ask = {.vpn_id = fsm_fake_id(70, 1), .node_id = connector(w, 1)};
+    struct vpn_row before, row;
+    create(w, (const char *const[]){"n1", NULL});
+    assert_int_equal(vpn_owner_find(w->fsm, &ask, &before), 0);
+    assert_true(before.owner);
+    assert_int_equal(set(w, true), 0);
+    assert_int_equal(vpn_owner_find(w->fsm, &ask, &row), 0);
+    assert_true(row.token > before.token && !row.owner && row.disabled);
+    assert_int_equal(set(w, false), 0);
+    assert_int_equal(vpn_owner_find(w->fsm, &ask, &row), 0);
+    assert_true(row.owner && !row.disabled);
 }
 
 static void test_after_a_fence_the_next_node_leads_that_may_and_is_known(void **state)
@@ -274,6 +292,7 @@ int main(void)
         FSM_TEST_RAISED(test_of_two_that_take_over_one_wins_and_only_who_may),
         FSM_TEST_RAISED(test_no_more_nodes_lead_to_a_network_than_are_told_of),
         FSM_TEST_RAISED(test_nobody_takes_over_a_network_that_is_disabled),
+        FSM_TEST_RAISED(test_leader_tells_the_owner_of_a_disabled_network_that_it_is_none),
         FSM_TEST_RAISED(test_after_a_fence_the_next_node_leads_that_may_and_is_known),
         FSM_TEST_RAISED(test_fence_that_names_its_node_takes_no_other_one_out),
         FSM_TEST_RAISED(test_network_that_exists_twice_is_mapped_by_nodes_of_its_own),

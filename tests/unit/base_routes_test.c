@@ -23,9 +23,11 @@ static void test_routes_are_read_as_the_kernel_writes_them(void **state)
     assert_true(routes_next(&at, &r));
     assert_string_equal(r.device, "eth0");
     assert_int_equal(r.mask, 0);
+    assert_true(r.by_router);
     assert_true(routes_next(&at, &r));
     route_format(&r, out);
     assert_string_equal(out, "10.20.7.0/24");
+    assert_false(r.by_router);
     assert_true(routes_next(&at, &r));
     assert_false(routes_next(&at, &r));
 }
@@ -34,9 +36,11 @@ static void test_nearer_way_is_found_and_the_tunnels_own_is_none(void **state)
 {
     struct route_line r;
     (void)state;
-    assert_true(routes_nearer(text, &(struct route_line){"rap0", 0x0a140000, 0xffff0000}, &r));
+    assert_true(
+        routes_nearer(text, &(struct route_line){"rap0", 0x0a140000, 0xffff0000, false}, &r));
     assert_string_equal(r.device, "docker0");
-    assert_false(routes_nearer(text, &(struct route_line){"rap1", 0x0a1e0000, 0xffff0000}, &r));
+    assert_false(
+        routes_nearer(text, &(struct route_line){"rap1", 0x0a1e0000, 0xffff0000, false}, &r));
 }
 
 static void test_way_around_a_tunnel_is_the_one_without_it(void **state)

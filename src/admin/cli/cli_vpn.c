@@ -2,6 +2,7 @@
 #include "admin/cli/cli_util.h"
 #include "admin/cli/vpn_file.h"
 #include "wire/method.h"
+#include "wire/vpn_msg.h"
 
 static void put_nodes(struct cli *c, struct util_body *b)
 {
@@ -173,6 +174,8 @@ struct joined {
     char name[NAME_MAX_BYTES + 1], network[32], address[32], owner[NAME_MAX_BYTES + 1];
     char next[NAME_MAX_BYTES + 1]; /* another node that may lead there; "": none */
     bool owner_is_in;              /* it is still one of the network's nodes */
+    char real[32], state[16];      /* real "": people know it by the addresses that it has */
+    char nodes[VPN_NODES_MAX][NAME_MAX_BYTES + 1]; /* "": none */
 };
 
 static void find_next(struct blob doc, struct joined *ret)
@@ -181,6 +184,7 @@ static void find_next(struct blob doc, struct joined *ret)
     mp_reader_init(&r, mp_find(doc, "node_names"));
     for (uint32_t n = mp_get_array(&r, VPN_NODES_MAX); n > 0; n--) {
         const struct blob one = mp_get_str(&r, NAME_MAX_BYTES);
+        text_copy(ret->nodes[n - 1], sizeof ret->nodes[0], one);
         if (blob_equal(one, blob_str(ret->owner))) {
             ret->owner_is_in = true;
         } else if (r.err == 0 && ret->next[0] == '\0') {
@@ -198,10 +202,56 @@ static int look_up(struct cli *c, const char *name, struct joined *ret)
         mp_find_str(buf_blob(&doc), "network", ret->network, sizeof ret->network);
         mp_find_str(buf_blob(&doc), "address", ret->address, sizeof ret->address);
         mp_find_str(buf_blob(&doc), "owner_name", ret->owner, sizeof ret->owner);
+        mp_find_str(buf_blob(&doc), "real_network", ret->real, sizeof ret->real);
+        mp_find_str(buf_blob(&doc), "state", ret->state, sizeof ret->state);
         find_next(buf_blob(&doc), ret);
     }
     buf_fini(&doc);
     return rc;
+}
+
+/* The route to `to` would take their own network away from the hosts of `from`. */
+static int check_apart(struct cli *c, const struct joined *from, const struct joined *to)
+{
+    struct errmsg em = ERRMSG_INIT;
+    struct vpn_network own, other;
+    if (vpn_subnet_parse(blob_str(from->real), &own, &em) != 0 ||
+        vpn_subnet_parse(blob_str(to->network), &other, &em) != 0 ||
+        ((own.base ^ other.base) & own.mask & other.mask) != 0 || other.mask < own.mask) {
+        return CLI_OK;
+    }
+    return cli_fail(c, -ERR_CONFLICT, NULL,
+                    "%s is at %s, which the hosts of %s have themselves: `rap vpn create` it anew "
+                    "with another --as",
+                    to->name, to->network, from->name);
+}
+
+/* NULL: they have none in common. */
+static const char *node_of_both(const struct joined *a, const struct joined *b)
+{
+    for (size_t i = 0; i < VPN_NODES_MAX; i++) {
+        for (size_t k = 0; k < VPN_NODES_MAX; k++) {
+            if (a->nodes[i][0] != '\0' && strcmp(a->nodes[i], b->nodes[k]) == 0) {
+                return a->nodes[i];
+            }
+        }
+    }
+    return NULL;
+}
+
+/* What the route that was printed does not do. */
+static void note_limits(struct cli *c, const struct joined *from, const struct joined *to)
+{
+    const char *both = node_of_both(from, to);
+    if (both != NULL && strcmp(to->network, "internet") != 0) {
+        cli_note(c,
+                 "%s is a node of both, and may lead no host of %s to %s: give each its own nodes",
+                 both, from->name, to->name);
+    }
+    if (from->address[0] == '\0' && from->next[0] != '\0') {
+        cli_note(c, "%s has no --address: that route leads nowhere once %s takes over", from->name,
+                 from->next);
+    }
 }
 
 /* The hosts of `from` reach `to`. */
@@ -226,6 +276,7 @@ static int let(struct cli *c, const struct joined *from, const struct joined *to
                        from->name, strcmp(to->network, "internet") == 0 ? "default" : to->network,
                        by);
         util_done(c, buf_blob(&doc), done);
+        note_limits(c, from, to);
     }
     buf_fini(&doc);
     util_body_fini(&body);
@@ -238,6 +289,8 @@ int cli_run_vpn_join(struct cli *c)
     struct joined a = {.name = ""}, b = {.name = ""};
     int rc = look_up(c, c->operands[0], &a);
     rc = rc != CLI_OK ? rc : look_up(c, c->operands[1], &b);
+    rc = rc != CLI_OK ? rc : check_apart(c, &a, &b);
+    rc = rc != CLI_OK ? rc : check_apart(c, &b, &a);
     rc = rc != CLI_OK ? rc : let(c, &a, &b);
     return rc != CLI_OK ? rc : let(c, &b, &a);
 }
@@ -295,7 +348,8 @@ int cli_run_vpn_fence(struct cli *c)
     rc = rc != CLI_OK ? rc : look_up(c, v.name, &now);
     if (rc == CLI_OK) {
         cli_note(c, "%s leads to %s no more, until `rap pool add %s %s`; %s does now", node, v.name,
-                 v.name, node, now.owner_is_in ? now.owner : "nobody");
+                 v.name, node,
+                 now.owner_is_in && strcmp(now.state, "disabled") != 0 ? now.owner : "nobody");
     }
     return rc;
 }

@@ -98,7 +98,7 @@ static void cannot(struct vpn *n, const char *why)
     n->again_ms = clock_mono_ms() + HELPER_AGAIN_MS;
 }
 
-/* "no NETWORK WHY": of one network, and the others go on. */
+/* "no NETWORK WHY": of one network, or of each exit, and the others go on. */
 static bool is_refusal(struct vpns *v, const char *text)
 {
     struct vpn *n;
@@ -108,10 +108,9 @@ static bool is_refusal(struct vpns *v, const char *text)
         if (strncmp(text, "no ", 3) == 0 && strncmp(text + 3, n->real, len) == 0 &&
             text[3 + len] == ' ') {
             cannot(n, text + 4 + len);
-            return true;
         }
     }
-    return strncmp(text, "no ", 3) == 0; /* it has gone since */
+    return strncmp(text, "no ", 3) == 0; /* also of one that has gone since */
 }
 
 /* Root may have let it meanwhile. */

@@ -8,6 +8,7 @@
 #define READS_A_TURN 16
 #define PLACES 4096 /* by the end of the address */
 #define CLASS_MS 1000
+#define APART_MS 2000 /* rap-net maps a network that is gone until it has heard so, or its tunnel has stopped */
 
 struct guest {
     struct vswitch *s;
@@ -25,13 +26,21 @@ struct guest {
 };
 LIST_HEAD(guests, guest);
 
+/* Public addresses that are no part of the internet here. */
+struct apart {
+    struct vpn_network network;
+    uint64_t until_ms; /* of the loop */
+    LIST_ENTRY(apart) link;
+};
+
 struct vswitch {
     struct vswitch_config cfg;
     int tun;
     uv_poll_t *tun_poll; /* freed when it is closed */
     uint8_t *frame;
     struct guests all, at[PLACES], by[256]; /* by: the last byte of their entry node's id */
-    unsigned open;                          /* handles */
+    LIST_HEAD(, apart) apart;
+    unsigned open; /* handles */
     bool closing;
     void (*close_cb)(void *data);
     void *close_data;
@@ -48,6 +57,62 @@ static void release(struct vswitch *s)
             cb(data);
         }
     }
+}
+
+/* --- networks beside the internet --- */
+
+static void forget_apart(struct vswitch *s, uint64_t up_to_ms)
+{
+    for (struct apart *a = LIST_FIRST(&s->apart), *next; a != NULL; a = next) {
+        next = LIST_NEXT(a, link);
+        if (a->until_ms <= up_to_ms) {
+            LIST_REMOVE(a, link);
+            free(a);
+        }
+    }
+}
+
+static void keep_apart(struct vswitch *s, const struct vpn_network *network)
+{
+    struct apart *a = LIST_FIRST(&s->apart);
+    while (a != NULL && (a->network.base != network->base || a->network.mask != network->mask)) {
+        a = LIST_NEXT(a, link);
+    }
+    if (a == NULL) {
+        a = xcalloc(1, sizeof *a);
+        a->network = *network;
+        LIST_INSERT_HEAD(&s->apart, a, link);
+    }
+    a->until_ms = UINT64_MAX;
+}
+
+void vswitch_networks(struct vswitch *s, const struct vpn_network *all, size_t count)
+{
+    const uint64_t now_ms = uv_now(s->cfg.loop);
+    struct apart *a;
+    forget_apart(s, now_ms);
+    LIST_FOREACH(a, &s->apart, link)
+    {
+        a->until_ms = a->until_ms == UINT64_MAX ? now_ms + APART_MS : a->until_ms;
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (!vpn_is_private(&all[i])) {
+            keep_apart(s, &all[i]);
+        }
+    }
+}
+
+/* This host maps and routes a packet whoever sent it, so the internet would lead past the grants and policies of such a network. */
+static const struct vpn_rule *decide(const struct guest *g, uint32_t address)
+{
+    static const struct vpn_rule refused = {.action = VPN_REFUSE};
+    const struct apart *a = g->network.mask == 0 ? LIST_FIRST(&g->s->apart) : NULL;
+    for (; a != NULL; a = LIST_NEXT(a, link)) {
+        if (vpn_network_has(&a->network, address) && a->until_ms > uv_now(g->s->cfg.loop)) {
+            return &refused;
+        }
+    }
+    return vpn_routes_decide(&g->routes, address);
 }
 
 /* --- those who are connected --- */
@@ -148,7 +213,7 @@ static void on_packet(void *data, struct blob packet)
     uint32_t from, to;
     if (s->tun >= 0 && ipv4_ends(packet, &from, &to) && from == g->address && from != 0 &&
         vpn_network_has(&g->network, to) && s->cfg.runs(s->cfg.data, &g->vpn_id) &&
-        !refuses(g, vpn_routes_decide(&g->routes, to), packet, refusal_for_sender)) {
+        !refuses(g, decide(g, to), packet, refusal_for_sender)) {
         (void)!write(s->tun, packet.data, packet.len); /* what the kernel does not take is lost */
     }
 }
@@ -238,8 +303,7 @@ static bool comes_from(const struct vpn_network *network, uint32_t from, struct 
 static bool may_get(struct guest *g, uint32_t from, struct blob packet)
 {
     uint32_t to;
-    const struct vpn_rule *rule = vpn_routes_decide(
-        &g->routes, g->routes.count > 0 && ipv4_returned(packet, &to) ? to : from);
+    const struct vpn_rule *rule = decide(g, ipv4_returned(packet, &to) ? to : from);
     if (refuses(g, rule, packet, refusal_for_receiver)) {
         return false;
     }
@@ -333,6 +397,7 @@ void vswitch_close(struct vswitch *s, void (*cb)(void *data), void *data)
         next = LIST_NEXT(g, all);
         leave(g);
     }
+    forget_apart(s, UINT64_MAX);
     vswitch_tun(s, -1);
     uv_close((uv_handle_t *)last, on_held);
 }

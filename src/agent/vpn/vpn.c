@@ -381,6 +381,19 @@ static void prepare_same(struct vpns *v, const char *real)
     }
 }
 
+static void tell_networks(const struct vpns *v)
+{
+    struct errmsg em = ERRMSG_INIT;
+    struct vpn_network all[2 * VPNS_MAX];
+    size_t count = 0;
+    for (const struct vpn *n = LIST_FIRST(&v->all); n != NULL && count + 2 <= ARRAY_SIZE(all);
+         n = LIST_NEXT(n, link)) {
+        count += vpn_subnet_parse(blob_str(n->text), &all[count], &em) == 0;
+        count += vpn_subnet_parse(blob_str(n->real), &all[count], &em) == 0;
+    }
+    vswitch_networks(v->sw, all, count);
+}
+
 void vpns_configure(struct vpns *v, const struct config *cfg, bool may)
 {
     struct vpn *n, *next;
@@ -415,6 +428,7 @@ void vpns_configure(struct vpns *v, const struct config *cfg, bool may)
             free(n);
         }
     }
+    tell_networks(v);
     if (LIST_EMPTY(&v->all)) {
         (void)uv_timer_stop(&v->timer);
         vpn_host_hang_up(v);

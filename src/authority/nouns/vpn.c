@@ -567,6 +567,7 @@ int fsm_vpn_fence(struct fsm_ctx *x, const struct vpn_fence *b)
     return rc != 0 ? rc : put(x, v.id);
 }
 
+/* The token rises, so the owner stops with the leader's next answer, whatever its configuration and the other nodes say. */
 COMMAND(vpn_set, IN_CLUSTER, CONFIRMED_UNLESS(disabled), TAKES_AWAY_IF(disabled),
         .asked = {ASKED(vpn_set, vpn, disable, AT(vpn_id, vpns), IS(disabled, 1)),
                   ASKED(vpn_set, vpn, enable, AT(vpn_id, vpns), IS(disabled, 0))});
@@ -582,9 +583,10 @@ int fsm_vpn_set(struct fsm_ctx *x, const struct vpn_set *b)
     if ((rc == 1) == b->disabled) {
         return fsm_refuse(x, -ERR_DECIDED, "%s is %s already", v.name, wanted);
     }
-    struct db_stmt *st = db_prepare(x->db,
-                                    "UPDATE vpn_connections SET desired_state = ? WHERE id = ?");
+    struct db_stmt *st = db_prepare(
+        x->db, "UPDATE vpn_connections SET desired_state = ?, token = token + ? WHERE id = ?");
     db_bind_text(st, wanted);
+    db_bind_int(st, b->disabled);
     db_bind_text(st, v.id);
     rc = db_run(st);
     rc = rc != 0 ? rc : audit(x, b->disabled ? "vpn_disabled" : "vpn_enabled", v.id, 0);

@@ -8,6 +8,7 @@
 struct vpn_row {
     uint64_t token;
     bool owner, member; /* who asks is its owner; is one of its nodes */
+    bool disabled;      /* then nobody is its owner */
 };
 /* -ERR_NOT_FOUND: there is no such network. -ERR_UNSUPPORTED below LEVEL_26. */
 int vpn_owner_find(struct fsm *f, const struct vpn_ask *ask, struct vpn_row *ret);

@@ -170,7 +170,8 @@ static bool judge(struct vpn_question *q)
         if (q->ask.token < row.token || (q->ask.token == row.token && row.owner)) {
             tenure_judge_dropped(&l->judge, q->ask.token);
         }
-    } else if (q->ask.verb == VPN_WANT && !row.owner && q->ask.token == row.token && !l->taking &&
+    } else if (q->ask.verb == VPN_WANT && !row.owner && !row.disabled &&
+               q->ask.token == row.token && !l->taking &&
                tenure_judge_free(&l->judge, leads_since(a, now), now)) {
         take(q, l);
         return true;
