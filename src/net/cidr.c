@@ -40,10 +40,12 @@ size_t cidr_routes(struct cidr within, struct cidr_route *ret, size_t max)
     }
     while (n < max && fgets(line, sizeof line, f) != NULL) {
         struct cidr_route *r = &ret[n];
-        unsigned base, mask;
-        if (sscanf(line, "%15s %8X %*X %*X %*d %*d %u %8X", r->device, &base, &r->metric, &mask) ==
-            4) {
-            r->to = (struct cidr){ntohl(base), (unsigned)__builtin_popcount(mask)};
+        char base[9], metric[11], mask[9];
+        if (sscanf(line, "%15s %8[0-9A-F] %*s %*s %*s %*s %10[0-9] %8[0-9A-F]", r->device, base,
+                   metric, mask) == 4) {
+            r->metric = (unsigned)strtoul(metric, NULL, 10);
+            r->to = (struct cidr){ntohl((uint32_t)strtoul(base, NULL, 16)),
+                                  (unsigned)__builtin_popcountl(strtoul(mask, NULL, 16))};
             n += cidr_is_within(r->to, within);
         }
     }

@@ -125,14 +125,16 @@ static void check_rules(const char *rules, const char *device, struct cli_check 
 /* Finds the next "ip daddr 10.20.0.0/16" before the end of the chain. */
 static bool next_network(const char **rules, const char *device, struct route_line *ret)
 {
-    unsigned a, b, c, d, len;
+    char address[INET_ADDRSTRLEN], length[3];
+    struct in_addr a;
     const char *at, *end = strstr(*rules, "\n\t}");
     while ((at = strstr(*rules, "ip daddr ")) != NULL && end != NULL && at < end) {
         *rules = at + 9;
-        if (sscanf(*rules, "%3u.%3u.%3u.%3u/%2u", &a, &b, &c, &d, &len) == 5 && len > 0 &&
-            len <= 32) {
-            *ret = (struct route_line){.base = a << 24 | b << 16 | c << 8 | d,
-                                       .mask = 0xffffffffu << (32 - len)};
+        const bool read = sscanf(*rules, "%15[0-9.]/%2[0-9]", address, length) == 2 &&
+                          inet_pton(AF_INET, address, &a) == 1;
+        const unsigned long len = read ? strtoul(length, NULL, 10) : 0;
+        if (len > 0 && len <= 32) {
+            *ret = (struct route_line){.base = ntohl(a.s_addr), .mask = 0xffffffffu << (32 - len)};
             (void)snprintf(ret->device, sizeof ret->device, "%s", device);
             return true;
         }
