@@ -1017,10 +1017,10 @@ components:
       operator_summary: {type: [string, 'null']}, recommended_action: {type: [string, 'null']},
       missing_dropped_count: {type: [integer, 'null']}, next_window_count: {type: [integer, 'null']}}}
     workspace_receipt: {type: object, properties: {schema_version: {type: [string, 'null']},
-      adapter_session_id: {type: [string, 'null']}, payload_flow: {type: [string, 'null']},
-      payload_traffic: {type: [string, 'null']}, accepted_count: {type: [integer, 'null']},
-      dropped_count: {type: [integer, 'null']}, acked_count: {type: [integer, 'null']},
-      backpressure: {type: [boolean, 'null']}}}
+      batch_schema_version: {type: [string, 'null']}, adapter_session_id: {type: [string, 'null']},
+      payload_flow: {type: [string, 'null']}, payload_traffic: {type: [string, 'null']},
+      accepted_count: {type: [integer, 'null']}, dropped_count: {type: [integer, 'null']},
+      acked_count: {type: [integer, 'null']}, backpressure: {type: [boolean, 'null']}}}
     workspace_forgotten: {type: object, properties: {resource: {type: [string, 'null']}}}
     workspace_gate: {type: object, properties: {node_name: {type: [string, 'null']}, kind: {type: [string, 'null']},
       gate: {type: [string, 'null']}, result: {type: string, description: "passed or stopped"},
@@ -2439,7 +2439,8 @@ paths:
       description: "its cursor begins anew"}, {name: after_sequence, in: query, schema: {type: integer, minimum: 0},
       description: "only newer ones"}, {name: resume_from, in: query, schema: {type: string, enum: ["ack",
       "checkpoint"]}, description: "after its cursor"}, {name: wait, in: query, schema: {type: string, examples: [15m]},
-      description: "for something new, at most 10s"}, {$ref: '#/components/parameters/timeout'}],
+      description: "for something new, at most 10s"}, {name: wait_ms, in: query, schema: {type: integer, minimum: 0},
+      description: "the same, in milliseconds"}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/workspace_mailbox'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/remote-workspace/adapter-sessions/{id}/mailbox/consumers:

@@ -304,6 +304,7 @@ int here_workspace_probe(struct node *n, struct admin_call *c, struct mp_writer 
         }
     }
     adapter_put_stream(&l.resource_id, w, &d);
+    mp_doc_str(w, &d, "batch_schema_version", BATCH_SCHEMA);
     mp_doc_str(w, &d, "payload_flow", b.frames == 0 ? "validated_only" : "validated_probe_only");
     mp_doc_str(w, &d, "payload_traffic", "none");
     mp_doc_int(w, &d, "accepted_count", r.accepted);

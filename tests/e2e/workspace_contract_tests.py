@@ -53,7 +53,7 @@ def test_the_way_of_a_desktop_is_tried_without_one(env):
         expect((got["accepted_count"], got["dropped_count"], got["backpressure"]) == (accepted, dropped, waits), channel, got)
         expect(("delivery_status" in got) != waits and got["payload_flow"] == "validated_probe_only", "a receipt, or none", got)
         expect(got["session_state"] == ("backpressure" if waits or dropped else "probe_bound"), "its state", got)
-        holds(got, acked_count=accepted, payload_traffic="none")
+        holds(got, acked_count=accepted, payload_traffic="none", batch_schema_version="rap.remote_workspace_frame_batch.v1")
     before = n1.ok("workspace", "show")
     session, = before["sessions"]
     expect(before["acked_total"] == before["accepted_total"] == 17 and before["dropped_total"] == 3, "all are counted", before)
@@ -138,6 +138,21 @@ def test_a_report_says_what_keeps_desktops_from_browsers(env):
     expect(report()["previous"] == stopped["digest"] and report()["passed_count"] == 1, "which names the old one", report())
 
 
+def test_a_report_has_no_secret_and_opens_nothing(env):
+    """With a desktop, its secret's name and a lease there, as with nothing at all."""
+    c = env.cluster(authorities=1, nodes=1)
+    empty = c.a1.ok("workspace", "report", "n1")
+    lease = lease_of(env, c)
+    c.a1.ok("resource", "set", "desk1", "--credential", "file:desk-password")
+    target = c.a1.ok("resource", "show", "desk1")["target_ref"]
+    c.n1.ok("workspace", "probe", lease["id"], "display", "--frames", "1")
+    asked = c.a1.ok("workspace", "report", "n1")
+    expect(len(asked["sessions"]["sessions"]) == 1, "it tells of the session", asked)
+    expect(target not in str(asked) and "desk-password" not in str(asked), "but not where it leads, or with what", asked)
+    for r in (empty, asked):
+        holds(r, decision="blocked", mode="contract_probe", payload_traffic="none", passed_count=0)
+
+
 def test_an_intent_that_denies_the_class_of_a_lease_keeps_its_desktop_closed(env):
     c = env.cluster(authorities=1, nodes=2, run_args=["--overlay"])
     offer(c.a1, "desk1", c.n2, Echo(env).target, "vnc")
@@ -194,7 +209,7 @@ def test_programs_find_each_field_of_a_session_where_it_is_promised(env):
     read = holds(n1.get(f"{path}/mailbox?consumer_id=viewer&ack_sequence=1"), checkpoint_sequence=2, ack_sequence=1, lag=0, mailbox_depth=2)
     holds(read["events"][1], event_type="backpressure", sequence=2, channel_class="display", accepted_count=8, dropped_count=3,
           resource_id=lease["resource_id"], route_id=session["route_id"])
-    late = holds(n1.get(f"{path}/mailbox?after_sequence=2&wait=100ms"), empty=True, waited=True, wait_timeout=True)
+    late = holds(n1.get(f"{path}/mailbox?after_sequence=2&wait_ms=100"), empty=True, waited=True, wait_timeout=True)
     expect(late["wait_ms"] >= 100, "for so long", late)
     with ThreadPoolExecutor(1) as beside:
         waiting = beside.submit(n1.get, f"{path}/mailbox?after_sequence=2&wait=9s")

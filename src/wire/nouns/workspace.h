@@ -13,7 +13,7 @@ ANSWER(workspace_consumers, KEYS(TEXT, "adapter_session_id") KEYS(DOCS, "consume
        KEYS(NUMBER, "consumer_count consumer_capacity"))
 ANSWER(workspace_preflight, KEYS(TEXT, "diagnostic_state operator_status operator_severity operator_summary recommended_action")
        KEYS(NUMBER, "missing_dropped_count next_window_count"))
-ANSWER(workspace_receipt, KEYS(TEXT, "schema_version adapter_session_id payload_flow payload_traffic")
+ANSWER(workspace_receipt, KEYS(TEXT, "schema_version batch_schema_version adapter_session_id payload_flow payload_traffic")
        KEYS(NUMBER, "accepted_count dropped_count acked_count") KEYS(FLAG, "backpressure"))
 
 HERE(workspace, show, READ, AUDITOR, "GET", ADAPTER_SESSIONS, 200, "desktops behind this node that browsers show",
@@ -33,7 +33,8 @@ HERE(workspace, mailbox, ACTION, CLUSTER_ADMIN, "GET", ADAPTER_SESSIONS "/{id}/m
     FILTER("reset_consumer", "true|false", "its cursor begins anew", .option = "reset"),
     FILTER("after_sequence", "N", "only newer ones", .type = METHOD_UINT, .option = "after"),
     FILTER("resume_from", "ack|checkpoint", "after its cursor", .option = "resume"),
-    FILTER("wait", NULL, "for something new, at most 10s", .key = "wait_ms", .type = METHOD_DURATION)})
+    FILTER("wait", NULL, "for something new, at most 10s", .key = "wait_ms", .type = METHOD_DURATION),
+    FILTER("wait_ms", "N", "the same, in milliseconds", .type = METHOD_UINT, .option = "wait-ms")})
 
 HERE(workspace, consumers, READ, AUDITOR, "GET", ADAPTER_SESSIONS "/{id}/mailbox/consumers", 200, "who reads the mailbox of a desktop",
     .answer = "workspace_consumers", .fields = {ID("SESSION")})
