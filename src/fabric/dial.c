@@ -266,6 +266,18 @@ bool peer_is_forbidden(struct peer *p)
     return !peer_may_direct(p) && relay_way_to(p, OVERLAY_CONTROL, &hop) == -ERR_DENIED;
 }
 
+static void begin_relayed(struct peer *p, bool bulk)
+{
+    struct race *r = &p->race[bulk];
+    struct addr to;
+    path_virtual(&p->id, 0, &to);
+    r->relayed = session_dial(p->f, bulk ? KIND_BULK : KIND_CONTROL, &to, p,
+                              DIAL_TIMEOUT_MAX_MS / 2);
+    if (r->relayed == NULL) {
+        relayed_failed(p, bulk, -ERR_UNREACHABLE);
+    }
+}
+
 static void dial_relayed(struct peer *p, bool bulk)
 {
     struct fabric *f = p->f;
@@ -282,12 +294,7 @@ static void dial_relayed(struct peer *p, bool bulk)
         }
         return;
     }
-    struct addr to;
-    path_virtual(&p->id, 0, &to);
-    r->relayed = session_dial(f, bulk ? KIND_BULK : KIND_CONTROL, &to, p, DIAL_TIMEOUT_MAX_MS / 2);
-    if (r->relayed == NULL) {
-        relayed_failed(p, bulk, -ERR_UNREACHABLE);
-    }
+    begin_relayed(p, bulk);
 }
 
 static void dial_direct(struct peer *p, bool bulk)
@@ -350,18 +357,41 @@ static bool has_just_dialled(const struct race *r, uint64_t now_ns)
     return false;
 }
 
-void fabric_peer_hurry(struct fabric *f, const struct uuid *id)
+/* Not while the peer is known to be there and busy. */
+static bool may_hurry(const struct peer *p)
 {
-    struct peer *p = peer_find(f, id);
-    if (p == NULL || !peer_is_awaited(p, true)) {
+    const struct race *r = &p->race[true];
+    return r->told_ns <= p->f->now_ns && !has_answer(r) && !has_just_dialled(r, p->f->now_ns);
+}
+
+void dial_beside(struct peer *p, bool relayed_too)
+{
+    struct race *r = &p->race[true];
+    if (!may_hurry(p) || (r->relayed != NULL && r->relayed->bytes_in > 0)) {
         return;
     }
-    struct race *r = &p->race[true];
-    fabric_tick(f);
-    if (r->told_ns <= f->now_ns && !has_answer(r) && !has_just_dialled(r, f->now_ns)) {
+    dial_stop(p, true);
+    r->begun = r->begun < peer_addresses(p) ? r->begun : 0;
+    if (has_next(p, true)) {
+        dial_direct(p, true);
+    }
+    if (relayed_too && peer_has_relay(p)) {
+        begin_relayed(p, true);
+    }
+}
+
+void dial_hurry(struct peer *p)
+{
+    const struct session *ss = peer_session(p, true);
+    fabric_tick(p->f);
+    p->eager = true;
+    if (ss != NULL && path_is_late(ss)) {
+        p->race[true].begun = 0;
+        dial_beside(p, ss->path.relayed);
+    } else if (ss == NULL && may_hurry(p)) {
         dial_anew(p, true);
-        r->begun = 0; /* beside those that still run: they send ever more seldom */
-        r->next_relayed_ns = 0;
+        p->race[true].begun = 0; /* beside those that still run: they send ever more seldom */
+        p->race[true].next_relayed_ns = 0;
         peer_want(p, true);
     }
 }

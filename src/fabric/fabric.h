@@ -144,9 +144,6 @@ void fabric_peer_set(struct fabric *f, const struct uuid *id, const struct addr 
 void fabric_peer_forget(struct fabric *f, const struct uuid *id);
 /* Keeps a session to the peer open, reconnecting with jittered exponential back-off (100 ms - 5 s). */
 void fabric_peer_keep(struct fabric *f, const struct uuid *id, bool keep);
-/* There is reason to believe that the peer is back: a data connection that is waited for is dialled now, whatever failed
- * before. */
-void fabric_peer_hurry(struct fabric *f, const struct uuid *id);
 bool fabric_peer_connected(const struct fabric *f, const struct uuid *id);
 /* Whether a control session with the peer goes by no relay. */
 bool fabric_peer_is_direct(const struct fabric *f, const struct uuid *id);
@@ -233,6 +230,9 @@ struct fabric_stream_to {
     bool bulk;    /* use the bulk connection */
     bool prompt;  /* ends with its session, as a call does: the caller has others to ask */
     bool routine; /* as FABRIC_SVC_ROUTINE */
+    bool
+        eager; /* with bulk: the peer stands by, and has to be reached as soon as it is back. It is dialled without
+                     waiting for a pause to end, and several times a second while its connection hears nothing */
     size_t frame_max_bytes; /* 0: as the service of this name here, else RPC_FRAME_MAX */
 };
 /* The stream is usable at once; frames wait for the session. Failure to connect ends it through

@@ -45,6 +45,7 @@
 #include "fabric/handshake.h"
 #include "fabric/pace.h"
 #include "fabric/packet_size.h"
+#include "fabric/path.h"
 #include "fabric/peer.h"
 #include "fabric/relay_guard.h"
 #include "fabric/relay_queue.h"
@@ -315,7 +316,7 @@ struct path_state {
     struct uuid asked_by; /* accepted: who brought the last packet of another generation */
     uint8_t asked_generation; /* ... which may be a challenge, and no proof that the peer moved */
     struct uuid shunned;      /* accepted: nothing of ours arrives over this neighbour */
-    uint64_t shortcut_at_ns, retreat_at_ns;
+    uint64_t shortcut_at_ns, retreat_at_ns, redial_at_ns;
     uint64_t routes_ns; /* the routes moved then, and nothing has been acknowledged since; 0: no */
     uint64_t tried_ns;  /* the last retreat */
     unsigned tries;     /* retreats since something of ours was acknowledged */
@@ -507,51 +508,6 @@ void endpoint_receive_carried(struct fabric *f, struct blob packet);
 
 /* --- fault.c --- */
 void faults_fini(struct fabric *f);
-
-/* --- paths --- */
-/* A virtual address: the node id as an IPv6 address, marked by a flow label the kernel never gives. */
-void path_virtual(const struct uuid *id, uint8_t generation, struct addr *ret);
-bool path_is_virtual(const void *sockaddr);
-void path_virtual_id(const void *sockaddr, struct uuid *ret);
-uint8_t path_virtual_generation(const void *sockaddr);
-void path_fill(struct session *ss, const struct addr *remote, ngtcp2_path_storage *ps);
-void path_init(struct session *ss, const struct addr *remote);
-/* Logs, at debug level, what has become of the session's path. */
-void path_log(const struct session *ss, const char *phrase);
-/* Where the session's packets go now; who.address is where it began. */
-void path_address(const struct session *ss, struct addr *ret);
-/* After the library read a packet, wrote some, or moved. */
-void path_settle(struct session *ss);
-/* Silence, or nothing acknowledged, for longer than a live path could be. */
-bool path_is_suspect(const struct session *ss);
-/* Nothing of ours is acknowledged; what comes from the other end may be as lively as ever. */
-bool path_is_stalled(const struct session *ss);
-/* Leave the direct way now, healthy or not. */
-bool path_leave_direct(struct session *ss);
-/* When path_tick wants to run next. */
-uint64_t path_deadline(const struct session *ss);
-/* How long to wait, after so many tries to leave a way that is dark, before the next one. */
-uint64_t path_retreat_pause_ns(unsigned tries);
-/* From the session's timer: leave a path that has died. */
-void path_tick(struct session *ss);
-/* The overlay's routes have changed. A relayed session that waits for an acknowledgement tries the new way at once,
- * instead of when its next probe is due: each is twice as far away as the one before. */
-void path_routes_moved(struct session *ss);
-/* The peer's own packet came this way. An accepted session answers where the last one came from. */
-void path_came(struct session *ss, const struct relay_arrival *now);
-/* Somebody wants the direct way now: the pauses between our own tries may be long by now. */
-void path_want_direct(struct session *ss);
-/* The direct way works for this session, so it is there for the peer's others. */
-void path_direct_works(struct session *ss);
-/* Once a second: try the direct way again, choose the keep-alive. */
-void path_sweep(struct session *ss);
-/* How often this end says something when there is nothing to say. */
-void path_keepalive(struct session *ss);
-void path_note_use(struct session *ss,
-                   const struct fabric_stream *s); /* bytes of s have arrived, here or there */
-/* Whether a new connection for data should expect losses that are not its own doing. */
-bool path_is_far(const struct peer *p);
-void path_validated(struct session *ss, const ngtcp2_path *path, bool ok);
 
 /* --- relaying --- */
 struct relay {

@@ -16,7 +16,12 @@
  * A new generation changes only a number in our virtual address. The relays find another way by themselves, but the
  * library, whose packets were lost meanwhile, has backed off to seconds. A migration makes it discard what it learned
  * of the old way (round trip, window, packet size), and the migration's challenge brings the acknowledgement that
- * ends the back-off. */
+ * ends the back-off.
+ *
+ * When the direct way comes back, each session would notice only at its next probe, and those are ever further apart.
+ * So the first session that hears the peer again wakes the others (path_heard). One whose window is full cannot be
+ * woken. Where others depend on it (is_redialled), a new session is dialled beside it, and replaces it: a handshake knows
+ * no back-off, needs no spare connection id, and also finds a peer that was started again. */
 #include "fabric/fabric_impl.h"
 
 #include "base/log.h"
@@ -34,6 +39,10 @@
 #define RETREAT_AGAIN_NS (300 * NS_PER_MS)
 #define RETREATS_NEAR 4
 #define RETREAT_MAX_SHIFT 3
+#define REDIAL_NS (250 * NS_PER_MS)
+/* A longer round trip may be the time for which the peer was frozen. If it is true, no handshake is answered before the next. */
+#define REDIAL_RTT_NS (100 * NS_PER_MS)
+#define REDIAL_AGE_NS (1000 * NS_PER_MS)
 #define WAITED_MIN_NS (100 * NS_PER_MS)
 #define CARRIED_FOR_NS (10000 * NS_PER_MS)
 #define ACTIVE_FOR_NS (3000 * NS_PER_MS)
@@ -248,23 +257,37 @@ void path_settle(struct session *ss)
     remeasure(ss, &ci);
 }
 
-/* The time at which silence since `from_ns` has lasted too long. */
-static uint64_t too_long(const struct session *ss, uint64_t from_ns)
+static uint64_t round_trip_ns(const struct session *ss, uint64_t at_most_ns)
 {
-    const struct path_state *p = &ss->path;
     ngtcp2_conn_info ci;
     ngtcp2_conn_get_conn_info(ss->conn, &ci);
+    return ci.smoothed_rtt < at_most_ns ? ci.smoothed_rtt : at_most_ns;
+}
+
+/* The time at which silence since `from_ns` has lasted too long, on a way with this round trip. */
+static uint64_t too_long_by(const struct session *ss, uint64_t from_ns, uint64_t rtt_ns)
+{
+    const struct path_state *p = &ss->path;
     from_ns = from_ns > p->since_ns ? from_ns : p->since_ns;
     /* While this process did not run, answers were lying in the socket, so that time is not counted. Silence before
      * and after it is. */
     return from_ns + fabric_slept_since(ss->f, from_ns) + 2 * p->keepalive_ms * NS_PER_MS +
-           ss->f->suspect_margin_ns + 3 * ci.smoothed_rtt;
+           ss->f->suspect_margin_ns + 3 * rtt_ns;
+}
+
+static uint64_t too_long(const struct session *ss, uint64_t from_ns)
+{
+    return too_long_by(ss, from_ns, round_trip_ns(ss, UINT64_MAX));
+}
+
+static uint64_t silent_since(const struct session *ss)
+{
+    return ss->last_rx_ns < ss->path.progress_ns ? ss->last_rx_ns : ss->path.progress_ns;
 }
 
 static uint64_t suspect_at(const struct session *ss)
 {
-    uint64_t progress_ns = ss->path.progress_ns;
-    return too_long(ss, ss->last_rx_ns < progress_ns ? ss->last_rx_ns : progress_ns);
+    return too_long(ss, silent_since(ss));
 }
 
 bool path_is_suspect(const struct session *ss)
@@ -275,6 +298,12 @@ bool path_is_suspect(const struct session *ss)
 bool path_is_stalled(const struct session *ss)
 {
     return ss->f->now_ns >= too_long(ss, ss->path.progress_ns);
+}
+
+bool path_is_late(const struct session *ss)
+{
+    return ss->path.waiting && ss->f->now_ns - ss->path.progress_ns >
+                                   WAITED_MIN_NS + 2 * round_trip_ns(ss, REDIAL_RTT_NS);
 }
 
 static bool may_move(const struct session *ss)
@@ -295,13 +324,47 @@ static uint64_t follow_at(const struct session *ss)
     return at_ns > again_ns ? at_ns : again_ns;
 }
 
+/* Whether a new session is better than this one, once it is suspect. The data connection with a neighbour must not stay relayed
+ * while the neighbour is there: the routes would lead over a link that takes nothing. */
+static bool is_redialled(const struct session *ss)
+{
+    const struct peer *peer = ss->peer;
+    if (ss->kind != KIND_BULK || ss->state != SESSION_UP || peer == NULL) {
+        return false;
+    }
+    return peer->eager || (ss->dialled && ss->f->now_ns - ss->up_ns > REDIAL_AGE_NS &&
+                           ((peer->keep & KEEP_OVERLAY) != 0 || ss->path.carried_ns != 0));
+}
+
+static uint64_t redial_at(const struct session *ss)
+{
+    if (!is_redialled(ss)) {
+        return UINT64_MAX;
+    }
+    uint64_t at = too_long_by(ss, silent_since(ss), round_trip_ns(ss, REDIAL_RTT_NS));
+    return at > ss->path.redial_at_ns ? at : ss->path.redial_at_ns;
+}
+
+static void redial(struct session *ss)
+{
+    const struct session *control = relay_carrier(ss->peer, false);
+    const struct session *ours = ss->peer->up[1][1];
+    const bool is_there = control != NULL && ss->f->now_ns < too_long(control, control->last_rx_ns);
+    ss->path.redial_at_ns = ss->f->now_ns + REDIAL_NS;
+    if ((ours == NULL || ours == ss) && (ss->peer->eager || is_there)) {
+        dial_beside(ss->peer, ss->peer->eager && ss->path.relayed);
+    }
+}
+
 uint64_t path_deadline(const struct session *ss)
 {
+    const uint64_t redial_ns = redial_at(ss);
     if (!may_move(ss)) {
-        return UINT64_MAX;
+        return redial_ns;
     }
     uint64_t at = suspect_at(ss);
     at = at > ss->path.retreat_at_ns ? at : ss->path.retreat_at_ns;
+    at = at < redial_ns ? at : redial_ns;
     uint64_t follow_ns = ss->path.routes_ns != 0 ? follow_at(ss) : UINT64_MAX;
     return at < follow_ns ? at : follow_ns;
 }
@@ -364,6 +427,9 @@ void path_tick(struct session *ss)
     struct fabric *f = ss->f;
     struct path_state *p = &ss->path;
     struct uuid hop;
+    if (f->now_ns >= redial_at(ss)) {
+        redial(ss);
+    }
     if (p->routes_ns != 0 && may_move(ss)) {
         follow_routes(ss);
     }
@@ -426,6 +492,23 @@ static void run_direct_works(struct event *e)
             path_want_direct(other);
         }
     }
+}
+
+void path_heard(struct session *ss, bool relayed)
+{
+    static const uint8_t anything[] = {OVERLAY_PADDING};
+    const uint64_t now_ns = ss->f->now_ns;
+    if (relayed || now_ns - ss->last_rx_ns < ACTIVE_KEEPALIVE_MS * NS_PER_MS || !judges_paths(ss) ||
+        ss->peer == NULL || now_ns < too_long(ss, ss->last_rx_ns)) {
+        return;
+    }
+    for (size_t i = 0; i < 4; i++) {
+        struct session *other = ss->peer->up[i / 2][i % 2];
+        if (other != NULL && other != ss && !other->path.relayed && other->path.waiting) {
+            (void)session_datagram(other, blob_of(anything, sizeof anything));
+        }
+    }
+    path_direct_works(ss);
 }
 
 void path_direct_works(struct session *ss)

@@ -328,6 +328,10 @@ void peer_session_up(struct session *ss)
     if (old != NULL) {
         session_close(old, FABRIC_CLOSE_REPLACED, -ERR_CLOSED);
     }
+    struct session *theirs = p->up[bulk][0];
+    if (bulk && p->eager && ss->dialled && theirs != NULL && path_is_late(theirs)) {
+        session_close(theirs, FABRIC_CLOSE_REPLACED, -ERR_CLOSED); /* dial_beside */
+    }
     if (first && f->cfg.session_up != NULL) {
         f->cfg.session_up(f->cfg.data, &ss->who);
     }

@@ -49,6 +49,7 @@ struct peer {
     uint64_t anew_ns;          /* until then no session is opened anew for the size of packets */
     uint64_t anew_pause_ns;    /* ... and after the next time for so long */
     bool carries;              /* it brings us relayed packets: keep a data connection to it */
+    bool eager;                /* a stream to it was: fabric_stream_to */
 };
 
 enum peer_keep { KEEP_USER = 1, KEEP_OVERLAY = 2 };
@@ -103,6 +104,10 @@ bool dial_is_busy(const struct peer *p, bool bulk);
 void dial_anew(struct peer *p, bool bulk);
 /* A session has ended: the next try waits a while, a short one if the session was stable. */
 void dial_pause(struct peer *p, bool bulk, bool stable);
+/* An eager stream was opened: a data connection that is missing or late is dialled now, whatever failed before. */
+void dial_hurry(struct peer *p);
+/* Dials the next address, though there is a data connection. The new one replaces it, if it comes up. */
+void dial_beside(struct peer *p, bool relayed_too);
 void dial_stop(struct peer *p, bool bulk);
 void dial_fail_waiting(struct peer *p, bool bulk, int rc);
 /* ss is up, but both ends keep another session, which is up or will be. old: the session in its place so far. */

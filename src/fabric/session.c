@@ -490,7 +490,7 @@ static void session_up(struct event *e)
     }
     ss->state = SESSION_UP;
     count_opened(ss);
-    ss->up_ns = ss->idle_since_ns = f->now_ns;
+    ss->up_ns = ss->idle_since_ns = ss->path.progress_ns = f->now_ns;
     ss->up_wall_ms = clock_wall_ms();
     f->counters.sessions++;
     f->counters.sessions_opened++;
@@ -565,6 +565,7 @@ void session_read(struct session *ss, const struct addr *from, const struct sour
         session_failed(ss, rv);
         return;
     }
+    path_heard(ss, relayed);
     ss->last_rx_ns = f->now_ns;
     /* The library follows a peer to another address only after a packet that has proved to be the peer's. */
     ss->path.genuine = ss->path.genuine || (relayed && !stood && goes_to(ss, from));

@@ -551,6 +551,9 @@ int fabric_stream_open(struct fabric *f, const struct fabric_stream_to *to,
         discard(s);
         return rc;
     }
+    if (to->eager && to->bulk && !enroll) {
+        dial_hurry(peer_get(f, &to->node_id));
+    }
     *ret = s;
     return 0;
 }

@@ -211,6 +211,79 @@ static void test_validated_path_is_progress(void **state)
     fabric_stream_reset(t.s, -ERR_CANCELED);
 }
 
+/* As if nothing that it sent had been acknowledged for long. True: another session has its place, and the transfer goes on there. */
+static bool is_replaced_when_stalled(struct relay_mesh *m, struct relay_node *to,
+                                     struct transfer *t)
+{
+    run_ms(m, 1100);
+    struct session *ss = dialled_to(m->a, to, true);
+    const uint64_t up_ns = ss->up_ns;
+    ss->path.progress_ns = ss->path.since_ns = 1;
+    path_tick(ss);
+    while (dial_is_busy(peer_find(m->a->n->f, &to->n->id), true)) {
+        (void)fabric_world_turn(&m->w->e.w);
+    }
+    transfer_run(m->w, t, 100);
+    return dialled_to(m->a, to, true)->up_ns != up_ns;
+}
+
+static void on_closed(struct fabric_stream *s, void *data, int rc)
+{
+    (void)s;
+    *(int *)data = rc;
+}
+
+static void test_stalled_session_is_replaced_once_a_stream_is_eager(void **state)
+{
+    struct relay_mesh *m = *state;
+    struct transfer t = {0};
+    struct fabric_stream *s;
+    static int ended = 1;
+    begin_transfer(m, &t);
+    assert_false(is_replaced_when_stalled(m, m->b, &t));
+    const struct fabric_stream_to to = {
+        .node_id = m->b->n->id, .service = "echo", .bulk = true, .eager = true};
+    assert_int_equal(fabric_stream_open(m->a->n->f, &to,
+                                        &(struct fabric_stream_vtab){.closed = on_closed}, &ended,
+                                        &s),
+                     0);
+    assert_true(is_replaced_when_stalled(m, m->b, &t));
+    assert_int_equal(ended, 1);
+    fabric_stream_reset(s, -ERR_CANCELED);
+    fabric_stream_reset(t.s, -ERR_CANCELED);
+}
+
+/* Its window is full of packets that were lost while the link was out. Relayed, it would carry nothing for others. */
+static void test_stalled_data_connection_with_a_neighbour_is_replaced(void **state)
+{
+    struct relay_mesh *m = *state;
+    struct transfer t = {0};
+    begin_transfer(m, &t);
+    assert_true(is_replaced_when_stalled(m, m->r1, &t));
+    assert_non_null(relay_carrier(peer_find(m->a->n->f, &m->r1->n->id), true));
+    fabric_stream_reset(t.s, -ERR_CANCELED);
+}
+
+static void test_session_that_hears_its_peer_again_wakes_the_others(void **state)
+{
+    struct relay_mesh *m = *state;
+    struct transfer t = {0};
+    begin_transfer(m, &t);
+    struct peer *p = peer_find(m->a->n->f, &m->r1->n->id);
+    struct session *control = relay_carrier(p, false), *data = relay_carrier(p, true);
+    const size_t before = data->datagram_count;
+    data->path.waiting = true;
+    path_heard(control, false);
+    assert_int_equal(data->datagram_count, before);
+    control->last_rx_ns = control->path.since_ns = 1;
+    path_heard(control, true); /* says nothing of the direct way */
+    assert_int_equal(data->datagram_count, before);
+    path_heard(control, false);
+    assert_int_equal(data->datagram_count, before + 1);
+    control->last_rx_ns = control->f->now_ns;
+    fabric_stream_reset(t.s, -ERR_CANCELED);
+}
+
 static ngtcp2_conn_info info_of(const struct session *ss)
 {
     ngtcp2_conn_info ci;
@@ -272,6 +345,9 @@ int main(void)
         MESH(test_session_follows_the_routes_when_it_has_waited_long_enough),
         MESH(test_late_packet_does_not_bring_the_old_way_back),
         MESH(test_validated_path_is_progress),
+        MESH(test_stalled_session_is_replaced_once_a_stream_is_eager),
+        MESH(test_stalled_data_connection_with_a_neighbour_is_replaced),
+        MESH(test_session_that_hears_its_peer_again_wakes_the_others),
         MESH(test_idle_data_connection_measures_a_wrong_round_trip_again),
     };
     quick_time();

@@ -212,7 +212,8 @@ static bool person_has_share(const struct client *c, const struct uuid *egress)
     return has_share(mine, all, TO_ONE_NODE_MAX);
 }
 
-static int open_at(struct client *c, const struct uuid *egress)
+/* network: any of its nodes may be needed at once, and the client has pauses of its own. */
+static int open_at(struct client *c, const struct uuid *egress, bool network)
 {
     static const struct fabric_stream_vtab vtab = {
         .frame = on_stream_frame, .closed = on_stream_closed, .drained = on_stream_drained};
@@ -239,6 +240,7 @@ static int open_at(struct client *c, const struct uuid *egress)
                                 &(struct fabric_stream_to){.node_id = *egress,
                                                            .service = ACCESS_SERVICE,
                                                            .bulk = true,
+                                                           .eager = network,
                                                            .frame_max_bytes = ACCESS_FRAME_MAX},
                                 &vtab, c, &c->stream);
     if (before != NULL) {
@@ -275,13 +277,11 @@ static void open_with(struct client *c, const struct config_lease *l)
     const bool network = blob_equal(l->protocol, blob_str("network"));
     struct uuid next;
     c->has_next = network && !fixed && access_choose_egress(c->a, l, NULL, c->tries + 1, &next);
-    int rc = open_at(c, &egress);
+    int rc = open_at(c, &egress, network);
     if (rc != 0 && c->state == CL_OPENING) {
         c->tries++;
         drop_egress(c);
         open_next(c);
-    } else if (fixed && network) {
-        fabric_peer_hurry(c->a->cfg.fabric, &egress); /* the client has pauses of its own */
     }
 }
 
