@@ -20,6 +20,7 @@ import time
 
 PORT = 7000
 EVERY = 0.01
+STALE = 0.25  # an answer that waited so long in a node that was out of reach would hide a silence
 
 
 def answer(s):
@@ -129,8 +130,9 @@ def beat(host):
     try:
         while True:
             with contextlib.suppress(OSError):  # nobody leads there, or not in time
-                s.sendto(b"?", (host, PORT))
-                s.recv(64)
+                s.sendto(str(time.time()).encode(), (host, PORT))
+                while time.time() - float(s.recv(64)) > STALE:
+                    pass
                 note(times)
                 time.sleep(EVERY)
                 while select.select([s], [], [], 0)[0]:  # answers to what waited would hide the next silence
@@ -140,25 +142,30 @@ def beat(host):
     print(json.dumps(times), flush=True)
 
 
+def frames(s):
+    """All that have come until SIGTERM, also if this program is behind."""
+    ended = []
+    signal.signal(signal.SIGTERM, lambda *_: ended.append(True))
+    print("ready", flush=True)
+    while select.select([s], [], [], 0 if ended else 0.1)[0] or not ended:
+        with contextlib.suppress(BlockingIOError):
+            yield s.recv(2048, socket.MSG_DONTWAIT)
+
+
 def watch(address):
     """Frames of Ethernet: who sent them, and from which address of IPv4."""
     s = socket.socket(socket.AF_PACKET, socket.SOCK_RAW, socket.htons(3))
     s.bind(("sw0", 0))
     wanted, senders, resets, announced = socket.inet_aton(address), [], [], set()
-    print("ready", flush=True)
-    try:
-        while True:
-            frame = s.recv(2048)
-            if frame[12:14] == b"\x08\x06" and frame[28:32] == frame[38:42] == wanted:
-                announced.add(frame[6:12].hex())
-            if frame[12:14] != b"\x08\x00" or frame[23] != 6:
-                continue
-            if frame[26:30] == wanted:
-                senders.append(frame[6:12].hex())
-            if frame[14 + (frame[14] & 15) * 4 + 13] & 4:
-                resets.append([time.time(), frame[6:12].hex(), *(socket.inet_ntoa(frame[i:i + 4]) for i in (26, 30)), frame[34:50].hex()])
-    except Ended:
-        pass
+    for frame in frames(s):
+        if frame[12:14] == b"\x08\x06" and frame[28:32] == frame[38:42] == wanted:
+            announced.add(frame[6:12].hex())
+        if frame[12:14] != b"\x08\x00" or frame[23] != 6:
+            continue
+        if frame[26:30] == wanted:
+            senders.append(frame[6:12].hex())
+        if frame[14 + (frame[14] & 15) * 4 + 13] & 4:
+            resets.append([time.time(), frame[6:12].hex(), *(socket.inet_ntoa(frame[i:i + 4]) for i in (26, 30)), frame[34:50].hex()])
     print(json.dumps({"packets": len(senders), "nodes": len(set(senders)), "resets": resets,
                       "announced": bool(senders) and senders[-1] in announced,
                       "changes": sum(a != b for a, b in zip(senders, senders[1:]))}), flush=True)

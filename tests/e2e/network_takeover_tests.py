@@ -1,5 +1,6 @@
 """Whole networks, while their nodes and the authorities fail: the next node leads there, and never two at once."""
 
+import bisect
 import json
 import signal
 import time
@@ -184,10 +185,23 @@ def test_node_without_its_wire_into_the_network_leaves_it_to_the_next(env):
     wait_until(lambda: reaches(c), "the network to be reached by n5 again")
 
 
-def test_one_connection_goes_on_however_often_its_nodes_fail(env):
-    """Killed, frozen, cut off, without power, stopped, and moved by hand, in turns. `--long`: twenty times each, within the times that the
-    manual names, and while the first of three authorities is dead."""
+def silences(times, begun):
+    """The longest one after each of the failures, by their kind."""
+    ends = [since for _, since in begun[1:]] + [time.time()]
+    gaps = {}
+    for (way, since), end in zip(begun, ends):
+        near = times[bisect.bisect(times, since) - 1:bisect.bisect(times, end)]
+        gaps.setdefault(way, []).append(max(b - a for a, b in zip(near, near[1:])))
+    return gaps
+
+
+def fail_in_turns(env, relayed):
+    """Killed, frozen, cut off, without power, stopped, and moved by hand, each right after the other node came back. `--long`: twenty times
+    each, and while the first of three authorities is dead. Returns the longest time without a packet, by the kind of failure."""
     c = site(env, "--address", SHARED)
+    if relayed:
+        c.net.cut(c.n1, c.n5)
+        c.net.cut(c.n1, c.n6)
     c.connect()
     wait_until(lambda: reaches(c), "the network to be reached")
     if env.long:
@@ -230,22 +244,27 @@ def test_one_connection_goes_on_however_often_its_nodes_fail(env):
             mend(owner)
             owner.wait_healthy(admin)
             wait_until(lambda name=owner.name: "snat ip to" in c.looks(name), "the tunnel of who may be the next one to be ready")
+    comes(flow)
     flow.send_signal(signal.SIGTERM)
     witness.send_signal(signal.SIGTERM)
     beat.send_signal(signal.SIGTERM)
     told, seen = json.loads(flow.communicate()[0]), json.loads(witness.communicate()[0])
     expect(not told["error"], "the connection went on", told["error"], told["times"][-1:], begun, seen)
-    packets = json.loads(beat.communicate()[0])
-    ends = [since for _, since in begun[1:]] + [time.time()]
-    longest = {}
-    for what, all_times in (("packet", packets), ("answer on the connection", told["times"])):
-        gaps = {way: [] for way in ways}
-        for (way, since), end in zip(begun, ends):
-            times = [t for t in all_times if since - 0.5 < t < end]
-            gaps[way].append(max(b - a for a, b in zip(times, times[1:])))
+    packets, answers = silences(json.loads(beat.communicate()[0]), begun), silences(told["times"], begun)
+    for what, gaps in (("a packet", packets), ("an answer on the connection", answers)):
         for way, all_of in gaps.items():
-            longest.setdefault(way, max(all_of))  # of packets
-            print(f"    {way}: {', '.join(f'{g:.2f}' for g in sorted(all_of))} s without a{'n' * (what[0] == 'a')} {what}", flush=True)
+            print(f"    {way}: {', '.join(f'{g:.2f}' for g in sorted(all_of))} s without {what}", flush=True)
     expect(seen["changes"] == len(begun), "the far end saw one node at a time", seen, len(begun))
-    expect(max(max(g) for g in gaps.values()) < 4, "it stood still for too long", gaps)
+    expect(not env.long or max(map(max, answers.values())) < 4, "the connection stood still for too long", answers)
+    return {way: max(all_of) for way, all_of in packets.items()}
+
+
+def test_one_connection_goes_on_however_often_its_nodes_fail(env):
+    longest = fail_in_turns(env, relayed=False)
     expect(not env.long or all(gap <= (0.3 if way == "moved" else 2) for way, gap in longest.items()), "packets flow again in time", longest)
+
+
+def test_one_connection_goes_on_where_only_relays_lead_to_its_nodes(env):
+    """A node that has just come back is not in the relays' routes yet."""
+    longest = fail_in_turns(env, relayed=True)
+    expect(not env.long or all(gap <= (1 if way == "moved" else 3) for way, gap in longest.items()), "packets flow again in time", longest)

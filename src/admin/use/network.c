@@ -19,7 +19,7 @@
 #include <unistd.h>
 
 #define READS_A_TURN 16
-#define AGAIN_MS 100 /* then twice as long each time */
+#define AGAIN_MS 20 /* then twice as long each time */
 #define AGAIN_MAX_MS 30000
 #define FRESH_MS 500 /* a way that was told so lately leads to the node as it runs now */
 #define THROUGH_MS 1000
