@@ -47,6 +47,7 @@ struct network {
     LIST_HEAD(, way) ways;
     uint32_t address;
     int helper, tun;
+    char device[64];
     uv_poll_t tun_poll, helper_poll;
     bool tun_open, waits; /* for room in the way, or for somebody who leads there */
     bool missed;          /* it was said that nobody does */
@@ -95,8 +96,13 @@ static void look_at_tun(struct network *n)
 static void on_tun(uv_poll_t *h, int status, int events)
 {
     struct network *n = h->data;
-    (void)status;
     (void)events;
+    if (status < 0) {
+        char text[sizeof n->device + 64];
+        (void)snprintf(text, sizeof text, "%s was deleted, and the tunnel with it", n->device);
+        end(n, -ERR_CLOSED, text);
+        return;
+    }
     for (int i = 0; i < READS_A_TURN && n->by != NULL && packets_has_room(&n->by->packets); i++) {
         ssize_t len = read(n->tun, n->frame + PACKETS_HEAD, PACKETS_MAX);
         if (len <= PACKETS_VNET) {
@@ -230,7 +236,7 @@ static bool follow(struct network *n, struct mp_list list, struct errmsg *em)
 static int make_tun(struct network *n, const char *network, struct mp_list routes)
 {
     struct errmsg em = ERRMSG_INIT;
-    char text[96], device[64], address[16];
+    char text[96], address[16];
     n->internet = vpn_is_internet(blob_str(network)) || strcmp(network, "0.0.0.0/0") == 0;
     const uint32_t a = n->address;
     (void)snprintf(address, sizeof address, "%u.%u.%u.%u", a >> 24, a >> 16 & 255, a >> 8 & 255,
@@ -238,8 +244,9 @@ static int make_tun(struct network *n, const char *network, struct mp_list route
     (void)snprintf(text, sizeof text, "person %s %s%s%s", address, network,
                    n->cfg.share == NULL ? "" : " ", n->cfg.share == NULL ? "" : n->cfg.share);
     n->helper = net_helper_open(&em);
-    int rc = n->helper < 0 ? n->helper
-                           : net_helper_ask(n->helper, text, &n->tun, device, sizeof device, &em);
+    int rc = n->helper < 0
+                 ? n->helper
+                 : net_helper_ask(n->helper, text, &n->tun, n->device, sizeof n->device, &em);
     rc = rc != 0 ? rc : tun_begin(n->tun, &em);
     if (rc != 0) {
         end(n, rc, em.text);
@@ -252,7 +259,7 @@ static int make_tun(struct network *n, const char *network, struct mp_list route
     CHECK(uv_poll_start(&n->helper_poll, UV_READABLE, on_helper) == 0);
     n->tun_open = n->waits = true;
     const bool has_policies = follow(n, routes, &em);
-    n->cfg.opened(n->cfg.data, device, n->internet ? VPN_INTERNET : network);
+    n->cfg.opened(n->cfg.data, n->device, n->internet ? VPN_INTERNET : network);
     if (has_policies) {
         say_policies(n, em.text);
     }
