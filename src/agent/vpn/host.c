@@ -147,6 +147,8 @@ void vpn_host_look(struct vpns *v)
     }
     if (rc != 0) {
         helper_lost(v, rc > 0 ? text : "rap-net ended");
+    } else if (v->helper >= 0 && !vswitch_has_tun(v->sw)) {
+        helper_lost(v, "the device of the tunnel was deleted, and is made anew");
     }
 }
 

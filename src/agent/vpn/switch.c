@@ -316,8 +316,11 @@ static void on_tun(uv_poll_t *h, int status, int events)
 {
     struct vswitch *s = h->data;
     struct guest *last = NULL; /* whose packets wait to go together */
-    (void)status;
     (void)events;
+    if (status < 0) {
+        vswitch_tun(s, -1);
+        return;
+    }
     for (int i = 0; i < READS_A_TURN; i++) {
         uint32_t from, to;
         ssize_t n = read(s->tun, s->frame + PACKETS_HEAD, PACKETS_MAX);
@@ -364,6 +367,11 @@ void vswitch_tun(struct vswitch *s, int fd)
         s->open++;
         CHECK(uv_poll_start(s->tun_poll, UV_READABLE, on_tun) == 0);
     }
+}
+
+bool vswitch_has_tun(const struct vswitch *s)
+{
+    return s->tun >= 0;
 }
 
 /* --- all of it --- */

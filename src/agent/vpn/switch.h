@@ -22,6 +22,8 @@ struct vswitch *vswitch_new(const struct vswitch_config *cfg);
 void vswitch_close(struct vswitch *s, void (*cb)(void *data), void *data);
 /* The descriptor of the tunnel, which is taken; -1: there is none. */
 void vswitch_tun(struct vswitch *s, int fd);
+/* False, too, once somebody has deleted its device. */
+bool vswitch_has_tun(const struct vswitch *s);
 /* Somebody is let into this network, by way of that node: what their stream is to be plugged into, at once. NULL: it closes. */
 struct duct_plug *vswitch_join(struct vswitch *s, const struct uuid *vpn_id,
                                const struct vpn_network *network, const struct vpn_routes *routes,
