@@ -206,6 +206,14 @@ int links_address(const char *device, uint32_t address, unsigned len, unsigned s
     return tell(&q);
 }
 
+void links_address_mend(const char *device, uint32_t address)
+{
+    struct request q;
+    /* To replace one that is there would wake every program that watches addresses. */
+    address_of(&q, RTM_NEWADDR, NLM_F_CREATE | NLM_F_EXCL, device, address, 32);
+    (void)tell(&q);
+}
+
 int links_address_end(const char *device, uint32_t address, unsigned len)
 {
     struct request q;

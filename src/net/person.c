@@ -104,6 +104,7 @@ static void usual(void)
 /* What other programs took away of it. */
 static void mend(void)
 {
+    links_address_mend(tun, me.address);
     if (parts_mend()) {
         (void)fprintf(stderr, "%s: its way was gone, and is there again\n", tun);
     }

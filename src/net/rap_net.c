@@ -467,9 +467,7 @@ static int look_at_guards(int wait)
         mended = links_forward(tun, true) == 0;
     }
     for (size_t i = 0; i < led_count; i++) {
-        mended = (led[i].peer &&
-                  links_mend(led[i].device, links_index(led[i].device), led[i].network)) ||
-                 mended;
+        mended = (led[i].peer && wireguard_mend(led[i].device, led[i].network)) || mended;
         if (devices) { /* a node that is next has to know, too */
             (void)look_at_device(&led[i]);
             changed = look_at_more(&led[i]) || changed;

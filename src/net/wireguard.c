@@ -15,6 +15,12 @@
 #define WAIT_MS 3000
 
 static pid_t programs[DEVICES]; /* wireguard-go, by the number of its device */
+static uint32_t addresses[DEVICES];
+
+static unsigned number_of(const char *device)
+{
+    return (unsigned)strtoul(device + strlen(LINKS_PEER), NULL, 10);
+}
 
 static pid_t run(int in, int out, char *const *words)
 {
@@ -105,6 +111,7 @@ bool wireguard_begin(const char *conf, uint32_t address, struct cidr network,
         wireguard_end(ret_device);
         return false;
     }
+    addresses[number_of(ret_device)] = address;
     rc = links_address(ret_device, address, 32, 0);
     rc = rc != 0 ? rc : links_up(ret_device);
     rc = rc != 0 ? rc : links_route(ret_device, network);
@@ -115,9 +122,15 @@ bool wireguard_begin(const char *conf, uint32_t address, struct cidr network,
     return rc == 0;
 }
 
+bool wireguard_mend(const char *device, struct cidr network)
+{
+    links_address_mend(device, addresses[number_of(device)]);
+    return links_mend(device, links_index(device), network);
+}
+
 void wireguard_end(const char *device)
 {
-    unsigned number = (unsigned)strtoul(device + strlen(LINKS_PEER), NULL, 10);
+    const unsigned number = number_of(device);
     if (number < DEVICES && programs[number] > 0) {
         (void)kill(programs[number], SIGKILL);
         (void)waitpid(programs[number], NULL, 0);
