@@ -154,14 +154,14 @@ int parts_set(char *text)
 
 bool parts_mend(void)
 {
-    int rc = held.count == 0 ? -EEXIST : links_route_in(table(), tun, held.at[0]);
-    if (rc == -ENETDOWN) {
-        rc = links_up(tun);
-        rc = rc != 0 ? rc : links_route_in(table(), tun, held.at[0]);
-    }
-    for (size_t i = 1; rc == 0 && i < held.count; i++) {
-        (void)links_route_in(table(), tun, held.at[i]);
+    bool mended = false;
+    for (size_t i = 0; i < held.count; i++) {
+        int rc = links_route_in(table(), tun, held.at[i]);
+        if (rc == -ENETDOWN && links_up(tun) == 0) {
+            rc = links_route_in(table(), tun, held.at[i]);
+        }
+        mended = mended || rc == 0;
     }
     (void)apply();
-    return rc == 0;
+    return mended;
 }
