@@ -436,13 +436,14 @@ static void end(struct led *l)
     l->zone = another_zone();
 }
 
-/* A frozen node does not say that it leads no more, and its peer would go on shaking hands. How long to wait; -1: for ever. */
+/* A frozen node does not say that it leads no more, and its peer would go on shaking hands. One whose device is gone ends, too, so
+ * that the node is refused, and begins anew. How long to wait; -1: for ever. */
 static int look_at_peers(void)
 {
     int wait = -1;
     for (size_t i = 0; i < led_count;) {
         long long left = led[i].until_ms - links_now_ms();
-        if (led[i].peer && left <= 0) {
+        if (led[i].peer && (left <= 0 || links_index(led[i].device) == 0)) {
             end(&led[i]);
             led[i] = led[--led_count];
             firewall_set(tun, led, led_count);
