@@ -222,7 +222,7 @@ int links_address_end(const char *device, uint32_t address, unsigned len)
 }
 
 /* Of a message of RTM_GETADDR. What a killed rap-net left is there for some seconds, and no address of the host. */
-static bool is_own(const char *message, size_t len, uint32_t ip)
+static bool is_own(const char *message, size_t len, unsigned device, uint32_t ip)
 {
     const char *at = message + NLMSG_SPACE(sizeof(struct ifaddrmsg));
     const char *last = message + len;
@@ -241,10 +241,13 @@ static bool is_own(const char *message, size_t len, uint32_t ip)
             memcpy(&life, at + RTA_LENGTH(0), sizeof life);
         }
     }
-    return local == ip && (m.ifa_prefixlen != 32 || life.ifa_valid > LINKS_ADDRESS_MAX_S);
+    const bool asked = device == 0 ? local == ip
+                                   : m.ifa_index == device && m.ifa_scope < RT_SCOPE_LINK;
+    return asked && (m.ifa_prefixlen != 32 || life.ifa_valid > LINKS_ADDRESS_MAX_S);
 }
 
-bool links_owns(uint32_t address)
+/* That address on any device (0), or any address on that device but one of the link alone. */
+static bool owns(unsigned device, uint32_t address)
 {
     static char room[32768];
     struct request q;
@@ -261,7 +264,7 @@ bool links_owns(uint32_t address)
                 h.nlmsg_len < NLMSG_LENGTH(sizeof(struct ifaddrmsg))) {
                 break;
             }
-            own = own || is_own(room + at, h.nlmsg_len, htonl(address));
+            own = own || is_own(room + at, h.nlmsg_len, device, htonl(address));
         }
         more = h.nlmsg_type == RTM_NEWADDR;
     }
@@ -269,6 +272,17 @@ bool links_owns(uint32_t address)
         (void)close(fd);
     }
     return own;
+}
+
+bool links_owns(uint32_t address)
+{
+    return owns(0, address);
+}
+
+bool links_has_address(const char *device)
+{
+    const unsigned number = links_index(device);
+    return number != 0 && owns(number, 0);
 }
 
 static uint32_t metric_of(const char *device, struct cidr to)

@@ -31,6 +31,8 @@ int links_address(const char *device, uint32_t address, unsigned len, unsigned s
 #define LINKS_ADDRESS_MAX_S 10 /* that rap-net gives */
 /* It is an address of this host, and none that rap-net gave it. */
 bool links_owns(uint32_t address);
+/* The device has such an address. What a host takes when no DHCP answers does not count. */
+bool links_has_address(const char *device);
 /* Gives a tunnel its address, a /32, if somebody took that away. */
 void links_address_mend(const char *device, uint32_t address);
 int links_address_end(const char *device, uint32_t address, unsigned len);

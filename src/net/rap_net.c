@@ -290,7 +290,7 @@ static struct led *begin(struct cidr n, uint32_t address, const char *peer)
 
 static void end(struct led *l);
 
-/* Follows the way into the network, whose device may come after the node, or be another one by now. False: the device is down, and the
+/* Follows the way into the network, whose device may come after the node, or be another one by now. False: the device is of no use, and the
  * node was told, so that another one leads there. */
 static bool look_at_device(struct led *l)
 {
@@ -300,9 +300,11 @@ static bool look_at_device(struct led *l)
         return true;
     }
     bool down = links_is_down(l->device);
-    /* The way to everywhere is what remains of each network whose device is off, and is no other way there. */
-    if (way_into(l->network, l->address, device, &near) == 0 && strncmp(device, "rap", 3) != 0 &&
-        (near || !l->near || !down)) {
+    const bool found = way_into(l->network, l->address, device, &near) == 0 &&
+                       strncmp(device, "rap", 3) != 0;
+    const bool bare = l->near && !(found && near) && !links_has_address(l->device);
+    /* The way to everywhere is what remains of each network whose device is off or has lost its address, and is no other way there. */
+    if (found && (near || !l->near || !(down || bare))) {
         l->near = near;
         if (strcmp(device, l->device) != 0 && state_forward(device) == 0) {
             const struct led before = *l;
@@ -314,12 +316,12 @@ static bool look_at_device(struct led *l)
             down = links_is_down(device);
         }
     }
-    if (down) {
-        (void)snprintf(why, sizeof why, "%s, by which this host reaches the network, is down",
-                       l->device);
+    if (down || bare) {
+        (void)snprintf(why, sizeof why, "%s, by which this host reaches the network, %s", l->device,
+                       down ? "is down" : "has no address");
         refuse(l->network, why, 0);
     }
-    return !down;
+    return !down && !bare;
 }
 
 /* The tunnel forwards as long as any network is held; the node sees to it that the others get nothing. */
