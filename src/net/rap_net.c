@@ -457,6 +457,14 @@ static int look_at_peers(void)
     return wait;
 }
 
+/* True: this host asks another server by now, and so do those who go to the internet by it. */
+static bool look_at_names(struct led *l)
+{
+    const uint32_t before = l->names, now = l->network.len == 0 ? needs_names(NULL) : 0;
+    l->names = now != 0 ? now : before; /* the file may be half written */
+    return l->names != before;
+}
+
 /* Whether the host became a router meanwhile, and what other programs took away: routes, and forwarding, which `sysctl --system` turns off
  * for every device. How long to wait. */
 static int look_at_guards(int wait)
@@ -474,6 +482,7 @@ static int look_at_guards(int wait)
         if (devices) { /* a node that is next has to know, too */
             (void)look_at_device(&led[i]);
             changed = look_at_more(&led[i]) || changed;
+            changed = look_at_names(&led[i]) || changed;
         }
         (void)state_forward(led[i].device);
         bool guarded = led[i].peer || state_is_ours(led[i].device);
