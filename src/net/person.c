@@ -59,7 +59,7 @@ int person_begin(const struct person *p, char ret_name[IF_NAMESIZE], char *ret_w
 
 /* Names are looked up there, whichever server this host asks: what is looked up at home shows where one goes, and routers at home
  * often are such a server by an address of the link. What is asked for by IPv6 is refused at once, or it would go the usual way; what is
- * told a refusal takes IPv4. */
+ * told a refusal takes IPv4. A server that is reached by another tunnel is asked itself: it knows the names of that network. */
 bool person_through(unsigned mark)
 {
     if (tun[0] == '\0' || me.to.len != 0) {
@@ -72,6 +72,7 @@ bool person_through(unsigned mark)
             return false;
         }
         firewall_say(
+            "add rule inet %s names oifname \"rap*\" oifname != \"%s\" accept; "
             "add rule inet %s names oifname != \"lo\" meta l4proto { tcp, udp } th dport 53 dnat "
             "ip "
             "to 198.18.0.1; add rule inet %s six meta priority 0:%x accept"
@@ -86,7 +87,7 @@ bool person_through(unsigned mark)
             "; add rule inet %s six oifname != \"lo\" ip6 daddr 2000::/3 meta l4proto != tcp ct "
             "state "
             "new reject",
-            table, table, mark, table, table, table, table);
+            table, tun, table, table, mark, table, table, table, table);
     }
     until_ms = links_now_ms() + PERSON_THROUGH_MS;
     return true;
