@@ -56,6 +56,7 @@ struct network {
     uv_timer_t acks_timer;
     bool internet;
     struct vpn_routes routes; /* that this host follows */
+    bool here;                /* the node of this host leads there */
     uv_timer_t through, patience;
     bool lost; /* and people know */
     unsigned acks_said;
@@ -156,6 +157,21 @@ static void say_lost(uv_timer_t *t)
     }
 }
 
+/* This host has a way of its own then. A route into the tunnel would take it, and send in a circle what the node forwards for others. */
+static const struct vpn_routes all_around = {.count = 1, .rule = {{.action = VPN_AROUND}}};
+
+static void look_at_here(struct network *n)
+{
+    struct errmsg em = ERRMSG_INIT;
+    const bool here = n->by != NULL && n->cfg.share == NULL &&
+                      uuid_equal(&n->by->node_id, &n->cfg.node_id);
+    if (here != n->here) {
+        n->here = here;
+        (void)policies_follow(n->helper, here ? &n->routes : &all_around,
+                              here ? &all_around : &n->routes, &em);
+    }
+}
+
 static void choose(struct network *n)
 {
     struct way *w, *best = NULL;
@@ -167,6 +183,7 @@ static void choose(struct network *n)
     }
     if (best != n->by) {
         n->by = best;
+        look_at_here(n);
         n->acks_said = 0;
         say_acks(&n->acks_timer);
         if (n->internet && n->tun_open) {
@@ -192,7 +209,7 @@ static void say_through(uv_timer_t *t)
     }
     const bool led = clock_mono_ms() - n->by->heard_ms < SILENT_MS;
     say_led(n, led);
-    if (led && net_helper_say(n->helper, text) != 0) {
+    if (led && !n->here && net_helper_say(n->helper, text) != 0) {
         end(n, -ERR_CLOSED, "rap-net ended, and the tunnel with it");
     }
 }
@@ -228,7 +245,9 @@ static bool follow(struct network *n, struct mp_list list, struct errmsg *em)
         return false;
     }
     const bool matters = vpn_routes_restrict(&routes) || vpn_routes_restrict(&n->routes);
-    (void)policies_follow(n->helper, &n->routes, &routes, em);
+    if (!n->here) {
+        (void)policies_follow(n->helper, &n->routes, &routes, em);
+    }
     n->routes = routes;
     return matters;
 }
