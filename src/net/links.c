@@ -132,6 +132,15 @@ int links_up(const char *device)
     return tell(&q);
 }
 
+int links_mtu(const char *device, uint32_t bytes)
+{
+    struct request q;
+    const struct ifinfomsg i = {.ifi_family = AF_UNSPEC, .ifi_index = (int)links_index(device)};
+    begin(&q, RTM_SETLINK, 0, &i, sizeof i);
+    (void)add(&q, IFLA_MTU, &bytes, sizeof bytes);
+    return tell(&q);
+}
+
 bool links_is_down(const char *device)
 {
     struct request q;

@@ -19,6 +19,7 @@ int links_tun(char ret_name[IF_NAMESIZE]);
 /* The number of a device; 0: there is none of that name. */
 unsigned links_index(const char *device);
 int links_up(const char *device);
+int links_mtu(const char *device, uint32_t bytes);
 /* The device is gone, turned off, or without a carrier. */
 bool links_is_down(const char *device);
 /* Has the kernel ask once, by ARP on that device, who has this address. */

@@ -90,6 +90,13 @@ static int make(unsigned number, char *device)
     return -ETIMEDOUT;
 }
 
+static int set_mtu(const char *device, const char *conf)
+{
+    static const char line[] = "\n# MTU = ";
+    const char *at = strstr(conf, line);
+    return at == NULL ? 0 : links_mtu(device, (uint32_t)strtoul(at + strlen(line), NULL, 10));
+}
+
 bool wireguard_begin(const char *conf, uint32_t address, struct cidr network,
                      char ret_device[IF_NAMESIZE], char *ret_why, size_t size)
 {
@@ -113,6 +120,7 @@ bool wireguard_begin(const char *conf, uint32_t address, struct cidr network,
     }
     addresses[number_of(ret_device)] = address;
     rc = links_address(ret_device, address, 32, 0);
+    rc = rc != 0 ? rc : set_mtu(ret_device, conf);
     rc = rc != 0 ? rc : links_up(ret_device);
     rc = rc != 0 ? rc : links_route(ret_device, network);
     if (rc != 0) {

@@ -160,6 +160,17 @@ static int take_address(struct reading *r, char *value)
     return 0;
 }
 
+/* As a comment, for nodes hand these lines to `wg`, which knows no MTU. */
+static int put_mtu(struct reading *r, const char *value)
+{
+    char *end = NULL;
+    const unsigned long mtu = strtoul(value, &end, 10);
+    if (end == value || *end != '\0' || (mtu != 0 && mtu < 576) || mtu > 65535) {
+        return errmsg_set(r->em, -ERR_INVALID, "MTU is a number from 576 to 65535: \"%s\"", value);
+    }
+    return mtu == 0 ? 0 : put(r, "# MTU", value);
+}
+
 static int take(struct reading *r, const char *key, char *value)
 {
     if (strcasecmp(key, "PrivateKey") == 0) {
@@ -168,6 +179,8 @@ static int take(struct reading *r, const char *key, char *value)
         return take_address(r, value);
     } else if (strcasecmp(key, "ListenPort") == 0) {
         return put(r, "ListenPort", value);
+    } else if (strcasecmp(key, "MTU") == 0) {
+        return put_mtu(r, value);
     } else if (strcasecmp(key, "PublicKey") == 0) {
         return put(r, "PublicKey", value);
     } else if (strcasecmp(key, "PersistentKeepalive") == 0) {
