@@ -122,6 +122,9 @@ static void test_keys_come_to_what_is_known_of_a_peer(void **state)
          " \n# for you\n[Peer]\nPublicKey = P\nPresharedKey=" KEY_B,
          "peer 10.50.0.0/16 10.50.0.2/32\n[Interface]\nPrivateKey = " KEY_A
          "\n[Peer]\nPresharedKey = " KEY_B "\nPublicKey = P\nEndpoint = 192.0.2.1:5\n"},
+        {PEER, "PrivateKey = " KEY_A " # of the office\n# PresharedKey = " KEY_B,
+         "peer 10.50.0.0/16 10.50.0.2/32\n[Interface]\nPrivateKey = " KEY_A
+         "\n[Peer]\nPublicKey = P\nEndpoint = 192.0.2.1:5\n"},
         {PEER, "PrivateKey = secret", NULL},
         {PEER, "PublicKey = " KEY_A, NULL},
         {PEER, KEY_A "\n" KEY_B "\n" KEY_B, NULL},

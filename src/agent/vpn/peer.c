@@ -60,9 +60,11 @@ static bool find_keys(struct blob text, struct keys *ret)
     while (text.len > 0) {
         const uint8_t *end = memchr(text.data, '\n', text.len);
         const size_t n = end == NULL ? text.len : (size_t)(end - text.data);
-        struct blob line = text_value(blob_of(text.data, n));
+        const uint8_t *comment = memchr(text.data, '#', n);
+        struct blob line = text_value(
+            blob_of(text.data, comment == NULL ? n : (size_t)(comment - text.data)));
         text = blob_of(text.data + n + (end != NULL), text.len - n - (end != NULL));
-        if (line.len == 0 || line.data[0] == '[' || line.data[0] == '#') {
+        if (line.len == 0 || line.data[0] == '[') {
             continue;
         }
         const struct blob name = name_of(&line);
