@@ -66,11 +66,62 @@ static void test_connection_that_ended_is_forgotten(void **state)
     }
 }
 
+static void note(struct acks *a, uint8_t flags, uint8_t host, unsigned port)
+{
+    uint8_t packet[BYTES] = TCP(0, 1), *ip = packet + PACKETS_VNET;
+    ip[19] = host;
+    ip[20] = (uint8_t)(port >> 8);
+    ip[21] = (uint8_t)port;
+    ip[33] = flags;
+    acks_note(a, blob_of(packet, sizeof packet));
+}
+
+static unsigned count_to(const struct acks *a, uint8_t host)
+{
+    unsigned n = 0;
+    for (size_t i = 0; i < ACKS_MAX; i++) {
+        n += a->of[i].used && a->of[i].packet[PACKETS_VNET + 19] == host;
+    }
+    return n;
+}
+
+static void test_idle_connections_stay_while_others_come_and_go(void **state)
+{
+    static struct acks a;
+    (void)state;
+    for (unsigned i = 0; i < 2 * 2000; i++) {
+        note(&a, 0x10, 9, 32768 + i % 2000 * 7919 % 28000);
+    }
+    assert_int_equal(count_to(&a, 9), 2000);
+    for (unsigned port = 32768; port < 61000; port++) {
+        note(&a, 0x02, 10, port);
+        note(&a, 0x10, 10, port);
+        note(&a, 0x11, 10, port);
+    }
+    assert_int_equal(count_to(&a, 9), 2000);
+    assert_int_equal(count_to(&a, 10), 0);
+}
+
+static void test_connections_that_never_said_their_end_make_room(void **state)
+{
+    static struct acks a;
+    (void)state;
+    for (unsigned port = 32768; port < 61000; port++) {
+        note(&a, 0x10, 10, port);
+    }
+    for (unsigned i = 0; i < 1000; i++) {
+        note(&a, 0x10, 9, 32768 + i * 7919 % 28000);
+    }
+    assert_int_equal(count_to(&a, 9), 1000);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_acknowledgement_goes_on_behind_what_was_sent),
         cmocka_unit_test(test_connection_that_ended_is_forgotten),
+        cmocka_unit_test(test_idle_connections_stay_while_others_come_and_go),
+        cmocka_unit_test(test_connections_that_never_said_their_end_make_room),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

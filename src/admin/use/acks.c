@@ -6,6 +6,8 @@
 #define SYN 0x02
 #define RST 0x04
 #define ACK 0x10
+#define MIX 0x9e3779b1u
+#define NEAR 32 /* places that a connection may have */
 
 static uint32_t get32(const uint8_t *p)
 {
@@ -32,12 +34,28 @@ static uint16_t checksum(uint32_t sum)
     return (uint16_t)~((sum & 0xffff) + (sum >> 16));
 }
 
+static bool is_of(const struct ack *k, const uint8_t *ip, const uint8_t *tcp)
+{
+    const uint8_t *p = k->packet + PACKETS_VNET;
+    return k->used && get32(p + 16) == get32(ip + 16) && get32(p + 20) == get32(tcp);
+}
+
+/* That of this connection; else a free one, or that of the one which has been silent for longest. */
 static struct ack *place_of(struct acks *a, const uint8_t *ip, const uint8_t *tcp)
 {
-    uint32_t h = (get32(ip + 16) ^ get32(tcp)) * 0x9e3779b1u; /* where to, and both ports */
-    return &a->of[h >> 22];
+    /* Where to, and both ports. */
+    const uint32_t first = (get32(ip + 16) * MIX + get32(tcp)) * MIX >> 20;
+    struct ack *best = &a->of[first];
+    for (uint32_t i = 0; i < NEAR; i++) {
+        struct ack *k = &a->of[(first + i) % ACKS_MAX];
+        if (is_of(k, ip, tcp)) {
+            return k;
+        }
+        best = best->used && (!k->used || k->noted < best->noted) ? k : best;
+    }
+    return best;
 }
-_Static_assert(ACKS_MAX == 1u << 10, "the highest ten bits choose");
+_Static_assert(ACKS_MAX == 1u << 12, "the highest twelve bits choose");
 
 void acks_note(struct acks *a, struct blob v)
 {
@@ -52,12 +70,12 @@ void acks_note(struct acks *a, struct blob v)
     size_t data = head + (size_t)(tcp[12] >> 4) * 4;
     struct ack *k = place_of(a, ip, tcp);
     if ((tcp[13] & (FIN | SYN | RST)) != 0 || (tcp[13] & ACK) == 0 || data > len) {
-        k->used = k->used && (tcp[13] & (FIN | RST)) == 0;
+        k->used = k->used && !((tcp[13] & (FIN | RST)) != 0 && is_of(k, ip, tcp));
         return;
     }
     uint8_t *p = k->packet + PACKETS_VNET, *t = p + 20;
     uint32_t seq = get32(tcp + 4) + (uint32_t)(len - data);
-    *k = (struct ack){.used = true};
+    *k = (struct ack){.noted = ++a->notes, .used = true};
     memcpy(p, ip, 20);
     memcpy(t, tcp, 20);
     p[0] = 0x45;

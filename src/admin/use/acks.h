@@ -5,11 +5,13 @@
 
 #include "base/packets.h"
 
-#define ACKS_MAX 1024 /* connections; of more, those that spoke last */
+#define ACKS_MAX 4096 /* places; when more than half are taken, connections that are silent may lose theirs */
 #define ACK_BYTES (PACKETS_VNET + 40)
 
 struct acks {
+    uint64_t notes;
     struct ack {
+        uint64_t noted; /* as which of them */
         bool used;
         uint8_t packet[ACK_BYTES]; /* an acknowledgement without options or data */
     } of[ACKS_MAX];
