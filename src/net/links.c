@@ -251,11 +251,11 @@ static bool is_own(const char *message, size_t len, unsigned device, uint32_t ip
         }
     }
     const bool asked = device == 0 ? local == ip
-                                   : m.ifa_index == device && m.ifa_scope < RT_SCOPE_LINK;
+                                   : m.ifa_index == device && ntohl(local) >> 16 != 0xa9fe;
     return asked && (m.ifa_prefixlen != 32 || life.ifa_valid > LINKS_ADDRESS_MAX_S);
 }
 
-/* That address on any device (0), or any address on that device but one of the link alone. */
+/* That address on any device (0), or any address on that device outside 169.254.0.0/16. */
 static bool owns(unsigned device, uint32_t address)
 {
     static char room[32768];
