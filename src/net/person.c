@@ -106,6 +106,9 @@ static void usual(void)
 static void mend(void)
 {
     links_address_mend(tun, me.address);
+    if (me.from.len != 0 && !links_forwards(tun)) {
+        (void)links_forward(tun, true);
+    }
     if (parts_mend()) {
         (void)fprintf(stderr, "%s: its way was gone, and is there again\n", tun);
     }
