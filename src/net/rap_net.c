@@ -47,6 +47,7 @@
 #define PEER_NEW_MS 2000
 #define GUARD_MS 1000
 #define ANNOUNCE_MS 2000 /* that an address is here, each time that it is held */
+#define NO_WAY "this host has no way into that network: "
 
 static int client;
 static char tun[IF_NAMESIZE];
@@ -278,7 +279,7 @@ static struct led *begin(struct cidr n, uint32_t address, const char *peer)
     }
     rc = rc != 0 ? rc : state_forward(l.device);
     if (rc != 0) {
-        refuse(n, "this host has no way into that network: ", -rc);
+        refuse(n, NO_WAY, -rc);
         return NULL;
     }
     l.guarded = peer != NULL || state_is_ours(l.device);
@@ -290,7 +291,7 @@ static struct led *begin(struct cidr n, uint32_t address, const char *peer)
 
 static void end(struct led *l);
 
-/* Follows the way into the network, whose device may come after the node, or be another one by now. False: the device is of no use, and the
+/* Follows the way into the network, whose device may come after the node, or be another one by now. False: there is none, and the
  * node was told, so that another one leads there. */
 static bool look_at_device(struct led *l)
 {
@@ -300,8 +301,8 @@ static bool look_at_device(struct led *l)
         return true;
     }
     bool down = links_is_down(l->device);
-    const bool found = way_into(l->network, l->address, device, &near) == 0 &&
-                       strncmp(device, "rap", 3) != 0;
+    const int rc = way_into(l->network, l->address, device, &near);
+    const bool found = rc == 0 && strncmp(device, "rap", 3) != 0;
     const bool bare = l->near && !(found && near) && !links_has_address(l->device);
     /* The way to everywhere is what remains of each network whose device is off or has lost its address, and is no other way there. */
     if (found && (near || !l->near || !(down || bare))) {
@@ -320,8 +321,10 @@ static bool look_at_device(struct led *l)
         (void)snprintf(why, sizeof why, "%s, by which this host reaches the network, %s", l->device,
                        down ? "is down" : "has no address");
         refuse(l->network, why, 0);
+    } else if (rc == -ENETUNREACH) {
+        refuse(l->network, NO_WAY, -rc);
     }
-    return !down && !bare;
+    return !down && !bare && rc != -ENETUNREACH;
 }
 
 /* The tunnel forwards as long as any network is held; the node sees to it that the others get nothing. */
