@@ -79,11 +79,38 @@ static void test_file_means_the_same_in_any_encoding(void **state)
     assert_string_equal(plain.peer, other.peer);
 }
 
+static void test_mtu_is_kept_where_wg_does_not_read_it(void **state)
+{
+    static const struct {
+        const char *mtu, *kept; /* kept NULL: refused */
+    } cases[] = {{"1280", "[Interface]; # MTU = 1280; Address"},
+                 {"0", "[Interface]; Address"},
+                 {"128", NULL},
+                 {"65536", NULL},
+                 {"1280; Endpoint = 192.0.2.1:5", NULL},
+                 {"", NULL}};
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        struct vpn_file f;
+        struct errmsg em = ERRMSG_INIT;
+        char text[512];
+        int n = snprintf(text, sizeof text,
+                         "[Interface]\nPrivateKey = " KEY
+                         "\nMTU = %s\nAddress = 10.50.0.2\n[Peer]\n"
+                         "PublicKey = " KEY "\nAllowedIPs = 10.50.0.0/16\n",
+                         cases[i].mtu);
+        int rc = read_file(text, (size_t)n, NULL, &f, &em);
+        assert_int_equal(rc, cases[i].kept == NULL ? -ERR_INVALID : 0);
+        assert_non_null(rc == 0 ? strstr(f.peer, cases[i].kept) : strstr(em.text, "MTU"));
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_networks_are_those_that_wg_would_lead_to),
         cmocka_unit_test(test_file_means_the_same_in_any_encoding),
+        cmocka_unit_test(test_mtu_is_kept_where_wg_does_not_read_it),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
