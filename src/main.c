@@ -72,6 +72,9 @@ int main(int argc, char **argv)
     if ((argc == 2 || argc == 3) && strcmp(argv[1], NAMES_COMMAND) == 0) {
         return cli_names_main(argc, argv, &ops);
     }
+    if (argc == 3 && strcmp(argv[1], KEEPER_COMMAND) == 0) {
+        return cli_keeper_main(argv[2], &ops);
+    }
     if (argc == 5 && strcmp(argv[1], HOST_KEY_COMMAND) == 0) {
         return host_key_main(argv[2], argv[3], argv[4]);
     }

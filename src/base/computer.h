@@ -7,6 +7,9 @@
 #define NAMES_COMMAND "__names"       /* ports under the names of services; DIR: ~/.config/rap. Without DIR: it is started */
 #define COMPUTER_LISTENER 3
 
+/* What systemd runs for a network that is kept: `rap COMMAND NETWORK`, without a socket. */
+#define KEEPER_COMMAND "__connect"
+
 #define COMPUTER_LOCK "computer.lock"
 
 #endif

@@ -13,6 +13,46 @@
 
 #define DEFAULT_TIMEOUT_MS 60000u
 
+const struct cli_opt cli_common[] = {
+    {"data-dir", "D", "data directory (RAP_DATA_DIR; default /var/lib/rap)", false, false},
+    {"context", "NAME", "administer that cluster from here (RAP_CONTEXT; `rap context list`)",
+     false, false},
+    {"output", "table|json", "-o; json is stable, tables are for people (RAP_OUTPUT)", false,
+     false},
+    {"timeout", "T", "how long to wait and try again (RAP_TIMEOUT; default 60s)", false, false},
+    {"yes", NULL, "do not ask", false, false},
+    {"no-input", NULL, "never ask: fail instead", false, false},
+    {"help", NULL, "-h; show help", false, false},
+    {0},
+};
+
+const struct cli_opt *cli_flag_opt(unsigned flags, size_t i)
+{
+    static const struct {
+        unsigned flag;
+        struct cli_opt opt;
+    } list[] = {
+        {CLI_READS,
+         {"stale", NULL, "answer from what this node knows, majority or not", false, false}},
+        {CLI_LISTS | CLI_TABLE | CLI_READS | CLI_MUTATES,
+         {"wide", NULL, "every column, and ids in full", false, false}},
+        {CLI_MUTATES, {"dry-run", NULL, "check and describe, change nothing", false, false}},
+        {CLI_CONFIRMS,
+         {"password-file", "F|-", "your password, to confirm it from afar; asked for when needed",
+          false, false}},
+        {CLI_LISTS, {"limit", "N", "one page of at most N (1-500)", false, false}},
+        {CLI_LISTS, {"cursor", "C", "continue after an earlier page", false, false}},
+        {CLI_NO_WAIT, {"no-wait", NULL, "return at once", false, false}},
+    };
+    flags |= (flags & (CLI_MUTATES | CLI_OFFLINE)) == CLI_MUTATES ? CLI_CONFIRMS : 0;
+    for (size_t k = 0; k < ARRAY_SIZE(list); k++) {
+        if ((flags & list[k].flag) != 0 && i-- == 0) {
+            return &list[k].opt;
+        }
+    }
+    return NULL;
+}
+
 const struct cli_cmd *cli_find(const char *noun, const char *verb)
 {
     for (const struct cli_cmd *cmd = cli_commands(); cmd->noun != NULL; cmd++) {

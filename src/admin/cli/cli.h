@@ -179,5 +179,7 @@ struct cli_ops {
 int cli_main(int argc, char **argv, const struct cli_ops *ops);
 /* NAMES_COMMAND (base/computer.h). */
 int cli_names_main(int argc, char **argv, const struct cli_ops *ops);
+/* KEEPER_COMMAND (base/computer.h). */
+int cli_keeper_main(const char *instance, const struct cli_ops *ops);
 
 #endif

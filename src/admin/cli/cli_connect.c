@@ -1,4 +1,5 @@
 /* Reaching a service: a pipe, a port or a socket on this host that leads there. */
+#include "admin/cli/cli_keep.h"
 #include "admin/cli/cli_ssh.h"
 
 #include "admin/use/ending.h"
@@ -28,10 +29,21 @@ struct connection {
     struct port port; /* --port, --socket */
     struct ending ending;
     const char *resource, *share;
-    char device[16]; /* of a whole network */
+    struct keeper *keeper; /* NULL: a person ends this, and not systemd */
+    char device[16];       /* of a whole network */
     int rc;
-    bool ended, lost, noted, internet;
+    bool ended, lost, noted, internet, unled;
+    bool keep, may_keep; /* --keep: this only looks whether it is a network that they may use */
 };
+
+static void tell_keeper(const struct connection *n)
+{
+    if (n->keeper != NULL && n->device[0] != '\0') {
+        keeper_stalled(n->keeper, n->unled  ? "no node leads there now"
+                                  : n->lost ? "the way there is gone, and looked for"
+                                            : NULL);
+    }
+}
 
 static void on_way(void *data, bool up)
 {
@@ -40,6 +52,7 @@ static void on_way(void *data, bool up)
         return;
     }
     n->lost = !up;
+    tell_keeper(n);
     cli_note(n->c,
              up ? "%s is back: it goes on where it was"
                 : "the way to %s is gone: waiting for another one",
@@ -118,21 +131,27 @@ static void on_network(void *data, const char *device, const char *network)
     }
     fflush(n->c->out);
     n->internet = vpn_is_internet(blob_str(network));
+    (void)snprintf(n->device, sizeof n->device, "%s", device);
+    const char *by = n->keeper == NULL ? "Ctrl-C" : "`rap disconnect`";
+    if (n->keeper != NULL) {
+        keeper_reached(n->keeper, device, network);
+    }
     if (n->internet) {
-        cli_note(n->c, "this host goes to the internet by %s (%s) until you end this with Ctrl-C",
-                 n->resource, device);
+        cli_note(n->c, "this host goes to the internet by %s (%s) until you end this with %s",
+                 n->resource, device, by);
         return;
     }
-    cli_note(n->c, "%s is reached from this host, by %s, until you end this with Ctrl-C", network,
-             device);
-    (void)snprintf(n->device, sizeof n->device, "%s", device);
+    cli_note(n->c, "%s is reached from this host, by %s, until you end this with %s", network,
+             device, by);
     nearer_open(&(struct nearer_config){
         .loop = &n->loop, .device = n->device, .network = network, .data = n, .found = on_nearer});
 }
 
 static void on_led(void *data, bool led)
 {
-    const struct connection *n = data;
+    struct connection *n = data;
+    n->unled = !led;
+    tell_keeper(n);
     cli_note(n->c,
              led           ? "%s is back"
              : n->internet ? "no node leads to %s now: this host goes the usual way until one does"
@@ -192,13 +211,39 @@ static void enter_network(struct connection *n)
                                           .ended = on_network_ended});
 }
 
+static int no_network(const struct connection *n)
+{
+    char next[RESOURCE_TEXT_MAX * 2 + 128];
+    const char *protocol = tunnel_protocol(n->tunnel);
+    if (strcmp(protocol, "ssh") == 0) {
+        (void)snprintf(next, sizeof next, "rap ssh %s", n->resource);
+    } else if (strcmp(protocol, "rdp") == 0 || strcmp(protocol, "vnc") == 0) {
+        (void)snprintf(next, sizeof next, "rap desktop %s", n->resource);
+    } else {
+        (void)snprintf(
+            next, sizeof next,
+            "`rap connect %s` opens a port until Ctrl-C; `rap names` shows the name under "
+            "which it is always there",
+            n->resource);
+    }
+    return cli_fail(n->c, -ERR_INVALID, next,
+                    "--keep is for whole networks, and %s is a single service", n->resource);
+}
+
 static void on_opened(void *data, int rc, const char *detail, const struct uuid *lease_id)
 {
     struct connection *n = data;
     (void)rc;
     (void)detail;
     (void)lease_id;
-    if (strcmp(tunnel_protocol(n->tunnel), "network") == 0) {
+    const bool network = strcmp(tunnel_protocol(n->tunnel), "network") == 0;
+    if (n->keep || (n->keeper != NULL && !network)) {
+        n->may_keep = network;
+        n->rc = network ? CLI_OK : no_network(n);
+        close_all(n);
+        return;
+    }
+    if (network) {
         enter_network(n);
         return;
     }
@@ -254,6 +299,9 @@ static int listen_for_clients(struct connection *n)
 
 static int open_local(struct connection *n, bool stdio)
 {
+    if (n->keep || n->keeper != NULL) {
+        return CLI_OK; /* a network has no port */
+    }
     if (!stdio) {
         return listen_for_clients(n);
     }
@@ -308,11 +356,37 @@ static struct uuid on_record(void *data, bool must, struct errmsg *em)
     return recorder_ask(getenv(RECORDER_DOOR), must, em);
 }
 
+static int check_keep(const struct connection *n)
+{
+    static const char *const others[] = {"port", "socket", "stdio", "via", "as", "share"};
+    char next[RESOURCE_TEXT_MAX + 32];
+    (void)snprintf(next, sizeof next, "rap connect %.*s --keep", RESOURCE_TEXT_MAX, n->resource);
+    for (size_t i = 0; i < ARRAY_SIZE(others); i++) {
+        if (cli_get(n->c, others[i]) != NULL) {
+            return cli_usage(n->c, next, "--keep is for a whole network, and goes without --%s",
+                             others[i]);
+        }
+    }
+    return n->c->rest == NULL
+               ? CLI_OK
+               : cli_usage(n->c, next, "--keep is for a whole network, and runs no program");
+}
+
 int cli_run_connect(struct cli *c)
+{
+    return connect_for(c, NULL);
+}
+
+int connect_for(struct cli *c, struct keeper *keeper)
 {
     char name[RESOURCE_TEXT_MAX + 1];
     struct connection n = {.c = c, .resource = use_name(c->operands[0], name)};
     n.share = cli_get(c, "share");
+    n.keeper = keeper;
+    n.keep = cli_get(c, "keep") != NULL;
+    if (n.keep && check_keep(&n) != CLI_OK) {
+        return CLI_USAGE;
+    }
     bool stdio = cli_get(c, "stdio") != NULL;
     const char *as = cli_get(c, "as");
     const char *via = cli_get(c, "via");
@@ -332,7 +406,9 @@ int cli_run_connect(struct cli *c)
                    : run_program(c, n.resource);
     }
     int rc = use_hello(c, &n.use);
+    rc = rc != CLI_OK || keeper == NULL ? rc : keeper_check(keeper, c, &n.use);
     if (rc != CLI_OK) {
+        use_fini(&n.use);
         return rc;
     }
     if (n.share != NULL) { /* for hosts, so not in the name of whoever is here */
@@ -390,6 +466,10 @@ int cli_run_connect(struct cli *c)
     }
     if (n.noted) {
         host_key_note(NULL);
+    }
+    if (n.keep && n.rc == CLI_OK) {
+        n.rc = n.may_keep ? keep_begin(c, &n.use, n.resource)
+                          : cli_fail(c, -ERR_CANCELED, "run it again", "nothing was changed");
     }
     use_fini(&n.use);
     return n.rc;

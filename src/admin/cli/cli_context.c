@@ -1,5 +1,5 @@
 /* Clusters that are administered from here: log in over HTTPS, list, choose, forget. */
-#include "admin/cli/cli_use.h"
+#include "admin/cli/cli_keep.h"
 #include "admin/cli/remote.h"
 #include "admin/use/renewal.h"
 
@@ -236,6 +236,7 @@ int context_logged_in(struct cli *c, struct blob answer, const char *again)
     if (own) {
         (void)computer_logged_in(c); /* or with the first use */
     }
+    keep_logged_in(&r->at.cluster_id);
     return CLI_OK;
 }
 
@@ -318,6 +319,10 @@ int cli_run_context_use(struct cli *c)
 
 int cli_run_context_remove(struct cli *c)
 {
+    struct context at;
+    if (context_find(c->operands[0], &at, NULL) == 0) {
+        keep_logged_out(c, at.name, &at.cluster_id);
+    }
     return change(c, context_remove,
                   "its key is gone from here; an administrator can revoke the device, too: `rap "
                   "device revoke`");

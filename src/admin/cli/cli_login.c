@@ -1,4 +1,5 @@
 /* Who this person is to the cluster: login, logout, whoami. */
+#include "admin/cli/cli_keep.h"
 #include "admin/cli/cli_ssh.h"
 #include "admin/cli/remote.h"
 
@@ -318,6 +319,7 @@ static int log_in_here(struct cli *c, const struct shown_code *code)
         }
         cli_tell(c, "you are %s in cluster %s on this host: `rap whoami` shows what you may use",
                  login, u.cluster_name);
+        keep_logged_in(&u.cluster_id);
     }
     device_fini(&d);
     use_fini(&u);
@@ -379,6 +381,7 @@ int cli_run_logout(struct cli *c)
     if (rc != CLI_OK) {
         return rc;
     }
+    keep_logged_out(c, CONTEXT_LOCAL, &u.cluster_id);
     int had = device_forget(&u.cluster_id, &em);
     if (had < 0) {
         rc = cli_fail(c, had, NULL, "%s", em.text);

@@ -2,13 +2,15 @@
  * cursor, one a line. What is in the cluster is asked of the daemon; without one, or with a slow one, there is
  * nothing to say, and nobody is kept waiting. */
 #include "admin/cli/remote.h"
-#include "admin/cli/cli_use.h"
+#include "admin/cli/cli_keep.h"
 #include "admin/cli/client.h"
 
 #include "base/clock.h"
 #include "base/text.h"
 #include "wire/cmd.h"
 #include "wire/limits.h"
+
+#include <unistd.h>
 
 #define PATIENCE_MS 1000
 
@@ -49,6 +51,7 @@ static const struct {
     {"ssh", NULL, "USER@", "granted"},
     {"connect", NULL, "R", "granted"},
     {"desktop", NULL, "R", "granted"},
+    {"disconnect", NULL, "R", "kept"},
     {"user", NULL, "U", "users"},
     {"workload", NULL, "W", "workloads"},
     {"vpn", NULL, "V", "vpns"},
@@ -145,7 +148,13 @@ static void print_kind(struct cli *c, const char *kind)
         print_granted(c);
         return;
     }
-    if (strcmp(kind, "roles") == 0) {
+    if (strcmp(kind, "kept") == 0) {
+        struct kept_names names;
+        kept_list(geteuid(), &names);
+        for (size_t i = 0; i < names.count; i++) {
+            print_word(c, names.of[i]);
+        }
+    } else if (strcmp(kind, "roles") == 0) {
         for (const struct role_kind *k = role_kinds; k->name != NULL; k++) {
             if (k->purpose != NULL) {
                 fprintf(c->out, "%s\n", k->name);

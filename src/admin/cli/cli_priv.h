@@ -113,6 +113,9 @@ struct cli {
     bool proxy_told;         /* that it goes by a proxy, and does not arrive */
     bool own_dir;            /* data_dir was not named: it is the service's, if there is one */
     const atomic_bool *gone; /* set: whoever asked no longer waits for an answer; NULL ok */
+    /* Hears each failure that is said, as JSON has it; NULL ok. */
+    void (*failed)(void *data, const char *code, const char *detail, const char *next);
+    void *failed_data;
 };
 
 /* cli_main on given streams. */
@@ -181,6 +184,8 @@ int cli_run_factor_codes(struct cli *c);
 int cli_run_factor_remove(struct cli *c);
 int cli_run_whoami(struct cli *c);
 int cli_run_connect(struct cli *c);
+int cli_run_kept(struct cli *c);
+int cli_run_disconnect(struct cli *c);
 int cli_run_ssh(struct cli *c);
 int cli_run_ssh_config(struct cli *c);
 int cli_run_team_member(struct cli *c);

@@ -148,6 +148,9 @@ static void make_clean(char *text)
 
 static void say(struct cli *c, const char *code, const char *detail, const char *next)
 {
+    if (c->failed != NULL) {
+        c->failed(c->failed_data, code, detail, next);
+    }
     if (!c->json) {
         fprintf(c->err, "rap: %s\n  next: %s\n", detail, next);
         return;
@@ -385,10 +388,14 @@ int cli_problem(struct cli *c, int rc, struct blob doc)
         next = "`rap whoami` shows what you may use; an administrator gives roles with `rap user "
                "role add`";
     }
+    next = next == NULL ? advice(c, rc, other) : next;
+    if (c->failed != NULL) {
+        c->failed(c->failed_data, err_slug(rc), detail, next);
+    }
     fprintf(c->err, "rap: %s (%s)\n", detail, err_slug(rc));
     print_members(c, doc);
     print_gaps(c, doc);
-    fprintf(c->err, "  next: %s\n", next == NULL ? advice(c, rc, other) : next);
+    fprintf(c->err, "  next: %s\n", next);
     return err_exit(rc);
 }
 

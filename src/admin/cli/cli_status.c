@@ -1,5 +1,5 @@
 /* `rap status` and `rap cluster show` for people: how things are, what differs from normal, and what to do. */
-#include "admin/cli/cli_use.h"
+#include "admin/cli/cli_keep.h"
 #include "admin/cli/remote.h"
 
 #include "admin/ready.h"
@@ -99,6 +99,43 @@ static void say_faults(struct cli *c, struct blob doc)
     }
 }
 
+/* Of this computer, whichever node answers. */
+static void say_kept(struct cli *c)
+{
+    struct buf rows;
+    struct mp_reader r;
+    char text[512];
+    buf_init(&rows, CLIENT_DOC_MAX);
+    uint32_t n = keep_rows(&rows);
+    for (mp_reader_init(&r, buf_blob(&rows)); n > 0; n--) {
+        keep_describe(mp_skip(&r), text, sizeof text);
+        row(c, "kept", "%s", text);
+    }
+    buf_fini(&rows);
+}
+
+static void show_doc(struct cli *c, struct blob doc)
+{
+    struct buf rows, all;
+    struct mp_writer w;
+    struct mp_doc d;
+    buf_init(&rows, CLIENT_DOC_MAX);
+    buf_init(&all, 2 * CLIENT_DOC_MAX);
+    const uint32_t n = keep_rows(&rows);
+    if (n > 0) {
+        mp_writer_init(&w, &all);
+        mp_doc_begin(&w, &d);
+        mp_doc_copy(&w, &d, doc);
+        mp_doc_key(&w, &d, "kept");
+        mp_put_array(&w, n);
+        mp_put_raw(&w, buf_blob(&rows));
+        mp_doc_end(&w, &d);
+    }
+    out_doc(c, n > 0 ? buf_blob(&all) : doc);
+    buf_fini(&all);
+    buf_fini(&rows);
+}
+
 static void show_host(struct cli *c, struct blob doc)
 {
     struct host h;
@@ -119,6 +156,7 @@ static void show_host(struct cli *c, struct blob doc)
         row(c, "does not", "new people, new grants, revocations");
     }
     say_faults(c, doc);
+    say_kept(c);
     if (address[0] != '\0') { /* a person's own computer has none */
         row(c, "address", "%s", address);
     }
@@ -162,7 +200,7 @@ int cli_run_status(struct cli *c)
     rc = util_fetch(c, "/v1/status", NULL, &doc);
     if (rc == CLI_OK) {
         if (c->json || c->wide) {
-            out_doc(c, buf_blob(&doc));
+            show_doc(c, buf_blob(&doc));
         } else {
             show_host(c, buf_blob(&doc));
         }
@@ -170,6 +208,8 @@ int cli_run_status(struct cli *c)
             cli_note(c, "not ready: `rap doctor` says why and what to do");
             rc = CLI_DEGRADED;
         }
+    } else if (!c->json) {
+        say_kept(c);
     }
     buf_fini(&doc);
     return rc;

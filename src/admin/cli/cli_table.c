@@ -26,46 +26,6 @@
 /* Here come the nouns that have no row in this table. */
 #define METHOD_NOUNS ""
 
-const struct cli_opt cli_common[] = {
-    {"data-dir", "D", "data directory (RAP_DATA_DIR; default /var/lib/rap)", false, false},
-    {"context", "NAME", "administer that cluster from here (RAP_CONTEXT; `rap context list`)",
-     false, false},
-    {"output", "table|json", "-o; json is stable, tables are for people (RAP_OUTPUT)", false,
-     false},
-    {"timeout", "T", "how long to wait and try again (RAP_TIMEOUT; default 60s)", false, false},
-    {"yes", NULL, "do not ask", false, false},
-    {"no-input", NULL, "never ask: fail instead", false, false},
-    {"help", NULL, "-h; show help", false, false},
-    {0},
-};
-
-const struct cli_opt *cli_flag_opt(unsigned flags, size_t i)
-{
-    static const struct {
-        unsigned flag;
-        struct cli_opt opt;
-    } list[] = {
-        {CLI_READS,
-         {"stale", NULL, "answer from what this node knows, majority or not", false, false}},
-        {CLI_LISTS | CLI_TABLE | CLI_READS | CLI_MUTATES,
-         {"wide", NULL, "every column, and ids in full", false, false}},
-        {CLI_MUTATES, {"dry-run", NULL, "check and describe, change nothing", false, false}},
-        {CLI_CONFIRMS,
-         {"password-file", "F|-", "your password, to confirm it from afar; asked for when needed",
-          false, false}},
-        {CLI_LISTS, {"limit", "N", "one page of at most N (1-500)", false, false}},
-        {CLI_LISTS, {"cursor", "C", "continue after an earlier page", false, false}},
-        {CLI_NO_WAIT, {"no-wait", NULL, "return at once", false, false}},
-    };
-    flags |= (flags & (CLI_MUTATES | CLI_OFFLINE)) == CLI_MUTATES ? CLI_CONFIRMS : 0;
-    for (size_t k = 0; k < ARRAY_SIZE(list); k++) {
-        if ((flags & list[k].flag) != 0 && i-- == 0) {
-            return &list[k].opt;
-        }
-    }
-    return NULL;
-}
-
 /* Without a summary: its method's. */
 /* clang-format off */
 static const struct cli_cmd own[] = {
@@ -356,7 +316,7 @@ static const struct cli_cmd own[] = {
        false, false},
       {"password-file", "F|-", "with --user: it is in there", false, false},
       {"totp", "CODE", "of the authenticator app; asked for when absent", false, false}}},
-    {"logout", NULL, "", "forget who you are on this host", NULL, CLI_OFFLINE, cli_run_logout, {{0}}},
+    {"logout", NULL, "", "forget who you are on this host", "Networks that are kept in your name end, too.", CLI_OFFLINE, cli_run_logout, {{0}}},
     {"factor", "list", "", "your passkeys, password and recovery codes",
      "They confirm what is of consequence, such as letting a host in, so that a stolen laptop alone does not decide "
      "anything; and they sign you in on a new machine. Whoever has none is asked for none.",
@@ -433,14 +393,24 @@ static const struct cli_cmd own[] = {
      "Without an option: a port of loopback, the same one each time, for programs of yours and nobody else's. A session "
      "goes on where it was after sleep, another network or a restart of the node, for up to five minutes without a way. "
      "`rap connect R -- PROGRAM ...` runs a program with it: PGHOST, PGPORT, MYSQL_HOST, MYSQL_TCP_PORT, RAP_HOST and "
-     "RAP_PORT lead there, and {host} and {port} in its arguments.",
+     "RAP_PORT lead there, and {host} and {port} in its arguments. A whole network is reached by every program of "
+     "this host until Ctrl-C. With --keep the command returns once it is reached, and systemd connects again whenever the "
+     "connection ends, and after each boot, until `rap disconnect R` or `rap logout`.",
      CLI_OFFLINE | CLI_CLIENT, cli_run_connect,
      {{"port", "N", "this port of loopback", false, false},
       {"socket", "PATH", "a UNIX socket", false, false},
       {"stdio", NULL, "one connection: standard input and output", false, false},
       {"via", "ID", "of nodes that serve it, this one", false, false},
       {"as", "USER", "with --stdio, for ssh: as whom it signs in there", false, false},
-      {"share", "CIDR", "a whole network: hosts of this one go there by this host, too", false, false}}},
+      {"share", "CIDR", "a whole network: hosts of this one go there by this host, too", false, false},
+      {"keep", NULL, "a whole network: stay connected, without a terminal and after each boot", false, false}}},
+    {"kept", NULL, "", "whole networks that stay connected here, and why one is not",
+     "Yours and root's, by `rap connect R --keep`. The state is connected, connecting, waiting (with the cause) or stopped. What "
+     "cannot be reached is tried again within 15 seconds, and what is refused within five minutes; `rap connect R --keep` tries "
+     "at once.",
+     CLI_OFFLINE | CLI_TABLE, cli_run_kept, {{0}}},
+    {"disconnect", NULL, "[R]", "end for good a whole network that `rap connect --keep` keeps", NULL,
+     CLI_OFFLINE, cli_run_disconnect, {{"all", NULL, "all that you keep", false, false}}},
     {"names", NULL, "", "names of services for every program of yours: `psql -h db1.rap`",
      "Each service that you may use answers at its own port under NAME.rap, for programs of yours and nobody else's. The names "
      "need no command: whoever asks for one finds it there. This lists them, with addresses for programs that hear no names.",

@@ -1,0 +1,137 @@
+"""`rap connect office --keep`: systemd keeps a whole network connected, for root on a host and for people."""
+
+import tunnel_tests
+from hosts import boot, expect, in_parallel, init, items, join, token, wait_until
+
+LEFT = ("find /etc /run /home /root /usr/lib/systemd /lib/systemd/ -name 'rap-connect*' -o -path '*/rap/kept*';"
+        " pgrep -a -f '^[^ ]*rap __connect'; systemctl list-units --all --plain --no-legend 'rap-connect*'")
+
+
+class Office(tunnel_tests.Site):
+    """Nobody is granted the network yet. n1 is a node, or somebody's laptop."""
+
+    def __init__(self, t, laptop=False):
+        super().__init__(t)
+        a1, n1 = self.a1, self.n1
+        self.before = self.looks(n1)
+        in_parallel(3, self.hosts, lambda h: h.install(t.client_deb if laptop and h is n1 else t.deb))
+        init(a1, "--api", f"{a1.ip}:7443")
+        text = token(a1, "--auto-approve", "--uses", "2")
+        for h in (self.n5,) if laptop else (self.n5, n1):
+            join(h, text)
+        a1.rap("role", "assign", "n5", "vpn-connector", "--yes")
+        a1.rap("vpn", "create", "office", "--network", "10.20.0.0/16", "--node", "n5")
+        wait_until(lambda: a1.rap("vpn", "show", "office").json["state"] == "running", "n5 to lead there")
+        n1.run("useradd", "--create-home", "dev1")
+
+    def rap(self, user, *args, **kw):
+        """On n1. user None: root."""
+        return self.n1.run("env", f"HOME=/home/{user}" if user else "HOME=/root", "rap", *args, user=user, **kw)
+
+    def kept(self, user=None):
+        return items(self.rap(user, "kept", "-o", "json"))
+
+    def wait_state(self, user, what, **wanted):
+        return wait_until(lambda: [k for k in self.kept(user) if wanted.items() <= k.items()], what, 60)[0]
+
+    def goes_on(self, what):
+        wait_until(self.reaches, f"the network to be reached after {what}", 60)
+
+    def keeper(self):
+        return self.n1.run("pgrep", "-f", "^[^ ]*rap __connect office", check=False).out.strip()
+
+    def nothing_is_left(self, after):
+        left = self.n1.run("sh", "-c", LEFT, check=False).out.splitlines()
+        if self.n1.run("test", "-e", "/usr/bin/rap", check=False).rc == 0:
+            left = [line for line in left if not line.endswith("/rap-connect@.service")]
+        expect(not left, f"nothing is left after {after}", left)
+        wait_until(lambda: self.looks(self.n1) == self.before, f"n1 to be as it was after {after}", 10)
+
+    def boot_before_the_authority(self, user):
+        in_parallel(2, (self.a1, self.n1), lambda h: h.shut_down())
+        self.n5.run("systemctl", "stop", "rap")
+        boot(self.n1)
+        self.wait_state(user, "the cause after a boot", state="waiting")
+        boot(self.a1)
+        self.n5.run("systemctl", "start", "rap")
+        self.goes_on("a boot at which the others came late")
+
+
+def test_kept_network_of_a_host_stays_until_it_is_disconnected(t):
+    c = Office(t)
+    a1, n1 = c.a1, c.n1
+    refused = c.rap(None, "connect", "office", "--keep", check=False)
+    expect(refused.rc == 4 and "no grant" in refused.err, "without a grant", refused)
+    grant = a1.rap("grant", "create", "--node", "n1", "--resource", "office").json["id"]
+    n1.write("/etc/rap/networks", "10.99.0.0/16\n")
+    refused = c.rap(None, "connect", "office", "--keep", check=False)
+    expect(refused.rc != 0 and "/etc/rap/networks" in refused.err, "the unit's own first try fails", refused)
+    c.nothing_is_left("a refusal")
+    n1.run("rm", "/etc/rap/networks")
+
+    said = c.rap(None, "connect", "office", "--keep")
+    expect(c.reaches() and "`rap disconnect office`" in said.err, "it is reached when the command returns", said)
+    first = c.keeper()
+    again = c.rap(None, "connect", "office", "--keep", "-o", "json").json
+    expect(again["state"] == "connected" and c.keeper() == first, "said again, it ends nothing", again)
+    expect("office is connected: 10.20.0.0/16" in c.rap(None, "status").out, "rap status")
+    expect(n1.rap("status").json["kept"] == c.kept() == c.kept("dev1"), "everybody on the host sees it")
+    other = c.rap("dev1", "disconnect", "office", check=False)
+    expect(other.rc == 4 and "sudo rap disconnect office" in other.err, "and does not end it", other)
+    c.rap(None, "logout")
+    expect(c.keeper() == first, "what the host was granted is of no login")
+
+    n1.run("kill", "-KILL", first)
+    wait_until(lambda: c.keeper() not in ("", first), "another process")
+    c.goes_on("it was killed")
+    n1.run("systemctl", "kill", "-s", "KILL", "rap")
+    c.goes_on("its node was killed")
+    n1.run("dpkg", "--install", "/root/rap.deb")
+    c.goes_on("an upgrade")
+    c.boot_before_the_authority(None)
+
+    a1.rap("grant", "revoke", grant, "--yes")
+    waits = c.wait_state(None, "the cause", state="waiting", code="no_grant")
+    expect(not c.reaches() and "no grant" in c.rap(None, "kept").out, "without the grant", waits)
+    pause = wait_until(lambda: n1.run("cat", "/run/rap-connect/office.json").json["pause_ms"] >= 10000, "a pause that grows", 60)
+    expect(pause and c.kept()[0]["code"] == "no_grant", "it still says why")
+    a1.rap("grant", "create", "--node", "n1", "--resource", "office", "--max-session", "5s")
+    c.rap(None, "connect", "office", "--keep")
+    first = c.keeper()
+    wait_until(lambda: c.keeper() not in ("", first), "the longest session to be over", 60)
+    c.goes_on("the longest session")
+
+    n1.run("systemctl", "stop", "rap-connect@office")
+    c.wait_state(None, "what systemctl stopped to be told", state="stopped")
+    c.rap(None, "disconnect", "office")
+    c.nothing_is_left("rap disconnect")
+    c.rap(None, "connect", "office", "--keep")
+    n1.run("apt-get", "-q", "-y", "purge", "rap")
+    c.nothing_is_left("a purge")
+
+
+def test_kept_network_of_a_laptop_stays_until_its_person_logs_out(t):
+    c = Office(t, laptop=True)
+    a1, laptop = c.a1, c.n1
+    url = f"https://{a1.ip}:7443"
+    c.rap("dev1", "login", url, "--code", a1.rap("user", "create", "dev1", "--grant", "office").json["code"])
+    refused = c.rap("dev1", "connect", "office", "--keep", check=False)
+    expect(refused.rc == 4 and "usermod -aG rap-net" in refused.err, "who may not make tunnels", refused)
+    # As at a desk: systemd has run their services since before they were in the group.
+    uid = laptop.run("id", "-u", "dev1").out.strip()
+    laptop.run("systemctl", "start", f"user@{uid}")
+    laptop.run("usermod", "-aG", "rap-net", "dev1")
+    said = c.rap("dev1", "connect", "office", "--keep")
+    expect(c.reaches() and "after each boot" in said.err and "disable-linger" in said.err, "it is reached, without root", said)
+    expect("office is connected" in c.rap("dev1", "status").out, "rap status")
+    laptop.run("kill", "-KILL", c.keeper(), laptop.run("pgrep", "-f", "^rap __computer").out.strip())
+    c.goes_on("it and its node were killed")
+    c.boot_before_the_authority("dev1")
+
+    said = c.rap("dev1", "logout")
+    expect("office is disconnected" in said.err, "rap logout", said)
+    c.nothing_is_left("rap logout")
+    c.rap("dev1", "login", url, "--code", a1.rap("user", "code", "dev1").json["code"])
+    c.rap("dev1", "connect", "office", "--keep")
+    laptop.run("apt-get", "-q", "-y", "purge", "rap-client")
+    c.nothing_is_left("a purge")
