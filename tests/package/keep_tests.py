@@ -1,5 +1,8 @@
 """`rap connect office --keep`: systemd keeps a whole network connected, for root on a host and for people."""
 
+import time
+from datetime import datetime
+
 import tunnel_tests
 from hosts import boot, expect, in_parallel, init, items, join, token, wait_until
 
@@ -90,16 +93,19 @@ def test_kept_network_of_a_host_stays_until_it_is_disconnected(t):
     c.goes_on("an upgrade")
     c.boot_before_the_authority(None)
 
-    a1.rap("grant", "revoke", grant, "--yes")
+    a1.rap("grant", "delete", grant, "--yes")
     waits = c.wait_state(None, "the cause", state="waiting", code="no_grant")
     expect(not c.reaches() and "no grant" in c.rap(None, "kept").out, "without the grant", waits)
-    pause = wait_until(lambda: n1.run("cat", "/run/rap-connect/office.json").json["pause_ms"] >= 10000, "a pause that grows", 60)
-    expect(pause and c.kept()[0]["code"] == "no_grant", "it still says why")
-    a1.rap("grant", "create", "--node", "n1", "--resource", "office", "--max-session", "5s")
+    wait_until(lambda: (at := c.kept()[0]["next_try_at"]) and datetime.fromisoformat(at).timestamp() > time.time() + 7,
+               "a pause that grows", 60)
+    wait_until(c.keeper, "the next try to wait")
+    expect(c.kept()[0]["code"] == "no_grant", "meanwhile it says why")
+    a1.rap("grant", "create", "--node", "n1", "--resource", "office")
     c.rap(None, "connect", "office", "--keep")
     first = c.keeper()
-    wait_until(lambda: c.keeper() not in ("", first), "the longest session to be over", 60)
-    c.goes_on("the longest session")
+    a1.rap("lease", "revoke", items(a1.rap("lease", "list"))[0]["id"])
+    wait_until(lambda: c.keeper() not in ("", first), "the session to be over", 60)
+    c.goes_on("the end of a session")
 
     n1.run("systemctl", "stop", "rap-connect@office")
     c.wait_state(None, "what systemctl stopped to be told", state="stopped")
@@ -133,5 +139,6 @@ def test_kept_network_of_a_laptop_stays_until_its_person_logs_out(t):
     c.nothing_is_left("rap logout")
     c.rap("dev1", "login", url, "--code", a1.rap("user", "code", "dev1").json["code"])
     c.rap("dev1", "connect", "office", "--keep")
+    laptop.run("systemctl", "stop", f"user@{uid}")  # what is in their home goes all the same
     laptop.run("apt-get", "-q", "-y", "purge", "rap-client")
     c.nothing_is_left("a purge")

@@ -180,6 +180,11 @@ static void on_policies(void *data, const char *described, const char *unheeded)
 static void on_network_ended(void *data, int rc, const char *detail)
 {
     struct connection *n = data;
+    if (rc == -ERR_CONFLICT && n->keeper == NULL && n->device[0] == '\0' &&
+        keep_has_tunnel(n->resource)) {
+        exit(cli_fail(n->c, rc, "`rap kept` shows how it is, and `rap disconnect` ends it",
+                      "%s is kept on this host, and has its tunnel already", n->resource));
+    }
     exit(use_failed(n->c, rc, detail));
 }
 
@@ -470,6 +475,9 @@ int connect_for(struct cli *c, struct keeper *keeper)
     if (n.keep && n.rc == CLI_OK) {
         n.rc = n.may_keep ? keep_begin(c, &n.use, n.resource)
                           : cli_fail(c, -ERR_CANCELED, "run it again", "nothing was changed");
+    }
+    if (n.keep && n.rc != CLI_OK) {
+        keep_failed(c, n.resource);
     }
     use_fini(&n.use);
     return n.rc;

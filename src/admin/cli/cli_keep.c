@@ -28,16 +28,22 @@ static bool has_tunnel(uid_t uid, const char *resource, struct kept_state *ret)
     return ret->device[0] != '\0' && runs(ret);
 }
 
-bool keep_has_tunnel(const char *resource, struct kept_state *ret)
+bool keep_has_tunnel(const char *resource)
 {
+    struct kept_state s;
     return kept_is_name(resource) &&
-           (has_tunnel(geteuid(), resource, ret) || has_tunnel(0, resource, ret));
+           (has_tunnel(geteuid(), resource, &s) || has_tunnel(0, resource, &s));
 }
 
 static const char *user_name(uid_t uid)
 {
     const struct passwd *who = getpwuid(uid);
     return who == NULL ? "USER" : who->pw_name;
+}
+
+static bool is_sudo(void)
+{
+    return geteuid() == 0 && getenv("SUDO_USER") != NULL;
 }
 
 static void log_command(uid_t uid, const char *resource, char out[NEXT_MAX])
@@ -158,7 +164,8 @@ int cli_run_kept(struct cli *c)
         util_body_fini(&b);
     } else {
         out_table(c, cols, ARRAY_SIZE(cols), buf_blob(&rows), count,
-                  "none: `rap connect NETWORK --keep` keeps one");
+                  is_sudo() ? "root keeps none: for what you keep yourself, run it without sudo"
+                            : "none: `rap connect NETWORK --keep` keeps one");
         mp_reader_init(&r, buf_blob(&rows));
         for (uint32_t i = 0; i < count; i++) {
             say_why(c, mp_skip(&r));
@@ -198,7 +205,7 @@ static int not_kept(struct cli *c, const char *resource)
         return cli_fail(c, -ERR_DENIED, next, "it is root who keeps %s", resource);
     }
     return cli_fail(c, -ERR_NOT_FOUND,
-                    geteuid() == 0 && getenv("SUDO_USER") != NULL
+                    is_sudo()
                         ? "for what you keep yourself, run it without sudo"
                         : "`rap kept` lists what is; a `rap connect` without --keep ends by Ctrl-C",
                     "%.128s is not kept by %s", resource, user_name(geteuid()));
@@ -308,6 +315,13 @@ static int describe_wish(struct cli *c, const struct use *u, const char *resourc
     return CLI_OK;
 }
 
+void keep_failed(struct cli *c, const char *resource)
+{
+    if (!c->json && kept_is_name(resource) && kept_exists(geteuid(), resource)) {
+        cli_note(c, "%s stays kept as it was, until `rap disconnect %s`", resource, resource);
+    }
+}
+
 static bool is_same(const struct kept *a, const struct kept *b)
 {
     return uuid_equal(&a->cluster_id, &b->cluster_id) && a->as_host == b->as_host &&
@@ -398,8 +412,10 @@ static void say_kept(struct cli *c, const char *resource, bool lingered)
         cli_note(c, "to keep it at all times: `sudo loginctl enable-linger %s`",
                  user_name(geteuid()));
     } else if (!lingered) {
-        cli_note(c, "for that, systemd now runs your services while you are not logged in here: "
-                    "`loginctl disable-linger` takes that back");
+        cli_note(c,
+                 "for that, systemd now runs your services while you are not logged in here: "
+                 "`loginctl disable-linger %s` takes that back",
+                 user_name(geteuid()));
     }
     buf_fini(&row);
 }

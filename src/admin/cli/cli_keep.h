@@ -8,15 +8,17 @@
 /* --- cli_keep.c: what people type --- */
 /* `rap connect R --keep`, once it is known that R is a whole network that they may use. */
 int keep_begin(struct cli *c, const struct use *u, const char *resource);
+/* After that command has failed: says so if it is kept from before. */
+void keep_failed(struct cli *c, const char *resource);
 /* Whether this user or root keeps it, and it has a tunnel now. */
-bool keep_has_tunnel(const char *resource, struct kept_state *ret);
+bool keep_has_tunnel(const char *resource);
 /* Ends what was kept in the name of who logs out there. context: CONTEXT_LOCAL on a host. */
 void keep_logged_out(struct cli *c, const char *context, const struct uuid *cluster_id);
 /* What has no tunnel is tried at once. */
 void keep_logged_in(const struct uuid *cluster_id);
 /* A document for each one that this user or root keeps. rows: initialised by the caller. */
 uint32_t keep_rows(struct buf *rows);
-/* One of those, for people: "office: connected 5m ago, 10.20.0.0/16 by rap0". */
+/* One of those, for people: "office is connected: 10.20.0.0/16 by rap0". */
 void keep_describe(struct blob row, char *out, size_t size);
 
 /* --- cli_keeper.c: the program of the unit, which is one try --- */

@@ -99,8 +99,8 @@ static void say_faults(struct cli *c, struct blob doc)
     }
 }
 
-/* Of this computer, whichever node answers. */
-static void say_kept(struct cli *c)
+/* Of this computer, whichever node answers, or none. */
+static void say_kept(struct cli *c, bool answered)
 {
     struct buf rows;
     struct mp_reader r;
@@ -109,7 +109,11 @@ static void say_kept(struct cli *c)
     uint32_t n = keep_rows(&rows);
     for (mp_reader_init(&r, buf_blob(&rows)); n > 0; n--) {
         keep_describe(mp_skip(&r), text, sizeof text);
-        row(c, "kept", "%s", text);
+        if (answered) {
+            row(c, "kept", "%s", text);
+        } else {
+            cli_note(c, "kept here: %s", text);
+        }
     }
     buf_fini(&rows);
 }
@@ -156,7 +160,7 @@ static void show_host(struct cli *c, struct blob doc)
         row(c, "does not", "new people, new grants, revocations");
     }
     say_faults(c, doc);
-    say_kept(c);
+    say_kept(c, true);
     if (address[0] != '\0') { /* a person's own computer has none */
         row(c, "address", "%s", address);
     }
@@ -209,7 +213,7 @@ int cli_run_status(struct cli *c)
             rc = CLI_DEGRADED;
         }
     } else if (!c->json) {
-        say_kept(c);
+        say_kept(c, false);
     }
     buf_fini(&doc);
     return rc;

@@ -220,9 +220,10 @@ int kept_remove(const char *resource, struct errmsg *em)
 
 bool kept_exists(uid_t uid, const char *resource)
 {
-    char *path = file_in(wanted_dir, uid, resource);
-    const bool there = file_exists(path);
-    free(path);
+    char *wanted = file_in(wanted_dir, uid, resource), *state = file_in(state_dir, uid, resource);
+    const bool there = file_exists(wanted) || file_exists(state);
+    free(state);
+    free(wanted);
     return there;
 }
 
@@ -231,24 +232,33 @@ static int by_name(const void *a, const void *b)
     return strcmp(a, b);
 }
 
-void kept_list(uid_t uid, struct kept_names *ret)
+static void add_names(char *(*dir_of)(uid_t uid), uid_t uid, struct kept_names *names)
 {
-    char *path = wanted_dir(uid);
+    char *path = dir_of(uid);
     DIR *dir = opendir(path);
     const struct dirent *e;
-    ret->count = 0;
-    while (dir != NULL && ret->count < KEPT_MAX && (e = readdir(dir)) != NULL) {
+    const size_t before = names->count, size = sizeof names->of[0];
+    while (dir != NULL && names->count < KEPT_MAX && (e = readdir(dir)) != NULL) {
         const char *dot = strrchr(e->d_name, '.');
+        char *name = names->of[names->count];
         if (dot != NULL && strcmp(dot, SUFFIX) == 0 &&
-            kept_resource(blob_of(e->d_name, (size_t)(dot - e->d_name)), ret->of[ret->count])) {
-            ret->count++;
+            kept_resource(blob_of(e->d_name, (size_t)(dot - e->d_name)), name) &&
+            bsearch(name, names->of, before, size, by_name) == NULL) {
+            names->count++;
         }
     }
-    qsort(ret->of, ret->count, sizeof ret->of[0], by_name);
+    qsort(names->of, names->count, size, by_name);
     if (dir != NULL) {
         (void)closedir(dir);
     }
     free(path);
+}
+
+void kept_list(uid_t uid, struct kept_names *ret)
+{
+    ret->count = 0;
+    add_names(wanted_dir, uid, ret);
+    add_names(state_dir, uid, ret);
 }
 
 /* --- how it is now --- */
@@ -309,7 +319,8 @@ void kept_state_remove(const char *resource)
 
 uint32_t kept_pause_ms(uint32_t before_ms, int rc)
 {
-    const uint32_t min_ms = err_retryable(rc) ? PASSING_MIN_MS : REFUSED_MIN_MS;
-    const uint32_t max_ms = err_retryable(rc) ? PASSING_MAX_MS : REFUSED_MAX_MS;
+    const bool passing = err_retryable(rc) || rc == -ERR_NO_SERVICE;
+    const uint32_t min_ms = passing ? PASSING_MIN_MS : REFUSED_MIN_MS;
+    const uint32_t max_ms = passing ? PASSING_MAX_MS : REFUSED_MAX_MS;
     return before_ms >= max_ms / 2 ? max_ms : before_ms * 2 < min_ms ? min_ms : before_ms * 2;
 }

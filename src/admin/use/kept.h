@@ -41,7 +41,8 @@ struct kept_names {
     char of[KEPT_MAX][RESOURCE_TEXT_MAX + 1]; /* sorted */
     size_t count;
 };
-/* uid, here and below: root, or the user of this process. */
+/* What has either file: a connection goes on when somebody removes the first. uid, here and below: root, or the user of this
+ * process. */
 void kept_list(uid_t uid, struct kept_names *ret);
 bool kept_exists(uid_t uid, const char *resource);
 
