@@ -84,6 +84,13 @@ def test_kept_network_of_a_host_stays_until_it_is_disconnected(t):
     c.rap(None, "logout")
     expect(c.keeper() == first, "what the host was granted is of no login")
 
+    c.n5.run("ip", "link", "set", "lan", "down")
+    c.wait_state(None, "the cause", state="waiting", why="no node leads there now")
+    again = c.rap(None, "connect", "office", "--keep", check=False)
+    expect(again.rc == 6 and "stays kept" in again.err, "said again while nobody leads there", again)
+    c.n5.run("ip", "link", "set", "lan", "up")
+    c.wait_state(None, "a node to lead there again", state="connected")
+
     n1.run("kill", "-KILL", first)
     wait_until(lambda: c.keeper() not in ("", first), "another process")
     c.goes_on("it was killed")

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #define RESTART_MS 3000 /* between two tries no process runs, for less than this */
+#define TAKEOVER_MS 5000
 #define NEXT_MAX (KEPT_UNIT_MAX * 2 + 128)
 
 /* --- how they are --- */
@@ -315,13 +316,6 @@ static int describe_wish(struct cli *c, const struct use *u, const char *resourc
     return CLI_OK;
 }
 
-void keep_failed(struct cli *c, const char *resource)
-{
-    if (!c->json && kept_is_name(resource) && kept_exists(geteuid(), resource)) {
-        cli_note(c, "%s stays kept as it was, until `rap disconnect %s`", resource, resource);
-    }
-}
-
 static bool is_same(const struct kept *a, const struct kept *b)
 {
     return uuid_equal(&a->cluster_id, &b->cluster_id) && a->as_host == b->as_host &&
@@ -364,11 +358,10 @@ static int check(struct cli *c, const struct use *u, const char *resource)
                           "at most %d networks are kept", KEPT_MAX);
 }
 
-/* The unit makes the tunnel, so its first try is what counts. */
-static int start(struct cli *c, const struct kept *k)
+/* anew false: it has its tunnel, and what is open there goes on. */
+static int start(struct cli *c, const struct kept *k, bool anew)
 {
     struct errmsg em = ERRMSG_INIT;
-    struct kept_state s = {.pid = 0};
     char next[NEXT_MAX];
     if (!kept_unit_has_manager()) {
         (void)snprintf(next, sizeof next, "sudo loginctl enable-linger %s", user_name(geteuid()));
@@ -377,19 +370,35 @@ static int start(struct cli *c, const struct kept *k)
     }
     log_command(geteuid(), k->resource, next);
     int rc = kept_write(k, &em);
-    rc = rc != 0 ? rc : start_anew(k->resource, &em);
-    if (rc != 0) {
-        return cli_fail(c, rc, next, "%s cannot be kept: %s", k->resource, em.text);
+    if (rc == 0) {
+        rc = anew ? start_anew(k->resource, &em) : kept_unit_enable(k->resource, &em);
     }
-    for (uint64_t end_ms = clock_mono_ms() + c->timeout_ms;
-         !s.connected && s.why[0] == '\0' && clock_mono_ms() < end_ms;) {
+    return rc == 0 ? CLI_OK : cli_fail(c, rc, next, "%s cannot be kept: %s", k->resource, em.text);
+}
+
+/* A tunnel by which nothing goes may be between two nodes. */
+static bool has_failed(const struct kept_state *s)
+{
+    return s->why[0] != '\0' &&
+           (s->device[0] == '\0' || clock_wall_ms() - s->since_ms >= TAKEOVER_MS);
+}
+
+/* The unit makes the tunnel, so its try is what counts. */
+static int wait_reached(struct cli *c, const char *resource)
+{
+    struct kept_state s;
+    char log[NEXT_MAX];
+    const uint64_t end_ms = clock_mono_ms() + c->timeout_ms;
+    kept_state_read(geteuid(), resource, &s);
+    while (!s.connected && !has_failed(&s) && clock_mono_ms() < end_ms) {
         clock_pause_ms(20);
-        kept_state_read(geteuid(), k->resource, &s);
+        kept_state_read(geteuid(), resource, &s);
     }
+    log_command(geteuid(), resource, log);
     return s.connected        ? CLI_OK
            : s.why[0] != '\0' ? cli_fail(c, err_from_slug(s.code), s.next, "%s", s.why)
-                              : cli_fail(c, -ERR_TIMEOUT, next, "%s is not reached after %us",
-                                         k->resource, c->timeout_ms / 1000);
+                              : cli_fail(c, -ERR_TIMEOUT, log, "%s is not reached after %us",
+                                         resource, c->timeout_ms / 1000);
 }
 
 static void say_kept(struct cli *c, const char *resource, bool lingered)
@@ -440,14 +449,8 @@ int keep_begin(struct cli *c, const struct use *u, const char *resource)
     if (!lingered) {
         (void)kept_unit_linger(true, NULL); /* the host may not let them: they are told */
     }
-    if (was_kept && has_tunnel(geteuid(), resource, &s)) { /* what is open goes on */
-        struct errmsg em = ERRMSG_INIT;
-        rc = kept_unit_enable(resource, &em);
-        log_command(geteuid(), resource, next);
-        rc = rc == 0 ? CLI_OK : cli_fail(c, rc, next, "%s", em.text);
-    } else {
-        rc = start(c, &wish);
-    }
+    rc = start(c, &wish, !has_tunnel(geteuid(), resource, &s));
+    rc = rc != CLI_OK ? rc : wait_reached(c, resource);
     if (rc == CLI_OK) {
         say_kept(c, resource, lingered);
     } else if (!was_kept) {
@@ -455,4 +458,11 @@ int keep_begin(struct cli *c, const struct use *u, const char *resource)
         (void)(lingered ? 0 : kept_unit_linger(false, NULL));
     }
     return rc;
+}
+
+void keep_failed(struct cli *c, const char *resource)
+{
+    if (!c->json && kept_is_name(resource) && kept_exists(geteuid(), resource)) {
+        cli_note(c, "%s stays kept as it was, until `rap disconnect %s`", resource, resource);
+    }
 }

@@ -61,8 +61,7 @@ void keeper_stalled(struct keeper *k, const char *why)
         set_state(&k->state, "", "", "");
     } else {
         set_state(&k->state, err_slug(-ERR_UNREACHABLE), why,
-                  "it goes on by itself; `rap doctor` here and an administrator's `rap vpn list` "
-                  "look for the cause");
+                  "`rap doctor` here, and an administrator's `rap vpn list`, look for the cause");
     }
     note(k);
 }
