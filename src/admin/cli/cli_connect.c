@@ -135,6 +135,7 @@ static void on_network(void *data, const char *device, const char *network)
     const char *by = n->keeper == NULL ? "Ctrl-C" : "`rap disconnect`";
     if (n->keeper != NULL) {
         keeper_reached(n->keeper, device, network);
+        tell_keeper(n);
     }
     if (n->internet) {
         cli_note(n->c, "this host goes to the internet by %s (%s) until you end this with %s",

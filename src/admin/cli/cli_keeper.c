@@ -52,7 +52,6 @@ void keeper_reached(struct keeper *k, const char *device, const char *network)
     k->reached_ms = clock_mono_ms();
     text_copy(k->state.device, sizeof k->state.device, blob_str(device));
     text_copy(k->state.network, sizeof k->state.network, blob_str(network));
-    keeper_stalled(k, NULL);
 }
 
 void keeper_stalled(struct keeper *k, const char *why)
