@@ -406,8 +406,8 @@ static const struct cli_cmd own[] = {
       {"keep", NULL, "a whole network: stay connected, without a terminal and after each boot", false, false}}},
     {"kept", NULL, "", "whole networks that stay connected here, and why one is not",
      "Yours and root's, by `rap connect R --keep`. The state is connected, connecting, waiting (with the cause) or stopped. What "
-     "cannot be reached is tried again within 15 seconds, and what is refused within five minutes; `rap connect R --keep` tries "
-     "at once.",
+     "cannot be reached is tried again after pauses of up to 15 seconds, and what is refused of up to five minutes; "
+     "`rap connect R --keep` tries at once.",
      CLI_OFFLINE | CLI_TABLE, cli_run_kept, {{0}}},
     {"disconnect", NULL, "[R]", "end for good a whole network that `rap connect --keep` keeps", NULL,
      CLI_OFFLINE, cli_run_disconnect, {{"all", NULL, "all that you keep", false, false}}},
