@@ -32,7 +32,7 @@ struct connection {
     struct keeper *keeper; /* NULL: a person ends this, and not systemd */
     char device[16];       /* of a whole network */
     int rc;
-    bool ended, lost, noted, internet, unled;
+    bool ended, lost, noted, internet, unled, was_led;
     bool keep, may_keep; /* --keep: this only looks whether it is a network that they may use */
 };
 
@@ -135,6 +135,7 @@ static void on_network(void *data, const char *device, const char *network)
     const char *by = n->keeper == NULL ? "Ctrl-C" : "`rap disconnect`";
     if (n->keeper != NULL) {
         keeper_reached(n->keeper, device, network);
+        n->unled = true;
         tell_keeper(n);
     }
     if (n->internet) {
@@ -153,6 +154,10 @@ static void on_led(void *data, bool led)
     struct connection *n = data;
     n->unled = !led;
     tell_keeper(n);
+    if (!n->was_led) {
+        n->was_led = true;
+        return;
+    }
     cli_note(n->c,
              led           ? "%s is back"
              : n->internet ? "no node leads to %s now: this host goes the usual way until one does"

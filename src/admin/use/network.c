@@ -50,7 +50,7 @@ struct network {
     char device[64];
     uv_poll_t tun_poll, helper_poll;
     bool tun_open, waits; /* for room in the way, or for somebody who leads there */
-    bool missed;          /* it was said that nobody does */
+    bool missed;          /* nobody has yet, or it was said that nobody does */
     struct way *by;       /* NULL: nobody does */
     struct acks *acks;
     uv_timer_t acks_timer;
@@ -276,7 +276,7 @@ static int make_tun(struct network *n, const char *network, struct mp_list route
     CHECK(uv_poll_init(n->cfg.loop, &n->helper_poll, n->helper) == 0);
     n->helper_poll.data = n;
     CHECK(uv_poll_start(&n->helper_poll, UV_READABLE, on_helper) == 0);
-    n->tun_open = n->waits = true;
+    n->tun_open = n->waits = n->missed = true;
     const bool has_policies = follow(n, routes, &em);
     n->cfg.opened(n->cfg.data, n->device, n->internet ? VPN_INTERNET : network);
     if (has_policies) {

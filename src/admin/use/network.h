@@ -17,7 +17,7 @@ struct network_config {
     void *data;
     /* Programs reach it: by which device, and what. */
     void (*opened)(void *data, const char *device, const char *network);
-    /* led false: no node leads there now, and one is waited for. Not before `opened`. */
+    /* led false: no node leads there now, and one is waited for. The first call is with true, and not before `opened`. */
     void (*led)(void *data, bool led);
     /* up false: the way to who leads there is gone, and looked for; after a while. */
     void (*way)(void *data, bool up);
