@@ -51,6 +51,7 @@
 #define LEVEL_26 26
 #define LEVEL_27 27
 #define LEVEL_28 28
+#define LEVEL_29 29
 
 /*   X(NAME, number, lower-case name, high risk, level, who) : numbers are never reused.
  * The struct of the body is called name, its handler fsm_name. level: the state's schema level (migrations/state)

@@ -33,7 +33,8 @@ MSG_DECLARE(vpn_policy, VPN_POLICY_FIELDS)
     X(T, 11, LIST, routes, VPN_ROUTES_MAX, 0) /* of bin: vpn_policy */ \
     X(T, 12, STR, veiled_network, VPN_NETWORK_MAX_BYTES, 0) /* these two: config_vpn_veil (wire/vpn_routes.h) */ \
     X(T, 13, LIST, veiled_joined, VPNS_MAX, 0)                 \
-    X(T, 14, STR, real_network, VPN_NETWORK_MAX_BYTES, 0) /* what its hosts have; none: the same */
+    X(T, 14, STR, real_network, VPN_NETWORK_MAX_BYTES, 0) /* what its hosts have; none: the same */ \
+    X(T, 15, LIST, disabled, 2 * VPNS_MAX, 0) /* of str, with the internet: networks of this node that nobody leads to, and no part of it */
 MSG_DECLARE(config_vpn, CONFIG_VPN_FIELDS)
 
 enum vpn_verb {

@@ -10,7 +10,7 @@ import sys
 
 from lib import CONFLICT, OK, expect, items, run_rap, wait_until
 from netns import ip
-from network_tests import FAR, SHARED, Site, asked_by, internet, partner, reaches, reaches_from, second_site, site
+from network_tests import FAR, SHARED, Site, always, asked_by, internet, partner, reaches, reaches_from, second_site, site
 from recovery_tests import backup, owner_copy
 from services import Person
 
@@ -244,6 +244,10 @@ def test_exit_leads_to_no_other_network_of_its_node(env):
     for more in ((), ("--as", "10.130.0.0/24")):
         c.a1.ok("vpn", "create", "campus", "--network", "203.0.113.0/24", "--node", "n5", *more)
         wait_until(lambda: asked_by(c, "203.0.113.9") == "", "a network with public addresses to need its grant", 10)
+        if not more:
+            c.a1.ok("vpn", "disable", "campus")
+            wait_until(lambda: c.n5.status()["networks"] == 3, "n5 to hear that it is disabled")
+            always(3, lambda: asked_by(c, "203.0.113.9") == "", "a disabled network is a part of the internet")
         c.a1.ok("vpn", "delete", "campus", "--yes")
         wait_until(lambda: asked_by(c, "203.0.113.9") == "203.0.113.5", "it to be a part of the internet again", 10)
 
@@ -268,3 +272,5 @@ def test_partner_that_is_joined_to_a_network_of_its_own_nodes_stays_reached(env)
     c.connect("partner", "10.50.0.0/16")
     wait_until(lambda: reaches_from(c.net.space_of("n1"), "10.50.0.1"), "the partner to be reached", 15)
     expect("is a node of both" in said.err and "office has no --address" in said.err, "what the printed route does not do", said)
+    shown = run_rap(env.rap, "vpn", "show", "partner", "--data-dir", c.a1.dir)
+    expect("n5 is a node of both" in shown.err and "`rap pool remove " in shown.err, "who looks later hears of it, too", shown)

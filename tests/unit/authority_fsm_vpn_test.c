@@ -286,6 +286,81 @@ static void test_network_that_exists_twice_is_mapped_by_nodes_of_its_own(void **
     assert_false(older_node_leads(w, &n2, "10.120.7.0/24", 0));
 }
 
+/* The hosts of the network numbered `from` reach that one; 0: all that there are. */
+static int join(struct fsm_world *w, uint32_t from, uint32_t to)
+{
+    static uint32_t n;
+    return fsm_do(w, CMD_GRANT_CREATE,
+                  &(struct grant_create){.grant_id = fsm_fake_id(73, ++n),
+                                         .subject_kind = blob_str("network"),
+                                         .subject_id = fsm_fake_id(70, from),
+                                         .resource_id = fsm_fake_id(70, to),
+                                         .pattern = blob_str(to == 0 ? "*" : "")});
+}
+
+static bool warns(const struct fsm_world *w, const char *text)
+{
+    const struct blob list = mp_find(buf_blob(&w->doc), "warnings");
+    return list.len > 0 && memmem(list.data, list.len, text, strlen(text)) != NULL;
+}
+
+static void create_lab(struct fsm_world *w, const char *node)
+{
+    fsm_must(w, fsm_do(w, CMD_VPN_CREATE,
+                       &(struct vpn_create){.vpn_id = fsm_fake_id(70, 2),
+                                            .pool_id = fsm_fake_id(71, 2),
+                                            .name = blob_str("lab"),
+                                            .network = blob_str("10.30.0.0/16"),
+                                            .nodes = FSM_LIST(node)}));
+}
+
+static void test_who_gives_two_joined_networks_the_same_node_is_warned(void **state)
+{
+    struct fsm_world *w = *state;
+    (void)connector(w, 1);
+    const struct uuid n2 = connector(w, 2);
+    create(w, (const char *const[]){"n1", NULL});
+    create_lab(w, "n2");
+    assert_int_equal(join(w, 1, 2), 0);
+    assert_false(warns(w, ""));
+    assert_int_equal(add(w, n2), 0);
+    assert_true(warns(w, "n2 is a node of both") && warns(w, "`rap pool remove office n2`"));
+    assert_true(warns(w, "office has no --address"));
+    assert_int_equal(join(w, 2, 1), 0);
+    assert_true(warns(w, "no host of lab to office") && warns(w, "`rap pool remove office n2`"));
+}
+
+static void test_network_that_a_pattern_joins_is_made_with_a_warning(void **state)
+{
+    struct fsm_world *w = *state;
+    (void)connector(w, 1);
+    create(w, (const char *const[]){"n1", NULL});
+    assert_int_equal(join(w, 1, 0), 0);
+    assert_false(warns(w, ""));
+    create_lab(w, "n1");
+    assert_true(warns(w, "n1 is a node of both"));
+}
+
+static void test_no_grant_leads_hosts_to_addresses_that_they_have_themselves(void **state)
+{
+    struct fsm_world *w = *state;
+    (void)connector(w, 1);
+    (void)connector(w, 2);
+    fsm_must(w, fsm_do(w, CMD_VPN_CREATE,
+                       &(struct vpn_create){.vpn_id = fsm_fake_id(70, 1),
+                                            .pool_id = fsm_fake_id(71, 1),
+                                            .name = blob_str("office"),
+                                            .network = blob_str("10.20.7.0/24"),
+                                            .nodes = FSM_LIST("n1")}));
+    assert_int_equal(create_as(w, "10.120.7.0/24", "n2", ""), 0);
+    assert_int_equal(join(w, 2, 1), -ERR_CONFLICT);
+    assert_non_null(strstr(fsm_doc_text(w, "detail"), "--as"));
+    assert_int_equal(fsm_count(w, "SELECT count(*) FROM access_grants"), 0);
+    assert_int_equal(join(w, 1, 2), 0);
+    assert_int_equal(join(w, 2, 0), 0);
+    assert_true(warns(w, "which the hosts of lab have themselves"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -296,6 +371,9 @@ int main(void)
         FSM_TEST_RAISED(test_after_a_fence_the_next_node_leads_that_may_and_is_known),
         FSM_TEST_RAISED(test_fence_that_names_its_node_takes_no_other_one_out),
         FSM_TEST_RAISED(test_network_that_exists_twice_is_mapped_by_nodes_of_its_own),
+        FSM_TEST_RAISED(test_who_gives_two_joined_networks_the_same_node_is_warned),
+        FSM_TEST_RAISED(test_network_that_a_pattern_joins_is_made_with_a_warning),
+        FSM_TEST_RAISED(test_no_grant_leads_hosts_to_addresses_that_they_have_themselves),
         FSM_TEST_RAISED(test_part_has_one_policy_which_goes_with_its_network),
         FSM_TEST_RAISED(
             test_node_that_knows_no_policies_cannot_lead_to_a_network_that_they_restrict),

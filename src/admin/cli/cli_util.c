@@ -78,6 +78,19 @@ bool util_is_called(struct blob item, const char *wanted)
     return strcmp(name, word) == 0 || part;
 }
 
+void util_warnings(struct cli *c, struct blob doc)
+{
+    struct mp_reader r;
+    mp_reader_init(&r, mp_find(doc, "warnings"));
+    for (uint32_t n = c->json ? 0 : mp_get_array(&r, 64); n > 0 && r.err == 0; n--) {
+        char text[512];
+        text_copy(text, sizeof text, mp_get_str(&r, sizeof text - 1));
+        if (text[0] != '\0') {
+            cli_note(c, "%s", text);
+        }
+    }
+}
+
 void util_done(struct cli *c, struct blob doc, const char *done)
 {
     char name[OUT_NAME_MAX];
@@ -91,6 +104,7 @@ void util_done(struct cli *c, struct blob doc, const char *done)
         fprintf(c->out, "%s%s%s\n", name, name[0] == '\0' ? "" : ": ",
                 done == NULL ? "done" : done);
     }
+    util_warnings(c, doc);
 }
 
 int util_mutate(struct cli *c, const char *method, struct buf *path, struct blob body,

@@ -39,6 +39,8 @@ int util_put_options(struct cli *c, const struct method *m, struct util_body *bo
 
 /* What a change came to: "db: deleted"; done may be NULL. All of the answer with --wide and in JSON. */
 void util_done(struct cli *c, struct blob doc, const char *done);
+/* Says the "warnings" of an answer on standard error; util_done does, too. */
+void util_warnings(struct cli *c, struct blob doc);
 /* Sends a mutation, and says what it came to. */
 int util_mutate(struct cli *c, const char *method, struct buf *path, struct blob body,
                 const char *done);

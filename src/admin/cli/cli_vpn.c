@@ -163,6 +163,7 @@ int cli_run_vpn_show(struct cli *c)
     }
     if (rc == CLI_OK && !c->json) {
         show_routes(c, mp_find(buf_blob(&doc), "routes"));
+        util_warnings(c, buf_blob(&doc));
     }
     buf_fini(&doc);
     return rc;
@@ -175,7 +176,6 @@ struct joined {
     char next[NAME_MAX_BYTES + 1]; /* another node that may lead there; "": none */
     bool owner_is_in;              /* it is still one of the network's nodes */
     char real[32], state[16];      /* real "": people know it by the addresses that it has */
-    char nodes[VPN_NODES_MAX][NAME_MAX_BYTES + 1]; /* "": none */
 };
 
 static void find_next(struct blob doc, struct joined *ret)
@@ -184,7 +184,6 @@ static void find_next(struct blob doc, struct joined *ret)
     mp_reader_init(&r, mp_find(doc, "node_names"));
     for (uint32_t n = mp_get_array(&r, VPN_NODES_MAX); n > 0; n--) {
         const struct blob one = mp_get_str(&r, NAME_MAX_BYTES);
-        text_copy(ret->nodes[n - 1], sizeof ret->nodes[0], one);
         if (blob_equal(one, blob_str(ret->owner))) {
             ret->owner_is_in = true;
         } else if (r.err == 0 && ret->next[0] == '\0') {
@@ -210,7 +209,8 @@ static int look_up(struct cli *c, const char *name, struct joined *ret)
     return rc;
 }
 
-/* The route to `to` would take their own network away from the hosts of `from`. */
+/* The route to `to` would take their own network away from the hosts of `from`. The authority refuses that, too, but one
+ * direction at a time. */
 static int check_apart(struct cli *c, const struct joined *from, const struct joined *to)
 {
     struct errmsg em = ERRMSG_INIT;
@@ -224,34 +224,6 @@ static int check_apart(struct cli *c, const struct joined *from, const struct jo
                     "%s is at %s, which the hosts of %s have themselves: `rap vpn create` it anew "
                     "with another --as",
                     to->name, to->network, from->name);
-}
-
-/* NULL: they have none in common. */
-static const char *node_of_both(const struct joined *a, const struct joined *b)
-{
-    for (size_t i = 0; i < VPN_NODES_MAX; i++) {
-        for (size_t k = 0; k < VPN_NODES_MAX; k++) {
-            if (a->nodes[i][0] != '\0' && strcmp(a->nodes[i], b->nodes[k]) == 0) {
-                return a->nodes[i];
-            }
-        }
-    }
-    return NULL;
-}
-
-/* What the route that was printed does not do. */
-static void note_limits(struct cli *c, const struct joined *from, const struct joined *to)
-{
-    const char *both = node_of_both(from, to);
-    if (both != NULL && strcmp(to->network, "internet") != 0) {
-        cli_note(c,
-                 "%s is a node of both, and may lead no host of %s to %s: give each its own nodes",
-                 both, from->name, to->name);
-    }
-    if (from->address[0] == '\0' && from->next[0] != '\0') {
-        cli_note(c, "%s has no --address: that route leads nowhere once %s takes over", from->name,
-                 from->next);
-    }
 }
 
 /* The hosts of `from` reach `to`. */
@@ -276,7 +248,6 @@ static int let(struct cli *c, const struct joined *from, const struct joined *to
                        from->name, strcmp(to->network, "internet") == 0 ? "default" : to->network,
                        by);
         util_done(c, buf_blob(&doc), done);
-        note_limits(c, from, to);
     }
     buf_fini(&doc);
     util_body_fini(&body);

@@ -381,11 +381,17 @@ static void prepare_same(struct vpns *v, const char *real)
     }
 }
 
-static void tell_networks(const struct vpns *v)
+static void tell_networks(const struct vpns *v, struct mp_list disabled)
 {
     struct errmsg em = ERRMSG_INIT;
     struct vpn_network all[2 * VPNS_MAX];
+    struct mp_reader r;
     size_t count = 0;
+    mp_reader_init(&r, disabled.raw);
+    for (uint32_t i = 0; i < disabled.count && count < ARRAY_SIZE(all); i++) {
+        const struct blob text = mp_get_str(&r, VPN_NETWORK_MAX_BYTES);
+        count += r.err == 0 && vpn_subnet_parse(text, &all[count], &em) == 0;
+    }
     for (const struct vpn *n = LIST_FIRST(&v->all); n != NULL && count + 2 <= ARRAY_SIZE(all);
          n = LIST_NEXT(n, link)) {
         count += vpn_subnet_parse(blob_str(n->text), &all[count], &em) == 0;
@@ -399,6 +405,7 @@ void vpns_configure(struct vpns *v, const struct config *cfg, bool may)
     struct vpn *n, *next;
     struct mp_reader r;
     struct config_vpn c;
+    struct mp_list disabled = {.count = 0}; /* the same with each exit */
     v->may = may;
     LIST_FOREACH(n, &v->all, link)
     {
@@ -410,6 +417,7 @@ void vpns_configure(struct vpns *v, const struct config *cfg, bool may)
             if (msg_decode(&config_vpn_desc, MSG_LENIENT, mp_get_bin(&r, CONFIG_MAX_BYTES), &c) ==
                 0) {
                 take(v, &c);
+                disabled = c.disabled.count > 0 ? c.disabled : disabled;
             }
         }
     }
@@ -428,7 +436,7 @@ void vpns_configure(struct vpns *v, const struct config *cfg, bool may)
             free(n);
         }
     }
-    tell_networks(v);
+    tell_networks(v, disabled);
     if (LIST_EMPTY(&v->all)) {
         (void)uv_timer_stop(&v->timer);
         vpn_host_hang_up(v);

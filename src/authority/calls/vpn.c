@@ -84,6 +84,11 @@ static void put_vpn(struct authority *a, struct blob row, bool alone, struct mp_
         mp_doc_key(w, &d, "routes");
         put_routes(&routes, w);
     }
+    if (alone && fsm_level(a->fsm) >= LEVEL_28) {
+        uint32_t count;
+        mp_doc_key(w, &d, "warnings");
+        (void)fsm_vpn_warnings(state_db(a), id, w, &count);
+    }
     mp_doc_end(w, &d);
 }
 

@@ -9,7 +9,7 @@
     "SELECT v.id, r.name, coalesce(r.target_ref, '') AS network, coalesce(v.address, '') AS"     \
     " address, " peer " AS peer, coalesce(r.credential_ref, '') AS credential_ref,"   \
     " " real " AS real_network,"                                                                 \
-    " v.owner_node_id, v.token, r.egress_pool_id FROM vpn_connections v JOIN"           \
+    " v.owner_node_id, v.token, r.egress_pool_id, ?1 AS node_id FROM vpn_connections v JOIN"           \
     " organization_resources r ON r.id = v.id WHERE r.egress_pool_id IN (SELECT pool_id FROM"    \
     " egress_pool_members WHERE node_id = ?1) AND EXISTS (SELECT 1 FROM node_role_assignments"   \
     " WHERE node_id = ?1 AND status = 'active' AND (role = 'vpn-exit' OR (role = 'vpn-connector'" \
@@ -61,9 +61,41 @@ static int put_joined(struct db *state, const char *id, struct buf *raw, struct 
     return rc;
 }
 
-static int put_with(struct db *state, struct db_stmt *row, const struct vpn_routes *routes,
-                    struct buf *raw, uint32_t *count)
+/* A node is told nothing else of a network that is disabled, and as an exit would lead everybody to its public addresses. */
+static int put_disabled(struct db *state, const char *node_id, struct buf *raw, struct mp_list *ret)
 {
+    struct mp_writer w;
+    int rc;
+    mp_writer_init(&w, raw);
+    *ret = (struct mp_list){.count = 0};
+    struct db_stmt *st = db_prepare(
+        state, "SELECT r.target_ref, coalesce(v.real_network, '') AS real_network FROM"
+               " vpn_connections v JOIN organization_resources r ON r.id = v.id JOIN"
+               " egress_pool_members m ON m.pool_id = r.egress_pool_id WHERE m.node_id = ? AND"
+               " v.desired_state = 'disabled' ORDER BY v.id");
+    db_bind_text(st, node_id);
+    while ((rc = db_step(st)) == 1) {
+        const char *both[] = {db_col_text(st, "target_ref"), db_col_text(st, "real_network")};
+        for (size_t i = 0; i < ARRAY_SIZE(both); i++) {
+            if (both[i][0] != '\0' && !vpn_is_internet(blob_str(both[i]))) {
+                mp_put_str(&w, both[i]);
+                ret->count++;
+            }
+        }
+    }
+    db_done(st);
+    ret->raw = buf_blob(raw);
+    return rc;
+}
+
+static int put_at(unsigned level, struct db *state, struct db_stmt *row, struct buf *raw,
+                  uint32_t *count)
+{
+    struct vpn_routes routes = {.count = 0};
+    int rc = level >= LEVEL_28 ? fsm_vpn_routes(state, db_col_text(row, "id"), &routes) : 0;
+    if (rc != 0) {
+        return rc;
+    }
     struct config_vpn v = {.name = blob_str(db_col_text(row, "name")),
                            .network = blob_str(db_col_text(row, "network")),
                            .address = blob_str(db_col_text(row, "address")),
@@ -71,17 +103,21 @@ static int put_with(struct db *state, struct db_stmt *row, const struct vpn_rout
                            .peer = blob_str(db_col_text(row, "peer")),
                            .credential_ref = blob_str(db_col_text(row, "credential_ref")),
                            .token = (uint64_t)db_col_int(row, "token")};
-    struct buf nodes, joined, policies;
+    struct buf nodes, joined, policies, disabled;
+    buf_init(&disabled, (size_t)2 * VPNS_MAX * (VPN_NETWORK_MAX_BYTES + 8));
     buf_init(&policies, VPN_TOLD_MAX);
-    v.routes = vpn_routes_write(routes, &policies);
+    v.routes = vpn_routes_write(&routes, &policies);
     buf_init(&nodes, (size_t)VPN_NODES_MAX * 32);
     buf_init(&joined, (size_t)VPNS_MAX * (NAME_MAX_BYTES + 8));
-    int rc = uuid_parse(db_col_text(row, "id"), &v.vpn_id) == 0 &&
-                     uuid_parse(db_col_text(row, "owner_node_id"), &v.owner_node_id) == 0
-                 ? put_nodes(state, db_col_text(row, "egress_pool_id"), &nodes, &v.nodes)
-                 : -ERR_CORRUPT;
+    rc = uuid_parse(db_col_text(row, "id"), &v.vpn_id) == 0 &&
+                 uuid_parse(db_col_text(row, "owner_node_id"), &v.owner_node_id) == 0
+             ? put_nodes(state, db_col_text(row, "egress_pool_id"), &nodes, &v.nodes)
+             : -ERR_CORRUPT;
     rc = rc != 0 ? rc : put_joined(state, db_col_text(row, "id"), &joined, &v.joined);
-    if (vpn_routes_restrict(routes) || v.real_network.len > 0) {
+    if (rc == 0 && level >= LEVEL_29 && vpn_is_internet(v.network)) {
+        rc = put_disabled(state, db_col_text(row, "node_id"), &disabled, &v.disabled);
+    }
+    if (vpn_routes_restrict(&routes) || v.real_network.len > 0) {
         config_vpn_veil(&v);
     }
     if (rc == 0) {
@@ -90,19 +126,23 @@ static int put_with(struct db *state, struct db_stmt *row, const struct vpn_rout
     buf_fini(&nodes);
     buf_fini(&joined);
     buf_fini(&policies);
+    buf_fini(&disabled);
     return rc;
 }
 
 static int put_27(struct db *state, struct db_stmt *row, struct buf *raw, uint32_t *count)
 {
-    return put_with(state, row, &(struct vpn_routes){.count = 0}, raw, count);
+    return put_at(LEVEL_27, state, row, raw, count);
+}
+
+static int put_28(struct db *state, struct db_stmt *row, struct buf *raw, uint32_t *count)
+{
+    return put_at(LEVEL_28, state, row, raw, count);
 }
 
 static int put(struct db *state, struct db_stmt *row, struct buf *raw, uint32_t *count)
 {
-    struct vpn_routes routes;
-    int rc = fsm_vpn_routes(state, db_col_text(row, "id"), &routes);
-    return rc != 0 ? rc : put_with(state, row, &routes, raw, count);
+    return put_at(LEVEL_29, state, row, raw, count);
 }
 
 static int cut(struct db *state, unsigned level, const char *id, struct config_body *ret,
@@ -113,7 +153,11 @@ static int cut(struct db *state, unsigned level, const char *id, struct config_b
                                       " AND v.desired_state IS NOT 'disabled'")
                       : level >= LEVEL_27 ? LEADS_TO_("coalesce(v.peer, '')", "''", "")
                                           : LEADS_TO_("''", "''", "");
-    return told_rows(state, sql, id, level >= LEVEL_28 ? put : put_27, raw, &ret->vpns);
+    return told_rows(state, sql, id,
+                     level >= LEVEL_29   ? put
+                     : level >= LEVEL_28 ? put_28
+                                         : put_27,
+                     raw, &ret->vpns);
 }
 
 /* Its nodes ask each other, so one that comes or goes concerns all. */

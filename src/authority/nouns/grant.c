@@ -433,7 +433,11 @@ int fsm_grant_create(struct fsm_ctx *x, const struct grant_create *b)
     rc = rc != 0 ? rc : put_more(x, b, logins, &pattern, id);
     rc = rc != 0 ? rc : fsm_clipboard_set(x, b->clipboard, id);
     rc = rc != 0 ? rc : audit_grant(x, "grant_created", id, NULL);
-    return rc != 0 ? rc : fsm_doc_put(x, sql_grant(x), id);
+    if (rc != 0 || !blob_equal(b->subject_kind, blob_str("network"))) {
+        return rc != 0 ? rc : fsm_doc_put(x, sql_grant(x), id);
+    }
+    rc = b->pattern.len > 0 ? 0 : fsm_vpn_can_join(x, id);
+    return rc != 0 ? rc : fsm_vpn_put_warned(x, sql_grant(x), id);
 }
 
 /* --- the end of one, and of the leases it gave --- */

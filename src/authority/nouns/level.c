@@ -3,6 +3,7 @@
 #include "authority/nouns/told.h"
 #include "authority/nouns/peers.h"
 #include "authority/nouns/user.h"
+#include "authority/nouns/vpn.h"
 
 static int audit_raise(struct fsm_ctx *x, unsigned from)
 {
@@ -51,6 +52,7 @@ int fsm_level_raise(struct fsm_ctx *x, const struct level_raise *b)
     x->config_changed = x->config_changed || (from < LEVEL_RELAYS && b->level >= LEVEL_RELAYS) ||
                         (from < LEVEL_26 && b->level >= LEVEL_26) ||
                         (from < LEVEL_27 && b->level >= LEVEL_27) ||
+                        (from < LEVEL_29 && b->level >= LEVEL_29) ||
                         (from < LEVEL_SIGNED && b->level >= LEVEL_SIGNED);
     if (from < LEVEL_MESH && b->level >= LEVEL_MESH) {
         x->telling = true;
@@ -59,6 +61,9 @@ int fsm_level_raise(struct fsm_ctx *x, const struct level_raise *b)
     }
     if (rc == 0 && from < LEVEL_FACTORS && b->level >= LEVEL_FACTORS) {
         rc = fsm_codes_begin(x);
+    }
+    if (rc == 0 && from < LEVEL_29 && b->level >= LEVEL_29) {
+        rc = fsm_vpn_old_epochs(x);
     }
     if (rc != 0) {
         return rc;

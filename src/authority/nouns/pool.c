@@ -182,7 +182,7 @@ int fsm_pool_member(struct fsm_ctx *x, const struct pool_member *b)
              : fsm_audit_simple(x,
                                 b->removed ? "egress_pool_node_removed" : "egress_pool_node_added",
                                 "pool", pool.id, "node_id", blob_str(n.id));
-    return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_POOL " WHERE p.id = ?", pool.id);
+    return rc != 0 ? rc : fsm_vpn_put_warned(x, FSM_SQL_POOL " WHERE p.id = ?", pool.id);
 }
 
 int fsm_pool_forget_node(struct fsm_ctx *x, const char *node_id)

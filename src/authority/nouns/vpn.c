@@ -197,6 +197,15 @@ int fsm_vpn_new_epoch(struct fsm_ctx *x)
     return db_run(st);
 }
 
+int fsm_vpn_old_epochs(struct fsm_ctx *x)
+{
+    struct db_stmt *st = db_prepare(
+        x->db, "UPDATE vpn_connections SET token = max(token + 1, ?) WHERE max(token + 1,"
+               " created_at) <= (SELECT max(created_at) FROM cluster_recoveries)");
+    db_bind_int(st, x->now_ms);
+    return db_run(st);
+}
+
 /* --- making one --- */
 
 /* Roles alone let a node have other people's packets. */
@@ -408,7 +417,7 @@ int fsm_vpn_create(struct fsm_ctx *x, const struct vpn_create *b)
     rc = db_run(st);
     rc = rc != 0 ? rc : map(x, b, id);
     rc = rc != 0 ? rc : audit(x, "vpn_created", id, 0);
-    return rc != 0 ? rc : put(x, id);
+    return rc != 0 ? rc : fsm_vpn_put_warned(x, sql_vpn(x), id);
 }
 
 /* --- another node --- */

@@ -4,7 +4,8 @@
 
 ANSWER(pool, COL("NAME", "name", TEXT) COL("NODES", "member_names", LIST)
        COL("ORGANIZATION", "organization_id", TEXT) COL("CREATED", "created_at", TIME) COL("ID", "id", ID)
-       KEYS(TEXT, "cluster_id") KEYS(LIST, "members"))
+       KEYS(TEXT, "cluster_id") KEYS(LIST, "members")
+       KEYS(LIST, "warnings", "after a change of a network's nodes: what keeps joined sites apart"))
 
 QUERY(pool, list, pools, ORGANIZATION_ADMIN, "/v1/egress-pools", "egress pools: nodes of which any will do",
     .many = true, .fields = {PAGE}, .empty = "no pools: make one with `rap pool create NAME`")

@@ -11,6 +11,7 @@ ANSWER(vpn, COL("NAME", "name", TEXT) COL("NETWORK", "network", TEXT)
        WIDE("POLICIES", "route_count", NUMBER, "how many route policies it has")
        WIDE("CREATED", "created_at", TIME) WIDE("ID", "id", ID)
        KEYS(DOCS, "routes", "of one network: its route policies in the order in which they decide, each cidr, action, priority, qos_class")
+       KEYS(LIST, "warnings", "of one network: what keeps its hosts from a network that it is joined to, or theirs from it")
        KEYS(TEXT, "cluster_id owner_node_id peer credential_ref") KEYS(TEXT, "desired_state", "enabled, disabled")
        KEYS(NUMBER, "token", "rises with each change of the node"))
 
