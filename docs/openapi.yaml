@@ -867,7 +867,9 @@ components:
     pool: {type: object, properties: {name: {type: [string, 'null']},
       member_names: {type: [array, 'null'], items: {type: string}}, organization_id: {type: [string, 'null']},
       created_at: {type: [string, 'null'], format: date-time}, id: {type: [string, 'null']},
-      cluster_id: {type: [string, 'null']}, members: {type: [array, 'null'], items: {type: string}}}}
+      cluster_id: {type: [string, 'null']}, members: {type: [array, 'null'], items: {type: string}},
+      warnings: {type: [array, 'null'], items: {type: string}, description: "after a change of a network's nodes: what
+      keeps joined sites apart"}}}
     route: {type: object, properties: {destination: {type: [string, 'null']}, next_hop: {type: [string, 'null']},
       direct: {type: [boolean, 'null'], description: "the next hop is the destination"},
       metric_us: {type: [integer, 'null'], description: "latency, and what loss, load and failures are worth"},
@@ -949,8 +951,9 @@ components:
       description: "null: as who they are"}, id: {type: [string, 'null']}, cluster_id: {type: [string, 'null']},
       subject_id: {type: [string, 'null']}, resource_id: {type: [string, 'null']}, protocol: {type: [string, 'null']},
       organization_id: {type: [string, 'null']}, created_by_user_id: {type: [string, 'null']},
-      record: {type: [string, 'null'], description: "try or must: terminals and desktops in browsers are recorded;
-      null: they are not"}, max_session_ms: {type: [integer, 'null']},
+      warnings: {type: [array, 'null'], items: {type: string}, description: "of a new grant of a network: what keeps
+      its hosts from the other one"}, record: {type: [string, 'null'], description: "try or must: terminals and
+      desktops in browsers are recorded; null: they are not"}, max_session_ms: {type: [integer, 'null']},
       created_at: {type: [string, 'null'], format: date-time}, clipboard: {type: [string, 'null'], description: "of
       desktops in browsers: in, out or none; null: both ways"}}}
     who: {type: object, properties: {login: {type: [string, 'null']}, team_name: {type: [string, 'null']},
@@ -1052,10 +1055,13 @@ components:
       description: "who may lead there"}, detail: {type: [string, 'null']}, cause: {type: [string, 'null'],
       description: "of the last change: created, moved, taken_over, fenced"}, address: {type: [string, 'null']},
       real_network: {type: [string, 'null'], description: "what its hosts have, if people reach them by other
-      addresses"}, route_count: {type: [integer, 'null'], description: "how many route policies it has"},
+      addresses"}, nat: {type: [string, 'null'], description: "on; off: its hosts see each person's own address within
+      the tunnel"}, route_count: {type: [integer, 'null'], description: "how many route policies it has"},
       created_at: {type: [string, 'null'], format: date-time}, id: {type: [string, 'null']},
       routes: {type: [array, 'null'], items: {type: object}, description: "of one network: its route policies in the
-      order in which they decide, each cidr, action, priority, qos_class"}, cluster_id: {type: [string, 'null']},
+      order in which they decide, each cidr, action, priority, qos_class"},
+      warnings: {type: [array, 'null'], items: {type: string}, description: "of one network: what keeps its hosts from
+      a network that it is joined to, or theirs from it"}, cluster_id: {type: [string, 'null']},
       owner_node_id: {type: [string, 'null']}, peer: {type: [string, 'null']}, credential_ref: {type: [string, 'null']},
       desired_state: {type: [string, 'null'], description: "enabled, disabled"}, token: {type: [integer, 'null'],
       description: "rises with each change of the node"}}}
@@ -2522,10 +2528,12 @@ paths:
       as 10.20.0.0/16; internet: all public addresses"}, nodes: {type: array, items: {type: string}, description: "who
       may lead there; the first one begins"}, address: {type: string, description: "of that network, free: it goes
       where the network is led, and connections go on"}, real_network: {type: string, description: "what its hosts
-      have, if that is not `network`: of the same size, and mapped one to one"}, peer: {type: string, description: "it
-      is behind this peer of WireGuard: a configuration without secret keys"}, credential_ref: {type: string,
-      description: "file:NAME or exec:NAME: its private key, on the nodes"}}}}}},
-      responses: {'201': {$ref: '#/components/responses/vpn'}, default: {$ref: '#/components/responses/problem'}}}
+      have, if that is not `network`: of the same size, and mapped one to one"}, nat: {type: string, enum: ["on",
+      "off"], description: "off: its hosts see each person's own address, and its router needs a route to
+      198.18.0.0/15 by `address`"}, peer: {type: string, description: "it is behind this peer of WireGuard: a
+      configuration without secret keys"}, credential_ref: {type: string, description: "file:NAME or exec:NAME: its
+      private key, on the nodes"}}}}}}, responses: {'201': {$ref: '#/components/responses/vpn'},
+      default: {$ref: '#/components/responses/problem'}}}
   /v1/vpn-connections/{id}:
     get: {operationId: vpn.show, tags: [vpn], x-right: auditor, summary: "one network, and how it is",
       parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/stale'},

@@ -110,7 +110,7 @@ void firewall_say(const char *fmt, ...)
 /* People reach the network, and are not reached from there: only answers go to them. */
 bool firewall_begin(const char *tun, char *ret_why, size_t size)
 {
-    char text[2048];
+    char text[2560];
     (void)snprintf(
         text, sizeof text,
         "add table inet rap { flags owner; }\n"
@@ -123,6 +123,8 @@ bool firewall_begin(const char *tun, char *ret_why, size_t size)
         "add chain inet rap input { type filter hook input priority -10; policy accept; }\n"
         "add chain inet rap nat { type nat hook postrouting priority 100; }\n"
         "add set inet rap here { type ipv4_addr; flags timeout; }\n"
+        "add set inet rap asked { type ipv4_addr; flags dynamic, timeout; timeout 5m; }\n"
+        "add set inet rap answered { type ipv4_addr; flags dynamic, timeout; timeout 5m; }\n"
         "add chain inet rap zones { type filter hook prerouting priority -300; policy accept; }\n"
         "add chain inet rap own { type filter hook output priority -300; policy accept; }\n"
         "add chain inet rap between { type filter hook forward priority -10; policy accept; }\n"
@@ -207,6 +209,27 @@ static void sort_people(const char *tun, const struct led *l)
     }
 }
 
+/* Answers come to people's own addresses, and belong into the zone of their questions. So does what a router on the way says of a
+ * question, whose destination is 24 bytes into that message. `rap doctor` reads the two sets and the comment. */
+static void leave_bare(const char *tun, const struct led *l)
+{
+    char base[16], mask[16], address[16];
+    const unsigned len = l->network.len;
+    const uint32_t bits = len == 32 ? 0xffffffffu : ~(0xffffffffu >> len);
+    (void)text_of(l->network.base, base);
+    (void)text_of(bits, mask);
+    (void)fprintf(
+        nft,
+        "; add rule inet rap nat iifname \"%s\" ip daddr %s/%u update @asked { ip daddr & %s }"
+        " accept comment \"back by %s\""
+        "; add rule inet rap zones iifname != \"rap*\" ip saddr %s/%u ip daddr 198.18.0.0/15"
+        " ct zone set %u update @answered { ip saddr & %s }"
+        "; add rule inet rap zones iifname != \"rap*\" ip daddr 198.18.0.0/15 icmp type {"
+        " destination-unreachable, time-exceeded } @th,192,32 & 0x%x == 0x%x ct zone set %u",
+        tun, base, len, mask, text_of(l->address, address), base, len, l->zone, mask, bits,
+        l->network.base, l->zone);
+}
+
 /* In one transaction. A frozen node does not answer for an address that another one has by now. Packets of connections that this host has never seen get no answer of its own: they belong to one that
  * another node led until now, and whose other end is about to speak. What this host remembers of connections from the last time that it
  * led there is old, so each time has a zone of its own; and what it only passes on to the node that has the address by now is not
@@ -229,16 +252,22 @@ void firewall_set(const char *tun, const struct led *led, size_t count)
         if (led[i].address == 0) {
             (void)fprintf(nft, "; add rule inet rap nat iifname \"%s\" ip daddr %s/%u masquerade",
                           tun, a, led[i].network.len);
+        } else if (led[i].bare) {
+            leave_bare(tun, &led[i]);
         } else {
+            (void)fprintf(nft,
+                          "; add rule inet rap nat iifname \"%s\" ip daddr %s/%u snat ip to %s",
+                          tun, a, led[i].network.len, b);
+        }
+        if (led[i].address != 0) {
             (void)fprintf(
                 nft,
-                "; add rule inet rap nat iifname \"%s\" ip daddr %s/%u snat ip to %s"
                 "; add rule inet rap input ip daddr %s ip protocol tcp ct state != "
                 "{ established, related } counter drop"
                 "; add rule inet rap zones ip daddr %s ip daddr @here ct zone set %u"
                 "; add rule inet rap zones ip daddr %s ip daddr != @here notrack"
                 "; add rule arp rap input arp daddr ip %s arp daddr ip != @alive counter drop",
-                tun, a, led[i].network.len, b, b, b, led[i].zone, b, b);
+                b, b, led[i].zone, b, b);
             (void)fprintf(nft,
                           "; add rule arp rap output arp daddr ip %s arp saddr ip set %s arp daddr"
                           " ip set %s",
@@ -247,6 +276,11 @@ void firewall_set(const char *tun, const struct led *led, size_t count)
     }
     for (size_t i = 0; i < count; i++) {
         if (led[i].network.len == 0) { /* the last rules: it is everywhere */
+            /* The server of names may be in another network, whose zone these questions are not in. */
+            (void)fprintf(nft,
+                          "; insert rule inet rap nat iifname \"%s\" ct original ip daddr "
+                          "198.18.0.1 masquerade",
+                          tun);
             (void)fprintf(nft,
                           "; add rule inet rap nat iifname \"%s\" masquerade"
                           "; add rule inet rap names iifname \"%s\" ip daddr 198.18.0.1 meta"

@@ -23,6 +23,7 @@ struct led {
     uint32_t address; /* 0: that of the device */
     uint32_t names;   /* the internet: a server of names that this host asks */
     unsigned zone;    /* of connections, 1 to 65535 */
+    bool bare;        /* without NAT: its hosts answer by way of `address` */
     bool held;        /* now */
     bool guarded;     /* the device forwards for people's tunnels alone */
     bool near;        /* it is reached by another route than the one to everywhere */

@@ -13,7 +13,7 @@
  *   through PRIORITY                to the internet by it, for 4 s from now; but what sockets of that priority send
  *   lead                            a tunnel of a node that leads there    ok DEVICE, and its descriptor
  *   hold MS NETWORK ADDRESS|-|peer [AS]   it does, for so long from now; 0: it may soon. People know it as AS
- *                                                                          only a refusal: no NETWORK WHY
+ *                                   via:ADDRESS is without NAT             only a refusal: no NETWORK WHY
  *   peer NETWORK ADDRESS            it is behind a peer of WireGuard, whose configuration follows in the next lines;
  *                                   until it is released                   as above
  *   release NETWORK                 it does not any more                   as above
@@ -338,10 +338,11 @@ static unsigned longest_ms(void)
     return (unsigned)left;
 }
 
-static void map(struct led *l, struct cidr as)
+static void map(struct led *l, struct cidr as, bool bare)
 {
     const uint32_t base = as.base == l->network.base ? 0 : as.base;
-    if (base != l->as) {
+    if (base != l->as || bare != l->bare) {
+        l->bare = bare;
         l->as = base;
         firewall_set(tun, led, led_count);
     }
@@ -353,12 +354,14 @@ static void hold(char *words[5], int count)
     uint32_t address = 0;
     char *end = NULL;
     const bool by_peer = count >= 4 && strcmp(words[3], "peer") == 0;
+    const bool bare = count >= 4 && strncmp(words[3], "via:", 4) == 0;
     unsigned long ms = count >= 4 ? strtoul(words[1], &end, 10) : 0;
     if (!leads || end == NULL || *end != '\0' || ms > LINKS_ADDRESS_MAX_S * 1000 ||
         !cidr_read(words[2], &n) ||
         (count == 5 && (!cidr_read(words[4], &as) || as.len != n.len)) ||
         (strcmp(words[3], "-") != 0 && !by_peer &&
-         (!needs_address(words[3], &address) || !cidr_is_within((struct cidr){address, 32}, n)))) {
+         (!needs_address(words[3] + (bare ? 4 : 0), &address) ||
+          !cidr_is_within((struct cidr){address, 32}, n)))) {
         answer(-1, "rap-net was asked for something that it does not know");
         return;
     }
@@ -376,7 +379,7 @@ static void hold(char *words[5], int count)
     }
     l = l != NULL ? l : begin(n, address, NULL);
     if (l != NULL) {
-        map(l, count == 5 ? as : n);
+        map(l, count == 5 ? as : n, bare && l->address != 0);
     }
     if (l != NULL && look_at_device(l) && ms > 0) {
         int rc = l->address == 0

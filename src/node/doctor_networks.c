@@ -3,7 +3,7 @@
 #include "base/file.h"
 #include "base/routes.h"
 #include "node/doctor_path.h"
-#include "wire/limits.h"
+#include "wire/vpn_msg.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -154,12 +154,12 @@ static bool has_way(const char *routes, const struct route_line *network)
     return false;
 }
 
-/* Whether the rule gives people an --address that is on no wire of this host. Only there is it asked for. */
-static bool address_is_far(const char *routes, const char *rule, char ret[INET_ADDRSTRLEN])
+/* Whether that --address is on no wire of this host. Only there is it asked for. */
+static bool is_far(const char *routes, const char *address)
 {
     struct route_line r, best = {.by_router = false};
     struct in_addr a;
-    if (sscanf(rule, "%*s snat ip to %15[0-9.]", ret) != 1 || inet_pton(AF_INET, ret, &a) != 1) {
+    if (inet_pton(AF_INET, address, &a) != 1) {
         return false;
     }
     while (routes_next(&routes, &r)) {
@@ -171,9 +171,52 @@ static bool address_is_far(const char *routes, const char *rule, char ret[INET_A
     return best.by_router;
 }
 
-/* rule: what follows "ip daddr " in the one that masks people. */
-static void check_network(const char *routes, const struct route_line *n, const char *rule,
-                          struct cli_check *c)
+/* Whether a set of rap-net's table has the network: each keeps one for five minutes (net/firewall.c). */
+static bool set_has(const char *table, const char *set, const struct route_line *n)
+{
+    char base[INET_ADDRSTRLEN];
+    (void)inet_ntop(AF_INET, &(struct in_addr){htonl(n->base)}, base, sizeof base);
+    const size_t len = strlen(base);
+    const char *at = strstr(table, set), *end = at == NULL ? NULL : strstr(at, "\n\t}");
+    while (end != NULL && (at = strstr(at + 1, base)) != NULL && at < end) {
+        if ((at[-1] == ' ' || at[-1] == '\t') && at[len] == ' ') {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* This host cannot read the router's table, but it sees whether anything comes back. */
+static void check_bare(const char *routes, const char *table, const struct route_line *n,
+                       const char *address, struct cli_check *c)
+{
+    char text[ROUTE_TEXT_MAX];
+    const bool far = is_far(routes, address);
+    route_format(n, text);
+    if (set_has(table, "set answered {", n)) {
+        doctor_check_set(c, "network", CLI_CHECK_PASS, "ok",
+                         "%s sees people's own addresses, and its answers come back", text);
+    } else if (far || set_has(table, "set asked {", n)) {
+        doctor_check_set(
+            c, "network", CLI_CHECK_WARN, "network_no_way_back",
+            "%s sees people's own addresses, and %s", text,
+            far ? "its --address is behind a router: answers find no way back to this host by "
+                  "themselves"
+                : "none of its hosts has answered what they sent in the last five minutes");
+        (void)snprintf(c->next, sizeof c->next,
+                       "on its router: `ip route add " VPN_INNER_TEXT " via %s`%s",
+                       far ? "THIS_HOST" : address, far ? ", which follows no takeover" : "");
+    } else {
+        doctor_check_set(c, "network", CLI_CHECK_PASS, "ok",
+                         "this host has a way to %s; the way back, " VPN_INNER_TEXT
+                         " via %s, shows once somebody sends there by this host",
+                         text, address);
+    }
+}
+
+/* rule: what follows "ip daddr " in the one that masks people, or leaves them as they are. */
+static void check_network(const char *routes, const char *table, const struct route_line *n,
+                          const char *rule, struct cli_check *c)
 {
     char text[ROUTE_TEXT_MAX], address[INET_ADDRSTRLEN];
     route_format(n, text);
@@ -183,7 +226,9 @@ static void check_network(const char *routes, const struct route_line *n, const 
             "this host leads people to %s, and knows no way there but the one to everywhere", text);
         (void)snprintf(c->next, sizeof c->next,
                        "ip route add %s via ROUTER, or have another node lead there", text);
-    } else if (address_is_far(routes, rule, address)) {
+    } else if (sscanf(rule, "%*s update %*[^\"\n]\"back by %15[0-9.]", address) == 1) {
+        check_bare(routes, table, n, address, c);
+    } else if (sscanf(rule, "%*s snat ip to %15[0-9.]", address) == 1 && is_far(routes, address)) {
         doctor_check_set(c, "network", CLI_CHECK_WARN, "network_no_way_back",
                          "%s sees people as %s, which is behind a router: answers find no way back "
                          "to this host by themselves",
@@ -238,14 +283,14 @@ void doctor_networks(void (*found)(void *data, const struct cli_check *check), v
     }
     check_tunnels(buf_cstr(&routes), found, data);
     if (leads && read_rules("nft list ruleset 2>/dev/null", &rules)) {
-        const char *at = strstr(buf_cstr(&rules), "table inet rap {");
+        const char *table = strstr(buf_cstr(&rules), "table inet rap {");
         struct route_line n;
         check_rules(buf_cstr(&rules), r.device, &c);
         found(data, &c);
-        at = at == NULL ? NULL : strstr(at, "chain nat {");
+        const char *at = table == NULL ? NULL : strstr(table, "chain nat {");
         while (at != NULL && next_network(&at, r.device, &n)) {
             c = (struct cli_check){.check = NULL};
-            check_network(buf_cstr(&routes), &n, at, &c);
+            check_network(buf_cstr(&routes), table, &n, at, &c);
             found(data, &c);
         }
     }

@@ -34,7 +34,8 @@ MSG_DECLARE(vpn_policy, VPN_POLICY_FIELDS)
     X(T, 12, STR, veiled_network, VPN_NETWORK_MAX_BYTES, 0) /* these two: config_vpn_veil (wire/vpn_routes.h) */ \
     X(T, 13, LIST, veiled_joined, VPNS_MAX, 0)                 \
     X(T, 14, STR, real_network, VPN_NETWORK_MAX_BYTES, 0) /* what its hosts have; none: the same */ \
-    X(T, 15, LIST, disabled, 2 * VPNS_MAX, 0) /* of str, with the internet: networks of this node that nobody leads to, and no part of it */
+    X(T, 15, LIST, disabled, 2 * VPNS_MAX, 0) /* of str, with the internet: networks of this node that nobody leads to, and no part of it */ \
+    X(T, 16, STR, bare_network, VPN_NETWORK_MAX_BYTES, 0) /* it has no NAT: config_vpn_bare (wire/vpn_routes.h) */
 MSG_DECLARE(config_vpn, CONFIG_VPN_FIELDS)
 
 enum vpn_verb {
@@ -79,6 +80,7 @@ MSG_DECLARE(vpn_told, VPN_TOLD_FIELDS)
 /* "10.20.0.0/16": a network of IPv4. Refused, with the reason: one narrower than /30 or wider than /8, or one that no
  * host may be led to. */
 #define VPN_INTERNET "internet" /* is one, too: all public addresses */
+#define VPN_INNER_TEXT "198.18.0.0/15"
 struct vpn_network {
     uint32_t base, mask;
 };

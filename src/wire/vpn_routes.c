@@ -180,10 +180,19 @@ void config_vpn_veil(struct config_vpn *c)
     c->joined = (struct mp_list){.count = 0};
 }
 
+void config_vpn_bare(struct config_vpn *c)
+{
+    /* An older exit reads the real addresses, and goes on refusing them to who is granted the internet alone. */
+    c->real_network = c->real_network.len > 0 ? c->real_network : c->network;
+    config_vpn_veil(c);
+    c->bare_network = c->veiled_network;
+    c->veiled_network = blob_of(NULL, 0);
+}
+
 void config_vpn_unveil(struct config_vpn *c)
 {
-    if (c->veiled_network.len > 0) {
-        c->network = c->veiled_network;
+    if (c->veiled_network.len > 0 || c->bare_network.len > 0) {
+        c->network = c->bare_network.len > 0 ? c->bare_network : c->veiled_network;
         c->joined = c->veiled_joined;
     }
 }

@@ -54,6 +54,8 @@ bool vpn_routes_restrict(const struct vpn_routes *r);
 #define VPN_VEILED "has-policies"
 #define VPN_NO_SENSE "the network makes no sense here"
 void config_vpn_veil(struct config_vpn *c);
+/* The same for a network without NAT, in a field that versions which always translate do not read. */
+void config_vpn_bare(struct config_vpn *c);
 /* Nothing, if it is not veiled. */
 void config_vpn_unveil(struct config_vpn *c);
 

@@ -241,12 +241,15 @@ def test_exit_leads_to_no_other_network_of_its_node(env):
     c.connect("out", "internet")
     wait_until(lambda: asked_by(c, "203.0.113.9") == "203.0.113.5", "n1 to go there by n5")
     expect(not reaches_from(n1, "192.0.2.9"), "a private network is reached without its grant")
+    c.a1.ok("vpn", "create", "servers", "--network", "10.99.0.0/16", "--node", "n5", "--address", "10.99.0.4", "--nat", "off")
+    wait_until(lambda: "back by 10.99.0.4" in c.looks("n5"), "n5 to be ready for the network that its server of names is in")
+    expect(asked_by(c, "198.18.0.1", 53) == "10.99.0.5", "names are looked up all the same")
     for more in ((), ("--as", "10.130.0.0/24")):
         c.a1.ok("vpn", "create", "campus", "--network", "203.0.113.0/24", "--node", "n5", *more)
         wait_until(lambda: asked_by(c, "203.0.113.9") == "", "a network with public addresses to need its grant", 10)
         if not more:
             c.a1.ok("vpn", "disable", "campus")
-            wait_until(lambda: c.n5.status()["networks"] == 3, "n5 to hear that it is disabled")
+            wait_until(lambda: c.n5.status()["networks"] == 4, "n5 to hear that it is disabled")
             always(3, lambda: asked_by(c, "203.0.113.9") == "", "a disabled network is a part of the internet")
         c.a1.ok("vpn", "delete", "campus", "--yes")
         wait_until(lambda: asked_by(c, "203.0.113.9") == "203.0.113.5", "it to be a part of the internet again", 10)

@@ -246,7 +246,7 @@ static void fill(struct fsm_any *a, const struct msg_desc *d, void *body)
                 struct blob text = text_for(a, f->name, kind);
                 text = network &&
                                (strcmp(f->name, "address") == 0 || strcmp(f->name, "peer") == 0 ||
-                                strcmp(f->name, "real_network") == 0)
+                                strcmp(f->name, "real_network") == 0 || strcmp(f->name, "nat") == 0)
                            ? blob_str("")
                            : text;
                 text = strcmp(d->name, "workload_approve") == 0

@@ -149,23 +149,30 @@ static void test_part_has_one_policy_which_goes_with_its_network(void **state)
     assert_int_equal(fsm_count(w, POLICIES), 0);
 }
 
+/* The first network in the configuration of a node; its bytes are in raw. */
+static void first_told(struct fsm_world *w, const struct uuid *node, struct buf *raw,
+                       struct config_vpn *ret)
+{
+    struct config_body body = {.schema = 0};
+    struct mp_reader r;
+    char id[UUID_TEXT_MAX];
+    uuid_format(node, id);
+    assert_int_equal(vpn_telling.cut(fsm_db(w->fsm), fsm_level(w->fsm), id, &body, raw), 0);
+    mp_reader_init(&r, body.vpns.raw);
+    assert_int_equal(
+        msg_decode(&config_vpn_desc, MSG_LENIENT, mp_get_bin(&r, CONFIG_MAX_BYTES), ret), 0);
+}
+
 /* Whether a node that reads no more of its configuration than versions without policies did can lead to the network. */
 static bool older_node_leads(struct fsm_world *w, const struct uuid *node, const char *is,
                              uint32_t policies)
 {
     struct errmsg em = ERRMSG_INIT;
-    struct config_body body = {.schema = 0};
     struct config_vpn v;
     struct vpn_network network;
-    struct mp_reader r;
     struct buf raw;
-    char id[UUID_TEXT_MAX];
-    uuid_format(node, id);
     buf_init(&raw, CONFIG_MAX_BYTES);
-    assert_int_equal(vpn_telling.cut(fsm_db(w->fsm), fsm_level(w->fsm), id, &body, &raw), 0);
-    mp_reader_init(&r, body.vpns.raw);
-    assert_int_equal(
-        msg_decode(&config_vpn_desc, MSG_LENIENT, mp_get_bin(&r, CONFIG_MAX_BYTES), &v), 0);
+    first_told(w, node, &raw, &v);
     const bool leads = vpn_network_parse(v.network, &network, &em) == 0;
     config_vpn_unveil(&v);
     assert_true(blob_equal(v.network, blob_str(is)));
@@ -361,6 +368,43 @@ static void test_no_grant_leads_hosts_to_addresses_that_they_have_themselves(voi
     assert_true(warns(w, "which the hosts of lab have themselves"));
 }
 
+static void test_network_without_nat_has_a_way_back_and_no_node_that_would_translate(void **state)
+{
+    static const struct {
+        const char *network, *address, *peer, *nat, *why;
+    } cases[] = {{"10.20.0.0/16", "10.20.0.4", "", "none", "on or off"},
+                 {"10.20.0.0/16", "", "", "off", "needs --address"},
+                 {"internet", "", "", "off", "the internet"},
+                 {"10.20.0.0/16", "10.20.0.4", "[Peer]", "off", "WireGuard"},
+                 {"10.20.0.0/16", "10.20.0.4", "", "off", NULL}};
+    struct fsm_world *w = *state;
+    const struct uuid n1 = connector(w, 1);
+    struct config_vpn v;
+    struct buf raw;
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        assert_int_equal(fsm_do(w, CMD_VPN_CREATE,
+                                &(struct vpn_create){.vpn_id = fsm_fake_id(70, 1),
+                                                     .pool_id = fsm_fake_id(71, 1),
+                                                     .name = blob_str("office"),
+                                                     .network = blob_str(cases[i].network),
+                                                     .address = blob_str(cases[i].address),
+                                                     .peer = blob_str(cases[i].peer),
+                                                     .nat = blob_str(cases[i].nat),
+                                                     .nodes = FSM_LIST("n1")}),
+                         cases[i].why == NULL ? 0 : -ERR_INVALID);
+        assert_true(cases[i].why == NULL ||
+                    strstr(fsm_doc_text(w, "detail"), cases[i].why) != NULL);
+    }
+    assert_string_equal(fsm_doc_text(w, "nat"), "off");
+    assert_int_equal(route(w, "10.20.8.0/24", "refuse", 100, ""), 0);
+    assert_false(older_node_leads(w, &n1, "10.20.0.0/16", 1));
+    buf_init(&raw, CONFIG_MAX_BYTES);
+    first_told(w, &n1, &raw, &v);
+    assert_int_equal(v.veiled_network.len, 0); /* which a version with policies would read */
+    assert_true(blob_equal(v.real_network, blob_str("10.20.0.0/16")));
+    buf_fini(&raw);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -374,6 +418,7 @@ int main(void)
         FSM_TEST_RAISED(test_who_gives_two_joined_networks_the_same_node_is_warned),
         FSM_TEST_RAISED(test_network_that_a_pattern_joins_is_made_with_a_warning),
         FSM_TEST_RAISED(test_no_grant_leads_hosts_to_addresses_that_they_have_themselves),
+        FSM_TEST_RAISED(test_network_without_nat_has_a_way_back_and_no_node_that_would_translate),
         FSM_TEST_RAISED(test_part_has_one_policy_which_goes_with_its_network),
         FSM_TEST_RAISED(
             test_node_that_knows_no_policies_cannot_lead_to_a_network_that_they_restrict),

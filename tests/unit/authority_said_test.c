@@ -231,6 +231,10 @@ static const struct row {
      "", "vpn_id pool_id"},
     {"vpn.disable", "db1", "", "", ""},
     {"vpn.enable", "db1", "", "", ""},
+    {"vpn.create", "",
+     "{\"name\":\"lab\",\"network\":\"10.30.0.0/16\",\"nodes\":[\"web1\"],"
+     "\"address\":\"10.30.0.4\",\"nat\":\"off\"}",
+     "", "vpn_id pool_id"},
 };
 
 union body {
@@ -534,13 +538,13 @@ static void test_a_signed_request_is_its_own_command_alone(void **state)
     struct people_world *p = *state;
     for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
         const struct made *asked = &p->made[i];
-        if (!passes(p, asked, asked->kind, &asked->body, LEVEL_28)) {
+        if (!passes(p, asked, asked->kind, &asked->body, LEVEL_29)) {
             fail_msg("%s %s %s is not the command made of it", asked->method->http, asked->target,
                      asked->json);
         }
         for (size_t k = 0; k < ARRAY_SIZE(rows); k++) {
             const struct made *other = &p->made[k];
-            if (!is_same(asked, other) && passes(p, asked, other->kind, &other->body, LEVEL_28)) {
+            if (!is_same(asked, other) && passes(p, asked, other->kind, &other->body, LEVEL_29)) {
                 fail_msg("%s %s became %s", asked->method->name, asked->json, other->method->name);
             }
         }
@@ -551,7 +555,7 @@ static void test_a_signed_request_is_its_own_command_alone(void **state)
                 continue;
             }
             msg_sample_fixed(cmd_body_desc(kind), &arena, &body);
-            if (passes(p, asked, kind, &body, LEVEL_28)) {
+            if (passes(p, asked, kind, &body, LEVEL_29)) {
                 fail_msg("%s became any %s", asked->method->name, cmd_kind_name(kind));
             }
             msg_arena_free(&arena);
@@ -613,7 +617,7 @@ static void test_each_field_of_a_command_is_what_was_signed(void **state)
         for (size_t k = 0; k < d->count; k++) {
             union body body = asked->body;
             alter(&d->fields[k], &body, memory);
-            bool passed = passes(p, asked, asked->kind, &body, LEVEL_28);
+            bool passed = passes(p, asked, asked->kind, &body, LEVEL_29);
             if (passed != is_free(rows[i].free, d->fields[k].name)) {
                 fail_msg("%s %s: %s of %s %s", asked->method->name, asked->json, d->fields[k].name,
                          d->name, passed ? "is the leader's to choose" : "is not free");
@@ -673,7 +677,7 @@ static void test_a_class_that_nobody_set_is_as_the_program_has_it(void **state)
                                .limit_kib = d[i].limit_bytes >> 10,
                                .life_ms = d[i].life_ms};
         (void)snprintf(asked.target, sizeof asked.target, "/v1/qos/%s", qos_class_names[i]);
-        assert_true(passes(p, &asked, CMD_QOS_SET, &body, LEVEL_28));
+        assert_true(passes(p, &asked, CMD_QOS_SET, &body, LEVEL_29));
     }
 }
 

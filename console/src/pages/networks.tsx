@@ -25,7 +25,7 @@ export const Networks = () => (
           <Table label="Networks" rows={[...still, ...items.filter((n) => n.state === "running")]} id={(n) => n.id}
             to={(n) => href("resources", n.name)} empty={<NoNetwork />} columns={[
               { name: "Name", cell: (n) => n.name, under: (n) => `${n.network}${n.owner_name == null ? "" : ` by ${n.owner_name}`}` },
-              { name: "Network", cell: (n) => (n.real_network == null ? n.network : `${n.real_network} as ${n.network}`), wide: true },
+              { name: "Network", cell: (n) => (n.real_network == null ? n.network : `${n.real_network} as ${n.network}`) + (n.nat === "off" ? ", without NAT" : ""), wide: true },
               { name: "Led to by", cell: (n) => n.owner_name ?? "nobody", wide: true },
               { name: "State", cell: (n) => <>{n.state !== "running" && n.state !== "disabled" && <State of="unhealthy" />} <span class="note">{n.detail ?? n.state}</span></> },
               { name: "Next in line", cell: (n) => list(next(n)) || "nobody", wide: true },

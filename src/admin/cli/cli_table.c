@@ -476,7 +476,7 @@ static const struct cli_cmd own[] = {
       {"wireguard", "FILE", "it is behind a peer that others run: the file they sent, as wg-quick reads it", false, false},
       {"credential", "REF", "where nodes have its private key (default file:NAME)", false, false},
       {"node", "N", "who may lead there; once for each", true, true},
-      {"address", "IP", "of that network, free", false, false},
+      {"address", "IP", "of that network, free", false, false}, {"nat", "on|off", "off: its hosts see each person's own address; needs --address", false, false},
       {"as", "CIDR", "people reach it by these addresses instead: for a network that exists twice", false, false}}},
 
     {"workload", "apply", "[FILE...]", "run programs on nodes, as a file says, or change them",

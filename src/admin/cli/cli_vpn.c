@@ -94,6 +94,19 @@ static int put_place(struct cli *c, struct util_body *b)
     return CLI_OK;
 }
 
+static void note_way_back(struct cli *c, struct blob doc)
+{
+    char nat[8], address[32];
+    mp_find_str(doc, "nat", nat, sizeof nat);
+    mp_find_str(doc, "address", address, sizeof address);
+    if (strcmp(nat, "off") == 0) {
+        cli_note(c,
+                 "answers to people need one route on its router: ip route add " VPN_INNER_TEXT
+                 " via %s",
+                 address);
+    }
+}
+
 int cli_run_vpn_create(struct cli *c)
 {
     struct util_body body;
@@ -105,6 +118,9 @@ int cli_run_vpn_create(struct cli *c)
     put_nodes(c, &body);
     if (cli_get(c, "address") != NULL) {
         mp_doc_str(&body.w, &body.d, "address", cli_get(c, "address"));
+    }
+    if (cli_get(c, "nat") != NULL) {
+        mp_doc_str(&body.w, &body.d, "nat", cli_get(c, "nat"));
     }
     buf_init(&doc, CLIENT_DOC_MAX);
     rc = rc != CLI_OK ? rc : client_send(c, "POST", &path, util_body_end(&body), &doc);
@@ -122,6 +138,7 @@ int cli_run_vpn_create(struct cli *c)
             "created; `rap grant create --user NAME --resource %.63s` lets somebody use it",
             c->operands[0]);
         util_done(c, buf_blob(&doc), done);
+        note_way_back(c, buf_blob(&doc));
     }
     buf_fini(&doc);
     util_body_fini(&body);
@@ -163,6 +180,7 @@ int cli_run_vpn_show(struct cli *c)
     }
     if (rc == CLI_OK && !c->json) {
         show_routes(c, mp_find(buf_blob(&doc), "routes"));
+        note_way_back(c, buf_blob(&doc));
         util_warnings(c, buf_blob(&doc));
     }
     buf_fini(&doc);

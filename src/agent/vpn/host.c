@@ -79,8 +79,8 @@ static bool helper_answered(struct vpns *v)
 /* "hold 0": its rules are to be there when the time comes; a peer's are made when it is led to. */
 void vpn_host_prepare(const struct vpn *n)
 {
-    char text[96];
-    (void)snprintf(text, sizeof text, "hold 0 %s %s %s", n->real,
+    char text[128];
+    (void)snprintf(text, sizeof text, "hold 0 %s %s%s %s", n->real, n->bare ? "via:" : "",
                    n->address[0] == '\0' ? "-" : n->address, n->text);
     if (n->v->helper >= 0 && n->valid && n->peer[0] == '\0') {
         (void)net_helper_say(n->v->helper, text);
@@ -156,14 +156,14 @@ static void ask_keys(struct vpn *n);
 
 void vpn_host_hold(struct vpn *n, int64_t left_ms)
 {
-    char text[96];
+    char text[128];
     if (n->peer[0] != '\0' && !n->peer_up) {
         ask_keys(n);
         return;
     }
     const char *by = n->peer[0] != '\0' ? "peer" : n->address[0] == '\0' ? "-" : n->address;
-    (void)snprintf(text, sizeof text, "hold %lld %s %s %s", (long long)left_ms, n->real, by,
-                   n->text);
+    (void)snprintf(text, sizeof text, "hold %lld %s %s%s %s", (long long)left_ms, n->real,
+                   n->bare ? "via:" : "", by, n->text);
     if (net_helper_say(n->v->helper, text) != 0) {
         helper_lost(n->v, "rap-net ended");
     }

@@ -1,6 +1,7 @@
 #include "agent/vpn/switch.h"
 
 #include "agent/vpn/refusal.h"
+#include "base/log.h"
 
 #include <sys/queue.h>
 #include <unistd.h>
@@ -19,6 +20,7 @@ struct guest {
     uv_idle_t last; /* what it is freed by */
     bool gone;
     struct uuid entry_node_id;
+    char *whose; /* for the log; NULL: no host sees their address */
     uint64_t class_until_ms[VPN_CLASSES +
                             1]; /* of the loop: so long it counts that a packet had that class */
     LIST_ENTRY(guest) all, same, beside;
@@ -138,8 +140,18 @@ static void on_guest_closed(uv_handle_t *h)
 {
     struct guest *g = h->data;
     struct vswitch *s = g->s;
+    free(g->whose);
     free(g);
     release(s);
+}
+
+static void log_address(const struct guest *g, const char *phrase)
+{
+    const uint32_t a = g->address;
+    if (g->whose != NULL) {
+        log_info(LOG_AGENT, phrase, "address=%u.%u.%u.%u %s", a >> 24, a >> 16 & 255, a >> 8 & 255,
+                 a & 255, g->whose);
+    }
 }
 
 static void leave(struct guest *g)
@@ -150,6 +162,7 @@ static void leave(struct guest *g)
         LIST_REMOVE(g, beside);
         if (g->address != 0) {
             LIST_REMOVE(g, same);
+            log_address(g, "address given back");
         }
         packets_fini(&g->packets);
         uv_close((uv_handle_t *)&g->last, on_guest_closed);
@@ -186,6 +199,7 @@ static void on_said(void *data, struct blob message)
     if (!taken) {
         g->address = address;
         LIST_INSERT_HEAD(place_of(g->s, address), g, same);
+        log_address(g, "address in use");
     }
     tell(g, taken);
 }
@@ -220,7 +234,7 @@ static void on_packet(void *data, struct blob packet)
 
 struct duct_plug *vswitch_join(struct vswitch *s, const struct uuid *vpn_id,
                                const struct vpn_network *network, const struct vpn_routes *routes,
-                               const struct uuid *entry_node_id)
+                               const struct config_lease *lease, bool seen)
 {
     if (s->closing) {
         return NULL;
@@ -230,14 +244,21 @@ struct duct_plug *vswitch_join(struct vswitch *s, const struct uuid *vpn_id,
                         .vpn_id = *vpn_id,
                         .network = *network,
                         .routes = *routes,
-                        .entry_node_id = *entry_node_id};
+                        .entry_node_id = lease->entry_node_id};
+    if (seen) {
+        char id[UUID_TEXT_MAX];
+        uuid_format(&lease->lease_id, id);
+        g->whose = xasprintf("network=%.*s login=%.*s lease=%s", (int)lease->resource_name.len,
+                             (const char *)lease->resource_name.data, (int)lease->login.len,
+                             (const char *)lease->login.data, id);
+    }
     packets_init(&g->packets,
                  &(struct packets){.data = g, .ip = on_packet, .said = on_said, .ended = on_left});
     CHECK(uv_idle_init(s->cfg.loop, &g->last) == 0);
     g->last.data = g;
     s->open++;
     LIST_INSERT_HEAD(&s->all, g, all);
-    LIST_INSERT_HEAD(&s->by[entry_node_id->b[15]], g, beside);
+    LIST_INSERT_HEAD(&s->by[g->entry_node_id.b[15]], g, beside);
     return &g->packets.plug;
 }
 

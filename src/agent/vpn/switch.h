@@ -3,6 +3,7 @@
 #define RAP_AGENT_VPN_SWITCH_H
 
 #include "base/packets.h"
+#include "wire/access_msg.h"
 #include "wire/vpn_routes.h"
 
 #include <uv.h>
@@ -24,10 +25,11 @@ void vswitch_close(struct vswitch *s, void (*cb)(void *data), void *data);
 void vswitch_tun(struct vswitch *s, int fd);
 /* False, too, once somebody has deleted its device. */
 bool vswitch_has_tun(const struct vswitch *s);
-/* Somebody is let into this network, by way of that node: what their stream is to be plugged into, at once. NULL: it closes. */
+/* Somebody is let into this network, by that lease: what their stream is to be plugged into, at once. NULL: it closes.
+ * seen: hosts see their address within the tunnel, so the log says whose it is. */
 struct duct_plug *vswitch_join(struct vswitch *s, const struct uuid *vpn_id,
                                const struct vpn_network *network, const struct vpn_routes *routes,
-                               const struct uuid *entry_node_id);
+                               const struct config_lease *lease, bool seen);
 /* The network has these policies from the next packet on, and all who are connected hear of it. */
 void vswitch_routes(struct vswitch *s, const struct uuid *vpn_id, const struct vpn_routes *routes);
 /* All networks of this node but the internet, as people and as this host know them. Who goes to the internet is refused their addresses. */

@@ -345,7 +345,8 @@ static void take(struct vpns *v, struct config_vpn *c)
     text_copy(peer, sizeof peer, c->peer);
     text_copy(n->credential, sizeof n->credential, c->credential_ref);
     if (strcmp(text, n->text) != 0 || strcmp(address, n->address) != 0 ||
-        strcmp(peer, n->peer) != 0 || strcmp(real, n->real) != 0) {
+        strcmp(peer, n->peer) != 0 || strcmp(real, n->real) != 0 ||
+        n->bare != (c->bare_network.len > 0)) {
         if (n->text[0] != '\0') { /* begins anew with what it is now */
             vpn_host_let_go(n, true);
             n->runs = false;
@@ -354,6 +355,7 @@ static void take(struct vpns *v, struct config_vpn *c)
         (void)snprintf(n->real, sizeof n->real, "%s", real);
         (void)snprintf(n->address, sizeof n->address, "%s", address);
         (void)snprintf(n->peer, sizeof n->peer, "%s", peer);
+        n->bare = c->bare_network.len > 0;
         n->valid = vpn_network_parse(c->network, &n->network, &em) == 0;
         n->why[0] = '\0';
         n->trying = false;
@@ -457,7 +459,7 @@ int vpns_join(struct vpns *v, const struct config_lease *l, struct duct_plug **r
                           "show %.*s` says why",
                           (int)l->resource_name.len, (const char *)l->resource_name.data);
     }
-    *ret = vswitch_join(v->sw, &n->id, &n->network, &n->routes, &l->entry_node_id);
+    *ret = vswitch_join(v->sw, &n->id, &n->network, &n->routes, l, n->bare);
     return *ret != NULL ? 0 : errmsg_set(em, -ERR_CANCELED, "the node stops");
 }
 

@@ -14,6 +14,7 @@ struct vpn {
     char name[NAME_MAX_BYTES + 1], text[VPN_NETWORK_MAX_BYTES + 1],
         address[VPN_NETWORK_MAX_BYTES + 1];
     char real[VPN_NETWORK_MAX_BYTES + 1]; /* as this host knows it; `text` is as people do */
+    bool bare;                            /* without NAT: its hosts answer by way of `address` */
     struct vpn_network network;
     struct vpn_routes routes;
     struct uuid nodes[VPN_NODES_MAX], other[VPN_NODES_MAX]; /* all; all but this one */

@@ -56,6 +56,7 @@ static const char *state_of(struct authority *a, const struct uuid *vpn, struct 
 static void put_vpn(struct authority *a, struct blob row, bool alone, struct mp_writer *w)
 {
     char id[UUID_TEXT_MAX], real[VPN_NETWORK_MAX_BYTES + 1], detail[VPN_DETAIL_MAX + 1] = "";
+    char nat[8];
     struct uuid vpn = UUID_NIL;
     struct mp_doc d;
     struct vpn_routes routes = {.count = 0};
@@ -67,10 +68,14 @@ static void put_vpn(struct authority *a, struct blob row, bool alone, struct mp_
     mp_doc_begin(w, &d);
     mp_doc_copy(w, &d, row);
     mp_find_str(row, "real_network", real, sizeof real);
+    mp_find_str(row, "nat", nat, sizeof nat);
     mp_doc_str(w, &d, "state", state_of(a, &vpn, row, detail));
     mp_doc_key(w, &d, "detail");
     if (detail[0] == '\0') {
         mp_put_nil(w);
+    } else if (strcmp(nat, "off") == 0 && strcmp(detail, VPN_NO_SENSE) == 0) {
+        mp_put_str(w,
+                   "its node has a version that cannot lead there without NAT: upgrade that node");
     } else if (vpn_routes_restrict(&routes) && strcmp(detail, VPN_NO_SENSE) == 0) {
         mp_put_str(
             w, "its node has a version that cannot obey these route policies: upgrade that node");

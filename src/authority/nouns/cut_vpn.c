@@ -5,16 +5,18 @@
 #include "wire/vpn_routes.h"
 
 /* The arguments: columns that came later. */
-#define LEADS_TO_(peer, real, enabled)                                                                \
+#define LEADS_TO_(peer, real, nat, enabled)                                                           \
     "SELECT v.id, r.name, coalesce(r.target_ref, '') AS network, coalesce(v.address, '') AS"     \
     " address, " peer " AS peer, coalesce(r.credential_ref, '') AS credential_ref,"   \
-    " " real " AS real_network,"                                                                 \
+    " " real " AS real_network, " nat " AS nat,"                                                 \
     " v.owner_node_id, v.token, r.egress_pool_id, ?1 AS node_id FROM vpn_connections v JOIN"           \
     " organization_resources r ON r.id = v.id WHERE r.egress_pool_id IN (SELECT pool_id FROM"    \
     " egress_pool_members WHERE node_id = ?1) AND EXISTS (SELECT 1 FROM node_role_assignments"   \
     " WHERE node_id = ?1 AND status = 'active' AND (role = 'vpn-exit' OR (role = 'vpn-connector'" \
     " AND r.target_ref <> '" VPN_INTERNET "')))"                                                 \
     enabled " ORDER BY v.id"
+#define LEADS_TO_28_(nat) \
+    LEADS_TO_("coalesce(v.peer, '')", "coalesce(v.real_network, '')", nat, " AND v.desired_state IS NOT 'disabled'")
 
 static int put_nodes(struct db *state, const char *pool_id, struct buf *raw, struct mp_list *ret)
 {
@@ -117,7 +119,9 @@ static int put_at(unsigned level, struct db *state, struct db_stmt *row, struct 
     if (rc == 0 && level >= LEVEL_29 && vpn_is_internet(v.network)) {
         rc = put_disabled(state, db_col_text(row, "node_id"), &disabled, &v.disabled);
     }
-    if (vpn_routes_restrict(&routes) || v.real_network.len > 0) {
+    if (strcmp(db_col_text(row, "nat"), "off") == 0) {
+        config_vpn_bare(&v);
+    } else if (vpn_routes_restrict(&routes) || v.real_network.len > 0) {
         config_vpn_veil(&v);
     }
     if (rc == 0) {
@@ -148,11 +152,10 @@ static int put(struct db *state, struct db_stmt *row, struct buf *raw, uint32_t 
 static int cut(struct db *state, unsigned level, const char *id, struct config_body *ret,
                struct buf *raw)
 {
-    const char *sql = level >= LEVEL_28
-                          ? LEADS_TO_("coalesce(v.peer, '')", "coalesce(v.real_network, '')",
-                                      " AND v.desired_state IS NOT 'disabled'")
-                      : level >= LEVEL_27 ? LEADS_TO_("coalesce(v.peer, '')", "''", "")
-                                          : LEADS_TO_("''", "''", "");
+    const char *sql = level >= LEVEL_29   ? LEADS_TO_28_("v.nat")
+                      : level >= LEVEL_28 ? LEADS_TO_28_("''")
+                      : level >= LEVEL_27 ? LEADS_TO_("coalesce(v.peer, '')", "''", "''", "")
+                                          : LEADS_TO_("''", "''", "''", "");
     return told_rows(state, sql, id,
                      level >= LEVEL_29   ? put
                      : level >= LEVEL_28 ? put_28
@@ -194,7 +197,7 @@ static const struct told_way ways[] = {
     {"organization_resources", " id name target_ref egress_pool_id ", of_the_vpn},
     {"vpn_connection_route_policies", " vpn_connection_id cidr action priority qos_class ",
      of_the_policy},
-    {"vpn_connections", " id address peer owner_node_id token desired_state real_network ",
+    {"vpn_connections", " id address peer owner_node_id token desired_state real_network nat ",
      of_the_vpn},
     {0},
 };

@@ -12,7 +12,9 @@
 #define VPN_PROTOCOL "network"
 #define NEW_NODE_MS 10000 /* by then the owner has heard of a node that was added */
 
-#define FSM_SQL_VPN VPN_WITH_(" v.peer, r.credential_ref, coalesce(v.desired_state, 'enabled') AS desired_state," " v.real_network,")
+#define FSM_SQL_VPN VPN_WITH_(COLUMNS_28_ " coalesce(v.nat, 'on') AS nat,")
+#define FSM_SQL_VPN_28 VPN_WITH_(COLUMNS_28_)
+#define COLUMNS_28_ " v.peer, r.credential_ref, coalesce(v.desired_state, 'enabled') AS desired_state, v.real_network,"
 #define FSM_SQL_VPN_27 VPN_WITH_(" v.peer, r.credential_ref,")
 #define FSM_SQL_VPN_26 VPN_WITH_("") /* below LEVEL_27 */
 #define VPN_WITH_(more)                                                                         \
@@ -25,7 +27,8 @@
 
 static const char *sql_vpn(const struct fsm_ctx *x)
 {
-    return x->v->level >= LEVEL_28   ? FSM_SQL_VPN " WHERE v.id = ?"
+    return x->v->level >= LEVEL_29   ? FSM_SQL_VPN " WHERE v.id = ?"
+           : x->v->level >= LEVEL_28 ? FSM_SQL_VPN_28 " WHERE v.id = ?"
            : x->v->level >= LEVEL_27 ? FSM_SQL_VPN_27 " WHERE v.id = ?"
                                      : FSM_SQL_VPN_26 " WHERE v.id = ?";
 }
@@ -312,6 +315,20 @@ static int make_pool(struct fsm_ctx *x, const struct vpn_create *b, char first[U
     return rc;
 }
 
+/* Why the network cannot be as --nat says; NULL: it can. */
+static const char *against_nat(const struct vpn_create *b)
+{
+    return b->nat.len == 0                        ? NULL
+           : !blob_equal(b->nat, blob_str("off")) ? "--nat is on or off"
+           : vpn_is_internet(b->network)
+               ? "the internet has no way back to people's own addresses: leave --nat off out"
+           : b->peer.len > 0
+               ? "a peer of WireGuard takes only the address that it gave you: leave --nat off out"
+           : b->address.len == 0 ? "--nat off needs --address, a free address of that network: its "
+                                   "router sends answers there"
+                                 : NULL;
+}
+
 static int check_place(struct fsm_ctx *x, const struct vpn_create *b)
 {
     struct errmsg em = ERRMSG_INIT;
@@ -333,6 +350,9 @@ static int check_place(struct fsm_ctx *x, const struct vpn_create *b)
         rc = errmsg_set(&em, -ERR_INVALID,
                         "which network is behind that peer? the internet is not");
     }
+    if (rc == 0 && against_nat(b) != NULL) {
+        rc = errmsg_set(&em, -ERR_INVALID, "%s", against_nat(b));
+    }
     return rc != 0 ? fsm_refuse(x, rc, "%s", em.text) : check_overlap(x, &n);
 }
 
@@ -353,6 +373,9 @@ static int audit(struct fsm_ctx *x, const char *event, const char *id, int64_t s
     if (rc == 1 && x->v->level >= LEVEL_28 && db_col_text(st, "real_network")[0] != '\0') {
         fsm_json_text(&j, "real_network", db_col_text(st, "real_network"));
     }
+    if (rc == 1 && x->v->level >= LEVEL_29 && strcmp(db_col_text(st, "nat"), "off") == 0) {
+        fsm_json_text(&j, "nat", "off");
+    }
     if (silent_ms > 0) {
         fsm_json_int(&j, "silent_ms", silent_ms);
     }
@@ -369,9 +392,12 @@ static int map(struct fsm_ctx *x, const struct vpn_create *b, const char *id)
     if (x->v->level < LEVEL_28) {
         return 0;
     }
-    struct db_stmt *st = db_prepare(x->db,
-                                    "UPDATE vpn_connections SET real_network = ? WHERE id = ?");
+    struct db_stmt *st = db_prepare(
+        x->db, x->v->level >= LEVEL_29
+                   ? "UPDATE vpn_connections SET real_network = ?1, nat = ?2 WHERE id = ?3"
+                   : "UPDATE vpn_connections SET real_network = ?1 WHERE id = ?3");
     db_bind_opt(st, b->real_network);
+    db_bind_opt(st, b->nat);
     db_bind_text(st, id);
     int rc = db_run(st);
     return rc != 0 ? rc : fsm_vpn_is_apart(x, fsm_id(&b->pool_id, pool));
@@ -382,7 +408,8 @@ COMMAND(vpn_create, IN_CLUSTER, CONFIRMED,
                         TEXT(network, "network"), LIST(nodes, "nodes"), TEXT(address, "address"),
                         TEXT(peer, "peer", .since = LEVEL_27),
                         TEXT(credential_ref, "credential_ref", .since = LEVEL_27),
-                        TEXT(real_network, "real_network", .since = LEVEL_28))});
+                        TEXT(real_network, "real_network", .since = LEVEL_28),
+                        TEXT(nat, "nat", .since = LEVEL_29, .none = "on"))});
 int fsm_vpn_create(struct fsm_ctx *x, const struct vpn_create *b)
 {
     char id[UUID_TEXT_MAX], first[UUID_TEXT_MAX] = "";
@@ -643,9 +670,12 @@ ROWS(vpns,
               .names = "SELECT r.name FROM vpn_connections v JOIN organization_resources r ON r.id"
                        " = v.id"},
      .said = {.by_name = VPN_BY_NAME, .by_part = PART_OF("vpn_connections", "id")},
-     .query = {{.level = LEVEL_28,
+     .query = {{.level = LEVEL_29,
                 .one = FSM_SQL_VPN " WHERE v.id = ?",
                 .page = FSM_SQL_VPN " WHERE v.id > ?1 ORDER BY v.id LIMIT ?2"},
+               {.level = LEVEL_28,
+                .one = FSM_SQL_VPN_28 " WHERE v.id = ?",
+                .page = FSM_SQL_VPN_28 " WHERE v.id > ?1 ORDER BY v.id LIMIT ?2"},
                {.level = LEVEL_27,
                 .one = FSM_SQL_VPN_27 " WHERE v.id = ?",
                 .page = FSM_SQL_VPN_27 " WHERE v.id > ?1 ORDER BY v.id LIMIT ?2"},

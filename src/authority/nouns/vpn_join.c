@@ -6,16 +6,20 @@
 #define WARNINGS_MAX 6
 #define WARNING_BYTES 512
 
-/* Each direction that has to do with ?1, which is a grant, a network, or the pool of a network's nodes. */
+/* Each direction that has to do with ?1, which is a grant, a network, or the pool of a network's nodes. A shared node is to leave the
+ * network whose pool that is, or else the one that has more nodes. */
+#define COUNT_(resource) \
+    "(SELECT count(*) FROM egress_pool_members WHERE pool_id = " resource ".egress_pool_id)"
 #define DIRECTIONS                                                                                \
-    "SELECT DISTINCT f.name AS site, f.target_ref AS site_network, coalesce(v.real_network, '') AS" \
-    " site_real, r.name AS other, r.target_ref AS other_network, (SELECT min(n.name) FROM"        \
+    "SELECT DISTINCT f.name AS site, f.target_ref AS site_network, coalesce(v.real_network, '')"  \
+    " AS site_real, r.name AS other, r.target_ref AS other_network, (SELECT min(n.name) FROM"     \
     " egress_pool_members a JOIN egress_pool_members b ON b.node_id = a.node_id JOIN nodes n ON"  \
     " n.id = a.node_id WHERE a.pool_id = f.egress_pool_id AND b.pool_id = r.egress_pool_id) AS"   \
     " shared, CASE WHEN v.address IS NULL THEN (SELECT min(n.name) FROM egress_pool_members a"    \
     " JOIN nodes n ON n.id = a.node_id WHERE a.pool_id = f.egress_pool_id AND n.id <>"            \
-    " v.owner_node_id) END AS next, CASE WHEN f.egress_pool_id = ?1"                              \
-    " THEN f.name ELSE r.name END AS leave FROM vpn_connections v CROSS JOIN access_grants g ON"  \
+    " v.owner_node_id) END AS next, CASE ?1 WHEN f.egress_pool_id THEN f.name WHEN"               \
+    " r.egress_pool_id THEN r.name ELSE iif((" COUNT_("f") ", f.name) > (" COUNT_("r") ","        \
+    " r.name), f.name, r.name) END AS leave FROM vpn_connections v CROSS JOIN access_grants g ON" \
     " g.subject_kind = 'network' AND g.subject_id = v.id CROSS JOIN vpn_connections w ON w.id <>" \
     " v.id JOIN organization_resources f ON f.id = v.id JOIN organization_resources r ON r.id ="  \
     " w.id WHERE " FSM_GRANT_COVERS " AND ?1 IN (g.id, f.id, r.id, f.egress_pool_id,"             \

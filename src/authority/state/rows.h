@@ -117,7 +117,7 @@ struct rows {
     const char *kind;
     struct query_finder find;
     struct naming said;
-    struct rows_query query[3]; /* the highest level comes first */
+    struct rows_query query[4]; /* the highest level comes first */
 };
 /* As query_run, of these rows. */
 int query_rows(struct fsm *f, const struct rows *r, const struct query_args *args,

@@ -8,6 +8,7 @@ ANSWER(vpn, COL("NAME", "name", TEXT) COL("NETWORK", "network", TEXT)
        COL("NEXT", "node_names", LIST, "who may lead there") COL("WHY", "detail", TEXT)
        WIDE("CAUSE", "cause", TEXT, "of the last change: created, moved, taken_over, fenced") WIDE("ADDRESS", "address", TEXT)
        WIDE("REAL", "real_network", TEXT, "what its hosts have, if people reach them by other addresses")
+       WIDE("NAT", "nat", TEXT, "on; off: its hosts see each person's own address within the tunnel")
        WIDE("POLICIES", "route_count", NUMBER, "how many route policies it has")
        WIDE("CREATED", "created_at", TIME) WIDE("ID", "id", ID)
        KEYS(DOCS, "routes", "of one network: its route policies in the order in which they decide, each cidr, action, priority, qos_class")
@@ -32,6 +33,7 @@ CHANGE(vpn, create, VPN_CREATE, CLUSTER_ADMIN, "POST", "/v1/vpn-connections", 20
     NEED("nodes", NULL, "who may lead there; the first one begins", .type = METHOD_STRS),
     OPTION("address", "IP", "of that network, free: it goes where the network is led, and connections go on"),
     OPTION("real_network", "CIDR", "what its hosts have, if that is not `network`: of the same size, and mapped one to one"),
+    OPTION("nat", "on|off", "off: its hosts see each person's own address, and its router needs a route to 198.18.0.0/15 by `address`"),
     OPTION("peer", "TEXT", "it is behind this peer of WireGuard: a configuration without secret keys"),
     OPTION("credential_ref", "REF", "file:NAME or exec:NAME: its private key, on the nodes", .option = "credential")},
     .done = "created; `rap grant create --user NAME --resource NETWORK` lets somebody use it")
@@ -88,7 +90,8 @@ EVENTS("vpn_created", "vpn_deleted", "vpn_disabled", "vpn_enabled", "vpn_fenced"
     X(T, 6, STR, address, VPN_NETWORK_MAX_BYTES, 0)                              \
     X(T, 7, STR, peer, VPN_PEER_MAX, MSG_SINCE(LEVEL_27)) /* WireGuard's configuration, without secrets */ \
     X(T, 8, STR, credential_ref, RESOURCE_REF_MAX_BYTES, MSG_SINCE(LEVEL_27))   \
-    X(T, 9, STR, real_network, VPN_NETWORK_MAX_BYTES, MSG_SINCE(LEVEL_28))
+    X(T, 9, STR, real_network, VPN_NETWORK_MAX_BYTES, MSG_SINCE(LEVEL_28))       \
+    X(T, 10, STR, nat, 16, MSG_SINCE(LEVEL_29)) /* "off", or none */
 MSG_DECLARE(vpn_create, VPN_CREATE_FIELDS)
 
 /* This node takes the network over, because the owner is silent. */
