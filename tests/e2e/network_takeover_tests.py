@@ -161,6 +161,20 @@ def test_node_that_is_added_takes_over_for_those_who_are_connected(env):
     wait_until(lambda: reaches(c), "the network to be reached by n6")
 
 
+def test_node_that_is_added_while_no_other_answers_is_found_by_those_who_are_connected(env):
+    c = Site(env)
+    c.init()
+    for name in ("n1", "n5", "n6"):
+        c.enroll(name)
+        c.a1.ok("role", "assign", name, "vpn-connector", "--yes")
+    c.a1.ok("vpn", "create", "office", "--network", "10.20.0.0/16", "--node", "n5")
+    c.a1.ok("grant", "create", "--node", "n1", "--resource", "office")
+    c.connect()
+    c.n5.stop()
+    c.a1.ok("pool", "add", "office", "n6")
+    wait_until(lambda: [s for s in items(c.a1.cli("session", "list")) if s["egress_node_name"] == "n6"], "the person to have a way to n6")
+
+
 def test_node_without_its_wire_into_the_network_leaves_it_to_the_next(env):
     """And one whose wire comes later than the node, as at a boot, leads by that wire."""
     c = Site(env)

@@ -20,7 +20,7 @@
 
 #define READS_A_TURN 16
 #define AGAIN_MS 20 /* then twice as long each time */
-#define AGAIN_MAX_MS 30000
+#define AGAIN_MAX_MS 15000
 #define FRESH_MS 500 /* a way that was told so lately leads to the node as it runs now */
 #define THROUGH_MS 1000
 #define SILENT_MS 3000 /* who leads to the internet says something each second */
@@ -38,6 +38,7 @@ struct way {
     bool open;
     bool running, told;                          /* told: since it was opened */
     bool lost;                                   /* it waits for this host to reach any other */
+    bool gone;                                   /* its node did not answer the last time */
     uint64_t token, pause_ms, heard_ms, told_ms; /* told_ms: the first time */
     LIST_ENTRY(way) link;
 };
@@ -58,7 +59,11 @@ struct network {
     struct vpn_routes routes; /* that this host follows */
     bool here;                /* the node of this host leads there */
     uv_timer_t through, patience;
-    bool lost; /* and people know */
+    bool lost;            /* and people know */
+    struct tunnel *scout; /* asks for any node; NULL: not now */
+    struct uuid scouted;
+    uv_timer_t scout_timer;
+    uint64_t scout_pause_ms;
     unsigned acks_said;
     uint8_t *frame;
     bool ended;
@@ -74,6 +79,11 @@ static void end(struct network *n, int rc, const char *detail)
         n->ended = true;
         n->cfg.ended(n->cfg.data, rc, detail);
     }
+}
+
+static uint64_t longer(uint64_t pause_ms, uint64_t first_ms)
+{
+    return pause_ms == 0 ? first_ms : pause_ms * 2 < AGAIN_MAX_MS ? pause_ms * 2 : AGAIN_MAX_MS;
 }
 
 /* --- from this host --- */
@@ -341,6 +351,7 @@ static void on_said(void *data, struct blob message)
     w->pause_ms = 0;
     w->told_ms = w->told ? w->told_ms : w->heard_ms;
     w->told = true;
+    w->gone = false;
     w->node_id = m.node_id;
     w->token = m.token;
     w->running = m.running;
@@ -388,6 +399,72 @@ static void on_room(void *data)
     look_at_tun(w->n);
 }
 
+/* --- when no node answers --- */
+
+/* Nodes tell of each other, so nobody tells of one that was added since. The node of this host knows it. */
+static void scout(uv_timer_t *t);
+
+static void scout_later(struct network *n)
+{
+    if (n->scout == NULL && !uv_is_active((uv_handle_t *)&n->scout_timer)) {
+        n->scout_pause_ms = longer(n->scout_pause_ms, LOST_MS);
+        (void)uv_timer_start(&n->scout_timer, scout, n->scout_pause_ms, 0);
+    }
+}
+
+static void on_scout_at(void *data, const struct uuid *node_id, uint64_t of)
+{
+    struct network *n = data;
+    (void)of;
+    n->scouted = *node_id;
+}
+
+/* A refusal is for the ways to hear. */
+static void on_scouted(void *data, int rc, const char *detail, const struct uuid *lease_id)
+{
+    struct network *n = data;
+    (void)detail;
+    (void)lease_id;
+    tunnel_close(n->scout);
+    n->scout = NULL;
+    if (rc == 0 && find_way(n, &n->scouted) == NULL) {
+        way_open(way_new(n, &n->scouted));
+    }
+    scout_later(n);
+}
+
+static void scout(uv_timer_t *t)
+{
+    struct network *n = t->data;
+    const struct way *w;
+    LIST_FOREACH(w, &n->ways, link)
+    {
+        if (!w->gone) {
+            n->scout_pause_ms = 0;
+            return;
+        }
+    }
+    n->scout = tunnel_open(&(struct tunnel_config){.loop = n->cfg.loop,
+                                                   .data_dir = n->cfg.data_dir,
+                                                   .device = n->cfg.device,
+                                                   .node_id = n->cfg.node_id,
+                                                   .resource = n->cfg.resource,
+                                                   .once = true,
+                                                   .many = true,
+                                                   .data = n,
+                                                   .at = on_scout_at,
+                                                   .opened = on_scouted,
+                                                   .ended = on_scouted});
+}
+
+static void set_gone(struct way *w, bool gone)
+{
+    w->gone = gone;
+    if (gone && w->n->tun_open) {
+        scout_later(w->n);
+    }
+}
+
 /* --- ways --- */
 
 static void way_end(struct way *w)
@@ -421,6 +498,7 @@ static void on_ended(void *data, int rc, const char *detail, const struct uuid *
     w->tunnel = NULL;
     way_end(w);
     tunnel_close(t);
+    set_gone(w, rc != -ERR_TARGET_REFUSED);
     LIST_FOREACH(o, &n->ways, link)
     {
         others = others || (o != w && o->tunnel != NULL);
@@ -431,9 +509,7 @@ static void on_ended(void *data, int rc, const char *detail, const struct uuid *
     } else if (!others && (!n->tun_open || !passing)) {
         end(n, rc == 0 ? -ERR_CLOSED : rc, detail);
     } else {
-        w->pause_ms = w->pause_ms == 0                 ? AGAIN_MS
-                      : w->pause_ms * 2 < AGAIN_MAX_MS ? w->pause_ms * 2
-                                                       : AGAIN_MAX_MS;
+        w->pause_ms = longer(w->pause_ms, AGAIN_MS);
         (void)uv_timer_start(&w->again, on_again, w->pause_ms, 0);
     }
 }
@@ -442,6 +518,7 @@ static void on_lost(void *data, bool up)
 {
     struct way *w = data;
     w->lost = !up;
+    set_gone(w, !up);
     if (up) {
         say_lost(&w->n->patience);
     } else {
@@ -513,6 +590,8 @@ void network_open(const struct network_config *cfg)
     n->through.data = n;
     CHECK(uv_timer_init(cfg->loop, &n->patience) == 0);
     n->patience.data = n;
+    CHECK(uv_timer_init(cfg->loop, &n->scout_timer) == 0);
+    n->scout_timer.data = n;
     choose_address(n);
     way_open(way_new(n, &UUID_NIL));
 }
