@@ -1,6 +1,7 @@
 """`rap connect office --keep`: systemd keeps a whole network connected, for root on a host and for people."""
 
 import time
+from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime
 
 import tunnel_tests
@@ -118,6 +119,23 @@ def test_kept_network_of_a_host_stays_until_it_is_disconnected(t):
     c.wait_state(None, "what systemctl stopped to be told", state="stopped")
     c.rap(None, "disconnect", "office")
     c.nothing_is_left("rap disconnect")
+
+    c.n5.run("ip", "link", "set", "lan", "down")
+    wait_until(lambda: a1.rap("vpn", "show", "office").json["state"] == "blocked", "its only node to be blocked")
+    with ThreadPoolExecutor(1) as pool:
+        waiting = pool.submit(n1.run, "sh", "-c", "echo $$ >/tmp/pid; exec rap connect office --keep", check=False)
+        c.wait_state(None, "a tunnel that leads nowhere", state="waiting", why="no node leads there now", device="rap0")
+        n1.run("sh", "-c", "kill -INT $(cat /tmp/pid)", check=False)
+    expect(waiting.result().rc == 6, "Ctrl-C, before it is reached", waiting.result())
+    c.nothing_is_left("Ctrl-C")
+    c.n5.run("ip", "link", "set", "lan", "up")
+    wait_until(lambda: a1.rap("vpn", "show", "office").json["state"] == "running", "n5 to lead there again")
+
+    in_parallel(4, range(4), lambda _: c.rap(None, "connect", "office", "--keep"))  # none is in the way of another
+    n1.run("sh", "-c", "mount --bind /etc /etc && mount -o remount,bind,ro /etc")
+    half = c.rap(None, "disconnect", "office", check=False)
+    n1.run("mount", "-o", "remount,bind,rw", "/etc")
+    expect(half.rc == 1 and "Read-only" in half.err and not c.keeper(), "where nothing can be written it ends, until the next boot", half)
     c.rap(None, "connect", "office", "--keep")
     n1.run("apt-get", "-q", "-y", "purge", "rap")
     c.nothing_is_left("a purge")
@@ -130,6 +148,8 @@ def test_kept_network_of_a_laptop_stays_until_its_person_logs_out(t):
     c.rap("dev1", "login", url, "--code", a1.rap("user", "create", "dev1", "--grant", "office").json["code"])
     refused = c.rap("dev1", "connect", "office", "--keep", check=False)
     expect(refused.rc == 4 and "usermod -aG rap-net" in refused.err, "who may not make tunnels", refused)
+    refused = laptop.run("env", "HOME=/home/dev1", "rap", "connect", "office", "--keep", check=False)  # as by sudo -E
+    expect(refused.rc == 4 and "without sudo" in refused.err, "root keeps nothing that their logout would not end", refused)
     # As at a desk: systemd has run their services since before they were in the group.
     uid = laptop.run("id", "-u", "dev1").out.strip()
     laptop.run("systemctl", "start", f"user@{uid}")
@@ -147,5 +167,6 @@ def test_kept_network_of_a_laptop_stays_until_its_person_logs_out(t):
     c.rap("dev1", "login", url, "--code", a1.rap("user", "code", "dev1").json["code"])
     c.rap("dev1", "connect", "office", "--keep")
     laptop.run("systemctl", "stop", f"user@{uid}")  # what is in their home goes all the same
+    laptop.write("/usr/local/bin/rap", "#!/bin/sh\nexit 2\n", 0o755)  # as an older one, built from source
     laptop.run("apt-get", "-q", "-y", "purge", "rap-client")
     c.nothing_is_left("a purge")

@@ -10,6 +10,7 @@
 #include <errno.h>
 #include <pwd.h>
 #include <signal.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define RESTART_MS 3000 /* between two tries no process runs, for less than this */
@@ -192,10 +193,12 @@ static int end(const char *resource, struct errmsg *em)
 static int disconnect(struct cli *c, const char *resource)
 {
     struct errmsg em = ERRMSG_INIT;
-    char log[NEXT_MAX];
+    char next[NEXT_MAX];
     int rc = end(resource, &em);
-    log_command(geteuid(), resource, log);
-    return rc == 0 ? CLI_OK : cli_fail(c, rc, log, "%s is still kept: %s", resource, em.text);
+    (void)snprintf(next, sizeof next,
+                   "see to that, then run `rap disconnect %s`: or it is back after the next boot",
+                   resource);
+    return rc == 0 ? CLI_OK : cli_fail(c, rc, next, "%s is still kept: %s", resource, em.text);
 }
 
 static int not_kept(struct cli *c, const char *resource)
@@ -322,6 +325,18 @@ static bool is_same(const struct kept *a, const struct kept *b)
            strcmp(a->context, b->context) == 0 && strcmp(a->data_dir, b->data_dir) == 0;
 }
 
+/* As after `sudo -E`. That person's logout would not end it, and root would run their node, by files of theirs, at each boot. */
+static bool is_login_borrowed(const struct use *u, uid_t *ret_owner)
+{
+    char dir[DEVICE_PATH_MAX];
+    struct stat st;
+    if (u->device.key == NULL || device_dir_name(dir, NULL) != 0 || stat(dir, &st) != 0) {
+        return false;
+    }
+    *ret_owner = st.st_uid;
+    return geteuid() == 0 && st.st_uid != 0;
+}
+
 /* What can be known before anything is changed. */
 static int check(struct cli *c, const struct use *u, const char *resource)
 {
@@ -337,6 +352,14 @@ static int check(struct cli *c, const struct use *u, const char *resource)
     if (getenv(DEVICE_HOME) != NULL || u->device.asks != NULL) {
         return cli_fail(c, -ERR_INVALID, "leave out --keep, or `rap login` on this host first",
                         "this login ends with its job or its browser, and so would the network");
+    }
+    uid_t owner = 0;
+    if (is_login_borrowed(u, &owner)) {
+        (void)snprintf(next, sizeof next,
+                       "run it without sudo, as a member of rap-net: `sudo usermod -aG rap-net %s`",
+                       user_name(owner));
+        return cli_fail(c, -ERR_DENIED, next, "root keeps no network by the login of %s",
+                        user_name(owner));
     }
     const int helper = keeper_lacks_group() ? -ERR_CANCELED : net_helper_open(&em);
     if (helper >= 0) {
@@ -383,6 +406,27 @@ static bool has_failed(const struct kept_state *s)
            (s->device[0] == '\0' || clock_wall_ms() - s->since_ms >= TAKEOVER_MS);
 }
 
+static volatile sig_atomic_t interrupted;
+
+static void on_interrupt(int signum)
+{
+    (void)signum;
+    interrupted = 1;
+}
+
+/* From here on there is something to take back. What the caller ignores, as by nohup, stays so. */
+static void catch_interrupts(void)
+{
+    static const int which[] = {SIGINT, SIGTERM, SIGHUP};
+    const struct sigaction caught = {.sa_handler = on_interrupt, .sa_flags = SA_RESTART};
+    struct sigaction was;
+    for (size_t i = 0; i < ARRAY_SIZE(which); i++) {
+        if (sigaction(which[i], NULL, &was) == 0 && was.sa_handler != SIG_IGN) {
+            (void)sigaction(which[i], &caught, NULL);
+        }
+    }
+}
+
 /* The unit makes the tunnel, so its try is what counts. */
 static int wait_reached(struct cli *c, const char *resource)
 {
@@ -390,9 +434,13 @@ static int wait_reached(struct cli *c, const char *resource)
     char log[NEXT_MAX];
     const uint64_t end_ms = clock_mono_ms() + c->timeout_ms;
     kept_state_read(geteuid(), resource, &s);
-    while (!s.connected && !has_failed(&s) && clock_mono_ms() < end_ms) {
+    while (!s.connected && !has_failed(&s) && !interrupted && clock_mono_ms() < end_ms) {
         clock_pause_ms(20);
         kept_state_read(geteuid(), resource, &s);
+    }
+    if (interrupted && !s.connected) {
+        return cli_fail(c, -ERR_CANCELED, "run it again", "interrupted before %s was reached",
+                        resource);
     }
     log_command(geteuid(), resource, log);
     return s.connected        ? CLI_OK
@@ -429,7 +477,7 @@ static void say_kept(struct cli *c, const char *resource, bool lingered)
     buf_fini(&row);
 }
 
-int keep_begin(struct cli *c, const struct use *u, const char *resource)
+static int begin(struct cli *c, const struct use *u, const char *resource)
 {
     struct kept wish, before;
     struct kept_state s;
@@ -445,6 +493,7 @@ int keep_begin(struct cli *c, const struct use *u, const char *resource)
         return cli_fail(c, -ERR_EXISTS, next,
                         "%s is kept already, in another cluster or in another name", resource);
     }
+    catch_interrupts();
     const bool lingered = kept_unit_lingers();
     if (!lingered) {
         (void)kept_unit_linger(true, NULL); /* the host may not let them: they are told */
@@ -457,6 +506,15 @@ int keep_begin(struct cli *c, const struct use *u, const char *resource)
         (void)end(resource, NULL);
         (void)(lingered ? 0 : kept_unit_linger(false, NULL));
     }
+    return rc;
+}
+
+/* One after the other: a second one would stop what the first has started, or take it back. */
+int keep_begin(struct cli *c, const struct use *u, const char *resource)
+{
+    const int lock = kept_lock();
+    const int rc = begin(c, u, resource);
+    kept_unlock(lock);
     return rc;
 }
 

@@ -50,6 +50,7 @@ static void set_state(struct kept_state *s, const char *code, const char *why, c
 void keeper_reached(struct keeper *k, const char *device, const char *network)
 {
     k->reached_ms = clock_mono_ms();
+    k->state.since_ms = clock_wall_ms(); /* the wait for a node, however long the try has taken */
     text_copy(k->state.device, sizeof k->state.device, blob_str(device));
     text_copy(k->state.network, sizeof k->state.network, blob_str(network));
 }

@@ -1,6 +1,7 @@
 #include "admin/use/kept.h"
 
 #include "admin/json.h"
+#include "admin/use/background.h"
 #include "base/file.h"
 #include "base/text.h"
 
@@ -216,6 +217,35 @@ int kept_enter(const char *resource, struct kept *ret, struct errmsg *em)
 int kept_remove(const char *resource, struct errmsg *em)
 {
     return remove_from(wanted_dir, resource, em);
+}
+
+/* Beside a folder that comes and goes. The caller frees it. */
+static char *lock_path(void)
+{
+    char *dir = geteuid() == 0 ? state_dir(0) : wanted_dir(geteuid());
+    char *path = xasprintf("%s.lock", dir);
+    free(dir);
+    return path;
+}
+
+int kept_lock(void)
+{
+    int lock = -1;
+    char *dir = lock_path(), *last = strrchr(dir, '/');
+    *last = '\0';
+    (void)background_lock(&(struct background){.dir = dir, .lock = last + 1}, &lock, NULL);
+    free(dir);
+    return lock;
+}
+
+void kept_unlock(int lock)
+{
+    char *path = lock_path();
+    if (lock >= 0) {
+        (void)unlink(path);
+        close(lock);
+    }
+    free(path);
 }
 
 bool kept_exists(uid_t uid, const char *resource)

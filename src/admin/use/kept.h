@@ -37,6 +37,10 @@ int kept_read(const char *resource, struct kept *ret, struct errmsg *em);
 int kept_enter(const char *resource, struct kept *ret, struct errmsg *em);
 int kept_remove(const char *resource, struct errmsg *em);
 
+/* One process of a user at a time begins to keep something. Negative: no lock can be written, and so nothing else either. */
+int kept_lock(void);
+void kept_unlock(int lock);
+
 struct kept_names {
     char of[KEPT_MAX][RESOURCE_TEXT_MAX + 1]; /* sorted */
     size_t count;

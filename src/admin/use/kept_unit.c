@@ -109,8 +109,9 @@ int kept_unit_stop(const char *resource, struct errmsg *em)
 
 int kept_unit_disable(const char *resource, struct errmsg *em)
 {
-    int rc = control("disable", resource, em);
-    return rc != 0 ? rc : kept_unit_stop(resource, em);
+    const int rc = control("disable", resource, em);
+    const int stopped = kept_unit_stop(resource, rc == 0 ? em : NULL);
+    return rc != 0 ? rc : stopped;
 }
 
 bool kept_unit_lingers(void)

@@ -12,8 +12,9 @@ void kept_unit_name(const char *resource, char out[KEPT_UNIT_MAX]);
 int kept_unit_possible(struct errmsg *em);
 /* Now, and after each boot. */
 int kept_unit_enable(const char *resource, struct errmsg *em);
-/* Both return when its processes have ended. */
+/* This and the next return when its processes have ended. */
 int kept_unit_stop(const char *resource, struct errmsg *em);
+/* It stops also when it cannot be disabled, as on a disk that is read-only. */
 int kept_unit_disable(const char *resource, struct errmsg *em);
 
 /* Whether the user's manager begins with the host, and runs while they are not logged in. */
