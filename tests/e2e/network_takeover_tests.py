@@ -2,6 +2,7 @@
 
 import bisect
 import json
+import os
 import signal
 import time
 
@@ -169,9 +170,12 @@ def test_node_that_is_added_while_no_other_answers_is_found_by_those_who_are_con
         c.a1.ok("role", "assign", name, "vpn-connector", "--yes")
     c.a1.ok("vpn", "create", "office", "--network", "10.20.0.0/16", "--node", "n5")
     c.a1.ok("grant", "create", "--node", "n1", "--resource", "office")
-    c.connect()
-    c.n5.stop()
+    p = c.connect()
+    wait_until(lambda: reaches(c), "the network to be reached")
+    c.n5.freeze()  # as without power: it says nothing of its end
     c.a1.ok("pool", "add", "office", "n6")
+    os.set_blocking(p.stderr.fileno(), False)
+    wait_until(lambda: "the way to office is gone" in p.stderr.readline(), "the person to be told")
     wait_until(lambda: [s for s in items(c.a1.cli("session", "list")) if s["egress_node_name"] == "n6"], "the person to have a way to n6")
 
 

@@ -20,6 +20,7 @@
 
 #define OPENING_MS 20000
 #define NEW_MS 10000
+#define AWAY_MS 3000 /* of a stream into a network */
 
 enum client_state { CL_NEW, CL_ASKING, CL_WAITING, CL_OPENING, CL_RELAYING, CL_ENDED };
 
@@ -39,6 +40,7 @@ struct client {
     struct uuid egress;           /* or */
     struct way *way;              /* this one */
     uint32_t tries;               /* egress nodes that did not answer */
+    bool network; /* any of its nodes may be needed at once, and the client has pauses of its own */
     bool has_next; /* of a network: another node tells who leads there, should this one refuse */
     bool asked;    /* for a lease: once is enough */
     bool asking;   /* an authority has our question: the client waits for it even when it is gone */
@@ -212,8 +214,7 @@ static bool person_has_share(const struct client *c, const struct uuid *egress)
     return has_share(mine, all, TO_ONE_NODE_MAX);
 }
 
-/* network: any of its nodes may be needed at once, and the client has pauses of its own. */
-static int open_at(struct client *c, const struct uuid *egress, bool network)
+static int open_at(struct client *c, const struct uuid *egress)
 {
     static const struct fabric_stream_vtab vtab = {
         .frame = on_stream_frame, .closed = on_stream_closed, .drained = on_stream_drained};
@@ -240,7 +241,7 @@ static int open_at(struct client *c, const struct uuid *egress, bool network)
                                 &(struct fabric_stream_to){.node_id = *egress,
                                                            .service = ACCESS_SERVICE,
                                                            .bulk = true,
-                                                           .eager = network,
+                                                           .eager = c->network,
                                                            .frame_max_bytes = ACCESS_FRAME_MAX},
                                 &vtab, c, &c->stream);
     if (before != NULL) {
@@ -274,10 +275,10 @@ static void open_with(struct client *c, const struct config_lease *l)
     msg_encode(&access_request_desc, &rq, &out);
     buf_fini(&c->request);
     c->request = out;
-    const bool network = blob_equal(l->protocol, blob_str("network"));
+    c->network = blob_equal(l->protocol, blob_str("network"));
     struct uuid next;
-    c->has_next = network && !fixed && access_choose_egress(c->a, l, NULL, c->tries + 1, &next);
-    int rc = open_at(c, &egress, network);
+    c->has_next = c->network && !fixed && access_choose_egress(c->a, l, NULL, c->tries + 1, &next);
+    int rc = open_at(c, &egress);
     if (rc != 0 && c->state == CL_OPENING) {
         c->tries++;
         drop_egress(c);
@@ -653,12 +654,24 @@ void entry_recheck(struct access *a)
     }
 }
 
+/* The fabric would wait for minutes. The client of a network tells its person, looks for other nodes, and goes on where it was. */
+static bool is_away(const struct client *c)
+{
+    return c->network && c->state == CL_RELAYING && c->stream != NULL &&
+           fabric_stream_away_ms(c->stream) > AWAY_MS;
+}
+
 void entry_tick(struct access *a, uint64_t now_ms)
 {
     struct client *c;
     struct client *next;
     for (c = LIST_FIRST(&a->clients); c != NULL; c = next) {
         next = LIST_NEXT(c, entry_);
+        if (is_away(c)) {
+            fabric_stream_reset(c->stream, -ERR_CANCELED);
+            c->stream = NULL;
+            end(c);
+        }
         if (now_ms < c->until_ms) {
             continue;
         }
