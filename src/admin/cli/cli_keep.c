@@ -387,7 +387,10 @@ static int start(struct cli *c, const struct kept *k, bool anew)
     struct errmsg em = ERRMSG_INIT;
     char next[NEXT_MAX];
     if (!kept_unit_has_manager()) {
-        (void)snprintf(next, sizeof next, "sudo loginctl enable-linger %s", user_name(geteuid()));
+        (void)snprintf(
+            next, sizeof next,
+            "`sudo loginctl enable-linger %s`, on a host with the package libpam-systemd",
+            user_name(geteuid()));
         return cli_fail(c, -ERR_UNSUPPORTED, next, "systemd runs no services for %s",
                         user_name(geteuid()));
     }

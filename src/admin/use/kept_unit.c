@@ -6,6 +6,8 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <pwd.h>
+#include <sys/socket.h>
+#include <sys/un.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -39,11 +41,22 @@ int kept_unit_possible(struct errmsg *em)
                       "rap-client");
 }
 
+/* A manager that has ended may have left its socket. */
 bool kept_unit_has_manager(void)
 {
-    char path[64];
-    (void)snprintf(path, sizeof path, "/run/user/%lu/systemd/private", (unsigned long)geteuid());
-    return file_exists(geteuid() == 0 ? "/run/systemd/system" : path);
+    struct sockaddr_un at = {.sun_family = AF_UNIX};
+    if (geteuid() == 0) {
+        return file_exists("/run/systemd/system");
+    }
+    (void)snprintf(at.sun_path, sizeof at.sun_path, "/run/user/%lu/systemd/private",
+                   (unsigned long)geteuid());
+    const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    const bool listens = fd >= 0 && (connect(fd, (const struct sockaddr *)&at, sizeof at) == 0 ||
+                                     errno == EAGAIN);
+    if (fd >= 0) {
+        close(fd);
+    }
+    return listens;
 }
 
 /* After su or sudo the environment leads to no manager, or to another user's. */

@@ -233,7 +233,7 @@ static void on_input(void *data, const uint8_t one[INPUT_BYTES])
     if (one[0] == INPUT_KEY) {
         const UINT16 flags = (UINT16)(((one[1] & 1) != 0 ? KBD_FLAGS_DOWN : KBD_FLAGS_RELEASE) |
                                       ((a & EXTENDED) != 0 ? KBD_FLAGS_EXTENDED : 0));
-        (void)freerdp_input_send_keyboard_event(in, flags, a & 0xff);
+        (void)freerdp_input_send_keyboard_event(in, flags, (UINT8)a);
     } else if (one[0] == INPUT_TEXT) {
         type_letter(in, b | (uint32_t)one[6] << 16);
     } else if (one[0] == INPUT_MOUSE) {
