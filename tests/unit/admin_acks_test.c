@@ -102,6 +102,23 @@ static void test_idle_connections_stay_while_others_come_and_go(void **state)
     assert_int_equal(count_to(&a, 10), 0);
 }
 
+/* Who closes first acknowledges the other's end after its own. */
+static void test_idle_connections_stay_while_this_host_closes_others(void **state)
+{
+    static struct acks a;
+    (void)state;
+    for (unsigned i = 0; i < 2000; i++) {
+        note(&a, 0x10, 9, 32768 + i * 7919 % 28000);
+    }
+    for (unsigned port = 32768; port < 61000; port++) {
+        note(&a, 0x02, 10, port);
+        note(&a, 0x10, 10, port);
+        note(&a, 0x11, 10, port);
+        note(&a, 0x10, 10, port - 20);
+    }
+    assert_int_equal(count_to(&a, 9), 2000);
+}
+
 static void test_connections_that_never_said_their_end_make_room(void **state)
 {
     static struct acks a;
@@ -121,6 +138,7 @@ int main(void)
         cmocka_unit_test(test_acknowledgement_goes_on_behind_what_was_sent),
         cmocka_unit_test(test_connection_that_ended_is_forgotten),
         cmocka_unit_test(test_idle_connections_stay_while_others_come_and_go),
+        cmocka_unit_test(test_idle_connections_stay_while_this_host_closes_others),
         cmocka_unit_test(test_connections_that_never_said_their_end_make_room),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -37,10 +37,10 @@ static uint16_t checksum(uint32_t sum)
 static bool is_of(const struct ack *k, const uint8_t *ip, const uint8_t *tcp)
 {
     const uint8_t *p = k->packet + PACKETS_VNET;
-    return k->used && get32(p + 16) == get32(ip + 16) && get32(p + 20) == get32(tcp);
+    return k->noted != 0 && get32(p + 16) == get32(ip + 16) && get32(p + 20) == get32(tcp);
 }
 
-/* That of this connection; else a free one, or that of the one which has been silent for longest. */
+/* That of this connection; else a free one, or that of the one which has been silent for longest, and first of those that ended. */
 static struct ack *place_of(struct acks *a, const uint8_t *ip, const uint8_t *tcp)
 {
     /* Where to, and both ports. */
@@ -51,7 +51,7 @@ static struct ack *place_of(struct acks *a, const uint8_t *ip, const uint8_t *tc
         if (is_of(k, ip, tcp)) {
             return k;
         }
-        best = best->used && (!k->used || k->noted < best->noted) ? k : best;
+        best = (k->open == best->open ? k->noted < best->noted : best->open) ? k : best;
     }
     return best;
 }
@@ -69,13 +69,17 @@ void acks_note(struct acks *a, struct blob v)
     const uint8_t *tcp = ip + head;
     size_t data = head + (size_t)(tcp[12] >> 4) * 4;
     struct ack *k = place_of(a, ip, tcp);
+    const bool known = is_of(k, ip, tcp);
+    if (known && (tcp[13] & (FIN | SYN | RST)) != 0) {
+        k->used = k->open = false;
+        k->noted = (tcp[13] & SYN) != 0 ? 0 : ++a->notes;
+    }
     if ((tcp[13] & (FIN | SYN | RST)) != 0 || (tcp[13] & ACK) == 0 || data > len) {
-        k->used = k->used && !((tcp[13] & (FIN | RST)) != 0 && is_of(k, ip, tcp));
         return;
     }
     uint8_t *p = k->packet + PACKETS_VNET, *t = p + 20;
     uint32_t seq = get32(tcp + 4) + (uint32_t)(len - data);
-    *k = (struct ack){.noted = ++a->notes, .used = true};
+    *k = (struct ack){.noted = ++a->notes, .used = true, .open = !known || k->open};
     memcpy(p, ip, 20);
     memcpy(t, tcp, 20);
     p[0] = 0x45;

@@ -11,8 +11,9 @@
 struct acks {
     uint64_t notes;
     struct ack {
-        uint64_t noted; /* as which of them */
-        bool used;
+        uint64_t noted; /* as which of them; 0: the place is free */
+        bool used;      /* it is said again */
+        bool open;      /* this host has not closed it; one that it has may still receive */
         uint8_t packet[ACK_BYTES]; /* an acknowledgement without options or data */
     } of[ACKS_MAX];
 };
