@@ -40,7 +40,7 @@
 #define RETREATS_NEAR 4
 #define RETREAT_MAX_SHIFT 3
 #define REDIAL_NS (250 * NS_PER_MS)
-/* A longer round trip may be the time for which the peer was frozen. If it is true, no handshake is answered before the next. */
+/* A longer round trip may be the time for which the peer was frozen, unless the shortest one was longer, too. */
 #define REDIAL_RTT_NS (100 * NS_PER_MS)
 #define REDIAL_AGE_NS (1000 * NS_PER_MS)
 #define WAITED_MIN_NS (100 * NS_PER_MS)
@@ -261,6 +261,7 @@ static uint64_t round_trip_ns(const struct session *ss, uint64_t at_most_ns)
 {
     ngtcp2_conn_info ci;
     ngtcp2_conn_get_conn_info(ss->conn, &ci);
+    at_most_ns = ci.min_rtt > at_most_ns ? ci.min_rtt : at_most_ns;
     return ci.smoothed_rtt < at_most_ns ? ci.smoothed_rtt : at_most_ns;
 }
 
