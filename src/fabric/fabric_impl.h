@@ -151,6 +151,7 @@ struct fabric_stream {
     bool local;        /* we opened it */
     bool bulk;
     bool routine;         /* FABRIC_SVC_ROUTINE */
+    bool eager;           /* fabric_stream_to */
     bool silent;          /* the user is not to be called again */
     bool held;            /* waits, or has waited, for its session's proof */
     bool in_user;         /* a callback of the user is running: do not free */

@@ -386,6 +386,25 @@ void peer_session_end(struct session *ss, int rc)
 
 /* --- two connections where one would do --- */
 
+static bool has_eager(const struct link *streams)
+{
+    const struct link *l = streams->next;
+    while (l != streams && !container_of(l, struct fabric_stream, link)->eager) {
+        l = l->next;
+    }
+    return l != streams;
+}
+
+static bool has_eager_stream(const struct peer *p)
+{
+    bool has = has_eager(&p->waiting[1]) || has_eager(&p->parted[1]);
+    for (int i = 0; i < 2 && !has; i++) {
+        const struct session *ss = p->up[1][i];
+        has = ss != NULL && (has_eager(&ss->streams) || has_eager(&ss->unopened));
+    }
+    return has;
+}
+
 void peer_sweep(struct fabric *f)
 {
     struct peer *p;
@@ -395,6 +414,7 @@ void peer_sweep(struct fabric *f)
         struct session *carrier = relay_carrier(p, true);
         p->carries = p->carries && carrier != NULL &&
                      f->now_ns - carrier->path.carried_ns < CARRIED_FOR_NS;
+        p->eager = p->eager && has_eager_stream(p);
         settle_second(p, false);
         settle_second(p, true);
         bool our_dial_loses = memcmp(f->node_id.b, p->id.b, sizeof p->id.b) > 0;

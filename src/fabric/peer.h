@@ -49,7 +49,7 @@ struct peer {
     uint64_t anew_ns;          /* until then no session is opened anew for the size of packets */
     uint64_t anew_pause_ns;    /* ... and after the next time for so long */
     bool carries;              /* it brings us relayed packets: keep a data connection to it */
-    bool eager;                /* a stream to it was: fabric_stream_to */
+    bool eager;                /* a stream to it is, or was until lately: fabric_stream_to */
 };
 
 enum peer_keep { KEEP_USER = 1, KEEP_OVERLAY = 2 };

@@ -536,6 +536,7 @@ int fabric_stream_open(struct fabric *f, const struct fabric_stream_to *to,
     s->vtab = *vtab;
     s->data = data;
     s->routine = to->routine;
+    s->eager = to->eager && to->bulk && !enroll;
     const struct fabric_service *svc = fabric_service_find(f, blob_str(to->service));
     size_t max = to->frame_max_bytes;
     if (max == 0) {
@@ -551,7 +552,7 @@ int fabric_stream_open(struct fabric *f, const struct fabric_stream_to *to,
         discard(s);
         return rc;
     }
-    if (to->eager && to->bulk && !enroll) {
+    if (s->eager) {
         dial_hurry(peer_get(f, &to->node_id));
     }
     *ret = s;
