@@ -208,7 +208,8 @@ void fabric_call_cancel(struct fabric_call *call);
  * A stream outlives its session: when the peer falls silent, sleeps or gets another address, the stream waits up to
  * alive_ms for the next session, and goes on where it was; no frame is lost or comes twice. What is sent meanwhile
  * fills a queue of 1 MiB, then there is -ERR_BUSY. The stream ends at once when the peer stops or was started again,
- * and when the two may not talk to each other any more. */
+ * and when the two may not talk to each other any more. One of which nothing was acknowledged ends with its session; but
+ * where a data connection is replaced it may begin anew, so its first frames must bear being heard twice (resume.c). */
 struct fabric_stream_vtab {
     void (*frame)(struct fabric_stream *s, void *data, struct blob frame);
     /* Once; afterwards the stream is gone. rc 0: the peer finished it, or -ERR_CLOSED,
@@ -230,9 +231,9 @@ struct fabric_stream_to {
     bool bulk;    /* use the bulk connection */
     bool prompt;  /* ends with its session, as a call does: the caller has others to ask */
     bool routine; /* as FABRIC_SVC_ROUTINE */
-    bool
-        eager; /* with bulk: the peer stands by, and has to be reached as soon as it is back. It is dialled without
-                     waiting for a pause to end, and several times a second while its connection hears nothing */
+    /* With bulk: the peer stands by, and has to be reached as soon as it is back. It is dialled without waiting for a
+     * pause to end, and, as long as the stream lasts, several times a second while its connection hears nothing. */
+    bool eager;
     size_t frame_max_bytes; /* 0: as the service of this name here, else RPC_FRAME_MAX */
 };
 /* The stream is usable at once; frames wait for the session. Failure to connect ends it through

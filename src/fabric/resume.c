@@ -11,6 +11,9 @@
  * (stream_send.c). So each end sends on from the byte behind those that the other has, and no byte is lost or comes
  * twice.
  *
+ * A stream of which nothing was acknowledged ends with its session, for its user may have others to ask. But if a
+ * data connection is replaced (path.c), the peer is there: it is asked, and if it knows no such stream, that begins anew.
+ *
  * A stream that waits is given up when the peer does not know it because it was started again, when one of the two
  * nodes may not talk to the other any more, after alive_ms, or where too much waits already. The end that accepted
  * the stream cannot ask, only dial. It gives the stream up when the other end has a session again and does not ask
@@ -55,6 +58,17 @@ static bool is_known(const struct fabric_stream *s)
 {
     return s->local ? s->tx_acked > 0 || s->rx_total > 0 || s->lasting->tx_from > 0
                     : s->state != STREAM_HEADER;
+}
+
+/* Of a stream that is not known there. Its user must not hear twice that it is open. */
+static bool may_begin_anew(const struct fabric_stream *s)
+{
+    bool replaced = false;
+    for (int i = 0; i < 2; i++) {
+        const struct session *other = s->ss->peer->up[1][i];
+        replaced = replaced || (other != NULL && other->up_ns > s->ss->up_ns);
+    }
+    return replaced && s->local && s->bulk && !s->rx_fin && s->vtab.opened == NULL;
 }
 
 /* The stream waits no more, and its user hears why. */
@@ -131,7 +145,8 @@ bool resume_part(struct fabric_stream *s)
     struct peer *p = s->ss->peer;
     bool over = (s->silent && s->tx_shut) ||
                 (s->state == STREAM_ENDED && s->rc != 0); /* by a reset */
-    if (l == NULL || p == NULL || f->closing || !s->ss->parts || over || !is_known(s)) {
+    if (l == NULL || p == NULL || f->closing || !s->ss->parts || over ||
+        !(is_known(s) || may_begin_anew(s))) {
         return false;
     }
     size_t bytes = (size_t)(s->tx_offset - unacked_from(s)) + frame_reader_left(&s->rx);
@@ -263,15 +278,27 @@ static void on_answer(struct fabric_stream *s, void *data, struct blob frame)
     s->silent = true; /* what follows is for the heir */
 }
 
+static void begin_anew(struct fabric_stream *t, struct session *ss)
+{
+    resume_leave(t);
+    t->state = STREAM_WAITING;
+    t->tx_cur = t->tx_first;
+    t->tx_cur_off = 0;
+    t->tx_unsent = (size_t)t->tx_offset;
+    t->tx_fin_sent = false;
+    stream_bind(t, ss);
+}
+
 static void on_refused(struct fabric_stream *s, void *data, int rc)
 {
     struct fabric_stream *t = data;
-    (void)s;
     if (t == NULL) {
         return;
     }
     t->lasting->asking = NULL;
-    if (is_final(rc)) {
+    if (rc == -ERR_NOT_FOUND && !is_known(t) && s->ss != NULL) {
+        begin_anew(t, s->ss);
+    } else if (is_final(rc)) {
         give_up(t, rc == -ERR_NOT_FOUND || rc == -ERR_NO_SERVICE ? -ERR_CLOSED : rc);
     } /* else the next session, or the next sweep, asks again */
 }

@@ -2,6 +2,8 @@
 #include "lib/fabric_relays.h"
 #include "lib/quick_time.h"
 
+#include "wire/fault_msg.h"
+
 #include <setjmp.h>
 #include <cmocka.h>
 
@@ -264,6 +266,104 @@ static void test_stalled_data_connection_with_a_neighbour_is_replaced(void **sta
     fabric_stream_reset(t.s, -ERR_CANCELED);
 }
 
+static void open_bulk(struct echo_end *e, struct relay_node *from, struct relay_node *to,
+                      bool eager)
+{
+    const struct fabric_stream_to sto = {
+        .node_id = to->n->id, .service = "echo", .bulk = true, .eager = eager};
+    assert_int_equal(fabric_stream_open(from->n->f, &sto, &echo_client_vtab, e, &e->s), 0);
+    assert_int_equal(fabric_stream_send(e->s, blob_str("ping")), 0);
+}
+
+static void delay_what_arrives(struct fabric_node *n, int64_t ms)
+{
+    struct buf ids;
+    struct mp_writer w;
+    buf_init(&ids, 64);
+    mp_writer_init(&w, &ids);
+    mp_put_uuid(&w, &n->id);
+    fabric_fault_begin(n->f, &(struct fault){.fault_id = uuid_new(),
+                                             .kind = blob_str("delay"),
+                                             .amount = ms,
+                                             .nodes = {.raw = buf_blob(&ids), .count = 1},
+                                             .for_ms = 1000});
+    buf_fini(&ids);
+}
+
+static void test_slow_line_is_no_reason_for_another_session(void **state)
+{
+    struct relay_mesh *m = *state;
+    static struct echo_end first, second;
+    fabric_world_introduce(m->a->n, m->b->n);
+    m->a->routes = 0;
+    delay_what_arrives(m->a->n, 600);
+    open_bulk(&first, m->a, m->b, true);
+    fabric_world_run(&m->w->e.w, echo_ended, &first);
+    const struct session *ss = dialled_to(m->a, m->b, true);
+    const uint64_t up_ns = ss->up_ns;
+    while (!ss->path.waiting || ss->f->now_ns - ss->path.progress_ns < 400 * NS_PER_MS) {
+        run_ms(m, 1); /* for a keep-alive that is answered in its time */
+    }
+    open_bulk(&second, m->a, m->b, true);
+    run_ms(m, 3000);
+    assert_int_equal(second.got, 1);
+    assert_int_equal(dialled_to(m->a, m->b, true)->up_ns, up_ns);
+}
+
+/* Nothing of it is acknowledged when its session is replaced. */
+static void open_stream_in_an_outage(struct relay_mesh *m, bool arrives)
+{
+    static struct echo_end first, second;
+    first = second = (struct echo_end){0};
+    fabric_world_introduce(m->a->n, m->b->n);
+    m->a->routes = 0;
+    open_bulk(&first, m->a, m->b, true);
+    fabric_world_run(&m->w->e.w, echo_ended, &first);
+    struct session *ss = dialled_to(m->a, m->b, true);
+    const uint64_t up_ns = ss->up_ns;
+    relay_world_cut(m->b, m->a);
+    if (!arrives) {
+        relay_world_cut(m->a, m->b);
+    }
+    open_bulk(&second, m->a, m->b, false);
+    run_ms(m, 1000);
+    endpoint_forget(ss); /* it hears no more, as if its next probe were far away */
+    if (!arrives) {
+        endpoint_forget(peer_find(m->b->n->f, &m->a->n->id)->up[1][0]);
+    }
+    relay_world_mend(m->w);
+    run_ms(m, 2000);
+    assert_int_not_equal(dialled_to(m->a, m->b, true)->up_ns, up_ns);
+    assert_false(second.closed);
+    assert_int_equal(second.got, 1);
+    assert_int_equal(m->w->e.accepted_count, 2);
+    assert_int_equal(m->w->e.accepted[1].got, 1);
+}
+
+static void test_stream_that_the_peer_never_heard_of_begins_in_the_new_session(void **state)
+{
+    open_stream_in_an_outage(*state, false);
+}
+
+static void test_stream_whose_answers_were_lost_goes_on_in_the_new_session(void **state)
+{
+    open_stream_in_an_outage(*state, true);
+}
+
+static void test_peer_is_eager_no_longer_than_its_streams(void **state)
+{
+    struct relay_mesh *m = *state;
+    struct transfer t = {0};
+    static struct echo_end e;
+    begin_transfer(m, &t);
+    open_bulk(&e, m->a, m->b, true);
+    fabric_world_run(&m->w->e.w, echo_ended, &e);
+    fabric_stream_close(e.s);
+    run_ms(m, 1100);
+    assert_false(is_replaced_when_stalled(m, m->b, &t));
+    fabric_stream_reset(t.s, -ERR_CANCELED);
+}
+
 static void test_session_that_hears_its_peer_again_wakes_the_others(void **state)
 {
     struct relay_mesh *m = *state;
@@ -347,6 +447,10 @@ int main(void)
         MESH(test_validated_path_is_progress),
         MESH(test_stalled_session_is_replaced_once_a_stream_is_eager),
         MESH(test_stalled_data_connection_with_a_neighbour_is_replaced),
+        MESH(test_slow_line_is_no_reason_for_another_session),
+        MESH(test_stream_that_the_peer_never_heard_of_begins_in_the_new_session),
+        MESH(test_stream_whose_answers_were_lost_goes_on_in_the_new_session),
+        MESH(test_peer_is_eager_no_longer_than_its_streams),
         MESH(test_session_that_hears_its_peer_again_wakes_the_others),
         MESH(test_idle_data_connection_measures_a_wrong_round_trip_again),
     };
