@@ -38,13 +38,8 @@ long long links_now_ms(void)
 unsigned links_index(const char *device)
 {
     struct ifreq r = {.ifr_ifindex = 0};
-    int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     (void)snprintf(r.ifr_name, sizeof r.ifr_name, "%s", device);
-    int rc = fd < 0 ? -1 : ioctl(fd, SIOCGIFINDEX, &r);
-    if (fd >= 0) {
-        (void)close(fd);
-    }
-    return rc == 0 ? (unsigned)r.ifr_ifindex : 0;
+    return ioctl(netlink, SIOCGIFINDEX, &r) == 0 ? (unsigned)r.ifr_ifindex : 0;
 }
 
 static int name_of(unsigned index, char ret[IF_NAMESIZE])
