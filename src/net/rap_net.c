@@ -121,7 +121,8 @@ static int way_into(struct cidr n, uint32_t address, char ret[IF_NAMESIZE], bool
                                          : n.base;
     for (uint32_t i = 1;; i++) {
         int rc = links_way(from ^ i, ret);
-        if (rc != 0 || i == 3 || strcmp(ret, "lo") != 0) { /* else it is an address of this host */
+        /* Else it is an address of this host, or may be a single one that is barred. */
+        if (i == 3 || (rc == 0 && strcmp(ret, "lo") != 0)) {
             *ret_near = rc == 0 && n.len != 0 && links_is_near(from ^ i);
             return rc;
         }
@@ -303,6 +304,8 @@ static bool look_at_device(struct led *l)
     bool down = links_is_down(l->device);
     const int rc = way_into(l->network, l->address, device, &near);
     const bool found = rc == 0 && strncmp(device, "rap", 3) != 0;
+    /* No route, or one of the kinds unreachable, prohibit and blackhole. */
+    const bool none = rc == -ENETUNREACH || rc == -EHOSTUNREACH || rc == -EACCES || rc == -EINVAL;
     const bool bare = l->near && !(found && near) && !links_has_address(l->device);
     /* The way to everywhere is what remains of each network whose device is off or has lost its address, and is no other way there. */
     if (found && (near || !l->near || !(down || bare))) {
@@ -321,10 +324,10 @@ static bool look_at_device(struct led *l)
         (void)snprintf(why, sizeof why, "%s, by which this host reaches the network, %s", l->device,
                        down ? "is down" : "has no address");
         refuse(l->network, why, 0);
-    } else if (rc == -ENETUNREACH) {
+    } else if (none) {
         refuse(l->network, NO_WAY, -rc);
     }
-    return !down && !bare && rc != -ENETUNREACH;
+    return !down && !bare && !none;
 }
 
 /* The tunnel forwards as long as any network is held; the node sees to it that the others get nothing. */

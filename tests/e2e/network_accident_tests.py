@@ -192,3 +192,17 @@ def test_tunnel_of_a_joined_site_forwards_again_after_sysctl(env):
     h.net.inside(h.space, "sysctl", "-q", "-w", "net.ipv4.ip_forward=1", "net.ipv4.ip_forward=0")
     wait_until(lambda: ip("netns", "exec", h.space, "sysctl", "-n", "net.ipv4.conf.rap0.forwarding") == "1\n", "it to forward again", SOON)
     node.close()
+
+
+def test_node_hears_of_a_route_that_says_there_is_no_way(env):
+    """As programs for routing leave one, when the last true route is gone."""
+    h, tunnels = Host(env), []
+    env.at_end.append(lambda: [os.close(fd) for fd in tunnels])
+    ip("-n", h.space, "route", "add", "10.44.0.0/16", "via", "10.20.0.1")
+    ip("-n", h.space, "route", "add", "blackhole", "10.44.0.1")  # one host is not the network
+    node, answer = h.ask("lead", "hold 0 10.44.0.0/16 -", kept=tunnels)
+    expect(answer == "", "it may lead there", answer)
+    node.settimeout(SOON)
+    ip("-n", h.space, "route", "replace", "unreachable", "10.44.0.0/16")
+    expect("no way into that network" in (said := node.recv(500).decode()), "why it may not any more", said)
+    node.close()
