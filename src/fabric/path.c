@@ -254,6 +254,10 @@ void path_settle(struct session *ss)
         p->progress_ns = ss->f->now_ns;
     }
     p->waiting = ci.bytes_in_flight > 0;
+    if (ci.latest_rtt != 0 && ci.latest_rtt != p->sample_ns) {
+        p->sample_ns = ci.latest_rtt;
+        p->sampled_ns = ss->f->now_ns;
+    }
     remeasure(ss, &ci);
 }
 
@@ -281,14 +285,10 @@ static uint64_t too_long(const struct session *ss, uint64_t from_ns)
     return too_long_by(ss, from_ns, round_trip_ns(ss, UINT64_MAX));
 }
 
-static uint64_t silent_since(const struct session *ss)
-{
-    return ss->last_rx_ns < ss->path.progress_ns ? ss->last_rx_ns : ss->path.progress_ns;
-}
-
 static uint64_t suspect_at(const struct session *ss)
 {
-    return too_long(ss, silent_since(ss));
+    uint64_t progress_ns = ss->path.progress_ns;
+    return too_long(ss, ss->last_rx_ns < progress_ns ? ss->last_rx_ns : progress_ns);
 }
 
 bool path_is_suspect(const struct session *ss)
@@ -301,9 +301,16 @@ bool path_is_stalled(const struct session *ss)
     return ss->f->now_ns >= too_long(ss, ss->path.progress_ns);
 }
 
+/* Unlike progress, it counts keep-alives. On a slow line one of them is always under way. */
+static uint64_t unanswered_since(const struct session *ss)
+{
+    const struct path_state *p = &ss->path;
+    return p->sampled_ns > p->progress_ns ? p->sampled_ns : p->progress_ns;
+}
+
 bool path_is_late(const struct session *ss)
 {
-    return ss->path.waiting && ss->f->now_ns - ss->path.progress_ns >
+    return ss->path.waiting && ss->f->now_ns - unanswered_since(ss) >
                                    WAITED_MIN_NS + 2 * round_trip_ns(ss, REDIAL_RTT_NS);
 }
 
@@ -342,7 +349,9 @@ static uint64_t redial_at(const struct session *ss)
     if (!is_redialled(ss)) {
         return UINT64_MAX;
     }
-    uint64_t at = too_long_by(ss, silent_since(ss), round_trip_ns(ss, REDIAL_RTT_NS));
+    uint64_t from_ns = unanswered_since(ss);
+    from_ns = ss->last_rx_ns < from_ns ? ss->last_rx_ns : from_ns;
+    uint64_t at = too_long_by(ss, from_ns, round_trip_ns(ss, REDIAL_RTT_NS));
     return at > ss->path.redial_at_ns ? at : ss->path.redial_at_ns;
 }
 

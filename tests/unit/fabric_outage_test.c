@@ -220,7 +220,7 @@ static bool is_replaced_when_stalled(struct relay_mesh *m, struct relay_node *to
     run_ms(m, 1100);
     struct session *ss = dialled_to(m->a, to, true);
     const uint64_t up_ns = ss->up_ns;
-    ss->path.progress_ns = ss->path.since_ns = 1;
+    ss->path.progress_ns = ss->path.sampled_ns = ss->path.since_ns = 1;
     path_tick(ss);
     while (dial_is_busy(peer_find(m->a->n->f, &to->n->id), true)) {
         (void)fabric_world_turn(&m->w->e.w);
@@ -290,24 +290,47 @@ static void delay_what_arrives(struct fabric_node *n, int64_t ms)
     buf_fini(&ids);
 }
 
+static void begin_on_slow_line(struct relay_mesh *m, struct echo_end *e)
+{
+    m->a->n->f->cfg.keepalive_ms = m->b->n->f->cfg.keepalive_ms = 1000; /* as nodes have it */
+    fabric_world_introduce(m->a->n, m->b->n);
+    m->a->routes = 0;
+    delay_what_arrives(m->a->n, 600);
+    open_bulk(e, m->a, m->b, true);
+    fabric_world_run(&m->w->e.w, echo_ended, e);
+}
+
 static void test_slow_line_is_no_reason_for_another_session(void **state)
 {
     struct relay_mesh *m = *state;
     static struct echo_end first, second;
-    fabric_world_introduce(m->a->n, m->b->n);
-    m->a->routes = 0;
-    delay_what_arrives(m->a->n, 600);
-    open_bulk(&first, m->a, m->b, true);
-    fabric_world_run(&m->w->e.w, echo_ended, &first);
-    const struct session *ss = dialled_to(m->a, m->b, true);
-    const uint64_t up_ns = ss->up_ns;
-    while (!ss->path.waiting || ss->f->now_ns - ss->path.progress_ns < 400 * NS_PER_MS) {
-        run_ms(m, 1); /* for a keep-alive that is answered in its time */
+    begin_on_slow_line(m, &first);
+    run_ms(m, 6000); /* until nothing else is under way */
+    const uint64_t up_ns = dialled_to(m->a, m->b, true)->up_ns;
+    while (dialled_to(m->a, m->b, true)->path.waiting) {
+        run_ms(m, 1);
     }
+    assert_int_equal(fabric_stream_send(first.s, blob_str("ping")), 0);
+    run_ms(m, 400);
     open_bulk(&second, m->a, m->b, true);
     run_ms(m, 3000);
     assert_int_equal(second.got, 1);
     assert_int_equal(dialled_to(m->a, m->b, true)->up_ns, up_ns);
+}
+
+/* There the next keep-alive leaves before the last one is answered, so something is always under way. */
+static void test_keepalives_that_overlap_are_no_reason_for_another_session(void **state)
+{
+    struct relay_mesh *m = *state;
+    static struct echo_end e;
+    struct fabric *f = m->b->n->f;
+    begin_on_slow_line(m, &e);
+    const uint64_t before = f->counters.sessions_opened + f->counters.handshakes_failed;
+    for (int i = 0; i < 8; i++) {
+        assert_int_equal(fabric_stream_send(e.s, blob_str("ping")), 0);
+        run_ms(m, 5100);
+    }
+    assert_int_equal(f->counters.sessions_opened + f->counters.handshakes_failed, before);
 }
 
 /* Nothing of it is acknowledged when its session is replaced. */
@@ -448,6 +471,7 @@ int main(void)
         MESH(test_stalled_session_is_replaced_once_a_stream_is_eager),
         MESH(test_stalled_data_connection_with_a_neighbour_is_replaced),
         MESH(test_slow_line_is_no_reason_for_another_session),
+        MESH(test_keepalives_that_overlap_are_no_reason_for_another_session),
         MESH(test_stream_that_the_peer_never_heard_of_begins_in_the_new_session),
         MESH(test_stream_whose_answers_were_lost_goes_on_in_the_new_session),
         MESH(test_peer_is_eager_no_longer_than_its_streams),
