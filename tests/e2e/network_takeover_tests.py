@@ -249,6 +249,7 @@ def fail_in_turns(env, relayed):
     flow.stdout.readline()
     beat = c.peer(c.net.space_of("n1"), "beat", FAR)
     beat.stdout.readline()
+    comes(beat)  # a silence is counted from the last answer before it
     begun = []
     for _ in range(20 if env.long else 1):
         for way, (harm, mend) in ways.items():
