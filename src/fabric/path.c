@@ -355,13 +355,23 @@ static uint64_t redial_at(const struct session *ss)
     return at > ss->path.redial_at_ns ? at : ss->path.redial_at_ns;
 }
 
+/* A stream that is `prompt` would end with it, and somebody's page with that. */
+static bool all_streams_last(const struct session *ss)
+{
+    const struct link *l = ss->streams.next;
+    while (l != &ss->streams && container_of(l, struct fabric_stream, link)->lasting != NULL) {
+        l = l->next;
+    }
+    return l == &ss->streams;
+}
+
 static void redial(struct session *ss)
 {
     const struct session *control = relay_carrier(ss->peer, false);
     const struct session *ours = ss->peer->up[1][1];
     const bool is_there = control != NULL && ss->f->now_ns < too_long(control, control->last_rx_ns);
     ss->path.redial_at_ns = ss->f->now_ns + REDIAL_NS;
-    if ((ours == NULL || ours == ss) && (ss->peer->eager || is_there)) {
+    if ((ours == NULL || ours == ss) && (ss->peer->eager || (is_there && all_streams_last(ss)))) {
         dial_beside(ss->peer, ss->peer->eager && ss->path.relayed);
     }
 }

@@ -261,6 +261,18 @@ static void test_stalled_data_connection_with_a_neighbour_is_replaced(void **sta
     struct relay_mesh *m = *state;
     struct transfer t = {0};
     begin_transfer(m, &t);
+    static int ended = 1;
+    struct fabric_stream *s;
+    const struct fabric_stream_to to = {
+        .node_id = m->r1->n->id, .service = "echo", .bulk = true, .prompt = true};
+    assert_int_equal(fabric_stream_open(m->a->n->f, &to,
+                                        &(struct fabric_stream_vtab){.closed = on_closed}, &ended,
+                                        &s),
+                     0);
+    const bool replaced = is_replaced_when_stalled(m, m->r1, &t);
+    assert_int_equal(ended, 1);
+    fabric_stream_reset(s, -ERR_CANCELED);
+    assert_false(replaced);
     assert_true(is_replaced_when_stalled(m, m->r1, &t));
     assert_non_null(relay_carrier(peer_find(m->a->n->f, &m->r1->n->id), true));
     fabric_stream_reset(t.s, -ERR_CANCELED);
