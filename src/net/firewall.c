@@ -107,7 +107,8 @@ void firewall_say(const char *fmt, ...)
     (void)fflush(nft);
 }
 
-/* People reach the network, and are not reached from there: only answers go to them. */
+/* People reach the network, and are not reached from there: only answers go to them. The chain nat comes before those of the host,
+ * for answers to an address that those chose would not be found in the network's zone. */
 bool firewall_begin(const char *tun, char *ret_why, size_t size)
 {
     char text[2560];
@@ -121,7 +122,7 @@ bool firewall_begin(const char *tun, char *ret_why, size_t size)
         "add rule inet rap forward oifname \"%s\" ct state != { established, related } counter "
         "drop\n"
         "add chain inet rap input { type filter hook input priority -10; policy accept; }\n"
-        "add chain inet rap nat { type nat hook postrouting priority 100; }\n"
+        "add chain inet rap nat { type nat hook postrouting priority 99; }\n"
         "add set inet rap here { type ipv4_addr; flags timeout; }\n"
         "add set inet rap asked { type ipv4_addr; flags dynamic, timeout; timeout 5m; }\n"
         "add set inet rap answered { type ipv4_addr; flags dynamic, timeout; timeout 5m; }\n"
@@ -210,7 +211,8 @@ static void sort_people(const char *tun, const struct led *l)
 }
 
 /* Answers come to people's own addresses, and belong into the zone of their questions. So does what a router on the way says of a
- * question, whose destination is 24 bytes into that message. `rap doctor` reads the two sets and the comment. */
+ * question, whose destination is 24 bytes into that message. The snat changes nothing, and keeps later chains from doing so.
+ * `rap doctor` reads the two sets and the comment. */
 static void leave_bare(const char *tun, const struct led *l)
 {
     char base[16], mask[16], address[16];
@@ -221,7 +223,7 @@ static void leave_bare(const char *tun, const struct led *l)
     (void)fprintf(
         nft,
         "; add rule inet rap nat iifname \"%s\" ip daddr %s/%u update @asked { ip daddr & %s }"
-        " accept comment \"back by %s\""
+        " snat ip to ip saddr comment \"back by %s\""
         "; add rule inet rap zones iifname != \"rap*\" ip saddr %s/%u ip daddr 198.18.0.0/15"
         " ct zone set %u update @answered { ip saddr & %s }"
         "; add rule inet rap zones iifname != \"rap*\" ip daddr 198.18.0.0/15 icmp type {"

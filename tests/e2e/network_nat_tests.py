@@ -50,6 +50,11 @@ def test_hosts_of_a_network_without_nat_see_who_comes_and_reach_nobody(env):
     expect("From 192.0.2.1 " in ping.stdout, "people hear what routers say", ping)
     ip("-n", c.lan, "route", "replace", "198.18.0.0/15", "via", SHARED)
 
+    # As on a node that is a router, too. Of two chains with the same priority, the later one comes first.
+    c.net.inside(c.net.space_of("n5"), "nft", "add table ip own; add chain ip own out { type nat hook postrouting priority 100; };"
+                 "add rule ip own out oifname lan masquerade")
+    expect(asked_by(c, FAR) == own, "a rule of the node's own host hides people")
+
     flow = c.peer(n1, "flow", FAR, "--receive")
     flow.stdout.readline()
     for harm, then in ((lambda: c.a1.ok("vpn", "move", "office", "n6"), "n6"), (lambda: c.a1.ok("vpn", "move", "office", "n5"), "n5"),
