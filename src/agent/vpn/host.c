@@ -13,6 +13,7 @@
 #define HELPER_SLOW_MS 1000 /* then people are told */
 #define HELPER_WAIT_MS 30000
 #define SLOW "rap-net has not answered yet: `systemctl status rap-net.socket`"
+#define UNKNOWN "rap-net was asked for something that it does not know"
 
 void vpn_host_hang_up(struct vpns *v)
 {
@@ -113,6 +114,22 @@ static bool is_refusal(struct vpns *v, const char *text)
     return strncmp(text, "no ", 3) == 0; /* also of one that has gone since */
 }
 
+/* An older rap-net does not know "via:", and does not say which network it was asked for. It goes on with the others. */
+static bool is_too_old(struct vpns *v, const char *text)
+{
+    struct vpn *n;
+    bool found = false;
+    LIST_FOREACH(n, &v->all, link)
+    {
+        if (n->bare && strcmp(text, UNKNOWN) == 0) {
+            cannot(n, "rap-net has a version that cannot lead there without NAT: upgrade it, then "
+                      "restart it and the node");
+            found = true;
+        }
+    }
+    return found;
+}
+
 /* Root may have let it meanwhile. */
 void vpn_host_try_again(struct vpn *n, uint64_t now_ms)
 {
@@ -142,7 +159,7 @@ void vpn_host_look(struct vpns *v)
         }
     }
     int rc = v->helper < 0 ? 0 : net_helper_heard(v->helper, text, sizeof text);
-    while (rc > 0 && is_refusal(v, text)) {
+    while (rc > 0 && (is_refusal(v, text) || is_too_old(v, text))) {
         rc = net_helper_heard(v->helper, text, sizeof text);
     }
     if (rc != 0) {
