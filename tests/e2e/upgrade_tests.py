@@ -272,6 +272,20 @@ def test_a_cluster_goes_back_to_the_version_before(env):
     c.a1.ok("token", "create")
 
 
+def test_a_leader_of_the_version_before_is_asked_for_nothing_that_it_would_overlook(env):
+    """It reads the members of a request that it knows, and would make this network with NAT."""
+    c = old_cluster(env, authorities=2, nodes=0)
+    if c.a1.status().get("level", 1) >= 29:
+        return
+    c.a1.cli("role", "assign", "a1", "vpn-connector", "--yes")
+    upgrade(c.a1)
+    if c.wait_leader() is not c.a2:
+        c.a1.ok("authority", "transfer", "a2", "--yes")
+        wait_until(lambda: c.leader() is c.a2, "a2 to lead")
+    r = c.a1.cli("vpn", "create", "lab", "--network", "10.30.0.0/16", "--node", "a1", "--address", "10.30.0.4", "--nat", "off")
+    expect(r.rc == FAILED and "nat needs 29" in r.out + r.err, "it waits for the level", r)
+
+
 def test_a_split_waits_until_every_authority_knows_it(env):
     """decision 0005: a group with one member of the version before refuses, whoever leads, and says what for;
     once the last one is upgraded the same command does it."""

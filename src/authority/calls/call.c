@@ -587,7 +587,8 @@ static void begin(struct pending_call *pc)
     }
     if (!leader) {
         fault_clear_in_reach(pc);
-        if (call_forward(pc, pc->method, buf_blob(&pc->args), forwarded) != 0) {
+        if (!call_refuse_for_leader(pc, s.leader) &&
+            call_forward(pc, pc->method, buf_blob(&pc->args), forwarded) != 0) {
             call_wait_leader(pc);
         }
         return;

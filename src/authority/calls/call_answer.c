@@ -2,6 +2,7 @@
 #include "authority/calls/call_impl.h"
 #include "authority/calls/calls.h"
 #include "authority/serve/serve.h"
+#include "authority/state/prepare.h"
 
 void call_forget_prepared(struct op_prepared *p)
 {
@@ -230,4 +231,19 @@ void call_answer_dry_run(struct pending_call *pc, const char *method)
     mp_doc_end(&w, &d);
     call_answer(pc, 0, buf_blob(&doc));
     buf_fini(&doc);
+}
+
+bool call_refuse_for_leader(struct pending_call *pc, raft_id leader)
+{
+    struct errmsg em = ERRMSG_INIT;
+    struct prepare p = {.fsm = pc->a->fsm, .args = buf_blob(&pc->args), .em = &em};
+    if (leader == 0) {
+        return false;
+    }
+    const int rc = prepare_check_known(&p, method_find(pc->method), pc->kind,
+                                       core_level_of(pc->a->core, leader));
+    if (rc != 0) {
+        call_answer_text(pc, rc, &em);
+    }
+    return rc != 0;
 }

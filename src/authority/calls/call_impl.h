@@ -141,6 +141,8 @@ void call_answer_no_quorum(struct pending_call *pc);
 /* Answers that the call's own time is over, though a majority is there. */
 void call_answer_timeout(struct pending_call *pc);
 void call_answer_fenced(struct pending_call *pc);
+/* A leader of an older version would leave out what it does not know of the call, and do the rest. True: so it is refused here. */
+bool call_refuse_for_leader(struct pending_call *pc, raft_id leader);
 /* Counts and logs a refusal (refusals.h). */
 void call_note_refused(struct pending_call *pc, int rc, const char *detail);
 /* Both clear *p: what was prepared for one attempt says nothing about the next. */

@@ -217,6 +217,8 @@ struct core_stats {
 const struct core_stats *core_stats(const struct core *c);
 /* Of the last snapshot; 0: none. */
 uint64_t core_snapshot_index(const struct core *c);
+/* The highest schema level that a member knows, as it said lately; 0: it did not. */
+unsigned core_level_of(const struct core *c, raft_id id);
 /* As core_status, without the members: for each call, where core_status would read their ids out of text. */
 void core_status_brief(const struct core *c, struct core_status *ret);
 

@@ -17,7 +17,7 @@ static uint64_t now_ms(const struct core *c)
 
 /* What a leader heard counts for as long as it leads, and what it heard just before: else who is left could hold
  * the level back by silence. */
-static unsigned level_of(const struct core *c, raft_id id)
+unsigned core_level_of(const struct core *c, raft_id id)
 {
     bool leads = c->raft.state == RAFT_LEADER;
     return id == c->config.id ? fsm_level_known(c->fsm)
@@ -35,7 +35,7 @@ unsigned core_level_due(const struct core *c)
     unsigned level = fsm_level_known(c->fsm);
     for (unsigned i = 0; i < c->raft.configuration.n && level > fsm_level(c->fsm); i++) {
         raft_id id = c->raft.configuration.servers[i].id;
-        unsigned its = level_of(c, id);
+        unsigned its = core_level_of(c, id);
         level = its < level && is_asked(c, id) && !PLANTED("level_not_asked") ? its : level;
     }
     return level <= fsm_level(c->fsm) ||

@@ -302,6 +302,20 @@ static int make_fields(struct making *k, const struct asked *asked, const struct
     return rc;
 }
 
+int prepare_check_known(struct prepare *p, const struct method *m, uint64_t kind, unsigned known)
+{
+    const struct asked *asked = m == NULL || kind == 0 ? NULL : command_asked(kind, m);
+    int rc = 0;
+    for (size_t i = 0; rc == 0 && asked != NULL && i < asked->count; i++) {
+        struct making k = {
+            .p = p, .how = &asked->fields[i], .field = &cmd_body_desc(kind)->fields[i]};
+        const struct method_field *f = find_argument(m, k.how->key);
+        k.key = f == NULL ? "" : method_key(f);
+        rc = known < k.how->since && fsm_level(p->fsm) < k.how->since ? check_level(&k) : 0;
+    }
+    return rc;
+}
+
 int prepare_command(struct prepare *p, const struct method *m, uint64_t kind, struct buf *ret_body)
 {
     const struct asked *asked = command_asked(kind, m);

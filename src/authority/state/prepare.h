@@ -38,6 +38,10 @@ int prepare_too_long(const struct prepare *p, const char *key, size_t max);
 /* -ERR_INVALID when it is empty. */
 int prepare_reason_given(const struct prepare *p, struct blob reason);
 
+/* Refuses arguments that came with a level above `known` and that of the state: a leader that knows no more would overlook them.
+ * Needs fsm, args and em of p. */
+int prepare_check_known(struct prepare *p, const struct method *m, uint64_t kind, unsigned known);
+
 /* The encoded body of the command `kind` that the method asks for. */
 int prepare_command(struct prepare *p, const struct method *m, uint64_t kind, struct buf *ret_body);
 
