@@ -269,6 +269,26 @@ static void check_tunnels(const char *routes, void (*found)(void *data, const st
     }
 }
 
+/* The route that the router of a network without NAT needs is wrong on a node. True: this host has one like it. */
+static bool check_answers(const char *routes, struct cli_check *c)
+{
+    struct route_line r;
+    while (routes_next(&routes, &r)) {
+        if (r.base == VPN_INNER && r.mask == VPN_INNER_MASK && strncmp(r.device, "rap", 3) != 0) {
+            doctor_check_set(c, "network", CLI_CHECK_WARN, "network_no_way_back",
+                             "this host sends what is for people by %s and not by its tunnel: "
+                             "while it leads to a network, they get no answers",
+                             r.device);
+            (void)snprintf(c->next, sizeof c->next,
+                           "`ip route del " VPN_INNER_TEXT
+                           " dev %s`: that route belongs on the router alone",
+                           r.device);
+            return true;
+        }
+    }
+    return false;
+}
+
 void doctor_networks(void (*found)(void *data, const struct cli_check *check), void *data)
 {
     struct buf routes, rules;
@@ -279,9 +299,13 @@ void doctor_networks(void (*found)(void *data, const struct cli_check *check), v
     buf_init(&rules, RULES_MAX);
     (void)file_read("/proc/net/route", &routes, NULL);
     for (const char *at = buf_cstr(&routes); !leads && routes_next(&at, &r);) {
-        leads = r.base == VPN_INNER && r.mask == VPN_INNER_MASK;
+        leads = r.base == VPN_INNER && r.mask == VPN_INNER_MASK && strncmp(r.device, "rap", 3) == 0;
     }
     check_tunnels(buf_cstr(&routes), found, data);
+    if (leads && check_answers(buf_cstr(&routes), &c)) {
+        found(data, &c);
+        c = (struct cli_check){.check = NULL};
+    }
     if (leads && read_rules("nft list ruleset 2>/dev/null", &rules)) {
         const char *table = strstr(buf_cstr(&rules), "table inet rap {");
         struct route_line n;

@@ -54,6 +54,12 @@ def test_hosts_of_a_network_without_nat_see_who_comes_and_reach_nobody(env):
     expect("From 192.0.2.1 " in ping.stdout, "people hear what routers say", ping)
     ip("-n", c.lan, "route", "replace", "198.18.0.0/15", "via", SHARED)
 
+    # The router's route is on the node, too, as DHCP would hand it out.
+    c.net.inside(c.net.space_of("n5"), *route.split())
+    taken = way_back()
+    expect(taken and not reaches(c), "doctor names a route that takes people's answers", taken)
+    c.net.inside(c.net.space_of("n5"), *taken["next"].split("`")[1].split())
+
     # As on a node that is a router, too. Of two chains with the same priority, the later one comes first.
     c.net.inside(c.net.space_of("n5"), "nft", "add table ip own; add chain ip own out { type nat hook postrouting priority 100; };"
                  "add rule ip own out oifname lan masquerade")
