@@ -328,6 +328,14 @@ static void say_hello(struct way *w)
     buf_fini(&out);
 }
 
+static void say_hello_again(uv_timer_t *t)
+{
+    struct way *w = t->data;
+    if (w->open) {
+        say_hello(w);
+    }
+}
+
 static void on_said(void *data, struct blob message)
 {
     struct way *w = data;
@@ -340,11 +348,11 @@ static void on_said(void *data, struct blob message)
     if (msg_decode(&vpn_told_desc, MSG_LENIENT, message, &m) != 0) {
         return;
     }
-    if (m.taken) { /* one of 131,072 */
+    if (m.taken) { /* one of 131,072; or by a way of ours that the node has not seen end yet */
         if (!n->tun_open) {
             choose_address(n);
         }
-        say_hello(w);
+        (void)uv_timer_start(&w->again, say_hello_again, AGAIN_MS, 0);
         return;
     }
     const bool changed = w->told && m.token > w->token;
