@@ -314,6 +314,7 @@ struct path_state {
     uint64_t progress_ns; /* something of ours was acknowledged, or nothing was under way */
     uint64_t sample_ns;   /* the latest round trip, */
     uint64_t sampled_ns;  /* and when an acknowledgement gave it */
+    uint64_t least_ns;    /* the shortest one: the library forgets its own at each migration */
     uint64_t carried_ns;  /* last packet relayed over it */
     uint64_t active_ns;   /* last data of a stream that is not routine, or its acknowledgement */
     struct uuid asked_by; /* accepted: who brought the last packet of another generation */

@@ -187,7 +187,8 @@ void path_keepalive(struct session *ss)
 static void remeasure(struct session *ss, const ngtcp2_conn_info *ci)
 {
     struct path_state *p = &ss->path;
-    bool carries = ss->kind == KIND_BULK && !p->relayed && judges_paths(ss);
+    bool eager = ss->peer != NULL && ss->peer->eager;
+    bool carries = ss->kind == KIND_BULK && (!p->relayed || eager) && judges_paths(ss);
     bool wrong = carries && ci->smoothed_rtt > 2 * ci->latest_rtt + RTT_NOISE_NS;
     if (wrong != p->remeasuring) {
         p->remeasuring = wrong;
@@ -257,6 +258,7 @@ void path_settle(struct session *ss)
     if (ci.latest_rtt != 0 && ci.latest_rtt != p->sample_ns) {
         p->sample_ns = ci.latest_rtt;
         p->sampled_ns = ss->f->now_ns;
+        p->least_ns = p->least_ns == 0 || ci.latest_rtt < p->least_ns ? ci.latest_rtt : p->least_ns;
     }
     remeasure(ss, &ci);
 }
@@ -265,7 +267,7 @@ static uint64_t round_trip_ns(const struct session *ss, uint64_t at_most_ns)
 {
     ngtcp2_conn_info ci;
     ngtcp2_conn_get_conn_info(ss->conn, &ci);
-    at_most_ns = ci.min_rtt > at_most_ns ? ci.min_rtt : at_most_ns;
+    at_most_ns = ss->path.least_ns > at_most_ns ? ss->path.least_ns : at_most_ns;
     return ci.smoothed_rtt < at_most_ns ? ci.smoothed_rtt : at_most_ns;
 }
 
@@ -469,6 +471,10 @@ void path_tick(struct session *ss)
         /* A way that has just failed is not tried again at once, and one that fails often is tried rarely. */
         p->shortcut_failures++;
         schedule_shortcut(ss);
+        if (is_redialled(ss) &&
+            f->now_ns >= p->redial_at_ns) { /* relayed, it is not suspect again */
+            redial(ss);
+        }
     }
 }
 
