@@ -99,6 +99,14 @@ int vpn_network_parse(struct blob text, struct vpn_network *ret, struct errmsg *
     return 0;
 }
 
+bool vpn_subnet_is_within(struct blob inner, struct blob outer)
+{
+    struct errmsg em = ERRMSG_INIT;
+    struct vpn_network in, out;
+    return vpn_subnet_parse(inner, &in, &em) == 0 && vpn_subnet_parse(outer, &out, &em) == 0 &&
+           in.mask >= out.mask && (in.base & out.mask) == out.base;
+}
+
 int vpn_address_parse(struct blob text, const struct vpn_network *in, uint32_t *ret,
                       struct errmsg *em)
 {

@@ -92,6 +92,8 @@ bool vpn_is_internet(struct blob text);
 bool vpn_is_private(const struct vpn_network *n);
 /* Whether somebody who was let into that network may send there. */
 bool vpn_network_has(const struct vpn_network *n, uint32_t address);
+/* Whether both are subnets, and all of the first is in the second. */
+bool vpn_subnet_is_within(struct blob inner, struct blob outer);
 /* "10.20.0.4": an address of the network, but neither its first nor its last. */
 int vpn_address_parse(struct blob text, const struct vpn_network *in, uint32_t *ret,
                       struct errmsg *em);

@@ -231,11 +231,7 @@ static int look_up(struct cli *c, const char *name, struct joined *ret)
  * direction at a time. */
 static int check_apart(struct cli *c, const struct joined *from, const struct joined *to)
 {
-    struct errmsg em = ERRMSG_INIT;
-    struct vpn_network own, other;
-    if (vpn_subnet_parse(blob_str(from->real), &own, &em) != 0 ||
-        vpn_subnet_parse(blob_str(to->network), &other, &em) != 0 ||
-        ((own.base ^ other.base) & own.mask & other.mask) != 0 || other.mask < own.mask) {
+    if (!vpn_subnet_is_within(blob_str(to->network), blob_str(from->real))) {
         return CLI_OK;
     }
     return cli_fail(c, -ERR_CONFLICT, NULL,

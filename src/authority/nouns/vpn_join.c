@@ -28,11 +28,8 @@
 /* The route there would take their own network away from the hosts of the site. A wider one would not. */
 static bool has_them_itself(struct db_stmt *row, char ret[WARNING_BYTES])
 {
-    struct errmsg em = ERRMSG_INIT;
-    struct vpn_network own, other;
-    if (vpn_subnet_parse(blob_str(db_col_text(row, "site_real")), &own, &em) != 0 ||
-        vpn_subnet_parse(blob_str(db_col_text(row, "other_network")), &other, &em) != 0 ||
-        other.mask < own.mask || (other.base & own.mask) != own.base) {
+    if (!vpn_subnet_is_within(blob_str(db_col_text(row, "other_network")),
+                              blob_str(db_col_text(row, "site_real")))) {
         return false;
     }
     (void)snprintf(ret, WARNING_BYTES,
