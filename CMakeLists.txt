@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(rap VERSION 0.1.0 LANGUAGES C ASM)
+project(rap VERSION 0.2.0 LANGUAGES C ASM)
 
 set(CMAKE_C_STANDARD 17)
 set(CMAKE_C_STANDARD_REQUIRED ON)
@@ -22,8 +22,7 @@ endif()
 option(RAP_FUZZ "Build fuzz targets with libFuzzer (clang)" OFF)
 set(RAP_SANITIZE "" CACHE STRING "Sanitizers, e.g. address,undefined")
 
-add_compile_definitions(_GNU_SOURCE RAP_VERSION="${PROJECT_VERSION}"
-                        SQLITE_ENABLE_PREUPDATE_HOOK SQLITE_ENABLE_SESSION)
+add_compile_definitions(_GNU_SOURCE SQLITE_ENABLE_PREUPDATE_HOOK SQLITE_ENABLE_SESSION)
 add_compile_options(-Wall -Wextra -Wshadow -Wconversion -Wvla -fno-strict-aliasing)
 if(RAP_WERROR)
   add_compile_options(-Werror)
@@ -96,16 +95,8 @@ function(rap_module name)
   target_link_libraries(rap_${name} PUBLIC ${M_LIBS})
 endfunction()
 
-# What src/base/build.c says of this program: when its source was committed, and for which system it is.
-set(release "$ENV{RAP_RELEASE}") # packaging/build, whose copy of the source is no clone
-if(NOT release)
-  execute_process(COMMAND ${CMAKE_COMMAND} -E env TZ=UTC git -C ${CMAKE_SOURCE_DIR} log -1
-                          --date=format-local:%Y%m%d%H%M%S --format=%cd
-                  OUTPUT_VARIABLE release OUTPUT_STRIP_TRAILING_WHITESPACE ERROR_QUIET)
-endif()
-if(NOT release MATCHES "^[0-9]+$")
-  string(TIMESTAMP release "%Y%m%d%H%M%S" UTC)
-endif()
+# src/base/build.c identifies the program: its version and commit, its target system and its storage formats.
+include(cmake/version.cmake)
 set(system linux)
 if(EXISTS /etc/os-release)
   file(STRINGS /etc/os-release system REGEX "^(ID|VERSION_ID)=")
@@ -121,9 +112,10 @@ foreach(store node raft state postgres)
 endforeach()
 string(REPLACE ";" "," forms "${forms}")
 set_source_files_properties(src/base/build.c PROPERTIES COMPILE_DEFINITIONS
-                            "RAP_RELEASE=\"${release}\";RAP_SYSTEM=\"${system}\";RAP_FORMS=\"${forms}\"")
+                            "RAP_STAMPED;RAP_SYSTEM=\"${system}\";RAP_FORMS=\"${forms}\"")
 
 rap_module(base LIBS PkgConfig::SQLITE PkgConfig::UV Threads::Threads)
+add_dependencies(rap_base build_stamp)
 rap_module(wire DEPS base LIBS rap_msgpack)
 rap_module(pki DEPS wire LIBS PkgConfig::CRYPTO EXTRA ${CMAKE_BINARY_DIR}/unicode_tables.c)
 rap_module(fabric DEPS pki LIBS PkgConfig::NGTCP2 PkgConfig::UV)

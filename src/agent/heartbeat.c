@@ -1,6 +1,7 @@
 #include "agent/address.h"
 #include "agent/agent_impl.h"
 #include "agent/host.h"
+#include "base/build.h"
 #include "base/clock.h"
 
 #define HEARTBEAT_DEADLINE_MS 5000
@@ -123,7 +124,7 @@ int heartbeat_send(struct agent *a, const struct uuid *to)
         .epoch = a->stored_epoch,
         .config_version = a->stored_version,
         .health = blob_str(status.health),
-        .agent_version = blob_str(RAP_VERSION),
+        .agent_version = blob_str(build_version()),
         .facts = buf_blob(&a->facts),
         .capabilities = {.raw = buf_blob(&a->capabilities), .count = a->capabilities_count},
         .address = blob_str(a->member->address),

@@ -2,6 +2,7 @@
 #include "agent/agent.h"
 #include "agent/host.h"
 #include "agent/join_impl.h"
+#include "base/build.h"
 #include "base/file.h"
 #include "base/text.h"
 #include "wire/cmd.h"
@@ -275,7 +276,7 @@ static int build(const struct join_options *o, struct member *m, struct buf *out
         .token_secret = blob_of(no_secret, sizeof no_secret),
         .node_name = blob_str(m->node_name),
         .address = blob_str(m->address),
-        .agent_version = blob_str(RAP_VERSION),
+        .agent_version = blob_str(build_version()),
         .request_id = uuid_new(),
     };
     buf_init(&csr, CSR_DER_MAX);

@@ -1,6 +1,7 @@
 #include "base/build.h"
 
 #include <inttypes.h>
+#include <pthread.h>
 
 #if defined(__x86_64__)
 #define MACHINE "amd64"
@@ -10,7 +11,11 @@
 #define MACHINE "other"
 #endif
 
-#ifndef RAP_RELEASE /* some test has this file in a build of its own, which nobody releases */
+#ifdef RAP_STAMPED
+#include "build_stamp.h"
+#else /* The simulators compile this file themselves and are never released. */
+#define RAP_VERSION "0.0.0"
+#define RAP_COMMIT ""
 #define RAP_RELEASE "1"
 #define RAP_SYSTEM "none"
 #define RAP_FORMS "0,0,0,0"
@@ -55,17 +60,32 @@ static bool read_line(const char *text, struct build *ret)
     return true;
 }
 
+static struct build own;
+
+static void parse_own_line(void)
+{
+    char text[sizeof line];
+    for (size_t i = 0; i < sizeof line; i++) {
+        text[i] = line[i];
+    }
+    CHECK(read_line(text + sizeof WORD_A WORD_B - 1, &own));
+}
+
 const struct build *build_own(void)
 {
-    static struct build own;
-    if (own.number == 0) {
-        char text[sizeof line];
-        for (size_t i = 0; i < sizeof line; i++) {
-            text[i] = line[i];
-        }
-        CHECK(read_line(text + sizeof WORD_A WORD_B - 1, &own));
-    }
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    CHECK(pthread_once(&once, parse_own_line) == 0);
     return &own;
+}
+
+const char *build_version(void)
+{
+    return build_own()->version;
+}
+
+const char *build_commit(void)
+{
+    return RAP_COMMIT;
 }
 
 bool build_find(struct blob bytes, struct build *ret)

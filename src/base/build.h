@@ -29,6 +29,10 @@ struct build {
 
 /* The build of this program. */
 const struct build *build_own(void);
+/* Returns the version of this program, such as "0.2.0". */
+const char *build_version(void);
+/* Returns the full hash of the commit that this program was built from, or "" if the source did not record it. */
+const char *build_commit(void);
 /* Finds the build's line in bytes of a program, which may begin anywhere in the file. False: there is no such line. */
 bool build_find(struct blob bytes, struct build *ret);
 #define BUILD_LINE_MAX 192

@@ -2,6 +2,7 @@
  * (docs/decisions/0014). */
 #include "node/api.h"
 
+#include "base/build.h"
 #include "base/file.h"
 #include "base/log.h"
 #include "base/thread.h"
@@ -133,7 +134,7 @@ static int start_authority(struct node *n, struct errmsg *em)
         .agent_heartbeat_ms = n->options->agent_heartbeat_ms,
         .mirror_check_ms = n->options->mirror_check_ms,
         .audit_kept = n->options->audit_kept,
-        .self = {.agent_version = blob_str(RAP_VERSION),
+        .self = {.agent_version = blob_str(build_version()),
                  .facts = buf_blob(&n->facts),
                  .capabilities = {.raw = buf_blob(&n->capabilities),
                                   .count = n->capabilities_count},

@@ -3,6 +3,7 @@
 
 #include "agent/update/launcher.h"
 #include "agent/update/slots.h"
+#include "base/build.h"
 #include "base/clock.h"
 #include "base/db.h"
 #include "base/file.h"
@@ -256,8 +257,9 @@ static int run_once(const struct cli_run *o, struct over *ret, struct errmsg *em
         }
     }
     if (rc == 0) {
-        log_info(LOG_BASE, "running", "version=%s listen=%s advertise=%s authority=%s", RAP_VERSION,
-                 n.member->listen, n.member->address, n.authority != NULL ? "yes" : "no");
+        log_info(LOG_BASE, "running", "version=%s listen=%s advertise=%s authority=%s",
+                 build_version(), n.member->listen, n.member->address,
+                 n.authority != NULL ? "yes" : "no");
         (void)uv_run(&n.loop, UV_RUN_DEFAULT);
         log_info(LOG_BASE, "stopped", "node=%s", n.member->node_name);
     }

@@ -1,6 +1,7 @@
 /* What a node says about itself. */
 #include "node/route_id.h"
 
+#include "base/build.h"
 #include "base/clock.h"
 #include "wire/words.h"
 
@@ -192,7 +193,7 @@ int here_status_show(struct node *n, struct admin_call *c, struct mp_writer *w, 
     }
     mp_doc_str(w, &doc, "listen", n->member->listen);
     mp_doc_str(w, &doc, "advertise", n->member->address);
-    mp_doc_str(w, &doc, "version", RAP_VERSION);
+    mp_doc_str(w, &doc, "version", build_version());
     const char *waits = n->member->form_waits[0] != '\0' ? n->member->form_waits : st.level_waits;
     if (waits != NULL && waits[0] != '\0') {
         mp_doc_str(w, &doc, "form_waits", waits);

@@ -5,6 +5,7 @@
  * ten members of the Raft group. */
 #include "node/api.h"
 
+#include "base/build.h"
 #include "base/clock.h"
 #include "base/prom.h"
 
@@ -82,7 +83,7 @@ static void put_node(struct node *n, struct prom *p)
     uuid_format(&n->member->node_id, id);
     uuid_format(&n->member->cluster_id, cluster);
     prom_family(p, PROM_GAUGE, "rap_build_info", "Always 1; the version is in the label.");
-    prom_labelled(p, "version", RAP_VERSION, 1);
+    prom_labelled(p, "version", build_version(), 1);
     prom_family(p, PROM_GAUGE, "rap_node_info", "Always 1; who this is, is in the labels.");
     prom_label(p, "cluster_id", cluster);
     prom_label(p, "cluster", n->member->cluster_name);

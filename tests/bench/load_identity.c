@@ -1,5 +1,6 @@
 #include "load_identity.h"
 
+#include "base/build.h"
 #include "base/clock.h"
 #include "base/file.h"
 #include "wire/node_msg.h"
@@ -83,7 +84,7 @@ void load_heartbeat(const struct fabric *f, uint64_t epoch, uint64_t config_vers
         .epoch = epoch,
         .config_version = config_version,
         .health = blob_str("healthy"),
-        .agent_version = blob_str(RAP_VERSION),
+        .agent_version = blob_str(build_version()),
         .facts = blob_str("{\"os\":\"debian\",\"cpus\":4}"),
         .address = blob_str(address),
         .sent_at_ms = clock_wall_ms(),

@@ -3,6 +3,7 @@
 import contextlib
 import datetime
 import http.client
+import json
 import os
 import resource
 import shutil
@@ -377,7 +378,9 @@ def test_workloads_outlive_their_agent_and_nothing_of_them_is_lost(env):
     """Their node is killed again and again, and every third time another version is there when it comes back."""
     c = cluster(env, nodes=1)
     count, ends = (20, 10) if env.long else (6, 3)
-    versions = [(env.rap, "0.1.0"), (patched(env, "newer", 1, (b"0.1.0", b"0.1.1"))[0], "0.1.1")]
+    own = json.loads(subprocess.check_output([env.rap, "version", "-o", "json"]))["version"]
+    newer = "9" + own[1:]
+    versions = [(env.rap, own), (patched(env, "newer", 1, (f" version={own} ".encode(), f" version={newer} ".encode()))[0], newer)]
     c.n1.stop()
     c.n1.rap = os.path.join(env.folder, "installed")
     install(env.rap, c.n1.rap)

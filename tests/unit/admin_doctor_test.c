@@ -1,6 +1,7 @@
 /* `rap doctor`, the command: what it makes of the daemon's own words, what it hands down, what it prints. */
 #include "lib/cli_fixture.h"
 
+#include "base/build.h"
 #include "wire/token.h"
 
 static struct cli_doctor asked; /* what the probes were given */
@@ -26,7 +27,17 @@ static int setup(void **state)
     return cli_setup(state);
 }
 
-#define VOTER "\"version\":\"" RAP_VERSION "\",\"voters\":3,\"needed\":2,\"level\":7,\"level_known\":7,"
+/* Makes the daemon report these JSON members. It has the version of this program, unless they include another one. */
+static void daemon_reports(const char *members, int times)
+{
+    char *status = strstr(members, "\"version\":") != NULL
+                       ? xasprintf("{%s}", members)
+                       : xasprintf("{\"version\":\"%s\",%s}", build_version(), members);
+    fake_admin_rule(fake, "status.show", 0, status, times);
+    free(status);
+}
+
+#define VOTER "\"voters\":3,\"needed\":2,\"level\":7,\"level_known\":7,"
 
 static void test_the_daemons_words_become_checks(void **state)
 {
@@ -49,19 +60,18 @@ static void test_the_daemons_words_become_checks(void **state)
          CLI_DEGRADED},
         {VOTER "\"authority_state\":\"recovering\",\"quorum\":true,\"seen\":3", NULL, "recovering",
          "warn", 0},
-        {"\"authority_state\":\"none\",\"version\":\"" RAP_VERSION "\",\"connected\":false", NULL,
-         "cut_off", "fail", CLI_DEGRADED},
-        {"\"authority_state\":\"none\",\"version\":\"" RAP_VERSION
-         "\",\"connected\":true,\"health\":\"revoked\"",
+        {"\"authority_state\":\"none\",\"connected\":false", NULL, "cut_off", "fail", CLI_DEGRADED},
+        {"\"authority_state\":\"none\","
+         "\"connected\":true,\"health\":\"revoked\"",
          NULL, "revoked", "fail", CLI_DEGRADED},
         {VOTER "\"authority_state\":\"recovering\",\"quorum\":false,\"health\":\"revoked\"", NULL,
          "revoked", "fail", CLI_DEGRADED}, /* removed while it was down */
-        {"\"authority_state\":\"none\",\"version\":\"" RAP_VERSION
-         "\",\"connected\":true,\"health\":\"disabled\"",
+        {"\"authority_state\":\"none\","
+         "\"connected\":true,\"health\":\"disabled\"",
          NULL, "disabled", "fail", CLI_DEGRADED},
         {"\"authority_state\":\"none\",\"version\":\"0.0.9\",\"connected\":true", NULL,
          "version_skew", "warn", 0},
-        {"\"version\":\"" RAP_VERSION "\",\"level\":6,\"level_known\":7,\"authority_state\":"
+        {"\"level\":6,\"level_known\":7,\"authority_state\":"
          "\"healthy\",\"quorum\":true,\"voters\":3,\"seen\":3",
          NULL, "version_skew", "warn", 0},
         {VOTER
@@ -82,12 +92,11 @@ static void test_the_daemons_words_become_checks(void **state)
     };
     (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-        char *status = xasprintf("{%s}", cases[i].status);
         char *mirror = xasprintf("{%s}", cases[i].mirror == NULL
                                              ? "\"mode\":\"disabled\",\"state\":\"disabled\""
                                              : cases[i].mirror);
         char want[96];
-        fake_admin_rule(fake, "status.show", 0, status, 1);
+        daemon_reports(cases[i].status, 1);
         fake_admin_rule(fake, "mirror.status", 0, mirror, 1);
         int code = rap("doctor -o json");
         (void)snprintf(want, sizeof want, "\"result\": \"%s\",\n      \"code\": \"%s\"",
@@ -95,7 +104,6 @@ static void test_the_daemons_words_become_checks(void **state)
         contains(o.out, want);
         assert_int_equal(code, cases[i].exit);
         assert_string_equal(o.err, "");
-        free(status);
         free(mirror);
         cli_teardown(NULL); /* no rule is left over for the next */
         setup(NULL);
@@ -105,8 +113,7 @@ static void test_the_daemons_words_become_checks(void **state)
 static void test_what_the_cluster_lacks_is_named(void **state)
 {
     (void)state;
-    fake_admin_rule(fake, "status.show", 0,
-                    "{" VOTER "\"authority_state\":\"healthy\",\"quorum\":true,\"seen\":3}", 0);
+    daemon_reports(VOTER "\"authority_state\":\"healthy\",\"quorum\":true,\"seen\":3", 0);
     fake_admin_rule(fake, "cluster.show", 0,
                     "{\"role_coverage\":[{\"role\":\"authority\",\"assigned\":1,\"gap\":false},"
                     "{\"role\":\"relay-node\",\"assigned\":0,\"gap\":true}]}",
@@ -122,8 +129,7 @@ static void test_what_the_cluster_lacks_is_named(void **state)
 static void test_a_mirror_that_does_not_follow_says_why(void **state)
 {
     (void)state;
-    fake_admin_rule(fake, "status.show", 0,
-                    "{" VOTER "\"authority_state\":\"healthy\",\"quorum\":true,\"seen\":3}", 0);
+    daemon_reports(VOTER "\"authority_state\":\"healthy\",\"quorum\":true,\"seen\":3", 0);
     fake_admin_rule(
         fake, "mirror.status", 0,
         "{\"mode\":\"async\",\"state\":\"waiting\",\"available\":true,\"lag_entries\":0,"
@@ -136,10 +142,9 @@ static void test_a_mirror_that_does_not_follow_says_why(void **state)
 static void test_authorities_of_the_daemon_are_handed_down(void **state)
 {
     (void)state;
-    fake_admin_rule(fake, "status.show", 0,
-                    "{\"authority_state\":\"none\",\"connected\":true,\"version\":\"" RAP_VERSION
-                    "\",\"connected_to\":\"018f0000-0000-7000-8000-00000000000a\"}",
-                    0);
+    daemon_reports("\"authority_state\":\"none\",\"connected\":true,"
+                   "\"connected_to\":\"018f0000-0000-7000-8000-00000000000a\"",
+                   0);
     fake_admin_rule(fake, "config.show", 0,
                     "{\"issued_at\":\"2026-01-01T00:00:00.000Z\","
                     "\"expires_at\":\"2026-01-02T00:00:00.000Z\",\"authorities\":[{\"node_id\":"

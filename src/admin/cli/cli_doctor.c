@@ -5,6 +5,7 @@
 
 #include "admin/use/computer.h"
 #include "base/addr.h"
+#include "base/build.h"
 #include "base/clock.h"
 #include "base/text.h"
 #include "wire/trust_msg.h"
@@ -441,9 +442,9 @@ static void check_version(struct doctor_run *r, struct blob doc)
     mp_find_str(doc, "form_waits", waits, sizeof waits);
     int64_t level = mp_find_int(doc, "level");
     int64_t known = mp_find_int(doc, "level_known");
-    if (strcmp(version, RAP_VERSION) != 0) {
+    if (strcmp(version, build_version()) != 0) {
         (void)snprintf(text, sizeof text, "the daemon is version %s, this command %s", version,
-                       RAP_VERSION);
+                       build_version());
         tell(r, "version", CLI_CHECK_WARN, "version_skew", text, "restart the daemon");
     } else if (waits[0] != '\0') {
         (void)snprintf(text, sizeof text,

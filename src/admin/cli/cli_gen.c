@@ -1,5 +1,6 @@
 /* Help, completions and the man page, all from the command table. */
 #include "admin/cli/cli_yaml.h"
+#include "base/build.h"
 #include "wire/cmd.h"
 
 static const char exit_codes[] =
@@ -407,7 +408,7 @@ static void roff_opt(FILE *out, const struct cli_opt *o)
 
 static void generate_man(FILE *out)
 {
-    fprintf(out, ".TH RAP 1 \"\" \"rap %s\" \"User Commands\"\n", RAP_VERSION);
+    fprintf(out, ".TH RAP 1 \"\" \"rap %s\" \"User Commands\"\n", build_version());
     fputs(".SH NAME\nrap \\- a secure access fabric: cluster, nodes and overlay\n"
           ".SH SYNOPSIS\n\\fBrap\\fR \\fINOUN\\fR [\\fIVERB\\fR] [\\fIOPERANDS\\fR] "
           "[\\fIOPTIONS\\fR]\n"

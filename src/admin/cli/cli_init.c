@@ -3,6 +3,7 @@
 #include "admin/cli/cli_yaml.h"
 
 #include "base/addr.h"
+#include "base/build.h"
 #include "base/file.h"
 #include "base/service.h"
 
@@ -11,10 +12,14 @@
 
 int cli_run_version(struct cli *c)
 {
-    if (c->json) {
-        fprintf(c->out, "{\"version\": \"%s\"}\n", RAP_VERSION);
+    const char *commit = build_commit();
+    if (c->json && commit[0] == '\0') {
+        fprintf(c->out, "{\"version\": \"%s\", \"commit\": null}\n", build_version());
+    } else if (c->json) {
+        fprintf(c->out, "{\"version\": \"%s\", \"commit\": \"%s\"}\n", build_version(), commit);
     } else {
-        fprintf(c->out, "rap %s\n", RAP_VERSION);
+        fprintf(c->out, "rap %s (commit %.12s)\n", build_version(),
+                commit[0] != '\0' ? commit : "unknown");
     }
     return CLI_OK;
 }

@@ -10,6 +10,7 @@
 #include "authority/calls/call_impl.h"
 #include "authority/consensus/raft_image.h"
 #include "authority/calls/calls.h"
+#include "base/build.h"
 #include "pki/backup.h"
 
 #define BACKUP_KEEP_MS 60000
@@ -61,7 +62,7 @@ static int make_file(struct authority *a, const struct backup_work *w, struct ba
         .image_bytes = w->image_bytes,
         .packed_bytes = w->packed.len,
         .packed_sha256 = blob_of(w->sha256, sizeof w->sha256),
-        .rap_version = blob_str(RAP_VERSION),
+        .rap_version = blob_str(build_version()),
     };
     int rc = backup_head(a->cfg.node_key, chain, ret, out);
     if (rc == 0) {

@@ -3,6 +3,7 @@
  * under a seal that holds; so one signed by it never covers a row that somebody else put in. */
 #include "authority/mirror/mirror_impl.h"
 
+#include "base/build.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "pki/backup.h"
@@ -30,7 +31,7 @@ int mirror_seal_send(struct mirror *m, const struct fsm_position *to, unsigned l
         .audit_seq = to->audit_seq,
         .audit_head = blob_of(to->audit_head, sizeof to->audit_head),
         .packed_sha256 = blob_of(sums, sizeof sums),
-        .rap_version = blob_str(RAP_VERSION),
+        .rap_version = blob_str(build_version()),
     };
     CHECK(uuid_parse(m->cluster_id, &h.cluster_id) == 0);
     buf_init(&seal, SIGNED_BACKUP_MAX);
