@@ -20,6 +20,7 @@ import tempfile
 import threading
 import time
 
+CHECKOUT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 PORTS = range(20000, 32000)  # for nodes; a worker narrows it (run)
 LIMIT = 30.0  # seconds; a condition that needs longer is a failure
 OK, FAILED, USAGE, NOT_FOUND, DENIED, CONFLICT, UNAVAILABLE, TIMED_OUT, DEGRADED = range(9)
@@ -40,6 +41,22 @@ class NeedsRoot(Exception):
 
 class NotRun(Exception):
     """This machine lacks what the text says: the test has neither passed nor failed."""
+
+
+def releases():
+    """The commits of the releases that upgrades are tested from, oldest first."""
+    with open(os.path.join(CHECKOUT, "tests/e2e/OLD_VERSION"), encoding="utf-8") as f:
+        return [commit for line in f if (commit := line.partition("#")[0].strip())]
+
+
+def release_program(commit):
+    """The path of a release's `rap`. Its helper programs are in the same directory."""
+    expect(commit in releases(), f"{commit} is not listed in tests/e2e/OLD_VERSION")
+    folder = os.environ.get("RAP_RELEASES") or os.path.join(CHECKOUT, "build-old")
+    rap = os.path.abspath(os.path.join(folder, commit, "rap"))
+    if not os.access(rap, os.X_OK):
+        raise NotRun(f"the release {commit} is not built ({rap} is missing): run tools/build_releases")
+    return rap
 
 
 def need_root():
@@ -497,6 +514,11 @@ class Env:
         """In the child: do not outlive the test (unless it is meant to)."""
         if not self.keep:
             LIBC.prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
+
+    @staticmethod
+    def release(commit):
+        """The path of `rap` of a release in OLD_VERSION. Raises NotRun if tools/build_releases has not built it."""
+        return release_program(commit)
 
     def new_cluster(self, name="c"):
         c = Cluster(self, os.path.join(self.folder, name))
