@@ -161,6 +161,12 @@ static void test_a_cluster_of_3c0f9263_gets_the_same_answers(void **state)
     check_release("3c0f9263");
 }
 
+static void test_a_cluster_of_c5a8116a_gets_the_same_answers(void **state)
+{
+    (void)state;
+    check_release("c5a8116a");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -169,6 +175,7 @@ int main(void)
         cmocka_unit_test(test_a_cluster_of_254d843e_gets_the_same_answers),
         cmocka_unit_test(test_a_cluster_of_8bb9a08a_gets_the_same_answers),
         cmocka_unit_test(test_a_cluster_of_3c0f9263_gets_the_same_answers),
+        cmocka_unit_test(test_a_cluster_of_c5a8116a_gets_the_same_answers),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
