@@ -58,7 +58,7 @@ def use_everyday_tools(env, ops, sshd):
 def use_ansible(env, ops, sshd):
     """It has many dependencies, and is tested where it is installed."""
     if shutil.which("ansible") is None:
-        print("    without Ansible, which is not installed", flush=True)
+        env.skip_part("Ansible", "ansible is not installed")
         return
     said = ops.ok("ansible", "all", "-i", "web1,", "-m", "ping", "--ssh-common-args", f"-F {ops.ssh_config(sshd)}",
                    ANSIBLE_REMOTE_TEMP=os.path.join(env.folder, "ansible"), ANSIBLE_SSH_ARGS="-o ControlMaster=no")
@@ -457,7 +457,7 @@ def test_a_desktop_is_shown_by_the_client_that_is_installed(env):
     r = ops.rap("desktop", "win1", PATH=programs)
     expect(r.rc == OK and r.out.startswith("hello /v:127.0.0.1:") and service.total == 1, "it ends with its client", r)
     if shutil.which("Xvnc") is None or shutil.which("vncviewer") is None:
-        print("    without VNC, which is not installed", flush=True)
+        env.skip_part("real VNC server", "Xvnc or vncviewer is not installed")
         return
     told, tell = os.pipe()
     log = open(os.path.join(env.folder, "xvnc"), "w+", encoding="utf-8")  # pylint: disable=consider-using-with

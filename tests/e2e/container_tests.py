@@ -166,7 +166,7 @@ def test_workload_with_privileges_runs_once_a_second_person_has_approved_just_th
     expect(event["actor_id"] == "user:ben" and event["details"]["digest"].startswith(command[2]) and "NET_ADMIN" in event["details"]["manifest"],
            "who approved what", event)
     if found is None:
-        print("    without its program: podman runs no container on this machine", flush=True)
+        env.skip_part("running container", "podman cannot run a container on this machine")
         wait_state(c.a1, "box", "degraded", "a1")
         return
     seen = wait_state(c.a1, "box", "running", "a1")

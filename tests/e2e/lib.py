@@ -118,19 +118,30 @@ def in_parallel(workers, items, work):
     return [results[n] for n in range(len(items))]
 
 
-def free_port(taken=set()):  # pylint: disable=dangerous-default-value
+TAKEN_PORTS = set()
+
+
+def free_port():
     """A UDP port on loopback that nobody has, below the ephemeral range, so that it is still free
-    when a node that was killed starts again. Never the same twice in one process."""
-    while True:
-        port = random.choice(PORTS)
+    when a node that was killed starts again. A port is not returned twice until release_ports()."""
+    for port in random.sample(PORTS, len(PORTS)):
+        if port in TAKEN_PORTS:
+            continue
         with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as s:
             try:
                 s.bind(("127.0.0.1", port))
             except OSError:
                 continue
-        if port not in taken:
-            taken.add(port)
-            return port
+        TAKEN_PORTS.add(port)
+        return port
+    raise Failure(f"no port is free between {PORTS.start} and {PORTS.stop - 1}")
+
+
+def release_ports():
+    """Makes the ports of finished tests available again once they fill a third of the range. Until then they stay
+    unused, because a process of a finished test may still send to them. Cluster templates keep their ports."""
+    if len(TAKEN_PORTS) > len(PORTS) // 3:
+        TAKEN_PORTS.intersection_update(n.port for c in Env.templates.values() for n in c.nodes.values())
 
 
 def clean_env():
@@ -508,7 +519,12 @@ class Env:
         self.long = long  # instead of the short form that every run can afford
         self.processes, self.helpers, self.clusters = [], [], []
         self.at_end = []  # called when all processes have ended
+        self.skipped_parts = []
         os.makedirs(folder, exist_ok=True)
+
+    def skip_part(self, part, reason):
+        """Records that the test continues without one of its checks. The summary lists the part as skipped."""
+        self.skipped_parts.append((part, reason))
 
     def child_setup(self):
         """In the child: do not outlive the test (unless it is meant to)."""

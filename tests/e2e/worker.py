@@ -1,8 +1,9 @@
-"""Runs tests for tests/e2e/run, one after the other, in a process of its own (in one under sudo for those
-that need root). A test's number and name come in, one a line; a JSON object a line goes out. When the input
-ends, so does the worker, with whatever test it is in: that is also how one is stopped that runs as root.
+"""Runs tests for tests/e2e/run, one after the other, in a process of its own (under sudo for tests that need root).
 
-`worker.py OPTIONS`, OPTIONS a JSON object: rap, old_rap, long, keep_logs, ports [first, end)."""
+Each input line holds a test's label and name, and each output line a JSON object with its result. When the input
+ends, the worker exits, even in the middle of a test. That is also how the runner stops a worker that runs as root.
+
+`worker.py OPTIONS`, where OPTIONS is a JSON object: rap, long, keep_logs, ports [first, end)."""
 
 import contextlib
 import importlib
@@ -10,8 +11,11 @@ import io
 import json
 import os
 import queue
+import resource
 import shutil
 import signal
+import socketserver
+import ssl
 import sys
 import tempfile
 import threading
@@ -26,12 +30,13 @@ import lib  # noqa: E402 pylint: disable=wrong-import-position
 
 MODULES = sorted(f.removesuffix(".py") for f in os.listdir(HERE) if f.endswith("_tests.py"))
 TEST_LIMIT, LONG_LIMIT = 240, 1800  # seconds
+LOG_LINES = 400  # of each node, in the log of a failed test
 
 
-def all_tests(old_rap):
+def all_tests():
     for module in MODULES:
         for name, test in vars(importlib.import_module(module)).items():
-            if name.startswith("test_") and (old_rap or module != "upgrade_tests"):
+            if name.startswith("test_"):
                 yield name.removeprefix("test_"), test
 
 
@@ -43,37 +48,91 @@ def on_term(_signum, _frame):
     raise KeyboardInterrupt
 
 
-def run_test(env, test):
-    """What became of it, to be told to the runner."""
-    outcome, why, printed = "failed", None, io.StringIO()
-    start = time.monotonic()
-    signal.alarm(LONG_LIMIT if env.long else TEST_LIMIT)
+def cpu_seconds():
+    """CPU time of this process and of the children that it has waited for."""
+    return sum(u.ru_utime + u.ru_stime for u in map(resource.getrusage, (resource.RUSAGE_SELF, resource.RUSAGE_CHILDREN)))
+
+
+class BackgroundErrors:
+    """Collects the exceptions of threads and mock servers, which Python would print as stray tracebacks.
+
+    Tests kill processes on purpose, so a broken connection is expected there and only goes into the log. Any other
+    exception is a fault of the test, and fails it."""
+
+    def __init__(self):
+        self.expected, self.unexpected = [], []
+        threading.excepthook = lambda args: self.add(args.exc_value)
+        socketserver.BaseServer.handle_error = lambda *_: self.add(sys.exc_info()[1])
+
+    def add(self, error):
+        broken = isinstance(error, (OSError, EOFError, ssl.SSLError))
+        (self.expected if broken else self.unexpected).append("".join(traceback.format_exception(error)))
+
+    def take(self):
+        taken, self.expected, self.unexpected = (self.expected, self.unexpected), [], []
+        return taken
+
+
+@contextlib.contextmanager
+def descriptors_into(file):
+    """Sends what the test's child processes write to standard output and standard error into file."""
+    saved = os.dup(2)
+    for fd in (1, 2):
+        os.dup2(file.fileno(), fd)
     try:
-        with contextlib.redirect_stdout(printed):
-            test(env)
-        outcome = "ok"
-    except lib.NeedsRoot:
-        outcome = "needs_root"
-    except lib.NotRun as e:
-        outcome = "not_run"
-        print(f"NOT RUN {test.__name__.removeprefix('test_')}: {e}", file=printed)
-    except lib.Failure as e:
-        where = [f for f in traceback.extract_tb(e.__traceback__) if f.name.startswith("test_")]
-        why = f"{e}" + "".join(f"\n    at {os.path.basename(f.filename)}:{f.lineno}: {f.line}"
-                               for f in where)
-    except Exception:  # pylint: disable=broad-except
-        why = traceback.format_exc()
+        yield
     finally:
-        signal.alarm(0)
-        env.cleanup()
-    if why is not None:
-        why += "\n" + env.log_tails()
-    return {"outcome": outcome, "why": why, "printed": printed.getvalue(),
-            "seconds": time.monotonic() - start}
+        for fd in (1, 2):
+            os.dup2(saved, fd)
+        os.close(saved)
+
+
+def describe(error):
+    """The reason for a failure. Its first line says what happened."""
+    if not isinstance(error, lib.Failure):
+        return f"{type(error).__name__}: {error}\n" + "".join(traceback.format_exception(error))
+    frames = [f for f in traceback.extract_tb(error.__traceback__) if f.name.startswith("test_")]
+    return f"{error}" + "".join(f"\n    at {os.path.basename(f.filename)}:{f.lineno}: {f.line}" for f in frames)
+
+
+def run_test(env, test, background):
+    """Runs one test and returns its result for the runner."""
+    outcome, why, printed = "ok", None, io.StringIO()
+    start, cpu = time.monotonic(), cpu_seconds()
+    background.take()  # threads of the previous test may have failed during its clean-up
+    with tempfile.TemporaryFile() as output, descriptors_into(output):
+        signal.alarm(LONG_LIMIT if env.long else TEST_LIMIT)
+        try:
+            with contextlib.redirect_stdout(printed):
+                test(env)
+        except lib.NeedsRoot:
+            outcome = "needs_root"
+        except lib.NotRun as e:
+            outcome, why = "skipped", str(e)
+        except Exception as e:  # pylint: disable=broad-except
+            outcome, why = "failed", describe(e)
+        finally:
+            signal.alarm(0)
+            expected, unexpected = background.take()
+            try:
+                env.cleanup()
+            except Exception as e:  # pylint: disable=broad-except
+                outcome, why = "failed", (f"{why}\n" if why else "") + f"clean-up failed: {describe(e)}"
+        output.seek(0)
+        stderr = output.read().decode(errors="replace")
+    if outcome == "ok" and unexpected:
+        outcome, why = "failed", f"a thread of the test raised {unexpected[0].splitlines()[-1]}\n{unexpected[0]}"
+    result = {"outcome": outcome, "why": why, "printed": printed.getvalue(), "skipped_parts": env.skipped_parts,
+              "seconds": time.monotonic() - start, "cpu": cpu_seconds() - cpu}
+    if outcome == "failed":
+        result["tails"] = env.log_tails()
+        result["log"] = "\n".join([why, "--- output", printed.getvalue() + stderr, "--- exceptions in threads",
+                                   *unexpected, *expected, env.log_tails(LOG_LINES)])
+    return result
 
 
 def listen(inbox):
-    """The runner's lines into inbox. Its end is ours, in the middle of a test too."""
+    """Passes the runner's lines to inbox, and ends the worker when they end."""
     for line in sys.stdin:
         inbox.put(line.split())
     inbox.put(None)
@@ -83,26 +142,29 @@ def listen(inbox):
 def main():
     o = json.loads(sys.argv[1])
     answers = os.fdopen(os.dup(1), "w")
-    os.dup2(2, 1)  # what the tests start does not speak to the runner
+    os.dup2(2, 1)  # only results go to the runner
     lib.PORTS = range(*o["ports"])
-    tests = dict(all_tests(o["old_rap"]))
+    tests = dict(all_tests())
     inbox = queue.Queue()
+    background = BackgroundErrors()
     signal.signal(signal.SIGALRM, on_alarm)
     signal.signal(signal.SIGTERM, on_term)
-    signal.signal(signal.SIGINT, signal.SIG_IGN)  # the runner's: it closes our input
+    signal.signal(signal.SIGINT, signal.SIG_IGN)  # the runner handles it, and closes our input
     folder = tempfile.mkdtemp(prefix="rap-e2e-")
     keep = False
     try:
         threading.Thread(target=listen, args=(inbox,), daemon=True).start()
         while (task := inbox.get()) is not None:
-            number, name = task
-            # Short: a socket's path has room for 107 bytes.
-            env = lib.Env(o["rap"], os.path.join(folder, f"{number}-{name[:16]}"),
-                          old_rap=o["old_rap"], long=o["long"])
-            done = run_test(env, tests[name])
-            keep = keep or (o["keep_logs"] and done["outcome"] == "failed")
-            done["kept"] = folder if keep else None
-            print(json.dumps(done), file=answers, flush=True)
+            label, name = task
+            lib.release_ports()
+            # The name is short because a socket's path has room for 107 bytes.
+            env = lib.Env(o["rap"], os.path.join(folder, f"{label}-{name[:16]}"), long=o["long"])
+            result = run_test(env, tests[name], background)
+            if o["keep_logs"] and result["outcome"] == "failed":
+                keep, result["kept"] = True, env.folder
+            else:
+                shutil.rmtree(env.folder, ignore_errors=True)
+            print(json.dumps(result), file=answers, flush=True)
     except KeyboardInterrupt:
         pass
     finally:

@@ -290,7 +290,7 @@ def test_workload_is_asked_where_it_listens_and_has_as_many_files_as_its_host_al
         try:
             listener.bind(("::1", 0))
         except OSError:
-            print("    without its probes: this machine has no ::1", flush=True)
+            env.skip_part("IPv6 probes", "this machine has no ::1")
             return
         listener.listen(128)
         port = listener.getsockname()[1]

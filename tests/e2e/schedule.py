@@ -1,0 +1,75 @@
+"""Selects the end-to-end tests of a tier and decides when each one starts.
+
+Most tests wait for timers, so many can share a core. A few keep a core busy. durations.txt has each test's measured
+wall and CPU time; their ratio is the test's load. The longest tests start first, while the load of all running tests
+stays within a budget."""
+
+import collections
+import os
+import threading
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+DURATIONS = os.path.join(HERE, "durations.txt")
+HEADER = """\
+# Wall and CPU seconds of each end-to-end test, for scheduling only. A test that is missing here still runs.
+# `tests/e2e/run --jobs 8 --record-durations [NAME...]` updates the lines of the tests that pass.
+"""
+Duration = collections.namedtuple("Duration", "seconds cpu")
+UNKNOWN = Duration(10.0, 2.0)
+
+
+def lines_of(path):
+    """The lines of a list, without comments and blank lines."""
+    with open(path, encoding="utf-8") as f:
+        return [line for line in (raw.partition("#")[0].strip() for raw in f) if line]
+
+
+def smoke_tests():
+    return lines_of(os.path.join(HERE, "smoke.txt"))
+
+
+def read_durations():
+    return {name: Duration(float(seconds), float(cpu)) for name, seconds, cpu in map(str.split, lines_of(DURATIONS))}
+
+
+def write_durations(durations):
+    with open(DURATIONS, "w", encoding="utf-8") as f:
+        f.write(HEADER)
+        f.writelines(f"{name} {d.seconds:.1f} {d.cpu:.1f}\n" for name, d in sorted(durations.items()))
+
+
+class Schedule:
+    """A queue of tests that several threads take from. budget is the load, in cores, that may run at once."""
+
+    def __init__(self, names, durations, budget):
+        cost = {name: durations.get(name, UNKNOWN) for name in names}
+        self.load = {name: min(d.cpu / max(d.seconds, 1.0), budget) for name, d in cost.items()}
+        self.waiting = sorted(names, key=lambda name: -cost[name].seconds)
+        self.running, self.budget = set(), budget
+        self.changed = threading.Condition()
+
+    def next_that_fits(self):
+        free = self.budget - sum(self.load[name] for name in self.running)
+        return next((name for name in self.waiting if self.load[name] <= free), None)
+
+    def take(self):
+        """Waits until a test may start and returns its name, or None when no test is left."""
+        with self.changed:
+            while self.waiting:
+                name = self.next_that_fits()
+                if name is not None:
+                    self.waiting.remove(name)
+                    self.running.add(name)
+                    return name
+                self.changed.wait()
+            return None
+
+    def finish(self, name):
+        with self.changed:
+            self.running.remove(name)
+            self.changed.notify_all()
+
+    def cancel(self):
+        with self.changed:
+            self.waiting.clear()
+            self.changed.notify_all()
