@@ -67,9 +67,8 @@ if(RAP_TESTS)
     add_executable(${name} ${src})
     target_include_directories(${name} PRIVATE . ${CMAKE_BINARY_DIR})
     target_compile_definitions(${name} PRIVATE RAP_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
-    if(NOT RAP_SANITIZE) # what they test is optimised; they compile twice as fast without
-      target_compile_options(${name} PRIVATE -O0 -g1 -U_FORTIFY_SOURCE)
-    endif()
+    # The code under test is optimised. The tests themselves compile twice as fast without.
+    target_compile_options(${name} PRIVATE -O0 -g1 -U_FORTIFY_SOURCE)
     target_link_libraries(${name} PRIVATE ${RAP_LIBS} PkgConfig::CMOCKA PkgConfig::JANSSON)
     add_test(NAME ${name} COMMAND ${name})
     set_tests_properties(${name} PROPERTIES TIMEOUT 300) # for a test that hangs: a busy machine may take minutes
@@ -99,6 +98,23 @@ if(RAP_TESTS)
     if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${sub}/CMakeLists.txt)
       add_subdirectory(${sub})
     endif()
+  endforeach()
+
+  # Everything that the end-to-end tests run.
+  add_custom_target(e2e_programs)
+  add_dependencies(e2e_programs installed diskfault clockskew heard shadow attacker badrelease idleleader)
+
+  # Everything that ctest runs.
+  add_custom_target(test_programs)
+  foreach(directory . sim sim/mesh sim/stolen tools)
+    get_property(targets DIRECTORY ${directory} PROPERTY BUILDSYSTEM_TARGETS)
+    foreach(target ${targets})
+      get_target_property(type ${target} TYPE)
+      get_target_property(excluded ${target} EXCLUDE_FROM_ALL)
+      if(type STREQUAL EXECUTABLE AND NOT excluded)
+        add_dependencies(test_programs ${target})
+      endif()
+    endforeach()
   endforeach()
 endif()
 rap_quick_sanitizer()

@@ -1,5 +1,5 @@
 # The checks of the tree, and the proofs that they can fail.
-foreach(name check_tree_test check_hardening_test e2e_lib_test jepsen_test manual_test promises_test)
+foreach(name check_tree_test check_hardening_test e2e_lib_test harness_test jepsen_test lint_new_test manual_test promises_test)
   add_test(NAME ${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${name})
 endforeach()
 add_test(NAME check_mirror_ddl COMMAND ${CMAKE_SOURCE_DIR}/tools/mirror_ddl ${CMAKE_SOURCE_DIR})
@@ -8,3 +8,7 @@ add_test(NAME check_tree COMMAND ${CMAKE_SOURCE_DIR}/tools/check_tree ${CMAKE_SO
 add_executable(openapi ${CMAKE_SOURCE_DIR}/tools/openapi.c)
 target_link_libraries(openapi PRIVATE rap_wire)
 add_test(NAME openapi_is_the_rows COMMAND openapi --check ${CMAKE_SOURCE_DIR}/docs/openapi.yaml)
+# These do not depend on how the product is compiled, so only one build runs them.
+get_property(all DIRECTORY PROPERTY TESTS)
+set_property(TEST ${all} PROPERTY LABELS tools)
+set_property(TEST ${all} PROPERTY SKIP_RETURN_CODE 77)

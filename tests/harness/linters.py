@@ -1,0 +1,60 @@
+"""The static checks. `quick` runs in every tier, and `thorough` in `./dev lint` and `./dev soak`."""
+
+import re
+import subprocess
+
+from harness.session import CORES
+
+# uthash's own hash function is a switch of twelve cases that fall through, and an analyzer follows each path at every
+# lookup. This one is a loop.
+PLAIN_HASH = "-DHASH_FUNCTION=HASH_BER"
+
+
+def files():
+    listed = subprocess.run(["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"],
+                            stdout=subprocess.PIPE, text=True, check=True).stdout.split("\0")
+    for path in filter(None, listed):
+        try:
+            with open(path, "rb") as f:
+                yield path, f.readline(100).decode(errors="replace")
+        except (FileNotFoundError, IsADirectoryError):  # deleted but not yet committed, or a link to a directory
+            pass
+
+
+def c_files():
+    return [path for path, _ in files() if re.fullmatch(r"(src|tests)/.*\.[ch]", path)]
+
+
+def quick(session):
+    python = [path for path, first in files() if path.endswith(".py") or re.match(r"#!.*python3", first)]
+    shell = [path for path, first in files() if re.match(r"#!.*\b(ba)?sh$", first.strip())]
+    session.check("clang-format", ["clang-format-19", "--dry-run", "--Werror", *c_files()])
+    session.check("shellcheck", ["shellcheck", *shell])
+    session.check("pyflakes", ["pyflakes3", *python])
+    session.check("mypy on new files", ["tools/lint_new", "mypy"])
+    session.check("Console types and unit tests", ["console/test"])
+
+
+def new_c_files(session):
+    """Needs the compilation database of the release build."""
+    session.check("clang-tidy on new files", ["tools/lint_new", "clang-tidy", "build"])
+
+
+def thorough(session):
+    # Without these bounds, gcc 12's analyzer takes more than ten minutes for a file of 400 lines. It reports what a
+    # uthash table holds as leaked; LeakSanitizer finds real leaks in every unit test.
+    flags = (f"-O1 -fanalyzer -Wno-analyzer-malloc-leak {PLAIN_HASH} --param=analyzer-max-enodes-per-program-point=2"
+             " --param=analyzer-bb-explosion-factor=2")
+    configure = ["cmake", "-S", ".", "-G", "Ninja", "-DCMAKE_BUILD_TYPE=Debug"]
+    if session.prepare("Configure for gcc's analyzer",
+                       [*configure, "-B", "build-lint", f"-DCMAKE_C_FLAGS={flags}", "-DRAP_WERROR=ON", "-DRAP_TESTS=OFF"]):
+        session.check("gcc's analyzer", ["ninja", "-C", "build-lint", "-j", CORES, "-k", "0"])
+    # clang rejects gcc's analyzer flags, so clang-tidy has a compilation database of its own.
+    if session.prepare("Configure for clang-tidy", [*configure, "-B", "build-lint/tidy"]):
+        session.check("clang-tidy on all files",
+                      ["tools/tidy", "build-lint/tidy", CORES, *(path for path in c_files() if path.endswith(".c"))])
+    # cppcheck does not read system headers, and cannot parse the macros of these three without them.
+    multiarch = subprocess.run(["gcc", "-print-multiarch"], stdout=subprocess.PIPE, text=True, check=True).stdout.strip()
+    headers = [f"--include=/usr/include/{name}" for name in ("uthash.h", "utlist.h", f"{multiarch}/sys/queue.h")]
+    session.check("cppcheck", ["cppcheck", "--quiet", "--std=c11", "--enable=warning,performance,portability", *headers,
+                               "--error-exitcode=1", "-j", CORES, "-I", "src", "-D_GNU_SOURCE", "src"])

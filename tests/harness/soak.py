@@ -1,0 +1,76 @@
+"""What `./dev soak` runs: the tests that take too long for CI. Each part can also run alone."""
+
+import glob
+import os
+
+from harness import linters, tiers
+
+SIMULATOR_SEEDS = 1000
+FUZZ_SECONDS = 60  # for each target
+TORTURE = {"kill_torture": [], "transfer_torture": [], "mirror_torture": [], "endure": [], "guess": [],
+           "crowd": ["--seconds", 600]}
+
+
+def simulators(session):
+    if session.build("Build of the simulators", "release", "build", ["sim", "sim_mesh", "sim_stolen"]):
+        tiers.simulate(session, SIMULATOR_SEEDS)
+        for name, program, count in (("Overlay", "mesh/sim_mesh", 200), ("Compromised authority", "stolen/sim_stolen", 20)):
+            seeds = tiers.seeds(count)
+            session.check(f"{name} simulator, seeds {seeds}", [f"build/tests/sim/{program}", "--seeds", seeds])
+
+
+def build_release(session, part):
+    return session.build(f"Release build for {part}", "release", "build", tiers.E2E_TARGETS)
+
+
+def long_forms(session):
+    if build_release(session, "long tests"):
+        session.prepare("Builds of earlier releases", ["tools/build_releases"])
+        session.suite("Long end-to-end tests", ["tests/e2e/run", "--tier", "long", "--long", "--retry"])
+        session.root_suite("Jepsen", ["jepsen/run"])
+
+
+def torture(session):
+    if build_release(session, "torture tests"):
+        for name, arguments in TORTURE.items():
+            session.check(name, [f"tests/e2e/{name}", *arguments])
+
+
+def memory(session):
+    if build_release(session, "the memory watch"):
+        session.suite("Memory watch", ["tests/soak/memory"])
+
+
+def thread_sanitizer(session):
+    if session.prepare("Configure for ThreadSanitizer", ["cmake", "--preset", "tsan"]):
+        session.suite("ThreadSanitizer", ["tests/soak/tsan", "build-tsan"])
+
+
+def fuzz(session):
+    if session.build("Build of the fuzz targets", "fuzz", "build-fuzz"):
+        for source in sorted(glob.glob("tests/fuzz/fuzz_*.c")):
+            name = os.path.basename(source).removesuffix(".c")
+            session.check(name, ["./dev", "fuzz", os.environ.get("RAP_FUZZ_SECONDS", FUZZ_SECONDS), name])
+
+
+def packages(session):
+    """Builds the packages on a fresh Debian 12 and a fresh Debian 13, and tests them there."""
+    sudo = [] if os.geteuid() == 0 else ["sudo"]
+    session.prepare("Builds of earlier releases", ["tools/build_releases"])
+    for codename in ("bookworm", "trixie"):
+        out = f"build-package-{codename}"
+        if not session.check(f"Packaging on {codename}", [*sudo, "packaging/build-in", codename, out]):
+            continue
+        server, client = glob.glob(f"{out}/rap_*.deb"), glob.glob(f"{out}/rap-client_*.deb")
+        session.check(f"lintian on {codename}", ["lintian", "--fail-on", "error", *server, *client])
+        stage = f"Fresh {codename} system"
+        root = session.run(stage, [*sudo, "packaging/root", codename, *server])
+        if root.status != 0:
+            session.fail(stage, root)
+            continue
+        session.root_suite(f"Package tests on {codename}",
+                           ["tests/package/run", "--retry", "--jobs", 2, "--deb", out, "--root", root.last_line()])
+
+
+PARTS = {"lint": linters.thorough, "sim": simulators, "long": long_forms, "torture": torture, "memory": memory,
+         "tsan": thread_sanitizer, "fuzz": fuzz, "packages": packages}

@@ -1,0 +1,86 @@
+"""What `./dev test`, `./dev test --full` and `./dev test unit` run. tests/README.md describes the tiers."""
+
+import os
+import subprocess
+
+from harness import ctest, linters
+from harness.session import CORES, UsageError
+
+E2E_TARGETS = ["e2e_programs"]
+SIMULATOR_SEEDS = 300
+# These are no C code, or run at a larger size in the full tier, so the release build does not repeat them.
+NOT_IN_RELEASE_BUILD = ["-E", "^sim_", "-LE", "^tools$"]
+# The search for planted bugs takes minutes under the sanitizers, so the full tier does it with the release build.
+NOT_UNDER_SANITIZERS = ["-E", "^sim_bugs$"]
+
+
+def default(session):
+    """Nothing runs at idle priority here, so that this tier also finishes on a busy machine. Nothing is retried."""
+    session.start(linters.quick)
+    built = session.build("Release build", "release", "build", E2E_TARGETS)
+    if built:
+        session.start(linters.new_c_files)
+    sanitized = session.build("Sanitizer build", "dev", "build-dev", ["test_programs"])
+    session.join()
+    if sanitized:
+        ctest.run(session, "Unit tests under ASan and UBSan", "build-dev", NOT_UNDER_SANITIZERS)
+    if built:
+        session.check("Hardening of the binary", ["tools/check_hardening", "build/rap"])
+        session.suite("End-to-end smoke tests", ["tests/e2e/run", "--tier", "smoke", "--jobs", min(3 * CORES, 8)])
+
+
+def seeds(count):
+    """A range of simulator seeds that follows from the commit, so that each commit tries new ones."""
+    if "RAP_SIM_SEEDS" in os.environ:
+        return os.environ["RAP_SIM_SEEDS"]
+    commit = subprocess.run(["git", "rev-parse", "HEAD"], stdout=subprocess.PIPE, text=True, check=True).stdout
+    first = int(commit[:7], 16) + 1
+    return f"{first}-{first + count - 1}"
+
+
+def simulate(session, count, idle=False):
+    chosen = seeds(count)
+    session.check(f"Simulator, seeds {chosen}", ["build/tests/sim/sim", "--seeds", chosen, "--seconds", 300], idle=idle)
+
+
+def cpu_bound_stages(session):
+    """These have virtual clocks or none, so they can use what the end-to-end tests leave of the CPU."""
+    if session.build("Release build of the tests", "release", "build", ["test_programs", "benchmarks"], idle=True):
+        session.check("Planted bugs", ["build/tests/sim/sim", "--bugs", 100], idle=True)
+        session.suite("Planted bugs, found by the history checker", ["tests/sim/history_test", "build"], idle=True)
+        simulate(session, SIMULATOR_SEEDS, idle=True)
+
+
+def packages(session):
+    if session.prepare("Packaging", ["packaging/build", "build-package", "build"]):
+        session.root_suite("Package tests", ["tests/package/run", "--retry", "--jobs", 2, "--deb", "build-package"])
+
+
+def rest(session):
+    """The full tier without the default tier."""
+    if not session.build("Release build, remaining programs", "release", "build", [*E2E_TARGETS, "rap-portable"]):
+        return
+    session.prepare("Builds of earlier releases", ["tools/build_releases"])
+    session.start(cpu_bound_stages)
+    session.suite("End-to-end tests", ["tests/e2e/run", "--tier", "rest", "--retry", "--jobs", min(6 * CORES, 24)])
+    packages(session)
+    session.root_suite("Jepsen", ["jepsen/run", "--brief"])
+    session.join()
+    # Optimised code shows faults that the sanitizers hide.
+    ctest.run(session, "Unit tests of the release build, at full size", "build", NOT_IN_RELEASE_BUILD, retry=True,
+              env={"RAP_TEST_FULL": "1"})
+    session.suite("Benchmarks at a tiny size", ["tests/bench/smoke"])
+
+
+def unit(session, names):
+    """The tests whose name contains one of names, or all of them, under the sanitizers."""
+    stage, selection, targets = "Unit tests under ASan and UBSan", NOT_UNDER_SANITIZERS, ["test_programs"]
+    if names:
+        if not session.prepare("Configure", ["cmake", "--preset", "dev"]):
+            return
+        tests = {test: files for test, files in ctest.declared_tests("build-dev").items() if any(x in test for x in names)}
+        if not tests:
+            raise UsageError(f"No unit test matches {' '.join(names)}. `ctest --test-dir build-dev -N` prints all names.")
+        selection, targets = ctest.exactly(tests), sorted({file for files in tests.values() for file in files})
+    if not targets or session.build("Sanitizer build", "dev", "build-dev", targets):
+        ctest.run(session, stage, "build-dev", selection)
