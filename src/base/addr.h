@@ -48,9 +48,6 @@ enum addr_use {
  * that belongs to no single host. */
 int addr_judge(const char *text, enum addr_use *ret, struct errmsg *em);
 
-/* Finds this host's own address as `to` sees it, from the routes and without sending anything; if `to` is NULL, as
- * most others see it. The result has the given port. -ERR_UNREACHABLE: no route, or only loopback addresses. */
-int addr_own(const struct addr *to, uint16_t port, struct addr *ret);
 uint16_t addr_port(const struct addr *a);
 void addr_set_port(struct addr *a, uint16_t port);
 

@@ -1,4 +1,5 @@
 #include "base/addr.h"
+#include "base/addr_own.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
