@@ -8,14 +8,12 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <poll.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/un.h>
 #include <unistd.h>
 
-#define HAND_MS 5000 /* the other end is a process of the same node */
 #define ENDING ".cast"
 #define LOOK_BYTES (1u << 20) /* others write, too */
 #define EVENT_MAX (6 * 16384 + 128) /* \u0001 is one byte of what is shown */
@@ -271,21 +269,10 @@ static const char *create(struct recorder *r, const char *dir, const struct reco
 
 /* --- the door --- */
 
-static bool address(const char *path, struct sockaddr_un *ret)
-{
-    *ret = (struct sockaddr_un){.sun_family = AF_UNIX};
-    const size_t len = strlen(path);
-    if (len >= sizeof ret->sun_path) {
-        return false;
-    }
-    memcpy(ret->sun_path, path, len + 1);
-    return true;
-}
-
 int recorder_listen(const char *path)
 {
     struct sockaddr_un at;
-    int door = address(path, &at)
+    int door = recorder_address(path, &at)
                    ? socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0)
                    : -1;
     (void)unlink(path); /* of one that was killed, and had this number */
@@ -297,14 +284,6 @@ int recorder_listen(const char *path)
     return door;
 }
 
-static ssize_t hear(int fd, char *out, size_t size)
-{
-    struct pollfd p = {.fd = fd, .events = POLLIN};
-    ssize_t n = poll(&p, 1, HAND_MS) == 1 ? recv(fd, out, size - 1, 0) : -1;
-    out[n > 0 ? n : 0] = '\0';
-    return n;
-}
-
 bool recorder_begin(struct recorder *r, int door, const char *dir, const struct recorder_screen *s)
 {
     char asked[8], answer[UUID_TEXT_MAX];
@@ -314,7 +293,7 @@ bool recorder_begin(struct recorder *r, int door, const char *dir, const struct 
     if (who < 0) {
         return false;
     }
-    const bool asks = hear(who, asked, sizeof asked) > 0;
+    const bool asks = recorder_receive(who, asked, sizeof asked) > 0;
     if (asks && r->fd < 0) {
         why = create(r, dir, s, &id);
         r->must = why == NULL && strcmp(asked, "must") == 0;
@@ -324,25 +303,4 @@ bool recorder_begin(struct recorder *r, int door, const char *dir, const struct 
     (void)send(who, why, strlen(why), MSG_NOSIGNAL);
     close(who);
     return why == answer;
-}
-
-struct uuid recorder_ask(const char *path, bool must, struct errmsg *em)
-{
-    struct sockaddr_un at;
-    struct uuid id = UUID_NIL;
-    char answer[200] = "";
-    const char *word = must ? "must" : "try";
-    int to = address(path, &at) ? socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0) : -1;
-    if (to < 0 || connect(to, (const struct sockaddr *)&at, sizeof at) != 0 ||
-        send(to, word, strlen(word), MSG_NOSIGNAL) < 0 || hear(to, answer, sizeof answer) <= 0) {
-        (void)snprintf(answer, sizeof answer, "the terminal does not answer");
-    }
-    if (to >= 0) {
-        close(to);
-    }
-    if (uuid_parse(answer, &id) != 0) {
-        id = UUID_NIL;
-        (void)errmsg_set(em, 0, "%s", answer);
-    }
-    return id;
 }

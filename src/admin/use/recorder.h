@@ -6,13 +6,13 @@
 #ifndef RAP_ADMIN_USE_RECORDER_H
 #define RAP_ADMIN_USE_RECORDER_H
 
+#include "admin/use/recorder_socket.h"
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/id.h"
 #include "wire/workspace_batch.h"
 
 #define RECORDINGS "recordings"       /* in the data directory */
-#define RECORDER_DOOR "RAP_RECORDER"  /* in the environment of `rap connect`: where the terminal listens */
 
 struct recorder {
     int fd;    /* -1: nothing is recorded */
@@ -49,10 +49,6 @@ bool recorder_show(struct recorder *r, struct blob shown);
 bool recorder_show_desktop(struct recorder *r, struct blob batches);
 bool recorder_resize(struct recorder *r, unsigned columns, unsigned rows);
 void recorder_end(struct recorder *r);
-
-/* In `rap connect`: asks the terminal's process to begin a recording, and returns its id; nil: there is no
- * recording. */
-struct uuid recorder_ask(const char *path, bool must, struct errmsg *em);
 
 /* Deletes recordings older than RECORDINGS_AGE_MS. Returns the bytes of those that stay. */
 uint64_t recordings_prune(const char *dir, int64_t now_ms);

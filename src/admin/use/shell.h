@@ -24,8 +24,6 @@
 #define SHELL_WAITS 'w' /* the browser is gone, and may come back */
 #define SHELL_USED 'u'  /* it is back */
 #define SHELL_END 'e'   /* from the node: wait no longer */
-/* Set for the `rap connect` whose bytes are a desktop's. */
-#define SHELL_OF_DESK "RAP_DESK"
 int shell_main(const char *data_dir, const char *node_id);
 
 #endif
