@@ -95,7 +95,7 @@ function(rap_module name)
   target_link_libraries(rap_${name} PUBLIC ${M_LIBS})
 endfunction()
 
-# src/base/build.c identifies the program: its version and commit, its target system and its storage formats.
+# src/package/build.c identifies the program: its version and commit, its target system and its storage formats.
 include(cmake/version.cmake)
 set(system linux)
 if(EXISTS /etc/os-release)
@@ -104,38 +104,42 @@ if(EXISTS /etc/os-release)
   string(REGEX REPLACE "[^0-9a-z.;]|ID=|VERSION_" "" system "${system}")
   string(REPLACE ";" "" system "${system}")
 endif()
-set(forms "") # as base/build.h has them
+set(forms "") # as package/build.h has them
 foreach(store node raft state postgres)
   file(GLOB found CONFIGURE_DEPENDS migrations/${store}/*.sql)
   list(LENGTH found count)
   list(APPEND forms ${count})
 endforeach()
 string(REPLACE ";" "," forms "${forms}")
-set_source_files_properties(src/base/build.c PROPERTIES COMPILE_DEFINITIONS
+set_source_files_properties(src/package/build.c PROPERTIES COMPILE_DEFINITIONS
                             "RAP_STAMPED;RAP_SYSTEM=\"${system}\";RAP_FORMS=\"${forms}\"")
 
 rap_module(base LIBS PkgConfig::SQLITE PkgConfig::UV Threads::Threads)
-add_dependencies(rap_base build_stamp)
+rap_module(package DEPS base)
+add_dependencies(rap_package build_stamp)
+rap_module(stream DEPS base)
+rap_module(vpn DEPS stream)
 rap_module(wire DEPS base LIBS rap_msgpack)
 rap_module(pki DEPS wire LIBS PkgConfig::CRYPTO EXTRA ${CMAKE_BINARY_DIR}/unicode_tables.c)
-rap_module(fabric DEPS pki LIBS PkgConfig::NGTCP2 PkgConfig::UV)
-rap_module(authority DEPS fabric LIBS PkgConfig::RAFT PkgConfig::ZSTD PkgConfig::UV PkgConfig::PQ
+rap_module(json DEPS wire LIBS PkgConfig::JANSSON m)
+rap_module(fabric DEPS pki vpn LIBS PkgConfig::NGTCP2 PkgConfig::UV)
+rap_module(authority DEPS fabric package LIBS PkgConfig::RAFT PkgConfig::ZSTD PkgConfig::UV PkgConfig::PQ
            PkgConfig::SSL
            EXTRA ${CMAKE_BINARY_DIR}/migrations_state.c ${CMAKE_BINARY_DIR}/migrations_state_26.c
                  ${CMAKE_BINARY_DIR}/migrations_raft.c
                  ${CMAKE_BINARY_DIR}/migrations_postgres.c)
 # Each replica computes the same of whatever number somebody sent: sums wrap.
-file(GLOB state_sources CONFIGURE_DEPENDS src/authority/state/*.c src/authority/nouns/*.c)
+file(GLOB_RECURSE state_sources CONFIGURE_DEPENDS src/authority/state/*.c src/authority/nouns/*.c)
 set_source_files_properties(${state_sources} PROPERTIES COMPILE_OPTIONS -fwrapv)
-rap_module(agent DEPS fabric EXTRA ${CMAKE_BINARY_DIR}/migrations_node.c)
-rap_module(admin DEPS agent pki LIBS PkgConfig::UV PkgConfig::MHD PkgConfig::CURL PkgConfig::JANSSON
-           PkgConfig::YAML m
+rap_module(agent DEPS fabric package EXTRA ${CMAKE_BINARY_DIR}/migrations_node.c)
+rap_module(client DEPS json pki vpn LIBS PkgConfig::UV PkgConfig::CURL)
+rap_module(admin DEPS client agent pki LIBS PkgConfig::UV PkgConfig::MHD PkgConfig::CURL PkgConfig::YAML m
            EXTRA ${CMAKE_BINARY_DIR}/console_files.c)
 rap_module(node DEPS admin)
 
 file(GLOB main_sources CONFIGURE_DEPENDS src/*.c)
 if(main_sources)
-  add_executable(rap ${main_sources} src/kind/host.c)
+  add_executable(rap ${main_sources} src/programs/host.c)
   target_link_libraries(rap PRIVATE rap_node rap_authority)
   target_include_directories(rap PRIVATE ${CMAKE_BINARY_DIR})
   include(cmake/client.cmake)

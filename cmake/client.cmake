@@ -1,8 +1,8 @@
-# The program of a person's computer: `rap` without what only an authority does, and without its libraries (src/kind/client.c).
-add_library(client_kind OBJECT src/main.c src/kind/client.c)
+# The program of a person's computer: `rap` without what only an authority does, and without its libraries (src/programs/client.c).
+add_library(client_kind OBJECT src/main.c src/programs/client.c)
 target_include_directories(client_kind PRIVATE src)
 
-# What nobody can come to who has no authority. A new function of it does not link until it is here, or in src/kind/client.c.
+# What nobody can come to who has no authority. A new function of it does not link until it is here, or in src/programs/client.c.
 set(never "")
 foreach(name access alert_told call close code_root find_node forgery has_role idp_asked idp_due idp_guessed idp_key_is_new idp_seen idps issuer_installed knows_code leaf_renewed lists person refused
              report_soon roles set_leaf sign_config sign_in state stats tell_cluster told vouch vpn)

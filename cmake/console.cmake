@@ -83,5 +83,5 @@ if(ESBUILD)
     add_file(${OUT}/${asset}.gz "/assets/${asset}" "${type}")
   endforeach()
 endif()
-file(WRITE ${TABLE} "#include \"admin/api/pages.h\"\n\n${data}
+file(WRITE ${TABLE} "#include \"admin/server/pages.h\"\n\n${data}
 const struct page_file page_files[] = {\n${rows}    {0},\n};\n")

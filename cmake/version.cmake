@@ -1,4 +1,4 @@
-# Writes build_stamp.h: the version, commit and release number of the source tree. Only src/base/build.c includes it.
+# Writes build_stamp.h: the version, commit and release number of the source tree. Only src/package/build.c includes it.
 # CMakeLists.txt includes this file, and every build runs it again as a script (cmake -P). The header is rewritten only
 # when its content changes, so a new commit recompiles one file.
 if(NOT CMAKE_SCRIPT_MODE_FILE)

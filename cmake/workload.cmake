@@ -1,5 +1,5 @@
-# The parent of a workload (src/kind/workload.c). Of the program's own parts it takes what it calls.
-add_executable(rap-workload src/kind/workload.c)
+# The parent of a workload (src/programs/workload.c). Of the program's own parts it takes what it calls.
+add_executable(rap-workload src/programs/workload.c)
 target_link_libraries(rap-workload PRIVATE rap_agent)
 target_link_options(rap-workload PRIVATE -Wl,--as-needed -Wl,--gc-sections)
 install(TARGETS rap-workload RUNTIME DESTINATION lib/rap)

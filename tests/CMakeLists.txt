@@ -2,7 +2,7 @@ pkg_check_modules(CMOCKA REQUIRED IMPORTED_TARGET cmocka)
 
 # Every module library there is, for tests that may look anywhere.
 set(RAP_LIBS "")
-foreach(m worker node admin agent authority fabric pki wire base)
+foreach(m worker node admin client agent authority fabric json pki wire vpn stream package base)
   if(TARGET rap_${m})
     list(APPEND RAP_LIBS rap_${m})
   endif()
@@ -50,7 +50,7 @@ foreach(src ${fuzz_sources})
 endforeach()
 
 if(TARGET fuzz_rdp_cut)
-  target_sources(fuzz_rdp_cut PRIVATE ${CMAKE_SOURCE_DIR}/src/worker/kind/rdp_cut.c)
+  target_sources(fuzz_rdp_cut PRIVATE ${CMAKE_SOURCE_DIR}/src/desktop_worker/protocols/rdp_cut.c)
   target_link_libraries(fuzz_rdp_cut PRIVATE PkgConfig::FREERDP)
 endif()
 

@@ -2,7 +2,7 @@
 #ifndef RAP_ADMIN_LISTEN_H
 #define RAP_ADMIN_LISTEN_H
 
-#include "base/addr.h"
+#include "base/net/addr.h"
 
 #include <sys/types.h>
 

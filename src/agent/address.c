@@ -1,5 +1,5 @@
 #include "agent/address.h"
-#include "base/addr_own.h"
+#include "vpn/addr_own.h"
 
 static bool on_this_host(const struct addr *to)
 {

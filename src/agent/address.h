@@ -5,7 +5,7 @@
 #define RAP_AGENT_ADDRESS_H
 
 #include "agent/member.h"
-#include "base/addr.h"
+#include "base/net/addr.h"
 
 /* Instead of an address: nobody dials this host, it dials others. A person's computer is one. */
 #define ADDRESS_NONE "none"

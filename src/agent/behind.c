@@ -1,7 +1,7 @@
 #include "agent/behind.h"
 
 #include "base/file.h"
-#include "wire/access_msg.h"
+#include "wire/messages/access_msg.h"
 
 #include <fcntl.h>
 #include <unistd.h>

@@ -16,7 +16,7 @@
 #include "agent/agent.h"
 #include "agent/host.h"
 #include "base/file.h"
-#include "base/net_helper.h"
+#include "vpn/net_helper.h"
 #include "wire/mp.h"
 
 #include <netinet/in.h>

@@ -3,7 +3,7 @@
 #define RAP_AGENT_CONFIG_H
 
 #include "pki/witness.h"
-#include "wire/access_msg.h"
+#include "wire/messages/access_msg.h"
 #include "wire/node_msg.h"
 #include "wire/token.h"
 

@@ -1,7 +1,7 @@
 #include "agent/address.h"
 #include "agent/agent_impl.h"
 #include "agent/host.h"
-#include "base/build.h"
+#include "package/build.h"
 #include "base/clock.h"
 
 #define HEARTBEAT_DEADLINE_MS 5000

@@ -2,7 +2,7 @@
 #include "agent/agent.h"
 #include "agent/host.h"
 #include "agent/join_impl.h"
-#include "base/build.h"
+#include "package/build.h"
 #include "base/file.h"
 #include "base/text.h"
 #include "wire/cmd.h"

@@ -8,7 +8,7 @@
 #include "base/clock.h"
 #include "base/rng.h"
 #include "pki/sealed.h"
-#include "wire/copy_msg.h"
+#include "wire/messages/copy_msg.h"
 
 #define FIRST_MS 1000
 #define NEXT_MS 100 /* until all of them were asked, and then: */

@@ -3,7 +3,7 @@
 #ifndef RAP_AUTHORITY_AUTHORITY_H
 #define RAP_AUTHORITY_AUTHORITY_H
 
-#include "base/histogram.h"
+#include "base/metrics/histogram.h"
 #include "fabric/fabric.h"
 #include "wire/cmd.h"
 #include "wire/node_msg.h"

@@ -1,7 +1,7 @@
 /* What the applied state knows of a peer: a certificate alone, whoever signed it, is not enough. */
 #include "authority/state/rows.h"
 #include "authority/authority_impl.h"
-#include "authority/nouns/membership.h"
+#include "authority/nouns/membership/membership.h"
 
 #include "base/text.h"
 

@@ -3,7 +3,7 @@
  * The check reads the whole mirror in libuv's pool now and then, as somebody would who has nothing else
  * (mirror_read.h): it needs no copy of the state and holds up no writing. A pause after each page bounds
  * what it takes of a core and of PostgreSQL. */
-#include "authority/archive/archiving.h"
+#include "authority/audit_archive/archiving.h"
 #include "authority/mirror/mirror.h"
 #include "authority/mirror/mirror_read.h"
 

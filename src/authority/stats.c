@@ -1,15 +1,15 @@
 /* What an authority says of itself: looks, changes nothing but what it remembers of the scans. */
-#include "authority/nouns/trust.h"
-#include "authority/nouns/authority.h"
+#include "authority/nouns/trust/trust.h"
+#include "authority/nouns/membership/authority.h"
 #include "authority/authority_impl.h"
 
 #include "authority/consensus/raft_log.h"
 #include "authority/mirror/mirror.h"
-#include "authority/nouns/fault.h"
-#include "authority/nouns/node.h"
-#include "authority/nouns/request.h"
-#include "authority/serve/serve.h"
-#include "authority/upkeep/upkeep.h"
+#include "authority/nouns/operations/fault.h"
+#include "authority/nouns/membership/node.h"
+#include "authority/nouns/membership/request.h"
+#include "authority/node_api/serve.h"
+#include "authority/maintenance/upkeep.h"
 #include "base/file.h"
 
 #include <sys/stat.h>

@@ -1,6 +1,6 @@
 #include "fabric/around_known.h"
 
-#include "base/around.h"
+#include "vpn/around.h"
 #include "base/clock.h"
 
 #define PLACES 256

@@ -15,7 +15,7 @@
 #ifndef RAP_FABRIC_BACKLOG_H
 #define RAP_FABRIC_BACKLOG_H
 
-#include "base/addr.h"
+#include "base/net/addr.h"
 #include "base/list.h"
 
 #define BACKLOG_MAX 512 /* packets of each kind; with their Ethernet sizes 3/4 MiB */

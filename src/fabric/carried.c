@@ -11,7 +11,7 @@
 #include "fabric/fabric_impl.h"
 
 #include "base/log.h"
-#include "wire/carrier.h"
+#include "wire/http/carrier.h"
 
 #include <errno.h>
 #include <unistd.h>

@@ -2,7 +2,7 @@
 #ifndef RAP_FABRIC_CARRIED_H
 #define RAP_FABRIC_CARRIED_H
 
-#include "base/addr.h"
+#include "base/net/addr.h"
 #include "base/buf.h"
 #include "base/id.h"
 #include "fabric/timers.h"

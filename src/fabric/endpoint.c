@@ -8,7 +8,7 @@
 #include "fabric/fabric_impl.h"
 #include "fabric/around_known.h"
 
-#include "base/around.h"
+#include "vpn/around.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -12,10 +12,10 @@
 #ifndef RAP_FABRIC_FABRIC_H
 #define RAP_FABRIC_FABRIC_H
 
-#include "base/addr.h"
+#include "base/net/addr.h"
 #include "base/err.h"
 #include "base/id.h"
-#include "fabric/overlay.h"
+#include "fabric/relay/overlay.h"
 #include "pki/pki.h"
 
 #include <uv.h>

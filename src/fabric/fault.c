@@ -6,7 +6,7 @@
  * as the fault is on, because a peer that is cut off is soon forgotten otherwise. */
 #include "fabric/fabric_impl.h"
 
-#include "wire/fault_msg.h"
+#include "wire/messages/fault_msg.h"
 
 #define KNOWN_MAX 128                  /* addresses of one fault */
 #define HELD_BYTES_MAX ((size_t)32 << 20) /* beyond that packets are lost, as in any queue */

@@ -12,7 +12,7 @@
  * to find out where packets would leave we connect a socket that sends nothing. */
 #include "fabric/fabric_impl.h"
 
-#include "base/addr_own.h"
+#include "vpn/addr_own.h"
 #include "base/log.h"
 
 #include <errno.h>

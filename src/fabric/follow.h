@@ -2,7 +2,7 @@
 #ifndef RAP_FABRIC_FOLLOW_H
 #define RAP_FABRIC_FOLLOW_H
 
-#include "base/addr.h"
+#include "base/net/addr.h"
 
 struct fabric;
 

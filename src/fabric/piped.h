@@ -6,7 +6,7 @@
 #ifndef RAP_FABRIC_PIPED_H
 #define RAP_FABRIC_PIPED_H
 
-#include "base/duct.h"
+#include "stream/duct.h"
 #include "fabric/fabric.h"
 
 #define PIPED_HELLO_MAX 4096

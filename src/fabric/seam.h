@@ -2,7 +2,7 @@
 #ifndef RAP_FABRIC_SEAM_H
 #define RAP_FABRIC_SEAM_H
 
-#include "base/addr.h"
+#include "base/net/addr.h"
 #include "base/buf.h"
 
 struct source;

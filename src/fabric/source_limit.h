@@ -20,7 +20,7 @@
 #ifndef RAP_FABRIC_SOURCE_LIMIT_H
 #define RAP_FABRIC_SOURCE_LIMIT_H
 
-#include "base/addr.h"
+#include "base/net/addr.h"
 #include "base/siphash.h"
 
 #define SOURCE_BURST_SECONDS 64

@@ -12,7 +12,7 @@
  * This part also reports how much of the disk is left, which a heartbeat carries. */
 #include "node/node_impl.h"
 
-#include "admin/json.h"
+#include "json/json.h"
 #include "base/child.h"
 #include "base/clock.h"
 #include "base/log.h"

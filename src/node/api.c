@@ -1,7 +1,7 @@
 #include "node/api.h"
 
-#include "admin/api/api.h"
-#include "admin/api/pages.h"
+#include "admin/server/api.h"
+#include "admin/server/pages.h"
 #include "base/file.h"
 #include "base/log.h"
 #include "base/text.h"

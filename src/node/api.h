@@ -2,7 +2,7 @@
 #ifndef RAP_NODE_API_H
 #define RAP_NODE_API_H
 
-#include "fabric/https.h"
+#include "fabric/https/https.h"
 #include "node/node_impl.h"
 
 /* n->api_identity, NULL without --api. The certificate for browsers may come later. */

@@ -2,7 +2,7 @@
  * (docs/decisions/0014). */
 #include "node/api.h"
 
-#include "base/build.h"
+#include "package/build.h"
 #include "base/file.h"
 #include "base/log.h"
 #include "base/thread.h"

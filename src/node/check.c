@@ -1,9 +1,9 @@
 /* `rap agent run --check`: opens what the service will open, and closes it again. */
 #include "node/node.h"
 
-#include "base/addr.h"
+#include "base/net/addr.h"
 #include "base/clock.h"
-#include "fabric/https.h"
+#include "fabric/https/https.h"
 
 #include <errno.h>
 #include <grp.h>

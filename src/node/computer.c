@@ -2,9 +2,9 @@
 
 #include "node/node_impl.h"
 
-#include "admin/use/background.h"
+#include "client/daemon/background.h"
 #include "base/clock.h"
-#include "base/computer.h"
+#include "client/daemon/computer.h"
 #include "base/file.h"
 #include "base/log.h"
 #include "fabric/carried.h"

@@ -2,7 +2,7 @@
 #ifndef RAP_NODE_COMPUTER_H
 #define RAP_NODE_COMPUTER_H
 
-#include "admin/use/carrier.h"
+#include "client/https/carrier.h"
 
 #include <stdbool.h>
 #include <stdint.h>

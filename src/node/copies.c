@@ -1,7 +1,7 @@
 /* Keeps configurations of others while this node has the role for it. */
 #include "node/node_impl.h"
 
-#include "agent/copies/copies.h"
+#include "agent/config_cache/copies.h"
 #include "base/log.h"
 
 static bool on_authority(void *data, struct uuid *ret)

@@ -3,7 +3,7 @@
 
 #include "agent/update/launcher.h"
 #include "agent/update/slots.h"
-#include "base/build.h"
+#include "package/build.h"
 #include "base/clock.h"
 #include "base/db.h"
 #include "base/file.h"

@@ -1,7 +1,7 @@
 /* What a node says about itself. */
-#include "node/route_id.h"
+#include "node/overlay/route_id.h"
 
-#include "base/build.h"
+#include "package/build.h"
 #include "base/clock.h"
 #include "wire/words.h"
 

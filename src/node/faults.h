@@ -5,7 +5,7 @@
 #define RAP_NODE_FAULTS_H
 
 #include "base/list.h"
-#include "wire/fault_msg.h"
+#include "wire/messages/fault_msg.h"
 
 struct node;
 

@@ -2,7 +2,7 @@
 #ifndef RAP_NODE_NODE_IMPL_H
 #define RAP_NODE_NODE_IMPL_H
 
-#include "admin/api/admin.h"
+#include "admin/server/admin.h"
 #include "agent/access/access.h"
 #include "agent/agent.h"
 #include "authority/authority.h"
@@ -10,12 +10,12 @@
 #include "node/computer.h"
 #include "node/cut_off.h"
 #include "node/faults.h"
-#include "node/loop_watch.h"
+#include "node/metrics/loop_watch.h"
 #include "node/node.h"
-#include "node/mesh_driver.h"
+#include "node/overlay/mesh_driver.h"
 #include "node/part.h"
 #include "node/supervise.h"
-#include "node/updates.h"
+#include "node/update/updates.h"
 #include "node/workloads.h"
 #include "node/workspaces.h"
 #include "wire/method.h"

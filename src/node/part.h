@@ -7,7 +7,7 @@
 #define RAP_NODE_PART_H
 
 #include "agent/config.h"
-#include "base/prom.h"
+#include "base/metrics/prom.h"
 #include "wire/mp.h"
 
 struct node;

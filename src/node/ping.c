@@ -8,7 +8,7 @@
  * The answer says which way the session went at the end: directly, or relayed, and over which neighbour. */
 #include "node/synthetic.h"
 
-#include "node/route_id.h"
+#include "node/overlay/route_id.h"
 
 #include "base/clock.h"
 #include "base/log.h"

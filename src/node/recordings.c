@@ -1,10 +1,10 @@
 /* Recordings of terminals that this node served (admin/use/recorder.h): for the leader, which has noted who watches; old ones go. */
 #include "node/node_impl.h"
 
-#include "admin/use/recorder.h"
+#include "admin/server/terminal/recorder.h"
 #include "base/clock.h"
 #include "base/file.h"
-#include "wire/recording_msg.h"
+#include "wire/messages/recording_msg.h"
 
 #define LOOK_MS 3600000
 

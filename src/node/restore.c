@@ -3,7 +3,7 @@
 #include "node/node.h"
 
 #include "agent/address.h"
-#include "authority/archive/archive.h"
+#include "authority/audit_archive/archive.h"
 #include "authority/recovery/recover.h"
 #include "base/clock.h"
 #include "base/file.h"

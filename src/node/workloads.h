@@ -2,7 +2,7 @@
 #ifndef RAP_NODE_WORKLOADS_H
 #define RAP_NODE_WORKLOADS_H
 
-#include "agent/work/work.h"
+#include "agent/workload/work.h"
 
 struct workloads {
     struct work *work;

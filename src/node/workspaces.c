@@ -2,8 +2,8 @@
 #include "node/node_impl.h"
 
 #include "agent/access/desk_pin.h"
-#include "agent/workspace/adapter.h"
-#include "agent/workspace/check.h"
+#include "agent/desktop/adapter.h"
+#include "agent/desktop/check.h"
 #include "base/clock.h"
 #include "base/log.h"
 

@@ -5,7 +5,7 @@
 #define RAP_PKI_BACKUP_H
 
 #include "pki/pki.h"
-#include "wire/recovery_msg.h"
+#include "wire/messages/recovery_msg.h"
 
 #define BACKUP_SIGN_DOMAIN "rap-backup"
 #define SEAL_SIGN_DOMAIN "rap-mirror-seal"

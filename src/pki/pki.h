@@ -20,7 +20,7 @@
 #include "base/err.h"
 #include "base/id.h"
 #include "wire/limits.h"
-#include "wire/trust_msg.h"
+#include "wire/messages/trust_msg.h"
 
 #define PKI_KEY_BYTES 32
 #define PKI_SIG_BYTES 64

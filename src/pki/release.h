@@ -3,7 +3,7 @@
 #define RAP_PKI_RELEASE_H
 
 #include "pki/pki.h"
-#include "wire/release_msg.h"
+#include "wire/messages/release_msg.h"
 
 /* Appends a signed_release_keys. */
 void release_keys_sign(const struct pki_key *root, const struct release_keys *k, struct buf *out);

@@ -4,9 +4,9 @@
 #define RAP_PKI_STATEMENT_H
 
 #include "pki/pki.h"
-#include "wire/fault_msg.h"
-#include "wire/recovery_msg.h"
-#include "wire/split_msg.h"
+#include "wire/messages/fault_msg.h"
+#include "wire/messages/recovery_msg.h"
+#include "wire/messages/split_msg.h"
 
 /* Appends a signed_recovery. */
 int statement_sign(const struct pki_key *root, const struct recovery_statement *s, struct buf *out);

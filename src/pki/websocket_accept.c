@@ -1,7 +1,7 @@
 #include "pki/websocket_accept.h"
 
 #include "base/text.h"
-#include "wire/websocket.h"
+#include "wire/http/websocket.h"
 
 #include <openssl/evp.h>
 

@@ -5,7 +5,7 @@
 
 #include "pki/merkle.h"
 #include "pki/pki.h"
-#include "wire/witness_msg.h"
+#include "wire/messages/witness_msg.h"
 
 /* --- who the authority is --- */
 struct witness_member {

@@ -11,8 +11,8 @@
 #include "wire/limits.h"
 #include "wire/msg.h"
 #include "wire/nouns.h"
-#include "wire/person_msg.h"
-#include "wire/recovery_msg.h"
+#include "wire/messages/person_msg.h"
+#include "wire/messages/recovery_msg.h"
 #include "wire/words.h"
 
 /* Who may ask for a command at all. The command's handler may refuse more. */

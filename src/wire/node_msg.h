@@ -25,13 +25,13 @@
 
 #include "wire/limits.h"
 #include "wire/msg.h"
-#include "wire/person_msg.h"
-#include "wire/recovery_msg.h"
-#include "wire/release_msg.h"
-#include "wire/trust_msg.h"
-#include "wire/vpn_msg.h"
+#include "wire/messages/person_msg.h"
+#include "wire/messages/recovery_msg.h"
+#include "wire/messages/release_msg.h"
+#include "wire/messages/trust_msg.h"
+#include "wire/messages/vpn_msg.h"
 #include "wire/nouns/workspace.h"
-#include "wire/workload_msg.h"
+#include "wire/messages/workload_msg.h"
 
 #define ENROLL_REQUEST_FIELDS(X, T)                                                   \
     X(T, 1, FIX, token_secret, 32, MSG_REQUIRED)                                      \

@@ -2,7 +2,7 @@
 #ifndef RAP_WIRE_VPN_ROUTES_H
 #define RAP_WIRE_VPN_ROUTES_H
 
-#include "wire/vpn_msg.h"
+#include "wire/messages/vpn_msg.h"
 
 enum vpn_action { VPN_REACH = 1, VPN_AROUND = 2, VPN_REFUSE = 3 };
 extern const char *const vpn_action_names[]; /* for word_number */

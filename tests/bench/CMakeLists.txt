@@ -1,6 +1,6 @@
 # Benchmarks and their load generators; `./dev bench NAME` runs them.
 add_executable(load_rap load_rap.c load.c load_identity.c)
-target_link_libraries(load_rap PRIVATE rap_fabric)
+target_link_libraries(load_rap PRIVATE rap_fabric rap_package)
 add_executable(load_nodes load_nodes.c load_identity.c)
 target_link_libraries(load_nodes PRIVATE rap_agent)
 add_executable(load_heartbeats load_heartbeats.c load.c load_identity.c)

@@ -1,7 +1,7 @@
 /* What age costs, in CPU time: YEARS of audit at EVENTS a day, while HOSTS a day join, are revoked and are removed, in one state
  * (bench_age [YEARS [EVENTS [HOSTS]]]). Each line: the state's image, what making and loading it take - a snapshot or
  * backup, and a start -, and the files with old events. At the end, verifying all of these. */
-#include "authority/archive/archive.h"
+#include "authority/audit_archive/archive.h"
 #include "authority/consensus/raft_image.h"
 #include "lib/fsm_fixture.h"
 

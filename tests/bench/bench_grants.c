@@ -2,7 +2,7 @@
  * be), and by 200 teams with patterns of names. A line each: a lease, what a person may use, and who may use one service - all pages
  * of it, the first time for those that a team let use it, the second for a team of everybody. */
 #include "lib/fsm_people.h"
-#include "wire/access_msg.h"
+#include "wire/messages/access_msg.h"
 
 #include "authority/state/rows.h"
 

@@ -1,6 +1,6 @@
 #include "load_identity.h"
 
-#include "base/build.h"
+#include "package/build.h"
 #include "base/clock.h"
 #include "base/file.h"
 #include "wire/node_msg.h"

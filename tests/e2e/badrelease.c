@@ -1,6 +1,6 @@
 /* A release that does not do, for tests/e2e/release_tests.py, which puts another word into MODE. It starts well enough to be tried,
  * unless that is `never`. */
-#include "base/build.h"
+#include "package/build.h"
 
 #include <fcntl.h>
 #include <signal.h>

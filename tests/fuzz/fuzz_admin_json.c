@@ -1,6 +1,6 @@
 /* JSON bodies and documents. First byte even: JSON in; what is accepted must come out as JSON that
  * reads back to the same document. Odd: a document in, to JSON. */
-#include "admin/json.h"
+#include "json/json.h"
 #include "wire/mp.h"
 
 #include "fuzz/fuzz.h"

@@ -1,8 +1,8 @@
 /* A request as text: method, target and body, each ended by a newline (the body by the end). What
  * is accepted is a well-formed document for a route of the table; what is not has a status and a
  * text. */
-#include "admin/api/api.h"
-#include "admin/json.h"
+#include "admin/server/api.h"
+#include "json/json.h"
 #include "wire/mp.h"
 
 #include "fuzz/fuzz.h"

@@ -1,5 +1,5 @@
 /* A worker and a page that say whatever they like, in pieces: the node passes on whole batches that may go that way, and no others. */
-#include "agent/workspace/desk.h"
+#include "agent/desktop/desk.h"
 #include "fuzz/fuzz.h"
 
 #include <sys/socket.h>

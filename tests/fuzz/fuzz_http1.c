@@ -1,5 +1,5 @@
 #include "fuzz/fuzz.h"
-#include "wire/http1.h"
+#include "wire/http/http1.h"
 
 /* The first byte says whose message it is, and how the rest arrives: however it does, the same bytes belong to it. */
 static size_t follow(const struct http1_head *h, struct blob rest, size_t step, struct buf *content)

@@ -1,4 +1,4 @@
-#include "fabric/https_hello.h"
+#include "fabric/https/https_hello.h"
 #include "fuzz/fuzz.h"
 
 /* However a hello arrives, it asks for the same name, once it is whole. */

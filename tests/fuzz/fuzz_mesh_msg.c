@@ -1,7 +1,7 @@
 /* Overlay datagrams of a neighbour. What decodes must encode to the same bytes. */
 #include "fuzz/fuzz.h"
 
-#include "wire/mesh_msg.h"
+#include "wire/messages/mesh_msg.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

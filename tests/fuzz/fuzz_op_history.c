@@ -1,6 +1,6 @@
 #include "fuzz/fuzz.h"
 
-#include "admin/check/check.h"
+#include "admin/history_checker/check.h"
 
 static void found(void *data, const struct check_finding *f)
 {

@@ -3,7 +3,7 @@
  * let the same one pass twice. */
 #include "fuzz/fuzz.h"
 
-#include "fabric/relay_guard.h"
+#include "fabric/relay/relay_guard.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

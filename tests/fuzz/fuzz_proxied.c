@@ -1,4 +1,4 @@
-#include "base/proxied.h"
+#include "wire/http/proxied.h"
 #include "fuzz/fuzz.h"
 
 #include <netinet/in.h>

@@ -1,7 +1,7 @@
 /* The clipboard of a Windows desktop whose server says whatever it likes, and of a page that does so: text stays text. */
 #include "base/text.h"
 #include "fuzz/fuzz.h"
-#include "worker/kind/rdp.h"
+#include "desktop_worker/protocols/rdp.h"
 
 void worker_say_clipboard(struct worker *k, struct blob text)
 {

@@ -1,6 +1,6 @@
 #include "fuzz/fuzz.h"
 
-#include "base/build.h"
+#include "package/build.h"
 #include "pki/release.h"
 
 /* A release, a list of keys, or a program that says which release it is. Nobody signed anything here: nothing is believed. */

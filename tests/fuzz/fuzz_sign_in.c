@@ -1,4 +1,4 @@
-#include "agent/sign_in/sign_in.h"
+#include "agent/credential_injection/sign_in.h"
 #include "fuzz/fuzz.h"
 
 /* The first byte chooses the protocol; then pieces, each behind a byte that says whose it is and how long. */

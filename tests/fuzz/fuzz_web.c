@@ -1,6 +1,6 @@
 #include "fuzz/fuzz.h"
 
-#include "admin/use/web.h"
+#include "client/proxy/web.h"
 
 /* What a site is sent is a request that reads the same, by a proxy between it and us too. */
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -1,5 +1,5 @@
 #include "fuzz/fuzz.h"
-#include "wire/websocket.h"
+#include "wire/http/websocket.h"
 
 /* What came of a stream that arrives in pieces of so many bytes. */
 static int follow(struct blob in, bool masked, size_t step, struct buf *said)

@@ -1,6 +1,6 @@
 /* A page that says whatever it likes to a worker, in pieces: the same comes of it however it arrives. */
 #include "fuzz/fuzz.h"
-#include "worker/worker.h"
+#include "desktop_worker/worker.h"
 
 struct done {
     uint64_t inputs, sizes, texts, bytes;

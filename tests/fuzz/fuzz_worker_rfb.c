@@ -1,6 +1,6 @@
 /* A VNC server that says whatever it likes: nothing is painted or asked for outside of the desktop, and the worker ends by itself. */
 #include "fuzz/fuzz.h"
-#include "worker/rfb.h"
+#include "desktop_worker/rfb.h"
 
 struct said {
     struct blob left;

@@ -2,7 +2,7 @@
 #ifndef RAP_TESTS_LIB_DUCT_PAIR_H
 #define RAP_TESTS_LIB_DUCT_PAIR_H
 
-#include "base/duct.h"
+#include "stream/duct.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

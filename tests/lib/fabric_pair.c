@@ -1,6 +1,6 @@
 #include "lib/fabric_pair.h"
 
-#include "base/addr.h"
+#include "base/net/addr.h"
 #include "base/clock.h"
 #include "base/rng.h"
 #include "fabric/fabric_impl.h"

@@ -1,6 +1,6 @@
 #include "lib/fake_admin.h"
 
-#include "admin/json.h"
+#include "json/json.h"
 
 #include <netinet/in.h>
 #include <pthread.h>

@@ -3,7 +3,7 @@
 #ifndef RAP_TESTS_FAKE_ADMIN_H
 #define RAP_TESTS_FAKE_ADMIN_H
 
-#include "admin/api/admin.h"
+#include "admin/server/admin.h"
 
 struct fake_admin;
 

@@ -1,7 +1,7 @@
 #include "lib/fake_cluster.h"
 
 #include "base/rng.h"
-#include "wire/trust_msg.h"
+#include "wire/messages/trust_msg.h"
 
 #include <ftw.h>
 #include <unistd.h>

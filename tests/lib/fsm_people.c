@@ -2,7 +2,7 @@
 
 #include "pki/person.h"
 #include "base/db.h"
-#include "wire/access_msg.h"
+#include "wire/messages/access_msg.h"
 #include "wire/cmd.h"
 #include "pki/factor.h"
 

@@ -1,10 +1,10 @@
 #include "lib/msg_catalog.h"
 
-#include "agent/work/parent_msg.h"
+#include "agent/workload/parent_msg.h"
 #include "base/crc32c.h"
-#include "wire/access_msg.h"
-#include "wire/copy_msg.h"
-#include "wire/witness_msg.h"
+#include "wire/messages/access_msg.h"
+#include "wire/messages/copy_msg.h"
+#include "wire/messages/witness_msg.h"
 
 /* Declared where nobody else sees them; the description is all that is needed here. */
 extern const struct msg_desc stream_header_desc; /* fabric */

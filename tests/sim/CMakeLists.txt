@@ -1,7 +1,8 @@
 # The simulation has its own build of what it runs, with the planted bugs compiled in
 # (-DRAP_PLANTED_BUGS, see base/base.h): no other binary has them, but for builds with sanitizers, where all have.
-file(GLOB planted_sources CONFIGURE_DEPENDS
+file(GLOB_RECURSE planted_sources CONFIGURE_DEPENDS
      ${CMAKE_SOURCE_DIR}/src/base/*.c ${CMAKE_SOURCE_DIR}/src/wire/*.c ${CMAKE_SOURCE_DIR}/src/pki/*.c
+     ${CMAKE_SOURCE_DIR}/src/package/*.c ${CMAKE_SOURCE_DIR}/src/stream/*.c ${CMAKE_SOURCE_DIR}/src/vpn/*.c
      ${CMAKE_SOURCE_DIR}/src/authority/state/*.c ${CMAKE_SOURCE_DIR}/src/authority/nouns/*.c)
 # And every other file of theirs that has a planted bug.
 file(GLOB_RECURSE others CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/src/authority/*.c ${CMAKE_SOURCE_DIR}/src/agent/*.c)

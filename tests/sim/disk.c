@@ -4,7 +4,7 @@
 
 #include "authority/consensus/raft_image.h"
 #include "authority/consensus/raft_log.h"
-#include "authority/calls/calls.h"
+#include "authority/api/calls.h"
 
 enum op_kind { OP_APPEND, OP_TRUNCATE, OP_PUT, OP_GET, OP_NOTHING };
 struct disk_op {

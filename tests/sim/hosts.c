@@ -10,7 +10,7 @@
 #include "agent/config.h"
 #include "agent/uplink.h"
 #include "authority/authority_impl.h"
-#include "authority/serve/serve.h"
+#include "authority/node_api/serve.h"
 
 #define HOSTS 3
 #define WORLDS 50 /* per mille that have some */

@@ -4,7 +4,7 @@
 #include "sim.h"
 
 #include "authority/consensus/core_impl.h"
-#include "authority/calls/quorum.h"
+#include "authority/api/quorum.h"
 
 #define STEP_US (250 * MS)
 #define CATCH_UP_ENTRIES 64

@@ -3,7 +3,7 @@
 #include "sim.h"
 
 #include "authority/authority_impl.h"
-#include "authority/serve/serve.h"
+#include "authority/node_api/serve.h"
 
 #define TABLE_MAX 4096
 

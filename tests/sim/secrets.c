@@ -8,8 +8,8 @@
  * "qqqq" in base64. So some aligned word of any copy is one of four. */
 #include "sim.h"
 
-#include "authority/calls/ops_impl.h"
-#include "authority/calls/calls.h"
+#include "authority/api/ops_impl.h"
+#include "authority/api/calls.h"
 #include "base/db_pages.h"
 #include "base/log.h"
 

@@ -1,5 +1,5 @@
 /* The last word of each TCP connection, as it is said again to another node. */
-#include "admin/use/acks.h"
+#include "client/vpn/acks.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 /* Requests to calls, without a socket; and that docs/openapi.yaml tells the same story. */
-#include "admin/api/api.h"
-#include "admin/json.h"
+#include "admin/server/api.h"
+#include "json/json.h"
 #include "admin/ready.h"
 #include "base/file.h"
 #include "wire/mp.h"

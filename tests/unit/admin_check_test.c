@@ -1,4 +1,4 @@
-#include "admin/check/check_priv.h"
+#include "admin/history_checker/check_priv.h"
 
 #include "base/rng.h"
 #include "base/text_file.h"

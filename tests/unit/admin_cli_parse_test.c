@@ -2,7 +2,7 @@
  * the host itself. */
 #include "lib/run_cli.h"
 
-#include "admin/json.h"
+#include "json/json.h"
 #include "admin/cli/out.h"
 #include "base/clock.h"
 #include "base/file.h"

@@ -2,7 +2,7 @@
 #include "lib/cli_fixture.h"
 
 #include "admin/cli/client.h"
-#include "admin/json.h"
+#include "json/json.h"
 #include "base/clock.h"
 #include "base/text.h"
 #include "pki/pki.h"

@@ -1,5 +1,5 @@
 /* Files that partners send for a tunnel of WireGuard, as people get and save them. */
-#include "admin/cli/vpn_file.h"
+#include "admin/cli/vpn/vpn_file.h"
 
 #include <setjmp.h>
 #include <unistd.h>

@@ -1,7 +1,7 @@
 /* `rap doctor`, the command: what it makes of the daemon's own words, what it hands down, what it prints. */
 #include "lib/cli_fixture.h"
 
-#include "base/build.h"
+#include "package/build.h"
 #include "wire/token.h"
 
 static struct cli_doctor asked; /* what the probes were given */

@@ -1,6 +1,6 @@
 /* The clients in the background of `rap fault run`, with canned answers. */
 #include "admin/cli/client.h"
-#include "admin/cli/fault_load.h"
+#include "admin/cli/fault_injection/fault_load.h"
 #include "base/clock.h"
 #include "lib/fake_admin.h"
 

@@ -1,9 +1,9 @@
 /* The HTTP server over a real UNIX socket, byte by byte, against canned answers. */
 #include "lib/fake_admin.h"
 
-#include "admin/api/server.h"
+#include "admin/server/server.h"
 #include "admin/listen.h"
-#include "base/prom.h"
+#include "base/metrics/prom.h"
 
 #include "base/clock.h"
 

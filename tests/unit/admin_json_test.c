@@ -1,5 +1,5 @@
 /* JSON and documents, both ways. */
-#include "admin/json.h"
+#include "json/json.h"
 #include "base/text.h"
 #include "wire/mp.h"
 

@@ -1,5 +1,5 @@
 /* What a kept network may be called, and how long it waits before the next try. */
-#include "admin/use/kept.h"
+#include "client/vpn/kept.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

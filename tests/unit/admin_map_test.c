@@ -1,7 +1,7 @@
 /* The picture of the mesh: from rows of the API to text and SVG. */
-#include "admin/cli/cli_map.h"
+#include "admin/cli/monitoring/cli_map.h"
 
-#include "admin/json.h"
+#include "json/json.h"
 #include "wire/mp.h"
 
 #include <setjmp.h>

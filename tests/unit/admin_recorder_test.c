@@ -1,5 +1,5 @@
 /* A terminal's recording: what is in the file, how much of it one answer has, and when there is none. */
-#include "admin/use/recorder.h"
+#include "admin/server/terminal/recorder.h"
 #include "base/clock.h"
 #include "base/file.h"
 #include "wire/limits.h"

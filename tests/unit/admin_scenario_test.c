@@ -1,5 +1,5 @@
 /* Scenarios of `rap fault run`: those that come with the program are right, and a mistake is named with its line. */
-#include "admin/cli/cli_scenario.h"
+#include "admin/cli/fault_injection/cli_scenario.h"
 #include "base/text_file.h"
 
 #include <dirent.h>

@@ -1,5 +1,5 @@
 /* What a proxy makes of a request, whose it is, and what it answers itself. */
-#include "admin/use/web.h"
+#include "client/proxy/web.h"
 
 #include <setjmp.h>
 #include <cmocka.h>

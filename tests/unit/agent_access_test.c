@@ -1,6 +1,6 @@
 /* What this node may dial, the words people type codes in, and whose connection a port of loopback has. */
-#include "admin/use/port.h"
-#include "admin/use/port_owner.h"
+#include "client/tunnel/port.h"
+#include "client/tunnel/port_owner.h"
 #include "agent/access/target.h"
 #include "base/share.h"
 #include "pki/login_code.h"

@@ -1,5 +1,5 @@
 /* Sessions of desktops, as the contract of their reports says it. */
-#include "agent/workspace/adapter.h"
+#include "agent/desktop/adapter.h"
 
 #include "base/text.h"
 

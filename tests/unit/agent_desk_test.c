@@ -1,7 +1,7 @@
 /* Pages and workers of desktops, each the end of a socket here, and what a node lets through between them. */
-#include "agent/workspace/desk.h"
+#include "agent/desktop/desk.h"
 
-#include "agent/workspace/launch.h"
+#include "agent/desktop/launch.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

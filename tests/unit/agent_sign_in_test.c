@@ -1,5 +1,5 @@
 /* What a node says to a service that wants a password, and to the program of a person who has none. */
-#include "agent/sign_in/sign_in.h"
+#include "agent/credential_injection/sign_in.h"
 #include "pki/password.h"
 #include "wire/credential.h"
 

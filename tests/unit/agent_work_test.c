@@ -1,7 +1,7 @@
 /* What a workload's parent decides, and its logs on disk. */
-#include "agent/work/confine.h"
-#include "agent/work/run.h"
-#include "agent/work/work_log.h"
+#include "agent/workload/confine.h"
+#include "agent/workload/run.h"
+#include "agent/workload/work_log.h"
 #include "base/file.h"
 
 #include <errno.h>

@@ -1,7 +1,7 @@
 /* Many with the same trouble are one alert. And when one is over: not as soon as it is no longer among those that are named. */
 #include "authority/authority_impl.h"
-#include "authority/serve/serve.h"
-#include "authority/upkeep/alerts.h"
+#include "authority/node_api/serve.h"
+#include "authority/maintenance/alerts.h"
 #include "lib/fsm_fixture.h"
 
 #include <setjmp.h>

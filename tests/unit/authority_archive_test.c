@@ -1,5 +1,5 @@
 /* Old events of the audit: their files, what is found in them, and lists that reach from the state into them. */
-#include "authority/archive/archive.h"
+#include "authority/audit_archive/archive.h"
 #include "base/file.h"
 #include "wire/node_msg.h"
 

@@ -1,7 +1,7 @@
 /* The rpc "clock", which strangers may ask, over real endpoints; and a fabric that looks at chains at any
  * time, as `rap doctor` does. */
 #include "authority/authority_impl.h"
-#include "authority/serve/serve.h"
+#include "authority/node_api/serve.h"
 #include "base/clock.h"
 #include "lib/fabric_echo.h"
 

@@ -1,5 +1,5 @@
 /* `rap config leak`: a list that is added to what nodes are told is in it, or this says so. */
-#include "authority/calls/config_leak.h"
+#include "authority/api/config_leak.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

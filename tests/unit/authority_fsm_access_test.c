@@ -1,6 +1,6 @@
 /* People, grants and leases in the state: who may use what, who is told of it, and that everything a lease stands on
  * takes it away from both ends' configuration. */
-#include "wire/access_msg.h"
+#include "wire/messages/access_msg.h"
 #include "wire/node_msg.h"
 #include "lib/fsm_fixture.h"
 

@@ -1,5 +1,5 @@
 /* Computers of people: who logged in somewhere has a node there, for themselves alone, and as long as the device lasts. */
-#include "authority/nouns/trust.h"
+#include "authority/nouns/trust/trust.h"
 #include "lib/fsm_people.h"
 
 #include "base/text.h"

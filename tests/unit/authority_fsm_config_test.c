@@ -1,7 +1,7 @@
 /* Who keeps whose configuration: as many as there are to be, at different sites, and those told of them hear of every change. */
 #include "lib/fsm_fixture.h"
 
-#include "authority/nouns/config.h"
+#include "authority/nouns/operations/config.h"
 #include "authority/state/fsm_cut.h"
 #include "wire/cmd.h"
 

@@ -1,5 +1,5 @@
 /* The engine: equal logs, request ids, stamps, what stops a replica (S4, S6, S15). */
-#include "authority/nouns/token.h"
+#include "authority/nouns/membership/token.h"
 #include "authority/state/fsm_impl.h"
 #include "lib/fsm_fixture.h"
 

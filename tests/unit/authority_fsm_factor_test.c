@@ -1,6 +1,6 @@
 /* Factors: what confirms a person's decisions and signs them in, as every authority sees it when it applies the log. A command
  * stands for a stolen leader here that does without them, or uses them twice. */
-#include "wire/access_msg.h"
+#include "wire/messages/access_msg.h"
 #include "lib/fsm_people.h"
 
 #include "base/text.h"

@@ -2,8 +2,8 @@
  * that makes keys, tokens or devices up. */
 #include "lib/fsm_people.h"
 
-#include "authority/nouns/grant.h"
-#include "authority/nouns/idp.h"
+#include "authority/nouns/access/grants/grant.h"
+#include "authority/nouns/identity/oidc/idp.h"
 #include "base/text.h"
 #include "pki/id_token.h"
 

@@ -1,5 +1,5 @@
 /* Tokens and join requests: every way in, every refusal (S6). */
-#include "authority/nouns/request.h"
+#include "authority/nouns/membership/request.h"
 #include "lib/fsm_fixture.h"
 
 #include "base/text.h"

@@ -3,7 +3,7 @@
 #include "lib/fsm_fixture.h"
 #include "lib/msg_catalog.h"
 
-#include "admin/use/device.h"
+#include "client/login/device.h"
 #include "authority/state/fsm_impl.h"
 #include "authority/state/fsm_local.h"
 #include "base/file.h"

@@ -1,6 +1,6 @@
 /* Releases in the replicated state: who may sign them, what is refused, and where a rollout is. */
-#include "authority/nouns/release.h"
-#include "authority/upkeep/rollout_next.h"
+#include "authority/nouns/deployment/release.h"
+#include "authority/maintenance/rollout_next.h"
 
 #include "lib/fsm_fixture.h"
 #include "lib/releases.h"

@@ -1,6 +1,6 @@
 /* Splits in the replicated state (docs/decisions/0022): who may begin one, what it
  * waits for, who leaves in which order, and what is refused meanwhile. */
-#include "authority/nouns/split_gaps.h"
+#include "authority/nouns/membership/split_gaps.h"
 #include "lib/fsm_fixture.h"
 #include "lib/pki_fixture.h"
 #include "pki/statement.h"

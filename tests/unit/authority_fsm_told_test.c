@@ -1,8 +1,8 @@
 /* What nodes are told follows from the rows: whatever changed them, the tree that a majority signs is the one that the
  * rows make. Else no authority signs anybody a configuration. */
-#include "authority/nouns/told.h"
+#include "authority/nouns/node_config/told.h"
 #include "authority/state/fsm_cut.h"
-#include "wire/access_msg.h"
+#include "wire/messages/access_msg.h"
 
 #include "lib/fsm_any.h"
 #include "lib/fsm_people.h"

@@ -1,5 +1,5 @@
 /* Roots in rotation, renewed CAs, alarms about what runs out. */
-#include "authority/nouns/severity.h"
+#include "authority/nouns/trust/severity.h"
 #include "authority/state/fsm_impl.h"
 #include "lib/fsm_fixture.h"
 #include "wire/node_msg.h"

@@ -1,8 +1,8 @@
 /* Networks in the state: who may own one, and the token that rises with each other owner. */
 #include "lib/fsm_fixture.h"
 
-#include "authority/nouns/told.h"
-#include "authority/nouns/vpn_owner.h"
+#include "authority/nouns/node_config/told.h"
+#include "authority/nouns/network/vpn_owner.h"
 #include "wire/cmd.h"
 #include "wire/vpn_routes.h"
 

@@ -1,7 +1,7 @@
 /* The leader makes Raft's configuration follow the list of authorities in the state. */
 #include "authority/authority_impl.h"
 #include "authority/consensus/core_impl.h"
-#include "authority/upkeep/upkeep.h"
+#include "authority/maintenance/upkeep.h"
 #include "lib/core_cluster.h"
 
 #include <setjmp.h>

@@ -1,6 +1,6 @@
 /* Who may ask for what: one table, one function (decision 0018). */
-#include "authority/calls/call_impl.h"
-#include "authority/calls/calls.h"
+#include "authority/api/call_impl.h"
+#include "authority/api/calls.h"
 #include "wire/cmd.h"
 
 #include <setjmp.h>

@@ -1,6 +1,6 @@
 /* People who ask over HTTPS: a signature counts once, and guesses are slowed for who makes them. */
-#include "authority/calls/guesses.h"
-#include "authority/calls/signatures.h"
+#include "authority/api/guesses.h"
+#include "authority/api/signatures.h"
 #include "wire/limits.h"
 
 #include <setjmp.h>

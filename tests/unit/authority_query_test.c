@@ -1,5 +1,5 @@
 /* Reads: documents, pages, names and prefixes (query.h). */
-#include "authority/nouns/cluster_health.h"
+#include "authority/nouns/operations/cluster_health.h"
 #include "lib/fsm_fixture.h"
 #include "wire/method.h"
 

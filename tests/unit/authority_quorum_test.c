@@ -1,5 +1,5 @@
 /* A step of the membership, judged: what may be lost before and after it (src/authority/calls/quorum.h). */
-#include "authority/calls/quorum.h"
+#include "authority/api/quorum.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /* Refusals on their way to the audit: told at once, then together; bounded whatever comes. */
-#include "authority/serve/refusals.h"
+#include "authority/node_api/refusals.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

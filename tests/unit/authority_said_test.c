@@ -1,12 +1,12 @@
 /* What a person signed is what is done. Each method of the API is asked for here as people do, in JSON; the leader's own function makes the
  * command of it; and that request is held against every command that there is, with its own and with altered fields. */
-#include "admin/api/api.h"
+#include "admin/server/api.h"
 #include "authority/state/command.h"
-#include "authority/calls/ops_impl.h"
+#include "authority/api/ops_impl.h"
 #include "authority/state/fsm_person.h"
-#include "authority/calls/calls.h"
+#include "authority/api/calls.h"
 #include "base/file.h"
-#include "fabric/overlay.h"
+#include "fabric/relay/overlay.h"
 #include "lib/fsm_people.h"
 #include "lib/msg_catalog.h"
 

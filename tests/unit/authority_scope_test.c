@@ -2,7 +2,7 @@
  * there is one more that a thief of such a node has. RAP_GOLDEN_WRITE=1 writes them. */
 #include "lib/fsm_fixture.h"
 
-#include "authority/calls/config_leak.h"
+#include "authority/api/config_leak.h"
 #include "authority/state/fsm_cut.h"
 #include "base/file.h"
 #include "base/text.h"

@@ -1,5 +1,5 @@
 /* A copied machine is told from one that restarts, moves or is slow. */
-#include "authority/serve/twins.h"
+#include "authority/node_api/twins.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
-#include "base/addr.h"
-#include "base/addr_own.h"
+#include "base/net/addr.h"
+#include "vpn/addr_own.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 /* Packets over two ducts without a socket: each arrives whole, and both ends hear of room and of the end. */
 #include "lib/duct_pair.h"
 
-#include "base/packets.h"
+#include "vpn/packets.h"
 
 struct side {
     struct packets packets;

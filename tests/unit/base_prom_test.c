@@ -1,5 +1,5 @@
 /* The exposition format, byte by byte, and the classes of a histogram. */
-#include "base/prom.h"
+#include "base/metrics/prom.h"
 
 #include "base/err.h"
 

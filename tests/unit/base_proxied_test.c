@@ -1,5 +1,5 @@
 /* Whom a proxy speaks for, and who may say so. */
-#include "base/proxied.h"
+#include "wire/http/proxied.h"
 
 #include <setjmp.h>
 

@@ -1,6 +1,6 @@
 /* What a host knows a nearer way to. */
-#include "base/around.h"
-#include "base/routes.h"
+#include "vpn/around.h"
+#include "base/net/routes.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

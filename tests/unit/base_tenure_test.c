@@ -1,6 +1,6 @@
 /* One owner at a time (base/tenure.h), under one-way cuts, lost and late messages, frozen processes, restarts, leaders that are
  * replaced and go on for a while, and clocks that run apart. Each rule, broken on purpose, lets two run at once. */
-#include "base/tenure.h"
+#include "vpn/tenure.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

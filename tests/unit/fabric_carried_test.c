@@ -3,7 +3,7 @@
 #include "lib/quick_time.h"
 
 #include "fabric/fabric_impl.h"
-#include "wire/carrier.h"
+#include "wire/http/carrier.h"
 
 #include <sys/socket.h>
 #include <unistd.h>

@@ -4,7 +4,7 @@
 
 #include "base/clock.h"
 #include "fabric/fabric_impl.h"
-#include "wire/fault_msg.h"
+#include "wire/messages/fault_msg.h"
 
 #include <setjmp.h>
 #include <cmocka.h>

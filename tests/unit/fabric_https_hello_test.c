@@ -1,5 +1,5 @@
 /* Which name a client asks for is known before anybody answers it. */
-#include "fabric/https_hello.h"
+#include "fabric/https/https_hello.h"
 
 #include "base/file.h"
 

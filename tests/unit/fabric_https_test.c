@@ -1,5 +1,5 @@
 /* TLS ends, bytes go through whole, and nobody who comes without saying anything stays. */
-#include "fabric/https.h"
+#include "fabric/https/https.h"
 
 #include "base/clock.h"
 #include "base/file.h"

@@ -2,7 +2,7 @@
 #include "lib/fabric_relays.h"
 #include "lib/quick_time.h"
 
-#include "wire/fault_msg.h"
+#include "wire/messages/fault_msg.h"
 
 #include <setjmp.h>
 #include <cmocka.h>

@@ -1,5 +1,5 @@
 /* The overlay packet: golden bytes, round trip, and what decoding refuses. */
-#include "fabric/overlay.h"
+#include "fabric/relay/overlay.h"
 
 #include <setjmp.h>
 #include <cmocka.h>

@@ -1,7 +1,7 @@
 /* A relay's queue and guard, in virtual time. */
 #include "base/rng.h"
-#include "fabric/relay_guard.h"
-#include "fabric/relay_queue.h"
+#include "fabric/relay/relay_guard.h"
+#include "fabric/relay/relay_queue.h"
 
 #include <setjmp.h>
 #include <cmocka.h>

@@ -1,5 +1,5 @@
 /* What `rap doctor` makes of what its probes found. */
-#include "node/doctor_path.h"
+#include "node/doctor/doctor_path.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

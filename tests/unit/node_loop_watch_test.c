@@ -1,5 +1,5 @@
 /* Work of the loop is counted, waiting is not. */
-#include "node/loop_watch.h"
+#include "node/metrics/loop_watch.h"
 
 #include "base/clock.h"
 

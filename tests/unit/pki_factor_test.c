@@ -9,7 +9,7 @@
 #include "pki/person.h"
 #include "pki/pki_internal.h"
 #include "pki/totp.h"
-#include "wire/access_msg.h"
+#include "wire/messages/access_msg.h"
 
 #include <openssl/evp.h>
 #include <openssl/rsa.h>

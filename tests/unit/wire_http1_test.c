@@ -1,5 +1,5 @@
 /* Where a message of HTTP ends, however it arrives. */
-#include "wire/http1.h"
+#include "wire/http/http1.h"
 
 #include <setjmp.h>
 #include <cmocka.h>

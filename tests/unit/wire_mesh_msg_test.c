@@ -1,5 +1,5 @@
 /* Probes, routes and requests on the wire: fixed bytes, round trips, what is refused. */
-#include "wire/mesh_msg.h"
+#include "wire/messages/mesh_msg.h"
 
 #include "base/file.h"
 #include "base/rng.h"

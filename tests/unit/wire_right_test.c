@@ -1,6 +1,6 @@
 /* Every method for every role: who may what, as tests/golden/rights.txt has it for people to read. A row that changes there is a
  * right that somebody gets or loses. confirmed.txt has what a person with a factor confirms. */
-#include "authority/calls/person.h"
+#include "authority/api/person.h"
 #include "authority/state/fsm_person.h"
 #include "base/file.h"
 #include "wire/cmd.h"

@@ -1,5 +1,5 @@
 /* Which networks a node may be led to, and what people are told of the others. */
-#include "wire/vpn_msg.h"
+#include "wire/messages/vpn_msg.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

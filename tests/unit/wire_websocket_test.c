@@ -1,4 +1,4 @@
-#include "wire/websocket.h"
+#include "wire/http/websocket.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

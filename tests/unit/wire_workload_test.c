@@ -1,5 +1,5 @@
 /* Manifests of workloads: what they mean, and what is refused. */
-#include "wire/workload_msg.h"
+#include "wire/messages/workload_msg.h"
 #include "wire/workload_spec.h"
 
 #include <setjmp.h>

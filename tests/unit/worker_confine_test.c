@@ -1,5 +1,5 @@
 /* What is left to somebody who runs code in a worker: tried from inside. */
-#include "worker/confine.h"
+#include "desktop_worker/confine.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

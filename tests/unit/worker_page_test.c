@@ -1,5 +1,5 @@
 /* A worker, whose node and page are the other end of its standard input. */
-#include "worker/worker.h"
+#include "desktop_worker/worker.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /* A VNC server that paints in the encoding Tight, and what it is asked for while a film plays. */
-#include "worker/rfb.h"
+#include "desktop_worker/rfb.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /* Whatever is painted, the page shows the same: it is drawn here as console/src/desktop does it. */
-#include "worker/screen.h"
+#include "desktop_worker/screen.h"
 
 #include "wire/workspace_batch.h"
 

@@ -6,7 +6,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/id.h"
-#include "base/proxied.h"
+#include "wire/http/proxied.h"
 #include "wire/token.h"
 
 struct cli_init {

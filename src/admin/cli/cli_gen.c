@@ -1,6 +1,6 @@
 /* Help, completions and the man page, all from the command table. */
 #include "admin/cli/cli_yaml.h"
-#include "base/build.h"
+#include "package/build.h"
 #include "wire/cmd.h"
 
 static const char exit_codes[] =

@@ -2,7 +2,7 @@
  * cursor, one a line. What is in the cluster is asked of the daemon; without one, or with a slow one, there is
  * nothing to say, and nobody is kept waiting. */
 #include "admin/cli/remote.h"
-#include "admin/cli/cli_keep.h"
+#include "admin/cli/vpn/cli_keep.h"
 #include "admin/cli/client.h"
 
 #include "base/clock.h"

@@ -2,11 +2,11 @@
 #include "admin/cli/remote.h"
 #include "admin/cli/cli_priv.h"
 
-#include "admin/json.h"
-#include "admin/use/device.h"
+#include "json/json.h"
+#include "client/login/device.h"
 #include "base/clock.h"
 #include "base/file.h"
-#include "base/service.h"
+#include "package/service.h"
 #include "wire/limits.h"
 
 #include <unistd.h>

@@ -1,7 +1,7 @@
 /* The commands that do more than a row of wire/method.h says, and all of them together: help, completions and the man
  * page come from here too. */
 #include "admin/cli/cli_priv.h"
-#include "admin/cli/ssh_server.h"
+#include "admin/cli/ssh/ssh_server.h"
 
 #include "wire/method.h"
 

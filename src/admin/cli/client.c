@@ -1,9 +1,9 @@
 #include "admin/cli/client.h"
 
 #include "admin/cli/remote.h"
-#include "admin/cli/touch.h"
-#include "admin/json.h"
-#include "admin/use/https_proxy.h"
+#include "admin/cli/identity/touch.h"
+#include "json/json.h"
+#include "client/https/https_proxy.h"
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/text.h"

@@ -1,7 +1,7 @@
 #include "admin/cli/out.h"
 
 #include "admin/cli/client.h"
-#include "admin/json.h"
+#include "json/json.h"
 #include "base/clock.h"
 
 #define CELL_MAX 4096

@@ -3,7 +3,7 @@
 #define RAP_ADMIN_CLI_REMOTE_H
 
 #include "admin/cli/cli_priv.h"
-#include "admin/use/context.h"
+#include "client/login/context.h"
 #include "pki/factor.h"
 
 #define REMOTE_HOST CONTEXT_HOST

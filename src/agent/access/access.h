@@ -12,7 +12,7 @@
 #include "agent/config.h"
 #include "agent/member.h"
 #include "agent/secret/secret.h"
-#include "base/duct.h"
+#include "stream/duct.h"
 #include "fabric/fabric.h"
 
 struct access;

@@ -4,10 +4,10 @@
 
 #include "agent/access/access.h"
 #include "agent/access/target.h"
-#include "agent/workspace/adapter.h"
+#include "agent/desktop/adapter.h"
 #include "base/budget.h"
-#include "base/duct.h"
-#include "base/frame_pipe.h"
+#include "stream/duct.h"
+#include "base/net/frame_pipe.h"
 #include "base/share.h"
 #include "wire/nouns/session.h"
 

@@ -3,8 +3,8 @@
 #include "agent/access/egress_impl.h"
 
 #include "agent/access/desk_pin.h"
-#include "agent/workspace/desk.h"
-#include "agent/workspace/launch.h"
+#include "agent/desktop/desk.h"
+#include "agent/desktop/launch.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "wire/workspace_batch.h"

@@ -5,7 +5,7 @@
 
 #include "base/db.h"
 #include "pki/pki.h"
-#include "wire/access_msg.h"
+#include "wire/messages/access_msg.h"
 
 struct desk_pin {
     char resource_id[UUID_TEXT_MAX], target[RESOURCE_REF_MAX_BYTES + 1], name[RESOURCE_TEXT_MAX];

@@ -3,7 +3,7 @@
 #include "agent/access/egress_impl.h"
 
 #include "base/clock.h"
-#include "base/place.h"
+#include "base/net/place.h"
 
 #define ATTEMPT_MS 4000
 

@@ -11,7 +11,7 @@
  * lease does. */
 #include "agent/access/egress_impl.h"
 
-#include "agent/workspace/launch.h"
+#include "agent/desktop/launch.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/text.h"

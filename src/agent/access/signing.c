@@ -5,12 +5,12 @@
  * What keeps it from signing in is told to the operator of this node in full, by the log, and to the person without
  * details. */
 #include "agent/access/egress_impl.h"
-#include "agent/sign_in/sign_in.h"
+#include "agent/credential_injection/sign_in.h"
 
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/text.h"
-#include "fabric/tls_out.h"
+#include "fabric/https/tls_out.h"
 #include "wire/credential.h"
 
 #include <fcntl.h>

@@ -1,6 +1,6 @@
 #include "agent/access/target.h"
 
-#include "base/place.h"
+#include "base/net/place.h"
 #include "wire/protocol.h"
 
 int target_parse(const struct config_lease *l, struct target *ret, struct errmsg *em)

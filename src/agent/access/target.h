@@ -4,8 +4,8 @@
 #ifndef RAP_AGENT_ACCESS_TARGET_H
 #define RAP_AGENT_ACCESS_TARGET_H
 
-#include "base/addr.h"
-#include "wire/access_msg.h"
+#include "base/net/addr.h"
+#include "wire/messages/access_msg.h"
 
 struct target {
     char host[RESOURCE_REF_MAX_BYTES + 1]; /* a name or a numeric address */

@@ -4,7 +4,7 @@
 #define RAP_AGENT_UPDATE_FILES_H
 
 #include "pki/pki.h"
-#include "wire/release_msg.h"
+#include "wire/messages/release_msg.h"
 
 /* What is left free for the host. */
 #define FILES_LEFT_BYTES (16u << 20)

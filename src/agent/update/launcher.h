@@ -3,7 +3,7 @@
 #ifndef RAP_AGENT_UPDATE_LAUNCHER_H
 #define RAP_AGENT_UPDATE_LAUNCHER_H
 
-#include "base/build.h"
+#include "package/build.h"
 #include "base/err.h"
 
 /* Where a node's releases are. Caller frees. */

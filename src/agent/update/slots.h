@@ -18,7 +18,7 @@
 #ifndef RAP_AGENT_UPDATE_SLOTS_H
 #define RAP_AGENT_UPDATE_SLOTS_H
 
-#include "base/build.h"
+#include "package/build.h"
 #include "base/id.h"
 #include "pki/pki.h"
 

@@ -1,6 +1,6 @@
 #include "agent/update/wanted.h"
 
-#include "wire/release_msg.h"
+#include "wire/messages/release_msg.h"
 
 /* Before a program replaces another one that has brought what it keeps to a newer form. */
 static int check_form(enum build_store store, uint64_t have, uint64_t from, uint64_t to,

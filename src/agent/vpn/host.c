@@ -4,7 +4,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
-#include "base/net_helper.h"
+#include "vpn/net_helper.h"
 #include "base/text.h"
 
 #include <unistd.h>

@@ -6,7 +6,7 @@
 #ifndef RAP_AGENT_VPN_REFUSAL_H
 #define RAP_AGENT_VPN_REFUSAL_H
 
-#include "base/packets.h"
+#include "vpn/packets.h"
 
 #define REFUSAL_MAX (PACKETS_VNET + 20 + 8 + 60 + 8)
 

@@ -2,8 +2,8 @@
 #ifndef RAP_AGENT_VPN_SWITCH_H
 #define RAP_AGENT_VPN_SWITCH_H
 
-#include "base/packets.h"
-#include "wire/access_msg.h"
+#include "vpn/packets.h"
+#include "wire/messages/access_msg.h"
 #include "wire/vpn_routes.h"
 
 #include <uv.h>

@@ -8,9 +8,9 @@
 
 #include "agent/config.h"
 #include "agent/secret/secret.h"
-#include "base/duct.h"
+#include "stream/duct.h"
 #include "fabric/fabric.h"
-#include "wire/access_msg.h"
+#include "wire/messages/access_msg.h"
 
 struct vpns;
 

@@ -4,7 +4,7 @@
 
 #include "agent/vpn/switch.h"
 #include "agent/vpn/vpn.h"
-#include "base/tenure.h"
+#include "vpn/tenure.h"
 
 #include <sys/queue.h>
 

@@ -11,7 +11,7 @@
 
 #include "authority/state/fsm.h"
 #include "authority/consensus/raft_io.h"
-#include "base/histogram.h"
+#include "base/metrics/histogram.h"
 
 #include <raft.h>
 

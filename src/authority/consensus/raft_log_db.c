@@ -5,7 +5,7 @@
 #include "authority/state/fsm.h"
 #include "base/crc32c.h"
 #include "pki/pki.h"
-#include "wire/recovery_msg.h"
+#include "wire/messages/recovery_msg.h"
 
 extern const struct db_migration migrations_raft[];
 

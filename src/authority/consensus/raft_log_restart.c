@@ -6,7 +6,7 @@
 #include "authority/consensus/raft_image.h"
 #include "authority/consensus/raft_log_db.h"
 #include "base/file.h"
-#include "wire/recovery_msg.h"
+#include "wire/messages/recovery_msg.h"
 
 #include <errno.h>
 #include <sys/stat.h>

@@ -1,7 +1,7 @@
 #include "authority/consensus/raft_msg.h"
 
 #include "authority/consensus/raft_image.h"
-#include "wire/recovery_msg.h"
+#include "wire/messages/recovery_msg.h"
 
 /* One flat message for all six types: which fields count depends on `type`.
  *   index, index_term: last_log_* of a vote request and TimeoutNow, prev_log_* of AppendEntries,

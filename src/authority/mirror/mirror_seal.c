@@ -3,7 +3,7 @@
  * under a seal that holds; so one signed by it never covers a row that somebody else put in. */
 #include "authority/mirror/mirror_impl.h"
 
-#include "base/build.h"
+#include "package/build.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "pki/backup.h"

@@ -1,6 +1,6 @@
 /* Reading a mirror back. The rows come in the order of their keys, a page at a time, in one snapshot
  * (REPEATABLE READ), while writers go on. What PostgreSQL says of itself counts for nothing: the seal does. */
-#include "authority/nouns/cluster.h"
+#include "authority/nouns/membership/cluster.h"
 #include "authority/state/fsm_impl.h"
 #include "authority/mirror/mirror_old.h"
 #include "authority/mirror/mirror_read.h"

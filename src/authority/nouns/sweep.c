@@ -1,6 +1,6 @@
 /* What is over leaves the state, for nobody asks for it any more and the audit has it: a few rows of each kind with every
  * join_expire, which comes at least once an hour. */
-#include "authority/nouns/node.h"
+#include "authority/nouns/membership/node.h"
 #include "authority/nouns/sweep.h"
 
 #define SWEEP_STEP 500

@@ -4,7 +4,7 @@
 #define RAP_AUTHORITY_DIVERGENCE_H
 
 #include "authority/consensus/raft_io.h"
-#include "wire/recovery_msg.h"
+#include "wire/messages/recovery_msg.h"
 
 struct divergence {
     uint64_t common_index; /* the last entry both histories share; 0: none that the log still has */

@@ -1,6 +1,6 @@
 #include "authority/authority_impl.h"
 #include "authority/consensus/raft_log.h"
-#include "authority/nouns/divergence.h"
+#include "authority/nouns/trust/divergence.h"
 #include "base/file.h"
 #include "base/log.h"
 #include "pki/statement.h"

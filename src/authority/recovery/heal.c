@@ -6,7 +6,7 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "pki/statement.h"
-#include "wire/recovery_msg.h"
+#include "wire/messages/recovery_msg.h"
 
 #include <unistd.h>
 

@@ -9,7 +9,7 @@
 #include "authority/consensus/raft_io.h"
 #include "pki/backup.h"
 #include "wire/cmd.h"
-#include "wire/recovery_msg.h"
+#include "wire/messages/recovery_msg.h"
 
 struct raft_log_restart; /* raft_log.h */
 struct recovery_plan;

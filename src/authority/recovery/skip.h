@@ -5,7 +5,7 @@
 #define RAP_AUTHORITY_SKIP_H
 
 #include "wire/mp.h"
-#include "wire/recovery_msg.h"
+#include "wire/messages/recovery_msg.h"
 
 struct skip_plan {
     struct uuid cluster_id;

@@ -7,7 +7,7 @@
 #include "pki/code_key.h"
 #include "pki/statement.h"
 #include "wire/right.h"
-#include "wire/access_msg.h"
+#include "wire/messages/access_msg.h"
 
 /* --- who asks for what --- */
 

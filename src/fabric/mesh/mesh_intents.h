@@ -19,7 +19,7 @@
 
 #include "base/err.h"
 #include "base/id.h"
-#include "fabric/overlay.h"
+#include "fabric/relay/overlay.h"
 
 #define MESH_INTENT_COST_US 100000
 #define MESH_INTENT_NAME_MAX 64

@@ -30,7 +30,7 @@
 #ifndef RAP_FABRIC_MESH_LINK_H
 #define RAP_FABRIC_MESH_LINK_H
 
-#include "wire/mesh_msg.h"
+#include "wire/messages/mesh_msg.h"
 
 #define MESH_PROBE_US 250000ULL
 #define MESH_REPROBE_US 100000ULL /* instead, while an answer is overdue */

@@ -32,7 +32,7 @@
 #ifndef RAP_FABRIC_ROUTE_H
 #define RAP_FABRIC_ROUTE_H
 
-#include "wire/mesh_msg.h"
+#include "wire/messages/mesh_msg.h"
 
 #define ROUTE_NEIGHBOURS_MAX 1024
 #define ROUTE_DESTINATIONS_MAX 4096 /* that one neighbour can tell */

@@ -29,7 +29,7 @@ EVENTS("device_accredited", "device_bound", "device_renewed", "device_revoked", 
 
 #include "wire/limits.h"
 #include "wire/msg.h"
-#include "wire/person_msg.h"
+#include "wire/messages/person_msg.h"
 
 /* Somebody with the code shows a key of theirs: a signature over the code and the key by that key
  * (wire/access_msg.h), which every authority checks. */

@@ -43,7 +43,7 @@ EVENTS("fault_ended", "fault_injected", "faults_allowed", "faults_forbidden")
 
 #include "wire/limits.h"
 #include "wire/msg.h"
-#include "wire/fault_msg.h"
+#include "wire/messages/fault_msg.h"
 
 /* Allowed by the owner's signature alone; forbidden by any administrator. */
 #define FAULTS_ALLOW_FIELDS(X, T)        \

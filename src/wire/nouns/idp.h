@@ -44,7 +44,7 @@ EVENTS("idp_created", "idp_deleted", "idp_joined", "idp_keys_confirmed")
 
 #include "wire/limits.h"
 #include "wire/msg.h"
-#include "wire/person_msg.h"
+#include "wire/messages/person_msg.h"
 
 /* Issuer and client never change: with others it would be another provider. */
 #define IDP_CREATE_FIELDS(X, T)                     \

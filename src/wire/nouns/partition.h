@@ -59,7 +59,7 @@ EVENTS("divergence_reported", "partition_changed", "partition_detected", "partit
 
 #include "wire/limits.h"
 #include "wire/msg.h"
-#include "wire/recovery_msg.h"
+#include "wire/messages/recovery_msg.h"
 
 /* The first entry of an epoch. Nobody proposes it: the authority that the owner's statement names writes it into the
  * log. The fields from node_name on are there only in a restore; without a name the host takes the place of the

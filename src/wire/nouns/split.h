@@ -51,7 +51,7 @@ EVENTS("split_begun", "split_cancelled", "split_finished")
 
 #include "wire/limits.h"
 #include "wire/msg.h"
-#include "wire/split_msg.h"
+#include "wire/messages/split_msg.h"
 
 #define SPLIT_BEGIN_FIELDS(X, T)                                              \
     X(T, 1, BIN, terms, SPLIT_TERMS_MAX, MSG_REQUIRED) /* split_terms */      \

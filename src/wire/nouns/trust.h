@@ -31,8 +31,8 @@ EVENTS("certificate_alarm_over", "certificate_expired", "certificate_expires_soo
 
 #include "wire/limits.h"
 #include "wire/msg.h"
-#include "wire/trust_msg.h"
-#include "wire/witness_msg.h"
+#include "wire/messages/trust_msg.h"
+#include "wire/messages/witness_msg.h"
 
 /* The next link of the chain of authority sets (wire/witness_msg.h). */
 #define AUTHORITY_SET_NEXT_FIELDS(X, T)                            \

@@ -4,9 +4,9 @@
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/rng.h"
-#include "wire/access_msg.h"
+#include "wire/messages/access_msg.h"
 #include "wire/cmd.h"
-#include "wire/mesh_msg.h"
+#include "wire/messages/mesh_msg.h"
 
 #define CALLS 64 /* under way */
 #define TURN_MS 20

@@ -5,7 +5,7 @@
 #include "base/rng.h"
 #include "lib/fabric_forge.h"
 #include "wire/cmd.h"
-#include "wire/witness_msg.h"
+#include "wire/messages/witness_msg.h"
 
 #define LIMIT_MS 20000
 

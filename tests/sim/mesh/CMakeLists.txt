@@ -4,7 +4,7 @@ add_executable(sim_mesh main.c world.c faults.c check.c ../runner.c ${CMAKE_SOUR
   ${CMAKE_SOURCE_DIR}/src/fabric/mesh/mesh_intents.c ${CMAKE_SOURCE_DIR}/src/fabric/mesh/mesh_lookup.c
   ${CMAKE_SOURCE_DIR}/src/fabric/mesh/route.c ${CMAKE_SOURCE_DIR}/src/fabric/mesh/route_recv.c
   ${CMAKE_SOURCE_DIR}/src/fabric/mesh/route_select.c ${CMAKE_SOURCE_DIR}/src/fabric/mesh/route_send.c
-  ${CMAKE_SOURCE_DIR}/src/wire/mesh_msg.c ${CMAKE_SOURCE_DIR}/src/base/base.c
+  ${CMAKE_SOURCE_DIR}/src/wire/messages/mesh_msg.c ${CMAKE_SOURCE_DIR}/src/base/base.c
   ${CMAKE_SOURCE_DIR}/src/base/rng.c ${CMAKE_SOURCE_DIR}/src/base/log.c
   ${CMAKE_SOURCE_DIR}/src/base/file.c
   ${CMAKE_SOURCE_DIR}/src/base/disk_fault.c ${CMAKE_SOURCE_DIR}/src/base/thread.c

@@ -1,0 +1,258 @@
+/* A person's own computer: joins its cluster as a node in their home, and is there when a command needs it. */
+#include "admin/cli/access/cli_use.h"
+#include "admin/cli/remote.h"
+
+#include "client/https/carrier.h"
+#include "client/login/computer.h"
+#include "client/login/renewal.h"
+#include "base/clock.h"
+#include "base/file.h"
+#include "base/rng.h"
+
+#include <unistd.h>
+
+#define JOIN_MS 15000
+#define LOOK_MS 3000
+#define NAMES_MAX 9   /* that are tried */
+#define NAMES_IN_TURN 3
+
+/* LOGIN-HOST, for others have a "laptop", too; then LOGIN-HOST-2 and -3. Where many come from hosts of one name, as jobs of a CI do,
+ * each name that is taken would cost the person one of the tries that a minute has: those end in what nobody else has. */
+static void name_of(const char *login, unsigned nth, char out[TEXT_NAME_MAX + 1])
+{
+    char device[TEXT_NAME_MAX + 1], tail[12] = "";
+    uint32_t any;
+    context_device_name(device);
+    if (nth > NAMES_IN_TURN) {
+        rng_bytes(&any, sizeof any);
+        (void)snprintf(tail, sizeof tail, "-%08x", any);
+    } else if (nth > 1) {
+        (void)snprintf(tail, sizeof tail, "-%u", nth);
+    }
+    (void)snprintf(out, TEXT_NAME_MAX + 1, "%.28s-%.32s", login, device);
+    size_t len = strlen(out), room = TEXT_NAME_MAX - strlen(tail);
+    (void)snprintf(out + (len < room ? len : room), sizeof tail, "%s", tail);
+    for (char *p = out; *p != '\0'; p++) {
+        *p = text_lower(*p);
+        *p = (*p >= 'a' && *p <= 'z') || (*p >= '0' && *p <= '9') ? *p : '-';
+    }
+}
+
+/* A token that lets this computer in, once: the device that logged in asks for it. Empty: the node that it is already (member,
+ * "": none) belongs to this device from now on. */
+static int get_token(struct cli *c, const char *member, struct buf *out)
+{
+    char id[UUID_TEXT_MAX];
+    uint8_t secret[32], hash[PKI_HASH_BYTES];
+    struct util_body body;
+    struct buf answer;
+    buf_init(&answer, CLIENT_DOC_MAX);
+    rng_bytes(secret, sizeof secret);
+    pki_sha256(blob_of(secret, sizeof secret), hash);
+    util_body_begin(&body);
+    mp_doc_hex(&body.w, &body.d, "secret_hash", blob_of(hash, sizeof hash));
+    if (member[0] != '\0') {
+        mp_doc_str(&body.w, &body.d, "node_id", member);
+    }
+    int rc = context_post(c, "/v1/computers", &body, &answer);
+    mp_find_str(buf_blob(&answer), "id", id, sizeof id);
+    if (rc == CLI_OK && (member[0] == '\0' || strcmp(id, member) != 0)) {
+        rc = cli_token_text(c, buf_blob(&answer), secret, out);
+    }
+    pki_wipe(secret, sizeof secret);
+    buf_fini(&answer);
+    return rc;
+}
+
+struct way {
+    struct cli *c;
+    struct carrier carrier;
+};
+
+/* Where UDP does not get through: as the login, by HTTPS. */
+static int carry(void *data)
+{
+    struct way *w = data;
+    return carrier_open(&w->carrier, &w->c->remote->at);
+}
+
+/* rc of the join, which took the next name when somebody has this one. */
+static int join(struct cli *c, const char *dir, struct errmsg *em)
+{
+    struct way way = {.c = c};
+    char name[TEXT_NAME_MAX + 1];
+    struct uuid node_id;
+    struct buf token;
+    bool pending = false;
+    int rc = -ERR_NAME_TAKEN;
+    for (unsigned nth = strcmp(c->remote->at.name, CONTEXT_ROBOT) == 0 ? NAMES_IN_TURN + 1 : 1;
+         rc == -ERR_NAME_TAKEN && nth <= NAMES_MAX; nth++) {
+        buf_init(&token, TOKEN_TEXT_MAX);
+        if (get_token(c, "", &token) != CLI_OK) {
+            buf_wipe(&token);
+            return -ERR_CANCELED; /* it was said why */
+        }
+        name_of(c->remote->at.login, nth, name);
+        rc = c->ops->join(&(struct cli_join){.data_dir = dir,
+                                             .token = (const char *)token.data,
+                                             .token_len = token.len,
+                                             .listen = "0.0.0.0:0",
+                                             .advertise = "none",
+                                             .name = name,
+                                             .wait = true,
+                                             .timeout_ms = JOIN_MS,
+                                             .carry = carry,
+                                             .data = &way},
+                          &pending, &node_id, em);
+        carrier_close(&way.carrier);
+        if ((rc == -ERR_UNREACHABLE || rc == -ERR_TIMEOUT) && way.carrier.why.text[0] != '\0') {
+            struct errmsg udp = *em;
+            rc = errmsg_set(em, rc, "%s; and by HTTPS: %s", udp.text, way.carrier.why.text);
+        }
+        buf_wipe(&token);
+    }
+    return rc;
+}
+
+int computer_join(struct cli *c)
+{
+    char dir[DEVICE_PATH_MAX];
+    struct errmsg em = ERRMSG_INIT;
+    int lock = -1;
+    int rc = computer_dir(c->remote->at.name, dir, &em);
+    rc = rc != 0 ? rc : computer_lock(dir, &lock, &em);
+    if (rc == 0 && !computer_has_joined(dir)) { /* nobody was faster */
+        rc = join(c, dir, &em);
+    }
+    if (lock >= 0) {
+        close(lock);
+    }
+    return rc == 0 ? CLI_OK
+           : rc == -ERR_CANCELED
+               ? CLI_FAILED
+               : cli_fail(c, rc, NULL, "this computer reaches no services yet: %s", em.text);
+}
+
+static bool has_expired(const char *dir)
+{
+    struct pki_cert cert;
+    return cli_read_identity(dir, &cert) && cert.not_after_ms <= clock_wall_ms();
+}
+
+/* computer_dir(). A node renews its certificate while it runs: what nobody used for longer than that lives counts no more, and the
+ * computer joins anew. */
+static int find_dir(const char *context, char out[DEVICE_PATH_MAX], struct errmsg *em)
+{
+    int rc = computer_dir(context, out, em);
+    return rc != 0 || !has_expired(out) ? rc : computer_remove(out, has_expired, em);
+}
+
+int computer_logged_in(struct cli *c)
+{
+    char dir[DEVICE_PATH_MAX], member[UUID_TEXT_MAX];
+    struct errmsg em = ERRMSG_INIT;
+    struct pki_cert cert;
+    struct buf token;
+    int rc = find_dir(c->remote->at.name, dir, &em);
+    if (rc == 0 && computer_has_joined(dir) && cli_read_identity(dir, &cert)) {
+        buf_init(&token, TOKEN_TEXT_MAX);
+        uuid_format(&cert.node_id, member);
+        int asked = get_token(c, member, &token);
+        bool kept = asked == CLI_OK && token.len == 0;
+        buf_wipe(&token);
+        if (asked != CLI_OK || kept) {
+            return asked;
+        }
+        rc = computer_remove(dir, NULL, &em); /* its node counts no more */
+    }
+    return rc == 0 ? computer_join(c) : cli_fail(c, rc, NULL, "%s", em.text);
+}
+
+/* --- who needs a node --- */
+
+bool computer_host_is_node(const struct cli *c)
+{
+    char path[ACCESS_SOCKET_MAX];
+    access_socket_path(c->data_dir, path);
+    return file_exists(path);
+}
+
+/* The context whose node is meant: one that was named, or the one in use where the host itself is no node. */
+static bool is_wanted(struct cli *c, struct context *ret)
+{
+    const char *name = remote_chosen(c);
+    return c->own_dir &&
+           (name != NULL ? strcmp(name, CONTEXT_LOCAL) != 0 : !computer_host_is_node(c)) &&
+           context_find(name, ret, &ERRMSG_INIT) == 0;
+}
+
+/* A sign-in by a provider: whoever opens the context has it last longer. */
+static bool is_due(const char *context)
+{
+    struct renewal r;
+    bool due = renewal_read(context, &r) && r.due_ms <= clock_wall_ms();
+    pki_wipe(&r, sizeof r);
+    return due;
+}
+
+int computer_begin(struct cli *c)
+{
+    static char dir[DEVICE_PATH_MAX];
+    struct errmsg em = ERRMSG_INIT;
+    struct context at;
+    int rc;
+    if (is_wanted(c, &at)) {
+        rc = find_dir(at.name, dir, &em);
+        if (rc == 0 && (!computer_has_joined(dir) || is_due(at.name))) {
+            int opened = c->remote != NULL ? CLI_OK : remote_open(c);
+            opened = opened != CLI_OK || computer_has_joined(dir) ? opened : computer_join(c);
+            if (opened != CLI_OK) {
+                return opened;
+            }
+        }
+        c->data_dir = dir;
+    } else if (!computer_is(c->data_dir)) {
+        return CLI_OK; /* the node of this host */
+    }
+    rc = computer_start(c->data_dir, &em);
+    return rc == 0 ? CLI_OK : cli_fail(c, rc, NULL, "%s", em.text);
+}
+
+int computer_look(struct cli *c)
+{
+    char dir[DEVICE_PATH_MAX];
+    struct context at;
+    bool own = c->own_dir && !computer_host_is_node(c) &&
+               context_find(remote_chosen(c), &at, NULL) == 0 &&
+               computer_dir(at.name, dir, NULL) == 0 && computer_has_joined(dir);
+    int rc = own ? computer_begin(c) : CLI_OK;
+    struct buf doc;
+    buf_init(&doc, CLIENT_DOC_MAX);
+    /* One that has just begun is not cut off: it has not heard anybody yet. */
+    for (uint64_t end = clock_mono_ms() + LOOK_MS; own && rc == CLI_OK &&
+                                                   !mp_find_bool(buf_blob(&doc), "connected") &&
+                                                   clock_mono_ms() < end;) {
+        clock_pause_ms(20);
+        buf_clear(&doc);
+        (void)client_once(c, "GET", "/v1/status?stale=true", blob_of(NULL, 0), NULL, LOOK_MS, &doc);
+    }
+    buf_fini(&doc);
+    return rc;
+}
+
+int computer_device(const char *data_dir, const struct uuid *cluster_id, struct device *ret,
+                    struct errmsg *em)
+{
+    const char *slash = strrchr(data_dir, '/'); /* computer_dir() */
+    const char *name = slash == NULL ? data_dir : slash + 1;
+    struct context at;
+    *ret = (struct device){.cluster_id = *cluster_id};
+    int rc = context_find(name, &at, em) == 0 && uuid_equal(&at.cluster_id, cluster_id)
+                 ? 0
+                 : context_of(cluster_id, &at, em);
+    rc = rc != 0 ? rc : context_key(&at, &ret->key, em);
+    if (rc == 0) {
+        pki_key_public(ret->key, ret->public_key);
+    }
+    return rc;
+}

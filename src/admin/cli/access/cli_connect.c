@@ -1,0 +1,489 @@
+/* Reaching a service: a pipe, a port or a socket on this host that leads there. */
+#include "admin/cli/vpn/cli_keep.h"
+#include "admin/cli/ssh/cli_ssh.h"
+
+#include "client/tunnel/ending.h"
+#include "client/vpn/nearer.h"
+#include "client/vpn/network.h"
+#include "client/tunnel/port.h"
+#include "client/ssh/recorder_socket.h"
+#include "client/ssh/stdio.h"
+#include "client/tunnel/tunnel.h"
+#include "client/login/ssh_file.h"
+#include "client/login/whoami.h"
+#include "base/file.h"
+#include "wire/messages/vpn_msg.h"
+
+#include <pwd.h>
+#include <signal.h>
+#include <sys/prctl.h>
+#include <unistd.h>
+
+struct connection {
+    struct cli *c;
+    uv_loop_t loop;
+    struct use use;
+    struct tunnel *tunnel;
+    struct stdio stdio;
+    struct port port; /* --port, --socket */
+    struct ending ending;
+    const char *resource, *share;
+    struct keeper *keeper; /* NULL: a person ends this, and not systemd */
+    char device[16];       /* of a whole network */
+    int rc;
+    bool ended, lost, noted, internet, unled, was_led;
+    bool keep, may_keep; /* --keep: this only looks whether it is a network that they may use */
+};
+
+static void tell_keeper(const struct connection *n)
+{
+    if (n->keeper != NULL && n->device[0] != '\0') {
+        keeper_stalled(n->keeper, n->unled  ? "no node leads there now"
+                                  : n->lost ? "the way there is gone, and looked for"
+                                            : NULL);
+    }
+}
+
+static void on_way(void *data, bool up)
+{
+    struct connection *n = data;
+    if (up != n->lost) {
+        return;
+    }
+    n->lost = !up;
+    tell_keeper(n);
+    cli_note(n->c,
+             up ? "%s is back: it goes on where it was"
+                : "the way to %s is gone: waiting for another one",
+             n->resource);
+}
+
+static void close_all(void *data)
+{
+    struct connection *n = data;
+    if (!n->ended) {
+        n->ended = true;
+        port_close(&n->port);
+        ending_close(&n->ending);
+        tunnel_close(n->tunnel);
+    }
+}
+
+static void on_ended(void *data, int rc, const char *detail, const struct uuid *lease_id)
+{
+    struct connection *n = data;
+    (void)lease_id;
+    if (rc != 0 && !n->ended) {
+        n->rc = use_failed(n->c, rc, detail);
+    }
+    close_all(n);
+}
+
+static void on_client_ended(void *data, int rc, const char *detail)
+{
+    struct connection *n = data;
+    use_connection_ended(n->c, n->resource, rc, detail);
+}
+
+static void on_client(void *data, uv_stream_t *client)
+{
+    struct connection *n = data;
+    tunnel_add(n->tunnel, &(struct tunnel_stream){.in = client,
+                                                  .out = client,
+                                                  .handles = client,
+                                                  .free_handles = free,
+                                                  .data = n,
+                                                  .ended = on_client_ended});
+}
+
+/* --- a whole network --- */
+
+/* What this host knows a nearer way to stays with that. */
+static void on_nearer(void *data, const struct route_line *way)
+{
+    const struct connection *n = data;
+    char text[ROUTE_TEXT_MAX];
+    if (way == NULL) {
+        cli_note(n->c, "all of %s is reached by %s again", n->resource, n->device);
+        return;
+    }
+    route_format(way, text);
+    cli_note(n->c,
+             "%s stays what %s leads to: this host knows that as its own. To reach one host of %s "
+             "there all the same: `sudo ip route add ADDRESS dev %s`",
+             text, way->device, n->resource, n->device);
+}
+
+static void on_network(void *data, const char *device, const char *network)
+{
+    struct connection *n = data;
+    if (n->c->json) {
+        struct util_body b;
+        util_body_begin(&b);
+        mp_doc_str(&b.w, &b.d, "resource", n->resource);
+        mp_doc_str(&b.w, &b.d, "network", network);
+        mp_doc_str(&b.w, &b.d, "device", device);
+        out_doc(n->c, util_body_end(&b));
+        util_body_fini(&b);
+    } else {
+        fprintf(n->c->out, "%s\n", network);
+    }
+    fflush(n->c->out);
+    n->internet = vpn_is_internet(blob_str(network));
+    (void)snprintf(n->device, sizeof n->device, "%s", device);
+    const char *by = n->keeper == NULL ? "Ctrl-C" : "`rap disconnect`";
+    if (n->keeper != NULL) {
+        keeper_reached(n->keeper, device, network);
+        n->unled = true;
+        tell_keeper(n);
+    }
+    if (n->internet) {
+        cli_note(n->c, "this host goes to the internet by %s (%s) until you end this with %s",
+                 n->resource, device, by);
+        return;
+    }
+    cli_note(n->c, "%s is reached from this host, by %s, until you end this with %s", network,
+             device, by);
+    nearer_open(&(struct nearer_config){
+        .loop = &n->loop, .device = n->device, .network = network, .data = n, .found = on_nearer});
+}
+
+static void on_led(void *data, bool led)
+{
+    struct connection *n = data;
+    n->unled = !led;
+    tell_keeper(n);
+    if (!n->was_led) {
+        n->was_led = true;
+        return;
+    }
+    cli_note(n->c,
+             led           ? "%s is back"
+             : n->internet ? "no node leads to %s now: this host goes the usual way until one does"
+                           : "no node leads to %s now: waiting for one",
+             n->resource);
+}
+
+static void on_policies(void *data, const char *described, const char *unheeded)
+{
+    const struct connection *n = data;
+    if (described[0] == '\0') {
+        cli_note(n->c, "no policy keeps this host from a part of %s any more", n->resource);
+    } else {
+        cli_note(n->c, "%s has policies, of which the first that fits decides: %s", n->resource,
+                 described);
+    }
+    if (unheeded[0] != '\0') {
+        cli_note(n->c,
+                 "what is to go around the tunnel is refused instead, until this host has a newer "
+                 "package: %s",
+                 unheeded);
+    }
+}
+
+/* The host takes the tunnel back with the process. */
+static void on_network_ended(void *data, int rc, const char *detail)
+{
+    struct connection *n = data;
+    if (rc == -ERR_CONFLICT && n->keeper == NULL && n->device[0] == '\0' &&
+        keep_has_tunnel(n->resource)) {
+        exit(cli_fail(n->c, rc, "`rap kept` shows how it is, and `rap disconnect` ends it",
+                      "%s is kept on this host, and has its tunnel already", n->resource));
+    }
+    exit(use_failed(n->c, rc, detail));
+}
+
+static void end_network(void *data)
+{
+    const struct connection *n = data;
+    fflush(n->c->out);
+    exit(CLI_OK);
+}
+
+/* That it is one is known once the way is open: nobody has come to the port yet. */
+static void enter_network(struct connection *n)
+{
+    n->ended = true;
+    port_close(&n->port);
+    tunnel_close(n->tunnel);
+    n->ending.end = end_network;
+    network_open(&(struct network_config){.loop = &n->loop,
+                                          .data_dir = n->c->data_dir,
+                                          .device = &n->use.device,
+                                          .node_id = n->use.node_id,
+                                          .resource = n->resource,
+                                          .share = n->share,
+                                          .data = n,
+                                          .opened = on_network,
+                                          .led = on_led,
+                                          .policies = on_policies,
+                                          .way = on_way,
+                                          .ended = on_network_ended});
+}
+
+static int no_network(const struct connection *n)
+{
+    char next[RESOURCE_TEXT_MAX * 2 + 128];
+    const char *protocol = tunnel_protocol(n->tunnel);
+    if (strcmp(protocol, "ssh") == 0) {
+        (void)snprintf(next, sizeof next, "rap ssh %s", n->resource);
+    } else if (strcmp(protocol, "rdp") == 0 || strcmp(protocol, "vnc") == 0) {
+        (void)snprintf(next, sizeof next, "rap desktop %s", n->resource);
+    } else {
+        (void)snprintf(
+            next, sizeof next,
+            "`rap connect %s` opens a port until Ctrl-C; `rap names` shows the name under "
+            "which it is always there",
+            n->resource);
+    }
+    return cli_fail(n->c, -ERR_INVALID, next,
+                    "--keep is for whole networks, and %s is a single service", n->resource);
+}
+
+static void on_opened(void *data, int rc, const char *detail, const struct uuid *lease_id)
+{
+    struct connection *n = data;
+    (void)rc;
+    (void)detail;
+    (void)lease_id;
+    const bool network = strcmp(tunnel_protocol(n->tunnel), "network") == 0;
+    if (n->keep || (n->keeper != NULL && !network)) {
+        n->may_keep = network;
+        n->rc = network ? CLI_OK : no_network(n);
+        close_all(n);
+        return;
+    }
+    if (network) {
+        enter_network(n);
+        return;
+    }
+    if (n->c->json) {
+        struct util_body b;
+        util_body_begin(&b);
+        mp_doc_str(&b.w, &b.d, "resource", n->resource);
+        mp_doc_str(&b.w, &b.d, "address", n->port.text);
+        out_doc(n->c, util_body_end(&b));
+        util_body_fini(&b);
+    } else {
+        fprintf(n->c->out, "%s\n", n->port.text);
+    }
+    fflush(n->c->out);
+    cli_note(n->c, "%s is at %s for programs of yours, until you end this with Ctrl-C", n->resource,
+             n->port.text);
+}
+
+/* Whoever opened a port is there to ask; the other one reads only that it is closed. */
+static void on_refused(void *data, uid_t uid)
+{
+    struct connection *n = data;
+    const struct passwd *who = getpwuid(uid);
+    cli_note(n->c, "a program of %s%s was turned away from %s, which is for yours alone",
+             who == NULL ? "another user" : "user ", who == NULL ? "" : who->pw_name, n->port.text);
+}
+
+static int listen_for_clients(struct connection *n)
+{
+    struct errmsg em = ERRMSG_INIT;
+    const char *path = cli_get(n->c, "socket");
+    int64_t port = port_of_resource(n->resource);
+    int rc = cli_get_count(n->c, "port", &port);
+    if (rc != CLI_OK) {
+        return rc;
+    }
+    if (port > 65535) {
+        return cli_usage(n->c, NULL, "--port is at most 65535");
+    }
+    const struct port_wish wish = {.port = (uint16_t)port, .person = n->use.device.public_key};
+    if (path != NULL) {
+        rc = port_listen_unix(&n->port, &n->loop, path, on_client, n, &em);
+    } else if (cli_get(n->c, "port") != NULL) {
+        rc = port_listen(&n->port, &n->loop, wish.port, on_client, n, &em);
+    } else {
+        rc = port_listen_near(&n->port, &n->loop, &wish, on_client, n, &em);
+    }
+    n->port.refused = on_refused;
+    return rc == 0
+               ? CLI_OK
+               : cli_fail(n->c, rc, "name another one: --port N, or --socket PATH", "%s", em.text);
+}
+
+static int open_local(struct connection *n, bool stdio)
+{
+    if (n->keep || n->keeper != NULL) {
+        return CLI_OK; /* a network has no port */
+    }
+    if (!stdio) {
+        return listen_for_clients(n);
+    }
+    int rv = stdio_open(&n->stdio, &n->loop, getenv(SHELL_OF_DESK) != NULL);
+    return rv == 0 ? CLI_OK
+                   : cli_fail(n->c, -ERR_IO, NULL, "standard input or output: %s", uv_strerror(rv));
+}
+
+/* For ssh, which asks for the host's key in a moment. */
+static void on_at(void *data, const struct uuid *node_id, uint64_t of)
+{
+    struct connection *n = data;
+    n->noted = of > 1;
+    host_key_note(n->noted ? node_id : NULL); /* another program may have had this number */
+}
+
+static void on_told(void *data, int rc, struct blob doc)
+{
+    const struct connection *n = data;
+    if (rc == 0) {
+        ssh_list_keep(n->c, &n->use.device, doc);
+    }
+}
+
+static int exit_code_of(struct cli *c, const void *data, int status, bool connected,
+                        uint64_t received)
+{
+    (void)c;
+    (void)data;
+    (void)connected;
+    (void)received;
+    return status;
+}
+
+/* `rap connect db1 -- psql` */
+static int run_program(struct cli *c, const char *resource)
+{
+    struct use u;
+    int rc = use_hello(c, &u);
+    if (rc == CLI_OK) {
+        rc = use_with_port(
+            c, &u,
+            &(struct with_port){.resource = resource, .argv = c->rest, .exited = exit_code_of});
+        use_fini(&u);
+    }
+    return rc;
+}
+
+static struct uuid on_record(void *data, bool must, struct errmsg *em)
+{
+    (void)data;
+    return recorder_ask(getenv(RECORDER_DOOR), must, em);
+}
+
+static int check_keep(const struct connection *n)
+{
+    static const char *const others[] = {"port", "socket", "stdio", "via", "as", "share"};
+    char next[RESOURCE_TEXT_MAX + 32];
+    (void)snprintf(next, sizeof next, "rap connect %.*s --keep", RESOURCE_TEXT_MAX, n->resource);
+    for (size_t i = 0; i < ARRAY_SIZE(others); i++) {
+        if (cli_get(n->c, others[i]) != NULL) {
+            return cli_usage(n->c, next, "--keep is for a whole network, and goes without --%s",
+                             others[i]);
+        }
+    }
+    return n->c->rest == NULL
+               ? CLI_OK
+               : cli_usage(n->c, next, "--keep is for a whole network, and runs no program");
+}
+
+int cli_run_connect(struct cli *c)
+{
+    return connect_for(c, NULL);
+}
+
+int connect_for(struct cli *c, struct keeper *keeper)
+{
+    char name[RESOURCE_TEXT_MAX + 1];
+    struct connection n = {.c = c, .resource = use_name(c->operands[0], name)};
+    n.share = cli_get(c, "share");
+    n.keeper = keeper;
+    n.keep = cli_get(c, "keep") != NULL;
+    if (n.keep && check_keep(&n) != CLI_OK) {
+        return CLI_USAGE;
+    }
+    bool stdio = cli_get(c, "stdio") != NULL;
+    const char *as = cli_get(c, "as");
+    const char *via = cli_get(c, "via");
+    struct uuid egress = UUID_NIL;
+    if (via != NULL && uuid_parse(via, &egress) != 0) {
+        return cli_usage(c, NULL, "--via is the id of a node: `rap node list`");
+    }
+    if (stdio && (cli_get(c, "port") != NULL || cli_get(c, "socket") != NULL)) {
+        return cli_usage(c, NULL, "--stdio, --port and --socket are three ways to say where");
+    }
+    if (c->rest != NULL && c->rest[0] == NULL) {
+        return cli_usage(c, NULL, "which program? such as `rap connect %s -- psql`", n.resource);
+    }
+    if (c->rest != NULL) {
+        return stdio || cli_get(c, "port") != NULL || cli_get(c, "socket") != NULL
+                   ? cli_usage(c, NULL, "a program after -- gets a port of its own")
+                   : run_program(c, n.resource);
+    }
+    int rc = use_hello(c, &n.use);
+    rc = rc != CLI_OK || keeper == NULL ? rc : keeper_check(keeper, c, &n.use);
+    if (rc != CLI_OK) {
+        use_fini(&n.use);
+        return rc;
+    }
+    if (n.share != NULL) { /* for hosts, so not in the name of whoever is here */
+        device_fini(&n.use.device);
+        n.use.device = (struct device){.cluster_id = n.use.cluster_id};
+        (void)prctl(PR_SET_PDEATHSIG, SIGTERM);
+    }
+    (void)signal(SIGPIPE, SIG_IGN);
+    CHECK(uv_loop_init(&n.loop) == 0);
+    rc = open_local(&n, stdio);
+    if (rc != CLI_OK) {
+        exit(rc); /* half open handles end with the process */
+    }
+    ending_open(&n.ending, &n.loop, close_all, &n);
+    /* A pipe is for ssh. */
+    uint8_t ssh_key[PKI_KEY_BYTES];
+    struct pki_key *own = stdio ? ssh_key_shown(&n.use.device) : NULL;
+    const bool shows_key = own != NULL;
+    if (shows_key) {
+        pki_key_public(own, ssh_key);
+    }
+    pki_key_free(own);
+    n.tunnel = tunnel_open(&(struct tunnel_config){
+        .loop = &n.loop,
+        .data_dir = c->data_dir,
+        .device = &n.use.device,
+        .node_id = n.use.node_id,
+        .resource = n.resource,
+        .egress = egress,
+        .ssh_key = blob_of(ssh_key, shows_key ? sizeof ssh_key : 0),
+        .ssh_login = blob_str(as != NULL && strlen(as) <= SSH_LOGIN_MAX_BYTES ? as : ""),
+        .many = !stdio,
+        .desk = stdio && getenv(SHELL_OF_DESK) != NULL,
+        .record = stdio && getenv(RECORDER_DOOR) != NULL ? on_record : NULL,
+        .patient = stdio, /* ssh, most of the time */
+        .data = &n,
+        .opened = on_opened,
+        .ended = on_ended,
+        .at = stdio ? on_at : NULL,
+        .way = on_way});
+    if (stdio && ssh_list_is_old()) {
+        whoami_ask(&n.loop,
+                   &(struct whoami){
+                       .data_dir = c->data_dir, .device = &n.use.device, .node_id = n.use.node_id},
+                   on_told, &n);
+    }
+    if (stdio) {
+        tunnel_add(n.tunnel, &(struct tunnel_stream){.in = (uv_stream_t *)&n.stdio.in,
+                                                     .out = (uv_stream_t *)&n.stdio.out});
+    }
+    (void)uv_run(&n.loop, UV_RUN_DEFAULT);
+    CHECK(uv_loop_close(&n.loop) == 0);
+    if (stdio) {
+        stdio_finish(&n.stdio);
+    }
+    if (n.noted) {
+        host_key_note(NULL);
+    }
+    if (n.keep && n.rc == CLI_OK) {
+        n.rc = n.may_keep ? keep_begin(c, &n.use, n.resource)
+                          : cli_fail(c, -ERR_CANCELED, "run it again", "nothing was changed");
+    }
+    if (n.keep && n.rc != CLI_OK) {
+        keep_failed(c, n.resource);
+    }
+    use_fini(&n.use);
+    return n.rc;
+}

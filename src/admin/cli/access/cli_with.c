@@ -1,0 +1,217 @@
+/* A program of this host that reaches a service by a port that is there as long as it runs. */
+#include "admin/cli/access/cli_use.h"
+
+#include "client/tunnel/ending.h"
+#include "client/tunnel/port.h"
+#include "client/tunnel/tunnel.h"
+
+#include <signal.h>
+
+#define HOST "127.0.0.1"
+#define HAND_OVER_MS 60000 /* somebody may type a password first */
+
+struct run {
+    struct cli *c;
+    const struct with_port *with;
+    uv_loop_t loop;
+    struct port port;
+    struct tunnel *tunnel;
+    uv_process_t process;
+    struct ending ending;
+    uv_timer_t patience; /* for the first connection of a program that handed over */
+    unsigned open;       /* connections */
+    bool started, connected, handed_over, closed;
+    int rc;
+};
+
+static void close_all(void *data)
+{
+    struct run *r = data;
+    if (r->closed) {
+        return;
+    }
+    r->closed = true;
+    port_close(&r->port);
+    ending_close(&r->ending);
+    uv_close((uv_handle_t *)&r->patience, NULL);
+    tunnel_close(r->tunnel);
+    if (r->started) {
+        (void)uv_process_kill(&r->process, SIGTERM);
+    }
+}
+
+static void on_signal(void *data)
+{
+    struct run *r = data;
+    if (r->ending.signum != SIGINT || r->with->has_window || !r->started) {
+        close_all(r);
+    }
+}
+
+static void on_nobody_came(uv_timer_t *timer)
+{
+    struct run *r = timer->data;
+    r->rc = cli_fail(r->c, -ERR_TIMEOUT, "try again; or leave its other windows first",
+                     "%s opened no connection to %s", r->with->argv[0], r->with->resource);
+    close_all(r);
+}
+
+static void on_exit_of_program(uv_process_t *p, int64_t status, int term_signal)
+{
+    struct run *r = p->data;
+    r->started = false;
+    uv_close((uv_handle_t *)p, NULL);
+    if (r->closed) {
+        return;
+    }
+    if (status == 0 && term_signal == 0 && r->with->hands_over && (r->open > 0 || !r->connected)) {
+        r->handed_over = true;
+        if (!r->connected) {
+            (void)uv_timer_start(&r->patience, on_nobody_came, HAND_OVER_MS, 0);
+        }
+        return;
+    }
+    /* As a shell has it. */
+    r->rc = r->with->exited(r->c, r->with->data, term_signal != 0 ? 128 + term_signal : (int)status,
+                            r->connected, tunnel_received(r->tunnel));
+    close_all(r);
+}
+
+static void on_ended(void *data, int rc, const char *detail, const struct uuid *lease_id)
+{
+    struct run *r = data;
+    (void)lease_id;
+    if (rc != 0 && !r->closed) {
+        r->rc = use_failed(r->c, rc, detail);
+    }
+    close_all(r);
+}
+
+static void on_client_ended(void *data, int rc, const char *detail)
+{
+    struct run *r = data;
+    use_connection_ended(r->c, r->with->resource, rc, detail);
+    r->open--;
+    if (r->handed_over && r->open == 0) {
+        close_all(r);
+    }
+}
+
+static void on_client(void *data, uv_stream_t *client)
+{
+    struct run *r = data;
+    r->connected = true;
+    r->open++;
+    (void)uv_timer_stop(&r->patience);
+    tunnel_add(r->tunnel, &(struct tunnel_stream){.in = client,
+                                                  .out = client,
+                                                  .handles = client,
+                                                  .free_handles = free,
+                                                  .data = r,
+                                                  .ended = on_client_ended});
+}
+
+/* {host} and {port}, wherever they stand. */
+static char *fill_in(const char *arg, const char *port)
+{
+    struct buf out;
+    buf_init(&out, SIZE_MAX);
+    while (*arg != '\0') {
+        if (strncmp(arg, "{port}", 6) == 0) {
+            buf_add_str(&out, port);
+            arg += 6;
+        } else if (strncmp(arg, "{host}", 6) == 0) {
+            buf_add_str(&out, HOST);
+            arg += 6;
+        } else {
+            buf_add(&out, arg++, 1);
+        }
+    }
+    char *text = xstrdup(buf_cstr(&out));
+    buf_fini(&out);
+    return text;
+}
+
+/* Where the clients of databases look when nothing on their command line says otherwise. */
+static void set_environment(const char *port)
+{
+    static const char *const hosts[] = {"RAP_HOST", "PGHOST", "MYSQL_HOST"};
+    static const char *const ports[] = {"RAP_PORT", "PGPORT", "MYSQL_TCP_PORT"};
+    for (size_t i = 0; i < ARRAY_SIZE(hosts); i++) {
+        CHECK(setenv(hosts[i], HOST, 1) == 0 && setenv(ports[i], port, 1) == 0);
+    }
+    (void)unsetenv("PGHOSTADDR"); /* it would win */
+}
+
+static void on_opened(void *data, int rc, const char *detail, const struct uuid *lease_id)
+{
+    struct run *r = data;
+    const char *port = strrchr(r->port.text, ':') + 1;
+    uv_stdio_container_t io[3];
+    size_t n = 0;
+    (void)rc;
+    (void)detail;
+    (void)lease_id;
+    while (r->with->argv[n] != NULL) {
+        n++;
+    }
+    char **argv = xcalloc(n + 1, sizeof *argv);
+    for (size_t i = 0; i < n; i++) {
+        argv[i] = fill_in(r->with->argv[i], port);
+    }
+    for (int i = 0; i < 3; i++) {
+        io[i] = (uv_stdio_container_t){.flags = UV_INHERIT_FD, .data.fd = i};
+    }
+    set_environment(port);
+    const uv_process_options_t options = {.file = argv[0],
+                                          .args = argv,
+                                          .exit_cb = on_exit_of_program,
+                                          .stdio = io,
+                                          .stdio_count = 3};
+    r->process.data = r;
+    int rv = uv_spawn(&r->loop, &r->process, &options);
+    r->started = rv == 0;
+    if (rv != 0) {
+        uv_close((uv_handle_t *)&r->process, NULL);
+        r->rc = cli_fail(r->c, rv == UV_ENOENT ? -ERR_NOT_FOUND : -ERR_IO,
+                         rv == UV_ENOENT ? "install it, or say where it is" : NULL, "%s: %s",
+                         argv[0], uv_strerror(rv));
+        close_all(r);
+    } else if (r->with->note != NULL) {
+        cli_note(r->c, "%s", r->with->note);
+    }
+    for (size_t i = 0; i < n; i++) {
+        free(argv[i]);
+    }
+    free(argv);
+}
+
+int use_with_port(struct cli *c, const struct use *u, const struct with_port *w)
+{
+    struct run r = {.c = c, .with = w};
+    struct errmsg em = ERRMSG_INIT;
+    (void)signal(SIGPIPE, SIG_IGN);
+    CHECK(uv_loop_init(&r.loop) == 0);
+    int rc = port_listen_near(
+        &r.port, &r.loop,
+        &(struct port_wish){.port = port_of_resource(w->resource), .person = u->device.public_key},
+        on_client, &r, &em);
+    if (rc != 0) {
+        exit(cli_fail(c, rc, NULL, "%s", em.text));
+    }
+    CHECK(uv_timer_init(&r.loop, &r.patience) == 0);
+    r.patience.data = &r;
+    ending_open(&r.ending, &r.loop, on_signal, &r);
+    r.tunnel = tunnel_open(&(struct tunnel_config){.loop = &r.loop,
+                                                   .data_dir = c->data_dir,
+                                                   .device = &u->device,
+                                                   .node_id = u->node_id,
+                                                   .resource = w->resource,
+                                                   .many = true,
+                                                   .data = &r,
+                                                   .opened = on_opened,
+                                                   .ended = on_ended});
+    (void)uv_run(&r.loop, UV_RUN_DEFAULT);
+    CHECK(uv_loop_close(&r.loop) == 0);
+    return r.rc;
+}

@@ -1,0 +1,479 @@
+/* `rap release`: what happens where the keys are. A release is one small file, which every key signs in its turn, wherever it is kept;
+ * the programs are named by their hashes in it. */
+#include "admin/cli/trust/cli_owner.h"
+#include "admin/cli/cli_util.h"
+
+#include "package/build.h"
+#include "base/clock.h"
+#include "base/file.h"
+#include "pki/release.h"
+#include "wire/method.h"
+#include "wire/node_msg.h"
+
+#include <errno.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define TEXTS 14         /* of a request, with: */
+#define TEXT_BYTES 2000  /* each; in hex they fit into a value of the API */
+#define TEXTS_SIGNED ((CMD_BODY_MAX - 512) / (2 * TEXT_BYTES + 3)) /* of a request from another host */
+
+static void hex_of(struct blob b, struct buf *out)
+{
+    char hex[2 * TEXT_BYTES + 1];
+    for (size_t at = 0; at < b.len; at += TEXT_BYTES) {
+        size_t len = b.len - at < TEXT_BYTES ? b.len - at : TEXT_BYTES;
+        hex_encode(b.data + at, len, hex);
+        buf_add_str(out, hex);
+    }
+}
+
+/* --- keys --- */
+
+static int new_key(struct cli *c, const char *path)
+{
+    struct buf passphrase;
+    struct errmsg em = ERRMSG_INIT;
+    uint8_t public[PKI_KEY_BYTES];
+    char hex[2 * PKI_KEY_BYTES + 1];
+    if (file_exists(path)) {
+        return cli_usage(c, NULL, "%s is there already: a key is never overwritten", path);
+    }
+    int rc = cli_new_passphrase(c, &passphrase);
+    if (rc != CLI_OK) {
+        buf_wipe(&passphrase);
+        return rc;
+    }
+    struct pki_key *key = pki_key_generate();
+    rc = pki_key_save(key, path, passphrase.len == 0 ? NULL : buf_cstr(&passphrase), &em);
+    buf_wipe(&passphrase);
+    pki_key_public(key, public);
+    pki_key_free(key);
+    if (rc != 0) {
+        return cli_fail_here(c, rc, NULL, "the key was not kept", &em);
+    }
+    hex_encode(public, sizeof public, hex);
+    if (c->json) {
+        struct util_body doc;
+        util_body_begin(&doc);
+        mp_doc_str(&doc.w, &doc.d, "key", hex);
+        out_json(c, util_body_end(&doc));
+        util_body_fini(&doc);
+        return CLI_OK;
+    }
+    fprintf(c->out, "%s\n", hex);
+    cli_note(c, "that is its public half: the owner names it with `rap release keys --name`");
+    return CLI_OK;
+}
+
+static int put_names(struct cli *c, struct release_keys *k, struct buf *raw)
+{
+    struct mp_writer w;
+    const char *name;
+    mp_writer_init(&w, raw);
+    for (size_t i = 0; (name = cli_get_nth(c, "name", i)) != NULL; i++) {
+        uint8_t key[PKI_KEY_BYTES];
+        if (hex_decode(name, key, sizeof key) != 0) {
+            return cli_usage(c, "`rap release keys --new FILE` makes one, and prints it",
+                             "--name %.70s: not the public half of a release key", name);
+        }
+        mp_put_bin(&w, blob_of(key, sizeof key));
+        k->keys.count++;
+    }
+    k->keys.raw = buf_blob(raw);
+    return k->keys.count > RELEASE_KEYS_MAX
+               ? cli_usage(c, NULL, "%d keys at most", RELEASE_KEYS_MAX)
+               : CLI_OK;
+}
+
+static int name_keys(struct cli *c)
+{
+    struct buf now, raw, whole, hex, path;
+    struct util_body body;
+    struct owner_root owner = {.key = NULL};
+    struct release_keys k = {.need = 0};
+    struct mp_reader r;
+    int64_t need = 0;
+    buf_init(&raw, RELEASE_KEYS_BYTES);
+    buf_init(&whole, RELEASE_SIGNED_KEYS_BYTES);
+    buf_init(&hex, 4096);
+    util_path(&path, "/v1/release-keys", NULL, "");
+    util_body_begin(&body);
+    int rc = util_fetch(c, "/v1/release-keys", NULL, &now);
+    mp_reader_init(&r, mp_find(buf_blob(&now), "items"));
+    k.seq = rc == CLI_OK && mp_get_array(&r, 1) == 1 ? (uint64_t)mp_find_int(mp_skip(&r), "seq") + 1
+                                                     : 1;
+    buf_fini(&now);
+    rc = rc != CLI_OK ? rc : cli_get_count(c, "need", &need);
+    rc = rc != CLI_OK || cli_get(c, "none") != NULL ? rc : put_names(c, &k, &raw);
+    k.need = k.keys.count == 0 ? 0 : need == 0 ? 1 : (uint64_t)need;
+    if (rc == CLI_OK && k.need > k.keys.count) {
+        rc = cli_usage(c, NULL, "--need %lld: there are %u keys", (long long)need, k.keys.count);
+    }
+    rc = rc != CLI_OK ? rc : util_own_cluster(c, &k.cluster_id);
+    rc = rc != CLI_OK ? rc : owner_open(c, &k.cluster_id, NULL, &owner);
+    if (rc == CLI_OK) {
+        release_keys_sign(owner.key, &k, &whole);
+        hex_of(buf_blob(&whole), &hex);
+        mp_doc_str(&body.w, &body.d, "keys", buf_cstr(&hex));
+        rc = util_mutate(c, "POST", &path, util_body_end(&body),
+                         k.keys.count == 0 ? "nobody may sign releases any more"
+                                           : "named; what they sign can be brought to nodes");
+    }
+    owner_close(&owner);
+    util_body_fini(&body);
+    buf_fini(&path);
+    buf_fini(&raw);
+    buf_fini(&whole);
+    buf_fini(&hex);
+    return rc;
+}
+
+int cli_run_release_keys(struct cli *c)
+{
+    struct out_col cols[OUT_COLS_MAX];
+    if (cli_get(c, "new") != NULL) {
+        return new_key(c, cli_get(c, "new"));
+    }
+    if (cli_get(c, "name") != NULL || cli_get(c, "none") != NULL) {
+        return name_keys(c);
+    }
+    size_t n = cli_method_cols(METHOD(release, keys), cols);
+    struct out_list list = {"/v1/release-keys", cols, n, false,
+                            "nobody may sign releases: `rap help release keys`"};
+    return out_list(c, &list);
+}
+
+/* --- programs --- */
+
+static size_t programs_count(const struct cli *c)
+{
+    return (c->operands[1] != NULL) + c->more_count;
+}
+
+static const char *program(const struct cli *c, size_t i)
+{
+    return i == 0 ? c->operands[1] : c->more[i - 1];
+}
+
+/* The program in a Debian package. */
+static int read_package(const char *path, struct buf *out)
+{
+    int p[2], status = -1;
+    if (pipe(p) != 0) {
+        return -ERR_IO;
+    }
+    pid_t pid = fork();
+    if (pid == 0) {
+        (void)dup2(p[1], STDOUT_FILENO);
+        (void)close(p[0]);
+        (void)close(p[1]);
+        (void)execlp("sh", "sh", "-c", "dpkg-deb --fsys-tarfile \"$1\" | tar -xO ./usr/bin/rap",
+                     "-", path, (char *)NULL);
+        _exit(127);
+    }
+    (void)close(p[1]);
+    for (ssize_t n = 1; pid > 0 && n > 0;) {
+        uint8_t chunk[65536];
+        n = read(p[0], chunk, sizeof chunk);
+        buf_add(out, chunk, n > 0 ? (size_t)n : 0);
+    }
+    (void)close(p[0]);
+    return pid > 0 && waitpid(pid, &status, 0) == pid && status == 0 ? out->err : -ERR_MALFORMED;
+}
+
+/* Exit code. out: initialised here, ended by the caller. */
+static int read_program(struct cli *c, const char *path, struct buf *out, struct build *ret)
+{
+    struct errmsg em = ERRMSG_INIT;
+    size_t len = strlen(path);
+    buf_init(out, RELEASE_FILE_BYTES_MAX);
+    int rc = file_look(path, &em);
+    if (rc == 0 && len > 4 && strcmp(path + len - 4, ".deb") == 0) {
+        rc = read_package(path, out);
+    } else if (rc == 0) {
+        rc = file_read(path, out, &em);
+    }
+    if (rc != 0 || !build_find(buf_blob(out), ret)) {
+        return cli_fail(
+            c, rc != 0 ? rc : -ERR_MALFORMED,
+            "`./dev package` makes packages; their program, /usr/bin/rap, will do as well", "%s",
+            em.text[0] != '\0' ? em.text : "this is no program that can be released");
+    }
+    return CLI_OK;
+}
+
+/* --- sign --- */
+
+/* What it brings to a newer form is said before anybody signs; all forms before are read. */
+static void put_migrations(const struct build *b, struct buf *raw, uint32_t *count)
+{
+    for (unsigned i = 0; i < BUILD_STORES; i++) {
+        const struct release_migration g = {
+            .store = blob_str(build_store_word(i)), .from = 1, .to = b->forms[i]};
+        if (g.to > 0) {
+            msg_list_add(&release_migration_desc, &g, raw, count);
+        }
+    }
+}
+
+static void tell_migrations(struct cli *c, const struct release_manifest *m)
+{
+    struct mp_reader r;
+    struct release_migration g;
+    struct buf text;
+    buf_init(&text, 1024);
+    mp_reader_init(&r, m->migrations.raw);
+    for (uint32_t i = 0; i < m->migrations.count; i++) {
+        if (msg_decode(&release_migration_desc, MSG_LENIENT, mp_get_bin(&r, RELEASE_MANIFEST_BYTES),
+                       &g) == 0) {
+            buf_addf(&text, "%s%.*s %llu", text.len == 0 ? "" : ", ", (int)g.store.len,
+                     (const char *)g.store.data, (unsigned long long)g.to);
+        }
+    }
+    if (text.len > 0) {
+        cli_note(c, "once everybody has it, what nodes keep takes these forms: %s",
+                 buf_cstr(&text));
+    }
+    buf_fini(&text);
+}
+
+static int describe(struct cli *c, struct buf *files, struct buf *migrations, struct buf *manifest)
+{
+    struct release_manifest m = {.component = blob_str(RELEASE_OF_NODE),
+                                 .signed_at_ms = clock_wall_ms()};
+    char version[NAME_MAX_BYTES + 1] = "";
+    int64_t floor = 0;
+    int rc = util_get_number(c, "floor", &floor);
+    for (size_t i = 0; rc == CLI_OK && i < programs_count(c); i++) {
+        struct buf bytes;
+        struct build b;
+        uint8_t hash[PKI_HASH_BYTES];
+        rc = read_program(c, program(c, i), &bytes, &b);
+        if (rc == CLI_OK && m.number != 0 && m.number != b.number) {
+            rc = cli_usage(c, "build all of them from the same commit",
+                           "%s is release %llu, and the one before %llu", program(c, i),
+                           (unsigned long long)b.number, (unsigned long long)m.number);
+        }
+        if (rc == CLI_OK) {
+            m.number = b.number;
+            (void)snprintf(version, sizeof version, "%s-%llu", b.version,
+                           (unsigned long long)b.number);
+            pki_sha256(buf_blob(&bytes), hash);
+            const struct release_file f = {.system = blob_str(b.system),
+                                           .sha256 = blob_of(hash, sizeof hash),
+                                           .size = bytes.len};
+            msg_list_add(&release_file_desc, &f, files, &m.files.count);
+            if (m.migrations.count == 0) {
+                put_migrations(&b, migrations, &m.migrations.count);
+            }
+        }
+        buf_fini(&bytes);
+    }
+    if (rc != CLI_OK) {
+        return rc;
+    }
+    m.version = blob_str(cli_get(c, "version") != NULL ? cli_get(c, "version") : version);
+    m.floor = (uint64_t)floor;
+    m.files.raw = buf_blob(files);
+    m.migrations.raw = buf_blob(migrations);
+    msg_encode(&release_manifest_desc, &m, manifest);
+    return manifest->err == 0 && m.version.len <= NAME_MAX_BYTES
+               ? CLI_OK
+               : cli_usage(c, NULL, "too many programs for one release, or too long a version");
+}
+
+/* Whoever signs sees what, and that it is what they built themselves, where they name it. */
+static int compare(struct cli *c, struct blob release)
+{
+    struct release_manifest m;
+    struct errmsg em = ERRMSG_INIT;
+    int rc = release_read(release, NULL, &m, &em);
+    if (rc != 0) {
+        return cli_fail(c, rc, NULL, "%s", em.text);
+    }
+    for (size_t i = 0; i < programs_count(c); i++) {
+        struct buf bytes;
+        struct build b;
+        struct release_file f;
+        uint8_t hash[PKI_HASH_BYTES];
+        rc = read_program(c, program(c, i), &bytes, &b);
+        if (rc == CLI_OK) {
+            pki_sha256(buf_blob(&bytes), hash);
+            if (release_file_for(&m, b.system, &f) != 0 ||
+                !blob_equal(f.sha256, blob_of(hash, sizeof hash))) {
+                rc = cli_fail(
+                    c, -ERR_CONFLICT, "sign only what you have built, or trust who built it",
+                    "%s is not the program that this release has for %s", program(c, i), b.system);
+            }
+        }
+        buf_fini(&bytes);
+        if (rc != CLI_OK) {
+            return rc;
+        }
+    }
+    return CLI_OK;
+}
+
+/* The first signer describes it; what a later one says otherwise would not be what they sign. */
+static int compare_options(struct cli *c, const char *path, const struct release_manifest *m)
+{
+    const char *version = cli_get(c, "version");
+    int64_t floor = 0;
+    int rc = util_get_number(c, "floor", &floor);
+    if (rc == CLI_OK && ((version != NULL && !blob_equal(m->version, blob_str(version))) ||
+                         (cli_get(c, "floor") != NULL && (uint64_t)floor != m->floor))) {
+        rc = cli_fail(c, -ERR_CONFLICT, "another release needs another file",
+                      "%s describes %.*s with floor %llu already", path, (int)m->version.len,
+                      (const char *)m->version.data, (unsigned long long)m->floor);
+    }
+    return rc;
+}
+
+int cli_run_release_sign(struct cli *c)
+{
+    const char *path = c->operands[0];
+    struct buf before, files, migrations, manifest, out;
+    struct signed_release whole = {.signatures = {.count = 0}};
+    struct release_manifest m;
+    struct errmsg em = ERRMSG_INIT;
+    struct pki_key *key = NULL;
+    bool there = file_exists(path);
+    buf_init(&before, RELEASE_SIGNED_BYTES);
+    buf_init(&files, RELEASE_MANIFEST_BYTES);
+    buf_init(&migrations, RELEASE_MANIFEST_BYTES);
+    buf_init(&manifest, RELEASE_MANIFEST_BYTES);
+    buf_init(&out, RELEASE_SIGNED_BYTES);
+    int rc = CLI_OK;
+    if (there) {
+        int e = file_read(path, &before, &em);
+        rc = e != 0 ? cli_fail_here(c, e, NULL, "not signed", &em) : compare(c, buf_blob(&before));
+        rc = rc != CLI_OK                                            ? rc
+             : release_read(buf_blob(&before), &whole, &m, &em) == 0 ? compare_options(c, path, &m)
+                                                                     : CLI_FAILED;
+    } else if (programs_count(c) == 0) {
+        rc = cli_usage(c, "rap release sign next.release --key K rap_*.deb",
+                       "there is no %s yet: name the programs of the release", path);
+    } else {
+        rc = describe(c, &files, &migrations, &manifest);
+        whole.manifest = buf_blob(&manifest);
+    }
+    if (rc == CLI_OK && access(cli_get(c, "key"), F_OK) != 0 && errno == ENOENT) {
+        rc = cli_fail(c, -ERR_NOT_FOUND, "`rap release keys --new FILE` makes one",
+                      "there is no release key %s", cli_get(c, "key"));
+    }
+    rc = rc != CLI_OK ? rc : cli_load_root_key(c, cli_get(c, "key"), &key);
+    if (rc == CLI_OK) {
+        int e = release_sign(key, &whole, &out, &em);
+        e = e != 0 ? e : file_write_atomic(path, buf_blob(&out), 0644, &em);
+        rc = e != 0 ? cli_fail_here(c, e, NULL, "not signed", &em) : CLI_OK;
+    }
+    if (rc == CLI_OK && release_read(buf_blob(&out), &whole, &m, &em) == 0) {
+        tell_migrations(c, &m);
+        cli_tell(c, "%.*s: signed by %u; `rap release add %s PROGRAM...` when that is enough",
+                 (int)m.version.len, (const char *)m.version.data, whole.signatures.count, path);
+    }
+    pki_key_free(key);
+    buf_fini(&before);
+    buf_fini(&files);
+    buf_fini(&migrations);
+    buf_fini(&manifest);
+    buf_fini(&out);
+    return rc;
+}
+
+/* --- add --- */
+
+/* From `at` on, as much as a request holds. ret_have: how much the node has after it. */
+static int send_piece(struct cli *c, const char *hash, struct blob all, uint64_t at,
+                      uint64_t *ret_have)
+{
+    struct util_body body;
+    struct buf path, doc;
+    uint32_t n = 0;
+    const uint32_t texts = c->remote != NULL ? TEXTS_SIGNED : TEXTS;
+    util_path(&path, "/v1/releases/files", NULL, "");
+    util_body_begin(&body);
+    buf_init(&doc, CLIENT_DOC_MAX);
+    mp_doc_str(&body.w, &body.d, "sha256", hash);
+    mp_doc_int(&body.w, &body.d, "size", (int64_t)all.len);
+    mp_doc_int(&body.w, &body.d, "offset", (int64_t)at);
+    mp_doc_key(&body.w, &body.d, "bytes");
+    size_t list = mp_list_begin(&body.w);
+    for (; n < texts && at < all.len && *ret_have != UINT64_MAX; n++) {
+        char hex[2 * TEXT_BYTES + 1];
+        size_t len = all.len - at < TEXT_BYTES ? all.len - at : TEXT_BYTES;
+        hex_encode(all.data + at, len, hex);
+        mp_put_str(&body.w, hex);
+        at += len;
+    }
+    mp_list_end(&body.w, list, n);
+    int rc = client_send(c, "POST", &path, util_body_end(&body), &doc);
+    if (rc == CLI_OK) {
+        *ret_have = (uint64_t)mp_find_int(buf_blob(&doc), "have");
+    }
+    buf_fini(&doc);
+    util_body_fini(&body);
+    buf_fini(&path);
+    return rc;
+}
+
+/* It goes on where an earlier try ended. */
+static int send_program(struct cli *c, const char *name)
+{
+    struct buf bytes;
+    struct build b;
+    uint8_t hash[PKI_HASH_BYTES];
+    char hex[2 * PKI_HASH_BYTES + 1];
+    uint64_t have = UINT64_MAX;
+    unsigned told = 0;
+    int rc = read_program(c, name, &bytes, &b);
+    pki_sha256(buf_blob(&bytes), hash);
+    hex_encode(hash, sizeof hash, hex);
+    rc = rc != CLI_OK ? rc : send_piece(c, hex, buf_blob(&bytes), 0, &have);
+    const bool missing = have < bytes.len;
+    while (rc == CLI_OK && have < bytes.len) {
+        uint64_t before = have;
+        rc = send_piece(c, hex, buf_blob(&bytes), have, &have);
+        if (rc == CLI_OK && have <= before) {
+            rc = cli_fail(c, -ERR_IO, NULL, "the node does not take %s", name);
+        }
+        unsigned percent = (unsigned)(have * 100 / bytes.len);
+        if (rc == CLI_OK && c->columns > 0 && percent / 10 != told / 10) {
+            told = percent;
+            cli_note(c, "%s: %u %%", name, percent);
+        }
+    }
+    if (rc == CLI_OK && missing) { /* also of a release that the cluster knows already */
+        cli_note(c, "%s: the node has it now", name);
+    }
+    buf_fini(&bytes);
+    return rc;
+}
+
+int cli_run_release_add(struct cli *c)
+{
+    struct buf release, hex, path;
+    struct util_body body;
+    struct errmsg em = ERRMSG_INIT;
+    buf_init(&release, RELEASE_SIGNED_BYTES);
+    buf_init(&hex, 2 * RELEASE_SIGNED_BYTES + 1);
+    util_path(&path, "/v1/releases", NULL, "");
+    util_body_begin(&body);
+    int e = file_read(c->operands[0], &release, &em);
+    int rc = e != 0 ? cli_fail_here(c, e, NULL, "not added", &em) : compare(c, buf_blob(&release));
+    for (size_t i = 0; rc == CLI_OK && !c->dry_run && i < programs_count(c); i++) {
+        rc = send_program(c, program(c, i));
+    }
+    if (rc == CLI_OK) {
+        hex_of(buf_blob(&release), &hex);
+        mp_doc_str(&body.w, &body.d, "release", buf_cstr(&hex));
+        rc = util_mutate(c, "POST", &path, util_body_end(&body),
+                         "added; `rap rollout start VERSION` brings it to nodes");
+    }
+    buf_fini(&release);
+    buf_fini(&hex);
+    buf_fini(&path);
+    util_body_fini(&body);
+    return rc;
+}

@@ -1,0 +1,532 @@
+/* `rap workload`: what does more than its method. */
+#include "admin/cli/deployment/cli_manifest.h"
+#include "admin/cli/cli_util.h"
+
+#include "base/clock.h"
+#include "base/text_file.h"
+#include "wire/method.h"
+
+#define FILE_MAX 262144
+#define LOOK_MS 200 /* between questions */
+#define SETTLES_MS 10000
+#define LINE_SHOWN 400
+#define FIRST_MOMENT_MS 700
+
+/* How its program ended last; "": it has not. */
+static void put_last_exit(struct blob instance, char out[96])
+{
+    struct blob e = mp_find(instance, "last_exit");
+    char reason[40];
+    int64_t code = mp_find_int(e, "code"), sig = mp_find_int(e, "signal");
+    mp_find_str(e, "reason", reason, sizeof reason);
+    if (reason[0] == '\0') {
+        out[0] = '\0';
+    } else if (strcmp(reason, "exited") == 0) {
+        (void)snprintf(out, 96, "exited with %lld", (long long)code);
+    } else if (strcmp(reason, "signal") == 0) {
+        (void)snprintf(out, 96, "killed by signal %lld", (long long)sig);
+    } else {
+        (void)snprintf(out, 96, "%s", reason);
+    }
+}
+
+/* --- apply --- */
+
+/* A rollout takes longer than people look on. */
+static bool waits_for(struct cli *c)
+{
+    return !c->json && !c->dry_run && cli_get(c, "no-wait") == NULL &&
+           cli_get(c, "rollout") == NULL;
+}
+
+static int send_one(struct cli *c, const struct manifest *m)
+{
+    struct util_body body;
+    struct buf path;
+    uint32_t n = 0;
+    util_path(&path, "/v1/workloads", NULL, "");
+    util_body_begin(&body);
+    mp_doc_str(&body.w, &body.d, "name", m->name);
+    mp_doc_key(&body.w, &body.d, "manifest");
+    mp_put_strn(&body.w, (const char *)m->spec.data, m->spec.len);
+    mp_doc_key(&body.w, &body.d, "nodes");
+    size_t at = mp_list_begin(&body.w);
+    for (; m->places[n] != NULL; n++) {
+        mp_put_str(&body.w, m->places[n]);
+    }
+    mp_list_end(&body.w, at, n);
+    struct buf doc;
+    buf_init(&doc, CLIENT_DOC_MAX);
+    int rc = util_put_options(c, METHOD(workload, apply), &body);
+    rc = rc != CLI_OK ? rc : client_send(c, "POST", &path, util_body_end(&body), &doc);
+    if (rc == CLI_OK && !waits_for(c)) {
+        util_done(c, buf_blob(&doc),
+                  cli_get(c, "rollout") == NULL
+                      ? "applied; `rap workload list` says how it is"
+                      : "begun; `rap rollout show NAME` says how far it is");
+    }
+    buf_fini(&doc);
+    util_body_fini(&body);
+    buf_fini(&path);
+    return rc;
+}
+
+struct settling {
+    struct buf well; /* "n1, n2" */
+    struct buf ill;  /* a line each */
+    char wrote[NAME_MAX_BYTES +
+               1]; /* the first of these that began, so there may be something to read; "" none */
+    bool done;     /* some ended as programs do that have done their work */
+};
+
+/* False: some are on their way. */
+static bool read_settled(struct blob instances, struct settling *s)
+{
+    static const char *const good[] = {"running", "finished"};
+    static const char *const moving[] = {"starting", "stopping"};
+    struct mp_reader r;
+    bool settled = true;
+    buf_clear(&s->well);
+    buf_clear(&s->ill);
+    s->wrote[0] = '\0';
+    s->done = false;
+    mp_reader_init(&r, instances);
+    for (uint32_t n = instances.len == 0 ? 0 : mp_get_array(&r, UINT32_MAX); n > 0; n--) {
+        struct blob one = mp_skip(&r);
+        char node[NAME_MAX_BYTES + 1], state[32], detail[400], end[96];
+        mp_find_str(one, "node_name", node, sizeof node);
+        mp_find_str(one, "state", state, sizeof state);
+        mp_find_str(one, "detail", detail, sizeof detail);
+        put_last_exit(one, end);
+        bool is_good = strcmp(state, good[0]) == 0 || strcmp(state, good[1]) == 0;
+        bool moves = strcmp(state, moving[0]) == 0 || strcmp(state, moving[1]) == 0;
+        settled = settled &&
+                  (strcmp(state, "unknown") == 0 || (!moves && mp_find_bool(one, "current")));
+        if (is_good) {
+            buf_addf(&s->well, "%s%s", s->well.len == 0 ? "" : ", ", node);
+        } else {
+            buf_addf(&s->ill, "  %s: %s%s%s%s%s\n", node, state, end[0] == '\0' ? "" : ", ", end,
+                     detail[0] == '\0' ? "" : ", ", detail);
+            s->done = s->done ||
+                      (strcmp(state, "waiting") == 0 && strcmp(end, "exited with 0") == 0);
+            if (s->wrote[0] == '\0' &&
+                (moves || (end[0] != '\0' && strcmp(end, "could not start") != 0))) {
+                (void)snprintf(s->wrote, sizeof s->wrote, "%s", node);
+            }
+        }
+    }
+    return settled;
+}
+
+/* What a program says last is most often why it ended. */
+static void print_last_line(struct cli *c, const char *name, const char *node)
+{
+    struct buf path, doc;
+    struct mp_reader r;
+    util_path(&path, "/v1/workloads/", name, "/logs");
+    client_query(&path, "node", node);
+    client_query(&path, "lines", "1");
+    buf_init(&doc, CLIENT_DOC_MAX);
+    if (client_get(c, &path, &doc) == CLI_OK) {
+        mp_reader_init(&r, mp_find(buf_blob(&doc), "text"));
+        struct blob text = mp_get_str(&r, SIZE_MAX);
+        for (size_t i = 0; i < text.len && i < LINE_SHOWN; i++) {
+            const bool control = text.data[i] < 0x20 || text.data[i] == 0x7f;
+            fprintf(c->out, "%s%c", i == 0 ? "    " : "", control ? ' ' : (char)text.data[i]);
+        }
+        fprintf(c->out, "%s", text.len > 0 ? "\n" : "");
+    }
+    buf_fini(&doc);
+    buf_fini(&path);
+}
+
+/* People want to know whether it runs, and not that it was noted. Looked at a moment after it was sent, too: a wrong argument or a
+ * port that is taken ends a program when it has begun. */
+static int wait_for(struct cli *c, const char *name, uint64_t sent_ms)
+{
+    uint64_t now_ms = clock_mono_ms();
+    const uint64_t until_ms = now_ms + SETTLES_MS, moment_ms = sent_ms + LOOK_MS + FIRST_MOMENT_MS;
+    struct buf doc, path;
+    struct settling s;
+    bool settled = false;
+    int rc = CLI_OK;
+    util_path(&path, "/v1/workloads/", name, "");
+    buf_init(&doc, CLIENT_DOC_MAX);
+    buf_init(&s.well, CLIENT_DOC_MAX);
+    buf_init(&s.ill, CLIENT_DOC_MAX);
+    while (rc == CLI_OK && (!settled || now_ms < moment_ms) && now_ms < until_ms) {
+        clock_pause_ms(settled ? (uint32_t)(moment_ms - now_ms) : LOOK_MS);
+        now_ms = clock_mono_ms(); /* before it is asked: what it says is not older */
+        buf_clear(&doc);
+        rc = client_get(c, &path, &doc);
+        settled = rc == CLI_OK && read_settled(mp_find(buf_blob(&doc), "instances"), &s);
+    }
+    if (rc == CLI_OK) {
+        fprintf(c->out, "%s: %s%s\n%s", name, s.well.len > 0 ? "runs on " : "runs nowhere yet",
+                buf_cstr(&s.well), buf_cstr(&s.ill));
+        rc = s.ill.len > 0 ? CLI_DEGRADED : CLI_OK;
+        if (rc != CLI_OK && s.wrote[0] != '\0') {
+            print_last_line(c, name, s.wrote);
+            cli_note(c, "`rap workload logs %s` has what it wrote", name);
+        }
+        if (rc != CLI_OK && s.done) {
+            cli_note(c, "it ended by itself and begins again and again; for one that is to run "
+                        "once, its manifest has "
+                        "`restart: never`, or `on-failure`");
+        }
+    }
+    buf_fini(&doc);
+    buf_fini(&path);
+    buf_fini(&s.well);
+    buf_fini(&s.ill);
+    return rc;
+}
+
+/* Adds what stands in a file. */
+static int read_file(struct cli *c, const char *file, struct manifests *all)
+{
+    struct errmsg em = ERRMSG_INIT;
+    struct buf text;
+    int rc = text_file_read(file, FILE_MAX, &text, &em);
+    rc = rc != 0
+             ? rc
+             : manifests_parse(strcmp(file, "-") == 0 ? "stdin" : file, buf_blob(&text), all, &em);
+    buf_fini(&text);
+    return rc == 0 ? CLI_OK
+                   : cli_fail_here(c, rc,
+                                   rc == -ERR_INVALID ? "`rap help workload apply` has an example"
+                                   : rc == -ERR_IO ? "name files: `rap workload apply DIR/*.yaml`"
+                                                   : NULL,
+                                   "nothing was applied", &em);
+}
+
+/* Of `-f F`, which may stand there several times, and of operands: all or nothing. */
+static int read_files(struct cli *c, struct manifests *all)
+{
+    int rc = CLI_OK;
+    bool any = c->operands[0] != NULL;
+    *all = (struct manifests){.count = 0};
+    for (size_t i = 0; rc == CLI_OK && i < c->given_count; i++) {
+        if (strcmp(c->given[i].opt->name, "file") == 0) {
+            any = true;
+            rc = read_file(c, c->given[i].value, all);
+        }
+    }
+    if (!any) {
+        return cli_usage(c, "`rap help workload apply` has an example", "%s",
+                         "which file? `rap workload apply hello.yaml`");
+    }
+    if (rc == CLI_OK && c->operands[0] != NULL) {
+        rc = read_file(c, c->operands[0], all);
+    }
+    for (size_t i = 0; rc == CLI_OK && i < c->more_count; i++) {
+        rc = read_file(c, c->more[i], all);
+    }
+    return rc;
+}
+
+int cli_run_workload_apply(struct cli *c)
+{
+    static struct manifests all; /* large */
+    bool waits = waits_for(c);
+    int worst = CLI_OK;
+    int rc = read_files(c, &all);
+    for (size_t i = 0; rc == CLI_OK && i < all.count; i++) {
+        rc = send_one(c, &all.all[i]);
+    }
+    const uint64_t sent_ms = clock_mono_ms();
+    for (size_t i = 0; rc == CLI_OK && waits && i < all.count; i++) {
+        int one = wait_for(c, all.all[i].name, sent_ms);
+        worst = one == CLI_OK ? worst : one;
+        rc = one == CLI_DEGRADED ? CLI_OK : one;
+    }
+    manifests_fini(&all);
+    return rc != CLI_OK ? rc : worst;
+}
+
+/* --- show --- */
+
+/* The rows that people see: the end of a program as one text. */
+static uint32_t put_rows(struct blob instances, struct buf *rows)
+{
+    struct mp_reader r;
+    struct mp_writer w;
+    mp_reader_init(&r, instances);
+    mp_writer_init(&w, rows);
+    uint32_t n = instances.len == 0 ? 0 : mp_get_array(&r, UINT32_MAX);
+    for (uint32_t i = 0; i < n && r.err == 0; i++) {
+        struct mp_doc d;
+        struct blob one = mp_skip(&r);
+        char text[96];
+        put_last_exit(one, text);
+        mp_doc_begin(&w, &d);
+        mp_doc_copy(&w, &d, one);
+        mp_doc_str(&w, &d, "ended", text[0] == '\0' ? NULL : text);
+        mp_doc_end(&w, &d);
+    }
+    return n;
+}
+
+/* A new leader asks the nodes that it has not heard when it is asked about them. */
+static int fetch_known(struct cli *c, struct buf *doc)
+{
+    char state[32];
+    int rc = util_fetch(c, "/v1/workloads/", c->operands[0], doc);
+    mp_find_str(buf_blob(doc), "state", state, sizeof state);
+    if (rc == CLI_OK && strcmp(state, "unknown") == 0) {
+        clock_pause_ms(FIRST_MOMENT_MS);
+        buf_fini(doc);
+        rc = util_fetch(c, "/v1/workloads/", c->operands[0], doc);
+    }
+    return rc;
+}
+
+int cli_run_workload_show(struct cli *c)
+{
+    static const struct out_col cols[] = {{"NODE", "node_name", OUT_TEXT},
+                                          {"STATE", "state", OUT_STATE},
+                                          {"SINCE", "since", OUT_AGE},
+                                          {"RESTARTS", "restarts", OUT_TEXT},
+                                          {"LAST END", "ended", OUT_TEXT},
+                                          {"NEXT TRY", "next_try_at", OUT_AGE},
+                                          {"WHY", "detail", OUT_TEXT},
+                                          {"PID", "pid", OUT_TEXT | OUT_WIDE},
+                                          {"KEPT APART BY", "layers", OUT_TEXT | OUT_WIDE}};
+    struct buf doc, rows;
+    char name[64], state[32], manifest[WORKLOAD_MANIFEST_MAX + 1];
+    int rc = fetch_known(c, &doc);
+    if (rc == CLI_OK && c->json) {
+        out_json(c, buf_blob(&doc));
+    } else if (rc == CLI_OK) {
+        struct buf places;
+        buf_init(&rows, CLIENT_DOC_MAX);
+        buf_init(&places, 4096);
+        mp_find_str(buf_blob(&doc), "name", name, sizeof name);
+        mp_find_str(buf_blob(&doc), "state", state, sizeof state);
+        mp_find_str(buf_blob(&doc), "manifest", manifest, sizeof manifest);
+        out_cell(mp_find(buf_blob(&doc), "places"), OUT_TEXT, 0, &places);
+        fprintf(c->out, "%s: %s, on %s\n%s\n\n", name, state, buf_cstr(&places), manifest);
+        uint32_t n = put_rows(mp_find(buf_blob(&doc), "instances"), &rows);
+        out_table(
+            c, cols, ARRAY_SIZE(cols), buf_blob(&rows), n,
+            "no node is to run it: it is on none that is a member. A host that joined again is "
+            "another one: `rap workload apply` the manifest again");
+        buf_fini(&places);
+        buf_fini(&rows);
+    }
+    buf_fini(&doc);
+    return rc;
+}
+
+/* --- start --- */
+
+/* It is wanted, and no node is known where it has ended. */
+static bool runs_already(struct blob doc)
+{
+    char word[32];
+    struct mp_reader r;
+    mp_find_str(doc, "desired", word, sizeof word);
+    bool runs = strcmp(word, "running") == 0;
+    mp_reader_init(&r, mp_find(doc, "instances"));
+    bool any = false;
+    for (uint32_t n = runs ? mp_get_array(&r, UINT32_MAX) : 0; runs && n > 0 && r.err == 0; n--) {
+        mp_find_str(mp_skip(&r), "state", word, sizeof word);
+        const bool up = strcmp(word, "running") == 0 || strcmp(word, "starting") == 0;
+        any = any || up;
+        runs = up || strcmp(word, "unknown") == 0;
+    }
+    return runs && any;
+}
+
+/* Scripts say it to be sure, and mean no restart. */
+int cli_run_workload_start(struct cli *c)
+{
+    struct buf doc;
+    int rc = fetch_known(c, &doc);
+    if (rc == CLI_OK && runs_already(buf_blob(&doc))) {
+        util_done(c, buf_blob(&doc), "runs already; `rap workload restart` has it begin anew");
+    } else if (rc == CLI_OK) {
+        rc = cli_run_method(c);
+    }
+    buf_fini(&doc);
+    return rc;
+}
+
+/* --- logs --- */
+
+#define HELD_MAX 65536 /* of a line whose end has not come */
+/* The other nodes wait while one is asked that was silent: not for long, and not often. */
+#define SILENT_ASK_MS 2000
+#define SILENT_AGAIN_MS 3000
+
+struct source {
+    char node[NAME_MAX_BYTES + 1];
+    char cursor[64];
+    struct buf held;   /* where there are several: the beginning of a line */
+    int failed;        /* exit code of what was said about it; CLI_OK: it answers */
+    bool over;         /* it is asked no more */
+    uint64_t again_ms; /* monotonic: one that failed is asked then */
+};
+
+/* A terminal obeys what a program writes: only a file or a pipe gets all of it. */
+static void print_text(struct cli *c, struct blob text)
+{
+    for (size_t i = 0; i < text.len; i++) {
+        const uint8_t one = text.data[i];
+        bool control = (one < 0x20 && one != '\n' && one != '\t') || one == 0x7f;
+        if (!control || c->columns == 0) {
+            (void)fputc(one, c->out);
+        }
+    }
+}
+
+static void print_held(struct cli *c, struct source *s)
+{
+    fprintf(c->out, "%s: ", s->node);
+    print_text(c, buf_blob(&s->held));
+    (void)fputc('\n', c->out);
+    buf_clear(&s->held);
+}
+
+/* Whole lines, so that those of one node do not break into another's. */
+static void print_named(struct cli *c, struct source *s, struct blob text)
+{
+    for (size_t i = 0; i < text.len; i++) {
+        if (text.data[i] != '\n') {
+            buf_add(&s->held, &text.data[i], 1);
+        }
+        if (text.data[i] == '\n' || s->held.len == HELD_MAX) {
+            print_held(c, s);
+        }
+    }
+}
+
+/* alone: there is nothing else to do than to wait for it. Else a node that is silent, or runs it no more, is told once, and noted in s. */
+static int ask(struct cli *c, struct source *s, bool alone, struct buf *path, struct buf *doc)
+{
+    const size_t len = path->len;
+    if (alone) {
+        return client_get(c, path, doc);
+    }
+    client_query(path, "stale", c->stale ? "true" : NULL);
+    const uint32_t limit_ms = s->failed == CLI_OK ? c->timeout_ms : SILENT_ASK_MS;
+    const int rc = client_once(c, "GET", buf_cstr(path), blob_of(NULL, 0), NULL, limit_ms, doc);
+    const bool of_the_node = doc->len > 0 && (rc == -ERR_UNREACHABLE || rc == -ERR_NOT_FOUND ||
+                                              rc == -ERR_UNSUPPORTED);
+    if (rc == 0) {
+        s->failed = CLI_OK;
+    } else if (of_the_node || (s->failed != CLI_OK && rc == -ERR_TIMEOUT)) {
+        s->over = of_the_node && rc != -ERR_UNREACHABLE;
+        s->failed = s->failed == CLI_OK || s->over ? cli_problem(c, rc, buf_blob(doc)) : s->failed;
+        s->again_ms = clock_mono_ms() + SILENT_AGAIN_MS;
+    } else if (s->failed == CLI_OK || doc->len == 0 || !err_retryable(rc)) {
+        path->len = len;
+        s->failed = CLI_OK;
+        return client_get(c, path, doc);
+    }
+    return CLI_OK;
+}
+
+/* ret_more: there is more already. */
+static int fetch(struct cli *c, struct source *s, bool named, bool follow, bool *ret_more)
+{
+    struct buf path, doc;
+    struct mp_reader r;
+    util_path(&path, "/v1/workloads/", c->operands[0], "/logs");
+    client_query(&path, "node", s->node);
+    client_query(&path, "lines", s->cursor[0] == '\0' ? cli_get(c, "lines") : NULL);
+    client_query(&path, "cursor", s->cursor[0] == '\0' ? NULL : s->cursor);
+    client_query(&path, "wait", follow && !named && s->failed == CLI_OK ? "1500ms" : NULL);
+    buf_init(&doc, CLIENT_DOC_MAX);
+    const int rc = ask(c, s, !named && !follow, &path, &doc);
+    const bool came = rc == CLI_OK && s->failed == CLI_OK;
+    s->over = s->over || (!came && !follow);
+    if (came && c->json) {
+        out_json(c, buf_blob(&doc));
+    } else if (came) {
+        int64_t skipped = mp_find_int(buf_blob(&doc), "skipped_bytes");
+        if (skipped > 0) {
+            cli_note(c, "%s: %lld bytes went by unread", s->node, (long long)skipped);
+        }
+        mp_reader_init(&r, mp_find(buf_blob(&doc), "text"));
+        struct blob text = mp_get_str(&r, SIZE_MAX);
+        if (named) {
+            print_named(c, s, text);
+        } else {
+            print_text(c, text);
+        }
+    }
+    (void)fflush(c->out);
+    if (came) {
+        mp_find_str(buf_blob(&doc), "cursor", s->cursor, sizeof s->cursor);
+        s->cursor[0] = strcmp(s->cursor, "0.0") == 0 ? '\0' : s->cursor[0];
+        *ret_more = mp_find_bool(buf_blob(&doc), "more");
+    }
+    buf_fini(&doc);
+    buf_fini(&path);
+    return rc;
+}
+
+/* The nodes that run it, or the one that was named. */
+static int find_sources(struct cli *c, struct source **ret, size_t *ret_count)
+{
+    struct buf doc;
+    struct mp_reader r;
+    const char *wanted = cli_get(c, "node");
+    int rc = util_fetch(c, "/v1/workloads/", c->operands[0], &doc);
+    struct blob list = mp_find(buf_blob(&doc), "instances");
+    mp_reader_init(&r, list);
+    uint32_t n = rc != CLI_OK || list.len == 0 ? 0 : mp_get_array(&r, 4096);
+    *ret = xcalloc(n + 1, sizeof **ret);
+    *ret_count = 0;
+    for (; n > 0; n--) {
+        struct source *s = &(*ret)[*ret_count];
+        struct blob one = mp_skip(&r);
+        if (wanted == NULL || util_is_called(one, wanted)) {
+            mp_find_str(one, "node_name", s->node, sizeof s->node);
+            buf_init(&s->held, HELD_MAX + 1);
+            (*ret_count)++;
+        }
+    }
+    buf_fini(&doc);
+    return rc != CLI_OK || *ret_count > 0
+               ? rc
+               : cli_fail(c, -ERR_NOT_FOUND, "`rap workload show` says where it runs",
+                          "%s does not run %s%s", c->operands[0],
+                          wanted == NULL ? "anywhere" : "on ", wanted == NULL ? "" : wanted);
+}
+
+int cli_run_workload_logs(struct cli *c)
+{
+    struct source *all;
+    size_t count;
+    bool follow = cli_get(c, "follow") != NULL;
+    int rc = find_sources(c, &all, &count);
+    bool more = true, any = true;
+    while (rc == CLI_OK && any && (more || follow)) {
+        more = any = false;
+        for (size_t i = 0; rc == CLI_OK && i < count; i++) {
+            bool rest = false;
+            if (!all[i].over && clock_mono_ms() >= all[i].again_ms) {
+                rc = fetch(c, &all[i], count > 1, follow, &rest);
+            }
+            more = more || rest;
+            any = any || !all[i].over;
+        }
+        if (rc == CLI_OK && follow && !more && (count > 1 || all[0].failed != CLI_OK)) {
+            clock_pause_ms(LOOK_MS);
+        }
+        if (ferror(c->out) || (c->gone != NULL && *c->gone)) {
+            break;
+        }
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (all[i].held.len > 0) {
+            print_held(c, &all[i]);
+        }
+        buf_fini(&all[i].held);
+        rc = rc != CLI_OK ? rc : all[i].failed;
+    }
+    free(all);
+    return rc;
+}

@@ -1,0 +1,139 @@
+/* Faults that people inject into their own cluster, to see it bear them. */
+#include "admin/cli/trust/cli_owner.h"
+#include "admin/cli/cli_util.h"
+
+#include "pki/statement.h"
+#include "wire/messages/fault_msg.h"
+#include "wire/method.h"
+
+/* --- whether there may be any --- */
+
+/* The next permit, signed here. */
+static int put_permit(struct cli *c, struct util_body *body)
+{
+    struct buf cluster;
+    struct owner_root owner = {.key = NULL};
+    struct fault_permit permit;
+    uint8_t sig[PKI_SIG_BYTES];
+    int rc = util_fetch(c, "/v1/cluster", NULL, &cluster);
+    permit.seq = (uint64_t)mp_find_int(buf_blob(&cluster), "faults_seq") + 1;
+    buf_fini(&cluster);
+    rc = rc != CLI_OK ? rc : util_own_cluster(c, &permit.cluster_id);
+    rc = rc != CLI_OK ? rc : owner_open(c, &permit.cluster_id, NULL, &owner);
+    if (rc == CLI_OK) {
+        fault_permit_sign(owner.key, &permit, sig);
+        mp_doc_int(&body->w, &body->d, "seq", (int64_t)permit.seq);
+        mp_doc_hex(&body->w, &body->d, "signature", blob_of(sig, sizeof sig));
+    }
+    owner_close(&owner);
+    return rc;
+}
+
+int cli_fault_allow(struct cli *c, const char *word)
+{
+    struct buf path;
+    struct util_body body;
+    bool allow = strcmp(word, "allow") == 0;
+    if (!allow && strcmp(word, "forbid") != 0) {
+        return cli_usage(c, NULL, "--faults is allow or forbid");
+    }
+    util_path(&path, "/v1/faults", NULL, "");
+    util_body_begin(&body);
+    mp_doc_bool(&body.w, &body.d, "allowed", allow);
+    int rc = allow ? put_permit(c, &body) : CLI_OK;
+    if (rc == CLI_OK) {
+        rc = util_mutate(c, "PATCH", &path, util_body_end(&body),
+                         allow ? "allowed; whoever administers can `rap fault inject` from now on"
+                               : "forbidden; what was on ends");
+    }
+    util_body_fini(&body);
+    buf_fini(&path);
+    return rc;
+}
+
+/* --- inject, list, clear --- */
+
+/* "a1,a2" or several --nodes, as they were typed. */
+static void put_nodes(struct cli *c, struct util_body *body, const char *option)
+{
+    uint32_t n = 0;
+    const char *value;
+    if (cli_get(c, option) == NULL) {
+        return;
+    }
+    mp_doc_key(&body->w, &body->d, option);
+    size_t at = mp_list_begin(&body->w);
+    while ((value = cli_get_nth(c, option, n)) != NULL) {
+        mp_put_str(&body->w, value);
+        n++;
+    }
+    mp_list_end(&body->w, at, n);
+}
+
+int cli_run_fault_inject(struct cli *c)
+{
+    static const struct {
+        const char *option, *key;
+    } texts[] = {{"amount", "amount"}, {"for", "for"}, {"why", "reason"}};
+    struct buf path;
+    struct util_body body;
+    int64_t ms;
+    int rc = cli_get_duration(c, "for", &ms);
+    if (rc != CLI_OK) {
+        return rc;
+    }
+    util_path(&path, "/v1/faults", NULL, "");
+    util_body_begin(&body);
+    mp_doc_str(&body.w, &body.d, "kind", c->operands[0]);
+    put_nodes(c, &body, "nodes");
+    put_nodes(c, &body, "from");
+    for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {
+        if (cli_get(c, texts[i].option) != NULL) {
+            mp_doc_str(&body.w, &body.d, texts[i].key, cli_get(c, texts[i].option));
+        }
+    }
+    if (cli_get(c, "one-way") != NULL) {
+        mp_doc_bool(&body.w, &body.d, "one_way", true);
+    }
+    util_put_force(c, &body);
+    rc = util_mutate(
+        c, "POST", &path, util_body_end(&body),
+        "it begins within a second, and ends by itself; `rap fault clear` ends it now");
+    util_body_fini(&body);
+    buf_fini(&path);
+    return rc;
+}
+
+int cli_run_fault_list(struct cli *c)
+{
+    struct out_col cols[OUT_COLS_MAX];
+    size_t n = cli_method_cols(method_find("fault.list"), cols);
+    bool all = cli_get(c, "all") != NULL;
+    c->stale = true; /* asked in the middle of a fault, when there may be no majority */
+    struct out_list list = {all ? "/v1/faults" : "/v1/faults?status=on", cols, n, false,
+                            "no fault is on"};
+    return out_list(c, &list);
+}
+
+int cli_run_fault_clear(struct cli *c)
+{
+    struct buf path;
+    struct util_body body;
+    util_path(&path, "/v1/faults/clear", NULL, "");
+    util_body_begin(&body);
+    if (c->operands[0] != NULL) {
+        mp_doc_str(&body.w, &body.d, "id", c->operands[0]);
+    }
+    if (cli_get(c, "why") != NULL) {
+        mp_doc_str(&body.w, &body.d, "reason", cli_get(c, "why"));
+    }
+    int rc = util_mutate(c, "POST", &path, util_body_end(&body), NULL);
+    if (rc == CLI_UNREACHABLE || rc == CLI_TIMED_OUT) {
+        cli_note(c, "this node and all in reach have ended it; on the others it ends when its time "
+                    "is over, or by "
+                    "`rap fault clear` there");
+    }
+    util_body_fini(&body);
+    buf_fini(&path);
+    return rc;
+}

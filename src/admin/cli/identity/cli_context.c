@@ -1,0 +1,361 @@
+/* Clusters that are administered from here: log in over HTTPS, list, choose, forget. */
+#include "admin/cli/vpn/cli_keep.h"
+#include "admin/cli/remote.h"
+#include "client/login/renewal.h"
+
+#include "base/clock.h"
+#include "pki/person.h"
+
+#include <unistd.h>
+
+#define KNOWN_MS 5000
+
+/* "HOST[:PORT]", with a port. */
+static bool add_address(const char *text, size_t len, struct buf *out)
+{
+    char parts[HOSTPORT_MAX + 1];
+    char *host = NULL, *port = NULL;
+    const char *bracket = memchr(text, ']', len);
+    const char *from = bracket == NULL ? text : bracket;
+    bool has_port = memchr(from, ':', len - (size_t)(from - text)) != NULL;
+    (void)snprintf(parts, sizeof parts, "%.*s%s", (int)len, text, has_port ? "" : ":443");
+    buf_addf(out, "%s%s", out->len == 0 ? "" : ",", parts);
+    return len + 4 < HOSTPORT_MAX && addr_split(parts, &host, &port);
+}
+
+/* "https://HOST[:PORT][,HOST[:PORT]...][/]": authorities of one cluster, of which any will do. */
+static int read_url(struct cli *c, const char *url, char ret[HOSTPORT_MAX + 1])
+{
+    static const char scheme[] = "https://";
+    struct buf list;
+    const char *p = url + sizeof scheme - 1;
+    bool good = strncmp(url, scheme, sizeof scheme - 1) == 0;
+    buf_init(&list, HOSTPORT_MAX);
+    while (good && *p != '\0' && *p != '/') {
+        size_t len = strcspn(p, ",/");
+        good = add_address(p, len, &list);
+        p += len;
+        p += *p == ',';
+    }
+    good = good && list.err == 0 && list.len > 0 && strspn(p, "/") == strlen(p);
+    (void)snprintf(ret, HOSTPORT_MAX + 1, "%s", good ? buf_cstr(&list) : "");
+    buf_fini(&list);
+    return good ? CLI_OK
+                : cli_usage(c, "rap login https://192.0.2.11:7443 --code CODE",
+                            "%.128s: not https://HOST:PORT", url);
+}
+
+int context_post(struct cli *c, const char *path, struct util_body *body, struct buf *doc)
+{
+    struct buf at;
+    buf_init(&at, CLI_PATH_MAX);
+    buf_add_str(&at, path);
+    buf_clear(doc);
+    int rc = client_act(c, "POST", &at, util_body_end(body), doc);
+    util_body_fini(body);
+    buf_fini(&at);
+    return rc;
+}
+
+/* The root, by the code: who made it up does not know the code, and is not believed. */
+static int learn_root(struct cli *c, struct remote *r, const uint8_t code[PKI_HASH_BYTES])
+{
+    uint8_t id[PKI_HASH_BYTES], proof[PKI_HASH_BYTES], said[PKI_HASH_BYTES];
+    char text[2 * CERT_DER_MAX + 1];
+    struct util_body body;
+    struct pki_cert root;
+    struct buf doc;
+    buf_init(&doc, CLIENT_DOC_MAX);
+    person_code_id(code, id);
+    util_body_begin(&body);
+    mp_doc_hex(&body.w, &body.d, "code_id", blob_of(id, sizeof id));
+    int rc = context_post(c, "/v1/login/root", &body, &doc);
+    if (rc == CLI_OK) {
+        mp_find_str(buf_blob(&doc), "proof", text, sizeof text);
+        bool good = hex_decode(text, said, sizeof said) == 0;
+        mp_find_str(buf_blob(&doc), "root", text, sizeof text);
+        r->at.root_len = strlen(text) / 2;
+        good = good && hex_decode(text, r->at.root, r->at.root_len) == 0;
+        struct blob der = blob_of(r->at.root, r->at.root_len);
+        person_code_root(code, r->public_key, der, proof);
+        if (!good || !pki_equal(blob_of(said, sizeof said), blob_of(proof, sizeof proof)) ||
+            pki_cert_parse(der, &root, NULL) != 0) {
+            rc = cli_fail(
+                c, -ERR_BAD_SIGNATURE,
+                "nothing was told to it that it could use; check the address, and the way "
+                "to it",
+                "who answers at https://%s does not know this code: it is not the "
+                "cluster that made it",
+                r->at.address);
+        } else {
+            r->at.cluster_id = root.cluster_id;
+            mp_find_str(buf_blob(&doc), "cluster_name", r->at.cluster_name,
+                        sizeof r->at.cluster_name);
+            r->unknown = false;
+        }
+    }
+    buf_fini(&doc);
+    return rc;
+}
+
+/* The hash that the cluster has of it. Asked before anything is believed, and so that nobody hears of it. */
+static const uint8_t *known_hash(struct cli *c, const struct shown_code *code)
+{
+    uint8_t id[PKI_HASH_BYTES];
+    struct util_body body;
+    struct buf doc;
+    buf_init(&doc, CLIENT_DOC_MAX);
+    person_code_id(code->hash, id);
+    util_body_begin(&body);
+    mp_doc_hex(&body.w, &body.d, "code_id", blob_of(id, sizeof id));
+    int rc = client_once(c, "POST", "/v1/login/root", util_body_end(&body), NULL, KNOWN_MS, &doc);
+    util_body_fini(&body);
+    buf_fini(&doc);
+    return rc == -ERR_CODE_UNKNOWN ? code->key_hash : code->hash;
+}
+
+static int bind_device(struct cli *c, struct remote *r, const struct shown_code *code,
+                       const uint8_t hash[PKI_HASH_BYTES], struct buf *doc)
+{
+    char name[TEXT_NAME_MAX + 1];
+    uint8_t signature[PKI_SIG_BYTES];
+    struct util_body body;
+    const struct access_bind bind = {.cluster_id = r->at.cluster_id,
+                                     .code_hash = blob_of(hash, PKI_HASH_BYTES),
+                                     .public_key = blob_of(r->public_key, PKI_KEY_BYTES)};
+    access_bind_sign(&bind, r->key, signature);
+    context_device_name(name);
+    util_body_begin(&body);
+    mp_doc_hex(&body.w, &body.d, "code_hash", bind.code_hash);
+    mp_doc_hex(&body.w, &body.d, "signature", blob_of(signature, sizeof signature));
+    mp_doc_str(&body.w, &body.d, "name", name);
+    if (cli_get(c, "for") != NULL) {
+        mp_doc_str(&body.w, &body.d, "for", cli_get(c, "for"));
+    }
+    if (hash == code->key_hash) { /* an authority that knows it knows these fields */
+        access_code_sign(&bind, code->key, signature);
+        mp_doc_hex(&body.w, &body.d, "code_key", blob_of(code->public_key, PKI_KEY_BYTES));
+        mp_doc_hex(&body.w, &body.d, "code_signature", blob_of(signature, sizeof signature));
+    }
+    return context_post(c, "/v1/login", &body, doc);
+}
+
+/* The leader has decided it; the authority that was asked hears of it a moment later. */
+static void wait_known(struct cli *c)
+{
+    uint64_t start = clock_mono_ms();
+    struct buf doc;
+    buf_init(&doc, CLIENT_DOC_MAX);
+    while (client_once(c, "GET", "/v1/person", blob_of(NULL, 0), NULL, KNOWN_MS, &doc) ==
+               -ERR_NOT_LOGGED_IN &&
+           clock_mono_ms() - start < KNOWN_MS) {
+        clock_pause_ms(20);
+    }
+    buf_fini(&doc);
+}
+
+/* It is part of a file's name. */
+static int check_name(struct cli *c, const char *name)
+{
+    return text_is_name(name, strlen(name)) && strcmp(name, CONTEXT_LOCAL) != 0
+               ? CLI_OK
+               : cli_usage(c, "choose another one: --context NAME",
+                           "context \"%.64s\": a name is 1 to 63 of a-z, 0-9 and -, and not local",
+                           name);
+}
+
+int context_begin(struct cli *c, const char *url)
+{
+    const char *name = cli_get(c, "context");
+    struct remote *r = xcalloc(1, sizeof *r);
+    r->key = pki_key_generate();
+    r->unknown = true;
+    pki_key_public(r->key, r->public_key);
+    c->remote = r;
+    int rc = url == NULL ? CLI_OK : read_url(c, url, r->at.address);
+    return rc != CLI_OK || name == NULL ? rc : check_name(c, name);
+}
+
+/* Another cluster keeps its name, and its key with it. */
+int context_name(struct cli *c)
+{
+    struct errmsg em = ERRMSG_INIT;
+    struct context *at = &c->remote->at;
+    const char *given = cli_get(c, "context");
+    const char *name = given != NULL ? given
+                       : at->name[0] != '\0'
+                           ? at->name
+                           : at->cluster_name; /* by the word of whoever answers */
+    char free_name[NAME_MAX_BYTES + 1];
+    int rc = check_name(c, name);
+    if (rc != CLI_OK) {
+        return rc;
+    }
+    int err = context_free_name(name, &at->cluster_id, free_name, &em);
+    if (err != 0) {
+        return cli_fail(c, err, NULL, "%s", em.text);
+    }
+    if (given != NULL && strcmp(given, free_name) != 0) {
+        return cli_usage(c, "choose another name, or forget that one first: `rap context remove`",
+                         "context %s is another cluster's", given);
+    }
+    if (strcmp(name, free_name) != 0) {
+        cli_note(c, "another cluster is called %s here already: this one is context %s", name,
+                 free_name);
+    }
+    (void)snprintf(at->name, sizeof at->name, "%s", free_name);
+    return CLI_OK;
+}
+
+int context_logged_in(struct cli *c, struct blob answer, const char *again)
+{
+    struct errmsg em = ERRMSG_INIT;
+    struct remote *r = c->remote;
+    char name[NAME_MAX_BYTES + 1];
+    (void)snprintf(name, sizeof name, "%s", r->at.name);
+    renewal_forget(name);
+    mp_find_str(answer, "login", r->at.login, sizeof r->at.login);
+    if (context_keep(&r->at, r->key, &em) != 0) {
+        return cli_fail(c, -ERR_IO, again, "%s", em.text);
+    }
+    wait_known(c);
+    if (c->json) {
+        out_doc(c, answer);
+    }
+    const bool own = c->own_dir && !computer_host_is_node(c); /* no node of the host competes */
+    cli_tell(c, "you are %s in cluster %s%s; `rap whoami` shows what you may do and use",
+             r->at.login, r->at.cluster_name,
+             own ? "" : ": commands go there from now on (`rap context use local` ends that)");
+    if (strcmp(name, r->at.name) != 0) {
+        cli_note(
+            c,
+            "context %s is somebody else's, who stays logged in: this one is %s (`rap context use` "
+            "changes between them)",
+            name, r->at.name);
+    }
+    if (own) {
+        (void)computer_logged_in(c); /* or with the first use */
+    }
+    keep_logged_in(&r->at.cluster_id);
+    return CLI_OK;
+}
+
+void context_device_name(char out[TEXT_NAME_MAX + 1])
+{
+    char host[256] = "";
+    (void)gethostname(host, sizeof host - 1);
+    if (!text_name_from_host(host, out)) {
+        (void)snprintf(out, TEXT_NAME_MAX + 1, "device");
+    }
+}
+
+/* c->remote is a cluster that nobody knows yet, and then a context. */
+int context_login(struct cli *c, const char *url, const struct shown_code *code)
+{
+    const uint8_t *hash = code->hash;
+    struct buf doc;
+    buf_init(&doc, CLIENT_DOC_MAX);
+    int rc = context_begin(c, url);
+    if (rc == CLI_OK) {
+        hash = known_hash(c, code);
+        rc = learn_root(c, c->remote, hash);
+    }
+    rc = rc != CLI_OK ? rc : context_name(c);
+    rc = rc != CLI_OK ? rc : bind_device(c, c->remote, code, hash, &doc);
+    rc = rc != CLI_OK ? rc
+                      : context_logged_in(c, buf_blob(&doc),
+                                          "make that possible, then log in with another code");
+    buf_fini(&doc);
+    return rc;
+}
+
+int cli_run_context_list(struct cli *c)
+{
+    static const struct out_col cols[] = {
+        {"NAME", "name", OUT_TEXT},
+        {"CLUSTER", "cluster_name", OUT_TEXT},
+        {"WHO", "login", OUT_TEXT},
+        {"ADDRESS", "address", OUT_TEXT},
+        {"CLUSTER ID", "cluster_id", OUT_ID | OUT_WIDE},
+    };
+    char current[NAME_MAX_BYTES + 1];
+    struct errmsg em = ERRMSG_INIT;
+    struct mp_reader r;
+    struct buf doc;
+    buf_init(&doc, 1u << 20);
+    int rc = context_all(&doc, &em);
+    if (rc != 0) {
+        rc = cli_fail(c, rc, NULL, "%s", em.text);
+    } else if (c->json) {
+        out_doc(c, buf_blob(&doc));
+    } else {
+        mp_reader_init(&r, mp_find(buf_blob(&doc), "contexts"));
+        uint32_t n = doc.len == 0 ? 0 : mp_get_array(&r, UINT32_MAX);
+        out_table(c, cols, ARRAY_SIZE(cols), blob_of(r.p, (size_t)(r.end - r.p)), n,
+                  "none: `rap login https://HOST:PORT --code CODE` makes one");
+        mp_find_str(buf_blob(&doc), "current", current, sizeof current);
+        cli_note(c, "in use: %s",
+                 current[0] == '\0' ? CONTEXT_LOCAL ", the node of this host" : current);
+    }
+    buf_fini(&doc);
+    return rc;
+}
+
+static int change(struct cli *c, int (*by)(const char *name, struct errmsg *em), const char *done)
+{
+    struct errmsg em = ERRMSG_INIT;
+    int rc = by(c->operands[0], &em);
+    if (rc != 0) {
+        return cli_fail(c, rc, "rap context list", "%s", em.text);
+    }
+    cli_note(c, "%s", done);
+    return CLI_OK;
+}
+
+int cli_run_context_use(struct cli *c)
+{
+    return change(c, context_use, "commands go there from now on");
+}
+
+int cli_run_context_remove(struct cli *c)
+{
+    struct context at;
+    if (context_find(c->operands[0], &at, NULL) == 0) {
+        keep_logged_out(c, at.name, &at.cluster_id);
+    }
+    return change(c, context_remove,
+                  "its key is gone from here; an administrator can revoke the device, too: `rap "
+                  "device revoke`");
+}
+
+/* What an administrator is to the cluster, and may do there. */
+int context_whoami(struct cli *c)
+{
+    struct buf doc;
+    struct mp_reader r;
+    char login[160], device[NAME_MAX_BYTES + 1];
+    int rc = util_fetch(c, "/v1/person", NULL, &doc);
+    if (rc == CLI_OK && c->json) {
+        out_doc(c, buf_blob(&doc));
+    } else if (rc == CLI_OK) {
+        struct buf roles;
+        buf_init(&roles, 4096);
+        mp_find_str(buf_blob(&doc), "login", login, sizeof login);
+        mp_find_str(buf_blob(&doc), "device", device, sizeof device);
+        out_cell(mp_find(buf_blob(&doc), "roles"), OUT_TEXT, 0, &roles);
+        fprintf(c->out, "%s on %s, roles: %s\n", login, device, buf_cstr(&roles));
+        buf_fini(&roles);
+        if (cli_get(c, "can") == NULL && mp_find(buf_blob(&doc), "resources").len > 0) {
+            fprintf(c->out, "\n");
+            use_show_resources(c, buf_blob(&doc));
+        }
+        mp_reader_init(&r, mp_find(buf_blob(&doc), "can"));
+        uint32_t n = cli_get(c, "can") == NULL ? 0 : mp_get_array(&r, UINT32_MAX);
+        for (; n > 0 && r.err == 0; n--) {
+            struct blob one = mp_get_str(&r, 64);
+            fprintf(c->out, "  %.*s\n", (int)one.len, (const char *)one.data);
+        }
+    }
+    buf_fini(&doc);
+    return rc;
+}

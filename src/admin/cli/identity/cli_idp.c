@@ -1,0 +1,607 @@
+/* Providers of a company's own sign-in: `rap idp create|test|ask`, and the browser's part of `rap login --provider`. */
+#include "admin/cli/identity/cli_idp.h"
+
+#include "json/json.h"
+#include "client/oidc/provider.h"
+#include "base/clock.h"
+#include "base/rng.h"
+#include "base/text_file.h"
+#include "pki/id_token.h"
+#include "wire/said.h"
+
+#include <arpa/inet.h>
+#include <curl/curl.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <netinet/in.h>
+#include <poll.h>
+#include <spawn.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#define PATIENCE_MS (10 * 60 * 1000)
+#define REQUEST_MAX 16384
+#define PASTE_MS 100 /* between the lines of what was pasted */
+#define QUESTION_MAX ((size_t)32768)
+
+/* --- the way over a browser --- */
+
+struct waiting {
+    int listener;
+    char state[64];
+    bool typed; /* somebody may type the code here */
+};
+
+static void random_text(size_t len, char *ret, size_t size)
+{
+    uint8_t bytes[32];
+    struct buf text;
+    buf_init(&text, 64);
+    rng_bytes(bytes, len);
+    b64url_encode(blob_of(bytes, len), &text);
+    (void)snprintf(ret, size, "%s", buf_cstr(&text));
+    buf_wipe(&text);
+}
+
+/* Its port; 0: there is none. */
+static unsigned listen_here(struct waiting *w)
+{
+    struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    socklen_t len = sizeof at;
+    w->listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    return w->listener >= 0 && bind(w->listener, (struct sockaddr *)&at, sizeof at) == 0 &&
+                   listen(w->listener, 4) == 0 &&
+                   getsockname(w->listener, (struct sockaddr *)&at, &len) == 0
+               ? ntohs(at.sin_port)
+               : 0;
+}
+
+static void open_browser(struct cli *c, const char *url)
+{
+    char *args[] = {"xdg-open", (char *)(uintptr_t)url, NULL};
+    posix_spawn_file_actions_t quiet;
+    pid_t pid;
+    if (!isatty(fileno(c->err)) ||
+        (getenv("DISPLAY") == NULL && getenv("WAYLAND_DISPLAY") == NULL) ||
+        posix_spawn_file_actions_init(&quiet) != 0) {
+        return;
+    }
+    if (posix_spawn_file_actions_addopen(&quiet, 1, "/dev/null", O_WRONLY, 0) == 0 &&
+        posix_spawn_file_actions_addopen(&quiet, 2, "/dev/null", O_WRONLY, 0) == 0) {
+        (void)posix_spawnp(&pid, args[0], &quiet, NULL, args, environ);
+    }
+    (void)posix_spawn_file_actions_destroy(&quiet);
+}
+
+static void write_url(const struct idp_way *way, const struct idp_code *got, const char *state,
+                      struct buf *out)
+{
+    uint8_t hash[PKI_HASH_BYTES];
+    struct buf challenge;
+    buf_init(&challenge, 64);
+    pki_sha256(blob_str(got->verifier), hash);
+    b64url_encode(blob_of(hash, sizeof hash), &challenge);
+    buf_add_str(out, way->sign_in_url);
+    client_query(out, "response_type", "code");
+    client_query(out, "client_id", way->client_id);
+    client_query(out, "redirect_uri", got->redirect);
+    client_query(out, "state", state);
+    client_query(out, "nonce", way->nonce);
+    client_query(out, "code_challenge", buf_cstr(&challenge));
+    client_query(out, "code_challenge_method", "S256");
+    buf_fini(&challenge);
+}
+
+/* The parameter of a target, if it is there and fits. */
+static bool take(struct blob target, const char *name, char *out, size_t size)
+{
+    struct buf text;
+    buf_init(&text, size - 1);
+    bool good = said_parameter(target, name, &text) && text.err == 0 && text.len > 0;
+    (void)snprintf(out, size, "%s", good ? buf_cstr(&text) : "");
+    buf_fini(&text);
+    return good;
+}
+
+/* A browser came. 1: with the code; 0: with something else; -1: the provider refused, and why is in ret->code. */
+static int hear_browser(const struct waiting *w, struct idp_code *ret)
+{
+    static const char good[] =
+        "HTTP/1.1 200 OK\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\n"
+        "The terminal goes on: you can close this page.\n";
+    static const char other[] =
+        "HTTP/1.1 404 Not Found\r\nConnection: close\r\nContent-Length: 0\r\n\r\n";
+    char request[REQUEST_MAX] = "", state[64];
+    const struct timeval limit = {.tv_sec = 2};
+    size_t len = 0;
+    ssize_t n = 0;
+    int fd = accept4(w->listener, NULL, NULL, SOCK_CLOEXEC);
+    if (fd < 0) {
+        return 0;
+    }
+    (void)setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit);
+    do {
+        n = recv(fd, request + len, sizeof request - 1 - len, 0);
+        len += n > 0 ? (size_t)n : 0;
+        request[len] = '\0';
+    } while (n > 0 && strstr(request, "\r\n\r\n") == NULL && len < sizeof request - 1);
+    const char *from = strncmp(request, "GET ", 4) == 0 ? request + 4 : "";
+    const struct blob target = blob_of(from, strcspn(from, " \r\n"));
+    bool ours = take(target, "state", state, sizeof state) && strcmp(state, w->state) == 0;
+    int found = !ours                                               ? 0
+                : take(target, "code", ret->code, sizeof ret->code) ? 1
+                : take(target, "error_description", ret->code, sizeof ret->code) ||
+                        take(target, "error", ret->code, sizeof ret->code)
+                    ? -1
+                    : 0;
+    const char *answer = ours ? good : other;
+    (void)!send(fd, answer, strlen(answer), MSG_NOSIGNAL);
+    (void)close(fd);
+    return found;
+}
+
+/* Somebody typed, or pasted, what the page shows: the code, or the whole address. Pages and terminals break it into
+ * lines, and mail puts blanks and quotes around it: neither has any of these. */
+static int hear_terminal(struct cli *c, struct waiting *w, struct idp_code *ret)
+{
+    char text[REQUEST_MAX], *to = text;
+    struct pollfd more = {.fd = fileno(c->in), .events = POLLIN};
+    size_t len = 0;
+    ssize_t n;
+    do {
+        n = read(more.fd, text + len, sizeof text - 1 - len);
+        len += n > 0 ? (size_t)n : 0;
+    } while (n > 0 && len < sizeof text - 1 && poll(&more, 1, PASTE_MS) > 0);
+    w->typed = n > 0;
+    text[len] = '\0';
+    for (const char *at = text; *at != '\0'; at++) {
+        if (strchr(" \t\r\n'\"`", *at) == NULL) {
+            *to++ = *at;
+        }
+    }
+    *to = '\0';
+    if (strchr(text, '?') != NULL) {
+        return take(blob_str(text), "code", ret->code, sizeof ret->code);
+    }
+    text_copy(ret->code, sizeof ret->code, blob_str(text));
+    return text[0] != '\0';
+}
+
+static int wait_for_code(struct cli *c, struct waiting *w, struct idp_code *ret)
+{
+    const uint64_t until = clock_mono_ms() + PATIENCE_MS;
+    int found = 0;
+    while (found == 0) {
+        struct pollfd fds[] = {{.fd = w->listener, .events = POLLIN},
+                               {.fd = w->typed ? fileno(c->in) : -1, .events = POLLIN}};
+        const uint64_t now = clock_mono_ms();
+        int n = now >= until ? 0 : poll(fds, ARRAY_SIZE(fds), (int)(until - now));
+        if (n == 0 || (n < 0 && errno != EINTR)) {
+            return cli_fail(c, -ERR_TIMEOUT, "run it again", "nobody signed in");
+        }
+        if (n > 0 && fds[0].revents != 0) {
+            found = hear_browser(w, ret);
+        } else if (n > 0 && fds[1].revents != 0) {
+            found = hear_terminal(c, w, ret);
+        }
+    }
+    return found > 0
+               ? CLI_OK
+               : cli_fail(c, -ERR_DENIED, NULL, "the provider signs nobody in: %s", ret->code);
+}
+
+int idp_sign_in(struct cli *c, const struct idp_way *way, struct idp_code *ret)
+{
+    struct waiting w = {.typed = !c->no_input};
+    char secret[32];
+    struct buf url;
+    const unsigned port = listen_here(&w);
+    if (port == 0) {
+        (void)close(w.listener);
+        return cli_fail(c, -ERR_IO, NULL, "no port of loopback: %s", strerror(errno));
+    }
+    random_text(16, secret, sizeof secret);
+    random_text(32, ret->verifier, sizeof ret->verifier);
+    (void)snprintf(w.state, sizeof w.state, "t%u.%s", port, secret);
+    if (way->page[0] != '\0') {
+        (void)snprintf(ret->redirect, sizeof ret->redirect, "%s", way->page);
+    } else {
+        (void)snprintf(ret->redirect, sizeof ret->redirect, "http://127.0.0.1:%u/", port);
+    }
+    buf_init(&url, CLI_PATH_MAX);
+    write_url(way, ret, w.state, &url);
+    fprintf(c->err, "Sign in here, in a browser on any machine:\n\n  %s\n\n%s", buf_cstr(&url),
+            w.typed ? "It brings you back by itself, or shows a code to type here.\n" : "");
+    fflush(c->err);
+    open_browser(c, buf_cstr(&url));
+    int rc = wait_for_code(c, &w, ret);
+    buf_fini(&url);
+    (void)close(w.listener);
+    return rc;
+}
+
+/* --- commands --- */
+
+/* Of this client; NULL: it has none. The caller wipes ret. */
+static int read_secret(const char *file, struct buf *ret, const char **ret_text, struct errmsg *em)
+{
+    buf_init(ret, 1024);
+    *ret_text = NULL;
+    int rc = file == NULL || file[0] == '\0' ? 0 : text_file_read(file, 1024, ret, em);
+    if (rc == 0 && ret->len > 0) {
+        ret->len = strcspn(buf_cstr(ret), "\r\n");
+        *ret_text = buf_cstr(ret);
+    }
+    return rc;
+}
+
+static void load_curl(void)
+{
+    CHECK(curl_global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK);
+}
+
+/* The address of the page here, to which a provider sends people back. */
+static int find_page(struct cli *c, char ret[IDP_URL_MAX + 1])
+{
+    struct buf doc;
+    int rc = util_fetch(c, "/v1/person", NULL, &doc);
+    mp_find_str(buf_blob(&doc), "page", ret, IDP_URL_MAX + 1);
+    buf_fini(&doc);
+    return rc;
+}
+
+/* The option as a text: whoever gives a CA names its file. NULL: none. */
+static int read_ca(struct cli *c, struct buf *text, const char **ret)
+{
+    struct errmsg em = ERRMSG_INIT;
+    const char *file = cli_get(c, "ca");
+    struct buf pem;
+    *ret = NULL;
+    if (file == NULL) {
+        return CLI_OK;
+    }
+    buf_init(&pem, IDP_CA_MAX);
+    int rc = text_file_read(file, IDP_CA_MAX, &pem, &em);
+    if (rc == 0 && !provider_ca_read(buf_cstr(&pem), text)) {
+        rc = errmsg_set(&em, -ERR_INVALID, "%s: no certificates as PEM", file);
+    }
+    buf_fini(&pem);
+    *ret = buf_cstr(text);
+    return rc == 0 ? CLI_OK : cli_fail(c, rc, NULL, "%s", em.text);
+}
+
+/* Whoever names loopback means this very host. */
+static bool is_local(struct cli *c, const char *issuer)
+{
+    const char *said = cli_get(c, "allow-local");
+    return said != NULL ? strcmp(said, "on") == 0 : text_is_url_here(issuer, strlen(issuer));
+}
+
+static int look(struct cli *c, const struct provider *p, struct buf *said)
+{
+    struct errmsg em = ERRMSG_INIT;
+    load_curl();
+    int rc = provider_look(p, said, &em);
+    return rc == 0 ? CLI_OK
+                   : cli_fail(c, rc,
+                              "give --issuer as the provider writes it; this host has to reach it, "
+                              "as authorities do",
+                              "%s", em.text);
+}
+
+#define SEEN_MS 15000
+#define SEEN_AGAIN_MS 500
+
+/* What its people do. Without the root a new machine could not tell who answers. page "": nobody serves them yet. */
+static void say_way_in(struct cli *c, const char *name, const char *page)
+{
+    char root[2 * PKI_HASH_BYTES + 1];
+    struct buf cluster;
+    int rc = util_fetch(c, "/v1/cluster", NULL, &cluster);
+    mp_find_str(buf_blob(&cluster), "root_id", root, sizeof root);
+    buf_fini(&cluster);
+    if (rc == CLI_OK && page[0] != '\0') {
+        cli_note(c, "its people sign in at %s, or with\n  rap login %.*s --provider %s --root %s",
+                 page, (int)strlen(page) - 1, page, name, root);
+    }
+}
+
+/* People sign in by it once most authorities have looked at it. */
+static void wait_until_seen(struct cli *c, const char *name, const char *page)
+{
+    const uint64_t until = clock_mono_ms() + SEEN_MS;
+    char address[IDP_URL_MAX + 1] = "";
+    int rc = CLI_OK;
+    while (rc == CLI_OK && address[0] == '\0' && clock_mono_ms() < until) {
+        struct buf doc;
+        (void)usleep(SEEN_AGAIN_MS * 1000);
+        rc = util_fetch(c, "/v1/idps/", name, &doc);
+        mp_find_str(buf_blob(&doc), "sign_in_url", address, sizeof address);
+        buf_fini(&doc);
+    }
+    if (address[0] != '\0') {
+        say_way_in(c, name, page);
+    } else if (rc == CLI_OK) {
+        cli_note(
+            c,
+            "nobody signs in by it before most authorities have seen it: `rap idp keys %s` says "
+            "which have, `rap idp ask --issuer URL` on one why not",
+            name);
+    }
+}
+
+static int create(struct cli *c, const struct provider *p)
+{
+    char page[IDP_URL_MAX + 1] = "";
+    struct util_body body;
+    struct buf path, doc;
+    buf_init(&doc, CLIENT_DOC_MAX);
+    util_path(&path, "/v1/idps", NULL, "");
+    util_body_begin(&body);
+    mp_doc_str(&body.w, &body.d, "name", c->operands[0]);
+    mp_doc_str(&body.w, &body.d, "issuer", p->issuer);
+    mp_doc_str(&body.w, &body.d, "client_id", cli_get(c, "client-id"));
+    if (p->ca != NULL) {
+        mp_doc_str(&body.w, &body.d, "ca", p->ca);
+    }
+    if (p->local_allowed) {
+        mp_doc_bool(&body.w, &body.d, "local_allowed", true);
+    }
+    int rc = client_send(c, "POST", &path, util_body_end(&body), &doc);
+    if (rc == CLI_OK) {
+        util_done(c, buf_blob(&doc),
+                  "created; `rap team create NAME --from P` says who of it may come in");
+    }
+    if (rc == CLI_OK && !c->dry_run && find_page(c, page) == CLI_OK) {
+        cli_note(
+            c,
+            page[0] == '\0'
+                ? "this node has no page: give an authority one (`rap agent run --api`), and enter "
+                  "its address there as a redirect address%s"
+                : "enter this redirect address there, and that of each other authority's page: %s",
+            page);
+    }
+    if (rc == CLI_OK && !c->dry_run) {
+        wait_until_seen(c, c->operands[0], page);
+    }
+    util_body_fini(&body);
+    buf_fini(&path);
+    buf_fini(&doc);
+    return rc;
+}
+
+int cli_run_idp_create(struct cli *c)
+{
+    struct provider p = {.issuer = cli_get(c, "issuer")};
+    struct buf said, ca;
+    buf_init(&said, PROVIDER_DOC_MAX);
+    buf_init(&ca, IDP_CA_MAX);
+    p.local_allowed = is_local(c, p.issuer);
+    int rc = read_ca(c, &ca, &p.ca);
+    rc = rc != CLI_OK ? rc : look(c, &p, &said);
+    rc = rc != CLI_OK ? rc : create(c, &p);
+    buf_fini(&said);
+    buf_fini(&ca);
+    return rc;
+}
+
+/* What this host hears from it, for who administers from a network that reaches the provider when most authorities do not. */
+static int confirm_keys(struct cli *c, const char *name)
+{
+    char issuer[IDP_URL_MAX + 1], address[IDP_URL_MAX + 1], kid[IDP_KID_MAX + 1],
+        key[2 * IDP_KEY_DER_MAX + 1], suffix[] = "/keys";
+    struct provider p = {.issuer = issuer};
+    struct util_body body;
+    struct mp_reader r;
+    struct buf doc, said, path, ca;
+    int rc = util_fetch(c, "/v1/idps/", name, &doc);
+    mp_find_str(buf_blob(&doc), "issuer", issuer, sizeof issuer);
+    p.local_allowed = mp_find_bool(buf_blob(&doc), "local_allowed");
+    buf_fini(&doc);
+    buf_init(&said, PROVIDER_DOC_MAX);
+    buf_init(&ca, IDP_CA_MAX);
+    rc = rc != CLI_OK ? rc : read_ca(c, &ca, &p.ca);
+    rc = rc != CLI_OK ? rc : look(c, &p, &said);
+    util_body_begin(&body);
+    mp_find_str(buf_blob(&said), "sign_in_url", address, sizeof address);
+    mp_doc_str(&body.w, &body.d, "sign_in_url", address);
+    mp_doc_key(&body.w, &body.d, "keys");
+    size_t at = mp_list_begin(&body.w);
+    mp_reader_init(&r, mp_find(buf_blob(&said), "keys"));
+    uint32_t n = rc == CLI_OK ? mp_get_array(&r, IDP_KEYS_MAX) : 0;
+    for (uint32_t i = 0; i < n; i++) {
+        const struct blob one = mp_skip(&r);
+        mp_find_str(one, "kid", kid, sizeof kid);
+        mp_find_str(one, "public_key", key, sizeof key);
+        char *text = xasprintf("%s %s", kid, key);
+        mp_put_str(&body.w, text);
+        free(text);
+    }
+    mp_list_end(&body.w, at, n);
+    util_path(&path, "/v1/idps/", name, suffix);
+    rc = rc != CLI_OK ? rc
+                      : util_mutate(c, "POST", &path, util_body_end(&body),
+                                    "its keys of now count until most authorities see some");
+    util_body_fini(&body);
+    buf_fini(&path);
+    buf_fini(&said);
+    buf_fini(&ca);
+    return rc;
+}
+
+int cli_run_idp_keys(struct cli *c)
+{
+    return c->operands[1] == NULL ? cli_run_method(c) : confirm_keys(c, c->operands[1]);
+}
+
+static int show_claims(struct cli *c, struct blob token)
+{
+    struct errmsg em = ERRMSG_INIT;
+    struct id_token t;
+    struct buf doc;
+    buf_init(&doc, PROVIDER_DOC_MAX);
+    int rc = id_token_read(token, &t, &em);
+    if (rc != 0) {
+        rc = cli_fail(c, rc, NULL, "%s", em.text);
+    } else if (json_to_doc(buf_blob(&t.claims), &doc, NULL) == 0) {
+        out_doc(c, buf_blob(&doc));
+    } else {
+        fprintf(c->out, "%s\n", buf_cstr(&t.claims));
+    }
+    id_token_fini(&t);
+    buf_fini(&doc);
+    return rc;
+}
+
+int cli_run_idp_test(struct cli *c)
+{
+    char page[IDP_URL_MAX + 1], issuer[IDP_URL_MAX + 1], client[IDP_CLIENT_MAX + 1],
+        address[IDP_URL_MAX + 1], nonce[64];
+    struct errmsg em = ERRMSG_INIT;
+    struct idp_code got;
+    struct provider p = {.issuer = issuer};
+    struct buf doc, token, own, refresh, ca;
+    const char *secret;
+    int rc = util_fetch(c, "/v1/idps/", c->operands[0], &doc);
+    mp_find_str(buf_blob(&doc), "issuer", issuer, sizeof issuer);
+    mp_find_str(buf_blob(&doc), "client_id", client, sizeof client);
+    mp_find_str(buf_blob(&doc), "sign_in_url", address, sizeof address);
+    p.local_allowed = mp_find_bool(buf_blob(&doc), "local_allowed");
+    buf_fini(&doc);
+    rc = rc != CLI_OK ? rc : find_page(c, page);
+    if (rc == CLI_OK && address[0] == '\0') {
+        rc = cli_fail(c, -ERR_NOT_FOUND, "`rap idp ask --issuer URL` on an authority says why",
+                      "most authorities have not seen %s yet", issuer);
+    }
+    random_text(32, nonce, sizeof nonce); /* no device's: it signs nobody in */
+    rc = rc != CLI_OK
+             ? rc
+             : idp_sign_in(
+                   c,
+                   &(struct idp_way){
+                       .sign_in_url = address, .client_id = client, .page = page, .nonce = nonce},
+                   &got);
+    if (rc != CLI_OK) {
+        return rc;
+    }
+    buf_init(&token, ID_TOKEN_MAX);
+    buf_init(&refresh, ID_TOKEN_MAX);
+    buf_init(&ca, IDP_CA_MAX);
+    load_curl();
+    if (read_ca(c, &ca, &p.ca) != CLI_OK) {
+        return CLI_FAILED;
+    }
+    rc = read_secret(cli_get(c, "secret-file"), &own, &secret, &em);
+    rc = rc != 0 ? rc
+                 : provider_token(&p,
+                                  &(struct provider_code){.client_id = client,
+                                                          .code = got.code,
+                                                          .verifier = got.verifier,
+                                                          .redirect = got.redirect,
+                                                          .secret = secret},
+                                  &token, &refresh, &em);
+    buf_wipe(&own);
+    buf_wipe(&refresh);
+    buf_fini(&ca);
+    rc = rc == -ERR_CODE_UNKNOWN ? -ERR_DENIED : rc; /* it is none of ours */
+    rc = rc != 0 ? cli_fail(c, rc, NULL, "%s", em.text) : show_claims(c, buf_blob(&token));
+    buf_wipe(&token);
+    return rc;
+}
+
+/* doc: what to ask. What came back, or "error". */
+static void ask(struct blob doc, struct buf *out)
+{
+    enum { ISSUER, CLIENT, CODE, VERIFIER, REDIRECT, SECRET, REFRESH, CA, COUNT };
+    static const char *const keys[COUNT] = {"issuer",   "client_id",   "code",    "verifier",
+                                            "redirect", "secret_file", "refresh", "ca"};
+    char text[COUNT][IDP_CA_MAX + 1];
+    const char *secret;
+    struct errmsg em = ERRMSG_INIT;
+    struct mp_writer w;
+    struct mp_doc d;
+    struct buf token, refresh, own;
+    for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
+        mp_find_str(doc, keys[i], text[i], sizeof text[i]);
+    }
+    const struct provider p = {.issuer = text[ISSUER],
+                               .ca = text[CA],
+                               .local_allowed = mp_find_bool(doc, "local_allowed")};
+    const bool renews = text[REFRESH][0] != '\0';
+    const struct provider_code code = {.client_id = text[CLIENT],
+                                       .code = text[CODE],
+                                       .verifier = text[VERIFIER],
+                                       .redirect = text[REDIRECT],
+                                       .refresh = renews ? text[REFRESH] : NULL};
+    buf_init(&token, ID_TOKEN_MAX);
+    buf_init(&refresh, ID_TOKEN_MAX);
+    int rc = read_secret(text[SECRET], &own, &secret, &em);
+    if (rc == 0 && text[CODE][0] == '\0' && !renews) {
+        rc = provider_look(&p, out, &em);
+    } else if (rc == 0) {
+        struct provider_code with = code;
+        with.secret = secret;
+        rc = provider_token(&p, &with, &token, &refresh, &em);
+    }
+    buf_wipe(&own);
+    if (rc != 0 || token.len > 0) {
+        buf_clear(out);
+        mp_writer_init(&w, out);
+        mp_doc_begin(&w, &d);
+        mp_doc_str(&w, &d, rc != 0 ? "error" : "id_token", rc != 0 ? em.text : buf_cstr(&token));
+        if (refresh.len > 0) {
+            mp_doc_str(&w, &d, "refresh", buf_cstr(&refresh));
+        }
+        if (rc == -ERR_CODE_UNKNOWN && !renews) {
+            mp_doc_bool(&w, &d, "code_wrong", true);
+        }
+        if (renews && rc != 0 && rc != -ERR_CODE_UNKNOWN && rc != -ERR_DENIED) {
+            mp_doc_bool(&w, &d, "later", true);
+        }
+        mp_doc_end(&w, &d);
+    }
+    buf_wipe(&token);
+    buf_wipe(&refresh);
+    pki_wipe(text, sizeof text);
+}
+
+int cli_run_idp_ask(struct cli *c)
+{
+    const char *issuer = cli_get(c, "issuer"), *ca;
+    struct errmsg em = ERRMSG_INIT;
+    struct buf json, doc, answer;
+    struct mp_writer w;
+    struct mp_doc d;
+    int rc = 0;
+    buf_init(&doc, QUESTION_MAX);
+    buf_init(&answer, PROVIDER_DOC_MAX);
+    buf_init(&json, QUESTION_MAX);
+    if (issuer != NULL) {
+        mp_writer_init(&w, &doc);
+        mp_doc_begin(&w, &d);
+        mp_doc_str(&w, &d, "issuer", issuer);
+        mp_doc_bool(&w, &d, "local_allowed", is_local(c, issuer));
+        if (read_ca(c, &json, &ca) != CLI_OK) {
+            return CLI_FAILED;
+        }
+        mp_doc_str(&w, &d, "ca", ca == NULL ? "" : ca);
+        mp_doc_end(&w, &d);
+    } else if (isatty(fileno(c->in))) {
+        return cli_usage(c, "rap idp ask --issuer https://login.corp.example", "which provider?");
+    } else {
+        rc = text_file_read("-", QUESTION_MAX, &json, &em);
+        rc = rc != 0 ? rc : json_to_doc(buf_blob(&json), &doc, &em);
+    }
+    if (rc != 0) {
+        rc = cli_fail(c, rc, NULL, "%s", em.text);
+    } else {
+        load_curl();
+        ask(buf_blob(&doc), &answer);
+        out_doc(c, buf_blob(&answer));
+        rc = mp_find(buf_blob(&answer), "error").len > 0 ? CLI_FAILED : CLI_OK;
+    }
+    buf_wipe(&json);
+    buf_wipe(&doc);
+    buf_wipe(&answer);
+    return rc;
+}

@@ -1,0 +1,396 @@
+/* Who this person is to the cluster: login, logout, whoami. */
+#include "admin/cli/vpn/cli_keep.h"
+#include "admin/cli/ssh/cli_ssh.h"
+#include "admin/cli/remote.h"
+
+#include "client/login/computer.h"
+#include "base/file.h"
+#include "package/service.h"
+#include "pki/code_key.h"
+#include "pki/login_code.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <unistd.h>
+
+/* Whoever wants a service on a computer where no node runs: who they are here, and the way on. */
+static int no_node(struct cli *c, int rc, const struct errmsg *em)
+{
+    static const char way[] =
+        "ask an administrator for a code (`rap user code NAME`), then: rap login "
+        "https://HOST:PORT --code CODE; for a host of its own: sudo rap join TOKEN";
+    struct context x;
+    char *member = path_join(c->data_dir, "member/node.crt");
+    bool may_look = access(c->data_dir, X_OK) == 0 || errno == ENOENT;
+    bool is_member = file_exists(member);
+    free(member);
+    if (rc != -ERR_UNREACHABLE && (rc != -ERR_DENIED || !c->own_dir)) {
+        return cli_fail(c, rc, NULL, "%s", em->text);
+    }
+    if (is_member) {
+        char *start = service_start_command(c->data_dir);
+        int exit_code = cli_fail(c, -ERR_UNREACHABLE, start,
+                                 "the node of this computer does not run");
+        free(start);
+        return exit_code;
+    }
+    if (c->cmd->run == cli_run_login) {
+        return cli_fail(
+            c, -ERR_UNREACHABLE,
+            "say which cluster: `rap login https://HOST:PORT --code CODE`; or make this "
+            "computer a node of it: `rap join`",
+            "this computer is in no cluster%s", may_look ? " yet" : ", or its node does not run");
+    }
+    if (context_find(NULL, &x, NULL) == 0) {
+        return cli_fail(
+            c, -ERR_UNREACHABLE,
+            c->cmd->run == cli_run_logout ? "forget that cluster with `rap context remove NAME`"
+                                          : way,
+            "you are %s in %s, and this computer only administers it: no node runs here", x.login,
+            x.cluster_name);
+    }
+    return cli_fail(c, -ERR_UNREACHABLE, way,
+                    "this computer is in no cluster%s, so it reaches no service",
+                    may_look ? " yet" : ", or its node does not run");
+}
+
+int use_hello(struct cli *c, struct use *u)
+{
+    struct buf raw;
+    struct access_answer a;
+    struct errmsg em = ERRMSG_INIT;
+    *u = (struct use){.timeout_ms = c->timeout_given ? c->timeout_ms : USE_TIMEOUT_MS};
+    int began = computer_begin(c);
+    if (began != CLI_OK) {
+        return began;
+    }
+    buf_init(&raw, RPC_FRAME_MAX);
+    int rc = ask_node(c->data_dir, &(struct access_request){.verb = ACCESS_HELLO}, u->timeout_ms,
+                      &raw, &a, &em);
+    if (rc == 0) {
+        u->cluster_id = a.cluster_id;
+        u->node_id = a.node_id;
+        mp_find_str(a.doc, "cluster_name", u->cluster_name, sizeof u->cluster_name);
+        mp_find_str(a.doc, "node_name", u->node_name, sizeof u->node_name);
+        rc = computer_is(c->data_dir)
+                 ? computer_device(c->data_dir, &u->cluster_id, &u->device, &em)
+                 : device_load(&u->cluster_id, &u->device, &em);
+    }
+    buf_fini(&raw);
+    return rc == 0 ? CLI_OK : no_node(c, rc, &em);
+}
+
+void use_fini(struct use *u)
+{
+    device_fini(&u->device);
+}
+
+const char *use_name(const char *typed, char buf[RESOURCE_TEXT_MAX + 1])
+{
+    if (strlen(typed) > RESOURCE_TEXT_MAX) {
+        return typed;
+    }
+    text_lower_copy(buf, blob_str(typed));
+    size_t len = strlen(buf);
+    if (len > 1 && buf[len - 1] == '.') { /* as DNS writes whole names */
+        buf[--len] = '\0';
+    }
+    if (len > 4 && strcmp(buf + len - 4, ".rap") == 0) { /* as other programs call it */
+        buf[len - 4] = '\0';
+    }
+    return buf;
+}
+
+int use_refused(struct cli *c, const struct access_answer *a)
+{
+    char detail[384];
+    (void)snprintf(detail, sizeof detail, "%.*s", (int)a->detail.len, (const char *)a->detail.data);
+    return use_failed(c, err_from_wire(a->error), detail);
+}
+
+int use_failed(struct cli *c, int rc, const char *detail)
+{
+    const char *sudo = getenv("SUDO_USER");
+    if (sudo != NULL && geteuid() == 0 && strcmp(sudo, "root") != 0 &&
+        (rc == -ERR_NO_GRANT || rc == -ERR_NOT_LOGGED_IN)) {
+        return cli_fail(c, rc, "run it without sudo", "you are root here, and not %s", sudo);
+    }
+    return cli_fail(
+        c, rc,
+        rc == -ERR_TARGET_UNREACHABLE
+            ? "see whether the service runs there; where it is: `rap resource set --target`, by an "
+              "administrator"
+            : NULL,
+        "%s", detail[0] == '\0' ? err_text(rc) : detail);
+}
+
+void use_connection_ended(struct cli *c, const char *resource, int rc, const char *detail)
+{
+    bool usual = rc == 0 || rc == -ERR_CLOSED || rc == -ERR_CANCELED || rc == -ERR_LEASE_ENDED;
+    if (!usual && detail[0] != '\0') {
+        cli_note(c, "a connection to %s ended: %s", resource, detail);
+    }
+}
+
+/* One question in the person's name; doc is a view into raw. */
+static int ask_as_person(struct cli *c, struct use *u, uint64_t verb, struct buf *raw,
+                         struct access_answer *ret)
+{
+    struct buf ask;
+    struct errmsg em = ERRMSG_INIT;
+    uint8_t signature[PKI_SIG_BYTES];
+    struct access_request rq = {.verb = verb};
+    buf_init(&ask, ACCESS_ASK_MAX);
+    device_sign_whoami(&u->device, &u->node_id, &ask, signature, &rq);
+    int rc = ask_node(c->data_dir, &rq, u->timeout_ms, raw, ret, &em);
+    buf_fini(&ask);
+    return rc != 0           ? cli_fail(c, rc, NULL, "%s", em.text)
+           : ret->error != 0 ? use_refused(c, ret)
+                             : CLI_OK;
+}
+
+int use_whoami(struct cli *c, struct use *u, struct buf *raw, struct blob *ret_doc)
+{
+    struct access_answer a;
+    if (u->device.key == NULL) {
+        return cli_fail(c, -ERR_NOT_LOGGED_IN,
+                        "rap login --code CODE, with a code from an administrator",
+                        "nobody is logged in to %s on this host", u->cluster_name);
+    }
+    int rc = ask_as_person(c, u, ACCESS_WHOAMI, raw, &a);
+    *ret_doc = a.doc;
+    if (rc == CLI_OK) {
+        ssh_list_keep(c, &u->device, a.doc);
+    }
+    return rc;
+}
+
+/* Where there is a node, people ask what they may use by it, unless they say otherwise. */
+static bool as_administrator(const struct cli *c)
+{
+    char path[ACCESS_SOCKET_MAX];
+    access_socket_path(c->data_dir, path);
+    return cli_get(c, "can") != NULL || cli_get(c, "context") != NULL ||
+           getenv("RAP_CONTEXT") != NULL ||
+           (c->own_dir && !file_exists(path) &&
+            context_find(NULL, &(struct context){.name = ""}, &ERRMSG_INIT) == 0);
+}
+
+void use_show_resources(struct cli *c, struct blob doc)
+{
+    static const struct out_col cols[] = {
+        {"RESOURCE", "name", OUT_TEXT},     {"PROTOCOL", "protocol", OUT_TEXT},
+        {"ALSO", "alias", OUT_TEXT},        {"ORGANIZATION", "organization_id", OUT_TEXT},
+        {"UNTIL", "expires_at", OUT_AGE},   {"HOURS", "hours", OUT_TEXT},
+        {"APPROVAL", "approval", OUT_TEXT},
+    };
+    struct mp_reader r;
+    mp_reader_init(&r, mp_find(doc, "resources"));
+    uint32_t n = mp_get_array(&r, UINT32_MAX);
+    out_table(c, cols, ARRAY_SIZE(cols), blob_of(r.p, (size_t)(r.end - r.p)), n,
+              "nothing was granted yet: an administrator runs `rap grant create`");
+}
+
+int cli_run_whoami(struct cli *c)
+{
+    struct use u;
+    struct buf raw;
+    struct blob doc;
+    if (as_administrator(c)) {
+        int opened = remote_open(c);
+        return opened != CLI_OK ? opened : context_whoami(c);
+    }
+    buf_init(&raw, RPC_FRAME_MAX);
+    int rc = use_hello(c, &u);
+    rc = rc != CLI_OK ? rc : use_whoami(c, &u, &raw, &doc);
+    if (rc == CLI_OK && c->json) {
+        out_doc(c, doc);
+    } else if (rc == CLI_OK) {
+        char login[NAME_MAX_BYTES + 1];
+        char device[NAME_MAX_BYTES + 1];
+        mp_find_str(doc, "login", login, sizeof login);
+        mp_find_str(doc, "device", device, sizeof device);
+        bool other = strcmp(device, u.node_name) != 0; /* the host was renamed, or is another */
+        fprintf(c->out, "%s on %s%s%s%s, cluster %s\n\n", login, u.node_name, other ? " (" : "",
+                other ? device : "", other ? ")" : "", u.cluster_name);
+        use_show_resources(c, doc);
+    }
+    use_fini(&u);
+    buf_fini(&raw);
+    return rc;
+}
+
+/* --- login --- */
+
+/* The link for browsers has both, and is what people copy: the address stays, the code is returned. NULL: there is none. */
+static const char *take_code(char *url)
+{
+    static const char mark[] = "#code=";
+    char *at = url == NULL ? NULL : strstr(url, mark);
+    if (at == NULL) {
+        return NULL;
+    }
+    *at = '\0';
+    return at + sizeof mark - 1;
+}
+
+/* linked: the code of a link, or NULL. */
+static int read_code(struct cli *c, const char *linked, struct shown_code *ret)
+{
+    char line[128] = "";
+    const char *code = cli_get(c, "code") != NULL ? cli_get(c, "code") : linked;
+    if (code == NULL || strcmp(code, "-") == 0) {
+        if (code == NULL && (c->no_input || !isatty(fileno(c->in)))) {
+            return cli_usage(c, "rap login --code CODE",
+                             "which code? an administrator makes one with "
+                             "`rap user create NAME` or `rap user code NAME`");
+        }
+        if (code == NULL) {
+            fprintf(c->err, "one-time code: ");
+            fflush(c->err);
+        }
+        code = fgets(line, sizeof line, c->in) == NULL ? "" : line;
+    }
+    int rc = login_code_hash(code, ret->hash);
+    ret->key = code_key(code);
+    explicit_bzero(line, sizeof line);
+    if (ret->key != NULL) {
+        pki_key_public(ret->key, ret->public_key);
+        code_key_hash(ret->public_key, ret->key_hash);
+    }
+    return rc == 0 ? CLI_OK
+                   : cli_usage(c, "copy it again, or ask for another: `rap user code NAME`",
+                               "that is no code: it has 16 letters and digits, like "
+                               "7F3K-9M2Q-XT4B-C6WP");
+}
+
+static int bind_device(struct cli *c, struct use *u, const struct shown_code *code,
+                       const struct device *d, struct buf *raw, struct access_answer *ret)
+{
+    int64_t life_ms = 0;
+    uint8_t signature[PKI_SIG_BYTES], by_code[PKI_SIG_BYTES];
+    struct errmsg em = ERRMSG_INIT;
+    const struct access_bind bind = {.cluster_id = u->cluster_id,
+                                     .code_hash = blob_of(code->hash, PKI_HASH_BYTES),
+                                     .public_key = blob_of(d->public_key, PKI_KEY_BYTES)};
+    if (cli_get_duration(c, "for", &life_ms) != CLI_OK) {
+        return CLI_USAGE;
+    }
+    access_bind_sign(&bind, d->key, signature);
+    access_code_sign(&bind, code->key, by_code);
+    const struct access_request rq = {.verb = ACCESS_LOGIN,
+                                      .signature = blob_of(signature, sizeof signature),
+                                      .device_key = bind.public_key,
+                                      .code_hash = bind.code_hash,
+                                      .device_name = blob_str(u->node_name),
+                                      .life_ms = (uint64_t)life_ms,
+                                      .code_key = blob_of(code->public_key, PKI_KEY_BYTES),
+                                      .code_signature = blob_of(by_code, sizeof by_code)};
+    int rc = ask_node(c->data_dir, &rq, u->timeout_ms, raw, ret, &em);
+    return rc != 0           ? cli_fail(c, rc, NULL, "%s", em.text)
+           : ret->error != 0 ? use_refused(c, ret)
+                             : CLI_OK;
+}
+
+/* To the cluster of this host's node. */
+static int log_in_here(struct cli *c, const struct shown_code *code)
+{
+    struct use u;
+    struct device d = {.key = NULL};
+    struct buf raw;
+    struct access_answer a;
+    struct errmsg em = ERRMSG_INIT;
+    int rc = use_hello(c, &u);
+    if (rc != CLI_OK) {
+        return rc;
+    }
+    buf_init(&raw, RPC_FRAME_MAX);
+    device_make(&u.cluster_id, &d);
+    rc = bind_device(c, &u, code, &d, &raw, &a);
+    if (rc == CLI_OK && device_keep(&d, &em) != 0) {
+        rc = cli_fail(c, -ERR_IO, "make that possible, then log in with another code", "%s",
+                      em.text);
+    }
+    if (rc == CLI_OK) {
+        char login[NAME_MAX_BYTES + 1];
+        mp_find_str(a.doc, "login", login, sizeof login);
+        if (c->json) {
+            out_doc(c, a.doc);
+        }
+        cli_tell(c, "you are %s in cluster %s on this host: `rap whoami` shows what you may use",
+                 login, u.cluster_name);
+        keep_logged_in(&u.cluster_id);
+    }
+    device_fini(&d);
+    use_fini(&u);
+    buf_fini(&raw);
+    return rc;
+}
+
+int cli_run_login(struct cli *c)
+{
+    static const char *const with_user[] = {"recovery", "root", "password-file", "totp"};
+    struct shown_code code = {.key = NULL};
+    if (cli_get(c, "provider") != NULL) {
+        return cli_get(c, "code") == NULL && cli_get(c, "user") == NULL
+                   ? (cli_get(c, "join") != NULL ? join_provider : sign_in_by_provider)(c)
+                   : cli_usage(c, NULL, "--provider knows who it is, without --code and --user");
+    }
+    if (cli_get(c, "user") != NULL) {
+        return cli_get(c, "code") == NULL
+                   ? sign_in(c)
+                   : cli_usage(c, NULL, "--code knows who it is for, without --user");
+    }
+    for (size_t i = 0; i < ARRAY_SIZE(with_user); i++) {
+        if (cli_get(c, with_user[i]) != NULL) {
+            return cli_usage(c, "say who you are: --user NAME", "--%s goes with --user",
+                             with_user[i]);
+        }
+    }
+    struct errmsg em = ERRMSG_INIT;
+    char *url = c->operands[0] == NULL ? NULL : xstrdup(c->operands[0]);
+    int rc = read_code(c, take_code(url), &code);
+    if (rc == CLI_OK && device_can_keep(&em) != 0) { /* before the code is used up */
+        rc = cli_fail(
+            c, -ERR_IO,
+            "set XDG_CONFIG_HOME to a folder that can be written, then run it again: the code is "
+            "still good",
+            "a login cannot be kept: %s", em.text);
+    }
+    if (rc == CLI_OK) {
+        rc = url != NULL ? context_login(c, url, &code) : log_in_here(c, &code);
+    }
+    free(url);
+    pki_key_free(code.key);
+    return rc;
+}
+
+int cli_run_logout(struct cli *c)
+{
+    struct use u;
+    struct errmsg em = ERRMSG_INIT;
+    struct context at;
+    const char *chosen = remote_chosen(c);
+    if (c->own_dir &&
+        (chosen != NULL ? strcmp(chosen, CONTEXT_LOCAL) != 0 : !computer_host_is_node(c)) &&
+        context_find(chosen, &at, NULL) == 0) {
+        c->operands[0] = at.name; /* this computer is the person's own, and its node ends, too */
+        return cli_run_context_remove(c);
+    }
+    int rc = use_hello(c, &u);
+    if (rc != CLI_OK) {
+        return rc;
+    }
+    keep_logged_out(c, CONTEXT_LOCAL, &u.cluster_id);
+    int had = device_forget(&u.cluster_id, &em);
+    if (had < 0) {
+        rc = cli_fail(c, had, NULL, "%s", em.text);
+    } else {
+        cli_note(c, had == 1
+                        ? "the key of this host is gone; an administrator can revoke the device, "
+                          "too: `rap device revoke`"
+                        : "nobody was logged in");
+    }
+    use_fini(&u);
+    return rc;
+}

@@ -1,0 +1,473 @@
+/* `rap login URL --user NAME`: a new machine is somebody's by their password and authenticator app, or by a recovery code,
+ * without an administrator. Which cluster it is has to be known first: whoever answers could otherwise be anybody, and
+ * try passwords against what was signed for it. */
+#include "admin/cli/identity/cli_idp.h"
+#include "admin/cli/access/cli_use.h"
+#include "admin/cli/identity/touch.h"
+#include "client/login/renewal.h"
+#include "base/clock.h"
+
+#include "pki/id_token.h"
+#include "pki/totp.h"
+
+#include <unistd.h>
+
+/* The root that the certificates of whoever answers end in: unproven. */
+static int read_root(struct blob pem, struct pki_cert *ret, struct buf *ret_der, struct errmsg *em)
+{
+    struct buf der[CHAIN_MAX];
+    size_t count = 0;
+    for (size_t i = 0; i < CHAIN_MAX; i++) {
+        buf_init(&der[i], CERT_DER_MAX);
+    }
+    int rc = pki_pem_read(pem, der, CHAIN_MAX, &count, em);
+    if (rc == 0) {
+        struct blob last = buf_blob(&der[count - 1]);
+        rc = pki_cert_parse(last, ret, em);
+        rc = rc == 0 && ret->kind != PKI_ROOT ? errmsg_set(em, -ERR_BAD_CERT, "there is no root")
+                                              : rc;
+        buf_add(ret_der, last.data, last.len);
+    }
+    for (size_t i = 0; i < CHAIN_MAX; i++) {
+        buf_fini(&der[i]);
+    }
+    return rc;
+}
+
+/* By the fingerprint that was given, or a context of that cluster. */
+static int trust_root(struct cli *c, const struct pki_cert *root, struct blob der)
+{
+    struct context known;
+    uint8_t pin[PKI_HASH_BYTES];
+    struct context *at = &c->remote->at;
+    const char *given = cli_get(c, "root");
+    if (given != NULL &&
+        (strlen(given) != 2 * sizeof pin || hex_decode(given, pin, sizeof pin) != 0)) {
+        return cli_usage(c, "`rap factor list` on a machine that is logged in prints the command",
+                         "--root is a fingerprint: 64 hexadecimal digits");
+    }
+    if (given != NULL && memcmp(pin, root->fingerprint, sizeof pin) != 0) {
+        return cli_fail(
+            c, -ERR_WRONG_CLUSTER,
+            "nothing was told to it that it could use; check the address, and the way to it",
+            "who answers at https://%s is not the cluster with that root", at->address);
+    }
+    if (given == NULL && context_of(&root->cluster_id, &known, NULL) != 0) {
+        return cli_usage(c,
+                         "add --root FINGERPRINT: `rap factor list` on a machine that is logged in "
+                         "prints the whole command, `rap trust show -o json` has it as root_id",
+                         "this machine does not know that cluster yet, and could talk to anybody");
+    }
+    at->cluster_id = root->cluster_id;
+    at->root_len = given != NULL ? der.len : known.root_len;
+    memcpy(at->root, given != NULL ? der.data : known.root, at->root_len);
+    return CLI_OK;
+}
+
+static int meet(struct cli *c)
+{
+    char pem[CHAIN_MAX * 2 * CERT_DER_MAX];
+    struct errmsg em = ERRMSG_INIT;
+    struct remote *r = c->remote;
+    struct pki_cert root;
+    struct buf doc, der;
+    struct buf path;
+    buf_init(&doc, CLIENT_DOC_MAX);
+    buf_init(&der, CERT_DER_MAX);
+    util_path(&path, "/v1/login/chain", NULL, "");
+    int rc = client_get(c, &path, &doc);
+    mp_find_str(buf_blob(&doc), "chain", pem, sizeof pem);
+    if (rc == CLI_OK && read_root(blob_str(pem), &root, &der, &em) != 0) {
+        rc = cli_fail(c, -ERR_BAD_CERT, NULL, "https://%s: %s", r->at.address, em.text);
+    }
+    rc = rc != CLI_OK ? rc : trust_root(c, &root, buf_blob(&der));
+    if (rc == CLI_OK) {
+        mp_find_str(buf_blob(&doc), "cluster_name", r->at.cluster_name, sizeof r->at.cluster_name);
+        r->unknown = false;
+        int err = remote_believe(r, blob_str(pem), &em);
+        rc = err == 0 ? CLI_OK
+                      : cli_fail(c, err, "check the address, and the way to it", "%s", em.text);
+    }
+    buf_fini(&path);
+    buf_fini(&der);
+    buf_fini(&doc);
+    return rc;
+}
+
+#define TOTP_TEXT_MAX 64 /* six digits, a dot, 32 bytes in base64url */
+
+static int read_totp(struct cli *c, const uint8_t wrap[FACTOR_WRAP_BYTES], char ret[TOTP_TEXT_MAX])
+{
+    char line[64] = "";
+    struct buf text;
+    const char *code = cli_get(c, "totp");
+    if (code == NULL && (c->no_input || !isatty(fileno(c->in)))) {
+        return cli_usage(c, "give it with --totp CODE, or run it on a terminal",
+                         "which code does the authenticator app show?");
+    }
+    if (code == NULL) {
+        fputs("Code of the authenticator app: ", c->err);
+        fflush(c->err);
+        code = fgets(line, sizeof line, c->in) == NULL ? "" : line;
+    }
+    if (strspn(code, "0123456789") != 6 || code[6 + strspn(code + 6, " \n")] != '\0') {
+        return cli_usage(c, NULL, "a code of the authenticator app has six digits");
+    }
+    buf_init(&text, TOTP_TEXT_MAX);
+    buf_addf(&text, "%.6s.", code);
+    b64url_encode(blob_of(wrap, FACTOR_WRAP_BYTES), &text);
+    (void)snprintf(ret, TOTP_TEXT_MAX, "%s", buf_cstr(&text));
+    buf_wipe(&text);
+    return CLI_OK;
+}
+
+static int ask_cluster(struct cli *c, struct buf *doc)
+{
+    char name[TEXT_NAME_MAX + 1];
+    struct util_body body;
+    int64_t for_ms = 0;
+    int rc = cli_get_duration(c, "for", &for_ms);
+    if (rc != CLI_OK) {
+        return rc;
+    }
+    context_device_name(name);
+    util_body_begin(&body);
+    mp_doc_str(&body.w, &body.d, "name", name);
+    mp_doc_str(&body.w, &body.d, "login", c->remote->at.login);
+    if (cli_get(c, "for") != NULL) {
+        mp_doc_str(&body.w, &body.d, "for", cli_get(c, "for"));
+    }
+    return context_post(c, "/v1/login/factor", &body, doc);
+}
+
+/* Without a URL: the cluster of the context in use, or of --context. */
+static int begin(struct cli *c)
+{
+    struct errmsg em = ERRMSG_INIT;
+    struct context known;
+    int rc = context_begin(c, c->operands[0]);
+    if (rc == CLI_OK && c->operands[0] == NULL) {
+        int err = context_find(remote_chosen(c), &known, &em);
+        if (err != 0) {
+            return cli_usage(c,
+                             cli_get(c, "provider") != NULL
+                                 ? "rap login https://HOST:PORT --provider NAME"
+                                 : "rap login https://HOST:PORT --user NAME",
+                             "which cluster?");
+        }
+        (void)snprintf(c->remote->at.address, sizeof c->remote->at.address, "%s", known.address);
+        (void)snprintf(c->remote->at.name, sizeof c->remote->at.name, "%s", known.name);
+    }
+    return rc;
+}
+
+int sign_in(struct cli *c)
+{
+    char totp[TOTP_TEXT_MAX] = "", prompt[NAME_MAX_BYTES + 32];
+    uint8_t wrap[FACTOR_WRAP_BYTES];
+    struct buf doc;
+    const char *login = cli_get(c, "user");
+    const bool recovery = cli_get(c, "recovery") != NULL;
+    int rc = text_is_login(login, strlen(login))
+                 ? begin(c)
+                 : cli_usage(c, NULL, "--user %.64s: nobody can be called so", login);
+    rc = rc != CLI_OK ? rc : meet(c);
+    rc = rc != CLI_OK ? rc : context_name(c);
+    if (rc != CLI_OK) {
+        return rc;
+    }
+    struct remote *r = c->remote;
+    buf_init(&doc, CLIENT_DOC_MAX);
+    text_lower_copy(r->at.login, blob_str(login));
+    (void)snprintf(prompt, sizeof prompt, "%s of %s", recovery ? "Recovery code" : "Password",
+                   login);
+    rc = touch_take(c, &(struct touch_ask){cli_get(c, "password-file"), prompt, recovery}, wrap);
+    if (rc == CLI_OK && r->factor_kind == FACTOR_PASSWORD) {
+        rc = read_totp(c, wrap, totp);
+        r->totp = totp;
+    }
+    rc = rc != CLI_OK ? rc : ask_cluster(c, &doc);
+    r->totp = NULL;
+    pki_wipe(wrap, sizeof wrap);
+    pki_wipe(totp, sizeof totp);
+    if (rc == CLI_OK) {
+        rc = context_logged_in(c, buf_blob(&doc), "make that possible, then log in again");
+    }
+    buf_fini(&doc);
+    return rc;
+}
+
+/* --- by a provider --- */
+
+#define CONFIRMS "/v1/login/token"
+
+#define SEEN_MS 30000 /* so long authorities may take to look at a new provider */
+#define SEEN_AGAIN_MS 500
+
+static bool has_name(struct blob doc, const char *key, const char *name)
+{
+    struct mp_reader r;
+    bool found = false;
+    mp_reader_init(&r, mp_find(doc, key));
+    uint32_t n = mp_peek(&r) == MP_ARRAY ? mp_get_array(&r, IDPS_MAX) : 0;
+    for (uint32_t i = 0; i < n && r.err == 0 && !found; i++) {
+        found = blob_equal(mp_get_str(&r, NAME_MAX_BYTES), blob_str(name));
+    }
+    return found;
+}
+
+/* Those that people may sign in by here. A provider that was made a moment ago is waited for. */
+static int fetch_providers(struct cli *c, const char *name, struct buf *doc)
+{
+    const uint64_t until = clock_mono_ms() + SEEN_MS;
+    struct buf path;
+    int rc;
+    util_path(&path, "/v1/login/providers", NULL, "");
+    for (bool waits = false;; waits = true) {
+        buf_clear(doc);
+        rc = client_get(c, &path, doc);
+        if (rc != CLI_OK || !has_name(buf_blob(doc), "unseen_names", name)) {
+            break;
+        }
+        if (clock_mono_ms() >= until) {
+            rc = cli_fail(c, -ERR_BUSY, "an administrator finds out why: `rap idp keys NAME`",
+                          "most authorities have not seen %s yet", name);
+            break;
+        }
+        if (!waits) {
+            cli_note(c, "%s is new here: waiting until most authorities have seen it", name);
+        }
+        (void)usleep(SEEN_AGAIN_MS * 1000);
+    }
+    buf_fini(&path);
+    return rc;
+}
+
+/* Of this name. */
+static int find_provider(struct cli *c, const char *name, char address[IDP_URL_MAX + 1],
+                         char client[IDP_CLIENT_MAX + 1], char page[IDP_URL_MAX + 1])
+{
+    char other[NAME_MAX_BYTES + 1] = "";
+    struct mp_reader r;
+    struct buf doc;
+    buf_init(&doc, CLIENT_DOC_MAX);
+    int rc = fetch_providers(c, name, &doc);
+    mp_find_str(buf_blob(&doc), "page", page, IDP_URL_MAX + 1);
+    mp_reader_init(&r, mp_find(buf_blob(&doc), "providers"));
+    uint32_t n = mp_peek(&r) == MP_ARRAY ? mp_get_array(&r, IDPS_MAX) : 0;
+    address[0] = '\0';
+    for (uint32_t i = 0; i < n && r.err == 0 && address[0] == '\0'; i++) {
+        const struct blob one = mp_skip(&r);
+        mp_find_str(one, "name", other, sizeof other);
+        if (strcmp(other, name) == 0) {
+            mp_find_str(one, "sign_in_url", address, IDP_URL_MAX + 1);
+            mp_find_str(one, "client_id", client, IDP_CLIENT_MAX + 1);
+        }
+    }
+    buf_fini(&doc);
+    return rc != CLI_OK || address[0] != '\0' ? rc
+           : other[0] != '\0'
+               ? cli_fail(c, -ERR_NOT_FOUND, "say it with --provider",
+                          "there is no provider %s here: is it %s?", name, other)
+               : cli_fail(c, -ERR_NOT_FOUND, "an administrator makes one: `rap idp create`",
+                          "nobody signs in here by a provider yet");
+}
+
+static int bring_code(struct cli *c, const char *path, const char *provider,
+                      const struct idp_code *got, struct buf *doc)
+{
+    char name[TEXT_NAME_MAX + 1];
+    struct util_body body;
+    context_device_name(name);
+    util_body_begin(&body);
+    mp_doc_str(&body.w, &body.d, "idp", provider);
+    mp_doc_str(&body.w, &body.d, "code", got->code);
+    mp_doc_str(&body.w, &body.d, "verifier", got->verifier);
+    mp_doc_str(&body.w, &body.d, "redirect", got->redirect);
+    if (strcmp(path, CONFIRMS) != 0) {
+        mp_doc_str(&body.w, &body.d, "name", name);
+    }
+    return context_post(c, path, &body, doc);
+}
+
+/* For the renewals to come. */
+static void keep_renewal(struct cli *c, const char *provider, struct blob answer)
+{
+    struct renewal r = {.refresh = ""};
+    (void)snprintf(r.provider, sizeof r.provider, "%s", provider);
+    renewal_take(&r, answer);
+    if (renewal_keep(c->remote->at.name, &r, NULL) != 0 || r.refresh[0] == '\0') {
+        cli_note(c, "%s gives no refresh token, so you sign in again every 12 hours", provider);
+    }
+    pki_wipe(&r, sizeof r);
+}
+
+/* In a browser; the provider's answer has this nonce. path: whom it is for. */
+static int ask_provider(struct cli *c, const char *name, const char *nonce, const char *path,
+                        struct buf *doc)
+{
+    char address[IDP_URL_MAX + 1], client[IDP_CLIENT_MAX + 1], page[IDP_URL_MAX + 1];
+    const bool confirms = strcmp(path, CONFIRMS) == 0;
+    struct idp_code got;
+    int rc = find_provider(c, name, address, client, page);
+    char *scope = strstr(address, "scope=");
+    if (confirms && scope != NULL) { /* the answer goes with the request, and says little */
+        (void)snprintf(scope, sizeof address - (size_t)(scope - address),
+                       "scope=openid&prompt=login&max_age=0");
+    }
+    rc = rc != CLI_OK
+             ? rc
+             : idp_sign_in(
+                   c,
+                   &(struct idp_way){
+                       .sign_in_url = address, .client_id = client, .page = page, .nonce = nonce},
+                   &got);
+    return rc != CLI_OK ? rc : bring_code(c, path, name, &got, doc);
+}
+
+static int sign_in_device(struct cli *c, const char *name, struct buf *doc)
+{
+    char nonce[ID_TOKEN_NONCE_MAX];
+    id_token_nonce(&c->remote->at.cluster_id, blob_of(c->remote->public_key, PKI_KEY_BYTES), nonce);
+    return ask_provider(c, name, nonce, "/v1/login/provider", doc);
+}
+
+/* While a request is being made, so over a connection of its own. */
+void provider_touch(struct cli *c, const uint8_t hash[PKI_HASH_BYTES], char ret[REMOTE_TOUCH_MAX])
+{
+    char name[NAME_MAX_BYTES + 1];
+    struct remote *r = xcalloc(1, sizeof *r), *outer = c->remote;
+    struct mp_reader token;
+    struct buf doc, nonce;
+    *r = *outer;
+    (void)snprintf(name, sizeof name, "%s", r->provider);
+    r->curl = NULL;
+    r->factor = NULL;
+    r->provider[0] = '\0';
+    buf_init(&doc, CLIENT_DOC_MAX);
+    buf_init(&nonce, 64);
+    b64url_encode(blob_of(hash, PKI_HASH_BYTES), &nonce);
+    cli_note(c, "this is confirmed at %s", name);
+    c->remote = r;
+    int rc = ask_provider(c, name, buf_cstr(&nonce), CONFIRMS, &doc);
+    mp_reader_init(&token, mp_find(buf_blob(&doc), "id_token"));
+    const struct blob said = rc == CLI_OK ? mp_get_str(&token, ID_TOKEN_MAX) : blob_of("", 0);
+    const size_t room = REMOTE_TOUCH_MAX - sizeof "provider.";
+    if (said.len > room) {
+        cli_note(c,
+                 "%s says more than fits into a request: a password of yours confirms, too (`rap "
+                 "factor add password`)",
+                 name);
+    } else if (said.len > 0) {
+        (void)snprintf(ret, REMOTE_TOUCH_MAX, "provider.%.*s", (int)said.len,
+                       (const char *)said.data);
+    }
+    r->key = NULL; /* the outer one's */
+    remote_close(c);
+    c->remote = outer;
+    buf_wipe(&doc);
+    buf_fini(&nonce);
+}
+
+int sign_in_by_provider(struct cli *c)
+{
+    const char *name = cli_get(c, "provider");
+    struct buf doc;
+    int rc = begin(c);
+    rc = rc != CLI_OK ? rc : meet(c);
+    rc = rc != CLI_OK ? rc : context_name(c);
+    if (rc != CLI_OK) {
+        return rc;
+    }
+    c->remote->at.login[0] = '\0'; /* the provider says who it is */
+    buf_init(&doc, CLIENT_DOC_MAX);
+    rc = sign_in_device(c, name, &doc);
+    rc = rc != CLI_OK
+             ? rc
+             : context_logged_in(c, buf_blob(&doc), "make that possible, then log in again");
+    if (rc == CLI_OK) {
+        keep_renewal(c, name, buf_blob(&doc));
+    }
+    buf_wipe(&doc);
+    return rc;
+}
+
+int join_provider(struct cli *c)
+{
+    const char *name = cli_get(c, "provider");
+    struct buf doc;
+    int rc = remote_open(c);
+    if (rc == CLI_OK && c->remote == NULL) {
+        return cli_usage(c, "log in first, as you do today: `rap login https://HOST --code CODE`",
+                         "who are you here? --join is for who is logged in already");
+    }
+    buf_init(&doc, CLIENT_DOC_MAX);
+    rc = rc != CLI_OK ? rc : sign_in_device(c, name, &doc);
+    if (rc == CLI_OK) {
+        cli_tell(c, "%s signs you in as %s from now on, beside what you have", name,
+                 c->remote->at.login);
+    }
+    buf_wipe(&doc);
+    return rc;
+}
+
+/* --- it lasts --- */
+
+#define RENEW_MS 20000
+#define WHY_MAX 384
+
+/* why: of a failure. */
+static void ask_renewal(struct cli *c, struct renewal *r, char why[WHY_MAX])
+{
+    struct util_body body;
+    struct buf doc;
+    buf_init(&doc, CLIENT_DOC_MAX);
+    util_body_begin(&body);
+    mp_doc_str(&body.w, &body.d, "refresh", r->refresh);
+    int rc = client_once(c, "POST", "/v1/login/renew", util_body_end(&body), NULL, RENEW_MS, &doc);
+    util_body_fini(&body);
+    if (rc == 0) {
+        renewal_take(r, buf_blob(&doc));
+    } else {
+        renewal_failed(r, rc, buf_blob(&doc));
+        mp_find_str(buf_blob(&doc), "detail", why, WHY_MAX);
+        if (why[0] == '\0' || !text_is_clean(why, strlen(why))) {
+            (void)snprintf(why, WHY_MAX, "the cluster: %s", err_text(rc));
+        }
+    }
+    buf_wipe(&doc);
+}
+
+static int say_over(struct cli *c, const struct renewal *r, const char *why)
+{
+    const bool passes = r->refresh[0] != '\0';
+    char *next = xasprintf("%srap login --provider %s --context %s", passes ? "try again, or " : "",
+                           r->provider, c->remote->at.name);
+    int rc = cli_fail(c, -ERR_NOT_LOGGED_IN, next, "your sign-in by %s is over%s%s", r->provider,
+                      why[0] != '\0' ? ", and was not prolonged: " : "", why);
+    free(next);
+    return rc;
+}
+
+int context_renew(struct cli *c)
+{
+    const char *context = c->remote->at.name;
+    const int64_t began_ms = clock_wall_ms();
+    char why[WHY_MAX] = "";
+    struct renewal r;
+    if (!renewal_read(context, &r) || began_ms < r.due_ms) {
+        return CLI_OK;
+    }
+    const int lock = renewal_lock();
+    (void)renewal_read(context, &r); /* somebody else may have done it, or tried to */
+    if (began_ms >= r.due_ms && r.refresh[0] != '\0') {
+        ask_renewal(c, &r, why);
+        (void)renewal_keep(context, &r, NULL);
+    }
+    if (lock >= 0) {
+        (void)close(lock);
+    }
+    int rc = r.ends_ms <= clock_wall_ms() ? say_over(c, &r, why) : CLI_OK;
+    pki_wipe(&r, sizeof r);
+    return rc;
+}

@@ -1,0 +1,208 @@
+/* The cluster as a whole, and the clusters of this host. */
+#include "admin/cli/trust/cli_owner.h"
+#include "admin/cli/cli_util.h"
+
+#include "pki/statement.h"
+
+#include <dirent.h>
+#include <sys/stat.h>
+
+#define MEMBERSHIPS_DIR "/var/lib/rap"
+#define MEMBERSHIPS_MAX 64
+#define LOOK_TIMEOUT_MS 2000
+
+/* --- who administers --- */
+
+/* The owner's next order, signed here. */
+static int put_order(struct cli *c, bool read_only, struct util_body *body)
+{
+    struct buf cluster;
+    struct owner_root owner = {.key = NULL};
+    struct local_order order = {.read_only = read_only};
+    uint8_t sig[PKI_SIG_BYTES];
+    int rc = util_fetch(c, "/v1/cluster", NULL, &cluster);
+    order.epoch = (uint64_t)mp_find_int(buf_blob(&cluster), "epoch");
+    order.seq = (uint64_t)mp_find_int(buf_blob(&cluster), "local_admin_seq") + 1;
+    buf_fini(&cluster);
+    rc = rc != CLI_OK ? rc : util_own_cluster(c, &order.cluster_id);
+    rc = rc != CLI_OK ? rc : owner_open(c, &order.cluster_id, NULL, &owner);
+    if (rc == CLI_OK) {
+        local_order_sign(owner.key, &order, sig);
+        mp_doc_bool(&body->w, &body->d, "read_only", read_only);
+        mp_doc_int(&body->w, &body->d, "seq", (int64_t)order.seq);
+        mp_doc_hex(&body->w, &body->d, "signature", blob_of(sig, sizeof sig));
+    }
+    owner_close(&owner);
+    return rc;
+}
+
+static int set_local_admin(struct cli *c, const char *word)
+{
+    struct buf path;
+    struct util_body body;
+    bool read_only = strcmp(word, "read-only") == 0;
+    if (!read_only && strcmp(word, "full") != 0) {
+        return cli_usage(c, NULL, "--local-admin is read-only or full");
+    }
+    util_path(&path, "/v1/cluster/local-admin", NULL, "");
+    util_body_begin(&body);
+    int rc = put_order(c, read_only, &body);
+    if (rc == CLI_OK) {
+        rc = util_mutate(c, "PATCH", &path, util_body_end(&body),
+                         read_only
+                             ? "read-only; people who `rap login https://AUTHORITY` decide from "
+                               "now on; codes that nobody had used are void"
+                             : "full: root on an authority's host administers again");
+    }
+    util_body_fini(&body);
+    buf_fini(&path);
+    return rc;
+}
+
+int cli_run_cluster_update(struct cli *c)
+{
+    static const struct {
+        const char *option;
+        int (*run)(struct cli *c, const char *word);
+    } decisions[] = {{"faults", cli_fault_allow}, {"local-admin", set_local_admin}};
+    size_t given = 0;
+    size_t others = 0;
+    for (size_t i = 0; i < ARRAY_SIZE(decisions); i++) {
+        given = cli_get(c, decisions[i].option) != NULL ? i + 1 : given;
+        others += cli_get(c, decisions[i].option) != NULL;
+    }
+    if (given == 0) {
+        return cli_run_method(c);
+    }
+    for (const struct cli_opt *o = c->cmd->opts; strcmp(o->name, decisions[0].option) != 0; o++) {
+        others += cli_get(c, o->name) != NULL;
+    }
+    const char *option = decisions[given - 1].option;
+    return others > 1 ? cli_usage(c, NULL, "--%s is a decision of its own: give it alone", option)
+                      : decisions[given - 1].run(c, cli_get(c, option));
+}
+
+/* --- memberships of this host --- */
+
+bool cli_read_identity(const char *dir, struct pki_cert *ret)
+{
+    struct buf der[3];
+    char *path = xasprintf("%s/member/node.crt", dir);
+    for (size_t i = 0; i < ARRAY_SIZE(der); i++) {
+        buf_init(&der[i], CERT_DER_MAX);
+    }
+    bool ok = pki_pem_load(path, der, ARRAY_SIZE(der), NULL) == 0 &&
+              pki_cert_parse(buf_blob(&der[0]), ret, NULL) == 0;
+    for (size_t i = 0; i < ARRAY_SIZE(der); i++) {
+        buf_fini(&der[i]);
+    }
+    free(path);
+    return ok;
+}
+
+static void copy_text(struct mp_writer *w, struct mp_doc *d, struct blob doc, const char *key)
+{
+    char text[160];
+    mp_find_str(doc, key, text, sizeof text);
+    mp_doc_str(w, d, key, text[0] == '\0' ? NULL : text);
+}
+
+/* One row, when the directory holds a membership. */
+static bool put_membership(struct cli *c, const char *dir, struct mp_writer *w)
+{
+    struct pki_cert cert;
+    struct buf status;
+    struct mp_doc d;
+    if (!cli_read_identity(dir, &cert)) {
+        return false;
+    }
+    const char *own = c->data_dir;
+    buf_init(&status, CLIENT_DOC_MAX);
+    c->data_dir = dir;
+    bool running = client_once(c, "GET", "/v1/status", blob_of(NULL, 0), NULL, LOOK_TIMEOUT_MS,
+                               &status) == 0;
+    c->data_dir = own;
+    struct blob s = running ? buf_blob(&status) : blob_of(NULL, 0);
+    mp_doc_begin(w, &d);
+    mp_doc_uuid(w, &d, "cluster_id", &cert.cluster_id);
+    copy_text(w, &d, s, "cluster_name");
+    mp_doc_uuid(w, &d, "node_id", &cert.node_id);
+    copy_text(w, &d, s, "node_name");
+    mp_doc_bool(w, &d, "running", running);
+    copy_text(w, &d, s, "health");
+    copy_text(w, &d, s, "membership_status");
+    copy_text(w, &d, s, "authority_state");
+    copy_text(w, &d, s, "listen");
+    mp_doc_time(w, &d, "certificate_expires_at", cert.not_after_ms);
+    mp_doc_str(w, &d, "data_dir", dir);
+    mp_doc_end(w, &d);
+    buf_fini(&status);
+    return true;
+}
+
+static int by_name(const struct dirent **a, const struct dirent **b)
+{
+    return strcmp((*a)->d_name, (*b)->d_name);
+}
+
+/* The directory itself and those in it, each file system entry once. */
+static uint32_t look_under(struct cli *c, const char *base, const char *but, struct mp_writer *w)
+{
+    struct dirent **list = NULL;
+    uint32_t n = 0;
+    struct stat skip;
+    bool skips = stat(but, &skip) == 0;
+    int count = scandir(base, &list, NULL, by_name);
+    for (int i = 0; i < count; i++) {
+        struct stat st;
+        char *dir = xasprintf("%s/%s", base, list[i]->d_name);
+        if (n < MEMBERSHIPS_MAX && list[i]->d_name[0] != '.' && stat(dir, &st) == 0 &&
+            S_ISDIR(st.st_mode) &&
+            !(skips && st.st_ino == skip.st_ino && st.st_dev == skip.st_dev)) {
+            n += put_membership(c, dir, w);
+        }
+        free(dir);
+        free(list[i]);
+    }
+    free(list);
+    return n;
+}
+
+int cli_run_cluster_memberships(struct cli *c)
+{
+    static const struct out_col cols[] = {
+        {"CLUSTER", "cluster_name|cluster_id", OUT_TEXT},
+        {"NODE", "node_name|node_id", OUT_TEXT},
+        {"RUNNING", "running", OUT_TEXT},
+        {"HEALTH", "health", OUT_STATE},
+        {"AUTHORITY", "authority_state", OUT_STATE},
+        {"DIRECTORY", "data_dir", OUT_TEXT},
+        {"LISTEN", "listen", OUT_TEXT | OUT_WIDE},
+        {"ID", "cluster_id", OUT_ID | OUT_WIDE},
+    };
+    const char *base = c->operands[0] != NULL ? c->operands[0] : MEMBERSHIPS_DIR;
+    struct buf doc;
+    struct mp_writer w;
+    struct mp_doc d;
+    buf_init(&doc, 1u << 20);
+    mp_writer_init(&w, &doc);
+    mp_doc_begin(&w, &d);
+    mp_doc_key(&w, &d, "items");
+    size_t at = mp_list_begin(&w);
+    uint32_t n = put_membership(c, c->data_dir, &w);
+    n += look_under(c, base, c->data_dir, &w);
+    mp_list_end(&w, at, n);
+    mp_doc_str(&w, &d, "next_cursor", NULL);
+    mp_doc_end(&w, &d);
+    if (c->json) {
+        out_json(c, buf_blob(&doc));
+    } else {
+        struct mp_reader r;
+        mp_reader_init(&r, mp_find(buf_blob(&doc), "items"));
+        uint32_t rows = mp_get_array(&r, MEMBERSHIPS_MAX + 1);
+        out_table(c, cols, ARRAY_SIZE(cols), blob_of(r.p, (size_t)(r.end - r.p)), rows,
+                  "no memberships there: `rap init` or `rap join` make one");
+    }
+    buf_fini(&doc);
+    return CLI_OK;
+}

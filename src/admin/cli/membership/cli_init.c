@@ -1,0 +1,179 @@
+/* init, version: what works on this host itself. */
+#include "admin/cli/cli_util.h"
+#include "admin/cli/cli_yaml.h"
+
+#include "base/net/addr.h"
+#include "package/build.h"
+#include "base/file.h"
+#include "package/service.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+int cli_run_version(struct cli *c)
+{
+    const char *commit = build_commit();
+    if (c->json && commit[0] == '\0') {
+        fprintf(c->out, "{\"version\": \"%s\", \"commit\": null}\n", build_version());
+    } else if (c->json) {
+        fprintf(c->out, "{\"version\": \"%s\", \"commit\": \"%s\"}\n", build_version(), commit);
+    } else {
+        fprintf(c->out, "rap %s (commit %.12s)\n", build_version(),
+                commit[0] != '\0' ? commit : "unknown");
+    }
+    return CLI_OK;
+}
+
+/* What other hosts are going to dial, when that is not what was typed, or leads nowhere. */
+static void say_address(struct cli *c, const char *address)
+{
+    enum addr_use use;
+    if (addr_judge(address, &use, NULL) == 0 && use == ADDR_USE_SELF) {
+        cli_tell(c,
+                 "%s is reached from this host only; for a cluster of several hosts: "
+                 "rap agent run --listen IP:PORT",
+                 address);
+    } else if (cli_get(c, "advertise") == NULL && strcmp(address, cli_get(c, "listen")) != 0) {
+        cli_tell(c,
+                 "Other hosts are told to dial %s; if they reach this one elsewhere: "
+                 "rap agent run --advertise HOST:PORT",
+                 address);
+    }
+}
+
+/* --- --api: the service reads it from its configuration file, another node gets it on its command line --- */
+
+/* Exit code. ret_write: the file does not say it yet. One that says something else is somebody's decision. */
+static int look_at_api(struct cli *c, const char *api, bool *ret_write)
+{
+    struct errmsg em = ERRMSG_INIT;
+    struct cli_yaml file = {.count = 0};
+    struct addr at;
+    int rc = CLI_OK;
+    *ret_write = api != NULL && c->own_dir;
+    if (api == NULL) {
+        return CLI_OK;
+    }
+    if (addr_parse(api, &at, &em) != 0) {
+        return cli_usage(c, "for example --api 192.0.2.11:7443",
+                         "--api %.64s: not a numeric IP:PORT", api);
+    }
+    if (!c->own_dir || !file_exists(CLI_SERVICE_CONFIG)) {
+        return CLI_OK;
+    }
+    if (cli_yaml_read(CLI_SERVICE_CONFIG, cli_find("agent", "run"), &file, &em) != 0) {
+        rc = cli_usage(c, "mend that line first", "%s", em.text);
+    }
+    for (size_t i = 0; i < file.count && rc == CLI_OK; i++) {
+        if (file.given[i].opt != NULL && strcmp(file.given[i].opt->name, "api") == 0) {
+            *ret_write = false;
+            if (strcmp(file.given[i].value, api) != 0) {
+                rc = cli_usage(c, "leave out --api, or change that line",
+                               CLI_SERVICE_CONFIG ":%u says api: %s", file.given[i].line,
+                               file.given[i].value);
+            }
+        }
+    }
+    cli_yaml_fini(&file);
+    return rc;
+}
+
+static int write_api(struct cli *c, const char *api)
+{
+    int fd = open(CLI_SERVICE_CONFIG, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0644);
+    /* An empty line does no harm, and the file's last one may have no end. */
+    bool written = fd >= 0 && dprintf(fd, "\napi: %s\n", api) > 0;
+    if (fd >= 0) {
+        written = close(fd) == 0 && written;
+    }
+    return written ? CLI_OK
+                   : cli_fail(c, -ERR_IO,
+                              "add the line `api: IP:PORT` there, then `systemctl restart rap`",
+                              "the cluster is made, but " CLI_SERVICE_CONFIG " cannot be written");
+}
+
+static char *start_command(struct cli *c)
+{
+    const char *api = cli_get(c, "api");
+    char *start = service_start_command(c->data_dir);
+    if (api == NULL || c->own_dir) {
+        return start;
+    }
+    char *whole = xasprintf("%s --api %s", start, api);
+    free(start);
+    return whole;
+}
+
+static void show_init(struct cli *c, const struct cli_init_result *r, bool runs)
+{
+    const char *option = c->own_dir ? "" : " --data-dir ", *dir = c->own_dir ? "" : c->data_dir;
+    char *next[] = {start_command(c), xasprintf("rap status --check%s%s", option, dir),
+                    xasprintf("rap token create%s%s", option, dir)};
+    const size_t first = runs ? 1 : 0;
+    struct util_body b;
+    util_body_begin(&b);
+    mp_doc_uuid(&b.w, &b.d, "cluster_id", &r->cluster_id);
+    mp_doc_uuid(&b.w, &b.d, "node_id", &r->node_id);
+    mp_doc_str(&b.w, &b.d, "node_name", r->node_name);
+    mp_doc_str(&b.w, &b.d, "address", r->address);
+    mp_doc_str(&b.w, &b.d, "root_fingerprint", r->root_fingerprint);
+    mp_doc_str(&b.w, &b.d, "owner_dir", r->owner_dir);
+    if (c->json) {
+        mp_doc_key(&b.w, &b.d, "next");
+        mp_put_array(&b.w, (uint32_t)(ARRAY_SIZE(next) - first));
+        for (size_t i = first; i < ARRAY_SIZE(next); i++) {
+            mp_put_str(&b.w, next[i]);
+        }
+    }
+    struct blob doc = util_body_end(&b);
+    if (c->json || c->wide) {
+        out_doc(c, doc);
+    }
+    util_body_fini(&b);
+    cli_tell(c, "%s is the first authority of cluster %s.", r->node_name, cli_get(c, "cluster"));
+    say_address(c, r->address);
+    cli_tell(c, "Move the root key offline, whoever has it owns the cluster: %s", r->owner_dir);
+    for (size_t i = 0; i < ARRAY_SIZE(next); i++) {
+        if (!c->json && i >= first) {
+            fprintf(c->out, "%s%s\n", i == first ? "\nNext:\n  " : "  ", next[i]);
+        }
+        free(next[i]);
+    }
+}
+
+int cli_run_init(struct cli *c)
+{
+    struct cli_init_result r = {0};
+    struct errmsg em = ERRMSG_INIT;
+    struct buf passphrase;
+    char name[TEXT_NAME_MAX + 1];
+    bool writes;
+    int rc = look_at_api(c, cli_get(c, "api"), &writes);
+    rc = rc != CLI_OK ? rc : cli_new_passphrase(c, &passphrase);
+    if (rc != CLI_OK) {
+        return rc;
+    }
+    struct cli_init o = {
+        .data_dir = c->data_dir,
+        .cluster = cli_get(c, "cluster"),
+        .name = util_node_name(c, name),
+        .listen = cli_get(c, "listen"),
+        .advertise = cli_get(c, "advertise"),
+        .owner_dir = cli_get(c, "owner-dir"),
+        .passphrase = passphrase.len == 0 ? NULL : buf_cstr(&passphrase),
+    };
+    int err = c->ops->init(&o, &r, &em);
+    buf_wipe(&passphrase);
+    if (err != 0) {
+        return cli_fail_here(c, err,
+                             err == -ERR_EXISTS ? "use another --data-dir, or `rap agent run` to "
+                                                  "start what is there"
+                                                : NULL,
+                             "init", &em);
+    }
+    bool runs;
+    rc = writes ? write_api(c, cli_get(c, "api")) : CLI_OK;
+    int rc_service = cli_start_service(c, &runs);
+    show_init(c, &r, runs);
+    return rc != CLI_OK ? rc : rc_service;
+}

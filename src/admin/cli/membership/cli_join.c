@@ -1,0 +1,217 @@
+#include "admin/cli/cli_util.h"
+
+#include "package/service.h"
+#include "wire/token.h"
+
+struct join_say {
+    struct cli *c;
+    char fingerprint[65];
+    char join_id[UUID_TEXT_MAX];
+    bool told;
+};
+
+static void on_progress(void *data, int event, const char *fingerprint, const char *join_id,
+                        const char *detail)
+{
+    struct join_say *s = data;
+    struct cli *c = s->c;
+    if (fingerprint != NULL && fingerprint[0] != '\0') {
+        (void)snprintf(s->fingerprint, sizeof s->fingerprint, "%s", fingerprint);
+    }
+    if (join_id != NULL && join_id[0] != '\0') {
+        (void)snprintf(s->join_id, sizeof s->join_id, "%s", join_id);
+    }
+    switch ((enum cli_join_event)event) {
+        case CLI_JOIN_CONNECTING:
+            cli_note(c, "connecting%s%s", detail == NULL || detail[0] == '\0' ? "" : " to ",
+                     detail == NULL ? "" : detail);
+            break;
+        case CLI_JOIN_SUBMITTED:
+            cli_note(c, "request %s submitted", s->join_id);
+            cli_note(c, "fingerprint of this host: %s", s->fingerprint);
+            cli_note(c, "an administrator approves it with:");
+            cli_note(c, "  rap request approve %s --fingerprint %.16s", s->join_id, s->fingerprint);
+            break;
+        case CLI_JOIN_PENDING:
+            if (!s->told) {
+                cli_note(c, "waiting for the decision");
+            }
+            s->told = true;
+            break;
+        case CLI_JOIN_APPROVED:
+            cli_note(c, "approved");
+            break;
+        case CLI_JOIN_WAITING:
+            cli_note(c, "too many attempts from this address: trying again in %s", detail);
+            break;
+    }
+    fflush(c->err);
+}
+
+static const char *after_failure(int err)
+{
+    switch ((enum err)(-err)) {
+        case ERR_TOKEN_UNKNOWN:
+        case ERR_TOKEN_EXPIRED:
+        case ERR_TOKEN_REVOKED:
+        case ERR_TOKEN_USED:
+        case ERR_TOKEN_SCOPE:
+            return "ask for a new token: `rap token create`, by an administrator";
+        case ERR_NAME_TAKEN:
+            return "choose another name: --name N. If it is what this host was called before, an "
+                   "administrator frees it: "
+                   "`rap node revoke N --reason again`, then `rap node remove N`";
+        case ERR_EXISTS:
+            return "this host has a membership already: start it with `rap agent run`; when that "
+                   "ended, the same "
+                   "command with --again makes a new one";
+        case ERR_REJECTED:
+            return "ask the administrator; a new attempt needs a new request";
+        case ERR_TIMEOUT:
+            return "the request stays: run the same command again to go on waiting";
+        case ERR_UNREACHABLE:
+            return "check that UDP to the addresses in the token is open, then run it again";
+        default:
+            return NULL;
+    }
+}
+
+static void show(struct cli *c, const struct join_say *s, const struct join_token *t, bool pending,
+                 const struct uuid *node_id, bool runs)
+{
+    struct util_body b;
+    util_body_begin(&b);
+    mp_doc_uuid(&b.w, &b.d, "node_id", node_id);
+    mp_doc_uuid(&b.w, &b.d, "cluster_id", &t->cluster_id);
+    mp_doc_str(&b.w, &b.d, "state", pending ? "pending" : "approved");
+    mp_doc_str(&b.w, &b.d, "join_id", s->join_id[0] == '\0' ? NULL : s->join_id);
+    mp_doc_str(&b.w, &b.d, "fingerprint", s->fingerprint[0] == '\0' ? NULL : s->fingerprint);
+    struct blob doc = util_body_end(&b);
+    if (c->json || c->wide) {
+        out_doc(c, doc);
+    }
+    util_body_fini(&b);
+    char *start = service_start_command(c->data_dir);
+    cli_tell(c,
+             pending ? "this host is not let in yet; next: run the same command again to wait for "
+                       "the decision"
+             : runs  ? "this host is a node now, and again after each boot: `rap status`"
+                     : "this host is a node now; next: %s",
+             start);
+    free(start);
+}
+
+/* --- why it failed --- */
+
+/* The worst that `rap doctor` finds on the ways to the token's authorities. */
+struct why {
+    struct cli_check cause;
+    int weight; /* 0: nothing is wrong */
+    bool way;   /* to some authority: then that others are out of reach explains nothing */
+};
+
+static void weigh(void *data, const struct cli_check *check)
+{
+    struct why *w = data;
+    bool path = strcmp(check->check, "path") == 0;
+    int weight = strcmp(check->check, "clock") == 0 ? 3 : path ? 1 : 2;
+    w->way = w->way || (path && check->result == CLI_CHECK_PASS);
+    if (check->result == CLI_CHECK_FAIL && weight > w->weight) {
+        w->cause = *check;
+        w->weight = weight;
+    }
+}
+
+/* What an authority decided, or this host refuses, needs no more explanation. */
+static bool is_of_the_way(const struct join_say *s, int err)
+{
+    switch ((enum err)(-err)) {
+        case ERR_UNREACHABLE:
+        case ERR_CLOSED:
+        case ERR_MALFORMED:
+        case ERR_CRYPTO:
+        case ERR_BAD_SIGNATURE:
+        case ERR_BAD_CERT:
+        case ERR_CERT_EXPIRED:
+        case ERR_WRONG_CLUSTER:
+        case ERR_WRONG_NODE:
+        case ERR_NOT_AUTHORITY:
+        case ERR_EXPIRED:
+            return true;
+        case ERR_TIMEOUT:
+            return s->join_id[0] == '\0'; /* else somebody is to decide */
+        default:
+            return false;
+    }
+}
+
+static int failed(struct cli *c, const struct join_say *s, const struct join_token *token, int err,
+                  const struct errmsg *em)
+{
+    struct why why = {.weight = 0};
+    if (!is_of_the_way(s, err)) {
+        return cli_fail_here(c, err, after_failure(err), "join", em);
+    }
+    cli_note(c, "no answer that will do: looking at the way to the authorities");
+    (void)fflush(c->err);
+    c->ops->doctor(&(struct cli_doctor){
+        .data_dir = c->data_dir, .token = token, .ways_only = true, .data = &why, .found = weigh});
+    if (why.weight == 0 || (why.weight == 1 && why.way)) {
+        return cli_fail_here(c, err, after_failure(err), "join", em);
+    }
+    return cli_fail(c, err, why.cause.next, "join: %s", why.cause.text);
+}
+
+int cli_run_join(struct cli *c)
+{
+    struct join_say say = {.c = c};
+    struct errmsg em = ERRMSG_INIT;
+    struct uuid node_id = UUID_NIL;
+    struct join_token parsed;
+    struct buf token;
+    const char *roles[CLI_GIVEN_MAX + 1];
+    char name[TEXT_NAME_MAX + 1];
+    size_t n = 0;
+    bool pending = false;
+
+    int rc = cli_read_token(c, &parsed);
+    if (rc != CLI_OK) {
+        return rc;
+    }
+    buf_init(&token, TOKEN_TEXT_MAX);
+    token_format(&parsed, &token);
+    while (cli_get_nth(c, "role", n) != NULL) {
+        roles[n] = cli_get_nth(c, "role", n);
+        n++;
+    }
+    roles[n] = NULL;
+    struct cli_join o = {
+        .data_dir = c->data_dir,
+        .token = (const char *)token.data,
+        .token_len = token.len,
+        .listen = cli_get(c, "listen") == NULL ? "0.0.0.0:7400" : cli_get(c, "listen"),
+        .advertise = cli_get(c, "advertise"),
+        .name = util_node_name(c, name),
+        .roles = n == 0 ? NULL : roles,
+        .wait = cli_get(c, "no-wait") == NULL,
+        .again = cli_get(c, "again") != NULL,
+        .timeout_ms = c->timeout_given ? c->timeout_ms : 0,
+        .progress = on_progress,
+        .data = &say,
+    };
+    if (o.again && c->own_dir && c->ops->stop_service != NULL) {
+        (void)c->ops->stop_service(NULL); /* one that runs on is named by the join */
+    }
+    int err = c->ops->join(&o, &pending, &node_id, &em);
+    if (err != 0) {
+        rc = failed(c, &say, &parsed, err, &em);
+        goto out;
+    }
+    bool runs = false;
+    rc = pending ? CLI_OK : cli_start_service(c, &runs);
+    show(c, &say, &parsed, pending, &node_id, runs);
+out:
+    buf_wipe(&token);
+    explicit_bzero(&parsed, sizeof parsed);
+    return rc;
+}

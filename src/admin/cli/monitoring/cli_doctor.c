@@ -1,0 +1,575 @@
+/* `rap doctor`: what the daemon says of itself, when it runs, and what is seen from outside (cli_ops). */
+#include "admin/cli/access/cli_use.h"
+#include "admin/cli/remote.h"
+#include "admin/cli/ssh/ssh_server.h"
+
+#include "client/login/computer.h"
+#include "base/net/addr.h"
+#include "package/build.h"
+#include "base/clock.h"
+#include "base/text.h"
+#include "wire/messages/trust_msg.h"
+
+#define ASK_MS 3000
+#define CHECKS_MAX_BYTES (256u << 10)
+#define SIGNS_WITHIN_MS 3000 /* of its vote */
+
+static const char *const result_names[] = {
+    [CLI_CHECK_PASS] = "pass", [CLI_CHECK_WARN] = "warn", [CLI_CHECK_FAIL] = "fail"};
+
+struct doctor_run {
+    struct cli *c;
+    struct buf rows; /* documents */
+    struct mp_writer w;
+    uint32_t count, passed;
+    enum cli_check_result worst;
+    struct buf status; /* empty: no daemon answers */
+    struct buf trust;
+};
+
+static void take(void *data, const struct cli_check *check)
+{
+    struct doctor_run *r = data;
+    struct mp_doc d;
+    mp_doc_begin(&r->w, &d);
+    mp_doc_str(&r->w, &d, "check", check->check);
+    mp_doc_str(&r->w, &d, "result", result_names[check->result]);
+    mp_doc_str(&r->w, &d, "code", check->code);
+    mp_doc_str(&r->w, &d, "subject", check->subject[0] == '\0' ? NULL : check->subject);
+    mp_doc_str(&r->w, &d, "text", check->text);
+    mp_doc_str(&r->w, &d, "next", check->next[0] == '\0' ? NULL : check->next);
+    mp_doc_end(&r->w, &d);
+    r->count++;
+    r->passed += check->result == CLI_CHECK_PASS;
+    r->worst = check->result > r->worst ? check->result : r->worst;
+    if (r->c->json || (check->result == CLI_CHECK_PASS && !r->c->wide)) {
+        return;
+    }
+    static const char *const colours[] = {"\033[32m", "\033[33m", "\033[31m"};
+    fprintf(r->c->out, "%s%s%s  %-11s %s%s%s\n", r->c->colour ? colours[check->result] : "",
+            result_names[check->result], r->c->colour ? "\033[0m" : "", check->check, check->text,
+            check->result == CLI_CHECK_PASS ? "" : "  ",
+            check->result == CLI_CHECK_PASS ? "" : check->code);
+    if (check->next[0] != '\0') {
+        fprintf(r->c->out, "      next: %s\n", check->next);
+    }
+    (void)fflush(r->c->out);
+}
+
+static void tell(struct doctor_run *r, const char *check, enum cli_check_result result,
+                 const char *code, const char *text, const char *next)
+{
+    struct cli_check c = {.check = check, .result = result, .code = code};
+    (void)snprintf(c.text, sizeof c.text, "%s", text);
+    (void)snprintf(c.next, sizeof c.next, "%s", next);
+    take(r, &c);
+}
+
+/* --- what the daemon says --- */
+
+static int64_t time_of(struct blob doc, const char *key)
+{
+    char text[CLOCK_TEXT_MAX];
+    int64_t ms = 0;
+    mp_find_str(doc, key, text, sizeof text);
+    return text[0] != '\0' && clock_parse(text, &ms) == 0 ? ms : 0;
+}
+
+static void uuid_of(struct blob doc, const char *key, struct uuid *ret)
+{
+    char text[UUID_TEXT_MAX];
+    mp_find_str(doc, key, text, sizeof text);
+    if (uuid_parse(text, ret) != 0) {
+        *ret = UUID_NIL;
+    }
+}
+
+static void read_authorities(struct blob doc, struct cli_doctor *o)
+{
+    struct mp_reader r;
+    mp_reader_init(&r, mp_find(doc, "authorities"));
+    uint32_t n = mp_get_array(&r, AUTHORITIES_MAX);
+    for (uint32_t i = 0; i < n && r.err == 0; i++) {
+        struct blob item = mp_skip(&r);
+        struct cli_doctor_authority *a = &o->authority[o->authorities++];
+        uuid_of(item, "node_id", &a->node_id);
+        mp_find_str(item, "name", a->name, sizeof a->name);
+        mp_find_str(item, "address", a->address, sizeof a->address);
+    }
+}
+
+/* What is longer, or no hex, is as if there were none. */
+static void read_trust(struct blob doc, struct doctor_run *r, struct cli_doctor *o)
+{
+    char hex[2 * TRUST_SIGNED_MAX + 1];
+    uint8_t record[TRUST_SIGNED_MAX];
+    mp_find_str(doc, "trust_record", hex, sizeof hex);
+    size_t len = strlen(hex) / 2;
+    if (len > 0 && hex_decode(hex, record, len) == 0) {
+        buf_add(&r->trust, record, len);
+        o->trust_record = buf_blob(&r->trust);
+    }
+}
+
+static void ask_daemon(struct doctor_run *r, struct cli_doctor *o)
+{
+    struct buf config;
+    buf_init(&r->status, CLIENT_DOC_MAX);
+    buf_init(&config, CLIENT_DOC_MAX);
+    o->running = client_once(r->c, "GET", "/v1/status?stale=true", blob_of(NULL, 0), NULL, ASK_MS,
+                             &r->status) == 0;
+    if (!o->running) {
+        buf_clear(&r->status);
+    } else {
+        uuid_of(buf_blob(&r->status), "node_id", &o->node_id);
+        uuid_of(buf_blob(&r->status), "connected_to", &o->connected_to);
+        if (client_once(r->c, "GET", "/v1/config", blob_of(NULL, 0), NULL, ASK_MS, &config) == 0) {
+            o->config_issued_ms = time_of(buf_blob(&config), "issued_at");
+            o->config_expires_ms = time_of(buf_blob(&config), "expires_at");
+            read_authorities(buf_blob(&config), o);
+            read_trust(buf_blob(&config), r, o);
+        }
+    }
+    buf_fini(&config);
+}
+
+static void check_authority(struct doctor_run *r, struct blob doc)
+{
+    char state[32];
+    char text[160];
+    mp_find_str(doc, "authority_state", state, sizeof state);
+    int64_t seen = mp_find_int(doc, "seen");
+    int64_t voters = mp_find_int(doc, "voters");
+    int64_t needed = mp_find_int(doc, "needed");
+    (void)snprintf(text, sizeof text, "%lld of %lld voters are in contact, %lld are needed",
+                   (long long)seen, (long long)voters, (long long)needed);
+    if (strcmp(state, "fenced") == 0) {
+        tell(r, "quorum", CLI_CHECK_FAIL, "fenced",
+             "the owner let the cluster go on without this authority",
+             "rap partition divergence here; rap partition merge N on the new side");
+    } else if (strcmp(state, "recovering") == 0) {
+        tell(r, "quorum", CLI_CHECK_WARN, "recovering",
+             "this authority is catching up with the others", "rap status, until it is healthy");
+    } else if (!mp_find_bool(doc, "quorum")) {
+        tell(r, "quorum", CLI_CHECK_FAIL, "no_quorum", text,
+             "rap config show lists the authorities: bring the others back; lost for good: rap "
+             "help authority recover");
+    } else if (seen < voters && strcmp(state, "healthy") == 0) {
+        bool known = seen > 0; /* else null: a new leader has not told its followers yet */
+        tell(r, "quorum", known ? CLI_CHECK_WARN : CLI_CHECK_PASS, known ? "voter_out" : "ok",
+             known ? text : "a majority decides", known ? "rap partition list: who is out?" : "");
+    } else {
+        tell(r, "quorum", CLI_CHECK_PASS, "ok", text, "");
+    }
+}
+
+/* Whether an authority votes whose signature nodes do not count yet, and which. False when nobody can say. */
+static bool find_unsigned(struct doctor_run *r, char ret_name[NAME_MAX_BYTES + 1])
+{
+    struct buf doc;
+    struct mp_reader in;
+    char status[32];
+    bool found = false;
+    buf_init(&doc, CLIENT_DOC_MAX);
+    if (client_once(r->c, "GET", "/v1/authorities?stale=true", blob_of(NULL, 0), NULL, ASK_MS,
+                    &doc) == 0) {
+        mp_reader_init(&in, mp_find(buf_blob(&doc), "items"));
+        uint32_t n = mp_get_array(&in, UINT32_MAX);
+        for (uint32_t i = 0; i < n && in.err == 0 && !found; i++) {
+            struct blob item = mp_skip(&in);
+            mp_find_str(item, "status", status, sizeof status);
+            mp_find_str(item, "name", ret_name, NAME_MAX_BYTES + 1);
+            found = strcmp(status, "voter") == 0 && mp_find(item, "signs").len > 0 &&
+                    !mp_find_bool(item, "signs");
+        }
+    }
+    buf_fini(&doc);
+    return found;
+}
+
+/* The authority set takes a new voter within a moment, by signatures of a majority of those it has. Unless that
+ * majority is lost: the voters go on deciding, and no node believes them. */
+static void check_signers(struct doctor_run *r)
+{
+    int64_t end = (int64_t)clock_mono_ms() + SIGNS_WITHIN_MS;
+    char name[NAME_MAX_BYTES + 1], text[200];
+    while (find_unsigned(r, name)) {
+        if ((int64_t)clock_mono_ms() >= end) {
+            (void)snprintf(
+                text, sizeof text,
+                "%s votes, but too few are left of those whom nodes believe to vouch for it: "
+                "nodes take no new configuration",
+                name);
+            tell(r, "signatures", CLI_CHECK_FAIL, "voter_unsigned", text,
+                 "rap authority list: bring back who SIGNS and is out of CONTACT; lost for good: "
+                 "rap authority anchor --owner-dir DIR");
+            return;
+        }
+        clock_pause_ms(200);
+    }
+}
+
+/* What people broke on purpose explains what looks broken. */
+static void check_faults(struct doctor_run *r, struct blob doc)
+{
+    struct mp_reader in;
+    mp_reader_init(&in, mp_find(doc, "faults"));
+    for (uint32_t n = mp_peek(&in) == MP_ARRAY ? mp_get_array(&in, 64) : 0; n > 0; n--) {
+        struct blob fault = mp_skip(&in);
+        char kind[32], ends[CLOCK_TEXT_MAX], text[200];
+        mp_find_str(fault, "kind", kind, sizeof kind);
+        mp_find_str(fault, "ends_at", ends, sizeof ends);
+        (void)snprintf(text, sizeof text, "a fault was injected on purpose: %s, until %s", kind,
+                       ends);
+        tell(r, "fault", CLI_CHECK_WARN, "fault_on", text,
+             "rap fault clear, on an authority; or wait: it ends by itself");
+    }
+}
+
+static void check_twin(struct doctor_run *r, struct blob doc)
+{
+    char other[ADDR_TEXT_MAX], text[200];
+    mp_find_str(doc, "identity_used_at", other, sizeof other);
+    if (other[0] != '\0') {
+        (void)snprintf(text, sizeof text,
+                       "another host, at %s, uses the identity of this node: one is a copy of the "
+                       "other, and they cut each other off",
+                       other);
+        tell(r, "identity", CLI_CHECK_FAIL, "identity_twice", text,
+             "on the copy: rap join TOKEN --again");
+    }
+}
+
+static void check_contact(struct doctor_run *r, struct blob doc)
+{
+    char health[32], name[NAME_MAX_BYTES + 1], error[32], text[160];
+    mp_find_str(doc, "health", health, sizeof health);
+    mp_find_str(doc, "node_name", name, sizeof name);
+    mp_find_str(doc, "contact_error", error, sizeof error);
+    if (strcmp(health, "revoked") == 0) {
+        tell(r, "contact", CLI_CHECK_FAIL, health, "the cluster does not count this node any more",
+             computer_is(r->c->data_dir)
+                 ? "ask an administrator for a code (`rap user code NAME`), "
+                   "then: rap login https://HOST:PORT --code CODE"
+                 : "rap join TOKEN --again");
+    } else if (strcmp(health, "disabled") == 0) {
+        (void)snprintf(text, sizeof text, "rap node enable %s, on an authority", name);
+        tell(r, "contact", CLI_CHECK_FAIL, health,
+             "this node's membership is disabled: `rap node show` on an authority has the reason",
+             text);
+    } else if (strcmp(error, err_slug(-ERR_HISTORY)) == 0) {
+        tell(r, "contact", CLI_CHECK_FAIL, error,
+             "the authority has lost decisions that this node has seen, as one does that is put "
+             "back "
+             "from a snapshot or copy: nothing that it decides counts here",
+             "stop rap on the authority, run `rap authority recover --owner-dir DIR` there, and "
+             "start "
+             "it; then decide again what was lost");
+    } else if (!mp_find_bool(doc, "connected")) {
+        bool quorum = strcmp(error, err_slug(-ERR_NO_QUORUM)) == 0;
+        (void)snprintf(text, sizeof text, "the daemon hears no authority%s%s",
+                       error[0] == '\0' ? "" : "; the last one tried: ", error);
+        tell(r, "contact", CLI_CHECK_FAIL, quorum ? error : "cut_off",
+             quorum ? "the authorities have no majority: those that answer decide nothing" : text,
+             quorum ? "rap doctor on an authority" : "the path checks say why");
+    } else {
+        tell(r, "contact", CLI_CHECK_PASS, "ok", "the daemon hears an authority", "");
+    }
+}
+
+static void check_mirror(struct doctor_run *r)
+{
+    struct buf doc;
+    char mode[16], state[16], alarm[32], error[256], text[400];
+    buf_init(&doc, CLIENT_DOC_MAX);
+    if (client_once(r->c, "GET", "/v1/mirror", blob_of(NULL, 0), NULL, ASK_MS, &doc) == 0) {
+        struct blob d = buf_blob(&doc);
+        mp_find_str(d, "mode", mode, sizeof mode);
+        mp_find_str(d, "state", state, sizeof state);
+        mp_find_str(d, "alarm", alarm, sizeof alarm);
+        (void)snprintf(text, sizeof text, "PostgreSQL is %lld entries, %lld s behind (%s)",
+                       (long long)mp_find_int(d, "lag_entries"),
+                       (long long)(mp_find_int(d, "lag_ms") / 1000), state);
+        bool follows = strcmp(state, "following") == 0 || strcmp(state, "verifying") == 0;
+        mp_find_str(d, "last_error", error, sizeof error);
+        if (!follows &&
+            error[0] != '\0') { /* how far it is behind says little when nothing is decided */
+            (void)snprintf(text, sizeof text, "PostgreSQL does not follow (%s): %s", state, error);
+            for (size_t n = strlen(text); !text_is_utf8(text, n);) {
+                text[--n] = '\0'; /* cut within a letter */
+            }
+        }
+        if (alarm[0] != '\0') {
+            tell(r, "mirror", CLI_CHECK_FAIL, "mirror_alarm", "PostgreSQL is not to be believed",
+                 "rap mirror status; docs/OPERATIONS.md, a mirror alarm");
+        } else if (strcmp(mode, "disabled") == 0) {
+            tell(r, "mirror", CLI_CHECK_PASS, "ok", "no mirror is configured", "");
+        } else if (!mp_find_bool(d, "available")) {
+            tell(r, "mirror", CLI_CHECK_FAIL, "mirror_unavailable", text,
+                 "rap mirror status; bring PostgreSQL back");
+        } else if (!follows || mp_find_int(d, "lag_ms") > 10000) {
+            tell(r, "mirror", CLI_CHECK_WARN, "mirror_lagging", text, "rap mirror status");
+        } else {
+            tell(r, "mirror", CLI_CHECK_PASS, "ok", text, "");
+        }
+    }
+    buf_fini(&doc);
+}
+
+/* What was begun and waits for its owner. */
+static void look_at_split(struct doctor_run *r, struct blob split)
+{
+    char name[NAME_MAX_BYTES + 1], status[16], last[256], text[480], next[160];
+    struct mp_reader in;
+    mp_find_str(split, "status", status, sizeof status);
+    mp_find_str(split, "name", name, sizeof name);
+    mp_find_str(split, "last_attempt", last, sizeof last);
+    if (strcmp(status, "open") != 0) {
+        return;
+    }
+    mp_reader_init(&in, mp_find(split, "staying"));
+    uint32_t staying = mp_peek(&in) == MP_ARRAY ? mp_get_array(&in, UINT32_MAX) : 0;
+    (void)snprintf(text, sizeof text, "a split is open: %u %s still to leave for %s%s%s", staying,
+                   staying == 1 ? "node has" : "nodes have", name,
+                   last[0] == '\0' ? "" : "; last attempt: ", last);
+    (void)snprintf(next, sizeof next, "rap split show %s", name);
+    tell(r, "split", CLI_CHECK_WARN, "split_open", text, next);
+}
+
+static void check_splits(struct doctor_run *r)
+{
+    struct buf doc;
+    buf_init(&doc, CLIENT_DOC_MAX);
+    if (client_once(r->c, "GET", "/v1/splits", blob_of(NULL, 0), NULL, ASK_MS, &doc) == 0) {
+        struct mp_reader in;
+        mp_reader_init(&in, mp_find(buf_blob(&doc), "items"));
+        uint32_t n = mp_get_array(&in, UINT32_MAX);
+        for (uint32_t i = 0; i < n && in.err == 0; i++) {
+            look_at_split(r, mp_skip(&in));
+        }
+    }
+    buf_fini(&doc);
+}
+
+static void check_rotation(struct doctor_run *r)
+{
+    struct buf doc;
+    char phase[16], text[160];
+    buf_init(&doc, CLIENT_DOC_MAX);
+    if (client_once(r->c, "GET", "/v1/trust", blob_of(NULL, 0), NULL, ASK_MS, &doc) == 0) {
+        mp_find_str(buf_blob(&doc), "last_phase", phase, sizeof phase);
+        bool prepared = strcmp(phase, "prepare") == 0;
+        if (prepared || strcmp(phase, "activate") == 0) {
+            (void)snprintf(text, sizeof text,
+                           "a rotation of the root is under way, its last step: %s", phase);
+            tell(r, "rotation", CLI_CHECK_WARN, "rotation_open", text,
+                 prepared ? "rap trust rotate activate, once every node has confirmed"
+                          : "rap trust rotate retire, once rap trust show has no node under the "
+                            "old root");
+        }
+    }
+    buf_fini(&doc);
+}
+
+static void look_at_role(struct doctor_run *r, struct blob role)
+{
+    char name[64], text[160], next[160];
+    mp_find_str(role, "role", name, sizeof name);
+    bool somebody = mp_find_int(role, "assigned") > 0;
+    if (!mp_find_bool(role, "gap")) {
+        return;
+    }
+    (void)snprintf(text, sizeof text,
+                   somebody ? "nobody who has the role %s can do it now"
+                            : "nobody has the role %s, which the cluster requires",
+                   name);
+    (void)snprintf(
+        next, sizeof next,
+        somebody ? "rap role list says who; rap doctor there" : "rap role assign NODE %s", name);
+    tell(r, "roles", CLI_CHECK_WARN, "role_gap", text, next);
+}
+
+/* What the cluster has decided, or lacks, and hosts feel. */
+static void check_cluster(struct doctor_run *r)
+{
+    struct buf doc;
+    struct mp_reader in;
+    buf_init(&doc, CLIENT_DOC_MAX);
+    if (client_once(r->c, "GET", "/v1/cluster", blob_of(NULL, 0), NULL, ASK_MS, &doc) == 0) {
+        mp_reader_init(&in, mp_find(buf_blob(&doc), "role_coverage"));
+        for (uint32_t n = mp_peek(&in) == MP_ARRAY ? mp_get_array(&in, 64) : 0; n > 0; n--) {
+            look_at_role(r, mp_skip(&in));
+        }
+    }
+    buf_clear(&doc);
+    if (client_once(r->c, "GET", "/v1/mesh", blob_of(NULL, 0), NULL, ASK_MS, &doc) == 0 &&
+        !mp_find_bool(buf_blob(&doc), "overlay")) {
+        tell(r, "overlay", CLI_CHECK_WARN, "overlay_off",
+             "the overlay is off: hosts that cannot reach each other directly, behind two NATs, do "
+             "not reach each other at all",
+             "rap mesh set --overlay on");
+    }
+    buf_fini(&doc);
+}
+
+/* What others come by: none of it keeps the node from deciding. */
+static void check_doors(struct doctor_run *r, struct blob doc)
+{
+    struct mp_reader in;
+    char text[300], end[CLOCK_TEXT_MAX];
+    mp_reader_init(&in, mp_find(doc, "doors_closed"));
+    uint32_t n = mp_peek(&in) == MP_ARRAY ? mp_get_array(&in, UINT32_MAX) : 0;
+    for (uint32_t i = 0; i < n && in.err == 0; i++) {
+        struct blob why = mp_get_str(&in, 4096);
+        (void)snprintf(text, sizeof text, "closed: %.*s", (int)why.len, (const char *)why.data);
+        tell(r, "door", CLI_CHECK_FAIL, "door_closed", text,
+             "mend that: it is tried again by itself; `rap agent run --check` tries at once");
+    }
+    int64_t left = time_of(doc, "page_certificate_expires_at");
+    left = left == 0 ? PAGE_WARN_MS : left - clock_wall_ms();
+    mp_find_str(doc, "page_certificate_expires_at", end, sizeof end);
+    if (left > 0 && left < PAGE_WARN_MS) {
+        (void)snprintf(text, sizeof text, "the page's certificate ends on %s", end);
+        tell(r, "door", CLI_CHECK_WARN, "certificate_expiring", text,
+             "renew the file of --api-cert, which is read again by itself");
+    }
+}
+
+static void check_version(struct doctor_run *r, struct blob doc)
+{
+    char version[64], text[400], waits[200];
+    mp_find_str(doc, "version", version, sizeof version);
+    mp_find_str(doc, "form_waits", waits, sizeof waits);
+    int64_t level = mp_find_int(doc, "level");
+    int64_t known = mp_find_int(doc, "level_known");
+    if (strcmp(version, build_version()) != 0) {
+        (void)snprintf(text, sizeof text, "the daemon is version %s, this command %s", version,
+                       build_version());
+        tell(r, "version", CLI_CHECK_WARN, "version_skew", text, "restart the daemon");
+    } else if (waits[0] != '\0') {
+        (void)snprintf(text, sizeof text,
+                       "what is kept here has the form of the version before, until there is room "
+                       "for a copy of that: %s",
+                       waits);
+        tell(r, "version", CLI_CHECK_WARN, "form_waits", text,
+             "make room on that disk, and restart the daemon");
+    } else if (level != 0 && level < known &&
+               mp_find_bool(doc, "quorum")) { /* or nobody could raise it */
+        (void)snprintf(text, sizeof text,
+                       "the cluster's schema is at level %lld, this version knows %lld: some "
+                       "authority is older, or has no room for a backup",
+                       (long long)level, (long long)known);
+        tell(r, "version", CLI_CHECK_WARN, "version_skew", text,
+             "upgrade the other authorities, or run `rap doctor` there");
+    } else {
+        tell(r, "version", CLI_CHECK_PASS, "ok", "the daemon runs this version", "");
+    }
+}
+
+/* Which ways this host has, beside the direct one. */
+static void check_ways(struct doctor_run *r)
+{
+    struct buf doc;
+    struct mp_reader in;
+    buf_init(&doc, CLIENT_DOC_MAX);
+    if (client_once(r->c, "GET", "/v1/config", blob_of(NULL, 0), NULL, ASK_MS, &doc) == 0 &&
+        mp_find(buf_blob(&doc), "relays").len > 0) {
+        mp_reader_init(&in, mp_find(buf_blob(&doc), "relays"));
+        if (!mp_find_bool(mp_find(buf_blob(&doc), "mesh"), "overlay")) {
+            tell(r, "overlay", CLI_CHECK_WARN, "overlay_off",
+                 "the overlay is off: this host reaches nobody whom it cannot reach directly",
+                 "rap mesh set --overlay on, by an administrator");
+        } else if (mp_get_array(&in, UINT32_MAX) == 0) {
+            tell(r, "overlay", CLI_CHECK_WARN, "no_relay",
+                 "nobody relays: this host reaches nobody whom it cannot reach directly",
+                 "rap role assign NODE relay-node, by an administrator");
+        }
+    }
+    buf_fini(&doc);
+}
+
+static void check_daemon_status(struct doctor_run *r)
+{
+    struct blob doc = buf_blob(&r->status);
+    char state[32], health[32];
+    if (doc.len == 0) {
+        return;
+    }
+    mp_find_str(doc, "authority_state", state, sizeof state);
+    mp_find_str(doc, "health", health, sizeof health);
+    /* An authority that was removed while it was down never hears that from the log. */
+    if (strcmp(state, "none") == 0 || strcmp(health, "revoked") == 0) {
+        check_contact(r, doc);
+        check_ways(r);
+    } else {
+        check_authority(r, doc);
+        if (mp_find_bool(doc, "quorum")) {
+            check_signers(r);
+            check_cluster(r);
+        }
+        check_mirror(r);
+        check_splits(r);
+        check_rotation(r);
+    }
+    check_faults(r, doc);
+    check_twin(r, doc);
+    check_doors(r, doc);
+    check_version(r, doc);
+}
+
+/* --- the command --- */
+
+static void finish(struct doctor_run *r)
+{
+    struct util_body b;
+    if (!r->c->json && !r->c->wide) {
+        fprintf(r->c->out, "%s%u of %u checks pass%s\n", r->passed == r->count ? "" : "\n",
+                r->passed, r->count,
+                r->passed == r->count ? ": nothing is wrong here" : "; all of them: --wide");
+    }
+    if (!r->c->json) {
+        return;
+    }
+    util_body_begin(&b);
+    mp_doc_str(&b.w, &b.d, "result", result_names[r->worst]);
+    mp_doc_key(&b.w, &b.d, "items");
+    mp_put_array(&b.w, r->count);
+    mp_put_raw(&b.w, buf_blob(&r->rows));
+    out_json(r->c, util_body_end(&b));
+    util_body_fini(&b);
+}
+
+int cli_run_doctor(struct cli *c)
+{
+    struct doctor_run r = {.c = c};
+    struct join_token token;
+    bool has_token = cli_get(c, "token-file") != NULL;
+    if (has_token) {
+        int rc = cli_read_token(c, &token);
+        if (rc != CLI_OK) {
+            return rc;
+        }
+    }
+    int found = has_token ? CLI_OK : computer_look(c);
+    if (found != CLI_OK) {
+        return found;
+    }
+    buf_init(&r.rows, CHECKS_MAX_BYTES);
+    buf_init(&r.trust, TRUST_SIGNED_MAX);
+    mp_writer_init(&r.w, &r.rows);
+    struct cli_doctor o = {
+        .data_dir = c->data_dir, .token = has_token ? &token : NULL, .data = &r, .found = take};
+    ask_daemon(&r, &o);
+    check_daemon_status(&r);
+    c->ops->doctor(&o);
+    struct cli_check server;
+    if (!has_token && sshd_check(c, &server) == 1) {
+        take(&r, &server);
+    }
+    finish(&r);
+    buf_fini(&r.rows);
+    buf_fini(&r.status);
+    buf_fini(&r.trust);
+    explicit_bzero(&token, sizeof token);
+    return r.worst == CLI_CHECK_FAIL ? CLI_DEGRADED : CLI_OK;
+}

@@ -1,0 +1,321 @@
+/* `rap status` and `rap cluster show` for people: how things are, what differs from normal, and what to do. */
+#include "admin/cli/vpn/cli_keep.h"
+#include "admin/cli/remote.h"
+
+#include "admin/ready.h"
+#include "client/login/computer.h"
+#include "base/clock.h"
+
+#define DAY_MS 86400000
+
+/* "  decides     3 of 3 ...": what of it is not there is left out. */
+static void row(struct cli *c, const char *name, const char *fmt, ...) PRINTF_LIKE(3, 4);
+static void row(struct cli *c, const char *name, const char *fmt, ...)
+{
+    char text[512];
+    va_list ap;
+    va_start(ap, fmt);
+    (void)vsnprintf(text, sizeof text, fmt, ap);
+    va_end(ap);
+    fprintf(c->out, "  %-10s  %s\n", name, text);
+}
+
+static bool is_set(struct blob doc, const char *key)
+{
+    struct mp_reader r;
+    mp_reader_init(&r, mp_find(doc, key));
+    return mp_peek(&r) == MP_BOOL && mp_get_bool(&r);
+}
+
+static void age(struct blob doc, const char *key, char *out, size_t size)
+{
+    struct buf text;
+    buf_init(&text, 128);
+    out_cell(mp_find(doc, key), OUT_AGE, clock_wall_ms(), &text);
+    (void)snprintf(out, size, "%s", buf_cstr(&text));
+    buf_fini(&text);
+}
+
+/* --- this host --- */
+
+struct host {
+    struct blob doc;
+    char name[NAME_MAX_BYTES + 1], cluster[NAME_MAX_BYTES + 1], member[32], role[32], health[32];
+    bool authority, leads, quorum, connected, cut_off;
+};
+
+static void read_host(struct blob doc, struct host *h)
+{
+    *h = (struct host){.doc = doc};
+    mp_find_str(doc, "node_name", h->name, sizeof h->name);
+    mp_find_str(doc, "cluster_name", h->cluster, sizeof h->cluster);
+    mp_find_str(doc, "membership_status", h->member, sizeof h->member);
+    mp_find_str(doc, "raft_role", h->role, sizeof h->role);
+    mp_find_str(doc, "health", h->health, sizeof h->health);
+    h->authority = h->role[0] != '\0';
+    h->leads = strcmp(h->role, "leader") == 0;
+    h->quorum = is_set(doc, "quorum");
+    h->connected = is_set(doc, "connected");
+    h->cut_off = is_set(doc, "cut_off");
+}
+
+static void say_head(struct cli *c, const struct host *h, bool ready)
+{
+    char since[64] = "";
+    age(h->doc, "last_contact_at", since, sizeof since);
+    if (h->member[0] != '\0' && strcmp(h->member, "active") != 0) {
+        fprintf(c->out, "%s is %s in %s\n\n", h->name, h->member, h->cluster);
+    } else if (h->authority && !h->quorum) {
+        fprintf(c->out,
+                "%s cannot decide: a majority of the authorities of %s is out of contact\n\n",
+                h->name, h->cluster);
+    } else if (h->cut_off || !h->connected) {
+        fprintf(c->out, "%s is cut off: no authority of %s answers%s%s\n\n", h->name, h->cluster,
+                strcmp(since, "-") == 0 ? "" : ", the last one did ",
+                strcmp(since, "-") == 0 ? "" : since);
+    } else if (!ready || is_set(h->doc, "degraded")) {
+        fprintf(c->out, "%s needs a look: it is a member of %s, and %s\n\n", h->name, h->cluster,
+                ready ? "something is amiss" : "not ready");
+    } else {
+        fprintf(c->out, "%s is well: %s of cluster %s%s\n\n", h->name,
+                h->authority ? "an authority" : "a node", h->cluster,
+                h->leads ? ", and it leads" : "");
+    }
+}
+
+static void say_faults(struct cli *c, struct blob doc)
+{
+    struct mp_reader r;
+    mp_reader_init(&r, mp_find(doc, "faults"));
+    uint32_t n = mp_peek(&r) == MP_ARRAY ? mp_get_array(&r, 16) : 0;
+    for (; n > 0 && r.err == 0; n--) {
+        struct blob fault = mp_skip(&r);
+        char kind[32], why[160], ends[64];
+        mp_find_str(fault, "kind", kind, sizeof kind);
+        mp_find_str(fault, "why", why, sizeof why);
+        age(fault, "ends_at", ends, sizeof ends);
+        row(c, "fault on", "%s%s%s%s, on purpose; ends %s", kind, why[0] == '\0' ? "" : " \"", why,
+            why[0] == '\0' ? "" : "\"", ends);
+    }
+}
+
+/* Of this computer, whichever node answers, or none. */
+static void say_kept(struct cli *c, bool answered)
+{
+    struct buf rows;
+    struct mp_reader r;
+    char text[512];
+    buf_init(&rows, CLIENT_DOC_MAX);
+    uint32_t n = keep_rows(&rows);
+    for (mp_reader_init(&r, buf_blob(&rows)); n > 0; n--) {
+        keep_describe(mp_skip(&r), text, sizeof text);
+        if (answered) {
+            row(c, "kept", "%s", text);
+        } else {
+            cli_note(c, "kept here: %s", text);
+        }
+    }
+    buf_fini(&rows);
+}
+
+static void show_doc(struct cli *c, struct blob doc)
+{
+    struct buf rows, all;
+    struct mp_writer w;
+    struct mp_doc d;
+    buf_init(&rows, CLIENT_DOC_MAX);
+    buf_init(&all, 2 * CLIENT_DOC_MAX);
+    const uint32_t n = keep_rows(&rows);
+    if (n > 0) {
+        mp_writer_init(&w, &all);
+        mp_doc_begin(&w, &d);
+        mp_doc_copy(&w, &d, doc);
+        mp_doc_key(&w, &d, "kept");
+        mp_put_array(&w, n);
+        mp_put_raw(&w, buf_blob(&rows));
+        mp_doc_end(&w, &d);
+    }
+    out_doc(c, n > 0 ? buf_blob(&all) : doc);
+    buf_fini(&all);
+    buf_fini(&rows);
+}
+
+static void show_host(struct cli *c, struct blob doc)
+{
+    struct host h;
+    char address[ADDRESS_MAX_BYTES + 1], version[64], what[64], when[64];
+    bool ready = status_is_ready(doc);
+    read_host(doc, &h);
+    say_head(c, &h, ready);
+    mp_find_str(doc, "advertise", address, sizeof address);
+    mp_find_str(doc, "version", version, sizeof version);
+    mp_find_str(doc, "next_expiry_of", what, sizeof what);
+    age(doc, "next_expiry_at", when, sizeof when);
+    if (h.authority) {
+        row(c, "decides", "%lld of %lld authorities are in contact, %lld needed",
+            (long long)mp_find_int(doc, "seen"), (long long)mp_find_int(doc, "voters"),
+            (long long)mp_find_int(doc, "needed"));
+    } else if (!h.connected) {
+        row(c, "still works", "what is open, and services granted before");
+        row(c, "does not", "new people, new grants, revocations");
+    }
+    say_faults(c, doc);
+    say_kept(c, true);
+    if (address[0] != '\0') { /* a person's own computer has none */
+        row(c, "address", "%s", address);
+    }
+    if (what[0] != '\0') {
+        row(c, "runs out", "%s %s%s", what, when,
+            strcmp(what, "certificate") == 0 ? "; renews itself before" : "");
+    }
+    row(c, "version", "%s", version);
+    fprintf(c->out, "\n  next        %s\n",
+            !ready || is_set(doc, "degraded") || !h.connected ? "rap doctor"
+            : computer_is(c->data_dir)
+                ? "what you may use here: rap whoami      all values: --wide"
+                : "the whole cluster: rap cluster show      all values: --wide");
+}
+
+/* Somebody who decides nothing asks an authority in vain, and means the computer before them. */
+static int find_host(struct cli *c)
+{
+    struct buf doc;
+    bool computer = false;
+    if (c->remote != NULL) {
+        buf_init(&doc, CLIENT_DOC_MAX);
+        computer = client_once(c, "GET", "/v1/status", blob_of(NULL, 0), NULL, c->timeout_ms,
+                               &doc) == -ERR_DENIED;
+        buf_fini(&doc);
+    }
+    if (computer) {
+        remote_close(c);
+    }
+    return computer ? computer_look(c) : CLI_OK;
+}
+
+int cli_run_status(struct cli *c)
+{
+    struct buf doc;
+    bool check = cli_get(c, "check") != NULL;
+    int rc = find_host(c);
+    if (rc != CLI_OK) {
+        return rc;
+    }
+    rc = util_fetch(c, "/v1/status", NULL, &doc);
+    if (rc == CLI_OK) {
+        if (c->json || c->wide) {
+            show_doc(c, buf_blob(&doc));
+        } else {
+            show_host(c, buf_blob(&doc));
+        }
+        if (check && !status_is_ready(buf_blob(&doc))) {
+            cli_note(c, "not ready: `rap doctor` says why and what to do");
+            rc = CLI_DEGRADED;
+        }
+    } else if (!c->json) {
+        say_kept(c, false);
+    }
+    buf_fini(&doc);
+    return rc;
+}
+
+/* --- the cluster --- */
+
+struct authorities {
+    char names[512], leader[NAME_MAX_BYTES + 1];
+    unsigned voters;
+};
+
+static void read_authorities(struct cli *c, const char *leader_id, struct authorities *ret)
+{
+    struct buf doc;
+    struct mp_reader r;
+    size_t len = 0;
+    *ret = (struct authorities){.voters = 0};
+    buf_init(&doc, CLIENT_DOC_MAX);
+    if (client_once(c, "GET", "/v1/authorities", blob_of(NULL, 0), NULL, c->timeout_ms, &doc) ==
+        0) {
+        mp_reader_init(&r, mp_find(buf_blob(&doc), "items"));
+        for (uint32_t n = mp_get_array(&r, UINT32_MAX); n > 0 && r.err == 0; n--) {
+            struct blob item = mp_skip(&r);
+            char id[UUID_TEXT_MAX], name[NAME_MAX_BYTES + 1], status[32];
+            mp_find_str(item, "node_id", id, sizeof id);
+            mp_find_str(item, "name", name, sizeof name);
+            mp_find_str(item, "status", status, sizeof status);
+            if (strcmp(status, "voter") == 0 && len < sizeof ret->names) {
+                len += (size_t)snprintf(ret->names + len, sizeof ret->names - len, "%s%s%s",
+                                        len == 0 ? "" : ", ", name,
+                                        strcmp(id, leader_id) == 0 ? " (leads)" : "");
+                ret->voters++;
+            }
+        }
+    }
+    buf_fini(&doc);
+}
+
+static unsigned list_len(struct blob doc, const char *key, struct mp_reader *r)
+{
+    mp_reader_init(r, mp_find(doc, key));
+    return mp_peek(r) == MP_ARRAY ? mp_get_array(r, UINT32_MAX) : 0;
+}
+
+static void show_cluster(struct cli *c, struct blob doc)
+{
+    char name[NAME_MAX_BYTES + 1], health[32], leader[UUID_TEXT_MAX] = "";
+    struct authorities a;
+    struct buf status;
+    struct mp_reader r;
+    struct blob by = mp_find(doc, "nodes_by_health");
+    long long nodes = mp_find_int(doc, "nodes_count"), waiting;
+    mp_find_str(doc, "name", name, sizeof name);
+    mp_find_str(doc, "health", health, sizeof health);
+    buf_init(&status, CLIENT_DOC_MAX);
+    if (client_once(c, "GET", "/v1/status", blob_of(NULL, 0), NULL, c->timeout_ms, &status) == 0) {
+        mp_find_str(buf_blob(&status), "leader", leader, sizeof leader);
+    }
+    buf_fini(&status);
+    read_authorities(c, leader, &a);
+    unsigned reasons = list_len(doc, "reasons", &r);
+    bool well = strcmp(health, "healthy") == 0 && reasons == 0;
+    fprintf(c->out, well ? "%s is well\n" : "%s needs a look: it is %s\n", name, health);
+    for (; reasons > 0 && r.err == 0; reasons--) {
+        struct buf text;
+        buf_init(&text, 1024);
+        out_cell(mp_skip(&r), OUT_TEXT, 0, &text);
+        fprintf(c->out, "  - %s\n", buf_cstr(&text));
+        buf_fini(&text);
+    }
+    fputc('\n', c->out);
+    if (a.voters > 0) {
+        row(c, "decides", "%s%s", a.names, a.voters < 3 ? "; with three, one may be lost" : "");
+    }
+    row(c, "hosts", "%lld of %lld are well", (long long)mp_find_int(by, "healthy"), nodes);
+    waiting = mp_find_int(doc, "pending_requests_count");
+    if (waiting > 0) {
+        row(c, "waiting", "%lld host%s in          rap request list", waiting,
+            waiting == 1 ? " wants" : "s want");
+    }
+    if (mp_find_int(doc, "faults_on") > 0) {
+        row(c, "faults", "%lld on, on purpose      rap fault list",
+            (long long)mp_find_int(doc, "faults_on"));
+    }
+    if (mp_find_int(doc, "role_gaps") > 0) {
+        row(c, "roles", "%lld have too few hosts   rap role list",
+            (long long)mp_find_int(doc, "role_gaps"));
+    }
+    fprintf(c->out, "\n  next        %s      all values: --wide\n",
+            well ? "the hosts: rap node list" : "on the host in question: rap doctor");
+}
+
+int cli_run_cluster_show(struct cli *c)
+{
+    struct buf doc;
+    int rc = util_fetch(c, "/v1/cluster", NULL, &doc);
+    if (rc == CLI_OK && (c->json || c->wide)) {
+        out_doc(c, buf_blob(&doc));
+    } else if (rc == CLI_OK) {
+        show_cluster(c, buf_blob(&doc));
+    }
+    buf_fini(&doc);
+    return rc;
+}

@@ -1,0 +1,358 @@
+/* OpenSSH over the fabric: its own client, with `rap connect` as the way. */
+#include "admin/cli/ssh/cli_ssh.h"
+
+#include "client/login/ssh_file.h"
+#include "base/clock.h"
+#include "base/file.h"
+
+#include <errno.h>
+#include <pwd.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define SSH_FAILED 255 /* what ssh ends with when it got no connection */
+
+/* What ssh cannot read it takes for empty: every host would be new, and believed. */
+static int check_known_hosts(struct cli *c, const char *dir)
+{
+    char *path = path_join(dir, "known_hosts");
+    char *next = xasprintf("sudo chown %u %s", geteuid(), path);
+    bool hidden = file_exists(path) && access(path, R_OK) != 0;
+    int rc = hidden ? cli_fail(c, -ERR_IO, next,
+                               "%s has the keys of hosts, and you may not read it", path)
+                    : CLI_OK;
+    free(next);
+    free(path);
+    return rc;
+}
+
+int ssh_find_way(struct cli *c, struct ssh_way *ret)
+{
+    struct errmsg em = ERRMSG_INIT;
+    char dir[DEVICE_PATH_MAX];
+    ssize_t n = readlink("/proc/self/exe", ret->program, sizeof ret->program - 1);
+    ret->program[n > 0 ? n : 0] = '\0';
+    size_t len = 0;
+    int rc = n > 0 ? 0 : errmsg_set(&em, -ERR_IO, "/proc/self/exe: %s", strerror(errno));
+    if (realpath(c->data_dir, ret->data_dir) == NULL) {
+        (void)snprintf(ret->data_dir, sizeof ret->data_dir, "%s", c->data_dir);
+    }
+    /* Where nothing can be kept, ssh says that it could not, and goes on. */
+    if (device_dir(dir, NULL) != 0 && dir[0] == '\0') {
+        (void)snprintf(ret->known_hosts, sizeof ret->known_hosts, "/dev/null");
+        return rc == 0 ? CLI_OK : cli_fail(c, rc, NULL, "%s", em.text);
+    }
+    for (const char *p = dir; *p != '\0'; p++) {
+        ret->known_hosts[len++] = *p;
+        if (*p == '%') {
+            ret->known_hosts[len++] = '%';
+        }
+    }
+    (void)snprintf(ret->known_hosts + len, sizeof ret->known_hosts - len, "/known_hosts");
+    if (rc != 0) {
+        return cli_fail(c, rc, NULL, "%s", em.text);
+    }
+    return check_known_hosts(c, dir);
+}
+
+/* As ssh reads it: % twice. */
+void ssh_put_path(struct buf *out, const char *path)
+{
+    for (const char *p = path; *p != '\0'; p++) {
+        buf_add(out, p, 1);
+        if (*p == '%') {
+            buf_add(out, p, 1);
+        }
+    }
+}
+
+/* For a shell, which ssh gives it to, after ssh has read its own % out of it. */
+static void quote(struct buf *out, const char *text)
+{
+    buf_add_str(out, "'");
+    for (; *text != '\0'; text++) {
+        if (*text == '\'') {
+            buf_add_str(out, "'\\''");
+        } else if (*text == '%') {
+            buf_add_str(out, "%%");
+        } else {
+            buf_add(out, text, 1);
+        }
+    }
+    buf_add_str(out, "'");
+}
+
+/* What is known before ssh starts. */
+struct there {
+    char node[UUID_TEXT_MAX]; /* "": there is one, or nobody knows */
+    char logins[SSH_LOGINS_MAX_BYTES +
+                1]; /* that its sshd lets this device in as, without a key of the person's */
+};
+
+/* Behind a pool of nodes are several hosts, each with a key of its own: one is chosen first, and its key is filed under the
+ * resource and the node. What will not be otherwise a moment later is said here, for ssh would add riddles of its own to it: false
+ * then. */
+static bool look_there(struct cli *c, const struct use *u, const char *resource, struct there *ret)
+{
+    struct access_request rq = {.verb = ACCESS_OPEN, .look = true};
+    struct access_answer a;
+    struct errmsg em = ERRMSG_INIT;
+    struct buf raw, ask;
+    uint8_t signature[PKI_SIG_BYTES], ssh_key[PKI_KEY_BYTES];
+    *ret = (struct there){.node = ""};
+    buf_init(&raw, RPC_FRAME_MAX);
+    buf_init(&ask, ACCESS_ASK_MAX);
+    struct pki_key *own = ssh_key_shown(&u->device);
+    if (own != NULL) {
+        pki_key_public(own, ssh_key);
+    }
+    const struct access_ask what = {.cluster_id = u->cluster_id,
+                                    .entry_node_id = u->node_id,
+                                    .session_id = uuid_new(),
+                                    .resource = blob_str(resource),
+                                    .asked_at_ms = clock_wall_ms(),
+                                    .ssh_key = blob_of(ssh_key, own == NULL ? 0 : sizeof ssh_key)};
+    pki_key_free(own);
+    device_sign_ask(&u->device, &what, &ask, signature, &rq);
+    int rc = ask_node(c->data_dir, &rq, USE_TIMEOUT_MS, &raw, &a, &em);
+    bool refused = rc == 0 && a.error != 0 && !err_retryable(err_from_wire(a.error));
+    if (refused) {
+        (void)use_refused(c, &a);
+    } else if (rc == 0 && a.error == 0) {
+        text_copy(ret->logins, sizeof ret->logins, a.ssh_logins);
+        if (a.egress_count > 1) {
+            uuid_format(&a.node_id, ret->node);
+        }
+    }
+    buf_fini(&raw);
+    buf_fini(&ask);
+    return !refused;
+}
+
+void ssh_put_proxy_command(const struct ssh_way *w, const char *resource, const char *node,
+                           struct buf *out)
+{
+    quote(out, w->program);
+    buf_add_str(out, " connect --stdio --as '%r' --data-dir ");
+    quote(out, w->data_dir);
+    if (node[0] != '\0') {
+        buf_addf(out, " --via %s", node);
+    }
+    buf_add_str(out, " -- ");
+    quote(out, resource);
+}
+
+/* --- as whom --- */
+
+static bool has_login(const char *logins, const char *login)
+{
+    size_t len = strlen(login);
+    for (const char *p = logins; *p != '\0';) {
+        size_t n = strcspn(p, ",");
+        if (n == len && strncmp(p, login, len) == 0) {
+            return len > 0;
+        }
+        p += n + (p[n] == ',');
+    }
+    return false;
+}
+
+/* Whom ssh would ask for by its own configuration, and by what was typed. "": it does not say. */
+static void find_user(const char *const *argv, char ret[SSH_LOGIN_MAX_BYTES + 1])
+{
+    char line[256];
+    int out[2];
+    ret[0] = '\0';
+    if (pipe(out) != 0) {
+        return;
+    }
+    pid_t pid = fork();
+    if (pid == 0) {
+        (void)dup2(out[1], STDOUT_FILENO);
+        (void)close(out[0]);
+        (void)close(out[1]);
+        (void)close(STDERR_FILENO);
+        (void)execvp("ssh", (char *const *)(uintptr_t)argv);
+        _exit(127);
+    }
+    (void)close(out[1]);
+    FILE *f = fdopen(out[0], "r");
+    while (f != NULL && pid > 0 && fgets(line, sizeof line, f) != NULL) {
+        if (strncmp(line, "user ", 5) == 0 && strlen(line) - 6 <= SSH_LOGIN_MAX_BYTES) {
+            (void)snprintf(ret, SSH_LOGIN_MAX_BYTES + 1, "%.*s", (int)strcspn(line + 5, "\n"),
+                           line + 5);
+        }
+    }
+    if (f != NULL) {
+        (void)fclose(f);
+    }
+    if (pid > 0) {
+        (void)waitpid(pid, NULL, 0);
+    }
+}
+
+/* USER@R, or -l USER among the options, which end where the remote command begins. */
+static bool names_user(const struct cli *c)
+{
+    static const char with_value[] = "BbcDEeFIiJLmOopQRSWw";
+    for (size_t i = 0; c->rest[i] != NULL && c->rest[i][0] == '-'; i++) {
+        const char *o = c->rest[i];
+        if (o[1] == 'l' || strcasestr(o, "user=") != NULL) {
+            return true;
+        }
+        if (o[1] != '\0' && o[2] == '\0' && strchr(with_value, o[1]) != NULL &&
+            c->rest[i + 1] != NULL) {
+            i++;
+            if (o[1] == 'o' && strncasecmp(c->rest[i], "user", 4) == 0) {
+                return true;
+            }
+        }
+    }
+    return strchr(c->operands[0], '@') != NULL;
+}
+
+static void configured_user(struct cli *c, size_t rest, char ret[SSH_LOGIN_MAX_BYTES + 1])
+{
+    const char **argv = xcalloc(rest + 5, sizeof *argv);
+    size_t n = 0;
+    argv[n++] = "ssh";
+    argv[n++] = "-G";
+    argv[n++] = c->operands[0];
+    for (size_t i = 0; i < rest; i++) {
+        argv[n++] = c->rest[i];
+    }
+    find_user(argv, ret);
+    free(argv);
+}
+
+/* Where the host's sshd lets this device in, ssh shows the device's key first, and is somebody whom the grant names when nobody
+ * else is meant. Where it does not, all is as ssh has it. */
+struct who_there {
+    char user[SSH_LOGIN_MAX_BYTES + 16]; /* an option; "": none */
+    struct buf key;                      /* likewise */
+};
+
+static void choose_user(struct cli *c, const struct use *u, const struct there *t, size_t rest,
+                        struct who_there *ret)
+{
+    char user[SSH_LOGIN_MAX_BYTES + 1];
+    char file[DEVICE_PATH_MAX];
+    struct errmsg em = ERRMSG_INIT;
+    const struct passwd *self = getpwuid(geteuid());
+    ret->user[0] = '\0';
+    buf_init(&ret->key, (size_t)2 * DEVICE_PATH_MAX + 32);
+    if (t->logins[0] == '\0' || ssh_file(&u->device, file, &em) != 0) {
+        return;
+    }
+    configured_user(c, rest, user);
+    if (!names_user(c) && !has_login(t->logins, user) &&
+        (user[0] == '\0' || (self != NULL && strcmp(self->pw_name, user) == 0))) {
+        (void)snprintf(user, sizeof user, "%.*s", (int)strcspn(t->logins, ","), t->logins);
+        (void)snprintf(ret->user, sizeof ret->user, "User=%s", user);
+    }
+    if (has_login(t->logins, user)) {
+        buf_add_str(&ret->key, "IdentityFile=\"");
+        ssh_put_path(&ret->key, file);
+        buf_add_str(&ret->key, "\"");
+    }
+}
+
+/* What ssh looks for itself as long as nobody names a file: the nth that is there, as an option. False: there are no more. */
+bool ssh_next_own_key(size_t *nth, char ret[64])
+{
+    static const char *const names[OWN_KEYS_MAX] = {"id_ed25519", "id_rsa", "id_ecdsa",
+                                                    "id_ed25519_sk", "id_ecdsa_sk"};
+    const struct passwd *self = getpwuid(geteuid());
+    while (self != NULL && *nth < ARRAY_SIZE(names)) {
+        char *path = xasprintf("%s/.ssh/%s", self->pw_dir, names[*nth]);
+        bool there = file_exists(path);
+        free(path);
+        (void)snprintf(ret, 64, "IdentityFile ~/.ssh/%s", names[(*nth)++]);
+        if (there) {
+            return true;
+        }
+    }
+    return false;
+}
+
+int cli_run_ssh(struct cli *c)
+{
+    struct ssh_way w;
+    struct buf proxy, known, alias;
+    struct who_there who;
+    const char *at = strrchr(c->operands[0], '@');
+    char name[RESOURCE_TEXT_MAX + 1];
+    const char *resource = use_name(at == NULL ? c->operands[0] : at + 1, name);
+    size_t rest = 0;
+    struct there there;
+    int rc = computer_begin(c); /* it starts while ssh does */
+    rc = rc != CLI_OK ? rc : ssh_find_way(c, &w);
+    if (rc != CLI_OK) {
+        return rc;
+    }
+    if (resource[0] == '-' || resource[0] == '\0') {
+        return cli_usage(c, "rap ssh [USER@]RESOURCE [what ssh takes after a host]",
+                         "the first word is the resource");
+    }
+    struct use u;
+    rc = use_hello(c, &u);
+    if (rc != CLI_OK) {
+        return rc;
+    }
+    while (c->rest[rest] != NULL) {
+        rest++;
+    }
+    bool may = look_there(c, &u, resource, &there);
+    choose_user(c, &u, &there, rest, &who);
+    const bool lent = u.device.asks != NULL; /* what lies on this host is not theirs */
+    use_fini(&u);
+    if (!may) {
+        buf_fini(&who.key);
+        return SSH_FAILED;
+    }
+    buf_init(&proxy, 16384);
+    buf_init(&known, 16384);
+    buf_init(&alias, 512);
+    buf_add_str(&proxy, "ProxyCommand=");
+    ssh_put_proxy_command(&w, resource, there.node, &proxy);
+    buf_addf(&known, "UserKnownHostsFile=\"%s\"", w.known_hosts);
+    buf_addf(&alias, "HostKeyAlias=%s%s%s", resource, there.node[0] == '\0' ? "" : ".", there.node);
+    const char *options[8] = {buf_cstr(&proxy), buf_cstr(&alias), buf_cstr(&known),
+                              "StrictHostKeyChecking=accept-new"};
+    size_t options_count = 4;
+    if (who.user[0] != '\0') {
+        options[options_count++] = who.user;
+    }
+    if (who.key.len > 0) { /* before all that an agent has, of which hosts try a few only */
+        options[options_count++] = buf_cstr(&who.key);
+        options[options_count++] = "IdentitiesOnly=yes";
+        options[options_count++] = "PubkeyAuthentication=yes";
+    }
+    char own_key[OWN_KEYS_MAX][64];
+    const char **argv = xcalloc(rest + 4 + 2 * (ARRAY_SIZE(options) + OWN_KEYS_MAX), sizeof *argv);
+    size_t n = 0;
+    argv[n++] = "ssh";
+    for (size_t i = 0; i < options_count; i++) {
+        argv[n++] = "-o";
+        argv[n++] = options[i];
+    }
+    size_t nth = 0;
+    for (size_t i = 0; who.key.len > 0 && !lent && ssh_next_own_key(&nth, own_key[i]); i++) {
+        argv[n++] = "-o";
+        argv[n++] = own_key[i];
+    }
+    /* What is ssh's goes before the host, what is the remote command after it, as ssh wants it. */
+    argv[n++] = c->operands[0];
+    for (size_t i = 0; i < rest; i++) {
+        argv[n++] = c->rest[i];
+    }
+    (void)execvp("ssh", (char *const *)argv);
+    rc = cli_fail(c, -ERR_IO, "install OpenSSH's client: apt install openssh-client", "ssh: %s",
+                  strerror(errno));
+    free(argv);
+    buf_fini(&proxy);
+    buf_fini(&known);
+    buf_fini(&alias);
+    buf_fini(&who.key);
+    return rc;
+}

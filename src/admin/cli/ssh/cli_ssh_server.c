@@ -1,0 +1,458 @@
+/* `rap ssh-server on|off`: this host's sshd lets people in as the users that their grants name, without keys of theirs on it. One
+ * file in sshd_config.d says so, for connections that the node makes; all others are as they were. */
+#include "admin/cli/ssh/ssh_server.h"
+
+#include "admin/cli/cli_util.h"
+#include "client/daemon/ask.h"
+#include "base/file.h"
+#include "package/service.h"
+#include "pki/ssh_key.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <limits.h>
+#include <pwd.h>
+#include <signal.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define SSHD "/usr/sbin/sshd"
+#define SSHD_OWN "/run/sshd" /* without it sshd says nothing; its service makes it, which may begin with the first connection */
+#define OUTPUT_MAX (256u << 10)
+#define CONFIG_MAX (1u << 20)
+#define ASK_MS 3000 /* somebody waits at a login */
+
+/* --- asking sshd --- */
+
+/* What it says, errors too. Its exit code; -1: it could not be run. */
+static int run_sshd(const char *const *argv, struct buf *out)
+{
+    int said[2];
+    int status = -1;
+    char chunk[4096];
+    ssize_t n;
+    if (pipe(said) != 0) {
+        return -1;
+    }
+    (void)mkdir(SSHD_OWN, 0755);
+    pid_t pid = fork();
+    if (pid == 0) {
+        (void)dup2(said[1], STDOUT_FILENO);
+        (void)dup2(said[1], STDERR_FILENO);
+        (void)close(said[0]);
+        (void)close(said[1]);
+        (void)execv(SSHD, (char *const *)(uintptr_t)argv);
+        _exit(127);
+    }
+    (void)close(said[1]);
+    while (pid > 0 && ((n = read(said[0], chunk, sizeof chunk)) > 0 || (n < 0 && errno == EINTR))) {
+        buf_add(out, chunk, n > 0 ? (size_t)n : 0);
+    }
+    (void)close(said[0]);
+    return pid > 0 && waitpid(pid, &status, 0) == pid && WIFEXITED(status) ? WEXITSTATUS(status)
+                                                                           : -1;
+}
+
+static int failed(struct errmsg *em, int status, struct buf *said)
+{
+    const char *text = buf_cstr(said);
+    return status == 127 || status < 0
+               ? errmsg_set(em, -ERR_NOT_FOUND, "%s does not run: is OpenSSH's server installed?",
+                            SSHD)
+               : errmsg_set(em, -ERR_IO, "sshd: %.*s", (int)strcspn(text, "\r\n"), text);
+}
+
+/* "word value\n" */
+static void take_line(const char *line, const char *word, char *out, size_t size)
+{
+    size_t len = strlen(word);
+    if (strncmp(line, word, len) == 0 && line[len] == ' ') {
+        (void)snprintf(out, size, "%.*s", (int)strcspn(line + len + 1, "\r\n"), line + len + 1);
+    }
+}
+
+int sshd_ask(const char *config, const char *address, const char *user, struct sshd_says *ret,
+             struct errmsg *em)
+{
+    char whose[512], keys[8] = "";
+    struct buf said;
+    (void)snprintf(whose, sizeof whose, "addr=%s,host=localhost,user=%s,laddr=127.0.0.1,lport=22",
+                   address, user);
+    const char *const argv[] = {"sshd", "-T", "-f", config, "-C", whose, NULL};
+    *ret = (struct sshd_says){.command = ""};
+    buf_init(&said, OUTPUT_MAX);
+    int status = run_sshd(argv, &said);
+    int rc = status == 0 ? 0 : failed(em, status, &said);
+    for (const char *line = buf_cstr(&said); rc == 0 && *line != '\0';) {
+        take_line(line, "authorizedkeyscommand", ret->command, sizeof ret->command);
+        take_line(line, "authorizedkeyscommanduser", ret->user, sizeof ret->user);
+        take_line(line, "pidfile", ret->pid_file, sizeof ret->pid_file);
+        take_line(line, "pubkeyauthentication", keys, sizeof keys);
+        line += strcspn(line, "\n");
+        line += *line == '\n';
+    }
+    buf_fini(&said);
+    ret->keys = strcmp(keys, "yes") == 0;
+    if (strcmp(ret->command, "none") == 0) {
+        ret->command[0] = '\0';
+    }
+    return rc;
+}
+
+/* Its configuration was read again: 1; 0 nobody runs by that. */
+static int reload_sshd(const char *pid_file)
+{
+    char comm[64], name[32] = "";
+    struct buf text;
+    buf_init(&text, 64);
+    long pid = file_read(pid_file, &text, NULL) == 0 ? strtol(buf_cstr(&text), NULL, 10) : 0;
+    buf_clear(&text);
+    (void)snprintf(comm, sizeof comm, "/proc/%ld/comm", pid);
+    if (pid > 1 && file_read(comm, &text, NULL) == 0) {
+        (void)snprintf(name, sizeof name, "%s", buf_cstr(&text));
+    }
+    buf_fini(&text);
+    return strcmp(name, "sshd\n") == 0 && kill((pid_t)pid, SIGHUP) == 0;
+}
+
+/* --- on and off --- */
+
+/* As sshd wants it of a program that decides who gets in: only root can change it. */
+static int check_program(const char *path, struct errmsg *em)
+{
+    char at[PATH_MAX];
+    struct stat st;
+    (void)snprintf(at, sizeof at, "%s", path);
+    for (bool more = at[0] == '/'; more;) {
+        if (stat(at, &st) != 0 || st.st_uid != 0 || (st.st_mode & 022) != 0) {
+            return errmsg_set(
+                em, -ERR_DENIED,
+                "sshd runs no program that others than root can change, and %s is one", at);
+        }
+        char *slash = strrchr(at, '/');
+        more = at[1] != '\0';
+        slash[slash == at] = '\0';
+    }
+    return path[0] == '/' ? 0 : errmsg_set(em, -ERR_INVALID, "%s is no whole path", path);
+}
+
+struct server {
+    char config[PATH_MAX], file[PATH_MAX + 16], mark[PATH_MAX + 16], program[PATH_MAX];
+};
+
+static int find_server(struct cli *c, bool on, struct server *ret)
+{
+    const char *config = cli_get(c, "config");
+    char dir[PATH_MAX];
+    if (geteuid() != 0) {
+        return cli_fail(c, -ERR_DENIED, "run it with sudo", "sshd is root's to configure");
+    }
+    if (realpath(config == NULL ? SSHD_CONFIG : config, ret->config) == NULL) {
+        return cli_fail(c, -ERR_NOT_FOUND, "apt install openssh-server", "%s: %s",
+                        config == NULL ? SSHD_CONFIG : config, strerror(errno));
+    }
+    bool node = realpath(c->data_dir, dir) != NULL;
+    if (!node && on) {
+        return cli_fail(c, -ERR_NOT_FOUND, "`rap join TOKEN` makes it one",
+                        "this host is no node: %s: %s", c->data_dir, strerror(errno));
+    }
+    if (!node) { /* there was one */
+        (void)snprintf(dir, sizeof dir, "%s", c->data_dir);
+    }
+    ssize_t n = readlink("/proc/self/exe", ret->program, sizeof ret->program - 1);
+    ret->program[n > 0 ? n : 0] = '\0';
+    (void)snprintf(ret->file, sizeof ret->file, "%s.d/rap.conf", ret->config);
+    (void)snprintf(ret->mark, sizeof ret->mark, "%s/%s", dir, SSH_SERVER_MARK);
+    return CLI_OK;
+}
+
+/* A command of the host's own for connections from here goes on: ours runs it when it does not know the key. user "": everybody */
+static void put_match(const struct cli *c, const struct server *s, const char *user,
+                      const struct sshd_says *own, struct buf *out)
+{
+    bool chained = own->command[0] != '\0';
+    buf_addf(out, "Match Address " SSHD_NET "%s%s\n    AuthorizedKeysCommand %s ssh-server keys",
+             user[0] == '\0' ? "" : " User ", user, s->program);
+    if (!c->own_dir) {
+        buf_addf(out, " --data-dir %.*s", (int)(strrchr(s->mark, '/') - s->mark), s->mark);
+    }
+    buf_addf(out, " %%u %%t %%k%s%s\n    AuthorizedKeysCommandUser %s\n", chained ? " -- " : "",
+             own->command, chained ? own->user : "nobody");
+}
+
+static bool logs_in(const struct passwd *p)
+{
+    const char *shell = strrchr(p->pw_shell, '/');
+    return strpbrk(p->pw_name, ",*?!#\"\\ \t") == NULL &&
+           (shell == NULL || (strcmp(shell, "/nologin") != 0 && strcmp(shell, "/false") != 0));
+}
+
+/* Users of this host with a command of their own, as `git` has it where repositories are: of what fits, sshd takes the first. */
+static int put_users(const struct cli *c, const struct server *s, const struct sshd_says *all,
+                     struct buf *out, struct errmsg *em)
+{
+    const struct passwd *p;
+    struct sshd_says own;
+    int rc = 0;
+    FILE *users = fopen("/etc/passwd", "re");
+    while (users != NULL && rc == 0 && (p = fgetpwent(users)) != NULL) {
+        rc = logs_in(p) ? sshd_ask(s->config, "127.0.0.1", p->pw_name, &own, em) : 0;
+        if (rc == 0 && logs_in(p) &&
+            (strcmp(own.command, all->command) != 0 || strcmp(own.user, all->user) != 0)) {
+            put_match(c, s, p->pw_name, &own, out);
+        }
+    }
+    if (users != NULL) {
+        (void)fclose(users);
+    }
+    return rc;
+}
+
+static int put_file(const struct cli *c, const struct server *s, struct buf *out, struct errmsg *em)
+{
+    struct sshd_says all;
+    int rc = sshd_ask(s->config, "127.0.0.1", "nobody", &all, em);
+    buf_add_str(out, "# Made by `rap ssh-server on`, removed by `rap ssh-server off`.\n"
+                     "# Connections that this host's node makes: the node says who may be whom, by "
+                     "their grants.\n");
+    rc = rc != 0 ? rc : put_users(c, s, &all, out, em);
+    if (rc == 0) {
+        put_match(c, s, "", &all, out);
+    }
+    return rc != 0 ? rc
+           : out->err != 0
+               ? errmsg_set(em, -ERR_TOO_LARGE, "too many users here have a command of their own")
+               : 0;
+}
+
+static void forget(const struct server *s)
+{
+    (void)unlink(s->mark);
+    (void)unlink(s->file);
+}
+
+static int write_file(struct cli *c, const struct server *s, struct sshd_says *ret,
+                      struct errmsg *em)
+{
+    struct buf text;
+    char dir[PATH_MAX + 16];
+    int rc = check_program(s->program, em);
+    buf_init(&text, CONFIG_MAX);
+    rc = rc != 0 ? rc : put_file(c, s, &text, em);
+    if (rc != 0) {
+        buf_fini(&text);
+        return rc;
+    }
+    (void)snprintf(dir, sizeof dir, "%s.d", s->config);
+    (void)mkdir(dir, 0755);
+    rc = file_write_atomic(s->file, buf_blob(&text), 0644, em);
+    buf_fini(&text);
+    rc = rc != 0 ? rc : sshd_ask(s->config, "127.64.0.1", "nobody", ret, em);
+    if (rc == 0 && strncmp(ret->command, s->program, strlen(s->program)) != 0) {
+        rc = errmsg_set(
+            em, -ERR_CONFLICT,
+            "%s does not come to it: it includes no %s.d/*.conf, or has a Match with an "
+            "AuthorizedKeysCommand before that",
+            s->config, s->config);
+    } else if (rc == 0 && !ret->keys) {
+        rc = errmsg_set(em, -ERR_CONFLICT, "%s says PubkeyAuthentication no: sshd would not ask",
+                        s->config);
+    }
+    return rc;
+}
+
+static int set_mark(const struct server *s, struct errmsg *em)
+{
+    char to[PATH_MAX + 16];
+    ssize_t n = readlink(s->mark, to, sizeof to - 1);
+    to[n > 0 ? n : 0] = '\0';
+    if (strcmp(to, s->file) == 0) {
+        return 0;
+    }
+    (void)unlink(s->mark);
+    return symlink(s->file, s->mark) == 0
+               ? 0
+               : errmsg_set(em, -ERR_IO, "%s: %s", s->mark, strerror(errno));
+}
+
+static int say(struct cli *c, const struct server *s, bool on, bool reloaded)
+{
+    if (c->json) {
+        struct util_body b;
+        util_body_begin(&b);
+        mp_doc_str(&b.w, &b.d, "ssh_server", on ? "on" : "off");
+        mp_doc_str(&b.w, &b.d, "file", s->file);
+        mp_doc_bool(&b.w, &b.d, "reloaded", reloaded);
+        out_doc(c, util_body_end(&b));
+        util_body_fini(&b);
+        return CLI_OK;
+    }
+    fprintf(c->out, "%s: %s%s\n", s->file, on ? "written" : "removed",
+            reloaded ? ", and sshd has read its configuration again" : "");
+    if (!reloaded) {
+        cli_note(
+            c,
+            "sshd does not run now, or begins anew for each connection: should it run, `systemctl "
+            "reload ssh`");
+    }
+    cli_note(
+        c,
+        on ? "who has a grant for a resource here gets in as the users that it names (`rap grant "
+             "create --login`), without a key; all other ways in are as they were"
+           : "people need keys or passwords of this host again; what is open goes on");
+    return CLI_OK;
+}
+
+int cli_run_ssh_server_on(struct cli *c)
+{
+    struct server s;
+    struct sshd_says now;
+    struct errmsg em = ERRMSG_INIT;
+    int rc = find_server(c, true, &s);
+    if (rc != CLI_OK) {
+        return rc;
+    }
+    struct buf before;
+    buf_init(&before, CONFIG_MAX);
+    const bool was_on = file_read(s.file, &before, NULL) == 0;
+    rc = write_file(c, &s, &now, &em);
+    rc = rc != 0 ? rc : set_mark(&s, &em);
+    if (rc != 0 && was_on) { /* people may have no other way in */
+        (void)file_write_atomic(s.file, buf_blob(&before), 0644, NULL);
+    } else if (rc != 0) {
+        forget(&s);
+    }
+    buf_fini(&before);
+    if (rc != 0) {
+        return cli_fail(c, rc, NULL, "nothing was changed: %s", em.text);
+    }
+    return say(c, &s, true, reload_sshd(now.pid_file) == 1);
+}
+
+int cli_run_ssh_server_off(struct cli *c)
+{
+    struct server s;
+    struct sshd_says now;
+    struct errmsg em = ERRMSG_INIT;
+    int rc = find_server(c, false, &s);
+    if (rc != CLI_OK) {
+        return rc;
+    }
+    if (!file_exists(s.file)) {
+        return cli_fail(c, -ERR_NOT_FOUND, NULL, "it is off: there is no %s", s.file);
+    }
+    forget(&s);
+    rc = sshd_ask(s.config, "127.0.0.1", "nobody", &now, &em);
+    return say(c, &s, false, rc == 0 && reload_sshd(now.pid_file) == 1);
+}
+
+int sshd_check(const struct cli *c, struct cli_check *ret)
+{
+    char file[PATH_MAX];
+    struct sshd_says now;
+    struct errmsg em = ERRMSG_INIT;
+    char *mark = path_join(c->data_dir, SSH_SERVER_MARK);
+    ssize_t n = readlink(mark, file, sizeof file - 1);
+    free(mark);
+    const char end[] = ".d/rap.conf";
+    if (n <= (ssize_t)strlen(end) || geteuid() != 0) {
+        return 0;
+    }
+    file[n] = '\0';
+    bool there = file_exists(file);
+    file[n - (ssize_t)strlen(end)] = '\0';
+    int rc = there ? sshd_ask(file, "127.64.0.1", "nobody", &now, &em) : 0;
+    *ret = (struct cli_check){.check = "ssh_server", .code = "ok", .result = CLI_CHECK_PASS};
+    if (there && rc == 0 && now.keys && strstr(now.command, " ssh-server keys") != NULL) {
+        (void)snprintf(ret->text, sizeof ret->text, "sshd lets people in by their grants");
+        return 1;
+    }
+    ret->code = "ssh_server_silent";
+    ret->result = CLI_CHECK_WARN;
+    (void)snprintf(
+        ret->text, sizeof ret->text,
+        "sshd does not ask this node whom it may let in, though `rap ssh-server on` was said: %s",
+        !there      ? "its file is gone"
+        : rc != 0   ? em.text
+        : !now.keys ? "PubkeyAuthentication is off"
+                    : "an earlier Match has an AuthorizedKeysCommand of its own");
+    (void)snprintf(ret->next, sizeof ret->next, "look at %.400s, then `sudo rap ssh-server on`",
+                   file);
+    return 1;
+}
+
+/* --- what sshd runs. Whatever goes wrong, it says nothing: then the other ways to get in are left. --- */
+
+/* Whoever else took that address has not come by the node. */
+static bool is_alone(const char *from, uint64_t port)
+{
+    static const char *const files[][2] = {{"/proc/net/tcp", ""},
+                                           {"/proc/net/tcp6", "0000000000000000FFFF0000"}};
+    struct in_addr a;
+    char line[512], here[64], own[8];
+    bool found = false, others = false;
+    if (inet_pton(AF_INET, from, &a) != 1) {
+        return false;
+    }
+    (void)snprintf(own, sizeof own, "%04X", (unsigned)port & 0xffff);
+    for (size_t i = 0; i < ARRAY_SIZE(files); i++) {
+        FILE *f = fopen(files[i][0], "re");
+        (void)snprintf(here, sizeof here, "%s%08X:", files[i][1], a.s_addr);
+        while (f != NULL && fgets(line, sizeof line, f) != NULL) {
+            const char *local = strchr(line, ':'); /* behind the number of the line */
+            if (local == NULL || strncmp(local + 2, here, strlen(here)) != 0) {
+                continue;
+            }
+            bool is_own = strncmp(local + 2 + strlen(here), own, 4) == 0;
+            found = found || is_own;
+            others = others || !is_own;
+        }
+        if (f != NULL) {
+            (void)fclose(f);
+        }
+    }
+    return found && !others;
+}
+
+static bool put_keys(struct cli *c, const char *key, struct blob connections)
+{
+    bool any = false;
+    struct mp_reader r;
+    mp_reader_init(&r, connections);
+    for (uint32_t n = mp_get_array(&r, UINT16_MAX); n > 0 && r.err == 0; n--) {
+        struct blob item = mp_skip(&r);
+        char from[INET_ADDRSTRLEN], login[NAME_MAX_BYTES + 9];
+        mp_find_str(item, "from", from, sizeof from);
+        mp_find_str(item, "login", login, sizeof login);
+        if (is_alone(from, (uint64_t)mp_find_int(item, "port"))) {
+            fprintf(c->out, "from=\"%s\" ssh-ed25519 %s %s\n", from, key, login);
+            any = true;
+        }
+    }
+    return any;
+}
+
+int cli_run_ssh_server_keys(struct cli *c)
+{
+    const char *const *given = c->operands;
+    uint8_t key[PKI_KEY_BYTES];
+    struct access_answer a;
+    struct errmsg em = ERRMSG_INIT;
+    struct buf raw;
+    const struct access_request rq = {.verb = ACCESS_SSH_KEYS,
+                                      .ssh_login = blob_str(given[0]),
+                                      .ssh_key = blob_of(key, sizeof key)};
+    buf_init(&raw, RPC_FRAME_MAX);
+    bool known = false;
+    if (strcmp(given[1], "ssh-ed25519") == 0 && ssh_key_read_public(given[2], key) == 0 &&
+        rq.ssh_login.len <= SSH_LOGIN_MAX_BYTES &&
+        ask_node(c->data_dir, &rq, ASK_MS, &raw, &a, &em) == 0 && a.error == 0) {
+        known = put_keys(c, given[2], a.doc);
+    }
+    buf_fini(&raw);
+    if (!known && c->rest != NULL && c->rest[0] != NULL && check_program(c->rest[0], &em) == 0) {
+        (void)execv(c->rest[0], c->rest);
+    }
+    return CLI_OK;
+}

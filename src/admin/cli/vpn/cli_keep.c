@@ -1,0 +1,529 @@
+/* `rap connect R --keep`, `rap kept` and `rap disconnect`. */
+#include "admin/cli/vpn/cli_keep.h"
+
+#include "client/login/computer.h"
+#include "client/login/context.h"
+#include "client/vpn/kept_unit.h"
+#include "base/clock.h"
+#include "vpn/net_helper.h"
+
+#include <errno.h>
+#include <pwd.h>
+#include <signal.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define RESTART_MS 3000 /* between two tries no process runs, for less than this */
+#define TAKEOVER_MS 5000
+#define NEXT_MAX (KEPT_UNIT_MAX * 2 + 128)
+
+/* --- how they are --- */
+
+static bool runs(const struct kept_state *s)
+{
+    return s->pid > 0 && (kill(s->pid, 0) == 0 || errno == EPERM);
+}
+
+static bool has_tunnel(uid_t uid, const char *resource, struct kept_state *ret)
+{
+    kept_state_read(uid, resource, ret);
+    return ret->device[0] != '\0' && runs(ret);
+}
+
+bool keep_has_tunnel(const char *resource)
+{
+    struct kept_state s;
+    return kept_is_name(resource) &&
+           (has_tunnel(geteuid(), resource, &s) || has_tunnel(0, resource, &s));
+}
+
+static const char *user_name(uid_t uid)
+{
+    const struct passwd *who = getpwuid(uid);
+    return who == NULL ? "USER" : who->pw_name;
+}
+
+static bool is_sudo(void)
+{
+    return geteuid() == 0 && getenv("SUDO_USER") != NULL;
+}
+
+static void log_command(uid_t uid, const char *resource, char out[NEXT_MAX])
+{
+    char unit[KEPT_UNIT_MAX];
+    kept_unit_name(resource, unit);
+    (void)snprintf(out, NEXT_MAX, "`journalctl %s %s` has its log", uid == 0 ? "-u" : "--user-unit",
+                   unit);
+}
+
+static void put_text(struct mp_writer *w, struct mp_doc *d, const char *key, const char *text)
+{
+    if (text[0] == '\0') {
+        mp_doc_key(w, d, key);
+        mp_put_nil(w);
+    } else {
+        mp_doc_str(w, d, key, text);
+    }
+}
+
+static void put_row(uid_t uid, const char *resource, struct buf *rows)
+{
+    struct kept_state s;
+    struct mp_writer w;
+    struct mp_doc d;
+    char unit[KEPT_UNIT_MAX], log[NEXT_MAX];
+    kept_state_read(uid, resource, &s);
+    kept_unit_name(resource, unit);
+    const bool stopped = !runs(&s) && clock_wall_ms() > s.next_try_ms - s.pause_ms + RESTART_MS;
+    if (stopped) {
+        s = (struct kept_state){.code = "stopped", .why = "its unit does not run"};
+        log_command(uid, resource, log);
+        (void)snprintf(s.next, sizeof s.next, "`%srap connect %.128s --keep` starts it; %.256s",
+                       uid == geteuid() ? "" : "sudo ", resource, log);
+    }
+    mp_writer_init(&w, rows);
+    mp_doc_begin(&w, &d);
+    mp_doc_str(&w, &d, "resource", resource);
+    mp_doc_str(&w, &d, "state",
+               stopped            ? "stopped"
+               : s.connected      ? "connected"
+               : s.why[0] != '\0' ? "waiting"
+                                  : "connecting");
+    mp_doc_time(&w, &d, "since_at", s.since_ms);
+    put_text(&w, &d, "network", s.network);
+    put_text(&w, &d, "device", s.device);
+    mp_doc_str(&w, &d, "user", user_name(uid));
+    mp_doc_str(&w, &d, "unit", unit);
+    put_text(&w, &d, "code", s.code);
+    put_text(&w, &d, "why", s.why);
+    put_text(&w, &d, "next", s.next);
+    mp_doc_time(&w, &d, "next_try_at", s.next_try_ms);
+    mp_doc_end(&w, &d);
+}
+
+static uint32_t put_rows(uid_t uid, struct buf *rows)
+{
+    struct kept_names names;
+    kept_list(uid, &names);
+    for (size_t i = 0; i < names.count; i++) {
+        put_row(uid, names.of[i], rows);
+    }
+    return (uint32_t)names.count;
+}
+
+uint32_t keep_rows(struct buf *rows)
+{
+    const uint32_t own = put_rows(geteuid(), rows);
+    return geteuid() == 0 ? own : own + put_rows(0, rows);
+}
+
+void keep_describe(struct blob row, char *out, size_t size)
+{
+    static const char *const keys[] = {"resource", "state", "network", "device", "why"};
+    enum { RESOURCE, STATE, NETWORK, DEVICE, WHY };
+    char of[ARRAY_SIZE(keys)][512];
+    for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
+        mp_find_str(row, keys[i], of[i], sizeof of[i]);
+    }
+    if (strcmp(of[STATE], "connected") == 0) {
+        (void)snprintf(out, size, "%s is connected: %s by %s", of[RESOURCE], of[NETWORK],
+                       of[DEVICE]);
+    } else {
+        (void)snprintf(out, size, "%s is not connected%s%s", of[RESOURCE],
+                       of[WHY][0] == '\0' ? " yet" : ": ", of[WHY]);
+    }
+}
+
+static void say_why(struct cli *c, struct blob row)
+{
+    char text[1024], next[512];
+    mp_find_str(row, "next", next, sizeof next);
+    keep_describe(row, text, sizeof text);
+    if (next[0] != '\0') {
+        fprintf(c->out, "\n%s\n  next: %s\n", text, next);
+    }
+}
+
+int cli_run_kept(struct cli *c)
+{
+    static const struct out_col cols[] = {
+        {"RESOURCE", "resource", OUT_TEXT},   {"STATE", "state", OUT_STATE},
+        {"SINCE", "since_at", OUT_AGE},       {"NETWORK", "network", OUT_TEXT},
+        {"DEVICE", "device", OUT_TEXT},       {"USER", "user", OUT_TEXT},
+        {"NEXT TRY", "next_try_at", OUT_AGE}, {"UNIT", "unit", OUT_TEXT | OUT_WIDE},
+    };
+    struct buf rows;
+    struct mp_reader r;
+    buf_init(&rows, CLIENT_DOC_MAX);
+    const uint32_t count = keep_rows(&rows);
+    if (c->json) {
+        struct util_body b;
+        util_body_begin(&b);
+        mp_doc_key(&b.w, &b.d, "items");
+        mp_put_array(&b.w, count);
+        mp_put_raw(&b.w, buf_blob(&rows));
+        out_doc(c, util_body_end(&b));
+        util_body_fini(&b);
+    } else {
+        out_table(c, cols, ARRAY_SIZE(cols), buf_blob(&rows), count,
+                  is_sudo() ? "root keeps none: for what you keep yourself, run it without sudo"
+                            : "none: `rap connect NETWORK --keep` keeps one");
+        mp_reader_init(&r, buf_blob(&rows));
+        for (uint32_t i = 0; i < count; i++) {
+            say_why(c, mp_skip(&r));
+        }
+    }
+    buf_fini(&rows);
+    return CLI_OK;
+}
+
+/* --- the end --- */
+
+/* Where its unit was taken away first, there is none to end. */
+static int end(const char *resource, struct errmsg *em)
+{
+    int rc = kept_unit_disable(resource, em);
+    if (rc != 0 && kept_unit_possible(NULL) == 0) {
+        return rc;
+    }
+    kept_state_remove(resource);
+    return kept_remove(resource, em);
+}
+
+static int disconnect(struct cli *c, const char *resource)
+{
+    struct errmsg em = ERRMSG_INIT;
+    char next[NEXT_MAX];
+    int rc = end(resource, &em);
+    (void)snprintf(next, sizeof next,
+                   "see to that, then run `rap disconnect %s`: or it is back after the next boot",
+                   resource);
+    return rc == 0 ? CLI_OK : cli_fail(c, rc, next, "%s is still kept: %s", resource, em.text);
+}
+
+static int not_kept(struct cli *c, const char *resource)
+{
+    char next[NEXT_MAX];
+    if (kept_is_name(resource) && kept_exists(0, resource)) {
+        (void)snprintf(next, sizeof next, "sudo rap disconnect %s", resource);
+        return cli_fail(c, -ERR_DENIED, next, "it is root who keeps %s", resource);
+    }
+    return cli_fail(c, -ERR_NOT_FOUND,
+                    is_sudo()
+                        ? "for what you keep yourself, run it without sudo"
+                        : "`rap kept` lists what is; a `rap connect` without --keep ends by Ctrl-C",
+                    "%.128s is not kept by %s", resource, user_name(geteuid()));
+}
+
+int cli_run_disconnect(struct cli *c)
+{
+    char name[RESOURCE_TEXT_MAX + 1];
+    struct kept_names names = {.count = 1};
+    struct util_body b;
+    uint32_t ended = 0;
+    int rc = CLI_OK;
+    if ((c->operands[0] == NULL) == (cli_get(c, "all") == NULL)) {
+        return cli_usage(c, "`rap kept` lists them", "say which network, or --all");
+    }
+    if (c->operands[0] == NULL) {
+        kept_list(geteuid(), &names);
+    } else {
+        const char *resource = use_name(c->operands[0], name);
+        if (!kept_is_name(resource) || !kept_exists(geteuid(), resource)) {
+            return not_kept(c, resource);
+        }
+        text_copy(names.of[0], sizeof names.of[0], blob_str(resource));
+    }
+    util_body_begin(&b);
+    mp_doc_key(&b.w, &b.d, "disconnected");
+    const size_t at = mp_list_begin(&b.w);
+    for (size_t i = 0; i < names.count; i++) {
+        const int one = disconnect(c, names.of[i]);
+        if (one == CLI_OK) {
+            cli_tell(c, "%s is disconnected, and kept no more", names.of[i]);
+            mp_put_str(&b.w, names.of[i]);
+            ended++;
+        }
+        rc = rc != CLI_OK ? rc : one;
+    }
+    mp_list_end(&b.w, at, ended);
+    if (c->json) {
+        out_doc(c, util_body_end(&b));
+    } else if (names.count == 0) {
+        cli_note(c, "%s keeps no network", user_name(geteuid()));
+    }
+    util_body_fini(&b);
+    return rc;
+}
+
+/* --- who they are for --- */
+
+static bool is_of_login(const char *resource, const struct uuid *cluster_id, struct kept *ret)
+{
+    return kept_read(resource, ret, NULL) == 0 && !ret->as_host &&
+           uuid_equal(&ret->cluster_id, cluster_id);
+}
+
+void keep_logged_out(struct cli *c, const char *context, const struct uuid *cluster_id)
+{
+    struct kept_names names;
+    struct kept k;
+    kept_list(geteuid(), &names);
+    for (size_t i = 0; i < names.count; i++) {
+        if (is_of_login(names.of[i], cluster_id, &k) && strcmp(k.context, context) == 0 &&
+            disconnect(c, k.resource) == CLI_OK) {
+            cli_note(c, "%s is disconnected, and kept no more", k.resource);
+        }
+    }
+}
+
+/* Without the pause that was due. */
+static int start_anew(const char *resource, struct errmsg *em)
+{
+    int rc = kept_unit_stop(resource, em);
+    kept_state_remove(resource);
+    return rc != 0 ? rc : kept_unit_enable(resource, em);
+}
+
+void keep_logged_in(const struct uuid *cluster_id)
+{
+    struct kept_names names;
+    struct kept k;
+    struct kept_state s;
+    kept_list(geteuid(), &names);
+    for (size_t i = 0; i < names.count; i++) {
+        if (is_of_login(names.of[i], cluster_id, &k) && !has_tunnel(geteuid(), k.resource, &s) &&
+            s.why[0] != '\0') {
+            (void)start_anew(k.resource, NULL); /* or its own next try finds the login */
+        }
+    }
+}
+
+/* --- the beginning --- */
+
+/* c->data_dir is what computer_begin made of it. */
+static int describe_wish(struct cli *c, const struct use *u, const char *resource, struct kept *ret)
+{
+    const char *slash = strrchr(c->data_dir, '/'); /* computer_dir() */
+    const bool computer = c->own_dir && slash != NULL && computer_is(c->data_dir);
+    char *dir = c->own_dir ? xstrdup("") : realpath(c->data_dir, NULL);
+    if (dir == NULL) {
+        return cli_fail(c, -ERR_IO, "name it by a path from /", "%s: %s", c->data_dir,
+                        strerror(errno));
+    }
+    *ret = (struct kept){.cluster_id = u->cluster_id, .as_host = u->device.key == NULL};
+    text_copy(ret->resource, sizeof ret->resource, blob_str(resource));
+    text_copy(ret->context, sizeof ret->context, blob_str(computer ? slash + 1 : CONTEXT_LOCAL));
+    text_copy(ret->data_dir, sizeof ret->data_dir, blob_str(dir));
+    free(dir);
+    return CLI_OK;
+}
+
+static bool is_same(const struct kept *a, const struct kept *b)
+{
+    return uuid_equal(&a->cluster_id, &b->cluster_id) && a->as_host == b->as_host &&
+           strcmp(a->context, b->context) == 0 && strcmp(a->data_dir, b->data_dir) == 0;
+}
+
+/* As after `sudo -E`. That person's logout would not end it, and root would run their node, by files of theirs, at each boot. */
+static bool is_login_borrowed(const struct use *u, uid_t *ret_owner)
+{
+    char dir[DEVICE_PATH_MAX];
+    struct stat st;
+    if (u->device.key == NULL || device_dir_name(dir, NULL) != 0 || stat(dir, &st) != 0) {
+        return false;
+    }
+    *ret_owner = st.st_uid;
+    return geteuid() == 0 && st.st_uid != 0;
+}
+
+/* What can be known before anything is changed. */
+static int check(struct cli *c, const struct use *u, const char *resource)
+{
+    struct errmsg em = ERRMSG_INIT;
+    struct kept_names names;
+    char next[NEXT_MAX];
+    (void)snprintf(next, sizeof next,
+                   "have what starts programs here run `rap connect %s`, and again when it ends",
+                   resource);
+    if (!kept_is_name(resource)) {
+        return cli_fail(c, -ERR_BAD_NAME, next, "no unit of systemd can be called %s", resource);
+    }
+    if (getenv(DEVICE_HOME) != NULL || u->device.asks != NULL) {
+        return cli_fail(c, -ERR_INVALID, "leave out --keep, or `rap login` on this host first",
+                        "this login ends with its job or its browser, and so would the network");
+    }
+    uid_t owner = 0;
+    if (is_login_borrowed(u, &owner)) {
+        (void)snprintf(next, sizeof next,
+                       "run it without sudo, as a member of rap-net: `sudo usermod -aG rap-net %s`",
+                       user_name(owner));
+        return cli_fail(c, -ERR_DENIED, next, "root keeps no network by the login of %s",
+                        user_name(owner));
+    }
+    const int helper = keeper_lacks_group() ? -ERR_CANCELED : net_helper_open(&em);
+    if (helper >= 0) {
+        close(helper);
+    } else if (helper != -ERR_CANCELED) {
+        return cli_fail(c, helper, "see to that, then run this again", "%s", em.text);
+    }
+    if (kept_unit_possible(&em) != 0) {
+        return cli_fail(c, -ERR_UNSUPPORTED, next, "%s", em.text);
+    }
+    if (geteuid() != 0 && kept_exists(0, resource)) {
+        return cli_fail(c, -ERR_EXISTS, "`rap kept` shows how it is",
+                        "root keeps %s already, for everybody on this host", resource);
+    }
+    kept_list(geteuid(), &names);
+    return names.count < KEPT_MAX || kept_exists(geteuid(), resource)
+               ? CLI_OK
+               : cli_fail(c, -ERR_TOO_LARGE, "end one: `rap disconnect NETWORK`",
+                          "at most %d networks are kept", KEPT_MAX);
+}
+
+/* anew false: it has its tunnel, and what is open there goes on. */
+static int start(struct cli *c, const struct kept *k, bool anew)
+{
+    struct errmsg em = ERRMSG_INIT;
+    char next[NEXT_MAX];
+    if (!kept_unit_has_manager()) {
+        (void)snprintf(
+            next, sizeof next,
+            "`sudo loginctl enable-linger %s`, on a host with the package libpam-systemd",
+            user_name(geteuid()));
+        return cli_fail(c, -ERR_UNSUPPORTED, next, "systemd runs no services for %s",
+                        user_name(geteuid()));
+    }
+    log_command(geteuid(), k->resource, next);
+    int rc = kept_write(k, &em);
+    if (rc == 0) {
+        rc = anew ? start_anew(k->resource, &em) : kept_unit_enable(k->resource, &em);
+    }
+    return rc == 0 ? CLI_OK : cli_fail(c, rc, next, "%s cannot be kept: %s", k->resource, em.text);
+}
+
+/* A tunnel by which nothing goes may be between two nodes. */
+static bool has_failed(const struct kept_state *s)
+{
+    return s->why[0] != '\0' &&
+           (s->device[0] == '\0' || clock_wall_ms() - s->since_ms >= TAKEOVER_MS);
+}
+
+static volatile sig_atomic_t interrupted;
+
+static void on_interrupt(int signum)
+{
+    (void)signum;
+    interrupted = 1;
+}
+
+/* From here on there is something to take back. What the caller ignores, as by nohup, stays so. */
+static void catch_interrupts(void)
+{
+    static const int which[] = {SIGINT, SIGTERM, SIGHUP};
+    const struct sigaction caught = {.sa_handler = on_interrupt, .sa_flags = SA_RESTART};
+    struct sigaction was;
+    for (size_t i = 0; i < ARRAY_SIZE(which); i++) {
+        if (sigaction(which[i], NULL, &was) == 0 && was.sa_handler != SIG_IGN) {
+            (void)sigaction(which[i], &caught, NULL);
+        }
+    }
+}
+
+/* The unit makes the tunnel, so its try is what counts. */
+static int wait_reached(struct cli *c, const char *resource)
+{
+    struct kept_state s;
+    char log[NEXT_MAX];
+    const uint64_t end_ms = clock_mono_ms() + c->timeout_ms;
+    kept_state_read(geteuid(), resource, &s);
+    while (!s.connected && !has_failed(&s) && !interrupted && clock_mono_ms() < end_ms) {
+        clock_pause_ms(20);
+        kept_state_read(geteuid(), resource, &s);
+    }
+    if (interrupted && !s.connected) {
+        return cli_fail(c, -ERR_CANCELED, "run it again", "interrupted before %s was reached",
+                        resource);
+    }
+    log_command(geteuid(), resource, log);
+    return s.connected        ? CLI_OK
+           : s.why[0] != '\0' ? cli_fail(c, err_from_slug(s.code), s.next, "%s", s.why)
+                              : cli_fail(c, -ERR_TIMEOUT, log, "%s is not reached after %us",
+                                         resource, c->timeout_ms / 1000);
+}
+
+static void say_kept(struct cli *c, const char *resource, bool lingered)
+{
+    struct buf row;
+    char text[1024];
+    const bool lingers = kept_unit_lingers();
+    buf_init(&row, CLIENT_DOC_MAX);
+    put_row(geteuid(), resource, &row);
+    keep_describe(buf_blob(&row), text, sizeof text);
+    if (c->json) {
+        out_doc(c, buf_blob(&row));
+    }
+    cli_tell(c, "%s", text);
+    fflush(c->out);
+    cli_note(c, "it is kept %s: `rap kept` shows how it is, `rap disconnect %s` ends it",
+             lingers ? "from now on, and after each boot" : "whenever you are logged in here",
+             resource);
+    if (!lingers) {
+        cli_note(c, "to keep it at all times: `sudo loginctl enable-linger %s`",
+                 user_name(geteuid()));
+    } else if (!lingered) {
+        cli_note(c,
+                 "for that, systemd now runs your services while you are not logged in here: "
+                 "`loginctl disable-linger %s` takes that back",
+                 user_name(geteuid()));
+    }
+    buf_fini(&row);
+}
+
+static int begin(struct cli *c, const struct use *u, const char *resource)
+{
+    struct kept wish, before;
+    struct kept_state s;
+    char next[NEXT_MAX];
+    int rc = check(c, u, resource);
+    rc = rc != CLI_OK ? rc : describe_wish(c, u, resource, &wish);
+    if (rc != CLI_OK) {
+        return rc;
+    }
+    const bool was_kept = kept_read(resource, &before, NULL) == 0;
+    if (was_kept && !is_same(&before, &wish)) {
+        (void)snprintf(next, sizeof next, "end that first: rap disconnect %s", resource);
+        return cli_fail(c, -ERR_EXISTS, next,
+                        "%s is kept already, in another cluster or in another name", resource);
+    }
+    catch_interrupts();
+    const bool lingered = kept_unit_lingers();
+    if (!lingered) {
+        (void)kept_unit_linger(true, NULL); /* the host may not let them: they are told */
+    }
+    rc = start(c, &wish, !has_tunnel(geteuid(), resource, &s));
+    rc = rc != CLI_OK ? rc : wait_reached(c, resource);
+    if (rc == CLI_OK) {
+        say_kept(c, resource, lingered);
+    } else if (!was_kept) {
+        (void)end(resource, NULL);
+        (void)(lingered ? 0 : kept_unit_linger(false, NULL));
+    }
+    return rc;
+}
+
+/* One after the other: a second one would stop what the first has started, or take it back. */
+int keep_begin(struct cli *c, const struct use *u, const char *resource)
+{
+    const int lock = kept_lock();
+    const int rc = begin(c, u, resource);
+    kept_unlock(lock);
+    return rc;
+}
+
+void keep_failed(struct cli *c, const char *resource)
+{
+    if (!c->json && kept_is_name(resource) && kept_exists(geteuid(), resource)) {
+        cli_note(c, "%s stays kept as it was, until `rap disconnect %s`", resource, resource);
+    }
+}

@@ -1,0 +1,340 @@
+/* Commands about networks that are more than one request, or read a file. */
+#include "admin/cli/cli_util.h"
+#include "admin/cli/vpn/vpn_file.h"
+#include "wire/method.h"
+#include "wire/messages/vpn_msg.h"
+
+static void put_nodes(struct cli *c, struct util_body *b)
+{
+    const char *one;
+    uint32_t n = 0;
+    mp_doc_key(&b->w, &b->d, "nodes");
+    size_t at = mp_list_begin(&b->w);
+    for (; (one = cli_get_nth(c, "node", n)) != NULL; n++) {
+        mp_put_str(&b->w, one);
+    }
+    mp_list_end(&b->w, at, n);
+}
+
+/* The API would say that it is too long, or no network. */
+static int check_four(struct cli *c, const char *text)
+{
+    return text == NULL || strchr(text, ':') == NULL
+               ? CLI_OK
+               : cli_usage(c, NULL,
+                           "%s is IPv6, and whole networks are reached by IPv4 only. A service "
+                           "there can be "
+                           "reached: `rap resource create NAME --node N --protocol tcp --target "
+                           "[ADDRESS]:PORT`",
+                           text);
+}
+
+/* What other overlays take for a network. */
+static int check_habits(struct cli *c, const char *network)
+{
+    const char *len = strchr(network, '/');
+    if (strchr(network, ',') != NULL) {
+        return cli_usage(c, NULL,
+                         "a name stands for one network: make one for each, or a wider one of "
+                         "which `rap vpn route` refuses the rest");
+    }
+    if (strcmp(network, "0.0.0.0/0") == 0) {
+        return cli_usage(c, NULL, "an exit node is made by --network internet");
+    }
+    if (len != NULL && (strcmp(len, "/32") == 0 || strcmp(len, "/31") == 0)) {
+        return cli_usage(
+            c, NULL,
+            "a network is /8 to /30. For single hosts make the network that they are in, and "
+            "let `rap vpn route` refuse the rest; for one service: `rap resource create`");
+    }
+    return CLI_OK;
+}
+
+static void put_network(struct cli *c, struct util_body *b, const char *network)
+{
+    const char *as = cli_get(c, "as");
+    mp_doc_str(&b->w, &b->d, "network", as != NULL ? as : network);
+    if (as != NULL) {
+        mp_doc_str(&b->w, &b->d, "real_network", network);
+    }
+}
+
+static int put_place(struct cli *c, struct util_body *b)
+{
+    const char *file = cli_get(c, "wireguard"), *network = cli_get(c, "network");
+    struct vpn_file f;
+    struct errmsg em = ERRMSG_INIT;
+    char text[NAME_MAX_BYTES + 8];
+    int rc = check_four(c, network);
+    rc = rc != CLI_OK ? rc : check_four(c, cli_get(c, "address"));
+    rc = rc != CLI_OK ? rc : check_four(c, cli_get(c, "as"));
+    rc = rc != CLI_OK || network == NULL ? rc : check_habits(c, network);
+    if (rc != CLI_OK) {
+        return rc;
+    }
+    if (file == NULL) {
+        if (network == NULL) {
+            return cli_usage(c, NULL, "which network? --network 10.20.0.0/16, or --wireguard FILE");
+        }
+        put_network(c, b, network);
+        return CLI_OK;
+    }
+    rc = vpn_file_read(file, network, &f, &em);
+    if (rc != 0) {
+        return cli_fail(c, rc, NULL, "%s", em.text);
+    }
+    (void)snprintf(text, sizeof text, "file:%.63s", c->operands[0]);
+    put_network(c, b, f.network);
+    mp_doc_str(&b->w, &b->d, "peer", f.peer);
+    mp_doc_str(&b->w, &b->d, "credential_ref",
+               cli_get(c, "credential") != NULL ? cli_get(c, "credential") : text);
+    if (f.is_name) {
+        cli_note(c, "%s is %s now, and stays that for this network", f.host, f.address);
+    }
+    return CLI_OK;
+}
+
+static void note_way_back(struct cli *c, struct blob doc)
+{
+    char nat[8], address[32];
+    mp_find_str(doc, "nat", nat, sizeof nat);
+    mp_find_str(doc, "address", address, sizeof address);
+    if (strcmp(nat, "off") == 0) {
+        cli_note(c,
+                 "answers to people need one route on its router: ip route add " VPN_INNER_TEXT
+                 " via %s",
+                 address);
+    }
+}
+
+int cli_run_vpn_create(struct cli *c)
+{
+    struct util_body body;
+    struct buf path, doc;
+    util_path(&path, "/v1/vpn-connections", NULL, "");
+    util_body_begin(&body);
+    mp_doc_str(&body.w, &body.d, "name", c->operands[0]);
+    int rc = put_place(c, &body);
+    put_nodes(c, &body);
+    if (cli_get(c, "address") != NULL) {
+        mp_doc_str(&body.w, &body.d, "address", cli_get(c, "address"));
+    }
+    if (cli_get(c, "nat") != NULL) {
+        mp_doc_str(&body.w, &body.d, "nat", cli_get(c, "nat"));
+    }
+    buf_init(&doc, CLIENT_DOC_MAX);
+    rc = rc != CLI_OK ? rc : client_send(c, "POST", &path, util_body_end(&body), &doc);
+    if (rc == CLI_OK && cli_get(c, "wireguard") != NULL) {
+        cli_note(c,
+                 "no node has its private key yet: put the PrivateKey of %s, and below it the "
+                 "PresharedKey if it has one, into "
+                 "/etc/rap/secrets/%s on each of its nodes, a file that only the user rap reads",
+                 cli_get(c, "wireguard"), c->operands[0]);
+    }
+    if (rc == CLI_OK) {
+        char done[NAME_MAX_BYTES + 96];
+        (void)snprintf(
+            done, sizeof done,
+            "created; `rap grant create --user NAME --resource %.63s` lets somebody use it",
+            c->operands[0]);
+        util_done(c, buf_blob(&doc), done);
+        note_way_back(c, buf_blob(&doc));
+    }
+    buf_fini(&doc);
+    util_body_fini(&body);
+    buf_fini(&path);
+    return rc;
+}
+
+/* --- `rap vpn show` --- */
+
+static void show_routes(struct cli *c, struct blob routes)
+{
+    static const struct out_col cols[] = {{"PART", "cidr", OUT_TEXT},
+                                          {"ACTION", "action", OUT_TEXT},
+                                          {"PRIORITY", "priority", OUT_TEXT},
+                                          {"CLASS", "qos_class", OUT_TEXT}};
+    struct mp_reader r;
+    struct buf rows;
+    mp_reader_init(&r, routes);
+    buf_init(&rows, CLIENT_DOC_MAX);
+    const uint32_t count = mp_get_array(&r, VPN_ROUTES_MAX);
+    for (uint32_t i = 0; i < count; i++) {
+        const struct blob row = mp_skip(&r);
+        buf_add(&rows, row.data, row.len);
+    }
+    if (count > 0 && r.err == 0) {
+        fputc('\n', c->out);
+        out_table(c, cols, ARRAY_SIZE(cols), buf_blob(&rows), count, "");
+    }
+    buf_fini(&rows);
+}
+
+int cli_run_vpn_show(struct cli *c)
+{
+    struct out_col cols[OUT_COLS_MAX];
+    struct buf doc;
+    int rc = util_fetch(c, "/v1/vpn-connections/", c->operands[0], &doc);
+    if (rc == CLI_OK) {
+        out_brief(c, cols, cli_method_cols(METHOD(vpn, show), cols), buf_blob(&doc));
+    }
+    if (rc == CLI_OK && !c->json) {
+        show_routes(c, mp_find(buf_blob(&doc), "routes"));
+        note_way_back(c, buf_blob(&doc));
+        util_warnings(c, buf_blob(&doc));
+    }
+    buf_fini(&doc);
+    return rc;
+}
+
+/* --- `rap vpn join A B` --- */
+
+struct joined {
+    char name[NAME_MAX_BYTES + 1], network[32], address[32], owner[NAME_MAX_BYTES + 1];
+    char next[NAME_MAX_BYTES + 1]; /* another node that may lead there; "": none */
+    bool owner_is_in;              /* it is still one of the network's nodes */
+    char real[32], state[16];      /* real "": people know it by the addresses that it has */
+};
+
+static void find_next(struct blob doc, struct joined *ret)
+{
+    struct mp_reader r;
+    mp_reader_init(&r, mp_find(doc, "node_names"));
+    for (uint32_t n = mp_get_array(&r, VPN_NODES_MAX); n > 0; n--) {
+        const struct blob one = mp_get_str(&r, NAME_MAX_BYTES);
+        if (blob_equal(one, blob_str(ret->owner))) {
+            ret->owner_is_in = true;
+        } else if (r.err == 0 && ret->next[0] == '\0') {
+            text_copy(ret->next, sizeof ret->next, one);
+        }
+    }
+}
+
+static int look_up(struct cli *c, const char *name, struct joined *ret)
+{
+    struct buf doc;
+    int rc = util_fetch(c, "/v1/vpn-connections/", name, &doc);
+    if (rc == CLI_OK) {
+        mp_find_str(buf_blob(&doc), "name", ret->name, sizeof ret->name);
+        mp_find_str(buf_blob(&doc), "network", ret->network, sizeof ret->network);
+        mp_find_str(buf_blob(&doc), "address", ret->address, sizeof ret->address);
+        mp_find_str(buf_blob(&doc), "owner_name", ret->owner, sizeof ret->owner);
+        mp_find_str(buf_blob(&doc), "real_network", ret->real, sizeof ret->real);
+        mp_find_str(buf_blob(&doc), "state", ret->state, sizeof ret->state);
+        find_next(buf_blob(&doc), ret);
+    }
+    buf_fini(&doc);
+    return rc;
+}
+
+/* The route to `to` would take their own network away from the hosts of `from`. The authority refuses that, too, but one
+ * direction at a time. */
+static int check_apart(struct cli *c, const struct joined *from, const struct joined *to)
+{
+    if (!vpn_subnet_is_within(blob_str(to->network), blob_str(from->real))) {
+        return CLI_OK;
+    }
+    return cli_fail(c, -ERR_CONFLICT, NULL,
+                    "%s is at %s, which the hosts of %s have themselves: `rap vpn create` it anew "
+                    "with another --as",
+                    to->name, to->network, from->name);
+}
+
+/* The hosts of `from` reach `to`. */
+static int let(struct cli *c, const struct joined *from, const struct joined *to)
+{
+    struct util_body body;
+    struct buf path, doc;
+    char done[512], by[64 + NAME_MAX_BYTES];
+    if (strcmp(from->network, "internet") == 0) {
+        return CLI_OK;
+    }
+    util_path(&path, "/v1/grants", NULL, "");
+    util_body_begin(&body);
+    mp_doc_str(&body.w, &body.d, "network", from->name);
+    mp_doc_str(&body.w, &body.d, "resource", to->name);
+    buf_init(&doc, CLIENT_DOC_MAX);
+    int rc = client_send(c, "POST", &path, util_body_end(&body), &doc);
+    if (rc == CLI_OK) {
+        (void)snprintf(by, sizeof by, from->address[0] != '\0' ? "%s" : "the address of %s there",
+                       from->address[0] != '\0' ? from->address : from->owner);
+        (void)snprintf(done, sizeof done, "on the router of %.63s: ip route add %s via %s",
+                       from->name, strcmp(to->network, "internet") == 0 ? "default" : to->network,
+                       by);
+        util_done(c, buf_blob(&doc), done);
+    }
+    buf_fini(&doc);
+    util_body_fini(&body);
+    buf_fini(&path);
+    return rc;
+}
+
+int cli_run_vpn_join(struct cli *c)
+{
+    struct joined a = {.name = ""}, b = {.name = ""};
+    int rc = look_up(c, c->operands[0], &a);
+    rc = rc != CLI_OK ? rc : look_up(c, c->operands[1], &b);
+    rc = rc != CLI_OK ? rc : check_apart(c, &a, &b);
+    rc = rc != CLI_OK ? rc : check_apart(c, &b, &a);
+    rc = rc != CLI_OK ? rc : let(c, &a, &b);
+    return rc != CLI_OK ? rc : let(c, &b, &a);
+}
+
+/* --- `rap vpn fence` --- */
+
+static int say_node(struct cli *c, const char *of, const char *name, const char *what,
+                    const char *node)
+{
+    struct util_body body;
+    struct buf path, doc;
+    util_path(&path, of, name, what);
+    util_body_begin(&body);
+    mp_doc_str(&body.w, &body.d, "node", node);
+    buf_init(&doc, CLIENT_DOC_MAX);
+    int rc = client_send(c, "POST", &path, util_body_end(&body), &doc);
+    buf_fini(&doc);
+    util_body_fini(&body);
+    buf_fini(&path);
+    return rc;
+}
+
+/* Out first: whoever is next takes over by itself, should it not be told. */
+static int remove_and_move(struct cli *c, const struct joined *v, const char *node)
+{
+    struct joined now = {.name = ""};
+    int rc = say_node(c, "/v1/egress-pools/", v->name, "/members/remove", node);
+    rc = rc != CLI_OK ? rc : look_up(c, v->name, &now);
+    return rc != CLI_OK || now.owner_is_in || now.next[0] == '\0'
+               ? rc
+               : say_node(c, "/v1/vpn-connections/", v->name, "/move", now.next);
+}
+
+/* To fence is a recovery admin's, and needs authorities that know it. Who administers the cluster may take its two steps. */
+static int fence(struct cli *c, const struct joined *v, const char *node)
+{
+    struct buf trial, doc;
+    util_path(&trial, "/v1/vpn-connections/", v->name, "/fence?dry_run=true");
+    buf_init(&doc, CLIENT_DOC_MAX);
+    int rc = client_once(c, "POST", buf_cstr(&trial), blob_of(NULL, 0), NULL,
+                         (uint32_t)c->timeout_ms, &doc);
+    buf_fini(&doc);
+    buf_fini(&trial);
+    return rc == -ERR_DENIED || rc == -ERR_UNSUPPORTED || rc == -ERR_NOT_FOUND
+               ? remove_and_move(c, v, node)
+               : say_node(c, "/v1/vpn-connections/", v->name, "/fence", node);
+}
+
+int cli_run_vpn_fence(struct cli *c)
+{
+    struct joined v = {.name = ""}, now = {.name = ""};
+    const char *node = c->operands[1] != NULL ? c->operands[1] : v.owner;
+    int rc = look_up(c, c->operands[0], &v);
+    rc = rc != CLI_OK ? rc : fence(c, &v, node);
+    rc = rc != CLI_OK ? rc : look_up(c, v.name, &now);
+    if (rc == CLI_OK) {
+        cli_note(c, "%s leads to %s no more, until `rap pool add %s %s`; %s does now", node, v.name,
+                 v.name, node,
+                 now.owner_is_in && strcmp(now.state, "disabled") != 0 ? now.owner : "nobody");
+    }
+    return rc;
+}

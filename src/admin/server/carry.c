@@ -1,0 +1,354 @@
+#include "admin/server/carry.h"
+
+#include "base/clock.h"
+#include "wire/http/carrier.h"
+#include "wire/http/websocket.h"
+
+#include <errno.h>
+#include <netinet/in.h>
+#include <netinet/udp.h>
+#include <sys/queue.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#define AT_ONCE 16 /* messages, before others have their turn */
+#define LOOK_MS 5000
+#define SILENT_MS 30000 /* a node that has a session there speaks more often */
+#define SOCKET_BYTES 65536
+
+struct carried {
+    struct carry *c;
+    int crowd;
+    int fd, udp;
+    uv_poll_t fd_poll, udp_poll;
+    uv_timer_t timer;
+    unsigned handles;
+    bool closing;
+    uint64_t heard_ms, sent_ms; /* of the node; to the other end */
+    void *data;
+    void (*ended)(void *data);
+    LIST_ENTRY(carried) link;
+    struct buf first; /* came with the request */
+    struct websocket_reader in;
+    uint8_t out[WEBSOCKET_HEAD_MAX + CARRIER_BURST_MAX];
+    const uint8_t *out_at;
+    size_t out_left;
+};
+
+struct carry {
+    uv_loop_t *loop;
+    struct addr node;
+    char node_id[UUID_TEXT_MAX];
+    size_t count;
+    LIST_HEAD(, carried) all;
+};
+
+struct carry *carry_new(uv_loop_t *loop, const struct addr *node, const struct uuid *node_id)
+{
+    struct carry *c = xcalloc(1, sizeof *c);
+    c->loop = loop;
+    c->node = *node;
+    uuid_format(node_id, c->node_id);
+    LIST_INIT(&c->all);
+    return c;
+}
+
+void carry_free(struct carry *c)
+{
+    CHECK(c == NULL || c->count == 0);
+    free(c);
+}
+
+bool carry_has_room(const struct carry *c, const struct addr *from)
+{
+    const struct carried *k;
+    size_t same = 0;
+    int crowd = addr_crowd(from);
+    LIST_FOREACH(k, &c->all, link)
+    {
+        same += k->crowd == crowd;
+    }
+    return c->count < CARRY_MAX && same < CARRY_FROM_ONE_MAX;
+}
+
+/* --- the end --- */
+
+static void on_handle_closed(uv_handle_t *h)
+{
+    struct carried *k = h->data;
+    if (--k->handles == 0) {
+        if (k->udp >= 0) {
+            (void)close(k->udp);
+        }
+        buf_fini(&k->first);
+        k->c->count--;
+        free(k);
+    }
+}
+
+static void end(struct carried *k)
+{
+    if (k->closing) {
+        return;
+    }
+    k->closing = true;
+    LIST_REMOVE(k, link);
+    uv_close((uv_handle_t *)&k->fd_poll, on_handle_closed);
+    if (k->udp >= 0) {
+        uv_close((uv_handle_t *)&k->udp_poll, on_handle_closed);
+    }
+    uv_close((uv_handle_t *)&k->timer, on_handle_closed);
+    k->ended(k->data); /* the file is not polled any more */
+}
+
+void carry_close(struct carry *c)
+{
+    while (!LIST_EMPTY(&c->all)) {
+        end(LIST_FIRST(&c->all));
+    }
+}
+
+/* --- to the other end --- */
+
+static void on_fd(uv_poll_t *p, int status, int events);
+static void on_udp(uv_poll_t *p, int status, int events);
+
+/* As long as something waits, packets wait in their socket, which loses what is too much. */
+static void flush(struct carried *k)
+{
+    while (k->out_left > 0) {
+        ssize_t n = send(k->fd, k->out_at, k->out_left, MSG_DONTWAIT | MSG_NOSIGNAL);
+        if (n < 0 && errno != EAGAIN && errno != EINTR) {
+            end(k);
+            return;
+        }
+        if (n <= 0) {
+            break;
+        }
+        k->out_at += n;
+        k->out_left -= (size_t)n;
+    }
+    bool waits = k->out_left > 0;
+    CHECK(uv_poll_start(&k->fd_poll, UV_READABLE | (waits ? UV_WRITABLE : 0), on_fd) == 0);
+    CHECK((waits ? uv_poll_stop(&k->udp_poll) : uv_poll_start(&k->udp_poll, UV_READABLE, on_udp)) ==
+          0);
+}
+
+/* The payload stands behind WEBSOCKET_HEAD_MAX. */
+static void say(struct carried *k, enum websocket_kind kind, size_t len)
+{
+    uint8_t *payload = k->out + WEBSOCKET_HEAD_MAX;
+    k->out_at = websocket_frame(kind, NULL, payload, len);
+    k->out_left = (size_t)(payload + len - k->out_at);
+    k->sent_ms = clock_mono_ms();
+    flush(k);
+}
+
+/* One call of the kernel: datagrams of one size, as they came. */
+static ssize_t read_burst(struct carried *k)
+{
+    _Alignas(struct cmsghdr) uint8_t control[CMSG_SPACE(sizeof(int))];
+    uint8_t *head = k->out + WEBSOCKET_HEAD_MAX;
+    struct iovec v = {.iov_base = head + CARRIER_HEAD, .iov_len = CARRIER_BURST_MAX - CARRIER_HEAD};
+    struct msghdr m = {
+        .msg_iov = &v, .msg_iovlen = 1, .msg_control = control, .msg_controllen = sizeof control};
+    ssize_t n = recvmsg(k->udp, &m, MSG_DONTWAIT);
+    int each = (int)n;
+    if (n <= 0 || (m.msg_flags & MSG_TRUNC) != 0) {
+        return n > 0 ? 0 : n;
+    }
+    for (struct cmsghdr *h = CMSG_FIRSTHDR(&m); h != NULL; h = CMSG_NXTHDR(&m, h)) {
+        if (h->cmsg_level == SOL_UDP && h->cmsg_type == UDP_GRO) {
+            memcpy(&each, CMSG_DATA(h), sizeof each);
+        }
+    }
+    carrier_put_size(head, (size_t)each);
+    return n + CARRIER_HEAD;
+}
+
+static void on_udp(uv_poll_t *p, int status, int events)
+{
+    struct carried *k = p->data;
+    (void)status; /* an error is one packet's: the node is not there just now */
+    (void)events;
+    for (int i = 0; i < AT_ONCE && !k->closing && k->out_left == 0; i++) {
+        ssize_t n = read_burst(k);
+        if (n < 0) {
+            break;
+        }
+        if (n > 0) {
+            k->heard_ms = clock_mono_ms();
+            say(k, WEBSOCKET_BINARY, (size_t)n);
+        }
+    }
+}
+
+/* --- to the node --- */
+
+static void deliver(struct carried *k, struct blob burst)
+{
+    _Alignas(struct cmsghdr) uint8_t control[CMSG_SPACE(sizeof(uint16_t))] = {0};
+    size_t each = carrier_size(burst);
+    uint16_t segment = (uint16_t)each;
+    struct iovec v = {.iov_base = (void *)(uintptr_t)(burst.data + CARRIER_HEAD),
+                      .iov_len = burst.len - CARRIER_HEAD};
+    struct msghdr m = {.msg_iov = &v, .msg_iovlen = 1};
+    if (each == 0) {
+        return;
+    }
+    if (v.iov_len > each) {
+        m.msg_control = control;
+        m.msg_controllen = sizeof control;
+        struct cmsghdr *h = CMSG_FIRSTHDR(&m);
+        h->cmsg_level = SOL_UDP;
+        h->cmsg_type = UDP_SEGMENT;
+        h->cmsg_len = CMSG_LEN(sizeof segment);
+        memcpy(CMSG_DATA(h), &segment, sizeof segment);
+    }
+    (void)sendmsg(k->udp, &m, MSG_DONTWAIT); /* what the kernel does not take is lost */
+}
+
+static void on_message(struct carried *k, enum websocket_kind kind, struct blob m)
+{
+    switch (kind) {
+        case WEBSOCKET_BINARY:
+            deliver(k, m);
+            break;
+        case WEBSOCKET_PING:
+            if (k->out_left == 0) {
+                memcpy(k->out + WEBSOCKET_HEAD_MAX, m.data, m.len);
+                say(k, WEBSOCKET_PONG, m.len);
+            }
+            break;
+        case WEBSOCKET_CLOSE:
+            end(k);
+            break;
+        case WEBSOCKET_MORE:
+        case WEBSOCKET_TEXT:
+        case WEBSOCKET_PONG:
+            break;
+    }
+}
+
+static void take(struct carried *k, struct blob in)
+{
+    enum websocket_kind kind;
+    struct blob m;
+    size_t used = 0;
+    int rc = 1;
+    for (; rc == 1 && !k->closing; in = blob_of(in.data + used, in.len - used)) {
+        rc = websocket_read(&k->in, in, &used, &kind, &m);
+        if (rc < 0) {
+            end(k);
+        } else if (rc == 1) {
+            on_message(k, kind, m);
+        }
+    }
+}
+
+static void on_fd(uv_poll_t *p, int status, int events)
+{
+    struct carried *k = p->data;
+    uint8_t bytes[16384];
+    (void)status;
+    if ((events & UV_WRITABLE) != 0) {
+        flush(k);
+    }
+    for (int i = 0; i < AT_ONCE && !k->closing; i++) {
+        ssize_t n = recv(k->fd, bytes, sizeof bytes, MSG_DONTWAIT);
+        if (n < 0 && (errno == EAGAIN || errno == EINTR)) {
+            break;
+        }
+        if (n <= 0) {
+            end(k);
+        } else {
+            take(k, blob_of(bytes, (size_t)n));
+        }
+    }
+}
+
+static void on_look(uv_timer_t *t)
+{
+    struct carried *k = t->data;
+    uint64_t now_ms = clock_mono_ms();
+    if (now_ms - k->heard_ms > SILENT_MS) {
+        end(k);
+    } else if (now_ms - k->sent_ms > CARRIER_PING_MS && k->out_left == 0) {
+        say(k, WEBSOCKET_PING, 0);
+    }
+}
+
+/* --- the beginning --- */
+
+/* An address of its own for each crowd, so that the node's limits for one address hold for theirs; as 127.64.0.0/10 has room for it.
+ * Without it they share one. */
+static void bind_apart(const struct carried *k)
+{
+    struct sockaddr_in a = {.sin_family = AF_INET};
+    uint32_t mixed = (uint32_t)k->crowd * 2654435761u;
+    a.sin_addr.s_addr = htonl(0x7f400000u | (mixed >> 10 & 0x3ffffeu) | 1u);
+    if (k->c->node.ss.ss_family == AF_INET) {
+        (void)bind(k->udp, (const struct sockaddr *)&a, sizeof a);
+    }
+}
+
+static int open_udp(struct carried *k)
+{
+    const int on = 1;
+    const struct addr *node = &k->c->node;
+    k->udp = socket(node->ss.ss_family, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    if (k->udp < 0) {
+        return -ERR_IO;
+    }
+    (void)setsockopt(k->udp, SOL_UDP, UDP_GRO, &on, sizeof on);
+    bind_apart(k);
+    if (connect(k->udp, (const struct sockaddr *)&node->ss, node->len) != 0) {
+        (void)close(k->udp);
+        k->udp = -1;
+        return -ERR_IO;
+    }
+    return 0;
+}
+
+/* Not inside carry_begin: whoever called it could not hear of an end yet. */
+static void on_begin(uv_timer_t *t)
+{
+    struct carried *k = t->data;
+    size_t len = strlen(k->c->node_id);
+    if (k->udp < 0) {
+        end(k);
+        return;
+    }
+    CHECK(uv_timer_start(&k->timer, on_look, LOOK_MS, LOOK_MS) == 0);
+    memcpy(k->out + WEBSOCKET_HEAD_MAX, k->c->node_id, len);
+    say(k, WEBSOCKET_TEXT, len);
+    take(k, buf_blob(&k->first));
+}
+
+void carry_begin(struct carry *c, int fd, struct blob first, const struct addr *from, void *data,
+                 void (*ended)(void *data))
+{
+    const int bytes = SOCKET_BYTES;
+    struct carried *k = xcalloc(1, sizeof *k);
+    k->c = c;
+    k->crowd = addr_crowd(from);
+    k->fd = fd;
+    k->data = data;
+    k->ended = ended;
+    k->heard_ms = clock_mono_ms();
+    buf_init(&k->first, first.len);
+    buf_add(&k->first, first.data, first.len);
+    websocket_reader_init(&k->in, true);
+    (void)setsockopt(fd, SOL_SOCKET, SO_SNDBUF, &bytes, sizeof bytes); /* more would be a queue */
+    CHECK(uv_poll_init(c->loop, &k->fd_poll, fd) == 0);
+    CHECK(uv_timer_init(c->loop, &k->timer) == 0);
+    k->handles = 2;
+    if (open_udp(k) == 0) {
+        CHECK(uv_poll_init(c->loop, &k->udp_poll, k->udp) == 0);
+        k->handles++;
+    }
+    k->fd_poll.data = k->udp_poll.data = k->timer.data = k;
+    CHECK(uv_timer_start(&k->timer, on_begin, 0, 0) == 0);
+    LIST_INSERT_HEAD(&c->all, k, link);
+    c->count++;
+}

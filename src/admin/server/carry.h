@@ -1,0 +1,35 @@
+/* Packets of the fabric that come by HTTPS, each connection's to this host's own node and back (wire/carrier.h): for computers in
+ * networks where nothing else goes out. Whoever sends them is a stranger here, as one whose packets come by UDP: the node
+ * decides. Everything runs on the HTTP thread.
+ *
+ *     WebSocket (fd) ── carry ── a UDP socket for this connection alone ── the node
+ *
+ * Bounds: connections, in all and from one address; of each what one message holds. What cannot go on soon is lost, as on any
+ * link. Whoever the node says nothing to is sent away. */
+#ifndef RAP_ADMIN_CARRY_H
+#define RAP_ADMIN_CARRY_H
+
+#include "base/net/addr.h"
+#include "base/buf.h"
+#include "base/id.h"
+
+#include <uv.h>
+
+#define CARRY_MAX 1024
+#define CARRY_FROM_ONE_MAX 256 /* a company's proxy, say */
+
+struct carry;
+/* node: where the packets go. */
+struct carry *carry_new(uv_loop_t *loop, const struct addr *node, const struct uuid *node_id);
+/* When it has closed, and the loop has turned. NULL-safe. */
+void carry_free(struct carry *c);
+
+bool carry_has_room(const struct carry *c, const struct addr *from);
+/* fd: a local stream that is a WebSocket from now on; first: what came already. The caller closes it after ended(), which runs
+ * once, later, perhaps inside carry_close. */
+void carry_begin(struct carry *c, int fd, struct blob first, const struct addr *from, void *data,
+                 void (*ended)(void *data));
+/* Ends them all. */
+void carry_close(struct carry *c);
+
+#endif

@@ -1,0 +1,122 @@
+/* What http.c (requests) and http_loop.c (doors, and the loop that drives the library) share. */
+#ifndef RAP_ADMIN_HTTP_IMPL_H
+#define RAP_ADMIN_HTTP_IMPL_H
+
+#include "admin/server/api.h"
+#include "admin/server/carry.h"
+#include "base/net/crowd.h"
+#include "admin/server/server.h"
+#include "base/net/addr.h"
+#include "base/wake.h"
+
+#include <microhttpd.h>
+#include <pthread.h>
+#include <uv.h>
+
+/* Where clients come in: the API's socket; the one of metrics, where anybody on this host may come and
+ * nothing else is served; HTTPS, where who signs is a person; and the same by way of a web ingress. libmicrohttpd's own limit of connections lies above the crowd's and is never reached:
+ * there it would stop to listen. */
+struct door {
+    struct http *http;
+    struct MHD_Daemon *daemon; /* NULL: not open */
+    uv_poll_t poll;
+    bool metrics, remote;
+    bool ingress; /* remote, by another node, which says in headers of its own who asks */
+    struct crowd crowd;
+    bool left; /* somebody left since MHD_run began */
+};
+#define DOORS 4
+
+struct http {
+    struct http_config config;
+    char *socket_path;
+    uv_loop_t loop;
+    struct wake wake;
+    struct door doors[DOORS];
+    struct https *https;  /* NULL: off */
+    struct https *sealed; /* ends the TLS of those who came in elsewhere; NULL: nobody did */
+    struct guest_at_door *guests; /* http_ingress.c: under lock */
+    struct gate *gate;            /* internal pages; NULL: nobody asked for one */
+    struct carry *carry;          /* NULL: no packets come this way */
+    uv_timer_t timer;             /* libmicrohttpd's own */
+    uv_timer_t stop_timer;        /* after http_stop: how long answers may still drain */
+    uv_timer_t again;             /* while something is closed that should be open: */
+    pthread_mutex_t lock;
+    struct admin_door state[ADMIN_DOORS_COUNT]; /* under lock */
+    bool stopping, stopped;
+    bool soon; /* http_pump_soon was called since http_pump began */
+    struct request *requests;
+    struct terminal *terminals; /* terminal.c */
+};
+
+/* A connection, and its deadline: for a whole request to arrive and a whole answer to be taken; and
+ * in between, while a call is under way, for the call. */
+struct conn {
+    struct door *door;
+    struct guest guest;
+    uv_timer_t deadline;
+    unsigned uid;
+    bool known;       /* uid is known */
+    struct addr from; /* of a remote one */
+    struct request *request;
+};
+
+enum request_state { REQUEST_NEW, REQUEST_BODY, REQUEST_WAITING, REQUEST_ANSWERED };
+
+struct request {
+    struct http *http;
+    struct conn *conn;
+    struct MHD_Connection *mhd;
+    char *target;                               /* NULL: over API_TARGET_MAX */
+    bool page;                                  /* a browser asks for it, who has not signed */
+    bool carries;                               /* a WebSocket for packets */
+    struct MHD_UpgradeResponseHandle *upgraded; /* that it has become */
+    bool socket;                                /* a WebSocket for a shell follows */
+    enum request_state state;
+    struct buf body;
+    struct buf person; /* who signed it, and what: an encoded person_call */
+    struct api_request api;
+    struct call *call; /* while WAITING */
+    int status;
+    struct buf out;
+    char allow[40];
+    int64_t index, last_contact_ms; /* -1: not said */
+    struct request *prev, *next;
+};
+
+/* --- http.c: requests. What the library calls --- */
+void *request_new(void *door, const char *uri, struct MHD_Connection *mhd);
+enum MHD_Result request_go_on(void *http, struct MHD_Connection *mhd, const char *url,
+                              const char *method, const char *version, const char *upload,
+                              size_t *upload_len, void **ctx);
+void request_over(void *door, struct MHD_Connection *mhd, void **ctx,
+                  enum MHD_RequestTerminationCode why);
+void connection_changed(void *door, struct MHD_Connection *mhd, void **socket_ctx,
+                        enum MHD_ConnectionNotificationCode what);
+/* Tells every client that waits for an answer that the node stops. */
+void requests_cancel(struct http *h);
+
+/* --- http_carry.c --- */
+bool http_carry_is_asked(const struct request *r, const char *method);
+/* 0, or why not. */
+int http_carry_refuse(const struct request *r, const char **ret_why);
+bool http_carry_send(struct request *r);
+
+/* --- http_ingress.c: those who came in at another node --- */
+/* Serves who has come since. */
+void ingress_take_guests(struct http *h);
+void ingress_close(struct http *h);
+/* The proxies that may say who asked. An ingress always may, because it reports who came to it. */
+const struct proxies *ingress_or_proxies(const struct request *r);
+/* admin_call.pages */
+void ingress_pages(const struct request *r, char *ret, size_t size);
+
+/* --- http_loop.c --- */
+/* Its daemon runs from then on, for connections that are added. */
+int http_open_remote(struct http *h, struct door *d, struct errmsg *em);
+void http_add(struct http *h, struct door *d, int fd, const struct addr *from);
+void http_pump(struct http *h);
+/* On a later turn. */
+void http_pump_soon(struct http *h);
+
+#endif

@@ -1,0 +1,640 @@
+#include "admin/server/terminal/shell.h"
+
+#include "admin/server/terminal/recorder.h"
+#include "admin/server/terminal/shell_keep.h"
+#include "client/login/ssh_file.h"
+#include "base/clock.h"
+#include "base/file.h"
+#include "base/text.h"
+#include "wire/http/websocket.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <pty.h>
+#include <signal.h>
+#include <sys/ioctl.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define SHOWN_AT_ONCE 16384
+#define WAITING_MAX (4u * WEBSOCKET_MESSAGE_MAX) /* for either side to take it; then nothing more is read for it */
+#define OPEN_MS 20000
+#define PING_MS 25000 /* proxies end what is silent for a minute */
+#define SILENT_MS 90000
+#define THERE_MS 2000
+#define USER_MAX 64
+#define LAST_MAX (256u << 10) /* of what was shown, for whoever comes back */
+#define TAKEN_CODE 4000 /* of a WebSocket's end: its shell goes on by another one */
+
+struct shell {
+    const char *data_dir;
+    char *home, *asks;
+    int pty;  /* or a socket, to a desktop; -1: not open yet, or over */
+    int says; /* of a desktop: why there is none; -1: nobody */
+    pid_t pid;
+    struct websocket_reader reader;
+    struct buf typed, shown; /* for the terminal; for the browser */
+    struct buf last;         /* of what the terminal showed */
+    uint64_t heard_ms, pinged_ms, there_ms;
+    bool over;                     /* nothing comes any more: what is left is sent */
+    bool away;                     /* the browser goes, and may come back */
+    int socket;                    /* the browser's WebSocket; -1: it is away */
+    int node;                      /* hears whether it is; -1: that node has ended */
+    int door;                      /* where it comes back; -1: it does not */
+    char name[SHELL_NAME_LEN + 1]; /* of that door */
+    char key[128];                 /* of the device that signed first */
+    struct recorder recorder;
+    char *records;       /* the address of its door */
+    int asks_for_record; /* that door */
+    struct winsize size;
+    char title[2 * USER_MAX + RESOURCE_TEXT_MAX];
+};
+
+static void take(struct buf *b, size_t len)
+{
+    memmove(b->data, b->data + len, b->len - len);
+    b->len -= len;
+}
+
+/* At most SHOWN_AT_ONCE. */
+static void say(struct shell *s, enum websocket_kind kind, struct blob what)
+{
+    uint8_t frame[WEBSOCKET_HEAD_MAX + SHOWN_AT_ONCE];
+    uint8_t *payload = frame + WEBSOCKET_HEAD_MAX;
+    if (what.len > 0) {
+        memcpy(payload, what.data, what.len);
+    }
+    const uint8_t *head = websocket_frame(kind, NULL, payload, what.len);
+    buf_add(&s->shown, head, (size_t)(payload + what.len - head));
+}
+
+/* As the last thing: 1000, it is over; 1002 or 1008, the browser said what nobody understands. */
+static void finish(struct shell *s, unsigned code, const char *why)
+{
+    uint8_t said[WEBSOCKET_CONTROL_MAX + 1] = {(uint8_t)(code >> 8), (uint8_t)code};
+    size_t len = strlen(why);
+    if (!s->over) {
+        CHECK(len + 2 < sizeof said);
+        text_copy((char *)said + 2, sizeof said - 2, blob_str(why));
+        say(s, WEBSOCKET_CLOSE, blob_of(said, len + 2));
+        s->over = true;
+    }
+}
+
+/* --- the terminal --- */
+
+static bool is_user(const char *text)
+{
+    static const char letters[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.@+-";
+    size_t len = strlen(text);
+    return len > 0 && len <= USER_MAX && text[0] != '-' && strspn(text, letters) == len;
+}
+
+/* As somebody's own `ssh`, less what would be this host's: its keys, its agent, its files, its ports. */
+static _Noreturn void become_ssh(const struct shell *s, const char *user, const char *resource)
+{
+    char *whom = xasprintf("%s@%s", user, resource);
+    char *env[] = {"PATH=/usr/local/bin:/usr/bin:/bin",
+                   "TERM=xterm-256color",
+                   "LANG=C.UTF-8",
+                   xasprintf("HOME=%s", s->home),
+                   xasprintf("XDG_CONFIG_HOME=%s", s->home),
+                   xasprintf("RAP_DATA_DIR=%s", s->data_dir),
+                   xasprintf(DEVICE_ASKS "=%s", s->asks),
+                   s->asks_for_record < 0 ? NULL : xasprintf(RECORDER_DOOR "=%s", s->records),
+                   NULL};
+    char *const args[] = {
+        "rap",
+        "ssh",
+        whom,
+        "-F",
+        "none",
+        "-e",
+        "none",
+        "-a",
+        "-x",
+        "-k",
+        "-o",
+        "PubkeyAuthentication=no", /* but for the key of this shell: `rap ssh` says so first */
+        "-o",
+        "HostbasedAuthentication=no",
+        "-o",
+        "ClearAllForwardings=yes",
+        "-o",
+        "ControlPath=none",
+        "-o",
+        "PermitLocalCommand=no",
+        "-o",
+        "LogLevel=ERROR",
+        NULL};
+    (void)signal(SIGPIPE, SIG_DFL);
+    closefrom(STDERR_FILENO + 1);
+    (void)execve("/proc/self/exe", args, env);
+    _exit(127);
+}
+
+static void open_terminal(struct shell *s, const struct winsize *size, const char *user,
+                          const char *resource)
+{
+    s->size = *size;
+    (void)snprintf(s->title, sizeof s->title, "%s@%s", user, resource);
+    s->asks_for_record = recorder_listen(s->records);
+    s->pid = forkpty(&s->pty, NULL, NULL, size);
+    if (s->pid == 0) {
+        become_ssh(s, user, resource);
+    }
+    if (s->pid < 0) {
+        s->pty = -1;
+        finish(s, 1011, "this authority has no terminal to give");
+        return;
+    }
+    CHECK(fcntl(s->pty, F_SETFL, O_NONBLOCK) == 0 && fcntl(s->pty, F_SETFD, FD_CLOEXEC) == 0);
+}
+
+/* --- a desktop --- */
+
+static _Noreturn void become_desk(const struct shell *s, const char *resource, int batches,
+                                  int errors)
+{
+    char *env[] = {"PATH=/usr/local/bin:/usr/bin:/bin",
+                   "LANG=C.UTF-8",
+                   xasprintf(SHELL_OF_DESK "=%d", 1),
+                   xasprintf("HOME=%s", s->home),
+                   xasprintf("XDG_CONFIG_HOME=%s", s->home),
+                   xasprintf("RAP_DATA_DIR=%s", s->data_dir),
+                   xasprintf(DEVICE_ASKS "=%s", s->asks),
+                   s->asks_for_record < 0 ? NULL : xasprintf(RECORDER_DOOR "=%s", s->records),
+                   NULL};
+    char *const args[] = {"rap", "connect", xstrdup(resource), "--stdio", NULL};
+    (void)dup2(batches, STDIN_FILENO);
+    (void)dup2(batches, STDOUT_FILENO);
+    (void)dup2(errors, STDERR_FILENO);
+    closefrom(STDERR_FILENO + 1);
+    (void)execve("/proc/self/exe", args, env);
+    _exit(127);
+}
+
+static void open_desk(struct shell *s, const char *resource)
+{
+    int batches[2], errors[2];
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, batches) != 0) {
+        finish(s, 1011, "this authority has no files left");
+        return;
+    }
+    if (pipe2(errors, O_CLOEXEC | O_NONBLOCK) != 0) {
+        close(batches[0]);
+        close(batches[1]);
+        finish(s, 1011, "this authority has no files left");
+        return;
+    }
+    text_copy(s->title, sizeof s->title, blob_str(resource));
+    s->asks_for_record = recorder_listen(s->records);
+    s->pid = fork();
+    if (s->pid == 0) {
+        become_desk(s, resource, batches[1], errors[1]);
+    }
+    close(batches[1]);
+    close(errors[1]);
+    s->pty = batches[0];
+    s->says = errors[0];
+    CHECK(fcntl(s->pty, F_SETFL, O_NONBLOCK) == 0);
+}
+
+/* The program has ended. Of a desktop, what `rap connect` said, and what to do about it, is told in one line without its name: as a
+ * text, and as much of it as there is room for as the reason. */
+static void finish_with_program(struct shell *s)
+{
+    char said[1024] = "", line[sizeof said + 4] = "why ", why[WEBSOCKET_CONTROL_MAX - 1];
+    size_t len = 4;
+    ssize_t n = s->says < 0 ? 0 : read(s->says, said, sizeof said - 1);
+    said[n > 0 ? n : 0] = '\0';
+    for (const char *c = strncmp(said, "rap: ", 5) == 0 ? said + 5 : said; *c != '\0'; c++) {
+        const bool space = *c == ' ' || *c == '\n';
+        if (!space || line[len - 1] != ' ') {
+            line[len++] = space ? ' ' : *c;
+        }
+    }
+    len -= len > 4 && line[len - 1] == ' ';
+    const struct blob told = blob_of(line, text_is_clean(line, len) ? len : 4);
+    if (told.len > 4 && s->socket >= 0) {
+        say(s, WEBSOCKET_TEXT, told);
+    }
+    text_copy(why, sizeof why, blob_of(line + 4, told.len - 4));
+    finish(s, 1000, why);
+}
+
+/* --- what is recorded --- */
+
+/* False: it had to be recorded, and is over. */
+static bool record(struct shell *s, bool goes_on)
+{
+    if (!goes_on) {
+        finish(s, 1000, "it has to be recorded, and there is no more room for that");
+    }
+    return goes_on;
+}
+
+static void begin_recording(struct shell *s)
+{
+    char *dir = path_join(s->data_dir, RECORDINGS);
+    const struct recorder_screen screen = {.columns = s->size.ws_col,
+                                           .rows = s->size.ws_row,
+                                           .title = s->title,
+                                           .desktop = s->says >= 0};
+    if (recorder_begin(&s->recorder, s->asks_for_record, dir, &screen) && s->socket >= 0) {
+        say(s, WEBSOCKET_TEXT, blob_str("recorded"));
+    }
+    free(dir);
+}
+
+/* --- what the browser says --- */
+
+/* Whole at every moment: another process reads it when it has to. A shell stays with the device that opened it. */
+static void keep_signed(struct shell *s, const char *line)
+{
+    struct errmsg em = ERRMSG_INIT;
+    const size_t key = strcspn(line, " ");
+    if (s->key[0] == '\0' && key < sizeof s->key) {
+        (void)snprintf(s->key, sizeof s->key, "%.*s", (int)key, line);
+    }
+    if (key != strlen(s->key) || memcmp(line, s->key, key) != 0) {
+        finish(s, 1008, "another device has opened this shell");
+    } else if (strspn(line, "0123456789abcdef ") != strlen(line) ||
+               file_write_atomic(s->asks, blob_str(line), 0600, &em) != 0) {
+        finish(s, 1011, "what the browser signed cannot be kept");
+    }
+}
+
+/* 0: it is no number of columns or rows. */
+static unsigned short read_count(const char *text)
+{
+    size_t len = strlen(text);
+    return len == 0 || len > 4 || strspn(text, "0123456789") != len
+               ? 0
+               : (unsigned short)strtoul(text, NULL, 10);
+}
+
+/* This process has handed its browser to the one that has the shell, and ends. */
+static bool resume(struct shell *s, const char *name)
+{
+    struct buf line;
+    buf_init(&line, SHELL_SIGNED_MAX - 64);
+    bool good = shell_is_name(name) && file_read(s->asks, &line, NULL) == 0 &&
+                shell_hand_over(s->home, name, s->socket, buf_cstr(&line));
+    buf_fini(&line);
+    return good;
+}
+
+static void obey(struct shell *s, struct blob text)
+{
+    enum { VERB, COLUMNS, ROWS, USER, RESOURCE, WORDS };
+    char line[8192] = "";
+    char *word[WORDS + 1] = {NULL};
+    int count = 0;
+    if (text.len >= sizeof line || !text_is_clean((const char *)text.data, text.len)) {
+        finish(s, 1008, "this text is none of ours");
+        return;
+    }
+    text_copy(line, sizeof line, text);
+    if (strncmp(line, "signed ", 7) == 0) {
+        keep_signed(s, line + 7);
+        return;
+    }
+    if (strncmp(line, "desktop ", 8) == 0 && s->pid == 0 && file_exists(s->asks) &&
+        line[8] != '-' && line[8] != '\0') {
+        open_desk(s, line + 8);
+        return;
+    }
+    if (strncmp(line, "keep ", 5) == 0 && shell_is_name(line + 5) && s->pid == 0 && s->door < 0) {
+        memcpy(s->name, line + 5, sizeof s->name);
+        s->door = shell_door_open(s->home, s->name);
+        return;
+    }
+    for (char *next = line; next != NULL && count <= WORDS; count++) {
+        word[count] = strsep(&next, " ");
+    }
+    const struct winsize size = {.ws_col = count > ROWS ? read_count(word[COLUMNS]) : 0,
+                                 .ws_row = count > ROWS ? read_count(word[ROWS]) : 0};
+    const bool sized = size.ws_col != 0 && size.ws_row != 0;
+    if (sized && count == USER && strcmp(word[VERB], "size") == 0) {
+        if (s->pty >= 0) {
+            (void)ioctl(s->pty, TIOCSWINSZ, &size);
+            s->size = size;
+            (void)record(s, recorder_resize(&s->recorder, size.ws_col, size.ws_row));
+        }
+    } else if (sized && count == RESOURCE && strcmp(word[VERB], "resume") == 0 && s->pid == 0 &&
+               file_exists(s->asks)) {
+        if (resume(s, word[USER])) {
+            close(s->socket); /* it is the other one's now */
+            s->socket = -1;
+            s->over = true;
+            buf_clear(&s->shown);
+        } else {
+            say(s, WEBSOCKET_TEXT, blob_str("gone"));
+        }
+    } else if (sized && count == WORDS && strcmp(word[VERB], "open") == 0 && s->pid == 0 &&
+               file_exists(s->asks) && is_user(word[USER]) && word[RESOURCE][0] != '-' &&
+               word[RESOURCE][0] != '\0') {
+        open_terminal(s, &size, word[USER], word[RESOURCE]);
+    } else {
+        finish(s, 1008, "this text is none of ours");
+    }
+}
+
+static void on_message(struct shell *s, enum websocket_kind kind, struct blob what)
+{
+    switch (kind) {
+        case WEBSOCKET_TEXT:
+            obey(s, what);
+            break;
+        case WEBSOCKET_BINARY:
+        case WEBSOCKET_MORE:
+            buf_add(&s->typed, what.data, what.len);
+            break;
+        case WEBSOCKET_CLOSE: /* 1001: the page goes, for it is loaded again or left */
+            s->away = s->door >= 0 && what.len >= 2 && (what.data[0] << 8 | what.data[1]) == 1001;
+            if (!s->away) {
+                finish(s, 1000, "");
+            }
+            break;
+        case WEBSOCKET_PING:
+            say(s, WEBSOCKET_PONG, what);
+            break;
+        case WEBSOCKET_PONG:
+            break;
+    }
+}
+
+/* false: the browser is gone. */
+static bool hear(struct shell *s)
+{
+    uint8_t bytes[SHOWN_AT_ONCE];
+    enum websocket_kind kind;
+    struct blob what;
+    size_t used = 0;
+    int rc = 1;
+    ssize_t n = recv(s->socket, bytes, sizeof bytes, MSG_DONTWAIT);
+    if (n <= 0) {
+        return n < 0 && (errno == EAGAIN || errno == EINTR);
+    }
+    s->heard_ms = clock_mono_ms();
+    for (size_t at = 0; rc == 1 && !s->over && !s->away; at += used) {
+        rc = websocket_read(&s->reader, blob_of(bytes + at, (size_t)n - at), &used, &kind, &what);
+        if (rc == 1) {
+            on_message(s, kind, what);
+        }
+    }
+    if (rc < 0) {
+        finish(s, 1002, "this is no WebSocket");
+    }
+    return !s->away;
+}
+
+/* --- bytes --- */
+
+static void remember(struct shell *s, struct blob what)
+{
+    if (s->door >= 0) {
+        if (s->last.len + what.len > LAST_MAX) {
+            take(&s->last, s->last.len + what.len - LAST_MAX);
+        }
+        buf_add(&s->last, what.data, what.len);
+    }
+}
+
+static void show(struct shell *s)
+{
+    uint8_t bytes[SHOWN_AT_ONCE];
+    ssize_t n = read(s->pty, bytes, sizeof bytes);
+    if (n > 0) {
+        const struct blob shown = blob_of(bytes, (size_t)n);
+        if (!record(s, s->says < 0 ? recorder_show(&s->recorder, shown)
+                                   : recorder_show_desktop(&s->recorder, shown))) {
+            return; /* nobody sees what is in no file */
+        }
+        remember(s, shown);
+        if (s->socket >= 0) {
+            say(s, WEBSOCKET_BINARY, shown);
+        }
+    } else if (n == 0 || (errno != EAGAIN && errno != EINTR)) { /* its program has ended */
+        finish_with_program(s);
+    }
+}
+
+static void type(struct shell *s)
+{
+    ssize_t n = write(s->pty, s->typed.data, s->typed.len);
+    if (n > 0) {
+        take(&s->typed, (size_t)n);
+    }
+}
+
+static bool send_shown(struct shell *s)
+{
+    ssize_t n = send(s->socket, s->shown.data, s->shown.len, MSG_DONTWAIT | MSG_NOSIGNAL);
+    if (n > 0) {
+        take(&s->shown, (size_t)n);
+    }
+    return n > 0 || errno == EAGAIN || errno == EINTR;
+}
+
+static void tell_node(const struct shell *s, char what)
+{
+    (void)send(s->node, &what, 1, MSG_DONTWAIT | MSG_NOSIGNAL);
+}
+
+static void drop_browser(struct shell *s)
+{
+    if (s->socket >= 0) {
+        close(s->socket);
+    }
+    s->socket = -1;
+    s->away = false;
+    buf_clear(&s->shown);
+    buf_clear(&s->typed); /* half of what was pasted would do harm */
+}
+
+/* Whether the shell waits for the browser to come back. */
+static bool leave(struct shell *s)
+{
+    const bool waits = s->door >= 0 && s->pty >= 0 && !s->over;
+    if (waits) {
+        tell_node(s, SHELL_WAITS);
+    }
+    drop_browser(s);
+    return waits;
+}
+
+/* False: the node wants the room, and no browser has come back meanwhile. */
+static bool hear_node(struct shell *s)
+{
+    char what;
+    const ssize_t n = recv(s->node, &what, 1, MSG_DONTWAIT);
+    if (n == 0 || (n < 0 && errno != EAGAIN && errno != EINTR)) {
+        s->node = -1;
+    }
+    return n != 1 || what != SHELL_END || s->socket >= 0;
+}
+
+static bool is_in_time(struct shell *s, uint64_t began_ms)
+{
+    uint64_t now_ms = clock_mono_ms();
+    if (s->socket < 0) {
+        return now_ms - s->heard_ms < SHELL_WAIT_MS;
+    }
+    if (now_ms - s->pinged_ms >= PING_MS && !s->over) {
+        s->pinged_ms = now_ms;
+        say(s, WEBSOCKET_PING, blob_of(NULL, 0));
+    }
+    if (s->says >= 0 && now_ms - s->there_ms >= THERE_MS && s->shown.len == 0 && !s->over) {
+        s->there_ms = now_ms;
+        say(s, WEBSOCKET_TEXT, blob_str("there"));
+    }
+    const bool silent = now_ms - s->heard_ms >= SILENT_MS;
+    return silent ? leave(s) : s->pid != 0 || now_ms - began_ms < OPEN_MS;
+}
+
+/* --- the browser goes, and comes back --- */
+
+static void come_back(struct shell *s)
+{
+    char line[SHELL_SIGNED_MAX];
+    int socket = shell_door_take(s->door, line);
+    if (socket < 0) {
+        return;
+    }
+    if (strncmp(line, s->key, strlen(s->key)) != 0 || line[strlen(s->key)] != ' ') {
+        close(socket); /* another device */
+        return;
+    }
+    if (s->socket >=
+        0) { /* of two tabs the last one has it, and the first must not ask for it back */
+        const uint8_t taken[] = {TAKEN_CODE >> 8, TAKEN_CODE & 0xff};
+        say(s, WEBSOCKET_CLOSE, blob_of(taken, sizeof taken));
+        (void)send_shown(s);
+    }
+    drop_browser(s);
+    tell_node(s, SHELL_USED);
+    s->socket = socket;
+    s->heard_ms = s->pinged_ms = clock_mono_ms();
+    websocket_reader_init(&s->reader, true);
+    keep_signed(s, line);
+    say(s, WEBSOCKET_TEXT, blob_str("resumed"));
+    for (size_t at = 0; at < s->last.len; at += SHOWN_AT_ONCE) {
+        const size_t left = s->last.len - at;
+        say(s, WEBSOCKET_BINARY,
+            blob_of(s->last.data + at, left < SHOWN_AT_ONCE ? left : SHOWN_AT_ONCE));
+    }
+    if (s->recorder.fd >= 0) {
+        say(s, WEBSOCKET_TEXT, blob_str("recorded"));
+    }
+    say(s, WEBSOCKET_TEXT, blob_str("live"));
+}
+
+static void serve(struct shell *s)
+{
+    const uint64_t began_ms = clock_mono_ms();
+    bool there = true;
+    s->heard_ms = s->pinged_ms = began_ms;
+    while ((there || leave(s)) && is_in_time(s, began_ms) &&
+           !(s->over && (s->shown.len == 0 || s->socket < 0))) {
+        there = true;
+        const bool hears = s->socket >= 0 && !s->over && s->typed.len < WAITING_MAX / 2;
+        const bool shows = !s->over && s->shown.len < WAITING_MAX / 2;
+        struct pollfd p[] = {
+            {.fd = s->socket,
+             .events = (short)((hears ? POLLIN : 0) | (s->shown.len > 0 ? POLLOUT : 0))},
+            {.fd = s->over ? -1 : s->pty,
+             .events = (short)((shows ? POLLIN : 0) | (s->typed.len > 0 ? POLLOUT : 0))},
+            {.fd = s->pid == 0 || s->over ? -1 : s->door, .events = POLLIN},
+            {.fd = s->over ? -1 : s->asks_for_record, .events = POLLIN},
+            {.fd = s->node, .events = POLLIN}};
+        if (poll(p, ARRAY_SIZE(p), s->says >= 0 ? THERE_MS / 4 : PING_MS) < 0 && errno != EINTR) {
+            return;
+        }
+        if ((p[3].revents & POLLIN) != 0) {
+            begin_recording(s);
+        }
+        if (shows && (p[1].revents & (POLLIN | POLLHUP | POLLERR)) != 0) {
+            show(s);
+        }
+        if (!s->over && (p[1].revents & POLLOUT) != 0) {
+            type(s);
+        }
+        if ((p[2].revents & POLLIN) != 0) {
+            come_back(s);
+            continue;
+        }
+        if (p[4].revents != 0 && !hear_node(s)) {
+            return;
+        }
+        if (hears && (p[0].revents & (POLLIN | POLLHUP | POLLERR)) != 0) {
+            there = hear(s);
+        } else if (s->socket >= 0 && (p[0].revents & (POLLHUP | POLLERR)) != 0) {
+            there = false; /* what it still typed is for nobody */
+        }
+        if (there && s->socket >= 0 && s->shown.len > 0) {
+            there = send_shown(s);
+        }
+    }
+}
+
+int shell_main(const char *data_dir, const char *node_id)
+{
+    char greeting[128], key[2 * PKI_KEY_BYTES + 1];
+    uint8_t ssh_key[PKI_KEY_BYTES];
+    struct shell s = {.data_dir = data_dir,
+                      .pty = -1,
+                      .says = -1,
+                      .socket = STDIN_FILENO,
+                      .node = STDOUT_FILENO,
+                      .recorder = {.fd = -1},
+                      .asks_for_record = -1,
+                      .door = -1,
+                      .home = path_join(data_dir, "terminals")};
+    closefrom(STDERR_FILENO + 1);
+    (void)signal(SIGPIPE, SIG_IGN);
+    /* A capability of the node is none of ssh's. */
+    (void)prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0);
+    (void)prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0);
+    (void)mkdir(s.home, 0700); /* without it nothing can be kept there, which is said then */
+    s.asks = xasprintf("%s/%ld.asks", s.home, (long)getpid());
+    s.records = xasprintf("%s/%ld.rec", s.home, (long)getpid());
+    (void)unlink(s.asks); /* of one that was killed, and had this number */
+    websocket_reader_init(&s.reader, true);
+    buf_init(&s.typed, WAITING_MAX);
+    buf_init(&s.shown, WAITING_MAX + LAST_MAX); /* who comes back gets all of that at once */
+    buf_init(&s.last, LAST_MAX);
+    if (ssh_file_for_browser(s.asks, ssh_key, NULL) == 0) {
+        hex_encode(ssh_key, sizeof ssh_key, key);
+        (void)snprintf(greeting, sizeof greeting, "key %s", key);
+        say(&s, WEBSOCKET_TEXT, blob_str(greeting));
+    }
+    (void)snprintf(greeting, sizeof greeting, "node %s", node_id);
+    say(&s, WEBSOCKET_TEXT, blob_str(greeting));
+    serve(&s);
+    if (s.pty >= 0) {
+        close(s.pty); /* which ends what runs there */
+    }
+    shell_door_close(s.home, s.name, s.door);
+    recorder_end(&s.recorder);
+    if (s.asks_for_record >= 0) {
+        close(s.asks_for_record);
+        (void)unlink(s.records);
+    }
+    free(s.records);
+    (void)unlink(s.asks);
+    ssh_file_forget_browser(s.asks);
+    explicit_bzero(&s.reader, sizeof s.reader);
+    buf_wipe(&s.typed);
+    buf_wipe(&s.shown);
+    buf_wipe(&s.last);
+    free(s.asks);
+    free(s.home);
+    return 0;
+}

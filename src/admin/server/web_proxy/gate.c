@@ -1,0 +1,623 @@
+#include "admin/server/web_proxy/gate.h"
+
+#include "admin/server/api.h"
+#include "client/proxy/visit.h"
+#include "base/clock.h"
+#include "base/rng.h"
+#include "base/text.h"
+#include "fabric/https/tls_out.h"
+#include "wire/messages/access_msg.h"
+
+#include <sys/queue.h>
+#include <unistd.h>
+
+#define SECRET_BYTES 16
+#define SIGNED_TARGET "/.rap/in?"
+#define SIGNED_MAX 2048
+#define AT_MAX 3072
+#define AT_ESCAPED_MAX (API_TARGET_MAX - 512) /* in an address of the console */
+#define IDLE_MS 1800000
+#define LOOK_MS 30000
+
+struct page { /* somebody's session at one */
+    struct gate *g;
+    struct uuid id; /* of the session: who knows the cookie knows it */
+    char resource[RESOURCE_TEXT_MAX + 1];
+    char said[SIGNED_MAX];
+    struct device device;
+    struct tunnel *tunnel;
+    bool open;
+    uint64_t used_ms;
+    LIST_ENTRY(page) link;
+};
+
+struct caller {
+    struct gate *g;
+    struct visit *visit;
+    struct page *at;   /* that it uses, or waits for */
+    bool again;        /* this request was told twice to its service */
+    bool waits;        /* for it to open, and then goes to */
+    char then[AT_MAX]; /* there */
+    char console[512];
+    LIST_ENTRY(caller) link;
+};
+
+struct gate {
+    uv_loop_t *loop;
+    char *data_dir;
+    struct uuid node_id, cluster_id;
+    uv_timer_t timer;
+    bool timer_closed, closing;
+    size_t pages_count, callers_count;
+    LIST_HEAD(, page) pages;
+    LIST_HEAD(, caller) callers;
+};
+
+static void maybe_free(struct gate *g)
+{
+    if (g->closing && g->timer_closed && LIST_EMPTY(&g->callers)) {
+        free(g->data_dir);
+        free(g);
+    }
+}
+
+static void show(struct caller *c, int status, const char *title, const char *text)
+{
+    web_put_page(status, title, text, visit_out(c->visit));
+    visit_say(c->visit);
+}
+
+/* --- sessions --- */
+
+/* Its streams end with it. */
+static void page_end(struct page *p, int rc, const char *why)
+{
+    struct caller *c;
+    LIST_FOREACH(c, &p->g->callers, link)
+    {
+        if (c->at == p) {
+            c->at = NULL;
+            if (c->waits) {
+                c->waits = false;
+                show(c, 403, p->resource, why[0] == '\0' ? err_text(rc) : why);
+            }
+        }
+    }
+    tunnel_close(p->tunnel);
+    LIST_REMOVE(p, link);
+    p->g->pages_count--;
+    explicit_bzero(p->said, sizeof p->said);
+    free(p);
+}
+
+static void on_page_ended(void *data, int rc, const char *detail, const struct uuid *lease_id)
+{
+    (void)lease_id;
+    page_end(data, rc, detail);
+}
+
+static void go_in(struct caller *c)
+{
+    c->waits = false;
+    buf_addf(visit_out(c->visit),
+             "HTTP/1.1 303 See Other\r\nLocation: %s\r\nCache-Control: no-store\r\n"
+             "Content-Length: 0\r\nConnection: close\r\n\r\n",
+             c->then);
+    visit_say(c->visit);
+}
+
+static void on_page_opened(void *data, int rc, const char *detail, const struct uuid *lease_id)
+{
+    struct page *p = data;
+    struct caller *c;
+    (void)rc;
+    (void)detail;
+    (void)lease_id;
+    p->open = true;
+    LIST_FOREACH(c, &p->g->callers, link)
+    {
+        if (c->at == p && c->waits) {
+            go_in(c);
+        }
+    }
+}
+
+static struct page *find_page(const struct gate *g, const struct uuid *id, const char *resource)
+{
+    struct page *p;
+    LIST_FOREACH(p, &g->pages, link)
+    {
+        if (uuid_equal(&p->id, id) && strcmp(p->resource, resource) == 0) {
+            return p;
+        }
+    }
+    return NULL;
+}
+
+static void on_look(uv_timer_t *t)
+{
+    struct gate *g = t->data;
+    uint64_t now_ms = clock_mono_ms();
+    const struct caller *c;
+    struct page *p, *next;
+    LIST_FOREACH(c, &g->callers, link)
+    {
+        if (visit_idle_ms(c->visit) > GATE_IDLE_MS) {
+            visit_close(c->visit);
+        } else if (c->at != NULL && visit_idle_ms(c->visit) == 0) {
+            c->at->used_ms = now_ms; /* a transfer, or a WebSocket */
+        }
+    }
+    for (p = LIST_FIRST(&g->pages); p != NULL; p = next) {
+        next = LIST_NEXT(p, link);
+        if (now_ms - p->used_ms > IDLE_MS) {
+            page_end(p, -ERR_TIMEOUT, "");
+        }
+    }
+}
+
+/* --- who asks --- */
+
+/* NAME.apps.example.com; one of an organization is ORG--NAME. */
+static void read_resource(const char *host, char ret[RESOURCE_TEXT_MAX + 1])
+{
+    (void)snprintf(ret, RESOURCE_TEXT_MAX + 1, "%.*s", (int)strcspn(host, "."), host);
+    char *both = strstr(ret, "--");
+    if (both != NULL && both != ret && both[2] != '\0') {
+        *both = '/';
+        memmove(both + 1, both + 2, strlen(both + 2) + 1);
+    }
+}
+
+static void session_of(const char *secret, struct uuid *ret)
+{
+    uint8_t hash[PKI_HASH_BYTES];
+    const struct blob parts[] = {blob_str("rap-page"), blob_str(secret)};
+    pki_sha256_parts(parts, ARRAY_SIZE(parts), hash);
+    memcpy(ret->b, hash, sizeof ret->b);
+}
+
+/* The next "name=value" of all Cookie fields; line: what is left of one. */
+static bool next_cookie(struct blob *fields, struct blob *line, struct blob *ret)
+{
+    struct http1_field f;
+    while (line->len == 0) {
+        if (!http1_next_field(fields, &f)) {
+            return false;
+        }
+        *line = http1_is(f.name, "Cookie") ? f.value : blob_of(NULL, 0);
+    }
+    const uint8_t *end = memchr(line->data, ';', line->len);
+    size_t len = end == NULL ? line->len : (size_t)(end - line->data);
+    *ret = blob_of(line->data, len);
+    *line = end == NULL ? blob_of(NULL, 0) : blob_of(end + 1, line->len - len - 1);
+    while (ret->len > 0 && ret->data[0] == ' ') {
+        *ret = blob_of(ret->data + 1, ret->len - 1);
+    }
+    return true;
+}
+
+static bool is_ours(struct blob cookie)
+{
+    const size_t len = sizeof WEB_PAGE_COOKIE - 1;
+    return cookie.len > len && memcmp(cookie.data, WEB_PAGE_COOKIE "=", len + 1) == 0;
+}
+
+/* The session that the browser's cookie is for; nil: there is none of this node. Returns whether it has a cookie of any. */
+static bool read_session(const struct gate *g, const struct web_request *rq, struct uuid *ret)
+{
+    bool has = false;
+    struct blob fields = rq->head.fields, line = blob_of(NULL, 0), cookie;
+    char id[UUID_TEXT_MAX], text[UUID_TEXT_MAX + 2 * SECRET_BYTES + 2];
+    uuid_format(&g->node_id, id);
+    *ret = UUID_NIL;
+    while (next_cookie(&fields, &line, &cookie)) {
+        if (is_ours(cookie)) {
+            has = true;
+            const size_t skip = sizeof WEB_PAGE_COOKIE;
+            text_copy(text, sizeof text, blob_of(cookie.data + skip, cookie.len - skip));
+            if (strncmp(text, id, strlen(id)) == 0 && text[strlen(id)] == '.') {
+                session_of(text + strlen(id) + 1, ret);
+            }
+        }
+    }
+    return has;
+}
+
+/* To the service go its own cookies alone. */
+static void on_put_head(void *data, const struct web_request *rq, struct buf *out)
+{
+    static const char *const less[] = {"Cookie", "X-Forwarded-Proto", "X-Forwarded-Host", NULL};
+    struct blob fields = rq->head.fields, line = blob_of(NULL, 0), cookie;
+    struct buf more;
+    (void)data;
+    buf_init(&more, HTTP1_HEAD_MAX);
+    buf_add_str(&more, "X-Forwarded-Proto: https\r\n");
+    const char *before = "Cookie: ";
+    while (next_cookie(&fields, &line, &cookie)) {
+        if (!is_ours(cookie) && cookie.len > 0) {
+            buf_add_str(&more, before);
+            buf_add(&more, cookie.data, cookie.len);
+            before = "; ";
+        }
+    }
+    if (before[0] == ';') {
+        buf_add_str(&more, "\r\n");
+    }
+    web_put_head_with(rq, less, buf_cstr(&more), out);
+    buf_wipe(&more);
+}
+
+/* --- signing in --- */
+
+static void put_escaped(struct buf *out, struct blob text)
+{
+    static const char plain[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._~";
+    for (size_t i = 0; i < text.len; i++) {
+        if (text.data[i] != '\0' && strchr(plain, text.data[i]) != NULL) {
+            buf_add(out, &text.data[i], 1);
+        } else {
+            buf_addf(out, "%%%02X", text.data[i]);
+        }
+    }
+}
+
+/* One byte, which may be written as %XX. */
+static int read_escaped(const char **text)
+{
+    uint8_t byte;
+    const char hex[] = {(*text)[0], (*text)[0] == '%' ? (*text)[1] : '\0',
+                        (*text)[0] == '%' && (*text)[1] != '\0' ? (*text)[2] : '\0', '\0'};
+    if (hex[0] == '%' && hex_decode(hex + 1, &byte, 1) == 0) {
+        *text += 3;
+        return byte;
+    }
+    return (uint8_t)*(*text)++;
+}
+
+/* A member of "a=b&c=d". */
+static void read_member(const char *query, const char *name, char *ret, size_t size)
+{
+    size_t len = strlen(name), n = 0;
+    const char *at = query;
+    while (at != NULL && (strncmp(at, name, len) != 0 || at[len] != '=')) {
+        at = strchr(at, '&');
+        at = at == NULL ? NULL : at + 1;
+    }
+    for (at = at == NULL ? "" : at + len + 1; *at != '\0' && *at != '&' && n + 1 < size;) {
+        ret[n++] = (char)read_escaped(&at);
+    }
+    ret[n] = '\0';
+}
+
+/* Whether the browser shows what comes to its person, who can be sent elsewhere first. */
+static bool is_visit(const struct web_request *rq)
+{
+    struct blob mode = http1_value(&rq->head, "Sec-Fetch-Mode");
+    struct blob takes = http1_value(&rq->head, "Accept");
+    return blob_equal(rq->head.method, blob_str("GET")) && !rq->head.websocket &&
+           (mode.len > 0 ? http1_is(mode, "navigate")
+                         : memmem(takes.data, takes.len, "text/html", 9) != NULL);
+}
+
+static void ask_to_sign_in(struct caller *c, const char *resource)
+{
+    const struct web_request *rq = visit_request(c->visit);
+    uint8_t secret[SECRET_BYTES];
+    char hex[2 * SECRET_BYTES + 1], node[UUID_TEXT_MAX], session[UUID_TEXT_MAX];
+    struct uuid id;
+    struct buf *out = visit_out(c->visit);
+    if (!is_visit(rq) || c->console[0] == '\0') {
+        show(c, 401, rq->host, "You are not signed in here any more: load the page again.");
+        return;
+    }
+    rng_bytes(secret, sizeof secret);
+    hex_encode(secret, sizeof secret, hex);
+    session_of(hex, &id);
+    uuid_format(&id, session);
+    uuid_format(&c->g->node_id, node);
+    /* Without a # of its own, so that the browser keeps that of the page. */
+    buf_addf(out, "HTTP/1.1 303 See Other\r\nLocation: %s?open=", c->console);
+    put_escaped(out, blob_str(resource));
+    buf_addf(out, "&node=%s&session=%s&at=", node, session);
+    const size_t before = out->len;
+    put_escaped(out, rq->path.len < AT_MAX ? rq->path : blob_str("/"));
+    if (out->len - before > AT_ESCAPED_MAX) {
+        out->len = before;
+        put_escaped(out, blob_str("/"));
+    }
+    buf_addf(out,
+             "\r\nSet-Cookie: " WEB_PAGE_COOKIE "=%s.%s; Path=/; Secure; HttpOnly; SameSite=Lax\r\n"
+             "Cache-Control: no-store\r\nContent-Length: 0\r\nConnection: close\r\n\r\n",
+             node, hex);
+    visit_say(c->visit);
+}
+
+/* "KEY ASK SIGNATURE" in hex, as the console says it. What else is wrong with it the authorities and the egress node say. */
+static bool is_for(struct gate *g, const char *said, const struct uuid *session,
+                   const char *resource)
+{
+    uint8_t bytes[ACCESS_ASK_MAX];
+    struct access_ask ask;
+    const char *at = strchr(said, ' ');
+    size_t len = at == NULL ? 0 : strcspn(at + 1, " ") / 2;
+    char *hex = at == NULL ? NULL : xasprintf("%.*s", (int)(2 * len), at + 1);
+    bool good = len > 0 && len <= sizeof bytes && hex_decode(hex, bytes, len) == 0 &&
+                msg_decode(&access_ask_desc, MSG_STRICT, blob_of(bytes, len), &ask) == 0 &&
+                uuid_equal(&ask.session_id, session) &&
+                uuid_equal(&ask.entry_node_id, &g->node_id) &&
+                blob_equal(ask.resource, blob_str(resource));
+    free(hex);
+    return good;
+}
+
+static struct page *open_page(struct gate *g, const char *said, const struct uuid *session,
+                              const char *resource, struct errmsg *em)
+{
+    struct page *p = xcalloc(1, sizeof *p);
+    *p = (struct page){.g = g, .id = *session, .used_ms = clock_mono_ms()};
+    (void)snprintf(p->resource, sizeof p->resource, "%s", resource);
+    (void)snprintf(p->said, sizeof p->said, "%s", said);
+    p->device = (struct device){.cluster_id = g->cluster_id, .said = p->said};
+    if (device_lent(&p->device, em) != 0) {
+        free(p);
+        return NULL;
+    }
+    LIST_INSERT_HEAD(&g->pages, p, link);
+    g->pages_count++;
+    p->tunnel = tunnel_open(&(struct tunnel_config){.loop = g->loop,
+                                                    .data_dir = g->data_dir,
+                                                    .device = &p->device,
+                                                    .node_id = g->node_id,
+                                                    .resource = p->resource,
+                                                    .once = true,
+                                                    .many = true,
+                                                    .data = p,
+                                                    .opened = on_page_opened,
+                                                    .ended = on_page_ended});
+    return p;
+}
+
+/* Two tabs began at once, and the browser has the cookie of the other one, which is in in a moment; or the authority that began is
+ * gone. Who has no cookie takes none, and would come back for ever. */
+static void show_begun_elsewhere(struct caller *c, const char *host, bool has_cookie)
+{
+    struct buf page, *out = visit_out(c->visit);
+    buf_init(&page, HTTP1_HEAD_MAX);
+    web_put_page(403, host,
+                 "This sign-in was begun in another browser, or before another one: open the page "
+                 "again.",
+                 &page);
+    const size_t line = strcspn(buf_cstr(&page), "\n") + 1;
+    buf_add(out, page.data, line);
+    if (has_cookie) {
+        buf_addf(out, "Refresh: 1; url=%s\r\n", c->then);
+    }
+    buf_add(out, page.data + line, page.len - line);
+    buf_fini(&page);
+    visit_say(c->visit);
+}
+
+/* c->then is a path of this page, and of no other. */
+static void stay_here(struct caller *c)
+{
+    if (c->then[0] != '/' || c->then[1] == '/' || c->then[1] == '\\' ||
+        !text_is_clean(c->then, strlen(c->then))) {
+        (void)snprintf(c->then, sizeof c->then, "/");
+    }
+}
+
+static void sign_in(struct caller *c, const struct uuid *session, bool has_cookie,
+                    const char *resource)
+{
+    const struct web_request *rq = visit_request(c->visit);
+    struct gate *g = c->g;
+    struct errmsg em = ERRMSG_INIT;
+    char said[SIGNED_MAX];
+    char *query = xasprintf("%.*s", (int)(rq->path.len - (sizeof SIGNED_TARGET - 1)),
+                            (const char *)rq->path.data + sizeof SIGNED_TARGET - 1);
+    read_member(query, "signed", said, sizeof said);
+    read_member(query, "at", c->then, sizeof c->then);
+    free(query);
+    stay_here(c);
+    struct page *p = find_page(g, session, resource);
+    if (p == NULL && (uuid_is_nil(session) || !is_for(g, said, session, resource))) {
+        show_begun_elsewhere(c, rq->host, has_cookie);
+        return;
+    }
+    if (p == NULL && g->pages_count >= GATE_SESSIONS_MAX) {
+        show(c, 403, rq->host, "As many pages are open as this authority serves: try again later.");
+        return;
+    }
+    p = p != NULL ? p : open_page(g, said, session, resource, &em);
+    c->at = p;
+    if (p == NULL) {
+        show(c, 403, rq->host, em.text);
+    } else if (p->open) {
+        go_in(c);
+    } else {
+        c->waits = true;
+    }
+}
+
+/* --- requests --- */
+
+/* Pages share a site, so cookies alone do not tell which of them asks for something to be done. The forms of a page
+ * that sends no referrer have the Origin "null": then the browser's other word counts, which no script can set either. */
+static bool is_of_another_page(const struct web_request *rq)
+{
+    static const char https[] = "https://";
+    struct blob origin = http1_value(&rq->head, "Origin");
+    struct blob host = http1_value(&rq->head, "Host");
+    bool reads = blob_equal(rq->head.method, blob_str("GET")) ||
+                 blob_equal(rq->head.method, blob_str("HEAD"));
+    return origin.len > 0 && (!reads || rq->head.websocket) &&
+           !http1_is(http1_value(&rq->head, "Sec-Fetch-Site"), "same-origin") &&
+           (origin.len != host.len + sizeof https - 1 ||
+            memcmp(origin.data, https, sizeof https - 1) != 0 ||
+            strncasecmp((const char *)origin.data + sizeof https - 1, (const char *)host.data,
+                        host.len) != 0);
+}
+
+static void pass(struct caller *c)
+{
+    char id[UUID_TEXT_MAX]; /* of the session: a connection may go on with another one */
+    uuid_format(&c->at->id, id);
+    c->at->used_ms = clock_mono_ms();
+    visit_pass(c->visit, c->at->tunnel, id);
+}
+
+/* Services end connections that nobody uses, perhaps just when something is on its way to them. The ingress must not notice: it would
+ * ask another authority, which knows nothing of this session. */
+static void on_lost(void *data, struct visit *v)
+{
+    struct caller *c = data;
+    const char *host = visit_request(v)->host;
+    if (c->at == NULL) {
+        show(c, 401, host, "You are not signed in here any more: load the page again.");
+        return;
+    }
+    if (c->again) {
+        show(c, 502, host, "The service ended the connection, or did not answer in HTTP.");
+        return;
+    }
+    c->again = true;
+    pass(c);
+}
+
+static void on_request(void *data, struct visit *v)
+{
+    struct caller *c = data;
+    c->visit = v;
+    const struct web_request *rq = visit_request(v);
+    char resource[RESOURCE_TEXT_MAX + 1];
+    struct uuid session;
+    if (rq->connect || !rq->own) {
+        show(c, 400, "Not here", "This is no proxy.");
+        return;
+    }
+    read_resource(rq->host, resource);
+    const bool has_cookie = read_session(c->g, rq, &session);
+    if (rq->path.len >= sizeof SIGNED_TARGET - 1 &&
+        memcmp(rq->path.data, SIGNED_TARGET, sizeof SIGNED_TARGET - 1) == 0) {
+        sign_in(c, &session, has_cookie, resource);
+        return;
+    }
+    struct page *p = uuid_is_nil(&session) ? NULL : find_page(c->g, &session, resource);
+    c->at = p;
+    c->again = false;
+    if (p != NULL && !p->open && is_visit(rq) && rq->path.len < AT_MAX) {
+        text_copy(c->then, sizeof c->then, rq->path); /* another tab is signing in */
+        stay_here(c);
+        c->waits = true;
+    } else if (p == NULL || !p->open) {
+        ask_to_sign_in(c, resource);
+    } else if (is_of_another_page(rq)) {
+        show(c, 403, rq->host, "Another page asked for this, and may not.");
+    } else {
+        pass(c);
+    }
+}
+
+/* Whose certificate it is nobody looks at, as with a page that has none. */
+static int on_unseal(void *data, int fd)
+{
+    const struct caller *c = data;
+    struct errmsg em = ERRMSG_INIT;
+    int clear = -1;
+    if (c->at == NULL || strcmp(tunnel_protocol(c->at->tunnel), "https") != 0) {
+        return fd;
+    }
+    return tls_out_open(c->g->loop, fd, &clear, &em) == 0 ? clear : -1;
+}
+
+static void on_refused(void *data, struct visit *v, int rc, const char *detail)
+{
+    struct caller *c = data;
+    bool away = rc == -ERR_UNREACHABLE || rc == -ERR_TARGET_UNREACHABLE || rc == -ERR_TIMEOUT;
+    if (c->g->closing) {
+        visit_close(v);
+    } else {
+        show(c, away ? 502 : 403, visit_request(v)->host,
+             detail[0] == '\0' ? err_text(rc) : detail);
+    }
+}
+
+static void on_ended(void *data)
+{
+    struct caller *c = data;
+    struct gate *g = c->g;
+    LIST_REMOVE(c, link);
+    g->callers_count--;
+    free(c);
+    maybe_free(g);
+}
+
+void gate_take(struct gate *g, const struct admin_guest *guest)
+{
+    uv_tcp_t *client = xcalloc(1, sizeof *client);
+    CHECK(uv_tcp_init(g->loop, client) == 0);
+    if (g->callers_count >= GATE_VISITS_MAX || uv_tcp_open(client, guest->fd) != 0) {
+        (void)close(guest->fd);
+        uv_close((uv_handle_t *)client, (uv_close_cb)free);
+        return;
+    }
+    struct caller *c = xcalloc(1, sizeof *c);
+    c->g = g;
+    (void)snprintf(c->console, sizeof c->console, "%s", guest->console);
+    LIST_INSERT_HEAD(&g->callers, c, link);
+    g->callers_count++;
+    c->visit = visit_open(&(struct visit_config){.loop = g->loop,
+                                                 .data = c,
+                                                 .request = on_request,
+                                                 .refused = on_refused,
+                                                 .ended = on_ended,
+                                                 .put_head = on_put_head,
+                                                 .lost = on_lost,
+                                                 .unseal = on_unseal},
+                          (uv_stream_t *)client);
+}
+
+/* --- open and close --- */
+
+struct gate *gate_new(uv_loop_t *loop, const struct http_config *config)
+{
+    struct gate *g = xcalloc(1, sizeof *g);
+    *g = (struct gate){.loop = loop,
+                       .data_dir = xstrdup(config->data_dir),
+                       .node_id = config->node_id,
+                       .cluster_id = *config->cluster_id};
+    LIST_INIT(&g->pages);
+    LIST_INIT(&g->callers);
+    CHECK(uv_timer_init(loop, &g->timer) == 0);
+    g->timer.data = g;
+    CHECK(uv_timer_start(&g->timer, on_look, LOOK_MS, LOOK_MS) == 0);
+    return g;
+}
+
+static void on_timer_closed(uv_handle_t *t)
+{
+    struct gate *g = t->data;
+    g->timer_closed = true;
+    maybe_free(g);
+}
+
+void gate_close(struct gate *g)
+{
+    struct caller *c;
+    if (g == NULL) {
+        return;
+    }
+    g->closing = true;
+    LIST_FOREACH(c, &g->callers, link)
+    {
+        c->waits = false;
+        c->at = NULL;
+        visit_close(c->visit);
+    }
+    while (!LIST_EMPTY(&g->pages)) {
+        page_end(LIST_FIRST(&g->pages), -ERR_CANCELED, "");
+    }
+    uv_close((uv_handle_t *)&g->timer, on_timer_closed);
+}

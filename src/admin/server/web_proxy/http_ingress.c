@@ -1,0 +1,109 @@
+/* Who came in at another node, which has the role web-ingress: their connections go on here, each as a file that is added to a
+ * door. That node was let in by its role, so its own headers are believed; it takes theirs out of what others send. */
+#include "admin/server/web_proxy/gate.h"
+#include "admin/server/http_guard.h"
+#include "admin/server/http_impl.h"
+#include "base/log.h"
+#include "fabric/https/https.h"
+#include "wire/messages/access_msg.h"
+
+#include <unistd.h>
+#include <utlist.h>
+
+struct guest_at_door {
+    struct admin_guest is;
+    struct guest_at_door *prev, *next;
+};
+
+void http_take(struct http *h, const struct admin_guest *g)
+{
+    struct guest_at_door *at = xcalloc(1, sizeof *at);
+    at->is = *g;
+    CHECK(pthread_mutex_lock(&h->lock) == 0);
+    DL_APPEND(h->guests, at);
+    CHECK(pthread_mutex_unlock(&h->lock) == 0);
+    http_wake(h);
+}
+
+static void on_unsealed(void *data, int fd, const struct addr *from)
+{
+    struct http *h = data;
+    http_add(h, &h->doors[2], fd, from);
+}
+
+static int open_sealed(struct http *h, struct errmsg *em)
+{
+    const struct https_config config = {
+        .loop = &h->loop, .identity = h->config.identity, .data = h, .accepted = on_unsealed};
+    int rc = http_open_remote(h, &h->doors[2], em);
+    return rc != 0 || h->sealed != NULL ? rc : https_open(&config, &h->sealed, em);
+}
+
+static int serve(struct http *h, const struct admin_guest *g, struct errmsg *em)
+{
+    int rc;
+    switch ((enum web_kind)g->kind) {
+        case WEB_API:
+            rc = http_open_remote(h, &h->doors[3], em);
+            if (rc == 0) {
+                http_add(h, &h->doors[3], g->fd, &g->from);
+            }
+            return rc;
+        case WEB_PAGE:
+            h->gate = h->gate != NULL ? h->gate : gate_new(&h->loop, &h->config);
+            gate_take(h->gate, g);
+            return 0;
+        case WEB_SEALED:
+            rc = open_sealed(h, em);
+            if (rc == 0) {
+                https_take(h->sealed, g->fd, &g->from);
+            }
+            return rc;
+    }
+    return errmsg_set(em, -ERR_UNSUPPORTED,
+                      "nobody here knows what this is for"); /* of a newer ingress */
+}
+
+void ingress_take_guests(struct http *h)
+{
+    struct guest_at_door *all, *at, *next;
+    CHECK(pthread_mutex_lock(&h->lock) == 0);
+    all = h->guests;
+    h->guests = NULL;
+    CHECK(pthread_mutex_unlock(&h->lock) == 0);
+    DL_FOREACH_SAFE(all, at, next)
+    {
+        struct errmsg em = ERRMSG_INIT;
+        if (h->stopping || h->stopped || serve(h, &at->is, &em) != 0) {
+            if (em.text[0] != '\0') {
+                log_warn(LOG_ADMIN, "somebody from a web ingress is not served", "why=\"%s\"",
+                         em.text);
+            }
+            (void)close(at->is.fd);
+        }
+        free(at);
+    }
+}
+
+void ingress_close(struct http *h)
+{
+    ingress_take_guests(h); /* closes them */
+    https_close(h->sealed);
+    gate_close(h->gate);
+    h->sealed = NULL;
+    h->gate = NULL;
+}
+
+const struct proxies *ingress_or_proxies(const struct request *r)
+{
+    static const struct proxies everybody = {.count = 1}; /* ::/0 */
+    return r->conn->door->ingress ? &everybody : r->http->config.proxies;
+}
+
+void ingress_pages(const struct request *r, char *ret, size_t size)
+{
+    const char *said = r->conn->door->ingress
+                           ? MHD_lookup_connection_value(r->mhd, MHD_HEADER_KIND, WEB_PAGES_HEADER)
+                           : NULL;
+    (void)snprintf(ret, size, "%s", said == NULL ? "" : said);
+}

@@ -1,0 +1,264 @@
+/* HTTP/1.1: one request a connection, which gets an Authorization of ours:
+ *
+ *   client_head ── judged ──refused──> a page that says why
+ *        │ ours
+ *        v
+ *   passes: the request to its end, and the head of the answer, which tells the person's program to close ──> over
+ *
+ * So whatever the service does, another request on the same connection is none that nobody judged and signed.
+ *
+ * Pages of other sites can send requests, too, by the person's browser: to a port of this host, or to a name that their owner has
+ * pointed here. With our Authorization they would act as somebody who is signed in. */
+#include "agent/credential_injection/sign_in.h"
+
+#include "base/text.h"
+
+struct host { /* "HOST:PORT" of a URL, without its brackets; lower case */
+    char name[264];
+    char port[6];
+};
+
+static bool read_host(struct blob text, struct host *ret)
+{
+    char all[sizeof ret->name];
+    text_copy(all, sizeof all, text);
+    for (char *p = all; *p != '\0'; p++) {
+        *p = text_lower(*p);
+    }
+    bool six = all[0] == '[';
+    char *name = all + six;
+    char *end = name + strcspn(name, six ? "]" : ":");
+    char *port = end + (six && *end != '\0');
+    if (text.len >= sizeof all || end == name || (*port != '\0' && *port != ':')) {
+        return false;
+    }
+    (void)snprintf(ret->port, sizeof ret->port, "%.5s",
+                   *port == ':' && port[1] != '\0' ? port + 1 : "80");
+    *end = '\0';
+    (void)snprintf(ret->name, sizeof ret->name, "%s", name);
+    size_t len = strlen(ret->name);
+    ret->name[len - (len > 1 && ret->name[len - 1] == '.')] = '\0';
+    return true;
+}
+
+static bool ends_with(const char *text, const char *end)
+{
+    size_t a = strlen(text);
+    size_t b = strlen(end);
+    return a > b && strcmp(text + a - b, end) == 0;
+}
+
+static bool is_loopback(const char *name)
+{
+    return (strncmp(name, "127.", 4) == 0 && strspn(name, "0123456789.") == strlen(name)) ||
+           strcmp(name, "::1") == 0 || strcmp(name, "localhost") == 0 ||
+           ends_with(name, ".localhost");
+}
+
+/* Names that lead here by the person's will: of the person's own host, where `rap connect` listens, and of the resource. */
+static bool is_ours(const struct sign_in *s, const char *name)
+{
+    char plain[264];
+    (void)snprintf(plain, sizeof plain, "%s", name);
+    if (ends_with(plain, ".rap")) {
+        plain[strlen(plain) - 4] = '\0';
+    }
+    for (size_t i = 0; i < SIGN_IN_HOSTS_MAX; i++) {
+        const char *host = s->hosts[i];
+        if (host != NULL && host[0] != '\0' &&
+            (strcasecmp(host, name) == 0 || strcasecmp(host, plain) == 0)) {
+            return true;
+        }
+    }
+    return is_loopback(name);
+}
+
+/* By the browser's own word (Fetch Metadata), where it gives one, and by Origin. Whoever follows a link to the page is welcome. */
+static bool is_from_elsewhere(const struct http1_head *h, const struct host *host)
+{
+    static const char scheme[] = "http://";
+    struct blob site = http1_value(h, "Sec-Fetch-Site");
+    struct blob origin = http1_value(h, "Origin");
+    struct host from;
+    if (http1_is(site, "same-origin") ||
+        (http1_is(http1_value(h, "Sec-Fetch-Mode"), "navigate") && http1_is(h->method, "GET") &&
+         http1_is(http1_value(h, "Sec-Fetch-Dest"), "document"))) {
+        return false;
+    }
+    /* All ports of this host are one site, whosever they are. */
+    if (http1_is(site, "cross-site") || (http1_is(site, "same-site") && is_loopback(host->name))) {
+        return true;
+    }
+    return origin.len > 0 &&
+           (origin.len < sizeof scheme ||
+            strncasecmp((const char *)origin.data, scheme, sizeof scheme - 1) != 0 ||
+            !read_host(blob_of(origin.data + sizeof scheme - 1, origin.len - sizeof scheme + 1),
+                       &from) ||
+            strcmp(from.name, host->name) != 0 || strcmp(from.port, host->port) != 0);
+}
+
+static unsigned count(const struct http1_head *h, const char *name)
+{
+    struct blob rest = h->fields;
+    struct http1_field f;
+    unsigned n = 0;
+    while (http1_next_field(&rest, &f)) {
+        n += http1_is(f.name, name);
+    }
+    return n;
+}
+
+/* NULL: it is signed. Otherwise why not, and *ret_status. */
+static const char *refusal_of(const struct sign_in *s, const struct http1_head *h,
+                              const char **ret_status)
+{
+    struct host host = {.name = "localhost", .port = "80"};
+    *ret_status = "403 Forbidden";
+    if (http1_is(h->method, "TRACE") || http1_is(h->method, "CONNECT")) {
+        *ret_status = "405 Method Not Allowed";
+        return "Where the node signs in, a request is not sent back to whoever asks, nor passed "
+               "on.";
+    }
+    if (count(h, "Host") > 1 || count(h, "Origin") > 1 ||
+        (h->target.data[0] != '/' && !http1_is(h->target, "*"))) {
+        *ret_status = "400 Bad Request";
+        return "The request names its site twice.";
+    }
+    if (count(h, "Host") == 1 &&
+        (!read_host(http1_value(h, "Host"), &host) || !is_ours(s, host.name))) {
+        return "This is no name of the page: use that of the resource, of its target, or "
+               "localhost.";
+    }
+    return is_from_elsewhere(h, &host) ? "A page of another site sent this, which may not act as "
+                                         "somebody who is signed in here."
+                                       : NULL;
+}
+
+static int sink(struct sign_in *s, struct errmsg *em)
+{
+    (void)em;
+    buf_clear(&s->from_client);
+    return 0;
+}
+
+static int refuse(struct sign_in *s, const char *status, const char *why)
+{
+    buf_addf(&s->to_client,
+             "HTTP/1.1 %s\r\nContent-Type: text/plain; charset=utf-8\r\nCache-Control: no-store\r\n"
+             "Content-Length: %zu\r\nConnection: close\r\n\r\nrap: %s\n",
+             status, strlen(why) + 6, why);
+    s->state = SIGN_IN_REFUSED;
+    return sign_in_next(s, sink);
+}
+
+/* The value of Authorization, with its line end. A secret is "USER:PASSWORD", a token, or the whole value. */
+static void put_credentials(struct blob secret, struct buf *out)
+{
+    const char *text = (const char *)secret.data;
+    bool whole = (secret.len > 6 && strncasecmp(text, "Basic ", 6) == 0) ||
+                 (secret.len > 7 && strncasecmp(text, "Bearer ", 7) == 0);
+    bool pair = !whole && memchr(secret.data, ':', secret.len) != NULL;
+    buf_add_str(out, whole ? "" : pair ? "Basic " : "Bearer ");
+    if (pair) {
+        b64_encode(secret, out);
+    } else {
+        buf_add(out, secret.data, secret.len);
+    }
+    buf_add_str(out, "\r\n");
+}
+
+static void put_request(const struct http1_head *h, struct blob secret, struct buf *out)
+{
+    struct blob rest = h->fields;
+    struct http1_field f;
+    buf_addf(out, "%.*s %.*s HTTP/1.%u\r\n", (int)h->method.len, (const char *)h->method.data,
+             (int)h->target.len, (const char *)h->target.data, h->minor);
+    while (http1_next_field(&rest, &f)) {
+        if (!http1_is_for_hop(h, &f) && !http1_is(f.name, "Authorization")) {
+            buf_add(out, f.line.data, f.line.len);
+            buf_add_str(out, "\r\n");
+        }
+    }
+    /* Of other upgrades (h2c) the service would talk on in a protocol that nobody here follows. */
+    buf_add_str(out, h->websocket ? "Upgrade: websocket\r\nConnection: Upgrade\r\n"
+                                  : "Connection: close\r\n");
+    buf_add_str(out, "Authorization: ");
+    put_credentials(secret, out);
+    buf_add_str(out, "\r\n");
+}
+
+/* The answer's head tells the program to close behind it. What is none is passed on as it is. */
+static void pass_answer(struct sign_in *s)
+{
+    struct http1_head h;
+    int rc;
+    while (s->state != SIGN_IN_OVER &&
+           (rc = http1_read_answer(buf_blob(&s->from_service), blob_str(s->method), &h)) != 0) {
+        bool more = rc == 1 && h.status < 200 && h.status != 101;
+        if (rc == 1) {
+            http1_put_answer(&h, false, more, &s->to_client);
+            sign_in_drop(&s->from_service, h.len);
+        }
+        s->state = more ? s->state : SIGN_IN_OVER;
+    }
+}
+
+static int passes(struct sign_in *s, struct errmsg *em)
+{
+    struct blob piece;
+    size_t at = 0;
+    size_t taken = 1;
+    while (taken > 0) {
+        struct blob rest = blob_of(s->from_client.data + at, s->from_client.len - at);
+        if (http1_body_take(&s->asks, rest, &piece, &taken) != 0) {
+            return errmsg_set(em, -ERR_MALFORMED, "the body of the request does not read");
+        }
+        buf_add(&s->to_service, rest.data, taken);
+        at += taken;
+    }
+    sign_in_drop(&s->from_client, at);
+    pass_answer(s);
+    if (s->state != SIGN_IN_OVER) {
+        return 0;
+    }
+    if (s->asks.over && !s->upgrades) { /* what follows was said before the program knew */
+        buf_clear(&s->from_client);
+    }
+    return sign_in_next(s, NULL);
+}
+
+static int client_head(struct sign_in *s, struct errmsg *em)
+{
+    struct http1_head h;
+    const char *status;
+    int rc = http1_read_request(buf_blob(&s->from_client), &h);
+    if (rc <= 0) {
+        return rc == 0 ? 0
+                       : errmsg_set(em, -ERR_MALFORMED,
+                                    "this is no request of HTTP/1.1, which the service speaks");
+    }
+    const char *why = refusal_of(s, &h, &status);
+    if (why != NULL) {
+        return refuse(s, status, why);
+    }
+    (void)buf_grow(&s->to_service,
+                   h.len + 2 * s->secret.len + 128); /* once: growing leaves copies behind */
+    buf_clear(&s->to_service);
+    put_request(&h, s->secret, &s->to_service);
+    text_copy(s->method, sizeof s->method, h.method);
+    s->upgrades = h.websocket;
+    s->passing = true;
+    http1_body_begin(&h, &s->asks);
+    sign_in_drop(&s->from_client, h.len);
+    return sign_in_next(s, passes);
+}
+
+int http_begin(struct sign_in *s, struct errmsg *em)
+{
+    if (!text_is_clean((const char *)s->secret.data, s->secret.len)) {
+        return errmsg_set(em, -ERR_SECRET,
+                          "a secret for HTTP is one line: USER:PASSWORD or a token");
+    }
+    s->state = SIGN_IN_CLIENT;
+    return sign_in_next(s, client_head);
+}

@@ -1,0 +1,418 @@
+/* PostgreSQL's protocol 3 ("Message Flow" in its manual): the person's program begins as it would with a service that
+ * trusts everybody, and the node answers what that asks before it says that all is well. The secret is USER:PASSWORD. */
+#include "agent/credential_injection/sign_in.h"
+
+#include "base/text.h"
+#include "pki/normal.h"
+#include "pki/password.h"
+#include "pki/pki.h"
+
+#define STARTUP_MAX 10000 /* PostgreSQL's own bound */
+#define MESSAGE_MAX 4096  /* of signing in; errors may be longer */
+#define ITERATIONS_MAX 100000 /* 4096 are usual */
+#define CODE_CANCEL 80877102
+#define CODE_TLS 80877103
+#define CODE_GSS 80877104
+
+enum {
+    AUTH_OK = 0,
+    AUTH_CLEARTEXT = 3,
+    AUTH_MD5 = 5,
+    AUTH_SASL = 10,
+    AUTH_SASL_MORE,
+    AUTH_SASL_OVER
+};
+
+static uint32_t read_u32(const uint8_t *p)
+{
+    return (uint32_t)p[0] << 24 | (uint32_t)p[1] << 16 | (uint32_t)p[2] << 8 | p[3];
+}
+
+static void write_u32(uint8_t *p, size_t v)
+{
+    for (int i = 0; i < 4; i++) {
+        p[i] = (uint8_t)(v >> 8 * (3 - i));
+    }
+}
+
+static struct blob user_of(const struct sign_in *s)
+{
+    const uint8_t *colon = memchr(s->secret.data, ':', s->secret.len);
+    return blob_of(s->secret.data, (size_t)(colon - s->secret.data));
+}
+
+static struct blob password_of(const struct sign_in *s)
+{
+    size_t before = user_of(s).len + 1;
+    return blob_of(s->secret.data + before, s->secret.len - before);
+}
+
+/* RFC 4648 section 4 */
+static int read_base64(struct blob text, struct buf *out)
+{
+    char url[128];
+    size_t len = text.len;
+    while (len > 0 && text.len - len < 2 && text.data[len - 1] == '=') {
+        len--;
+    }
+    if (text.len % 4 != 0 || len > sizeof url) {
+        return -ERR_MALFORMED;
+    }
+    for (size_t i = 0; i < len; i++) {
+        char c = (char)text.data[i];
+        url[i] = c == '+' ? '-' : c == '/' ? '_' : c == '-' || c == '_' ? '!' : c;
+    }
+    return b64url_decode(url, len, out);
+}
+
+/* --- SCRAM-SHA-256, RFC 5802 and 7677 --- */
+
+/* Between "x=" and the comma behind it; *at is moved there. */
+static bool take_part(struct blob b, size_t *at, char name, struct blob *ret)
+{
+    size_t from = *at + 2;
+    if (b.len < from || b.data[*at] != name || b.data[*at + 1] != '=') {
+        return false;
+    }
+    const uint8_t *comma = memchr(b.data + from, ',', b.len - from);
+    size_t end = comma == NULL ? b.len : (size_t)(comma - b.data);
+    *ret = blob_of(b.data + from, end - from);
+    *at = end + (comma != NULL);
+    return true;
+}
+
+static void put_message(struct sign_in *s, const char *mechanism, struct blob body)
+{
+    uint8_t head[5] = {'p'};
+    size_t first = mechanism == NULL ? 0 : strlen(mechanism) + 5;
+    write_u32(head + 1, 4 + first + body.len);
+    buf_add(&s->to_service, head, 5);
+    if (mechanism != NULL) {
+        write_u32(head + 1, body.len);
+        buf_add(&s->to_service, mechanism, strlen(mechanism) + 1);
+        buf_add(&s->to_service, head + 1, 4);
+    }
+    buf_add(&s->to_service, body.data, body.len);
+}
+
+static void scram_begin(struct sign_in *s)
+{
+    struct buf first;
+    buf_init(&first, 128);
+    buf_add_str(&first, "n,,n=,r=");
+    b64_encode(blob_of(s->nonce, sizeof s->nonce), &first);
+    put_message(s, "SCRAM-SHA-256", buf_blob(&first));
+    buf_fini(&first);
+}
+
+static void stretch(struct sign_in *s)
+{
+    struct sign_in_stretch *w = &s->stretch;
+    struct blob password = password_of(s);
+    struct buf text; /* as the server had it when it was set */
+    buf_init(&text, SIGN_IN_SECRET_MAX * 12);
+    (void)normal_saslprep(password, &text);
+    password_stretch(buf_blob(&text), blob_of(w->salt, w->salt_len), w->rounds, w->key);
+    buf_wipe(&text);
+    w->done = true;
+}
+
+/* Notes how the password is to be stretched. */
+static bool scram_stretch(struct sign_in *s, struct blob salt_text, struct blob count)
+{
+    struct sign_in_stretch *w = &s->stretch;
+    struct buf salt;
+    char digits[8];
+    char *end = digits;
+    buf_init(&salt, sizeof w->salt);
+    bool good = count.len < sizeof digits && read_base64(salt_text, &salt) == 0 && salt.len > 0;
+    if (good) {
+        (void)snprintf(digits, sizeof digits, "%.*s", (int)count.len, (const char *)count.data);
+        w->rounds = (int)strtol(digits, &end, 10);
+        good = *end == '\0' && w->rounds > 0 && w->rounds <= ITERATIONS_MAX;
+    }
+    if (good) {
+        memcpy(w->salt, salt.data, salt.len);
+        w->salt_len = salt.len;
+        s->work = stretch;
+    }
+    buf_fini(&salt);
+    return good;
+}
+
+/* The proof, and what the service will prove with; at first only the work for it, and the same is said again. Returns false
+ * when this is no answer to our nonce. */
+static bool scram_answer(struct sign_in *s, struct blob said)
+{
+    uint8_t key[32], stored[32], signature[32];
+    struct blob nonce, salt, count;
+    struct buf all, last;
+    size_t at = 0;
+    buf_init(&all, MESSAGE_MAX * 2);
+    buf_init(&last, MESSAGE_MAX);
+    buf_add_str(&all, "n=,r=");
+    b64_encode(blob_of(s->nonce, sizeof s->nonce), &all);
+    size_t own = all.len - 5;
+    bool good = !s->proving && take_part(said, &at, 'r', &nonce) &&
+                take_part(said, &at, 's', &salt) && take_part(said, &at, 'i', &count) &&
+                nonce.len > own && memcmp(nonce.data, all.data + 5, own) == 0;
+    if (good && !s->stretch.done) {
+        good = scram_stretch(s, salt, count);
+    } else if (good) {
+        struct blob salted = blob_of(s->stretch.key, sizeof s->stretch.key);
+        buf_add_str(&last, "c=biws,r=");
+        buf_add(&last, nonce.data, nonce.len);
+        buf_add_str(&all, ",");
+        buf_add(&all, said.data, said.len);
+        buf_add_str(&all, ",");
+        buf_add(&all, last.data, last.len);
+        pki_hmac_sha256(salted, blob_str("Client Key"), key);
+        pki_sha256(blob_of(key, 32), stored);
+        pki_hmac_sha256(blob_of(stored, 32), buf_blob(&all), signature);
+        for (int i = 0; i < 32; i++) {
+            key[i] ^= signature[i];
+        }
+        buf_add_str(&last, ",p=");
+        b64_encode(blob_of(key, 32), &last);
+        put_message(s, NULL, buf_blob(&last));
+        pki_hmac_sha256(salted, blob_str("Server Key"), key);
+        pki_hmac_sha256(blob_of(key, 32), buf_blob(&all), s->proof);
+        s->proving = true;
+        pki_wipe(&s->stretch, sizeof s->stretch);
+        pki_wipe(key, sizeof key);
+    }
+    buf_fini(&all);
+    buf_fini(&last);
+    return good;
+}
+
+/* Whoever does not know the password is not the service. */
+static bool scram_end(struct sign_in *s, struct blob said)
+{
+    struct blob text;
+    struct buf proof;
+    size_t at = 0;
+    buf_init(&proof, 48);
+    bool good = s->proving && take_part(said, &at, 'v', &text) && read_base64(text, &proof) == 0 &&
+                pki_equal(buf_blob(&proof), blob_of(s->proof, sizeof s->proof));
+    s->proving = !good;
+    buf_fini(&proof);
+    return good;
+}
+
+/* --- the service --- */
+
+/* The person's program hears of it in its own language. */
+static int refused(struct sign_in *s, struct errmsg *em, const char *why, struct blob quote)
+{
+    static const char text[] =
+        "SFATAL\0C28000\0Mthe node behind which the service is cannot sign in "
+        "there: an administrator finds the reason in the log of that node\0";
+    char quoted[104];
+    uint8_t head[5] = {'E'};
+    write_u32(head + 1, 4 + sizeof text);
+    buf_add(&s->to_client, head, 5);
+    buf_add(&s->to_client, text, sizeof text);
+    return quote.len == 0
+               ? errmsg_set(em, -ERR_SECRET, "%s", why)
+               : errmsg_set(em, -ERR_SECRET, "%s: '%s'", why, sign_in_quote(quote, quoted));
+}
+
+/* The message for people among the fields of an error. */
+static struct blob message_of(struct blob fields)
+{
+    size_t at = 0;
+    while (at < fields.len && fields.data[at] != '\0') {
+        size_t len = strnlen((const char *)fields.data + at + 1, fields.len - at - 1);
+        if (fields.data[at] == 'M') {
+            return blob_of(fields.data + at + 1, len);
+        }
+        at += len + 2;
+    }
+    return blob_of(NULL, 0);
+}
+
+static bool offers_scram(struct blob list)
+{
+    for (size_t at = 0; at < list.len && list.data[at] != '\0';) {
+        size_t len = strnlen((const char *)list.data + at, list.len - at);
+        if (blob_equal(blob_of(list.data + at, len), blob_str("SCRAM-SHA-256"))) {
+            return true;
+        }
+        at += len + 1;
+    }
+    return false;
+}
+
+static int answer(struct sign_in *s, uint32_t kind, struct blob body, struct errmsg *em)
+{
+    char text[PASSWORD_MD5_TEXT];
+    struct blob password = password_of(s);
+    bool good = true;
+    if (kind == AUTH_CLEARTEXT) {
+        struct buf body_out;
+        buf_init(&body_out, SIGN_IN_SECRET_MAX + 1);
+        (void)buf_grow(&body_out, password.len + 1); /* once: growing leaves copies behind */
+        buf_clear(&body_out);
+        buf_add(&body_out, password.data, password.len);
+        buf_add(&body_out, "", 1);
+        put_message(s, NULL, buf_blob(&body_out));
+        buf_wipe(&body_out);
+    } else if (kind == AUTH_MD5 && body.len == 4) {
+        password_md5(user_of(s), password, body, text);
+        put_message(s, NULL, blob_of(text, sizeof text));
+    } else if (kind == AUTH_SASL && offers_scram(body)) {
+        scram_begin(s);
+    } else if (kind == AUTH_SASL_MORE) {
+        good = scram_answer(s, body);
+    } else if (kind == AUTH_SASL_OVER) {
+        good = scram_end(s, body);
+    } else {
+        return refused(s, em, "the service wants another way of signing in than a password",
+                       blob_of(NULL, 0));
+    }
+    return good ? 0
+                : refused(s, em, "the service does not know the password itself", blob_of(NULL, 0));
+}
+
+/* The first message in b; *ret_used 0: it is heard again, when there is more of it or its work is done. */
+static int service_says(struct sign_in *s, struct blob b, size_t *ret_used, struct errmsg *em)
+{
+    const uint8_t *p = b.data;
+    uint32_t len = read_u32(p + 1);
+    int rc = 0;
+    *ret_used = 0;
+    if (len < 4 || len > (p[0] == 'E' ? 30000 : MESSAGE_MAX) || (p[0] == 'R' && len < 8) ||
+        strchr("ERv", p[0]) == NULL || p[0] == '\0') {
+        return refused(s, em, "the service is no PostgreSQL server", blob_of(NULL, 0));
+    }
+    if (b.len < 1 + (size_t)len) {
+        return 0;
+    }
+    if (p[0] == 'E') {
+        return refused(s, em, "the service does not let the node in",
+                       message_of(blob_of(p + 5, len - 4)));
+    }
+    if (p[0] == 'R' && read_u32(p + 5) == AUTH_OK && !s->proving) {
+        s->state = SIGN_IN_OVER; /* the program is told this, and what follows */
+        return sign_in_next(s, NULL);
+    }
+    if (p[0] == 'v') {
+        buf_add(&s->to_client, p, 1 + (size_t)len);
+    } else {
+        rc = answer(s, read_u32(p + 5), blob_of(p + 9, len - 8), em);
+    }
+    *ret_used = s->work == NULL ? 1 + (size_t)len : 0;
+    return rc;
+}
+
+static int service_asks(struct sign_in *s, struct errmsg *em)
+{
+    const struct buf *b = &s->from_service;
+    size_t at = 0;
+    size_t used = 1;
+    int rc = 0;
+    while (rc == 0 && used > 0 && b->len - at >= 5) {
+        rc = service_says(s, blob_of(b->data + at, b->len - at), &used, em);
+        at += used;
+    }
+    sign_in_drop(&s->from_service, at); /* once: there may be thousands */
+    return rc;
+}
+
+/* --- the person's program --- */
+
+/* What the client says of itself under this name; NULL: nothing, or it is cut. */
+static const char *startup_value(struct blob m, const char *wanted)
+{
+    const char *end = (const char *)m.data + m.len;
+    for (const char *key = (const char *)m.data + 8; key < end && *key != '\0';) {
+        const char *value = key + strnlen(key, (size_t)(end - key)) + 1;
+        size_t len = value < end ? strnlen(value, (size_t)(end - value)) : 0;
+        if (value >= end || value + len >= end) {
+            return NULL;
+        }
+        if (strcmp(key, wanted) == 0) {
+            return value;
+        }
+        key = value + len + 1;
+    }
+    return NULL;
+}
+
+/* The same, with the user of the secret. Names and values are texts, each with its NUL, and a NUL ends them. */
+static bool put_startup(struct sign_in *s, struct blob m)
+{
+    struct blob user = user_of(s);
+    const char *person = startup_value(m, "user"), *database = startup_value(m, "database");
+    /* Programs fill it in when nobody says a database: then it is the role's own. */
+    const bool filled_in = person != NULL && database != NULL && strcmp(person, database) == 0;
+    size_t begin = s->to_service.len;
+    size_t at = 8;
+    buf_add(&s->to_service, m.data, 8);
+    buf_add(&s->to_service, "user", 5);
+    buf_add(&s->to_service, user.data, user.len);
+    buf_add(&s->to_service, "", 1);
+    while (at < m.len && m.data[at] != '\0') {
+        size_t name = strnlen((const char *)m.data + at, m.len - at) + 1;
+        size_t value = at + name >= m.len
+                           ? 0
+                           : strnlen((const char *)m.data + at + name, m.len - at - name) + 1;
+        if (value == 0 || at + name + value >= m.len) {
+            return false;
+        }
+        const char *key = (const char *)m.data + at;
+        if (strcmp(key, "user") != 0 && !(filled_in && strcmp(key, "database") == 0)) {
+            buf_add(&s->to_service, m.data + at, name + value);
+        }
+        at += name + value;
+    }
+    buf_add(&s->to_service, "", 1);
+    write_u32(s->to_service.data + begin, s->to_service.len - begin);
+    return at + 1 == m.len;
+}
+
+static int client_begins(struct sign_in *s, struct errmsg *em)
+{
+    while (s->from_client.len >= 8) {
+        const uint8_t *p = s->from_client.data;
+        uint32_t len = read_u32(p);
+        uint32_t code = read_u32(p + 4);
+        if (len == 8 &&
+            (code == CODE_TLS || code == CODE_GSS)) { /* the way there is sealed already */
+            buf_add_str(&s->to_client, "N");
+            sign_in_drop(&s->from_client, 8);
+            continue;
+        }
+        if (len >= 16 && len <= 512 && code == CODE_CANCEL) { /* it proves itself */
+            s->state = SIGN_IN_OVER;
+            return sign_in_next(s, NULL);
+        }
+        if (len < 9 || len > STARTUP_MAX || code >> 16 != 3) {
+            return errmsg_set(em, -ERR_MALFORMED,
+                              "the program does not speak PostgreSQL's protocol 3");
+        }
+        if (s->from_client.len < len) {
+            return 0;
+        }
+        if (!put_startup(s, blob_of(p, len))) {
+            buf_clear(&s->to_service);
+            return errmsg_set(em, -ERR_MALFORMED,
+                              "the program does not speak PostgreSQL's protocol 3");
+        }
+        sign_in_drop(&s->from_client, len);
+        return sign_in_next(s, service_asks);
+    }
+    return 0;
+}
+
+int postgres_begin(struct sign_in *s, struct errmsg *em)
+{
+    const uint8_t *colon = memchr(s->secret.data, ':', s->secret.len);
+    if (colon == NULL || colon == s->secret.data ||
+        memchr(s->secret.data, 0, s->secret.len) != NULL) {
+        return errmsg_set(em, -ERR_SECRET, "a secret for PostgreSQL is USER:PASSWORD");
+    }
+    s->state = SIGN_IN_CLIENT;
+    return sign_in_next(s, client_begins);
+}

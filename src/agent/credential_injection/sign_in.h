@@ -1,0 +1,80 @@
+/* Signing in at a service in a person's place: what the node that dials it says to the service, who is told the secret,
+ * and to the person's program, which is asked for none. No I/O: the caller moves bytes between four buffers.
+ *
+ *   service ── from_service ──> sign_in_step ──> to_client ── the person's program
+ *           <── to_service ───               <── from_client ──
+ *
+ * A step takes what it understood out of the from_ buffers. Once it is over, what is left in them was meant for the other
+ * end. */
+#ifndef RAP_AGENT_SIGN_IN_SIGN_IN_H
+#define RAP_AGENT_SIGN_IN_SIGN_IN_H
+
+#include "stream/duct.h"
+#include "wire/http/http1.h"
+
+#define SIGN_IN_SECRET_MAX 4096
+/* What a program says before it lets the other side speak. */
+#define SIGN_IN_TALK_MAX (256u << 10)
+
+enum sign_in_state {
+    SIGN_IN_SERVICE, /* the service has to let us in before the person hears anything */
+    SIGN_IN_CLIENT,  /* the person's program is heard */
+    SIGN_IN_OVER,    /* from here on the two talk with each other */
+    SIGN_IN_REFUSED, /* to_client is the last that the person's program is told; the service is not needed */
+};
+#define SIGN_IN_HOSTS_MAX 3
+struct sign_in;
+typedef int (*sign_in_fn)(struct sign_in *s, struct errmsg *em);
+struct sign_in {
+    struct buf from_service, to_service, from_client, to_client;
+    struct blob secret; /* the caller's */
+    enum sign_in_state state;
+    /* Said before all else. The service answers with one letter: S, by TLS from here on; N, as it is. */
+    struct blob asks_tls;
+    sign_in_fn step;   /* what is waited for; NULL: nothing */
+    unsigned version;  /* of the protocol, as the other side speaks it */
+    uint8_t nonce[18]; /* random */
+    uint8_t proof[32]; /* that the service knows the secret, too; while `proving` */
+    bool proving;
+    void (*work)(struct sign_in *s); /* NULL: none to be done */
+    struct sign_in_stretch {
+        uint8_t salt[96], key[32];
+        size_t salt_len;
+        int rounds;
+        bool done;
+    } stretch;           /* a password, the work */
+    const char *refusal; /* the service has said no, and may still say why */
+    /* Of a web page: names by which people know it, beside those of this host itself (the caller's); and its request. */
+    const char *hosts[SIGN_IN_HOSTS_MAX];
+    char method[16];
+    struct http1_body asks;
+    /* The request asks for a WebSocket; the service has the whole request, and the program may have ended. */
+    bool upgrades, passing;
+};
+
+/* False: nothing is known of signing in by this protocol; nothing to end then. */
+bool sign_in_begin(struct sign_in *s, struct blob protocol, struct blob secret);
+/* 0: all that can be done by now is done. Otherwise it is over, em says why - to the node's operator, for it quotes the
+ * service: -ERR_SECRET (the service does not take the secret, or no such thing), -ERR_MALFORMED. */
+int sign_in_step(struct sign_in *s, struct errmsg *em);
+/* When a step leaves `work`: a millisecond or more of it, for any thread, before the next step. Buffers may be filled
+ * meanwhile. */
+void sign_in_work(struct sign_in *s);
+/* The service closed, or says nothing more. */
+int sign_in_broken(const struct sign_in *s, struct errmsg *em);
+/* Wipes. */
+void sign_in_end(struct sign_in *s);
+
+/* --- for the protocols --- */
+/* Goes to the next thing to wait for, and 0. */
+int sign_in_next(struct sign_in *s, sign_in_fn step);
+/* Takes the first bytes away. */
+void sign_in_drop(struct buf *b, size_t len);
+/* Text of a service, to be shown: up to 100 characters of it. */
+const char *sign_in_quote(struct blob text, char out[104]);
+
+int postgres_begin(struct sign_in *s, struct errmsg *em);
+int http_begin(struct sign_in *s, struct errmsg *em);
+int vnc_begin(struct sign_in *s, struct errmsg *em);
+
+#endif

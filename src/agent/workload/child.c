@@ -1,0 +1,359 @@
+#include "agent/workload/child.h"
+
+#include "agent/workload/confine.h"
+#include "agent/workload/container.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <grp.h>
+#include <linux/close_range.h>
+#include <pwd.h>
+#include <signal.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define PATH_DEFAULT "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+#define FILES_DEFAULT 65536
+#define WORKLOAD_USER "rap-workload" /* of the package: nothing runs as root that does not say so */
+
+/* Whoever it runs as. */
+struct who {
+    uid_t uid;
+    gid_t gid;
+    char name[40];
+    char home[256];
+    bool change; /* it is not us */
+};
+
+const char *child_to_be_root(void)
+{
+    const struct passwd *pw = getpwuid(geteuid());
+    return pw != NULL && strcmp(pw->pw_name, WORKLOAD_USER) == 0
+               ? "; `systemctl cat rap-workload@.service` says how to allow that"
+               : "";
+}
+
+static int find_user(const char *name, struct who *ret, struct errmsg *em)
+{
+    const struct passwd *pw = name != NULL     ? getpwnam(name)
+                              : geteuid() == 0 ? getpwnam(WORKLOAD_USER)
+                                               : NULL;
+    bool change = pw != NULL;
+    pw = name == NULL && pw == NULL ? getpwuid(geteuid()) : pw;
+    *ret = (struct who){.uid = geteuid(), .gid = getegid(), .home = "/"};
+    (void)snprintf(ret->name, sizeof ret->name, "%d", (int)ret->uid);
+    if (pw == NULL) {
+        return name == NULL ? 0 : errmsg_set(em, -ERR_NOT_FOUND, "this host has no user %s", name);
+    }
+    ret->uid = pw->pw_uid;
+    ret->gid = pw->pw_gid;
+    (void)snprintf(ret->name, sizeof ret->name, "%s", pw->pw_name);
+    (void)snprintf(ret->home, sizeof ret->home, "%s", pw->pw_dir);
+    ret->change = change && ret->uid != geteuid();
+    if (ret->change && geteuid() != 0) {
+        return errmsg_set(em, -ERR_DENIED,
+                          "it cannot become the user %s: workloads run as another one on this "
+                          "host%s",
+                          name, child_to_be_root());
+    }
+    return 0;
+}
+
+/* --- in the new process: what goes wrong is told through a pipe that closes with exec --- */
+
+struct failure {
+    int error;
+    char why[WORKLOAD_DETAIL_MAX];
+};
+
+__attribute__((noreturn, format(printf, 3, 4))) static void tell(int to, int error, const char *fmt,
+                                                                 ...)
+{
+    struct failure f = {.error = error};
+    va_list ap;
+    va_start(ap, fmt);
+    (void)vsnprintf(f.why, sizeof f.why, fmt, ap);
+    va_end(ap);
+    (void)!write(to, &f, sizeof f);
+    _exit(127);
+}
+
+__attribute__((noreturn)) static void fail(int to, const char *what)
+{
+    int error = errno;
+    tell(to, error, "%s: %s", what, strerror(error));
+}
+
+/* The kernel says "No such file" of a script, too, that is there: it means the program that the script's first line
+ * names. */
+__attribute__((noreturn)) static void tell_of_script(int to, const char *name)
+{
+    char line[128] = "";
+    int fd = open(name, O_RDONLY | O_CLOEXEC);
+    ssize_t n = fd < 0 ? -1 : read(fd, line, sizeof line - 1);
+    line[n < 0 ? 0 : n] = '\0';
+    line[strcspn(line, "\n")] = '\0';
+    if (n < 0) {
+        tell(to, ENOENT, "cannot run %s: what it needs to run is not here", name);
+    }
+    if (strncmp(line, "#!", 2) != 0) {
+        tell(to, ENOENT,
+             "cannot run %s: it was built for another system, whose libraries are not here", name);
+    }
+    if (strchr(line, '\r') != NULL) {
+        tell(to, ENOENT,
+             "cannot run %s: its lines end as on Windows; `sed -i 's/\\r$//' %s` mends that", name,
+             name);
+    }
+    tell(to, ENOENT, "cannot run %s: this host has no %s, which its first line names", name,
+         line + 2 + strspn(line + 2, " \t"));
+}
+
+__attribute__((noreturn)) static void tell_not_run(int to, const char *name, const char *dir,
+                                                   const char *user)
+{
+    struct stat st;
+    int error = errno;
+    bool there = strchr(name, '/') != NULL && stat(name, &st) == 0;
+    if (error == ENOENT && there) {
+        tell_of_script(to, name);
+    }
+    if (error == ENOENT && name[0] != '/' && strchr(name, '/') != NULL) {
+        tell(to, error, "cannot run it: %s: No such file or directory in %s, where it starts", name,
+             dir);
+    }
+    if (error == EACCES && there && S_ISREG(st.st_mode) && (st.st_mode & 0111) == 0) {
+        tell(to, error, "cannot run %s: it is not marked as a program: `chmod +x %s`", name, name);
+    }
+    if (error == EACCES && there && S_ISDIR(st.st_mode)) {
+        tell(to, error, "cannot run %s: it is a directory", name);
+    }
+    tell(to, error, "cannot run it: %s: %s%s%s", name, strerror(error),
+         error == EACCES ? " for the user " : "", error == EACCES ? user : "");
+}
+
+static void limit(int what, uint64_t value)
+{
+    if (value != 0) {
+        const struct rlimit l = {.rlim_cur = (rlim_t)value, .rlim_max = (rlim_t)value};
+        (void)setrlimit((__rlimit_resource_t)what, &l);
+    }
+}
+
+uint64_t child_files(const struct workload_spec *s)
+{
+    const uint64_t wanted = s->files == 0 ? FILES_DEFAULT : s->files;
+    struct rlimit most;
+    return getrlimit(RLIMIT_NOFILE, &most) == 0 && most.rlim_max < wanted ? most.rlim_max : wanted;
+}
+
+static void calm_signals(void)
+{
+    sigset_t none;
+    for (int s = 1; s < NSIG; s++) {
+        (void)signal(s, SIG_DFL);
+    }
+    (void)sigemptyset(&none);
+    (void)sigprocmask(SIG_SETMASK, &none, NULL);
+}
+
+/* When memory is short the kernel is to take the program, and not the parent, which is spared. */
+static void reset_score(void)
+{
+    int fd = open("/proc/self/oom_score_adj", O_WRONLY);
+    (void)!write(fd, "0", 1);
+    close(fd);
+}
+
+__attribute__((noreturn)) static void become(const struct child_start *c, const struct who *who,
+                                             char *const *env, int to)
+{
+    const struct workload_spec *s = c->spec;
+    int nowhere = open("/dev/null", O_RDONLY);
+    if (nowhere < 0 || dup2(nowhere, 0) < 0) {
+        fail(to, "/dev/null");
+    }
+    (void)dup2(c->output, 1);
+    (void)dup2(c->output, 2);
+    calm_signals();
+    (void)setsid();
+    (void)umask(022);
+    /* Should its parent be killed, it is no orphan that runs beside its successor. */
+    (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+    (void)work_group_enter(c->group);
+    reset_score();
+    bool engine = s->image != NULL; /* which sets the container's limits, and needs its rights */
+    limit(RLIMIT_NOFILE, engine ? 0 : child_files(s));
+    limit(RLIMIT_DATA, engine || c->group->memory ? 0 : s->memory_bytes);
+    if (fchdir(c->own) != 0) { /* another user may not come this way */
+        fail(to, "cannot enter its directory");
+    }
+    if (who->change &&
+        (initgroups(who->name, who->gid) != 0 || setgid(who->gid) != 0 || setuid(who->uid) != 0)) {
+        fail(to, "cannot become its user");
+    }
+    if (s->dir != NULL && !engine && chdir(s->dir) != 0) {
+        int error = errno;
+        tell(to, error, "cannot enter its directory %s: %s", s->dir, strerror(error));
+    }
+    (void)prctl(PR_SET_PDEATHSIG, SIGKILL); /* another user has none */
+    if (!engine && prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0) {
+        fail(to, "no_new_privs");
+    }
+    const char *not = !engine && s->writes != NULL && confine_can()
+                          ? confine_writes(s->writes, c->own)
+                          : NULL;
+    if (not!= NULL) {
+        fail(to, not);
+    }
+    /* Whoever has root run something on a host means it. */
+    if (!engine && who->uid != 0 && confine_can_calls() && !confine_calls()) {
+        fail(to, "seccomp");
+    }
+    (void)close_range(3, ~0u, CLOSE_RANGE_CLOEXEC);
+    environ = (char **)env;
+    (void)execvp(c->run[0], c->run);
+    tell_not_run(to, c->run[0], s->dir != NULL && !engine ? s->dir : c->own_dir, who->name);
+}
+
+/* --- before and after --- */
+
+/* Takes over the text; what the manifest says stays. */
+static void add_variable(char **env, char *text)
+{
+    size_t name = strcspn(text, "=") + 1, n = 0;
+    while (env[n] != NULL && strncmp(env[n], text, name) != 0) {
+        n++;
+    }
+    if (env[n] != NULL) {
+        free(text);
+    } else {
+        env[n] = text;
+    }
+}
+
+static char **make_env(const struct child_start *c, const struct who *who)
+{
+    char **env = xcalloc(WORKLOAD_WORDS_MAX + 16, sizeof *env);
+    for (size_t i = 0; c->spec->env != NULL && c->spec->env[i] != NULL; i++) {
+        add_variable(env, xstrdup(c->spec->env[i]));
+    }
+    add_variable(env, xstrdup(PATH_DEFAULT));
+    /* Who names no user shares one with others: each has a home of its own, where it may write. */
+    add_variable(
+        env,
+        xasprintf("HOME=%s", c->spec->user != NULL || c->own_dir == NULL ? who->home : c->own_dir));
+    add_variable(env, xasprintf("USER=%s", who->name));
+    add_variable(env, xstrdup("LANG=C.UTF-8"));
+    if (c->spec->writes != NULL) {
+        add_variable(env, xasprintf("TMPDIR=%s", c->own_dir));
+    }
+    if (c->notify != NULL) {
+        add_variable(env, xasprintf("NOTIFY_SOCKET=%s", c->notify));
+    }
+    add_variable(env, xasprintf("RAP_WORKLOAD=%s", c->name));
+    add_variable(env, xasprintf("RAP_NODE=%s", c->node_name));
+    return env;
+}
+
+static void free_env(char **env)
+{
+    for (size_t i = 0; env[i] != NULL; i++) {
+        free(env[i]);
+    }
+    free(env);
+}
+
+static void tell_layers(const struct child_start *c, const struct who *who, struct buf *out)
+{
+    const struct workload_spec *s = c->spec;
+    const struct work_group *g = c->group;
+    buf_addf(out, "user %s, no new privileges%s%s", who->name,
+             who->uid != 0 && confine_can_calls() ? ", system calls" : "",
+             g->path != NULL ? ", control group" : "");
+    buf_addf(out, "%s%s%s%s", s->writes != NULL && confine_can() ? ", writes where it may" : "",
+             s->memory_bytes == 0 ? ""
+             : g->memory          ? ", memory"
+                                  : ", memory of each process",
+             s->cpu_percent != 0 && g->cpu ? ", cpu" : "",
+             s->processes != 0 && g->pids ? ", processes" : "");
+}
+
+/* argv and env: the caller's. */
+static int start(const struct child_start *c, const struct who *who, char *const *env, pid_t *ret,
+                 struct errmsg *em)
+{
+    struct failure f = {.error = 0};
+    int told[2];
+    if (pipe2(told, O_CLOEXEC) != 0) {
+        return errmsg_set(em, -ERR_IO, "pipe: %s", strerror(errno));
+    }
+    pid_t pid = fork();
+    if (pid == 0) {
+        become(c, who, env, told[1]);
+    }
+    int rc = pid < 0 ? errmsg_set(em, -ERR_IO, "fork: %s", strerror(errno)) : 0;
+    close(told[1]);
+    if (rc == 0 && read(told[0], &f, sizeof f) == sizeof f) {
+        rc = errmsg_set(em, f.error == ENOENT ? -ERR_NOT_FOUND : -ERR_DENIED, "%s", f.why);
+        (void)waitpid(pid, NULL, 0); /* or its end would be taken for that of the program */
+    }
+    close(told[0]);
+    *ret = rc == 0 ? pid : *ret;
+    return rc;
+}
+
+static int start_container(const struct child_start *c, pid_t *ret, struct buf *layers,
+                           struct errmsg *em)
+{
+    struct child_start one = *c;
+    struct who who;
+    char **argv;
+    int rc = container_argv(c, &argv, em);
+    rc = rc != 0 ? rc : find_user("root", &who, em);
+    if (rc != 0) {
+        return rc;
+    }
+    /* The engine has what its user keeps for it, such as passwords of registries. */
+    const struct workload_spec none = {.run = argv, .user = who.name};
+    one.spec = &none;
+    one.run = argv;
+    char **env = make_env(&one, &who);
+    container_put_env(env);
+    one.spec = c->spec;
+    rc = start(&one, &who, env, ret, em);
+    if (rc == 0 && layers != NULL) {
+        buf_addf(layers, "container of %s, no new privileges", argv[3]);
+        for (char **p = c->spec->privileges; p != NULL && *p != NULL; p++) {
+            buf_addf(layers, "%s%s", p == c->spec->privileges ? ", approved: " : " ", *p);
+        }
+    }
+    free_env(env);
+    container_argv_free(argv);
+    return rc;
+}
+
+int child_start(const struct child_start *c, pid_t *ret, struct buf *layers, struct errmsg *em)
+{
+    struct who who;
+    if (c->spec->image != NULL) {
+        return start_container(c, ret, layers, em);
+    }
+    int rc = find_user(c->spec->user, &who, em);
+    if (rc != 0) {
+        return rc;
+    }
+    if (who.change) {
+        (void)!fchown(c->own, who.uid, who.gid);
+    }
+    char **env = make_env(c, &who);
+    rc = start(c, &who, env, ret, em);
+    free_env(env);
+    if (rc == 0 && layers != NULL) {
+        tell_layers(c, &who, layers);
+    }
+    return rc;
+}

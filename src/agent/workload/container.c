@@ -1,0 +1,214 @@
+#include "agent/workload/container.h"
+
+#include "base/clock.h"
+
+#include <fcntl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define CLEAN_MS 10000
+#define WATCHER_FILE "watcher" /* beside the directory that the container has */
+
+/* Until it is gone: podman fails as long as it waits for somebody who watched the container, and is no more. */
+#define REMOVE                                                                                     \
+    "\"$0\" kill \"$1\" >/dev/null 2>&1; for i in 1 2 3 4 5 6 7 8 9; do \"$0\" container inspect "   \
+    "\"$1\" >/dev/null 2>&1 || break; \"$0\" rm --force \"$1\" >/dev/null 2>&1 && break; sleep 0.3; " \
+    "done; "
+
+struct args {
+    char **list;
+    size_t count;
+};
+
+static PRINTF_LIKE(2, 3) void add(struct args *a, const char *fmt, ...)
+{
+    char text[4096];
+    va_list ap;
+    va_start(ap, fmt);
+    (void)vsnprintf(text, sizeof text, fmt, ap);
+    va_end(ap);
+    a->list = xrealloc((void *)a->list, (a->count + 2) * sizeof *a->list);
+    a->list[a->count++] = xstrdup(text);
+    a->list[a->count] = NULL;
+}
+
+void container_argv_free(char **argv)
+{
+    for (size_t i = 0; argv != NULL && argv[i] != NULL; i++) {
+        free(argv[i]);
+    }
+    free((void *)argv);
+}
+
+static const char *engine(void)
+{
+    static const char *const known[] = {"/usr/bin/podman", "/usr/local/bin/podman",
+                                        "/usr/bin/docker", "/usr/local/bin/docker"};
+    const char *wanted = getenv("RAP_CONTAINERS"); /* where there are both */
+    for (size_t i = 0; i < ARRAY_SIZE(known); i++) {
+        if (access(known[i], X_OK) == 0 &&
+            (wanted == NULL || strcmp(strrchr(known[i], '/') + 1, wanted) == 0)) {
+            return known[i];
+        }
+    }
+    return NULL;
+}
+
+bool container_is_detached(void)
+{
+    const char *path = engine();
+    return path != NULL && strstr(path, "podman") != NULL;
+}
+
+/* One name for a directory: several nodes may share a host. */
+static void put_name(const struct child_start *c, char out[64])
+{
+    uint64_t hash = 14695981039346656037ull; /* FNV-1a */
+    for (const char *p = c->own_dir; *p != '\0'; p++) {
+        hash = (hash ^ (uint8_t)*p) * 1099511628211ull;
+    }
+    (void)snprintf(out, 64, "rap-%.32s-%08x", c->name, (unsigned)(hash >> 32));
+}
+
+bool container_is_watched_by(const struct child_start *c, pid_t pid)
+{
+    char text[16] = "";
+    int fd = openat(c->own, "../" WATCHER_FILE, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+    if (fd >= 0) {
+        (void)!read(fd, text, sizeof text - 1);
+        close(fd);
+    }
+    return strtol(text, NULL, 10) == pid;
+}
+
+/* Only what somebody approved is told to a node at all. */
+static void add_privileges(struct args *a, char *const *list)
+{
+    for (; list != NULL && *list != NULL; list++) {
+        if (strcmp(*list, "all") == 0) {
+            add(a, "--privileged");
+        } else {
+            add(a, "%s=%s", (*list)[0] == '/' ? "--device" : "--cap-add", *list);
+        }
+    }
+}
+
+static void add_run(struct args *a, const struct child_start *c, const char *name)
+{
+    const struct workload_spec *s = c->spec;
+    add(a, "run");
+    add(a, "--rm");
+    add(a, "--name=%s", name);
+    if (container_is_detached()) {
+        add(a, "--detach");
+        add(a, "--log-driver=passthrough"); /* it writes into our log itself */
+        add(a, "--conmon-pidfile=%s/../" WATCHER_FILE, c->own_dir);
+    }
+    add(a, "--network=host");
+    add(a, "--security-opt=no-new-privileges");
+    add_privileges(a, s->privileges);
+    add(a, "--volume=%s:/data", c->own_dir);
+    add(a, "--stop-timeout=%lld", (long long)(s->stop_ms + 999) / 1000);
+    if (s->files != 0) {
+        add(a, "--ulimit=nofile=%llu:%llu", (unsigned long long)s->files,
+            (unsigned long long)s->files);
+    }
+    if (s->memory_bytes != 0) {
+        add(a, "--memory=%llu", (unsigned long long)s->memory_bytes);
+    }
+    if (s->cpu_percent != 0) {
+        add(a, "--cpus=%llu.%02llu", (unsigned long long)s->cpu_percent / 100,
+            (unsigned long long)s->cpu_percent % 100);
+    }
+    if (s->processes != 0) {
+        add(a, "--pids-limit=%llu", (unsigned long long)s->processes);
+    }
+    if (s->user != NULL) {
+        add(a, "--user=%s", s->user);
+    }
+    if (s->dir != NULL) {
+        add(a, "--workdir=%s", s->dir);
+    }
+    add(a, "--env=RAP_WORKLOAD=%s", c->name);
+    add(a, "--env=RAP_NODE=%s", c->node_name);
+    for (size_t i = 0; s->env != NULL && s->env[i] != NULL; i++) {
+        add(a, "--env=%s", s->env[i]);
+    }
+    add(a, "%s", s->image);
+}
+
+int container_argv(const struct child_start *c, char ***ret, struct errmsg *em)
+{
+    const char *path = engine();
+    bool probe = c->run != c->spec->run;
+    struct args a = {.list = NULL};
+    char name[64];
+    if (path == NULL) {
+        return errmsg_set(em, -ERR_UNSUPPORTED, "this host has neither podman nor docker");
+    }
+    if (geteuid() != 0) {
+        return errmsg_set(em, -ERR_UNSUPPORTED,
+                          "containers need root, and workloads run as another user on this host%s",
+                          child_to_be_root());
+    }
+    put_name(c, name);
+    if (!probe) {
+        /* One of before may be left: of a parent that was killed, or a client that had no time. */
+        add(&a, "/bin/sh");
+        add(&a, "-c");
+        add(&a, REMOVE "shift; exec \"$0\" \"$@\"");
+    }
+    add(&a, "%s", path);
+    if (!probe) {
+        add(&a, "%s", name);
+    }
+    if (probe) {
+        add(&a, "exec");
+        add(&a, "%s", name);
+    } else {
+        add_run(&a, c, name);
+    }
+    for (size_t i = 0; c->run != NULL && c->run[i] != NULL; i++) {
+        add(&a, "%s", c->run[i]);
+    }
+    *ret = a.list;
+    return 0;
+}
+
+void container_put_env(char **env)
+{
+    static const char *const known[] = {"CONTAINERS_", "DOCKER_", "XDG_RUNTIME_DIR="};
+    size_t n = 0;
+    while (env[n] != NULL) {
+        n++;
+    }
+    for (char **e = environ; *e != NULL; e++) {
+        for (size_t i = 0; i < ARRAY_SIZE(known); i++) {
+            if (strncmp(*e, known[i], strlen(known[i])) == 0 && n < WORKLOAD_WORDS_MAX + 12) {
+                env[n++] = xstrdup(*e);
+            }
+        }
+    }
+}
+
+void container_clean(const struct child_start *c)
+{
+    const char *path = engine();
+    char name[64];
+    put_name(c, name);
+    const pid_t pid = path == NULL ? -1 : fork();
+    if (pid != 0) {
+        const uint64_t until_ms = clock_mono_ms() + CLEAN_MS;
+        while (pid > 0 && waitpid(pid, NULL, WNOHANG) == 0 && clock_mono_ms() < until_ms) {
+            clock_pause_ms(20);
+        }
+        return;
+    }
+    int nowhere = open("/dev/null", O_RDWR);
+    for (int i = 0; i < 3 && nowhere >= 0; i++) {
+        (void)dup2(nowhere, i);
+    }
+    (void)setsid();
+    (void)execl("/bin/sh", "sh", "-c", REMOVE, path, name, (char *)NULL);
+    _exit(127);
+}

@@ -1,0 +1,388 @@
+#include "agent/workload/run.h"
+
+#include "agent/workload/confine.h"
+#include "agent/workload/container.h"
+
+#include "base/clock.h"
+#include "base/text.h"
+
+#include <fcntl.h>
+#include <signal.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define KILL_AGAIN_MS 20
+#define CLEAR_UP_MS 5000 /* has what watches a container */
+#define RUN_IN_BACKGROUND "its first process ended, and what it started goes on"
+#define READY_EVERY_MS 250   /* until it is, for the first time */
+#define READY_PATIENCE_MS 60000 /* then `alive` counts all the same */
+
+enum workload_state run_next(enum workload_restart restart, bool good, uint64_t up_ms,
+                             uint64_t *pause_ms)
+{
+    if (restart == RESTART_NEVER || (restart == RESTART_ON_FAILURE && good)) {
+        return good ? WORKLOAD_FINISHED : WORKLOAD_FAILED;
+    }
+    *pause_ms = up_ms >= RUN_HEALTHY_MS || *pause_ms == 0 ? RUN_PAUSE_MIN_MS
+                : *pause_ms >= RUN_PAUSE_MAX_MS / 2       ? RUN_PAUSE_MAX_MS
+                                                          : 2 * *pause_ms;
+    return WORKLOAD_WAITING;
+}
+
+void run_is(struct run *r, enum workload_state state, const char *fmt, ...)
+{
+    char text[2 * WORKLOAD_DETAIL_MAX];
+    va_list ap;
+    va_start(ap, fmt);
+    (void)vsnprintf(text, sizeof text, fmt, ap);
+    va_end(ap);
+    text_copy(r->detail, sizeof r->detail, blob_str(text));
+    for (char *c = r->detail; *c != '\0'; c++) {
+        *c = (unsigned char)*c < 0x20 ? ' ' : *c;
+    }
+    if (r->now.state != state) {
+        r->now.since_ms = clock_wall_ms();
+    }
+    r->now.state = state;
+    r->now.detail = blob_str(r->detail);
+    r->now.layers = buf_blob(&r->layers);
+    r->now.next_ms = 0;
+    r->changed = true;
+}
+
+static void note_end(struct run *r, enum workload_exit reason, unsigned code)
+{
+    r->now.exited_ms = clock_wall_ms();
+    r->now.exit_reason = reason;
+    r->now.exit_code = code;
+}
+
+/* --- starting --- */
+
+static void wait_again(struct run *r, bool good, uint64_t now_ms)
+{
+    uint64_t up_ms = now_ms - r->up_ms;
+    enum workload_state next = run_next(r->spec->restart, good, up_ms, &r->pause_ms);
+    r->ended = next != WORKLOAD_WAITING;
+    r->next_ms = r->ended ? 0 : now_ms + r->pause_ms;
+    run_is(r, next, "%s", r->detail);
+    if (!r->ended) {
+        r->now.next_ms = clock_wall_ms() + (int64_t)r->pause_ms;
+        r->now.restarts++;
+    }
+}
+
+void run_start(struct run *r, uint64_t now_ms)
+{
+    struct errmsg em = ERRMSG_INIT;
+    r->next_ms = 0;
+    r->ended = false;
+    r->why = RUN_BY_ITSELF;
+    r->told_others = r->in_background = false;
+    r->left_status = 0;
+    r->detached = r->spec->image != NULL && container_is_detached();
+    r->status = 0;
+    r->up_ms = now_ms;
+    r->ready = r->alive = (struct probe){.pid = 0};
+    r->start.spec = r->spec;
+    r->start.run = r->spec->run;
+    r->start.group = &r->group;
+    buf_clear(&r->layers);
+    bool limited = work_group_limit(&r->group, r->spec);
+    (void)work_group_was_short(&r->group);
+    int rc = child_start(&r->start, &r->pid, &r->layers, &em);
+    if (rc != 0) {
+        r->pid = 0;
+        if (rc == -ERR_UNSUPPORTED) {
+            r->next_ms = now_ms + RUN_PAUSE_MAX_MS; /* somebody may install what is missing */
+            run_is(r, WORKLOAD_DEGRADED, "%s", em.text);
+            return;
+        }
+        note_end(r, WORKLOAD_EXIT_NOT_STARTED, 0);
+        text_copy(r->detail, sizeof r->detail, blob_str(em.text));
+        wait_again(r, false, now_ms);
+        return;
+    }
+    r->phase = RUN_UP;
+    r->now.pid = (uint64_t)r->pid;
+    run_is(r,
+           r->spec->ready.kind == PROBE_NONE && !r->detached ? WORKLOAD_RUNNING : WORKLOAD_STARTING,
+           "%s",
+           !limited ? "not all limits hold: this host lets nobody set them"
+           : r->spec->writes != NULL && !confine_can()
+               ? "it may write elsewhere, too: this kernel has no Landlock"
+               : "");
+    if (r->detail[0] == '\0' && r->spec->image == NULL && child_files(r->spec) < r->spec->files) {
+        run_is(r, (enum workload_state)r->now.state, "this host lets it open %llu files at most",
+               (unsigned long long)child_files(r->spec));
+    }
+}
+
+/* --- ending --- */
+
+#define CHILDREN_MAX 1024
+
+static size_t children_of(pid_t pid, pid_t ret[CHILDREN_MAX])
+{
+    char path[64];
+    char text[8192];
+    size_t count = 0;
+    (void)snprintf(path, sizeof path, "/proc/%d/task/%d/children", (int)pid, (int)pid);
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    ssize_t n = fd < 0 ? 0 : read(fd, text, sizeof text - 1);
+    if (fd >= 0) {
+        close(fd);
+    }
+    text[n > 0 ? n : 0] = '\0';
+    char *end = text;
+    for (long one; count < CHILDREN_MAX && (one = strtol(end, &end, 10)) > 1;) {
+        ret[count++] = (pid_t)one;
+    }
+    return count;
+}
+
+/* Whoever has us as a parent: what it left behind came to us. */
+static void each_child(int sig)
+{
+    pid_t ours[CHILDREN_MAX];
+    size_t n = children_of(getpid(), ours);
+    for (size_t i = 0; i < n; i++) {
+        (void)kill(ours[i], sig);
+    }
+}
+
+/* Of a container the program itself: what watches it then ends by itself, and clears up. Whatever else there is, such as a client
+ * that hangs, is ours to end when `all`. */
+static void each_contained(int sig, bool all)
+{
+    pid_t ours[CHILDREN_MAX], theirs[CHILDREN_MAX];
+    size_t n = children_of(getpid(), ours);
+    for (size_t i = 0; i < n; i++) {
+        size_t m = children_of(ours[i], theirs);
+        for (size_t k = 0; k < m; k++) {
+            (void)kill(theirs[k], sig);
+        }
+        if (all) {
+            (void)kill(ours[i], sig);
+        }
+    }
+}
+
+/* Asks what runs without its first process to end. */
+static void ask_others(const struct run *r)
+{
+    if (r->detached) {
+        each_contained(r->spec->stop_signal, false);
+    } else {
+        each_child(r->spec->stop_signal);
+    }
+}
+
+static void kill_all(struct run *r, uint64_t now_ms)
+{
+    r->kill_ms = r->phase == RUN_KILLING ? r->kill_ms : now_ms;
+    r->phase = RUN_KILLING;
+    r->next_ms = now_ms + KILL_AGAIN_MS;
+    if (r->detached) {
+        each_contained(SIGKILL, now_ms - r->kill_ms > CLEAR_UP_MS);
+        return;
+    }
+    work_group_kill(&r->group);
+    if (r->pid != 0) {
+        (void)kill(-r->pid, SIGKILL);
+    }
+    each_child(SIGKILL);
+}
+
+void run_end(struct run *r, enum run_why why, uint64_t now_ms)
+{
+    /* A host that stops does so whatever is wanted meanwhile: nothing begins anew on it. */
+    why = r->why == RUN_HOST ? RUN_HOST : why;
+    r->pause_ms = why == RUN_ANEW ? 0 : r->pause_ms;
+    if (r->phase == RUN_IDLE) {
+        r->why = why;
+        r->next_ms = 0;
+        return;
+    }
+    /* What people want counts more than what we found. */
+    r->why = why;
+    if (r->phase != RUN_UP) {
+        return;
+    }
+    probe_cancel(&r->ready);
+    probe_cancel(&r->alive);
+    r->phase = RUN_ENDING;
+    r->next_ms = now_ms + (uint64_t)r->spec->stop_ms;
+    run_is(r, WORKLOAD_STOPPING, "%s", "");
+    if (r->pid != 0) {
+        (void)kill(r->pid, r->spec->stop_signal);
+    } else {
+        r->told_others = true;
+        ask_others(r);
+    }
+}
+
+/* Nobody is left. */
+static void is_over(struct run *r, uint64_t now_ms)
+{
+    bool by_us = r->why != RUN_BY_ITSELF;
+    r->status = r->status == 0 ? r->left_status : r->status;
+    int sig = WIFSIGNALED(r->status) ? WTERMSIG(r->status) : 0;
+    bool good = !by_us && sig == 0 && WEXITSTATUS(r->status) == 0;
+    bool memory = work_group_was_short(&r->group);
+    enum workload_exit reason = r->why == RUN_PROBE ? WORKLOAD_EXIT_PROBE
+                                : by_us             ? WORKLOAD_EXIT_STOPPED
+                                : memory            ? WORKLOAD_EXIT_MEMORY
+                                : sig != 0          ? WORKLOAD_EXIT_SIGNAL
+                                                    : WORKLOAD_EXIT_EXITED;
+    note_end(r, reason, sig != 0 ? (unsigned)sig : (unsigned)WEXITSTATUS(r->status));
+    r->phase = RUN_IDLE;
+    r->pid = 0;
+    r->now.pid = 0;
+    r->next_ms = 0;
+    if (reason == WORKLOAD_EXIT_MEMORY) {
+        (void)snprintf(r->detail, sizeof r->detail, "it needed more memory than it may have");
+    } else if (r->why != RUN_PROBE) {
+        r->detail[0] = '\0';
+    }
+    r->changed = true;
+    if (r->why == RUN_BY_ITSELF || r->why == RUN_PROBE) {
+        wait_again(r, good, now_ms);
+        r->why = RUN_BY_ITSELF;
+    }
+}
+
+void run_reaped(struct run *r, pid_t pid, int status, uint64_t now_ms)
+{
+    if (pid == r->ready.pid) {
+        (void)probe_ended(&r->ready, status);
+    } else if (pid == r->alive.pid) {
+        (void)probe_ended(&r->alive, status);
+    } else if (pid == r->pid) {
+        r->status = status;
+        r->pid = 0;
+        r->now.pid = 0;
+        probe_cancel(&r->ready);
+        probe_cancel(&r->alive);
+        r->up_ms = r->detached ? now_ms : r->up_ms;
+    } else if (r->detached ? container_is_watched_by(&r->start, pid) : r->in_background) {
+        r->left_status = status;
+    }
+}
+
+void run_notified(struct run *r, struct blob said)
+{
+    static const char word[] = "READY=1";
+    const char *end = (const char *)said.data + said.len;
+    for (const char *line = (const char *)said.data; line < end;) {
+        const char *next = memchr(line, '\n', (size_t)(end - line));
+        size_t len = (size_t)((next == NULL ? end : next) - line);
+        r->ready.passed = r->ready.passed ||
+                          (len == sizeof word - 1 && memcmp(line, word, len) == 0);
+        line += len + 1;
+    }
+}
+
+void run_counted(struct run *r, bool left, uint64_t now_ms)
+{
+    if (r->phase == RUN_IDLE || r->pid != 0) {
+        return;
+    }
+    if (!left) {
+        is_over(r, now_ms);
+    } else if (r->phase == RUN_UP && r->status != 0) {
+        kill_all(r, now_ms);
+    } else if (r->phase == RUN_UP && r->detached) {
+        if (r->now.state == WORKLOAD_STARTING && r->spec->ready.kind == PROBE_NONE) {
+            run_is(r, WORKLOAD_RUNNING, "%s", r->detail);
+        }
+    } else if (r->phase == RUN_UP) {
+        r->in_background = true;
+        if (r->detail[0] == '\0') {
+            run_is(r, (enum workload_state)r->now.state, "%s", RUN_IN_BACKGROUND);
+        }
+    } else if (r->phase == RUN_ENDING && !r->told_others) {
+        r->told_others = true; /* a shell ends before the program that it waited for */
+        ask_others(r);
+    }
+}
+
+/* --- time --- */
+
+static void ask(struct run *r, struct probe *p, const struct workload_probe *what, uint64_t now_ms)
+{
+    if (p->pid != 0 && now_ms >= p->deadline_ms) {
+        (void)kill(-p->pid, SIGKILL);
+        (void)kill(p->pid, SIGKILL);
+        p->deadline_ms = now_ms + 1000;
+    } else if (p->pid == 0 && now_ms >= p->next_ms) {
+        uint64_t every = p == &r->ready && !p->passed ? READY_EVERY_MS
+                                                      : (uint64_t)r->spec->probe_every_ms;
+        p->next_ms = now_ms + every;
+        probe_begin(p, what, &r->start, now_ms);
+    }
+}
+
+static uint64_t due(const struct probe *p)
+{
+    return p->pid != 0 ? p->deadline_ms : p->next_ms;
+}
+
+static uint64_t look_ready(struct run *r, uint64_t now_ms)
+{
+    if (r->spec->ready.kind == PROBE_NONE) {
+        return UINT64_MAX;
+    }
+    if (r->now.state == WORKLOAD_STARTING && r->ready.passed && r->ready.failed == 0) {
+        run_is(r, WORKLOAD_RUNNING, "%s", "");
+    } else if (r->now.state == WORKLOAD_RUNNING && r->ready.failed >= r->spec->probe_failures) {
+        run_is(r, WORKLOAD_STARTING, "it was ready, and does not answer `ready` any more");
+    }
+    if (r->spec->ready.kind == PROBE_NOTIFY) {
+        return UINT64_MAX;
+    }
+    ask(r, &r->ready, &r->spec->ready, now_ms);
+    return due(&r->ready);
+}
+
+static uint64_t look_alive(struct run *r, uint64_t now_ms)
+{
+    bool waits = r->spec->ready.kind != PROBE_NONE && !r->ready.passed &&
+                 now_ms - r->up_ms < READY_PATIENCE_MS;
+    if (r->spec->alive.kind == PROBE_NONE) {
+        return UINT64_MAX;
+    }
+    if (waits) {
+        return r->up_ms + READY_PATIENCE_MS;
+    }
+    if (r->alive.next_ms == 0) {
+        r->alive.next_ms = now_ms + (uint64_t)r->spec->probe_every_ms;
+    }
+    if (r->alive.failed >= r->spec->probe_failures) {
+        run_end(r, RUN_PROBE, now_ms);
+        run_is(r, WORKLOAD_STOPPING, "it did not answer `alive` %llu times",
+               (unsigned long long)r->alive.failed);
+        return r->next_ms;
+    }
+    ask(r, &r->alive, &r->spec->alive, now_ms);
+    return due(&r->alive);
+}
+
+uint64_t run_tick(struct run *r, uint64_t now_ms)
+{
+    if (r->next_ms != 0 && now_ms >= r->next_ms) {
+        if (r->phase == RUN_IDLE) {
+            run_start(r, now_ms);
+        } else if (r->phase != RUN_UP) {
+            kill_all(r, now_ms);
+        }
+    }
+    /* Until podman's client has ended there is no container to ask: it may fetch the image for minutes. */
+    const bool there = r->phase == RUN_UP && !(r->detached && r->pid != 0);
+    uint64_t ready = there ? look_ready(r, now_ms) : UINT64_MAX;
+    uint64_t alive = there ? look_alive(r, now_ms) : UINT64_MAX;
+    uint64_t next = r->next_ms == 0 ? UINT64_MAX : r->next_ms;
+    next = ready < next ? ready : next;
+    next = alive < next ? alive : next;
+    return next == UINT64_MAX ? 0 : next;
+}

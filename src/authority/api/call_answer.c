@@ -1,0 +1,249 @@
+/* How a call ends: with a document, a refusal with a text, or the news that nobody can decide. */
+#include "authority/api/call_impl.h"
+#include "authority/api/calls.h"
+#include "authority/node_api/serve.h"
+#include "authority/state/prepare.h"
+
+void call_forget_prepared(struct op_prepared *p)
+{
+    buf_fini(&p->body);
+    buf_wipe(&p->extra); /* it may be a secret: a new token */
+    buf_fini(&p->more);
+}
+
+void call_begin_prepared(struct op_prepared *p)
+{
+    call_forget_prepared(p);
+    buf_init(&p->body, CMD_BODY_MAX);
+    buf_init(&p->extra, CALL_DOC_MAX);
+    buf_init(&p->more, CALL_DOC_MAX);
+}
+
+static void release(struct pending_call *pc)
+{
+    if (!pc->answered || pc->outstanding) {
+        return;
+    }
+    buf_wipe(&pc->args);
+    buf_wipe(&pc->person);
+    buf_fini(&pc->seen);
+    call_forget_prepared(&pc->prep);
+    free(pc);
+}
+
+static void answer_hidden(struct pending_call *pc, struct blob all)
+{
+    struct buf doc;
+    buf_init(&doc, CALL_DOC_MAX);
+    const int rc = person_hide(all, &doc);
+    pc->cb(pc->data, rc, rc == 0 ? buf_blob(&doc) : blob_of(NULL, 0));
+    buf_wipe(&doc);
+}
+
+/* Commands answer with all that the state has of them. */
+static void answer_changed_user(struct pending_call *pc, struct blob user)
+{
+    struct buf doc;
+    struct mp_writer w;
+    buf_init(&doc, CALL_DOC_MAX);
+    mp_writer_init(&w, &doc);
+    person_put_user(pc->a, &pc->who, user, &w);
+    answer_hidden(pc, buf_blob(&doc));
+    buf_wipe(&doc);
+}
+
+void call_answer(struct pending_call *pc, int rc, struct blob doc)
+{
+    /* The leader has told what is theirs already, and knows more than we. */
+    const bool theirs = pc->who.scoped && pc->state != CALL_FORWARDED && !pc->reads &&
+                        strncmp(pc->method, "user.", 5) == 0;
+    CHECK(!pc->answered);
+    split_try_note(pc, rc, doc);
+    LIST_REMOVE(pc, link); /* what is still outstanding may come back when the authority is gone */
+    pc->answered = true;
+    pc->state = CALL_DONE;
+    if (rc == 0 && theirs) {
+        answer_changed_user(pc, doc);
+    } else if (rc == 0 && pc->who.scoped) {
+        answer_hidden(pc, doc);
+    } else {
+        pc->cb(pc->data, rc, doc);
+    }
+    release(pc);
+}
+
+static struct op_input input_of(const struct pending_call *pc)
+{
+    return (struct op_input){.args = buf_blob(&pc->args),
+                             .method = pc->method,
+                             .actor_kind = pc->actor_kind,
+                             .actor_id = pc->actor_id};
+}
+
+int call_prepare(struct pending_call *pc, struct errmsg *em)
+{
+    const struct op_input in = input_of(pc);
+    call_begin_prepared(&pc->prep);
+    return op_prepare(pc->a, &in, &pc->prep, em);
+}
+
+void call_note_refused(struct pending_call *pc, int rc, const char *detail)
+{
+    const struct op_input in = input_of(pc);
+    if (!pc->dry_run) {
+        refused_call(pc->a, &in, pc->kind, rc, detail);
+    }
+}
+
+void call_answer_text(struct pending_call *pc, int rc, const struct errmsg *em)
+{
+    struct buf doc;
+    struct mp_writer w;
+    struct mp_doc d;
+    struct errmsg told = *em;
+    call_note_refused(pc, rc, em->text);
+    if (rc == -ERR_NOT_FOUND && pc->who.scoped) {
+        person_forget_meant(told.text);
+    }
+    buf_init(&doc, CALL_DOC_MAX);
+    mp_writer_init(&w, &doc);
+    mp_doc_begin(&w, &d);
+    mp_doc_str(&w, &d, "detail", told.text[0] != '\0' ? told.text : err_text(rc));
+    if (pc->prep.more.len > 0) {
+        mp_doc_copy(&w, &d, buf_blob(&pc->prep.more));
+    }
+    mp_doc_end(&w, &d);
+    call_answer(pc, rc, buf_blob(&doc));
+    buf_fini(&doc);
+}
+
+void call_answer_made(struct pending_call *pc,
+                      int (*make)(struct pending_call *pc, struct buf *out, struct errmsg *em))
+{
+    struct buf doc;
+    struct errmsg em = ERRMSG_INIT;
+    buf_init(&doc, CALL_DOC_MAX);
+    int rc = make(pc, &doc, &em);
+    if (rc == 0) {
+        call_answer(pc, 0, buf_blob(&doc));
+    } else {
+        call_answer_text(pc, rc, &em);
+    }
+    buf_fini(&doc);
+}
+
+bool call_returned(struct pending_call *pc)
+{
+    pc->outstanding = false;
+    if (pc->answered) {
+        release(pc);
+        return true;
+    }
+    return false;
+}
+
+/* Why there is no decision, and what is known of the request. */
+static void put_undecided(const struct core_status *s, const struct pending_call *pc,
+                          const char *detail, struct buf *out)
+{
+    struct mp_writer w;
+    struct mp_doc d;
+    mp_writer_init(&w, out);
+    mp_doc_begin(&w, &d);
+    mp_doc_int(&w, &d, "epoch", (int64_t)authority_epoch(pc->a));
+    mp_doc_int(&w, &d, "term", (int64_t)s->term);
+    mp_doc_int(&w, &d, "seen", s->seen);
+    mp_doc_int(&w, &d, "needed", s->needed);
+    mp_doc_str(&w, &d, "outcome", pc->maybe_done ? "unknown" : "none");
+    mp_doc_str(&w, &d, "detail", detail);
+    mp_doc_end(&w, &d);
+}
+
+void call_answer_fenced(struct pending_call *pc)
+{
+    struct buf doc;
+    struct mp_writer w;
+    struct mp_doc d;
+    buf_init(&doc, 4096);
+    mp_writer_init(&w, &doc);
+    mp_doc_begin(&w, &d);
+    mp_doc_int(&w, &d, "epoch", (int64_t)pc->a->fence.epoch);
+    mp_doc_str(&w, &d, "outcome", pc->maybe_done ? "unknown" : "none");
+    mp_doc_str(
+        &w, &d, "detail",
+        "this authority is fenced: the owner let the cluster go on in a higher epoch "
+        "without it. Ask another authority; `rap partition divergence` shows what this one "
+        "decided apart. When no authority of that epoch is left, `rap authority restore` of a "
+        "backup, without --epoch, goes on above it");
+    mp_doc_end(&w, &d);
+    call_answer(pc, -ERR_FENCED, buf_blob(&doc));
+    buf_fini(&doc);
+}
+
+static void answer_undecided(struct pending_call *pc, int rc, const char *detail)
+{
+    struct core_status s;
+    struct buf doc;
+    if (pc->a->fence.fenced) {
+        call_answer_fenced(pc);
+        return;
+    }
+    core_status_brief(pc->a->core, &s);
+    buf_init(&doc, 4096);
+    put_undecided(&s, pc, detail, &doc);
+    call_answer(pc, rc, buf_blob(&doc));
+    buf_fini(&doc);
+}
+
+void call_answer_no_quorum(struct pending_call *pc)
+{
+    answer_undecided(pc, -ERR_NO_QUORUM,
+                     pc->maybe_done
+                         ? "the majority was lost while this was being decided: repeat with the "
+                           "same idempotency key to learn the outcome"
+                     : state_is_known(pc->a)
+                         ? "no majority of the authority can be reached: nothing was decided and "
+                           "nothing is queued; reads still work with --stale"
+                         : STATE_UNKNOWN_TEXT);
+}
+
+void call_answer_timeout(struct pending_call *pc)
+{
+    answer_undecided(pc, -ERR_TIMEOUT,
+                     pc->maybe_done
+                         ? "there is a majority, but its decision did not come within the time "
+                           "given: repeat with the same idempotency key to learn the outcome"
+                         : "there is a majority, but it did not answer within the time given: "
+                           "nothing was decided and nothing is queued");
+}
+
+void call_answer_dry_run(struct pending_call *pc, const char *method)
+{
+    struct buf doc;
+    struct mp_writer w;
+    struct mp_doc d;
+    buf_init(&doc, 4096);
+    mp_writer_init(&w, &doc);
+    mp_doc_begin(&w, &d);
+    mp_doc_bool(&w, &d, "dry_run", true);
+    mp_doc_str(&w, &d, "method", method);
+    mp_doc_str(&w, &d, "command", cmd_kind_name(pc->prep.kind));
+    mp_doc_end(&w, &d);
+    call_answer(pc, 0, buf_blob(&doc));
+    buf_fini(&doc);
+}
+
+bool call_refuse_for_leader(struct pending_call *pc, raft_id leader)
+{
+    struct errmsg em = ERRMSG_INIT;
+    struct prepare p = {.fsm = pc->a->fsm, .args = buf_blob(&pc->args), .em = &em};
+    if (leader == 0) {
+        return false;
+    }
+    const int rc = prepare_check_known(&p, method_find(pc->method), pc->kind,
+                                       core_level_of(pc->a->core, leader));
+    if (rc != 0) {
+        call_answer_text(pc, rc, &em);
+    }
+    return rc != 0;
+}

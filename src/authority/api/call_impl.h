@@ -1,0 +1,192 @@
+/* One call on its way: call.c leads it, call_answer.c ends it, authority_ops.c first asks a node. */
+#ifndef RAP_AUTHORITY_CALL_IMPL_H
+#define RAP_AUTHORITY_CALL_IMPL_H
+
+#include "authority/authority_impl.h"
+#include "authority/api/person.h"
+#include "wire/method.h"
+
+/*            call_begin
+ *                │ read ────────────> CALL_READ_INDEX ──> CALL_WAIT_APPLIED ──> answer
+ *                │ mutation, leader ─> CALL_ASK_NODE ──> CALL_PROPOSED ──────> answer
+ *                │                     (authority.* only)  └ refused by prepare: CALL_CONFIRM
+ *                │                                           (is the refusal current?) ──> answer
+ *                └ other, leader known ─> CALL_FORWARDED ──────────────────────> answer
+ *
+ *   CALL_PROPOSED, CALL_FORWARDED, begin ── leader lost or unknown ──> CALL_WAIT_LEADER
+ *   CALL_WAIT_LEADER ── a leader within three election timeouts ──> begin, else no_quorum
+ *   any ── the call's own time is over ──> timeout; no_quorum where there is none
+ *
+ * Trying again is safe: the request id goes along, and its first result is the answer.
+ * At most one operation is outstanding; the call is freed when it is answered and none is. */
+enum call_state {
+    CALL_NEW,
+    CALL_READ_INDEX,
+    CALL_WAIT_APPLIED,
+    CALL_ASK_NODE,
+    CALL_PROPOSED,
+    CALL_CONFIRM,
+    CALL_FORWARDED,
+    CALL_WAIT_LEADER,
+    CALL_DONE,
+};
+
+/* How a row CALL is answered, by its function call_<noun>_<verb>. */
+enum call_way {
+    WAY_NONE,     /* no such row */
+    WAY_LOCAL,    /* by this authority, about itself, whoever leads */
+    WAY_INDEX,    /* as a query: from the state, at an index that is confirmed */
+    WAY_STALE,    /* by the leader; with `stale` by whoever is asked */
+    WAY_MAJORITY, /* by a leader who has a majority */
+    WAY_MEMBERS,  /* by the leader, who asks the node or the voters first */
+    WAY_LEADER,   /* by the leader, in steps of its own */
+};
+
+struct pending_call {
+    struct authority *a;
+    enum call_state state;
+    char method[48];
+    enum call_way way; /* these three are the method's */
+    bool reads;
+    uint64_t kind; /* of the command it becomes; 0: none */
+    char actor_kind[16];
+    char actor_id[128];
+    struct buf args;
+    struct buf person;     /* an encoded person_call; empty: no person's */
+    struct person_who who; /* theirs */
+    struct uuid request_id;
+    uint8_t request_hash[PKI_HASH_BYTES];
+    struct fabric_peer via; /* the authority that passed it on; not authenticated: it came to us */
+    bool stale, dry_run;
+    bool passed_on;  /* authority_call */
+    bool confirmed;  /* a refusal was made by a leader known to be one */
+    bool maybe_done; /* a leader we lost may have decided it */
+    bool settling;   /* it is decided, and waits to be applied here (settle.c) */
+    bool answered;
+    bool outstanding;               /* exactly one of the three below is under way */
+    uint64_t began_ms, deadline_ms; /* monotonic */
+    uint64_t leader_by_ms;          /* CALL_WAIT_LEADER: give up then */
+    raft_id sent_to;                /* CALL_FORWARDED */
+    uint64_t asked_ms;              /* when it was first sent to that one */
+    authority_call_cb cb;
+    void *data;
+    struct core_proposal proposal;
+    struct core_read read;
+    struct fabric_call rpc;
+    struct op_prepared prep;
+    /* What is left to do once the command is decided, before the call is answered; NULL: nothing. */
+    void (*decided)(struct pending_call *pc, struct blob doc);
+    struct uuid node_id; /* authority.*: the node asked */
+    struct buf seen;     /* a read of nodes: what call_put_seen wrote, on the leader */
+    LIST_ENTRY(pending_call) link;
+};
+
+#define CALL_DOC_MAX (4u << 20)
+
+/* --- methods.c: the rows of wire/method.h --- */
+enum call_way call_way(const char *method);
+void call_run(struct pending_call *pc);
+#define CALL(noun, verb, ...) void call_##noun##_##verb(struct pending_call *pc);
+#include "wire/method_rows.h"
+/* What query_run calls the rows that a method reads; NULL: it is none of these. */
+const char *call_query(const char *method);
+bool call_is_read(const char *method);
+
+/* Answers from the state as it is applied here, now. */
+void call_answer_read(struct pending_call *pc);
+/* Answers with what the state said, and how new that is. */
+void call_answer_state(struct pending_call *pc, int rc, struct blob body, const struct errmsg *em);
+/* The arguments of a query; ret has views into t. */
+struct call_texts {
+    char id[128], node[128], status[32], event_type[64], subject_id[64], cursor[128];
+    char category[32], group[128], order[16], names[8], health[16], role[64], q[256], actor[128];
+};
+int call_read_args(struct authority *a, struct blob args, struct call_texts *t,
+                   struct query_args *ret, struct errmsg *em);
+/* Answers with rows of the state, each with what only the leader hears of it: put writes one; alone: it was asked for
+ * by its id. */
+struct rows;
+typedef void (*call_put_live)(struct authority *a, struct blob row, bool alone,
+                              struct mp_writer *w);
+void call_answer_live(struct pending_call *pc, const struct rows *rows, call_put_live put);
+/* audit.c. True: the list reaches back into files, and is answered later. */
+bool call_audit_list(struct pending_call *pc);
+
+/* The leader alone hears when a node was last seen. A follower that reads nodes sends it the arguments when it
+ * asks for the index to read at; the leader adds the time of each node that they name, by id, as "seen". For the cluster that is where people come in. */
+struct blob call_seen_args(const struct pending_call *pc);
+void call_put_seen(struct authority *a, struct blob args, struct mp_writer *w, struct mp_doc *d);
+
+/* fault.c. On whoever is asked to clear faults: tells those in reach, whatever the majority says. */
+void fault_clear_in_reach(struct pending_call *pc);
+/* "faults_allowed", "faults_seq", "faults_on" of the cluster. */
+void fault_put_cluster(struct authority *a, struct mp_writer *w, struct mp_doc *d);
+
+/* split_tries.c */
+void split_try_note(struct pending_call *pc, int rc, struct blob doc);
+/* "staying", "last_attempt" and "last_attempt_at" of a split, for an answer about it. */
+void split_put_progress(struct authority *a, struct blob row, struct mp_writer *w,
+                        struct mp_doc *d);
+
+void call_answer(struct pending_call *pc, int rc, struct blob doc);
+/* Answers with an error and a text for people. */
+void call_answer_text(struct pending_call *pc, int rc, const struct errmsg *em);
+/* Answers that the call was checked, and would be done. */
+void call_answer_dry_run(struct pending_call *pc, const char *method);
+/* Answers with what `make` writes, or with its refusal. */
+void call_answer_made(struct pending_call *pc,
+                      int (*make)(struct pending_call *pc, struct buf *out, struct errmsg *em));
+/* Answers that no majority can be reached, or that this authority is fenced. */
+void call_answer_no_quorum(struct pending_call *pc);
+/* Answers that the call's own time is over, though a majority is there. */
+void call_answer_timeout(struct pending_call *pc);
+void call_answer_fenced(struct pending_call *pc);
+/* A leader of an older version would leave out what it does not know of the call, and do the rest. True: so it is refused here. */
+bool call_refuse_for_leader(struct pending_call *pc, raft_id leader);
+/* Counts and logs a refusal (refusals.h). */
+void call_note_refused(struct pending_call *pc, int rc, const char *detail);
+/* Both clear *p: what was prepared for one attempt says nothing about the next. */
+void call_begin_prepared(struct op_prepared *p);
+/* Prepares the call as it was asked (op_prepare), into pc->prep. */
+int call_prepare(struct pending_call *pc, struct errmsg *em);
+void call_forget_prepared(struct op_prepared *p);
+/* Prepares the method with these arguments (NULL: the call's own) and proposes. */
+void call_execute(struct pending_call *pc, const char *method, const struct blob *args);
+/* As call_execute, with the call's arguments and one more that was found out on the way; text "": nothing was. */
+void call_execute_with(struct pending_call *pc, const char *key, const char *text);
+/* Proposes a command that was prepared and checked elsewhere. */
+void call_propose(struct pending_call *pc, uint64_t kind, const void *body);
+/* For what the command that is prepared would be refused now; 0: it would not be. */
+int call_would(struct pending_call *pc, struct errmsg *em);
+/* door.c. A node speaks for whoever works there. So a command that would be refused costs no entry of the log, and
+ * all others have a budget. False: the call is answered, or will be. */
+bool call_enters(struct pending_call *pc);
+/* The first answer to this request id, if there is one. */
+bool call_answer_again(struct pending_call *pc);
+/* Sends an rpc whose answer goes to cb; pc is rpc->data. */
+int call_rpc(struct pending_call *pc, const struct uuid *to, const char *service, struct blob body,
+             fabric_call_cb cb);
+/* As call_rpc, for a method, to the leader. -ERR_NO_QUORUM: none is known. */
+int call_forward(struct pending_call *pc, const char *method, struct blob args, fabric_call_cb cb);
+/* What goes to another authority. */
+void call_put_op(const struct pending_call *pc, const char *method, struct blob args, bool pass_on,
+                 struct buf *out);
+/* unanswered.c. The leader gave no answer, or none that decides anything. */
+void call_unanswered(struct pending_call *pc);
+/* For the service "op", when another authority got none: what answers it, with the data that the second returns. */
+void call_passed_answered(void *data, int rc, struct blob doc);
+void *call_passed(struct authority *a, struct fabric_request *rq);
+/* settle.c: gives the leader's answer once this authority has applied what the next request is judged by here. */
+void call_answer_settled(struct pending_call *pc, int rc, struct blob doc);
+/* The call's time is over: gives that answer now. */
+void call_settled(struct pending_call *pc);
+/* True, and pc may be gone, when the call was answered meanwhile (deadline, close). Every callback
+ * of an operation begins with it. */
+bool call_returned(struct pending_call *pc);
+/* Begins anew with the next tick that finds a leader with a majority, this one or another. */
+void call_wait_leader(struct pending_call *pc);
+/* Answers with a refusal. It is an answer about the state, so it comes from a leader that still is one:
+ * that is confirmed first, and the call begins anew. */
+void call_refuse(struct pending_call *pc, int rc, const struct errmsg *em);
+
+#endif

@@ -1,0 +1,413 @@
+/* The reading of applied state for a call, with what only the running node knows laid over it. */
+#include "authority/nouns/identity/factor.h"
+#include "authority/api/call_impl.h"
+#include "authority/state/fsm_local.h"
+#include "authority/nouns/membership/cluster.h"
+#include "authority/nouns/operations/cluster_health.h"
+#include "authority/node_api/serve.h"
+#include "base/clock.h"
+
+/* Its rows are of one node each, in the order of their ids: they say when each was last seen. */
+static bool is_of_nodes(const char *method)
+{
+    const char *kind = call_query(method);
+    return kind != NULL && (strcmp(kind, "nodes") == 0 || strcmp(kind, "memberships") == 0);
+}
+
+/* The state hears of a node now and then, the leader always. */
+static void copy_row(struct blob row, int64_t seen_ms, struct mp_writer *w, struct mp_doc *d)
+{
+    struct mp_reader r;
+    mp_reader_init(&r, row);
+    for (uint32_t n = mp_get_map(&r, UINT32_MAX); n > 0 && r.err == 0; n--) {
+        char key[64];
+        struct blob name = mp_get_str(&r, sizeof key - 1);
+        struct blob value = mp_skip(&r);
+        (void)snprintf(key, sizeof key, "%.*s", (int)name.len, (const char *)name.data);
+        if (seen_ms > 0 && strcmp(key, "last_seen_at") == 0) {
+            mp_doc_time(w, d, key, seen_ms);
+        } else {
+            mp_doc_key(w, d, key);
+            mp_put_raw(w, value);
+        }
+    }
+}
+
+static int64_t last_seen(const struct pending_call *pc, const struct uuid *id, const char *text)
+{
+    return pc->seen.len > 0 ? mp_find_int(buf_blob(&pc->seen), text) : health_last_seen(pc->a, id);
+}
+
+/* Null is what this authority does not know. */
+static void put_contact(const struct core_status *s, const struct core_member *m,
+                        struct mp_writer *w, struct mp_doc *d)
+{
+    if (m->contact == CORE_CONTACT_UNKNOWN) {
+        mp_doc_str(w, d, "in_contact", NULL);
+    } else {
+        mp_doc_bool(w, d, "in_contact", m->in_contact);
+    }
+    if (s->role == CORE_LEADER) {
+        mp_doc_int(w, d, "match_index", (int64_t)m->match_index);
+    } else {
+        mp_doc_str(w, d, "match_index", NULL);
+    }
+}
+
+static void put_local_admin(struct authority *a, struct mp_writer *w, struct mp_doc *d)
+{
+    struct local_settings s;
+    if (local_settings_get(state_db(a), fsm_level(a->fsm), &s) == 0) {
+        mp_doc_str(w, d, "local_admin", s.read_only ? "read-only" : "full");
+        mp_doc_int(w, d, "local_admin_seq", s.seq);
+    }
+}
+
+static void put_quorum(struct authority *a, const struct core_status *s, struct mp_writer *w,
+                       struct mp_doc *d)
+{
+    struct mp_doc q;
+    mp_doc_key(w, d, "quorum");
+    mp_doc_begin(w, &q);
+    mp_doc_int(w, &q, "seen", s->seen);
+    mp_doc_int(w, &q, "needed", s->needed);
+    mp_doc_time(w, &q, "lost_at", a->alone_since_ms);
+    mp_doc_end(w, &q);
+}
+
+/* Where people with a browser come in: NAME: open, or what is missing there. Only who leads hears of it. */
+static void put_ingress(struct authority *a, struct mp_writer *w)
+{
+    uint32_t count = 0;
+    size_t at = mp_list_begin(w);
+    for (const struct live_node *n = a->serve->live; n != NULL; n = n->hh.next) {
+        char id[UUID_TEXT_MAX], name[NAME_MAX_BYTES + 1], text[INGRESS_MAX_BYTES + sizeof name + 2];
+        if (n->ingress[0] != '\0' && authority_has_role(a, &n->node_id, "web-ingress")) {
+            uuid_format(&n->node_id, id);
+            (void)snprintf(name, sizeof name, "%s", id);
+            (void)fsm_node_name(state_db(a), id, name);
+            (void)snprintf(text, sizeof text, "%s: %s", name,
+                           strcmp(n->committed, "stale") == 0
+                               ? "health: the node is silent: `rap doctor` there"
+                               : n->ingress);
+            mp_put_str(w, text);
+            count++;
+        }
+    }
+    if (count == 0) {
+        mp_put_str(w, "role: no node that was heard has it: `rap role assign NODE web-ingress`");
+        count++;
+    }
+    mp_list_end(w, at, count);
+}
+
+static void put_cluster(const struct pending_call *pc, struct mp_writer *w, struct mp_doc *d)
+{
+    struct authority *a = pc->a;
+    struct core_status s;
+    struct fsm_position at;
+    struct core_wrong_clock wrong[RAFT_MSG_SERVERS_MAX];
+    struct query_clock clocks[RAFT_MSG_SERVERS_MAX];
+    struct query_live live = {.clocks = clocks};
+    int64_t ahead_ms = 0;
+    core_status(a->core, &s);
+    fsm_position(a->fsm, &at);
+    live.quorum = s.quorum;
+    put_quorum(a, &s, w, d);
+    if (pc->seen.len > 0 || s.role == CORE_LEADER) {
+        mp_doc_key(w, d, "ingress");
+        if (pc->seen.len > 0) {
+            mp_put_raw(w, buf_blob(&pc->seen));
+        } else {
+            put_ingress(a, w);
+        }
+    }
+    if (core_clock_ahead_ms(a->core, &ahead_ms)) {
+        live.log_ahead_ms = at.time_ms - (clock_wall_ms() - ahead_ms);
+    }
+    size_t n = core_wrong_clocks(a->core, wrong);
+    for (size_t i = 0; i < n; i++) {
+        const struct uuid *id = raft_net_node(a, wrong[i].id);
+        if (id != NULL) {
+            clocks[live.clocks_count++] = (struct query_clock){.node_id = *id,
+                                                               .ahead_ms = wrong[i].ahead_ms};
+        }
+    }
+    query_cluster_more(a->fsm, &live, w, d);
+}
+
+/* What only the running node knows, laid over a row of state. alone: not one of a list. */
+static void put_live(struct pending_call *pc, const char *kind, struct blob row, bool alone,
+                     struct mp_writer *w)
+{
+    struct authority *a = pc->a;
+    struct uuid id;
+    char text[UUID_TEXT_MAX];
+    struct mp_doc d;
+    bool authority_row = strcmp(kind, "authorities") == 0;
+    bool membership_row = strcmp(kind, "memberships") == 0;
+    mp_find_str(row, authority_row || membership_row ? "node_id" : "id", text, sizeof text);
+    bool has_id = uuid_parse(text, &id) == 0;
+    int64_t seen_ms = has_id && is_of_nodes(pc->method) ? last_seen(pc, &id, text) : 0;
+    mp_doc_begin(w, &d);
+    copy_row(row, seen_ms, w, &d);
+    if (has_id && authority_row) {
+        struct core_status s;
+        core_status(a->core, &s);
+        raft_id rid = core_raft_id(&id);
+        mp_doc_bool(w, &d, "leader", s.leader == rid);
+        const struct witness_set *set = fsm_authority_set(a->fsm);
+        if (set->known) {
+            mp_doc_bool(w, &d, "signs", witness_set_find(set, &id) != NULL);
+        }
+        for (size_t i = 0; i < s.members_count; i++) {
+            if (s.members[i].id == rid) {
+                put_contact(&s, &s.members[i], w, &d);
+            }
+        }
+    } else if (strcmp(kind, "nodes") == 0) {
+        mp_doc_time(w, &d, "last_heartbeat_at", seen_ms);
+        if (alone) {
+            mesh_node_links(a, &id, w, &d);
+        }
+        query_node_more(a->fsm, text, w, &d);
+    } else if (strcmp(kind, "splits") == 0) {
+        split_put_progress(a, row, w, &d);
+    } else if (strcmp(kind, "cluster") == 0) {
+        put_cluster(pc, w, &d);
+        fault_put_cluster(a, w, &d);
+        put_local_admin(a, w, &d);
+    } else if (strcmp(kind, "roles") == 0) {
+        char role[ROLE_MAX_BYTES + 1];
+        mp_find_str(row, "node_id", text, sizeof text);
+        mp_find_str(row, "role", role, sizeof role);
+        mp_doc_str(w, &d, "state", query_role_state(state_db(a), text, role));
+    }
+    mp_doc_end(w, &d);
+}
+
+static void put_live_page(struct pending_call *pc, const char *kind, struct blob page,
+                          struct mp_writer *w)
+{
+    struct mp_doc d;
+    struct blob items = mp_find(page, "items");
+    if (items.len == 0) {
+        put_live(pc, kind, page, true, w);
+        return;
+    }
+    struct mp_reader r;
+    mp_reader_init(&r, items);
+    uint32_t n = mp_get_array(&r, PAGE_MAX);
+    mp_doc_begin(w, &d);
+    mp_doc_key(w, &d, "items");
+    mp_put_array(w, n);
+    for (uint32_t i = 0; i < n; i++) {
+        put_live(pc, kind, mp_skip(&r), false, w);
+    }
+    mp_doc_key(w, &d, "next_cursor");
+    mp_put_raw(w, mp_find(page, "next_cursor"));
+    mp_doc_end(w, &d);
+}
+
+static bool is_overlaid(const char *kind)
+{
+    static const char *const kinds[] = {"authorities", "nodes",  "cluster",
+                                        "roles",       "splits", "memberships"};
+    for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
+        if (strcmp(kind, kinds[i]) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static const char *text_arg(struct blob args, const char *key, char *out, size_t size)
+{
+    mp_find_str(args, key, out, size);
+    return out[0] == '\0' ? NULL : out;
+}
+
+int call_read_args(struct authority *a, struct blob args, struct call_texts *t,
+                   struct query_args *ret, struct errmsg *em)
+{
+    int64_t limit = mp_find_int(args, "limit");
+    if (limit < 0 || limit > PAGE_MAX) {
+        return errmsg_set(em, -ERR_TOO_LARGE, "limit is between 1 and %d", PAGE_MAX);
+    }
+    const char *order = text_arg(args, "order", t->order, sizeof t->order);
+    if (order != NULL && strcmp(order, "newest") != 0 && strcmp(order, "oldest") != 0) {
+        return errmsg_set(em, -ERR_INVALID, "order is newest or oldest (first)");
+    }
+    *ret = (struct query_args){
+        .id = text_arg(args, "id", t->id, sizeof t->id),
+        .node = text_arg(args, "node", t->node, sizeof t->node),
+        .status = text_arg(args, "status", t->status, sizeof t->status),
+        .event_type = text_arg(args, "event_type", t->event_type, sizeof t->event_type),
+        .subject_id = text_arg(args, "subject_id", t->subject_id, sizeof t->subject_id),
+        .category = text_arg(args, "category", t->category, sizeof t->category),
+        .group = text_arg(args, "group", t->group, sizeof t->group),
+        .health = text_arg(args, "health", t->health, sizeof t->health),
+        .role = text_arg(args, "role", t->role, sizeof t->role),
+        .actor = text_arg(args, "actor", t->actor, sizeof t->actor),
+        .q = text_arg(args, "q", t->q, sizeof t->q),
+        .newest = order != NULL && strcmp(order, "newest") == 0,
+        .names = text_arg(args, "names", t->names, sizeof t->names) != NULL,
+        .cursor = text_arg(args, "cursor", t->cursor, sizeof t->cursor),
+        .limit = (uint32_t)limit,
+        .now_ms = authority_now_ms(a),
+    };
+    return 0;
+}
+
+/* Rows of state, nothing else. */
+static int run_query(struct authority *a, const char *kind, struct blob args, struct buf *out,
+                     struct errmsg *em)
+{
+    struct call_texts t;
+    struct query_args q;
+    struct mp_writer w;
+    mp_writer_init(&w, out);
+    int rc = call_read_args(a, args, &t, &q, em);
+    rc = rc != 0 ? rc : query_run(a->fsm, kind, &q, &w, em);
+    return rc == 0 ? out->err : rc;
+}
+
+static int run_read(struct pending_call *pc, const char *kind, struct buf *out, struct errmsg *em)
+{
+    struct buf page;
+    struct mp_writer w;
+    if (!is_overlaid(kind)) {
+        return run_query(pc->a, kind, buf_blob(&pc->args), out, em);
+    }
+    buf_init(&page, CALL_DOC_MAX);
+    int rc = run_query(pc->a, kind, buf_blob(&pc->args), &page, em);
+    if (rc == 0) {
+        mp_writer_init(&w, out);
+        put_live_page(pc, kind, buf_blob(&page), &w);
+        rc = out->err;
+    }
+    buf_fini(&page);
+    return rc;
+}
+
+static const uint8_t of_cluster[] = {0xc3}; /* "true": in place of arguments, which are a map */
+
+struct blob call_seen_args(const struct pending_call *pc)
+{
+    if (strcmp(pc->method, "cluster.show") == 0) {
+        return blob_of(of_cluster, sizeof of_cluster);
+    }
+    return is_of_nodes(pc->method) ? buf_blob(&pc->args) : blob_of(NULL, 0);
+}
+
+static void put_seen(struct authority *a, struct blob row, struct mp_writer *w, struct mp_doc *d)
+{
+    struct uuid id;
+    char text[UUID_TEXT_MAX];
+    mp_find_str(row, "id", text, sizeof text);
+    if (uuid_parse(text, &id) == 0) {
+        mp_doc_int(w, d, text, health_last_seen(a, &id));
+    }
+}
+
+void call_put_seen(struct authority *a, struct blob args, struct mp_writer *w, struct mp_doc *d)
+{
+    struct buf page;
+    struct mp_doc seen;
+    if (blob_equal(args, blob_of(of_cluster, sizeof of_cluster))) {
+        mp_doc_key(w, d, "seen");
+        put_ingress(a, w);
+        return;
+    }
+    buf_init(&page, CALL_DOC_MAX);
+    if (args.len > 0 && run_query(a, "nodes", args, &page, NULL) == 0) {
+        struct blob items = mp_find(buf_blob(&page), "items");
+        struct mp_reader r;
+        mp_reader_init(&r, items);
+        mp_doc_key(w, d, "seen");
+        mp_doc_begin(w, &seen);
+        for (uint32_t n = items.len == 0 ? 0 : mp_get_array(&r, PAGE_MAX); n > 0; n--) {
+            put_seen(a, mp_skip(&r), w, &seen);
+        }
+        if (items.len == 0) {
+            put_seen(a, buf_blob(&page), w, &seen);
+        }
+        mp_doc_end(w, &seen);
+    }
+    buf_fini(&page);
+}
+
+void call_answer_state(struct pending_call *pc, int rc, struct blob body, const struct errmsg *em)
+{
+    struct buf doc;
+    struct mp_writer w;
+    struct core_status s;
+    struct mp_doc d;
+    if (rc != 0) {
+        call_answer_text(pc, rc, em);
+        return;
+    }
+    core_status(pc->a->core, &s);
+    buf_init(&doc, CALL_DOC_MAX + 256);
+    mp_writer_init(&w, &doc);
+    mp_doc_begin(&w, &d);
+    mp_doc_copy(&w, &d, body);
+    mp_doc_int(&w, &d, "_index", (int64_t)s.applied_index);
+    mp_doc_int(&w, &d, "_last_contact_ms", pc->stale ? (int64_t)s.leader_contact_ms : 0);
+    mp_doc_end(&w, &d);
+    call_answer(pc, doc.err, buf_blob(&doc));
+    buf_fini(&doc);
+}
+
+/* Who has a role in an organization only sees what is of that one. */
+static int keep_theirs(struct pending_call *pc, const char *kind, struct buf *body,
+                       struct errmsg *em)
+{
+    struct buf all = *body;
+    buf_init(body, CALL_DOC_MAX);
+    int rc = person_filter(pc->a, &pc->who, kind, buf_blob(&all), body, em);
+    buf_fini(&all);
+    return rc;
+}
+
+void call_answer_read(struct pending_call *pc)
+{
+    const char *kind = call_query(pc->method);
+    struct errmsg em = ERRMSG_INIT;
+    struct buf body;
+    if (kind == NULL) {
+        call_run(pc);
+        return;
+    }
+    if (strcmp(kind, "audit") == 0 && call_audit_list(pc)) {
+        return;
+    }
+    buf_init(&body, CALL_DOC_MAX);
+    int rc = run_read(pc, kind, &body, &em);
+    rc = rc != 0 || !pc->who.scoped ? rc : keep_theirs(pc, kind, &body, &em);
+    if (rc == -ERR_NOT_FOUND && pc->who.scoped) { /* whether or not others have it */
+        const int noun = (int)strcspn(pc->method, ".");
+        (void)errmsg_set(&em, rc, "there is no such %.*s, or it is not yours: see `rap %.*s list`",
+                         noun, pc->method, noun, pc->method);
+    }
+    call_answer_state(pc, rc, buf_blob(&body), &em);
+    buf_fini(&body);
+}
+
+/* Each person sees their own. */
+void call_factor_list(struct pending_call *pc)
+{
+    struct errmsg em = ERRMSG_INIT;
+    struct mp_writer w;
+    struct buf body;
+    buf_init(&body, CALL_DOC_MAX);
+    mp_writer_init(&w, &body);
+    const struct query_args mine = {.subject_id = pc->who.user, .limit = PAGE_MAX};
+    int rc = pc->who.user[0] == '\0'
+                 ? errmsg_set(&em, -ERR_DENIED,
+                              "each person has passkeys, a password and recovery codes for "
+                              "themself: ask from a device that is logged in (`rap login`)")
+                 : query_rows(pc->a->fsm, &rows_factors, &mine, &w, &em);
+    call_answer_state(pc, rc, buf_blob(&body), &em);
+    buf_fini(&body);
+}

@@ -1,0 +1,199 @@
+/* Factors, as the authority that is asked looks at them before anything is proposed: whether a person has to confirm what they
+ * ask for, and who signs in on a new device. Guesses end here. Apply decides it again (nouns/factor.c, nouns/sign_in.c). */
+#include "authority/nouns/identity/device.h"
+#include "authority/nouns/identity/user.h"
+#include "authority/api/call_impl.h"
+#include "authority/api/guesses.h"
+#include "authority/state/fsm_person.h"
+#include "authority/state/provider.h"
+#include "authority/state/touch.h"
+#include "authority/node_api/serve.h"
+#include "authority/api/calls.h"
+#include "base/text.h"
+
+#include <string.h>
+
+static bool is_confirmed(const struct person_wants *w)
+{
+    uint64_t kind = op_kind(w->method);
+    bool takes = strcmp(w->method, "user.disable") == 0 || strcmp(w->method, "node.disable") == 0;
+    return strcmp(w->method, "partition.promote") == 0 ||
+           (said_is_confirmed(kind) && !takes &&
+            (kind != CMD_TOKEN_CREATE || mp_find_int(w->args, "auto_approve") != 0));
+}
+
+static int wait(struct authority *a, struct blob who, struct blob from, struct errmsg *em)
+{
+    uint32_t ms = guesses_wait_ms(person_guesses(a), who, from, authority_mono_ms());
+    return ms == 0 ? 0
+                   : errmsg_set(em, -ERR_RATE_LIMITED,
+                                "too many wrong tries from this address: try again in %u s",
+                                ms / 1000 + 1);
+}
+
+int person_confirmed(struct authority *a, const struct person_call *c,
+                     const struct person_wants *wants, const struct person_who *who,
+                     const uint8_t touch[PKI_HASH_BYTES], struct errmsg *em)
+{
+    struct factor_touch t;
+    struct touch_by by;
+    const struct blob login = blob_str(who->login);
+    if (fsm_level(a->fsm) < LEVEL_FACTORS || wants->dry_run || who->accredited ||
+        !is_confirmed(wants)) {
+        return 0;
+    }
+    if (touch_is_possible(state_db(a), who->user) != 1) {
+        char name[NAME_MAX_BYTES + 1];
+        return fsm_level(a->fsm) < LEVEL_27 || provider_of(state_db(a), who->user, name) != 1
+                   ? 0
+                   : provider_confirms(state_db(a), authority_now_ms(a), who->user, c->touch, touch,
+                                       em);
+    }
+    if (c->touch.len == 0) {
+        return errmsg_set(em, -ERR_TOUCH_NEEDED, "confirm it with your passkey or password");
+    }
+    int rc = wants->arrived ? wait(a, login, c->address, em) : 0;
+    rc = rc != 0 ? rc : touch_parse(c->touch, fsm_level(a->fsm), &t, em);
+    if (rc != 0) {
+        return rc;
+    }
+    bool right = touch_verify(state_db(a), who->user, &t, touch, &by) == 1;
+    if (wants->arrived) {
+        guesses_note(person_guesses(a), login, c->address, right, authority_mono_ms());
+    }
+    return right ? 0
+                 : errmsg_set(em, -ERR_TOUCH_WRONG,
+                              "no passkey, password or recovery code of yours confirms this");
+}
+
+/* --- signing in --- */
+
+#define WRONG_TEXT                                                                                \
+    "that signs nobody in: a passkey does, a recovery code, or a password together with a code of " \
+    "the authenticator app"
+
+/* Header Rap-Totp: six digits, a dot, the key that opens the secret. The step that the code is of; 0: it is wrong. */
+static uint64_t totp_step(const struct touch_by *by, const char *totp, int64_t now_ms)
+{
+    uint8_t secret[TOTP_SECRET_BYTES];
+    struct buf wrap;
+    uint64_t step = 0;
+    buf_init(&wrap, FACTOR_WRAP_BYTES);
+    if (by->has_totp && strspn(totp, "0123456789") == 6 && totp[6] == '.' &&
+        b64url_decode(totp + 7, strlen(totp + 7), &wrap) == 0 && wrap.len == FACTOR_WRAP_BYTES &&
+        totp_open(blob_of(by->sealed, sizeof by->sealed), wrap.data, secret) == 0) {
+        step = totp_match(secret, (uint32_t)strtoul(totp, NULL, 10), now_ms,
+                          (uint64_t)by->last_step);
+        explicit_bzero(secret, sizeof secret);
+    }
+    buf_wipe(&wrap);
+    return step;
+}
+
+/* What somebody shows to sign in. */
+struct showing {
+    const struct person_call *c;
+    const char *login, *totp;
+    struct factor_touch touch;
+    uint8_t said[PKI_HASH_BYTES];
+};
+
+/* Whose it is, if it is right; of a code of the app, which step. */
+static bool is_good(struct authority *a, const struct showing *s, char ret_user[UUID_TEXT_MAX],
+                    uint64_t *ret_step)
+{
+    struct touch_by by;
+    char user[UUID_TEXT_MAX] = "";
+    if (s->login[0] != '\0') {
+        user_by_login(a->fsm, s->login, user);
+    }
+    bool again = device_sign_in_is_decided(state_db(a), s->c, user);
+    if (s->touch.kind == FACTOR_RECOVERY && again) {
+        (void)snprintf(ret_user, UUID_TEXT_MAX, "%s", user);
+        return true;
+    }
+    if (touch_verify(state_db(a), user, &s->touch, s->said, &by) != 1) {
+        return false;
+    }
+    (void)snprintf(ret_user, UUID_TEXT_MAX, "%s", by.user_id);
+    if (s->touch.kind == FACTOR_PASSWORD) {
+        *ret_step = again ? (uint64_t)by.last_step : totp_step(&by, s->totp, authority_now_ms(a));
+    }
+    return s->touch.kind != FACTOR_PASSWORD || *ret_step != 0;
+}
+
+/* Said to who has shown a factor, without an entry of the log for each time they do. */
+static int check_active(struct authority *a, const char *user, struct errmsg *em)
+{
+    char actor[AUTHORITY_ACTOR_MAX], login[NAME_MAX_BYTES + 1];
+    if (!user_is_disabled(state_db(a), user, login)) {
+        return 0;
+    }
+    (void)snprintf(actor, sizeof actor, ACTOR_USER "%s", login);
+    int rc = errmsg_set(em, -ERR_SUSPENDED, "user %s is disabled", login);
+    refused_call(a,
+                 &(struct op_input){
+                     .method = "device.sign_in", .actor_kind = ACTOR_ADMIN, .actor_id = actor},
+                 CMD_DEVICE_SIGN_IN, rc, em->text);
+    return rc;
+}
+
+static void propose(struct authority *a, const struct authority_call *call,
+                    const struct person_call *c, uint64_t step)
+{
+    char self[UUID_TEXT_MAX];
+    struct buf proof, args;
+    buf_init(&proof, PERSON_PROOF_MAX);
+    buf_init(&args, CMD_BODY_MAX);
+    person_put_proof(c, fsm_level(a->fsm), &proof);
+    const struct device_sign_in body = {.said = buf_blob(&proof), .totp_step = step};
+    msg_encode(&device_sign_in_desc, &body, &args);
+    uuid_format(&a->cfg.node_id, self);
+    call_internal(a, "device.sign_in", buf_blob(&args), &c->request_id, ACTOR_NODE, self, call->cb,
+                  call->data);
+    buf_fini(&args);
+    buf_fini(&proof);
+}
+
+/* Each is a device in the state, and an event of the audit. */
+static const struct budget_rate sign_ins = {.burst = 200, .per_minute = 10};
+
+int authority_sign_in(struct authority *a, const struct authority_call *call, const char *totp,
+                      struct errmsg *em)
+{
+    struct person_call c;
+    char login[NAME_MAX_BYTES + 1], user[UUID_TEXT_MAX];
+    struct showing s = {.c = &c, .login = login, .totp = totp};
+    uint64_t step = 0;
+    if (!state_is_known(a)) {
+        return errmsg_set(em, -ERR_NO_QUORUM, "%s", STATE_UNKNOWN_TEXT);
+    }
+    if (fsm_level(a->fsm) < LEVEL_FACTORS) {
+        return errmsg_set(em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(a->fsm),
+                          "signing in without a one-time code", LEVEL_FACTORS);
+    }
+    mp_find_str(call->args, "login", login, sizeof login);
+    int rc = msg_decode(&person_call_desc, MSG_LENIENT, call->person, &c);
+    rc = rc != 0 ? rc : person_check(&a->cfg.cluster_id, authority_now_ms(a), &c, s.said, em);
+    if (rc == 0 && c.touch.len == 0) {
+        rc = errmsg_set(em, -ERR_TOUCH_NEEDED, "sign in with a passkey, a password or a code");
+    } else if (rc == 0 && touch_parse(c.touch, fsm_level(a->fsm), &s.touch, NULL) != 0) {
+        rc = errmsg_set(em, -ERR_TOUCH_WRONG, WRONG_TEXT);
+    }
+    /* A passkey says by itself whose it is: others who sign in with theirs from the same address wait for none. */
+    const struct blob who = s.touch.kind == FACTOR_PASSKEY ? s.touch.names : blob_str(login);
+    rc = rc != 0 ? rc : wait(a, who, c.address, em);
+    if (rc != 0) {
+        return rc;
+    }
+    bool right = is_good(a, &s, user, &step);
+    guesses_note(person_guesses(a), who, c.address, right, authority_mono_ms());
+    rc = right ? check_active(a, user, em) : errmsg_set(em, -ERR_TOUCH_WRONG, WRONG_TEXT);
+    if (rc == 0 && !authority_has_budget(a, CMD_DEVICE_SIGN_IN, blob_str(user), &sign_ins)) {
+        rc = errmsg_set(em, -ERR_RATE_LIMITED, "you sign in too often: try again in a minute");
+    }
+    if (rc == 0) {
+        propose(a, call, &c, step);
+    }
+    return rc;
+}

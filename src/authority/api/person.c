@@ -1,0 +1,346 @@
+#include "authority/api/person.h"
+
+#include "authority/api/call_impl.h"
+#include "authority/api/guesses.h"
+#include "authority/api/signatures.h"
+#include "authority/state/fsm_impl.h"
+#include "authority/nouns/membership/cluster.h"
+#include "authority/nouns/identity/device.h"
+#include "authority/nouns/identity/user.h"
+#include "authority/nouns/identity/user_role.h"
+#include "authority/node_api/serve.h"
+#include "authority/api/calls.h"
+#include "base/text.h"
+#include "pki/person.h"
+#include "wire/right.h"
+
+struct person_memory {
+    struct signatures *signatures;
+    struct guesses *guesses;
+};
+
+void person_memory_free(struct person_memory *m)
+{
+    if (m != NULL) {
+        signatures_free(m->signatures);
+        guesses_free(m->guesses);
+    }
+    free(m);
+}
+
+static struct person_memory *memory(struct authority *a)
+{
+    if (a->calling->persons == NULL) {
+        a->calling->persons = xcalloc(1, sizeof *a->calling->persons);
+        a->calling->persons->signatures = signatures_new();
+        a->calling->persons->guesses = guesses_new();
+    }
+    return a->calling->persons;
+}
+
+struct guesses *person_guesses(struct authority *a)
+{
+    return memory(a)->guesses;
+}
+
+/* A signature is good for one request at the authority that it is sent to. */
+static int take_once(struct authority *a, const struct person_call *c, struct errmsg *em)
+{
+    const int64_t now_ms = authority_now_ms(a);
+    switch (
+        signatures_take(memory(a)->signatures, c->device_key, c->signature, c->time_ms, now_ms)) {
+        case SIGNATURE_NEW:
+            return 0;
+        case SIGNATURE_SEEN:
+            return errmsg_set(em, -ERR_DENIED,
+                              "this very request came before, or this device sent many that were "
+                              "signed later: sign a new one");
+        case SIGNATURE_AHEAD:
+            return errmsg_set(
+                em, -ERR_RATE_LIMITED,
+                "the clock of this device is %lld s ahead, and many requests came from "
+                "it: set its clock",
+                (long long)((c->time_ms - now_ms) / 1000));
+    }
+    return -ERR_DENIED;
+}
+
+int person_check(const struct uuid *cluster_id, int64_t now_ms, const struct person_call *c,
+                 uint8_t ret_touch[PKI_HASH_BYTES], struct errmsg *em)
+{
+    struct person_said said = {.cluster_id = *cluster_id,
+                               .request_id = c->request_id,
+                               .time_ms = c->time_ms,
+                               .http = c->http,
+                               .target = c->target};
+    int64_t off = c->time_ms - now_ms;
+    pki_sha256(c->body, said.body_hash);
+    if (person_verify(c->device_key.data, &said, c->signature) != 0) {
+        return errmsg_set(em, -ERR_BAD_SIGNATURE,
+                          "the signature is not one of this request, by this device, for this "
+                          "cluster");
+    }
+    person_touch_hash(c->device_key.data, &said, ret_touch);
+    return off > ASK_AGE_MAX_MS || off < -ASK_AGE_MAX_MS
+               ? errmsg_set(em, -ERR_EXPIRED,
+                            "the clocks of your device and of the authority are %lld s apart: "
+                            "`rap doctor` says which is wrong",
+                            (long long)((off < 0 ? -off : off) / 1000))
+               : 0;
+}
+
+static int find_device(struct authority *a, const struct person_call *c, struct person_who *ret,
+                       struct errmsg *em)
+{
+    struct device_owner o;
+    (void)device_owner(a->fsm, c->device_key, &o);
+    const bool over = o.ends_at_ms != 0 && o.ends_at_ms <= authority_now_ms(a);
+    (void)snprintf(ret->user, sizeof ret->user, "%s", o.user);
+    (void)snprintf(ret->login, sizeof ret->login, "%s", o.login);
+    (void)snprintf(ret->device, sizeof ret->device, "%s", o.device);
+    (void)snprintf(ret->reach, sizeof ret->reach, "%s", o.reach);
+    ret->accredited = o.accredited;
+    return ret->user[0] == '\0' ? errmsg_set(em, -ERR_NOT_LOGGED_IN,
+                                             "no person of this cluster has this device: `rap "
+                                             "login URL --code CODE`")
+           : o.revoked          ? errmsg_set(em, -ERR_REVOKED,
+                                             "this device was revoked: an administrator gives %s a "
+                                                      "code for a new one (`rap user code %s`)",
+                                             ret->login, ret->login)
+           : o.disabled         ? errmsg_set(em, -ERR_SUSPENDED, "user %s is disabled", ret->login)
+           : over               ? errmsg_set(em, -ERR_NOT_LOGGED_IN,
+                                             "%s signed in on this device for a time, and that is "
+                                                           "over: sign in again",
+                                             ret->login)
+                                : 0;
+}
+
+/* Whether one of their roles is enough. Sets ret->scoped. */
+static bool is_enough(struct authority *a, enum method_right needed, bool reads,
+                      struct person_who *ret)
+{
+    bool may = needed == RIGHT_SELF;
+    enum method_right role;
+    struct db_stmt *st = user_roles(state_db(a), ret->user, ret->reach);
+    ret->scoped = true;
+    while (db_step(st) == 1) {
+        if (right_parse(blob_str(db_col_text(st, "role")), &role)) {
+            may = may || right_allows(role, needed, reads);
+            ret->scoped = ret->scoped && db_col_text(st, "organization_id")[0] != '\0';
+        }
+    }
+    db_done(st);
+    return may;
+}
+
+static int check_right(struct authority *a, const char *method, struct person_who *ret,
+                       struct errmsg *em)
+{
+    char enough[128];
+    bool reads;
+    enum method_right needed = method_right_of(method_find(method), &reads);
+    if (is_enough(a, needed, reads, ret)) {
+        return 0;
+    }
+    right_givers(needed, enough, sizeof enough);
+    return errmsg_set(em, -ERR_DENIED,
+                      "%s may not do that (%s): it needs one of the roles %s. Somebody who has it "
+                      "gives it: `rap user role add %s ROLE`",
+                      ret->login, method, enough, ret->login);
+}
+
+int person_admit(struct authority *a, const struct person_call *c, const struct person_wants *wants,
+                 struct person_who *ret, struct errmsg *em)
+{
+    struct person_who who = {.user = ""};
+    uint8_t touch[PKI_HASH_BYTES];
+    if (!state_is_known(a)) {
+        return errmsg_set(em, -ERR_NO_QUORUM, "%s", STATE_UNKNOWN_TEXT);
+    }
+    if (fsm_level(a->fsm) < LEVEL_RIGHTS) {
+        return errmsg_set(em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(a->fsm),
+                          "administering from other hosts", LEVEL_RIGHTS);
+    }
+    int rc = person_check(&a->cfg.cluster_id, authority_now_ms(a), c, touch, em);
+    rc = rc != 0 ? rc : find_device(a, c, &who, em);
+    rc = rc != 0 || !wants->arrived ? rc : take_once(a, c, em);
+    *ret = rc == 0 ? who : (struct person_who){.user = ""};
+    rc = rc != 0 ? rc : check_right(a, wants->method, ret, em);
+    return rc != 0 ? rc : person_confirmed(a, c, wants, ret, touch, em);
+}
+
+void person_find(struct authority *a, struct blob person, struct person_who *ret)
+{
+    struct person_call c;
+    struct errmsg em = ERRMSG_INIT;
+    *ret = (struct person_who){.user = ""};
+    CHECK(msg_decode(&person_call_desc, MSG_LENIENT, person, &c) == 0);
+    (void)find_device(a, &c, ret, &em);
+    (void)is_enough(a, RIGHT_SELF, true, ret);
+}
+
+struct uuid person_request(struct blob person)
+{
+    struct person_call c;
+    CHECK(msg_decode(&person_call_desc, MSG_LENIENT, person, &c) == 0);
+    return c.request_id;
+}
+
+static void put_proof(const struct person_call *c, unsigned level, size_t kept, struct buf *out)
+{
+    uint8_t hash[PKI_HASH_BYTES];
+    struct person_proof p = {.device_key = c->device_key,
+                             .signature = c->signature,
+                             .time_ms = c->time_ms,
+                             .http = c->http,
+                             .target = c->target,
+                             .address = c->address,
+                             .touch = level >= LEVEL_FACTORS ? c->touch : blob_of(NULL, 0)};
+    if (c->body.len <= kept) {
+        p.body = c->body;
+    } else {
+        pki_sha256(c->body, hash);
+        p.body_hash = blob_of(hash, sizeof hash);
+    }
+    msg_encode(&person_proof_desc, &p, out);
+}
+
+void person_put_proof(const struct person_call *c, unsigned level, struct buf *out)
+{
+    put_proof(c, level,
+              level >= LEVEL_26        ? PERSON_BODY_KEPT_MAX
+              : level >= LEVEL_FACTORS ? PERSON_BODY_KEPT_BEFORE
+                                       : PERSON_BODY_KEPT_FIRST,
+              out);
+}
+
+void person_put_proof_only(const struct person_call *c, struct buf *out)
+{
+    put_proof(c, LEVEL_27, 0, out);
+}
+
+/* --- for the node --- */
+
+int authority_person(struct authority *a, const struct authority_call *call,
+                     char ret_actor[AUTHORITY_ACTOR_MAX], struct errmsg *em)
+{
+    struct person_call c;
+    struct person_who who = {.user = ""};
+    const struct person_wants wants = {
+        .method = call->method, .args = call->args, .dry_run = call->dry_run, .arrived = true};
+    int rc = msg_decode(&person_call_desc, MSG_LENIENT, call->person, &c);
+    rc = rc != 0 ? rc : person_admit(a, &c, &wants, &who, em);
+    if (rc == 0 || who.user[0] != '\0') {
+        (void)snprintf(ret_actor, AUTHORITY_ACTOR_MAX, ACTOR_USER "%s", who.login);
+    }
+    /* It was them, and it is not theirs to have. That they are asked to confirm it is no refusal, and a guess is nothing for
+     * the log. */
+    if (rc != 0 && who.user[0] != '\0' && rc != -ERR_TOUCH_NEEDED && rc != -ERR_TOUCH_WRONG) {
+        refused_call(a,
+                     &(struct op_input){
+                         .method = call->method, .actor_kind = ACTOR_ADMIN, .actor_id = ret_actor},
+                     op_kind(call->method), rc, em->text);
+    }
+    return rc;
+}
+
+int authority_code_root(struct authority *a, struct blob person, struct blob code_id,
+                        struct mp_writer *w, struct errmsg *em)
+{
+    uint8_t hash[PKI_HASH_BYTES], proof[PKI_HASH_BYTES], touch[PKI_HASH_BYTES];
+    char cluster[NAME_MAX_BYTES + 1] = "";
+    const struct uuid nobody = UUID_NIL;
+    const unsigned level = fsm_level(a->fsm);
+    struct person_call c;
+    struct mp_doc d;
+    if (!state_is_known(a)) {
+        return errmsg_set(em, -ERR_NO_QUORUM, "%s", STATE_UNKNOWN_TEXT);
+    }
+    int rc = msg_decode(&person_call_desc, MSG_LENIENT, person, &c);
+    if (rc == 0 && !guesses_may_look(person_guesses(a), c.address, authority_mono_ms())) {
+        return errmsg_set(em, -ERR_RATE_LIMITED, "many people log in from this address at once");
+    }
+    rc = rc != 0 ? rc : person_check(&nobody, authority_now_ms(a), &c, touch, em);
+    if (rc != 0) {
+        return rc;
+    }
+    if (level < LEVEL_RIGHTS || !user_code_find(a->fsm, code_id, authority_now_ms(a), hash)) {
+        return errmsg_set(em, -ERR_CODE_UNKNOWN,
+                          "there is no such code, or it was used, has expired or its user was "
+                          "disabled: ask for another, an administrator makes one with `rap user "
+                          "code NAME`");
+    }
+    struct blob root = pki_trust_root_above(a->cfg.trust, buf_blob(&a->issuer_der));
+    (void)fsm_cluster_name(state_db(a), cluster);
+    person_code_root(hash, c.device_key.data, root, proof);
+    mp_doc_begin(w, &d);
+    mp_doc_uuid(w, &d, "cluster_id", &a->cfg.cluster_id);
+    mp_doc_str(w, &d, "cluster_name", cluster);
+    mp_doc_hex(w, &d, "root", root);
+    mp_doc_hex(w, &d, "proof", blob_of(proof, sizeof proof));
+    mp_doc_end(w, &d);
+    return 0;
+}
+
+void authority_tell_cluster(struct authority *a, struct mp_writer *w, struct mp_doc *d)
+{
+    char name[NAME_MAX_BYTES + 1] = "";
+    mp_doc_uuid(w, d, "cluster_id", &a->cfg.cluster_id);
+    if (state_is_known(a)) {
+        (void)fsm_cluster_name(state_db(a), name);
+    }
+    mp_doc_str(w, d, "cluster_name", name);
+}
+
+bool authority_knows_code(struct authority *a, struct blob code_hash)
+{
+    return state_is_known(a) && fsm_level(a->fsm) >= LEVEL_RIGHTS &&
+           user_code_exists(state_db(a), code_hash);
+}
+
+/* What they may use. */
+static void put_resources(struct authority *a, struct blob device_key, struct mp_writer *w,
+                          struct mp_doc *d)
+{
+    struct buf doc;
+    struct mp_writer own;
+    buf_init(&doc, CALL_DOC_MAX);
+    mp_writer_init(&own, &doc);
+    if (fsm_level(a->fsm) >= LEVEL_ACCESS &&
+        query_of_device(a->fsm, device_key, authority_now_ms(a), &own, NULL) == 0 && doc.err == 0) {
+        mp_doc_key(w, d, "resources");
+        mp_put_raw(w, mp_find(buf_blob(&doc), "resources"));
+    }
+    buf_fini(&doc);
+}
+
+unsigned authority_roles(struct authority *a, struct blob person, struct mp_writer *w,
+                         struct mp_doc *d)
+{
+    unsigned roles = 1u << RIGHT_SELF;
+    enum method_right role;
+    struct device_owner o;
+    struct person_call c;
+    uint32_t count = 0;
+    CHECK(msg_decode(&person_call_desc, MSG_LENIENT, person, &c) == 0);
+    if (device_owner(a->fsm, c.device_key, &o)) {
+        mp_doc_str(w, d, "login", o.login);
+        mp_doc_str(w, d, "device", o.device);
+    }
+    struct db_stmt *st = user_roles(state_db(a), o.user, o.reach);
+    mp_doc_key(w, d, "roles");
+    size_t at = mp_list_begin(w);
+    for (; db_step(st) == 1; count++) {
+        char text[ROLE_MAX_BYTES + ORGANIZATION_MAX_BYTES + 2];
+        const char *organization = db_col_text(st, "organization_id");
+        (void)snprintf(text, sizeof text, "%s%s%s", db_col_text(st, "role"),
+                       organization[0] == '\0' ? "" : "@", organization);
+        mp_put_str(w, text);
+        roles |= right_parse(blob_str(db_col_text(st, "role")), &role) ? 1u << role : 0;
+    }
+    mp_list_end(w, at, count);
+    db_done(st);
+    mp_doc_str(w, d, "local_admin", fsm_local_read_only(a->fsm) ? "read-only" : "full");
+    put_resources(a, c.device_key, w, d);
+    return roles;
+}

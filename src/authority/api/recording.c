@@ -1,0 +1,133 @@
+/* What a terminal showed, from the node that served it: rpc "recording.read", itself without the fabric. Whoever asks has told the
+ * audit within the hour that they watch this one (nouns/recording.c). */
+#include "authority/api/call_impl.h"
+#include "authority/nouns/access/session.h"
+#include "authority/node_api/reach.h"
+#include "authority/state/rows.h"
+#include "wire/messages/recording_msg.h"
+
+#define ANSWER_MS 10000
+#define WATCH_MS 3600000
+
+struct asking {
+    struct pending_call *pc;
+    struct reach reach;
+    struct buf ask;
+    uint64_t from;
+    char node[NAME_MAX_BYTES + 1];
+};
+
+static void answer(struct asking *q, int rc, struct blob body)
+{
+    struct errmsg em = ERRMSG_INIT;
+    struct recording_part part;
+    struct buf doc;
+    struct mp_writer w;
+    struct mp_doc d;
+    rc = rc != 0 ? rc : msg_decode(&recording_part_desc, MSG_LENIENT, body, &part);
+    if (rc == 0) {
+        buf_init(&doc, CALL_DOC_MAX);
+        mp_writer_init(&w, &doc);
+        mp_doc_begin(&w, &d);
+        mp_doc_key(&w, &d, "text");
+        mp_put_strn(&w, (const char *)part.lines.data, part.lines.len);
+        mp_doc_int(&w, &d, "next", (int64_t)(q->from + part.lines.len));
+        mp_doc_bool(&w, &d, "more", part.more);
+        mp_doc_end(&w, &d);
+        call_answer(q->pc, doc.err, buf_blob(&doc));
+        buf_fini(&doc);
+    } else {
+        rc = rc == -ERR_NOT_FOUND
+                 ? errmsg_set(&em, rc, "%s has this recording no more: they are kept for 90 days",
+                              q->node)
+                 : errmsg_set(&em, -ERR_UNREACHABLE,
+                              "%s, which has the recording, does not answer: %s", q->node,
+                              err_text(rc));
+        call_answer_text(q->pc, rc, &em);
+    }
+}
+
+static void asking_free(struct asking *q)
+{
+    buf_fini(&q->ask);
+    free(q);
+}
+
+static void reached(struct reach *r, int rc, struct blob body)
+{
+    struct asking *q = container_of(r, struct asking, reach);
+    if (!call_returned(q->pc)) {
+        answer(q, rc, body);
+    }
+    asking_free(q);
+}
+
+static int find_recording(struct pending_call *pc, struct asking *q, struct errmsg *em)
+{
+    char name[128], id[UUID_TEXT_MAX];
+    struct uuid session;
+    struct recording_ask ask = {.from = q->from};
+    if (fsm_level(pc->a->fsm) < LEVEL_27) {
+        return errmsg_set(em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(pc->a->fsm),
+                          "recording terminals", LEVEL_27);
+    }
+    mp_find_str(buf_blob(&pc->args), "id", name, sizeof name);
+    int rc = query_resolve(pc->a->fsm, &rows_sessions, name, &session, em);
+    if (rc != 0) {
+        return rc;
+    }
+    uuid_format(&session, id);
+    if (!session_is_watched(state_db(pc->a), id, pc->actor_id,
+                            authority_now_ms(pc->a) - WATCH_MS)) {
+        return errmsg_set(em, -ERR_CONFLICT,
+                          "the audit has to know first who watches: POST /v1/sessions/%s/watch",
+                          id);
+    }
+    struct db_stmt *st = session_row(state_db(pc->a), id);
+    rc = db_step(st) == 1 && uuid_parse(db_col_text(st, "entry_node_id"), &q->reach.node_id) == 0 &&
+                 uuid_parse(db_col_text(st, "recording"), &ask.recording_id) == 0
+             ? 0
+             : errmsg_set(em, -ERR_NOT_FOUND, "nothing of this session was recorded");
+    (void)snprintf(q->node, sizeof q->node, "%s", db_col_text(st, "entry_node_name"));
+    db_done(st);
+    msg_encode(&recording_ask_desc, &ask, &q->ask);
+    return rc;
+}
+
+void call_session_recording(struct pending_call *pc)
+{
+    struct errmsg em = ERRMSG_INIT;
+    struct asking *q = xcalloc(1, sizeof *q);
+    const int64_t from = mp_find_int(buf_blob(&pc->args), "from");
+    q->pc = pc;
+    q->from = from < 0 ? 0 : (uint64_t)from;
+    buf_init(&q->ask, 256);
+    int rc = find_recording(pc, q, &em);
+    if (rc != 0) {
+        call_answer_text(pc, rc, &em);
+    } else if (uuid_equal(&q->reach.node_id, &pc->a->cfg.node_id)) {
+        struct buf own;
+        buf_init(&own, RPC_FRAME_MAX);
+        rc = pc->a->cfg.recording == NULL
+                 ? -ERR_NO_SERVICE
+                 : pc->a->cfg.recording(pc->a->cfg.data, buf_blob(&q->ask), &own);
+        answer(q, rc, buf_blob(&own));
+        buf_fini(&own);
+    } else {
+        q->reach = (struct reach){.a = pc->a,
+                                  .node_id = q->reach.node_id,
+                                  .method = "recording.read",
+                                  .body = buf_blob(&q->ask),
+                                  .deadline_ms = ANSWER_MS,
+                                  .done = reached};
+        pc->state = CALL_ASK_NODE;
+        pc->outstanding = true;
+        rc = reach_node(&q->reach);
+        if (rc == 0) {
+            return;
+        }
+        pc->outstanding = false;
+        answer(q, rc, blob_of(NULL, 0));
+    }
+    asking_free(q);
+}

@@ -1,0 +1,161 @@
+/* A rollout as people see it: what is decided, and what each node says it runs (serve/release_live.h). */
+#include "authority/api/call_impl.h"
+#include "authority/nouns/deployment/release.h"
+#include "authority/nouns/deployment/rollout.h"
+#include "authority/nouns/deployment/workload.h"
+#include "authority/node_api/serve.h"
+
+/* Whether others wait for this node, which is not heard: nobody has tried it yet, or those who did say nothing any more. */
+static bool holds(struct authority *a, struct blob row, struct db_stmt *st, const struct uuid *id,
+                  const char *status)
+{
+    char rollout[UUID_TEXT_MAX], running[16];
+    const int64_t done = mp_find_int(row, "done_count"), failed = mp_find_int(row, "failed_count");
+    const int64_t said_ms = work_live_said_ms(a, id) - db_col_int(st, "ended_at");
+    mp_find_str(row, "id", rollout, sizeof rollout);
+    mp_find_str(row, "status", running, sizeof running);
+    const bool canary = rollout_is_canary(state_db(a), rollout, db_col_text(st, "id"));
+    return strcmp(running, "running") == 0 && db_col_int(st, "pinned") == 0 &&
+           (status[0] == '\0' ? canary && done + failed == 0
+                              : strcmp(status, "done") == 0 && (canary || done == 1) &&
+                                    said_ms < mp_find_int(row, "watch_ms"));
+}
+
+/* Why a rollout that runs does not get past this node; NULL: it does. */
+static const char *why_others_wait(struct authority *a, struct blob row, struct db_stmt *st,
+                                   const struct uuid *id, const char *status, bool heard)
+{
+    char running[16];
+    const bool stuck = strcmp(status, release_state_word(RELEASE_WAITING)) == 0;
+    mp_find_str(row, "status", running, sizeof running);
+    if (!heard && holds(a, row, st, id, status)) {
+        return "others wait, for it is to try this first: bring it back, or `rap rollout pin` it";
+    }
+    if (stuck && holds(a, row, st, id, "")) {
+        return "others wait, for it is to try this first";
+    }
+    return !heard && db_col_int(st, "authority") != 0 && strcmp(running, "running") == 0 &&
+                   strcmp(status, "trying") != 0
+               ? "other authorities wait, for a majority has to stay: bring it back, or `rap"
+                 " authority remove` it"
+               : NULL;
+}
+
+static void put_node(struct authority *a, struct blob row, struct db_stmt *st, struct mp_writer *w)
+{
+    struct release_seen seen = {.number = 0};
+    struct uuid id;
+    struct mp_doc d;
+    char version[NAME_MAX_BYTES + 1], own[UUID_TEXT_MAX], rollout[UUID_TEXT_MAX];
+    mp_find_str(row, "id", rollout, sizeof rollout);
+    bool heard = uuid_parse(db_col_text(st, "id"), &id) == 0 && release_live_find(a, &id, &seen);
+    const char *status = db_col_text(st, "status"), *detail = db_col_text(st, "detail");
+    uuid_format(&seen.rollout_id, own);
+    const bool under_way = strcmp(status, "told") == 0 || strcmp(status, "trying") == 0;
+    if (strcmp(status, "told") == 0 && !heard) {
+        status = ""; /* it asks when it is back */
+    } else if (under_way && heard && strcmp(own, rollout) == 0) {
+        status = release_state_word(seen.state) == NULL ? status : release_state_word(seen.state);
+        detail = seen.detail;
+    }
+    if (!heard) {
+        call_nodes_unheard(a, &id);
+    }
+    if (!release_version(state_db(a), seen.number, version, sizeof version)) {
+        (void)snprintf(version, sizeof version, "%llu", (unsigned long long)seen.number);
+    }
+    mp_doc_begin(w, &d);
+    mp_doc_str(w, &d, "node_id", db_col_text(st, "id"));
+    mp_doc_str(w, &d, "node_name", db_col_text(st, "name"));
+    mp_doc_str(w, &d, "version", seen.number == 0 ? NULL : version);
+    mp_doc_bool(w, &d, "packaged", seen.packaged);
+    mp_doc_str(w, &d, "state",
+               db_col_int(st, "pinned") != 0 ? "pinned"
+               : status[0] != '\0'           ? status
+               : heard                       ? "waits for its turn"
+                                             : "away");
+    const char *wait = why_others_wait(a, row, st, &id, status, heard);
+    char *why = xasprintf("%s%s%s", detail, detail[0] != '\0' && wait != NULL ? "; " : "",
+                          wait == NULL ? "" : wait);
+    mp_doc_str(w, &d, "detail", why[0] == '\0' ? NULL : why);
+    free(why);
+    mp_doc_end(w, &d);
+}
+
+/* Of a manifest: who has the new one, and how the workload is there. */
+static void put_manifest_node(struct authority *a, const struct uuid *workload, struct db_stmt *st,
+                              struct mp_writer *w)
+{
+    struct workload_sample s = {.state = 0};
+    struct uuid id;
+    struct mp_doc d;
+    bool heard = false;
+    const char *status = db_col_text(st, "status"), *detail = db_col_text(st, "detail");
+    bool known = uuid_parse(db_col_text(st, "id"), &id) == 0 &&
+                 work_live_find(a, &id, workload, &s, &heard);
+    const char *word = known ? workload_state_word(s.state) : NULL;
+    bool has = strcmp(status, "told") == 0 || strcmp(status, "done") == 0;
+    if (!heard) {
+        call_nodes_unheard(a, &id);
+    }
+    mp_doc_begin(w, &d);
+    mp_doc_str(w, &d, "node_id", db_col_text(st, "id"));
+    mp_doc_str(w, &d, "node_name", db_col_text(st, "name"));
+    mp_doc_str(w, &d, "version", has ? "new" : "before");
+    mp_doc_bool(w, &d, "packaged", false);
+    mp_doc_str(w, &d, "state",
+               strcmp(status, "failed") == 0 ? "failed"
+               : !heard                      ? "away"
+               : has && word != NULL         ? word
+               : has                         ? "starting"
+               : status[0] != '\0'           ? status
+                                             : "waits for its turn");
+    mp_doc_str(w, &d, "detail", detail[0] == '\0' ? NULL : detail);
+    mp_doc_end(w, &d);
+}
+
+/* False: it is of a release. */
+static bool put_manifest_nodes(struct authority *a, const char *rollout, struct mp_writer *w,
+                               uint32_t *ret_count)
+{
+    char workload[UUID_TEXT_MAX];
+    struct uuid id;
+    rollout_workload(state_db(a), rollout, workload);
+    if (uuid_parse(workload, &id) != 0) {
+        return false;
+    }
+    struct db_stmt *st = rollout_work_nodes(state_db(a), rollout, workload);
+    for (; db_step(st) == 1; (*ret_count)++) {
+        put_manifest_node(a, &id, st, w);
+    }
+    db_done(st);
+    return true;
+}
+
+static void put_rollout(struct authority *a, struct blob row, bool alone, struct mp_writer *w)
+{
+    char id[UUID_TEXT_MAX];
+    struct mp_doc d;
+    uint32_t count = 0;
+    mp_find_str(row, "id", id, sizeof id);
+    mp_doc_begin(w, &d);
+    mp_doc_copy(w, &d, row);
+    if (alone) {
+        mp_doc_key(w, &d, "nodes");
+        size_t at = mp_list_begin(w);
+        if (!put_manifest_nodes(a, id, w, &count)) {
+            struct db_stmt *st = rollout_nodes(state_db(a), id);
+            for (; db_step(st) == 1; count++) {
+                put_node(a, row, st, w);
+            }
+            db_done(st);
+        }
+        mp_list_end(w, at, count);
+    }
+    mp_doc_end(w, &d);
+}
+
+void call_rollout_show(struct pending_call *pc)
+{
+    call_answer_live(pc, &rows_rollouts, put_rollout);
+}

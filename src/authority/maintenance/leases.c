@@ -1,0 +1,21 @@
+/* On the leader: leases, grants, one-time codes and devices that signed in for a time, when that is over. Both ends of a
+ * lease know when it ends; this only clears the state and tells the audit. */
+#include "authority/authority_impl.h"
+#include "authority/nouns/access/lease.h"
+#include "authority/maintenance/upkeep.h"
+
+#define LOOK_EVERY_MS 5000
+
+void leases_tick(struct authority *a)
+{
+    uint64_t mono_ms = authority_mono_ms();
+    if (fsm_level(a->fsm) < LEVEL_ACCESS || mono_ms - a->upkeep->leases_looked_ms < LOOK_EVERY_MS) {
+        return;
+    }
+    a->upkeep->leases_looked_ms = mono_ms;
+    int64_t now_ms = authority_now_ms(a);
+    if (leases_overdue(a->fsm, now_ms)) {
+        const struct lease_expire body = {.before_ms = now_ms};
+        call_system(a, "lease.expire", &lease_expire_desc, &body, call_ignore, NULL);
+    }
+}

@@ -1,0 +1,124 @@
+/* What nodes ask an authority for in the name of people who work there (rpc "lease"), its own node too: an
+ * access_request, answered by an access_answer. */
+#include "authority/authority_impl.h"
+#include "authority/nouns/identity/device.h"
+#include "authority/node_api/serve.h"
+#include "wire/messages/access_msg.h"
+
+struct asking {
+    struct authority *a;
+    authority_access_cb cb;
+    void *data;
+    struct buf answer; /* of what is known at once */
+};
+
+static void put_answer(struct buf *out, int rc, struct blob doc, const char *detail)
+{
+    const struct access_answer m = {.error = (uint64_t)-rc,
+                                    .detail = blob_str(detail),
+                                    .doc = rc == 0 ? doc : blob_of(NULL, 0)};
+    msg_encode(&access_answer_desc, &m, out);
+}
+
+static void finish(struct asking *q, struct buf *answer)
+{
+    q->cb(q->data, answer->err, buf_blob(answer));
+    buf_fini(&q->answer);
+    free(q);
+}
+
+static void decided(void *data, int rc, struct blob doc)
+{
+    struct buf body;
+    char detail[384];
+    mp_find_str(doc, "detail", detail, sizeof detail);
+    buf_init(&body, RPC_FRAME_MAX);
+    put_answer(&body, rc, doc, detail[0] == '\0' && rc != 0 ? err_text(rc) : detail);
+    finish(data, &body);
+    buf_fini(&body);
+}
+
+static void known(void *data)
+{
+    struct asking *q = data;
+    finish(q, &q->answer);
+}
+
+/* From the state as it is applied here: who asks wants a list, not a decision. */
+static int whoami(struct authority *a, const struct access_request *rq, struct buf *out,
+                  struct errmsg *em)
+{
+    struct mp_writer w;
+    mp_writer_init(&w, out);
+    if (fsm_level(a->fsm) < LEVEL_ACCESS) {
+        return errmsg_set(em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(a->fsm), "logging in",
+                          LEVEL_ACCESS);
+    }
+    int rc = rq->device_key.len == 0 || rq->signature.len == 0
+                 ? -ERR_MALFORMED
+                 : pki_verify(rq->device_key.data, ACCESS_ASK_DOMAIN, rq->ask, rq->signature);
+    return rc != 0 ? errmsg_set(em, rc, "the device did not sign what was asked")
+                   : query_of_device(a->fsm, rq->device_key, authority_now_ms(a), &w, em);
+}
+
+static const char *method_of(uint64_t verb)
+{
+    return verb == ACCESS_LOGIN    ? "device.bind"
+           : verb == ACCESS_LEASE  ? "lease.issue"
+           : verb == ACCESS_REPORT ? "session.report"
+                                   : NULL;
+}
+
+void authority_access(struct authority *a, const struct uuid *node_id, struct blob request,
+                      authority_access_cb cb, void *data)
+{
+    struct access_request rq;
+    struct errmsg em = ERRMSG_INIT;
+    struct buf doc;
+    char actor[UUID_TEXT_MAX];
+    struct asking *q = xcalloc(1, sizeof *q);
+    *q = (struct asking){.a = a, .cb = cb, .data = data};
+    buf_init(&q->answer, RPC_FRAME_MAX);
+    int rc = msg_decode(&access_request_desc, MSG_LENIENT, request, &rq);
+    const char *method = rc == 0 ? method_of(rq.verb) : NULL;
+    if (method != NULL) {
+        uuid_format(node_id, actor);
+        call_internal(a, method, request, NULL, ACTOR_NODE, actor, decided, q);
+        return;
+    }
+    buf_init(&doc, RPC_FRAME_MAX / 2);
+    if (rc == 0) {
+        rc = rq.verb == ACCESS_WHOAMI
+                 ? whoami(a, &rq, &doc, &em)
+                 : errmsg_set(&em, -ERR_UNSUPPORTED, "this authority knows no such request");
+    }
+    put_answer(&q->answer, rc, buf_blob(&doc), em.text);
+    buf_fini(&doc);
+    a->io_env.defer(a->io_env.data, known, q);
+}
+
+/* --- the service --- */
+
+static void answered(void *data, int rc, struct blob answer)
+{
+    fabric_answer(data, rc, answer);
+}
+
+static void on_access(void *data, struct fabric_request *fr, struct blob body)
+{
+    struct authority *a = data;
+    int rc = a->closing        ? -ERR_CLOSED
+             : a->fence.fenced ? -ERR_FENCED
+                               : authority_admits(a, fabric_request_peer(fr));
+    if (rc != 0) {
+        fabric_answer(fr, rc, blob_of(NULL, 0));
+        return;
+    }
+    authority_access(a, &fabric_request_peer(fr)->identity.node_id, body, answered, fr);
+}
+
+void access_serve(struct authority *a)
+{
+    fabric_serve(a->cfg.fabric,
+                 &(struct fabric_service){.name = "lease", .data = a, .request = on_access});
+}

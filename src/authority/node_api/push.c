@@ -1,0 +1,424 @@
+/* Signed configurations: what each node may know, cut from applied state, signed by this authority, and
+ * pushed to those who subscribed.
+ *
+ * The content is a function of the state alone, so a configuration is sent only when the cluster's or the
+ * node's own config_index has moved past what the node holds, or at half of its life: a role given to
+ * one node costs one configuration, not one for each. */
+#include "authority/nouns/membership/node.h"
+#include "authority/nouns/trust/epoch.h"
+#include "authority/nouns/trust/trust.h"
+#include "authority/authority_impl.h"
+
+#include "authority/state/fsm_cut.h"
+#include "authority/node_api/serve.h"
+#include "base/log.h"
+
+/* A node that subscribes may hold a configuration whose life is half over, and that life may have been a quarter
+ * shorter from the start, for it counts from the majority's signatures. */
+#define REFRESH_MS (CONFIG_LIFE_MS / 3)
+/* A configuration takes about 0.1 ms, and a change that touches 10,000 nodes is spread over many turns of the loop. Turns
+ * must be short, on a busy host too: a node nearby repeats each packet that is not acknowledged within 25 ms, and the
+ * repetitions of all nodes make the next turn longer still. */
+#define PUSHES_PER_TURN 8
+/* Well past an election, which takes 500 ms to twice that. */
+#define CUT_OFF_MS 2500
+#define SEND_AWAY_AGAIN_MS 15000
+#define LOOK_MS 5000
+
+static int sign(struct authority *a, const struct cut *c, struct blob witness, struct buf *out)
+{
+    const struct config_body *body = &c->body;
+    uint8_t sig[PKI_SIG_BYTES];
+    struct buf bytes;
+    struct buf list;
+    struct buf trust;
+    uint32_t count = 0;
+    buf_init(&bytes, CONFIG_MAX_BYTES);
+    buf_init(&list, 8192);
+    buf_init(&trust, TRUST_SIGNED_MAX);
+    msg_encode(&config_body_desc, body, &bytes);
+    bool decided = bytes.err != 0 || witness.len == 0 ||
+                   push_is_decided(a, body, c->fingerprint, buf_blob(&bytes));
+    if (bytes.err == 0 && decided) {
+        pki_sign(a->cfg.node_key, CONFIG_SIGN_DOMAIN, buf_blob(&bytes), sig);
+        struct config_signature one = {.signature = blob_of(sig, sizeof sig),
+                                       .leaf = buf_blob(&a->leaf_der),
+                                       .issuer = buf_blob(&a->leaf_issuer_der)};
+        msg_list_add(&config_signature_desc, &one, &list, &count);
+        trust_record_now(a->fsm, &trust);
+        struct signed_config all = {
+            .body = buf_blob(&bytes),
+            .trust = buf_blob(&trust),
+            .signatures = {.raw = buf_blob(&list), .count = count},
+            .witness = witness,
+        };
+        msg_encode(&signed_config_desc, &all, out);
+    }
+    int rc = bytes.err != 0  ? bytes.err
+             : !decided      ? -ERR_DIVERGED
+             : list.err != 0 ? list.err
+                             : out->err;
+    buf_fini(&bytes);
+    buf_fini(&list);
+    buf_fini(&trust);
+    return rc;
+}
+
+/* Where in the log it stands and how long it lives. Without an authority set that is this replica's
+ * own position; with one, what the majority signed. */
+static void set_position(struct authority *a, const struct fsm_position *pos, struct config_body *b)
+{
+    const struct witnessed *d = &a->serve->witness.done;
+    b->issued_at_ms = authority_now_ms(a);
+    b->expires_at_ms = b->issued_at_ms + CONFIG_LIFE_MS;
+    b->epoch = pos->epoch;
+    if (!fsm_authority_set(a->fsm)->known) {
+        b->config_version = pos->index;
+        b->audit_seq = pos->audit_seq;
+        b->audit_head = blob_of(pos->audit_head, sizeof pos->audit_head);
+        return;
+    }
+    b->epoch = d->what.epoch;
+    b->config_version = d->what.index;
+    b->audit_seq = d->what.audit_seq;
+    b->audit_head = blob_of(d->what.audit_head, sizeof d->what.audit_head);
+    if (b->expires_at_ms > d->signed_at_ms + CONFIG_LIFE_MS) {
+        b->expires_at_ms = d->signed_at_ms + CONFIG_LIFE_MS;
+    }
+}
+
+int authority_sign_config(struct authority *a, const struct uuid *node_id,
+                          const struct config_held *held, struct buf *out, struct errmsg *em)
+{
+    char id[UUID_TEXT_MAX];
+    struct cut c;
+    struct buf witness;
+    struct buf recovery;
+    uuid_format(node_id, id);
+    buf_init(&recovery, SIGNED_RECOVERY_MAX);
+    cut_init(&c);
+    buf_init(&witness, CONFIG_WITNESS_MAX);
+    int rc = state_is_known(a) ? cut_node(state_db(a), fsm_level(a->fsm), node_id, &c) : -ERR_BUSY;
+    if (rc == 0) {
+        rc = cut_cluster(state_db(a), fsm_level(a->fsm), &c);
+    }
+    if (rc == -ERR_BUSY) {
+        (void)errmsg_set(em, rc, "the state is not known here yet");
+    } else if (rc != 0) {
+        (void)errmsg_set(em, rc, "node %s is not in the state applied here", id);
+    } else if (!push_is_ready(a, node_id)) {
+        rc = errmsg_set(em, -ERR_BUSY, "no majority of the authority has signed this yet");
+    } else if (fsm_authority_set(a->fsm)->known) {
+        rc = push_put_witness(a, node_id, held, &witness, em);
+    }
+    if (rc == 0) {
+        struct fsm_position pos;
+        fsm_position(a->fsm, &pos);
+        set_position(a, &pos, &c.body);
+        epoch_statement(a->fsm, c.body.epoch, &recovery);
+        c.body.recovery = buf_blob(&recovery);
+        rc = sign(a, &c, buf_blob(&witness), out);
+        if (rc != 0) {
+            (void)errmsg_set(em, rc, "cannot sign a snapshot for %s: %s", id, err_text(rc));
+        }
+    }
+    buf_fini(&witness);
+    cut_fini(&c);
+    buf_fini(&recovery);
+    return rc;
+}
+
+/* --- subscriptions --- */
+
+static void unlist(struct subscriber *s)
+{
+    if (s->a->serve->push_next == s) {
+        s->a->serve->push_next = LIST_NEXT(s, link);
+    }
+    LIST_REMOVE(s, link);
+}
+
+static void forget(struct subscriber *s)
+{
+    unlist(s);
+    free(s);
+}
+
+uint64_t push_version(const struct authority *a)
+{
+    struct fsm_position pos;
+    const struct witness_set *set = fsm_authority_set(a->fsm);
+    const struct witnessed *d = &a->serve->witness.done;
+    fsm_position(a->fsm, &pos);
+    if (!state_is_known(a)) {
+        return 0;
+    }
+    if (!set->known) {
+        return pos.index;
+    }
+    return d->have && d->what.set_seq == set->seq && pos.config_index <= d->what.index
+               ? d->what.index
+               : 0;
+}
+
+/* Of us, or no majority has signed that far. */
+static bool is_ahead(const struct subscriber *s, uint64_t version)
+{
+    return version < s->held_version || version < s->node_config;
+}
+
+struct told_at push_now(const struct authority *a)
+{
+    const bool witnessed = fsm_authority_set(a->fsm)->known;
+    return (struct told_at){.mono_ms = authority_mono_ms(),
+                            .signed_ms = witnessed ? a->serve->witness.done.signed_at_ms
+                                                   : authority_now_ms(a)};
+}
+
+static bool is_old(struct told_at told, struct told_at now)
+{
+    return now.mono_ms - told.mono_ms >= REFRESH_MS || now.signed_ms - told.signed_ms >= REFRESH_MS;
+}
+
+static bool is_due(const struct subscriber *s, uint64_t config_index, uint64_t version,
+                   struct told_at now)
+{
+    if (is_ahead(s, version)) {
+        return false;
+    }
+    bool changed = config_index > s->held_version || s->node_config > s->held_version;
+    return (changed && version > s->held_version) || is_old(s->told, now);
+}
+
+static bool push(struct authority *a, struct subscriber *s, uint64_t version)
+{
+    static struct log_limit limit;
+    struct buf bytes;
+    struct errmsg em = ERRMSG_INIT;
+    buf_init(&bytes, CONFIG_MAX_BYTES);
+    int rc = authority_sign_config(a, &s->node_id, &s->held, &bytes, &em);
+    if (rc == 0) {
+        rc = fabric_stream_send(s->stream, buf_blob(&bytes));
+        (void)errmsg_set(&em, rc, "%s", err_text(rc));
+    }
+    if (rc == 0) {
+        s->held_version = version;
+        s->told = push_now(a);
+        if (fsm_authority_set(a->fsm)->known) {
+            s->held = (struct config_held){
+                .audit_seq = a->serve->witness.done.what.audit_seq,
+                .set_epoch = a->serve->witness.done.what.epoch,
+                .set_seq = a->serve->witness.done.what.set_seq,
+            };
+        }
+    } else if (rc != -ERR_BUSY && log_allow(&limit, 10)) {
+        log_warn(LOG_AUTHORITY, "snapshot not sent", "why=\"%s\"", em.text);
+    }
+    buf_fini(&bytes);
+    return rc == 0;
+}
+
+void push_note(struct authority *a)
+{
+    struct db_stmt *st = nodes_changed_since(state_db(a), a->serve->node_config_seen);
+    while (db_step(st) == 1) {
+        struct uuid id;
+        struct subscriber *s;
+        a->serve->node_config_seen = (uint64_t)db_col_int(st, "config_index");
+        if (uuid_parse(db_col_text(st, "id"), &id) != 0) {
+            continue;
+        }
+        a->push_wanted = true;
+        a->self_changed = a->self_changed || uuid_equal(&id, &a->cfg.node_id);
+        LIST_FOREACH(s, &a->serve->subscribers, link)
+        {
+            if (uuid_equal(&s->node_id, &id)) {
+                s->node_config = a->serve->node_config_seen;
+            }
+        }
+    }
+    db_done(st);
+}
+
+/* What one turn of the loop may send. */
+struct push_turn {
+    uint64_t config_index, version;
+    struct told_at now;
+    unsigned left;
+};
+
+static void offer(struct authority *a, struct subscriber *s, struct push_turn *t)
+{
+    bool again = is_ahead(s, t->version);
+    s->fresh = false;
+    if (is_due(s, t->config_index, t->version, t->now)) {
+        t->left--;
+        again = !push(a, s, t->version);
+    }
+    a->serve->push_again = a->serve->push_again || again;
+}
+
+/* Those who have just asked come first. Then a round through all subscribers goes on, and ends before the next one
+ * begins, so that changes which follow each other closely leave nobody out. */
+void push_changed(struct authority *a)
+{
+    struct serving *sv = a->serve;
+    struct fsm_position pos;
+    push_note(a);
+    if (a->push_wanted && sv->push_next == NULL) {
+        a->push_wanted = sv->push_again = false;
+        sv->pushed_ms = authority_mono_ms();
+        sv->push_next = LIST_FIRST(&sv->subscribers);
+    }
+    struct subscriber *s = LIST_FIRST(&sv->subscribers);
+    if (sv->push_next == NULL && !sv->push_fresh) {
+        return;
+    }
+    sv->push_fresh = false;
+    fsm_position(a->fsm, &pos);
+    struct push_turn t = {pos.config_index, push_version(a), push_now(a), PUSHES_PER_TURN};
+    if (t.version == 0) {
+        sv->push_again = true; /* if not sooner: the signatures that are missing will want it */
+        return;
+    }
+    for (; s != NULL && s->fresh && t.left > 0; s = LIST_NEXT(s, link)) {
+        offer(a, s, &t);
+    }
+    a->push_wanted = a->push_wanted || (s != NULL && s->fresh);
+    while ((s = sv->push_next) != NULL && t.left > 0) {
+        sv->push_next = LIST_NEXT(s, link);
+        offer(a, s, &t);
+    }
+    if (sv->push_next != NULL || a->push_wanted) {
+        a->applied_dirty = true;
+        a->core_env.want_flush(a);
+    }
+}
+
+/* An authority that is cut off, or was removed without hearing of it, has no news to give: its nodes
+ * try another. Again from time to time, for those who found nothing better and came back. */
+static void send_away(struct authority *a)
+{
+    struct core_status s;
+    uint64_t now = authority_mono_ms();
+    core_status(a->core, &s);
+    if (s.quorum && !a->fence.fenced) {
+        a->serve->quorum_seen_ms = now;
+        a->serve->sent_away_ms = 0;
+        return;
+    }
+    bool first = a->serve->sent_away_ms == 0 && now - a->serve->quorum_seen_ms >= CUT_OFF_MS;
+    bool again = a->serve->sent_away_ms != 0 && now - a->serve->sent_away_ms >= SEND_AWAY_AGAIN_MS;
+    if (!first && !again) {
+        return;
+    }
+    a->serve->sent_away_ms = now;
+    while (!LIST_EMPTY(&a->serve->subscribers)) {
+        struct subscriber *sub = LIST_FIRST(&a->serve->subscribers);
+        fabric_stream_reset(sub->stream, -ERR_NO_QUORUM);
+        forget(sub);
+    }
+}
+
+/* Whoever was ahead of us when we last looked or could not be sent to; and refreshes, for which all are looked
+ * through from time to time. */
+void push_tick(struct authority *a)
+{
+    send_away(a);
+    if (is_old(a->serve->own_agent, push_now(a))) {
+        a->self_changed = true;
+        a->applied_dirty = true;
+        a->core_env.want_flush(a);
+    }
+    a->push_wanted = a->push_wanted || a->serve->push_again ||
+                     authority_mono_ms() - a->serve->pushed_ms >= LOOK_MS;
+    push_changed(a);
+}
+
+/* To one of an earlier epoch, or from nowhere, everything is news; to one of a later epoch nothing of
+ * ours is. */
+static uint64_t held_of(struct authority *a, const struct config_subscribe *msg)
+{
+    struct fsm_position pos;
+    fsm_position(a->fsm, &pos);
+    return msg->epoch == pos.epoch ? msg->config_version : msg->epoch > pos.epoch ? UINT64_MAX : 0;
+}
+
+static void sub_frame(struct fabric_stream *stream, void *data, struct blob frame)
+{
+    struct subscriber *s = data;
+    struct config_subscribe msg;
+    if (msg_decode(&config_subscribe_desc, MSG_LENIENT, frame, &msg) != 0) {
+        fabric_stream_reset(stream, -ERR_MALFORMED);
+        forget(s);
+        return;
+    }
+    if (msg.epoch > authority_epoch(s->a) && msg.recovery.len > 0) {
+        fence_told(s->a, msg.recovery);
+    }
+    s->held_version = held_of(s->a, &msg);
+    s->held = (struct config_held){
+        .audit_seq = msg.audit_seq, .set_epoch = msg.set_epoch, .set_seq = msg.set_seq};
+    s->told = push_now(s->a);
+    s->node_config = node_config_index(s->a->fsm, &s->node_id);
+    s->fresh = s->a->serve->push_fresh = true;
+    unlist(s);
+    LIST_INSERT_HEAD(&s->a->serve->subscribers, s, link);
+    s->a->applied_dirty = true;
+    s->a->core_env.want_flush(s->a);
+}
+
+static void sub_closed(struct fabric_stream *stream, void *data, int rc)
+{
+    (void)stream;
+    (void)rc;
+    forget(data);
+}
+
+static const struct fabric_stream_vtab sub_vtab = {.frame = sub_frame, .closed = sub_closed};
+
+static void on_config_stream(void *data, struct fabric_stream *stream)
+{
+    struct authority *a = data;
+    const struct fabric_peer *peer = fabric_stream_peer(stream);
+    if (a->closing || a->fence.fenced || peer == NULL) {
+        fabric_stream_reset(stream, a->fence.fenced ? -ERR_FENCED : -ERR_CLOSED);
+        return;
+    }
+    int rc = authority_tells(a, peer);
+    if (rc != 0) {
+        if (rc == -ERR_DENIED) {
+            refused_peer(a, REFUSAL_SERVICE, peer, "config", rc);
+        }
+        fabric_stream_reset(stream, rc);
+        return;
+    }
+    struct subscriber *s = xcalloc(1, sizeof *s);
+    s->a = a;
+    s->stream = stream;
+    s->node_id = peer->identity.node_id;
+    s->held_version = UINT64_MAX; /* until it says what it holds */
+    s->fresh = true;              /* or it would hide those behind it */
+    LIST_INSERT_HEAD(&a->serve->subscribers, s, link);
+    fabric_stream_accept(stream, &sub_vtab, s);
+}
+
+void push_serve(struct authority *a)
+{
+    fabric_serve(a->cfg.fabric,
+                 &(struct fabric_service){.name = "config",
+                                          .flags = FABRIC_SVC_SUSPENDED | FABRIC_SVC_ROUTINE,
+                                          .frame_max_bytes = 4096,
+                                          .answer_max_bytes = RPC_FRAME_MAX,
+                                          .data = a,
+                                          .stream = on_config_stream});
+}
+
+void push_close(struct authority *a)
+{
+    while (!LIST_EMPTY(&a->serve->subscribers)) {
+        struct subscriber *s = LIST_FIRST(&a->serve->subscribers);
+        fabric_stream_close(s->stream);
+        forget(s);
+    }
+}

@@ -1,0 +1,690 @@
+/* Leases: this device may use this resource from this entry node, until then. Issued by what grants say, told to
+ * both ends in their signed configuration, and gone from there when anything it stands on goes. */
+#include "authority/state/command.h"
+#include "authority/nouns/identity/device.h"
+#include "authority/nouns/access/grants/grant.h"
+#include "authority/nouns/access/lease.h"
+#include "authority/nouns/membership/membership.h"
+#include "authority/nouns/node_config/peers.h"
+#include "authority/nouns/access/session.h"
+#include "wire/messages/access_msg.h"
+#include "wire/protocol.h"
+
+/* --- who is told --- */
+
+static int tell_ends(struct fsm_ctx *x, const char *lease_id)
+{
+    struct db_stmt *st = db_prepare(
+        x->db, "SELECT entry_node_id AS node_id FROM service_channel_leases WHERE id = ?1"
+               " UNION SELECT r.node_id FROM service_channel_leases l JOIN organization_resources r"
+               " ON r.id = l.resource_id WHERE l.id = ?1 AND r.node_id IS NOT NULL"
+               " UNION SELECT m.node_id FROM service_channel_leases l JOIN organization_resources r"
+               " ON r.id = l.resource_id JOIN egress_pool_members m ON m.pool_id = r.egress_pool_id"
+               " WHERE l.id = ?1");
+    db_bind_text(st, lease_id);
+    return fsm_nodes_config(x, st);
+}
+
+int fsm_leases_resource(struct fsm_ctx *x, const char *resource_id)
+{
+    if (x->v->level < LEVEL_ACCESS) {
+        return 0;
+    }
+    struct db_stmt *st = db_prepare(
+        x->db,
+        "SELECT entry_node_id AS node_id FROM service_channel_leases WHERE resource_id = ?1"
+        " UNION SELECT r.node_id FROM organization_resources r WHERE r.id = ?1 AND r.node_id IS"
+        " NOT NULL AND EXISTS (SELECT 1 FROM service_channel_leases WHERE resource_id = ?1)"
+        " UNION SELECT m.node_id FROM organization_resources r JOIN egress_pool_members m"
+        " ON m.pool_id = r.egress_pool_id WHERE r.id = ?1"
+        " AND EXISTS (SELECT 1 FROM service_channel_leases WHERE resource_id = ?1)");
+    db_bind_text(st, resource_id);
+    return fsm_nodes_config(x, st);
+}
+
+int fsm_leases_pool(struct fsm_ctx *x, const char *pool_id)
+{
+    struct node_ids all = {0};
+    if (x->v->level < LEVEL_ACCESS || fsm_rows_tell(x)) {
+        return 0;
+    }
+    struct db_stmt *st = db_prepare(
+        x->db, "SELECT id FROM organization_resources WHERE egress_pool_id = ? ORDER BY id");
+    db_bind_text(st, pool_id);
+    int rc = node_ids_read(st, "id", &all);
+    for (size_t i = 0; rc == 0 && i < all.count; i++) {
+        rc = fsm_leases_resource(x, all.id[i]);
+    }
+    node_ids_fini(&all);
+    return rc;
+}
+
+int fsm_leases_peer(struct fsm_ctx *x, const char *node_id)
+{
+    if (x->v->level < LEVEL_ACCESS) {
+        return 0;
+    }
+    struct db_stmt *st = db_prepare(
+        x->db,
+        "SELECT l.entry_node_id AS node_id FROM organization_resources r JOIN"
+        " service_channel_leases l ON l.resource_id = r.id WHERE r.node_id = ?1 UNION"
+        " SELECT l.entry_node_id FROM egress_pool_members m JOIN organization_resources r"
+        " ON r.egress_pool_id = m.pool_id JOIN service_channel_leases l ON l.resource_id = r.id"
+        " WHERE m.node_id = ?1");
+    db_bind_text(st, node_id);
+    return fsm_nodes_config(x, st);
+}
+
+struct db_stmt *fsm_leases_peers(struct db *state, const char *node_id)
+{
+    struct db_stmt *st = db_prepare(
+        state,
+        "SELECT r.node_id AS node_id FROM service_channel_leases l JOIN organization_resources r"
+        " ON r.id = l.resource_id WHERE l.entry_node_id = ?1 AND l.status = 'active'"
+        " AND r.node_id IS NOT NULL AND r.node_id <> ?1"
+        " UNION SELECT m.node_id FROM service_channel_leases l JOIN organization_resources r"
+        " ON r.id = l.resource_id JOIN egress_pool_members m ON m.pool_id = r.egress_pool_id"
+        " WHERE l.entry_node_id = ?1 AND l.status = 'active' AND m.node_id <> ?1");
+    db_bind_text(st, node_id);
+    return st;
+}
+
+/* --- the end --- */
+
+/* By which grant, and whose that is when it is a team's. */
+static void put_right(struct fsm_ctx *x, struct fsm_json *j, const char *grant_id)
+{
+    struct db_stmt *st = db_prepare(
+        x->db, "SELECT coalesce(t.name, '') AS team, coalesce(g.pattern, '') AS pattern FROM"
+               " access_grants g LEFT JOIN teams t ON g.subject_kind = 'team' AND t.id ="
+               " g.subject_id WHERE g.id = ?");
+    db_bind_text(st, grant_id);
+    if (db_step(st) == 1) {
+        fsm_json_text(j, "grant_id", grant_id);
+        fsm_json_text(j, "team", db_col_text(st, "team"));
+        fsm_json_text(j, "pattern", db_col_text(st, "pattern"));
+    }
+    db_done(st);
+}
+
+static int audit_lease(struct fsm_ctx *x, const char *event, const char *id, const char *reason)
+{
+    static const char *const texts[] = {"login", "device_name", "resource_name", "entry_node_name"};
+    char organization[ORGANIZATION_MAX_BYTES + 1] = "";
+    struct fsm_json j;
+    fsm_json_begin(&j);
+    struct db_stmt *st = db_prepare(x->db, FSM_SQL_LEASE " WHERE l.id = ?");
+    db_bind_text(st, id);
+    int rc = db_step(st);
+    for (size_t i = 0; rc == 1 && i < ARRAY_SIZE(texts); i++) {
+        fsm_json_text(&j, texts[i], db_col_text(st, texts[i]));
+    }
+    if (rc == 1 && x->v->level >= LEVEL_27) {
+        put_right(x, &j, db_col_text(st, "grant_id"));
+    }
+    if (rc == 1) {
+        fsm_json_int(&j, "expires_at", db_col_int(st, "expires_at"));
+        (void)snprintf(organization, sizeof organization, "%s", db_col_text(st, "organization_id"));
+    }
+    db_done(st);
+    if (reason != NULL) {
+        fsm_json_text(&j, "reason", reason);
+    }
+    const struct fsm_audit a = {.event = event,
+                                .subject_type = "lease",
+                                .subject_id = id,
+                                .organization_id = organization[0] == '\0' ? NULL : organization};
+    rc = rc < 0 ? rc : fsm_audit_add(x, &a, fsm_json_end(&j));
+    fsm_json_fini(&j);
+    return rc;
+}
+
+int fsm_leases_end(struct fsm_ctx *x, struct db_stmt *ids, const char *reason)
+{
+    struct node_ids all = {0};
+    int rc = node_ids_read(ids, "id", &all);
+    for (size_t i = 0; rc == 0 && i < all.count; i++) {
+        rc = tell_ends(x, all.id[i]);
+        rc = rc != 0 ? rc : audit_lease(x, "lease_ended", all.id[i], reason);
+        if (rc == 0) {
+            struct db_stmt *st = db_prepare(x->db,
+                                            "DELETE FROM service_channel_leases WHERE id = ?");
+            db_bind_text(st, all.id[i]);
+            rc = db_run(st);
+        }
+    }
+    node_ids_fini(&all);
+    return rc;
+}
+
+int fsm_leases_end_from(struct fsm_ctx *x, const char *node_id, const char *reason)
+{
+    struct db_stmt *st = db_prepare(
+        x->db, "SELECT id FROM service_channel_leases WHERE entry_node_id = ? ORDER BY id");
+    db_bind_text(st, node_id);
+    return fsm_leases_end(x, st, reason);
+}
+
+int fsm_leases_forget_node(struct fsm_ctx *x, const char *node_id)
+{
+    if (x->v->level < LEVEL_ACCESS) {
+        return 0;
+    }
+    int rc = fsm_leases_end_from(x, node_id, "node_revoked");
+    rc = rc != 0 ? rc : fsm_grants_end_about(x, "node", node_id, "node_revoked");
+    rc = rc != 0 ? rc : fsm_sessions_forget_node(x, node_id, "node_revoked");
+    return rc != 0 ? rc : fsm_leases_peer(x, node_id);
+}
+
+/* A session ends with the lease it is open by. */
+static int make_lease_of_session(struct prepare *p, void *body)
+{
+    struct uuid session;
+    char text[128];
+    char id[UUID_TEXT_MAX];
+    mp_find_str(p->args, "id", text, sizeof text);
+    int rc = query_resolve(p->fsm, &rows_sessions, text, &session, p->em);
+    if (rc != 0) {
+        return rc;
+    }
+    struct db_stmt *st = db_prepare(
+        fsm_db(p->fsm), "SELECT lease_id FROM access_sessions WHERE id = ? AND closed_at IS NULL");
+    db_bind_text(st, fsm_id(&session, id));
+    rc = db_step(st) == 1
+             ? uuid_parse(db_col_text(st, "lease_id"), &((struct lease_revoke *)body)->lease_id)
+             : errmsg_set(p->em, -ERR_DECIDED, "session %s has ended already", id);
+    db_done(st);
+    return rc;
+}
+
+#define IN_ORGANIZATION_OF_LEASE \
+    IN_EACH(lease_id, "SELECT organization_id FROM service_channel_leases WHERE id = ?1")
+
+/* A lease, by the name of a session that is open by it. */
+static bool said_by_session(struct said *s, const void *body)
+{
+    char at[256], lease[UUID_TEXT_MAX];
+    struct uuid session;
+    bool same = false;
+    text_copy(at, sizeof at, buf_blob(&s->at));
+    struct db_stmt *st = db_prepare(
+        s->x->db, "SELECT id FROM access_sessions WHERE lease_id = ? AND closed_at IS NULL");
+    db_bind_text(st, fsm_id(&((const struct lease_revoke *)body)->lease_id, lease));
+    int rc;
+    while (!same && (rc = db_step(st)) == 1) {
+        same = uuid_parse(db_col_text(st, "id"), &session) == 0 && s->at.len < sizeof at &&
+               said_is_called(s, at, &rows_sessions.said, &session);
+    }
+    db_done(st);
+    s->rc = !same && rc < 0 ? rc : s->rc;
+    return same;
+}
+
+COMMAND(lease_revoke, IN_ORGANIZATION_OF_LEASE, UNCONFIRMED, TAKES_AWAY,
+        .asked = {ASKED(lease_revoke, lease, revoke, AT(lease_id, leases), TEXT(reason, "reason")),
+                  ASKED(lease_revoke, session, end,
+                        BY(lease_id, session, .make = make_lease_of_session),
+                        TEXT(reason, "reason"))});
+
+int fsm_lease_revoke(struct fsm_ctx *x, const struct lease_revoke *b)
+{
+    char id[UUID_TEXT_MAX];
+    char reason[REASON_MAX_BYTES + 1];
+    struct db_stmt *st = db_prepare(x->db, "SELECT id FROM service_channel_leases WHERE id = ?");
+    db_bind_text(st, fsm_id(&b->lease_id, id));
+    int rc = fsm_exists(st);
+    if (rc <= 0) {
+        return rc < 0 ? rc
+                      : fsm_refuse(x, -ERR_NOT_FOUND, "there is no lease %s: see `rap lease list`",
+                                   id);
+    }
+    (void)snprintf(reason, sizeof reason, "%.*s", (int)b->reason.len, (const char *)b->reason.data);
+    rc = fsm_doc_put(x, FSM_SQL_LEASE " WHERE l.id = ?", id);
+    st = db_prepare(x->db, "SELECT id FROM service_channel_leases WHERE id = ?");
+    db_bind_text(st, id);
+    int ended = fsm_leases_end(x, st, reason[0] == '\0' ? "revoked" : reason);
+    return rc != 0 ? rc : ended;
+}
+
+COMMAND_OF_NOBODY(lease_expire);
+
+int fsm_lease_expire(struct fsm_ctx *x, const struct lease_expire *b)
+{
+    struct db_stmt *st = db_prepare(x->db, "SELECT id FROM service_channel_leases"
+                                           " WHERE expires_at <= ? ORDER BY id LIMIT ?");
+    db_bind_int(st, b->before_ms);
+    db_bind_int(st, FSM_EXPIRE_STEP);
+    int rc = fsm_leases_end(x, st, "expired");
+    rc = rc != 0 ? rc : fsm_grants_expire(x, b->before_ms);
+    if (rc == 0) {
+        st = db_prepare(x->db, "SELECT id FROM admin_login_codes WHERE expires_at <= ?"
+                               " ORDER BY id LIMIT ?");
+        db_bind_int(st, b->before_ms);
+        db_bind_int(st, FSM_EXPIRE_STEP);
+        rc = fsm_each(x, st, "DELETE FROM admin_login_codes WHERE id = ?");
+    }
+    return rc != 0 ? rc : fsm_devices_expire(x, b->before_ms - SIGN_IN_KEPT_MS);
+}
+
+/* --- the beginning --- */
+
+struct asking {
+    char entry[UUID_TEXT_MAX];
+    char entry_name[NAME_MAX_BYTES + 1];
+    char key[HEX32];
+    char user[UUID_TEXT_MAX]; /* "": the entry node itself */
+    char device[UUID_TEXT_MAX];
+    char login[NAME_MAX_BYTES + 8];
+    char resource[UUID_TEXT_MAX];
+    char resource_name[NAME_MAX_BYTES + 1];
+    char organization[ORGANIZATION_MAX_BYTES + 1];
+    char reach[ORGANIZATION_MAX_BYTES +
+               1];          /* the device is good for this organization alone; "": for all */
+    int64_t device_ends_ms; /* 0: it does not */
+    bool by_name;           /* without its organization */
+};
+
+/* What the device signed is what is asked for. */
+static int check_ask(struct fsm_ctx *x, const struct lease_issue *b, struct access_ask *ret)
+{
+    struct uuid cluster;
+    CHECK(uuid_parse(x->cluster_id, &cluster) == 0);
+    int rc = msg_decode(&access_ask_desc, MSG_LENIENT, b->ask, ret);
+    if (rc == 0) {
+        rc = pki_verify(b->device_key.data, ACCESS_ASK_DOMAIN, b->ask, b->signature);
+    }
+    if (rc != 0) {
+        return fsm_refuse(x, -ERR_BAD_SIGNATURE, "the device did not sign what was asked for");
+    }
+    if (!uuid_equal(&ret->cluster_id, &cluster)) {
+        return fsm_refuse(x, -ERR_WRONG_CLUSTER, "the device asked for access in another cluster");
+    }
+    if (!uuid_equal(&ret->entry_node_id, &b->entry_node_id)) {
+        return fsm_refuse(x, -ERR_WRONG_NODE, "the device asked on another host");
+    }
+    int64_t off = ret->asked_at_ms - x->now_ms;
+    return off > ASK_AGE_MAX_MS || off < -ASK_AGE_MAX_MS
+               ? fsm_refuse(x, -ERR_EXPIRED,
+                            "the clocks of this host and of the authority are %lld s apart: "
+                            "`rap doctor` says which is wrong",
+                            (long long)((off < 0 ? -off : off) / 1000))
+               : 0;
+}
+
+static bool is_over(const struct fsm_ctx *x, int64_t ends_ms)
+{
+    return ends_ms != 0 && ends_ms <= x->now_ms;
+}
+
+/* No lease outlives the device it is for. */
+static void end_with_device(struct grant_found *g, int64_t ends_ms)
+{
+    g->until_ms = ends_ms != 0 && ends_ms < g->until_ms ? ends_ms : g->until_ms;
+}
+
+#define WHO_(reach)                                                                         \
+    "SELECT d.id, d.user_id, d.trust_state, u.login, u.status, " reach " AS reach FROM"     \
+    " admin_devices d JOIN admin_users u ON u.id = d.user_id WHERE d.public_key = ?"
+static int find_person(struct fsm_ctx *x, const struct fsm_node *entry, struct asking *a)
+{
+    bool revoked = false;
+    bool disabled = false;
+    struct db_stmt *st = db_prepare(
+        x->db, x->v->level >= LEVEL_27 ? WHO_("coalesce(d.organization_id, '')") : WHO_("''"));
+    db_bind_text(st, a->key);
+    int rc = db_step(st);
+    if (rc == 1) {
+        (void)snprintf(a->device, sizeof a->device, "%s", db_col_text(st, "id"));
+        (void)snprintf(a->user, sizeof a->user, "%s", db_col_text(st, "user_id"));
+        (void)snprintf(a->login, sizeof a->login, "%s", db_col_text(st, "login"));
+        (void)snprintf(a->reach, sizeof a->reach, "%s", db_col_text(st, "reach"));
+        revoked = strcmp(db_col_text(st, "trust_state"), "revoked") == 0;
+        disabled = strcmp(db_col_text(st, "status"), "disabled") == 0;
+    }
+    db_done(st);
+    int known = rc == 1 ? fsm_device_end(x, a->device, &a->device_ends_ms) : 0;
+    rc = known != 0 ? known : rc;
+    if (rc == 1 && is_over(x, a->device_ends_ms)) {
+        return fsm_refuse(x, -ERR_NOT_LOGGED_IN,
+                          "%s signed in on this device for a time, and that is over: sign in again",
+                          a->login);
+    }
+    if (rc != 0) {
+        return rc < 0     ? rc
+               : revoked  ? fsm_refuse(x, -ERR_REVOKED,
+                                       "this device was revoked: an administrator gives %s a code "
+                                        "for a new one (`rap user code %s`)",
+                                       a->login, a->login)
+               : disabled ? fsm_refuse(x, -ERR_SUSPENDED, "user %s is disabled", a->login)
+                          : 0;
+    }
+    /* The entry node's own key: whoever administers that host. */
+    st = db_prepare(x->db, "SELECT 1 FROM node_identities WHERE node_id = ? AND public_key = ?"
+                           " AND identity_status = 'active'");
+    db_bind_text(st, entry->id);
+    uint8_t key[PKI_KEY_BYTES];
+    CHECK(hex_decode(a->key, key, sizeof key) == 0);
+    db_bind_blob(st, blob_of(key, sizeof key));
+    rc = fsm_exists(st);
+    (void)snprintf(a->login, sizeof a->login, "node:%s", entry->name);
+    return rc == 0 ? fsm_refuse(x, -ERR_NOT_LOGGED_IN,
+                                "nobody here knows this device: `rap login --code CODE`, with a "
+                                "code from an administrator (`rap user create NAME`)")
+                   : (rc < 0 ? rc : 0);
+}
+
+static int no_grant(struct fsm_ctx *x, const struct asking *a, const char *name, const char *why)
+{
+    bool node = a->user[0] == '\0';
+    const char *who = node ? a->login + 5 : a->login;
+    if (strcmp(why, "hours") == 0) {
+        return fsm_refuse(x, -ERR_NO_GRANT, "%s may use %s, but not at this time of day", who,
+                          name);
+    }
+    return fsm_refuse(x, -ERR_NO_GRANT,
+                      "%s has no grant for \"%s\": `rap whoami` lists what there is; an "
+                      "administrator gives one with `rap grant create --%s %s --resource %s`",
+                      who, name, node ? "node" : "user", who, name);
+}
+
+/* The resource that was asked for by name is the one that the leader found. */
+static int find_resource(struct fsm_ctx *x, const struct lease_issue *b,
+                         const struct access_ask *ask, struct asking *a)
+{
+    char alias[ALIAS_MAX_BYTES + 1];
+    struct db_stmt *st = db_prepare(
+        x->db, "SELECT name, organization_id, protocol, coalesce(target_ref, '') AS target_ref,"
+               " id = ?2 OR name = ?2 OR organization_id || '/' || name = ?2 AS named"
+               " FROM organization_resources WHERE id = ?1");
+    db_bind_text(st, fsm_id(&b->resource_id, a->resource));
+    db_bind_textn(st, (const char *)ask->resource.data, ask->resource.len);
+    int rc = db_step(st);
+    if (rc == 1 && db_col_int(st, "named") == 0 &&
+        (protocol_alias(blob_str(db_col_text(st, "protocol")),
+                        blob_str(db_col_text(st, "target_ref")), alias) == 0 ||
+         !blob_equal(ask->resource, blob_str(alias)))) {
+        rc = 0;
+    }
+    if (rc == 1) {
+        (void)snprintf(a->resource_name, sizeof a->resource_name, "%s", db_col_text(st, "name"));
+        (void)snprintf(a->organization, sizeof a->organization, "%s",
+                       db_col_text(st, "organization_id"));
+        a->by_name = blob_equal(ask->resource, blob_str(a->resource_name));
+    }
+    db_done(st);
+    if (rc == 0) {
+        char name[RESOURCE_TEXT_MAX + 1];
+        (void)snprintf(name, sizeof name, "%.*s", (int)ask->resource.len,
+                       (const char *)ask->resource.data);
+        return no_grant(x, a, name, "none");
+    }
+    return rc < 0 ? rc : 0;
+}
+
+/* What there is already: 1 it will do, 0 none; one that is half over, or by another grant, is ended. */
+static int find_lease(struct fsm_ctx *x, const struct asking *a, const struct grant_found *g,
+                      char ret[UUID_TEXT_MAX])
+{
+    bool good = false;
+    ret[0] = '\0';
+    struct db_stmt *st = db_prepare(
+        x->db, "SELECT id, grant_id, status, issued_at, expires_at FROM service_channel_leases"
+               " WHERE device_key = ? AND entry_node_id = ? AND resource_id = ?");
+    db_bind_text(st, a->key);
+    db_bind_text(st, a->entry);
+    db_bind_text(st, a->resource);
+    int rc = db_step(st);
+    if (rc == 1) {
+        int64_t ends = db_col_int(st, "expires_at");
+        bool pending = strcmp(db_col_text(st, "status"), "pending") == 0;
+        (void)snprintf(ret, UUID_TEXT_MAX, "%s", db_col_text(st, "id"));
+        good = strcmp(db_col_text(st, "grant_id"), g->id) == 0 && ends > x->now_ms &&
+               (pending || g->approval || 2 * (ends - x->now_ms) > g->until_ms - x->now_ms);
+    }
+    db_done(st);
+    return rc < 0 ? rc : good;
+}
+
+static int insert_lease(struct fsm_ctx *x, const struct asking *a, const struct grant_found *g,
+                        const char *id)
+{
+    struct db_stmt *st = db_prepare(
+        x->db, "INSERT INTO service_channel_leases (id, cluster_id, organization_id, resource_id,"
+               " service_class, entry_node_id, grant_id, user_id, device_id, device_key, status,"
+               " issued_at, expires_at) VALUES (?, ?, ?, ?, 'remote_workspace', ?, ?,"
+               " nullif(?, ''), nullif(?, ''), ?, ?, ?, ?)");
+    db_bind_text(st, id);
+    db_bind_text(st, x->cluster_id);
+    db_bind_text(st, a->organization);
+    db_bind_text(st, a->resource);
+    db_bind_text(st, a->entry);
+    db_bind_text(st, g->id);
+    db_bind_text(st, a->user);
+    db_bind_text(st, a->device);
+    db_bind_text(st, a->key);
+    db_bind_text(st, g->approval ? "pending" : "active");
+    db_bind_int(st, x->now_ms);
+    db_bind_int(st, g->approval ? x->now_ms + LEASE_PENDING_MS : g->until_ms);
+    int rc = db_run(st);
+    rc = rc != 0 || g->approval ? rc : tell_ends(x, id);
+    return rc != 0 ? rc
+                   : audit_lease(x, g->approval ? "lease_requested" : "lease_issued", id, NULL);
+}
+
+/* Longer than half of a lease is left to whoever asks: an older one goes on with a later end. */
+static int extend_lease(struct fsm_ctx *x, const struct grant_found *g, const char *id)
+{
+    struct db_stmt *st = db_prepare(x->db, "UPDATE service_channel_leases SET grant_id = ?,"
+                                           " status = 'active', expires_at = ? WHERE id = ?");
+    db_bind_text(st, g->id);
+    db_bind_int(st, g->until_ms);
+    db_bind_text(st, id);
+    int rc = db_run(st);
+    rc = rc != 0 ? rc : tell_ends(x, id);
+    return rc != 0 ? rc : audit_lease(x, "lease_extended", id, NULL);
+}
+
+/* The bare name leads to a lease for which it was asked for; what was asked for as prod/db1 is not what db1 means. */
+static int note_name(struct fsm_ctx *x, const struct asking *a, const char *id, bool fresh)
+{
+    if (x->v->level < LEVEL_26 || (!a->by_name && !fresh)) {
+        return 0;
+    }
+    struct db_stmt *st = db_prepare(
+        x->db, "UPDATE service_channel_leases SET by_name = ?1 WHERE id = ?2 AND by_name <> ?1");
+    db_bind_int(st, a->by_name);
+    db_bind_text(st, id);
+    return db_run(st);
+}
+
+COMMAND_OF_NOBODY(lease_issue);
+
+int fsm_lease_issue(struct fsm_ctx *x, const struct lease_issue *b)
+{
+    struct asking a = {.user = ""};
+    struct fsm_node entry;
+    struct access_ask ask;
+    struct grant_found g;
+    const char *why;
+    char held[UUID_TEXT_MAX];
+    char id[UUID_TEXT_MAX];
+    int rc = fsm_node_get_active(x, &b->entry_node_id, &entry);
+    rc = rc != 0 ? rc : fsm_node_is_actor(x, &entry);
+    rc = rc != 0 ? rc : check_ask(x, b, &ask);
+    if (rc != 0) {
+        return rc;
+    }
+    (void)snprintf(a.entry, sizeof a.entry, "%s", entry.id);
+    (void)fsm_hex(b->device_key, a.key);
+    rc = find_person(x, &entry, &a);
+    rc = rc != 0 ? rc : find_resource(x, b, &ask, &a);
+    if (rc != 0) {
+        return rc;
+    }
+    if (a.reach[0] != '\0' && strcmp(a.reach, a.organization) != 0) {
+        return fsm_refuse(x, -ERR_NO_GRANT,
+                          "%s logged in by a code of who administers %s, which is good for that "
+                          "organization alone: who administers the cluster makes another one, `rap "
+                          "user code %s`",
+                          a.login, a.reach, a.login);
+    }
+    rc = fsm_grant_find(x, a.user[0] == '\0' ? NULL : a.user, a.entry, a.resource, &g, &why);
+    if (rc <= 0) {
+        return rc < 0 ? rc : no_grant(x, &a, a.resource_name, why);
+    }
+    rc = g.must_record ? fsm_lease_recorded(x, a.entry, a.resource, a.resource_name) : 0;
+    if (rc != 0) {
+        return rc;
+    }
+    end_with_device(&g, a.device_ends_ms);
+    (void)fsm_id(&b->lease_id, id);
+    rc = find_lease(x, &a, &g, held);
+    const int anew = rc == 0 && held[0] != '\0' ? fsm_lease_unrecorded(x, &g, held) : 0;
+    rc = anew < 0 ? anew : rc;
+    if (rc > 0) {
+        rc = note_name(x, &a, held, false);
+    } else if (rc == 0 && held[0] != '\0' && !g.approval && anew == 0) {
+        rc = extend_lease(x, &g, held);
+        rc = rc != 0 ? rc : note_name(x, &a, held, false);
+    } else if (rc == 0) {
+        if (held[0] != '\0') {
+            struct db_stmt *st = db_prepare(x->db,
+                                            "SELECT id FROM service_channel_leases WHERE id = ?");
+            db_bind_text(st, held);
+            rc = fsm_leases_end(x, st, "replaced");
+            held[0] = '\0';
+        }
+        rc = rc != 0 ? rc : fsm_lease_room(x, a.entry, a.resource);
+        rc = rc != 0 ? rc : insert_lease(x, &a, &g, id);
+        rc = rc != 0 ? rc : note_name(x, &a, id, true);
+    }
+    return rc < 0 ? rc : fsm_doc_put(x, FSM_SQL_LEASE " WHERE l.id = ?", held[0] ? held : id);
+}
+
+/* 1 it goes on by another grant of theirs, 0 there is none. */
+static int stand_on_another(struct fsm_ctx *x, const char *id)
+{
+    char user[UUID_TEXT_MAX] = "", entry[UUID_TEXT_MAX] = "", resource[UUID_TEXT_MAX] = "";
+    char device[UUID_TEXT_MAX] = "";
+    struct grant_found g;
+    const char *why;
+    int64_t ends_ms;
+    struct db_stmt *st = db_prepare(
+        x->db, "SELECT coalesce(user_id, '') AS user_id, coalesce(device_id, '') AS device_id,"
+               " entry_node_id, resource_id FROM service_channel_leases WHERE id = ? AND status ="
+               " 'active' AND expires_at > ?");
+    db_bind_text(st, id);
+    db_bind_int(st, x->now_ms);
+    int rc = db_step(st);
+    if (rc == 1) {
+        (void)snprintf(user, sizeof user, "%s", db_col_text(st, "user_id"));
+        (void)snprintf(device, sizeof device, "%s", db_col_text(st, "device_id"));
+        (void)snprintf(entry, sizeof entry, "%s", db_col_text(st, "entry_node_id"));
+        (void)snprintf(resource, sizeof resource, "%s", db_col_text(st, "resource_id"));
+    }
+    db_done(st);
+    rc = rc != 1 ? rc : fsm_grant_find(x, user[0] == '\0' ? NULL : user, entry, resource, &g, &why);
+    if (rc != 1 || g.approval) {
+        return rc < 0 ? rc : 0;
+    }
+    rc = fsm_lease_unrecorded(x, &g, id);
+    if (rc != 0) {
+        return rc < 0 ? rc : 0;
+    }
+    rc = fsm_device_end(x, device, &ends_ms);
+    if (rc != 0 || is_over(x, ends_ms)) {
+        return rc;
+    }
+    end_with_device(&g, ends_ms);
+    rc = extend_lease(x, &g, id);
+    return rc != 0 ? rc : 1;
+}
+
+int fsm_leases_lost(struct fsm_ctx *x, struct db_stmt *ids, const char *reason)
+{
+    struct node_ids all = {0};
+    int rc = node_ids_read(ids, "id", &all);
+    for (size_t i = 0; rc >= 0 && i < all.count; i++) {
+        rc = stand_on_another(x, all.id[i]);
+        if (rc == 0) {
+            struct db_stmt *st = db_prepare(x->db,
+                                            "SELECT id FROM service_channel_leases WHERE id = ?");
+            db_bind_text(st, all.id[i]);
+            rc = fsm_leases_end(x, st, reason);
+        }
+    }
+    node_ids_fini(&all);
+    return rc < 0 ? rc : 0;
+}
+
+COMMAND(lease_approve, IN_ORGANIZATION_OF_LEASE, UNCONFIRMED,
+        .asked = {ASKED(lease_approve, lease, approve, AT(lease_id, leases))});
+
+int fsm_lease_approve(struct fsm_ctx *x, const struct lease_approve *b)
+{
+    char id[UUID_TEXT_MAX];
+    char user[UUID_TEXT_MAX] = "";
+    char entry[UUID_TEXT_MAX] = "";
+    char resource[UUID_TEXT_MAX] = "";
+    char device[UUID_TEXT_MAX] = "";
+    int64_t ends_ms;
+    bool pending = false;
+    struct grant_found g;
+    const char *why;
+    struct db_stmt *st = db_prepare(
+        x->db, "SELECT coalesce(user_id, '') AS user_id, coalesce(device_id, '') AS device_id,"
+               " entry_node_id, resource_id, status FROM service_channel_leases WHERE id = ? AND "
+               "expires_at > ?");
+    db_bind_text(st, fsm_id(&b->lease_id, id));
+    db_bind_int(st, x->now_ms);
+    int rc = db_step(st);
+    if (rc == 1) {
+        (void)snprintf(user, sizeof user, "%s", db_col_text(st, "user_id"));
+        (void)snprintf(device, sizeof device, "%s", db_col_text(st, "device_id"));
+        (void)snprintf(entry, sizeof entry, "%s", db_col_text(st, "entry_node_id"));
+        (void)snprintf(resource, sizeof resource, "%s", db_col_text(st, "resource_id"));
+        pending = strcmp(db_col_text(st, "status"), "pending") == 0;
+    }
+    db_done(st);
+    if (rc <= 0 || !pending) {
+        return rc < 0 ? rc
+               : rc == 0
+                   ? fsm_refuse(x, -ERR_NOT_FOUND, "there is no lease %s: see `rap lease list`", id)
+                   : fsm_refuse(x, -ERR_DECIDED, "lease %s was approved already", id);
+    }
+    if (x->v->level >= LEVEL_FACTORS && user[0] != '\0' && strcmp(user, x->person.id) == 0) {
+        return fsm_refuse(x, -ERR_DENIED, "%s asked for this: a second person approves it",
+                          x->person.login);
+    }
+    rc = fsm_device_end(x, device, &ends_ms);
+    if (rc == 0 && is_over(x, ends_ms)) {
+        rc = fsm_refuse(x, -ERR_DECIDED, "whoever asked for this is signed in no more");
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    rc = fsm_grant_find(x, user[0] == '\0' ? NULL : user, entry, resource, &g, &why);
+    if (rc <= 0) {
+        return rc < 0 ? rc
+                      : fsm_refuse(x, -ERR_NO_GRANT, "the grant of this lease does not count %s",
+                                   strcmp(why, "hours") == 0 ? "at this time of day" : "any more");
+    }
+    end_with_device(&g, ends_ms);
+    st = db_prepare(x->db, "UPDATE service_channel_leases SET status = 'active', expires_at = ?,"
+                           " approved_by_user_id = ? WHERE id = ?");
+    db_bind_int(st, g.until_ms);
+    db_bind_opt(st, x->actor_id);
+    db_bind_text(st, id);
+    rc = db_run(st);
+    rc = rc != 0 ? rc : tell_ends(x, id);
+    rc = rc != 0 ? rc : audit_lease(x, "lease_approved", id, NULL);
+    return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_LEASE " WHERE l.id = ?", id);
+}
+
+/* --- what is told of them --- */
+
+ROWS(leases,
+     .find = {.noun = "lease", .list = "rap lease list", QUERY_IDS("service_channel_leases", "id")},
+     .said = {.by_part = PART_OF("service_channel_leases", "id")},
+     .query = {{.level = LEVEL_27, LEASE_QUERIES(FSM_SQL_LEASE_NOW)},
+               {.level = LEVEL_ACCESS, LEASE_QUERIES(FSM_SQL_LEASE)}});

@@ -1,0 +1,108 @@
+/* How many leases nodes can be told: those that begin at one of two nodes, or end there. */
+#include "authority/nouns/identity/device.h"
+#include "authority/nouns/access/lease.h"
+
+/* Of an encoded config_lease, without the names in it. */
+#define LEASE_FIXED_BYTES 250
+
+#define OF_THESE_NODES_                                                                       \
+    "(l.entry_node_id = ?1 OR l.resource_id IN (SELECT o.id FROM organization_resources o"         \
+    " JOIN organization_resources r ON (o.node_id = r.node_id OR o.egress_pool_id ="           \
+    " r.egress_pool_id) WHERE r.id = ?2))"
+/* A session is told of within seconds. */
+#define UNUSED_AFTER_MS 60000
+#define ROOM_STEP 16
+
+/* What nobody uses makes room, the ones first that would end first; who needs one again gets it again. Last comes what was used a
+ * moment ago, for it may be in use again before that is told, and what waits for an approval. */
+static int make_room(struct fsm_ctx *x, const char *entry, const char *resource)
+{
+    struct db_stmt *st = db_prepare(
+        x->db, "SELECT l.id FROM service_channel_leases l WHERE " OF_THESE_NODES_
+               " AND l.issued_at < ?3 AND l.id NOT IN (SELECT lease_id FROM access_sessions WHERE"
+               " closed_at IS NULL) ORDER BY l.status = 'pending' OR l.id IN (SELECT lease_id FROM"
+               " access_sessions WHERE closed_at >= ?3), l.expires_at, l.id LIMIT ?4");
+    db_bind_text(st, entry);
+    db_bind_text(st, resource);
+    db_bind_int(st, x->now_ms - UNUSED_AFTER_MS);
+    db_bind_int(st, ROOM_STEP);
+    return fsm_leases_end(x, st, "unused");
+}
+
+/* What begins or ends there already. */
+struct leases_there {
+    int64_t count, bytes;
+};
+
+/* As whom they are let in: what several grants say, or the lease's own. */
+#define LOGINS_BYTES                                                                          \
+    "CASE WHEN r.protocol = 'ssh' THEN max(?3, coalesce((SELECT length(ssh_logins) FROM"       \
+    " access_grants WHERE id = l.grant_id), 0)) ELSE 0 END"
+#define THERE_(logins)                                                                        \
+    "SELECT count(*) AS n, coalesce(sum(" logins " + 2 * length(CAST(r.name AS BLOB))"         \
+    " + length(CAST(r.organization_id AS BLOB))"                                               \
+    " + length(CAST(coalesce(r.target_ref, '') AS BLOB))"                                      \
+    " + length(CAST(coalesce(r.credential_ref, '') AS BLOB))), 0) AS named"                    \
+    " FROM service_channel_leases l LEFT JOIN organization_resources r"                        \
+    " ON r.id = l.resource_id WHERE " OF_THESE_NODES_
+
+static int look_there(struct fsm_ctx *x, const char *entry, const char *resource,
+                      struct leases_there *ret)
+{
+    struct db_stmt *st = db_prepare(x->db, x->v->level >= LEVEL_26 ? THERE_(LOGINS_BYTES)
+                                                                   : THERE_("0 * ?3"));
+    db_bind_text(st, entry);
+    db_bind_text(st, resource);
+    db_bind_int(st, SSH_LOGINS_OF_ALL);
+    int rc = db_step(st);
+    if (rc == 1) {
+        ret->count = db_col_int(st, "n");
+        ret->bytes = db_col_int(st, "named") + ret->count * LEASE_FIXED_BYTES;
+    }
+    db_done(st);
+    return rc < 0 ? rc : 0;
+}
+
+int fsm_lease_room(struct fsm_ctx *x, const char *entry, const char *resource)
+{
+    struct leases_there there = {0};
+    bool now = x->v->level >= LEVEL_26;
+    int rc = look_there(x, entry, resource, &there);
+    if (rc == 0 && now && (there.count >= LEASES_OF_NODE_MAX || there.bytes > LEASES_BYTES_MAX)) {
+        rc = make_room(x, entry, resource);
+        rc = rc != 0 ? rc : look_there(x, entry, resource, &there);
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    if (now && there.bytes > LEASES_BYTES_MAX) {
+        return fsm_refuse(
+            x, -ERR_BUSY,
+            "%lld leases with long names begin or end at these nodes already, as many "
+            "as nodes can be told: some must end first (`rap lease list`)",
+            (long long)there.count);
+    }
+    return there.count >= LEASES_OF_NODE_MAX
+               ? fsm_refuse(x, -ERR_BUSY,
+                            "%d leases begin or end at these nodes already: some must end first "
+                            "(`rap lease list`)",
+                            LEASES_OF_NODE_MAX)
+               : 0;
+}
+
+#define DUE                                                                         \
+    "SELECT EXISTS (SELECT 1 FROM service_channel_leases WHERE expires_at <= ?1)"    \
+    " OR EXISTS (SELECT 1 FROM access_grants WHERE expires_at <= ?1)"                \
+    " OR EXISTS (SELECT 1 FROM admin_login_codes WHERE expires_at <= ?1)"
+#define DUE_OR_DEVICES(over) DUE " OR EXISTS (SELECT 1 FROM admin_devices WHERE " over ")"
+
+bool leases_overdue(struct fsm *f, int64_t now_ms)
+{
+    struct db_stmt *st = db_prepare(
+        f->db, fsm_level(f) >= LEVEL_27        ? DUE_OR_DEVICES(DEVICE_FORGOTTEN("?2"))
+               : fsm_level(f) >= LEVEL_FACTORS ? DUE_OR_DEVICES("expires_at <= ?2")
+                                               : DUE " AND ?2 > 0");
+    db_bind_int(st, now_ms);
+    db_bind_int(st, now_ms - SIGN_IN_KEPT_MS);
+    return fsm_number(st) != 0;
+}

@@ -1,0 +1,84 @@
+/* Terminals that are recorded: by the authority that serves one to a browser, for there alone what is shown is in the clear. */
+#include "authority/state/command.h"
+#include "authority/nouns/access/grants/grant.h"
+#include "authority/nouns/access/lease.h"
+#include "authority/nouns/access/session.h"
+
+int fsm_lease_recorded(struct fsm_ctx *x, const char *entry, const char *resource, const char *name)
+{
+    struct db_stmt *st = db_prepare(
+        x->db,
+        "SELECT 1 FROM cluster_authorities a JOIN organization_resources r ON r.id = ?2"
+        " WHERE a.node_id = ?1 AND a.status <> 'removed' AND r.protocol IN ('ssh', 'vnc', 'rdp')");
+    db_bind_text(st, entry);
+    db_bind_text(st, resource);
+    int rc = fsm_exists(st);
+    return rc == 0 ? fsm_refuse(x, -ERR_RECORDED,
+                                "who uses %s is recorded, and only what a browser shows is: "
+                                "open it in the console",
+                                name)
+                   : (rc < 0 ? rc : 0);
+}
+
+int fsm_lease_unrecorded(struct fsm_ctx *x, const struct grant_found *next, const char *id)
+{
+    if (!next->must_record) {
+        return 0;
+    }
+    struct db_stmt *st = db_prepare(x->db,
+                                    "SELECT 1 FROM service_channel_leases l JOIN access_grants g"
+                                    " ON g.id = l.grant_id WHERE l.id = ? AND g.record = 'must'");
+    db_bind_text(st, id);
+    int rc = fsm_exists(st);
+    return rc < 0 ? rc : rc == 0;
+}
+
+COMMAND(session_watch, IN_CLUSTER, UNCONFIRMED,
+        .asked = {ASKED(session_watch, session, watch, AT(session_id, sessions))});
+
+/* Who looks is in the audit before they see anything (calls/recording.c). */
+int fsm_session_watch(struct fsm_ctx *x, const struct session_watch *b)
+{
+    char id[UUID_TEXT_MAX];
+    bool recorded = false;
+    struct fsm_json j;
+    struct db_stmt *st = db_prepare(
+        x->db, "SELECT login, resource_name, recording FROM access_sessions WHERE id = ?");
+    db_bind_text(st, fsm_id(&b->session_id, id));
+    fsm_json_begin(&j);
+    int rc = db_step(st);
+    if (rc == 1) {
+        recorded = db_col_text(st, "recording")[0] != '\0';
+        fsm_json_text(&j, "login", db_col_text(st, "login"));
+        fsm_json_text(&j, "resource", db_col_text(st, "resource_name"));
+    }
+    db_done(st);
+    const struct fsm_audit a = {
+        .event = "recording_watched", .subject_type = "session", .subject_id = id};
+    rc = rc < 0 ? rc
+         : rc == 0
+             ? fsm_refuse(x, -ERR_NOT_FOUND, "there is no session %s: see `rap session list`", id)
+         : !recorded ? fsm_refuse(x, -ERR_NOT_FOUND,
+                                  "nothing of this session was recorded: `rap grant create "
+                                  "--record must` asks for that")
+                     : fsm_audit_add(x, &a, fsm_json_end(&j));
+    fsm_json_fini(&j);
+    return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_SESSION_NOW " WHERE s.id = ?", id);
+}
+
+bool session_is_watched(struct db *db, const char *id, const char *actor_id, int64_t since_ms)
+{
+    struct db_stmt *st = fsm_select(db,
+                                    "SELECT 1 FROM cluster_audit_events WHERE subject_id = ?1 AND"
+                                    " event_type = 'recording_watched' AND actor_id = ?2 AND"
+                                    " created_at > ?3 LIMIT 1",
+                                    id);
+    db_bind_text(st, actor_id);
+    db_bind_int(st, since_ms);
+    return fsm_exists(st) == 1;
+}
+
+struct db_stmt *session_row(struct db *db, const char *id)
+{
+    return fsm_select(db, FSM_SQL_SESSION_NOW " WHERE s.id = ?", id);
+}

@@ -1,0 +1,467 @@
+/* What organizations have behind a node or an egress pool: made, changed, deleted. Each change is
+ * audited under its organization and moves the configuration of the nodes that serve it, of those
+ * that obey an intent about it, and of no others. */
+#include "authority/state/command.h"
+#include "authority/nouns/membership/computer.h"
+#include "authority/nouns/access/grants/grant.h"
+#include "authority/nouns/held.h"
+#include "authority/nouns/network/intent.h"
+#include "authority/nouns/access/lease.h"
+#include "authority/nouns/membership/membership.h"
+#include "authority/nouns/identity/organization.h"
+#include "authority/nouns/access/resource.h"
+#include "authority/nouns/network/vpn.h"
+#include "wire/credential.h"
+#include "wire/protocol.h"
+
+#define FSM_SQL_RESOURCE FSM_SQL_RESOURCE_("")
+#define FSM_SQL_RESOURCE_NOW FSM_SQL_RESOURCE_("r.local_allowed, r.purpose,")
+/* more: columns that are there from some level on. */
+#define FSM_SQL_RESOURCE_(more)                                                               \
+    "SELECT r.id, r.cluster_id, nullif(r.organization_id, '') AS organization_id, r.name,"     \
+    " r.protocol, r.target_ref, " more                                                         \
+    " r.node_id, n.name AS node_name, r.egress_pool_id, p.name AS egress_pool_name,"           \
+    " r.credential_ref, r.created_at, r.updated_at FROM organization_resources r"              \
+    " LEFT JOIN nodes n ON n.id = r.node_id LEFT JOIN egress_pools p"                          \
+    " ON p.id = r.egress_pool_id"
+
+struct resource_row {
+    char id[UUID_TEXT_MAX];
+    char name[NAME_MAX_BYTES + 1];
+    char organization[ORGANIZATION_MAX_BYTES + 1];
+};
+
+static int get_resource(struct fsm_ctx *x, const struct uuid *resource_id, struct resource_row *ret)
+{
+    struct db_stmt *st = db_prepare(
+        x->db, "SELECT name, organization_id FROM organization_resources WHERE id = ?");
+    db_bind_text(st, fsm_id(resource_id, ret->id));
+    int rc = db_step(st);
+    if (rc == 1) {
+        (void)snprintf(ret->name, sizeof ret->name, "%s", db_col_text(st, "name"));
+        (void)snprintf(ret->organization, sizeof ret->organization, "%s",
+                       db_col_text(st, "organization_id"));
+    }
+    db_done(st);
+    return rc == 0  ? fsm_refuse(x, -ERR_NOT_FOUND,
+                                 "there is no resource %s: see `rap resource list`", ret->id)
+           : rc < 0 ? rc
+                    : 0;
+}
+
+/* --- checks --- */
+
+/* Who is told of the resource must be told of the pool too, or it could not be reached. */
+static int check_pool(struct fsm_ctx *x, const struct uuid *pool_id, const char *organization)
+{
+    char id[UUID_TEXT_MAX];
+    char owner[ORGANIZATION_MAX_BYTES + 1] = "";
+    struct db_stmt *st = db_prepare(x->db, "SELECT coalesce(organization_id, '') AS organization_id"
+                                           " FROM egress_pools WHERE id = ?");
+    db_bind_text(st, fsm_id(pool_id, id));
+    int rc = db_step(st);
+    if (rc == 1) {
+        (void)snprintf(owner, sizeof owner, "%s", db_col_text(st, "organization_id"));
+    }
+    db_done(st);
+    if (rc == 0) {
+        return fsm_refuse(x, -ERR_NOT_FOUND, "there is no pool %s: see `rap pool list`", id);
+    }
+    if (rc == 1 && owner[0] != '\0' && strcmp(owner, organization) != 0) {
+        return fsm_refuse(x, -ERR_SCOPE, "that pool is of organization %s, not of %s", owner,
+                          organization);
+    }
+    return rc < 0 ? rc : 0;
+}
+
+static int check_server(struct fsm_ctx *x, const struct uuid *node_id, const struct uuid *pool_id,
+                        const char *organization)
+{
+    struct fsm_node n;
+    bool by_node = !uuid_is_nil(node_id);
+    bool by_pool = !uuid_is_nil(pool_id);
+    if (by_node == by_pool) {
+        return fsm_refuse(x, -ERR_INVALID,
+                          "a resource is served by a node or by a pool: give --node or --pool");
+    }
+    return by_node ? fsm_node_get_host(x, node_id, &n) : check_pool(x, pool_id, organization);
+}
+
+static int check_protocol(struct fsm_ctx *x, struct blob protocol)
+{
+    return text_is_name((const char *)protocol.data, protocol.len)
+               ? 0
+               : fsm_refuse(x, -ERR_INVALID,
+                            "a protocol is 1 to %d of a-z, 0-9 and -, such as rdp, vnc or ssh",
+                            PROTOCOL_MAX_BYTES);
+}
+
+/* As hosts are called, in lower case. */
+static int take_name(struct fsm_ctx *x, struct blob name, char ret[NAME_MAX_BYTES + 1])
+{
+    const char *text = (const char *)name.data;
+    if (x->v->level < LEVEL_26 && !text_is_name(text, name.len)) {
+        return fsm_refuse(x, -ERR_INVALID,
+                          "a resource name is 1 to 63 of a-z, 0-9 and -, with no - at either end");
+    }
+    if (!text_is_service(text, name.len)) {
+        return fsm_refuse(
+            x, -ERR_INVALID,
+            "a resource is called as hosts are, with 1 to 63 letters, digits, - and _ "
+            "and dots between them, such as db.prod or web1.corp.example");
+    }
+    text_lower_copy(ret, name);
+    return 0;
+}
+
+static int check_new(struct fsm_ctx *x, const struct resource_create *b, const char *name)
+{
+    int64_t count = 0;
+    if (b->organization_id.len == 0 && x->v->level < LEVEL_ACCESS) {
+        return fsm_refuse(x, -ERR_INVALID, "whose resource is it? give --org");
+    }
+    struct db_stmt *st = db_prepare(x->db, "SELECT 1 FROM organization_resources"
+                                           " WHERE organization_id = ? AND name = ?");
+    db_bind_textn(st, (const char *)b->organization_id.data, b->organization_id.len);
+    db_bind_text(st, name);
+    int rc = fsm_exists(st);
+    if (rc == 1 && x->v->level < LEVEL_ACCESS) {
+        return fsm_refuse(x, -ERR_NAME_TAKEN, "organization %.*s has a resource %.*s already",
+                          (int)b->organization_id.len, (const char *)b->organization_id.data,
+                          (int)b->name.len, (const char *)b->name.data);
+    }
+    if (rc == 1) {
+        return fsm_refuse(x, -ERR_NAME_TAKEN, "there is a resource %.*s%s%s already",
+                          (int)b->organization_id.len, (const char *)b->organization_id.data,
+                          b->organization_id.len > 0 ? "/" : "", name);
+    }
+    rc = rc < 0 ? rc
+                : fsm_one_int(db_prepare(x->db, "SELECT count(*) FROM organization_resources"),
+                              &count);
+    if (rc >= 0 && count >= RESOURCES_MAX) {
+        return fsm_refuse(x, -ERR_TOO_LARGE, "there are %d resources: delete one first",
+                          RESOURCES_MAX);
+    }
+    return rc < 0 ? rc : 0;
+}
+
+/* --- the commands --- */
+
+/* text outlives the statement. */
+static void bind_id(struct db_stmt *st, const struct uuid *id, char text[UUID_TEXT_MAX])
+{
+    db_bind_text(st, uuid_is_nil(id) ? NULL : fsm_id(id, text));
+}
+
+static int audit_resource(struct fsm_ctx *x, const char *event, const char *id)
+{
+    static const char *const columns[] = {"name",    "protocol",       "target_ref",
+                                          "node_id", "egress_pool_id", "credential_ref"};
+    char organization[ORGANIZATION_MAX_BYTES + 1] = "";
+    struct fsm_json j;
+    fsm_json_begin(&j);
+    struct db_stmt *st = db_prepare(x->db, FSM_SQL_RESOURCE " WHERE r.id = ?");
+    db_bind_text(st, id);
+    int rc = db_step(st);
+    for (size_t i = 0; rc == 1 && i < ARRAY_SIZE(columns); i++) {
+        fsm_json_text(&j, columns[i], db_col_text(st, columns[i]));
+    }
+    if (rc == 1) {
+        (void)snprintf(organization, sizeof organization, "%s", db_col_text(st, "organization_id"));
+    }
+    db_done(st);
+    const struct fsm_audit a = {.event = event,
+                                .subject_type = "resource",
+                                .subject_id = id,
+                                .organization_id = organization[0] == '\0' ? NULL : organization};
+    rc = rc < 0 ? rc : fsm_audit_add(x, &a, fsm_json_end(&j));
+    fsm_json_fini(&j);
+    return rc;
+}
+
+/* The column is there from that level on. */
+static int set_local_allowed(struct fsm_ctx *x, const char *id, bool allowed)
+{
+    if (x->v->level < LEVEL_ACCESS) {
+        return allowed ? -ERR_UNSUPPORTED : 0;
+    }
+    struct db_stmt *st = db_prepare(x->db, "UPDATE organization_resources SET local_allowed = ?1"
+                                           " WHERE id = ?2 AND local_allowed <> ?1");
+    db_bind_int(st, allowed);
+    db_bind_text(st, id);
+    return db_run(st);
+}
+
+static int judge_server(struct prepare *p, const struct uuid *node_id, const struct uuid *pool_id)
+{
+    return uuid_is_nil(node_id) || uuid_is_nil(pool_id)
+               ? 0
+               : errmsg_set(p->em, -ERR_INVALID,
+                            "a resource is served by a node or by a pool, not by both");
+}
+
+static int judge_create(struct prepare *p, const void *body)
+{
+    const struct resource_create *b = body;
+    /* A script whose variable is not set does not mean the whole platform. */
+    if (b->organization_id.len == 0 && b->organization_id.data != NULL) {
+        return errmsg_set(p->em, -ERR_INVALID,
+                          "the organization has no name: name it, or leave it out");
+    }
+    int rc = protocol_judge(b->protocol, p->em);
+    rc = rc != 0 ? rc : protocol_judge_target(b->target_ref, p->em);
+    rc = rc != 0 ? rc : credential_judge(b->protocol, b->credential_ref, p->em);
+    return rc != 0 ? rc : judge_server(p, &b->node_id, &b->egress_pool_id);
+}
+
+COMMAND(resource_create, IN_CLUSTER, UNCONFIRMED, .judge = judge_create,
+        .asked = {ASKED(resource_create, resource, create, FRESH(resource_id),
+                        TEXT(organization_id, "organization_id"), TEXT(name, "name"),
+                        TEXT(protocol, "protocol"), TEXT(target_ref, "target_ref"),
+                        NAMED(node_id, "node", nodes), NAMED(egress_pool_id, "pool", pools),
+                        TEXT(credential_ref, "credential_ref", .none = "none"),
+                        FLAG(local_allowed, "local_allowed", .since = LEVEL_ACCESS))});
+
+int fsm_resource_create(struct fsm_ctx *x, const struct resource_create *b)
+{
+    char id[UUID_TEXT_MAX];
+    char node[UUID_TEXT_MAX];
+    char pool[UUID_TEXT_MAX];
+    char organization[ORGANIZATION_MAX_BYTES + 1];
+    char name[NAME_MAX_BYTES + 1];
+    int rc = take_name(x, b->name, name);
+    rc = rc != 0 ? rc : check_new(x, b, name);
+    rc = rc != 0 ? rc : check_protocol(x, b->protocol);
+    if (rc != 0) {
+        return rc;
+    }
+    (void)snprintf(organization, sizeof organization, "%.*s", (int)b->organization_id.len,
+                   (const char *)b->organization_id.data);
+    rc = check_server(x, &b->node_id, &b->egress_pool_id, organization);
+    if (rc != 0) {
+        return rc;
+    }
+    struct db_stmt *st = db_prepare(
+        x->db, "INSERT INTO organization_resources (id, organization_id, cluster_id, name,"
+               " protocol, target_ref, node_id, egress_pool_id, credential_ref, created_at,"
+               " updated_at) VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?10)");
+    db_bind_text(st, fsm_id(&b->resource_id, id));
+    db_bind_text(st, organization);
+    db_bind_text(st, x->cluster_id);
+    db_bind_text(st, name);
+    db_bind_textn(st, (const char *)b->protocol.data, b->protocol.len);
+    db_bind_opt(st, b->target_ref);
+    bind_id(st, &b->node_id, node);
+    bind_id(st, &b->egress_pool_id, pool);
+    db_bind_opt(st, b->credential_ref);
+    db_bind_int(st, x->now_ms);
+    rc = db_run(st);
+    rc = rc != 0 ? rc : set_local_allowed(x, id, b->local_allowed);
+    rc = rc != 0 ? rc : fsm_organization_named(x, b->organization_id);
+    rc = rc != 0 ? rc : fsm_intents_resource(x, id);
+    rc = rc != 0 ? rc : audit_resource(x, "resource_created", id);
+    return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_RESOURCE " WHERE r.id = ?", id);
+}
+
+#define HELD_RESOURCE "SELECT * FROM organization_resources WHERE id = ?1"
+/* What a resource has from before is let be while something else changes. */
+static int judge_set(struct prepare *p, const void *body)
+{
+    const struct resource_set *b = body;
+    char id[UUID_TEXT_MAX];
+    struct db_stmt *st = db_prepare(fsm_db(p->fsm),
+                                    "SELECT 1 FROM organization_resources WHERE id = ? AND protocol"
+                                    " = ? AND coalesce(credential_ref, '') = ?");
+    db_bind_text(st, fsm_id(&b->resource_id, id));
+    db_bind_textn(st, (const char *)b->protocol.data, b->protocol.len);
+    db_bind_textn(st, b->credential_ref.len == 0 ? "" : (const char *)b->credential_ref.data,
+                  b->credential_ref.len);
+    int rc = fsm_exists(st) == 1 ? 0 : credential_judge(b->protocol, b->credential_ref, p->em);
+    st = db_prepare(
+        fsm_db(p->fsm),
+        "SELECT 1 FROM organization_resources WHERE id = ? AND coalesce(target_ref, '') = ?");
+    db_bind_text(st, id);
+    db_bind_textn(st, b->target_ref.len == 0 ? "" : (const char *)b->target_ref.data,
+                  b->target_ref.len);
+    rc = fsm_exists(st) == 1 || rc != 0 ? rc : protocol_judge_target(b->target_ref, p->em);
+    return rc != 0 ? rc : judge_server(p, &b->node_id, &b->egress_pool_id);
+}
+
+COMMAND(resource_set, IN_CLUSTER, UNCONFIRMED, .judge = judge_set,
+        .asked = {
+            ASKED(resource_set, resource, set, AT(resource_id, resources, .held = HELD_RESOURCE),
+                  TEXT(protocol, "protocol", .keeps = true),
+                  TEXT(target_ref, "target_ref", .keeps = true),
+                  NAMED(node_id, "node", nodes, .keeps = true, .ended_by = "pool"),
+                  NAMED(egress_pool_id, "pool", pools, .keeps = true, .ended_by = "node"),
+                  TEXT(credential_ref, "credential_ref", .keeps = true, .none = "none"),
+                  FLAG(local_allowed, "local_allowed", .keeps = true, .since = LEVEL_ACCESS))});
+
+/* Who was given one thing is not connected to it by the name of another. */
+static int end_leases_elsewhere(struct fsm_ctx *x, const char *id, const struct resource_set *b)
+{
+    if (x->v->level < LEVEL_27) {
+        return 0;
+    }
+    struct db_stmt *st = db_prepare(
+        x->db, "SELECT l.id FROM organization_resources r JOIN service_channel_leases l"
+               " ON l.resource_id = r.id WHERE r.id = ?1 AND (coalesce(r.target_ref, '') <> ?2"
+               " OR r.protocol <> ?3 OR r.local_allowed > ?4) ORDER BY l.id");
+    db_bind_text(st, id);
+    db_bind_textn(st, b->target_ref.len == 0 ? "" : (const char *)b->target_ref.data,
+                  b->target_ref.len);
+    db_bind_textn(st, (const char *)b->protocol.data, b->protocol.len);
+    db_bind_int(st, b->local_allowed);
+    return fsm_leases_end(x, st, "resource_changed");
+}
+
+int fsm_resource_set(struct fsm_ctx *x, const struct resource_set *b)
+{
+    struct resource_row row;
+    char node[UUID_TEXT_MAX];
+    char pool[UUID_TEXT_MAX];
+    int rc = get_resource(x, &b->resource_id, &row);
+    rc = rc != 0 ? rc : check_protocol(x, b->protocol);
+    rc = rc != 0 ? rc : fsm_vpn_is_none(x, row.id, row.name);
+    rc = rc != 0 ? rc : check_server(x, &b->node_id, &b->egress_pool_id, row.organization);
+    rc = rc != 0 ? rc : end_leases_elsewhere(x, row.id, b);
+    rc = rc != 0 ? rc : fsm_leases_resource(x, row.id); /* who served it hears of it, too */
+    if (rc != 0) {
+        return rc;
+    }
+    struct db_stmt *st = db_prepare(
+        x->db, "UPDATE organization_resources SET protocol = ?, target_ref = ?, node_id = ?,"
+               " egress_pool_id = ?, credential_ref = ?, updated_at = ? WHERE id = ?");
+    db_bind_textn(st, (const char *)b->protocol.data, b->protocol.len);
+    db_bind_opt(st, b->target_ref);
+    bind_id(st, &b->node_id, node);
+    bind_id(st, &b->egress_pool_id, pool);
+    db_bind_opt(st, b->credential_ref);
+    db_bind_int(st, x->now_ms);
+    db_bind_text(st, row.id);
+    rc = db_run(st);
+    rc = rc != 0 ? rc : set_local_allowed(x, row.id, b->local_allowed);
+    rc = rc != 0 ? rc : fsm_intents_resource(x, row.id);
+    rc = rc != 0 ? rc : fsm_leases_resource(x, row.id);
+    rc = rc != 0 ? rc : audit_resource(x, "resource_changed", row.id);
+    return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_RESOURCE " WHERE r.id = ?", row.id);
+}
+
+COMMAND(resource_delete, IN_CLUSTER, UNCONFIRMED,
+        .asked = {ASKED(resource_delete, resource, delete, AT(resource_id, resources))});
+
+int fsm_resource_delete(struct fsm_ctx *x, const struct resource_delete *b)
+{
+    struct resource_row row;
+    int rc = get_resource(x, &b->resource_id, &row);
+    if (rc != 0) {
+        return rc;
+    }
+    rc = fsm_held(x, "resource", row.id, row.name);
+    rc = rc != 0 ? rc : fsm_intents_none_about(x, "resource", row.id, row.name);
+    rc = rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_RESOURCE " WHERE r.id = ?", row.id);
+    rc = rc != 0 ? rc : fsm_intents_resource(x, row.id);
+    if (rc == 0 && x->v->level >= LEVEL_ACCESS) {
+        rc = fsm_grants_end_resource(x, row.id, "resource_deleted");
+    }
+    rc = rc != 0 ? rc : audit_resource(x, "resource_deleted", row.id);
+    if (rc == 0) {
+        struct db_stmt *st = db_prepare(x->db, "DELETE FROM organization_resources WHERE id = ?");
+        db_bind_text(st, row.id);
+        rc = db_run(st);
+    }
+    return rc;
+}
+
+int fsm_resource_forget_node(struct fsm_ctx *x, const char *node_id)
+{
+    struct node_ids resources = {0};
+    struct db_stmt *st = db_prepare(x->db, "SELECT id FROM organization_resources"
+                                           " WHERE node_id = ? ORDER BY id");
+    db_bind_text(st, node_id);
+    int rc = node_ids_read(st, "id", &resources);
+    for (size_t i = 0; rc == 0 && i < resources.count; i++) {
+        st = db_prepare(x->db, "UPDATE organization_resources SET node_id = NULL, updated_at = ?"
+                               " WHERE id = ?");
+        db_bind_int(st, x->now_ms);
+        db_bind_text(st, resources.id[i]);
+        rc = db_run(st);
+        rc = rc != 0 ? rc : fsm_intents_resource(x, resources.id[i]);
+        rc = rc != 0 ? rc : fsm_leases_resource(x, resources.id[i]);
+    }
+    node_ids_fini(&resources);
+    return rc;
+}
+
+static int audit_purpose(struct fsm_ctx *x, const char *id, struct blob purpose)
+{
+    struct fsm_json j;
+    fsm_json_begin(&j);
+    struct db_stmt *st = db_prepare(x->db, "SELECT name FROM organization_resources WHERE id = ?");
+    db_bind_text(st, id);
+    if (db_step(st) == 1) {
+        fsm_json_text(&j, "name", db_col_text(st, "name"));
+    }
+    db_done(st);
+    fsm_json_str(&j, "purpose", purpose);
+    const struct fsm_audit a = {
+        .event = "resource_described", .subject_type = "resource", .subject_id = id};
+    int rc = fsm_audit_add(x, &a, fsm_json_end(&j));
+    fsm_json_fini(&j);
+    return rc;
+}
+
+COMMAND(resource_describe, IN_CLUSTER, UNCONFIRMED,
+        .asked = {ASKED(resource_describe, resource, describe, AT(resource_id, resources),
+                        TEXT(purpose, "purpose"))});
+int fsm_resource_describe(struct fsm_ctx *x, const struct resource_describe *b)
+{
+    char id[UUID_TEXT_MAX];
+    struct db_stmt *st = db_prepare(x->db, "SELECT 1 FROM organization_resources WHERE id = ?");
+    db_bind_text(st, fsm_id(&b->resource_id, id));
+    int rc = fsm_exists(st);
+    if (rc == 0) {
+        return fsm_refuse(x, -ERR_NOT_FOUND, "there is no resource %s: see `rap resource list`",
+                          id);
+    }
+    if (rc < 0) {
+        return rc;
+    }
+    st = db_prepare(x->db,
+                    "UPDATE organization_resources SET purpose = ?, updated_at = ? WHERE id = ?");
+    db_bind_opt(st, b->purpose);
+    db_bind_int(st, x->now_ms);
+    db_bind_text(st, id);
+    rc = db_run(st);
+    rc = rc != 0 ? rc : audit_purpose(x, id, b->purpose);
+    return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_RESOURCE_NOW " WHERE r.id = ?", id);
+}
+
+/* --- what is told of them --- */
+
+ROWS(resources,
+     .find =
+         {/* Names are an organization's: ORG/NAME tells two of them apart. */
+          .noun = "resource",
+          .list = "rap resource list",
+          QUERY_IDS("organization_resources", "id"),
+          .by_name =
+              "SELECT id FROM organization_resources WHERE organization_id || '/' || name = ?",
+          .by_name2 = "SELECT id FROM organization_resources WHERE name = ? LIMIT 2",
+          .names = "SELECT name FROM organization_resources"},
+     .said =
+         {.by_name =
+              "SELECT id FROM organization_resources WHERE organization_id || '/' || name = ?1 OR"
+              " (name = ?1 AND NOT EXISTS (SELECT 1 FROM organization_resources WHERE"
+              " organization_id || '/' || name = ?1)) LIMIT 2",
+          .by_part = PART_OF("organization_resources", "id")},
+     .query = {
+         {.level = LEVEL_26,
+          .one = FSM_SQL_RESOURCE_NOW " WHERE r.id = ?",
+          .page = FSM_SQL_RESOURCE_NOW " WHERE r.id > ?1 ORDER BY r.id LIMIT ?2"},
+         {.level = LEVEL_ACCESS,
+          .one = FSM_SQL_RESOURCE_("r.local_allowed,") " WHERE r.id = ?",
+          .page = FSM_SQL_RESOURCE_("r.local_allowed,") " WHERE r.id > ?1 ORDER BY r.id LIMIT ?2"},
+         {.level = LEVEL_RESOURCES,
+          .one = FSM_SQL_RESOURCE " WHERE r.id = ?",
+          .page = FSM_SQL_RESOURCE " WHERE r.id > ?1 ORDER BY r.id LIMIT ?2"}});

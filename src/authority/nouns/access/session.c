@@ -1,0 +1,358 @@
+/* Sessions, as the nodes that dial the targets report them: open ones and the newest that ended. The audit has one
+ * row for the beginning and one for the end of each, whatever else is forgotten. A report that comes twice says nothing
+ * new. */
+#include "authority/state/command.h"
+#include "authority/nouns/membership/computer.h"
+#include "authority/nouns/membership/membership.h"
+#include "authority/nouns/access/session.h"
+
+#define FSM_SQL_SESSION                                                                       \
+    "SELECT s.id, s.cluster_id, s.login, s.user_id, s.device_name, s.resource_id,"             \
+    " s.resource_name, s.lease_id, s.entry_node_id, e.name AS entry_node_name,"                \
+    " s.egress_node_id, g.name AS egress_node_name, s.opened_at, s.closed_at, s.bytes_in,"     \
+    " s.bytes_out, s.reason FROM access_sessions s LEFT JOIN nodes e ON"                       \
+    " e.id = s.entry_node_id LEFT JOIN nodes g ON g.id = s.egress_node_id"
+
+static const char *const events[] = {
+    [SESSION_OPENED] = "access_opened",          [SESSION_CLOSED] = "access_closed",
+    [SESSION_REFUSED] = "access_refused",        [SESSION_SECRET_RESOLVED] = "secret_resolved",
+    [SESSION_SECRET_REFUSED] = "secret_refused",
+};
+
+/* Whose device it is. */
+struct owner {
+    char device[NAME_MAX_BYTES + 1];
+    char user[UUID_TEXT_MAX];
+};
+
+/* counted: whoever carried the bytes says how many. */
+static int audit_session(struct fsm_ctx *x, const struct session_report *b, const char *id,
+                         const char *device, bool counted)
+{
+    char text[UUID_TEXT_MAX];
+    char organization[ORGANIZATION_MAX_BYTES + 1];
+    struct fsm_json j;
+    fsm_json_begin(&j);
+    fsm_json_str(&j, "login", b->login);
+    fsm_json_text(&j, "device", device);
+    fsm_json_str(&j, "resource", b->resource_name);
+    fsm_json_text(&j, "entry_node_id", fsm_id(&b->entry_node_id, text));
+    fsm_json_text(&j, "lease_id", fsm_id(&b->lease_id, text));
+    if (!uuid_is_nil(&b->recording_id)) {
+        fsm_json_text(&j, "recording", fsm_id(&b->recording_id, text));
+    }
+    if (b->event == SESSION_CLOSED) {
+        uint64_t ms = (uint64_t)b->closed_at_ms - (uint64_t)b->opened_at_ms;
+        fsm_json_int(&j, "seconds", (int64_t)ms / 1000); /* a node says any times */
+    }
+    if (b->event == SESSION_CLOSED && counted) {
+        fsm_json_int(&j, "bytes_in", (int64_t)b->bytes_in);
+        fsm_json_int(&j, "bytes_out", (int64_t)b->bytes_out);
+        fsm_json_int(&j, "streams", (int64_t)b->streams);
+    }
+    if (b->credential.len > 0) {
+        fsm_json_str(&j, "credential", b->credential);
+    }
+    if (b->reason.len > 0) {
+        fsm_json_str(&j, "reason", b->reason);
+    }
+    (void)snprintf(organization, sizeof organization, "%.*s", (int)b->organization_id.len,
+                   (const char *)b->organization_id.data);
+    const struct fsm_audit a = {.event = events[b->event],
+                                .subject_type = "session",
+                                .subject_id = id,
+                                .organization_id = organization[0] == '\0' ? NULL : organization};
+    int rc = fsm_audit_add(x, &a, fsm_json_end(&j));
+    fsm_json_fini(&j);
+    return rc;
+}
+
+static int insert_session(struct fsm_ctx *x, const struct session_report *b, const char *id,
+                          const struct owner *o)
+{
+    char lease[UUID_TEXT_MAX];
+    char resource[UUID_TEXT_MAX];
+    char entry[UUID_TEXT_MAX];
+    char egress[UUID_TEXT_MAX];
+    struct db_stmt *st = db_prepare(
+        x->db,
+        "INSERT INTO access_sessions (id, cluster_id, lease_id, resource_id, resource_name,"
+        " user_id, login, device_name, entry_node_id, egress_node_id, opened_at, bytes_in,"
+        " bytes_out) VALUES (?, ?, ?, ?, ?, nullif(?, ''), ?, nullif(?, ''), ?, ?, ?, 0, 0)");
+    db_bind_text(st, id);
+    db_bind_text(st, x->cluster_id);
+    db_bind_text(st, fsm_id(&b->lease_id, lease));
+    db_bind_text(st, fsm_id(&b->resource_id, resource));
+    db_bind_textn(st, (const char *)b->resource_name.data, b->resource_name.len);
+    db_bind_text(st, o->user);
+    db_bind_textn(st, (const char *)b->login.data, b->login.len);
+    db_bind_text(st, o->device);
+    db_bind_text(st, fsm_id(&b->entry_node_id, entry));
+    db_bind_text(st, fsm_id(&b->egress_node_id, egress));
+    db_bind_int(st, b->opened_at_ms);
+    int rc = db_run(st);
+    if (rc != 0 || uuid_is_nil(&b->recording_id)) {
+        return rc;
+    }
+    st = db_prepare(x->db, "UPDATE access_sessions SET recording = ? WHERE id = ?");
+    db_bind_text(st, fsm_id(&b->recording_id, lease));
+    db_bind_text(st, id);
+    return db_run(st);
+}
+
+static int close_session(struct fsm_ctx *x, const struct session_report *b, const char *id)
+{
+    struct db_stmt *st = db_prepare(x->db, "UPDATE access_sessions SET closed_at = ?, bytes_in = ?,"
+                                           " bytes_out = ?, reason = ? WHERE id = ?");
+    db_bind_int(st, b->closed_at_ms);
+    db_bind_int(st, (int64_t)b->bytes_in);
+    db_bind_int(st, (int64_t)b->bytes_out);
+    db_bind_opt(st, b->reason);
+    db_bind_text(st, id);
+    int rc = db_run(st);
+    if (rc != 0) {
+        return rc;
+    }
+    st = db_prepare(x->db, "SELECT id FROM access_sessions WHERE closed_at IS NOT NULL"
+                           " ORDER BY closed_at DESC, id LIMIT 1 OFFSET ?");
+    db_bind_int(st, SESSIONS_KEPT);
+    return fsm_each(x, st, "DELETE FROM access_sessions WHERE id = ?");
+}
+
+/* 1, 0 or an error. */
+static int is_audited(struct fsm_ctx *x, const char *id, uint64_t event)
+{
+    struct db_stmt *st = db_prepare(x->db, "SELECT 1 FROM cluster_audit_events"
+                                           " WHERE subject_id = ? AND event_type = ? LIMIT 1");
+    db_bind_text(st, id);
+    db_bind_text(st, events[event]);
+    return fsm_exists(st);
+}
+
+/* Whether the session's own row says that this was reported. 1, 0 or an error. */
+static int is_over(struct fsm_ctx *x, const char *id, uint64_t event)
+{
+    struct db_stmt *st = db_prepare(x->db, "SELECT 1 FROM access_sessions WHERE id = ?"
+                                           " AND (closed_at IS NOT NULL OR ?)");
+    db_bind_text(st, id);
+    db_bind_int(st, event == SESSION_OPENED);
+    return fsm_exists(st);
+}
+
+/* Names of a report that the state knows better. */
+struct reported {
+    char login[NAME_MAX_BYTES + 9];
+    char resource[NAME_MAX_BYTES + 1];
+    char organization[ORGANIZATION_MAX_BYTES + 1];
+};
+
+/* As it was when the session opened, for the device may be gone with its user; else as it is. 1: the session has a row. */
+static int find_owner(struct fsm_ctx *x, const struct session_report *b, const char *id,
+                      const char *egress, struct owner *ret)
+{
+    char key[HEX32];
+    bool others = false;
+    *ret = (struct owner){.user = ""};
+    struct db_stmt *st = db_prepare(x->db, "SELECT coalesce(device_name, '') AS name,"
+                                           " coalesce(user_id, '') AS user_id, egress_node_id"
+                                           " FROM access_sessions WHERE id = ?");
+    db_bind_text(st, id);
+    int rc = db_step(st);
+    int known = rc;
+    if (rc == 1) {
+        others = strcmp(db_col_text(st, "egress_node_id"), egress) != 0;
+    } else if (rc == 0) {
+        db_done(st);
+        st = db_prepare(x->db, "SELECT name, user_id FROM admin_devices WHERE public_key = ?");
+        db_bind_text(st, fsm_hex(b->device_key, key));
+        rc = db_step(st);
+    }
+    if (rc == 1) {
+        (void)snprintf(ret->device, sizeof ret->device, "%s", db_col_text(st, "name"));
+        (void)snprintf(ret->user, sizeof ret->user, "%s", db_col_text(st, "user_id"));
+    }
+    db_done(st);
+    if (others && x->v->level >= LEVEL_26) {
+        return fsm_refuse(x, -ERR_DENIED, "session %s is open at another node", id);
+    }
+    return rc < 0 ? rc : known;
+}
+
+/* Whose key and which service it is says the state, as long as it knows them. */
+static int name_as_known(struct fsm_ctx *x, struct session_report *b, struct reported *s)
+{
+    char text[HEX32];
+    struct db_stmt *st = db_prepare(x->db, "SELECT u.login FROM admin_devices d JOIN admin_users u"
+                                           " ON u.id = d.user_id WHERE d.public_key = ?");
+    db_bind_text(st, fsm_hex(b->device_key, text));
+    int rc = db_step(st);
+    if (rc == 1) {
+        (void)snprintf(s->login, sizeof s->login, "%s", db_col_text(st, "login"));
+        b->login = blob_str(s->login);
+    }
+    db_done(st);
+    if (rc < 0) {
+        return rc;
+    }
+    st = db_prepare(x->db, "SELECT name, organization_id FROM organization_resources WHERE id = ?");
+    db_bind_text(st, fsm_id(&b->resource_id, text));
+    rc = db_step(st);
+    if (rc == 1) {
+        (void)snprintf(s->resource, sizeof s->resource, "%s", db_col_text(st, "name"));
+        (void)snprintf(s->organization, sizeof s->organization, "%s",
+                       db_col_text(st, "organization_id"));
+        b->resource_name = blob_str(s->resource);
+        b->organization_id = blob_str(s->organization);
+    }
+    db_done(st);
+    return rc < 0 ? rc : 0;
+}
+
+static int end_session(struct fsm_ctx *x, const char *id, const char *reason);
+
+/* No node carries as many: of what it says is open the oldest has ended, whoever forgot to say so. */
+static int end_forgotten(struct fsm_ctx *x, const char *egress_node_id)
+{
+    struct node_ids all = {0};
+    if (x->v->level < LEVEL_26) {
+        return 0;
+    }
+    struct db_stmt *st = db_prepare(
+        x->db, "SELECT id FROM access_sessions INDEXED BY access_sessions_open WHERE"
+               " egress_node_id = ? AND closed_at IS NULL ORDER BY opened_at DESC, id DESC"
+               " LIMIT 2 OFFSET ?");
+    db_bind_text(st, egress_node_id);
+    db_bind_int(st, SESSIONS_OPEN_MAX);
+    int rc = node_ids_read(st, "id", &all);
+    for (size_t i = 0; rc == 0 && i < all.count; i++) {
+        rc = end_session(x, all.id[i], "not_ended");
+    }
+    node_ids_fini(&all);
+    return rc;
+}
+
+COMMAND_OF_NOBODY(session_report);
+
+int fsm_session_report(struct fsm_ctx *x, const struct session_report *given)
+{
+    char id[UUID_TEXT_MAX];
+    struct owner owner;
+    struct fsm_node egress;
+    struct reported said;
+    struct session_report own = *given;
+    const struct session_report *b = &own;
+    int rc = fsm_node_get_host(x, &b->egress_node_id, &egress);
+    rc = rc != 0 ? rc : fsm_node_is_actor(x, &egress);
+    if (rc != 0) {
+        return rc;
+    }
+    if (b->event < SESSION_OPENED || b->event >= ARRAY_SIZE(events) ||
+        b->closed_at_ms < (b->event == SESSION_CLOSED ? b->opened_at_ms : 0)) {
+        return fsm_refuse(x, -ERR_INVALID, "a session opens, closes or is refused, in this order");
+    }
+    int known = find_owner(x, b, fsm_id(&b->session_id, id), egress.id, &owner);
+    int told = known < 0 ? known : is_audited(x, id, b->event);
+    if (told == 0 && known == 1 && x->v->level >= LEVEL_26) {
+        told = is_over(x, id, b->event); /* the event may have left the state */
+    }
+    if (told < 0) {
+        return told;
+    }
+    rc = x->v->level >= LEVEL_26 ? name_as_known(x, &own, &said) : 0;
+    if (rc == 0 && told == 0 && known == 0 &&
+        (b->event == SESSION_OPENED || b->event == SESSION_CLOSED)) {
+        rc = insert_session(x, b, id, &owner);
+        rc = rc != 0 ? rc : end_forgotten(x, egress.id);
+    }
+    if (rc == 0 && told == 0 && b->event == SESSION_CLOSED) {
+        rc = close_session(x, b, id);
+    }
+    rc = rc != 0 || told == 1 ? rc : audit_session(x, b, id, owner.device, true);
+    struct mp_doc d;
+    mp_doc_begin(&x->doc, &d);
+    mp_doc_str(&x->doc, &d, "id", id);
+    mp_doc_bool(&x->doc, &d, "news", told == 0);
+    mp_doc_end(&x->doc, &d);
+    return rc;
+}
+
+/* --- a node that nobody hears any more --- */
+
+static int end_session(struct fsm_ctx *x, const char *id, const char *reason)
+{
+    static const char *const texts[] = {"resource_name", "login", "device_name", "organization_id"};
+    char text[ARRAY_SIZE(texts)][ORGANIZATION_MAX_BYTES + NAME_MAX_BYTES + 9];
+    struct session_report r = {
+        .event = SESSION_CLOSED, .closed_at_ms = x->now_ms, .reason = blob_str(reason)};
+    struct db_stmt *st = db_prepare(
+        x->db, "SELECT s.resource_name, s.login, coalesce(s.device_name, '') AS device_name,"
+               " coalesce(r.organization_id, '') AS organization_id, s.entry_node_id, s.lease_id,"
+               " s.opened_at FROM access_sessions s LEFT JOIN organization_resources r"
+               " ON r.id = s.resource_id WHERE s.id = ?");
+    db_bind_text(st, id);
+    int rc = db_step(st);
+    if (rc == 1) {
+        for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {
+            (void)snprintf(text[i], sizeof text[i], "%s", db_col_text(st, texts[i]));
+        }
+        CHECK(uuid_parse(db_col_text(st, "entry_node_id"), &r.entry_node_id) == 0 &&
+              uuid_parse(db_col_text(st, "lease_id"), &r.lease_id) == 0);
+        r.resource_name = blob_str(text[0]);
+        r.login = blob_str(text[1]);
+        r.organization_id = blob_str(text[3]);
+        r.opened_at_ms = db_col_int(st, "opened_at");
+        r.closed_at_ms = r.closed_at_ms < r.opened_at_ms ? r.opened_at_ms : r.closed_at_ms;
+    }
+    db_done(st);
+    rc = rc == 1 ? close_session(x, &r, id) : rc;
+    return rc != 0 ? rc : audit_session(x, &r, id, text[2], false);
+}
+
+int fsm_sessions_forget_node(struct fsm_ctx *x, const char *node_id, const char *reason)
+{
+    struct node_ids all = {0};
+    struct db_stmt *st = db_prepare(x->db, "SELECT id FROM access_sessions WHERE egress_node_id = ?"
+                                           " AND closed_at IS NULL ORDER BY id");
+    db_bind_text(st, node_id);
+    int rc = node_ids_read(st, "id", &all);
+    for (size_t i = 0; rc == 0 && i < all.count; i++) {
+        rc = end_session(x, all.id[i], reason);
+    }
+    node_ids_fini(&all);
+    return rc;
+}
+
+/* --- what is told of them --- */
+
+ROWS(sessions,
+     .find = {.noun = "session", .list = "rap session list", QUERY_IDS("access_sessions", "id")},
+     .said = {.by_part = PART_OF("access_sessions", "id")},
+     .query = {{.level = LEVEL_27,
+                .one = FSM_SQL_SESSION_NOW " WHERE s.id = ?",
+                .page = FSM_SQL_SESSION_NOW " WHERE s.id > ?1 ORDER BY s.id LIMIT ?2",
+                .status = "open",
+                .some = FSM_SQL_SESSION_NOW
+                " WHERE s.id > ?1 AND s.closed_at IS NULL ORDER BY s.id LIMIT ?2"},
+               {.level = LEVEL_ACCESS,
+                .one = FSM_SQL_SESSION " WHERE s.id = ?",
+                .page = FSM_SQL_SESSION " WHERE s.id > ?1 ORDER BY s.id LIMIT ?2",
+                .status = "open",
+                .some = FSM_SQL_SESSION
+                " WHERE s.id > ?1 AND s.closed_at IS NULL ORDER BY s.id LIMIT ?2"}});
+
+bool query_knows_session(struct fsm *f, const struct session_report *r)
+{
+    char lease[UUID_TEXT_MAX];
+    char session[UUID_TEXT_MAX];
+    char egress[UUID_TEXT_MAX];
+    struct db_stmt *st = db_prepare(fsm_db(f),
+                                    "SELECT 1 FROM service_channel_leases WHERE id = ? UNION ALL"
+                                    " SELECT 1 FROM access_sessions WHERE id = ? AND"
+                                    " egress_node_id = ? AND closed_at IS NULL LIMIT 1");
+    db_bind_text(st, fsm_id(&r->lease_id, lease));
+    db_bind_text(st, fsm_id(&r->session_id, session));
+    db_bind_text(st, fsm_id(&r->egress_node_id, egress));
+    bool known = db_step(st) == 1;
+    db_done(st);
+    return known;
+}

@@ -1,0 +1,331 @@
+/* Releases: every authority checks for itself that those whom the owner named have signed what comes in. Nothing of a release
+ * ever changes but its channel, whether it is blocked, and who has signed it. Its files are no state: nodes keep them (node/updates.c). */
+#include "authority/nouns/deployment/release.h"
+
+#include "authority/nouns/trust/trust.h"
+#include "authority/state/command.h"
+#include "pki/release.h"
+
+#define FSM_SQL_RELEASE                                                                       \
+    "SELECT r.id, r.cluster_id, r.version, r.number, r.floor, r.systems, r.channel, r.blocked," \
+    " r.created_at FROM releases r"
+#define FSM_SQL_RELEASE_KEYS                                                                  \
+    "SELECT k.cluster_id AS id, k.cluster_id, k.seq, k.need, k.keys, k.named_at FROM release_keys k"
+
+/* --- who may sign --- */
+
+static int read_keys(struct fsm_ctx *x, struct blob signed_keys, struct release_keys *ret)
+{
+    uint8_t root[PKI_KEY_BYTES];
+    struct uuid cluster;
+    struct errmsg em = ERRMSG_INIT;
+    CHECK(uuid_parse(x->cluster_id, &cluster) == 0);
+    int rc = fsm_root_key(x, root);
+    rc = rc != 0 ? rc : release_keys_verify(signed_keys, root, &cluster, ret, &em);
+    return rc != 0 && em.text[0] != '\0' ? fsm_refuse(x, rc, "%s", em.text) : rc;
+}
+
+COMMAND(release_trust, IN_CLUSTER, CONFIRMED, .alone = ALONE_ANYBODY,
+        .asked = {ASKED(release_trust, release, trust, HEX(keys, "keys"))});
+
+int fsm_release_trust(struct fsm_ctx *x, const struct release_trust *b)
+{
+    struct release_keys k = {.seq = 0};
+    struct mp_reader r;
+    struct buf json;
+    int64_t seq = 0;
+    int rc = read_keys(x, b->keys, &k);
+    rc = rc != 0 ? rc
+                 : fsm_one_int(db_prepare(x->db, "SELECT coalesce(max(seq), 0) FROM release_keys"),
+                               &seq);
+    if (rc < 0) {
+        return rc;
+    }
+    if (k.seq != (uint64_t)seq + 1) {
+        return fsm_refuse(x, -ERR_CONFLICT, "this list was used, or another one came first");
+    }
+    x->actor_kind = blob_str(ACTOR_OWNER); /* whoever typed it */
+    buf_init(&json, 1024);
+    mp_reader_init(&r, k.keys.raw);
+    for (uint32_t i = 0; i < k.keys.count; i++) {
+        char hex[2 * PKI_KEY_BYTES + 1];
+        buf_addf(&json, "%s\"%s\"", i == 0 ? "[" : ",",
+                 fsm_hex(mp_get_bin(&r, PKI_KEY_BYTES), hex));
+    }
+    buf_add_str(&json, k.keys.count == 0 ? "[]" : "]");
+    struct db_stmt *st = db_prepare(
+        x->db, "INSERT INTO release_keys (cluster_id, seq, need, keys, signed, named_at) VALUES (?,"
+               " ?, ?, ?, ?, ?) ON CONFLICT DO UPDATE SET seq = excluded.seq, need ="
+               " excluded.need, keys = excluded.keys, signed = excluded.signed, named_at ="
+               " excluded.named_at");
+    db_bind_text(st, x->cluster_id);
+    db_bind_int(st, (int64_t)k.seq);
+    db_bind_int(st, (int64_t)k.need);
+    db_bind_text(st, buf_cstr(&json));
+    db_bind_blob(st, b->keys);
+    db_bind_int(st, x->now_ms);
+    rc = db_run(st);
+    rc = rc != 0 ? rc
+                 : fsm_audit_simple(x, "release_keys_named", "cluster", x->cluster_id, "keys",
+                                    buf_blob(&json));
+    buf_fini(&json);
+    return rc != 0 ? rc
+                   : fsm_doc_put(x, FSM_SQL_RELEASE_KEYS " WHERE k.cluster_id = ?", x->cluster_id);
+}
+
+/* --- what there is --- */
+
+static int read_release(struct fsm_ctx *x, struct blob in, struct release_manifest *ret)
+{
+    struct release_keys k = {.need = 0};
+    struct errmsg em = ERRMSG_INIT;
+    struct db_stmt *st = db_prepare(x->db, "SELECT signed FROM release_keys");
+    int rc = db_step(st);
+    if (rc == 1) {
+        rc = read_keys(x, db_col_blob(st, "signed"), &k);
+        rc = rc != 0 ? rc : release_verify(in, &k, ret, &em);
+    } else if (rc == 0) {
+        rc = errmsg_set(&em, -ERR_DENIED, "the owner has named nobody who may sign releases");
+    }
+    db_done(st);
+    return rc != 0 && em.text[0] != '\0' ? fsm_refuse(x, rc, "%s", em.text) : rc;
+}
+
+static int check_new(struct fsm_ctx *x, const struct release_manifest *m)
+{
+    int64_t floor = 0;
+    struct db_stmt *st = db_prepare(x->db,
+                                    "SELECT 1 FROM releases WHERE version = ?1 OR number = ?2");
+    if (m->number > INT64_MAX || m->floor > m->number ||
+        !blob_equal(m->component, blob_str(RELEASE_OF_NODE))) {
+        db_done(st);
+        return fsm_refuse(x, -ERR_INVALID, "this release says what cannot be");
+    }
+    db_bind_textn(st, (const char *)m->version.data, m->version.len);
+    db_bind_int(st, (int64_t)m->number);
+    int rc = fsm_exists(st);
+    if (rc == 1) {
+        return fsm_refuse(x, -ERR_EXISTS,
+                          "there is a release %.*s already, or another one of its number: what is "
+                          "released stays as it is",
+                          (int)m->version.len, (const char *)m->version.data);
+    }
+    rc = rc < 0 ? rc
+                : fsm_one_int(db_prepare(x->db, "SELECT coalesce(max(floor), 0) FROM releases"),
+                              &floor);
+    if (rc < 0) {
+        return rc;
+    }
+    if ((int64_t)m->number < floor) {
+        return fsm_refuse(x, -ERR_ROLLBACK,
+                          "release %.*s is too old: a newer one says that nobody goes back so far",
+                          (int)m->version.len, (const char *)m->version.data);
+    }
+    return 0;
+}
+
+/* Room is made by the oldest that is nobody's. */
+static int make_room(struct fsm_ctx *x)
+{
+    int64_t count = 0;
+    int rc = fsm_each(
+        x,
+        db_prepare(
+            x->db,
+            "SELECT id FROM releases WHERE channel IS NULL AND id NOT IN (SELECT release_id"
+            " FROM node_releases WHERE release_id IS NOT NULL UNION SELECT before_id FROM"
+            " node_releases WHERE before_id IS NOT NULL UNION SELECT release_id FROM rollouts"
+            " WHERE release_id IS NOT NULL AND status <> 'ended' UNION SELECT before_id FROM"
+            " rollouts WHERE before_id IS NOT NULL AND status <> 'ended')"
+            " ORDER BY number DESC, id LIMIT 100 OFFSET 16"),
+        "DELETE FROM releases WHERE id = ?");
+    rc = rc != 0 ? rc : fsm_one_int(db_prepare(x->db, "SELECT count(*) FROM releases"), &count);
+    return rc < 0 ? rc
+           : count < RELEASES_MAX
+               ? 0
+               : fsm_refuse(x, -ERR_TOO_LARGE, "there are %d releases that nodes run",
+                            RELEASES_MAX);
+}
+
+/* 1: the cluster has this very manifest, with other signatures. The owner may have named other keys since. */
+static int find_signed_otherwise(struct fsm_ctx *x, struct blob release, uint64_t number,
+                                 char ret_id[UUID_TEXT_MAX])
+{
+    struct signed_release had, now;
+    struct release_manifest m;
+    struct db_stmt *st = db_prepare(x->db, "SELECT id, signed FROM releases WHERE number = ?");
+    db_bind_int(st, (int64_t)number);
+    int rc = db_step(st);
+    if (rc == 1) {
+        const struct blob stored = db_col_blob(st, "signed");
+        (void)snprintf(ret_id, UUID_TEXT_MAX, "%s", db_col_text(st, "id"));
+        rc = !blob_equal(stored, release) && release_read(stored, &had, &m, NULL) == 0 &&
+             release_read(release, &now, &m, NULL) == 0 && blob_equal(had.manifest, now.manifest);
+    }
+    db_done(st);
+    return rc;
+}
+
+static int sign_anew(struct fsm_ctx *x, const char *id, struct blob release, struct blob version)
+{
+    struct db_stmt *st = db_prepare(x->db, "UPDATE releases SET signed = ? WHERE id = ?");
+    db_bind_blob(st, release);
+    db_bind_text(st, id);
+    int rc = db_run(st);
+    rc = rc != 0 ? rc : fsm_audit_simple(x, "release_added", "release", id, "version", version);
+    return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_RELEASE " WHERE r.id = ?", id);
+}
+
+COMMAND(release_add, IN_CLUSTER, CONFIRMED,
+        .asked = {ASKED(release_add, release, add, FRESH(release_id), HEX(release, "release"))});
+
+int fsm_release_add(struct fsm_ctx *x, const struct release_add *b)
+{
+    struct release_manifest m;
+    struct mp_reader r;
+    struct buf systems;
+    char id[UUID_TEXT_MAX];
+    int rc = read_release(x, b->release, &m);
+    if (rc != 0) {
+        return rc;
+    }
+    rc = find_signed_otherwise(x, b->release, m.number, id);
+    if (rc == 1) {
+        return sign_anew(x, id, b->release, m.version);
+    }
+    rc = rc != 0 ? rc : check_new(x, &m);
+    rc = rc != 0 ? rc : make_room(x);
+    if (rc != 0) {
+        return rc;
+    }
+    buf_init(&systems, 1024);
+    mp_reader_init(&r, m.files.raw);
+    for (uint32_t i = 0; i < m.files.count; i++) {
+        struct release_file f;
+        CHECK(msg_decode(&release_file_desc, MSG_LENIENT, mp_get_bin(&r, SIZE_MAX), &f) == 0);
+        buf_addf(&systems, "%s\"", i == 0 ? "[" : ",");
+        for (size_t k = 0; k < f.system.len; k++) { /* a word, whatever it was signed as */
+            const char c = (char)f.system.data[k];
+            buf_addf(&systems, "%c", c == '"' || c == '\\' ? '?' : c);
+        }
+        buf_add_str(&systems, "\"");
+    }
+    buf_add_str(&systems, "]");
+    struct db_stmt *st = db_prepare(x->db,
+                                    "INSERT INTO releases (id, cluster_id, version, number, floor,"
+                                    " systems, signed, blocked, created_at) VALUES (?, ?, ?, ?, ?,"
+                                    " ?, ?, 0, ?)");
+    db_bind_text(st, fsm_id(&b->release_id, id));
+    db_bind_text(st, x->cluster_id);
+    db_bind_textn(st, (const char *)m.version.data, m.version.len);
+    db_bind_int(st, (int64_t)m.number);
+    db_bind_int(st, (int64_t)m.floor);
+    db_bind_text(st, buf_cstr(&systems));
+    db_bind_blob(st, b->release);
+    db_bind_int(st, x->now_ms);
+    rc = db_run(st);
+    buf_fini(&systems);
+    rc = rc != 0 ? rc : fsm_audit_simple(x, "release_added", "release", id, "version", m.version);
+    return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_RELEASE " WHERE r.id = ?", id);
+}
+
+/* --- what people say of them --- */
+
+static int must_exist(struct fsm_ctx *x, const char *id)
+{
+    struct db_stmt *st = db_prepare(x->db, "SELECT 1 FROM releases WHERE id = ?");
+    db_bind_text(st, id);
+    int rc = fsm_exists(st);
+    return rc == 0
+               ? fsm_refuse(x, -ERR_NOT_FOUND, "there is no release %s: see `rap release list`", id)
+           : rc < 0 ? rc
+                    : 0;
+}
+
+COMMAND(release_channel, IN_CLUSTER, UNCONFIRMED,
+        .asked = {ASKED(release_channel, release, channel, AT(release_id, releases),
+                        TEXT(channel, "channel"))});
+
+int fsm_release_channel(struct fsm_ctx *x, const struct release_channel *b)
+{
+    char id[UUID_TEXT_MAX];
+    bool none = blob_equal(b->channel, blob_str("none"));
+    int rc = must_exist(x, fsm_id(&b->release_id, id));
+    if (rc == 0 && !none && !blob_equal(b->channel, blob_str("stable")) &&
+        !blob_equal(b->channel, blob_str("current")) &&
+        !blob_equal(b->channel, blob_str("candidate"))) {
+        return fsm_refuse(x, -ERR_INVALID, "a channel is stable, current, candidate or none");
+    }
+    struct db_stmt *st = db_prepare(x->db, "UPDATE releases SET channel = NULL WHERE channel = ?");
+    db_bind_textn(st, (const char *)b->channel.data, b->channel.len);
+    rc = rc != 0 ? (db_done(st), rc) : db_run(st);
+    if (rc != 0) {
+        return rc;
+    }
+    st = db_prepare(x->db, "UPDATE releases SET channel = ? WHERE id = ?");
+    db_bind_opt(st, none ? blob_of(NULL, 0) : b->channel);
+    db_bind_text(st, id);
+    rc = db_run(st);
+    rc = rc != 0
+             ? rc
+             : fsm_audit_simple(x, "release_channel_changed", "release", id, "channel", b->channel);
+    return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_RELEASE " WHERE r.id = ?", id);
+}
+
+/* Nodes that were told of it, and do not run it yet, are told otherwise. */
+static int call_off(struct fsm_ctx *x, const char *id)
+{
+    struct db_stmt *st = db_prepare(
+        x->db, "UPDATE rollouts SET status = 'halted', detail = 'the release is blocked' WHERE"
+               " release_id = ? AND status IN ('running', 'paused', 'done')");
+    db_bind_text(st, id);
+    int rc = db_run(st);
+    st = db_prepare(x->db, "DELETE FROM node_releases WHERE release_id = ? AND status IN ('told',"
+                           " 'trying')");
+    db_bind_text(st, id);
+    return rc != 0 ? (db_done(st), rc) : db_run(st);
+}
+
+COMMAND(release_block, IN_CLUSTER, UNCONFIRMED, TAKES_AWAY,
+        .asked = {ASKED(release_block, release, block, AT(release_id, releases),
+                        TEXT(reason, "reason"))});
+
+int fsm_release_block(struct fsm_ctx *x, const struct release_block *b)
+{
+    char id[UUID_TEXT_MAX];
+    int rc = must_exist(x, fsm_id(&b->release_id, id));
+    if (rc != 0) {
+        return rc;
+    }
+    struct db_stmt *st = db_prepare(x->db,
+                                    "UPDATE releases SET blocked = 1, channel = NULL WHERE id = ?");
+    db_bind_text(st, id);
+    rc = db_run(st);
+    rc = rc != 0 ? rc : call_off(x, id);
+    rc = rc != 0 ? rc : fsm_audit_simple(x, "release_blocked", "release", id, "reason", b->reason);
+    return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_RELEASE " WHERE r.id = ?", id);
+}
+
+ROWS(releases,
+     .find = {.noun = "release",
+              .list = "rap release list",
+              QUERY_IDS("releases", "id"),
+              .by_name = "SELECT id FROM releases WHERE version = ?1 OR channel = ?1",
+              .names = "SELECT version AS name FROM releases"},
+     .said = {.by_name = "SELECT id FROM releases WHERE version = ?1 OR channel = ?1",
+              .by_part = PART_OF("releases", "id")},
+     .query = {{.level = LEVEL_27,
+                .one = FSM_SQL_RELEASE " WHERE r.id = ?",
+                .page = FSM_SQL_RELEASE " WHERE r.id > ?1 ORDER BY r.id LIMIT ?2"}});
+
+ROWS(release_keys, .find = {.noun = "list of release keys", .list = "rap release keys"},
+     .query = {{.level = LEVEL_27,
+                .page = FSM_SQL_RELEASE_KEYS " WHERE k.cluster_id > ?1 ORDER BY k.cluster_id"
+                                             " LIMIT ?2"}});
+
+bool release_version(struct db *db, uint64_t number, char *out, size_t size)
+{
+    struct db_stmt *st = db_prepare(db, "SELECT version FROM releases WHERE number = ?");
+    db_bind_int(st, (int64_t)number);
+    return fsm_one_text(st, out, size) == 1;
+}

@@ -1,0 +1,403 @@
+/* Workloads: programs that people have nodes run. A node is told of those whose places it is one of (cut_workload.c),
+ * and of no others. How they are there is not state: nodes report it (serve/work_live.h). */
+#include "authority/nouns/membership/node.h"
+#include "authority/nouns/node_config/peers.h"
+#include "authority/nouns/membership/place.h"
+#include "authority/nouns/deployment/rollout.h"
+#include "authority/nouns/deployment/workload.h"
+
+#include "authority/state/command.h"
+#include "base/text.h"
+#include "pki/pki.h"
+#include "wire/workload_spec.h"
+
+int fsm_workload_place_config(struct fsm_ctx *x, const char *kind, const char *ref)
+{
+    if (strcmp(kind, "node") == 0) {
+        return fsm_node_config(x, ref);
+    }
+    return fsm_nodes_config(x, place_nodes(x->db, kind, ref));
+}
+
+int fsm_workload_config(struct fsm_ctx *x, const char *workload_id)
+{
+    struct db_stmt *st = db_prepare(x->db,
+                                    "SELECT n.id AS node_id FROM (" FSM_SQL_WORKLOAD_NODES ") n");
+    db_bind_text(st, workload_id);
+    return fsm_nodes_config(x, st);
+}
+
+/* --- checks --- */
+
+int workload_check_room(struct fsm_ctx *x, const char *id, size_t len)
+{
+    int64_t count = 0, bytes = 0;
+    struct db_stmt *st = db_prepare(x->db, "SELECT count(*) FROM workloads WHERE id <> ?");
+    db_bind_text(st, id);
+    int rc = fsm_one_int(st, &count);
+    if (rc >= 0) {
+        st = db_prepare(x->db,
+                        x->v->level >= LEVEL_27
+                            ? "SELECT coalesce(sum(max(length(CAST(w.manifest AS BLOB)), coalesce("
+                              "length(CAST(o.manifest AS BLOB)), 0))), 0) FROM workloads w LEFT"
+                              " JOIN rollouts o ON o.workload_id = w.id AND o.status IN"
+                              " (" ROLLOUT_OPEN ", 'unapproved') WHERE w.id <> ?"
+                            : "SELECT coalesce(sum(length(CAST(manifest AS BLOB))), 0)"
+                              " FROM workloads WHERE id <> ?");
+        db_bind_text(st, id);
+        rc = fsm_one_int(st, &bytes);
+    }
+    if (rc < 0) {
+        return rc;
+    }
+    if (count >= WORKLOADS_MAX) {
+        return fsm_refuse(x, -ERR_TOO_LARGE, "there are %d workloads: delete one first",
+                          WORKLOADS_MAX);
+    }
+    return bytes + (int64_t)len <= (int64_t)WORKLOADS_BYTES_MAX
+               ? 0
+               : fsm_refuse(x, -ERR_TOO_LARGE,
+                            "the manifests of all workloads are %u KiB at most: delete one, or put "
+                            "what is long into files",
+                            WORKLOADS_BYTES_MAX >> 10);
+}
+
+/* --- what the leader refuses before there is an entry --- */
+
+/* A later release may know manifests that this one does not: so no handler judges them. */
+static int judge_apply(struct prepare *p, const void *body)
+{
+    const struct workload_apply *b = body;
+    struct workload_spec spec;
+    if (fsm_level(p->fsm) < LEVEL_27 && workload_asks_privileges(b->manifest)) {
+        return errmsg_set(p->em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(p->fsm),
+                          "a manifest with privileges", LEVEL_27);
+    }
+    int rc = workload_spec_parse(b->manifest, &spec, NULL, p->em);
+    if (rc == 0 && !b->rollout &&
+        (b->canary.count > 0 || b->rings.count > 0 || b->at_most > 0 || b->window_ms > 0 ||
+         b->watch_ms > 0)) {
+        workload_spec_fini(&spec);
+        return errmsg_set(p->em, -ERR_INVALID,
+                          "canary, ring, at_most, window and watch go with `rollout`");
+    }
+    if (rc == 0) {
+        workload_spec_fini(&spec);
+        rc = b->nodes.count == 0
+                 ? errmsg_set(p->em, -ERR_INVALID,
+                              "where does it run? `nodes` names 1 to %d hosts, or all",
+                              WORKLOAD_PLACES_MAX)
+                 : place_judge(p, &b->nodes);
+    }
+    rc = rc != 0 || !b->rollout ? rc : rollout_work_judge(p, b->name, &(struct uuid){{0}});
+    return rc != 0 ? rc : rollout_judge(p, b->window_ms, b->watch_ms, &b->canary, &b->rings);
+}
+
+/* --- the commands --- */
+
+static int run_on(struct fsm_ctx *x, const char *sql, const char *id)
+{
+    struct db_stmt *st = db_prepare(x->db, sql);
+    db_bind_text(st, id);
+    return db_run(st);
+}
+
+static int insert_place(struct fsm_ctx *x, void *id, uint32_t number, const struct place *p)
+{
+    (void)number;
+    struct db_stmt *st = db_prepare(x->db,
+                                    "INSERT INTO workload_places (workload_id, kind, ref,"
+                                    " cluster_id) VALUES (?, ?, ?, ?) ON CONFLICT DO NOTHING");
+    db_bind_text(st, id);
+    db_bind_text(st, p->kind);
+    db_bind_text(st, p->ref);
+    db_bind_text(st, x->cluster_id);
+    return db_run(st);
+}
+
+static int write_places(struct fsm_ctx *x, char *id, const struct mp_list *nodes)
+{
+    int rc = run_on(x, "DELETE FROM workload_places WHERE workload_id = ?", id);
+    return rc != 0 ? rc : place_read_all(x, nodes, id, insert_place);
+}
+
+int workload_digest(struct fsm_ctx *x, const char *id, struct blob manifest,
+                    char ret[WORKLOAD_DIGEST_SIZE])
+{
+    uint8_t digest[PKI_HASH_BYTES];
+    struct buf all;
+    int rc;
+    ret[0] = '\0';
+    if (!workload_asks_privileges(manifest)) {
+        return 0;
+    }
+    buf_init(&all, WORKLOAD_MANIFEST_MAX + WORKLOAD_PLACES_MAX * 256);
+    buf_add(&all, manifest.data, manifest.len);
+    struct db_stmt *st = db_prepare(x->db, "SELECT kind, ref FROM workload_places WHERE workload_id"
+                                           " = ? ORDER BY kind, ref");
+    db_bind_text(st, id);
+    while ((rc = db_step(st)) == 1) {
+        buf_addf(&all, "\n%s:%s", db_col_text(st, "kind"), db_col_text(st, "ref"));
+    }
+    db_done(st);
+    pki_sha256(buf_blob(&all), digest);
+    hex_encode(digest, sizeof digest, ret);
+    buf_fini(&all);
+    return rc;
+}
+
+/* Another manifest, or another place, is approved anew. */
+static int ask_approval(struct fsm_ctx *x, const char *id, struct blob manifest)
+{
+    char digest[WORKLOAD_DIGEST_SIZE];
+    if (x->v->level < LEVEL_27) {
+        return 0;
+    }
+    int rc = workload_digest(x, id, manifest, digest);
+    bool needed = digest[0] != '\0';
+    if (rc != 0) {
+        return rc;
+    }
+    struct db_stmt *st = db_prepare(
+        x->db, "UPDATE workloads SET approved_by = CASE WHEN digest IS ?2 THEN approved_by END,"
+               " digest = ?2, applied_by = ?3 WHERE id = ?1");
+    db_bind_text(st, id);
+    db_bind_text(st, needed ? digest : NULL);
+    db_bind_opt(st, needed ? x->actor_id : blob_of(NULL, 0));
+    return db_run(st);
+}
+
+static const char *sql_workload(const struct fsm_ctx *x)
+{
+    return x->v->level >= LEVEL_27 ? FSM_SQL_WORKLOAD " WHERE w.id = ?"
+                                   : FSM_SQL_WORKLOAD_26 " WHERE w.id = ?";
+}
+
+static int put(struct fsm_ctx *x, const char *id)
+{
+    return fsm_doc_put(x, sql_workload(x), id);
+}
+
+/* What is run there, and where, is in the audit for good. on_its_way: of the manifest that a rollout brings. */
+static int audit(struct fsm_ctx *x, const char *event, const char *id, bool on_its_way)
+{
+    static const char *const columns[] = {"name", "manifest", "places", "digest"};
+    struct fsm_json j;
+    fsm_json_begin(&j);
+    const size_t count = ARRAY_SIZE(columns) - (x->v->level < LEVEL_27);
+    struct db_stmt *st = db_prepare(
+        x->db, on_its_way ? "SELECT w.name, o.manifest, w.places, o.digest FROM (" FSM_SQL_WORKLOAD
+                            ") w JOIN rollouts o ON o.workload_id = w.id WHERE w.id = ?"
+                          : sql_workload(x));
+    db_bind_text(st, id);
+    int rc = db_step(st);
+    for (size_t i = 0; rc == 1 && i < count; i++) {
+        const char *text = db_col_text(st, columns[i]);
+        if (text != NULL) {
+            fsm_json_text(&j, columns[i], text);
+        }
+    }
+    db_done(st);
+    const struct fsm_audit a = {.event = event, .subject_type = "workload", .subject_id = id};
+    rc = rc < 0 ? rc : fsm_audit_add(x, &a, fsm_json_end(&j));
+    fsm_json_fini(&j);
+    return rc;
+}
+
+COMMAND(workload_apply, IN_CLUSTER, CONFIRMED, .judge = judge_apply,
+        .asked = {ASKED(workload_apply, workload, apply, FRESH(workload_id), TEXT(name, "name"),
+                        TEXT(manifest, "manifest"), LIST(nodes, "nodes"),
+                        FLAG(rollout, "rollout", .since = LEVEL_27),
+                        LIST(canary, "canary", .since = LEVEL_27),
+                        LIST(rings, "ring", .since = LEVEL_27),
+                        NUMBER(at_most, "at_most", .since = LEVEL_27),
+                        TIME(window_ms, "window", .since = LEVEL_27),
+                        TIME(watch_ms, "watch", .since = LEVEL_27))});
+int fsm_workload_apply(struct fsm_ctx *x, const struct workload_apply *b)
+{
+    char id[UUID_TEXT_MAX];
+    if (!text_is_name((const char *)b->name.data, b->name.len)) {
+        return fsm_refuse(
+            x, -ERR_INVALID,
+            "a workload is called with 1 to 63 of a-z, 0-9 and -, no - at either end");
+    }
+    int known = place_find_row(x, "SELECT id FROM workloads WHERE name = ?", b->name, id);
+    if (known == 0) {
+        (void)fsm_id(&b->workload_id, id);
+    }
+    int rc = known < 0 ? known : workload_check_room(x, id, b->manifest.len);
+    if (rc == 0 && b->rollout) {
+        rc = known == 0 ? fsm_refuse(x, -ERR_NOT_FOUND,
+                                     "there is no workload %.*s yet, so nothing to go back to: "
+                                     "apply it without a rollout first",
+                                     (int)b->name.len, (const char *)b->name.data)
+                        : rollout_work_begin(x, b, id);
+        return rc != 0 ? rc : put(x, id);
+    }
+    rc = rc != 0 ? rc : rollout_work_brought(x, id, b->manifest);
+    rc = rc == 0 ? rollout_work_forget(x, id) : rc;
+    if (rc < 0) {
+        return rc;
+    }
+    struct db_stmt *st = db_prepare(
+        x->db, known == 0
+                   ? "INSERT INTO workloads (id, cluster_id, name, manifest, desired, starts,"
+                     " created_at, updated_at) VALUES (?1, ?2, ?3, ?4, 'running', 1, ?5, ?5)"
+                   : "UPDATE workloads SET manifest = ?4, desired = 'running', updated_at = ?5"
+                     " WHERE id = ?1 AND ?2 <> ?3");
+    db_bind_text(st, id);
+    db_bind_text(st, x->cluster_id);
+    db_bind_textn(st, (const char *)b->name.data, b->name.len);
+    db_bind_textn(st, (const char *)b->manifest.data, b->manifest.len);
+    db_bind_int(st, x->now_ms);
+    rc = db_run(st);
+    rc = rc != 0 ? rc : write_places(x, id, &b->nodes);
+    rc = rc != 0 ? rc : ask_approval(x, id, b->manifest);
+    rc = rc != 0 ? rc : audit(x, known == 0 ? "workload_created" : "workload_changed", id, false);
+    return rc != 0 ? rc : put(x, id);
+}
+
+static int must_exist(struct fsm_ctx *x, const char *id)
+{
+    struct db_stmt *st = db_prepare(x->db, "SELECT 1 FROM workloads WHERE id = ?");
+    db_bind_text(st, id);
+    int rc = fsm_exists(st);
+    return rc == 0  ? fsm_refuse(x, -ERR_NOT_FOUND,
+                                 "there is no workload %s: see `rap workload list`", id)
+           : rc < 0 ? rc
+                    : 0;
+}
+
+/* Who asks for privileges does not give them: as with leases, root of an authority's host, who has no name, may do both. */
+static int check_approval(struct fsm_ctx *x, const struct workload_approve *b, const char *id)
+{
+    /* Of a rollout that waits for it, else of what everybody has. */
+    struct db_stmt *st = db_prepare(
+        x->db,
+        "SELECT coalesce(digest, '') AS digest, coalesce(applied_by, '') AS applied_by,"
+        " approved_by IS NOT NULL AS approved, place FROM (SELECT digest, applied_by, approved_by,"
+        " 0 AS place FROM rollouts WHERE workload_id = ?1 AND status = 'unapproved' UNION"
+        " ALL SELECT digest, applied_by, approved_by, 1 FROM workloads WHERE id = ?1)"
+        " ORDER BY place LIMIT 1");
+    db_bind_text(st, id);
+    int rc = db_step(st);
+    if (rc == 1) {
+        const char *digest = db_col_text(st, "digest");
+        const char *has_it = db_col_int(st, "place") == 0 ? "rollout" : "workload";
+        bool theirs = x->person.id[0] != '\0' &&
+                      blob_equal(x->actor_id, blob_str(db_col_text(st, "applied_by")));
+        rc = digest[0] == '\0' ? fsm_refuse(x, -ERR_DECIDED, "it asks for no privileges, and runs")
+             : b->digest.len < WORKLOAD_DIGEST_SEEN
+                 ? fsm_refuse(x, -ERR_FINGERPRINT,
+                              "at least %d digits of its digest are needed: `rap %s show` has them",
+                              WORKLOAD_DIGEST_SEEN, has_it)
+             : strlen(digest) < b->digest.len || memcmp(digest, b->digest.data, b->digest.len) != 0
+                 ? fsm_refuse(x, -ERR_FINGERPRINT,
+                              "it is another manifest by now, or runs elsewhere: look at `rap %s "
+                              "show`, which has its digest",
+                              has_it)
+             : db_col_int(st, "approved") != 0
+                 ? fsm_refuse(x, -ERR_DECIDED, "it was approved already")
+             : theirs ? fsm_refuse(x, -ERR_DENIED, "%s asked for this: a second person approves it",
+                                   x->person.login)
+                      : 0;
+    }
+    db_done(st);
+    return rc;
+}
+
+COMMAND(workload_approve, IN_CLUSTER, CONFIRMED,
+        .asked = {ASKED(workload_approve, workload, approve, AT(workload_id, workloads),
+                        TEXT(digest, "digest"))});
+int fsm_workload_approve(struct fsm_ctx *x, const struct workload_approve *b)
+{
+    char id[UUID_TEXT_MAX];
+    int rc = must_exist(x, fsm_id(&b->workload_id, id));
+    rc = rc != 0 ? rc : check_approval(x, b, id);
+    if (rc != 0) {
+        return rc;
+    }
+    rc = rollout_work_approve(x, id);
+    const bool on_its_way = rc == 1;
+    if (rc == 0) {
+        struct db_stmt *st = db_prepare(x->db, "UPDATE workloads SET approved_by = ? WHERE id = ?");
+        db_bind_textn(st, (const char *)x->actor_id.data, x->actor_id.len);
+        db_bind_text(st, id);
+        rc = db_run(st);
+    }
+    rc = rc > 0 ? 0 : rc;
+    rc = rc != 0 ? rc : audit(x, "workload_approved", id, on_its_way);
+    return rc != 0 ? rc : put(x, id);
+}
+
+COMMAND(workload_set, IN_CLUSTER, UNCONFIRMED, TAKES_AWAY_IF(stopped),
+        .asked = {ASKED(workload_set, workload, start, AT(workload_id, workloads), IS(stopped, 0),
+                        IS(anew, 0)),
+                  ASKED(workload_set, workload, stop, AT(workload_id, workloads), IS(stopped, 1),
+                        IS(anew, 0)),
+                  ASKED(workload_set, workload, restart, AT(workload_id, workloads), IS(stopped, 0),
+                        IS(anew, 1))});
+int fsm_workload_set(struct fsm_ctx *x, const struct workload_set *b)
+{
+    char id[UUID_TEXT_MAX];
+    int rc = must_exist(x, fsm_id(&b->workload_id, id));
+    if (rc != 0) {
+        return rc;
+    }
+    struct db_stmt *st = db_prepare(x->db, "UPDATE workloads SET desired = ?, starts = starts + ?,"
+                                           " updated_at = ? WHERE id = ?");
+    db_bind_text(st, b->stopped ? "stopped" : "running");
+    /* Also what has ended and is not tried again: people want to see it run. */
+    db_bind_int(st, !b->stopped);
+    db_bind_int(st, x->now_ms);
+    db_bind_text(st, id);
+    rc = db_run(st);
+    rc = rc != 0 ? rc
+                 : audit(x,
+                         b->stopped ? "workload_stopped"
+                         : b->anew  ? "workload_restarted"
+                                    : "workload_started",
+                         id, false);
+    return rc != 0 ? rc : put(x, id);
+}
+
+COMMAND(workload_delete, IN_CLUSTER, UNCONFIRMED, TAKES_AWAY,
+        .asked = {ASKED(workload_delete, workload, delete, AT(workload_id, workloads))});
+int fsm_workload_delete(struct fsm_ctx *x, const struct workload_delete *b)
+{
+    char id[UUID_TEXT_MAX];
+    int rc = must_exist(x, fsm_id(&b->workload_id, id));
+    rc = rc != 0 ? rc : put(x, id);
+    rc = rc != 0 ? rc : audit(x, "workload_deleted", id, false);
+    rc = rc != 0 ? rc : rollout_work_forget(x, id);
+    rc = rc != 0 ? rc : run_on(x, "DELETE FROM workload_places WHERE workload_id = ?", id);
+    return rc != 0 ? rc : run_on(x, "DELETE FROM workloads WHERE id = ?", id);
+}
+
+ROWS(workloads,
+     .find = {.noun = "workload",
+              .list = "rap workload list",
+              QUERY_IDS("workloads", "id"),
+              .by_name = "SELECT id FROM workloads WHERE name = ?",
+              .names = "SELECT name FROM workloads"},
+     .said = {.by_name = "SELECT id FROM workloads WHERE name = ?1",
+              .by_part = PART_OF("workloads", "id")},
+     .query = {{.level = LEVEL_27,
+                .one = FSM_SQL_WORKLOAD " WHERE w.id = ?",
+                .page = FSM_SQL_WORKLOAD " WHERE w.id > ?1 ORDER BY w.id LIMIT ?2"},
+               {.level = LEVEL_26,
+                .one = FSM_SQL_WORKLOAD_26 " WHERE w.id = ?",
+                .page = FSM_SQL_WORKLOAD_26 " WHERE w.id > ?1 ORDER BY w.id LIMIT ?2"}});
+
+struct db_stmt *workloads_of_role(struct db *db, const char *role)
+{
+    return fsm_select(db,
+                      "SELECT w.id, w.name, w.manifest FROM workloads w JOIN workload_places p ON"
+                      " p.workload_id = w.id WHERE p.kind = 'role' AND p.ref = ? ORDER BY w.name",
+                      role);
+}
+
+struct db_stmt *workload_nodes(struct db *db, const char *id)
+{
+    return fsm_select(db, FSM_SQL_WORKLOAD_NODES, id);
+}

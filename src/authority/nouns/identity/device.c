@@ -1,0 +1,547 @@
+/* Devices: keys of people, bound by a one-time code; what a device is told of its person. */
+#include "authority/nouns/access/grants/grant.h"
+#include "authority/state/command.h"
+#include "authority/nouns/membership/computer.h"
+#include "authority/nouns/identity/device.h"
+#include "authority/nouns/membership/membership.h"
+#include "wire/messages/access_msg.h"
+#include "wire/protocol.h"
+#include "authority/nouns/identity/user.h"
+
+#define FSM_SQL_DEVICE                                                                        \
+    "SELECT d.id, d.cluster_id, d.user_id, u.login, d.name, d.node_id, n.name AS node_name,"   \
+    " d.public_key, d.trust_state, d.created_at, d.revoked_at FROM admin_devices d"            \
+    " LEFT JOIN admin_users u ON u.id = d.user_id LEFT JOIN nodes n ON n.id = d.node_id"
+/* From LEVEL_FACTORS on. */
+#define FSM_SQL_DEVICE_NOW                                                                    \
+    "SELECT d.id, d.cluster_id, d.user_id, u.login, d.name, d.node_id, n.name AS node_name,"   \
+    " d.public_key, CASE WHEN d.trust_state = 'known' AND d.accredited_at IS NOT NULL THEN"    \
+    " 'accredited' ELSE d.trust_state END AS trust_state, d.created_at, d.expires_at,"         \
+    " d.revoked_at FROM admin_devices d LEFT JOIN admin_users u ON u.id = d.user_id"           \
+    " LEFT JOIN nodes n ON n.id = d.node_id"
+
+int fsm_device_put(struct fsm_ctx *x, const char *id)
+{
+    return fsm_doc_put(x,
+                       x->v->level >= LEVEL_FACTORS ? FSM_SQL_DEVICE_NOW " WHERE d.id = ?"
+                                                    : FSM_SQL_DEVICE " WHERE d.id = ?",
+                       id);
+}
+
+static int check_binding(struct fsm_ctx *x, const struct device_bind *b)
+{
+    struct access_bind said = {.code_hash = b->code_hash, .public_key = b->public_key};
+    struct buf bytes;
+    CHECK(uuid_parse(x->cluster_id, &said.cluster_id) == 0);
+    buf_init(&bytes, 256);
+    msg_encode(&access_bind_desc, &said, &bytes);
+    int rc = pki_verify(b->public_key.data, ACCESS_BIND_DOMAIN, buf_blob(&bytes), b->signature);
+    buf_fini(&bytes);
+    return rc == 0 ? 0
+                   : fsm_refuse(x, -ERR_BAD_SIGNATURE,
+                                "the key that was shown did not sign for this code");
+}
+
+#define CODES_(more)                                                                          \
+    "SELECT c.id, c.expires_at, u.id AS user_id, u.login, u.status, " more " FROM"             \
+    " admin_login_codes c JOIN admin_users u ON u.id = c.user_id WHERE c.code_hash = ?"
+
+struct code {
+    int64_t robot_ends_ms; /* it is a robot's key, and good until then; 0: it is none */
+    char reach[ORGANIZATION_MAX_BYTES + 1]; /* good for this organization alone; "": for all */
+};
+
+/* Whose code it is; it is used up, unless it is a robot's key. */
+static int take_code(struct fsm_ctx *x, struct blob hash, struct user_row *ret,
+                     struct code *ret_code)
+{
+    bool robot = false;
+    char text[HEX32];
+    char code_id[UUID_TEXT_MAX] = "";
+    int64_t expires_at = 0;
+    struct db_stmt *st = db_prepare(
+        x->db, x->v->level >= LEVEL_27   ? CODES_("coalesce(c.robot, 0) AS robot,"
+                                                    " coalesce(c.organization_id, '') AS reach")
+               : x->v->level >= LEVEL_26 ? CODES_("coalesce(c.robot, 0) AS robot, '' AS reach")
+                                         : CODES_("0 AS robot, '' AS reach"));
+    db_bind_text(st, fsm_hex(hash, text));
+    int rc = db_step(st);
+    if (rc == 1) {
+        (void)snprintf(code_id, sizeof code_id, "%s", db_col_text(st, "id"));
+        (void)snprintf(ret->id, sizeof ret->id, "%s", db_col_text(st, "user_id"));
+        (void)snprintf(ret->login, sizeof ret->login, "%s", db_col_text(st, "login"));
+        ret->disabled = strcmp(db_col_text(st, "status"), "disabled") == 0;
+        expires_at = db_col_int(st, "expires_at");
+        robot = db_col_int(st, "robot") != 0;
+        (void)snprintf(ret_code->reach, sizeof ret_code->reach, "%s", db_col_text(st, "reach"));
+    }
+    db_done(st);
+    if (rc < 0) {
+        return rc;
+    }
+    if (rc == 0 || expires_at <= x->now_ms) {
+        return fsm_refuse(x, -ERR_CODE_UNKNOWN,
+                          "there is no such code, or it was used or has expired: ask for another, "
+                          "an administrator makes one with `rap user code NAME`");
+    }
+    if (ret->disabled) {
+        return fsm_refuse(x, -ERR_SUSPENDED, "user %s is disabled", ret->login);
+    }
+    if (robot) {
+        ret_code->robot_ends_ms = expires_at;
+        return 0;
+    }
+    st = db_prepare(x->db, "DELETE FROM admin_login_codes WHERE id = ?");
+    db_bind_text(st, code_id);
+    return db_run(st);
+}
+
+static int end_at(struct fsm_ctx *x, const char *id, int64_t ends_at_ms)
+{
+    struct db_stmt *st = db_prepare(x->db, "UPDATE admin_devices SET expires_at = ? WHERE id = ?");
+    db_bind_int(st, ends_at_ms);
+    db_bind_text(st, id);
+    return db_run(st);
+}
+
+/* Browsers forget their keys, and robots begin on an empty machine: the oldest sign-in ends, as if its time were over, and when
+ * none has an end, the oldest of the others. */
+static int make_room(struct fsm_ctx *x, const char *user_id, const char *login)
+{
+    char id[UUID_TEXT_MAX] = "";
+    int rc = 0;
+    if (x->v->level >= LEVEL_FACTORS) {
+        struct db_stmt *st = db_prepare(
+            x->db,
+            x->v->level >= LEVEL_26
+                ? "SELECT id FROM admin_devices WHERE user_id = ? AND trust_state <> 'revoked'"
+                  " AND (expires_at IS NULL OR expires_at > ?) ORDER BY expires_at IS NULL,"
+                  " accredited_at IS NOT NULL, created_at, id LIMIT 1"
+                : "SELECT id FROM admin_devices WHERE user_id = ? AND trust_state <> 'revoked'"
+                  " AND expires_at > ? ORDER BY accredited_at IS NOT NULL, created_at, id LIMIT 1");
+        db_bind_text(st, user_id);
+        db_bind_int(st, x->now_ms);
+        rc = db_step(st);
+        (void)snprintf(id, sizeof id, "%s", rc == 1 ? db_col_text(st, "id") : "");
+        db_done(st);
+    }
+    if (rc <= 0) {
+        return rc < 0 ? rc
+                      : fsm_refuse(x, -ERR_TOO_LARGE,
+                                   "user %s has %d devices: revoke one first (`rap device list`)",
+                                   login, DEVICES_MAX_BEFORE_26);
+    }
+    rc = end_at(x, id, x->now_ms);
+    return rc != 0 ? rc : fsm_access_end(x, "device", id, "device_replaced");
+}
+
+int fsm_device_reaches(struct fsm_ctx *x, const char *id, const char *organization)
+{
+    struct db_stmt *st = db_prepare(x->db,
+                                    "UPDATE admin_devices SET organization_id = ? WHERE id = ?");
+    db_bind_text(st, organization);
+    db_bind_text(st, id);
+    return db_run(st);
+}
+
+int fsm_device_new(struct fsm_ctx *x, const char *user_id, const char *login, const char *key)
+{
+    int64_t count = 0;
+    struct db_stmt *st = db_prepare(x->db, "SELECT 1 FROM admin_devices WHERE public_key = ?");
+    db_bind_text(st, key);
+    int rc = fsm_exists(st);
+    if (rc != 0) {
+        return rc < 0 ? rc
+                      : fsm_refuse(x, -ERR_KEY_KNOWN,
+                                   "this device's key is bound already: `rap logout`, then log in "
+                                   "again");
+    }
+    st = db_prepare(x->db, x->v->level >= LEVEL_FACTORS
+                               ? "SELECT count(*) FROM admin_devices WHERE user_id = ?1 AND"
+                                 " trust_state <> 'revoked' AND"
+                                 " (expires_at IS NULL OR expires_at > ?2)"
+                               : "SELECT count(*) FROM admin_devices WHERE user_id = ?1 AND"
+                                 " trust_state <> 'revoked' AND ?2 > 0");
+    db_bind_text(st, user_id);
+    db_bind_int(st, x->now_ms);
+    rc = fsm_one_int(st, &count);
+    const int64_t most = x->v->level >= LEVEL_26 ? DEVICES_MAX : DEVICES_MAX_BEFORE_26;
+    return rc < 0 ? rc : count >= most ? make_room(x, user_id, login) : 0;
+}
+
+int fsm_device_signed_in(struct fsm_ctx *x, const char *user_id, const struct person_proof *p,
+                         struct blob name, int64_t until_ms, char ret_id[UUID_TEXT_MAX])
+{
+    uint8_t hash[PKI_HASH_BYTES];
+    char key[HEX32];
+    pki_sha256(p->device_key, hash);
+    const struct uuid id = uuid_make(x->now_ms, hash);
+    uuid_format(&id, ret_id);
+    struct db_stmt *st = db_prepare(
+        x->db, "INSERT INTO admin_devices (id, cluster_id, user_id, name, public_key, trust_state,"
+               " created_at, expires_at) VALUES (?, ?, ?, ?, ?, 'known', ?, ?)");
+    db_bind_text(st, ret_id);
+    db_bind_text(st, x->cluster_id);
+    db_bind_text(st, user_id);
+    if (name.len > 0) {
+        db_bind_textn(st, (const char *)name.data, name.len);
+    } else {
+        db_bind_text(st, "browser");
+    }
+    db_bind_text(st, fsm_hex(p->device_key, key));
+    db_bind_int(st, x->now_ms);
+    db_bind_int(st, until_ms);
+    return db_run(st);
+}
+
+int fsm_device_vouched(struct fsm_ctx *x, const char *id, const char *idp_id, int64_t at_ms)
+{
+    struct db_stmt *st = db_prepare(
+        x->db, x->v->level >= LEVEL_27
+                   ? "UPDATE admin_devices SET idp_id = ?1, vouched_at = ?2, expires_at = ?3"
+                     " WHERE id = ?4"
+                   : "UPDATE admin_devices SET idp_id = ?1, expires_at = ?3 WHERE id = ?4");
+    db_bind_text(st, idp_id);
+    db_bind_int(st, at_ms);
+    db_bind_int(st, x->now_ms + SIGN_IN_LIFE_MS);
+    db_bind_text(st, id);
+    return db_run(st);
+}
+
+int fsm_devices_end(struct fsm_ctx *x, struct db_stmt *ids, const char *reason)
+{
+    struct node_ids all = {0};
+    int rc = node_ids_read(ids, "id", &all);
+    for (size_t i = 0; rc == 0 && i < all.count; i++) {
+        rc = end_at(x, all.id[i], x->now_ms);
+        rc = rc != 0 ? rc : fsm_access_end(x, "device", all.id[i], reason);
+    }
+    node_ids_fini(&all);
+    return rc;
+}
+
+int fsm_device_audit(struct fsm_ctx *x, const char *event, const char *id, struct blob reason)
+{
+    struct fsm_json j;
+    fsm_json_begin(&j);
+    struct db_stmt *st = db_prepare(x->db, FSM_SQL_DEVICE " WHERE d.id = ?");
+    db_bind_text(st, id);
+    int rc = db_step(st);
+    if (rc == 1) {
+        fsm_json_text(&j, "login", db_col_text(st, "login"));
+        fsm_json_text(&j, "name", db_col_text(st, "name"));
+        fsm_json_text(&j, "node", db_col_text(st, "node_name"));
+    }
+    db_done(st);
+    if (reason.len > 0) {
+        fsm_json_str(&j, "reason", reason);
+    }
+    const struct fsm_audit a = {.event = event, .subject_type = "device", .subject_id = id};
+    rc = rc < 0 ? rc : fsm_audit_add(x, &a, fsm_json_end(&j));
+    fsm_json_fini(&j);
+    return rc;
+}
+
+COMMAND_OF_NOBODY(device_bind, .about_people = true);
+
+int fsm_device_bind(struct fsm_ctx *x, const struct device_bind *b)
+{
+    uint8_t hash[PKI_HASH_BYTES];
+    struct user_row u;
+    struct fsm_node n;
+    char key[HEX32];
+    char id[UUID_TEXT_MAX];
+    struct code code = {.robot_ends_ms = 0};
+    uint64_t life_ms = b->life_ms;
+    if (b->life_ms > SIGN_IN_LIFE_MAX_MS) {
+        return fsm_refuse(x, -ERR_INVALID, "for is between a moment and 30 days, such as \"8h\"");
+    }
+    int rc = fsm_node_get_active(x, &b->node_id, &n);
+    rc = rc != 0 ? rc : fsm_node_is_actor(x, &n);
+    rc = rc != 0 ? rc : check_binding(x, b);
+    rc = rc != 0 ? rc : fsm_local_code(x, b, hash);
+    rc = rc != 0 ? rc : take_code(x, blob_of(hash, sizeof hash), &u, &code);
+    if (rc == 0 && code.robot_ends_ms != 0) { /* it begins on a machine that is gone soon */
+        const uint64_t left_ms = (uint64_t)(code.robot_ends_ms - x->now_ms);
+        life_ms = life_ms == 0                ? ROBOT_LIFE_MS
+                  : life_ms < SIGN_IN_LIFE_MS ? life_ms
+                                              : SIGN_IN_LIFE_MS;
+        life_ms = life_ms < left_ms ? life_ms : left_ms;
+    }
+    rc = rc != 0 ? rc : fsm_device_new(x, u.id, u.login, fsm_hex(b->public_key, key));
+    if (rc != 0) {
+        return rc;
+    }
+    struct db_stmt *st = db_prepare(
+        x->db, "INSERT INTO admin_devices (id, cluster_id, user_id, name, node_id, public_key,"
+               " trust_state, created_at) VALUES (?, ?, ?, ?, ?, ?, 'known', ?)");
+    db_bind_text(st, fsm_id(&b->device_id, id));
+    db_bind_text(st, x->cluster_id);
+    db_bind_text(st, u.id);
+    if (b->name.len > 0) {
+        db_bind_textn(st, (const char *)b->name.data, b->name.len);
+    } else {
+        db_bind_text(st, n.name);
+    }
+    db_bind_text(st, n.id);
+    db_bind_text(st, key);
+    db_bind_int(st, x->now_ms);
+    rc = db_run(st);
+    if (rc == 0 && life_ms > 0 && x->v->level >= LEVEL_FACTORS) {
+        rc = end_at(x, id, x->now_ms + (int64_t)life_ms);
+    }
+    rc = rc != 0 || code.reach[0] == '\0' ? rc : fsm_device_reaches(x, id, code.reach);
+    rc = rc != 0 ? rc : fsm_device_audit(x, "device_bound", id, blob_of(NULL, 0));
+    return rc != 0 ? rc : fsm_device_put(x, id);
+}
+
+/* One that the person who asks may touch. Refused with -ERR_NOT_FOUND, or for want of a right. */
+static int get_device(struct fsm_ctx *x, const struct uuid *device_id, char ret_id[UUID_TEXT_MAX],
+                      bool *ret_revoked)
+{
+    char user[UUID_TEXT_MAX] = "";
+    struct db_stmt *st = db_prepare(x->db,
+                                    "SELECT trust_state, user_id FROM admin_devices WHERE id = ?");
+    db_bind_text(st, fsm_id(device_id, ret_id));
+    int rc = db_step(st);
+    if (rc == 1) {
+        *ret_revoked = strcmp(db_col_text(st, "trust_state"), "revoked") == 0;
+        (void)snprintf(user, sizeof user, "%s", db_col_text(st, "user_id"));
+    }
+    db_done(st);
+    return rc == 0 ? fsm_refuse(x, -ERR_NOT_FOUND, "there is no device %s: see `rap device list`",
+                                ret_id)
+                   : (rc < 0 ? rc : fsm_person_may_touch(x, user));
+}
+
+#define IN_ORGANIZATIONS_OF_DEVICE                                                                    \
+    IN_EACH(device_id, "SELECT b.organization_id FROM admin_devices d JOIN admin_role_bindings b ON" \
+                       " b.user_id = d.user_id WHERE d.id = ?1 ORDER BY b.id")
+COMMAND(device_revoke, IN_ORGANIZATIONS_OF_DEVICE, UNCONFIRMED, TAKES_AWAY, .about_people = true,
+        .asked = {
+            ASKED(device_revoke, device, revoke, AT(device_id, devices), TEXT(reason, "reason"))});
+
+int fsm_device_revoke(struct fsm_ctx *x, const struct device_revoke *b)
+{
+    char id[UUID_TEXT_MAX];
+    bool revoked = false;
+    int rc = get_device(x, &b->device_id, id, &revoked);
+    if (rc == 0 && revoked) {
+        return fsm_refuse(x, -ERR_DECIDED, "device %s is revoked already", id);
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    struct db_stmt *st = db_prepare(
+        x->db, "UPDATE admin_devices SET trust_state = 'revoked', revoked_at = ? WHERE id = ?");
+    db_bind_int(st, x->now_ms);
+    db_bind_text(st, id);
+    rc = db_run(st);
+    rc = rc != 0 ? rc : fsm_access_end(x, "device", id, "device_revoked");
+    rc = rc != 0 ? rc : fsm_device_audit(x, "device_revoked", id, b->reason);
+    return rc != 0 ? rc : fsm_device_put(x, id);
+}
+
+COMMAND(device_accredit, IN_ORGANIZATIONS_OF_DEVICE, CONFIRMED, .about_people = true,
+        .asked = {ASKED(device_accredit, device, accredit, AT(device_id, devices))});
+
+/* What asks for no touch is known well to somebody else, or to the same person on another device. */
+int fsm_device_accredit(struct fsm_ctx *x, const struct device_accredit *b)
+{
+    char id[UUID_TEXT_MAX];
+    bool revoked = false;
+    int rc = get_device(x, &b->device_id, id, &revoked);
+    if (rc != 0) {
+        return rc;
+    }
+    if (strcmp(id, x->person.device_id) == 0) {
+        return fsm_refuse(x, -ERR_DENIED, "no device accredits itself: ask from another");
+    }
+    struct db_stmt *st = db_prepare(
+        x->db, "SELECT 1 FROM admin_devices WHERE id = ? AND trust_state = 'known' AND"
+               " accredited_at IS NULL AND coalesce(expires_at > ?, 1)");
+    db_bind_text(st, id);
+    db_bind_int(st, x->now_ms);
+    rc = fsm_exists(st);
+    if (rc <= 0) {
+        return rc < 0 ? rc
+                      : fsm_refuse(x, -ERR_DECIDED,
+                                   "device %s is accredited already, revoked or over", id);
+    }
+    st = db_prepare(x->db, "UPDATE admin_devices SET accredited_at = ? WHERE id = ?");
+    db_bind_int(st, x->now_ms);
+    db_bind_text(st, id);
+    rc = db_run(st);
+    rc = rc != 0 ? rc : fsm_device_audit(x, "device_accredited", id, blob_of(NULL, 0));
+    return rc != 0 ? rc : fsm_device_put(x, id);
+}
+
+int fsm_device_end(struct fsm_ctx *x, const char *device_id, int64_t *ret_ms)
+{
+    *ret_ms = 0;
+    if (x->v->level < LEVEL_FACTORS || device_id[0] == '\0') {
+        return 0;
+    }
+    struct db_stmt *st = db_prepare(x->db, "SELECT coalesce(expires_at, 0) AS ends FROM"
+                                           " admin_devices WHERE id = ?");
+    db_bind_text(st, device_id);
+    int rc = db_step(st);
+    *ret_ms = rc == 1 ? db_col_int(st, "ends") : 0;
+    db_done(st);
+    return rc < 0 ? rc : 0;
+}
+
+int fsm_devices_expire(struct fsm_ctx *x, int64_t before_ms)
+{
+    if (x->v->level < LEVEL_FACTORS) {
+        return 0;
+    }
+    struct db_stmt *st = NULL;
+    int rc = 0;
+    for (int turn = 0; rc == 0 && turn < 2; turn++) {
+        st = db_prepare(x->db, x->v->level >= LEVEL_27
+                                   ? "SELECT id FROM admin_devices WHERE " DEVICE_FORGOTTEN(
+                                         "?") " ORDER BY expires_at, id LIMIT ?"
+                                   : "SELECT id FROM admin_devices WHERE expires_at <= ?"
+                                     " ORDER BY expires_at, id LIMIT ?");
+        db_bind_int(st, before_ms);
+        db_bind_int(st, FSM_EXPIRE_STEP);
+        rc = turn == 0 ? fsm_computers_end(x, st, "device_expired")
+                       : fsm_each(x, st, "DELETE FROM admin_devices WHERE id = ?");
+    }
+    return rc;
+}
+
+/* --- what is told of them --- */
+
+/* A row of what a person may use; of a web page also where browsers look for it. */
+static void put_resource(struct db *db, struct db_stmt *row, struct mp_writer *w)
+{
+    char alias[ALIAS_MAX_BYTES + 1];
+    uint16_t port;
+    struct buf raw;
+    struct mp_writer inner;
+    struct mp_doc d;
+    buf_init(&raw, 4096);
+    mp_writer_init(&inner, &raw);
+    fsm_doc_row(row, &inner);
+    mp_doc_begin(w, &d);
+    mp_doc_copy(w, &d, buf_blob(&raw));
+    struct db_stmt *st = db_prepare(db, "SELECT protocol, coalesce(target_ref, '') AS target_ref"
+                                        " FROM organization_resources WHERE id = ?");
+    db_bind_text(st, db_col_text(row, "id"));
+    if (db_step(st) == 1) {
+        struct blob protocol = blob_str(db_col_text(st, "protocol"));
+        struct blob target = blob_str(db_col_text(st, "target_ref"));
+        port = protocol_service_port(protocol, target);
+        if (port != 0) {
+            mp_doc_int(w, &d, "port", port);
+        }
+        port = protocol_alias(protocol, target, alias);
+        if (port != 0) {
+            mp_doc_str(w, &d, "alias", alias);
+            mp_doc_int(w, &d, "alias_port", port);
+        }
+    }
+    db_done(st);
+    mp_doc_end(w, &d);
+    buf_fini(&raw);
+}
+
+#define WHOSE_DEVICE(more)                                                                      \
+    "SELECT d.id, d.name, d.user_id, u.login" more " FROM admin_devices d JOIN admin_users u ON"         \
+    " u.id = d.user_id WHERE d.public_key = ?1 AND d.trust_state <> 'revoked' AND u.status = 'active'"
+
+#define THEIRS_BEFORE                                                                           \
+    "SELECT r.id, r.name, nullif(r.organization_id, '') AS organization_id, r.protocol,"         \
+    " g.expires_at, g.hours, g.approval FROM access_grants g JOIN organization_resources r ON"   \
+    " r.id = g.resource_id WHERE g.subject_kind = 'user' AND g.subject_id = ?1 AND"              \
+    " (g.expires_at IS NULL OR g.expires_at > ?2) ORDER BY r.name, r.id"
+/* What people choose by. No host is named. Each stands there once, by the grant that says least against it: what is beside min() is
+ * of its row. */
+#define THEIRS(own_login)                                                                       \
+    "SELECT id, name, organization_id, protocol, expires_at, hours, approval, max_session_ms,"   \
+    " purpose, ssh_logins, (SELECT count(*) FROM access_sessions s WHERE s.resource_id = t.id AND s.user_id" \
+    " = ?1 AND s.closed_at IS NULL) AS open FROM (SELECT r.id AS id, r.name AS name,"            \
+    " nullif(r.organization_id, '') AS organization_id, r.protocol AS protocol, g.expires_at AS" \
+    " expires_at, g.hours AS hours, g.approval AS approval, g.max_session_ms AS max_session_ms," \
+    " r.purpose AS purpose, CASE WHEN r.protocol = 'ssh' THEN nullif(coalesce(g.ssh_logins,"     \
+    " " own_login "), 'none') END AS ssh_logins," \
+    " min(8 * g.approval + 4 * (g.max_session_ms <> 0) + 2 * (g.hours IS"  \
+    " NOT NULL) + (g.expires_at IS NOT NULL)) AS least FROM " FSM_GRANTS_OF_USER("?1")           \
+    " WHERE (g.expires_at IS NULL OR g.expires_at > ?2) AND (?3 = '' OR r.organization_id = ?3)" \
+    " GROUP BY r.id) t ORDER BY name, id"
+
+int query_of_device(struct fsm *f, struct blob key, int64_t now_ms, struct mp_writer *w,
+                    struct errmsg *em)
+{
+    char text[HEX32];
+    char user[UUID_TEXT_MAX] = "";
+    struct mp_doc d;
+    struct db *db = fsm_db(f);
+    char reach[ORGANIZATION_MAX_BYTES + 1] = "";
+    const unsigned level = fsm_level(f);
+    struct db_stmt *st = db_prepare(
+        db, level >= LEVEL_27
+                ? WHOSE_DEVICE(
+                      ", coalesce(d.organization_id, '') AS reach") " AND coalesce(d.expires_at > "
+                                                                    "?2, 1)"
+            : level >= LEVEL_FACTORS ? WHOSE_DEVICE("") " AND coalesce(d.expires_at > ?2, 1)"
+                                     : WHOSE_DEVICE("") " AND ?2 > 0");
+    db_bind_text(st, fsm_hex(key, text));
+    db_bind_int(st, now_ms);
+    int rc = db_step(st);
+    mp_doc_begin(w, &d);
+    if (rc == 1) {
+        (void)snprintf(user, sizeof user, "%s", db_col_text(st, "user_id"));
+        (void)snprintf(reach, sizeof reach, "%s",
+                       level >= LEVEL_27 ? db_col_text(st, "reach") : "");
+        mp_doc_str(w, &d, "login", db_col_text(st, "login"));
+        mp_doc_str(w, &d, "device", db_col_text(st, "name"));
+        mp_doc_str(w, &d, "device_id", db_col_text(st, "id"));
+    }
+    db_done(st);
+    if (rc == 0) {
+        return errmsg_set(em, -ERR_NOT_LOGGED_IN,
+                          "nobody here knows this device, or it was revoked: `rap login --code "
+                          "CODE`, with a code from an administrator");
+    }
+    st = db_prepare(db, level >= LEVEL_27   ? THEIRS(OWN_SSH_LOGIN("?1"))
+                        : level >= LEVEL_26 ? THEIRS(OWN_SSH_LOGIN_26("?1"))
+                                            : THEIRS_BEFORE);
+    db_bind_text(st, user);
+    db_bind_int(st, now_ms);
+    if (level >= LEVEL_26) {
+        db_bind_text(st, reach);
+    }
+    mp_doc_key(w, &d, "resources");
+    size_t at = mp_list_begin(w);
+    uint32_t count = 0;
+    while (rc == 1 && (rc = db_step(st)) == 1) {
+        put_resource(db, st, w);
+        count++;
+    }
+    db_done(st);
+    mp_list_end(w, at, count);
+    mp_doc_end(w, &d);
+    return rc < 0 ? errmsg_set(em, rc, "query: %s", err_text(rc)) : 0;
+}
+
+ROWS(devices,
+     .find = {.noun = "device",
+              .list = "rap device list",
+              QUERY_IDS("admin_devices", "id"),
+              .by_name =
+                  "SELECT d.id FROM admin_devices d JOIN admin_users u ON u.id = d.user_id WHERE"
+                  " u.login = " BEFORE_SLASH " AND d.name = " AFTER_SLASH
+                  " AND d.trust_state <> 'revoked' LIMIT 2"},
+     .said = {.by_name =
+                  "SELECT d.id FROM admin_devices d JOIN admin_users u ON u.id = d.user_id WHERE"
+                  " u.login || '/' || d.name = ?1 AND d.trust_state <> 'revoked' LIMIT 2",
+              .by_part = PART_OF("admin_devices", "id")},
+     .query = {{.level = LEVEL_FACTORS,
+                .one = FSM_SQL_DEVICE_NOW " WHERE d.id = ?",
+                .page = FSM_SQL_DEVICE_NOW " WHERE d.id > ?1 ORDER BY d.id LIMIT ?2"},
+               {.level = LEVEL_ACCESS,
+                .one = FSM_SQL_DEVICE " WHERE d.id = ?",
+                .page = FSM_SQL_DEVICE " WHERE d.id > ?1 ORDER BY d.id LIMIT ?2"}});

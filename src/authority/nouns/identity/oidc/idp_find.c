@@ -1,0 +1,77 @@
+/* Providers as an authority looks them up before anything is proposed. Nothing here changes the state. */
+#include "authority/nouns/identity/oidc/idp.h"
+
+struct db_stmt *idps_listed(struct db *db, bool agreed)
+{
+    struct db_stmt *st = db_prepare(
+        db,
+        "SELECT * FROM (SELECT i.id, i.name, i.client_id, (" IDP_AGREED(
+            "i.id",
+            "''") ") AS"
+                  " sign_in_url FROM idps i ORDER BY i.name) WHERE (sign_in_url IS NOT NULL) = ?");
+    db_bind_int(st, agreed);
+    return st;
+}
+
+#define ASKED_NOW "i.issuer, i.client_id, coalesce(i.ca, '') AS ca, i.local_allowed"
+#define ASKED_26 "i.issuer, i.client_id, '' AS ca, 1 AS local_allowed" /* below LEVEL_27 */
+#define NAMED_(asked) "SELECT i.name, " asked " FROM idps i WHERE i.name = ?"
+
+struct db_stmt *idp_named(struct fsm *f, const char *name)
+{
+    return fsm_select(f->db, fsm_level(f) >= LEVEL_27 ? NAMED_(ASKED_NOW) : NAMED_(ASKED_26), name);
+}
+
+struct db_stmt *idp_of_device(struct fsm *f, const char *key)
+{
+    return fsm_select(f->db,
+                      "SELECT i.name, " ASKED_NOW " FROM idps i JOIN admin_devices d"
+                      " ON d.idp_id = i.id WHERE d.public_key = ?",
+                      key);
+}
+
+#define LOOKS_(asked)                                                                            \
+    "SELECT i.id, " asked ", NOT EXISTS (SELECT 1 FROM idp_sightings WHERE idp_id ="  \
+    " i.id AND node_id = ?1) AS unseen, coalesce((SELECT max(seen_at) FROM idp_sightings WHERE"   \
+    " idp_id = i.id AND node_id NOT IN (?1, '')), 0) AS others_at FROM idps i ORDER BY i.id"
+
+struct db_stmt *idps_to_look_at(struct fsm *f, const char *self)
+{
+    return fsm_select(f->db, fsm_level(f) >= LEVEL_27 ? LOOKS_(ASKED_NOW) : LOOKS_(ASKED_26), self);
+}
+
+struct db_stmt *idps_of_issuer(struct db *db, const char *issuer)
+{
+    return fsm_select(db, "SELECT id FROM idps WHERE issuer = ?", issuer);
+}
+
+bool idp_seen_is_known(struct db *db, const struct idp_seen *b)
+{
+    char idp[UUID_TEXT_MAX], self[UUID_TEXT_MAX], hex[2 * IDP_KEY_DER_MAX + 1],
+        address[IDP_URL_MAX + 1];
+    struct mp_reader r;
+    int64_t same = 0, all = 0;
+    uuid_format(&b->idp_id, idp);
+    uuid_format(&b->node_id, self);
+    (void)snprintf(address, sizeof address, "%.*s", (int)b->address.len,
+                   (const char *)b->address.data);
+    mp_reader_init(&r, b->keys.raw);
+    for (uint32_t i = 0; i <= b->keys.count; i++) {
+        struct idp_key k = {.kid = blob_of("", 0)};
+        if (i > 0) {
+            CHECK(msg_decode(&idp_key_desc, MSG_STRICT, mp_get_bin(&r, CMD_BODY_MAX), &k) == 0);
+        }
+        struct db_stmt *st = db_prepare(db, "SELECT 1 FROM idp_sightings WHERE idp_id = ? AND"
+                                            " node_id = ? AND kid = ? AND value = ?");
+        db_bind_text(st, idp);
+        db_bind_text(st, self);
+        db_bind_textn(st, (const char *)k.kid.data, k.kid.len);
+        db_bind_text(st, i == 0 ? address : fsm_hex(k.public_key, hex));
+        same += fsm_exists(st) == 1;
+    }
+    struct db_stmt *st = db_prepare(db, "SELECT count(*) FROM idp_sightings WHERE idp_id = ? AND"
+                                        " node_id = ?");
+    db_bind_text(st, idp);
+    db_bind_text(st, self);
+    return fsm_one_int(st, &all) >= 0 && all == same && same == (int64_t)b->keys.count + 1;
+}

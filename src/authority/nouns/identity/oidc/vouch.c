@@ -1,0 +1,170 @@
+/* Somebody signs in by their company's provider: the provider's token names the new device's key, the device signs the request, and
+ * every authority sees both. No authority can sign anybody in. */
+#include "authority/nouns/membership/computer.h"
+#include "authority/nouns/identity/device.h"
+#include "authority/nouns/identity/oidc/idp.h"
+#include "authority/nouns/identity/team.h"
+#include "authority/nouns/identity/user.h"
+#include "authority/state/command.h"
+#include "authority/state/fsm_person.h"
+
+/* The same person for ever, whatever they are called there. */
+static int keep_person(struct fsm_ctx *x, const struct vouched *v, const char *user_id, bool joined)
+{
+    struct db_stmt *st = db_prepare(
+        x->db, x->v->level >= LEVEL_27
+                   ? "INSERT INTO idp_people (idp_id, subject, user_id, cluster_id, joined)"
+                     " VALUES (?, ?, ?, ?, ?)"
+                   : "INSERT INTO idp_people (idp_id, subject, user_id, cluster_id)"
+                     " VALUES (?, ?, ?, ?)");
+    db_bind_text(st, v->idp_id);
+    db_bind_text(st, v->subject);
+    db_bind_text(st, user_id);
+    db_bind_text(st, x->cluster_id);
+    if (x->v->level >= LEVEL_27) {
+        db_bind_int(st, joined);
+    }
+    return db_run(st);
+}
+
+static int find_user(struct fsm_ctx *x, const char *id, struct user_row *ret)
+{
+    *ret = (struct user_row){.id = ""};
+    struct db_stmt *st = db_prepare(x->db, "SELECT login, status FROM admin_users WHERE id = ?");
+    db_bind_text(st, id);
+    int rc = db_step(st);
+    if (rc == 1) {
+        (void)snprintf(ret->id, sizeof ret->id, "%s", id);
+        (void)snprintf(ret->login, sizeof ret->login, "%s", db_col_text(st, "login"));
+        ret->disabled = strcmp(db_col_text(st, "status"), "disabled") == 0;
+    }
+    db_done(st);
+    return rc == 1
+               ? (ret->disabled ? fsm_refuse(x, -ERR_SUSPENDED, "user %s is disabled", ret->login)
+                                : 0)
+               : (rc < 0 ? rc : -ERR_CORRUPT);
+}
+
+static int find_or_make(struct fsm_ctx *x, const struct vouched *v, struct user_row *ret)
+{
+    if (v->user[0] != '\0') {
+        return find_user(x, v->user, ret);
+    }
+    int rc = fsm_user_vouched(x, v->login, ret);
+    return rc != 0 ? rc : keep_person(x, v, ret->id, false);
+}
+
+/* The audit names them, from where, and by what. */
+static int tell(struct fsm_ctx *x, const char *event, const struct user_row *u, const char *device,
+                struct blob device_name, const struct person_proof *p, const char *idp)
+{
+    x->person.touch = "provider";
+    (void)snprintf(x->person.id, sizeof x->person.id, "%s", u->id);
+    (void)snprintf(x->person.login, sizeof x->person.login, "%s", u->login);
+    (void)snprintf(x->person.device, sizeof x->person.device, "%.*s", (int)device_name.len,
+                   (const char *)device_name.data);
+    (void)snprintf(x->person.address, sizeof x->person.address, "%.*s", (int)p->address.len,
+                   (const char *)p->address.data);
+    int rc = fsm_device_audit(x, event, device, blob_str(idp));
+    return rc != 0 ? rc : fsm_device_put(x, device);
+}
+
+/* Who is in a team by a group stays there by a group: a token that is silent about groups prolongs nothing, and takes nothing away. */
+static int check_groups(struct fsm_ctx *x, const struct vouched *v)
+{
+    if (v->has_groups) {
+        return 0;
+    }
+    struct db_stmt *st = db_prepare(
+        x->db, "SELECT 1 FROM team_members m JOIN teams t ON t.id = m.team_id WHERE m.user_id = ?"
+               " AND m.by_idp <> 0 AND t.idp_id = ? AND t.idp_group <> '*'");
+    db_bind_text(st, v->user);
+    db_bind_text(st, v->idp_id);
+    int rc = fsm_exists(st);
+    return rc == 1 ? fsm_refuse(x, -ERR_DENIED,
+                                "%s says nothing of groups this time: sign in again", v->idp)
+                   : rc;
+}
+
+static int renew(struct fsm_ctx *x, const struct person_proof *p, const struct vouched *v)
+{
+    struct user_row u;
+    int rc = find_or_make(x, v, &u);
+    rc = rc != 0 ? rc : check_groups(x, v);
+    rc = rc != 0 ? rc : fsm_teams_follow(x, u.id, v->idp_id, buf_blob(&v->groups));
+    rc = rc != 0 ? rc : fsm_device_vouched(x, v->device, v->idp_id, v->at_ms);
+    rc = rc != 0 ? rc : fsm_computers_disable(x, u.id, false);
+    return rc != 0 ? rc : tell(x, "device_renewed", &u, v->device, blob_of(NULL, 0), p, v->idp);
+}
+
+static int sign_in(struct fsm_ctx *x, const struct person_proof *p, const struct vouched *v)
+{
+    struct user_row u;
+    struct blob name;
+    char key[HEX32], id[UUID_TEXT_MAX];
+    if (!said_plain_or_none(p->body, "name", &name) || name.len > NAME_MAX_BYTES ||
+        !text_is_clean((const char *)name.data, name.len)) {
+        return fsm_refuse(x, -ERR_INVALID,
+                          "a device's name is a text without escapes, of at most %d bytes",
+                          NAME_MAX_BYTES);
+    }
+    int rc = find_or_make(x, v, &u);
+    rc = rc != 0 ? rc : fsm_teams_follow(x, u.id, v->idp_id, buf_blob(&v->groups));
+    rc = rc != 0 ? rc : fsm_device_new(x, u.id, u.login, fsm_hex(p->device_key, key));
+    rc = rc != 0 ? rc : fsm_device_signed_in(x, u.id, p, name, x->now_ms + SIGN_IN_LIFE_MS, id);
+    rc = rc != 0 ? rc : fsm_device_vouched(x, id, v->idp_id, v->at_ms);
+    return rc != 0 ? rc : tell(x, "device_signed_in", &u, id, name, p, v->idp);
+}
+
+/* The same person as at the provider from now on. It lets them in on other devices, so it is confirmed as a new passkey is. */
+static int join(struct fsm_ctx *x, const struct person_proof *p, const struct vouched *v,
+                const uint8_t said[PKI_HASH_BYTES])
+{
+    char id[UUID_TEXT_MAX] = "", key[HEX32];
+    struct user_row u;
+    int rc = find_user(x, v->joins, &u);
+    if (rc != 0) {
+        return rc;
+    }
+    (void)snprintf(x->person.id, sizeof x->person.id, "%s", u.id);
+    (void)snprintf(x->person.login, sizeof x->person.login, "%s", u.login);
+    rc = fsm_touch_needed(x, p->touch, said);
+    rc = rc != 0 ? rc : keep_person(x, v, u.id, true);
+    rc = rc != 0 ? rc : fsm_teams_follow(x, u.id, v->idp_id, buf_blob(&v->groups));
+    rc = rc != 0 ? rc
+                 : fsm_audit_simple(x, "idp_joined", "user", u.id, "provider", blob_str(v->idp));
+    struct db_stmt *st = db_prepare(x->db, "SELECT id FROM admin_devices WHERE public_key = ?");
+    db_bind_text(st, fsm_hex(p->device_key, key));
+    if (db_step(st) == 1) {
+        (void)snprintf(id, sizeof id, "%s", db_col_text(st, "id"));
+    }
+    db_done(st);
+    return rc != 0 ? rc : fsm_device_put(x, id);
+}
+
+COMMAND_OF_NOBODY(device_vouch, .about_people = true, .way_out = true);
+
+int fsm_device_vouch(struct fsm_ctx *x, const struct device_vouch *b)
+{
+    struct errmsg em = ERRMSG_INIT;
+    struct person_proof p;
+    struct vouched v;
+    uint8_t said[PKI_HASH_BYTES];
+    const bool read = msg_decode(&person_proof_desc, MSG_LENIENT, b->said, &p) == 0 &&
+                      blob_equal(p.http, blob_str("POST"));
+    const bool renews = read && x->v->level >= LEVEL_27 && said_route(p.target, RENEW_TARGET, NULL);
+    if (!renews &&
+        (!read || p.body_hash.len > 0 || !said_route(p.target, "/v1/login/provider", NULL))) {
+        return fsm_refuse(x, -ERR_BAD_SIGNATURE, "the device signed another request than this");
+    }
+    int rc = fsm_proof_check(x, &p, said);
+    if (rc == 0) {
+        rc = idp_vouches(x->db, x->v->level, x->cluster_id, x->now_ms, &p, b->id_token, &v, &em);
+        rc = rc != 0              ? fsm_refuse(x, rc, "%s", em.text)
+             : renews             ? renew(x, &p, &v)
+             : v.joins[0] != '\0' ? join(x, &p, &v, said)
+                                  : sign_in(x, &p, &v);
+        vouched_fini(&v);
+    }
+    return rc;
+}

@@ -1,0 +1,134 @@
+/* An organization as its own people see it: what it has, who uses it, and whether it works. No node, relay or route is in it, and
+ * nothing of anybody else's. Names are told, and ids only where they are needed to end something. */
+#include "authority/state/fsm_impl.h"
+#include "authority/state/rows.h"
+#include "authority/nouns/membership/membership.h"
+
+#define SHOWN_MAX "500"
+#define EVENTS_MAX "100"
+
+#define IS_WELL "n.enrollment_status = 'enrolled' AND n.health_status NOT IN ('stale', 'unhealthy')"
+/* Whoever is in it by a role: others are the platform's, or another tenant's. */
+#define IS_IN(user)                                                                              \
+    "EXISTS (SELECT 1 FROM admin_role_bindings b WHERE b.user_id = " user " AND b.organization_id" \
+    " = ?1)"
+
+static const struct {
+    const char *name, *sql;
+} parts[] = {
+    {"resources",
+     "SELECT r.name, r.protocol, r.purpose, EXISTS (SELECT 1 FROM nodes n WHERE " IS_WELL
+     " AND (n.id"
+     " = r.node_id OR n.id IN (SELECT node_id FROM egress_pool_members WHERE pool_id ="
+     " r.egress_pool_id))) AS works, coalesce(o.n, 0) AS open FROM organization_resources "
+     "r LEFT"
+     " JOIN (SELECT resource_id, count(*) AS n FROM access_sessions WHERE closed_at IS "
+     "NULL GROUP BY"
+     " resource_id) o ON o.resource_id = r.id WHERE r.organization_id = ?1 ORDER BY r.name "
+     "LIMIT " SHOWN_MAX},
+    {"people", "SELECT u.login, u.status, max(b.role = 'organization_admin') AS administers FROM"
+               " admin_role_bindings b JOIN admin_users u ON u.id = b.user_id WHERE "
+               "b.organization_id = ?1"
+               " GROUP BY u.id ORDER BY u.login LIMIT " SHOWN_MAX},
+    {"grants",
+     "SELECT CASE WHEN " IS_IN(
+         "u.id") " THEN u.login ELSE t.name END AS name, g.subject_kind = 'team'"
+                 " AS team, coalesce(g.pattern, r.name) AS resource_name, g.expires_at, "
+                 "g.hours, g.approval,"
+                 " g.record FROM access_grants g LEFT JOIN organization_resources r ON "
+                 "r.id = g.resource_id LEFT"
+                 " JOIN admin_users u ON g.subject_kind = 'user' AND u.id = g.subject_id "
+                 "LEFT JOIN teams t ON"
+                 " g.subject_kind = 'team' AND t.id = g.subject_id WHERE "
+                 "coalesce(g.organization_id,"
+                 " r.organization_id) = ?1 ORDER BY resource_name, name LIMIT " SHOWN_MAX},
+    {"sessions", "SELECT s.id, CASE WHEN " IS_IN(
+                     "s.user_id") " THEN s.login END AS login, s.resource_name,"
+                                  " s.opened_at, s.recording IS NOT NULL AS recorded FROM "
+                                  "access_sessions s JOIN"
+                                  " organization_resources r ON r.id = s.resource_id WHERE "
+                                  "r.organization_id = ?1 AND s.closed_at"
+                                  " IS NULL ORDER BY s.opened_at DESC LIMIT " SHOWN_MAX},
+    {"entries",
+     "SELECT p.name, 'pool' AS kind, count(m.node_id) AS nodes, coalesce(sum(" IS_WELL
+     "), 0) AS ready"
+     " FROM egress_pools p LEFT JOIN egress_pool_members m ON m.pool_id = p.id LEFT JOIN "
+     "nodes n ON"
+     " n.id = m.node_id WHERE p.organization_id = ?1 GROUP BY p.id UNION ALL SELECT "
+     "a.role, 'role',"
+     " count(*), coalesce(sum(" IS_WELL "), 0) FROM node_role_assignments a JOIN nodes n ON n.id ="
+     " a.node_id WHERE a.organization_id = ?1 AND a.status = 'active' GROUP BY a.role "
+     "ORDER BY 2, 1"
+     " LIMIT " SHOWN_MAX},
+    {"events", "SELECT e.created_at, e.event_type, CASE WHEN e.actor_id LIKE 'user:%' "
+               "AND " IS_IN("(SELECT id FROM admin_users WHERE login = substr(e.actor_id, "
+                            "6))") " THEN substr(e.actor_id, 6) END AS actor, CASE "
+                                   "WHEN " IS_IN("(SELECT id FROM admin_users WHERE login "
+                                                 "= coalesce(json_extract(e.details, "
+                                                 "'$.login'),"
+                                                 " json_extract(e.details, "
+                                                 "'$.subject_name')))") " THEN "
+                                                                        "coalesce(json_"
+                                                                        "extract(e.details,"
+                                                                        " '$.login'), "
+                                                                        "json_extract(e."
+                                                                        "details, "
+                                                                        "'$.subject_name'))"
+                                                                        " END AS login, "
+                                                                        "coalesce(json_"
+                                                                        "extract(e.details,"
+                                                                        " '$.resource_name'"
+                                                                        "), "
+                                                                        "json_extract(e."
+                                                                        "details,"
+                                                                        " '$.resource')) "
+                                                                        "AS resource_name "
+                                                                        "FROM "
+                                                                        "cluster_audit_"
+                                                                        "events e WHERE "
+                                                                        "e.organization_id "
+                                                                        "= ?1 ORDER"
+                                                                        " BY e.seq DESC "
+                                                                        "LIMIT"
+                                                                        " " EVENTS_MAX},
+};
+
+static int put_part(struct db *db, const char *sql, const char *id, struct mp_writer *w)
+{
+    uint32_t count = 0;
+    int rc;
+    struct db_stmt *st = db_prepare(db, sql);
+    db_bind_text(st, id);
+    size_t at = mp_list_begin(w);
+    for (; (rc = db_step(st)) == 1; count++) {
+        fsm_doc_row(st, w);
+    }
+    mp_list_end(w, at, count);
+    db_done(st);
+    return rc;
+}
+
+static int query_panel(struct db *db, const struct query_args *args, struct mp_writer *w,
+                       struct errmsg *em)
+{
+    char id[QUERY_FOUND_MAX];
+    struct mp_doc d;
+    int rc = query_find(db, &rows_organizations.find, args->id == NULL ? "" : args->id, id, em);
+    if (rc != 0) {
+        return rc;
+    }
+    struct db_stmt *st = db_prepare(db, "SELECT name FROM organizations WHERE id = ?");
+    db_bind_text(st, id);
+    mp_doc_begin(w, &d);
+    mp_doc_str(w, &d, "id", id);
+    mp_doc_str(w, &d, "name", db_step(st) == 1 ? db_col_text(st, "name") : id);
+    db_done(st);
+    for (size_t i = 0; rc == 0 && i < ARRAY_SIZE(parts); i++) {
+        mp_doc_key(w, &d, parts[i].name);
+        rc = put_part(db, parts[i].sql, id, w);
+    }
+    mp_doc_end(w, &d);
+    return rc;
+}
+
+ROWS(panels, .query = {{.level = LEVEL_27, .run = query_panel}});

@@ -1,0 +1,527 @@
+/* People, and the keys of their devices. A one-time code binds a key to its user: the code is shown to who
+ * made the user, the key never leaves the device. */
+#include "authority/state/command.h"
+#include "authority/state/fsm_person.h"
+#include "authority/nouns/membership/computer.h"
+#include "authority/nouns/identity/device.h"
+#include "authority/nouns/access/grants/grant.h"
+#include "authority/nouns/identity/oidc/idp.h"
+#include "authority/nouns/access/lease.h"
+#include "authority/nouns/identity/team.h"
+#include "authority/nouns/identity/user.h"
+#include "authority/nouns/identity/user_role.h"
+#include "pki/person.h"
+
+/* Refused with -ERR_NOT_FOUND. */
+static int get_user(struct fsm_ctx *x, const struct uuid *user_id, struct user_row *ret)
+{
+    struct db_stmt *st = db_prepare(x->db, "SELECT login, status FROM admin_users WHERE id = ?");
+    db_bind_text(st, fsm_id(user_id, ret->id));
+    int rc = db_step(st);
+    if (rc == 1) {
+        (void)snprintf(ret->login, sizeof ret->login, "%s", db_col_text(st, "login"));
+        ret->disabled = strcmp(db_col_text(st, "status"), "disabled") == 0;
+    }
+    db_done(st);
+    return rc == 0
+               ? fsm_refuse(x, -ERR_NOT_FOUND, "there is no user %s: see `rap user list`", ret->id)
+               : (rc < 0 ? rc : fsm_person_may_touch(x, ret->id));
+}
+
+static int audit_user(struct fsm_ctx *x, const char *event, const struct user_row *u,
+                      struct blob reason)
+{
+    struct fsm_json j;
+    fsm_json_begin(&j);
+    fsm_json_text(&j, "login", u->login);
+    if (reason.len > 0) {
+        fsm_json_str(&j, "reason", reason);
+    }
+    const struct fsm_audit a = {.event = event, .subject_type = "user", .subject_id = u->id};
+    int rc = fsm_audit_add(x, &a, fsm_json_end(&j));
+    fsm_json_fini(&j);
+    return rc;
+}
+
+/* What somebody who has the code says before they show it. */
+static int name_code(struct fsm_ctx *x, const char *id, struct blob hash)
+{
+    uint8_t code_id[PKI_HASH_BYTES];
+    char text[HEX32];
+    person_code_id(hash.data, code_id);
+    struct db_stmt *st = db_prepare(x->db, "UPDATE admin_login_codes SET code_id = ? WHERE id = ?");
+    db_bind_text(st, fsm_hex(blob_of(code_id, sizeof code_id), text));
+    db_bind_text(st, id);
+    return db_run(st);
+}
+
+int fsm_codes_begin(struct fsm_ctx *x)
+{
+    struct node_ids all = {0};
+    int rc = node_ids_read(db_prepare(x->db, "SELECT id FROM admin_login_codes ORDER BY id"), "id",
+                           &all);
+    for (size_t i = 0; rc == 0 && i < all.count; i++) {
+        uint8_t hash[PKI_HASH_BYTES];
+        struct db_stmt *st = db_prepare(x->db,
+                                        "SELECT code_hash FROM admin_login_codes WHERE id = ?");
+        db_bind_text(st, all.id[i]);
+        rc = db_step(st);
+        rc = rc < 0 ? rc : hex_decode(db_col_text(st, "code_hash"), hash, sizeof hash);
+        db_done(st);
+        rc = rc != 0 ? rc : name_code(x, all.id[i], blob_of(hash, sizeof hash));
+    }
+    node_ids_fini(&all);
+    return rc;
+}
+
+/* Who administers one organization alone could sign in by a code that they made for somebody: it is good for that organization only,
+ * so nobody gets what the platform gave that person. ret "": it is good for all. */
+static int find_reach(struct fsm_ctx *x, const struct user_row *u, struct blob organization,
+                      char ret[ORGANIZATION_MAX_BYTES + 1])
+{
+    int64_t count = 0;
+    ret[0] = '\0';
+    int rc = x->v->level < LEVEL_27 || x->person.id[0] == '\0'
+                 ? 1
+                 : fsm_person_has(x, RIGHT_ORGANIZATION_ADMIN, blob_of(NULL, 0));
+    if (rc != 0) {
+        return rc < 0 ? rc : 0;
+    }
+    (void)snprintf(ret, ORGANIZATION_MAX_BYTES + 1, "%.*s", (int)organization.len,
+                   (const char *)organization.data);
+    if (organization.len > 0) {
+        return 0;
+    }
+    struct db_stmt *st = db_prepare(
+        x->db, "SELECT DISTINCT organization_id FROM admin_role_bindings WHERE user_id = ?");
+    db_bind_text(st, u->id);
+    while ((rc = db_step(st)) == 1) {
+        (void)snprintf(ret, ORGANIZATION_MAX_BYTES + 1, "%s", db_col_text(st, "organization_id"));
+        count++;
+    }
+    db_done(st);
+    return rc < 0       ? rc
+           : count == 1 ? 0
+                        : fsm_refuse(x, -ERR_DENIED,
+                                     "%s belongs to several organizations: who administers the "
+                                     "cluster makes a code for them",
+                                     u->login);
+}
+
+static int insert_code(struct fsm_ctx *x, const struct user_row *u, struct blob organization,
+                       const struct uuid *code_id, struct blob hash, int64_t expires_at_ms,
+                       bool robot)
+{
+    char reach[ORGANIZATION_MAX_BYTES + 1];
+    char id[UUID_TEXT_MAX];
+    char text[HEX32];
+    if (robot &&
+        (expires_at_ms <= x->now_ms || expires_at_ms - x->now_ms > ROBOT_KEY_LIFE_MAX_MS)) {
+        return fsm_refuse(
+            x, -ERR_INVALID,
+            "a robot's key lives between a moment and 366 days: choose another --ttl");
+    }
+    if (!robot && (expires_at_ms <= x->now_ms || expires_at_ms - x->now_ms > TOKEN_TTL_MAX_MS)) {
+        return fsm_refuse(x, -ERR_INVALID,
+                          "a code lives between a moment and 30 days: choose another --ttl");
+    }
+    int rc = find_reach(x, u, organization, reach);
+    if (rc != 0) {
+        return rc;
+    }
+    struct db_stmt *st = db_prepare(
+        x->db, "INSERT INTO admin_login_codes (id, cluster_id, user_id,"
+               " code_hash, created_at, expires_at) VALUES (?, ?, ?, ?, ?, ?)");
+    db_bind_text(st, fsm_id(code_id, id));
+    db_bind_text(st, x->cluster_id);
+    db_bind_text(st, u->id);
+    db_bind_text(st, fsm_hex(hash, text));
+    db_bind_int(st, x->now_ms);
+    db_bind_int(st, expires_at_ms);
+    rc = db_run(st);
+    if (rc == 0 && (robot || reach[0] != '\0')) {
+        st = db_prepare(x->db, x->v->level >= LEVEL_27
+                                   ? "UPDATE admin_login_codes SET robot = nullif(?1, 0),"
+                                     " organization_id = nullif(?2, '') WHERE id = ?3"
+                                   : "UPDATE admin_login_codes SET robot = ?1 WHERE id = ?3");
+        db_bind_int(st, robot);
+        db_bind_text(st, reach);
+        db_bind_text(st, id);
+        rc = db_run(st);
+    }
+    return rc != 0 || x->v->level < LEVEL_FACTORS ? rc : name_code(x, id, hash);
+}
+
+/* As their directory has it, in lower case: no two people differ by that alone. */
+static int take_login(struct fsm_ctx *x, struct blob login, char ret[NAME_MAX_BYTES + 1])
+{
+    const char *text = (const char *)login.data;
+    if (x->v->level < LEVEL_26 && !text_is_name(text, login.len)) {
+        return fsm_refuse(x, -ERR_INVALID,
+                          "a user name is 1 to 63 of a-z, 0-9 and -, with no - at either end");
+    }
+    if (!text_is_login(text, login.len)) {
+        return fsm_refuse(x, -ERR_INVALID,
+                          "a user name is 1 to 63 letters, digits and . _ - + @, with a letter or "
+                          "digit at both ends, such as jane.doe@corp.example");
+    }
+    text_lower_copy(ret, login);
+    return 0;
+}
+
+/* u has id and login. */
+static int insert_user(struct fsm_ctx *x, const struct user_row *u)
+{
+    int64_t count = 0;
+    int rc = fsm_one_int(db_prepare(x->db, "SELECT count(*) FROM admin_users"), &count);
+    if (rc >= 0 && count >= USERS_MAX) {
+        return fsm_refuse(x, -ERR_TOO_LARGE, "there are %d users: remove one first", USERS_MAX);
+    }
+    if (rc < 0) {
+        return rc;
+    }
+    struct db_stmt *st = db_prepare(x->db, "INSERT INTO admin_users (id, cluster_id, login, status,"
+                                           " created_by_user_id, created_at, updated_at)"
+                                           " VALUES (?1, ?2, ?3, 'active', ?4, ?5, ?5)");
+    db_bind_text(st, u->id);
+    db_bind_text(st, x->cluster_id);
+    db_bind_text(st, u->login);
+    db_bind_opt(st, x->actor_id);
+    db_bind_int(st, x->now_ms);
+    return db_run(st);
+}
+
+static int login_exists(struct fsm_ctx *x, const char *login)
+{
+    struct db_stmt *st = db_prepare(x->db, "SELECT 1 FROM admin_users WHERE login = ?");
+    db_bind_text(st, login);
+    return fsm_exists(st);
+}
+
+int fsm_user_vouched(struct fsm_ctx *x, const char *wanted, struct user_row *ret)
+{
+    uint8_t hash[PKI_HASH_BYTES];
+    int rc = 1;
+    for (unsigned n = 1; rc == 1; n++) {
+        (void)snprintf(ret->login, sizeof ret->login, n == 1 ? "%.*s" : "%.*s-%u",
+                       NAME_MAX_BYTES - 6, wanted, n);
+        rc = login_exists(x, ret->login);
+    }
+    if (rc < 0) {
+        return rc;
+    }
+    pki_sha256(blob_of(x->cmd->request_id.b, sizeof x->cmd->request_id.b), hash);
+    const struct uuid id = uuid_make(x->now_ms, hash);
+    uuid_format(&id, ret->id);
+    rc = insert_user(x, ret);
+    return rc != 0 ? rc : audit_user(x, "user_created", ret, blob_of(NULL, 0));
+}
+
+static int judge_create(struct prepare *p, const void *body)
+{
+    const struct user_create *b = body;
+    return b->role.len > 0 || b->organization_id.len == 0
+               ? 0
+               : errmsg_set(p->em, -ERR_INVALID, "which role in that organization? add --role R");
+}
+
+/* Of the role that the user has from the beginning, if any. */
+static int make_binding(struct prepare *p, void *body)
+{
+    if (prepare_text(p, "role").len > 0) {
+        ((struct user_create *)body)->binding_id = prepare_id(p);
+    }
+    return 0;
+}
+
+COMMAND(user_create, IN_EACH(organization_id, "SELECT ?1 AS organization_id"), CONFIRMED,
+        .about_people = true, .judge = judge_create,
+        .asked = {ASKED(user_create, user, create, FRESH(user_id), TEXT(login, "name"),
+                        FRESH(code_id), HEX(code_hash, "code_hash"),
+                        ENDS(code_expires_at_ms, "ttl", CODE_LIFE_MS),
+                        MADE_BY(binding_id, .make = make_binding, .since = LEVEL_RIGHTS),
+                        TEXT(role, "role", .since = LEVEL_RIGHTS),
+                        TEXT(organization_id, "organization_id", .since = LEVEL_RIGHTS),
+                        FLAG(robot, "robot", .since = LEVEL_26))});
+
+int fsm_user_create(struct fsm_ctx *x, const struct user_create *b)
+{
+    struct user_row u;
+    int rc = take_login(x, b->login, u.login);
+    if (rc != 0) {
+        return rc;
+    }
+    rc = login_exists(x, u.login);
+    if (rc == 1) {
+        return fsm_refuse(x, -ERR_NAME_TAKEN,
+                          "there is a user %s already: `rap user code %s` makes a code for another "
+                          "device",
+                          u.login, u.login);
+    }
+    (void)fsm_id(&b->user_id, u.id);
+    rc = rc < 0 ? rc : insert_user(x, &u);
+    rc = rc != 0 ? rc
+                 : insert_code(x, &u, b->organization_id, &b->code_id, b->code_hash,
+                               b->code_expires_at_ms, b->robot);
+    rc = rc != 0 ? rc : audit_user(x, "user_created", &u, blob_of(NULL, 0));
+    const struct user_role role = {.user_id = b->user_id,
+                                   .binding_id = b->binding_id,
+                                   .role = b->role,
+                                   .organization_id = b->organization_id};
+    rc = rc != 0 ? rc : fsm_role_bind(x, u.id, &role);
+    return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_USER " WHERE u.id = ?", u.id);
+}
+
+#define IN_ORGANIZATIONS_OF_USER \
+    IN_EACH(user_id, "SELECT organization_id FROM admin_role_bindings WHERE user_id = ?1 ORDER BY id")
+COMMAND(user_code, IN_ORGANIZATIONS_OF_USER, CONFIRMED, .about_people = true,
+        .asked = {ASKED(user_code, user, code, AT(user_id, users), FRESH(code_id),
+                        HEX(code_hash, "code_hash"), ENDS(code_expires_at_ms, "ttl", CODE_LIFE_MS),
+                        FLAG(robot, "robot", .since = LEVEL_26))});
+
+int fsm_user_code(struct fsm_ctx *x, const struct user_code *b)
+{
+    struct user_row u;
+    int rc = get_user(x, &b->user_id, &u);
+    rc = rc != 0 ? rc
+                 : insert_code(x, &u, blob_of(NULL, 0), &b->code_id, b->code_hash,
+                               b->code_expires_at_ms, b->robot);
+    rc = rc != 0 ? rc : audit_user(x, "user_code_created", &u, blob_of(NULL, 0));
+    return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_USER " WHERE u.id = ?", u.id);
+}
+
+static int end_leases(struct fsm_ctx *x, const char *by, const char *id, const char *reason)
+{
+    struct db_stmt *st = db_prepare(
+        x->db, strcmp(by, "device") == 0
+                   ? "SELECT id FROM service_channel_leases WHERE user_id = (SELECT user_id FROM"
+                     " admin_devices WHERE id = ?1) AND device_id = ?1 ORDER BY id"
+                   : "SELECT id FROM service_channel_leases WHERE user_id = ? ORDER BY id");
+    db_bind_text(st, id);
+    return fsm_leases_end(x, st, reason);
+}
+
+int fsm_access_end(struct fsm_ctx *x, const char *by, const char *id, const char *reason)
+{
+    bool device = strcmp(by, "device") == 0;
+    struct db_stmt *devices = db_prepare(
+        x->db, device ? "SELECT id FROM admin_devices WHERE id = ?"
+                      : "SELECT id FROM admin_devices WHERE user_id = ? ORDER BY id");
+    db_bind_text(devices, id);
+    int rc = fsm_computers_end(x, devices, reason);
+    return rc != 0 ? rc : end_leases(x, by, id, reason);
+}
+
+COMMAND(user_set, IN_ORGANIZATIONS_OF_USER, CONFIRMED_UNLESS(disabled), TAKES_AWAY_IF(disabled),
+        .about_people = true,
+        .asked = {ASKED(user_set, user, disable, AT(user_id, users), IS(disabled, 1),
+                        TEXT(reason, "reason")),
+                  ASKED(user_set, user, enable, AT(user_id, users), IS(disabled, 0),
+                        TEXT(reason, "reason"))});
+
+/* Who disables a robot ends its key, and what jobs logged in by it: enabled again it needs another one. */
+static int end_robot(struct fsm_ctx *x, const char *user_id)
+{
+    if (x->v->level < LEVEL_27) {
+        return 0;
+    }
+    struct db_stmt *st = db_prepare(
+        x->db, "SELECT d.id FROM admin_devices d WHERE d.user_id = ?1 AND d.expires_at > ?2 AND"
+               " EXISTS (SELECT 1 FROM admin_login_codes WHERE user_id = ?1 AND robot = 1)"
+               " ORDER BY d.id");
+    db_bind_text(st, user_id);
+    db_bind_int(st, x->now_ms);
+    int rc = fsm_devices_end(x, st, "user_disabled");
+    st = db_prepare(x->db, "SELECT id FROM admin_login_codes WHERE user_id = ? AND robot = 1"
+                           " ORDER BY id");
+    db_bind_text(st, user_id);
+    int codes = fsm_each(x, st, "DELETE FROM admin_login_codes WHERE id = ?");
+    return rc != 0 ? rc : codes;
+}
+
+int fsm_user_set(struct fsm_ctx *x, const struct user_set *b)
+{
+    struct user_row u;
+    int rc = get_user(x, &b->user_id, &u);
+    if (rc == 0 && u.disabled == b->disabled) {
+        return fsm_refuse(x, -ERR_DECIDED, "user %s is %s already", u.login,
+                          b->disabled ? "disabled" : "active");
+    }
+    if (rc == 0) {
+        struct db_stmt *st = db_prepare(
+            x->db, "UPDATE admin_users SET status = ?, updated_at = ? WHERE id = ?");
+        db_bind_text(st, b->disabled ? "disabled" : "active");
+        db_bind_int(st, x->now_ms);
+        db_bind_text(st, u.id);
+        rc = db_run(st);
+    }
+    rc = rc != 0 || !b->disabled ? rc : end_leases(x, "user", u.id, "user_disabled");
+    rc = rc != 0 || !b->disabled ? rc : end_robot(x, u.id);
+    rc = rc != 0 ? rc : fsm_computers_disable(x, u.id, b->disabled);
+    rc = rc != 0 ? rc
+                 : audit_user(x, b->disabled ? "user_disabled" : "user_enabled", &u, b->reason);
+    return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_USER " WHERE u.id = ?", u.id);
+}
+
+/* What the person confirms things and signs in with. */
+static int drop_factors(struct fsm_ctx *x, const char *user_id)
+{
+    if (x->v->level < LEVEL_FACTORS) {
+        return 0;
+    }
+    struct db_stmt *st = db_prepare(x->db,
+                                    "SELECT id FROM admin_factors WHERE user_id = ? ORDER BY id");
+    db_bind_text(st, user_id);
+    return fsm_each(x, st, "DELETE FROM admin_factors WHERE id = ?");
+}
+
+#define CODES_OF "SELECT id FROM admin_login_codes WHERE user_id = ? ORDER BY id"
+#define CODE_DROP "DELETE FROM admin_login_codes WHERE id = ?"
+
+COMMAND(user_remove, IN_ORGANIZATIONS_OF_USER, CONFIRMED, TAKES_AWAY, .about_people = true,
+        .asked = {ASKED(user_remove, user, remove, AT(user_id, users), TEXT(reason, "reason"))});
+
+int fsm_user_remove(struct fsm_ctx *x, const struct user_remove *b)
+{
+    static const char *const sql[][2] = {
+        {CODES_OF, CODE_DROP},
+        {"SELECT id FROM admin_devices WHERE user_id = ? ORDER BY id",
+         "DELETE FROM admin_devices WHERE id = ?"},
+        {"SELECT id FROM admin_users WHERE id = ?", "DELETE FROM admin_users WHERE id = ?"}};
+    struct user_row u;
+    int rc = get_user(x, &b->user_id, &u);
+    rc = rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_USER " WHERE u.id = ?", u.id);
+    rc = rc != 0 ? rc : fsm_access_end(x, "user", u.id, "user_removed");
+    rc = rc != 0 ? rc : fsm_grants_end_about(x, "user", u.id, "user_removed");
+    rc = rc != 0 ? rc : fsm_teams_forget_user(x, u.id);
+    rc = rc != 0 ? rc : fsm_idps_forget_user(x, u.id, u.login);
+    rc = rc != 0 ? rc : fsm_role_unbind_all(x, u.id);
+    rc = rc != 0 ? rc : drop_factors(x, u.id);
+    rc = rc != 0 ? rc : audit_user(x, "user_removed", &u, b->reason);
+    for (size_t i = 0; rc == 0 && i < ARRAY_SIZE(sql); i++) {
+        struct db_stmt *st = db_prepare(x->db, sql[i][0]);
+        db_bind_text(st, u.id);
+        rc = fsm_each(x, st, sql[i][1]);
+    }
+    return rc;
+}
+
+COMMAND(user_reset, IN_ORGANIZATIONS_OF_USER, CONFIRMED, .about_people = true,
+        .asked = {ASKED(user_reset, user, reset, AT(user_id, users), FRESH(code_id),
+                        HEX(code_hash, "code_hash"),
+                        ENDS(code_expires_at_ms, "ttl", CODE_LIFE_MS))});
+
+int fsm_user_reset(struct fsm_ctx *x, const struct user_reset *b)
+{
+    struct user_row u;
+    int rc = get_user(x, &b->user_id, &u);
+    rc = rc != 0 ? rc : drop_factors(x, u.id);
+    if (rc == 0) {
+        struct db_stmt *st = db_prepare(x->db, CODES_OF);
+        db_bind_text(st, u.id);
+        rc = fsm_each(x, st, CODE_DROP);
+    }
+    if (rc == 0) {
+        struct db_stmt *st = db_prepare(
+            x->db, "UPDATE admin_devices SET trust_state = 'revoked', revoked_at = ?"
+                   " WHERE user_id = ? AND trust_state <> 'revoked'");
+        db_bind_int(st, x->now_ms);
+        db_bind_text(st, u.id);
+        rc = db_run(st);
+    }
+    rc = rc != 0 ? rc : fsm_access_end(x, "user", u.id, "user_reset");
+    rc = rc != 0 ? rc
+                 : insert_code(x, &u, blob_of(NULL, 0), &b->code_id, b->code_hash,
+                               b->code_expires_at_ms, false);
+    rc = rc != 0 ? rc : audit_user(x, "user_reset", &u, blob_of(NULL, 0));
+    return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_USER " WHERE u.id = ?", u.id);
+}
+
+/* --- devices --- */
+
+void user_by_login(struct fsm *f, const char *login, char ret[UUID_TEXT_MAX])
+{
+    struct db_stmt *st = db_prepare(fsm_db(f), "SELECT id FROM admin_users WHERE login = lower(?)");
+    db_bind_text(st, login);
+    (void)snprintf(ret, UUID_TEXT_MAX, "%s", db_step(st) == 1 ? db_col_text(st, "id") : "nobody");
+    db_done(st);
+}
+
+/* --- what is told of them --- */
+
+/* What was granted to themselves, names with * too, and the teams by which they have more. */
+#define USER_WITH_TEAMS                                                                       \
+    "SELECT q.id, q.cluster_id, q.login, q.status, q.devices, (SELECT json_group_array(name) FROM" \
+    " (SELECT CASE WHEN g.pattern IS NULL THEN r.name WHEN g.organization_id = '' THEN g.pattern"  \
+    " ELSE g.organization_id || '/' || g.pattern END AS name FROM access_grants g LEFT JOIN"       \
+    " organization_resources r ON r.id = g.resource_id WHERE g.subject_kind = 'user' AND"          \
+    " g.subject_id = q.id ORDER BY 1)) AS resources, (SELECT json_group_array(name) FROM (SELECT"  \
+    " t.name FROM team_members m JOIN teams t ON t.id = m.team_id WHERE m.user_id = q.id ORDER BY" \
+    " t.name)) AS team_names, q.roles, q.created_by_user_id, q.created_at, q.updated_at FROM"           \
+    " (" FSM_SQL_USER_NOW ") q"
+
+ROWS(users,
+     .find = {.noun = "user",
+              .list = "rap user list",
+              QUERY_IDS("admin_users", "id"),
+              .by_name = "SELECT id FROM admin_users WHERE login = ?",
+              .names = "SELECT login AS name FROM admin_users"},
+     .said = {.by_name = "SELECT id FROM admin_users WHERE login = ?1",
+              .by_part = PART_OF("admin_users", "id")},
+     .query = {{.level = LEVEL_27,
+                .one = USER_WITH_TEAMS " WHERE q.id = ?",
+                .page = USER_WITH_TEAMS " WHERE q.id > ?1 ORDER BY q.id LIMIT ?2"},
+               {.level = LEVEL_RIGHTS,
+                .one = FSM_SQL_USER_NOW " WHERE q.id = ?",
+                .page = FSM_SQL_USER_NOW " WHERE q.id > ?1 ORDER BY q.id LIMIT ?2"},
+               {.level = LEVEL_ACCESS,
+                .one = FSM_SQL_USER " WHERE u.id = ?",
+                .page = FSM_SQL_USER " WHERE u.id > ?1 ORDER BY u.id LIMIT ?2"}});
+
+bool user_is_disabled(struct db *db, const char *id, char ret_login[NAME_MAX_BYTES + 1])
+{
+    struct db_stmt *st = fsm_select(
+        db, "SELECT login FROM admin_users WHERE id = ? AND status = 'disabled'", id);
+    return fsm_one_text(st, ret_login, NAME_MAX_BYTES + 1) == 1;
+}
+
+/* Below LEVEL_FACTORS each code is looked at. */
+static bool seek_code(struct db *db, struct blob code_id, int64_t now_ms,
+                      uint8_t ret_hash[PKI_HASH_BYTES])
+{
+    uint8_t id[PKI_HASH_BYTES];
+    bool found = false;
+    struct db_stmt *st = db_prepare(db,
+                                    "SELECT code_hash FROM admin_login_codes WHERE expires_at > ?");
+    db_bind_int(st, now_ms);
+    while (!found && db_step(st) == 1) {
+        if (hex_decode(db_col_text(st, "code_hash"), ret_hash, PKI_HASH_BYTES) == 0) {
+            person_code_id(ret_hash, id);
+            found = pki_equal(blob_of(id, sizeof id), code_id);
+        }
+    }
+    db_done(st);
+    return found;
+}
+
+bool user_code_find(struct fsm *f, struct blob code_id, int64_t now_ms,
+                    uint8_t ret_hash[PKI_HASH_BYTES])
+{
+    char id[HEX32], hash[HEX32];
+    if (fsm_level(f) < LEVEL_FACTORS) {
+        return seek_code(f->db, code_id, now_ms, ret_hash);
+    }
+    struct db_stmt *st = fsm_select(
+        f->db, "SELECT code_hash FROM admin_login_codes WHERE code_id = ? AND expires_at > ?",
+        fsm_hex(code_id, id));
+    db_bind_int(st, now_ms);
+    return fsm_one_text(st, hash, sizeof hash) == 1 &&
+           hex_decode(hash, ret_hash, PKI_HASH_BYTES) == 0;
+}
+
+bool user_code_exists(struct db *db, struct blob code_hash)
+{
+    char hex[HEX32];
+    return fsm_exists(fsm_select(db, "SELECT 1 FROM admin_login_codes WHERE code_hash = ?",
+                                 fsm_hex(code_hash, hex))) == 1;
+}

@@ -1,0 +1,183 @@
+/* What a person may do besides using services, in the cluster or in one organization. */
+#include "authority/state/command.h"
+#include "authority/nouns/identity/organization.h"
+#include "authority/nouns/identity/user.h"
+#include "authority/nouns/identity/user_role.h"
+#include "wire/right.h"
+
+static int audit_role(struct fsm_ctx *x, const char *event, const char *user_id, struct blob role,
+                      struct blob organization)
+{
+    struct fsm_json j;
+    fsm_json_begin(&j);
+    struct db_stmt *st = db_prepare(x->db, "SELECT login FROM admin_users WHERE id = ?");
+    db_bind_text(st, user_id);
+    int rc = db_step(st);
+    if (rc == 1) {
+        fsm_json_text(&j, "login", db_col_text(st, "login"));
+    }
+    db_done(st);
+    fsm_json_str(&j, "role", role);
+    if (organization.len > 0) {
+        fsm_json_str(&j, "organization_id", organization);
+    }
+    const struct fsm_audit a = {.event = event, .subject_type = "user", .subject_id = user_id};
+    rc = rc < 0 ? rc : fsm_audit_add(x, &a, fsm_json_end(&j));
+    fsm_json_fini(&j);
+    return rc;
+}
+
+static bool in_cluster(enum method_right role)
+{
+    return role != RIGHT_ORGANIZATION_ADMIN && role != RIGHT_ORGANIZATION_USER;
+}
+
+static int check_role(struct fsm_ctx *x, const struct user_role *b)
+{
+    enum method_right role;
+    if (!right_parse(b->role, &role) ||
+        (role == RIGHT_RECORDING_VIEWER && x->v->level < LEVEL_27)) {
+        return fsm_refuse(x, -ERR_ROLE_UNKNOWN,
+                          "people have no role \"%.*s\": `rap help user role` lists them",
+                          (int)b->role.len, (const char *)b->role.data);
+    }
+    if (in_cluster(role) != (b->organization_id.len == 0)) {
+        return fsm_refuse(x, -ERR_INVALID,
+                          in_cluster(role)
+                              ? "%s is a role in the cluster: leave --organization out"
+                              : "%s is a role in an organization: add --organization O",
+                          method_right_name(role));
+    }
+    return 0;
+}
+
+static struct db_stmt *find_binding(struct fsm_ctx *x, const char *user_id,
+                                    const struct user_role *b)
+{
+    struct db_stmt *st = db_prepare(x->db, "SELECT id FROM admin_role_bindings WHERE user_id = ?"
+                                           " AND role = ? AND organization_id = ?");
+    db_bind_text(st, user_id);
+    db_bind_textn(st, (const char *)b->role.data, b->role.len);
+    db_bind_textn(st, b->organization_id.len == 0 ? "" : (const char *)b->organization_id.data,
+                  b->organization_id.len);
+    return st;
+}
+
+int fsm_role_bind(struct fsm_ctx *x, const char *user_id, const struct user_role *b)
+{
+    char id[UUID_TEXT_MAX];
+    int64_t count = 0;
+    if (b->role.len == 0) {
+        /* Who administers an organization makes people of that one. */
+        return x->person.id[0] == '\0'
+                   ? 0
+                   : fsm_person_needs(x, RIGHT_ORGANIZATION_ADMIN, blob_of(NULL, 0));
+    }
+    int rc = check_role(x, b);
+    rc = rc != 0 ? rc : fsm_person_may_give(x, b->role, b->organization_id);
+    if (rc != 0) {
+        return rc;
+    }
+    rc = fsm_exists(find_binding(x, user_id, b));
+    if (rc == 1) {
+        return fsm_refuse(x, -ERR_EXISTS, "they have that role already");
+    }
+    struct db_stmt *st = db_prepare(x->db,
+                                    "SELECT count(*) FROM admin_role_bindings WHERE user_id = ?");
+    db_bind_text(st, user_id);
+    rc = rc < 0 ? rc : fsm_one_int(st, &count);
+    if (rc >= 0 && count >= ROLES_MAX) {
+        return fsm_refuse(x, -ERR_TOO_LARGE, "a user has at most %d roles", ROLES_MAX);
+    }
+    rc = rc < 0 ? rc : fsm_organization_named(x, b->organization_id);
+    if (rc < 0) {
+        return rc;
+    }
+    st = db_prepare(x->db, "INSERT INTO admin_role_bindings (id, cluster_id, user_id, role,"
+                           " organization_id, created_by_user_id, created_at)"
+                           " VALUES (?, ?, ?, ?, ?, ?, ?)");
+    db_bind_text(st, fsm_id(&b->binding_id, id));
+    db_bind_text(st, x->cluster_id);
+    db_bind_text(st, user_id);
+    db_bind_textn(st, (const char *)b->role.data, b->role.len);
+    db_bind_textn(st, b->organization_id.len == 0 ? "" : (const char *)b->organization_id.data,
+                  b->organization_id.len);
+    db_bind_opt(st, x->actor_id);
+    db_bind_int(st, x->now_ms);
+    rc = db_run(st);
+    return rc != 0 ? rc : audit_role(x, "user_role_added", user_id, b->role, b->organization_id);
+}
+
+int fsm_role_unbind_all(struct fsm_ctx *x, const char *user_id)
+{
+    if (x->v->level < LEVEL_RIGHTS) {
+        return 0;
+    }
+    struct db_stmt *st = db_prepare(
+        x->db, "SELECT id FROM admin_role_bindings WHERE user_id = ? ORDER BY id");
+    db_bind_text(st, user_id);
+    return fsm_each(x, st, "DELETE FROM admin_role_bindings WHERE id = ?");
+}
+
+/* Whoever has a role in one organization alone is its administrators' to disable, and to log in as with a new code. They
+ * take in nobody whom they could not touch before. */
+static int may_take_in(struct fsm_ctx *x, const char *user_id)
+{
+    int rc = x->v->level < LEVEL_FACTORS || x->person.id[0] == '\0'
+                 ? 1
+                 : fsm_person_has(x, RIGHT_ORGANIZATION_ADMIN, blob_of(NULL, 0));
+    return rc != 0 ? (rc < 0 ? rc : 0) : fsm_person_may_touch(x, user_id);
+}
+
+static int judge_role(struct prepare *p, const void *body)
+{
+    const struct user_role *b = body;
+    return b->role.len > 0 || b->organization_id.len == 0
+               ? 0
+               : errmsg_set(p->em, -ERR_INVALID, "which role in that organization? add --role R");
+}
+
+COMMAND(user_role, IN_EACH(organization_id, "SELECT ?1 AS organization_id"), CONFIRMED,
+        TAKES_AWAY_UNLESS(binding_id), .about_people = true, .judge = judge_role,
+        .asked = {ASKED(user_role, user, role_add, AT(user_id, users), FRESH(binding_id),
+                        TEXT(role, "role"), TEXT(organization_id, "organization_id")),
+                  ASKED(user_role, user, role_remove, AT(user_id, users), IS(binding_id, 0),
+                        TEXT(role, "role"), TEXT(organization_id, "organization_id"))});
+
+int fsm_user_role(struct fsm_ctx *x, const struct user_role *b)
+{
+    char id[UUID_TEXT_MAX];
+    struct db_stmt *st = db_prepare(x->db, "SELECT 1 FROM admin_users WHERE id = ?");
+    db_bind_text(st, fsm_id(&b->user_id, id));
+    int rc = fsm_exists(st);
+    if (rc <= 0) {
+        return rc < 0
+                   ? rc
+                   : fsm_refuse(x, -ERR_NOT_FOUND, "there is no user %s: see `rap user list`", id);
+    }
+    if (!uuid_is_nil(&b->binding_id)) {
+        rc = may_take_in(x, id);
+        rc = rc != 0 ? rc : fsm_role_bind(x, id, b);
+        return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_USER " WHERE u.id = ?", id);
+    }
+    rc = check_role(x, b);
+    rc = rc != 0 ? rc : fsm_person_may_give(x, b->role, b->organization_id);
+    rc = rc != 0 ? rc : fsm_exists(find_binding(x, id, b));
+    if (rc <= 0) {
+        return rc < 0 ? rc : fsm_refuse(x, -ERR_NOT_FOUND, "they do not have that role");
+    }
+    rc = fsm_each(x, find_binding(x, id, b), "DELETE FROM admin_role_bindings WHERE id = ?");
+    rc = rc != 0 ? rc : audit_role(x, "user_role_removed", id, b->role, b->organization_id);
+    return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_USER " WHERE u.id = ?", id);
+}
+
+struct db_stmt *user_roles(struct db *db, const char *user_id, const char *reach)
+{
+    struct db_stmt *st = fsm_select(
+        db,
+        "SELECT role, organization_id FROM admin_role_bindings WHERE user_id = ?1"
+        " AND (?2 = '' OR organization_id = ?2) ORDER BY role, id",
+        user_id);
+    db_bind_text(st, reach);
+    return st;
+}

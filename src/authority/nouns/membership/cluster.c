@@ -1,0 +1,239 @@
+/* The cluster itself and its terms. */
+#include "authority/state/command.h"
+#include "authority/nouns/membership/authority.h"
+#include "authority/nouns/membership/capability.h"
+#include "authority/nouns/trust/certificate.h"
+#include "authority/nouns/membership/cluster.h"
+#include "authority/nouns/membership/membership.h"
+#include "authority/nouns/membership/node.h"
+
+int fsm_node_name(struct db *db, const char *node_id, char out[NAME_MAX_BYTES + 1])
+{
+    int rc = fsm_one_text(fsm_select(db, "SELECT name FROM nodes WHERE id = ?", node_id), out,
+                          NAME_MAX_BYTES + 1);
+    return rc < 0 ? rc : 0;
+}
+
+int fsm_cluster_name(struct db *db, char out[NAME_MAX_BYTES + 1])
+{
+    int rc = fsm_one_text(db_prepare(db, "SELECT name FROM clusters LIMIT 1"), out,
+                          NAME_MAX_BYTES + 1);
+    return rc < 0 ? rc : 0;
+}
+
+static int insert_cluster(struct fsm_ctx *x, const struct cluster_init *b)
+{
+    struct db_stmt *st = db_prepare(
+        x->db, "INSERT INTO clusters (id, name, slug, status, created_at, updated_at,"
+               " config_version) VALUES (?1, ?2, ?2, 'active', ?3, ?3, ?4)");
+    db_bind_text(st, x->cluster_id);
+    db_bind_textn(st, (const char *)b->name.data, b->name.len);
+    db_bind_int(st, x->now_ms);
+    db_bind_int(st, (int64_t)x->index);
+    int rc = db_run(st);
+    if (rc != 0) {
+        return rc;
+    }
+    char root_id[HEX32];
+    st = db_prepare(x->db, "INSERT INTO cluster_trust_roots (cluster_id, root_id, certificate,"
+                           " status, created_at) VALUES (?, ?, ?, 'active', ?)");
+    db_bind_text(st, x->cluster_id);
+    db_bind_text(st, fsm_hex(b->root_fingerprint, root_id));
+    db_bind_blob(st, b->root_der);
+    db_bind_int(st, x->now_ms);
+    rc = db_run(st);
+    if (rc != 0) {
+        return rc;
+    }
+    st = db_prepare(x->db, "INSERT INTO authority_applied (cluster_id, epoch, term, \"index\")"
+                           " VALUES (?, ?, ?, ?)");
+    db_bind_text(st, x->cluster_id);
+    db_bind_int(st, (int64_t)x->v->epoch);
+    db_bind_int(st, (int64_t)x->term);
+    db_bind_int(st, (int64_t)x->index);
+    return db_run(st);
+}
+
+/* The fingerprint of the CA above the first leaf. A command that leaves it out has a certificate of
+ * ours in it. */
+static int first_issuer(struct fsm_ctx *x, const struct cluster_init *b,
+                        const struct cmd_cert *cert, uint8_t ret[PKI_HASH_BYTES])
+{
+    struct pki_cert issuer;
+    if (b->issuer_fingerprint.len == PKI_HASH_BYTES) {
+        memcpy(ret, b->issuer_fingerprint.data, PKI_HASH_BYTES);
+        return 0;
+    }
+    struct errmsg em = ERRMSG_INIT;
+    if (pki_cert_parse(cert->issuer_der, &issuer, &em) != 0) {
+        return fsm_refuse(x, -ERR_BAD_CERT, "the issuing CA certificate is not readable: %s",
+                          em.text);
+    }
+    memcpy(ret, issuer.fingerprint, PKI_HASH_BYTES);
+    return 0;
+}
+
+static int insert_first_authority(struct fsm_ctx *x, const struct cluster_init *b,
+                                  const struct cmd_cert *cert, const char *node_id)
+{
+    uint8_t issuer[PKI_HASH_BYTES];
+    int rc = first_issuer(x, b, cert, issuer);
+    if (rc != 0) {
+        return rc;
+    }
+    rc = fsm_node_insert(x, &(struct fsm_new_node){
+                                .id = node_id,
+                                .name = b->node_name,
+                                .fingerprint = cert->fingerprint,
+                                .address = b->address,
+                            });
+    if (rc == 0) {
+        rc = fsm_identity_insert(x, node_id, cert);
+    }
+    bool changed;
+    if (rc == 0) {
+        rc = fsm_capabilities_set(x, node_id, &b->capabilities, &changed);
+    }
+    if (rc == 0) {
+        rc = fsm_authority_insert(x, &(struct fsm_new_authority){
+                                         .node_id = node_id,
+                                         .address = b->address,
+                                         .issuer_der = cert->issuer_der,
+                                         .issuer_fingerprint = blob_of(issuer, sizeof issuer),
+                                         .status = "voter",
+                                     });
+    }
+    return rc;
+}
+
+COMMAND_OF_NOBODY(cluster_init);
+
+int fsm_cluster_init(struct fsm_ctx *x, const struct cluster_init *b)
+{
+    if (x->v->cluster_id[0] != '\0') {
+        return fsm_refuse(x, -ERR_EXISTS, "this log holds cluster %s already", x->v->cluster_id);
+    }
+    if (!text_is_name((const char *)b->name.data, b->name.len)) {
+        return fsm_refuse(x, -ERR_INVALID,
+                          "a cluster name is 1 to 63 of a-z, 0-9 and -, with no - at either end");
+    }
+    struct cmd_cert cert;
+    int rc = fsm_cert_decode(x, b->cert, &cert);
+    if (rc != 0) {
+        return rc;
+    }
+    char node_id[UUID_TEXT_MAX];
+    (void)fsm_id(&b->node_id, node_id);
+    (void)fsm_id(&b->cluster_id, x->v->cluster_id);
+    x->v->epoch = 1;
+    x->config_changed = true;
+    rc = fsm_name_free(x, b->node_name, NULL, NULL);
+    if (rc == 0) {
+        rc = insert_cluster(x, b);
+    }
+    if (rc == 0) {
+        rc = insert_first_authority(x, b, &cert, node_id);
+    }
+    if (rc == 0) {
+        rc = fsm_audit_simple(x, "cluster_created", "cluster", x->cluster_id, "name", b->name);
+    }
+    if (rc == 0) {
+        rc = fsm_audit_cert(x, "certificate_issued", node_id, &cert);
+    }
+    if (rc == 0) {
+        rc = fsm_audit_simple(x, "authority_added", "node", node_id, "status", blob_str("voter"));
+    }
+    return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_CLUSTER " WHERE c.id = ?", x->cluster_id);
+}
+
+COMMAND(cluster_update, IN_CLUSTER, UNCONFIRMED,
+        .asked = {ASKED(cluster_update, cluster, update, TEXT(name, "name"), TEXT(region, "region"),
+                        TEXT(metadata, "metadata"), SWITCH(test_telemetry, "test_telemetry"),
+                        TIME(heartbeat_sample_ms, "heartbeat_sample"))});
+
+int fsm_cluster_update(struct fsm_ctx *x, const struct cluster_update *b)
+{
+    int rc = fsm_switch(x, b->test_telemetry);
+    if (rc == 0 && b->name.len > 0 && !text_is_name((const char *)b->name.data, b->name.len)) {
+        rc = fsm_refuse(x, -ERR_INVALID,
+                        "a cluster name is 1 to 63 of a-z, 0-9 and -, with no - at either end");
+    }
+    if (rc == 0 && b->heartbeat_sample_ms != 0 &&
+        (b->heartbeat_sample_ms < HEARTBEAT_SAMPLE_MIN_MS ||
+         b->heartbeat_sample_ms > HEARTBEAT_SAMPLE_MAX_MS)) {
+        rc = fsm_refuse(x, -ERR_INVALID, "heartbeats are sampled every 1s to 24h");
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    struct db_stmt *st = db_prepare(
+        x->db, "UPDATE clusters SET name = coalesce(?, name), region = coalesce(?, region),"
+               " metadata = coalesce(?, metadata), test_telemetry = coalesce(?, test_telemetry),"
+               " heartbeat_sample_ms = coalesce(?, heartbeat_sample_ms), updated_at = ?"
+               " WHERE id = ?");
+    db_bind_opt(st, b->name);
+    db_bind_opt(st, b->region);
+    db_bind_opt(st, b->metadata);
+    if (b->test_telemetry == SWITCH_KEEP) {
+        db_bind_null(st);
+    } else {
+        db_bind_int(st, b->test_telemetry == SWITCH_ON);
+    }
+    if (b->heartbeat_sample_ms == 0) {
+        db_bind_null(st);
+    } else {
+        db_bind_int(st, b->heartbeat_sample_ms);
+    }
+    db_bind_int(st, x->now_ms);
+    db_bind_text(st, x->cluster_id);
+    rc = db_run(st);
+    if (rc == 0) {
+        x->config_changed =
+            true; /* the name is in every configuration, updated_at in what it says */
+        struct fsm_json j;
+        fsm_json_begin(&j);
+        fsm_json_str(&j, "name", b->name);
+        fsm_json_str(&j, "region", b->region);
+        fsm_json_int(&j, "test_telemetry", (int64_t)b->test_telemetry);
+        fsm_json_int(&j, "heartbeat_sample_ms", b->heartbeat_sample_ms);
+        const struct fsm_audit a = {
+            .event = "cluster_updated", .subject_type = "cluster", .subject_id = x->cluster_id};
+        rc = fsm_audit_add(x, &a, fsm_json_end(&j));
+        fsm_json_fini(&j);
+    }
+    return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_CLUSTER " WHERE c.id = ?", x->cluster_id);
+}
+
+/* --- what is told of them --- */
+
+static int put_cluster(struct db_stmt *st, struct mp_writer *w, struct errmsg *em)
+{
+    int rc = db_step(st);
+    if (rc == 1) {
+        fsm_doc_row(st, w);
+    }
+    db_done(st);
+    return rc == 1 ? 0 : errmsg_set(em, -ERR_NOT_FOUND, "there is no cluster yet");
+}
+
+/* People's computers are counted apart from hosts. */
+static int query_cluster(struct db *db, const struct query_args *args, struct mp_writer *w,
+                         struct errmsg *em)
+{
+    (void)args;
+    return put_cluster(db_prepare(db, FSM_SQL_CLUSTER_(" AND device_id IS NULL",
+                                                       " (SELECT count(*) FROM nodes WHERE"
+                                                       " enrollment_status = 'enrolled' AND"
+                                                       " device_id IS NOT NULL)"
+                                                       " AS computers_count,") " LIMIT 1"),
+                       w, em);
+}
+
+static int query_cluster_before(struct db *db, const struct query_args *args, struct mp_writer *w,
+                                struct errmsg *em)
+{
+    (void)args;
+    return put_cluster(db_prepare(db, FSM_SQL_CLUSTER " LIMIT 1"), w, em);
+}
+
+ROWS(cluster, .query = {{.level = LEVEL_26, .run = query_cluster}, {.run = query_cluster_before}});

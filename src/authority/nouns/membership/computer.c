@@ -1,0 +1,242 @@
+/* A computer joins like a host, by a token that its device asked for in its person's name and that admits it once:
+ *
+ *     computer_admit (signed by the device) -> token -> join_submit, join_approve -> node with device_id
+ *
+ * It has no role, nobody is led to it, and its silence means nothing. */
+#include "authority/state/command.h"
+#include "authority/nouns/membership/computer.h"
+#include "authority/nouns/membership/membership.h"
+
+#define TOKEN_LIFE_MAX_MS (3600LL * 1000)
+
+/* Somebody logs in anew on the same computer: what is open there goes on, and the device before ends when it ends. 1: done. */
+static int keep(struct fsm_ctx *x, const struct uuid *node_id)
+{
+    char id[UUID_TEXT_MAX];
+    struct db_stmt *st = db_prepare(
+        x->db, "SELECT 1 FROM nodes n JOIN admin_devices d ON d.id = n.device_id WHERE n.id = ?"
+               " AND n.enrollment_status = 'enrolled' AND d.user_id = ?");
+    db_bind_text(st, fsm_id(node_id, id));
+    db_bind_text(st, x->person.id);
+    int rc = fsm_exists(st);
+    if (rc != 1) {
+        return rc;
+    }
+    st = db_prepare(x->db, "UPDATE nodes SET device_id = ? WHERE id = ?");
+    db_bind_text(st, x->person.device_id);
+    db_bind_text(st, id);
+    rc = db_run(st);
+    return rc != 0 ? rc : 1;
+}
+
+static void put_id(struct fsm_ctx *x, const struct uuid *id)
+{
+    char text[UUID_TEXT_MAX];
+    struct mp_doc d;
+    mp_doc_begin(&x->doc, &d);
+    mp_doc_str(&x->doc, &d, "id", fsm_id(id, text));
+    mp_doc_end(&x->doc, &d);
+}
+
+/* It may be gone: then the handler has a new one made. */
+static bool said_by_computer(struct said *s, const void *body)
+{
+    char text[UUID_TEXT_MAX];
+    struct uuid said = {{0}};
+    return said_member_text(s, "node_id", text, sizeof text) &&
+           (text[0] == '\0' || uuid_parse(text, &said) == 0) &&
+           uuid_equal(&said, &((const struct computer_admit *)body)->node_id);
+}
+
+COMMAND(computer_admit, FOR_THEMSELF, UNCONFIRMED,
+        .asked = {ASKED(computer_admit, computer, admit, FRESH(token_id),
+                        HEX(token_hash, "secret_hash"), ENDS(expires_at_ms, "", COMPUTER_JOINS_MS),
+                        BY(node_id, computer))});
+
+int fsm_computer_admit(struct fsm_ctx *x, const struct computer_admit *b)
+{
+    char id[UUID_TEXT_MAX], hash[HEX32];
+    if (x->person.device_id[0] == '\0') {
+        return fsm_refuse(x, -ERR_DENIED,
+                          "only a device that somebody logged in with has a computer: "
+                          "`rap login https://HOST --code CODE` there");
+    }
+    if (b->expires_at_ms <= x->now_ms || b->expires_at_ms - x->now_ms > TOKEN_LIFE_MAX_MS) {
+        return fsm_refuse(x, -ERR_INVALID, "a computer joins within the hour");
+    }
+    int rc = keep(x, &b->node_id);
+    if (rc != 0) {
+        put_id(x, &b->node_id);
+        return rc < 0 ? rc : 0;
+    }
+    struct db_stmt *st = db_prepare(x->db, "SELECT id FROM node_join_tokens WHERE device_id = ? AND"
+                                           " used_count = 0 ORDER BY id");
+    db_bind_text(st, x->person.device_id);
+    rc = fsm_each(x, st, "DELETE FROM node_join_tokens WHERE id = ?"); /* it has one computer */
+    if (rc != 0) {
+        return rc;
+    }
+    st = db_prepare(
+        x->db, "INSERT INTO node_join_tokens (id, cluster_id, token_hash, scope, expires_at,"
+               " max_uses, used_count, created_by_user_id, created_at, auto_approve, device_id)"
+               " VALUES (?, ?, ?, '{}', ?, 1, 0, ?, ?, 1, ?)");
+    db_bind_text(st, fsm_id(&b->token_id, id));
+    db_bind_text(st, x->cluster_id);
+    db_bind_text(st, fsm_hex(b->token_hash, hash));
+    db_bind_int(st, b->expires_at_ms);
+    db_bind_opt(st, x->actor_id);
+    db_bind_int(st, x->now_ms);
+    db_bind_text(st, x->person.device_id);
+    put_id(x, &b->token_id);
+    return db_run(st);
+}
+
+/* --- the end --- */
+
+static int computers_of(struct fsm_ctx *x, const char *device_id, struct node_ids *ret)
+{
+    struct db_stmt *st = db_prepare(x->db, "SELECT id FROM nodes WHERE device_id = ?"
+                                           " AND enrollment_status = 'enrolled' ORDER BY id");
+    db_bind_text(st, device_id);
+    return node_ids_read(st, "id", ret);
+}
+
+static int get(struct fsm_ctx *x, const char *node_id, struct fsm_node *ret)
+{
+    struct uuid id;
+    CHECK(uuid_parse(node_id, &id) == 0);
+    return fsm_node_get(x, &id, ret);
+}
+
+static int shut_out(struct fsm_ctx *x, const struct fsm_node *n, const char *reason)
+{
+    int rc = fsm_node_shut_out(x, n, blob_str(reason));
+    x->config_changed = true; /* everybody hears that its key counts no more */
+    return rc != 0 ? rc
+                   : fsm_audit_simple(x, "node_revoked", "node", n->id, "reason", blob_str(reason));
+}
+
+static int end_of_device(struct fsm_ctx *x, const char *device_id, const char *reason)
+{
+    struct node_ids all = {0};
+    int rc = computers_of(x, device_id, &all);
+    for (size_t i = 0; rc == 0 && i < all.count; i++) {
+        struct fsm_node n;
+        rc = get(x, all.id[i], &n);
+        rc = rc != 0 ? rc : shut_out(x, &n, reason);
+    }
+    node_ids_fini(&all);
+    return rc;
+}
+
+int fsm_computers_end(struct fsm_ctx *x, struct db_stmt *devices, const char *reason)
+{
+    struct node_ids all = {0};
+    int rc = node_ids_read(devices, "id", &all);
+    for (size_t i = 0; rc == 0 && i < all.count && x->v->level >= LEVEL_26; i++) {
+        rc = end_of_device(x, all.id[i], reason);
+    }
+    node_ids_fini(&all);
+    return rc;
+}
+
+#define WITH_PERSON "user_disabled" /* why it is disabled: else an administrator meant this computer */
+
+/* Everybody is told who is disabled. Where that list is full the computer ends, and joins anew one day. */
+static int disable(struct fsm_ctx *x, const struct fsm_node *n)
+{
+    bool room = false;
+    int rc = fsm_disabled_room(x, &room);
+    return rc != 0 ? rc
+           : room  ? fsm_membership_write(x, n, true, blob_str(WITH_PERSON))
+                   : shut_out(x, n, WITH_PERSON);
+}
+
+int fsm_computers_disable(struct fsm_ctx *x, const char *user_id, bool disabled)
+{
+    struct node_ids all = {0};
+    if (x->v->level < LEVEL_26) {
+        return 0;
+    }
+    struct db_stmt *st = db_prepare(
+        x->db, "SELECT n.id FROM admin_devices d JOIN nodes n ON n.device_id = d.id"
+               " JOIN cluster_memberships m ON m.node_id = n.id WHERE d.user_id = ?1 AND"
+               " n.enrollment_status = 'enrolled' AND iif(?2, m.membership_status = 'active',"
+               " m.membership_status = 'disabled' AND m.disabled_reason = '" WITH_PERSON "' AND"
+               " coalesce(d.expires_at > ?3, 1))"
+               " ORDER BY n.id");
+    db_bind_text(st, user_id);
+    db_bind_int(st, disabled);
+    db_bind_int(st, x->v->level >= LEVEL_27 ? x->now_ms : 0); /* below it, of any device */
+    int rc = node_ids_read(st, "id", &all);
+    for (size_t i = 0; rc == 0 && i < all.count; i++) {
+        struct fsm_node n;
+        rc = get(x, all.id[i], &n);
+        rc = rc != 0    ? rc
+             : disabled ? disable(x, &n)
+                        : fsm_membership_write(x, &n, false, blob_str("user_enabled"));
+    }
+    node_ids_fini(&all);
+    return rc;
+}
+
+/* --- the beginning --- */
+
+int fsm_computer_joined(struct fsm_ctx *x, const char *join_id, const char *node_id)
+{
+    char device[UUID_TEXT_MAX] = "";
+    bool counts = false;
+    if (x->v->level < LEVEL_26) {
+        return 0;
+    }
+    struct db_stmt *st = db_prepare(
+        x->db,
+        "SELECT t.device_id, d.trust_state <> 'revoked' AND u.status = 'active' AND"
+        " coalesce(d.expires_at > ?, 1) AS counts FROM node_join_requests r JOIN node_join_tokens t"
+        " ON t.id = r.join_token_id LEFT JOIN admin_devices d ON d.id = t.device_id"
+        " LEFT JOIN admin_users u ON u.id = d.user_id WHERE r.id = ? AND t.device_id IS NOT NULL");
+    db_bind_int(st, x->now_ms);
+    db_bind_text(st, join_id);
+    int rc = db_step(st);
+    if (rc == 1) {
+        (void)snprintf(device, sizeof device, "%s", db_col_text(st, "device_id"));
+        counts = db_col_int(st, "counts") != 0;
+    }
+    db_done(st);
+    if (rc <= 0) {
+        return rc;
+    }
+    if (!counts) {
+        return fsm_refuse(x, -ERR_NOT_LOGGED_IN,
+                          "the device that this computer is to belong to has ended: log in again");
+    }
+    rc = end_of_device(x, device, "joined_anew");
+    if (rc == 0) {
+        st = db_prepare(x->db, "UPDATE nodes SET device_id = ? WHERE id = ?");
+        db_bind_text(st, device);
+        db_bind_text(st, node_id);
+        rc = db_run(st);
+    }
+    return rc;
+}
+
+int fsm_node_get_host(struct fsm_ctx *x, const struct uuid *id, struct fsm_node *ret)
+{
+    char login[NAME_MAX_BYTES + 1] = "";
+    int rc = fsm_node_get_active(x, id, ret);
+    if (rc != 0 || x->v->level < LEVEL_26) {
+        return rc;
+    }
+    struct db_stmt *st = db_prepare(
+        x->db, "SELECT u.login FROM nodes n JOIN admin_devices d ON d.id = n.device_id"
+               " JOIN admin_users u ON u.id = d.user_id WHERE n.id = ?");
+    db_bind_text(st, ret->id);
+    rc = db_step(st);
+    (void)snprintf(login, sizeof login, "%s", rc == 1 ? db_col_text(st, "login") : "");
+    db_done(st);
+    return rc <= 0 ? rc
+                   : fsm_refuse(x, -ERR_CONFLICT,
+                                "%s is the computer of %s, and serves nobody: join it as a host "
+                                "with a token of its own (`rap token create`)",
+                                ret->name, login);
+}

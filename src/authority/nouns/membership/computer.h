@@ -1,0 +1,21 @@
+/* What others ask of computers. */
+#ifndef RAP_AUTHORITY_NOUN_COMPUTER_H
+#define RAP_AUTHORITY_NOUN_COMPUTER_H
+
+#include "authority/state/fsm_impl.h"
+#include "authority/state/rows.h"
+#include "authority/nouns/membership/membership.h"
+
+/* Call when a node came in by this join request. If a device asked for the request's token, the node becomes that
+ * device's computer and replaces the computer that the device had. Refused when the device has ended meanwhile. */
+int fsm_computer_joined(struct fsm_ctx *x, const char *join_id, const char *node_id);
+/* The devices that the statement names in its column id have ended: their computers are shut out. Takes over the
+ * statement. reason is audited. */
+int fsm_computers_end(struct fsm_ctx *x, struct db_stmt *devices, const char *reason);
+/* Disables the computers of a user, or enables them again, together with the user. */
+int fsm_computers_disable(struct fsm_ctx *x, const char *user_id, bool disabled);
+/* fsm_node_get_active for a node that is to serve or to decide. A person's computer is refused, and the refusal names
+ * the person. */
+int fsm_node_get_host(struct fsm_ctx *x, const struct uuid *id, struct fsm_node *ret);
+
+#endif

@@ -1,0 +1,585 @@
+/* Nodes after they joined: name, certificate, health, end.
+ *
+ *     enrolled/active --node_revoke, authority_remove--> revoked (key banned for ever)
+ *     revoked --node_remove--> gone from every list (key still banned) */
+#include "authority/state/command.h"
+#include "authority/nouns/membership/capability.h"
+#include "authority/nouns/held.h"
+#include "authority/nouns/network/intent.h"
+#include "authority/nouns/membership/membership.h"
+#include "authority/nouns/membership/node.h"
+#include "authority/nouns/node_config/peers.h"
+#include "authority/nouns/membership/split.h"
+
+int fsm_node_insert(struct fsm_ctx *x, const struct fsm_new_node *n)
+{
+    char fingerprint[HEX32];
+    struct db_stmt *st = db_prepare(
+        x->db, "INSERT INTO nodes (id, name, fingerprint, enrollment_status, health_status,"
+               " identity_state, facts, address)"
+               " VALUES (?, ?, ?, 'enrolled', 'unknown', 'active', ?, ?)");
+    db_bind_text(st, n->id);
+    db_bind_textn(st, (const char *)n->name.data, n->name.len);
+    db_bind_text(st, fsm_hex(n->fingerprint, fingerprint));
+    db_bind_opt(st, n->facts);
+    db_bind_opt(st, n->address);
+    int rc = db_run(st);
+    if (rc != 0) {
+        return rc;
+    }
+    st = db_prepare(x->db, "INSERT INTO cluster_memberships (cluster_id, node_id,"
+                           " membership_status, joined_at) VALUES (?, ?, 'active', ?)");
+    db_bind_text(st, x->cluster_id);
+    db_bind_text(st, n->id);
+    db_bind_int(st, x->now_ms);
+    rc = db_run(st);
+    return rc != 0 ? rc : fsm_intents_follow(x, n->id);
+}
+
+int fsm_node_config(struct fsm_ctx *x, const char *node_id)
+{
+    if (fsm_rows_tell(x)) {
+        return 0;
+    }
+    struct db_stmt *st = db_prepare(x->db, x->telling
+                                               ? "UPDATE nodes SET config_index = ?1 WHERE id = ?2"
+                                                 " AND config_index <> ?1"
+                                               : "UPDATE nodes SET config_index = ? WHERE id = ?");
+    db_bind_int(st, (int64_t)x->index);
+    db_bind_text(st, node_id);
+    return db_run(st);
+}
+
+static int judge_name(struct prepare *p, const void *body)
+{
+    const struct node_rename *b = body;
+    return text_is_name((const char *)b->name.data, b->name.len)
+               ? 0
+               : errmsg_set(p->em, -ERR_BAD_NAME,
+                            "a node name is 1-63 of a-z, 0-9 and -, no - at either end");
+}
+
+COMMAND(node_rename, IN_CLUSTER, UNCONFIRMED, .judge = judge_name,
+        .asked = {ASKED(node_rename, node, rename, AT(node_id, nodes), TEXT(name, "name"))});
+
+int fsm_node_rename(struct fsm_ctx *x, const struct node_rename *b)
+{
+    struct fsm_node n;
+    int rc = fsm_node_get_active(x, &b->node_id, &n);
+    if (rc == 0) {
+        rc = fsm_name_free(x, b->name, n.id, NULL);
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    struct db_stmt *st = db_prepare(x->db,
+                                    "UPDATE nodes SET name = ?, config_index = ? WHERE id = ?");
+    db_bind_textn(st, (const char *)b->name.data, b->name.len);
+    db_bind_int(st, (int64_t)x->index);
+    db_bind_text(st, n.id);
+    rc = db_run(st);
+    rc = rc != 0 ? rc : fsm_intents_follow(x, n.id);
+    if (rc == 0) {
+        /* Everybody is told the names of the authorities. */
+        x->config_changed = x->config_changed || n.authority[0] != '\0';
+        struct fsm_json j;
+        fsm_json_begin(&j);
+        fsm_json_text(&j, "old_name", n.name);
+        fsm_json_str(&j, "name", b->name);
+        const struct fsm_audit a = {
+            .event = "node_renamed", .subject_type = "node", .subject_id = n.id};
+        rc = fsm_audit_add(x, &a, fsm_json_end(&j));
+        fsm_json_fini(&j);
+    }
+    return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_NODE " WHERE n.id = ?", n.id);
+}
+
+static int judge_revoke(struct prepare *p, const void *body)
+{
+    return prepare_reason_given(p, ((const struct node_revoke *)body)->reason);
+}
+
+COMMAND(node_revoke, IN_CLUSTER, CONFIRMED, TAKES_AWAY, .judge = judge_revoke,
+        .asked = {ASKED(node_revoke, node, revoke, AT(node_id, nodes), TEXT(reason, "reason"),
+                        FLAG(force, "force", .since = LEVEL_SPLITS))});
+
+int fsm_node_revoke(struct fsm_ctx *x, const struct node_revoke *b)
+{
+    struct fsm_node n;
+    int rc = fsm_node_get(x, &b->node_id, &n);
+    if (rc != 0) {
+        return rc;
+    }
+    if (!n.enrolled) {
+        return fsm_refuse(x, -ERR_DECIDED, "node %s is revoked already", n.name);
+    }
+    if (n.authority[0] != '\0' && strcmp(n.authority, "removed") != 0) {
+        return fsm_refuse(
+            x, -ERR_CONFLICT,
+            "node %s is an authority: use `rap authority remove %s`, which revokes it", n.name,
+            n.name);
+    }
+    rc = fsm_split_holds(x, &n, b->force);
+    rc = rc != 0 ? rc : fsm_node_shut_out(x, &n, b->reason);
+    if (rc == 0) {
+        x->config_changed = !PLANTED("revocation_not_told");
+        rc = fsm_audit_simple(x, "node_revoked", "node", n.id, "reason", b->reason);
+    }
+    if (rc == 0) {
+        rc = fsm_audit_simple(x, "certificate_revoked", "node", n.id, "fingerprint",
+                              blob_str(n.fingerprint));
+    }
+    return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_NODE " WHERE n.id = ?", n.id);
+}
+
+int fsm_node_forget(struct fsm_ctx *x, const char *node_id)
+{
+    static const char *const sql[] = {
+        "DELETE FROM node_role_assignments WHERE node_id = ?",
+        "DELETE FROM node_capabilities WHERE node_id = ?",
+        "DELETE FROM node_latest_state WHERE node_id = ?",
+        "DELETE FROM node_identities WHERE node_id = ?",
+        "DELETE FROM cluster_memberships WHERE node_id = ?",
+        "DELETE FROM nodes WHERE id = ?",
+    };
+    int rc = 0;
+    for (size_t i = 0; rc == 0 && i < ARRAY_SIZE(sql); i++) {
+        struct db_stmt *st = db_prepare(x->db, sql[i]);
+        db_bind_text(st, node_id);
+        rc = db_run(st);
+    }
+    if (rc == 0 && x->v->level >= LEVEL_MESH) {
+        struct db_stmt *st = db_prepare(x->db, "DELETE FROM node_mesh_settings WHERE node_id = ?");
+        db_bind_text(st, node_id);
+        rc = db_run(st);
+    }
+    if (rc == 0 && x->v->level >= LEVEL_26) {
+        struct db_stmt *st = db_prepare(
+            x->db, "DELETE FROM workload_places WHERE kind = 'node' AND ref = ?");
+        db_bind_text(st, node_id);
+        rc = db_run(st);
+    }
+    static const char *const rollouts[] = {"DELETE FROM node_releases WHERE node_id = ?",
+                                           "DELETE FROM rollout_nodes WHERE node_id = ?",
+                                           "DELETE FROM rollout_pins WHERE node_id = ?"};
+    for (size_t i = 0; rc == 0 && x->v->level >= LEVEL_27 && i < ARRAY_SIZE(rollouts); i++) {
+        struct db_stmt *st = db_prepare(x->db, rollouts[i]);
+        db_bind_text(st, node_id);
+        rc = db_run(st);
+    }
+    return rc;
+}
+
+COMMAND(node_remove, IN_CLUSTER, UNCONFIRMED, TAKES_AWAY,
+        .asked = {ASKED(node_remove, node, remove, AT(node_id, nodes))});
+
+int fsm_node_remove(struct fsm_ctx *x, const struct node_remove *b)
+{
+    struct fsm_node n;
+    int rc = fsm_node_get(x, &b->node_id, &n);
+    if (rc != 0) {
+        return rc;
+    }
+    if (n.enrolled) {
+        return fsm_refuse(x, -ERR_CONFLICT,
+                          "node %s is enrolled: use `rap node revoke %s --reason TEXT` first",
+                          n.name, n.name);
+    }
+    /* The document shows what was removed. */
+    rc = fsm_held(x, "node", n.id, n.name);
+    rc = rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_NODE " WHERE n.id = ?", n.id);
+    rc = rc != 0 ? rc : fsm_node_forget(x, n.id);
+    if (rc == 0) {
+        rc = fsm_audit_simple(x, "node_removed", "node", n.id, "name", blob_str(n.name));
+    }
+    return rc;
+}
+
+/* --- certificate renewal --- */
+
+/* --- health --- */
+
+static bool health_is_known(struct blob h)
+{
+    static const char *const known[] = {"healthy", "degraded", "unhealthy", "stale"};
+    for (size_t i = 0; i < ARRAY_SIZE(known); i++) {
+        if (blob_equal(h, blob_str(known[i]))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+struct reported {
+    char health[16];
+    char address[ADDRESS_MAX_BYTES + 1];
+};
+
+static int read_reported(struct fsm_ctx *x, const char *node_id, struct reported *ret)
+{
+    struct db_stmt *st = db_prepare(x->db, "SELECT health_status, address FROM nodes WHERE id = ?");
+    db_bind_text(st, node_id);
+    int rc = db_step(st);
+    if (rc == 1) {
+        (void)snprintf(ret->health, sizeof ret->health, "%s", db_col_text(st, "health_status"));
+        (void)snprintf(ret->address, sizeof ret->address, "%s", db_col_text(st, "address"));
+    }
+    db_done(st);
+    return rc < 0 ? rc : 0;
+}
+
+static int write_node(struct fsm_ctx *x, const struct node_health *b, const char *node_id)
+{
+    struct db_stmt *st = db_prepare(
+        x->db, "UPDATE nodes SET health_status = ?, agent_version = coalesce(?, agent_version),"
+               " address = coalesce(?, address), facts = coalesce(?, facts) WHERE id = ?");
+    db_bind_textn(st, (const char *)b->health.data, b->health.len);
+    db_bind_opt(st, b->agent_version);
+    db_bind_opt(st, b->address);
+    db_bind_opt(st, b->facts);
+    db_bind_text(st, node_id);
+    return db_run(st);
+}
+
+static int write_seen(struct fsm_ctx *x, const struct node_health *b, const char *node_id)
+{
+    struct db_stmt *st = db_prepare(
+        x->db, "INSERT INTO node_latest_state (cluster_id, node_id, observed_at, received_at,"
+               " health, version) VALUES (?, ?, ?, ?, ?, ?)"
+               " ON CONFLICT (node_id) DO UPDATE SET"
+               " observed_at = coalesce(excluded.observed_at, observed_at),"
+               " received_at = excluded.received_at, health = excluded.health,"
+               " version = coalesce(excluded.version, version)");
+    db_bind_text(st, x->cluster_id);
+    db_bind_text(st, node_id);
+    if (b->last_seen_ms == 0) {
+        db_bind_null(st);
+    } else {
+        db_bind_int(st, b->last_seen_ms);
+    }
+    db_bind_int(st, x->now_ms);
+    db_bind_textn(st, (const char *)b->health.data, b->health.len);
+    db_bind_opt(st, b->agent_version);
+    int rc = db_run(st);
+    if (rc == 0 && b->last_seen_ms != 0) {
+        st = db_prepare(x->db, "UPDATE cluster_memberships SET last_seen_at = ?1"
+                               " WHERE node_id = ?2 AND coalesce(last_seen_at, 0) < ?1");
+        db_bind_int(st, b->last_seen_ms);
+        db_bind_text(st, node_id);
+        rc = db_run(st);
+    }
+    return rc;
+}
+
+int fsm_note_relay(struct fsm_ctx *x, const char *node_id)
+{
+    if (x->v->level < LEVEL_RELAYS) {
+        return 0;
+    }
+    struct db_stmt *st = db_prepare(
+        x->db, "SELECT 1 FROM node_role_assignments WHERE node_id = ?1 AND status = 'active'"
+               " AND (role IN ('relay-node', 'core-mesh') OR (role = 'entry-node' AND ?2))"
+               " UNION ALL SELECT 1 FROM cluster_authorities WHERE node_id = ?1 AND ?2"
+               " AND status = 'voter'"); /* they relay until others do */
+    db_bind_text(st, node_id);
+    db_bind_int(st, x->v->level >= LEVEL_26);
+    int rc = fsm_exists(st);
+    x->config_changed = x->config_changed || rc == 1;
+    return rc < 0 ? rc : 0;
+}
+
+static int write_address(struct fsm_ctx *x, const struct node_health *b, const struct fsm_node *n)
+{
+    int rc = fsm_note_relay(x, n->id);
+    if (rc == 0) {
+        rc = fsm_peers_changed(x, n->id);
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    if (n->authority[0] == '\0') {
+        return 0;
+    }
+    x->config_changed = true;
+    struct db_stmt *st = db_prepare(x->db,
+                                    "UPDATE cluster_authorities SET address = ? WHERE node_id = ?"
+                                    " AND status <> 'removed'");
+    db_bind_textn(st, (const char *)b->address.data, b->address.len);
+    db_bind_text(st, n->id);
+    return db_run(st);
+}
+
+static int audit_health(struct fsm_ctx *x, const struct node_health *b, const char *node_id,
+                        const char *old)
+{
+    struct fsm_json j;
+    fsm_json_begin(&j);
+    fsm_json_text(&j, "from", old);
+    fsm_json_str(&j, "to", b->health);
+    const struct fsm_audit a = {
+        .event = "health_changed", .subject_type = "node", .subject_id = node_id};
+    int rc = fsm_audit_add(x, &a, fsm_json_end(&j));
+    fsm_json_fini(&j);
+    return rc;
+}
+
+COMMAND_OF_NOBODY(node_health, .alone = ALONE_SYSTEM);
+
+int fsm_node_health(struct fsm_ctx *x, const struct node_health *b)
+{
+    struct fsm_node n;
+    struct reported old = {.health = ""};
+    if (!health_is_known(b->health)) {
+        return fsm_refuse(x, -ERR_INVALID, "health is healthy, degraded, unhealthy or stale");
+    }
+    int rc = fsm_node_get_active(x, &b->node_id, &n);
+    if (rc == 0) {
+        rc = fsm_node_is_actor(x, &n);
+    }
+    if (rc == 0) {
+        rc = read_reported(x, n.id, &old);
+    }
+    if (rc == 0) {
+        rc = write_node(x, b, n.id);
+    }
+    if (rc == 0) {
+        rc = write_seen(x, b, n.id);
+    }
+    bool changed = false;
+    if (rc == 0 && b->capabilities.count > 0) {
+        rc = fsm_capabilities_set(x, n.id, &b->capabilities, &changed);
+    }
+    if (rc == 0 && b->address.len > 0 && !blob_equal(b->address, blob_str(old.address))) {
+        rc = write_address(x, b, &n);
+    }
+    if (rc == 0 && !blob_equal(b->health, blob_str(old.health))) {
+        rc = audit_health(x, b, n.id, old.health);
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    /* Short: a thousand of these may come a minute, and results are kept for a day. */
+    struct mp_doc d;
+    mp_doc_begin(&x->doc, &d);
+    mp_doc_str(&x->doc, &d, "id", n.id);
+    mp_doc_key(&x->doc, &d, "health_status");
+    mp_put_strn(&x->doc, (const char *)b->health.data, b->health.len);
+    mp_doc_end(&x->doc, &d);
+    return 0;
+}
+
+COMMAND(node_update, IN_CLUSTER, UNCONFIRMED,
+        .asked = {ASKED(node_update, node, update, AT(node_id, nodes),
+                        SWITCH(test_telemetry, "test_telemetry"))});
+
+int fsm_node_update(struct fsm_ctx *x, const struct node_update *b)
+{
+    struct fsm_node n;
+    int rc = fsm_node_get(x, &b->node_id, &n);
+    if (rc == 0) {
+        rc = fsm_switch(x, b->test_telemetry);
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    struct db_stmt *st = db_prepare(x->db, "UPDATE nodes SET test_telemetry = ? WHERE id = ?");
+    db_bind_int(st, b->test_telemetry == SWITCH_ON);
+    db_bind_text(st, n.id);
+    rc = db_run(st);
+    if (rc == 0) {
+        rc = fsm_audit_simple(x, "node_updated", "node", n.id, "test_telemetry",
+                              blob_str(b->test_telemetry == SWITCH_ON ? "on" : "off"));
+    }
+    return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_NODE " WHERE n.id = ?", n.id);
+}
+
+/* --- what is told of them --- */
+
+#define UNWELL "('stale', 'unhealthy', 'degraded')"
+/* Of a group and of those inside it. */
+#define IN_GROUP                                                                              \
+    " AND m.group_id IN (WITH RECURSIVE inside(id) AS (SELECT ?3 UNION SELECT g.id FROM"       \
+    " node_groups g JOIN inside i ON g.parent_group_id = i.id) SELECT id FROM inside)"
+/* What nodes say stands first: then only the membership of those that are like that is looked up. */
+#define LIKE_THAT                                                                             \
+    " AND (?4 IS NULL OR n.health_status = ?4 OR ?4 = 'unwell' AND n.health_status IN " UNWELL \
+    ") AND (?4 IS NULL OR m.membership_status = 'active')"                                     \
+    " AND (?5 IS NULL OR n.id IN (SELECT node_id FROM node_role_assignments WHERE role = ?5"   \
+    " AND status = 'active'))"
+/* What a search looks at; a word of it that begins with "-" must not be there. */
+#define HAS_WORD                                                                              \
+    "(instr(lower(n.name || ' ' || coalesce(n.address, '')), ?%zu) > 0 OR n.id IN (SELECT"     \
+    " node_id FROM node_role_assignments WHERE status = 'active' AND instr(role, ?%zu) > 0))"
+
+/* select ... WHERE ?1 is the cursor, ?2 the limit; then what LIKE_THAT and the words take. */
+static struct db_stmt *list_nodes(struct db *db, const char *select, const char *end, bool grouped,
+                                  const struct query_search *s)
+{
+    char sql[6144];
+    size_t len = (size_t)snprintf(
+        sql, sizeof sql,
+        "%s WHERE n.id > ?1 AND ?2 IS NOT NULL AND n.device_id IS NULL%s" LIKE_THAT, select,
+        grouped ? IN_GROUP : " AND ?3 IS NULL");
+    for (size_t i = 0; i < s->count; i++) {
+        len += (size_t)snprintf(sql + len, sizeof sql - len,
+                                s->without[i] ? " AND NOT " HAS_WORD : " AND " HAS_WORD, 6 + i,
+                                6 + i);
+    }
+    len += (size_t)snprintf(sql + len, sizeof sql - len, "%s", end);
+    CHECK(len < sizeof sql);
+    return db_prepare(db, sql);
+}
+
+static void bind_search(struct db_stmt *st, const struct query_args *args, const char *group_id,
+                        const struct query_search *s)
+{
+    db_bind_text(st, group_id);
+    db_bind_text(st, args->health);
+    db_bind_text(st, args->role);
+    for (size_t i = 0; i < s->count; i++) {
+        db_bind_text(st, s->words[i]);
+    }
+}
+
+static int check_search(struct db *db, const struct query_args *args,
+                        char group_id[QUERY_FOUND_MAX], struct errmsg *em)
+{
+    static const char *const words[] = {"unwell",    "healthy", "degraded",
+                                        "unhealthy", "stale",   "unknown"};
+    bool known = args->health == NULL;
+    for (size_t i = 0; i < ARRAY_SIZE(words) && !known; i++) {
+        known = strcmp(args->health, words[i]) == 0;
+    }
+    if (!known) {
+        return errmsg_set(em, -ERR_INVALID,
+                          "health is unwell, healthy, degraded, unhealthy, stale or unknown");
+    }
+    int rc = args->role == NULL ? 0 : role_check(blob_str(args->role), em);
+    return rc != 0 || args->group == NULL
+               ? rc
+               : query_find(db, &rows_groups.find, args->group, group_id, em);
+}
+
+static int query_node_page(struct db *db, const struct query_args *args, struct mp_writer *w,
+                           struct errmsg *em)
+{
+    char group_id[QUERY_FOUND_MAX];
+    struct query_search s;
+    struct query_page p = {.cursor_column = "id"};
+    int rc = query_page_limit(args, &p.limit, em);
+    rc = rc != 0 ? rc : check_search(db, args, group_id, em);
+    if (rc != 0) {
+        return rc;
+    }
+    query_search_read(args->q, &s);
+    struct db_stmt *st = list_nodes(db, FSM_SQL_NODE_NOW, " ORDER BY n.id LIMIT ?2",
+                                    args->group != NULL, &s);
+    db_bind_text(st, args->cursor == NULL ? "" : args->cursor);
+    db_bind_int(st, (int64_t)p.limit + 1);
+    bind_search(st, args, args->group == NULL ? NULL : group_id, &s);
+    return query_put_page(&p, st, w, em);
+}
+
+/* --- how many --- */
+
+#define IS_(word) "sum(m.membership_status = 'active' AND n.health_status = '" word "') AS " word
+
+/* Of all nodes, which every open page asks for: members of each group by its index, less those that are no hosts, and then only
+ * the few that are not well are looked at. */
+#define UNWELL_HERE(word)                                                                     \
+    " n.host AND m.membership_status = 'active' AND n.health_status = '" word "'"
+#define COUNT_ALL                                                                             \
+    "SELECT g.name AS group_name, sum(c.nodes) AS nodes, sum(c.stale) AS stale,"               \
+    " sum(c.unhealthy) AS unhealthy, sum(c.degraded) AS degraded FROM (SELECT group_id,"       \
+    " count(*) AS nodes, 0 AS stale, 0 AS unhealthy, 0 AS degraded FROM cluster_memberships"   \
+    " GROUP BY group_id UNION ALL SELECT m.group_id, n.host - 1," UNWELL_HERE("stale")         \
+    "," UNWELL_HERE("unhealthy") "," UNWELL_HERE("degraded")                                   \
+    " FROM (SELECT id, health_status, enrollment_status = 'enrolled' AND device_id IS NULL"    \
+    " AS host FROM nodes) n CROSS JOIN cluster_memberships m ON m.node_id = n.id"              \
+    " WHERE NOT n.host OR n.health_status IN " UNWELL ") c"                                    \
+    " LEFT JOIN node_groups g ON g.id = c.group_id GROUP BY c.group_id"                        \
+    " HAVING sum(c.nodes) > 0 ORDER BY g.name IS NULL, g.name"
+
+/* A row for each group, and one without a name for nodes in none. */
+static int query_node_counts(struct db *db, const struct query_args *args, struct mp_writer *w,
+                             struct errmsg *em)
+{
+    char group_id[QUERY_FOUND_MAX];
+    struct query_search s;
+    struct query_page p = {.limit = PAGE_MAX, .cursor_column = "group_name"};
+    int rc = check_search(db, args, group_id, em);
+    if (rc != 0) {
+        return rc;
+    }
+    query_search_read(args->q, &s);
+    if (args->group == NULL && args->health == NULL && args->role == NULL && s.count == 0) {
+        return query_put_page(&p, db_prepare(db, COUNT_ALL), w, em);
+    }
+    struct db_stmt *st = list_nodes(
+        db,
+        "SELECT g.name AS group_name, count(*) AS nodes, " IS_("stale") ", " IS_(
+            "unhealthy") ", " IS_("degraded") " FROM nodes n JOIN cluster_memberships m ON "
+                                              "m.node_id = n.id"
+                                              " LEFT JOIN node_groups g ON g.id = m.group_id",
+        " AND n.enrollment_status = 'enrolled' GROUP BY m.group_id ORDER BY g.name IS NULL, g.name",
+        args->group != NULL, &s);
+    db_bind_text(st, "");
+    db_bind_int(st, 0);
+    bind_search(st, args, args->group == NULL ? NULL : group_id, &s);
+    return query_put_page(&p, st, w, em);
+}
+
+ROWS(node_counts, .query = {{.level = LEVEL_26, .run = query_node_counts}});
+
+/* Hosts; people's computers are in `rap device list`. */
+static int query_nodes(struct db *db, const struct query_args *args, struct mp_writer *w,
+                       struct errmsg *em)
+{
+    return args->id != NULL ? query_one(db, &rows_nodes.find, FSM_SQL_NODE_NOW " WHERE n.id = ?",
+                                        args->id, w, em)
+                            : query_node_page(db, args, w, em);
+}
+
+static int query_nodes_before(struct db *db, const struct query_args *args, struct mp_writer *w,
+                              struct errmsg *em)
+{
+    if (args->id != NULL) {
+        return query_one(db, &rows_nodes.find, FSM_SQL_NODE_NOW " WHERE n.id = ?", args->id, w, em);
+    }
+    char group_id[QUERY_FOUND_MAX];
+    struct query_page p = {.cursor_column = "id"};
+    int rc = query_page_limit(args, &p.limit, em);
+    if (rc == 0 && args->group != NULL) {
+        rc = query_find(db, &rows_groups.find, args->group, group_id, em);
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    struct db_stmt *st = query_begin_page(
+        db,
+        args->group != NULL ? FSM_SQL_NODE_NOW " WHERE n.id > ?1" IN_GROUP " ORDER BY n.id LIMIT ?2"
+                            : FSM_SQL_NODE_NOW " WHERE n.id > ?1 ORDER BY n.id LIMIT ?2",
+        args, p.limit);
+    if (args->group != NULL) {
+        db_bind_text(st, group_id);
+    }
+    return query_put_page(&p, st, w, em);
+}
+
+ROWS(nodes,
+     .find = {.noun = "node",
+              .list = "rap node list",
+              QUERY_IDS("nodes", "id"),
+              .by_name = "SELECT id FROM nodes WHERE name = ? AND enrollment_status = 'enrolled'",
+              .by_name2 = "SELECT id FROM nodes WHERE name = ? LIMIT 2",
+              .names = "SELECT name FROM nodes WHERE enrollment_status = 'enrolled'",
+              .hosts = true},
+     .said =
+         {/* One that is there is meant before one that is gone. */
+          .by_name =
+              "SELECT id FROM nodes WHERE name = ?1 AND (enrollment_status = 'enrolled' OR NOT"
+              " EXISTS (SELECT 1 FROM nodes WHERE name = ?1 AND enrollment_status = 'enrolled'))"
+              " LIMIT 2",
+          .by_part = PART_OF("nodes", "id"),
+          .hosts = true},
+     .query = {{.level = LEVEL_26, .run = query_nodes}, {.run = query_nodes_before}});

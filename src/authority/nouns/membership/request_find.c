@@ -1,0 +1,100 @@
+/* Requests to join as the rest of the authority looks them up. Nothing here changes the state. */
+#include "authority/nouns/membership/request.h"
+
+int request_key(struct prepare *p, const struct uuid *join_id, const char *fingerprint,
+                uint8_t ret_key[PKI_KEY_BYTES])
+{
+    char id[UUID_TEXT_MAX];
+    uuid_format(join_id, id);
+    struct db_stmt *st = db_prepare(
+        fsm_db(p->fsm), "SELECT status, node_fingerprint, public_key FROM node_join_requests"
+                        " WHERE id = ?");
+    db_bind_text(st, id);
+    int rc = 0;
+    if (db_step(st) != 1) {
+        rc = errmsg_set(p->em, -ERR_NOT_FOUND, "no join request %s", id);
+    } else if (strcmp(db_col_text(st, "status"), "pending") != 0) {
+        rc = errmsg_set(p->em, -ERR_DECIDED, "join request %s is %s", id,
+                        db_col_text(st, "status"));
+    } else if (strcmp(db_col_text(st, "node_fingerprint"), fingerprint) != 0) {
+        rc = errmsg_set(p->em, -ERR_FINGERPRINT,
+                        "the request's key is %s: compare it with what the host printed",
+                        db_col_text(st, "node_fingerprint"));
+    } else {
+        struct blob key = db_col_blob(st, "public_key");
+        if (key.len == PKI_KEY_BYTES) {
+            memcpy(ret_key, key.data, PKI_KEY_BYTES);
+        } else {
+            rc = -ERR_CORRUPT;
+        }
+    }
+    db_done(st);
+    return rc;
+}
+
+void request_fate(struct db *db, const struct uuid *join_id, struct request_fate *ret)
+{
+    char id[UUID_TEXT_MAX];
+    struct db_stmt *st = fsm_select(db,
+                                    "SELECT status, approved_node_id, rejection_reason, expires_at"
+                                    " FROM node_join_requests WHERE id = ?",
+                                    fsm_id(join_id, id));
+    *ret = (struct request_fate){.status = ""};
+    if (db_step(st) == 1) {
+        (void)snprintf(ret->status, sizeof ret->status, "%s", db_col_text(st, "status"));
+        (void)snprintf(ret->node_id, sizeof ret->node_id, "%s",
+                       db_col_text(st, "approved_node_id"));
+        (void)snprintf(ret->reason, sizeof ret->reason, "%s", db_col_text(st, "rejection_reason"));
+        ret->expires_at_ms = db_col_int(st, "expires_at");
+    }
+    db_done(st);
+}
+
+bool requests_overdue(struct db *db, int64_t now_ms)
+{
+    struct db_stmt *st = db_prepare(
+        db, "SELECT 1 FROM node_join_requests WHERE status = 'pending' AND expires_at <= ?");
+    db_bind_int(st, now_ms);
+    return fsm_exists(st) == 1;
+}
+
+struct db_stmt *requests_by_status(struct db *db)
+{
+    return db_prepare(db, "SELECT status, count(*) AS n"
+                          " FROM node_join_requests GROUP BY status");
+}
+
+struct db_stmt *requests_pending(struct db *db)
+{
+    return db_prepare(db,
+                      "SELECT id, node_name, coalesce(source_address, '') AS source_address FROM"
+                      " node_join_requests WHERE status = 'pending' ORDER BY id");
+}
+
+int64_t requests_pending_count(struct db *db)
+{
+    return fsm_number(
+        db_prepare(db, "SELECT count(*) FROM node_join_requests WHERE status = 'pending'"));
+}
+
+bool request_is_pending(struct db *db, const char *id)
+{
+    return fsm_exists(fsm_select(
+               db, "SELECT 1 FROM node_join_requests WHERE id = ? AND status = 'pending'", id)) ==
+           1;
+}
+
+struct db_stmt *requests_to_admit(struct fsm *f, int64_t now_ms, int64_t max)
+{
+    struct db_stmt *st = db_prepare(
+        f->db, "SELECT r.id, r.node_fingerprint, r.join_token_id FROM node_join_requests r"
+               " INDEXED BY node_join_requests_ending"
+               " CROSS JOIN node_join_tokens t ON t.id = r.join_token_id"
+               " WHERE r.status = 'pending' AND r.expires_at > ? AND t.auto_approve = 1"
+               " AND t.revoked_at IS NULL AND (? = 0 OR t.created_by_user_id GLOB"
+               " '" ACTOR_USER "*') LIMIT ?");
+    db_bind_int(st, now_ms);
+    db_bind_int(st, fsm_local_read_only(f));
+    db_bind_int(st, max);
+    return st;
+}

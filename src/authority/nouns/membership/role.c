@@ -1,0 +1,304 @@
+/* Roles: explicit, per cluster, never above what the node reports it can do. */
+#include "authority/state/command.h"
+#include "authority/nouns/operations/cluster_health.h"
+#include "authority/nouns/membership/computer.h"
+#include "authority/nouns/membership/membership.h"
+#include "authority/nouns/membership/node.h"
+#include "authority/nouns/identity/organization.h"
+#include "authority/nouns/node_config/peers.h"
+#include "authority/nouns/membership/role.h"
+
+#define FSM_SQL_ROLE                                                                           \
+    "SELECT a.id, a.cluster_id, a.node_id, n.name AS node_name, a.role, a.organization_id,"    \
+    " a.status, a.assigned_by_user_id, a.assigned_at, a.policy, a.authority_index"             \
+    " FROM node_role_assignments a LEFT JOIN nodes n ON n.id = a.node_id"
+
+int fsm_role_insert(struct fsm_ctx *x, const char *id, const char *node_id, struct blob role,
+                    struct blob organization, struct blob policy)
+{
+    struct db_stmt *st = db_prepare(
+        x->db, "INSERT INTO node_role_assignments (id, cluster_id, node_id, role,"
+               " organization_id, status, assigned_by_user_id, assigned_at, policy,"
+               " authority_index) VALUES (?, ?, ?, ?, ?, 'active', ?, ?, ?, ?)");
+    db_bind_text(st, id);
+    db_bind_text(st, x->cluster_id);
+    db_bind_text(st, node_id);
+    db_bind_textn(st, (const char *)role.data, role.len);
+    db_bind_opt(st, organization);
+    db_bind_opt(st, x->actor_id);
+    db_bind_int(st, x->now_ms);
+    db_bind_opt(st, policy);
+    db_bind_int(st, (int64_t)x->index);
+    int rc = db_run(st);
+    return rc != 0 ? rc : fsm_organization_named(x, organization);
+}
+
+static int role_checks(struct fsm_ctx *x, const struct role_assign *b, const struct fsm_node *n)
+{
+    int role_len = (int)b->role.len;
+    const char *role = (const char *)b->role.data;
+    if (!role_is_known(b->role)) {
+        return fsm_refuse(x, -ERR_ROLE_UNKNOWN, "there is no role \"%.*s\"", role_len, role);
+    }
+    if (blob_equal(b->role, blob_str("authority"))) {
+        return fsm_refuse(x, -ERR_DENIED,
+                          "the role authority needs the owner's key: use `rap authority add %s`",
+                          n->name);
+    }
+    const char *capability = role_capability(b->role);
+    if (capability[0] != '\0') {
+        struct db_stmt *st = db_prepare(
+            x->db, "SELECT 1 FROM node_capabilities WHERE node_id = ? AND capability = ?");
+        db_bind_text(st, n->id);
+        db_bind_text(st, capability);
+        int rc = fsm_exists(st);
+        if (rc == 0) {
+            return fsm_refuse(x, -ERR_CAPABILITY, "node %s does not report %s, which %.*s needs",
+                              n->name, capability, role_len, role);
+        }
+        if (rc < 0) {
+            return rc;
+        }
+    }
+    struct db_stmt *st = db_prepare(
+        x->db, "SELECT 1 FROM node_role_assignments WHERE node_id = ?1 AND role = ?2"
+               " AND coalesce(organization_id, '') = ?3 AND status <> 'removed'");
+    db_bind_text(st, n->id);
+    db_bind_textn(st, role, b->role.len);
+    db_bind_textn(st, (const char *)b->organization_id.data, b->organization_id.len);
+    int rc = fsm_exists(st);
+    if (rc == 1) {
+        return fsm_refuse(x, -ERR_EXISTS, "node %s has the role %.*s already", n->name, role_len,
+                          role);
+    }
+    if (rc < 0) {
+        return rc;
+    }
+    int64_t roles = 0;
+    st = db_prepare(x->db, "SELECT count(*) FROM node_role_assignments WHERE node_id = ?"
+                           " AND status <> 'removed'");
+    db_bind_text(st, n->id);
+    rc = fsm_one_int(st, &roles);
+    if (rc == 1 && roles >= ROLES_MAX) {
+        return fsm_refuse(x, -ERR_TOO_LARGE, "node %s has %d roles: remove one first", n->name,
+                          ROLES_MAX);
+    }
+    return rc < 0 ? rc : 0;
+}
+
+/* Every node is told who relays. */
+static void note_relay(struct fsm_ctx *x, struct blob role)
+{
+    bool relays = blob_equal(role, blob_str("relay-node")) ||
+                  blob_equal(role, blob_str("core-mesh")) ||
+                  (x->v->level >= LEVEL_26 && blob_equal(role, blob_str("entry-node")));
+    x->config_changed = x->config_changed || (relays && x->v->level >= LEVEL_RELAYS);
+}
+
+static int audit_role(struct fsm_ctx *x, const char *event, const char *node_id, struct blob role,
+                      struct blob organization)
+{
+    char org[65];
+    (void)snprintf(org, sizeof org, "%.*s", (int)organization.len,
+                   organization.len == 0 ? "" : (const char *)organization.data);
+    struct fsm_json j;
+    fsm_json_begin(&j);
+    fsm_json_str(&j, "role", role);
+    const struct fsm_audit a = {
+        .event = event,
+        .subject_type = "node",
+        .subject_id = node_id,
+        .organization_id = org[0] == '\0' ? NULL : org,
+    };
+    struct blob details = fsm_json_end(&j);
+    int rc = PLANTED("audit_row_missing") ? 0 : fsm_audit_add(x, &a, details);
+    fsm_json_fini(&j);
+    return rc;
+}
+
+static int judge_assign(struct prepare *p, const void *body)
+{
+    return role_check(((const struct role_assign *)body)->role, p->em);
+}
+
+COMMAND(role_assign, IN_CLUSTER, CONFIRMED, .judge = judge_assign,
+        .asked = {ASKED(role_assign, role, assign, FRESH(assignment_id),
+                        NAMED(node_id, "node", nodes), TEXT(role, "role"),
+                        TEXT(organization_id, "organization_id"), IS_TEXT(policy, ""))});
+
+int fsm_role_assign(struct fsm_ctx *x, const struct role_assign *b)
+{
+    char id[UUID_TEXT_MAX];
+    struct fsm_node n;
+    int rc = fsm_node_get_host(x, &b->node_id, &n);
+    if (rc == 0) {
+        rc = role_checks(x, b, &n);
+    }
+    if (rc == 0) {
+        rc = fsm_role_insert(x, fsm_id(&b->assignment_id, id), n.id, b->role, b->organization_id,
+                             b->policy);
+    }
+    if (rc == 0) {
+        rc = fsm_node_config(x, n.id);
+    }
+    if (rc == 0) {
+        rc = fsm_peers_changed(x, n.id);
+    }
+    if (rc == 0) {
+        note_relay(x, b->role);
+        rc = audit_role(x, "role_assigned", n.id, b->role, b->organization_id);
+    }
+    return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_ROLE " WHERE a.id = ?", id);
+}
+
+static int judge_unassign(struct prepare *p, const void *body)
+{
+    return role_check(((const struct role_unassign *)body)->role, p->em);
+}
+
+COMMAND(role_unassign, IN_CLUSTER, CONFIRMED, TAKES_AWAY, .judge = judge_unassign,
+        .asked = {ASKED(role_unassign, role, unassign, NAMED(node_id, "node", nodes),
+                        TEXT(role, "role"), TEXT(organization_id, "organization_id"))});
+
+int fsm_role_unassign(struct fsm_ctx *x, const struct role_unassign *b)
+{
+    struct fsm_node n;
+    int rc = fsm_node_get(x, &b->node_id, &n);
+    if (rc != 0) {
+        return rc;
+    }
+    if (blob_equal(b->role, blob_str("authority")) && n.authority[0] != '\0' &&
+        strcmp(n.authority, "removed") != 0) {
+        return fsm_refuse(x, -ERR_DENIED,
+                          "the role authority ends with the authority: use `rap authority remove "
+                          "%s`",
+                          n.name);
+    }
+    char id[UUID_TEXT_MAX];
+    struct db_stmt *st = db_prepare(
+        x->db, "SELECT id FROM node_role_assignments WHERE node_id = ?1 AND role = ?2"
+               " AND coalesce(organization_id, '') = ?3 AND status <> 'removed'");
+    db_bind_text(st, n.id);
+    db_bind_textn(st, (const char *)b->role.data, b->role.len);
+    db_bind_textn(st, (const char *)b->organization_id.data, b->organization_id.len);
+    rc = db_step(st);
+    (void)snprintf(id, sizeof id, "%s", rc == 1 ? db_col_text(st, "id") : "");
+    db_done(st);
+    if (rc == 0) {
+        return fsm_refuse(x, -ERR_NOT_FOUND, "node %s has no role %.*s: see `rap role list`",
+                          n.name, (int)b->role.len, (const char *)b->role.data);
+    }
+    rc = rc < 0 ? rc : fsm_peers_changed(x, n.id);
+    if (rc != 0) {
+        return rc;
+    }
+    st = db_prepare(x->db, "UPDATE node_role_assignments SET status = 'removed', removed_at = ?,"
+                           " authority_index = ? WHERE id = ?");
+    db_bind_int(st, x->now_ms);
+    db_bind_int(st, (int64_t)x->index);
+    db_bind_text(st, id);
+    rc = db_run(st);
+    if (rc == 0) {
+        rc = fsm_node_config(x, n.id);
+    }
+    if (rc == 0) {
+        note_relay(x, b->role);
+        rc = audit_role(x, "role_removed", n.id, b->role, b->organization_id);
+    }
+    return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_ROLE " WHERE a.id = ?", id);
+}
+
+/* --- what is told of them --- */
+
+static int query_roles(struct db *db, const struct query_args *args, struct mp_writer *w,
+                       struct errmsg *em)
+{
+    char node_id[QUERY_FOUND_MAX];
+    struct query_page p = {.cursor_column = "id"};
+    int rc = query_page_limit(args, &p.limit, em);
+    if (rc == 0 && args->node != NULL) {
+        rc = query_find(db, &rows_nodes.find, args->node, node_id, em);
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    struct db_stmt *st;
+    if (args->node == NULL) {
+        st = query_begin_page(db,
+                              FSM_SQL_ROLE " WHERE a.id > ?1 AND a.status <> 'removed'"
+                                           " ORDER BY a.id LIMIT ?2",
+                              args, p.limit);
+    } else {
+        st = query_begin_page(db,
+                              FSM_SQL_ROLE " WHERE a.id > ?1 AND a.status <> 'removed'"
+                                           " AND a.node_id = ?3 ORDER BY a.id LIMIT ?2",
+                              args, p.limit);
+        db_bind_text(st, node_id);
+    }
+    return query_put_page(&p, st, w, em);
+}
+
+ROWS(roles, .query = {{.run = query_roles}});
+
+/* What a node can be asked to do, and what one was asked though only a workload can do it. */
+static int query_role_kinds(struct db *db, const struct query_args *args, struct mp_writer *w,
+                            struct errmsg *em)
+{
+    struct mp_doc d, row;
+    uint32_t count = 0;
+    (void)args;
+    (void)em;
+    mp_doc_begin(w, &d);
+    mp_doc_key(w, &d, "items");
+    size_t at = mp_list_begin(w);
+    for (const struct role_kind *k = role_kinds; k->name != NULL; k++) {
+        int64_t assigned, effective;
+        query_role_holders(db, k->name, &assigned, &effective);
+        struct db_stmt *st = db_prepare(db, "SELECT 1 FROM required_roles WHERE role = ?");
+        db_bind_text(st, k->name);
+        bool required = fsm_exists(st) == 1;
+        if (k->purpose == NULL && assigned == 0 && !required) {
+            continue;
+        }
+        mp_doc_begin(w, &row);
+        mp_doc_str(w, &row, "role", k->name);
+        mp_doc_str(w, &row, "purpose",
+                   k->purpose == NULL ? "runs the workloads that are for it" : k->purpose);
+        mp_doc_str(w, &row, "capability", k->capability);
+        mp_doc_str(w, &row, "runs", k->workload == NULL ? "built in" : k->workload);
+        mp_doc_bool(w, &row, "required", required);
+        mp_doc_int(w, &row, "assigned", assigned);
+        mp_doc_int(w, &row, "effective", effective);
+        mp_doc_end(w, &row);
+        count++;
+    }
+    mp_list_end(w, at, count);
+    mp_doc_str(w, &d, "next_cursor", NULL);
+    mp_doc_end(w, &d);
+    return 0;
+}
+
+ROWS(role_kinds, .query = {{.level = LEVEL_MEMBERS, .run = query_role_kinds}});
+
+bool node_has_role(struct db *db, const char *node_id, const char *role)
+{
+    struct db_stmt *st = fsm_select(
+        db,
+        "SELECT 1 FROM node_role_assignments WHERE node_id = ? AND role = ?"
+        " AND status = 'active'",
+        node_id);
+    db_bind_text(st, role);
+    return fsm_exists(st) == 1;
+}
+
+bool member_has_role(struct db *db, const char *node_id, const char *role)
+{
+    struct db_stmt *st = fsm_select(
+        db,
+        "SELECT 1 FROM node_role_assignments r JOIN cluster_memberships m ON"
+        " m.node_id = r.node_id WHERE r.node_id = ?1 AND r.role = ?2 AND r.status ="
+        " 'active' AND m.membership_status = 'active'",
+        node_id);
+    db_bind_text(st, role);
+    return fsm_exists(st) == 1;
+}

@@ -1,0 +1,267 @@
+/* Join tokens. Only the hash of a token is ever here. */
+#include "authority/state/command.h"
+#include "authority/nouns/membership/token.h"
+#include "base/match.h"
+
+/* The document of a row just inserted without a scope, as FSM_SQL_TOKEN reads it (a test compares them): a
+ * look at the row costs a tenth of the whole command. */
+static void put_unscoped(struct fsm_ctx *x, const struct token_create *b, const char *id)
+{
+    struct mp_writer *w = &x->doc;
+    bool wide = x->v->level >= LEVEL_AUTO_APPROVE;
+    mp_put_map(w, wide ? 13 : 11);
+    mp_put_str(w, "id");
+    mp_put_str(w, id);
+    mp_put_str(w, "cluster_id");
+    mp_put_str(w, x->cluster_id);
+    mp_put_str(w, "scope");
+    mp_put_str(w, "{}");
+    if (wide) {
+        mp_put_str(w, "auto_approve");
+        mp_put_bool(w, b->auto_approve != 0);
+        mp_put_str(w, "scope_sources");
+        mp_put_nil(w);
+    }
+    mp_put_str(w, "scope_roles");
+    mp_put_nil(w);
+    mp_put_str(w, "scope_name");
+    mp_put_nil(w);
+    mp_put_str(w, "expires_at");
+    fsm_doc_time(w, b->expires_at_ms);
+    mp_put_str(w, "max_uses");
+    mp_put_i64(w, (int64_t)b->max_uses);
+    mp_put_str(w, "used_count");
+    mp_put_i64(w, 0);
+    mp_put_str(w, "created_by_user_id");
+    if (x->actor_id.len == 0) {
+        mp_put_nil(w);
+    } else {
+        mp_put_strn(w, (const char *)x->actor_id.data, x->actor_id.len);
+    }
+    mp_put_str(w, "created_at");
+    fsm_doc_time(w, x->now_ms);
+    mp_put_str(w, "revoked_at");
+    mp_put_nil(w);
+}
+
+static int put_token(struct fsm_ctx *x, const char *id)
+{
+    return fsm_doc_put(x,
+                       x->v->level >= LEVEL_AUTO_APPROVE ? FSM_SQL_TOKEN " WHERE t.id = ?"
+                                                         : FSM_SQL_TOKEN_BEFORE " WHERE t.id = ?",
+                       id);
+}
+
+/* As a JSON array: what is in a range needs no escapes. */
+static int sources_json(struct fsm_ctx *x, const struct mp_list *list, char out[JSON_LIST_MAX])
+{
+    struct mp_reader r;
+    size_t len = 0;
+    mp_reader_init(&r, list->raw);
+    for (uint32_t i = 0; i < list->count; i++) {
+        struct blob range = mp_get_str(&r, RANGE_TEXT_MAX);
+        if (r.err != 0 || !match_range_valid(range)) {
+            return fsm_refuse(
+                x, -ERR_INVALID,
+                "a range of addresses is like 10.0.0.0/8, 2001:db8::/32 or one address");
+        }
+        len += (size_t)snprintf(out + len, JSON_LIST_MAX - len, "%c\"%.*s\"", i == 0 ? '[' : ',',
+                                (int)range.len, (const char *)range.data);
+    }
+    (void)snprintf(out + len, JSON_LIST_MAX - len, "%s", len == 0 ? "[]" : "]");
+    return 0;
+}
+
+/* What is new in LEVEL_AUTO_APPROVE waits for it. */
+static int check_scope(struct fsm_ctx *x, const struct token_create *b)
+{
+    bool new_level = x->v->level >= LEVEL_AUTO_APPROVE;
+    if (!new_level && (b->scope_sources.count > 0 || b->auto_approve != 0)) {
+        return fsm_refuse(x, -ERR_UNSUPPORTED, "the state is at level %u: upgrade every authority",
+                          x->v->level);
+    }
+    if (b->scope_name.len > 0 && !(new_level && match_name_valid(b->scope_name)) &&
+        !text_is_name((const char *)b->scope_name.data, b->scope_name.len)) {
+        return fsm_refuse(x, -ERR_INVALID,
+                          "a name is 1 to 63 of a-z, 0-9 and -, with no - at either end");
+    }
+    return 0;
+}
+
+/* Whom it lets in. Most tokens say nothing of that, and need no room for lists. */
+static int put_scope(struct fsm_ctx *x, const struct token_create *b, struct fsm_json *scope)
+{
+    char roles[JSON_LIST_MAX];
+    char sources[JSON_LIST_MAX];
+    int rc = fsm_words(x, &b->scope_roles, FSM_ROLES, roles);
+    rc = rc != 0 ? rc : sources_json(x, &b->scope_sources, sources);
+    if (rc != 0) {
+        return rc;
+    }
+    if (b->scope_name.len > 0) {
+        fsm_json_str(scope, "name", b->scope_name);
+    }
+    if (b->scope_roles.count > 0) {
+        fsm_json_raw(scope, "roles", roles);
+    }
+    if (b->scope_sources.count > 0) {
+        fsm_json_raw(scope, "sources", sources);
+    }
+    return 0;
+}
+
+/* Without one the authority that is asked makes the secret, and tells it in its answer. */
+static bool said_by_secret_hash(struct said *s, const void *body)
+{
+    bool any;
+    return said_hex_of(s, "secret_hash", ((const struct token_create *)body)->token_hash, &any);
+}
+
+COMMAND(token_create, IN_CLUSTER, CONFIRMED_IF(auto_approve),
+        .asked = {ASKED(token_create, token, create, FRESH(token_id), BY(token_hash, secret_hash),
+                        ENDS(expires_at_ms, "ttl", 3600000),
+                        NUMBER(max_uses, "max_uses", .otherwise = 1), LIST(scope_roles, "roles"),
+                        TEXT(scope_name, "name"), LIST(scope_sources, "sources"),
+                        FLAG(auto_approve, "auto_approve"))});
+
+int fsm_token_create(struct fsm_ctx *x, const struct token_create *b)
+{
+    if (b->expires_at_ms <= x->now_ms || b->expires_at_ms - x->now_ms > TOKEN_TTL_MAX_MS) {
+        return fsm_refuse(x, -ERR_INVALID,
+                          "a token lives between a moment and 30 days: choose another --ttl");
+    }
+    if (b->max_uses > TOKEN_USES_MAX) {
+        return fsm_refuse(x, -ERR_INVALID, "a token has at most %d uses", TOKEN_USES_MAX);
+    }
+    bool scoped = b->scope_name.len > 0 || b->scope_roles.count > 0 || b->scope_sources.count > 0;
+    struct fsm_json scope;
+    fsm_json_begin(&scope);
+    int rc = check_scope(x, b);
+    rc = rc != 0 || !scoped ? rc : put_scope(x, b, &scope);
+    if (rc != 0) {
+        fsm_json_fini(&scope);
+        return rc;
+    }
+    struct blob scope_json = fsm_json_end(&scope);
+    char id[UUID_TEXT_MAX];
+    char hash[HEX32];
+    struct db_stmt *st = db_prepare(
+        x->db, "INSERT INTO node_join_tokens (id, cluster_id, token_hash, scope, expires_at,"
+               " max_uses, used_count, created_by_user_id, created_at)"
+               " VALUES (?, ?, ?, ?, ?, ?, 0, ?, ?)");
+    db_bind_text(st, fsm_id(&b->token_id, id));
+    db_bind_text(st, x->cluster_id);
+    db_bind_text(st, fsm_hex(b->token_hash, hash));
+    db_bind_textn(st, (const char *)scope_json.data, scope_json.len);
+    db_bind_int(st, b->expires_at_ms);
+    db_bind_int(st, (int64_t)b->max_uses);
+    db_bind_opt(st, x->actor_id);
+    db_bind_int(st, x->now_ms);
+    rc = db_run(st);
+    if (rc == 0 && b->auto_approve != 0) {
+        st = db_prepare(x->db, "UPDATE node_join_tokens SET auto_approve = 1 WHERE id = ?");
+        db_bind_text(st, id);
+        rc = db_run(st);
+    }
+    fsm_json_fini(&scope);
+    if (rc != 0) {
+        return rc;
+    }
+    struct fsm_json j;
+    fsm_json_begin(&j);
+    fsm_json_int(&j, "max_uses", (int64_t)b->max_uses);
+    fsm_json_int(&j, "expires_at", b->expires_at_ms);
+    if (b->auto_approve != 0) {
+        fsm_json_int(&j, "auto_approve", 1);
+    }
+    const struct fsm_audit a = {
+        .event = "token_created", .subject_type = "join_token", .subject_id = id};
+    rc = fsm_audit_add(x, &a, fsm_json_end(&j));
+    fsm_json_fini(&j);
+    if (rc == 0 && !scoped) {
+        put_unscoped(x, b, id);
+        return 0;
+    }
+    return rc != 0 ? rc : put_token(x, id);
+}
+
+int fsm_token_admits(struct fsm_ctx *x, const char *join_id)
+{
+    const char prefix[] = ACTOR_TOKEN;
+    size_t len = sizeof prefix - 1;
+    if (x->v->level < LEVEL_AUTO_APPROVE || x->actor_id.len <= len ||
+        memcmp(x->actor_id.data, prefix, len) != 0) {
+        return 0;
+    }
+    struct db_stmt *st = db_prepare(
+        x->db,
+        "SELECT 1 FROM node_join_requests r JOIN node_join_tokens t ON t.id = r.join_token_id"
+        " WHERE r.id = ? AND t.id = ? AND t.auto_approve = 1 AND t.revoked_at IS NULL"
+        " AND (? = 0 OR t.created_by_user_id GLOB '" ACTOR_USER "*')");
+    db_bind_text(st, join_id);
+    db_bind_textn(st, (const char *)x->actor_id.data + len, x->actor_id.len - len);
+    db_bind_int(st, x->v->local_read_only);
+    int rc = fsm_exists(st);
+    /* What a refusal says is state: a version without the setting writes the first of these, too. */
+    return rc == 0  ? fsm_refuse(x, -ERR_TOKEN_REVOKED, "%s",
+                                !x->v->local_read_only
+                                     ? "the token that was to admit this host was revoked: approve "
+                                       "by hand"
+                                     : "the token that was to admit this host was revoked, or no "
+                                       "person made it: approve by hand")
+           : rc > 0 ? 0
+                    : rc;
+}
+
+COMMAND(token_revoke, IN_CLUSTER, UNCONFIRMED,
+        .asked = {ASKED(token_revoke, token, revoke, AT(token_id, tokens))});
+
+int fsm_token_revoke(struct fsm_ctx *x, const struct token_revoke *b)
+{
+    char id[UUID_TEXT_MAX];
+    struct db_stmt *st = db_prepare(
+        x->db, "SELECT revoked_at IS NOT NULL AS revoked FROM node_join_tokens WHERE id = ?");
+    db_bind_text(st, fsm_id(&b->token_id, id));
+    int64_t revoked = 0;
+    int rc = fsm_one_int(st, &revoked);
+    if (rc < 0) {
+        return rc;
+    }
+    if (rc == 0) {
+        return fsm_refuse(x, -ERR_NOT_FOUND, "there is no token %s: see `rap token list`", id);
+    }
+    if (revoked) {
+        return fsm_refuse(x, -ERR_DECIDED, "token %s is revoked already", id);
+    }
+    st = db_prepare(x->db, "UPDATE node_join_tokens SET revoked_at = ? WHERE id = ?");
+    db_bind_int(st, x->now_ms);
+    db_bind_text(st, id);
+    rc = db_run(st);
+    if (rc == 0) {
+        rc = fsm_audit_simple(x, "token_revoked", "join_token", id, NULL, blob_of(NULL, 0));
+    }
+    return rc != 0 ? rc : put_token(x, id);
+}
+
+bool token_exists(struct fsm *f, const uint8_t hash[PKI_HASH_BYTES])
+{
+    char hex[2 * PKI_HASH_BYTES + 1];
+    hex_encode(hash, PKI_HASH_BYTES, hex);
+    struct db_stmt *st = db_prepare(fsm_db(f),
+                                    "SELECT 1 AS known FROM node_join_tokens WHERE token_hash = ?");
+    db_bind_text(st, hex);
+    bool known = db_step(st) == 1;
+    db_done(st);
+    return known;
+}
+
+/* --- what is told of them --- */
+
+ROWS(tokens,
+     .find = {.noun = "token", .list = "rap token list", QUERY_IDS("node_join_tokens", "id")},
+     .said = {.by_part = PART_OF("node_join_tokens", "id")},
+     .query = {{.level = LEVEL_AUTO_APPROVE,
+                .one = FSM_SQL_TOKEN " WHERE t.id = ?",
+                .page = FSM_SQL_TOKEN " WHERE t.id > ?1 ORDER BY t.id LIMIT ?2"},
+               {.one = FSM_SQL_TOKEN_BEFORE " WHERE t.id = ?",
+                .page = FSM_SQL_TOKEN_BEFORE " WHERE t.id > ?1 ORDER BY t.id LIMIT ?2"}});

@@ -1,0 +1,228 @@
+/* Egress pools and what queues of relays do. */
+#include "authority/state/command.h"
+#include "authority/nouns/membership/computer.h"
+#include "authority/nouns/held.h"
+#include "authority/nouns/network/intent.h"
+#include "authority/nouns/access/lease.h"
+#include "authority/nouns/membership/membership.h"
+#include "authority/nouns/identity/organization.h"
+#include "authority/nouns/network/pool.h"
+#include "authority/nouns/network/vpn.h"
+
+#define FSM_SQL_POOL                                                                          \
+    "SELECT p.id, p.cluster_id, p.name, p.organization_id,"                                    \
+    " (SELECT json_group_array(node_id) FROM (SELECT node_id FROM egress_pool_members"         \
+    "  WHERE pool_id = p.id ORDER BY node_id)) AS members, p.created_at FROM egress_pools p"
+
+struct pool_row {
+    char id[UUID_TEXT_MAX];
+    char name[NAME_MAX_BYTES + 1];
+};
+
+static int get_pool(struct fsm_ctx *x, const struct uuid *pool_id, struct pool_row *ret)
+{
+    struct db_stmt *st = db_prepare(x->db, "SELECT name FROM egress_pools WHERE id = ?");
+    db_bind_text(st, fsm_id(pool_id, ret->id));
+    int rc = db_step(st);
+    (void)snprintf(ret->name, sizeof ret->name, "%s", rc == 1 ? db_col_text(st, "name") : "");
+    db_done(st);
+    return rc == 0
+               ? fsm_refuse(x, -ERR_NOT_FOUND, "there is no pool %s: see `rap pool list`", ret->id)
+           : rc < 0 ? rc
+                    : 0;
+}
+
+COMMAND(pool_create, IN_CLUSTER, UNCONFIRMED,
+        .asked = {ASKED(pool_create, pool, create, FRESH(pool_id), TEXT(name, "name"),
+                        TEXT(organization_id, "organization_id"))});
+
+int fsm_pool_create(struct fsm_ctx *x, const struct pool_create *b)
+{
+    char id[UUID_TEXT_MAX];
+    int64_t count = 0;
+    if (!text_is_name((const char *)b->name.data, b->name.len)) {
+        return fsm_refuse(x, -ERR_INVALID,
+                          "a pool name is 1 to 63 of a-z, 0-9 and -, with no - at either end");
+    }
+    struct db_stmt *st = db_prepare(x->db, "SELECT 1 FROM egress_pools WHERE name = ?");
+    db_bind_textn(st, (const char *)b->name.data, b->name.len);
+    int rc = fsm_exists(st);
+    if (rc == 1) {
+        return fsm_refuse(x, -ERR_NAME_TAKEN, "there is a pool %.*s already", (int)b->name.len,
+                          (const char *)b->name.data);
+    }
+    rc = rc < 0 ? rc : fsm_one_int(db_prepare(x->db, "SELECT count(*) FROM egress_pools"), &count);
+    if (rc < 0) {
+        return rc;
+    }
+    if (count >= POOLS_MAX) {
+        return fsm_refuse(x, -ERR_TOO_LARGE, "there are %d pools: delete one first", POOLS_MAX);
+    }
+    st = db_prepare(x->db, "INSERT INTO egress_pools (id, cluster_id, name, organization_id,"
+                           " created_at) VALUES (?, ?, ?, ?, ?)");
+    db_bind_text(st, fsm_id(&b->pool_id, id));
+    db_bind_text(st, x->cluster_id);
+    db_bind_textn(st, (const char *)b->name.data, b->name.len);
+    db_bind_opt(st, b->organization_id);
+    db_bind_int(st, x->now_ms);
+    rc = db_run(st);
+    rc = rc != 0 ? rc : fsm_organization_named(x, b->organization_id);
+    rc = rc != 0 ? rc : fsm_intents_pool(x, id);
+    rc = rc != 0 ? rc : fsm_audit_simple(x, "egress_pool_created", "pool", id, "name", b->name);
+    return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_POOL " WHERE p.id = ?", id);
+}
+
+static int not_needed(struct fsm_ctx *x, const struct pool_row *pool)
+{
+    if (x->v->level < LEVEL_RESOURCES) {
+        return 0;
+    }
+    struct db_stmt *st = db_prepare(x->db, "SELECT 1 FROM organization_resources"
+                                           " WHERE egress_pool_id = ?");
+    db_bind_text(st, pool->id);
+    int rc = fsm_exists(st);
+    return rc == 1 ? fsm_refuse(x, -ERR_CONFLICT,
+                                "a resource is served by pool %s: `rap resource set` or `rap "
+                                "resource delete` it first",
+                                pool->name)
+                   : rc;
+}
+
+COMMAND(pool_delete, IN_CLUSTER, UNCONFIRMED,
+        .asked = {ASKED(pool_delete, pool, delete, AT(pool_id, pools))});
+
+int fsm_pool_delete(struct fsm_ctx *x, const struct pool_delete *b)
+{
+    struct pool_row pool;
+    int rc = get_pool(x, &b->pool_id, &pool);
+    if (rc != 0) {
+        return rc;
+    }
+    rc = fsm_held(x, "pool", pool.id, pool.name);
+    rc = rc != 0 ? rc : fsm_intents_none_about(x, "pool", pool.id, pool.name);
+    rc = rc != 0 ? rc : not_needed(x, &pool);
+    rc = rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_POOL " WHERE p.id = ?", pool.id);
+    rc = rc != 0 ? rc : fsm_intents_pool(x, pool.id);
+    static const char *const sql[] = {"DELETE FROM egress_pool_members WHERE pool_id = ?",
+                                      "DELETE FROM egress_pools WHERE id = ?"};
+    for (size_t i = 0; rc == 0 && i < ARRAY_SIZE(sql); i++) {
+        struct db_stmt *st = db_prepare(x->db, sql[i]);
+        db_bind_text(st, pool.id);
+        rc = db_run(st);
+    }
+    return rc != 0 ? rc
+                   : fsm_audit_simple(x, "egress_pool_deleted", "pool", pool.id, "name",
+                                      blob_str(pool.name));
+}
+
+static int check_member(struct fsm_ctx *x, const struct pool_row *pool, const struct fsm_node *n,
+                        bool removed)
+{
+    int64_t count = 0;
+    struct db_stmt *st = db_prepare(x->db, "SELECT 1 FROM egress_pool_members WHERE pool_id = ?"
+                                           " AND node_id = ?");
+    db_bind_text(st, pool->id);
+    db_bind_text(st, n->id);
+    int rc = fsm_exists(st);
+    if (rc < 0) {
+        return rc;
+    }
+    if ((rc == 1) != removed) {
+        return fsm_refuse(x, -ERR_DECIDED, "node %s is %s pool %s already", n->name,
+                          removed ? "not in" : "in", pool->name);
+    }
+    st = db_prepare(x->db, "SELECT count(*) FROM egress_pool_members WHERE pool_id = ?");
+    db_bind_text(st, pool->id);
+    rc = fsm_one_int(st, &count);
+    if (rc >= 0 && !removed && count >= POOL_MEMBERS_MAX) {
+        return fsm_refuse(x, -ERR_TOO_LARGE, "pool %s has %d nodes: remove one first", pool->name,
+                          POOL_MEMBERS_MAX);
+    }
+    return rc < 0 ? rc : removed ? 0 : fsm_vpn_has_room(x, pool->id, pool->name, count);
+}
+
+COMMAND(pool_member, IN_CLUSTER, UNCONFIRMED,
+        .asked = {ASKED(pool_member, pool, add, AT(pool_id, pools), NAMED(node_id, "node", nodes),
+                        IS(removed, 0)),
+                  ASKED(pool_member, pool, remove, AT(pool_id, pools),
+                        NAMED(node_id, "node", nodes), IS(removed, 1))});
+
+int fsm_pool_member(struct fsm_ctx *x, const struct pool_member *b)
+{
+    struct pool_row pool;
+    struct fsm_node n;
+    int rc = get_pool(x, &b->pool_id, &pool);
+    if (rc == 0) {
+        rc = b->removed ? fsm_node_get(x, &b->node_id, &n) : fsm_node_get_host(x, &b->node_id, &n);
+    }
+    rc = rc != 0 ? rc : check_member(x, &pool, &n, b->removed);
+    if (rc != 0) {
+        return rc;
+    }
+    rc = b->removed ? fsm_leases_pool(x, pool.id) : 0; /* whoever leaves hears of it, too */
+    if (rc != 0) {
+        return rc;
+    }
+    struct db_stmt *st = db_prepare(
+        x->db, b->removed ? "DELETE FROM egress_pool_members WHERE pool_id = ?1 AND node_id = ?2"
+                          : "INSERT INTO egress_pool_members (pool_id, node_id, cluster_id,"
+                            " added_at) VALUES (?1, ?2, ?3, ?4)");
+    db_bind_text(st, pool.id);
+    db_bind_text(st, n.id);
+    if (!b->removed) {
+        db_bind_text(st, x->cluster_id);
+        db_bind_int(st, x->now_ms);
+    }
+    rc = db_run(st);
+    rc = rc != 0 ? rc : b->removed ? fsm_vpn_left(x, pool.id, n.id) : fsm_vpn_is_apart(x, pool.id);
+    rc = rc != 0 ? rc : fsm_intents_pool(x, pool.id);
+    rc = rc != 0 ? rc : fsm_leases_pool(x, pool.id);
+    rc = rc != 0
+             ? rc
+             : fsm_audit_simple(x,
+                                b->removed ? "egress_pool_node_removed" : "egress_pool_node_added",
+                                "pool", pool.id, "node_id", blob_str(n.id));
+    return rc != 0 ? rc : fsm_vpn_put_warned(x, FSM_SQL_POOL " WHERE p.id = ?", pool.id);
+}
+
+int fsm_pool_forget_node(struct fsm_ctx *x, const char *node_id)
+{
+    struct node_ids pools = {0};
+    struct db_stmt *st = db_prepare(x->db, "SELECT pool_id FROM egress_pool_members"
+                                           " WHERE node_id = ? ORDER BY pool_id");
+    db_bind_text(st, node_id);
+    int rc = node_ids_read(st, "pool_id", &pools);
+    for (size_t i = 0; rc == 0 && i < pools.count; i++) {
+        st = db_prepare(x->db, "DELETE FROM egress_pool_members WHERE pool_id = ?"
+                               " AND node_id = ?");
+        db_bind_text(st, pools.id[i]);
+        db_bind_text(st, node_id);
+        rc = db_run(st);
+        rc = rc != 0 ? rc : fsm_intents_pool(x, pools.id[i]);
+        rc = rc != 0 ? rc : fsm_leases_pool(x, pools.id[i]);
+    }
+    node_ids_fini(&pools);
+    return rc;
+}
+
+/* --- queues --- */
+
+/* --- what is told of them --- */
+
+/* With the names of its nodes. */
+#define POOLS_NAMED                                                                               \
+    "SELECT p.*, (SELECT json_group_array(name) FROM (SELECT coalesce(n.name, m.node_id) AS name" \
+    " FROM egress_pool_members m LEFT JOIN nodes n ON n.id = m.node_id WHERE m.pool_id = p.id"    \
+    " ORDER BY 1)) AS member_names FROM (" FSM_SQL_POOL ") p"
+
+ROWS(pools,
+     .find = {.noun = "pool",
+              .list = "rap pool list",
+              QUERY_IDS("egress_pools", "id"),
+              .by_name = "SELECT id FROM egress_pools WHERE name = ?",
+              .names = "SELECT name FROM egress_pools"},
+     .said = {.by_name = "SELECT id FROM egress_pools WHERE name = ?1",
+              .by_part = PART_OF("egress_pools", "id")},
+     .query = {{.level = LEVEL_INTENTS,
+                .one = POOLS_NAMED " WHERE p.id = ?",
+                .page = POOLS_NAMED " WHERE p.id > ?1 ORDER BY p.id LIMIT ?2"}});

@@ -1,0 +1,684 @@
+/* Networks behind nodes. To people each is a resource of the protocol "network", so grants, leases, sessions and the audit are those
+ * of every service; its nodes are a pool. What is here is which of them leads there, and the token that rises with each change.
+ * When one may begin, and has to stop, is no matter of the log: base/tenure.h, serve/vpn_serve.c. */
+#include "authority/nouns/network/vpn.h"
+#include "authority/nouns/access/grants/grant.h"
+#include "authority/nouns/access/lease.h"
+#include "authority/nouns/node_config/peers.h"
+
+#include "authority/state/command.h"
+#include "wire/messages/vpn_msg.h"
+
+#define VPN_PROTOCOL "network"
+#define NEW_NODE_MS 10000 /* by then the owner has heard of a node that was added */
+
+#define FSM_SQL_VPN VPN_WITH_(COLUMNS_28_ " coalesce(v.nat, 'on') AS nat,")
+#define FSM_SQL_VPN_28 VPN_WITH_(COLUMNS_28_)
+#define COLUMNS_28_ " v.peer, r.credential_ref, coalesce(v.desired_state, 'enabled') AS desired_state, v.real_network,"
+#define FSM_SQL_VPN_27 VPN_WITH_(" v.peer, r.credential_ref,")
+#define FSM_SQL_VPN_26 VPN_WITH_("") /* below LEVEL_27 */
+#define VPN_WITH_(more)                                                                         \
+    "SELECT v.id, v.cluster_id, r.name, r.target_ref AS network, v.address," more " v.owner_node_id,"    \
+    " o.name AS owner_name, v.token, v.owned_at, v.cause, (SELECT json_group_array(name) FROM"   \
+    " (SELECT coalesce(n.name, m.node_id) AS name FROM egress_pool_members m LEFT JOIN nodes n"  \
+    " ON n.id = m.node_id WHERE m.pool_id = r.egress_pool_id ORDER BY 1)) AS node_names,"        \
+    " v.created_at FROM vpn_connections v JOIN organization_resources r ON r.id = v.id"          \
+    " LEFT JOIN nodes o ON o.id = v.owner_node_id"
+
+static const char *sql_vpn(const struct fsm_ctx *x)
+{
+    return x->v->level >= LEVEL_29   ? FSM_SQL_VPN " WHERE v.id = ?"
+           : x->v->level >= LEVEL_28 ? FSM_SQL_VPN_28 " WHERE v.id = ?"
+           : x->v->level >= LEVEL_27 ? FSM_SQL_VPN_27 " WHERE v.id = ?"
+                                     : FSM_SQL_VPN_26 " WHERE v.id = ?";
+}
+
+static int put(struct fsm_ctx *x, const char *id)
+{
+    return fsm_doc_put(x, sql_vpn(x), id);
+}
+
+struct vpn_row {
+    char id[UUID_TEXT_MAX], name[NAME_MAX_BYTES + 1], pool[UUID_TEXT_MAX];
+    char owner[UUID_TEXT_MAX];
+    bool internet;
+    uint64_t token;
+    int64_t owned_at;
+};
+
+static int get_vpn(struct fsm_ctx *x, const struct uuid *vpn_id, struct vpn_row *ret)
+{
+    struct db_stmt *st = db_prepare(
+        x->db,
+        "SELECT r.name, r.target_ref, r.egress_pool_id, v.owner_node_id, v.token, v.owned_at FROM"
+        " vpn_connections v JOIN organization_resources r ON r.id = v.id WHERE v.id = ?");
+    db_bind_text(st, fsm_id(vpn_id, ret->id));
+    int rc = db_step(st);
+    if (rc == 1) {
+        (void)snprintf(ret->name, sizeof ret->name, "%s", db_col_text(st, "name"));
+        (void)snprintf(ret->pool, sizeof ret->pool, "%s", db_col_text(st, "egress_pool_id"));
+        (void)snprintf(ret->owner, sizeof ret->owner, "%s", db_col_text(st, "owner_node_id"));
+        ret->internet = vpn_is_internet(blob_str(db_col_text(st, "target_ref")));
+        ret->token = (uint64_t)db_col_int(st, "token");
+        ret->owned_at = db_col_int(st, "owned_at");
+    }
+    db_done(st);
+    return rc == 0  ? fsm_refuse(x, -ERR_NOT_FOUND, "there is no network %s: see `rap vpn list`",
+                                 ret->id)
+           : rc < 0 ? rc
+                    : 0;
+}
+
+/* --- who is told --- */
+
+int fsm_vpn_pool_config(struct fsm_ctx *x, const char *pool_id)
+{
+    struct db_stmt *st = db_prepare(
+        x->db, "SELECT node_id FROM egress_pool_members WHERE pool_id = ?1 AND EXISTS (SELECT 1"
+               " FROM vpn_connections v JOIN organization_resources r ON r.id = v.id WHERE"
+               " r.egress_pool_id = ?1)");
+    db_bind_text(st, pool_id);
+    return fsm_nodes_config(x, st);
+}
+
+int fsm_vpn_config(struct fsm_ctx *x, const char *vpn_id)
+{
+    struct db_stmt *st = db_prepare(
+        x->db, "SELECT m.node_id FROM organization_resources r JOIN egress_pool_members m ON"
+               " m.pool_id = r.egress_pool_id WHERE r.id = ?1 AND EXISTS (SELECT 1 FROM"
+               " vpn_connections WHERE id = ?1)");
+    db_bind_text(st, vpn_id);
+    return fsm_nodes_config(x, st);
+}
+
+int fsm_vpn_peer(struct fsm_ctx *x, const char *node_id)
+{
+    if (x->v->level < LEVEL_26) {
+        return 0;
+    }
+    struct db_stmt *st = db_prepare(x->db, FSM_SQL_VPN_PEERS);
+    db_bind_text(st, node_id);
+    return fsm_nodes_config(x, st);
+}
+
+int fsm_vpn_left(struct fsm_ctx *x, const char *pool_id, const char *node_id)
+{
+    if (x->v->level < LEVEL_27) {
+        return 0;
+    }
+    struct db_stmt *st = db_prepare(
+        x->db, "SELECT l.id FROM service_channel_leases l JOIN access_grants g ON g.id = l.grant_id"
+               " JOIN organization_resources r ON r.id = g.subject_id WHERE l.entry_node_id = ? AND"
+               " g.subject_kind = 'network' AND r.egress_pool_id = ? ORDER BY l.id");
+    db_bind_text(st, node_id);
+    db_bind_text(st, pool_id);
+    return fsm_leases_end(x, st, "left_network");
+}
+
+int fsm_vpn_is_none(struct fsm_ctx *x, const char *resource_id, const char *name)
+{
+    if (x->v->level < LEVEL_26) {
+        return 0;
+    }
+    struct db_stmt *st = db_prepare(x->db, "SELECT 1 FROM vpn_connections WHERE id = ?");
+    db_bind_text(st, resource_id);
+    int rc = fsm_exists(st);
+    return rc == 1
+               ? fsm_refuse(
+                     x, -ERR_CONFLICT,
+                     "%s is a network: `rap pool add %s NODE` lets another node lead there, and "
+                     "`rap vpn delete %s` ends it",
+                     name, name, name)
+               : rc;
+}
+
+/* A node beyond those that all are told of would not be asked for its word. */
+int fsm_vpn_has_room(struct fsm_ctx *x, const char *pool_id, const char *name, int64_t count)
+{
+    if (x->v->level < LEVEL_27 || count < VPN_NODES_MAX) {
+        return 0;
+    }
+    struct db_stmt *st = db_prepare(x->db,
+                                    "SELECT 1 FROM vpn_connections v JOIN organization_resources r"
+                                    " ON r.id = v.id WHERE r.egress_pool_id = ?");
+    db_bind_text(st, pool_id);
+    int rc = fsm_exists(st);
+    return rc == 1 ? fsm_refuse(x, -ERR_TOO_LARGE,
+                                "%d nodes lead to %s, and no more may: `rap pool remove %s NODE`",
+                                VPN_NODES_MAX, name, name)
+                   : rc;
+}
+
+static bool overlap(const char *one, const struct vpn_network *other)
+{
+    struct vpn_network n;
+    struct errmsg em = ERRMSG_INIT;
+    return vpn_network_parse(blob_str(one), &n, &em) == 0 && n.mask != 0 && other->mask != 0 &&
+           ((n.base ^ other->base) & n.mask & other->mask) == 0;
+}
+
+int fsm_vpn_is_apart(struct fsm_ctx *x, const char *pool_id)
+{
+    if (x->v->level < LEVEL_28) {
+        return 0;
+    }
+    struct errmsg em = ERRMSG_INIT;
+    struct vpn_network own;
+    int rc;
+    struct db_stmt *st = db_prepare(
+        x->db,
+        "SELECT coalesce(v.real_network, r.target_ref) AS own, coalesce(w.real_network,"
+        " s.target_ref) AS other, s.name, n.name AS node FROM organization_resources r JOIN"
+        " vpn_connections v ON v.id = r.id JOIN egress_pool_members m ON m.pool_id ="
+        " r.egress_pool_id JOIN nodes n ON n.id = m.node_id JOIN egress_pool_members o ON o.node_id"
+        " = m.node_id JOIN organization_resources s ON s.egress_pool_id = o.pool_id AND s.id <> "
+        "r.id"
+        " JOIN vpn_connections w ON w.id = s.id WHERE r.egress_pool_id = ? ORDER BY s.id, n.id");
+    db_bind_text(st, pool_id);
+    while ((rc = db_step(st)) == 1) {
+        if (vpn_network_parse(blob_str(db_col_text(st, "own")), &own, &em) == 0 &&
+            overlap(db_col_text(st, "other"), &own)) {
+            rc = fsm_refuse(x, -ERR_CONFLICT,
+                            "node %s leads to %s, whose hosts have %s, too: give another node",
+                            db_col_text(st, "node"), db_col_text(st, "name"),
+                            db_col_text(st, "other"));
+            break;
+        }
+    }
+    db_done(st);
+    return rc;
+}
+
+/* The time is above every token that was counted up from an earlier one. */
+int fsm_vpn_new_epoch(struct fsm_ctx *x)
+{
+    if (x->v->level < LEVEL_28) {
+        return 0;
+    }
+    struct db_stmt *st = db_prepare(x->db, "UPDATE vpn_connections SET token = max(token + 1, ?)");
+    db_bind_int(st, x->now_ms);
+    return db_run(st);
+}
+
+int fsm_vpn_old_epochs(struct fsm_ctx *x)
+{
+    struct db_stmt *st = db_prepare(
+        x->db, "UPDATE vpn_connections SET token = max(token + 1, ?) WHERE max(token + 1,"
+               " created_at) <= (SELECT max(created_at) FROM cluster_recoveries)");
+    db_bind_int(st, x->now_ms);
+    return db_run(st);
+}
+
+/* --- making one --- */
+
+/* Roles alone let a node have other people's packets. */
+static int check_role(struct fsm_ctx *x, const char *node_id, const char *name, bool internet)
+{
+    struct db_stmt *st = db_prepare(
+        x->db, "SELECT 1 FROM node_role_assignments a JOIN cluster_memberships m ON m.node_id ="
+               " a.node_id WHERE a.node_id = ? AND a.status = 'active' AND m.membership_status ="
+               " 'active' AND (a.role = 'vpn-exit' OR (a.role = 'vpn-connector' AND ? = 0))");
+    db_bind_text(st, node_id);
+    db_bind_int(st, internet);
+    int rc = fsm_exists(st);
+    return rc == 0  ? fsm_refuse(x, -ERR_CONFLICT,
+                                 "node %s may not lead to %s: `rap role assign %s %s` lets it", name,
+                                internet ? "the internet" : "networks", name,
+                                internet ? "vpn-exit" : "vpn-connector")
+           : rc < 0 ? rc
+                    : 0;
+}
+
+static int find_node(struct fsm_ctx *x, struct blob text, bool internet, struct uuid *ret)
+{
+    char id[UUID_TEXT_MAX] = "", name[NAME_MAX_BYTES + 1] = "";
+    struct db_stmt *st = db_prepare(x->db,
+                                    "SELECT id, name FROM nodes WHERE iif(?2, lower(?1), ?1) IN"
+                                    " (name, id) AND enrollment_status = 'enrolled' AND device_id"
+                                    " IS NULL ORDER BY id");
+    db_bind_textn(st, (const char *)text.data, text.len);
+    db_bind_int(st, x->v->level >= LEVEL_27);
+    int rc = db_step(st);
+    if (rc == 1) {
+        (void)snprintf(id, sizeof id, "%s", db_col_text(st, "id"));
+        (void)snprintf(name, sizeof name, "%s", db_col_text(st, "name"));
+    }
+    db_done(st);
+    if (rc == 0) {
+        return fsm_refuse(x, -ERR_NOT_FOUND, "there is no host \"%.*s\": see `rap node list`",
+                          (int)text.len, (const char *)text.data);
+    }
+    rc = rc < 0 ? rc : check_role(x, id, name, internet);
+    return rc != 0 ? rc : uuid_parse(id, ret);
+}
+
+/* Two networks that overlap, behind the same node, would be one route there. */
+static int check_overlap(struct fsm_ctx *x, const struct vpn_network *n)
+{
+    int64_t count = 0;
+    int rc = 0;
+    struct db_stmt *st = db_prepare(x->db,
+                                    "SELECT r.name, r.target_ref FROM vpn_connections v JOIN"
+                                    " organization_resources r ON r.id = v.id ORDER BY v.id");
+    char name[NAME_MAX_BYTES + 1] = "", text[VPN_NETWORK_MAX_BYTES + 1] = "";
+    bool same = false;
+    while (!same && (rc = db_step(st)) == 1) {
+        (void)snprintf(name, sizeof name, "%s", db_col_text(st, "name"));
+        (void)snprintf(text, sizeof text, "%.*s", VPN_NETWORK_MAX_BYTES,
+                       db_col_text(st, "target_ref"));
+        same = overlap(text, n);
+        count++;
+    }
+    db_done(st);
+    if (rc < 0) {
+        return rc;
+    }
+    if (same) {
+        return fsm_refuse(
+            x, -ERR_CONFLICT, "%s is at %s already, and an address can lead to one of them%s", name,
+            text, x->v->level < LEVEL_28 ? "" : ": --as gives this one other addresses");
+    }
+    return count >= VPNS_MAX
+               ? fsm_refuse(x, -ERR_TOO_LARGE, "there are %d networks: delete one first", VPNS_MAX)
+               : 0;
+}
+
+/* What is made besides has its own answer, which nobody asked for. */
+static int quietly(struct fsm_ctx *x, size_t len, int rc)
+{
+    if (rc == 0) {
+        x->doc.out->len = len;
+    }
+    return rc;
+}
+
+static int make_pool(struct fsm_ctx *x, const struct vpn_create *b, char first[UUID_TEXT_MAX])
+{
+    const size_t len = x->doc.out->len;
+    struct mp_reader r;
+    int rc = quietly(
+        x, len, fsm_pool_create(x, &(struct pool_create){.pool_id = b->pool_id, .name = b->name}));
+    if (rc == 0 && b->nodes.count == 0) {
+        rc = fsm_refuse(x, -ERR_INVALID, "which node leads there? give --node");
+    }
+    mp_reader_init(&r, b->nodes.raw);
+    for (uint32_t i = 0; rc == 0 && i < b->nodes.count; i++) {
+        struct pool_member m = {.pool_id = b->pool_id};
+        struct blob text = mp_get_str(&r, NAME_MAX_BYTES);
+        rc = r.err != 0 ? fsm_refuse(x, -ERR_INVALID, "a node is named by a text")
+                        : find_node(x, text, vpn_is_internet(b->network), &m.node_id);
+        rc = rc != 0 ? rc : quietly(x, len, fsm_pool_member(x, &m));
+        if (rc == 0 && i == 0) {
+            (void)fsm_id(&m.node_id, first);
+        }
+    }
+    return rc;
+}
+
+/* Why the network cannot be as --nat says; NULL: it can. */
+static const char *against_nat(const struct vpn_create *b)
+{
+    return b->nat.len == 0                        ? NULL
+           : !blob_equal(b->nat, blob_str("off")) ? "--nat is on or off"
+           : vpn_is_internet(b->network)
+               ? "the internet has no way back to people's own addresses: leave --nat off out"
+           : b->peer.len > 0
+               ? "a peer of WireGuard takes only the address that it gave you: leave --nat off out"
+           : b->address.len == 0 ? "--nat off needs --address, a free address of that network: its "
+                                   "router sends answers there"
+                                 : NULL;
+}
+
+static int check_place(struct fsm_ctx *x, const struct vpn_create *b)
+{
+    struct errmsg em = ERRMSG_INIT;
+    struct vpn_network n = {0};
+    uint32_t address;
+    int rc = (x->v->level >= LEVEL_27 ? vpn_network_parse : vpn_subnet_parse)(b->network, &n, &em);
+    struct vpn_network real = n;
+    if (rc == 0 && b->real_network.len > 0) {
+        rc = vpn_subnet_parse(b->real_network, &real, &em);
+    }
+    if (rc == 0 && real.mask != n.mask) {
+        rc = errmsg_set(&em, -ERR_INVALID,
+                        "addresses are mapped one to one: give two networks of the same size");
+    }
+    if (rc == 0 && b->address.len > 0) {
+        rc = vpn_address_parse(b->address, &real, &address, &em);
+    }
+    if (rc == 0 && b->peer.len > 0 && n.mask == 0) {
+        rc = errmsg_set(&em, -ERR_INVALID,
+                        "which network is behind that peer? the internet is not");
+    }
+    if (rc == 0 && against_nat(b) != NULL) {
+        rc = errmsg_set(&em, -ERR_INVALID, "%s", against_nat(b));
+    }
+    return rc != 0 ? fsm_refuse(x, rc, "%s", em.text) : check_overlap(x, &n);
+}
+
+static int audit(struct fsm_ctx *x, const char *event, const char *id, int64_t silent_ms)
+{
+    static const char *const columns[] = {"name", "network", "owner_name", "cause"};
+    struct fsm_json j;
+    fsm_json_begin(&j);
+    struct db_stmt *st = db_prepare(x->db, sql_vpn(x));
+    db_bind_text(st, id);
+    int rc = db_step(st);
+    for (size_t i = 0; rc == 1 && i < ARRAY_SIZE(columns); i++) {
+        fsm_json_text(&j, columns[i], db_col_text(st, columns[i]));
+    }
+    if (rc == 1) {
+        fsm_json_int(&j, "token", db_col_int(st, "token"));
+    }
+    if (rc == 1 && x->v->level >= LEVEL_28 && db_col_text(st, "real_network")[0] != '\0') {
+        fsm_json_text(&j, "real_network", db_col_text(st, "real_network"));
+    }
+    if (rc == 1 && x->v->level >= LEVEL_29 && strcmp(db_col_text(st, "nat"), "off") == 0) {
+        fsm_json_text(&j, "nat", "off");
+    }
+    if (silent_ms > 0) {
+        fsm_json_int(&j, "silent_ms", silent_ms);
+    }
+    db_done(st);
+    const struct fsm_audit a = {.event = event, .subject_type = "vpn", .subject_id = id};
+    rc = rc < 0 ? rc : fsm_audit_add(x, &a, fsm_json_end(&j));
+    fsm_json_fini(&j);
+    return rc;
+}
+
+static int map(struct fsm_ctx *x, const struct vpn_create *b, const char *id)
+{
+    char pool[UUID_TEXT_MAX];
+    if (x->v->level < LEVEL_28) {
+        return 0;
+    }
+    struct db_stmt *st = db_prepare(
+        x->db, x->v->level >= LEVEL_29
+                   ? "UPDATE vpn_connections SET real_network = ?1, nat = ?2 WHERE id = ?3"
+                   : "UPDATE vpn_connections SET real_network = ?1 WHERE id = ?3");
+    db_bind_opt(st, b->real_network);
+    db_bind_opt(st, b->nat);
+    db_bind_text(st, id);
+    int rc = db_run(st);
+    return rc != 0 ? rc : fsm_vpn_is_apart(x, fsm_id(&b->pool_id, pool));
+}
+
+COMMAND(vpn_create, IN_CLUSTER, CONFIRMED,
+        .asked = {ASKED(vpn_create, vpn, create, FRESH(vpn_id), FRESH(pool_id), TEXT(name, "name"),
+                        TEXT(network, "network"), LIST(nodes, "nodes"), TEXT(address, "address"),
+                        TEXT(peer, "peer", .since = LEVEL_27),
+                        TEXT(credential_ref, "credential_ref", .since = LEVEL_27),
+                        TEXT(real_network, "real_network", .since = LEVEL_28),
+                        TEXT(nat, "nat", .since = LEVEL_29, .none = "on"))});
+int fsm_vpn_create(struct fsm_ctx *x, const struct vpn_create *b)
+{
+    char id[UUID_TEXT_MAX], first[UUID_TEXT_MAX] = "";
+    const size_t len = x->doc.out->len;
+    int rc = check_place(x, b);
+    rc = rc != 0 ? rc : make_pool(x, b, first);
+    rc = rc != 0 ? rc
+                 : quietly(x, len,
+                           fsm_resource_create(
+                               x, &(struct resource_create){.resource_id = b->vpn_id,
+                                                            .name = b->name,
+                                                            .protocol = blob_str(VPN_PROTOCOL),
+                                                            .target_ref = b->network,
+                                                            .credential_ref = b->credential_ref,
+                                                            .egress_pool_id = b->pool_id}));
+    if (rc != 0) {
+        return rc;
+    }
+    struct db_stmt *st = db_prepare(
+        x->db, x->v->level >= LEVEL_27
+                   ? "INSERT INTO vpn_connections (id, cluster_id, address, owner_node_id, token,"
+                     " owned_at, cause, created_at, peer) VALUES (?1, ?2, ?3, ?4, 1, ?6, 'created',"
+                     " ?6, ?5)"
+                   : "INSERT INTO vpn_connections (id, cluster_id, address, owner_node_id, token,"
+                     " owned_at, cause, created_at) VALUES (?1, ?2, ?3, ?4, 1, ?6, 'created', ?6)");
+    db_bind_text(st, fsm_id(&b->vpn_id, id));
+    db_bind_text(st, x->cluster_id);
+    db_bind_opt(st, b->address);
+    db_bind_text(st, first);
+    db_bind_opt(st, b->peer);
+    db_bind_int(st, x->now_ms);
+    rc = db_run(st);
+    rc = rc != 0 ? rc : map(x, b, id);
+    rc = rc != 0 ? rc : audit(x, "vpn_created", id, 0);
+    return rc != 0 ? rc : fsm_vpn_put_warned(x, sql_vpn(x), id);
+}
+
+/* --- another node --- */
+
+static int set_owner(struct fsm_ctx *x, const struct vpn_row *v, const char *node_id,
+                     const char *cause)
+{
+    struct db_stmt *st = db_prepare(x->db, "UPDATE vpn_connections SET owner_node_id = ?, token ="
+                                           " token + 1, owned_at = ?, cause = ? WHERE id = ?");
+    db_bind_text(st, node_id);
+    db_bind_int(st, x->now_ms);
+    db_bind_text(st, cause);
+    db_bind_text(st, v->id);
+    return db_run(st);
+}
+
+/* 1: one of its nodes, and when it became one. */
+static int check_member(struct fsm_ctx *x, const struct vpn_row *v, const struct uuid *node_id,
+                        char id[UUID_TEXT_MAX], int64_t *ret_added_at)
+{
+    char name[NAME_MAX_BYTES + 1] = "";
+    struct db_stmt *st = db_prepare(
+        x->db, "SELECT m.added_at, n.name FROM egress_pool_members m JOIN nodes n ON n.id ="
+               " m.node_id WHERE m.pool_id = ? AND m.node_id = ?");
+    db_bind_text(st, v->pool);
+    db_bind_text(st, fsm_id(node_id, id));
+    int rc = db_step(st);
+    if (rc == 1) {
+        *ret_added_at = db_col_int(st, "added_at");
+        (void)snprintf(name, sizeof name, "%s", db_col_text(st, "name"));
+    }
+    db_done(st);
+    return rc == 0  ? fsm_refuse(x, -ERR_NOT_FOUND,
+                                 "that node does not lead to %s: `rap pool add %s NODE` lets it",
+                                 v->name, v->name)
+           : rc < 0 ? rc
+                    : check_role(x, id, name, v->internet);
+}
+
+/* 1: it is. */
+static int is_disabled(struct fsm_ctx *x, const struct vpn_row *v)
+{
+    if (x->v->level < LEVEL_28) {
+        return 0;
+    }
+    struct db_stmt *st = db_prepare(
+        x->db, "SELECT 1 FROM vpn_connections WHERE id = ? AND desired_state = 'disabled'");
+    db_bind_text(st, v->id);
+    return fsm_exists(st);
+}
+
+COMMAND_OF_NOBODY(vpn_take);
+int fsm_vpn_take(struct fsm_ctx *x, const struct vpn_take *b)
+{
+    struct vpn_row v;
+    char id[UUID_TEXT_MAX];
+    int64_t added_at = 0;
+    int rc = get_vpn(x, &b->vpn_id, &v);
+    rc = rc != 0 ? rc : check_member(x, &v, &b->node_id, id, &added_at);
+    rc = rc != 0 ? rc : is_disabled(x, &v);
+    if (rc != 0) {
+        return rc < 0 ? rc : fsm_refuse(x, -ERR_CONFLICT, "%s is disabled", v.name);
+    }
+    if (v.token != b->token || strcmp(v.owner, id) == 0) {
+        return fsm_refuse(x, -ERR_CONFLICT, "another node was first");
+    }
+    /* An owner that is cut off from here goes on as long as all that it knows of let it: this one has to be one of them. */
+    if (added_at > v.owned_at && !b->asked) {
+        return fsm_refuse(x, -ERR_CONFLICT,
+                          "the node that leads there does not know of this one yet");
+    }
+    rc = set_owner(x, &v, id, "taken_over");
+    rc = rc != 0 ? rc : audit(x, "vpn_taken_over", v.id, (int64_t)b->silent_ms);
+    return rc != 0 ? rc : put(x, v.id);
+}
+
+COMMAND(vpn_move, IN_CLUSTER, UNCONFIRMED,
+        .asked = {ASKED(vpn_move, vpn, move, AT(vpn_id, vpns), NAMED(node_id, "node", nodes))});
+int fsm_vpn_move(struct fsm_ctx *x, const struct vpn_move *b)
+{
+    struct vpn_row v;
+    char id[UUID_TEXT_MAX];
+    int64_t added_at = 0;
+    int rc = get_vpn(x, &b->vpn_id, &v);
+    rc = rc != 0 ? rc : check_member(x, &v, &b->node_id, id, &added_at);
+    if (rc != 0) {
+        return rc;
+    }
+    if (strcmp(v.owner, id) == 0) {
+        return fsm_refuse(x, -ERR_DECIDED, "that node leads to %s already", v.name);
+    }
+    if (added_at > v.owned_at && x->now_ms - added_at < NEW_NODE_MS) {
+        return fsm_refuse(x, -ERR_BUSY,
+                          "that node was added a moment ago: try again in ten seconds");
+    }
+    rc = set_owner(x, &v, id, "moved");
+    rc = rc != 0 ? rc : audit(x, "vpn_moved", v.id, 0);
+    return rc != 0 ? rc : put(x, v.id);
+}
+
+/* The first by name that `rap vpn move` would take. 0: there is none. */
+static int find_next(struct fsm_ctx *x, const struct vpn_row *v, char ret[UUID_TEXT_MAX])
+{
+    struct db_stmt *st = db_prepare(
+        x->db,
+        "SELECT n.id FROM egress_pool_members p JOIN nodes n ON n.id = p.node_id JOIN"
+        " cluster_memberships m ON m.node_id = n.id WHERE p.pool_id = ?1 AND m.membership_status"
+        " = 'active' AND p.added_at <= max(?2, ?3) AND EXISTS (SELECT 1 FROM"
+        " node_role_assignments WHERE node_id = n.id AND status = 'active' AND (role ="
+        " 'vpn-exit' OR (role = 'vpn-connector' AND ?4 = 0))) ORDER BY n.name, n.id LIMIT 1");
+    db_bind_text(st, v->pool);
+    db_bind_int(st, v->owned_at);
+    db_bind_int(st, x->now_ms - NEW_NODE_MS);
+    db_bind_int(st, v->internet);
+    int rc = db_step(st);
+    if (rc == 1) {
+        (void)snprintf(ret, UUID_TEXT_MAX, "%s", db_col_text(st, "id"));
+    }
+    db_done(st);
+    return rc;
+}
+
+/* 1: it is one of its nodes. */
+static int has_node(struct fsm_ctx *x, const struct vpn_row *v, const char *node_id)
+{
+    struct db_stmt *st = db_prepare(
+        x->db, "SELECT 1 FROM egress_pool_members WHERE pool_id = ? AND node_id = ?");
+    db_bind_text(st, v->pool);
+    db_bind_text(st, node_id);
+    return fsm_exists(st);
+}
+
+/* Who names the node may say it twice, or after another one took over, and harms none that works. */
+COMMAND(vpn_fence, IN_CLUSTER, UNCONFIRMED, TAKES_AWAY,
+        .asked = {ASKED(vpn_fence, vpn, fence, AT(vpn_id, vpns), NAMED(node_id, "node", nodes))});
+int fsm_vpn_fence(struct fsm_ctx *x, const struct vpn_fence *b)
+{
+    struct vpn_row v;
+    struct pool_member out = {.node_id = b->node_id, .removed = true};
+    char id[UUID_TEXT_MAX], next[UUID_TEXT_MAX];
+    const size_t len = x->doc.out->len;
+    int rc = get_vpn(x, &b->vpn_id, &v);
+    rc = rc != 0 ? rc : uuid_parse(v.pool, &out.pool_id);
+    rc = rc != 0 || !uuid_is_nil(&out.node_id) ? rc : uuid_parse(v.owner, &out.node_id);
+    rc = rc != 0 ? rc : has_node(x, &v, fsm_id(&out.node_id, id));
+    if (rc != 1) {
+        return rc < 0 ? rc : fsm_refuse(x, -ERR_DECIDED, "that node is out of %s already", v.name);
+    }
+    rc = quietly(x, len, fsm_pool_member(x, &out));
+    rc = rc != 0 ? rc : fsm_audit_simple(x, "vpn_fenced", "vpn", v.id, "node_id", blob_str(id));
+    rc = rc != 0 || strcmp(id, v.owner) != 0 ? rc : find_next(x, &v, next);
+    if (rc == 1) {
+        rc = set_owner(x, &v, next, "fenced");
+        rc = rc != 0 ? rc : audit(x, "vpn_moved", v.id, 0);
+    }
+    return rc != 0 ? rc : put(x, v.id);
+}
+
+/* The token rises, so the owner stops with the leader's next answer, whatever its configuration and the other nodes say. */
+COMMAND(vpn_set, IN_CLUSTER, CONFIRMED_UNLESS(disabled), TAKES_AWAY_IF(disabled),
+        .asked = {ASKED(vpn_set, vpn, disable, AT(vpn_id, vpns), IS(disabled, 1)),
+                  ASKED(vpn_set, vpn, enable, AT(vpn_id, vpns), IS(disabled, 0))});
+int fsm_vpn_set(struct fsm_ctx *x, const struct vpn_set *b)
+{
+    const char *wanted = b->disabled ? "disabled" : "enabled";
+    struct vpn_row v;
+    int rc = get_vpn(x, &b->vpn_id, &v);
+    rc = rc != 0 ? rc : is_disabled(x, &v);
+    if (rc < 0) {
+        return rc;
+    }
+    if ((rc == 1) == b->disabled) {
+        return fsm_refuse(x, -ERR_DECIDED, "%s is %s already", v.name, wanted);
+    }
+    struct db_stmt *st = db_prepare(
+        x->db, "UPDATE vpn_connections SET desired_state = ?, token = token + ? WHERE id = ?");
+    db_bind_text(st, wanted);
+    db_bind_int(st, b->disabled);
+    db_bind_text(st, v.id);
+    rc = db_run(st);
+    rc = rc != 0 ? rc : audit(x, b->disabled ? "vpn_disabled" : "vpn_enabled", v.id, 0);
+    return rc != 0 ? rc : put(x, v.id);
+}
+
+COMMAND(vpn_delete, IN_CLUSTER, UNCONFIRMED,
+        .asked = {ASKED(vpn_delete, vpn, delete, AT(vpn_id, vpns))});
+int fsm_vpn_delete(struct fsm_ctx *x, const struct vpn_delete *b)
+{
+    struct vpn_row v;
+    int rc = get_vpn(x, &b->vpn_id, &v);
+    rc = rc != 0 ? rc : put(x, v.id);
+    rc = rc != 0 ? rc : audit(x, "vpn_deleted", v.id, 0);
+    if (rc != 0) {
+        return rc;
+    }
+    const size_t len = x->doc.out->len;
+    struct pool_delete pool;
+    struct db_stmt *st = db_prepare(x->db, "DELETE FROM vpn_connections WHERE id = ?");
+    db_bind_text(st, v.id);
+    rc = db_run(st);
+    rc = rc != 0 ? rc : fsm_vpn_routes_end(x, v.id);
+    rc = rc != 0 ? rc : uuid_parse(v.pool, &pool.pool_id);
+    rc = rc != 0 || x->v->level < LEVEL_27
+             ? rc
+             : fsm_grants_end_about(x, "network", v.id, "network_deleted");
+    rc = rc != 0
+             ? rc
+             : quietly(x, len,
+                       fsm_resource_delete(x, &(struct resource_delete){.resource_id = b->vpn_id}));
+    return rc != 0 ? rc : quietly(x, len, fsm_pool_delete(x, &pool));
+}
+
+/* --- what is told of them --- */
+
+#define VPN_BY_NAME                                                                            \
+    "SELECT v.id FROM vpn_connections v JOIN organization_resources r ON r.id = v.id WHERE"    \
+    " r.name = ?1"
+ROWS(vpns,
+     .find = {.noun = "network",
+              .list = "rap vpn list",
+              QUERY_IDS("vpn_connections", "id"),
+              .by_name = VPN_BY_NAME,
+              .names = "SELECT r.name FROM vpn_connections v JOIN organization_resources r ON r.id"
+                       " = v.id"},
+     .said = {.by_name = VPN_BY_NAME, .by_part = PART_OF("vpn_connections", "id")},
+     .query = {{.level = LEVEL_29,
+                .one = FSM_SQL_VPN " WHERE v.id = ?",
+                .page = FSM_SQL_VPN " WHERE v.id > ?1 ORDER BY v.id LIMIT ?2"},
+               {.level = LEVEL_28,
+                .one = FSM_SQL_VPN_28 " WHERE v.id = ?",
+                .page = FSM_SQL_VPN_28 " WHERE v.id > ?1 ORDER BY v.id LIMIT ?2"},
+               {.level = LEVEL_27,
+                .one = FSM_SQL_VPN_27 " WHERE v.id = ?",
+                .page = FSM_SQL_VPN_27 " WHERE v.id > ?1 ORDER BY v.id LIMIT ?2"},
+               {.level = LEVEL_26,
+                .one = FSM_SQL_VPN_26 " WHERE v.id = ?",
+                .page = FSM_SQL_VPN_26 " WHERE v.id > ?1 ORDER BY v.id LIMIT ?2"}});

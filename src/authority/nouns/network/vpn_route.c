@@ -1,0 +1,214 @@
+/* Route policies of a network: one for each part of it that has any. What they mean is wire/vpn_routes.h. */
+#include "authority/nouns/network/vpn.h"
+
+#include "authority/state/command.h"
+#include "wire/vpn_routes.h"
+
+#define POLICY_                                                                                 \
+    "SELECT p.id, p.cluster_id, p.vpn_connection_id, r.name, p.cidr, p.action, p.priority,"      \
+    " p.qos_class, p.created_at FROM vpn_connection_route_policies p JOIN organization_resources" \
+    " r ON r.id = p.vpn_connection_id"
+
+struct place {
+    char vpn_id[UUID_TEXT_MAX], name[NAME_MAX_BYTES + 1], cidr[VPN_NETWORK_MAX_BYTES + 1];
+    char id[UUID_TEXT_MAX]; /* of the policy that is there; "": none */
+};
+
+int fsm_vpn_routes(struct db *state, const char *vpn_id, struct vpn_routes *ret)
+{
+    struct vpn_routes all = {.count = 0};
+    int rc;
+    struct db_stmt *st = db_prepare(
+        state, "SELECT cidr, action, priority, coalesce(qos_class, '') AS qos_class FROM"
+               " vpn_connection_route_policies WHERE vpn_connection_id = ? ORDER BY cidr");
+    db_bind_text(st, vpn_id);
+    while ((rc = db_step(st)) == 1) {
+        struct vpn_rule r = {
+            .priority = (uint16_t)db_col_int(st, "priority"),
+            .action = (uint8_t)word_number(vpn_action_names, blob_str(db_col_text(st, "action"))),
+            .qos_class = (uint8_t)word_number(qos_class_names,
+                                              blob_str(db_col_text(st, "qos_class")))};
+        if (r.action == 0 || !vpn_part_read(blob_str(db_col_text(st, "cidr")), &r.part) ||
+            vpn_routes_add(&all, &r) != 0) {
+            rc = -ERR_CORRUPT;
+            break;
+        }
+    }
+    db_done(st);
+    if (rc == 0) {
+        *ret = all;
+    }
+    return rc;
+}
+
+int fsm_vpn_routes_end(struct fsm_ctx *x, const char *vpn_id)
+{
+    if (x->v->level < LEVEL_28) {
+        return 0;
+    }
+    struct db_stmt *st = db_prepare(
+        x->db, "DELETE FROM vpn_connection_route_policies WHERE vpn_connection_id = ?");
+    db_bind_text(st, vpn_id);
+    return db_run(st);
+}
+
+static int find_place(struct fsm_ctx *x, const struct uuid *vpn_id, struct blob cidr,
+                      struct place *ret)
+{
+    struct errmsg em = ERRMSG_INIT;
+    struct vpn_network network, part;
+    struct db_stmt *st = db_prepare(x->db,
+                                    "SELECT r.name, r.target_ref FROM vpn_connections v JOIN"
+                                    " organization_resources r ON r.id = v.id WHERE v.id = ?");
+    db_bind_text(st, fsm_id(vpn_id, ret->vpn_id));
+    int rc = db_step(st), bad = 0;
+    if (rc == 1) {
+        (void)snprintf(ret->name, sizeof ret->name, "%s", db_col_text(st, "name"));
+        bad = vpn_network_parse(blob_str(db_col_text(st, "target_ref")), &network, &em);
+        bad = bad != 0 ? bad : vpn_part_parse(cidr, &network, &part, &em);
+    }
+    db_done(st);
+    if (rc != 1) {
+        return rc < 0 ? rc
+                      : fsm_refuse(x, -ERR_NOT_FOUND, "there is no network %s: see `rap vpn list`",
+                                   ret->vpn_id);
+    }
+    if (bad != 0) {
+        return fsm_refuse(x, bad, "%s", em.text);
+    }
+    vpn_part_format(&part, ret->cidr);
+    st = db_prepare(x->db, "SELECT id FROM vpn_connection_route_policies WHERE vpn_connection_id ="
+                           " ? AND cidr = ?");
+    db_bind_text(st, ret->vpn_id);
+    db_bind_text(st, ret->cidr);
+    rc = db_step(st);
+    (void)snprintf(ret->id, sizeof ret->id, "%s", rc == 1 ? db_col_text(st, "id") : "");
+    db_done(st);
+    return rc < 0 ? rc : 0;
+}
+
+/* The audit's row, and the answer. */
+static int tell_of(struct fsm_ctx *x, const char *event, const struct place *p)
+{
+    static const char *const columns[] = {"name", "cidr", "action", "qos_class"};
+    struct fsm_json j;
+    fsm_json_begin(&j);
+    struct db_stmt *st = db_prepare(x->db, POLICY_ " WHERE p.id = ?");
+    db_bind_text(st, p->id);
+    int rc = db_step(st);
+    for (size_t i = 0; rc == 1 && i < ARRAY_SIZE(columns); i++) {
+        if (db_col_text(st, columns[i])[0] != '\0') {
+            fsm_json_text(&j, columns[i], db_col_text(st, columns[i]));
+        }
+    }
+    if (rc == 1) {
+        fsm_json_int(&j, "priority", db_col_int(st, "priority"));
+    }
+    db_done(st);
+    const struct fsm_audit a = {.event = event, .subject_type = "vpn", .subject_id = p->vpn_id};
+    rc = rc < 0 ? rc : fsm_audit_add(x, &a, fsm_json_end(&j));
+    fsm_json_fini(&j);
+    return rc != 0 ? rc : fsm_doc_put(x, POLICY_ " WHERE p.id = ?", p->id);
+}
+
+#define PRIORITIES "a priority is 1 to 65535, and the lowest decides"
+
+static int check_words(struct fsm_ctx *x, const struct vpn_route *b)
+{
+    const uint64_t action = word_number(vpn_action_names, b->action);
+    if (action == 0) {
+        return fsm_refuse(x, -ERR_INVALID, "an action is reach, around or refuse");
+    }
+    if (b->priority == 0 || b->priority > VPN_PRIORITY_MAX) {
+        return fsm_refuse(x, -ERR_INVALID, PRIORITIES);
+    }
+    if (b->qos_class.len > 0 && word_number(qos_class_names, b->qos_class) <= VPN_CLASS_CONTROL) {
+        return fsm_refuse(x, -ERR_INVALID, "a class is interactive, reliable, bulk or droppable");
+    }
+    return b->qos_class.len > 0 && action != VPN_REACH
+               ? fsm_refuse(x, -ERR_INVALID,
+                            "only what is reached has a class: no relay carries the rest")
+               : 0;
+}
+
+static int check_room(struct fsm_ctx *x, const struct place *p, const char *id)
+{
+    struct db_stmt *st = db_prepare(x->db,
+                                    "SELECT 1 FROM vpn_connection_route_policies WHERE id = ?");
+    db_bind_text(st, id);
+    int rc = fsm_exists(st);
+    if (rc != 0) {
+        return rc < 0 ? rc : fsm_refuse(x, -ERR_CONFLICT, "another policy has that id");
+    }
+    st = db_prepare(x->db, "SELECT 1 FROM vpn_connection_route_policies WHERE vpn_connection_id = ?"
+                           " LIMIT 1 OFFSET ?");
+    db_bind_text(st, p->vpn_id);
+    db_bind_int(st, VPN_ROUTES_MAX - 1);
+    rc = fsm_exists(st);
+    return rc == 1 ? fsm_refuse(x, -ERR_TOO_LARGE,
+                                "%s has %d policies, and no more may be: `rap vpn unroute %s CIDR`",
+                                p->name, VPN_ROUTES_MAX, p->name)
+                   : rc;
+}
+
+/* To the command 0 is "none was said", and who says 0 means the first of all. */
+static int judge_priority(struct prepare *p, const void *body)
+{
+    (void)body;
+    return mp_find(p->args, "priority").len > 0 && mp_find_int(p->args, "priority") == 0
+               ? errmsg_set(p->em, -ERR_INVALID, PRIORITIES)
+               : 0;
+}
+
+COMMAND(vpn_route, IN_CLUSTER, CONFIRMED, .judge = judge_priority,
+        .asked = {ASKED(vpn_route, vpn, route, AT(vpn_id, vpns), FRESH(policy_id),
+                        TEXT(cidr, "cidr"), TEXT(action, "action"),
+                        NUMBER(priority, "priority", .otherwise = VPN_PRIORITY_USUAL),
+                        TEXT(qos_class, "qos_class"))});
+int fsm_vpn_route(struct fsm_ctx *x, const struct vpn_route *b)
+{
+    struct place p;
+    int rc = find_place(x, &b->vpn_id, b->cidr, &p);
+    rc = rc != 0 ? rc : check_words(x, b);
+    if (rc == 0 && p.id[0] == '\0') {
+        rc = check_room(x, &p, fsm_id(&b->policy_id, p.id));
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    struct db_stmt *st = db_prepare(
+        x->db,
+        "INSERT INTO vpn_connection_route_policies (id, cluster_id, vpn_connection_id, cidr,"
+        " action, priority, qos_class, created_at) VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8) ON"
+        " CONFLICT (id) DO UPDATE SET action = ?5, priority = ?6, qos_class = ?7");
+    db_bind_text(st, p.id);
+    db_bind_text(st, x->cluster_id);
+    db_bind_text(st, p.vpn_id);
+    db_bind_text(st, p.cidr);
+    db_bind_opt(st, b->action);
+    db_bind_int(st, (int64_t)b->priority);
+    db_bind_opt(st, b->qos_class);
+    db_bind_int(st, x->now_ms);
+    rc = db_run(st);
+    return rc != 0 ? rc : tell_of(x, "vpn_route_set", &p);
+}
+
+COMMAND(vpn_unroute, IN_CLUSTER, CONFIRMED,
+        .asked = {ASKED(vpn_unroute, vpn, unroute, AT(vpn_id, vpns), TEXT(cidr, "cidr"))});
+int fsm_vpn_unroute(struct fsm_ctx *x, const struct vpn_unroute *b)
+{
+    struct place p;
+    int rc = find_place(x, &b->vpn_id, b->cidr, &p);
+    if (rc == 0 && p.id[0] == '\0') {
+        rc = fsm_refuse(x, -ERR_NOT_FOUND, "%s has no policy for %s: `rap vpn show %s` lists them",
+                        p.name, p.cidr, p.name);
+    }
+    rc = rc != 0 ? rc : tell_of(x, "vpn_route_removed", &p);
+    if (rc != 0) {
+        return rc;
+    }
+    struct db_stmt *st = db_prepare(x->db,
+                                    "DELETE FROM vpn_connection_route_policies WHERE id = ?");
+    db_bind_text(st, p.id);
+    return db_run(st);
+}

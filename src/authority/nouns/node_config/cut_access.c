@@ -1,0 +1,134 @@
+/* The leases that a node is told of: those that begin there, and those whose resources it dials. */
+#include "authority/nouns/access/grants/grant.h"
+#include "authority/nouns/access/workspace.h"
+#include "authority/state/fsm_cut.h"
+#include "base/buf.h"
+#include "base/db.h"
+#include "base/text.h"
+#include "wire/messages/access_msg.h"
+#include "wire/cmd.h"
+#include "wire/protocol.h"
+
+static int cut_egress(struct db *state, const char *lease_id, struct buf *raw, struct mp_list *ret)
+{
+    struct mp_writer w;
+    struct db_stmt *st = db_prepare(
+        state,
+        "SELECT r.node_id AS node_id FROM service_channel_leases l JOIN organization_resources r"
+        " ON r.id = l.resource_id WHERE l.id = ?1 AND r.node_id IS NOT NULL"
+        " UNION SELECT m.node_id FROM service_channel_leases l JOIN organization_resources r"
+        " ON r.id = l.resource_id JOIN egress_pool_members m ON m.pool_id = r.egress_pool_id"
+        " WHERE l.id = ?1 ORDER BY node_id LIMIT ?2");
+    int rc;
+    mp_writer_init(&w, raw);
+    *ret = (struct mp_list){.count = 0};
+    db_bind_text(st, lease_id);
+    db_bind_int(st, LEASE_EGRESS_MAX);
+    while ((rc = db_step(st)) == 1) {
+        struct uuid id;
+        if (uuid_parse(db_col_text(st, "node_id"), &id) == 0) {
+            mp_put_uuid(&w, &id);
+            ret->count++;
+        }
+    }
+    db_done(st);
+    ret->raw = buf_blob(raw);
+    return rc;
+}
+
+static int cut_lease(struct db *state, unsigned level, struct db_stmt *row, struct cut *c,
+                     uint32_t *count)
+{
+    struct ssh_logins logins = {.until_ms = 0};
+    uint8_t key[PKI_KEY_BYTES];
+    char alias[ALIAS_MAX_BYTES + 1];
+    struct buf egress;
+    bool begins = db_col_int(row, "begins") != 0;
+    bool serves = db_col_int(row, "serves") != 0;
+    struct config_lease m = {
+        .device_key = blob_of(key, sizeof key),
+        .resource_name = blob_str(db_col_text(row, "name")),
+        .organization_id = blob_str(db_col_text(row, "organization_id")),
+        .protocol = blob_str(db_col_text(row, "protocol")),
+        .login = blob_str(db_col_text(row, "login")),
+        .expires_at_ms = db_col_int(row, "expires_at"),
+        .serves = serves,
+        .max_session_ms = db_col_int(row, "max_session_ms"),
+        .record = !begins ? RECORD_OFF : (uint64_t)db_col_int(row, "record"),
+        .whole_name = begins && db_col_int(row, "by_name") == 0,
+    };
+    if (uuid_parse(db_col_text(row, "id"), &m.lease_id) != 0 ||
+        uuid_parse(db_col_text(row, "entry_node_id"), &m.entry_node_id) != 0 ||
+        uuid_parse(db_col_text(row, "resource_id"), &m.resource_id) != 0 ||
+        hex_decode(db_col_text(row, "device_key"), key, sizeof key) != 0) {
+        return -ERR_CORRUPT;
+    }
+    if (protocol_alias(m.protocol, blob_str(db_col_text(row, "target_ref")), alias) != 0) {
+        m.alias = blob_str(alias);
+    }
+    if (serves) {
+        m.target = blob_str(db_col_text(row, "target_ref"));
+        m.credential = blob_str(db_col_text(row, "credential_ref"));
+        m.local_allowed = db_col_int(row, "local_allowed") != 0;
+    }
+    int rc = 0;
+    if (serves && level >= LEVEL_26 && blob_equal(m.protocol, blob_str("ssh"))) {
+        rc = fsm_ssh_logins(state, level, db_col_text(row, "id"), &logins);
+        m.ssh_logins = blob_str(logins.now);
+        m.ssh_logins_ms = logins.until_ms;
+        m.ssh_logins_after = blob_str(logins.until_ms == 0 ? "" : logins.after);
+    }
+    if (rc == 0 && serves && level >= LEVEL_27 &&
+        (blob_equal(m.protocol, blob_str("vnc")) || blob_equal(m.protocol, blob_str("rdp")))) {
+        rc = fsm_clipboard_shut(state, db_col_text(row, "id"), &m.clipboard_shut);
+    }
+    buf_init(&egress, (size_t)LEASE_EGRESS_MAX * 32);
+    rc = rc == 0 && begins ? cut_egress(state, db_col_text(row, "id"), &egress, &m.egress) : rc;
+    if (rc == 0) {
+        msg_list_add(&config_lease_desc, &m, &c->buf[CUT_LEASES], count);
+    }
+    buf_fini(&egress);
+    return rc;
+}
+
+/* by_name_, record_: columns that came later. */
+#define LEASES_(by_name_, record_) \
+    "SELECT * FROM (SELECT l.id, l.entry_node_id, l.resource_id, l.device_key, l.expires_at," \
+    " coalesce(u.login, 'node:' || e.name) AS login, r.name, r.organization_id, r.protocol," \
+    " coalesce(r.target_ref, '') AS target_ref, coalesce(r.credential_ref, '') AS" \
+    " credential_ref, r.local_allowed, l.entry_node_id = ?1 AS begins," \
+    " coalesce(g.max_session_ms, 0) AS max_session_ms, " by_name_ " AS by_name," \
+    " " record_ " AS record," \
+    " (coalesce(r.node_id, '') = ?1 OR EXISTS (SELECT 1 FROM egress_pool_members m WHERE" \
+    "  m.pool_id = r.egress_pool_id AND m.node_id = ?1)) AS serves" \
+    " FROM service_channel_leases l JOIN organization_resources r ON r.id = l.resource_id" \
+    " JOIN nodes e ON e.id = l.entry_node_id LEFT JOIN admin_users u ON u.id = l.user_id" \
+    " LEFT JOIN access_grants g ON g.id = l.grant_id" \
+    " WHERE l.status = 'active' AND (l.entry_node_id = ?1 OR r.node_id = ?1 OR" \
+    " r.egress_pool_id IN (SELECT pool_id FROM egress_pool_members WHERE node_id = ?1)))" \
+    " ORDER BY id LIMIT ?2"
+
+int cut_node_access(struct db *state, unsigned level, const char *id, struct cut *c)
+{
+    uint32_t count = 0;
+    int rc;
+    if (level < LEVEL_ACCESS) {
+        return 0;
+    }
+    struct db_stmt *st = db_prepare(
+        state, level >= LEVEL_27   ? LEASES_("l.by_name", "CASE g.record WHEN 'must'"
+                                                            " THEN 2 WHEN 'try' THEN 1 ELSE 0 END")
+               : level >= LEVEL_26 ? LEASES_("l.by_name", "0")
+                                   : LEASES_("1", "0"));
+    db_bind_text(st, id);
+    db_bind_int(st, 2 * LEASES_OF_NODE_MAX);
+    while ((rc = db_step(st)) == 1) {
+        rc = cut_lease(state, level, st, c, &count);
+        if (rc != 0) {
+            break;
+        }
+    }
+    db_done(st);
+    c->body.leases = (struct mp_list){.raw = buf_blob(&c->buf[CUT_LEASES]), .count = count};
+    return rc;
+}

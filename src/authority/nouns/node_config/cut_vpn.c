@@ -1,0 +1,205 @@
+/* The networks that a node is told of: those that it may lead to, if it has a role for that. */
+#include "authority/nouns/access/grants/grant.h"
+#include "authority/nouns/node_config/told.h"
+#include "authority/nouns/network/vpn.h"
+#include "wire/vpn_routes.h"
+
+/* The arguments: columns that came later. */
+#define LEADS_TO_(peer, real, nat, enabled)                                                           \
+    "SELECT v.id, r.name, coalesce(r.target_ref, '') AS network, coalesce(v.address, '') AS"     \
+    " address, " peer " AS peer, coalesce(r.credential_ref, '') AS credential_ref,"   \
+    " " real " AS real_network, " nat " AS nat,"                                                 \
+    " v.owner_node_id, v.token, r.egress_pool_id, ?1 AS node_id FROM vpn_connections v JOIN"           \
+    " organization_resources r ON r.id = v.id WHERE r.egress_pool_id IN (SELECT pool_id FROM"    \
+    " egress_pool_members WHERE node_id = ?1) AND EXISTS (SELECT 1 FROM node_role_assignments"   \
+    " WHERE node_id = ?1 AND status = 'active' AND (role = 'vpn-exit' OR (role = 'vpn-connector'" \
+    " AND r.target_ref <> '" VPN_INTERNET "')))"                                                 \
+    enabled " ORDER BY v.id"
+#define LEADS_TO_28_(nat) \
+    LEADS_TO_("coalesce(v.peer, '')", "coalesce(v.real_network, '')", nat, " AND v.desired_state IS NOT 'disabled'")
+
+static int put_nodes(struct db *state, const char *pool_id, struct buf *raw, struct mp_list *ret)
+{
+    struct mp_writer w;
+    int rc;
+    mp_writer_init(&w, raw);
+    *ret = (struct mp_list){.count = 0};
+    struct db_stmt *st = db_prepare(state, "SELECT node_id FROM egress_pool_members WHERE pool_id ="
+                                           " ?1 ORDER BY node_id LIMIT ?2");
+    db_bind_text(st, pool_id);
+    db_bind_int(st, VPN_NODES_MAX);
+    while ((rc = db_step(st)) == 1) {
+        struct uuid id;
+        if (uuid_parse(db_col_text(st, "node_id"), &id) == 0) {
+            mp_put_uuid(&w, &id);
+            ret->count++;
+        }
+    }
+    db_done(st);
+    ret->raw = buf_blob(raw);
+    return rc;
+}
+
+/* Networks to which the hosts of this one go by the nodes that lead here. */
+static int put_joined(struct db *state, const char *id, struct buf *raw, struct mp_list *ret)
+{
+    struct mp_writer w;
+    int rc;
+    mp_writer_init(&w, raw);
+    *ret = (struct mp_list){.count = 0};
+    struct db_stmt *st = db_prepare(
+        state,
+        "SELECT r.name FROM organization_resources r JOIN vpn_connections v ON v.id = r.id"
+        " WHERE r.id <> ?1 AND EXISTS (SELECT 1 FROM access_grants g WHERE g.subject_kind ="
+        " 'network' AND g.subject_id = ?1 AND " FSM_GRANT_COVERS ") ORDER BY r.name LIMIT ?2");
+    db_bind_text(st, id);
+    db_bind_int(st, VPNS_MAX);
+    while ((rc = db_step(st)) == 1) {
+        mp_put_str(&w, db_col_text(st, "name"));
+        ret->count++;
+    }
+    db_done(st);
+    ret->raw = buf_blob(raw);
+    return rc;
+}
+
+/* A node is told nothing else of a network that is disabled, and as an exit would lead everybody to its public addresses. */
+static int put_disabled(struct db *state, const char *node_id, struct buf *raw, struct mp_list *ret)
+{
+    struct mp_writer w;
+    int rc;
+    mp_writer_init(&w, raw);
+    *ret = (struct mp_list){.count = 0};
+    struct db_stmt *st = db_prepare(
+        state, "SELECT r.target_ref, coalesce(v.real_network, '') AS real_network FROM"
+               " vpn_connections v JOIN organization_resources r ON r.id = v.id JOIN"
+               " egress_pool_members m ON m.pool_id = r.egress_pool_id WHERE m.node_id = ? AND"
+               " v.desired_state = 'disabled' ORDER BY v.id");
+    db_bind_text(st, node_id);
+    while ((rc = db_step(st)) == 1) {
+        const char *both[] = {db_col_text(st, "target_ref"), db_col_text(st, "real_network")};
+        for (size_t i = 0; i < ARRAY_SIZE(both); i++) {
+            if (both[i][0] != '\0' && !vpn_is_internet(blob_str(both[i]))) {
+                mp_put_str(&w, both[i]);
+                ret->count++;
+            }
+        }
+    }
+    db_done(st);
+    ret->raw = buf_blob(raw);
+    return rc;
+}
+
+static int put_at(unsigned level, struct db *state, struct db_stmt *row, struct buf *raw,
+                  uint32_t *count)
+{
+    struct vpn_routes routes = {.count = 0};
+    int rc = level >= LEVEL_28 ? fsm_vpn_routes(state, db_col_text(row, "id"), &routes) : 0;
+    if (rc != 0) {
+        return rc;
+    }
+    struct config_vpn v = {.name = blob_str(db_col_text(row, "name")),
+                           .network = blob_str(db_col_text(row, "network")),
+                           .address = blob_str(db_col_text(row, "address")),
+                           .real_network = blob_str(db_col_text(row, "real_network")),
+                           .peer = blob_str(db_col_text(row, "peer")),
+                           .credential_ref = blob_str(db_col_text(row, "credential_ref")),
+                           .token = (uint64_t)db_col_int(row, "token")};
+    struct buf nodes, joined, policies, disabled;
+    buf_init(&disabled, (size_t)2 * VPNS_MAX * (VPN_NETWORK_MAX_BYTES + 8));
+    buf_init(&policies, VPN_TOLD_MAX);
+    v.routes = vpn_routes_write(&routes, &policies);
+    buf_init(&nodes, (size_t)VPN_NODES_MAX * 32);
+    buf_init(&joined, (size_t)VPNS_MAX * (NAME_MAX_BYTES + 8));
+    rc = uuid_parse(db_col_text(row, "id"), &v.vpn_id) == 0 &&
+                 uuid_parse(db_col_text(row, "owner_node_id"), &v.owner_node_id) == 0
+             ? put_nodes(state, db_col_text(row, "egress_pool_id"), &nodes, &v.nodes)
+             : -ERR_CORRUPT;
+    rc = rc != 0 ? rc : put_joined(state, db_col_text(row, "id"), &joined, &v.joined);
+    if (rc == 0 && level >= LEVEL_29 && vpn_is_internet(v.network)) {
+        rc = put_disabled(state, db_col_text(row, "node_id"), &disabled, &v.disabled);
+    }
+    if (strcmp(db_col_text(row, "nat"), "off") == 0) {
+        config_vpn_bare(&v);
+    } else if (vpn_routes_restrict(&routes) || v.real_network.len > 0) {
+        config_vpn_veil(&v);
+    }
+    if (rc == 0) {
+        msg_list_add(&config_vpn_desc, &v, raw, count);
+    }
+    buf_fini(&nodes);
+    buf_fini(&joined);
+    buf_fini(&policies);
+    buf_fini(&disabled);
+    return rc;
+}
+
+static int put_27(struct db *state, struct db_stmt *row, struct buf *raw, uint32_t *count)
+{
+    return put_at(LEVEL_27, state, row, raw, count);
+}
+
+static int put_28(struct db *state, struct db_stmt *row, struct buf *raw, uint32_t *count)
+{
+    return put_at(LEVEL_28, state, row, raw, count);
+}
+
+static int put(struct db *state, struct db_stmt *row, struct buf *raw, uint32_t *count)
+{
+    return put_at(LEVEL_29, state, row, raw, count);
+}
+
+static int cut(struct db *state, unsigned level, const char *id, struct config_body *ret,
+               struct buf *raw)
+{
+    const char *sql = level >= LEVEL_29   ? LEADS_TO_28_("v.nat")
+                      : level >= LEVEL_28 ? LEADS_TO_28_("''")
+                      : level >= LEVEL_27 ? LEADS_TO_("coalesce(v.peer, '')", "''", "''", "")
+                                          : LEADS_TO_("''", "''", "''", "");
+    return told_rows(state, sql, id,
+                     level >= LEVEL_29   ? put
+                     : level >= LEVEL_28 ? put_28
+                                         : put_27,
+                     raw, &ret->vpns);
+}
+
+/* Its nodes ask each other, so one that comes or goes concerns all. */
+static int of_the_vpns_pool(struct fsm_ctx *x, const struct told_row *v)
+{
+    char id[TOLD_TEXT_MAX + 1];
+    return fsm_vpn_pool_config(x, told_text(v, "pool_id", id));
+}
+
+static int of_the_vpn(struct fsm_ctx *x, const struct told_row *v)
+{
+    char id[TOLD_TEXT_MAX + 1];
+    return fsm_vpn_config(x, told_text(v, "id", id));
+}
+
+static int of_the_policy(struct fsm_ctx *x, const struct told_row *v)
+{
+    char id[TOLD_TEXT_MAX + 1];
+    return fsm_vpn_config(x, told_text(v, "vpn_connection_id", id));
+}
+
+static int of_the_joined(struct fsm_ctx *x, const struct told_row *v)
+{
+    char word[TOLD_TEXT_MAX + 1];
+    return strcmp(told_text(v, "subject_kind", word), "network") == 0
+               ? fsm_vpn_config(x, told_text(v, "subject_id", word))
+               : 0;
+}
+
+static const struct told_way ways[] = {
+    {"access_grants", " subject_kind subject_id resource_id organization_id pattern ",
+     of_the_joined},
+    {"egress_pool_members", " pool_id node_id ", of_the_vpns_pool},
+    {"organization_resources", " id name target_ref egress_pool_id ", of_the_vpn},
+    {"vpn_connection_route_policies", " vpn_connection_id cidr action priority qos_class ",
+     of_the_policy},
+    {"vpn_connections", " id address peer owner_node_id token desired_state real_network nat ",
+     of_the_vpn},
+    {0},
+};
+
+const struct telling vpn_telling = {.since = LEVEL_26, .cut = cut, .ways = ways};

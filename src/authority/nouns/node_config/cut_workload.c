@@ -1,0 +1,108 @@
+/* The workloads that a node is told of: those that it runs. */
+#include "authority/nouns/membership/node.h"
+#include "authority/nouns/node_config/peers.h"
+#include "authority/nouns/deployment/rollout.h"
+#include "authority/nouns/node_config/told.h"
+#include "authority/nouns/deployment/workload.h"
+
+/* From LEVEL_27 on a manifest may be on its way, or wait for a second person. */
+#define RUNS_NOW                                                                               \
+    "SELECT w.id, w.name, coalesce(o.manifest, w.manifest) AS manifest, w.desired, w.starts, o.id IS" \
+    " NULL AND w.digest IS NOT NULL AND w.approved_by IS NULL AS waits FROM workloads w LEFT JOIN"   \
+    " rollouts o ON o.workload_id = w.id AND o.status IN (" ROLLOUT_OPEN ") AND EXISTS (SELECT 1"    \
+    " FROM rollout_nodes r WHERE r.node_id = ?1 AND r.rollout_id = o.id AND r.status IN ('told',"    \
+    " 'done'))" RUNS_HERE_
+#define RUNS_BEFORE                                                                            \
+    "SELECT w.id, w.name, w.manifest, w.desired, w.starts, 0 AS waits FROM workloads w" RUNS_HERE_
+#define RUNS_HERE_                                                                             \
+    " WHERE EXISTS (SELECT 1 FROM nodes WHERE id = ?1 AND device_id IS NULL) AND w.id IN (SELECT workload_id FROM"    \
+    " workload_places WHERE kind = 'all' OR (kind = 'node' AND ref = ?1) OR (kind = 'role' AND" \
+    " ref IN (SELECT role FROM node_role_assignments WHERE node_id = ?1 AND status = 'active'))" \
+    " OR (kind = 'group' AND ref IN (WITH RECURSIVE up (id) AS (SELECT group_id FROM"          \
+    " cluster_memberships WHERE node_id = ?1 UNION SELECT g.parent_group_id FROM node_groups g" \
+    " JOIN up ON g.id = up.id) SELECT id FROM up WHERE id IS NOT NULL))) ORDER BY w.id"
+
+static int put(struct db *state, struct db_stmt *row, struct buf *raw, uint32_t *count)
+{
+    struct config_workload w = {.name = blob_str(db_col_text(row, "name")),
+                                .manifest = blob_str(db_col_text(row, "manifest")),
+                                .stopped = strcmp(db_col_text(row, "desired"), "stopped") == 0 ||
+                                           db_col_int(row, "waits") != 0,
+                                .starts = (uint64_t)db_col_int(row, "starts")};
+    (void)state;
+    if (uuid_parse(db_col_text(row, "id"), &w.workload_id) != 0) {
+        return -ERR_CORRUPT;
+    }
+    msg_list_add(&config_workload_desc, &w, raw, count);
+    return 0;
+}
+
+static int cut(struct db *state, unsigned level, const char *id, struct config_body *ret,
+               struct buf *raw)
+{
+    return told_rows(state, level >= LEVEL_27 ? RUNS_NOW : RUNS_BEFORE, id, put, raw,
+                     &ret->workloads);
+}
+
+static int of_the_workload(struct fsm_ctx *x, const struct told_row *v)
+{
+    char id[TOLD_TEXT_MAX + 1];
+    return fsm_workload_config(x, told_text(v, "id", id));
+}
+
+static int of_the_place(struct fsm_ctx *x, const struct told_row *v)
+{
+    char kind[TOLD_TEXT_MAX + 1];
+    char ref[TOLD_TEXT_MAX + 1];
+    return fsm_workload_place_config(x, told_text(v, "kind", kind), told_text(v, "ref", ref));
+}
+
+/* Who has a manifest that is on its way. */
+static int of_the_rollout(struct fsm_ctx *x, const struct told_row *v)
+{
+    char id[TOLD_TEXT_MAX + 1];
+    struct db_stmt *st = db_prepare(x->db,
+                                    "SELECT node_id FROM rollout_nodes WHERE rollout_id = ?");
+    db_bind_text(st, told_text(v, "id", id));
+    return fsm_nodes_config(x, st);
+}
+
+static int of_the_node(struct fsm_ctx *x, const struct told_row *v)
+{
+    char id[TOLD_TEXT_MAX + 1];
+    return fsm_node_config(x, told_text(v, "node_id", id));
+}
+
+/* 1: some workload is for a group. Until then groups are folders, and nobody is told of them. */
+static int groups_count(struct fsm_ctx *x)
+{
+    return fsm_exists(
+        db_prepare(x->db, "SELECT 1 FROM workload_places WHERE kind = 'group' LIMIT 1"));
+}
+
+/* What runs in a group runs in those inside it. */
+static int of_the_group(struct fsm_ctx *x, const struct told_row *v)
+{
+    char id[TOLD_TEXT_MAX + 1];
+    int rc = groups_count(x);
+    return rc == 1 ? fsm_workload_place_config(x, "group", told_text(v, "id", id)) : rc;
+}
+
+static int of_the_grouped(struct fsm_ctx *x, const struct told_row *v)
+{
+    char id[TOLD_TEXT_MAX + 1];
+    int rc = groups_count(x);
+    return rc == 1 ? fsm_node_config(x, told_text(v, "node_id", id)) : rc;
+}
+
+static const struct told_way ways[] = {
+    {"cluster_memberships", " node_id group_id ", of_the_grouped},
+    {"node_groups", " id parent_group_id ", of_the_group},
+    {"rollout_nodes", " node_id rollout_id status ", of_the_node},
+    {"rollouts", " id workload_id manifest status ", of_the_rollout},
+    {"workload_places", " workload_id kind ref ", of_the_place},
+    {"workloads", " id name manifest desired starts digest approved_by ", of_the_workload},
+    {0},
+};
+
+const struct telling workload_telling = {.since = LEVEL_26, .cut = cut, .ways = ways};

@@ -1,0 +1,335 @@
+/* What is laid over rows of the state from other rows: whose capability is verified, what became of a
+ * role, what a cluster lacks. Derived each time, never stored. */
+#include "authority/nouns/membership/cluster.h"
+#include "authority/nouns/operations/cluster_health.h"
+#include "authority/nouns/network/mesh.h"
+#include "base/clock.h"
+
+static void put_words(struct mp_writer *w, struct db_stmt *st)
+{
+    size_t at = mp_list_begin(w);
+    uint32_t n = 0;
+    while (db_step(st) == 1) {
+        mp_put_str(w, db_col_text(st, "word"));
+        n++;
+    }
+    db_done(st);
+    mp_list_end(w, at, n);
+}
+
+void query_node_more(struct fsm *f, const char *node_id, struct mp_writer *w, struct mp_doc *d)
+{
+    struct db *db = fsm_db(f);
+    struct db_stmt *st = db_prepare(db, "SELECT capability AS word FROM node_capabilities"
+                                        " WHERE node_id = ? AND verified = 0 ORDER BY capability");
+    db_bind_text(st, node_id);
+    mp_doc_key(w, d, "unverified_capabilities");
+    put_words(w, st);
+    st = db_prepare(db, "SELECT test_telemetry FROM nodes WHERE id = ?");
+    db_bind_text(st, node_id);
+    mp_doc_bool(w, d, "test_telemetry", db_step(st) == 1 && db_col_int(st, "test_telemetry") != 0);
+    db_done(st);
+    query_node_mesh(f, node_id, w, d);
+    if (fsm_level(f) < LEVEL_MEMBERS) {
+        return;
+    }
+    st = db_prepare(db, "SELECT m.disabled_at, m.disabled_reason, m.group_id, g.name AS group_name"
+                        " FROM cluster_memberships m LEFT JOIN node_groups g ON g.id = m.group_id"
+                        " WHERE m.node_id = ?");
+    db_bind_text(st, node_id);
+    if (db_step(st) == 1) {
+        bool grouped = !db_col_is_null(st, "group_id");
+        mp_doc_str(w, d, "group_id", grouped ? db_col_text(st, "group_id") : NULL);
+        mp_doc_str(w, d, "group_name", grouped ? db_col_text(st, "group_name") : NULL);
+        if (!db_col_is_null(st, "disabled_at")) {
+            mp_doc_time(w, d, "disabled_at", db_col_int(st, "disabled_at"));
+            mp_doc_str(w, d, "disabled_reason", db_col_text(st, "disabled_reason"));
+        }
+    }
+    db_done(st);
+}
+
+const char *query_role_state(struct db *db, const char *node_id, const char *role)
+{
+    const char *capability = role_capability(blob_str(role));
+    const char *state = "effective";
+    struct db_stmt *st = db_prepare(db, "SELECT membership_status FROM cluster_memberships"
+                                        " WHERE node_id = ?");
+    db_bind_text(st, node_id);
+    if (db_step(st) == 1 && strcmp(db_col_text(st, "membership_status"), "active") != 0) {
+        state = "ineffective";
+    }
+    db_done(st);
+    if (capability[0] == '\0' || strcmp(state, "effective") != 0) {
+        return state;
+    }
+    st = db_prepare(db, "SELECT verified FROM node_capabilities WHERE node_id = ?"
+                        " AND capability = ?");
+    db_bind_text(st, node_id);
+    db_bind_text(st, capability);
+    int rc = db_step(st);
+    state = rc != 1 ? "capability_gone" : db_col_int(st, "verified") == 0 ? "unverified" : state;
+    db_done(st);
+    return state;
+}
+
+/* --- the cluster --- */
+
+static void put_counts(struct mp_writer *w, struct db_stmt *st)
+{
+    struct mp_doc d;
+    mp_doc_begin(w, &d);
+    while (db_step(st) == 1) {
+        mp_doc_int(w, &d, db_col_text(st, "word"), db_col_int(st, "n"));
+    }
+    db_done(st);
+    mp_doc_end(w, &d);
+}
+
+/* All nodes less those that are not active, which are few: a join of all costs twice as much, and every open page asks. */
+#define HEALTH_(which_nodes)                                                                  \
+    "SELECT word, sum(n) AS n, word IN ('stale', 'unhealthy', 'degraded') AS unwell FROM ("    \
+    "SELECT n.health_status AS word, count(*) AS n FROM nodes n" which_nodes " GROUP BY word"  \
+    " UNION ALL SELECT n.health_status, -1 FROM cluster_memberships m CROSS JOIN"              \
+    " (SELECT * FROM nodes n" which_nodes ") n ON n.id = m.node_id"                            \
+    " WHERE m.membership_status <> 'active') GROUP BY word HAVING sum(n) > 0 ORDER BY word"
+
+/* The active nodes by their health; people's computers have none. Returns how many are not well. */
+static int64_t put_health(struct fsm *f, struct mp_writer *w)
+{
+    struct mp_doc d;
+    int64_t unwell = 0;
+    struct db_stmt *st = db_prepare(
+        fsm_db(f), fsm_level(f) >= LEVEL_26 ? HEALTH_(" WHERE n.device_id IS NULL") : HEALTH_(""));
+    mp_doc_begin(w, &d);
+    while (db_step(st) == 1) {
+        mp_doc_int(w, &d, db_col_text(st, "word"), db_col_int(st, "n"));
+        unwell += db_col_int(st, "unwell") != 0 ? db_col_int(st, "n") : 0;
+    }
+    db_done(st);
+    mp_doc_end(w, &d);
+    return unwell;
+}
+
+void query_role_holders(struct db *db, const char *role, int64_t *ret_assigned,
+                        int64_t *ret_effective)
+{
+    const char *capability = role_capability(blob_str(role));
+    struct db_stmt *st = db_prepare(
+        db, "SELECT count(DISTINCT r.node_id) AS assigned,"
+            " count(DISTINCT CASE WHEN m.membership_status = 'active' AND r.status = 'active'"
+            "  AND n.health_status NOT IN ('stale', 'unhealthy') AND (?2 = '' OR EXISTS"
+            "  (SELECT 1 FROM node_capabilities c WHERE c.node_id = r.node_id"
+            "   AND c.capability = ?2)) THEN r.node_id END) AS effective"
+            " FROM node_role_assignments r JOIN nodes n ON n.id = r.node_id"
+            " JOIN cluster_memberships m ON m.node_id = r.node_id"
+            " WHERE r.role = ?1 AND r.status <> 'removed'");
+    db_bind_text(st, role);
+    db_bind_text(st, capability);
+    *ret_assigned = *ret_effective = 0;
+    if (db_step(st) == 1) {
+        *ret_assigned = db_col_int(st, "assigned");
+        *ret_effective = db_col_int(st, "effective");
+    }
+    db_done(st);
+}
+
+static bool is_required(struct fsm *f, const char *role)
+{
+    if (fsm_level(f) < LEVEL_MEMBERS) {
+        return false;
+    }
+    struct db_stmt *st = db_prepare(fsm_db(f),
+                                    "SELECT 1 AS yes FROM required_roles WHERE role = ?");
+    db_bind_text(st, role);
+    bool required = db_step(st) == 1;
+    db_done(st);
+    return required;
+}
+
+/* A gap: somebody should do it and nobody can. */
+static uint32_t put_coverage(struct fsm *f, struct mp_writer *w)
+{
+    uint32_t gaps = 0;
+    uint32_t rows = 0;
+    size_t at = mp_list_begin(w);
+    for (const struct role_kind *k = role_kinds; k->name != NULL; k++) {
+        int64_t assigned;
+        int64_t effective;
+        struct mp_doc d;
+        bool required = is_required(f, k->name);
+        query_role_holders(fsm_db(f), k->name, &assigned, &effective);
+        if (assigned == 0 && !required) {
+            continue;
+        }
+        bool gap = effective == 0;
+        mp_doc_begin(w, &d);
+        mp_doc_str(w, &d, "role", k->name);
+        mp_doc_bool(w, &d, "required", required);
+        mp_doc_int(w, &d, "assigned", assigned);
+        mp_doc_int(w, &d, "effective", effective);
+        mp_doc_bool(w, &d, "gap", gap);
+        mp_doc_end(w, &d);
+        gaps += gap;
+        rows++;
+    }
+    mp_list_end(w, at, rows);
+    return gaps;
+}
+
+static int64_t count(struct db *db, const char *sql)
+{
+    struct db_stmt *st = db_prepare(db, sql);
+    int64_t n = db_step(st) == 1 ? db_col_int(st, "n") : 0;
+    db_done(st);
+    return n;
+}
+
+/* --- why a cluster is not well, in sentences --- */
+
+#define REASONS_MAX 20
+
+struct reasons {
+    struct mp_writer *w;
+    uint32_t count;
+};
+
+static void add_reason(struct reasons *r, const char *fmt, ...) PRINTF_LIKE(2, 3);
+static void add_reason(struct reasons *r, const char *fmt, ...)
+{
+    char text[256];
+    va_list ap;
+    va_start(ap, fmt);
+    (void)vsnprintf(text, sizeof text, fmt, ap);
+    va_end(ap);
+    mp_put_str(r->w, text);
+    r->count++;
+}
+
+static void add_unwell_nodes(struct db *db, struct reasons *r, int64_t unwell)
+{
+    struct db_stmt *st = db_prepare(
+        db,
+        "SELECT n.name, n.health_status, coalesce(m.last_seen_at, 0) AS seen FROM nodes n"
+        " CROSS JOIN cluster_memberships m ON m.node_id = n.id WHERE m.membership_status = 'active'"
+        " AND n.health_status IN ('stale', 'unhealthy', 'degraded') ORDER BY n.name LIMIT ?");
+    int64_t named = 0;
+    db_bind_int(st, REASONS_MAX);
+    for (; db_step(st) == 1; named++) {
+        const char *health = db_col_text(st, "health_status");
+        char seen[32];
+        clock_format(db_col_int(st, "seen"), seen);
+        if (strcmp(health, "stale") != 0) {
+            add_reason(r, "node %s is %s: `rap doctor` there says why", db_col_text(st, "name"),
+                       health);
+        } else if (db_col_int(st, "seen") == 0) {
+            add_reason(r, "node %s is stale: it was never heard", db_col_text(st, "name"));
+        } else {
+            /* The state hears of it every few minutes; who leads knows better. */
+            add_reason(r, "node %s is stale: last heard %s or soon after: `rap node show %s`",
+                       db_col_text(st, "name"), seen, db_col_text(st, "name"));
+        }
+    }
+    db_done(st);
+    if (named < unwell) {
+        add_reason(r, "%lld more nodes are not well: `rap node list`", (long long)(unwell - named));
+    }
+}
+
+static void add_role_gaps(struct fsm *f, struct reasons *r)
+{
+    for (const struct role_kind *k = role_kinds; k->name != NULL; k++) {
+        int64_t assigned;
+        int64_t effective;
+        query_role_holders(fsm_db(f), k->name, &assigned, &effective);
+        if (effective > 0 || (assigned == 0 && !is_required(f, k->name))) {
+            continue;
+        }
+        if (assigned == 0) {
+            add_reason(r, "nobody has the role %s, which is required", k->name);
+        } else {
+            add_reason(r, "nobody who has the role %s can do it now: `rap role list`", k->name);
+        }
+    }
+}
+
+static void add_clocks(struct fsm *f, struct reasons *r, const struct query_live *live)
+{
+    char id[UUID_TEXT_MAX], name[NAME_MAX_BYTES + 1];
+    for (size_t i = 0; i < live->clocks_count; i++) {
+        const struct query_clock *k = &live->clocks[i];
+        uuid_format(&k->node_id, id);
+        (void)snprintf(name, sizeof name, "%s", id);
+        (void)fsm_node_name(fsm_db(f), id, name);
+        add_reason(r, "the clock of authority %s is %lld s %s those of a majority: set it", name,
+                   llabs(k->ahead_ms) / 1000, k->ahead_ms > 0 ? "ahead of" : "behind");
+    }
+    if (live->log_ahead_ms >= CLOCK_LEAP_MAX_MS) {
+        add_reason(
+            r,
+            "what was decided is stamped %lld s ahead: people's requests are refused until the"
+            " leader has set that back, a minute after the clocks are right",
+            (long long)(live->log_ahead_ms / 1000));
+    }
+}
+
+static void put_reasons(struct fsm *f, const struct query_live *live, int64_t unwell,
+                        int64_t partitions, int64_t alarms, struct mp_writer *w)
+{
+    struct reasons r = {.w = w};
+    size_t at = mp_list_begin(w);
+    if (!live->quorum) {
+        add_reason(&r, "no majority of the authority can be reached: `rap authority list --stale`");
+    }
+    add_unwell_nodes(fsm_db(f), &r, unwell);
+    add_role_gaps(f, &r);
+    if (partitions > 0) {
+        add_reason(&r, "authorities are out of contact: `rap partition list`");
+    }
+    if (alarms > 0) {
+        add_reason(&r, "certificates run out: `rap trust show`");
+    }
+    add_clocks(f, &r, live);
+    mp_list_end(w, at, r.count);
+}
+
+void query_cluster_more(struct fsm *f, const struct query_live *live, struct mp_writer *w,
+                        struct mp_doc *d)
+{
+    struct db *db = fsm_db(f);
+    struct db_stmt *st = db_prepare(db, "SELECT metadata FROM clusters LIMIT 1");
+    bool has = db_step(st) == 1 && !db_col_is_null(st, "metadata");
+    mp_doc_str(w, d, "metadata", has ? db_col_text(st, "metadata") : NULL);
+    db_done(st);
+    mp_doc_key(w, d, "nodes_by_health");
+    int64_t unwell = put_health(f, w);
+    mp_doc_key(w, d, "memberships");
+    put_counts(w, db_prepare(db, "SELECT membership_status AS word, count(*) AS n"
+                                 " FROM cluster_memberships GROUP BY membership_status"
+                                 " ORDER BY membership_status"));
+    mp_doc_key(w, d, "role_coverage");
+    uint32_t gaps = put_coverage(f, w);
+    int64_t partitions = fsm_level(f) < LEVEL_RECOVERY
+                             ? 0
+                             : count(db, "SELECT count(*) AS n FROM cluster_partitions"
+                                         " WHERE resolved_at IS NULL");
+    int64_t alarms = fsm_level(f) < LEVEL_MODEL
+                         ? 0
+                         : count(db, "SELECT count(*) AS n FROM certificate_alarms");
+    mp_doc_int(w, d, "role_gaps", gaps);
+    mp_doc_int(w, d, "open_partitions", partitions);
+    mp_doc_int(w, d, "certificate_alarms", alarms);
+    mp_doc_str(w, d, "health",
+               !live->quorum    ? "no_quorum"
+               : partitions > 0 ? "partitioned"
+               : gaps > 0 || alarms > 0 || unwell > 0 || live->clocks_count > 0 ||
+                       live->log_ahead_ms >= CLOCK_LEAP_MAX_MS
+                   ? "degraded"
+                   : "healthy");
+    mp_doc_key(w, d, "reasons");
+    put_reasons(f, live, unwell, partitions, alarms, w);
+}
+
+/* --- splits --- */
+
+/* --- organizations --- */

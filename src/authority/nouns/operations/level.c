@@ -1,0 +1,76 @@
+/* Schema levels: the state changes its shape at an index of the log, on every replica alike. */
+#include "authority/state/command.h"
+#include "authority/nouns/node_config/told.h"
+#include "authority/nouns/node_config/peers.h"
+#include "authority/nouns/identity/user.h"
+#include "authority/nouns/network/vpn.h"
+
+static int audit_raise(struct fsm_ctx *x, unsigned from)
+{
+    struct fsm_json j;
+    fsm_json_begin(&j);
+    fsm_json_int(&j, "from", from);
+    fsm_json_int(&j, "to", x->v->level);
+    const struct fsm_audit a = {
+        .event = "level_raised", .subject_type = "cluster", .subject_id = x->cluster_id};
+    int rc = fsm_audit_add(x, &a, fsm_json_end(&j));
+    fsm_json_fini(&j);
+    return rc;
+}
+
+/* A level is raised once every authority has said that it knows it. What this one never said it knows was raised by a
+ * leader that nobody may follow; what it did say so is missing because an older version was installed (decision 0045). */
+static int unknown_level(struct fsm_ctx *x, uint64_t level)
+{
+    return level <= x->f->level_told
+               ? -ERR_SCHEMA
+               : fsm_refuse(x, -ERR_UNSUPPORTED, "not every authority knows level %llu",
+                            (unsigned long long)level);
+}
+
+COMMAND_OF_NOBODY(level_raise);
+
+int fsm_level_raise(struct fsm_ctx *x, const struct level_raise *b)
+{
+    unsigned from = x->v->level;
+    if (b->level <= from) {
+        return fsm_refuse(x, -ERR_CONFLICT, "the state is at level %u already", from);
+    }
+    if (b->level > fsm_level_known(x->f)) {
+        return unknown_level(x, b->level);
+    }
+    struct errmsg em = ERRMSG_INIT;
+    int rc = fsm_tell(x->f, &x->config_changed);
+    rc = rc != 0 ? rc : fsm_schema_raise(x, (unsigned)b->level, &em);
+    if (rc != 0) {
+        return rc;
+    }
+    fsm_track_tables(x->f);
+    fsm_told_all(x->f);
+    x->v->level = (unsigned)b->level;
+    /* What every node is told grows. */
+    x->config_changed = x->config_changed || (from < LEVEL_RELAYS && b->level >= LEVEL_RELAYS) ||
+                        (from < LEVEL_26 && b->level >= LEVEL_26) ||
+                        (from < LEVEL_27 && b->level >= LEVEL_27) ||
+                        (from < LEVEL_29 && b->level >= LEVEL_29) ||
+                        (from < LEVEL_SIGNED && b->level >= LEVEL_SIGNED);
+    if (from < LEVEL_MESH && b->level >= LEVEL_MESH) {
+        x->telling = true;
+        rc = fsm_peers_begin(x);
+        x->telling = false;
+    }
+    if (rc == 0 && from < LEVEL_FACTORS && b->level >= LEVEL_FACTORS) {
+        rc = fsm_codes_begin(x);
+    }
+    if (rc == 0 && from < LEVEL_29 && b->level >= LEVEL_29) {
+        rc = fsm_vpn_old_epochs(x);
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    struct mp_doc d;
+    mp_doc_begin(&x->doc, &d);
+    mp_doc_int(&x->doc, &d, "level", (int64_t)b->level);
+    mp_doc_end(&x->doc, &d);
+    return x->cluster_id[0] == '\0' ? 0 : audit_raise(x, from);
+}

@@ -1,0 +1,29 @@
+/* The node of a person's own computer. It lives in their home, needs no root, is started by whoever needs it first, and ends by
+ * itself some minutes after the last use (node/computer.c). Nobody has to know of it.
+ *
+ * The first caller binds the socket, under a lock, and hands it to the node that it starts. So a second one finds a socket
+ * that takes connections while the node still begins: nobody polls, and none is started twice. */
+#ifndef RAP_ADMIN_USE_COMPUTER_H
+#define RAP_ADMIN_USE_COMPUTER_H
+
+#include "client/login/device.h"
+
+/* ~/.local/share/rap/CONTEXT (or below XDG_DATA_HOME). Makes nothing. */
+int computer_dir(const char *context, char out[DEVICE_PATH_MAX], struct errmsg *em);
+/* Whether a data directory is that of such a node, and whether it holds a membership. */
+bool computer_is(const char *data_dir);
+bool computer_has_joined(const char *data_dir);
+/* One process at a time prepares or removes the computer's node: the lock is held until the descriptor is closed. */
+int computer_lock(const char *data_dir, int *ret_fd, struct errmsg *em);
+/* Starts the node, whose socket takes connections when this returns. A node of another build than this program is
+ * replaced; what is open through that node goes on. */
+int computer_start(const char *data_dir, struct errmsg *em);
+/* For a program that runs for long. The node may have ended or been killed meanwhile: when this returns, one runs, of
+ * whatever build, for this program may be older than the others. -ERR_NOT_FOUND: there is no such directory. */
+int computer_wake(const char *data_dir, struct errmsg *em);
+/* The sign-in of its person lasts longer, if that is due: a program that runs for days asks for it now and then. */
+void computer_renew(const char *data_dir);
+/* Ends the node, and removes all it had. 0 also when there was none. only_if: asked under the lock; may be NULL. */
+int computer_remove(const char *data_dir, bool (*only_if)(const char *data_dir), struct errmsg *em);
+
+#endif

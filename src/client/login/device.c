@@ -1,0 +1,270 @@
+#include "client/login/device.h"
+
+#include "client/login/ssh_file.h"
+
+#include "base/clock.h"
+#include "base/file.h"
+#include "base/text.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <pwd.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+static int make_dir(const char *path, struct errmsg *em)
+{
+    return mkdir(path, 0700) == 0 || errno == EEXIST
+               ? 0
+               : errmsg_set(em, -ERR_IO, "%s: %s", path, strerror(errno));
+}
+
+int device_dir_name(char out[DEVICE_PATH_MAX], struct errmsg *em)
+{
+    const char *config = getenv("XDG_CONFIG_HOME");
+    const char *home = getenv("HOME");
+    const char *own = getenv(DEVICE_HOME);
+    if (own != NULL && own[0] == '/') {
+        (void)snprintf(out, DEVICE_PATH_MAX, "%s/config", own);
+        return 0;
+    }
+    if (config != NULL && config[0] == '/') {
+        (void)snprintf(out, DEVICE_PATH_MAX, "%s/rap", config);
+        return 0;
+    }
+    const struct passwd *who = home != NULL && home[0] == '/' ? NULL : getpwuid(geteuid());
+    home = home != NULL && home[0] == '/' ? home : who != NULL ? who->pw_dir : NULL;
+    if (home == NULL || strlen(home) > DEVICE_PATH_MAX - 128) {
+        out[0] = '\0';
+        return errmsg_set(em, -ERR_IO, "you have no home directory to keep a key in: set HOME");
+    }
+    (void)snprintf(out, DEVICE_PATH_MAX, "%s/.config/rap", home);
+    return 0;
+}
+
+int device_dir(char out[DEVICE_PATH_MAX], struct errmsg *em)
+{
+    int rc = device_dir_name(out, em);
+    if (rc == 0) {
+        char *last = strrchr(out, '/');
+        *last = '\0';
+        rc = make_dir(out, em);
+        *last = '/';
+    }
+    return rc != 0 ? rc : make_dir(out, em);
+}
+
+int device_lock(int *ret_fd, struct errmsg *em)
+{
+    char dir[DEVICE_PATH_MAX];
+    char path[DEVICE_PATH_MAX + 8];
+    int rc = device_dir(dir, em);
+    if (rc != 0) {
+        return rc;
+    }
+    (void)snprintf(path, sizeof path, "%s/lock", dir);
+    int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+    while (fd >= 0 && flock(fd, LOCK_EX) != 0) {
+        if (errno != EINTR) {
+            rc = file_errno("lock", path, em);
+            (void)close(fd);
+            return rc;
+        }
+    }
+    *ret_fd = fd;
+    return fd >= 0 ? 0 : file_errno("create", path, em);
+}
+
+static int key_path(const struct uuid *cluster_id, char out[DEVICE_PATH_MAX], struct errmsg *em)
+{
+    char id[UUID_TEXT_MAX];
+    int rc = device_dir_name(out, em);
+    size_t len = strlen(out);
+    uuid_format(cluster_id, id);
+    (void)snprintf(out + len, DEVICE_PATH_MAX - len, "/%s.key", id);
+    return rc;
+}
+
+enum { ASKS_KEY, ASKS_OPEN, ASKS_OPEN_SIGNATURE, ASKS_LATER, ASKS_LATER_SIGNATURE };
+
+/* One part of what the browser signed last, as bytes; false: it is not there. */
+static bool read_part(const struct device *d, int which, struct buf *ret)
+{
+    struct errmsg em = ERRMSG_INIT;
+    struct buf text;
+    buf_init(&text, (size_t)8 * ACCESS_ASK_MAX);
+    if (d->said != NULL) {
+        buf_add_str(&text, d->said);
+    }
+    int rc = d->said != NULL ? text.err : file_read(d->asks, &text, &em);
+    char *next = rc == 0 ? (char *)(uintptr_t)buf_cstr(&text) : NULL;
+    char *part = NULL;
+    for (int i = 0; i <= which && next != NULL; i++) {
+        part = strsep(&next, " ");
+    }
+    size_t len = part == NULL ? 0 : strlen(part) / 2;
+    uint8_t *out = len == 0 ? NULL : buf_grow(ret, len);
+    bool there = out != NULL && hex_decode(part, out, len) == 0;
+    buf_fini(&text);
+    return there;
+}
+
+int device_lent(struct device *ret, struct errmsg *em)
+{
+    struct buf key;
+    buf_init(&key, PKI_KEY_BYTES);
+    bool there = read_part(ret, ASKS_KEY, &key) && key.len == PKI_KEY_BYTES;
+    if (there) {
+        memcpy(ret->public_key, key.data, key.len);
+    }
+    buf_fini(&key);
+    return there ? 0 : errmsg_set(em, -ERR_NOT_LOGGED_IN, "the browser has signed nothing");
+}
+
+int device_load(const struct uuid *cluster_id, struct device *ret, struct errmsg *em)
+{
+    char path[DEVICE_PATH_MAX];
+    *ret = (struct device){.cluster_id = *cluster_id, .asks = getenv(DEVICE_ASKS)};
+    if (ret->asks != NULL) {
+        return device_lent(ret, em);
+    }
+    int rc = key_path(cluster_id, path, em);
+    if (rc != 0 || !file_exists(path)) {
+        return rc;
+    }
+    rc = pki_key_load(path, NULL, &ret->key, em);
+    if (rc == 0) {
+        pki_key_public(ret->key, ret->public_key);
+    }
+    return rc;
+}
+
+void device_make(const struct uuid *cluster_id, struct device *ret)
+{
+    *ret = (struct device){.cluster_id = *cluster_id, .key = pki_key_generate()};
+    pki_key_public(ret->key, ret->public_key);
+}
+
+int device_can_keep(struct errmsg *em)
+{
+    static const char bytes[1024]; /* more than a key has */
+    char dir[DEVICE_PATH_MAX], path[DEVICE_PATH_MAX + 8];
+    int lock;
+    int rc = device_lock(&lock, em);
+    if (rc == 0) {
+        (void)device_dir_name(dir, em);
+        (void)snprintf(path, sizeof path, "%s/probe", dir);
+        rc = file_write_atomic(path, blob_of(bytes, sizeof bytes), 0600, em);
+        (void)unlink(path);
+        (void)close(lock);
+    }
+    return rc;
+}
+
+int device_keep(const struct device *d, struct errmsg *em)
+{
+    char path[DEVICE_PATH_MAX];
+    int lock;
+    int rc = device_lock(&lock, em);
+    if (rc != 0) {
+        return rc;
+    }
+    rc = key_path(&d->cluster_id, path, em);
+    rc = rc != 0 ? rc : pki_key_save(d->key, path, NULL, em);
+    (void)close(lock);
+    return rc;
+}
+
+int device_forget(const struct uuid *cluster_id, struct errmsg *em)
+{
+    char path[DEVICE_PATH_MAX];
+    struct pki_key *key = NULL;
+    int rc = key_path(cluster_id, path, em);
+    if (rc != 0) {
+        return rc;
+    }
+    if (pki_key_load(path, NULL, &key, NULL) == 0) {
+        ssh_file_forget(key);
+        pki_key_free(key);
+    }
+    return unlink(path) == 0 ? 1
+           : errno == ENOENT ? 0
+                             : errmsg_set(em, -ERR_IO, "%s: %s", path, strerror(errno));
+}
+
+void device_fini(struct device *d)
+{
+    pki_key_free(d->key);
+    d->key = NULL;
+}
+
+static void sign_bind(const struct access_bind *bind, const struct pki_key *key, const char *domain,
+                      uint8_t signature[PKI_SIG_BYTES])
+{
+    struct buf said;
+    buf_init(&said, 256);
+    msg_encode(&access_bind_desc, bind, &said);
+    pki_sign(key, domain, buf_blob(&said), signature);
+    buf_fini(&said);
+}
+
+void access_bind_sign(const struct access_bind *bind, const struct pki_key *key,
+                      uint8_t signature[PKI_SIG_BYTES])
+{
+    sign_bind(bind, key, ACCESS_BIND_DOMAIN, signature);
+}
+
+void access_code_sign(const struct access_bind *bind, const struct pki_key *code,
+                      uint8_t signature[PKI_SIG_BYTES])
+{
+    sign_bind(bind, code, ACCESS_CODE_DOMAIN, signature);
+}
+
+/* What there is to say was said by the browser. Where that is gone, the request is nobody's, and refused. */
+static void put_signed(const struct device *d, struct buf *ask, uint8_t signature[PKI_SIG_BYTES],
+                       struct access_request *rq)
+{
+    const bool later = rq->verb == ACCESS_LEASE;
+    struct buf by;
+    buf_init(&by, PKI_SIG_BYTES);
+    bool there = read_part(d, later ? ASKS_LATER : ASKS_OPEN, ask) &&
+                 read_part(d, later ? ASKS_LATER_SIGNATURE : ASKS_OPEN_SIGNATURE, &by) &&
+                 by.len == PKI_SIG_BYTES;
+    memset(signature, 0, PKI_SIG_BYTES);
+    if (there) {
+        memcpy(signature, by.data, PKI_SIG_BYTES);
+    }
+    buf_fini(&by);
+    rq->ask = buf_blob(ask);
+    rq->signature = blob_of(signature, PKI_SIG_BYTES);
+    rq->device_key = blob_of(d->public_key, sizeof d->public_key);
+}
+
+void device_sign_ask(const struct device *d, const struct access_ask *what, struct buf *ask,
+                     uint8_t signature[PKI_SIG_BYTES], struct access_request *rq)
+{
+    if (d->asks != NULL || d->said != NULL) {
+        put_signed(d, ask, signature, rq);
+        return;
+    }
+    msg_encode(&access_ask_desc, what, ask);
+    rq->ask = buf_blob(ask);
+    rq->as_node = d->key == NULL;
+    if (d->key != NULL) {
+        pki_sign(d->key, ACCESS_ASK_DOMAIN, rq->ask, signature);
+        rq->signature = blob_of(signature, PKI_SIG_BYTES);
+        rq->device_key = blob_of(d->public_key, sizeof d->public_key);
+    }
+}
+
+void device_sign_whoami(const struct device *d, const struct uuid *node_id, struct buf *ask,
+                        uint8_t signature[PKI_SIG_BYTES], struct access_request *rq)
+{
+    const struct access_ask what = {.cluster_id = d->cluster_id,
+                                    .entry_node_id = *node_id,
+                                    .session_id = uuid_new(),
+                                    .resource = blob_str("*"),
+                                    .asked_at_ms = clock_wall_ms()};
+    device_sign_ask(d, &what, ask, signature, rq);
+}

@@ -1,0 +1,95 @@
+#include "client/names/door.h"
+
+#include "pki/pki.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define TRIES 4 /* addresses, where somebody else who works here has the first */
+
+/* Of 127.128.0.0/9. The last byte is 1 to 254, as a host's. */
+static uint32_t address_of(const struct door_wish *w, unsigned nth)
+{
+    uint8_t hash[PKI_HASH_BYTES];
+    struct buf text;
+    buf_init(&text, 1024);
+    buf_add(&text, w->person, PKI_KEY_BYTES);
+    buf_add_str(&text, w->service);
+    buf_addf(&text, "/%u", nth);
+    pki_sha256(buf_blob(&text), hash);
+    buf_fini(&text);
+    return 0x7f800000u | (hash[0] & 0x7fu) << 16 | (uint32_t)hash[1] << 8 | (hash[2] % 254u + 1);
+}
+
+/* The only program here that may bind it. Where it is missing, or may not, that is as without it. */
+static int bind_low(int fd, const struct sockaddr_in *at)
+{
+    static const char *const where[] = {"/usr/lib/rap/bind-low", "/usr/local/lib/rap/bind-low"};
+    char address[INET_ADDRSTRLEN], port[8];
+    int status = 0;
+    (void)inet_ntop(AF_INET, &at->sin_addr, address, sizeof address);
+    (void)snprintf(port, sizeof port, "%u", ntohs(at->sin_port));
+    pid_t child = fork();
+    if (child == 0) {
+        for (size_t i = 0; i < ARRAY_SIZE(where) && dup2(fd, STDIN_FILENO) == 0; i++) {
+            (void)execl(where[i], "bind-low", address, port, (char *)NULL);
+        }
+        _exit(EACCES);
+    }
+    while (child > 0 && waitpid(child, &status, 0) < 0 && errno == EINTR) {
+    }
+    return child > 0 && WIFEXITED(status) ? WEXITSTATUS(status) : EACCES;
+}
+
+/* 0, or an errno. */
+static int open_at(const struct sockaddr_in *at, int *ret_fd)
+{
+    const int on = 1;
+    int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    int rc = fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) != 0 ||
+                     bind(fd, (const struct sockaddr *)at, sizeof *at) != 0
+                 ? errno
+                 : 0;
+    rc = rc == EACCES && fd >= 0 ? bind_low(fd, at) : rc;
+    rc = rc != 0 || listen(fd, SOMAXCONN) == 0 ? rc : errno;
+    if (rc != 0 && fd >= 0) {
+        close(fd);
+    }
+    *ret_fd = fd;
+    return rc;
+}
+
+int door_open(struct door *d, uv_loop_t *loop, const struct door_wish *w,
+              void (*client)(void *data, uv_stream_t *client), void *data, struct errmsg *em)
+{
+    struct sockaddr_in at = {.sin_family = AF_INET, .sin_port = htons(w->port)};
+    int fd = -1;
+    int rc = EADDRINUSE;
+    for (unsigned i = 0; i < TRIES && rc == EADDRINUSE; i++) {
+        at.sin_addr.s_addr = htonl(address_of(w, i));
+        rc = open_at(&at, &fd);
+    }
+    if (rc != 0) {
+        return errmsg_set(em, rc == EADDRINUSE ? -ERR_BUSY : -ERR_DENIED, "port %u %s", w->port,
+                          rc == EADDRINUSE ? "is taken on this computer"
+                          : rc == EACCES   ? "is for root here"
+                                           : strerror(rc));
+    }
+    d->port = xcalloc(1, sizeof *d->port);
+    rc = port_adopt(d->port, loop, fd, client, data, em);
+    if (rc != 0) {
+        door_close(d);
+        return rc;
+    }
+    (void)inet_ntop(AF_INET, &at.sin_addr, d->address, sizeof d->address);
+    return 0;
+}
+
+void door_close(struct door *d)
+{
+    port_free(d->port);
+    d->port = NULL;
+}

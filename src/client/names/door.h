@@ -1,0 +1,26 @@
+/* A service on a loopback address of its own, at the port that it has over there: the same address each time. */
+#ifndef RAP_ADMIN_USE_DOOR_H
+#define RAP_ADMIN_USE_DOOR_H
+
+#include "client/tunnel/port.h"
+
+struct door {
+    struct port *port; /* NULL: closed */
+    char address[16];  /* "127.143.7.21" */
+};
+
+struct door_wish {
+    const uint8_t *person; /* PKI_KEY_BYTES: their device's key */
+    const char *service;   /* its id */
+    uint16_t port;
+};
+/* Ports below 1024 need the package (nss/bind_low.c). -ERR_BUSY: a program of this computer has that port on every address. */
+int door_open(struct door *d, uv_loop_t *loop, const struct door_wish *w,
+              void (*client)(void *data, uv_stream_t *client), void *data, struct errmsg *em);
+static inline bool door_is_open(const struct door *d)
+{
+    return d->port != NULL;
+}
+void door_close(struct door *d);
+
+#endif

@@ -1,0 +1,111 @@
+#include "client/ssh/host_key.h"
+
+#include "client/login/device.h"
+#include "base/file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define SUFFIX ".rap"
+#define LINE_BYTES_MAX 16384
+
+/* Both this program and the one that asks later are children of the same ssh. */
+static char *note_path(void)
+{
+    char dir[DEVICE_PATH_MAX];
+    return device_dir_name(dir, NULL) == 0 ? xasprintf("%s/via.%ld", dir, (long)getppid()) : NULL;
+}
+
+void host_key_note(const struct uuid *node_id)
+{
+    char text[UUID_TEXT_MAX];
+    char *path = note_path();
+    if (path != NULL && node_id == NULL) {
+        (void)unlink(path);
+    } else if (path != NULL) {
+        uuid_format(node_id, text);
+        (void)file_write_atomic(path, blob_str(text), 0600, NULL);
+    }
+    free(path);
+}
+
+/* The lines of known_hosts for a name, which may stand there hashed: ssh-keygen knows how. Each is printed under `as`. */
+static unsigned print_known(const char *known_hosts, const char *name, const char *as)
+{
+    char line[LINE_BYTES_MAX];
+    unsigned count = 0;
+    int out[2];
+    if (pipe2(out, O_CLOEXEC) != 0) {
+        return 0;
+    }
+    pid_t pid = fork();
+    if (pid == 0) {
+        int nobody = open("/dev/null", O_WRONLY);
+        if (nobody < 0 || dup2(out[1], STDOUT_FILENO) < 0 || dup2(nobody, STDERR_FILENO) < 0) {
+            _exit(127);
+        }
+        (void)execlp("ssh-keygen", "ssh-keygen", "-F", name, "-f", known_hosts, (char *)NULL);
+        _exit(127);
+    }
+    (void)close(out[1]);
+    FILE *f = fdopen(out[0], "r");
+    while (f != NULL && pid > 0 && fgets(line, sizeof line, f) != NULL) {
+        const char *rest = line[0] == '#' ? NULL : strchr(line, ' ');
+        if (rest != NULL) {
+            printf("%s%s", as, rest);
+            count++;
+        }
+    }
+    if (f != NULL) {
+        (void)fclose(f);
+    }
+    while (pid > 0 && waitpid(pid, NULL, 0) < 0 && errno == EINTR) {
+    }
+    return count;
+}
+
+static void believe(const char *known_hosts, const char *name, const char *type, const char *key)
+{
+    FILE *f = fopen(known_hosts, "ae");
+    if (f != NULL) {
+        fprintf(f, "%s %s %s\n", name, type, key);
+        (void)fclose(f);
+    }
+}
+
+int host_key_main(const char *name, const char *type, const char *key)
+{
+    char dir[DEVICE_PATH_MAX];
+    struct buf node;
+    char *note = note_path();
+    size_t len = strlen(name);
+    const size_t suffix = sizeof SUFFIX - 1;
+    const bool dotted = len > suffix && strcmp(name + len - suffix, SUFFIX) == 0;
+    if (note == NULL || device_dir(dir, NULL) != 0) {
+        free(note);
+        return 1;
+    }
+    buf_init(&node, UUID_TEXT_MAX);
+    const bool of_several = file_read(note, &node, NULL) == 0;
+    const bool asks_for_order = strcmp(key, "NONE") == 0;
+    if (of_several && !asks_for_order) {
+        (void)unlink(note);
+    }
+    char *known_hosts = path_join(dir, "known_hosts");
+    char *alias = xasprintf("%.*s%s%s", (int)(dotted ? len - suffix : len), name,
+                            of_several ? "." : "", of_several ? buf_cstr(&node) : "");
+    if (of_several || dotted) { /* else ssh finds it itself */
+        unsigned known = print_known(known_hosts, alias, name);
+        if (known == 0 && of_several && !asks_for_order) {
+            believe(known_hosts, alias, type, key);
+            printf("%s %s %s\n", name, type, key);
+        }
+    }
+    free(alias);
+    free(known_hosts);
+    free(note);
+    buf_fini(&node);
+    return 0;
+}

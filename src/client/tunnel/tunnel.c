@@ -1,0 +1,539 @@
+/*            tunnel_add
+ *                │
+ *      dial ─> request ─> answer ──refused, final──> ended
+ *        ^                  │ ok
+ *        │ again_ms         v
+ *        └──── lost <── frames both ways ── all said ──> ended
+ *
+ * The hold is a conversation like a stream, without a duct. So is that about the lease: again and again, once half of the
+ * time that it had left is over, the device asks for a later end, which it gets as long as the grant stands. */
+#include "client/tunnel/tunnel.h"
+
+#include "client/login/computer.h"
+
+#include "base/clock.h"
+#include "base/net/frame_pipe.h"
+#include "base/text.h"
+
+#include <sys/queue.h>
+
+#define FRAME_MAX (RPC_FRAME_MAX)
+#define AGAIN_MIN_MS 100
+#define AGAIN_MAX_MS 2000
+#define HOLD 0             /* numbers of conversations that are no stream */
+#define RENEWAL UINT64_MAX
+#define LOOK_AT_LEASE_MS 30000 /* the wall clock decides, and a host may sleep */
+#define RENEW_MIN_MS 5000
+#define NEARLY_OVER_MS (2 * LOOK_AT_LEASE_MS) /* such a lease could end between two looks */
+
+struct talk;
+struct line { /* one connection to the node */
+    struct frame_pipe pipe;
+    uv_connect_t rq;
+    struct talk *talk;
+    bool started; /* connected, or not to be */
+};
+
+struct talk {
+    struct tunnel *t;
+    uint64_t number;   /* of the stream */
+    struct line *line; /* NULL: none now */
+    bool answered;     /* on this pipe */
+    bool was_open;     /* an answer said so, once */
+    bool woke;         /* the node of this computer, and has no answer since */
+    bool at_once;      /* the next try */
+    struct uuid egress;
+    uv_timer_t again;
+    uint64_t lost_ms, pause_ms;
+    struct duct duct;
+    struct tunnel_stream s;
+    bool over;
+    int rc;
+    char detail[384];
+    unsigned handles; /* that still close: the timer, the duct, lines */
+    LIST_ENTRY(talk) link;
+};
+LIST_HEAD(talk_list, talk);
+
+struct tunnel {
+    struct tunnel_config cfg;
+    char resource[RESOURCE_TEXT_MAX + 1];
+    char data_dir[4096];
+    struct uuid session_id, lease_id;
+    struct uuid recording;
+    bool record_tried;
+    char protocol[PROTOCOL_MAX_BYTES + 1];
+    int64_t expires_at_ms, renew_at_ms; /* wall clock, of the lease; 0: there is none yet */
+    uint64_t next;
+    uint64_t received; /* by streams that are over */
+    struct talk_list talks;
+    bool closing, told;
+    unsigned calling; /* a callback of the caller's, who may close us there */
+};
+
+static void maybe_free(struct tunnel *t)
+{
+    if (t->closing && t->calling == 0 && LIST_EMPTY(&t->talks)) {
+        free(t);
+    }
+}
+
+static bool is_stream(const struct talk *k)
+{
+    return k->number != HOLD && k->number != RENEWAL;
+}
+
+static void talk_release(struct talk *k)
+{
+    struct tunnel *t = k->t;
+    if (--k->handles > 0) {
+        return;
+    }
+    LIST_REMOVE(k, link);
+    t->received += k->duct.received;
+    t->calling++;
+    if (k->s.free_handles != NULL) {
+        k->s.free_handles(k->s.handles);
+    }
+    if (k->s.ended != NULL) {
+        k->s.ended(k->s.data, k->rc, k->detail);
+    }
+    bool whole = t->cfg.many ? k->number == HOLD : is_stream(k);
+    if (whole && !t->closing && !t->told) {
+        t->told = true;
+        t->cfg.ended(t->cfg.data, k->rc, k->detail, &t->lease_id);
+    }
+    free(k);
+    t->calling--;
+    maybe_free(t);
+}
+
+static void on_timer_closed(uv_handle_t *h)
+{
+    talk_release(h->data);
+}
+
+static void talk_end(struct talk *k, int rc, const char *detail)
+{
+    if (k->over) {
+        return;
+    }
+    k->over = true;
+    k->rc = rc;
+    (void)snprintf(k->detail, sizeof k->detail, "%s", detail);
+    uv_close((uv_handle_t *)&k->again, on_timer_closed);
+    if (is_stream(k)) {
+        duct_end(&k->duct, rc, "");
+    }
+    if (k->line != NULL && k->line->started) {
+        frame_pipe_close(&k->line->pipe);
+    }
+    if (k->number == HOLD) { /* the others live by it */
+        struct talk *o;
+        struct talk *next;
+        for (o = LIST_FIRST(&k->t->talks); o != NULL; o = next) {
+            next = LIST_NEXT(o, link);
+            if (o != k) {
+                talk_end(o, rc, detail);
+            }
+        }
+    }
+}
+
+static void on_duct_ended(void *data, int rc, const char *why)
+{
+    struct talk *k = data;
+    talk_end(k, rc, why);
+    talk_release(k);
+}
+
+static int on_duct_send(void *data, struct blob frame)
+{
+    struct talk *k = data;
+    return k->line == NULL || !k->answered ? -ERR_CLOSED : frame_pipe_send(&k->line->pipe, frame);
+}
+
+/* --- the way to the node --- */
+
+static void dial(struct talk *k);
+
+/* Not once it is over: that would be a new one, which somebody may have to approve. */
+static bool is_renewal_due(const struct tunnel *t)
+{
+    int64_t now_ms = clock_wall_ms();
+    return now_ms >= t->renew_at_ms && now_ms < t->expires_at_ms - RENEW_MIN_MS;
+}
+
+static void on_again(uv_timer_t *t)
+{
+    struct talk *k = t->data;
+    if (k->number == RENEWAL) {
+        computer_renew(k->t->data_dir);
+    }
+    if (k->number == RENEWAL && !is_renewal_due(k->t)) {
+        k->pause_ms = 0;
+        (void)uv_timer_start(t, on_again, LOOK_AT_LEASE_MS, 0);
+    } else {
+        dial(k);
+    }
+}
+
+/* Twice as long as the last time. */
+static void wait_longer(struct talk *k, uint64_t min_ms, uint64_t max_ms)
+{
+    k->pause_ms = k->pause_ms == 0 ? min_ms : k->pause_ms * 2 < max_ms ? k->pause_ms * 2 : max_ms;
+    (void)uv_timer_start(&k->again, on_again, k->pause_ms, 0);
+}
+
+/* Who asked for it may have been killed: then nobody waits any more. */
+static bool is_patient(const struct talk *k)
+{
+    return k->t->cfg.patient && !k->duct.in_ended && clock_wall_ms() < k->t->expires_at_ms;
+}
+
+static void try_again(struct talk *k)
+{
+    uint64_t now_ms = clock_mono_ms();
+    if (k->over) {
+        return;
+    }
+    if (k->at_once) {
+        k->at_once = false;
+        (void)uv_timer_start(&k->again, on_again, 0, 0);
+        return;
+    }
+    if (k->number == RENEWAL) {
+        wait_longer(k, RENEW_MIN_MS, LOOK_AT_LEASE_MS);
+        return;
+    }
+    if (k->lost_ms == 0) {
+        k->lost_ms = now_ms;
+        if (k->t->cfg.way != NULL) {
+            k->t->cfg.way(k->t->cfg.data, false);
+        }
+    } else if (now_ms - k->lost_ms > ACCESS_WAIT_MS && !is_patient(k)) {
+        talk_end(k, -ERR_TIMEOUT, "there was no way to the service for five minutes");
+        return;
+    }
+    wait_longer(k, AGAIN_MIN_MS, AGAIN_MAX_MS);
+}
+
+static void send_request(struct talk *k)
+{
+    struct tunnel *t = k->t;
+    uint8_t signature[PKI_SIG_BYTES];
+    struct buf ask;
+    struct buf out;
+    const struct access_ask what = {.cluster_id = t->cfg.device->cluster_id,
+                                    .entry_node_id = t->cfg.node_id,
+                                    .session_id = k->number == RENEWAL ? uuid_new() : t->session_id,
+                                    .resource = blob_str(t->resource),
+                                    .asked_at_ms = clock_wall_ms(),
+                                    .ssh_key = t->cfg.ssh_key};
+    struct access_request rq = {.verb = k->number == RENEWAL ? ACCESS_LEASE : ACCESS_OPEN,
+                                .stream = is_stream(k) ? k->number : 0,
+                                .resume = k->was_open,
+                                .received = is_stream(k) ? k->duct.received : 0,
+                                .speaks = DUCT_EXACT,
+                                .desk = t->cfg.desk && is_stream(k),
+                                .ssh_login = t->cfg.ssh_login,
+                                .recorder = t->cfg.record == NULL ? RECORDER_NONE
+                                            : t->record_tried     ? RECORDER_TRIED
+                                                                  : RECORDER_THERE,
+                                .recording_id = t->recording,
+                                .egress_node_id = k->was_open ? k->egress : t->cfg.egress};
+    buf_init(&ask, ACCESS_ASK_MAX);
+    buf_init(&out, FRAME_MAX);
+    device_sign_ask(t->cfg.device, &what, &ask, signature, &rq);
+    msg_encode(&access_request_desc, &rq, &out);
+    (void)frame_pipe_send(&k->line->pipe, buf_blob(&out));
+    buf_fini(&out);
+    buf_fini(&ask);
+}
+
+/* What may be different in a moment, once it was open. */
+static bool is_passing(const struct talk *k, int rc)
+{
+    return k->was_open && (err_retryable(rc) || rc == -ERR_NO_SERVICE) && rc != -ERR_CLOSED;
+}
+
+static struct talk *talk_new(struct tunnel *t, uint64_t number);
+
+/* The lease ends then: a later end is asked for when half of the time is over, and at once by a session that begins
+ * just before the end. */
+static void on_lease(struct tunnel *t, int64_t expires_at_ms)
+{
+    int64_t now_ms = clock_wall_ms();
+    bool first = t->renew_at_ms == 0;
+    t->expires_at_ms = expires_at_ms > t->expires_at_ms ? expires_at_ms : t->expires_at_ms;
+    t->renew_at_ms = now_ms + (t->expires_at_ms - now_ms) / 2;
+    if (!first || t->cfg.once) {
+        return;
+    }
+    struct talk *renewal = talk_new(t, RENEWAL);
+    if (t->expires_at_ms - now_ms <= NEARLY_OVER_MS) {
+        t->renew_at_ms = now_ms;
+        dial(renewal);
+    } else {
+        (void)uv_timer_start(&renewal->again, on_again, RENEW_MIN_MS, 0);
+    }
+}
+
+/* What is decided stands for half of the time that is left. Where nobody could decide, or the clocks are apart
+ * (-ERR_EXPIRED), the question is still due, and asked again soon. */
+static void on_renewed(struct talk *k, struct blob frame)
+{
+    struct access_answer m;
+    char ends[64];
+    int64_t ends_ms = 0;
+    int rc = msg_decode(&access_answer_desc, MSG_LENIENT, frame, &m);
+    rc = rc != 0 ? rc : err_from_wire(m.error);
+    if (rc == 0) {
+        mp_find_str(m.doc, "expires_at", ends, sizeof ends);
+        (void)clock_parse(ends, &ends_ms);
+    }
+    if (!err_retryable(rc) && rc != -ERR_NO_SERVICE && rc != -ERR_EXPIRED) {
+        on_lease(k->t, ends_ms);
+    }
+}
+
+/* The node will be asked again. */
+static void begin_recording(struct talk *k, bool must)
+{
+    struct tunnel *t = k->t;
+    struct errmsg em = ERRMSG_INIT;
+    t->record_tried = true;
+    t->recording = t->cfg.record(t->cfg.data, must, &em);
+    if (must && uuid_is_nil(&t->recording)) {
+        (void)errmsg_wrap(&em, 0, "this has to be recorded, and cannot be");
+        talk_end(k, -ERR_RECORDED, em.text);
+    } else {
+        k->at_once = true;
+    }
+}
+
+static void on_answer(struct talk *k, struct blob frame)
+{
+    struct access_answer m;
+    struct tunnel *t = k->t;
+    char detail[384];
+    int rc = msg_decode(&access_answer_desc, MSG_LENIENT, frame, &m);
+    if (rc == 0 && m.error != 0) {
+        t->lease_id = m.lease_id;
+        (void)snprintf(detail, sizeof detail, "%.*s", (int)m.detail.len,
+                       (const char *)m.detail.data);
+        rc = err_from_wire(m.error);
+        if (rc == -ERR_RECORDED && t->cfg.record != NULL && !t->record_tried) {
+            begin_recording(k, strcmp(detail, "must") == 0);
+        } else if (!is_passing(k, rc)) {
+            talk_end(k, rc, detail);
+        }
+        return; /* the node closes the line */
+    }
+    if (rc != 0) {
+        talk_end(k, rc,
+                 "the node of this host speaks another language: is it of the same version?");
+        return;
+    }
+    if (is_stream(k) && !t->cfg.network && blob_equal(m.protocol, blob_str("network"))) {
+        (void)snprintf(detail, sizeof detail,
+                       "%s is a whole network: `rap connect %s` lets every program reach it",
+                       t->cfg.resource, t->cfg.resource);
+        talk_end(k, -ERR_INVALID, detail);
+        return;
+    }
+    bool first = !k->was_open;
+    bool was_lost = k->lost_ms != 0;
+    k->answered = k->was_open = true;
+    k->woke = false;
+    k->lost_ms = k->pause_ms = 0;
+    k->egress = m.node_id;
+    t->lease_id = m.lease_id;
+    if (t->cfg.at != NULL) {
+        t->cfg.at(t->cfg.data, &m.node_id, m.egress_count);
+    }
+    if (was_lost && t->cfg.way != NULL) {
+        t->cfg.way(t->cfg.data, true);
+    }
+    if (m.expires_at_ms > t->expires_at_ms) {
+        on_lease(t, m.expires_at_ms);
+    }
+    if (is_stream(k) && k->s.in == NULL && k->s.plug == NULL) {
+        struct blob head = blob_of(NULL, 0);
+        k->s.opened(k->s.data, &k->s, &head);
+        duct_put(&k->duct, head);
+        duct_attach(&k->duct, k->s.in, k->s.out);
+    }
+    if (is_stream(k) && duct_link(&k->duct, m.received, m.speaks) != 0) {
+        talk_end(k, -ERR_MALFORMED, "the other end says it has what was never sent");
+    } else if (k->number == HOLD && first && t->cfg.opened != NULL) {
+        text_copy(t->protocol, sizeof t->protocol, m.protocol);
+        t->cfg.opened(t->cfg.data, 0, "", &t->lease_id);
+    }
+}
+
+static void on_frame(void *data, struct blob frame)
+{
+    struct line *l = data;
+    struct talk *k = l->talk;
+    int rc;
+    char why[DUCT_WHY_MAX];
+    if (k->over) {
+        return;
+    }
+    if (k->number == RENEWAL) {
+        on_renewed(k, frame);
+    } else if (!k->answered) {
+        on_answer(k, frame);
+    } else if (is_stream(k)) {
+        if (duct_frame(&k->duct, frame) != 0) {
+            talk_end(k, -ERR_MALFORMED, "malformed frame");
+        }
+    } else if (duct_is_bye(frame, &rc, why)) {
+        talk_end(k, rc, why);
+    }
+}
+
+static void on_drained(void *data)
+{
+    struct line *l = data;
+    if (is_stream(l->talk) && !l->talk->over) {
+        duct_writable(&l->talk->duct);
+    }
+}
+
+static void on_line_closed(void *data, int rc)
+{
+    struct line *l = data;
+    struct talk *k = l->talk;
+    (void)rc;
+    k->line = NULL;
+    k->answered = false;
+    free(l);
+    if (!k->over && is_stream(k)) {
+        duct_unlink(&k->duct);
+        if (duct_said_all(&k->duct)) {
+            talk_end(k, 0, ""); /* only the last word was not confirmed */
+        }
+    }
+    if (!is_stream(k) || !k->duct.last) {
+        try_again(k);
+    }
+    talk_release(k);
+}
+
+/* The node of a person's own computer ends while nobody is connected, or may be killed: whoever needs it starts it. */
+static bool wake_node(struct talk *k, int status)
+{
+    bool none = status == UV_ENOENT || status == UV_ECONNREFUSED;
+    k->at_once = none && !k->woke && computer_wake(k->t->data_dir, NULL) == 0;
+    k->woke = k->woke || k->at_once;
+    return k->at_once;
+}
+
+static void on_connected(uv_connect_t *rq, int status)
+{
+    static const struct frame_pipe_vtab vtab = {
+        .frame = on_frame, .closed = on_line_closed, .drained = on_drained};
+    struct line *l = rq->data;
+    struct talk *k = l->talk;
+    l->started = true;
+    frame_pipe_start(&l->pipe, &vtab, l, FRAME_MAX);
+    if (status == 0 && !k->over) {
+        send_request(k);
+        return;
+    }
+    /* UV_EAGAIN: many connect at once, and the node has not come to this one yet. */
+    if (!k->over && !wake_node(k, status) && !k->was_open && k->number != RENEWAL &&
+        status != UV_EAGAIN) {
+        talk_end(k, status == UV_EACCES ? -ERR_DENIED : -ERR_UNREACHABLE,
+                 status == UV_EACCES ? "this user may not reach the node of this host"
+                                     : "no node runs on this host: start it, `rap agent run`");
+    }
+    frame_pipe_close(&l->pipe);
+}
+
+static void dial(struct talk *k)
+{
+    char path[ACCESS_SOCKET_MAX];
+    struct line *l = xcalloc(1, sizeof *l);
+    access_socket_path(k->t->data_dir, path);
+    l->talk = k;
+    l->rq.data = l;
+    k->line = l;
+    k->handles++;
+    CHECK(uv_pipe_init(k->t->cfg.loop, &l->pipe.pipe, 0) == 0);
+    uv_pipe_connect(&l->rq, &l->pipe.pipe, path, on_connected);
+}
+
+/* --- sessions and streams --- */
+
+static struct talk *talk_new(struct tunnel *t, uint64_t number)
+{
+    struct talk *k = xcalloc(1, sizeof *k);
+    *k = (struct talk){.t = t, .number = number, .handles = 1};
+    CHECK(uv_timer_init(t->cfg.loop, &k->again) == 0);
+    k->again.data = k;
+    LIST_INSERT_HEAD(&t->talks, k, link);
+    return k;
+}
+
+struct tunnel *tunnel_open(const struct tunnel_config *cfg)
+{
+    struct tunnel *t = xcalloc(1, sizeof *t);
+    *t = (struct tunnel){.cfg = *cfg, .session_id = uuid_new()};
+    (void)snprintf(t->resource, sizeof t->resource, "%s", cfg->resource);
+    for (char *p = t->resource; *p != '\0'; p++) { /* every name is in lower case */
+        *p = text_lower(*p);
+    }
+    (void)snprintf(t->data_dir, sizeof t->data_dir, "%s", cfg->data_dir);
+    LIST_INIT(&t->talks);
+    if (cfg->many) {
+        dial(talk_new(t, HOLD));
+    }
+    return t;
+}
+
+void tunnel_add(struct tunnel *t, const struct tunnel_stream *s)
+{
+    struct talk *k = talk_new(t, ++t->next);
+    k->s = *s;
+    k->handles++;
+    duct_init(&k->duct,
+              &(struct duct_config){
+                  .loop = t->cfg.loop, .data = k, .send = on_duct_send, .ended = on_duct_ended});
+    if (s->plug != NULL) {
+        duct_plug_in(&k->duct, s->plug);
+    } else if (s->in != NULL) {
+        duct_attach(&k->duct, s->in, s->out);
+    }
+    dial(k);
+}
+
+const char *tunnel_protocol(const struct tunnel *t)
+{
+    return t->protocol;
+}
+
+uint64_t tunnel_received(const struct tunnel *t)
+{
+    const struct talk *k;
+    uint64_t all = t->received;
+    LIST_FOREACH(k, &t->talks, link)
+    {
+        all += k->duct.received;
+    }
+    return all;
+}
+
+void tunnel_close(struct tunnel *t)
+{
+    struct talk *k;
+    struct talk *next;
+    t->closing = true;
+    for (k = LIST_FIRST(&t->talks); k != NULL; k = next) {
+        next = LIST_NEXT(k, link);
+        talk_end(k, -ERR_CANCELED, "");
+    }
+    maybe_free(t);
+}

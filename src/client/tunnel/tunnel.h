@@ -1,0 +1,62 @@
+/* A session at a resource: any number of streams through this host's node, each between something local and the
+ * service. When the node restarts or the network goes, streams wait for another way and go on where they were. */
+#ifndef RAP_ADMIN_USE_TUNNEL_H
+#define RAP_ADMIN_USE_TUNNEL_H
+
+#include "client/login/device.h"
+#include "stream/duct.h"
+
+struct tunnel;
+
+struct tunnel_config {
+    uv_loop_t *loop;
+    const char *data_dir;
+    const struct device *device; /* without a key: in the name of this host */
+    struct uuid node_id;         /* of this host */
+    const char *resource;
+    struct uuid egress;    /* the node behind which it is, of several that serve it; nil: any */
+    struct blob ssh_key;   /* by which ssh will sign in at the other end; or empty */
+    struct blob ssh_login; /* as whom; or empty: nobody said */
+    bool patient;          /* looks for a way as long as the lease lasts; else for five minutes */
+    bool once;    /* the device signed once, and is away: no later end of the lease is asked for */
+    bool desk;    /* a desktop, as the pictures of a worker (wire/workspace_batch.h) */
+    bool many;    /* the session is held open for streams to come; else it is its one stream */
+    bool network; /* the stream is the way into a whole network, and not a program's */
+    void *data;
+    /* many: it is open (rc 0), or was refused. May be NULL. */
+    void (*opened)(void *data, int rc, const char *detail, const struct uuid *lease_id);
+    /* The session is over: refused, ended by somebody else, or its way was gone for too long; detail is for
+     * people. Not after tunnel_close. With many, no stream is left. */
+    void (*ended)(void *data, int rc, const char *detail, const struct uuid *lease_id);
+    /* Each time it answers: the node behind which the service is, of so many. May be NULL. */
+    void (*at)(void *data, const struct uuid *node_id, uint64_t of);
+    /* Called when the grant wants a recording; must: nothing is opened without one. Returns the recording's id, or nil
+     * with the reason in em. The callback is NULL unless the terminal is one of the node's own. */
+    struct uuid (*record)(void *data, bool must, struct errmsg *em);
+    /* up false: the way is gone, and looked for. May be NULL. */
+    void (*way)(void *data, bool up);
+};
+
+struct tunnel *tunnel_open(const struct tunnel_config *cfg);
+/* in and out as duct_attach; the handles are closed by the tunnel, then free_handles(handles). ended: of this
+ * stream, may be NULL. */
+struct tunnel_stream {
+    uv_stream_t *in, *out;  /* or NULL, and `opened` */
+    struct duct_plug *plug; /* in place of them; the caller's until it has ended or is pulled */
+    void *handles;
+    void (*free_handles)(void *handles);
+    void *data;
+    void (*ended)(void *data, int rc, const char *detail);
+    /* The service answered: sets in, out, handles and free_handles of s, and what goes out before all that is read
+     * there, which is copied. A stream that is refused ends without it: its client is the caller's still. */
+    void (*opened)(void *data, struct tunnel_stream *s, struct blob *ret_first);
+};
+void tunnel_add(struct tunnel *t, const struct tunnel_stream *s);
+/* With many, once it is open: what is spoken there. "": the node that dials it is older, and does not say. */
+const char *tunnel_protocol(const struct tunnel *t);
+/* What the service has said so far, in bytes of all streams. */
+uint64_t tunnel_received(const struct tunnel *t);
+/* Streams end; freed when all is closed. */
+void tunnel_close(struct tunnel *t);
+
+#endif

@@ -1,0 +1,424 @@
+#include "fabric/https/https_identity.h"
+
+#include "base/clock.h"
+#include "base/file.h"
+#include "base/log.h"
+
+#include <gnutls/x509.h>
+#include <pthread.h>
+#include <sys/stat.h>
+
+#define LOOK_MS 2000 /* files are looked at this often at most */
+#define PEM_MAX (1u << 20)
+
+struct https_creds {
+    gnutls_certificate_credentials_t cred;
+    int refs; /* counted under the identity's lock, but for the last: see https_creds_put */
+    struct https_identity *of;
+};
+
+/* Tells one state of a file from another. */
+struct stamp {
+    struct timespec changed; /* its rights count, too: the file may have become readable */
+    off_t size;
+    ino_t inode;
+};
+
+struct https_identity {
+    pthread_mutex_t lock; /* of the three credentials below */
+    struct https_creds *own, *files, *made;
+    pthread_mutex_t looking; /* of all that follows; taken before `lock` */
+    char *cert, *key;        /* NULL: nobody named files */
+    struct stamp seen[2];
+    uint64_t looked_ms;
+    int64_t ends_ms;   /* when the certificate that was read last ends */
+    struct errmsg why; /* "": the files' certificate is in use */
+};
+
+struct https_identity *https_identity_new(void)
+{
+    struct https_identity *id = xcalloc(1, sizeof *id);
+    CHECK(pthread_mutex_init(&id->lock, NULL) == 0);
+    CHECK(pthread_mutex_init(&id->looking, NULL) == 0);
+    return id;
+}
+
+static void lock(struct https_identity *id)
+{
+    CHECK(pthread_mutex_lock(&id->lock) == 0);
+}
+
+static void unlock(struct https_identity *id)
+{
+    CHECK(pthread_mutex_unlock(&id->lock) == 0);
+}
+
+static struct https_creds *creds_new(struct https_identity *id)
+{
+    struct https_creds *c = xcalloc(1, sizeof *c);
+    CHECK(gnutls_certificate_allocate_credentials(&c->cred) == 0);
+    c->of = id;
+    c->refs = 1;
+    return c;
+}
+
+void https_creds_put(struct https_creds *c)
+{
+    if (c == NULL) {
+        return;
+    }
+    lock(c->of);
+    int left = --c->refs;
+    unlock(c->of);
+    if (left == 0) {
+        gnutls_certificate_free_credentials(c->cred);
+        free(c);
+    }
+}
+
+gnutls_certificate_credentials_t https_creds_gnutls(const struct https_creds *c)
+{
+    return c->cred;
+}
+
+/* Puts c in place of the credentials at `at`. Sessions that use the old ones keep them. */
+static void replace(struct https_identity *id, struct https_creds **at, struct https_creds *c)
+{
+    lock(id);
+    struct https_creds *before = *at;
+    *at = c;
+    unlock(id);
+    https_creds_put(before);
+}
+
+int https_identity_set(struct https_identity *id, const struct blob *chain, size_t count,
+                       const struct pki_key *key, struct errmsg *em)
+{
+    struct https_creds *c = creds_new(id);
+    struct buf pem;
+    struct buf der;
+    gnutls_x509_privkey_t priv = NULL;
+    gnutls_x509_crt_t *crt = NULL;
+    unsigned crt_count = 0;
+    buf_init(&pem, PEM_MAX);
+    buf_init(&der, 256);
+    for (size_t i = 0; i < count; i++) {
+        (void)pki_pem_add(chain[i], &pem);
+    }
+    gnutls_datum_t text = {.data = pem.data, .size = (unsigned)pem.len};
+    int rv = gnutls_x509_crt_list_import2(&crt, &crt_count, &text, GNUTLS_X509_FMT_PEM, 0);
+    rv = rv < 0 ? rv : gnutls_x509_privkey_init(&priv);
+    if (rv >= 0 && pki_key_der(key, &der) == 0) {
+        gnutls_datum_t d = {.data = der.data, .size = (unsigned)der.len};
+        rv = gnutls_x509_privkey_import_pkcs8(priv, &d, GNUTLS_X509_FMT_DER, NULL,
+                                              GNUTLS_PKCS_PLAIN);
+    }
+    rv = rv < 0 ? rv : gnutls_certificate_set_x509_key(c->cred, crt, (int)crt_count, priv);
+    for (unsigned i = 0; i < crt_count; i++) {
+        gnutls_x509_crt_deinit(crt[i]);
+    }
+    gnutls_free(crt);
+    gnutls_x509_privkey_deinit(priv);
+    buf_fini(&pem);
+    buf_wipe(&der);
+    if (rv < 0) {
+        https_creds_put(c);
+        return errmsg_set(em, -ERR_CRYPTO, "own certificate: %s", gnutls_strerror(rv));
+    }
+    replace(id, &id->own, c);
+    return 0;
+}
+
+/* --- files --- */
+
+static void stamp(const char *path, struct stamp *ret)
+{
+    struct stat st;
+    *ret = (struct stamp){.size = -1};
+    if (stat(path, &st) == 0) {
+        *ret = (struct stamp){.changed = st.st_ctim, .size = st.st_size, .inode = st.st_ino};
+    }
+}
+
+static bool stamp_equal(const struct stamp *a, const struct stamp *b)
+{
+    return a->changed.tv_sec == b->changed.tv_sec && a->changed.tv_nsec == b->changed.tv_nsec &&
+           a->size == b->size && a->inode == b->inode;
+}
+
+/* A certificate and its key, as PEM. */
+struct pair {
+    gnutls_x509_crt_t *crt;
+    unsigned count;
+    gnutls_x509_privkey_t key;
+};
+
+static void pair_fini(struct pair *p)
+{
+    for (unsigned i = 0; i < p->count; i++) {
+        gnutls_x509_crt_deinit(p->crt[i]);
+    }
+    gnutls_free(p->crt);
+    gnutls_x509_privkey_deinit(p->key);
+}
+
+static bool belongs_to(gnutls_x509_crt_t crt, gnutls_x509_privkey_t key)
+{
+    uint8_t a[64], b[64];
+    size_t a_len = sizeof a;
+    size_t b_len = sizeof b;
+    return gnutls_x509_crt_get_key_id(crt, 0, a, &a_len) == 0 &&
+           gnutls_x509_privkey_get_key_id(key, 0, b, &b_len) == 0 && a_len == b_len &&
+           memcmp(a, b, a_len) == 0;
+}
+
+/* Sorts the certificates: first the key's own, then its issuer, and so on, because programs write them in any order.
+ * Returns how many there are. Certificates that belong to none of them stay behind. */
+static unsigned sort(struct pair *p)
+{
+    unsigned n = 0;
+    for (unsigned i = 0; i < p->count; i++) {
+        if (n == 0 ? belongs_to(p->crt[i], p->key)
+                   : gnutls_x509_crt_check_issuer(p->crt[n - 1], p->crt[i]) != 0) {
+            gnutls_x509_crt_t found = p->crt[i];
+            p->crt[i] = p->crt[n];
+            p->crt[n++] = found;
+            i = n - 1; /* the next may be any of the rest */
+        }
+    }
+    return n;
+}
+
+static int read_pair(const char *const path[2], struct blob cert, struct blob key, struct pair *ret,
+                     struct errmsg *em)
+{
+    gnutls_datum_t cert_text = {.data = (unsigned char *)(uintptr_t)cert.data,
+                                .size = (unsigned)cert.len};
+    gnutls_datum_t key_text = {.data = (unsigned char *)(uintptr_t)key.data,
+                               .size = (unsigned)key.len};
+    int rv = gnutls_x509_crt_list_import2(&ret->crt, &ret->count, &cert_text, GNUTLS_X509_FMT_PEM,
+                                          0);
+    if (rv < 0) {
+        ret->count = 0;
+        return errmsg_set(em, -ERR_INVALID, "%s is no certificate in PEM: %s", path[0],
+                          gnutls_strerror(rv));
+    }
+    if (key.len > 0 && memmem(key.data, key.len, "ENCRYPTED", 9) != NULL) {
+        return errmsg_set(
+            em, -ERR_INVALID,
+            "%s is encrypted, and nobody types its password here: write it plain, for "
+            "the service's user alone: openssl pkey -in F -out F2",
+            path[1]);
+    }
+    CHECK(gnutls_x509_privkey_init(&ret->key) == 0);
+    rv = gnutls_x509_privkey_import2(ret->key, &key_text, GNUTLS_X509_FMT_PEM, NULL, 0);
+    return rv >= 0 ? 0
+                   : errmsg_set(em, -ERR_INVALID, "%s is no private key in PEM: %s", path[1],
+                                gnutls_strerror(rv));
+}
+
+static int read_file(const char *path, struct buf *ret, struct errmsg *em)
+{
+    int rc = file_read(path, ret, em);
+    return rc != -ERR_DENIED
+               ? rc
+               : errmsg_set(
+                     em, rc,
+                     "the node's user may not read %s: have what renews it install a copy for "
+                     "that user (install -o rap -m 600)",
+                     path);
+}
+
+/* Loads the files into *at. ret_ends_ms: when the certificate ends. */
+static int load_pair(struct https_identity *id, const char *cert_path, const char *key_path,
+                     struct https_creds **at, int64_t *ret_ends_ms, struct errmsg *em)
+{
+    const char *const path[2] = {cert_path, key_path};
+    struct buf cert;
+    struct buf key;
+    struct pair p = {.count = 0};
+    buf_init(&cert, PEM_MAX);
+    buf_init(&key, PEM_MAX);
+    int rc = read_file(cert_path, &cert, em);
+    rc = rc != 0 ? rc : read_file(key_path, &key, em);
+    rc = rc != 0 ? rc : read_pair(path, buf_blob(&cert), buf_blob(&key), &p, em);
+    unsigned count = rc == 0 ? sort(&p) : 0;
+    if (rc == 0 && count == 0) {
+        rc = errmsg_set(em, -ERR_INVALID, "%s and %s do not belong together", cert_path, key_path);
+    }
+    if (rc == 0) {
+        struct https_creds *c = creds_new(id);
+        int rv = gnutls_certificate_set_x509_key(c->cred, p.crt, (int)count, p.key);
+        if (rv >= 0) {
+            *ret_ends_ms = (int64_t)gnutls_x509_crt_get_expiration_time(p.crt[0]) * 1000;
+            replace(id, at, c);
+        } else {
+            https_creds_put(c);
+            rc = errmsg_set(em, -ERR_INVALID, "%s: %s", cert_path, gnutls_strerror(rv));
+        }
+    }
+    pair_fini(&p);
+    buf_fini(&cert);
+    buf_wipe(&key);
+    return rc;
+}
+
+static void name_files(struct https_identity *id, const char *cert, const char *key)
+{
+    free(id->cert);
+    free(id->key);
+    id->cert = xstrdup(cert);
+    id->key = xstrdup(key);
+    stamp(cert, &id->seen[0]);
+    stamp(key, &id->seen[1]);
+}
+
+static int load(struct https_identity *id, struct errmsg *em)
+{
+    id->why = (struct errmsg)ERRMSG_INIT;
+    int rc = load_pair(id, id->cert, id->key, &id->files, &id->ends_ms, &id->why);
+    return rc == 0 ? 0 : errmsg_set(em, rc, "%s", id->why.text);
+}
+
+int https_identity_files(struct https_identity *id, const char *cert, const char *key,
+                         struct errmsg *em)
+{
+    CHECK(pthread_mutex_lock(&id->looking) == 0);
+    name_files(id, cert, key);
+    int rc = load(id, em);
+    CHECK(pthread_mutex_unlock(&id->looking) == 0);
+    return rc;
+}
+
+int https_identity_take_made(struct https_identity *id, const char *path, struct errmsg *em)
+{
+    int64_t ends_ms;
+    return load_pair(id, path, path, &id->made, &ends_ms, em);
+}
+
+static struct https_creds *take(struct https_identity *id, bool for_browsers)
+{
+    lock(id);
+    struct https_creds *c = !for_browsers       ? id->own
+                            : id->files != NULL ? id->files
+                            : id->made != NULL  ? id->made
+                                                : id->own;
+    if (c != NULL) {
+        c->refs++;
+    }
+    unlock(id);
+    return c;
+}
+
+/* Takes the common name if it is among the certificate's names. Of a certificate for several applications the first
+ * name may be any of theirs. */
+static bool read_name(gnutls_x509_crt_t crt, char *ret, size_t size)
+{
+    unsigned critical;
+    size_t len = size;
+    if (gnutls_x509_crt_get_dn_by_oid(crt, GNUTLS_OID_X520_COMMON_NAME, 0, 0, ret, &len) == 0 &&
+        strchr(ret, '*') == NULL && gnutls_x509_crt_check_hostname(crt, ret) != 0) {
+        return true;
+    }
+    len = size;
+    return gnutls_x509_crt_get_subject_alt_name(crt, 0, ret, &len, &critical) ==
+               GNUTLS_SAN_DNSNAME &&
+           strchr(ret, '*') == NULL;
+}
+
+static bool read_wildcard(gnutls_x509_crt_t crt, char *ret, size_t size)
+{
+    char name[256];
+    int kind = 0;
+    for (unsigned i = 0; kind >= 0; i++) {
+        unsigned critical;
+        size_t len = sizeof name;
+        kind = gnutls_x509_crt_get_subject_alt_name(crt, i, name, &len, &critical);
+        if (kind == GNUTLS_SAN_DNSNAME && strncmp(name, "*.", 2) == 0) {
+            (void)snprintf(ret, size, "%s", name + 2);
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Of what browsers are shown. */
+static bool read_shown(struct https_identity *id,
+                       bool (*read)(gnutls_x509_crt_t crt, char *ret, size_t size), char *ret,
+                       size_t size)
+{
+    gnutls_x509_crt_t crt = NULL;
+    gnutls_datum_t der;
+    struct https_creds *c = take(id, true);
+    int rv = c == NULL ? -1 : gnutls_certificate_get_crt_raw(c->cred, 0, 0, &der);
+    rv = rv < 0 ? rv : gnutls_x509_crt_init(&crt);
+    rv = rv < 0 ? rv : gnutls_x509_crt_import(crt, &der, GNUTLS_X509_FMT_DER);
+    bool named = rv >= 0 && read(crt, ret, size);
+    gnutls_x509_crt_deinit(crt);
+    https_creds_put(c);
+    return named;
+}
+
+bool https_identity_name(struct https_identity *id, char *ret, size_t size)
+{
+    return read_shown(id, read_name, ret, size);
+}
+
+bool https_identity_wildcard(struct https_identity *id, char *ret, size_t size)
+{
+    return read_shown(id, read_wildcard, ret, size);
+}
+
+static void look_again(struct https_identity *id)
+{
+    struct stamp now[2];
+    struct errmsg em = ERRMSG_INIT;
+    uint64_t now_ms = clock_mono_ms();
+    if (id->cert == NULL || now_ms - id->looked_ms < LOOK_MS) {
+        return;
+    }
+    id->looked_ms = now_ms;
+    stamp(id->cert, &now[0]);
+    stamp(id->key, &now[1]);
+    if (stamp_equal(&now[0], &id->seen[0]) && stamp_equal(&now[1], &id->seen[1])) {
+        return;
+    }
+    memcpy(id->seen, now, sizeof now);
+    if (load(id, &em) == 0) {
+        log_info(LOG_FABRIC, "certificate of the api read again", "file=%s", id->cert);
+    } else {
+        /* A program that replaces both files may be between the two; then the other file changes soon, too. */
+        log_warn(LOG_FABRIC, "certificate of the api not taken, the one before stays", "why=\"%s\"",
+                 em.text);
+    }
+}
+
+void https_identity_state(struct https_identity *id, struct https_shown *ret)
+{
+    CHECK(pthread_mutex_lock(&id->looking) == 0);
+    look_again(id);
+    *ret = (struct https_shown){.named = id->cert != NULL, .ends_ms = id->ends_ms, .why = id->why};
+    CHECK(pthread_mutex_unlock(&id->looking) == 0);
+}
+
+struct https_creds *https_creds_get(struct https_identity *id, const char *name)
+{
+    CHECK(pthread_mutex_lock(&id->looking) == 0);
+    look_again(id);
+    CHECK(pthread_mutex_unlock(&id->looking) == 0);
+    return take(id, strcasecmp(name, HTTPS_OWN_NAME) != 0);
+}
+
+void https_identity_free(struct https_identity *id)
+{
+    if (id != NULL) {
+        replace(id, &id->own, NULL);
+        replace(id, &id->files, NULL);
+        replace(id, &id->made, NULL);
+        CHECK(pthread_mutex_destroy(&id->looking) == 0);
+        CHECK(pthread_mutex_destroy(&id->lock) == 0);
+        free(id->cert);
+        free(id->key);
+        free(id);
+    }
+}

@@ -1,0 +1,18 @@
+/* Between https.c, which shows an identity, and https_identity.c, which has it. */
+#ifndef RAP_FABRIC_HTTPS_IDENTITY_H
+#define RAP_FABRIC_HTTPS_IDENTITY_H
+
+#include "fabric/https/https.h"
+
+#include <gnutls/gnutls.h>
+
+/* Credentials that sessions keep while the identity moves on. */
+struct https_creds;
+/* The present credentials for a client that asked for name ("": for none). NULL: there are none yet. Any thread. */
+struct https_creds *https_creds_get(struct https_identity *id, const char *name);
+void https_creds_put(struct https_creds *c); /* NULL-safe */
+/* Shown to browsers as long as there is nothing from files. */
+int https_identity_take_made(struct https_identity *id, const char *path, struct errmsg *em);
+gnutls_certificate_credentials_t https_creds_gnutls(const struct https_creds *c);
+
+#endif

@@ -1,0 +1,96 @@
+#include "fabric/https/https_plain.h"
+
+#include "base/buf.h"
+#include "base/file.h"
+#include "wire/http/http1.h"
+
+#include <sys/socket.h>
+
+bool https_plain_is(struct blob said)
+{
+    return said.len > 0 && said.data[0] >= 'A' && said.data[0] <= 'Z';
+}
+
+bool https_plain_is_whole(struct blob said)
+{
+    return said.len >= HTTPS_PLAIN_MAX || memmem(said.data, said.len, "\r\n\r\n", 4) != NULL;
+}
+
+/* The text goes into a line of a header, and into what a terminal shows. */
+static bool is_plain_text(struct blob b)
+{
+    for (size_t i = 0; i < b.len; i++) {
+        if (b.data[i] <= ' ' || b.data[i] >= 0x7f || strchr("<>\"\\", b.data[i]) != NULL) {
+            return false;
+        }
+    }
+    return b.len > 0;
+}
+
+#define CHALLENGE "/.well-known/acme-challenge/"
+#define CHALLENGE_MAX 1024
+
+/* Whoever gives certificates asks for what their client has put there. The name of the file is a token, and leads nowhere else. */
+static bool answer_challenge(int fd, struct blob target, const char *folder)
+{
+    static const char letters[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-";
+    const size_t skip = sizeof CHALLENGE - 1;
+    struct buf text, out;
+    if (folder == NULL || target.len <= skip || target.len > skip + 255 ||
+        memcmp(target.data, CHALLENGE, skip) != 0) {
+        return false;
+    }
+    char *path = xasprintf("%s%.*s", folder, (int)target.len, (const char *)target.data);
+    char *token = path + strlen(folder) + skip;
+    buf_init(&text, CHALLENGE_MAX);
+    buf_init(&out, (size_t)2 * CHALLENGE_MAX);
+    bool there = strspn(token, letters) == strlen(token) && file_read(path, &text, NULL) == 0;
+    if (there) {
+        buf_addf(&out,
+                 "HTTP/1.1 200 OK\r\nContent-Type: application/octet-stream\r\nContent-Length: "
+                 "%zu\r\nConnection: close\r\n\r\n",
+                 text.len);
+        buf_add(&out, text.data, text.len);
+        (void)send(fd, out.data, out.len, MSG_NOSIGNAL);
+    }
+    buf_fini(&text);
+    buf_fini(&out);
+    free(path);
+    return there;
+}
+
+/* 307: the same request there. Nothing is kept: another day another program may have that port. */
+void https_plain_answer(int fd, struct blob request, const char *challenges)
+{
+    struct http1_head h;
+    struct buf out;
+    char *url = NULL;
+    if (http1_read_request(request, &h) > 0) {
+        if (answer_challenge(fd, h.target, challenges)) {
+            return;
+        }
+        struct blob host = http1_value(&h, "Host");
+        if (is_plain_text(host) && memchr(host.data, '/', host.len) == NULL &&
+            is_plain_text(h.target) && h.target.data[0] == '/') {
+            url = xasprintf("https://%.*s%.*s", (int)host.len, (const char *)host.data,
+                            (int)h.target.len, (const char *)h.target.data);
+        }
+    }
+    char *text = url == NULL ? xstrdup("This port speaks HTTPS: begin the address with https://\n")
+                             : xasprintf("This port speaks HTTPS: %s\n", url);
+    buf_init(&out, 4 * HTTPS_PLAIN_MAX);
+    buf_addf(&out, "HTTP/1.1 %s\r\n", url == NULL ? "400 Bad Request" : "307 Temporary Redirect");
+    if (url != NULL) {
+        buf_addf(&out, "Location: %s\r\n", url);
+    }
+    buf_addf(&out,
+             "Content-Type: text/plain; charset=utf-8\r\nContent-Length: %zu\r\nConnection: "
+             "close\r\n\r\n%s",
+             strlen(text), text);
+    (void)send(fd, out.data, out.len,
+               MSG_NOSIGNAL); /* the socket of a new connection takes that much */
+    buf_fini(&out);
+    free(url);
+    free(text);
+}

@@ -1,0 +1,129 @@
+#include "fabric/https/tls_out.h"
+
+#include "base/log.h"
+#include "fabric/https/tls_pipes.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#define HANDSHAKE_MS 10000u
+#define LAST_WORDS_MS 10000u /* the service has so long to end after the caller did */
+
+struct tls_out {
+    struct tls_pipes p;
+    gnutls_certificate_credentials_t cred;
+    int service;
+    uv_poll_t service_poll, plain_poll;
+    uv_timer_t deadline;
+    unsigned handles;
+    bool closing, shaken, said_end;
+};
+
+static void on_handle_closed(uv_handle_t *h)
+{
+    struct tls_out *t = h->data;
+    if (--t->handles == 0) {
+        tls_pipes_end(&t->p);
+        gnutls_certificate_free_credentials(t->cred);
+        (void)close(t->service);
+        (void)close(t->p.plain);
+        free(t);
+    }
+}
+
+static void end(struct tls_out *t)
+{
+    if (!t->closing) {
+        t->closing = true;
+        uv_close((uv_handle_t *)&t->service_poll, on_handle_closed);
+        uv_close((uv_handle_t *)&t->plain_poll, on_handle_closed);
+        uv_close((uv_handle_t *)&t->deadline, on_handle_closed);
+    }
+}
+
+static void on_deadline(uv_timer_t *timer)
+{
+    end(timer->data);
+}
+
+static void on_ready(uv_poll_t *p, int status, int events);
+
+static void watch(uv_poll_t *p, int events)
+{
+    CHECK((events == 0 ? uv_poll_stop(p) : uv_poll_start(p, events, on_ready)) == 0);
+}
+
+static void move(struct tls_out *t)
+{
+    tls_pipes_move(&t->p);
+    const struct pipe *in = &t->p.in, *out = &t->p.out;
+    if (t->p.broken || (in->ended && !pipe_waits(in))) {
+        end(t); /* the caller reads what is left, and then the end */
+        return;
+    }
+    if (out->ended && !pipe_waits(out) && !t->said_end) {
+        t->said_end = true;
+        (void)gnutls_bye(t->p.tls, GNUTLS_SHUT_WR);
+        CHECK(uv_timer_start(&t->deadline, on_deadline, LAST_WORDS_MS, 0) == 0);
+    }
+    watch(&t->service_poll,
+          (pipe_waits(in) ? 0 : UV_READABLE) | (pipe_waits(out) ? UV_WRITABLE : 0));
+    watch(&t->plain_poll,
+          (pipe_waits(out) || out->ended ? 0 : UV_READABLE) | (pipe_waits(in) ? UV_WRITABLE : 0));
+}
+
+static void shake(struct tls_out *t)
+{
+    int rv = gnutls_handshake(t->p.tls);
+    if (rv == 0) {
+        t->shaken = true;
+        CHECK(uv_timer_stop(&t->deadline) == 0);
+        move(t);
+    } else if (gnutls_error_is_fatal(rv) != 0) {
+        log_info(LOG_FABRIC, "no handshake with a service", "why=\"%s\"", gnutls_strerror(rv));
+        end(t);
+    } else {
+        watch(&t->service_poll,
+              gnutls_record_get_direction(t->p.tls) == 0 ? UV_READABLE : UV_WRITABLE);
+    }
+}
+
+static void on_ready(uv_poll_t *p, int status, int events)
+{
+    struct tls_out *t = p->data;
+    (void)status; /* reading shows what has happened */
+    (void)events;
+    if (!t->closing) {
+        (t->shaken ? move : shake)(t);
+    }
+}
+
+int tls_out_open(uv_loop_t *loop, int service, int *ret, struct errmsg *em)
+{
+    int pair[2];
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, pair) != 0) {
+        int rc = errmsg_set(em, -ERR_IO, "socketpair: %s", strerror(errno));
+        (void)close(service);
+        return rc;
+    }
+    struct tls_out *t = xcalloc(1, sizeof *t);
+    t->service = service;
+    t->p.plain = pair[0];
+    CHECK(fcntl(service, F_SETFL, fcntl(service, F_GETFL) | O_NONBLOCK) == 0);
+    CHECK(gnutls_certificate_allocate_credentials(&t->cred) == 0);
+    CHECK(gnutls_init(&t->p.tls, GNUTLS_CLIENT | GNUTLS_NONBLOCK | GNUTLS_NO_SIGNAL) == 0);
+    CHECK(gnutls_set_default_priority(t->p.tls) == 0);
+    CHECK(gnutls_credentials_set(t->p.tls, GNUTLS_CRD_CERTIFICATE, t->cred) == 0);
+    gnutls_transport_set_int(t->p.tls, service);
+    CHECK(uv_poll_init(loop, &t->service_poll, service) == 0);
+    CHECK(uv_poll_init(loop, &t->plain_poll, pair[0]) == 0);
+    CHECK(uv_timer_init(loop, &t->deadline) == 0);
+    t->service_poll.data = t->plain_poll.data = t->deadline.data = t;
+    t->handles = 3;
+    CHECK(uv_timer_start(&t->deadline, on_deadline, HANDSHAKE_MS, 0) == 0);
+    *ret = pair[1];
+    shake(t);
+    return 0;
+}

@@ -1,0 +1,25 @@
+/* Which networks rap-net is asked for, and which of them it may touch. */
+#ifndef RAP_NET_CIDR_H
+#define RAP_NET_CIDR_H
+
+#include "net_helper/links.h"
+
+#include <stddef.h>
+
+#define ALLOWED "/etc/rap/networks"
+#define INNER ((struct cidr){0xc6120000u, 15}) /* 198.18.0.0/15 */
+
+/* "10.20.0.0/16"; the text is changed. False: it is no network. */
+bool cidr_read(char *text, struct cidr *ret);
+bool cidr_is_within(struct cidr a, struct cidr b);
+struct cidr_route {
+    struct cidr to;
+    unsigned metric;
+    char device[IF_NAMESIZE];
+};
+/* The routes of table main to that network or a part of it; how many, at most `max`. */
+size_t cidr_routes(struct cidr within, struct cidr_route *ret, size_t max);
+/* False for what no host is led to, and for what ALLOWED, if it is there, does not list. */
+bool cidr_may_touch(struct cidr n);
+
+#endif

@@ -1,0 +1,56 @@
+/* The tables `inet rap` and `arp rap`: what comes through the tunnel is forwarded while the node says so, several times a second, and gets an
+ * address that the network behind knows. A child `nft -i` owns them, so they end with this program; nobody else's `flush
+ * ruleset` touches it. */
+#ifndef RAP_NET_FIREWALL_H
+#define RAP_NET_FIREWALL_H
+
+#include "net_helper/links.h"
+
+#include <stddef.h>
+
+#define LED_MORE_MAX 16
+
+/* Another device by which a part of a network is reached, such as a VLAN. */
+struct led_device {
+    char name[IF_NAMESIZE]; /* "": this and the rest are none */
+    bool guarded;
+};
+
+struct led {
+    long long since_ms, until_ms; /* held */
+    struct cidr network;
+    uint32_t as;      /* where it begins for people, if that is not network.base; else 0 */
+    uint32_t address; /* 0: that of the device */
+    uint32_t names;   /* the internet: a server of names that this host asks */
+    unsigned zone;    /* of connections, 1 to 65535 */
+    bool bare;        /* without NAT: its hosts answer by way of `address` */
+    bool held;        /* now */
+    bool guarded;     /* the device forwards for people's tunnels alone */
+    bool near;        /* it is reached by another route than the one to everywhere */
+    bool
+        peer; /* the device is that of a peer of WireGuard (net/wireguard.h), and ends when it is held no more */
+    char device[IF_NAMESIZE];
+    struct led_device more[LED_MORE_MAX];
+};
+
+/* Starts nft and has it make a table, whose chain `last` is the last thing that it makes. False, with a text, as below. */
+bool firewall_make(const char *commands, const char *table, const char *last, char *ret_why,
+                   size_t size);
+/* Has it run a line of commands, all of them or none. */
+void firewall_say(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
+
+/* False, with a text: there is no nft, or the kernel does not take its table. */
+bool firewall_begin(const char *tun, char *ret_why, size_t size);
+/* The networks that are led to, or may be soon. */
+void firewall_set(const char *tun, const struct led *led, size_t count);
+/* The tunnel forwards for tun_ms from now, and the address of a network (0: none) is here for ms. */
+void firewall_alive(const char *tun, unsigned tun_ms, uint32_t address, unsigned ms);
+/* Tells the hosts of the network that its address is here: a gratuitous ARP request (RFC 5227 section 2.3). Only a raw socket could
+ * send one, which needs a second capability. So the kernel asks for a token address, and a rule makes the announcement of that. */
+void firewall_announce(const struct led *l);
+/* The address is not here any more. */
+void firewall_left(uint32_t address);
+/* What nft complained of is here to be read; -1: nothing yet. */
+int firewall_errors(void);
+
+#endif

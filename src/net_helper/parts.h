@@ -1,0 +1,20 @@
+/* The routes of a person's tunnel: its network, or the public addresses, without the parts that are to go the usual way.
+ *
+ * No route says "as if this tunnel were not there", and one that copied the usual way would outlive the device. So the network is cut
+ * into pieces around those parts, each a route by the device. Functions return 0, or a negative errno. */
+#ifndef RAP_NET_PARTS_H
+#define RAP_NET_PARTS_H
+
+#include "net_helper/links.h"
+
+#define PARTS_MAX 64
+
+/* All of the network, until parts_set. -EEXIST: another tunnel leads there. */
+int parts_begin(const char *device, struct cidr network);
+/* "-10.20.7.0/24 +10.20.0.0/17": goes the usual way, goes by the tunnel; the first that has an address decides. The text is changed.
+ * -EINVAL: nothing has changed. */
+int parts_set(char *text);
+/* Follows the host's own routes. True: another program had taken the pieces away, and they are there again. */
+bool parts_mend(void);
+
+#endif

@@ -1,0 +1,645 @@
+/* rap-net: what a node, or the program of somebody who connects, needs of this host's network, and nothing else. It is the only
+ * program of RAP with CAP_NET_ADMIN, and reads no packet.
+ *
+ *   rap-net                 by systemd, for one connection on standard input
+ *   rap-net --listen PATH   on a host without it
+ *   rap-net --tidy          gives back what a killed one had to leave: forwarding, of devices that had none
+ *
+ * Each connection has a process of its own; all that it makes ends with it. It asks, a message each:
+ *
+ *   person ADDRESS NETWORK [FROM]   a tunnel of somebody who connects, and
+ *                                   of the hosts of FROM, who come by here ok DEVICE, and its descriptor
+ *   parts -PART +PART ...           which parts of it go the usual way (net/parts.h)       ok parts
+ *   through PRIORITY                to the internet by it, for 4 s from now; but what sockets of that priority send
+ *   lead                            a tunnel of a node that leads there    ok DEVICE, and its descriptor
+ *   hold MS NETWORK ADDRESS|-|peer [AS]   it does, for so long from now; 0: it may soon. People know it as AS
+ *                                   via:ADDRESS is without NAT             only a refusal: no NETWORK WHY
+ *   peer NETWORK ADDRESS            it is behind a peer of WireGuard, whose configuration follows in the next lines;
+ *                                   until it is released                   as above
+ *   release NETWORK                 it does not any more                   as above
+ *   forget NETWORK                  nor will it                            as above
+ *
+ * /etc/rap/networks, if there is one, lists the networks that it may touch, a line each. */
+#include "net_helper/cidr.h"
+#include "net_helper/firewall.h"
+#include "net_helper/links.h"
+#include "net_helper/more.h"
+#include "net_helper/needs.h"
+#include "net_helper/others.h"
+#include "net_helper/person.h"
+#include "net_helper/state.h"
+#include "net_helper/wireguard.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/random.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#define LED_MAX 64
+#define PEER_NEW_MS 2000
+#define GUARD_MS 1000
+#define ANNOUNCE_MS 2000 /* that an address is here, each time that it is held */
+#define NO_WAY "this host has no way into that network: "
+
+static int client;
+static char tun[IF_NAMESIZE];
+static unsigned tun_number;
+static struct led led[LED_MAX];
+static size_t led_count;
+static bool leads, is_person; /* one of them */
+static bool open_way; /* what was asked for is not in force, and the packets go the usual way */
+
+static void answer(int fd, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
+static void answer(int fd, const char *fmt, ...)
+{
+    union {
+        struct cmsghdr head;
+        char room[CMSG_SPACE(sizeof(int))];
+    } control = {.room = {0}};
+    char text[400];
+    va_list ap;
+    va_start(ap, fmt);
+    int n = vsnprintf(text, sizeof text, fmt, ap);
+    va_end(ap);
+    struct iovec part = {.iov_base = text,
+                         .iov_len = n < 0                     ? 0
+                                    : (size_t)n < sizeof text ? (size_t)n
+                                                              : sizeof text - 1};
+    struct msghdr m = {.msg_iov = &part, .msg_iovlen = 1};
+    if (fd >= 0) {
+        m.msg_control = &control;
+        m.msg_controllen = sizeof control;
+        struct cmsghdr *c = CMSG_FIRSTHDR(&m);
+        *c = (struct cmsghdr){
+            .cmsg_len = CMSG_LEN(sizeof fd), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS};
+        memcpy(CMSG_DATA(c), &fd, sizeof fd);
+    }
+    (void)sendmsg(client, &m, MSG_NOSIGNAL);
+}
+
+/* A device that no network is behind any more has no rule that guards it, so it must not forward. */
+static void give_back(const char *device)
+{
+    for (size_t i = 0; i < led_count; i++) {
+        if (more_has(&led[i], device)) {
+            return;
+        }
+    }
+    state_give_back(device);
+}
+
+static void give_back_more(const struct led *before)
+{
+    for (size_t i = 0; i < LED_MORE_MAX && before->more[i].name[0] != '\0'; i++) {
+        give_back(before->more[i].name);
+    }
+}
+
+/* True: its devices are others now. */
+static bool look_at_more(struct led *l)
+{
+    const struct led before = *l;
+    more_look(l);
+    give_back_more(&before);
+    return memcmp(before.more, l->more, sizeof l->more) != 0;
+}
+
+/* The device by which this host reaches a network: the part of it that `address` is in, if there is one. That address may be here, so
+ * its neighbours are looked up. ret_near: by another route than the one to everywhere. */
+static int way_into(struct cidr n, uint32_t address, char ret[IF_NAMESIZE], bool *ret_near)
+{
+    const uint32_t from = n.len == 0     ? 0x01000000 /* only looked up */
+                          : address != 0 ? address
+                                         : n.base;
+    for (uint32_t i = 1;; i++) {
+        int rc = links_way(from ^ i, ret);
+        /* Else it is an address of this host, or may be a single one that is barred. */
+        if (i == 3 || (rc == 0 && strcmp(ret, "lo") != 0)) {
+            *ret_near = rc == 0 && n.len != 0 && links_is_near(from ^ i);
+            return rc;
+        }
+    }
+}
+
+/* Hosts of that network go to the other one by this host. */
+static int share(const char *device, struct cidr from)
+{
+    char lan[IF_NAMESIZE];
+    bool near;
+    int rc = links_forward(device, true);
+    rc = rc != 0 ? rc : way_into(from, 0, lan, &near);
+    return rc != 0 ? rc : state_forward(lan);
+}
+
+/* --- what is asked --- */
+
+static void begin_person(char *words[4], int count)
+{
+    struct person p = {.from.len = 0};
+    char name[IF_NAMESIZE], why[200];
+    if (count < 3 || count > 4 || !needs_address(words[1], &p.address) ||
+        !cidr_is_within((struct cidr){p.address, 32}, INNER) || !cidr_read(words[2], &p.to) ||
+        (count == 4 && !cidr_read(words[3], &p.from))) {
+        answer(-1, "rap-net was asked for something that it does not know");
+        return;
+    }
+    if (leads || is_person) {
+        answer(-1, "this connection has its tunnel already");
+        return;
+    }
+    if (!cidr_may_touch(p.to) || (p.from.len != 0 && !cidr_may_touch(p.from))) {
+        answer(-1,
+               "no tunnel may lead there from this host: root decides, in %s; `rap connect` again "
+               "once that network is in it",
+               ALLOWED);
+        return;
+    }
+    if (p.to.len == 0 && state_claim(p.to) != 0) {
+        answer(-1,
+               "this host goes to the internet by another tunnel already; `rap connect` again once "
+               "the other one has ended");
+        return;
+    }
+    is_person = true;
+    int fd = p.to.len == 0 ? 0 : state_claim(p.to);
+    fd = fd < 0 ? fd : person_begin(&p, name, why, sizeof why);
+    int rc = fd < 0 || p.from.len == 0 ? 0 : share(name, p.from);
+    if (fd == -EEXIST) {
+        answer(-1, "this host has a tunnel there already, and everybody who is logged in to it may "
+                   "use that; `rap connect` again only if the other one has ended");
+    } else if (fd < 0 || rc != 0) {
+        answer(-1, "a tunnel: %s", fd == PERSON_FIREWALL ? why : strerror(fd < 0 ? -fd : -rc));
+    } else {
+        answer(fd, "ok %s", name);
+        if (p.from.len != 0) {
+            others_begin(name);
+        }
+    }
+    if (fd >= 0) {
+        (void)close(fd);
+    } else {
+        state_end_claim();
+    }
+}
+
+static void set_parts(char *text)
+{
+    int rc = person_parts(text);
+    if (rc == 0) {
+        answer(-1, "ok parts");
+    } else {
+        answer(-1, "the routes of the tunnel: %s", strerror(-rc));
+    }
+}
+
+static void lead(void)
+{
+    char why[200];
+    if (leads || is_person) {
+        answer(-1, "this connection has its tunnel already");
+        return;
+    }
+    int fd = links_tun(tun);
+    int rc = fd < 0 ? fd : links_up(tun);
+    rc = rc != 0 ? rc : links_route(tun, INNER);
+    rc = rc != 0 ? rc : state_lead();
+    rc = rc != 0 ? rc : links_forward(tun, true);
+    if (rc != 0) {
+        answer(-1, "a tunnel: %s",
+               rc == -EEXIST ? "another node leads from this host" : strerror(-rc));
+    } else if (!firewall_begin(tun, why, sizeof why)) {
+        answer(-1, "the firewall: %s", why);
+    } else {
+        leads = true;
+        others_begin(tun);
+        tun_number = links_index(tun);
+        answer(fd, "ok %s", tun);
+    }
+    if (fd >= 0) {
+        (void)close(fd);
+    }
+    if (!leads) {
+        exit(1); /* with what there is of it */
+    }
+}
+
+static struct led *find(struct cidr n)
+{
+    for (size_t i = 0; i < led_count; i++) {
+        if (led[i].network.base == n.base && led[i].network.len == n.len) {
+            return &led[i];
+        }
+    }
+    return NULL;
+}
+
+/* So that no connection of the last time is taken for one of this. */
+static unsigned another_zone(void)
+{
+    uint16_t zone = 0;
+    (void)!getrandom(&zone, sizeof zone, 0);
+    return zone == 0 ? 1 : zone;
+}
+
+/* The others that this connection leads to go on. */
+static void refuse(struct cidr n, const char *what, int error)
+{
+    answer(-1, "no %u.%u.%u.%u/%u %s%s", n.base >> 24, n.base >> 16 & 255, n.base >> 8 & 255,
+           n.base & 255, n.len, what, error == 0 ? "" : strerror(error));
+}
+
+/* Its rules stand before the node leads there: an address without them would have this host reset what it does not know. */
+static struct led *begin(struct cidr n, uint32_t address, const char *peer)
+{
+    struct led l = {.network = n, .address = address, .zone = another_zone(), .peer = peer != NULL};
+    if (address != 0 && links_owns(address)) {
+        refuse(n, "the address is this host's own: give one that nobody has", 0);
+        return NULL;
+    }
+    if (n.len == 0 && (l.names = needs_names(NULL)) == 0) {
+        refuse(
+            n,
+            "this host asks itself for names: `nameserver` in /etc/resolv.conf has to be one that "
+            "others may ask",
+            0);
+        return NULL;
+    }
+    int rc = led_count == LED_MAX ? -ENOSPC : way_into(n, address, l.device, &l.near);
+    if (peer != NULL) {
+        l.until_ms = links_now_ms() + PEER_NEW_MS;
+        (void)snprintf(l.device, sizeof l.device, "%s", peer);
+        rc = led_count == LED_MAX ? -ENOSPC : 0;
+    }
+    rc = rc != 0 ? rc : state_forward(l.device);
+    if (rc != 0) {
+        refuse(n, NO_WAY, -rc);
+        return NULL;
+    }
+    l.guarded = peer != NULL || state_is_ours(l.device);
+    more_look(&l);
+    led[led_count] = l;
+    firewall_set(tun, led, ++led_count);
+    return &led[led_count - 1];
+}
+
+static void end(struct led *l);
+
+/* Follows the way into the network, whose device may come after the node, or be another one by now. False: there is none, and the
+ * node was told, so that another one leads there. */
+static bool look_at_device(struct led *l)
+{
+    char device[IF_NAMESIZE], why[96];
+    bool near = false;
+    if (l->peer) {
+        return true;
+    }
+    bool down = links_is_down(l->device);
+    const int rc = way_into(l->network, l->address, device, &near);
+    const bool found = rc == 0 && strncmp(device, "rap", 3) != 0;
+    /* No route, or one of the kinds unreachable, prohibit and blackhole. */
+    const bool none = rc == -ENETUNREACH || rc == -EHOSTUNREACH || rc == -EACCES || rc == -EINVAL;
+    const bool bare = l->near && !(found && near) && !links_has_address(l->device);
+    /* The way to everywhere is what remains of each network whose device is off or has lost its address, and is no other way there. */
+    if (found && (near || !l->near || !(down || bare))) {
+        l->near = near;
+        if (strcmp(device, l->device) != 0 && state_forward(device) == 0) {
+            const struct led before = *l;
+            end(l);
+            (void)snprintf(l->device, sizeof l->device, "%s", device);
+            give_back(before.device);
+            l->guarded = state_is_ours(device);
+            firewall_set(tun, led, led_count);
+            down = links_is_down(device);
+        }
+    }
+    if (down || bare) {
+        (void)snprintf(why, sizeof why, "%s, by which this host reaches the network, %s", l->device,
+                       down ? "is down" : "has no address");
+        refuse(l->network, why, 0);
+    } else if (none) {
+        refuse(l->network, NO_WAY, -rc);
+    }
+    return !down && !bare && !none;
+}
+
+/* The tunnel forwards as long as any network is held; the node sees to it that the others get nothing. */
+static unsigned longest_ms(void)
+{
+    long long left = 0;
+    const long long now_ms = links_now_ms();
+    for (size_t i = 0; i < led_count; i++) {
+        left = led[i].held && led[i].until_ms - now_ms > left ? led[i].until_ms - now_ms : left;
+    }
+    return (unsigned)left;
+}
+
+static void map(struct led *l, struct cidr as, bool bare)
+{
+    const uint32_t base = as.base == l->network.base ? 0 : as.base;
+    if (base != l->as || bare != l->bare) {
+        l->bare = bare;
+        l->as = base;
+        firewall_set(tun, led, led_count);
+    }
+}
+
+static void hold(char *words[5], int count)
+{
+    struct cidr n, as = {0};
+    uint32_t address = 0;
+    char *end = NULL;
+    const bool by_peer = count >= 4 && strcmp(words[3], "peer") == 0;
+    const bool bare = count >= 4 && strncmp(words[3], "via:", 4) == 0;
+    unsigned long ms = count >= 4 ? strtoul(words[1], &end, 10) : 0;
+    if (!leads || end == NULL || *end != '\0' || ms > LINKS_ADDRESS_MAX_S * 1000 ||
+        !cidr_read(words[2], &n) ||
+        (count == 5 && (!cidr_read(words[4], &as) || as.len != n.len)) ||
+        (strcmp(words[3], "-") != 0 && !by_peer &&
+         (!needs_address(words[3] + (bare ? 4 : 0), &address) ||
+          !cidr_is_within((struct cidr){address, 32}, n)))) {
+        answer(-1, "rap-net was asked for something that it does not know");
+        return;
+    }
+    if (!cidr_may_touch(n)) {
+        refuse(n, "no tunnel may lead there from this host: root decides, in " ALLOWED, 0);
+        return;
+    }
+    struct led *l = find(n);
+    if (by_peer && (l == NULL || !l->peer)) {
+        /* It ended while its node was frozen. What is for the partner must not leave by any other device. */
+        if (ms > 0) {
+            refuse(n, "the tunnel to the peer has ended", 0);
+        }
+        return;
+    }
+    l = l != NULL ? l : begin(n, address, NULL);
+    if (l != NULL) {
+        map(l, count == 5 ? as : n, bare && l->address != 0);
+    }
+    if (l != NULL && look_at_device(l) && ms > 0) {
+        int rc = l->address == 0
+                     ? 0
+                     : links_address(l->device, l->address, 32, (unsigned)(ms + 999) / 1000);
+        if (rc != 0) {
+            refuse(n, "the address: ", -rc);
+            return;
+        }
+        const long long now_ms = links_now_ms();
+        l->since_ms = l->held && l->until_ms > now_ms ? l->since_ms : now_ms;
+        l->held = true;
+        l->until_ms = now_ms + (long long)ms;
+        firewall_alive(tun, longest_ms(), l->address, (unsigned)ms);
+        if (l->address != 0 && now_ms - l->since_ms < ANNOUNCE_MS) {
+            firewall_announce(l);
+        }
+    }
+}
+
+/* Only now, for whoever shakes hands with it last has its answers. */
+static void begin_peer(char *text)
+{
+    char *conf = strchr(text, '\n'), device[IF_NAMESIZE], why[160] = "";
+    char *rest = NULL;
+    struct cidr n;
+    uint32_t address;
+    if (conf != NULL) {
+        *conf++ = '\0';
+    }
+    (void)strtok_r(text, " ", &rest);
+    char *network = strtok_r(NULL, " ", &rest), *own = strtok_r(NULL, " /", &rest);
+    if (!leads || conf == NULL || network == NULL || own == NULL || !cidr_read(network, &n) ||
+        n.len == 0 || !needs_address(own, &address)) {
+        answer(-1, "rap-net was asked for something that it does not know");
+        return;
+    }
+    if (!cidr_may_touch(n)) {
+        refuse(n, "no tunnel may lead there from this host: root decides, in " ALLOWED, 0);
+    } else if (find(n) == NULL) {
+        if (!wireguard_begin(conf, address, n, device, why, sizeof why)) {
+            refuse(n, why, 0);
+        } else if (needs_lost(device, conf, why, sizeof why)) {
+            wireguard_end(device);
+            refuse(n, why, 0);
+        } else if (begin(n, 0, device) == NULL) {
+            wireguard_end(device);
+        }
+    }
+}
+
+static void end(struct led *l)
+{
+    if (l->peer) {
+        wireguard_end(l->device);
+    }
+    if (l->address != 0 && l->held) {
+        (void)links_address_end(l->device, l->address, 32);
+    }
+    firewall_left(l->address);
+    l->held = false;
+    l->zone = another_zone();
+}
+
+/* A frozen node does not say that it leads no more, and its peer would go on shaking hands. One whose device is gone ends, too, so
+ * that the node is refused, and begins anew. How long to wait; -1: for ever. */
+static int look_at_peers(void)
+{
+    int wait = -1;
+    for (size_t i = 0; i < led_count;) {
+        long long left = led[i].until_ms - links_now_ms();
+        if (led[i].peer && (left <= 0 || links_index(led[i].device) == 0)) {
+            end(&led[i]);
+            led[i] = led[--led_count];
+            firewall_set(tun, led, led_count);
+            continue;
+        }
+        wait = led[i].peer && (wait < 0 || left < wait) ? (int)left : wait;
+        i++;
+    }
+    return wait;
+}
+
+/* True: this host asks another server by now, and so do those who go to the internet by it. */
+static bool look_at_names(struct led *l)
+{
+    const uint32_t before = l->names, now = l->network.len == 0 ? needs_names(NULL) : 0;
+    l->names = now != 0 ? now : before; /* the file may be half written */
+    return l->names != before;
+}
+
+/* Whether the host became a router meanwhile, and what other programs took away: routes, and forwarding, which `sysctl --system` turns off
+ * for every device. How long to wait. */
+static int look_at_guards(int wait)
+{
+    static long long devices_ms;
+    const bool devices = links_now_ms() - devices_ms >= GUARD_MS / 2;
+    devices_ms = devices ? links_now_ms() : devices_ms;
+    bool changed = false;
+    bool mended = links_mend(tun, tun_number, INNER);
+    if (links_index(tun) == tun_number && !links_forwards(tun)) {
+        mended = links_forward(tun, true) == 0;
+    }
+    for (size_t i = 0; i < led_count; i++) {
+        mended = (led[i].peer && wireguard_mend(led[i].device, led[i].network)) || mended;
+        if (devices) { /* a node that is next has to know, too */
+            (void)look_at_device(&led[i]);
+            changed = look_at_more(&led[i]) || changed;
+            changed = look_at_names(&led[i]) || changed;
+        }
+        (void)state_forward(led[i].device);
+        bool guarded = led[i].peer || state_is_ours(led[i].device);
+        changed = changed || guarded != led[i].guarded;
+        led[i].guarded = guarded;
+    }
+    if (changed) {
+        firewall_set(tun, led, led_count);
+    }
+    if (mended) {
+        (void)fprintf(stderr, "%s: its way was gone, and is there again\n", tun);
+    }
+    return wait < 0 || wait > GUARD_MS ? GUARD_MS : wait;
+}
+
+static void release(char *words[4], int count, bool forget)
+{
+    struct cidr n;
+    struct led *l = leads && count == 2 && cidr_read(words[1], &n) ? find(n) : NULL;
+    if (l == NULL) {
+        return;
+    }
+    end(l);
+    if (forget || l->peer) {
+        const struct led before = *l;
+        *l = led[--led_count];
+        give_back(before.device);
+        give_back_more(&before);
+    }
+    firewall_set(tun, led, led_count);
+    firewall_alive(tun, longest_ms(), 0, 0);
+}
+
+static void take(char *text)
+{
+    char *words[5], *rest = NULL;
+    int n = 0;
+    if (strncmp(text, "peer ", 5) == 0) {
+        begin_peer(text);
+        return;
+    }
+    if (strncmp(text, "parts ", 6) == 0) {
+        set_parts(text + 6);
+        return;
+    }
+    for (char *w = strtok_r(text, " ", &rest); w != NULL && n < 5; w = strtok_r(NULL, " ", &rest)) {
+        words[n++] = w;
+    }
+    if (n > 0 && strcmp(words[0], "person") == 0) {
+        begin_person(words, n);
+    } else if (n == 2 && strcmp(words[0], "through") == 0) {
+        open_way = !person_through((unsigned)strtoul(words[1], NULL, 10) & 7);
+    } else if (n == 1 && strcmp(words[0], "lead") == 0) {
+        lead();
+    } else if (n > 0 && strcmp(words[0], "hold") == 0) {
+        hold(words, n);
+    } else if (n > 0 && (strcmp(words[0], "release") == 0 || strcmp(words[0], "forget") == 0)) {
+        release(words, n, words[0][0] == 'f');
+    } else {
+        answer(-1, "rap-net was asked for something that it does not know");
+    }
+}
+
+static int serve(int fd)
+{
+    char text[2048];
+    client = fd;
+    int rc = links_open();
+    while (rc == 0 && !open_way) { /* whoever asked believes it until this ends */
+        struct pollfd p[3] = {{.fd = client, .events = POLLIN},
+                              {.fd = firewall_errors(), .events = POLLIN},
+                              {.fd = others_changes(), .events = POLLIN}};
+        int wait = others_look(leads ? look_at_guards(look_at_peers()) : person_look());
+        if (poll(p, 3, wait) < 0 && errno != EINTR) {
+            break;
+        }
+        if (p[1].revents != 0) {
+            ssize_t n = read(p[1].fd, text, sizeof text - 1);
+            if (n == 0) { /* nft has ended, and the table with it */
+                answer(-1, "the firewall ended");
+                break;
+            }
+            if (n > 0) {
+                text[n] = '\0';
+                (void)fprintf(stderr, "nft: %s", text);
+                answer(-1, "nft: %s", text);
+                open_way = is_person;
+            }
+        }
+        if (p[0].revents != 0) {
+            ssize_t n = recv(client, text, sizeof text - 1, 0);
+            if (n <= 0) {
+                break;
+            }
+            text[n] = '\0';
+            take(text);
+        }
+    }
+    state_end_claim();
+    person_end();
+    others_end();
+    while (led_count > 0) { /* addresses go at once, not with their time, and before the rules */
+        end(&led[--led_count]);
+    }
+    state_tidy();
+    return rc != 0;
+}
+
+static int listen_at(const char *path)
+{
+    struct sockaddr_un at = {.sun_family = AF_UNIX};
+    (void)snprintf(at.sun_path, sizeof at.sun_path, "%s", path);
+    int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0);
+    (void)unlink(path);
+    if (fd < 0 || bind(fd, (const struct sockaddr *)&at, sizeof at) != 0 || listen(fd, 16) != 0) {
+        perror(path);
+        return 1;
+    }
+    (void)signal(SIGCHLD, SIG_IGN);
+    for (;;) {
+        int c = accept4(fd, NULL, NULL, SOCK_CLOEXEC);
+        if (c >= 0 && fork() == 0) {
+            (void)signal(SIGCHLD, SIG_DFL);
+            (void)close(fd);
+            _exit(serve(c));
+        }
+        if (c >= 0) {
+            (void)close(c);
+        }
+    }
+}
+
+int main(int argc, char **argv)
+{
+    (void)signal(SIGPIPE, SIG_IGN);
+    if (argc == 2 && strcmp(argv[1], "--tidy") == 0) {
+        int rc = links_open();
+        if (rc == 0) {
+            state_tidy();
+        }
+        return rc != 0;
+    }
+    if (argc == 3 && strcmp(argv[1], "--listen") == 0) {
+        return listen_at(argv[2]);
+    }
+    if (argc != 1) {
+        (void)fprintf(stderr, "usage: rap-net | rap-net --listen PATH | rap-net --tidy\n");
+        return 2;
+    }
+    return serve(STDIN_FILENO);
+}

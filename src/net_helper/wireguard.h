@@ -1,0 +1,18 @@
+/* A peer of WireGuard that others run: by the kernel, or by wireguard-go where that has no module for it. */
+#ifndef RAP_NET_WIREGUARD_H
+#define RAP_NET_WIREGUARD_H
+
+#include "net_helper/links.h"
+
+#include <stddef.h>
+
+/* A device that leads to the network; conf is what `wg setconf` reads. False, with a text. */
+bool wireguard_begin(const char *conf, uint32_t address, struct cidr network,
+                     char ret_device[IF_NAMESIZE], char *ret_why, size_t size);
+/* Puts back what other programs took away of it. True: that was its route. */
+bool wireguard_mend(const char *device, struct cidr network);
+void wireguard_end(const char *device);
+/* Those that a killed rap-net left. */
+void wireguard_tidy(void);
+
+#endif

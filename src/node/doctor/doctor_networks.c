@@ -1,0 +1,323 @@
+/* `rap doctor` on a host that leads to a network, or has a tunnel to one: finds what on the host itself stands in the way. Only root may
+ * read the firewall's rules. */
+#include "base/file.h"
+#include "base/net/routes.h"
+#include "node/doctor/doctor_path.h"
+#include "wire/messages/vpn_msg.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+
+#define RULES_MAX (4u << 20)
+
+/* false: there is no such program, or this user may not ask it. */
+static bool read_rules(const char *command, struct buf *out)
+{
+    char part[4096];
+    size_t n;
+    FILE *f = popen(command, "re");
+    while (f != NULL && (n = fread(part, 1, sizeof part, f)) > 0) {
+        buf_add(out, part, n);
+    }
+    return f != NULL && pclose(f) == 0 && out->err == 0 && out->len > 0;
+}
+
+/* A chain through which goes what is forwarded. */
+struct forward_chain {
+    char table[64], name[64];
+    bool drops, knows; /* what none of its rules knows; its table has a rule about the tunnel */
+};
+
+/* "drop", "counter packets 7 bytes 420 reject with icmpx admin-prohibited". */
+static bool drops_all(const char *rule)
+{
+    int at = 0;
+    (void)sscanf(rule, "counter packets %*u bytes %*u %n", &at);
+    return strncmp(rule + at, "drop", 4) == 0 || strncmp(rule + at, "reject", 6) == 0;
+}
+
+/* Reads rules up to the end of a table; false: there are no more. ret has the chain there that drops, if one does. */
+static bool next_table(const char **rules, const char *device, struct forward_chain *ret)
+{
+    char chain[64] = "", quoted[32];
+    bool forward = false;
+    *ret = (struct forward_chain){.drops = false};
+    (void)snprintf(quoted, sizeof quoted, "\"%s\"", device);
+    while (**rules != '\0') {
+        char line[1024];
+        const size_t len = strcspn(*rules, "\n");
+        (void)snprintf(line, sizeof line, "%.*s", (int)len, *rules);
+        *rules += len + ((*rules)[len] == '\n');
+        const char *text = line + strspn(line, "\t");
+        if (line[0] == '}') {
+            return true;
+        }
+        if (sscanf(line, "table %63[^{]", ret->table) == 1) {
+            ret->table[strcspn(ret->table, "{") - 1] = '\0';
+        } else if (sscanf(text, "chain %63s {", chain) == 1) {
+            forward = false;
+        }
+        forward = forward || strstr(text, "hook forward") != NULL;
+        ret->knows = ret->knows || strstr(text, quoted) != NULL || strstr(text, "\"rap*\"") != NULL;
+        if (forward && (strstr(text, "policy drop") != NULL || drops_all(text))) {
+            ret->drops = true;
+            (void)snprintf(ret->name, sizeof ret->name, "%s", chain);
+        }
+    }
+    return false;
+}
+
+/* Neither nft nor rap-net sees these rules. To ask for a table that is not there would make it. */
+static bool older_iptables_drops(void)
+{
+    struct buf text;
+    buf_init(&text, RULES_MAX);
+    (void)file_read("/proc/net/ip_tables_names", &text, NULL);
+    bool drops = strstr(buf_cstr(&text), "filter") != NULL;
+    buf_clear(&text);
+    drops = drops && read_rules("iptables-legacy -w 2 -S 2>/dev/null", &text) &&
+            strstr(buf_cstr(&text), "-P FORWARD DROP") != NULL &&
+            strstr(buf_cstr(&text), " -i rap") == NULL;
+    buf_fini(&text);
+    return drops;
+}
+
+/* An accept in a table of ours does not overrule that. What iptables has is mended by rap-net (net/others.h), and firewalld knows our
+ * tunnels once it has read what the package brings. */
+static void check_rules(const char *rules, const char *device, struct cli_check *c)
+{
+    struct forward_chain f;
+    while (next_table(&rules, device, &f)) {
+        if (!f.drops || f.knows ||
+            (strncmp(f.table, "ip ", 3) != 0 && strncmp(f.table, "inet ", 5) != 0)) {
+            continue;
+        }
+        doctor_check_set(
+            c, "network", CLI_CHECK_WARN, "forward_dropped",
+            "table %s drops what none of its rules knows, and so what comes by %s to a network",
+            f.table, device);
+        if (strcmp(f.table, "inet firewalld") == 0) {
+            (void)snprintf(c->next, sizeof c->next, "%s", "firewall-cmd --reload");
+        } else {
+            (void)snprintf(
+                c->next, sizeof c->next,
+                "until its rules are made anew: nft insert rule %s %s iifname 'rap*' accept; "
+                "nft insert rule %s %s oifname 'rap*' accept",
+                f.table, f.name, f.table, f.name);
+        }
+        return;
+    }
+    if (older_iptables_drops()) {
+        doctor_check_set(c, "network", CLI_CHECK_WARN, "forward_dropped",
+                         "iptables-legacy drops what none of its rules knows, and so what comes by "
+                         "%s to a network",
+                         device);
+        (void)snprintf(
+            c->next, sizeof c->next, "%s",
+            "until its rules are made anew: iptables-legacy -A FORWARD -i rap+ -j ACCEPT; "
+            "iptables-legacy -A FORWARD -o rap+ -j ACCEPT");
+        return;
+    }
+    doctor_check_set(c, "network", CLI_CHECK_PASS, "ok",
+                     "no other firewall on this host drops what is forwarded to a network");
+}
+
+/* Finds the next "ip daddr 10.20.0.0/16" before the end of the chain. */
+static bool next_network(const char **rules, const char *device, struct route_line *ret)
+{
+    char address[INET_ADDRSTRLEN], length[3];
+    struct in_addr a;
+    const char *at, *end = strstr(*rules, "\n\t}");
+    while ((at = strstr(*rules, "ip daddr ")) != NULL && end != NULL && at < end) {
+        *rules = at + 9;
+        const bool read = sscanf(*rules, "%15[0-9.]/%2[0-9]", address, length) == 2 &&
+                          inet_pton(AF_INET, address, &a) == 1;
+        const unsigned long len = read ? strtoul(length, NULL, 10) : 0;
+        if (len > 0 && len <= 32) {
+            *ret = (struct route_line){.base = ntohl(a.s_addr), .mask = 0xffffffffu << (32 - len)};
+            (void)snprintf(ret->device, sizeof ret->device, "%s", device);
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool has_way(const char *routes, const struct route_line *network)
+{
+    struct route_line r;
+    while (routes_next(&routes, &r)) {
+        uint32_t both = r.mask & network->mask;
+        if (r.mask != 0 && (r.base & both) == (network->base & both)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Whether that --address is on no wire of this host. Only there is it asked for. */
+static bool is_far(const char *routes, const char *address)
+{
+    struct route_line r, best = {.by_router = false};
+    struct in_addr a;
+    if (inet_pton(AF_INET, address, &a) != 1) {
+        return false;
+    }
+    while (routes_next(&routes, &r)) {
+        if ((ntohl(a.s_addr) & r.mask) == r.base &&
+            (best.device[0] == '\0' || r.mask > best.mask)) {
+            best = r;
+        }
+    }
+    return best.by_router;
+}
+
+/* Whether a set of rap-net's table has the network: each keeps one for five minutes (net/firewall.c). */
+static bool set_has(const char *table, const char *set, const struct route_line *n)
+{
+    char base[INET_ADDRSTRLEN];
+    (void)inet_ntop(AF_INET, &(struct in_addr){htonl(n->base)}, base, sizeof base);
+    const size_t len = strlen(base);
+    const char *at = strstr(table, set), *end = at == NULL ? NULL : strstr(at, "\n\t}");
+    while (end != NULL && (at = strstr(at + 1, base)) != NULL && at < end) {
+        if ((at[-1] == ' ' || at[-1] == '\t') && at[len] == ' ') {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* This host cannot read the router's table, but it sees whether anything comes back. */
+static void check_bare(const char *routes, const char *table, const struct route_line *n,
+                       const char *address, struct cli_check *c)
+{
+    char text[ROUTE_TEXT_MAX];
+    const bool far = is_far(routes, address);
+    route_format(n, text);
+    if (set_has(table, "set answered {", n)) {
+        doctor_check_set(c, "network", CLI_CHECK_PASS, "ok",
+                         "%s sees people's own addresses, and its answers come back", text);
+    } else if (far || set_has(table, "set asked {", n)) {
+        doctor_check_set(
+            c, "network", CLI_CHECK_WARN, "network_no_way_back",
+            "%s sees people's own addresses, and %s", text,
+            far ? "its --address is behind a router: answers find no way back to this host by "
+                  "themselves"
+                : "none of its hosts has answered what they sent in the last five minutes");
+        (void)snprintf(c->next, sizeof c->next,
+                       "on its router: `ip route add " VPN_INNER_TEXT " via %s`%s",
+                       far ? "THIS_HOST" : address, far ? ", which follows no takeover" : "");
+    } else {
+        doctor_check_set(c, "network", CLI_CHECK_PASS, "ok",
+                         "this host has a way to %s; the way back, " VPN_INNER_TEXT
+                         " via %s, shows once somebody sends there by this host",
+                         text, address);
+    }
+}
+
+/* rule: what follows "ip daddr " in the one that masks people, or leaves them as they are. */
+static void check_network(const char *routes, const char *table, const struct route_line *n,
+                          const char *rule, struct cli_check *c)
+{
+    char text[ROUTE_TEXT_MAX], address[INET_ADDRSTRLEN];
+    route_format(n, text);
+    if (!has_way(routes, n)) {
+        doctor_check_set(
+            c, "network", CLI_CHECK_WARN, "network_no_way",
+            "this host leads people to %s, and knows no way there but the one to everywhere", text);
+        (void)snprintf(c->next, sizeof c->next,
+                       "ip route add %s via ROUTER, or have another node lead there", text);
+    } else if (sscanf(rule, "%*s update %*[^\"\n]\"back by %15[0-9.]", address) == 1) {
+        check_bare(routes, table, n, address, c);
+    } else if (sscanf(rule, "%*s snat ip to %15[0-9.]", address) == 1 && is_far(routes, address)) {
+        doctor_check_set(c, "network", CLI_CHECK_WARN, "network_no_way_back",
+                         "%s sees people as %s, which is behind a router: answers find no way back "
+                         "to this host by themselves",
+                         text, address);
+        (void)snprintf(c->next, sizeof c->next,
+                       "on that router: `ip route add %s via THIS_HOST`, which follows no "
+                       "takeover; or make the network without --address",
+                       address);
+    } else {
+        doctor_check_set(c, "network", CLI_CHECK_PASS, "ok", "this host has a way to %s", text);
+    }
+}
+
+/* Finds networks that this host has a tunnel to, and knows a part of as its own. */
+static void check_tunnels(const char *routes, void (*found)(void *data, const struct cli_check *),
+                          void *data)
+{
+    struct route_line n, nearer;
+    for (const char *at = routes; routes_next(&at, &n);) {
+        char whole[ROUTE_TEXT_MAX], part[ROUTE_TEXT_MAX];
+        struct cli_check c = {.check = NULL};
+        if (strncmp(n.device, "rap", 3) != 0 || n.mask == 0 ||
+            (n.base & VPN_INNER_MASK) == VPN_INNER || !routes_nearer(routes, &n, &nearer)) {
+            continue;
+        }
+        route_format(&n, whole);
+        route_format(&nearer, part);
+        doctor_check_set(
+            &c, "network", CLI_CHECK_WARN, "network_overlap",
+            "%s goes by %s, and not by the tunnel to %s: the same addresses are at two "
+            "places",
+            part, nearer.device, whole);
+        (void)snprintf(c.next, sizeof c.next,
+                       "that is right if you mean what is near; else leave that network, or remove "
+                       "its route: ip route del %s dev %s",
+                       part, nearer.device);
+        found(data, &c);
+    }
+}
+
+/* The route that the router of a network without NAT needs is wrong on a node. True: this host has one like it. */
+static bool check_answers(const char *routes, struct cli_check *c)
+{
+    struct route_line r;
+    while (routes_next(&routes, &r)) {
+        if (r.base == VPN_INNER && r.mask == VPN_INNER_MASK && strncmp(r.device, "rap", 3) != 0) {
+            doctor_check_set(c, "network", CLI_CHECK_WARN, "network_no_way_back",
+                             "this host sends what is for people by %s and not by its tunnel: "
+                             "while it leads to a network, they get no answers",
+                             r.device);
+            (void)snprintf(c->next, sizeof c->next,
+                           "`ip route del " VPN_INNER_TEXT
+                           " dev %s`: that route belongs on the router alone",
+                           r.device);
+            return true;
+        }
+    }
+    return false;
+}
+
+void doctor_networks(void (*found)(void *data, const struct cli_check *check), void *data)
+{
+    struct buf routes, rules;
+    struct route_line r = {.mask = 0};
+    struct cli_check c = {.check = NULL};
+    bool leads = false;
+    buf_init(&routes, RULES_MAX);
+    buf_init(&rules, RULES_MAX);
+    (void)file_read("/proc/net/route", &routes, NULL);
+    for (const char *at = buf_cstr(&routes); !leads && routes_next(&at, &r);) {
+        leads = r.base == VPN_INNER && r.mask == VPN_INNER_MASK && strncmp(r.device, "rap", 3) == 0;
+    }
+    check_tunnels(buf_cstr(&routes), found, data);
+    if (leads && check_answers(buf_cstr(&routes), &c)) {
+        found(data, &c);
+        c = (struct cli_check){.check = NULL};
+    }
+    if (leads && read_rules("nft list ruleset 2>/dev/null", &rules)) {
+        const char *table = strstr(buf_cstr(&rules), "table inet rap {");
+        struct route_line n;
+        check_rules(buf_cstr(&rules), r.device, &c);
+        found(data, &c);
+        const char *at = table == NULL ? NULL : strstr(table, "chain nat {");
+        while (at != NULL && next_network(&at, r.device, &n)) {
+            c = (struct cli_check){.check = NULL};
+            check_network(buf_cstr(&routes), table, &n, at, &c);
+            found(data, &c);
+        }
+    }
+    buf_fini(&routes);
+    buf_fini(&rules);
+}

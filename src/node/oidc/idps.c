@@ -1,0 +1,365 @@
+/* Asks the providers of a company's own sign-in, on authorities: which keys they sign with, and for the token of a
+ * person who signs in. Each question is a process of its own (`rap idp ask`), so that this one reads nothing that a
+ * provider says but three texts.
+ *
+ *   every 2 s: authority_idp_due ──> process ──> authority_idp_seen
+ *   login.provider ──> process ──> authority_vouch ── a new key: with each tick again, until authorities have seen it */
+#include "node/node_impl.h"
+
+#include "json/json.h"
+#include "base/child.h"
+#include "base/clock.h"
+#include "base/log.h"
+
+#include <signal.h>
+#include <sys/queue.h>
+
+#define ANSWER_MAX (1u << 17)
+#define LOOK_MS 2000
+#define ASKED_MAX 16 /* for people who sign in, at once */
+#define PATIENCE_MS 30000
+
+struct question {
+    struct idps *s;
+    uv_process_t process;
+    uv_pipe_t in, out;
+    uv_write_t write;
+    unsigned open; /* handles of the process */
+    struct buf text, answer;
+    struct uuid idp;         /* the provider that is asked for its keys */
+    struct admin_call *call; /* of the person who signs in; NULL: the question is about keys */
+    struct buf token;        /* the person's token, which is tried until: */
+    uint64_t until_ms;
+    struct buf refresh; /* for the device alone; empty: the provider gave none */
+    LIST_ENTRY(question) link;
+};
+struct idps {
+    struct node *n;
+    uv_timer_t timer;
+    LIST_HEAD(, question) questions;
+    unsigned asked;
+    bool looking, closing;
+};
+
+/* refresh: the provider may take the one before no more, so a device that renews gets this one whatever the cluster says. */
+static void answer(struct admin_call *c, int rc, struct blob doc, struct buf *refresh)
+{
+    struct buf whole;
+    struct mp_writer w;
+    struct mp_doc d;
+    buf_init(&whole, ANSWER_MAX);
+    if (refresh->len > 0 && (rc == 0 || strcmp(c->method, "login.renew") == 0)) {
+        mp_writer_init(&w, &whole);
+        mp_doc_begin(&w, &d);
+        mp_doc_copy(&w, &d, doc);
+        mp_doc_str(&w, &d, "refresh", buf_cstr(refresh));
+        mp_doc_end(&w, &d);
+        doc = buf_blob(&whole);
+    }
+    admin_answer(c, rc, doc);
+    buf_wipe(&whole);
+}
+
+static void answer_error(struct question *q, int rc, const char *detail)
+{
+    struct buf doc;
+    answer(q->call, rc, mp_detail(detail[0] == '\0' ? err_text(rc) : detail, &doc), &q->refresh);
+    buf_fini(&doc);
+}
+
+static void forget(struct question *q)
+{
+    q->s->asked -= q->call != NULL;
+    q->s->looking = q->s->looking && q->call != NULL;
+    LIST_REMOVE(q, link);
+    buf_wipe(&q->text);
+    buf_wipe(&q->answer);
+    buf_wipe(&q->token);
+    buf_wipe(&q->refresh);
+    free(q);
+}
+
+/* --- somebody signs in --- */
+
+struct vouching {
+    struct admin_call *call;
+    struct buf refresh;
+};
+
+static void on_vouched(void *data, int rc, struct blob doc)
+{
+    struct vouching *v = data;
+    answer(v->call, rc, doc, &v->refresh);
+    buf_wipe(&v->refresh);
+    free(v);
+}
+
+/* It confirms something, and nobody signs in by it: the device that asked shows it itself. */
+static void answer_token(struct question *q)
+{
+    struct buf doc;
+    struct mp_writer w;
+    struct mp_doc d;
+    buf_init(&doc, ANSWER_MAX);
+    mp_writer_init(&w, &doc);
+    mp_doc_begin(&w, &d);
+    mp_doc_str(&w, &d, "id_token", buf_cstr(&q->token));
+    mp_doc_end(&w, &d);
+    admin_answer(q->call, 0, buf_blob(&doc));
+    buf_wipe(&doc);
+}
+
+static void vouch(struct question *q)
+{
+    struct node *n = q->s->n;
+    struct errmsg em = ERRMSG_INIT;
+    struct vouching *v = xcalloc(1, sizeof *v);
+    v->call = q->call;
+    buf_init(&v->refresh, ANSWER_MAX);
+    buf_add(&v->refresh, q->refresh.data, q->refresh.len);
+    int rc = q->s->closing || n->authority == NULL
+                 ? -ERR_CANCELED
+                 : authority_vouch(n->authority,
+                                   &(struct authority_call){.args = q->call->args,
+                                                            .person = q->call->person,
+                                                            .cb = on_vouched,
+                                                            .data = v},
+                                   buf_blob(&q->token), &em);
+    if (rc != 0) {
+        buf_wipe(&v->refresh);
+        free(v);
+        /* The code is used up, so there is no use in asking again. */
+        answer_error(q, rc == -ERR_BUSY ? -ERR_CONFLICT : rc, em.text);
+    }
+}
+
+static void try_token(struct question *q)
+{
+    struct node *n = q->s->n;
+    if (!q->s->closing && n->authority != NULL && clock_mono_ms() < q->until_ms &&
+        authority_idp_key_is_new(n->authority, buf_blob(&q->token))) {
+        return; /* tried again with the next tick */
+    }
+    if (strcmp(q->call->method, "login.token") == 0) {
+        answer_token(q);
+    } else {
+        vouch(q);
+    }
+    forget(q);
+}
+
+/* --- a process --- */
+
+static void take_text(struct blob doc, const char *key, struct buf *out)
+{
+    struct mp_reader r;
+    mp_reader_init(&r, mp_find(doc, key));
+    const struct blob text = mp_peek(&r) == MP_STR ? mp_get_str(&r, ID_TOKEN_MAX) : blob_of("", 0);
+    buf_add(out, text.data, text.len);
+}
+
+static void ended(struct question *q)
+{
+    char why[384] = "";
+    struct errmsg em = ERRMSG_INIT;
+    struct buf doc;
+    struct node *n = q->s->n;
+    buf_init(&doc, ANSWER_MAX);
+    int rc = q->answer.err != 0 ? q->answer.err : json_to_doc(buf_blob(&q->answer), &doc, &em);
+    mp_find_str(buf_blob(&doc), "error", why, sizeof why);
+    if (rc != 0 || why[0] != '\0') {
+        const char *text = why[0] != '\0' ? why
+                                          : "nothing came back: see the log of this authority";
+        if (q->call != NULL) {
+            if (n->authority != NULL && mp_find(buf_blob(&doc), "code_wrong").len > 0) {
+                authority_idp_guessed(n->authority, q->call->person);
+            }
+            const bool later = rc != 0 || mp_find(buf_blob(&doc), "later").len > 0;
+            answer_error(q, later ? -ERR_NO_SERVICE : -ERR_DENIED, text);
+        } else if (!q->s->closing) {
+            log_warn(LOG_BASE, "a provider cannot be asked what it signs with",
+                     "why=\"%s\" next=\"rap idp ask\"", text);
+        }
+        forget(q);
+    } else if (q->call == NULL) {
+        if (n->authority != NULL && !q->s->closing) {
+            authority_idp_seen(n->authority, &q->idp, buf_blob(&doc));
+        }
+        forget(q);
+    } else {
+        take_text(buf_blob(&doc), "id_token", &q->token);
+        take_text(buf_blob(&doc), "refresh", &q->refresh);
+        q->until_ms = clock_mono_ms() + PATIENCE_MS;
+        try_token(q);
+    }
+    buf_wipe(&doc);
+}
+
+static void on_closed(uv_handle_t *h)
+{
+    struct question *q = h->data;
+    if (--q->open == 0) {
+        struct idps *s = q->s;
+        ended(q);
+        if (s->closing) {
+            node_let_go(s->n);
+        }
+    }
+}
+
+static void close_one(uv_handle_t *h)
+{
+    if (!uv_is_closing(h)) {
+        uv_close(h, on_closed);
+    }
+}
+
+static void on_exit_(uv_process_t *p, int64_t status, int signum)
+{
+    (void)status;
+    (void)signum;
+    struct question *q = p->data;
+    close_one((uv_handle_t *)p);
+    close_one((uv_handle_t *)&q->in);
+}
+
+static void on_written(uv_write_t *req, int status)
+{
+    struct question *q = req->data;
+    (void)status;
+    close_one((uv_handle_t *)&q->in);
+}
+
+static void on_room(uv_handle_t *h, size_t suggested, uv_buf_t *ret)
+{
+    static char room[16384];
+    (void)h;
+    (void)suggested;
+    *ret = uv_buf_init(room, sizeof room);
+}
+
+static void on_read(uv_stream_t *stream, ssize_t len, const uv_buf_t *bytes)
+{
+    struct question *q = stream->data;
+    if (len > 0) {
+        buf_add(&q->answer, bytes->base, (size_t)len);
+    } else if (len < 0) {
+        close_one((uv_handle_t *)stream);
+    }
+}
+
+/* text: the document with the question. */
+static void ask(struct idps *s, const struct uuid *idp, struct admin_call *call, struct blob text)
+{
+    char *args[] = {"rap", "idp", "ask", "-o", "json", NULL};
+    struct question *q = xcalloc(1, sizeof *q);
+    struct node *n = s->n;
+    q->s = s;
+    q->idp = *idp;
+    q->call = call;
+    buf_init(&q->text, ANSWER_MAX);
+    buf_init(&q->answer, ANSWER_MAX);
+    buf_init(&q->token, ID_TOKEN_MAX);
+    buf_init(&q->refresh, ANSWER_MAX);
+    LIST_INSERT_HEAD(&s->questions, q, link);
+    s->asked += call != NULL;
+    s->looking = s->looking || call == NULL;
+    CHECK(json_from_doc(text, 0, &q->text) == 0);
+    CHECK(uv_pipe_init(&n->loop, &q->in, 0) == 0 && uv_pipe_init(&n->loop, &q->out, 0) == 0);
+    uv_stdio_container_t stdio[] = {child_pipe(&q->in, UV_READABLE_PIPE),
+                                    child_pipe(&q->out, UV_WRITABLE_PIPE),
+                                    {.flags = UV_INHERIT_FD, .data.fd = 2}};
+    const uv_process_options_t options = {.exit_cb = on_exit_,
+                                          .file = "/proc/self/exe",
+                                          .args = args,
+                                          .stdio_count = ARRAY_SIZE(stdio),
+                                          .stdio = stdio};
+    q->process.data = q->in.data = q->out.data = q->write.data = q;
+    q->open = 3;
+    uv_buf_t said = uv_buf_init((char *)q->text.data, (unsigned)q->text.len);
+    if (uv_spawn(&n->loop, &q->process, &options) != 0 ||
+        uv_read_start((uv_stream_t *)&q->out, on_room, on_read) != 0 ||
+        uv_write(&q->write, (uv_stream_t *)&q->in, &said, 1, on_written) != 0) {
+        close_one((uv_handle_t *)&q->process);
+        close_one((uv_handle_t *)&q->in);
+        close_one((uv_handle_t *)&q->out);
+    }
+}
+
+int node_idp_ask(struct node *n, struct admin_call *c, struct blob text, struct errmsg *em)
+{
+    if (n->idps->asked >= ASKED_MAX) {
+        return errmsg_set(em, -ERR_BUSY, "many people sign in right now: try again in a moment");
+    }
+    ask(n->idps, &UUID_NIL, c, text);
+    return 0;
+}
+
+/* --- the part --- */
+
+static void on_timer(uv_timer_t *timer)
+{
+    struct idps *s = timer->data;
+    struct question *q, *after;
+    struct uuid idp;
+    struct buf doc;
+    struct mp_writer w;
+    struct mp_doc d;
+    for (q = LIST_FIRST(&s->questions); q != NULL; q = after) {
+        after = LIST_NEXT(q, link);
+        if (q->open == 0) {
+            try_token(q);
+        }
+    }
+    buf_init(&doc, ANSWER_MAX);
+    mp_writer_init(&w, &doc);
+    mp_doc_begin(&w, &d);
+    if (!s->looking && s->n->authority != NULL &&
+        authority_idp_due(s->n->authority, &idp, &w, &d)) {
+        mp_doc_end(&w, &d);
+        ask(s, &idp, NULL, buf_blob(&doc));
+    }
+    buf_fini(&doc);
+}
+
+static int part_open(struct node *n, struct errmsg *em)
+{
+    (void)em;
+    struct idps *s = n->idps = xcalloc(1, sizeof *s);
+    s->n = n;
+    LIST_INIT(&s->questions);
+    CHECK(uv_timer_init(&n->loop, &s->timer) == 0);
+    s->timer.data = s;
+    return uv_timer_start(&s->timer, on_timer, LOOK_MS, LOOK_MS);
+}
+
+static void on_timer_closed(uv_handle_t *h)
+{
+    struct idps *s = h->data;
+    node_let_go(s->n);
+}
+
+static void part_close(struct node *n)
+{
+    struct idps *s = n->idps;
+    struct question *q, *after;
+    s->closing = true;
+    node_hold(n);
+    uv_close((uv_handle_t *)&s->timer, on_timer_closed);
+    for (q = LIST_FIRST(&s->questions); q != NULL; q = after) {
+        after = LIST_NEXT(q, link);
+        if (q->open == 0) {
+            try_token(q);
+        } else {
+            node_hold(n);
+            (void)uv_process_kill(&q->process, SIGTERM);
+        }
+    }
+}
+
+void node_idps_free(struct node *n)
+{
+    free(n->idps);
+}
+
+const struct part idps_part = {.open = part_open, .close = part_close};

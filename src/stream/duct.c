@@ -1,0 +1,693 @@
+#include "stream/duct_socket.h"
+
+#include <endian.h>
+
+#define HEAD 9 /* what a frame is, and its position */
+#define CONFIRM_AFTER_MS 100
+#define CONFIRM_PAUSE_MS 10
+#define LAST_WORDS_MS 1000 /* for a local side that does not read to take what came before an error */
+#define LOOK_MS 5
+
+/* How many bytes may wait in a direction in which `passed` bytes have gone through. */
+static size_t window(const struct duct *d, uint64_t passed)
+{
+    size_t most = d->cfg.room != NULL && *d->cfg.room < DUCT_WINDOW ? *d->cfg.room : DUCT_WINDOW;
+    size_t earned = DUCT_FIRST;
+    while (earned < DUCT_WINDOW && (passed >= earned || !d->exact)) {
+        earned *= 4;
+    }
+    most = most < DUCT_FIRST ? DUCT_FIRST : most;
+    return earned < most ? earned : most;
+}
+
+/* --- sending --- */
+
+/* Sends one or two numbers, big endian. */
+static int send_numbers(struct duct *d, char kind, uint64_t a, uint64_t b, size_t count)
+{
+    uint8_t frame[1 + 2 * sizeof a] = {(uint8_t)kind};
+    a = htobe64(a);
+    b = htobe64(b);
+    memcpy(frame + 1, &a, sizeof a);
+    memcpy(frame + 1 + sizeof a, &b, sizeof b);
+    return d->cfg.send(d->cfg.data, blob_of(frame, 1 + count * sizeof a));
+}
+
+static int send_confirmation(struct duct *d)
+{
+    if (!d->linked || (d->told == d->written && !d->retell)) {
+        return 0;
+    }
+    uint64_t granted = d->written + window(d, d->written);
+    granted = granted > d->granted ? granted : d->granted;
+    int rc = d->exact ? send_numbers(d, 'A', d->written, granted, 2)
+                      : send_numbers(d, 'a', d->written, 0, 1);
+    if (rc == 0) {
+        d->told = d->written;
+        d->told_ms = uv_now(d->cfg.loop);
+        d->granted = granted;
+        d->retell = false;
+    }
+    return rc;
+}
+
+static int send_data(struct duct *d)
+{
+    uint8_t frame[DUCT_FRAME_MAX] __attribute__((uninitialized)); /* filled as far as it is sent */
+    int rc = 0;
+    size_t head = d->exact ? HEAD : 1;
+    while (rc == 0 && d->sent - d->confirmed < d->kept.len && d->sent < d->allowed) {
+        uint64_t at = htobe64(d->sent);
+        uint64_t max = d->allowed - d->sent;
+        struct blob b = duct_ring_view(&d->kept, (size_t)(d->sent - d->confirmed),
+                                       max < sizeof frame - head ? (size_t)max
+                                                                 : sizeof frame - head);
+        frame[0] = d->exact ? 'D' : 'd';
+        memcpy(frame + 1, &at, head - 1);
+        memcpy(frame + head, b.data, b.len);
+        rc = d->cfg.send(d->cfg.data, blob_of(frame, head + b.len));
+        d->sent += rc == 0 ? b.len : 0;
+    }
+    if (rc == 0 && d->in_ended && !d->end_confirmed && d->sent == d->confirmed + d->kept.len) {
+        rc = send_numbers(d, d->exact ? 'E' : 'e', d->sent, 0, d->exact);
+        d->sent += rc == 0;
+    }
+    return rc;
+}
+
+static void start_reading(struct duct *d);
+static void look_for_end(struct duct *d);
+static void unplug(struct duct *d);
+
+static void pump(struct duct *d)
+{
+    if (d->linked && !d->over) {
+        int rc = send_confirmation(d);
+        rc = rc != 0 ? rc : send_data(d);
+        if (rc != 0 && rc != -ERR_BUSY) {
+            d->linked = false;
+        }
+        if (rc == 0 && d->broken && d->sent >= d->confirmed + d->kept.len) {
+            duct_end(d, d->rc, d->why);
+        }
+    }
+    look_for_end(d);
+    start_reading(d);
+}
+
+/* --- the end --- */
+
+static void on_closed(uv_handle_t *h)
+{
+    struct duct *d = h->data;
+    if (--d->handles > 0) {
+        return;
+    }
+    free(d->kept.data);
+    d->kept = (struct duct_ring){.len = d->kept.len};
+    d->cfg.ended(d->cfg.data, d->rc, d->why);
+}
+
+static void set_why(struct duct *d, int rc, const char *why)
+{
+    d->rc = rc;
+    if (why != d->why) {
+        (void)snprintf(d->why, sizeof d->why, "%s", why);
+    }
+}
+
+static void finish(struct duct *d, int rc, const char *why)
+{
+    if (d->over) {
+        return;
+    }
+    d->over = true;
+    set_why(d, rc, why);
+    if (rc == 0) {
+        duct_reset_on_close(d->in, false);
+    }
+    unplug(d);
+    uv_close((uv_handle_t *)&d->confirm, on_closed);
+    if (d->in != NULL && !uv_is_closing((uv_handle_t *)d->in)) {
+        uv_close((uv_handle_t *)d->in, on_closed);
+    }
+    if (d->out != NULL && d->out != d->in && !uv_is_closing((uv_handle_t *)d->out)) {
+        uv_close((uv_handle_t *)d->out, on_closed);
+    }
+}
+
+/* Ends the duct once both sides have sent all they had to send, and know that the other has it. */
+static void look_for_end(struct duct *d)
+{
+    if (!d->over && d->out_ended && d->in_ended && d->kept.len == 0 && d->told == d->received &&
+        !d->retell && d->end_confirmed) {
+        finish(d, 0, "");
+    }
+}
+
+void duct_end(struct duct *d, int rc, const char *why)
+{
+    if (d->over || d->last) {
+        return;
+    }
+    finish(d, rc, why);
+    if (d->linked) {
+        uint8_t bye[DUCT_BYE_MAX];
+        (void)d->cfg.send(d->cfg.data, blob_of(bye, duct_put_bye(d->rc, d->why, bye)));
+        d->linked = false;
+    }
+}
+
+/* The local side is gone. What it sent before is still on its way, and comes first. */
+static void local_broke(struct duct *d, int rv)
+{
+    if (d->over || d->broken || d->last) {
+        return;
+    }
+    d->broken = true;
+    set_why(d, -ERR_CLOSED, uv_strerror(rv));
+    pump(d);
+}
+
+/* --- the local side: what is read there --- */
+
+static void on_alloc(uv_handle_t *h, size_t suggested, uv_buf_t *buf)
+{
+    struct duct *d = h->data;
+    uint8_t *at = NULL;
+    (void)suggested;
+    size_t n = duct_ring_room(&d->kept, window(d, d->confirmed), &at);
+    *buf = uv_buf_init((char *)at, (unsigned)n);
+}
+
+static void on_read(uv_stream_t *s, ssize_t n, const uv_buf_t *buf)
+{
+    struct duct *d = s->data;
+    (void)buf;
+    if (d->over || n == 0) {
+        return;
+    }
+    if (n > 0) {
+        d->kept.len += (size_t)n;
+        if (d->kept.len >= window(d, d->confirmed)) {
+            (void)uv_read_stop(s);
+            d->reading = false;
+        }
+        pump(d);
+        return;
+    }
+    (void)uv_read_stop(s);
+    d->reading = false;
+    if (n == UV_ENOBUFS) { /* the window is full */
+        return;
+    }
+    if (n != UV_EOF || d->deaf || duct_was_reset(s)) {
+        local_broke(d, n != UV_EOF ? (int)n : UV_ECONNRESET);
+        return;
+    }
+    d->in_ended = true;
+    pump(d);
+}
+
+static void start_reading(struct duct *d)
+{
+    if (!d->over && !d->reading && !d->in_ended && !d->broken && !d->last && d->in != NULL &&
+        d->kept.len < window(d, d->confirmed)) {
+        d->reading = uv_read_start(d->in, on_alloc, on_read) == 0;
+    }
+    if (d->crowded && d->plug != NULL && d->kept.len < window(d, d->confirmed)) {
+        d->crowded = false;
+        d->plug->room(d->plug);
+    }
+}
+
+/* --- the local side: what is written there --- */
+
+struct writing {
+    uv_write_t rq;
+    size_t len;
+    uint8_t data[];
+};
+
+static void on_confirm(uv_timer_t *t)
+{
+    struct duct *d = t->data;
+    if (d->plugged) {
+        duct_ring_trim(&d->kept);
+    }
+    pump(d);
+}
+
+static void confirm_later(struct duct *d)
+{
+    if (!uv_is_active((uv_handle_t *)&d->confirm)) {
+        (void)uv_timer_start(&d->confirm, on_confirm, CONFIRM_AFTER_MS, 0);
+    }
+}
+
+static void note_written(struct duct *d, size_t n)
+{
+    const size_t quarter = window(d, d->told) / 4;
+    /* A confirmation wakes each program on the way back, so a plug's fast stream has few. */
+    const bool lately = d->plugged && uv_now(d->cfg.loop) - d->told_ms < CONFIRM_PAUSE_MS;
+    d->written += n;
+    if (d->written - d->told >= (quarter < DUCT_FIRST || lately ? quarter : DUCT_FIRST)) {
+        pump(d);
+    } else {
+        confirm_later(d);
+    }
+}
+
+/* The local side takes nothing any more. What it still has to say is read first: a service may refuse an upload and
+ * say why. */
+static void write_failed(struct duct *d, int rv)
+{
+    d->deaf = true;
+    if (d->in != d->out || d->in_ended) {
+        local_broke(d, rv);
+    }
+}
+
+static void output_ended(struct duct *d)
+{
+    if (!d->over) {
+        d->out_ended = true;
+        d->written++;
+        pump(d);
+        look_for_end(d);
+    }
+}
+
+static void on_shut_down(uv_shutdown_t *rq, int status)
+{
+    struct duct *d = rq->data;
+    (void)status; /* whoever was there has gone: it heard all it wanted */
+    free(rq);
+    output_ended(d);
+}
+
+/* Once the last byte is written, the local side is told that the other end has ended. */
+static void end_output(struct duct *d)
+{
+    if (d->peer_ended && d->plug != NULL) {
+        d->in_ended = true;
+        unplug(d);
+    }
+    if (!d->peer_ended || d->writing > 0 || d->out_ended || d->deaf ||
+        (d->out == NULL && !d->in_ended)) {
+        return;
+    }
+    if (d->out == NULL) {
+        output_ended(d);
+        return;
+    }
+    uv_shutdown_t *rq = xmalloc(sizeof *rq);
+    rq->data = d;
+    if (d->out != d->in) { /* a pipe has one direction: whoever reads it waits for the close */
+        uv_close((uv_handle_t *)d->out, on_closed);
+        output_ended(d);
+        free(rq);
+    } else if (uv_shutdown(rq, d->out, on_shut_down) != 0) {
+        output_ended(d);
+        free(rq);
+    }
+}
+
+static void on_written(uv_write_t *rq, int status)
+{
+    struct writing *w = container_of(rq, struct writing, rq);
+    struct duct *d = rq->data;
+    size_t len = w->len;
+    free(w);
+    if (d->over) {
+        return;
+    }
+    d->writing -= len;
+    if (d->last && status != 0) {
+        finish(d, d->rc, d->why);
+    } else if (status != 0) {
+        write_failed(d, status);
+    } else if (!d->last) {
+        note_written(d, len);
+        end_output(d);
+    }
+}
+
+static void write_out(struct duct *d, struct blob b)
+{
+    uv_buf_t buf = uv_buf_init((char *)(uintptr_t)b.data, (unsigned)b.len);
+    int n = d->writing == 0 ? uv_try_write(d->out, &buf, 1) : UV_EAGAIN;
+    if (n < 0 && n != UV_EAGAIN) {
+        write_failed(d, n);
+        return;
+    }
+    size_t done = n > 0 ? (size_t)n : 0;
+    if (done > 0) {
+        note_written(d, done);
+    }
+    if (done == b.len || d->over) {
+        return;
+    }
+    struct writing *w = xmalloc(sizeof *w + b.len - done);
+    w->len = b.len - done;
+    w->rq.data = d;
+    memcpy(w->data, b.data + done, w->len);
+    buf = uv_buf_init((char *)w->data, (unsigned)w->len);
+    d->writing += w->len;
+    int rc = uv_write(&w->rq, d->out, &buf, 1, on_written);
+    if (rc != 0) {
+        d->writing -= w->len;
+        free(w);
+        write_failed(d, rc);
+    }
+}
+
+/* --- what comes --- */
+
+static int on_confirmed(struct duct *d, uint64_t n)
+{
+    if (n <= d->confirmed) { /* only the window is new */
+        return 0;
+    }
+    if (n > d->sent) {
+        return -ERR_MALFORMED;
+    }
+    uint64_t bytes = n - d->confirmed;
+    if (bytes > d->kept.len) { /* the end is confirmed, too: it counts as a byte, and is not kept */
+        bytes = d->kept.len;
+        d->end_confirmed = true;
+    }
+    duct_ring_drop(&d->kept, (size_t)bytes);
+    if (!d->plugged) {
+        duct_ring_trim(&d->kept);
+    } else if (d->kept.len == 0) { /* it is empty again and again, and growing it anew costs */
+        confirm_later(d);
+    }
+    d->confirmed = n;
+    start_reading(d);
+    look_for_end(d);
+    return 0;
+}
+
+static void on_last_words(uv_timer_t *t)
+{
+    struct duct *d = t->data;
+    if (duct_is_delivered(d) || uv_now(d->cfg.loop) >= d->last_ms) {
+        finish(d, d->rc, d->why);
+    }
+}
+
+static int on_bye(struct duct *d, struct blob frame)
+{
+    int rc;
+    char why[DUCT_WHY_MAX];
+    if (!duct_is_bye(frame, &rc, why)) {
+        return -ERR_MALFORMED;
+    }
+    d->linked = false;
+    if (rc == 0 || d->deaf || d->out == NULL || duct_is_delivered(d)) {
+        finish(d, rc, why);
+        return 0;
+    }
+    d->last = true;
+    set_why(d, rc, why);
+    if (d->reading) {
+        (void)uv_read_stop(d->in);
+        d->reading = false;
+    }
+    d->last_ms = uv_now(d->cfg.loop) + LAST_WORDS_MS;
+    (void)uv_timer_start(&d->confirm, on_last_words, LOOK_MS, LOOK_MS);
+    return 0;
+}
+
+static bool has_local(const struct duct *d)
+{
+    return d->out != NULL || d->heard != NULL || d->plugged;
+}
+
+static int take_data(struct duct *d, struct blob b)
+{
+    uint64_t end = d->received + b.len;
+    if (d->peer_ended || !has_local(d) || b.len == 0 ||
+        (d->exact ? end > d->granted : end - d->told > 2 * (uint64_t)DUCT_WINDOW)) {
+        return -ERR_MALFORMED;
+    }
+    d->received = end;
+    if (d->deaf || d->broken) {
+        return 0;
+    }
+    if (d->out != NULL) {
+        write_out(d, b);
+        return 0;
+    }
+    if (d->plug != NULL) {
+        int rc = d->plug->take(d->plug, b);
+        if (rc == 0 && !d->over) {
+            note_written(d, b.len);
+        }
+        return rc;
+    }
+    buf_add(d->heard, b.data, b.len);
+    d->hearing += b.len;
+    return d->heard->err == 0 ? 0 : -ERR_MALFORMED;
+}
+
+static int take_end(struct duct *d)
+{
+    if (d->peer_ended || !has_local(d)) {
+        return -ERR_MALFORMED;
+    }
+    d->peer_ended = true;
+    d->received++;
+    end_output(d);
+    return 0;
+}
+
+static uint64_t number_at(struct blob body, size_t at)
+{
+    uint64_t n;
+    memcpy(&n, body.data + at, sizeof n);
+    return be64toh(n);
+}
+
+static int take_exact(struct duct *d, char kind, struct blob body)
+{
+    if (body.len < sizeof(uint64_t)) {
+        return -ERR_MALFORMED;
+    }
+    uint64_t n = number_at(body, 0);
+    struct blob rest = blob_of(body.data + sizeof n, body.len - sizeof n);
+    switch (kind) {
+        case 'D':
+            return n == d->received ? take_data(d, rest) : -ERR_MALFORMED;
+        case 'E':
+            return n == d->received && rest.len == 0 ? take_end(d) : -ERR_MALFORMED;
+        case 'A':
+            if (rest.len != sizeof n) {
+                return -ERR_MALFORMED;
+            }
+            uint64_t allowed = number_at(body, sizeof n);
+            d->allowed = allowed > d->allowed ? allowed : d->allowed;
+            int rc = on_confirmed(d, n);
+            if (rc == 0) {
+                pump(d);
+            }
+            return rc;
+        default:
+            return -ERR_MALFORMED;
+    }
+}
+
+int duct_frame(struct duct *d, struct blob frame)
+{
+    if (d->over || d->last) {
+        return 0;
+    }
+    if (frame.len == 0) {
+        return -ERR_MALFORMED;
+    }
+    struct blob body = blob_of(frame.data + 1, frame.len - 1);
+    if (frame.data[0] == 'x') {
+        return on_bye(d, frame);
+    }
+    if (d->exact) {
+        return take_exact(d, (char)frame.data[0], body);
+    }
+    switch (frame.data[0]) {
+        case 'd':
+            return take_data(d, body);
+        case 'e':
+            return take_end(d);
+        case 'a':
+            return body.len == sizeof(uint64_t) ? on_confirmed(d, number_at(body, 0))
+                                                : -ERR_MALFORMED;
+        default:
+            return -ERR_MALFORMED;
+    }
+}
+
+/* --- the way --- */
+
+void duct_init(struct duct *d, const struct duct_config *cfg)
+{
+    *d = (struct duct){.cfg = *cfg, .handles = 1};
+    CHECK(uv_timer_init(cfg->loop, &d->confirm) == 0);
+    d->confirm.data = d;
+}
+
+static void keep(struct duct *d, struct blob b, size_t max)
+{
+    while (b.len > 0) {
+        uint8_t *at = NULL;
+        size_t n = duct_ring_room(&d->kept, max, &at);
+        CHECK(n > 0 && d->in == NULL);
+        n = n < b.len ? n : b.len;
+        memcpy(at, b.data, n);
+        d->kept.len += n;
+        b = blob_of(b.data + n, b.len - n);
+    }
+}
+
+void duct_put(struct duct *d, struct blob first)
+{
+    keep(d, first, DUCT_WINDOW);
+}
+
+void duct_hear(struct duct *d, struct buf *heard)
+{
+    d->heard = heard;
+}
+
+void duct_heard(struct duct *d, size_t bytes)
+{
+    CHECK(bytes <= d->hearing);
+    d->hearing -= bytes;
+    if (bytes > 0 && !d->over) {
+        note_written(d, bytes);
+    }
+}
+
+void duct_say_no_more(struct duct *d)
+{
+    CHECK(d->in == NULL);
+    d->in_ended = true;
+    end_output(d);
+    pump(d);
+}
+
+void duct_attach(struct duct *d, uv_stream_t *in, uv_stream_t *out)
+{
+    duct_heard(d, d->hearing);
+    d->in = in;
+    d->out = out;
+    d->heard = NULL;
+    in->data = out->data = d;
+    duct_reset_on_close(in, true);
+    d->handles += in == out ? 1 : 2;
+    start_reading(d);
+    end_output(d); /* the end may have come before there was a local side */
+}
+
+/* --- a local side in this process --- */
+
+static void unplug(struct duct *d)
+{
+    struct duct_plug *p = d->plug;
+    if (p != NULL) {
+        d->plug = NULL;
+        p->duct = NULL;
+        p->ended(p);
+    }
+}
+
+void duct_plug_in(struct duct *d, struct duct_plug *p)
+{
+    duct_heard(d, d->hearing);
+    d->heard = NULL;
+    d->plug = p;
+    d->plugged = true;
+    p->duct = d;
+    end_output(d);
+}
+
+void duct_pull(struct duct_plug *p)
+{
+    struct duct *d = p->duct;
+    if (d != NULL) {
+        d->plug = NULL;
+        p->duct = NULL;
+        local_broke(d, UV_ECONNRESET);
+    }
+}
+
+bool duct_has_room(struct duct_plug *p)
+{
+    struct duct *d = p->duct;
+    if (d != NULL && d->kept.len < window(d, d->confirmed)) {
+        return true;
+    }
+    if (d != NULL) {
+        d->crowded = true;
+    }
+    return false;
+}
+
+bool duct_say(struct duct_plug *p, struct blob bytes, size_t beyond)
+{
+    struct duct *d = p->duct;
+    const size_t max = d == NULL ? 0 : window(d, d->confirmed) + beyond;
+    if (d == NULL || d->broken || d->last || d->kept.len + bytes.len > max) {
+        return false;
+    }
+    keep(d, bytes, max);
+    return true;
+}
+
+void duct_flush(struct duct_plug *p)
+{
+    struct duct *d = p->duct;
+    if (d != NULL && d->linked && !d->over) {
+        int rc = send_data(d);
+        d->linked = rc == 0 || rc == -ERR_BUSY;
+    }
+}
+
+int duct_link(struct duct *d, uint64_t peer_received, uint64_t peer_speaks)
+{
+    if (d->over || d->last) {
+        return 0;
+    }
+    if (peer_received < d->confirmed || peer_received > d->sent) {
+        return -ERR_MALFORMED;
+    }
+    d->exact = peer_speaks >= DUCT_EXACT;
+    d->retell = true;
+    if (d->exact) {
+        /* We keep what the other end has received until it has written it: its process may be replaced before. */
+        d->allowed = d->confirmed + DUCT_FIRST > d->allowed || d->allowed == UINT64_MAX
+                         ? d->confirmed + DUCT_FIRST
+                         : d->allowed;
+        d->granted = d->written + DUCT_FIRST > d->granted ? d->written + DUCT_FIRST : d->granted;
+    } else {
+        d->allowed = UINT64_MAX;
+        d->promised =
+            d->received; /* the other end was told this number with the new way, and keeps no more */
+        (void)on_confirmed(d, peer_received);
+    }
+    if (!d->over) {
+        d->sent = peer_received;
+        d->linked = true;
+        pump(d);
+    }
+    return 0;
+}
+
+void duct_unlink(struct duct *d)
+{
+    d->linked = false;
+}
+
+void duct_writable(struct duct *d)
+{
+    pump(d);
+}

@@ -1,0 +1,127 @@
+#include "vpn/around.h"
+
+#include "base/file.h"
+#include "base/net/routes.h"
+
+#include <net/if.h>
+#include <netinet/in.h>
+
+#define TUNNELS 8 /* of each kind */
+#define INNER 0xc6120000u /* 198.18.0.0/15, within tunnels: what a node that leads to a network has a route to */
+#define INNER_MASK 0xfffe0000u
+#define ROUTES_MAX (1u << 20)
+
+/* Of a person, and to a peer of WireGuard. */
+static const char *const kinds[] = {"rap", "rapwg"};
+
+static bool is_tunnel(const char *device)
+{
+    bool is = false;
+    for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
+        const size_t n = strlen(kinds[i]);
+        is = is || (strncmp(device, kinds[i], n) == 0 && device[n] >= '0' && device[n] <= '9');
+    }
+    return is;
+}
+
+static bool has_tunnel(void)
+{
+    char name[AROUND_DEVICE_MAX];
+    for (int i = 0; i < 2 * TUNNELS; i++) { /* the lowest number that is free is taken */
+        (void)snprintf(name, sizeof name, "%s%d", kinds[i % 2], i / 2);
+        if (if_nametoindex(name) != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool around_covers(const char *routes)
+{
+    struct route_line r;
+    while (routes_next(&routes, &r)) {
+        if (is_tunnel(r.device) && (r.base & INNER_MASK) != INNER) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* False: there is nothing to go around. */
+static bool read_routes(struct buf *routes)
+{
+    return has_tunnel() && file_read("/proc/net/route", routes, NULL) == 0 &&
+           around_covers(buf_cstr(routes));
+}
+
+bool around_is_needed(void)
+{
+    struct buf routes;
+    buf_init(&routes, ROUTES_MAX);
+    bool is = read_routes(&routes);
+    buf_fini(&routes);
+    return is;
+}
+
+/* Of routes with equal masks the first counts: the kernel lists the lowest metric first. */
+bool around_find(const char *routes, uint32_t to, char ret[AROUND_DEVICE_MAX])
+{
+    struct route_line r, tunnel = {.mask = 0}, other = {.mask = 0};
+    while (routes_next(&routes, &r)) {
+        struct route_line *best = is_tunnel(r.device) ? &tunnel : &other;
+        if ((to & r.mask) == r.base && (best->device[0] == '\0' || r.mask > best->mask)) {
+            *best = r;
+        }
+    }
+    if (tunnel.device[0] == '\0' || other.device[0] == '\0' || other.mask > tunnel.mask) {
+        return false;
+    }
+    (void)snprintf(ret, AROUND_DEVICE_MAX, "%s", other.device);
+    return true;
+}
+
+static bool read_ipv4(const struct addr *a, uint32_t *ret)
+{
+    struct sockaddr_in in;
+    struct sockaddr_in6 in6;
+    if (a->ss.ss_family == AF_INET) {
+        memcpy(&in, &a->ss, sizeof in);
+        *ret = ntohl(in.sin_addr.s_addr);
+        return true;
+    }
+    memcpy(&in6, &a->ss, sizeof in6);
+    memcpy(ret, in6.sin6_addr.s6_addr + 12, 4);
+    *ret = ntohl(*ret);
+    return a->ss.ss_family == AF_INET6 && IN6_IS_ADDR_V4MAPPED(&in6.sin6_addr);
+}
+
+unsigned around_device(const struct addr *to, char ret[AROUND_DEVICE_MAX])
+{
+    struct buf routes;
+    uint32_t ip;
+    unsigned index = 0;
+    if (!read_ipv4(to, &ip)) {
+        return 0;
+    }
+    buf_init(&routes, ROUTES_MAX);
+    if (read_routes(&routes) && around_find(buf_cstr(&routes), ip, ret)) {
+        index = if_nametoindex(ret);
+    }
+    buf_fini(&routes);
+    return index;
+}
+
+void around_refusal(int fd)
+{
+    const int mark = AROUND_MARK;
+    (void)setsockopt(fd, SOL_SOCKET, SO_PRIORITY, &mark, sizeof mark);
+}
+
+void around_tunnels(int fd, const struct addr *to)
+{
+    char device[AROUND_DEVICE_MAX];
+    around_refusal(fd);
+    if (around_device(to, device) != 0) {
+        (void)setsockopt(fd, SOL_SOCKET, SO_BINDTODEVICE, device, (socklen_t)strlen(device));
+    }
+}

@@ -1,0 +1,148 @@
+#include "vpn/net_helper.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/time.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#define WAIT_S 10
+#define ENDED "rap-net has ended: `journalctl -u 'rap-net@*'`"
+
+const char *net_helper_path(void)
+{
+    const char *given = getenv("RAP_NET_SOCKET");
+    return given != NULL ? given : "/run/rap-net.sock";
+}
+
+static const char *why_not(int error)
+{
+    return error == EACCES
+               ? "this user may not make tunnels here: `sudo usermod -aG rap-net USER`, "
+                 "and log in to this host anew"
+           : error == ENOENT
+               ? "rap-net, which makes tunnels on this host, is not installed: it is in "
+                 "the packages rap and rap-client"
+               : "rap-net does not answer: `systemctl status rap-net.socket`";
+}
+
+static int dial(int flags, struct errmsg *em)
+{
+    struct sockaddr_un to = {.sun_family = AF_UNIX};
+    (void)snprintf(to.sun_path, sizeof to.sun_path, "%s", net_helper_path());
+    int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | flags, 0);
+    if (fd < 0) {
+        return errmsg_set(em, -ERR_IO, "a socket: %s", strerror(errno));
+    }
+    if (connect(fd, (const struct sockaddr *)&to, sizeof to) != 0) {
+        int error = errno;
+        (void)close(fd);
+        return errmsg_set(em,
+                          error == EACCES   ? -ERR_DENIED
+                          : error == ENOENT ? -ERR_UNSUPPORTED /* to try again is no help */
+                                            : -ERR_UNREACHABLE,
+                          "%s", why_not(error));
+    }
+    return fd;
+}
+
+int net_helper_open(struct errmsg *em)
+{
+    const struct timeval wait = {.tv_sec = WAIT_S};
+    int fd = dial(0, em);
+    if (fd >= 0) {
+        (void)setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &wait, sizeof wait);
+    }
+    return fd;
+}
+
+static ssize_t receive(int fd, char *text, size_t size, int flags, int *ret_fd)
+{
+    union {
+        struct cmsghdr head;
+        char room[CMSG_SPACE(sizeof(int))];
+    } control;
+    struct iovec part = {.iov_base = text, .iov_len = size - 1};
+    struct msghdr m = {.msg_iov = &part,
+                       .msg_iovlen = 1,
+                       .msg_control = &control,
+                       .msg_controllen = sizeof control};
+    ssize_t n = recvmsg(fd, &m, MSG_CMSG_CLOEXEC | flags);
+    struct cmsghdr *c = n < 0 ? NULL : CMSG_FIRSTHDR(&m);
+    if (c != NULL && c->cmsg_type == SCM_RIGHTS) {
+        int got;
+        memcpy(&got, CMSG_DATA(c), sizeof got);
+        if (ret_fd != NULL) {
+            *ret_fd = got;
+        } else {
+            (void)close(got);
+        }
+    }
+    text[n < 0 ? 0 : n] = '\0';
+    return n;
+}
+
+static int take_answer(int fd, int flags, int *ret_fd, char *ret, size_t size, struct errmsg *em)
+{
+    char text[512];
+    int got = -1;
+    ssize_t n = receive(fd, text, sizeof text, flags, &got);
+    if (n < 0 && (flags & MSG_DONTWAIT) != 0 && (errno == EAGAIN || errno == EINTR)) {
+        return 0;
+    }
+    if (n <= 0) {
+        return errmsg_set(em, -ERR_UNREACHABLE, ENDED);
+    }
+    bool ok = strncmp(text, "ok ", 3) == 0 && (ret_fd == NULL || got >= 0);
+    if (got >= 0 && (!ok || ret_fd == NULL)) {
+        (void)close(got);
+    }
+    if (!ok) {
+        return errmsg_set(em, -ERR_CONFLICT, "%s", text);
+    }
+    if (ret_fd != NULL) {
+        *ret_fd = got;
+    }
+    (void)snprintf(ret, size, "%s", text + 3);
+    return 1;
+}
+
+int net_helper_ask(int fd, const char *what, int *ret_fd, char *ret, size_t size, struct errmsg *em)
+{
+    if (send(fd, what, strlen(what), MSG_NOSIGNAL) < 0) {
+        return errmsg_set(em, -ERR_UNREACHABLE, ENDED);
+    }
+    int rc = take_answer(fd, 0, ret_fd, ret, size, em);
+    return rc < 0 ? rc : 0;
+}
+
+int net_helper_try(const char *what, struct errmsg *em)
+{
+    int fd = dial(SOCK_NONBLOCK, em);
+    if (fd >= 0 && send(fd, what, strlen(what), MSG_NOSIGNAL) < 0) {
+        (void)close(fd);
+        return errmsg_set(em, -ERR_UNREACHABLE, ENDED);
+    }
+    return fd;
+}
+
+int net_helper_answer(int fd, int *ret_fd, char *ret, size_t size, struct errmsg *em)
+{
+    return take_answer(fd, MSG_DONTWAIT, ret_fd, ret, size, em);
+}
+
+int net_helper_say(int fd, const char *what)
+{
+    return send(fd, what, strlen(what), MSG_NOSIGNAL | MSG_DONTWAIT) >= 0 || errno == EAGAIN
+               ? 0
+               : -ERR_CLOSED;
+}
+
+int net_helper_heard(int fd, char *ret, size_t size)
+{
+    ssize_t n = receive(fd, ret, size, MSG_DONTWAIT, NULL);
+    return n > 0 ? 1 : n < 0 && (errno == EAGAIN || errno == EINTR) ? 0 : -ERR_CLOSED;
+}

@@ -1,0 +1,422 @@
+#include "wire/http/http1.h"
+
+#include <strings.h>
+
+#define TOKEN "!#$%&'*+-.^_`|~0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
+
+/* --- text --- */
+
+bool http1_is(struct blob text, const char *other)
+{
+    return text.len == strlen(other) &&
+           (text.len == 0 || strncasecmp((const char *)text.data, other, text.len) == 0);
+}
+
+static bool is_blank(uint8_t c)
+{
+    return c == ' ' || c == '\t';
+}
+
+static struct blob trim(struct blob b)
+{
+    while (b.len > 0 && is_blank(b.data[0])) {
+        b = blob_of(b.data + 1, b.len - 1);
+    }
+    while (b.len > 0 && is_blank(b.data[b.len - 1])) {
+        b.len--;
+    }
+    return b;
+}
+
+static size_t token_len(struct blob b)
+{
+    size_t n = 0;
+    while (n < b.len && b.data[n] != '\0' && strchr(TOKEN, b.data[n]) != NULL) {
+        n++;
+    }
+    return n;
+}
+
+/* The next word of a list, which it is taken from. */
+static bool next_word(struct blob *list, struct blob *ret)
+{
+    if (list->len == 0) {
+        return false;
+    }
+    const uint8_t *comma = memchr(list->data, ',', list->len);
+    size_t n = comma == NULL ? list->len : (size_t)(comma - list->data);
+    size_t skip = n + (comma != NULL);
+    *ret = trim(blob_of(list->data, n));
+    *list = blob_of(list->data + skip, list->len - skip);
+    return true;
+}
+
+bool http1_lists(struct blob value, const char *word)
+{
+    struct blob one;
+    while (next_word(&value, &one)) {
+        if (http1_is(one, word)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool read_number(struct blob digits, uint64_t *ret)
+{
+    uint64_t n = 0;
+    for (size_t i = 0; i < digits.len; i++) {
+        if (digits.data[i] < '0' || digits.data[i] > '9') {
+            return false;
+        }
+        n = n * 10 + digits.data[i] - '0';
+    }
+    *ret = n;
+    return digits.len > 0 && digits.len < 19;
+}
+
+/* --- heads --- */
+
+/* Up to the end of the line, which is taken away; false: there is none, or something that no line has. Old servers end
+ * lines by LF alone (RFC 9112 section 2.2). */
+static bool next_line(struct blob *in, struct blob *ret)
+{
+    size_t i = 0;
+    while (i < in->len && in->data[i] != '\r' && in->data[i] != '\n' && in->data[i] != '\0') {
+        i++;
+    }
+    size_t end = i + (i < in->len && in->data[i] == '\r');
+    if (end >= in->len || in->data[end] != '\n') {
+        return false;
+    }
+    *ret = blob_of(in->data, i);
+    *in = blob_of(in->data + end + 1, in->len - end - 1);
+    return true;
+}
+
+bool http1_next_field(struct blob *fields, struct http1_field *ret)
+{
+    struct blob line;
+    if (fields->len == 0 || !next_line(fields, &line)) {
+        return false;
+    }
+    size_t name = token_len(line);
+    bool good = name > 0 && name < line.len && line.data[name] == ':';
+    *ret = (struct http1_field){.line = line, .name = blob_of(line.data, good ? name : 0)};
+    if (good) {
+        ret->value = trim(blob_of(line.data + name + 1, line.len - name - 1));
+    }
+    return true;
+}
+
+struct blob http1_value(const struct http1_head *h, const char *name)
+{
+    struct blob rest = h->fields;
+    struct http1_field f;
+    while (http1_next_field(&rest, &f)) {
+        if (http1_is(f.name, name)) {
+            return f.value;
+        }
+    }
+    return blob_of(NULL, 0);
+}
+
+bool http1_is_for_hop(const struct http1_head *h, const struct http1_field *f)
+{
+    static const char *const always[] = {"Connection",          "Keep-Alive", "Proxy-Connection",
+                                         "Proxy-Authorization", "Upgrade",    "TE"};
+    /* What says how the message reads, or whose it is, stays, whoever wants to be rid of it. */
+    static const char *const never[] = {"Host",          "Content-Length", "Transfer-Encoding",
+                                        "Authorization", "Origin",         "Cookie"};
+    struct blob rest = h->fields;
+    struct http1_field other;
+    for (size_t i = 0; i < ARRAY_SIZE(always); i++) {
+        if (http1_is(f->name, always[i])) {
+            return true;
+        }
+    }
+    for (size_t i = 0; i < ARRAY_SIZE(never); i++) {
+        if (http1_is(f->name, never[i])) {
+            return false;
+        }
+    }
+    while (http1_next_field(&rest, &other)) {
+        struct blob list = other.value;
+        struct blob word;
+        while (http1_is(other.name, "Connection") && next_word(&list, &word)) {
+            if (word.len == f->name.len &&
+                strncasecmp((const char *)word.data, (const char *)f->name.data, word.len) == 0) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+struct said { /* by the fields, of the body and the connection */
+    uint64_t length;
+    unsigned lengths, encodings;
+    bool same_length, chunked_last, only_chunked;
+    bool close, keep, upgrade, websocket;
+};
+
+static bool read_fields(struct blob rest, struct said *ret)
+{
+    struct http1_field f;
+    *ret = (struct said){.same_length = true};
+    while (http1_next_field(&rest, &f)) {
+        if (f.name.len == 0) {
+            return false;
+        }
+        struct blob list = f.value;
+        struct blob word;
+        if (http1_is(f.name, "Content-Length")) {
+            uint64_t n = 0;
+            if (!read_number(f.value, &n)) {
+                return false;
+            }
+            ret->same_length = ret->lengths == 0 || (ret->same_length && n == ret->length);
+            ret->length = n;
+            ret->lengths++;
+        } else if (http1_is(f.name, "Transfer-Encoding")) {
+            while (next_word(&list, &word)) {
+                ret->chunked_last = http1_is(word, "chunked");
+                ret->only_chunked = ret->chunked_last && ret->encodings == 0;
+                ret->encodings++;
+            }
+        } else if (http1_is(f.name, "Connection") || http1_is(f.name, "Proxy-Connection")) {
+            ret->close = ret->close || http1_lists(f.value, "close");
+            ret->keep = ret->keep || http1_lists(f.value, "keep-alive");
+            ret->upgrade = ret->upgrade || http1_lists(f.value, "upgrade");
+        } else if (http1_is(f.name, "Upgrade")) {
+            ret->websocket = http1_lists(f.value, "websocket");
+        }
+    }
+    return rest.len == 0;
+}
+
+/* "HTTP/1.x" */
+static bool read_version(struct blob b, unsigned *ret)
+{
+    static const char version[] = "HTTP/1.";
+    if (b.len != sizeof version || memcmp(b.data, version, sizeof version - 1) != 0 ||
+        b.data[b.len - 1] < '0' || b.data[b.len - 1] > '9') {
+        return false;
+    }
+    *ret = (unsigned)(b.data[b.len - 1] - '0');
+    return true;
+}
+
+/* Behind the first empty line; 0: there is none. *ret_last: where that begins; *ret_bare: a line ends by LF alone. */
+static size_t find_end(struct blob in, size_t begin, size_t *ret_last, bool *ret_bare)
+{
+    *ret_bare = false;
+    while (begin < in.len) {
+        const uint8_t *lf = memchr(in.data + begin, '\n', in.len - begin);
+        if (lf == NULL) {
+            return 0;
+        }
+        size_t at = (size_t)(lf - in.data);
+        bool crlf = at > begin && lf[-1] == '\r';
+        *ret_bare = *ret_bare || !crlf;
+        if (at - begin == (size_t)crlf) {
+            *ret_last = begin;
+            return at + 1;
+        }
+        begin = at + 1;
+    }
+    return 0;
+}
+
+/* 1: the first line, and all others in ret->fields; 0, -ERR_MALFORMED as those who call. */
+static int split(struct blob in, bool strict, struct http1_head *ret, struct blob *ret_line)
+{
+    bool bare;
+    size_t last = 0;
+    size_t begin = 0;
+    while (in.len - begin >= 2 && memcmp(in.data + begin, "\r\n", 2) == 0) {
+        begin += 2; /* some programs send one behind a body */
+    }
+    size_t len = find_end(in, begin, &last, &bare);
+    *ret = (struct http1_head){.len = len};
+    if (len == 0 || len > HTTP1_HEAD_MAX) {
+        return len > 0 || in.len > HTTP1_HEAD_MAX ? -ERR_MALFORMED : 0;
+    }
+    ret->fields = blob_of(in.data + begin, last - begin);
+    return next_line(&ret->fields, ret_line) && (!bare || !strict) ? 1 : -ERR_MALFORMED;
+}
+
+int http1_read_request(struct blob in, struct http1_head *ret)
+{
+    struct blob line;
+    struct said said;
+    int rc = split(in, true, ret, &line);
+    if (rc != 1) {
+        return rc;
+    }
+    size_t method = token_len(line);
+    size_t target = 0;
+    if (method == 0 || method == line.len || line.data[method] != ' ') {
+        return -ERR_MALFORMED;
+    }
+    ret->method = blob_of(line.data, method);
+    line = blob_of(line.data + method + 1, line.len - method - 1);
+    while (target < line.len && line.data[target] > ' ' && line.data[target] != 0x7f) {
+        target++;
+    }
+    if (target == 0 || target == line.len || line.data[target] != ' ' ||
+        !read_version(blob_of(line.data + target + 1, line.len - target - 1), &ret->minor) ||
+        !read_fields(ret->fields, &said) || said.lengths + said.encodings > 1 ||
+        (said.encodings == 1 && (!said.only_chunked || ret->minor == 0))) {
+        return -ERR_MALFORMED;
+    }
+    ret->target = blob_of(line.data, target);
+    ret->length = said.length;
+    ret->framing = said.encodings == 1 ? HTTP1_CHUNKED
+                   : said.length > 0   ? HTTP1_LENGTH
+                                       : HTTP1_NO_BODY;
+    ret->keeps = !said.close && (ret->minor > 0 || said.keep);
+    ret->websocket = said.upgrade && said.websocket && ret->minor > 0;
+    return 1;
+}
+
+int http1_read_answer(struct blob in, struct blob method, struct http1_head *ret)
+{
+    struct blob line;
+    struct said said;
+    uint64_t status = 0;
+    int rc = split(in, false, ret, &line);
+    if (rc != 1) {
+        return rc;
+    }
+    if (line.len < 12 || !read_version(blob_of(line.data, 8), &ret->minor) || line.data[8] != ' ' ||
+        !read_number(blob_of(line.data + 9, 3), &status) || status < 100 ||
+        (line.len > 12 && line.data[12] != ' ') || !read_fields(ret->fields, &said) ||
+        !said.same_length) {
+        return -ERR_MALFORMED;
+    }
+    ret->status = (unsigned)status;
+    ret->reason = blob_of(line.data + 12, line.len - 12);
+    ret->length = said.length;
+    ret->websocket = status == 101 && said.websocket;
+    bool none = status < 200 || status == 204 || status == 304 || http1_is(method, "HEAD") ||
+                (http1_is(method, "CONNECT") && status < 300);
+    ret->framing = none                 ? HTTP1_NO_BODY
+                   : said.chunked_last  ? HTTP1_CHUNKED
+                   : said.encodings > 0 ? HTTP1_TO_END
+                   : said.lengths == 0  ? HTTP1_TO_END
+                   : said.length == 0   ? HTTP1_NO_BODY
+                                        : HTTP1_LENGTH;
+    /* Both at once: somebody before us may have read the other one. */
+    ret->keeps = !said.close && (ret->minor > 0 || said.keep) && ret->framing != HTTP1_TO_END &&
+                 (said.encodings == 0 || said.lengths == 0);
+    return 1;
+}
+
+void http1_put_answer(const struct http1_head *h, bool old, bool keeps, struct buf *out)
+{
+    struct blob rest = h->fields;
+    struct http1_field f;
+    bool chunked = h->framing == HTTP1_CHUNKED;
+    buf_addf(out, "HTTP/1.1 %u%.*s\r\n%s", h->status, (int)h->reason.len,
+             h->reason.len == 0 ? "" : (const char *)h->reason.data,
+             h->websocket ? "Connection: Upgrade\r\nUpgrade: websocket\r\n"
+             : keeps      ? ""
+                          : "Connection: close\r\n");
+    while (http1_next_field(&rest, &f)) {
+        bool other = chunked && http1_is(f.name, old ? "Transfer-Encoding" : "Content-Length");
+        if (!http1_is_for_hop(h, &f) && !other) {
+            buf_add(out, f.line.data, f.line.len);
+            buf_add_str(out, "\r\n");
+        }
+    }
+    /* RFC 4559 section 6: a sign-in of a connection works here, for each program has a connection of its own. */
+    buf_add_str(out,
+                h->status == 401 ? "Proxy-Support: Session-Based-Authentication\r\n\r\n" : "\r\n");
+}
+
+/* --- bodies --- */
+
+enum { AT_SIZE, AT_REST, AT_SIZE_END, AT_DATA, AT_DATA_CR, AT_DATA_LF, AT_TRAILER, AT_TRAILER_LF };
+
+void http1_body_begin(const struct http1_head *h, struct http1_body *ret)
+{
+    *ret = (struct http1_body){.framing = h->framing,
+                               .left = h->framing == HTTP1_LENGTH ? h->length : 0,
+                               .over = h->framing == HTTP1_NO_BODY};
+}
+
+static int hex_of(uint8_t c)
+{
+    return c >= '0' && c <= '9'   ? c - '0'
+           : c >= 'a' && c <= 'f' ? c - 'a' + 10
+           : c >= 'A' && c <= 'F' ? c - 'A' + 10
+                                  : -1;
+}
+
+/* One byte between the pieces of content. line: of a size its digits; of the trailer those of its line, and of all before. */
+static bool step(struct http1_body *b, uint8_t c)
+{
+    int digit = hex_of(c);
+    switch (b->at) {
+        case AT_SIZE:
+            if (digit >= 0 && b->line < 15) {
+                b->left = b->left * 16 + (unsigned)digit;
+                b->line++;
+                return true;
+            }
+            b->at = c == '\r' ? AT_SIZE_END : AT_REST;
+            return b->line > 0 && (c == '\r' || c == ';' || is_blank(c));
+        case AT_REST: /* extensions, which nobody uses */
+            b->at = c == '\r' ? AT_SIZE_END : AT_REST;
+            return ++b->line < 4096 && c != '\n' && c != '\0';
+        case AT_SIZE_END:
+            b->at = b->left > 0 ? AT_DATA : AT_TRAILER;
+            b->line = 0;
+            return c == '\n';
+        case AT_DATA_CR:
+            b->at = AT_DATA_LF;
+            return c == '\r';
+        case AT_DATA_LF:
+            b->at = AT_SIZE;
+            return c == '\n';
+        case AT_TRAILER: /* `left` is the length of its line */
+            if (c == '\r') {
+                b->at = AT_TRAILER_LF;
+                return true;
+            }
+            b->left++;
+            return ++b->line < HTTP1_HEAD_MAX && c != '\n' && c != '\0';
+        case AT_TRAILER_LF:
+            b->over = b->left == 0;
+            b->left = 0;
+            b->at = AT_TRAILER;
+            return c == '\n';
+    }
+    return false; /* content is no byte between pieces */
+}
+
+int http1_body_take(struct http1_body *b, struct blob in, struct blob *ret, size_t *ret_taken)
+{
+    size_t i = 0;
+    *ret = blob_of(NULL, 0);
+    *ret_taken = 0;
+    while (b->framing == HTTP1_CHUNKED && b->at != AT_DATA && !b->over && i < in.len) {
+        if (!step(b, in.data[i++])) {
+            return -ERR_MALFORMED;
+        }
+    }
+    size_t n = in.len - i;
+    if (!b->over && n > 0) {
+        n = b->framing != HTTP1_TO_END && n > b->left ? (size_t)b->left : n;
+        *ret = blob_of(in.data + i, n);
+        i += n;
+        b->left -= b->framing != HTTP1_TO_END ? n : 0;
+        if (b->left == 0 && b->framing == HTTP1_CHUNKED) {
+            b->at = AT_DATA_CR;
+        }
+        b->over = b->left == 0 && b->framing == HTTP1_LENGTH;
+    }
+    *ret_taken = i;
+    return 0;
+}

@@ -1,4 +1,0 @@
-#include "wire/person_msg.h"
-
-MSG_DEFINE(person_call, PERSON_CALL_FIELDS)
-MSG_DEFINE(person_proof, PERSON_PROOF_FIELDS)
