@@ -1,4 +1,4 @@
-/* A leaf_proof (wire/witness_msg.h), checked: that a majority of the authority lists this key as this
+/* A leaf_proof (wire/messages/witness_msg.h), checked: that a majority of the authority lists this key as this
  * node's (decisions 0008, 0018). Pure: the time is an argument. */
 #ifndef RAP_AGENT_LEAF_PROOF_H
 #define RAP_AGENT_LEAF_PROOF_H

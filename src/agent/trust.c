@@ -1,4 +1,4 @@
-/* Which roots count, as the owner signed it (wire/trust_msg.h). A record comes beside each configuration and
+/* Which roots count, as the owner signed it (wire/messages/trust_msg.h). A record comes beside each configuration and
  * is kept on its own, so that no configuration without one makes a node forget a root that was retired. */
 #include "agent/agent_impl.h"
 

@@ -59,7 +59,7 @@ struct authority_config {
     /* As workload_log, for the service "workspace.check". */
     int (*workspace_check)(void *data, struct blob kind,
                            void (*cb)(void *cb_data, int rc, struct blob answer), void *cb_data);
-    /* "recording.read", at once: wire/recording_msg.h. May be NULL. */
+    /* "recording.read", at once: wire/messages/recording_msg.h. May be NULL. */
     int (*recording)(void *data, struct blob ask, struct buf *answer);
     /* People are to hear of this: a row as `rap alert list` has it; "told" is ALERT_TELLING, or ALERT_TELLING_OVER when it is
      * over. Then authority_told. NULL: nobody is told. */
@@ -98,7 +98,7 @@ void authority_told(struct authority *a, const struct uuid *alert_id, bool over)
 /* The alert's enum alert_told, as this authority knows it; ALERT_TOLD_OVER for an alert that is forgotten. */
 unsigned authority_alert_told(struct authority *a, const struct uuid *alert_id);
 
-/* --- calls (admin/api/admin.h lists methods and arguments) --- */
+/* --- calls (admin/server/admin.h lists methods and arguments) --- */
 typedef void (*authority_call_cb)(void *data, int rc, struct blob doc);
 struct authority_call {
     const char *method;
@@ -119,7 +119,7 @@ struct authority_call {
  * needed, outcome: "none" | "unknown", detail}. */
 void authority_call(struct authority *a, const struct authority_call *call);
 
-/* --- people who ask from other hosts (wire/person_msg.h) --- */
+/* --- people who ask from other hosts (wire/messages/person_msg.h) --- */
 #define AUTHORITY_ACTOR_MAX 128
 /* Whether the one who signed may have this call, as far as it is known before it is made, and the actor_id that it then has.
  * Each signature counts once. Errors say what to do. */
@@ -133,7 +133,7 @@ int authority_code_root(struct authority *a, struct blob person, struct blob cod
  * forgotten when this returns. 0: cb exactly once, never inside this call, with the device; else why not. */
 int authority_sign_in(struct authority *a, const struct authority_call *call, const char *totp,
                       struct errmsg *em);
-/* --- people whom a provider of their company's vouches for (nouns/idp.h) --- */
+/* --- people whom a provider of their company's vouches for (nouns/identity/oidc/idp.h) --- */
 /* "providers" by which people sign in, for any device; "unseen_names" of those that most authorities have yet to see. */
 void authority_idps(struct authority *a, struct mp_writer *w, struct mp_doc *d);
 /* A device (an encoded person_call of method login.provider) has a code of this provider: issuer and client_id, for who fetches
@@ -164,13 +164,13 @@ unsigned authority_roles(struct authority *a, struct blob person, struct mp_writ
 /* Whether that node is a member and has this role, by the state as it is applied here. */
 bool authority_has_role(struct authority *a, const struct uuid *node_id, const char *role);
 
-/* In the name of a person who works on this node: an encoded access_request (wire/access_msg.h). cb exactly
+/* In the name of a person who works on this node: an encoded access_request (wire/messages/access_msg.h). cb exactly
  * once, never inside this call, with an encoded access_answer. */
 typedef void (*authority_access_cb)(void *data, int rc, struct blob answer);
 void authority_access(struct authority *a, const struct uuid *node_id, struct blob request,
                       authority_access_cb cb, void *data);
 
-/* This node's own question about a network that it may lead to: a vpn_ask, answered by a vpn_word (wire/vpn_msg.h). As above. */
+/* This node's own question about a network that it may lead to: a vpn_ask, answered by a vpn_word (wire/messages/vpn_msg.h). As above. */
 void authority_vpn(struct authority *a, struct blob body, authority_access_cb cb, void *data);
 
 /* What the one who gets a configuration holds already: 0 when nothing. */

@@ -60,7 +60,7 @@ struct calling;
 struct upkeeping;
 struct archiving;
 struct authority {
-    /* authority_call, for the rooms that calls/ stands upon; call_internal asks by it. */
+    /* authority_call, for the rooms that api/ stands upon; call_internal asks by it. */
     void (*call)(struct authority *a, const struct authority_call *call);
     struct authority_config cfg;
     char *dir;
@@ -83,7 +83,7 @@ struct authority {
     struct core_env core_env;
     struct core *core;
 
-    /* What rooms keep for themselves: serve/serve.h, calls/calls.h, upkeep/upkeep.h, archive/archiving.h. */
+    /* What rooms keep for themselves: node_api/serve.h, api/calls.h, maintenance/upkeep.h, audit_archive/archiving.h. */
     struct serving *serve;
     struct calling *calling;
     struct upkeeping *upkeep;
@@ -112,7 +112,7 @@ struct authority {
     int64_t clock_ahead_ms; /* ahead of the leader's clock; of a majority's where those are known */
 
     struct deferred_list deferred;
-    struct budget door;             /* what each source has asked for (calls/door.c) */
+    struct budget door;             /* what each source has asked for (api/door.c) */
     struct authority_counts counts; /* as of counted_ms */
     uint64_t counted_ms;            /* monotonic; 0 never */
 
@@ -171,7 +171,7 @@ void call_system(struct authority *a, const char *method, const struct msg_desc 
 /* The callback of a call whose answer nobody needs. */
 void call_ignore(void *data, int rc, struct blob doc);
 
-/* calls/ops.c: what each mutation becomes. */
+/* api/ops.c: what each mutation becomes. */
 struct op_prepared {
     uint64_t kind;
     struct buf body;  /* encoded command body */
@@ -187,7 +187,7 @@ struct op_input {
 };
 /* The refusal of a method that this program has never heard of; by it a member knows a leader that is older. */
 #define NO_METHOD_TEXT "no method "
-/* What a peer says where others reach it; empty when nobody can dial that (base/addr.h), as older versions
+/* What a peer says where others reach it; empty when nobody can dial that (base/net/addr.h), as older versions
  * say who listen on every address. */
 struct blob peer_told_address(struct blob address);
 /* -ERR_INVALID: the other authorities, being where this one is, cannot dial it. */

@@ -72,7 +72,7 @@ bool worker_check_certificate(struct worker *k, const uint8_t sha256[32]);
 void worker_send(struct worker *k, enum batch_channel channel, unsigned flags, unsigned frames,
                  struct blob body);
 void worker_say_state(struct worker *k, const char *state, const char *code, const char *text);
-/* As its first words: what shuts it in (worker/confine.h). */
+/* As its first words: what shuts it in (desktop_worker/confine.h). */
 void worker_say_layers(struct worker *k, unsigned layers);
 void worker_say_cursor(struct worker *k, int x, int y, int w, int h, const uint8_t *rgba);
 /* Of what is too long, the length alone: people hear that. */
@@ -80,7 +80,7 @@ void worker_say_clipboard(struct worker *k, struct blob text);
 /* The desktop has this size from here on. */
 void worker_sized(struct worker *k, int w, int h, const uint8_t *pixels);
 /* Sends what changed, if the page has drawn what it was sent. How long it may be until it has to be called again: a worker that
- * does not call it counts as one that hangs (worker/watchdog.h). */
+ * does not call it counts as one that hangs (desktop_worker/watchdog.h). */
 int worker_flush(struct worker *k);
 /* After reading from the server. One that keeps the end of a picture back until its beginning is acknowledged (Nagle's algorithm) would wait
  * 40 ms for that. */

@@ -1,4 +1,4 @@
-/* By which device packets leave when a tunnel of this host covers their destination (base/around.h). */
+/* By which device packets leave when a tunnel of this host covers their destination (vpn/around.h). */
 #ifndef RAP_FABRIC_AROUND_KNOWN_H
 #define RAP_FABRIC_AROUND_KNOWN_H
 

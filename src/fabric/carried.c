@@ -1,4 +1,4 @@
-/* Where UDP is not answered, packets go by a socket that the fabric's user opens (fabric_set_carry, wire/carrier.h).
+/* Where UDP is not answered, packets go by a socket that the fabric's user opens (fabric_set_carry, wire/http/carrier.h).
  *
  *     UDP ──nobody there, for SOON_NS, and no authority answers──> opening ──it says whose node it reaches──> carried
  *      ^                                                            │ └──ended, too slow, or UDP is answered──────> UDP

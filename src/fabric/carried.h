@@ -11,7 +11,7 @@
 
 struct fabric;
 
-/* carry runs when no authority answers over UDP. It returns a socket of records (wire/carrier.h) that leads to one,
+/* carry runs when no authority answers over UDP. It returns a socket of records (wire/http/carrier.h) that leads to one,
  * and that is the fabric's from then on, or -1. It must not block: the first record says that the authority is there.
  * To be called right after fabric_open. */
 void fabric_set_carry(struct fabric *f, int (*carry)(void *data), void *data);

@@ -351,7 +351,7 @@ struct fabric_overlay_counters {
 };
 void fabric_overlay_counters(const struct fabric *f, struct fabric_overlay_counters *ret);
 
-/* --- faults that people inject (wire/fault_msg.h) --- */
+/* --- faults that people inject (wire/messages/fault_msg.h) --- */
 struct fault;
 /* Treats packets between this node and the others that the fault names as the fault says, until it is ended. The
  * fault is one of packets, and fault_check has passed it. Copied. */

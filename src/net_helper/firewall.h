@@ -28,7 +28,7 @@ struct led {
     bool guarded;     /* the device forwards for people's tunnels alone */
     bool near;        /* it is reached by another route than the one to everywhere */
     bool
-        peer; /* the device is that of a peer of WireGuard (net/wireguard.h), and ends when it is held no more */
+        peer; /* the device is that of a peer of WireGuard (net_helper/wireguard.h), and ends when it is held no more */
     char device[IF_NAMESIZE];
     struct led_device more[LED_MORE_MAX];
 };

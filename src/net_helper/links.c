@@ -345,7 +345,7 @@ bool links_mend(const char *device, unsigned number, struct cidr to)
 int links_internet(const char *device)
 {
     int rc = links_route(device, (struct cidr){0xc6120001, 32});
-    /* Never the best way to anywhere: it shows programs that pack into this tunnel what to go around (base/around.h). */
+    /* Never the best way to anywhere: it shows programs that pack into this tunnel what to go around (vpn/around.h). */
     return rc != 0 && rc != -EEXIST ? rc : links_route(device, (struct cidr){0, 0});
 }
 

@@ -49,7 +49,7 @@ int links_route_end(uint32_t table, const char *device, struct cidr to);
  * number: of the device, whose name another one may have by now. */
 bool links_mend(const char *device, unsigned number, struct cidr to);
 /* --- the internet: a table of its own, LINKS_TABLE ---
- * All public addresses are led there by the device (net/parts.h). Rules ask that table for what this host sends and nobody bound to an address, and
+ * All public addresses are led there by the device (net_helper/parts.h). Rules ask that table for what this host sends and nobody bound to an address, and
  * for what the hosts of `from` send (len 0: nobody). So answers to people who came by another way go back by that way. Rules stay when
  * this program is killed, and lead to an empty table. */
 #define LINKS_TABLE 7400

@@ -18,7 +18,7 @@ int person_begin(const struct person *p, char ret_name[IF_NAMESIZE], char *ret_w
  * sockets that carry the tunnel. False: the host does not take the way. */
 bool person_through(unsigned mark);
 #define PERSON_THROUGH_MS 4000
-/* As parts_set (net/parts.h). -ENODEV: there is no tunnel. */
+/* As parts_set (net_helper/parts.h). -ENODEV: there is no tunnel. */
 int person_parts(char *text);
 /* What is due, and what other programs took away of the tunnel; returns how long poll may wait, -1: for ever. */
 int person_look(void);

@@ -9,7 +9,7 @@
  *
  *   person ADDRESS NETWORK [FROM]   a tunnel of somebody who connects, and
  *                                   of the hosts of FROM, who come by here ok DEVICE, and its descriptor
- *   parts -PART +PART ...           which parts of it go the usual way (net/parts.h)       ok parts
+ *   parts -PART +PART ...           which parts of it go the usual way (net_helper/parts.h)       ok parts
  *   through PRIORITY                to the internet by it, for 4 s from now; but what sockets of that priority send
  *   lead                            a tunnel of a node that leads there    ok DEVICE, and its descriptor
  *   hold MS NETWORK ADDRESS|-|peer [AS]   it does, for so long from now; 0: it may soon. People know it as AS

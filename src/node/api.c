@@ -167,7 +167,7 @@ int here_person_show(struct node *n, struct admin_call *c, struct mp_writer *w, 
     return 0;
 }
 
-/* Answers admin/api/terminal.c, which starts the shell. */
+/* Answers admin/server/terminal/terminal.c, which starts the shell. */
 int here_person_terminal(struct node *n, struct admin_call *c, struct mp_writer *w,
                          struct errmsg *em)
 {

@@ -1,4 +1,4 @@
-/* The node of a person's own computer ends when nobody needed it for a while. Who starts it: admin/use/computer.h. */
+/* The node of a person's own computer ends when nobody needed it for a while. Who starts it: client/login/computer.h. */
 #ifndef RAP_NODE_COMPUTER_H
 #define RAP_NODE_COMPUTER_H
 

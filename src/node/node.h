@@ -11,7 +11,7 @@ int node_run(const struct cli_run *o, struct errmsg *em);
 /* `rap agent run --check`. */
 void node_check(const struct cli_run *o, cli_door_closed closed, void *data);
 
-/* `rap __computer DATA-DIR`: the same for a person's own computer (base/computer.h). Returns the exit code. */
+/* `rap __computer DATA-DIR`: the same for a person's own computer (client/daemon/computer.h). Returns the exit code. */
 int node_run_computer(const char *data_dir);
 
 /* `rap init`: root key, first authority, the first two log entries. Offline. */

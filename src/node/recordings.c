@@ -1,4 +1,4 @@
-/* Recordings of terminals that this node served (admin/use/recorder.h): for the leader, which has noted who watches; old ones go. */
+/* Recordings of terminals that this node served (admin/server/terminal/recorder.h): for the leader, which has noted who watches; old ones go. */
 #include "node/node_impl.h"
 
 #include "admin/server/terminal/recorder.h"

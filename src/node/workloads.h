@@ -1,4 +1,4 @@
-/* Programs that this node runs because its signed configuration says so (agent/work/work.h). */
+/* Programs that this node runs because its signed configuration says so (agent/workload/work.h). */
 #ifndef RAP_NODE_WORKLOADS_H
 #define RAP_NODE_WORKLOADS_H
 

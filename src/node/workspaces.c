@@ -1,4 +1,4 @@
-/* Desktops behind this node that browsers show (agent/workspace/adapter.h): whether they may, and the API. */
+/* Desktops behind this node that browsers show (agent/desktop/adapter.h): whether they may, and the API. */
 #include "node/node_impl.h"
 
 #include "agent/access/desk_pin.h"

@@ -1,6 +1,6 @@
 /* Binds the socket that is its standard input to a port below 1024, which only root may otherwise: `bind-low ADDRESS PORT`. The
  * package gives this program, and no other, the capability to do so. It does nothing else, and only in 127.128.0.0/9, where
- * nobody but a person's own programs listens (admin/use/door.c). Exit code: 0, or an errno. */
+ * nobody but a person's own programs listens (client/names/door.c). Exit code: 0, or an errno. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <stdlib.h>

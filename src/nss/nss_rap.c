@@ -2,7 +2,7 @@
  * the word `rap` in the line "hosts:" of /etc/nsswitch.conf.
  *
  * This code is loaded into every program of the host. So a name that does not end in .rap costs one comparison; such a one is
- * asked of a socket in the calling user's own home, of nobody but that user (admin/use/names.h), and nothing but 127.0.0.0/8 is
+ * asked of a socket in the calling user's own home, of nobody but that user (client/names/names.h), and nothing but 127.0.0.0/8 is
  * believed. Where nobody listens, for it ended meanwhile, `rap` is started, once. Programs that have changed who they are ask
  * nothing. Whatever is wrong, the answer is "not mine", and the next source is asked. Nothing is allocated or kept. */
 #include <arpa/inet.h>

@@ -1,5 +1,5 @@
 /* A backup file: magic, length of signed_backup (4 bytes, big-endian), signed_backup, packed image
- * (wire/recovery_msg.h). The authority that made it signed the head, and the head has the hash of the
+ * (wire/messages/recovery_msg.h). The authority that made it signed the head, and the head has the hash of the
  * image. */
 #ifndef RAP_PKI_BACKUP_H
 #define RAP_PKI_BACKUP_H

@@ -48,7 +48,7 @@ void person_touch_hash(const uint8_t device_key[PKI_KEY_BYTES], const struct per
     static const char domain[] = "rap-touch";
     struct buf said;
     write_said(s, &said);
-    CHECK(said.err == 0); /* wire/person_msg.h bounds its parts */
+    CHECK(said.err == 0); /* wire/messages/person_msg.h bounds its parts */
     const struct blob parts[] = {blob_of(domain, sizeof domain), blob_of(device_key, PKI_KEY_BYTES),
                                  buf_blob(&said)};
     pki_sha256_parts(parts, ARRAY_SIZE(parts), out);

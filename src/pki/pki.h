@@ -128,7 +128,7 @@ void pki_trust_free(struct pki_trust *t);
 int pki_trust_set_root(struct pki_trust *t, struct blob root_der, struct errmsg *em);
 /* The public key of the active root; false when none is set. */
 bool pki_trust_root_key(const struct pki_trust *t, uint8_t ret[PKI_KEY_BYTES]);
-/* Which roots there are from now on, as the owner signed it (wire/trust_msg.h, a signed_trust): while
+/* Which roots there are from now on, as the owner signed it (wire/messages/trust_msg.h, a signed_trust): while
  * the root is rotated there are two. Believed when every root it lists has signed it, one that is
  * trusted now among them. Nothing changes on an error: -ERR_ROLLBACK (not newer than the record that
  * is in force), -ERR_BAD_SIGNATURE, -ERR_WRONG_CLUSTER, -ERR_BAD_CERT, -ERR_MALFORMED. */

@@ -1,4 +1,4 @@
-/* Who may sign releases, and what they signed (wire/release_msg.h). */
+/* Who may sign releases, and what they signed (wire/messages/release_msg.h). */
 #ifndef RAP_PKI_RELEASE_H
 #define RAP_PKI_RELEASE_H
 

@@ -1,5 +1,5 @@
-/* The owner's signed statements: with the root key, for one purpose each (wire/recovery_msg.h,
- * wire/split_msg.h, wire/fault_msg.h). */
+/* The owner's signed statements: with the root key, for one purpose each (wire/messages/recovery_msg.h,
+ * wire/messages/split_msg.h, wire/messages/fault_msg.h). */
 #ifndef RAP_PKI_STATEMENT_H
 #define RAP_PKI_STATEMENT_H
 

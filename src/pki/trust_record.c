@@ -1,4 +1,4 @@
-/* The owner's records of which roots count (wire/trust_msg.h): made, checked and held here. */
+/* The owner's records of which roots count (wire/messages/trust_msg.h): made, checked and held here. */
 #include "pki/pki_internal.h"
 
 #include "wire/node_msg.h"

@@ -1,4 +1,4 @@
-/* rap-net (src/net/), a small program with one capability, makes the devices, routes and firewall rules that this
+/* rap-net (src/net_helper/), a small program with one capability, makes the devices, routes and firewall rules that this
  * host needs. It hands over the descriptor of a TUN device. All that it made for a connection ends with that
  * connection. */
 #ifndef RAP_BASE_NET_HELPER_H

@@ -7,16 +7,16 @@
  *   service "heartbeat" rpc: heartbeat -> heartbeat_ack
  *   service "renew"     rpc: renew_request -> renew_answer
  *   service "config"    stream: config_subscribe ->, signed_config <- (each change)
- *   services "copies", "copy": wire/copy_msg.h
+ *   services "copies", "copy": wire/messages/copy_msg.h
  *   service "issuer"    rpc, authority -> node: issuer_request -> issuer_answer
- *   service "fault"     rpc, authority -> node: wire/fault_msg.h
+ *   service "fault"     rpc, authority -> node: wire/messages/fault_msg.h
  *   service "here"      rpc, authority -> node: nothing -> nothing (it is in reach: ask it for news)
  *   service "op"        rpc, authority -> leader: op_request -> op document
- *   service "mirror"    rpc, leader -> authority: a document {dsn} -> one {detail} (calls/mirror_enable.c)
- *   service "recovery" rpc, authority -> authority: wire/recovery_msg.h
+ *   service "mirror"    rpc, leader -> authority: a document {dsn} -> one {detail} (authority/api/mirror_enable.c)
+ *   service "recovery" rpc, authority -> authority: wire/messages/recovery_msg.h
  *   service "raft"      stream, authority -> authority: raft_msg frames
- *   service "release.piece" rpc, node -> node: wire/release_msg.h
- *   service "workload.log" rpc, authority -> node: wire/workload_msg.h
+ *   service "release.piece" rpc, node -> node: wire/messages/release_msg.h
+ *   service "workload.log" rpc, authority -> node: wire/messages/workload_msg.h
  *   service "synthetic.echo" rpc, node -> node: synthetic -> the same
  *   service "synthetic.bulk" stream, node -> node: synthetic ->, synthetic_ack <- (each)
  */
@@ -88,7 +88,7 @@ MSG_DECLARE(clock_answer, CLOCK_ANSWER_FIELDS)
     X(T, 13, LIST, routes, ROUTE_SAMPLES_MAX, 0) /* of bin: route_sample */ \
     X(T, 14, ID, process, 0, 0)          /* another one after each start */ \
     X(T, 15, STR, source_address, 64, 0) /* set by the authority that forwards it */ \
-    X(T, 16, LIST, workloads, WORKLOADS_MAX, 0) /* of bin: workload_sample (wire/workload_msg.h) */ \
+    X(T, 16, LIST, workloads, WORKLOADS_MAX, 0) /* of bin: workload_sample (wire/messages/workload_msg.h) */ \
     X(T, 17, U64, disk, 0, 0)            /* enum disk_room, where the node keeps its data */ \
     X(T, 18, U64, disk_left_mib, 0, 0)   \
     X(T, 19, STR, ingress, INGRESS_MAX_BYTES, 0) /* with that role: "open", or what is missing */ \
@@ -199,11 +199,11 @@ MSG_DECLARE(op_request, OP_REQUEST_FIELDS)
     X(T, 41, LIST, intents, INTENTS_MAX, 0)    /* of bin: config_intent, for nodes like this one */   \
     X(T, 42, LIST, pools, POOLS_MAX, 0)        /* of bin: config_pool, that it may use */   \
     X(T, 43, LIST, resources, RESOURCES_MAX, 0) /* of bin: config_resource, that it may use */   \
-    X(T, 44, LIST, leases, 2 * LEASES_OF_NODE_MAX, 0) /* of bin: config_lease (wire/access_msg.h) */   \
+    X(T, 44, LIST, leases, 2 * LEASES_OF_NODE_MAX, 0) /* of bin: config_lease (wire/messages/access_msg.h) */   \
     X(T, 45, LIST, lease_peers, LEASE_PEERS_MAX, 0) /* of bin: config_peer: nodes that its leases lead to, beside peers */ \
-    X(T, 46, LIST, workloads, WORKLOADS_MAX, 0) /* of bin: config_workload (wire/workload_msg.h) */ \
-    X(T, 47, LIST, vpns, VPNS_MAX, 0)          /* of bin: config_vpn (wire/vpn_msg.h) */ \
-    X(T, 48, LIST, keepers, KEEPERS_MAX, 0)    /* of bin: config_peer: who have its newest configuration (wire/copy_msg.h) */ \
+    X(T, 46, LIST, workloads, WORKLOADS_MAX, 0) /* of bin: config_workload (wire/messages/workload_msg.h) */ \
+    X(T, 47, LIST, vpns, VPNS_MAX, 0)          /* of bin: config_vpn (wire/messages/vpn_msg.h) */ \
+    X(T, 48, LIST, keepers, KEEPERS_MAX, 0)    /* of bin: config_peer: who have its newest configuration (wire/messages/copy_msg.h) */ \
     X(T, 49, BIN, release, CONFIG_RELEASE_MAX, 0) /* config_release */ \
     X(T, 52, LIST, workspaces, WORKSPACE_KINDS, 0) /* of bin: config_workspace (wire/nouns/workspace.h) */ \
     X(T, 64, LIST, relays, RELAYS_MAX, 0)      /* of bin: config_relay */   \
@@ -216,7 +216,7 @@ MSG_DECLARE(op_request, OP_REQUEST_FIELDS)
     X(T, 84, LIST, all_intents, INTENTS_MAX, 0) /* of bin: config_intent, for every node */   \
     X(T, 85, LIST, all_pools, POOLS_MAX, 0)    /* of bin: config_pool, that every node may use */   \
     X(T, 86, U64, cut_off_after_ms, 0, 0)      /* services end after so long without an authority; 0: never */ \
-    X(T, 87, FLAG, faults, 0, 0)               /* the owner lets people inject them (wire/fault_msg.h) */
+    X(T, 87, FLAG, faults, 0, 0)               /* the owner lets people inject them (wire/messages/fault_msg.h) */
 MSG_DECLARE(config_body, CONFIG_BODY_FIELDS)
 
 #define CONFIG_AUTHORITY_FIELDS(X, T)                      \
@@ -324,7 +324,7 @@ MSG_DECLARE(synthetic_ack, SYNTHETIC_ACK_FIELDS)
 #define SIGNED_CONFIG_FIELDS(X, T)                                                            \
     X(T, 1, BIN, body, CONFIG_MAX_BYTES, MSG_REQUIRED)          \
     X(T, 2, LIST, signatures, AUTHORITIES_MAX, MSG_REQUIRED) /* of bin: config_signature */   \
-    X(T, 3, BIN, witness, CONFIG_WITNESS_MAX, 0) /* config_witness (wire/witness_msg.h) */     \
+    X(T, 3, BIN, witness, CONFIG_WITNESS_MAX, 0) /* config_witness (wire/messages/witness_msg.h) */     \
     X(T, 10, BIN, trust, TRUST_SIGNED_MAX, 0) /* signed_trust: believed for its own signatures, before \
                                                  those of the configuration are checked by it */
 MSG_DECLARE(signed_config, SIGNED_CONFIG_FIELDS)

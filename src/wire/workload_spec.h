@@ -3,7 +3,7 @@
  *
  *     {"run": ["/usr/bin/python3", "-m", "http.server", "8600"], "restart": "always", "ready": "tcp://127.0.0.1:8600"}
  *
- * `rap workload apply` makes it of what people write (admin/cli/cli_manifest.c). Read by the command line, by the authority
+ * `rap workload apply` makes it of what people write (admin/cli/deployment/cli_manifest.c). Read by the command line, by the authority
  * that takes it, and by the node that runs it. Pure. */
 #ifndef RAP_WIRE_WORKLOAD_SPEC_H
 #define RAP_WIRE_WORKLOAD_SPEC_H
@@ -49,7 +49,7 @@ int workload_spec_parse(struct blob manifest, struct workload_spec *ret, const c
                         struct errmsg *em);
 void workload_spec_fini(struct workload_spec *s);
 
-/* Whether another person than the manifest's author has to approve it (authority/nouns/workload.c). This function must
+/* Whether another person than the manifest's author has to approve it (authority/nouns/deployment/workload.c). This function must
  * not change in a later release, because every authority has to say the same of an entry of the log. */
 bool workload_asks_privileges(struct blob manifest);
 

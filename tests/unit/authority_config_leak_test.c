@@ -23,7 +23,7 @@ static void test_each_list_that_nodes_are_told_is_listed(void **state)
             l++;
         }
         if (f->type == MSG_LIST && l->field == NULL) {
-            fail_msg("\"%s\" of config_body is not in leak_lists (authority/calls/config_leak.c)",
+            fail_msg("\"%s\" of config_body is not in leak_lists (authority/api/config_leak.c)",
                      f->name);
         }
         lists += f->type == MSG_LIST;

@@ -256,7 +256,8 @@ static void test_voter_without_its_log_votes_no_more_and_is_audited(void **state
 
 static int expire(struct owned *o, struct uuid node_id, int64_t later_ms)
 {
-    struct cmd c = fsm_envelope(&o->w, CMD_AUTHORITY_EXPIRE); /* what upkeep/members.c proposes */
+    struct cmd c = fsm_envelope(
+        &o->w, CMD_AUTHORITY_EXPIRE); /* what authority/maintenance/members.c proposes */
     c.actor_kind = blob_str(ACTOR_SYSTEM);
     c.time_ms += later_ms;
     return fsm_do_cmd(&o->w, c, &(struct authority_expire){.node_id = node_id});

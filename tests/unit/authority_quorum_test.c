@@ -1,4 +1,4 @@
-/* A step of the membership, judged: what may be lost before and after it (src/authority/calls/quorum.h). */
+/* A step of the membership, judged: what may be lost before and after it (src/authority/api/quorum.h). */
 #include "authority/api/quorum.h"
 
 #include <setjmp.h>

@@ -1,4 +1,4 @@
-/* One owner at a time (base/tenure.h), under one-way cuts, lost and late messages, frozen processes, restarts, leaders that are
+/* One owner at a time (vpn/tenure.h), under one-way cuts, lost and late messages, frozen processes, restarts, leaders that are
  * replaced and go on for a while, and clocks that run apart. Each rule, broken on purpose, lets two run at once. */
 #include "vpn/tenure.h"
 

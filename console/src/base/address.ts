@@ -82,7 +82,7 @@ function ofThisTab(): Storage | null {
   }
 }
 
-/** An internal page sent somebody here to be signed in (src/admin/api/gate.h). What stands behind # is that page's. The tab remembers where
+/** An internal page sent somebody here to be signed in (src/admin/server/web_proxy/gate.h). What stands behind # is that page's. The tab remembers where
  * they want to go, for signing in may lead elsewhere first. */
 export function takeOpening(): void {
   const { open, ...rest } = Object.fromEntries(new URLSearchParams(location.search));

@@ -1,4 +1,4 @@
-/** LZ4 blocks and the codes of QOI, as src/worker/screen.c writes them. What came is as long as it says, or the picture is wrong there. */
+/** LZ4 blocks and the codes of QOI, as src/desktop_worker/screen.c writes them. What came is as long as it says, or the picture is wrong there. */
 
 export function lz4(from: Uint8Array, length: number): Uint8Array {
   const to = new Uint8Array(length);

@@ -1,4 +1,4 @@
-/** The WebSocket to a desktop (src/admin/use/shell.h): what is signed is as for a terminal, then bytes are batches. */
+/** The WebSocket to a desktop (src/admin/server/terminal/shell.h): what is signed is as for a terminal, then bytes are batches. */
 import { signedWords } from "../api/call";
 import type { Device } from "../keys/device";
 import { signedAsks } from "../terminal/ask";

@@ -5,7 +5,7 @@ import { lz4, qoi } from "./codes";
 
 const OP = { copy: 1, fill: 2, lossless: 3, jpeg: 4, size: 5 };
 const FRAME_HEAD = 14;
-const TILE = 64; // as src/worker/screen.h, which sends whole tiles without loss once a film rests
+const TILE = 64; // as src/desktop_worker/screen.h, which sends whole tiles without loss once a film rests
 
 interface Area {
   x: number;

@@ -18,7 +18,7 @@ export const codeHash = (plain: string): Promise<Bytes> => sha256(utf8("rap-logi
 export const keyOfLogin = async (plain: string): Promise<SeedKey> => keyOf(await sha256(utf8("rap-login-key\0"), utf8(plain)));
 export const codeKeyHash = (key: SeedKey): Promise<Bytes> => sha256(utf8("rap-login-code-key"), key.publicKey);
 
-/** That a key is to belong to whose code it is: the MessagePack of access_bind (wire/access_msg.h). */
+/** That a key is to belong to whose code it is: the MessagePack of access_bind (wire/messages/access_msg.h). */
 export function bindMessage(clusterId: string, hash: Bytes, publicKey: Bytes): Bytes {
   const field = (key: number, value: Bytes) => join(Uint8Array.of(key, 0xc4, value.length), value);
   return join(Uint8Array.of(0x83), field(1, fromHex(clusterId.replaceAll("-", ""))), field(2, hash),

@@ -1,4 +1,4 @@
-/** What this browser signs so that a session is opened in its person's name: access_ask (src/wire/access_msg.h). */
+/** What this browser signs so that a session is opened in its person's name: access_ask (src/wire/messages/access_msg.h). */
 import { fromHex, hex, join, utf8, type Bytes } from "../base/bytes";
 import { deviceId, type Device } from "../keys/device";
 import { sign } from "../keys/sign";
@@ -32,7 +32,7 @@ export async function signedAsk(device: Device, entry: string, session: string, 
   return [deviceId(device), hex(ask), hex(await sign(device.key, "rap-access-ask", ask))].join(" ");
 }
 
-/** The line `signed ...` of src/admin/use/shell.h: for the session itself, and for a later end of its lease. */
+/** The line `signed ...` of src/admin/server/terminal/shell.h: for the session itself, and for a later end of its lease. */
 export async function signedAsks(device: Device, entry: string, session: string, resource: string, sshKey?: string): Promise<string> {
   const later = await signedAsk(device, entry, crypto.randomUUID(), resource, sshKey);
   return `signed ${await signedAsk(device, entry, session, resource, sshKey)} ${later.slice(later.indexOf(" ") + 1)}`;

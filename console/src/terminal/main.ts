@@ -1,4 +1,4 @@
-/** A document of its own, for xterm.js needs another policy than the console (src/admin/api/pages.c): a shell on one service. */
+/** A document of its own, for xterm.js needs another policy than the console (src/admin/server/pages.c): a shell on one service. */
 import { FitAddon } from "@xterm/addon-fit";
 import { Terminal } from "@xterm/xterm";
 import "@xterm/xterm/css/xterm.css";
@@ -79,7 +79,7 @@ let number = 0;
 
 /** The connection is gone and the shell is not: after sleep, on another network. */
 const RETRY_MS = 2000;
-const WAITS_MS = 10 * 60_000; // so long it does (src/admin/use/shell_keep.h)
+const WAITS_MS = 10 * 60_000; // so long it does (src/admin/server/terminal/shell_keep.h)
 let lostAt = 0;
 
 async function open(session: Session, resumes = false): Promise<void> {

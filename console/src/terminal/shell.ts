@@ -1,4 +1,4 @@
-/** The WebSocket to a shell (src/admin/use/shell.h). The shell outlives it: a tab that is loaded again, and a computer that slept, come
+/** The WebSocket to a shell (src/admin/server/terminal/shell.h). The shell outlives it: a tab that is loaded again, and a computer that slept, come
  * back to the same one by a name that only this tab knows. */
 import { signedWords } from "../api/call";
 import { hex, random } from "../base/bytes";
@@ -6,7 +6,7 @@ import type { Device } from "../keys/device";
 import { signedAsks } from "./ask";
 
 const TARGET = "/v1/person/terminal";
-const PIECE = 32_768; // of what is pasted: a message has at most 64 KiB (src/wire/websocket.h)
+const PIECE = 32_768; // of what is pasted: a message has at most 64 KiB (src/wire/http/websocket.h)
 const SIGN_AGAIN_MS = 4 * 60_000; // the cluster believes a signature for ten minutes
 const TAKEN = 4000; // a copy of this tab has the shell now
 

@@ -85,7 +85,7 @@ struct cli_join {
     uint32_t timeout_ms;
     void (*progress)(void *data, int event, const char *fingerprint_hex, const char *join_id,
                      const char *detail); /* event: enum cli_join_event */
-    /* A socket of packets to an authority, when none answers over UDP (use/carrier.h); or -1. May be NULL. */
+    /* A socket of packets to an authority, when none answers over UDP (client/https/carrier.h); or -1. May be NULL. */
     int (*carry)(void *data);
     void *data;
 };
@@ -177,9 +177,9 @@ struct cli_ops {
 
 /* Returns the exit code: enum cli_exit of cli_priv.h. */
 int cli_main(int argc, char **argv, const struct cli_ops *ops);
-/* NAMES_COMMAND (base/computer.h). */
+/* NAMES_COMMAND (client/daemon/computer.h). */
 int cli_names_main(int argc, char **argv, const struct cli_ops *ops);
-/* KEEPER_COMMAND (base/computer.h). */
+/* KEEPER_COMMAND (client/daemon/computer.h). */
 int cli_keeper_main(const char *instance, const struct cli_ops *ops);
 
 #endif

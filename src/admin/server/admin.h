@@ -23,7 +23,7 @@ struct admin;
 struct admin_call {
     char method[48];
     struct blob args; /* document; valid until the answer */
-    /* An encoded person_call (wire/person_msg.h): whoever signed it asks. Empty: the actor below does. */
+    /* An encoded person_call (wire/messages/person_msg.h): whoever signed it asks. Empty: the actor below does. */
     struct blob person;
     /* Header Rap-Totp of who signs in, for one look: whoever looks wipes it. */
     char totp[ADMIN_TOTP_MAX];
@@ -77,7 +77,7 @@ struct admin_door {
 };
 void admin_doors(struct admin *a, struct admin_door ret[ADMIN_DOORS_COUNT]);
 
-/* Somebody who came in at another node (wire/access_msg.h says how, and what `kind` is). fd: a non-blocking stream, taken. */
+/* Somebody who came in at another node (wire/messages/access_msg.h says how, and what `kind` is). fd: a non-blocking stream, taken. */
 struct admin_guest {
     int fd;
     uint64_t kind;    /* enum web_kind */

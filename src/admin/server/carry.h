@@ -1,4 +1,4 @@
-/* Packets of the fabric that come by HTTPS, each connection's to this host's own node and back (wire/carrier.h): for computers in
+/* Packets of the fabric that come by HTTPS, each connection's to this host's own node and back (wire/http/carrier.h): for computers in
  * networks where nothing else goes out. Whoever sends them is a stranger here, as one whose packets come by UDP: the node
  * decides. Everything runs on the HTTP thread.
  *

@@ -1,4 +1,4 @@
-/* Where HTTP comes in - the local socket, a loopback port for metrics, HTTPS by fabric/https.h - and the uv loop that drives
+/* Where HTTP comes in - the local socket, a loopback port for metrics, HTTPS by fabric/https/https.h - and the uv loop that drives
  * libmicrohttpd there. With http.c, http_guard.c, http_reply.c and pages.c the only file that knows that library. */
 #include "admin/server/http_impl.h"
 #include "admin/server/terminal/terminal.h"
@@ -132,7 +132,7 @@ void http_add(struct http *h, struct door *d, int fd, const struct addr *from)
     http_pump_soon(h);
 }
 
-/* From fabric/https.h: somebody whose handshake is done. The library takes fd, also when it fails. */
+/* From fabric/https/https.h: somebody whose handshake is done. The library takes fd, also when it fails. */
 static void on_remote(void *data, int fd, const struct addr *from)
 {
     struct http *h = data;

@@ -1,7 +1,7 @@
 /* Who asks over HTTPS: the headers that a device signs a request with.
  *
  *     Rap-Device: public key, hex          Idempotency-Key: UUID, also of a read
- *     Rap-Time: ms since 1970              Rap-Signature: hex, over what wire/person_msg.h says
+ *     Rap-Time: ms since 1970              Rap-Signature: hex, over what wire/messages/person_msg.h says
  *     Rap-Touch: a factor of that person signed it, too (pki/factor.h)
  *     Rap-Totp: with a password, on a new device: a code of the authenticator app. It goes no further than the authority
  *     that is asked, is in no log, and wiped */

@@ -57,7 +57,7 @@ struct access_counts {
 int access_open(const struct access_config *cfg, struct access **ret, struct errmsg *em);
 /* A newer configuration is in force: what it does not list any more ends. */
 void access_config_changed(struct access *a);
-/* Desktops behind this node that browsers show (agent/workspace/adapter.h). */
+/* Desktops behind this node that browsers show (agent/desktop/adapter.h). */
 struct adapters *access_desks(struct access *a);
 void access_counts(const struct access *a, struct access_counts *ret);
 /* cb on a later turn; a is freed when it returns. */

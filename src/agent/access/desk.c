@@ -1,4 +1,4 @@
-/* A desktop for a browser: once the service is dialled, its connection goes to a worker (agent/workspace/launch.h), and the person's page
+/* A desktop for a browser: once the service is dialled, its connection goes to a worker (agent/desktop/launch.h), and the person's page
  * speaks with that one. */
 #include "agent/access/egress_impl.h"
 

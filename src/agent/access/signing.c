@@ -1,4 +1,4 @@
-/* The node signs in at a service in the person's place (agent/sign_in/sign_in.h), who never sees the secret:
+/* The node signs in at a service in the person's place (agent/credential_injection/sign_in.h), who never sees the secret:
  *
  *   egress_sign_in ── asks for the secret ── TLS, if the service has it ── speaks with the service ── egress_opened ── speaks with the client ── duct
  *

@@ -15,7 +15,7 @@
 #include <unistd.h>
 
 #define LIMIT_MS 10000
-#define LAYERS_ALL 15 /* src/worker/confine.h */
+#define LAYERS_ALL 15 /* src/desktop_worker/confine.h */
 #define PROGRAM_MAX ((size_t)64 << 20)
 
 /* RFC 6143: the version, no password, a desktop of 2 x 1 pixels called "ok", and its picture, raw. */

@@ -143,7 +143,7 @@ static void read_words(struct desk *d, struct blob part)
     }
 }
 
-/* The kernel has ended it: it hung (worker/watchdog.h), or broke. After half a batch nothing more can be said. */
+/* The kernel has ended it: it hung (desktop_worker/watchdog.h), or broke. After half a batch nothing more can be said. */
 static void tell_died(struct desk *d)
 {
     static const char text[] = CLOSED

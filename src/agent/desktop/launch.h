@@ -1,4 +1,4 @@
-/* Where workers of desktops come from (src/worker): the package rap-workspace, whose sockets start each as a user of its own. A node that
+/* Where workers of desktops come from (src/desktop_worker): the package rap-workspace, whose sockets start each as a user of its own. A node that
  * runs without the service manager starts the program that lies beside its own. */
 #ifndef RAP_AGENT_WORKSPACE_LAUNCH_H
 #define RAP_AGENT_WORKSPACE_LAUNCH_H

@@ -25,7 +25,7 @@
 
 #define ENV_HASH "RAP_RELEASE_HASH" /* and what it is to its node: */
 #define ENV_AS "RAP_RELEASE_AS"
-#define ENV_PACKAGE "RAP_RELEASE_PACKAGE" /* what the launcher is: a line of base/build.h */
+#define ENV_PACKAGE "RAP_RELEASE_PACKAGE" /* what the launcher is: a line of package/build.h */
 #define ARGV_MAX (256u << 10)
 #define KILL_MS 15000 /* after it was asked to end */
 #define NOT_STARTED 127

@@ -1,7 +1,7 @@
 /* What a node answers in the place of a host that a route policy keeps people from, so that their programs need not wait: a reset for
  * TCP, which also ends a connection that is open, and "administratively prohibited" (RFC 1812 section 5.2.7.1) for the rest. Pure.
  *
- * Packets begin with the header of a TUN device (base/packets.h). Both functions return the length of what they made; 0: that
+ * Packets begin with the header of a TUN device (vpn/packets.h). Both functions return the length of what they made; 0: that
  * packet gets no answer. */
 #ifndef RAP_AGENT_VPN_REFUSAL_H
 #define RAP_AGENT_VPN_REFUSAL_H

@@ -1,4 +1,4 @@
-/* Networks that this node may lead to. One node at a time does (base/tenure.h); the others have their tunnel ready.
+/* Networks that this node may lead to. One node at a time does (vpn/tenure.h); the others have their tunnel ready.
  *
  *   configuration ── vpn.c: whose turn it is ── host.c, rap-net: device, address, firewall
  *                      │                              │ descriptor

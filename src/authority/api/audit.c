@@ -1,4 +1,4 @@
-/* Questions about the audit that reach into what left the state (archive/archive.h). Files are read in libuv's pool, a
+/* Questions about the audit that reach into what left the state (audit_archive/archive.h). Files are read in libuv's pool, a
  * few at a time and one question at a time, for Raft writes its log there too:
  *
  *   begin ──> start_next: which files, by the state ──> (pool) work ──> turned ──> the end of the line, until all is read

@@ -29,7 +29,7 @@ struct calling {
     LIST_HEAD(, pending_call) calls;
     struct question_round *round; /* unanswered.c; NULL: none is under way */
     struct split_tries split_tries;
-    struct person_memory *persons; /* calls/person.h; NULL: nobody asked yet */
+    struct person_memory *persons; /* api/person.h; NULL: nobody asked yet */
     struct {
         char id[UUID_TEXT_MAX];
         uint64_t at_ms; /* monotonic; when this authority looked at the provider last */

@@ -1,5 +1,5 @@
 /* Factors, as the authority that is asked looks at them before anything is proposed: whether a person has to confirm what they
- * ask for, and who signs in on a new device. Guesses end here. Apply decides it again (nouns/factor.c, nouns/sign_in.c). */
+ * ask for, and who signs in on a new device. Guesses end here. Apply decides it again (nouns/identity/factor.c, nouns/identity/sign_in.c). */
 #include "authority/nouns/identity/device.h"
 #include "authority/nouns/identity/user.h"
 #include "authority/api/call_impl.h"

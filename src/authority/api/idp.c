@@ -1,7 +1,7 @@
 /* People who sign in by a provider, as the authority that is asked looks at them before anything is proposed; and what this
- * authority sees of providers. Apply decides it all again (nouns/idp.c, nouns/vouch.c).
+ * authority sees of providers. Apply decides it all again (nouns/identity/oidc/idp.c, nouns/identity/oidc/vouch.c).
  *
- *   authority_idp_due ──> a process asks the provider (node/idps.c) ──> authority_idp_seen ──> idp.seen, if it is news
+ *   authority_idp_due ──> a process asks the provider (node/oidc/idps.c) ──> authority_idp_seen ──> idp.seen, if it is news
  *   login.provider ──> authority_idp_asked ──> another one fetches the token ──> authority_vouch ──> device.vouch
  */
 #include "authority/nouns/identity/oidc/idp.h"

@@ -14,7 +14,7 @@ static int put(struct prepare *p, int rc, enum cmd_kind kind, const void *body)
     return rc;
 }
 
-/* --- what nodes ask for people (serve/access_serve.c): an access_request, and whose session it came over --- */
+/* --- what nodes ask for people (node_api/access_serve.c): an access_request, and whose session it came over --- */
 
 static int from_node(struct prepare *p, struct access_request *ret, struct uuid *ret_node_id)
 {

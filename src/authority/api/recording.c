@@ -1,5 +1,5 @@
 /* What a terminal showed, from the node that served it: rpc "recording.read", itself without the fabric. Whoever asks has told the
- * audit within the hour that they watch this one (nouns/recording.c). */
+ * audit within the hour that they watch this one (nouns/access/recording.c). */
 #include "authority/api/call_impl.h"
 #include "authority/nouns/access/session.h"
 #include "authority/node_api/reach.h"

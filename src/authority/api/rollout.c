@@ -1,4 +1,4 @@
-/* A rollout as people see it: what is decided, and what each node says it runs (serve/release_live.h). */
+/* A rollout as people see it: what is decided, and what each node says it runs (node_api/release_live.h). */
 #include "authority/api/call_impl.h"
 #include "authority/nouns/deployment/release.h"
 #include "authority/nouns/deployment/rollout.h"

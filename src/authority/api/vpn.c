@@ -1,4 +1,4 @@
-/* Networks as people see them: what is decided, and how it is (serve/vpn_serve.h). */
+/* Networks as people see them: what is decided, and how it is (node_api/vpn_serve.h). */
 #include "authority/api/call_impl.h"
 #include "authority/nouns/network/vpn.h"
 #include "authority/node_api/serve.h"

@@ -1,4 +1,4 @@
-/* Workloads as people see them: what is decided, and how it is on each node (serve/work_live.h). */
+/* Workloads as people see them: what is decided, and how it is on each node (node_api/work_live.h). */
 #include "authority/api/call_impl.h"
 #include "authority/nouns/deployment/workload.h"
 #include "authority/node_api/serve.h"

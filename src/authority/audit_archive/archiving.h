@@ -4,7 +4,7 @@
 
 #include "authority/authority_impl.h"
 
-/* --- events of the audit that left the state (archiving.c, calls/audit.c) --- */
+/* --- events of the audit that left the state (archiving.c, api/audit.c) --- */
 struct archive_walk;
 struct archiving {
     char *dir;

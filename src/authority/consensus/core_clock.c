@@ -3,7 +3,7 @@
  * Authorities tell each other what time it is, in every message, and followers each other once a second. The leader stamps commands
  * by its own clock as long as that is near the time that a majority of the voters has reached, else by theirs. A follower does
  * not store an entry that is stamped later than that time, as it heard it itself, whatever its leader says of others that have it.
- * Where the log's time is ahead already, entries that keep it there are stored, and one that sets it right (upkeep/clock.c).
+ * Where the log's time is ahead already, entries that keep it there are stored, and one that sets it right (maintenance/clock.c).
  * So is what a majority of the voters say that they have applied: whoever was away, or is new, follows the log as it went. */
 #include "authority/consensus/core_impl.h"
 

@@ -1,4 +1,4 @@
-/* On the leader: manifests of workloads on their way (nouns/rollout_work.c). How a workload is on a node says whether the node keeps the
+/* On the leader: manifests of workloads on their way (nouns/deployment/rollout_work.c). How a workload is on a node says whether the node keeps the
  * new one, and rollout_next, which is the releases' too, who is next. */
 #include "authority/nouns/deployment/rollout.h"
 #include "authority/nouns/deployment/workload.h"

@@ -43,14 +43,14 @@ void expiry_tick(struct authority *a);
 bool before_level_is_kept(struct authority *a);
 /* leases.c: on the leader, what has ended goes. */
 void leases_tick(struct authority *a);
-/* upkeep/clock.c */
+/* maintenance/clock.c */
 void clock_tick(struct authority *a);
-/* upkeep/faults.c */
+/* maintenance/faults.c */
 void faults_tick(struct authority *a);
-/* upkeep/alerts.c */
+/* maintenance/alerts.c */
 void alerts_tick(struct authority *a);
 void alerts_free(struct authority *a);
-/* upkeep/rollouts.c */
+/* maintenance/rollouts.c */
 void rollouts_tick(struct authority *a);
 /* alone.c: since when no majority is in contact, and tells people */
 void alone_tick(struct authority *a);

@@ -1,4 +1,4 @@
-/* The leader's word about who leads to a network (base/tenure.h). Words are given from memory, several a second; only another owner
+/* The leader's word about who leads to a network (vpn/tenure.h). Words are given from memory, several a second; only another owner
  * is an entry of the log. Any authority is asked, and passes the question on. */
 #include "authority/authority_impl.h"
 #include "authority/nouns/network/vpn_owner.h"

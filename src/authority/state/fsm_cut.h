@@ -28,7 +28,7 @@ enum cut_buf {
     CUT_ALL_POOLS,
     CUT_RESOURCES,
     CUT_LEASES,
-    CUT_NOUNS, /* and further ones, in the order of nouns/told.h */
+    CUT_NOUNS, /* and further ones, in the order of nouns/node_config/told.h */
     CUT_NOUNS_MAX = 16,
     CUT_BUF_COUNT = CUT_NOUNS + CUT_NOUNS_MAX
 };
@@ -50,13 +50,13 @@ void cut_fini(struct cut *c);
 int cut_node(struct db *state, unsigned level, const struct uuid *node_id, struct cut *c);
 int cut_cluster(struct db *state, unsigned level, struct cut *c);
 
-/* nouns/cut_mesh.c: what of either is about the overlay. */
+/* nouns/node_config/cut_mesh.c: what of either is about the overlay. */
 int cut_node_mesh(struct db *state, unsigned level, const char *id, struct cut *c);
 int cut_cluster_mesh(struct db *state, unsigned level, struct cut *c);
-/* nouns/cut_access.c: the leases of one node. */
+/* nouns/node_config/cut_access.c: the leases of one node. */
 int cut_node_access(struct db *state, unsigned level, const char *id, struct cut *c);
 
-/* What nouns give the engine besides the tables of their rows (nouns/told.c): cut_node, cut_cluster, and fsm_tell. */
+/* What nouns give the engine besides the tables of their rows (nouns/node_config/told.c): cut_node, cut_cluster, and fsm_tell. */
 struct fsm_telling {
     int (*cut_node)(struct db *state, unsigned level, const struct uuid *node_id, struct cut *c);
     int (*cut_cluster)(struct db *state, unsigned level, struct cut *c);

@@ -78,7 +78,7 @@ struct fsm {
     bool recording; /* inside fsm_apply's transaction */
     struct buf changes;
     struct buf before;                /* old rows of updates */
-    size_t told_changes, told_before; /* of both, nouns/told.c has been so far */
+    size_t told_changes, told_before; /* of both, nouns/node_config/told.c has been so far */
     struct fsm_table *tables;
     size_t tables_count;
     fsm_change_cb change_cb;

@@ -1,4 +1,4 @@
-/* People who administer. Each of their commands carries the request as their device signed it (wire/person_msg.h), and
+/* People who administer. Each of their commands carries the request as their device signed it (wire/messages/person_msg.h), and
  * every authority checks here, when it applies the command, that it is theirs and says what they signed: the leader
  * cannot act in anybody's name. */
 #include "authority/state/command.h"

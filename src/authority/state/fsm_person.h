@@ -1,5 +1,5 @@
 /* A request that a person signed, on its way through a command: fsm_person.c says who it was and what they may, fsm_said.c
- * that the command is what they asked for, nouns/factor.c that a factor of theirs confirmed it. */
+ * that the command is what they asked for, nouns/identity/factor.c that a factor of theirs confirmed it. */
 #ifndef RAP_AUTHORITY_FSM_PERSON_H
 #define RAP_AUTHORITY_FSM_PERSON_H
 

@@ -271,7 +271,7 @@ static bool said_device_revoke(struct said *s, const void *body)
            said_text(s->p->body, "reason", b->reason);
 }
 
-/* What else these two say is read from the request itself (nouns/factor.c). */
+/* What else these two say is read from the request itself (nouns/identity/factor.c). */
 static bool said_factor_add(struct said *s, const void *body)
 {
     struct blob at;

@@ -1,5 +1,5 @@
 /* Old events of the audit leave the state in segments of HISTORY_PART: their rows go, and whoever applies this writes them
- * to a file (authority/archive/). What stays says how the file hangs in the chain, and holds for its events in proofs. */
+ * to a file (authority/audit_archive/). What stays says how the file hangs in the chain, and holds for its events in proofs. */
 #include "authority/state/command.h"
 
 #include "pki/audit_row.h"

@@ -21,7 +21,7 @@ struct prepare {
     struct errmsg *em;
     struct prepare_memory *memory; /* of texts that stand in no argument */
 
-    /* For what needs more than the state (calls/ops_impl.h): */
+    /* For what needs more than the state (api/ops_impl.h): */
     struct authority *a;
     const struct op_input *in;
     struct op_prepared *out;

@@ -226,7 +226,7 @@ static int load_found(struct db *db, struct blob archived, struct errmsg *em)
 
 /* --- the list --- */
 
-/* A word is looked for in what an event says, and in the name of what it is about (archive/archive.c does the same). */
+/* A word is looked for in what an event says, and in the name of what it is about (audit_archive/archive.c does the same). */
 #define WORD(n)                                                                           \
     " (instr(lower(e.event_type || ' ' || coalesce(e.actor_id, '')"     \
     " || ' ' || coalesce(e.details, '')), ?" n ") > 0"                                    \

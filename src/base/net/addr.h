@@ -33,7 +33,7 @@ bool addr_equal(const struct addr *a, const struct addr *b);
 bool addr_ipv4(const struct addr *a, uint32_t *ret);
 /* As addr_equal, whatever the ports are. */
 bool addr_same_host(const struct addr *a, const struct addr *b);
-/* The number under which base/crowd.h counts connections from here: one for each IPv4 address, one for each IPv6 /64. */
+/* The number under which base/net/crowd.h counts connections from here: one for each IPv4 address, one for each IPv6 /64. */
 int addr_crowd(const struct addr *a);
 /* 127.0.0.0/8 or ::1: whoever dials it reaches his own host. */
 bool addr_is_loopback(const struct addr *a);

@@ -13,7 +13,7 @@ struct background {
     const char *lock; /* says which process of which build runs */
     const char *log;  /* NULL: nothing is kept of what it says */
     const char *socket;
-    const char *command; /* base/computer.h */
+    const char *command; /* client/daemon/computer.h */
     bool is_there;       /* only if `dir` is there: somebody may remove it just now */
 };
 

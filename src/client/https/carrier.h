@@ -1,4 +1,4 @@
-/* The way to an authority where nothing but HTTPS goes out: packets in a WebSocket to where this person logged in (wire/carrier.h). A
+/* The way to an authority where nothing but HTTPS goes out: packets in a WebSocket to where this person logged in (wire/http/carrier.h). A
  * thread makes the connection, by the proxy that this process was told to use, and carries until either end closes.
  *
  * Who answers has to show an authority's certificate under the root that was pinned at login, or one for the address that this

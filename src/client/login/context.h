@@ -9,7 +9,7 @@
 
 #define CONTEXT_LOCAL "local" /* no context: the node of this host */
 #define CONTEXT_ROBOT "robot" /* of a job, for as long as it runs */
-#define CONTEXT_HOST "node.rap" /* fabric/https.h: who asks for it is shown the cluster's own certificate */
+#define CONTEXT_HOST "node.rap" /* fabric/https/https.h: who asks for it is shown the cluster's own certificate */
 
 struct context {
     char name[NAME_MAX_BYTES + 1];

@@ -1,4 +1,4 @@
-/* systemd runs what is kept (admin/use/kept.h), and starts it again: an instance of rap-connect@.service, in the host's
+/* systemd runs what is kept (client/vpn/kept.h), and starts it again: an instance of rap-connect@.service, in the host's
  * manager for root, and in a person's own for others. All here is about the user of this process. */
 #ifndef RAP_ADMIN_USE_KEPT_UNIT_H
 #define RAP_ADMIN_USE_KEPT_UNIT_H

@@ -21,7 +21,7 @@ struct network_config {
     void (*led)(void *data, bool led);
     /* up false: the way to who leads there is gone, and looked for; after a while. */
     void (*way)(void *data, bool up);
-    /* Its route policies have changed (admin/use/policies.h), and not before `opened`: what they are, "" when all is reached.
+    /* Its route policies have changed (client/vpn/policies.h), and not before `opened`: what they are, "" when all is reached.
      * unheeded: why what is to go around the tunnel does not; "": it does. */
     void (*policies)(void *data, const char *described, const char *unheeded);
     /* Once. */

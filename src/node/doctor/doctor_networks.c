@@ -82,7 +82,7 @@ static bool older_iptables_drops(void)
     return drops;
 }
 
-/* An accept in a table of ours does not overrule that. What iptables has is mended by rap-net (net/others.h), and firewalld knows our
+/* An accept in a table of ours does not overrule that. What iptables has is mended by rap-net (net_helper/others.h), and firewalld knows our
  * tunnels once it has read what the package brings. */
 static void check_rules(const char *rules, const char *device, struct cli_check *c)
 {
@@ -171,7 +171,7 @@ static bool is_far(const char *routes, const char *address)
     return best.by_router;
 }
 
-/* Whether a set of rap-net's table has the network: each keeps one for five minutes (net/firewall.c). */
+/* Whether a set of rap-net's table has the network: each keeps one for five minutes (net_helper/firewall.c). */
 static bool set_has(const char *table, const char *set, const struct route_line *n)
 {
     char base[INET_ADDRSTRLEN];

@@ -38,7 +38,7 @@ enum access_verb {
     ACCESS_HELLO = 1,    /* which cluster and node is this? */
     ACCESS_LOGIN = 2,    /* a code and a key */
     ACCESS_WHOAMI = 3,   /* whose key is it, and what may it use? */
-    ACCESS_OPEN = 4,     /* a stream to a resource; frames follow (base/duct.h) */
+    ACCESS_OPEN = 4,     /* a stream to a resource; frames follow (stream/duct.h) */
     ACCESS_LEASE = 5,    /* a lease for what was asked, or a later end of the one there is */
     ACCESS_REPORT = 6,   /* authorities only: what came of a session */
     ACCESS_SSH_KEYS = 7, /* this host's sshd: may who has ssh_key in as ssh_login? */

@@ -34,7 +34,7 @@ enum recovery_kind { RECOVERY_RECOVER = 1, RECOVERY_PROMOTE = 2, RECOVERY_RESTOR
     X(T, 9, I64, time_ms, 0, MSG_REQUIRED)                                                 \
     X(T, 10, LIST, trail, RECOVERY_TRAIL_MAX, 0) /* of bin: recovery_run, newest last */   \
     X(T, 11, STR, reason, REASON_MAX_BYTES, 0)                                             \
-    X(T, 12, BIN, authority_set, RECOVERY_SET_MAX, 0) /* wire/witness_msg.h: who signs from \
+    X(T, 12, BIN, authority_set, RECOVERY_SET_MAX, 0) /* wire/messages/witness_msg.h: who signs from \
                                                          here on */
 MSG_DECLARE(recovery_statement, RECOVERY_STATEMENT_FIELDS)
 

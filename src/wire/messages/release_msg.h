@@ -28,12 +28,12 @@ MSG_DECLARE(signed_release_keys, SIGNED_RELEASE_KEYS_FIELDS)
 
 /* One file of it. */
 #define RELEASE_FILE_FIELDS(X, T)                              \
-    X(T, 1, STR, system, RELEASE_SYSTEM_MAX, MSG_REQUIRED) /* base/build.h: where it runs */ \
+    X(T, 1, STR, system, RELEASE_SYSTEM_MAX, MSG_REQUIRED) /* package/build.h: where it runs */ \
     X(T, 2, FIX, sha256, 32, MSG_REQUIRED)                     \
     X(T, 3, U64, size, 0, MSG_REQUIRED)
 MSG_DECLARE(release_file, RELEASE_FILE_FIELDS)
 
-/* What a node keeps, and this release reads and brings to a newer form once everybody has it (base/build.h). */
+/* What a node keeps, and this release reads and brings to a newer form once everybody has it (package/build.h). */
 #define RELEASE_MIGRATION_FIELDS(X, T)                         \
     X(T, 1, STR, store, RELEASE_STORE_MAX, MSG_REQUIRED)       \
     X(T, 2, U64, from, 0, MSG_REQUIRED) /* the oldest form that it reads */ \

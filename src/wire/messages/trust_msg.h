@@ -33,7 +33,7 @@ MSG_DECLARE(trust_root, TRUST_ROOT_FIELDS)
     X(T, 3, LIST, roots, TRUST_ROOTS_MAX, MSG_REQUIRED) /* of bin: trust_root */ \
     X(T, 4, I64, issued_at_ms, 0, MSG_REQUIRED)                                \
     X(T, 5, U64, epoch, 0, 0) /* the cluster was in: what proves it may be signed by a root that is \
-                                 gone (wire/recovery_msg.h) */
+                                 gone (wire/messages/recovery_msg.h) */
 MSG_DECLARE(trust_record, TRUST_RECORD_FIELDS)
 
 #define TRUST_SIGNATURE_FIELDS(X, T)                  \

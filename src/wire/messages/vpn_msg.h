@@ -1,5 +1,5 @@
 /* Networks behind nodes, as messages: in a node's configuration, in what nodes and authorities tell each other about
- * who leads there (base/tenure.h), and at the head of a stream of packets (base/packets.h).
+ * who leads there (vpn/tenure.h), and at the head of a stream of packets (vpn/packets.h).
  *
  *   service "vpn"       rpc, node -> authority, and on to the leader: vpn_ask -> vpn_word
  *   service "vpn.word"  rpc, node -> node: vpn_ask -> vpn_word */

@@ -30,7 +30,7 @@ EVENTS("alert_muted")
 #define ALERT_TEXT_MAX_BYTES 400
 #define ALERTS_OPEN_MAX 500
 #define ALERTS_KEPT 1000          /* that are over */
-#define ALERT_ALONE "majority"    /* a kind that is never in the state: without a majority nothing is decided (upkeep/alone.c) */
+#define ALERT_ALONE "majority"    /* a kind that is never in the state: without a majority nothing is decided (authority/maintenance/alone.c) */
 #define ALERT_TELLING_MS 60000    /* for so long the others leave an alert to the authority that has begun to tell it */
 #define ALERT_MUTE_MS (8LL * 3600 * 1000) /* unless it is said for how long */
 #define ALERT_MUTE_MAX_MS (90LL * 24 * 3600 * 1000)

@@ -32,7 +32,7 @@ EVENTS("device_accredited", "device_bound", "device_renewed", "device_revoked", 
 #include "wire/messages/person_msg.h"
 
 /* Somebody with the code shows a key of theirs: a signature over the code and the key by that key
- * (wire/access_msg.h), which every authority checks. */
+ * (wire/messages/access_msg.h), which every authority checks. */
 #define DEVICE_BIND_FIELDS(X, T)                       \
     X(T, 1, ID, device_id, 0, MSG_REQUIRED)            \
     X(T, 2, ID, node_id, 0, MSG_REQUIRED) /* it came from there */ \

@@ -48,7 +48,7 @@ EVENTS("release_added", "release_blocked", "release_channel_changed", "release_k
 #include "wire/limits.h"
 #include "wire/msg.h"
 
-/* Both say what was signed (wire/release_msg.h), and every authority checks it. */
+/* Both say what was signed (wire/messages/release_msg.h), and every authority checks it. */
 #define RELEASE_TRUST_FIELDS(X, T) X(T, 1, BIN, keys, RELEASE_SIGNED_KEYS_BYTES, MSG_REQUIRED)
 MSG_DECLARE(release_trust, RELEASE_TRUST_FIELDS)
 

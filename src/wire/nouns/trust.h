@@ -34,7 +34,7 @@ EVENTS("certificate_alarm_over", "certificate_expired", "certificate_expires_soo
 #include "wire/messages/trust_msg.h"
 #include "wire/messages/witness_msg.h"
 
-/* The next link of the chain of authority sets (wire/witness_msg.h). */
+/* The next link of the chain of authority sets (wire/messages/witness_msg.h). */
 #define AUTHORITY_SET_NEXT_FIELDS(X, T)                            \
     X(T, 1, BIN, signed_set, SIGNED_SET_MAX, MSG_REQUIRED)
 MSG_DECLARE(authority_set_next, AUTHORITY_SET_NEXT_FIELDS)
@@ -51,7 +51,7 @@ MSG_DECLARE(authority_set_next, AUTHORITY_SET_NEXT_FIELDS)
     X(T, 8, I64, seen_at_ms, 0, 0)
 MSG_DECLARE(forgery_reported, FORGERY_REPORTED_FIELDS)
 
-/* One phase of a rotation of the root (wire/trust_msg.h). record is what the owner signed, and what
+/* One phase of a rotation of the root (wire/messages/trust_msg.h). record is what the owner signed, and what
  * nodes believe; the rest says the same in rows. */
 #define TRUST_ROTATE_FIELDS(X, T)                                                               \
     X(T, 1, U64, seq, 0, MSG_REQUIRED)                                                          \

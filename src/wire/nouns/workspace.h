@@ -1,4 +1,4 @@
-/* Desktops that browsers show, as the node that dials them has them (agent/workspace/adapter.h). */
+/* Desktops that browsers show, as the node that dials them has them (agent/desktop/adapter.h). */
 #ifdef METHOD_ROWS /* wire/method.h says what a row is */
 /* clang-format off */
 

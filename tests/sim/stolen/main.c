@@ -474,7 +474,7 @@ static void look(struct world *w)
     }
 }
 
-/* As calls do (calls/unanswered.c): who gets no answer of a leader asks the other one to try, and both leave that leader when that
+/* As calls do (authority/api/unanswered.c): who gets no answer of a leader asks the other one to try, and both leave that leader when that
  * one gets none either. Nobody asks a leader that says it does not hear them. */
 static void leave_who_does_nothing(struct world *w)
 {

@@ -1,4 +1,4 @@
-/* Whole networks that stay connected (admin/use/kept.h). Who returns an int returns an exit code. */
+/* Whole networks that stay connected (client/vpn/kept.h). Who returns an int returns an exit code. */
 #ifndef RAP_ADMIN_CLI_KEEP_H
 #define RAP_ADMIN_CLI_KEEP_H
 

@@ -8,7 +8,7 @@
  *            recorded                            what is shown goes into a file, too (recorder.h)
  *            why TEXT                            there is no desktop, or no longer: the end follows
  *            there                               every two seconds, of a desktop: a browser notices no way that falls silent
- * It hears   signed KEY ASK SIGNATURE ASK SIGNATURE   hex: admin/use/device.h, DEVICE_ASKS; again every few minutes
+ * It hears   signed KEY ASK SIGNATURE ASK SIGNATURE   hex: client/login/device.h, DEVICE_ASKS; again every few minutes
  *            keep NAME                           before open: the shell outlives this connection (shell_keep.h)
  *            open COLUMNS ROWS USER RESOURCE     once; or
  *            resume COLUMNS ROWS NAME            the one that was kept; it says `resumed`, shows the last of it and says `live`; or `gone`
@@ -18,7 +18,7 @@
 #ifndef RAP_ADMIN_USE_SHELL_H
 #define RAP_ADMIN_USE_SHELL_H
 
-/* `rap __shell DATA-DIR NODE-ID`, started by the node (admin/api/terminal.c). */
+/* `rap __shell DATA-DIR NODE-ID`, started by the node (admin/server/terminal/terminal.c). */
 #define SHELL_COMMAND "__shell"
 /* The command's standard output is a socket to that node, for single bytes: */
 #define SHELL_WAITS 'w' /* the browser is gone, and may come back */

@@ -1,4 +1,4 @@
-/* A shell for a browser, the door's half: a signed request becomes a WebSocket, which a process of its own serves (admin/use/shell.h).
+/* A shell for a browser, the door's half: a signed request becomes a WebSocket, which a process of its own serves (admin/server/terminal/shell.h).
  * This node only moves its bytes between TLS and that process.
  *
  *   GET, signed ── 101 ── terminal_send ──> rap __shell, on the same socket ──> it ends: the count is one less */

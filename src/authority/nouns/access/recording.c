@@ -36,7 +36,7 @@ int fsm_lease_unrecorded(struct fsm_ctx *x, const struct grant_found *next, cons
 COMMAND(session_watch, IN_CLUSTER, UNCONFIRMED,
         .asked = {ASKED(session_watch, session, watch, AT(session_id, sessions))});
 
-/* Who looks is in the audit before they see anything (calls/recording.c). */
+/* Who looks is in the audit before they see anything (api/recording.c). */
 int fsm_session_watch(struct fsm_ctx *x, const struct session_watch *b)
 {
     char id[UUID_TEXT_MAX];

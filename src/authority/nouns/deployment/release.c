@@ -1,5 +1,5 @@
 /* Releases: every authority checks for itself that those whom the owner named have signed what comes in. Nothing of a release
- * ever changes but its channel, whether it is blocked, and who has signed it. Its files are no state: nodes keep them (node/updates.c). */
+ * ever changes but its channel, whether it is blocked, and who has signed it. Its files are no state: nodes keep them (node/update/updates.c). */
 #include "authority/nouns/deployment/release.h"
 
 #include "authority/nouns/trust/trust.h"

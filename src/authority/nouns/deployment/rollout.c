@@ -1,4 +1,4 @@
-/* Rollouts: which node is to run which release. The leader moves nodes on, a few at a time (upkeep/rollouts.c), by a command for each,
+/* Rollouts: which node is to run which release. The leader moves nodes on, a few at a time (maintenance/rollouts.c), by a command for each,
  * so that a successor goes on where it was:
  *
  *     running <──> paused        a node: (no row) ──> told ──> trying ──> done

@@ -1,4 +1,4 @@
-/* Rollouts of manifests: a workload's new one on its way to the nodes that run it. The leader moves them on (upkeep/rollouts_work.c) by
+/* Rollouts of manifests: a workload's new one on its way to the nodes that run it. The leader moves them on (maintenance/rollouts_work.c) by
  * the same command and the same rule as releases:
  *
  *     unapproved ──> running <──> paused        a node: (no row) ──> told <─> done ──> back

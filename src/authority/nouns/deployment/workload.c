@@ -1,5 +1,5 @@
 /* Workloads: programs that people have nodes run. A node is told of those whose places it is one of (cut_workload.c),
- * and of no others. How they are there is not state: nodes report it (serve/work_live.h). */
+ * and of no others. How they are there is not state: nodes report it (node_api/work_live.h). */
 #include "authority/nouns/membership/node.h"
 #include "authority/nouns/node_config/peers.h"
 #include "authority/nouns/membership/place.h"

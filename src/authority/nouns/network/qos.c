@@ -64,7 +64,7 @@ static int write_qos(struct fsm_ctx *x, const struct qos_set *b)
     return db_run(st);
 }
 
-/* What fabric/overlay.h has where the owner says nothing. */
+/* What fabric/relay/overlay.h has where the owner says nothing. */
 #define HELD_QOS                                                                                           \
     "SELECT priority, coalesce(rate, 0) AS rate_kbps, droppable, floor_permille, limit_kib, life_ms FROM"  \
     " qos_policies WHERE channel_class = ?1 UNION ALL SELECT column2, column3, column4, column5, column6," \

@@ -1,6 +1,6 @@
 /* Networks behind nodes. To people each is a resource of the protocol "network", so grants, leases, sessions and the audit are those
  * of every service; its nodes are a pool. What is here is which of them leads there, and the token that rises with each change.
- * When one may begin, and has to stop, is no matter of the log: base/tenure.h, serve/vpn_serve.c. */
+ * When one may begin, and has to stop, is no matter of the log: vpn/tenure.h, node_api/vpn_serve.c. */
 #include "authority/nouns/network/vpn.h"
 #include "authority/nouns/access/grants/grant.h"
 #include "authority/nouns/access/lease.h"
