@@ -1,105 +1,145 @@
-"""From one version to the next: directories that the version before wrote, groups of two versions, and
-what the older one says of a newer state."""
+"""Rolling upgrades from the releases in OLD_VERSION: clusters of two versions, and clients of a release."""
 
 import collections
-import contextlib
 import os
 import re
 
-from archive_tests import FEW, PART, make_events, wait_files
-from cluster_tests import all_items
-from lib import FAILED, LIMIT, OK, expect, items, run_rap, wait_until
+from computer_tests import Computer
+from lib import FAILED, OK, expect, free_port, items, run_rap, wait_until
+from network_takeover_tests import comes
+from network_tests import FAR, SHARED, Site, reaches
 from rights_tests import MORE, NOT_THERE, SAID, all_methods
-from split_tests import NewCluster, begin, begin_args
+from services import Echo, Person, talk
+from split_tests import NewCluster, begin
 from stolen_tests import let_idle
-from storage_tests import FailingDisk
+from upgrading import (Deployment, expect_replicas_agree, has, make_leader, old_cluster, upgrade, using_release,
+                       wait_for_the_level)
 from witness_tests import believes
 
 
-def old_cluster(env, authorities, nodes):
-    """A running cluster of hosts of the version before."""
-    new_rap, env.rap = env.rap, env.old_rap
-    try:
-        return env.new_cluster().bootstrap(authorities, nodes)
-    finally:
-        env.rap = new_rap
+def rolling_upgrade(d, nodes, upgrade_node=upgrade, check=lambda: None):
+    """Upgrades the authorities and then the nodes, one at a time. A session that the release opened stays open
+    throughout. `check` runs after each step."""
+    env, c = d.env, d.c
+    with using_release(env, d.commit):
+        session = d.ana.start("connect", "echo", "--stdio")
+    expect(talk(session) == b"hello\n", "the session is open")
+    connections, level, enrolled = d.echo.total, c.a1.status()["level"], []
 
+    def after(node):
+        nonlocal connections
+        text = f"after the upgrade of {node.name}\n".encode()
+        expect(talk(session, text) == text, f"the session survives the upgrade of {node.name}", session.poll())
+        expect(d.echo.total == connections, "the service kept its connection", d.echo.total, connections)
+        with using_release(env, d.commit):
+            d.expect_access()
+        connections = d.echo.total
+        check()
 
-def upgrade(node):
-    node.stop()
-    node.rap = node.env.rap
-    node.start()
-
-
-def wait_for_the_level(c, limit=LIMIT):
-    def raised():
-        s = c.a1.status()
-        expect(s.get("level") == s.get("level_known"), "the highest level", s)
-        return s["level"]
-    return wait_until(raised, "the schema level to rise", limit)
-
-
-def test_a_directory_of_the_version_before_opens(env):
-    c = old_cluster(env, authorities=3, nodes=1)
-    c.a1.ok("role", "assign", "n1", "relay-node", "--yes")
-    c.a1.ok("role", "assign", "n1", "update-cache", "--org", "acme", "--yes")
-    before = {noun: items(c.a1.cli(noun, "list")) for noun in ("node", "token", "role", "audit")}
-    c.stop_all()
-    for n in c.nodes.values():
-        n.rap = env.rap
-    c.start_all()
-    for noun in ("token", "role"):
-        now = items(c.a1.cli(noun, "list"))
-        kept = len(now) == len(before[noun]) and all(
-            was.items() <= row.items() for was, row in zip(before[noun], now))
-        expect(kept, f"the same {noun} list, but for fields that are new", before[noun], now)
-    expect([n["fingerprint"] for n in items(c.a1.cli("node", "list"))] ==
-           [n["fingerprint"] for n in before["node"]], "the same nodes")
-    kept = {e["hash"] for e in items(c.a1.cli("audit", "list"))}
-    expect(kept >= {e["hash"] for e in before["audit"]}, "the same audit rows, and more")
-    expect(c.a1.ok("audit", "verify")["ok"] is True, "the audit chain verifies")
-    wait_for_the_level(c)
-    expect([o["id"] for o in items(c.a1.cli("organization", "list"))] == ["acme"],
-           "who has a role is an organization")
-    c.a1.ok("role", "unassign", "n1", "update-cache", "--org", "acme", "--yes")
-    c.enroll("n2")
-
-
-def test_a_long_audit_of_the_version_before_leaves_the_state(env):
-    c = old_cluster(env, authorities=3, nodes=0)
-    make_events(c.wait_leader(), 2 * PART, "old")
-    before = [e["hash"] for e in all_items(c.a1, "audit", "--limit", "500")]
-    for n in c.authorities():
-        n.run_args = FEW
-        upgrade(n)
-    wait_for_the_level(c)
-    wait_files(c.authorities(), 2)
-    for n in c.authorities():
-        now = [e["hash"] for e in all_items(n, "audit", "--limit", "500")]
-        expect(now[:len(before)] == before, f"the same events on {n.name}", len(before), len(now))
-        n.ok("audit", "verify")
-    c.settle()
-    c.one_digest()
-
-
-def test_a_rolling_upgrade_keeps_approving(env):
-    c = old_cluster(env, authorities=3, nodes=0)
-    enrolled = []
     for node in c.authorities():
+        expect(c.a1.status()["level"] == level, "the level waits for the last authority", c.a1.status())
         upgrade(node)
         # Leadership goes round, so that either version leads the other.
         for leader in c.authorities():
-            if c.wait_leader() is not leader:
-                leader.ok("authority", "transfer", leader.name, "--yes")
-                wait_until(lambda: c.leader() is leader,  # pylint: disable=cell-var-from-loop
-                           f"{leader.name} to lead")
-            enrolled.append(f"n{len(enrolled) + 1}")
-            c.enroll(enrolled[-1], via=leader)
-    wait_for_the_level(c)
-    c.settle()
-    c.one_digest()
+            make_leader(c, leader)
+            enrolled.append(f"h{len(enrolled) + 1}")
+            c.enroll(enrolled[-1], via=leader).stop()
+        expect_replicas_agree(c)
+        after(node)
+    wait_for_the_level(c.a1)
+    for node in nodes:
+        upgrade_node(node)
+        after(node)
+
+    d.expect_unchanged(c.a2, but=("node", "token"))
     seen = {n["name"] for n in items(c.a1.cli("node", "list"))}
-    expect(seen >= set(enrolled), "every host approved on the way", seen)
+    expect(seen >= set(enrolled), "every host that was approved during the upgrade is a member", seen)
+    d.expect_working(c.a3)
+    c.a1.ok("grant", "delete", d.anas_grant["id"], "--yes")
+    wait_until(lambda: session.poll() is not None and d.echo.open == 0, "the session to end with its grant")
+    expect_replicas_agree(c)
+    for node in c.authorities():
+        expect(node.ok("audit", "verify")["ok"] is True, f"the audit chain verifies on {node.name}")
+
+
+def test_rolling_upgrade_from_abb2254(env):
+    c = old_cluster(env, "abb2254", authorities=3, nodes=2)
+    rolling_upgrade(Deployment(env, "abb2254", c, c.n2), (c.n2, c.n1))
+
+
+def test_rolling_upgrade_from_c5a8116a(env):
+    """Each host is a network namespace. A TCP connection into a subnet stays open while both gateways are upgraded."""
+    with using_release(env, "c5a8116a"):
+        c = Site(env).bootstrap(authorities=3, nodes=1)
+        for name in ("n5", "n6"):
+            c.enroll(name)
+        c.office("--address", SHARED)
+        tunnel = c.connect()
+    wait_until(lambda: reaches(c), "the subnet to be reachable")
+    flow = c.peer(c.net.space_of("n1"), "flow", FAR, "--send")
+    flow.stdout.readline()
+
+    def upgrade_with_helper(node):
+        node.stop()
+        node.helper.kill()
+        node.helper.wait()
+        os.unlink(node.environment["RAP_NET_SOCKET"])
+        socket = c.tunnels(node.prefix, node.name)
+        wait_until(lambda: os.path.exists(socket), "the new rap-net to listen")
+        node.rap = env.rap
+        node.start()
+
+    rolling_upgrade(Deployment(env, "c5a8116a", c, c.n5), (c.n5, c.n6, c.n1), upgrade_with_helper, lambda: comes(flow))
+    tunnel.terminate()
+    tunnel.wait()
+    c.connect()
+    wait_until(lambda: reaches(c), "the new client to reach the subnet")
+
+
+def use_old_client(env, commit):
+    """The release's program administers a new cluster, joins it as a node and reaches a resource."""
+    c, echo, api, old = env.cluster(authorities=1, nodes=1), Echo(env), f"127.0.0.1:{free_port()}", env.release(commit)
+    c.a1.stop()
+    c.a1.start(args=("--api", api))
+    wait_for_the_level(c.a1)
+    c.a1.ok("resource", "create", "echo", "--node", "n1", "--protocol", "tcp", "--target", echo.target,
+            "--allow-local", "on")
+    c.a1.rap = old  # The daemon is the new version, and commands on its socket come from the release.
+    with using_release(env, commit):
+        n2 = c.enroll("n2")
+    c.a1.ok("role", "assign", "n2", "relay-node", "--yes")
+    wait_until(lambda: n2.roles() == ["relay-node"], "the old node to receive its role")
+    for command in (("status",), ("cluster", "show"), ("node", "list"), ("node", "show", "n2"), ("audit", "verify")):
+        r = run_rap(old, *command, "--data-dir", c.a1.dir)
+        expect(r.rc == OK and r.out, f"the release prints `rap {' '.join(command)}`", r)
+    if not has(commit, "user"):
+        return
+    for name, node in (("ana", c.n1), ("bob", n2)):
+        with using_release(env, commit):
+            r = Person(env, name, node).log_in(c.a1, "echo").rap("connect", "echo", "--stdio", stdin="hello\n")
+        expect(r.rc == OK and r.out == "hello\n", f"the old client reaches the resource through {node.name}", r)
+
+    # The login over HTTPS also works after the client is upgraded.
+    laptop = Computer(env, program=old)
+    code = c.a1.ok("user", "create", "olga", "--role", "platform_admin", "--grant", "echo")["code"]
+    laptop.ok("login", f"https://{api}", "--code", code)
+    for group, laptop.program in (("berlin", old), ("paris", env.rap)):
+        laptop.ok("group", "create", group)
+        expect(group in [g["name"] for g in items(laptop.rap("group", "list", "-o", "json"))], "a signed change")
+        if laptop.program != old or commit != "abb2254":  # That release has no client node.
+            expect(laptop.ok("connect", "echo", "--stdio", stdin="hello\n").out == "hello\n", "a session from a laptop")
+
+
+def test_upgraded_cluster_serves_a_client_of_9e0db4a(env):
+    use_old_client(env, "9e0db4a")
+
+
+def test_upgraded_cluster_serves_a_client_of_abb2254(env):
+    use_old_client(env, "abb2254")
+
+
+def test_upgraded_cluster_serves_a_client_of_c5a8116a(env):
+    use_old_client(env, "c5a8116a")
 
 
 # What would end the cluster, or the test, when it is not refused.
@@ -122,20 +162,39 @@ def ask_for_everything(node, methods, about):
     return codes
 
 
-def same_everywhere(c):
-    """One digest of the state, and one head of the audit."""
-    c.settle()
-    c.one_digest()
+def upgrade_after_refusals(env, commit):
+    """The reason for a refusal is part of the state. The new version must therefore compute the same reason for old
+    entries, which it replays when it starts, and for new entries while two versions run."""
+    c = old_cluster(env, commit, authorities=3, nodes=2)
+    methods = [m for m in all_methods() if m.http != "GET" and m.path.startswith("/v1/") and m.name not in NOT_ASKED]
+    refused = ask_for_everything(c.a1, methods, "n1")
+    expect(sum(refused.values()) > 50 and len(refused) > 1, "refusals of many kinds", refused)
+    expect_replicas_agree(c)
+    for node in c.authorities():
+        upgrade(node)
+        expect_replicas_agree(c)
+        ask_for_everything(node, methods, "n2")
+        expect_replicas_agree(c)
+    for node in c.authorities():
+        node.expect_running()
+        node.ok("audit", "verify")
+    wait_for_the_level(c.a1)
+    expect_replicas_agree(c)
+    c.enroll("n3")
 
-    def one_head():
-        last = {all_items(n, "audit", "--limit", "500")[-1]["hash"] for n in c.authorities()}
-        return len(last) == 1
-    wait_until(one_head, "one head of the audit")
+
+def test_upgrade_from_abb2254_goes_on_after_refusals(env):
+    upgrade_after_refusals(env, "abb2254")
 
 
-def test_a_leader_that_keeps_the_schema_at_an_old_level_is_left(env):
-    """By the others, after five minutes (--long); else it dies, and cannot hold the level back by that, either."""
-    c = old_cluster(env, authorities=3, nodes=0)
+def test_upgrade_from_c5a8116a_goes_on_after_refusals(env):
+    upgrade_after_refusals(env, "c5a8116a")
+
+
+def test_upgrade_replaces_a_leader_that_does_not_raise_the_level(env):
+    """With --long, the other authorities depose it after five minutes. Otherwise it dies, which must not hold the level
+    back either."""
+    c = old_cluster(env, "abb2254", authorities=3, nodes=0)
     file = let_idle(env, c, c.a3)
     with open(file, "w", encoding="ascii"):
         pass
@@ -145,169 +204,60 @@ def test_a_leader_that_keeps_the_schema_at_an_old_level_is_left(env):
     expect(c.leader() is c.a3 and s["level"] < s["level_known"], "all know a higher level, and a3 leads", s)
     if not env.long:
         c.a3.kill9()
-    wait_for_the_level(c, limit=420)
+    wait_for_the_level(c.a1, limit=420)
     expect(c.leader([c.a1, c.a2]) is not None, "another one to lead")
     expect(not env.long or "does not raise the schema level" in c.a1.log() + c.a2.log(), "why", c.a1.log()[-2000:])
 
 
-def test_an_upgrade_goes_on_after_refusals(env):
-    """Why something was refused is part of the state, so the new version has to say the same of old entries, which it reads
-    again when it starts, and of new ones while two versions run."""
-    c = old_cluster(env, authorities=3, nodes=2)
-    methods = [m for m in all_methods() if m.http != "GET" and m.path.startswith("/v1/") and m.name not in NOT_ASKED]
-    refused = ask_for_everything(c.a1, methods, "n1")
-    expect(sum(refused.values()) > 50 and len(refused) > 1, "refusals of many kinds", refused)
-    same_everywhere(c)
-    for node in c.authorities():
-        upgrade(node)
-        same_everywhere(c)
-        ask_for_everything(node, methods, "n2")
-        same_everywhere(c)
-    for node in c.authorities():
-        node.expect_running()
-        node.ok("audit", "verify")
-    wait_for_the_level(c)
-    same_everywhere(c)
-    c.enroll("n3")
+def test_upgrade_keeps_the_authority_set(env):
+    """Nodes keep trusting the authority set that the oldest release made, and follow later changes to it."""
+    c = old_cluster(env, "9e0db4a", authorities=3, nodes=1)
 
-
-def test_a_cluster_from_before_gets_its_authority_set(env):
-    """decision 0008: a cluster that was made before there were authority sets goes on as it was, until its owner
-    vouches for the authorities; then its nodes ask for a majority."""
-    c = old_cluster(env, authorities=3, nodes=1)
+    def changes():
+        return [(e["details"]["members"], e["actor_kind"]) for e in
+                items(c.a1.cli("audit", "list", "--event-type", "authority_set_changed"))]
+    before = changes()
     for n in c.nodes.values():
         upgrade(n)
-    wait_for_the_level(c)
-    expect(not c.n1.ok("config", "verify")["witnessed"], "nobody was vouched for")
+    wait_for_the_level(c.a1)
+    expect(believes(c.n1, 3), "n1 still trusts three authorities")
     r = c.a1.cli("authority", "anchor", "--owner-dir", c.n1.dir, "--yes")
     expect(r.rc != 0, "not without the owner's key", r)
     c.a2.ok("authority", "anchor", "--owner-dir", c.owner_dir(), "--yes")
     for n in c.nodes.values():
-        wait_until(lambda n=n: believes(n, 3), f"{n.name} to believe three authorities")
-    # Links follow by themselves, and a new one of the owner's goes on from there.
+        wait_until(lambda n=n: believes(n, 3), f"{n.name} to trust three authorities")
+    # The authorities sign the next set themselves, and the owner's next anchor continues from that set.
     c.a1.ok("authority", "remove", "a3", "--yes", "--force")
-    wait_until(lambda: believes(c.n1, 2), "n1 to believe two")
+    wait_until(lambda: believes(c.n1, 2), "n1 to trust two")
     c.a1.ok("authority", "anchor", "--owner-dir", c.owner_dir(), "--yes")
-    events = c.a1.ok("audit", "list", "--event-type", "authority_set_changed")["items"]
-    expect([(e["details"]["members"], e["actor_kind"]) for e in events] ==
-           [(3, "owner"), (2, "system"), (2, "owner")], "who vouched", events)
+    expect(changes() == [*before, (3, "owner"), (2, "system"), (2, "owner")], "who signed each set", changes())
     wait_until(lambda: believes(c.n1, 2), "n1 to follow")
     c.enroll("n2")
-    wait_until(lambda: believes(c.n2, 2), "a host that joins believes them too")
+    wait_until(lambda: believes(c.n2, 2), "a host that joins to trust them too")
 
 
-def test_the_version_before_refuses_a_newer_state_and_says_what_to_do(env):
-    c = env.new_cluster()
-    c.init()
-    wait_for_the_level(c)
-    c.a1.stop()
-    c.a1.rap = env.old_rap
-    c.a1.start(wait=False)
-    rc = c.a1.process.wait(LIMIT)
-    last = c.a1.log().splitlines()[-3:]
-    expect(rc != 0, "the old binary to stop", rc)
-    expect(any("unknown to this version" in line or "newer" in line for line in last),
-           "the reason in its last lines", last)
-    c.a1.process = None
-    c.a1.rap = env.rap
-    c.a1.start()
-    c.a1.ok("token", "create")
-
-
-def put_back(node):
-    """docs/operations/upgrade.md: the version before, and what it left."""
-    member = os.path.join(node.dir, "member")
-    node.stop()
-    for name in ("node.db", "raft.db"):
-        with contextlib.suppress(FileNotFoundError):
-            os.rename(os.path.join(member, name + ".before"), os.path.join(member, name))
-            os.unlink(os.path.join(member, name + "-wal"))
-    node.rap = node.env.old_rap
-
-
-def test_a_node_goes_back_to_the_version_before(env):
-    c = old_cluster(env, authorities=1, nodes=1)
-    for node in (c.a1, c.n1):
-        upgrade(node)
-    wait_for_the_level(c)
-    c.a1.ok("role", "assign", "n1", "relay-node", "--yes")
-    wait_until(lambda: c.n1.roles() == ["relay-node"], "n1 to hear it")
-    put_back(c.n1)
-    c.n1.start()
-    wait_until(lambda: c.n1.is_ready() and c.n1.roles() == ["relay-node"], "n1 to hear it again")
-
-
-def test_the_only_authority_goes_back_where_the_new_version_never_served(env):
-    c = old_cluster(env, authorities=1, nodes=0)
-    _, token = c.token()
-    FailingDisk(env, c.a1, restart=False).fail("write ENOSPC state.before")
-    upgrade(c.a1)
-    put_back(c.a1)
-    c.a1.start()
-    expect(token["id"] in [t["id"] for t in items(c.a1.cli("token", "list"))], "it has what it had")
-    c.a1.ok("token", "create")
-
-
-def test_a_cluster_goes_back_to_the_version_before(env):
-    """From the backup that its leader made before the state got another form."""
-    c = old_cluster(env, authorities=1, nodes=1)
-    before = c.a1.status().get("level", 1)
-    c.a1.ok("role", "assign", "n1", "relay-node", "--yes")
-    for node in (c.a1, c.n1):
-        upgrade(node)
-    if wait_for_the_level(c) == before or run_rap(env.old_rap, "authority", "restore", "--help").rc != OK:
-        return  # everything has the form that it had, or this version knows no way back
-    c.a1.ok("role", "assign", "n1", "update-cache", "--yes")
-    wait_until(lambda: len(c.n1.roles()) == 2, "n1 to hear of what will be gone")
-    put_back(c.n1)
-    owner, aside = c.owner_dir(), c.a1.dir + ".new"
-    c.a1.stop()
-    os.rename(c.a1.dir, aside)
-    c.a1.rap = env.old_rap
-    c.a1.ok("authority", "restore", os.path.join(aside, "member", "state.before"), "--listen", c.a1.address,
-            "--owner-dir", owner.replace(c.a1.dir, aside), "--as", "a1", "--yes")
-    c.a1.start()
-    c.n1.start()
-    wait_until(lambda: c.n1.is_ready() and c.n1.roles() == ["relay-node"], "n1 to have what was decided before")
-    c.a1.ok("token", "create")
-
-
-def test_a_leader_of_the_version_before_is_asked_for_nothing_that_it_would_overlook(env):
-    """It reads the members of a request that it knows, and would make this network with NAT."""
-    c = old_cluster(env, authorities=2, nodes=0)
-    if c.a1.status().get("level", 1) >= 29:
-        return
-    c.a1.cli("role", "assign", "a1", "vpn-connector", "--yes")
-    upgrade(c.a1)
-    if c.wait_leader() is not c.a2:
-        c.a1.ok("authority", "transfer", "a2", "--yes")
-        wait_until(lambda: c.leader() is c.a2, "a2 to lead")
-    r = c.a1.cli("vpn", "create", "lab", "--network", "10.30.0.0/16", "--node", "a1", "--address", "10.30.0.4", "--nat", "off")
-    expect(r.rc == FAILED and "nat needs 29" in r.out + r.err, "it waits for the level", r)
-
-
-def test_a_split_waits_until_every_authority_knows_it(env):
-    """decision 0005: a group with one member of the version before refuses, whoever leads, and says what for;
-    once the last one is upgraded the same command does it."""
-    c = old_cluster(env, authorities=3, nodes=2)
+def test_upgrade_holds_new_features_back_until_the_last_authority(env):
+    """While one authority runs the release, the cluster refuses a newer command or option and says why, whichever
+    authority leads. After the last upgrade, the same command works."""
+    c = old_cluster(env, "abb2254", authorities=3, nodes=2)
     for n in (c.a1, c.a2, c.n1, c.n2):
         upgrade(n)
-    new = NewCluster(env, "n1")
-    for leader in (c.a1, c.a3):
-        if c.wait_leader() is not leader:
-            leader.ok("authority", "transfer", leader.name, "--yes")
-            wait_until(lambda: c.leader() is leader,  # pylint: disable=cell-var-from-loop
-                       f"{leader.name} to lead")
+    for leader, why in ((c.a1, r"level 25, team.create needs \d+: it moves there by itself once every authority runs"),
+                        (c.a3, "the leader runs an older version, which has no team.create: upgrade every authority")):
+        make_leader(c, leader)
         for asked in (c.a1, c.a2):
-            r = asked.refused(FAILED, "unsupported", *begin_args(c, new))
-            expect("level 1, split.begin needs 15: it moves there by itself once every authority runs a version"
-                   in r.err if leader is c.a1 else "the leader runs an older version, which has no split.begin: "
-                   "upgrade every authority" in r.err, "what it waits for", r)
-            asked.refused(FAILED, "unsupported", "split", "list")
-            r = asked.refused(FAILED, "unsupported", "node", "enable", "n1", "--yes")
-            expect("every authority" in r.err, "the same of other methods", r)
+            r = asked.refused(FAILED, "unsupported", "team", "create", "dev")
+            expect(re.search(why, r.err), "the refusal names what the cluster waits for", r)
+            asked.refused(FAILED, "unsupported", "team", "list")
+            r = asked.refused(FAILED, "unsupported", "workload", "stop", "worker")
+            expect("every authority" in r.err, "other methods are refused likewise", r)
+    # An older leader reads only the fields that it knows, so it must not receive a request that has a newer one.
+    r = c.a1.cli("vpn", "create", "lab", "--network", "10.30.0.0/16", "--node", "a1", "--address", "10.30.0.4",
+                 "--nat", "off")
+    expect(r.rc == FAILED and re.search(r"nat needs \d+", r.out + r.err), "a newer option waits for the level", r)
     upgrade(c.a3)
-    wait_for_the_level(c)
-    expect(begin(c, new)["status"] == "open", "begun")
+    wait_for_the_level(c.a1)
+    c.a1.ok("team", "create", "dev")
+    expect(begin(c, NewCluster(env, "n1"))["status"] == "open", "an upgraded cluster can be split")
     c.settle()
     c.one_digest()

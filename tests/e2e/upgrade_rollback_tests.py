@@ -1,0 +1,99 @@
+"""Going back to a release after an upgrade, as docs/operations/upgrade.md describes it."""
+
+import contextlib
+import os
+
+from lib import expect, items, releases, wait_until
+from storage_tests import FailingDisk
+from upgrading import old_cluster, upgrade, wait_for_the_level
+
+# The releases that a host can go back to. The oldest release had no package.
+TARGETS = releases()[1:]
+LEVELS = {"9e0db4a": 19, "abb2254": 25, "c5a8116a": 29}  # The schema level of each release.
+
+
+def test_rollback_without_the_old_data_is_refused_with_the_reason(env):
+    """Every release with a lower schema level stops, and leaves the data usable."""
+    c = env.new_cluster()
+    c.init()
+    level = wait_for_the_level(c.a1)
+    programs = [env.release(commit) for commit in releases() if LEVELS[commit] < level]
+    expect(programs, "a release has a lower level", level)
+    for program in programs:
+        c.a1.stop()
+        c.a1.rap = program
+        c.a1.start(wait=False)
+        wait_until(lambda: c.a1.process.poll() is not None, f"{program} to stop")
+        last = c.a1.log().splitlines()[-3:]
+        expect(c.a1.process.returncode != 0, f"{program} fails", last)
+        expect(any("unknown to this version" in line or "newer" in line for line in last),
+               "the reason in its last lines", program, last)
+        c.a1.process = None
+        c.a1.rap = env.rap
+        c.a1.start()
+        c.a1.ok("token", "create")
+
+
+def put_back(node, commit):
+    """Stops the node, and puts back the release and the databases that it left."""
+    member = os.path.join(node.dir, "member")
+    node.stop()
+    for name in ("node.db", "raft.db"):
+        with contextlib.suppress(FileNotFoundError):
+            os.rename(os.path.join(member, name + ".before"), os.path.join(member, name))
+            os.unlink(os.path.join(member, name + "-wal"))
+    node.rap = node.env.release(commit)
+
+
+def test_rollback_of_a_node(env):
+    for commit in TARGETS:
+        c = old_cluster(env, commit, authorities=1, nodes=1)
+        for node in (c.a1, c.n1):
+            upgrade(node)
+        wait_for_the_level(c.a1)
+        c.a1.ok("role", "assign", "n1", "relay-node", "--yes")
+        wait_until(lambda c=c: c.n1.roles() == ["relay-node"], "n1 to receive its role")
+        put_back(c.n1, commit)
+        c.n1.start()
+        wait_until(lambda c=c: c.n1.is_ready() and c.n1.roles() == ["relay-node"], f"n1 to have its role with {commit}")
+        c.stop_all()
+
+
+def test_rollback_of_the_only_authority_before_the_new_version_served(env):
+    for commit in TARGETS:
+        c = old_cluster(env, commit, authorities=1, nodes=0)
+        _, token = c.token()
+        FailingDisk(env, c.a1, restart=False).fail("write ENOSPC state.before")
+        upgrade(c.a1)
+        put_back(c.a1, commit)
+        c.a1.start()
+        expect(token["id"] in [t["id"] for t in items(c.a1.cli("token", "list"))], f"{commit} has its state")
+        c.a1.ok("token", "create")
+        c.stop_all()
+
+
+def test_rollback_of_a_cluster(env):
+    """The release restores the backup that the leader made before it raised the schema level."""
+    for commit in TARGETS:
+        c = old_cluster(env, commit, authorities=1, nodes=1)
+        expect(wait_for_the_level(c.a1) == LEVELS[commit], f"the schema level of {commit}")
+        c.a1.ok("role", "assign", "n1", "relay-node", "--yes")
+        for node in (c.a1, c.n1):
+            upgrade(node)
+        if wait_for_the_level(c.a1) == LEVELS[commit]:
+            expect(commit == TARGETS[-1], "only the latest release can have the current level", commit)
+            return  # No level was added since that release, so the leader made no backup.
+        c.a1.ok("role", "assign", "n1", "update-cache", "--yes")
+        wait_until(lambda c=c: len(c.n1.roles()) == 2, "n1 to receive the role that the rollback loses")
+        put_back(c.n1, commit)
+        owner, aside = c.owner_dir(), c.a1.dir + ".new"
+        c.a1.stop()
+        os.rename(c.a1.dir, aside)
+        c.a1.rap = env.release(commit)
+        c.a1.ok("authority", "restore", os.path.join(aside, "member", "state.before"), "--listen", c.a1.address,
+                "--owner-dir", owner.replace(c.a1.dir, aside), "--as", "a1", "--yes")
+        c.a1.start()
+        c.n1.start()
+        wait_until(lambda c=c: c.n1.is_ready() and c.n1.roles() == ["relay-node"], f"n1 to have its roles of {commit}")
+        c.a1.ok("token", "create")
+        c.stop_all()

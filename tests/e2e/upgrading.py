@@ -1,0 +1,197 @@
+"""Fixtures for the upgrade tests: clusters that run a release, and the steps of docs/operations/upgrade.md."""
+
+import contextlib
+import os
+
+from cluster_tests import all_items
+from lib import DENIED, LIBC, LIMIT, NOT_FOUND, OK, Cluster, expect, in_parallel, releases, wait_until
+from services import Echo, Person
+from workload_tests import apply, wait_state
+
+CLONE_NEWNET = 0x40000000
+
+# The first release that has each kind of object, by the noun of its `list` command.
+FIRST_RELEASE = {"node": "9e0db4a", "token": "9e0db4a", "role": "9e0db4a", "group": "9e0db4a",
+                 "organization": "9e0db4a", "resource": "9e0db4a", "user": "abb2254", "device": "abb2254",
+                 "grant": "abb2254", "team": "c5a8116a", "workload": "c5a8116a", "vpn": "c5a8116a"}
+# Fields that change when a process restarts or a subnet's standby gateway takes over.
+VOLATILE = {"node": {"last_seen_at", "last_heartbeat_at", "health_status", "agent_version"},
+            "workload": {"state", "running_count"},
+            "vpn": {"owner_node_id", "owner_name", "token", "owned_at", "cause"}}
+
+
+def has(commit, noun):
+    """Whether a release has this kind of object."""
+    return releases().index(commit) >= releases().index(FIRST_RELEASE[noun])
+
+
+@contextlib.contextmanager
+def using_release(env, commit):
+    """Nodes that are added and programs that users start in this block run the release."""
+    current, env.rap = env.rap, env.release(commit)
+    try:
+        yield
+    finally:
+        env.rap = current
+
+
+class LoopbackCluster(Cluster):
+    """A cluster whose nodes have no rap-net, also if this machine runs one."""
+
+    def __init__(self, env, name="c"):
+        super().__init__(env, os.path.join(env.folder, name))
+        env.clusters.append(self)
+
+    def add(self, name, port=None):
+        node = super().add(name, port)
+        node.environment = {"RAP_NET_SOCKET": os.path.join(self.folder, "absent.sock")}
+        return node
+
+
+def old_cluster(env, commit, authorities, nodes):
+    """A running cluster that the release created."""
+    with using_release(env, commit):
+        return LoopbackCluster(env, commit).bootstrap(authorities, nodes)
+
+
+def upgrade(node):
+    node.stop()
+    node.rap = node.env.rap
+    node.start()
+
+
+def wait_for_the_level(node, limit=LIMIT):
+    """Waits until the cluster is at the highest schema level that the node supports, and returns that level."""
+    def raised():
+        s = node.status()
+        expect(s["level"] == s["level_known"], "the highest level", s)
+        return s["level"]
+    return wait_until(raised, "the schema level to rise", limit)
+
+
+def make_leader(c, node):
+    if c.wait_leader() is not node:
+        node.ok("authority", "transfer", node.name, "--yes")
+        wait_until(lambda: c.leader() is node, f"{node.name} to lead")
+
+
+def audit_hashes(node):
+    return [e["hash"] for e in all_items(node, "audit", "--limit", "500")]
+
+
+def expect_replicas_agree(c):
+    """All authorities have one state digest and one head of the audit log."""
+    c.settle()
+    c.one_digest()
+    wait_until(lambda: len({audit_hashes(n)[-1] for n in c.authorities()}) == 1, "one head of the audit log")
+
+
+def echo_on(node):
+    """An Echo on the loopback interface of the node's host, which may be a network namespace."""
+    def listen(_):
+        if node.prefix:
+            with open(f"/run/netns/{node.prefix[-1]}", "rb") as namespace:
+                expect(LIBC.setns(namespace.fileno(), CLONE_NEWNET) == 0, "the thread enters the namespace")
+        return Echo(node.env)
+    return in_parallel(1, [None], listen)[0]  # A separate thread, because setns affects the calling thread.
+
+
+class Deployment:
+    """The objects that a release created in a cluster, as far as it has them, and the checks that they still work.
+
+    The users work on n1. `server` serves the resource "echo" and runs the workload. Ana has a grant of her own, Carl
+    has one through the team "dev", and Bob has none."""
+
+    def __init__(self, env, commit, c, server):
+        self.env, self.commit, self.c, self.server = env, commit, c, server
+        self.echo, self.granted, self.pid = echo_on(server), [], None
+        with using_release(env, commit):
+            self.create_basics()
+            if has(commit, "user"):
+                self.create_users()
+            if has(commit, "workload"):
+                apply(env, c.a1, f"name: worker\nrun: [/bin/sh, -c, 'echo started; exec sleep 1000']\n"
+                                 f"nodes: [{server.name}]\n")
+                self.pid = wait_state(c.a1, "worker", "running", server.name)["pid"]
+        self.objects = {noun: self.listed(c.a1, noun) for noun in FIRST_RELEASE if has(commit, noun)}
+        self.audit = audit_hashes(c.a1)
+
+    def create_basics(self):
+        a1, server = self.c.a1, self.server.name
+        self.token_file, _ = self.c.token("--uses", "5")
+        a1.ok("role", "assign", "n1", "relay-node", "--yes")
+        a1.ok("role", "assign", "n1", "update-cache", "--org", "acme", "--yes")
+        a1.ok("group", "create", "berlin")
+        a1.ok("node", "group", "n1", "berlin")
+        more = ("--allow-local", "on") if has(self.commit, "user") else ("--org", "acme")
+        a1.ok("resource", "create", "echo", "--node", server, "--protocol", "tcp", "--target", self.echo.target, *more)
+        if has(self.commit, "vpn"):
+            if "vpn-connector" not in self.server.roles():
+                a1.ok("role", "assign", server, "vpn-connector", "--yes")
+            a1.ok("vpn", "create", "lab", "--network", "10.30.0.0/16", "--node", server)
+            a1.ok("vpn", "disable", "lab", "--yes")
+
+    def create_users(self):
+        a1, n1 = self.c.a1, self.c.n1
+        self.ana = Person(self.env, "ana", n1).log_in(a1)
+        self.anas_grant = a1.ok("grant", "create", "--user", "ana", "--resource", "echo")
+        self.bob = Person(self.env, "bob", n1).log_in(a1)
+        self.granted.append(self.ana)
+        if has(self.commit, "team"):
+            self.granted.append(Person(self.env, "carl", n1).log_in(a1))
+            a1.ok("team", "create", "dev")
+            a1.ok("team", "add", "dev", "carl")
+            a1.ok("grant", "create", "--team", "dev", "--resource", "ec*")
+
+    @staticmethod
+    def listed(via, noun):
+        return [{k: v for k, v in row.items() if k not in VOLATILE.get(noun, ())} for row in all_items(via, noun)]
+
+    def forget_key_of(self, node):
+        """A restored authority has a new key, a new certificate and the address of its new host."""
+        row, = [n for n in self.objects["node"] if n["name"] == node.name]
+        for field in [k for k in row if k in ("fingerprint", "address") or k.startswith("certificate_")]:
+            del row[field]
+
+    def expect_unchanged(self, via, but=()):
+        """The objects and the audit log are as the release listed them. Objects may have new fields. `but` names the
+        nouns of which the test has added objects."""
+        for noun, before in self.objects.items():
+            now = self.listed(via, noun)
+            expect(before, f"the release listed a {noun}")
+            expect(noun in but or len(now) == len(before), f"the same number of {noun} objects", before, now)
+            for was in before:
+                changes = min(({k: (v, row.get(k)) for k, v in was.items() if k not in row or row[k] != v}
+                               for row in now), key=len, default=was)
+                expect(not changes, f"every field of a {noun} is kept", changes, was)
+        expect(audit_hashes(via)[:len(self.audit)] == self.audit, "the same audit events, and more")
+        expect(via.ok("audit", "verify")["ok"] is True, "the audit chain verifies")
+
+    def expect_access(self):
+        """The logins still work, and the grants still decide."""
+        for user in self.granted:
+            r = user.rap("connect", "echo", "--stdio", stdin="hello\n")
+            expect(r.rc == OK and r.out == "hello\n", f"{user.name} reaches the resource", r)
+        if self.granted:
+            r = self.bob.rap("connect", "echo", "--stdio", stdin="hello\n")
+            expect(r.rc in (NOT_FOUND, DENIED) and r.out == "", "a user without a grant is refused", r)
+
+    def expect_workload(self, via):
+        """The process that the release started still runs, and the cluster controls it."""
+        if self.pid is None:
+            return
+        now = wait_state(via, "worker", "running", self.server.name)
+        expect(now["pid"] == self.pid, "the workload was not restarted", now, self.pid)
+        expect(via.cli("workload", "logs", "worker").out.count("started") == 1, "its log is kept")
+        via.ok("workload", "restart", "worker")
+        wait_until(lambda: wait_state(via, "worker", "running", self.server.name)["pid"] != self.pid,
+                   "the workload to restart")
+
+    def expect_working(self, via):
+        """Everything works, and the cluster accepts changes to the release's objects."""
+        self.expect_access()
+        self.expect_workload(via)
+        expect([o["id"] for o in all_items(via, "organization")] == ["acme"], "a role names its organization")
+        via.ok("role", "unassign", "n1", "update-cache", "--org", "acme", "--yes")
+        wait_until(lambda: self.c.n1.roles() == ["relay-node"], "n1 to receive the change")
+        self.c.enroll("n9", via=via, token_file=self.token_file)
