@@ -2,6 +2,7 @@
 #include "authority/consensus/core_impl.h"
 #include "authority/state/fsm_impl.h"
 #include "lib/core_cluster.h"
+#include "lib/test_size.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -10,6 +11,13 @@
 #include <cmocka.h>
 
 #define MINUTE_MS 60000ull
+
+/* How long a test watches for a change that must not happen. The short form still outlasts the five minutes that followers give
+ * a leader to raise the level. */
+static uint64_t watch_ms(uint64_t full_minutes)
+{
+    return (test_full_size() ? full_minutes : 6) * MINUTE_MS;
+}
 
 /* A version that knows one level more. */
 static struct db_migration newer[64];
@@ -103,7 +111,7 @@ static void test_a_leader_that_keeps_the_level_low_is_left_after_minutes(void **
     int leader = core_cluster_elect(&c);
     assert_int_not_equal(leader, thief);
     term = term_of(&c, leader);
-    core_cluster_run(&c, 30 * MINUTE_MS);
+    core_cluster_run(&c, watch_ms(30));
     assert_int_equal(core_cluster_status(&c, leader).role, CORE_LEADER);
     assert_int_equal(term_of(&c, leader), term);
     assert_int_equal(core_cluster_status(&c, leader).seen, 3);
@@ -152,10 +160,10 @@ static void test_a_leader_with_a_reason_that_others_have_too_stays(void **state)
     struct core_cluster c;
     int leader = begin(&c);
     uint64_t term = term_of(&c, leader);
-    core_cluster_run(&c, 20 * MINUTE_MS);
+    core_cluster_run(&c, watch_ms(20));
     expect_leader(&c, leader, term);
     held[(leader + 1) % 3] = NO; /* one alone */
-    core_cluster_run(&c, 20 * MINUTE_MS);
+    core_cluster_run(&c, watch_ms(20));
     expect_leader(&c, leader, term);
     hold(NO);
     core_cluster_run(&c, 1000);
@@ -172,9 +180,11 @@ static void test_a_reason_that_each_leader_has_costs_few_elections(void **state)
     int leader = begin(&c);
     uint64_t term = term_of(&c, leader);
     hold(AS_LEADER);
-    core_cluster_run(&c, 150 * MINUTE_MS); /* after 5, 15, 35 and 75 */
+    /* Leaders are replaced after 5, 15, 35 and 75 minutes, each with at most two elections. */
+    const uint64_t replaced = test_full_size() ? 4 : 2;
+    core_cluster_run(&c, (test_full_size() ? 150 : 32) * MINUTE_MS);
     leader = core_cluster_elect(&c);
-    assert_in_range(term_of(&c, leader), term + 1, term + 8);
+    assert_in_range(term_of(&c, leader), term + 1, term + 2 * replaced);
     assert_int_equal(core_cluster_status(&c, leader).seen, 3);
     core_cluster_fini(&c);
 }
@@ -188,11 +198,11 @@ static void test_nobody_is_left_while_a_member_is_away_or_older(void **state)
     uint64_t term = term_of(&c, leader);
     held[away] = held[3 - leader - away] = NO;
     core_cluster_stop(&c, away);
-    core_cluster_run(&c, 30 * MINUTE_MS);
+    core_cluster_run(&c, watch_ms(30));
     expect_leader(&c, leader, term);
     c.nodes[away].schema = NULL;
     core_cluster_start(&c, away);
-    core_cluster_run(&c, 30 * MINUTE_MS);
+    core_cluster_run(&c, watch_ms(30));
     expect_leader(&c, leader, term);
     upgrade(&c, away);
     core_cluster_run(&c, 4 * MINUTE_MS);

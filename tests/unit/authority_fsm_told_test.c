@@ -8,6 +8,7 @@
 #include "lib/fsm_people.h"
 #include "lib/fsm_signed.h"
 #include "lib/releases.h"
+#include "lib/test_size.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -98,6 +99,7 @@ static void check_columns(struct fsm_world *w)
 /* --- whatever is done --- */
 
 #define PEOPLE 3
+#define PLAYS_MAX 20
 
 static void ask_for_a_lease(struct fsm_any *any, struct fsm_entry *e, const struct admin *who,
                             struct uuid cluster)
@@ -210,6 +212,8 @@ static void play(struct fsm_signed *x, uint64_t seed, unsigned steps, unsigned d
     struct fsm_any any;
     struct signers signers;
     uint32_t key = 20;
+    /* Rebuilding the tree takes most of the time. A replay of one seed finds the exact step. */
+    const unsigned compare_every = test_full_size() || getenv("RAP_SEED") != NULL ? 1 : 5;
     signers_init(&signers);
     fsm_any_init(&any, &x->w, seed);
     (void)fsm_make_node(&x->w, 1, "laptop");
@@ -237,7 +241,7 @@ static void play(struct fsm_signed *x, uint64_t seed, unsigned steps, unsigned d
         }
         fsm_world_apply(&x->w, &e, note_results, &done);
         fsm_entry_fini(&e);
-        if (!is_as_the_rows_say(&x->w)) {
+        if (i % compare_every == compare_every - 1 && !is_as_the_rows_say(&x->w)) {
             fail_msg("seed %llu, step %u: after%s the signed tree is not what the rows say",
                      (unsigned long long)seed, i, done.text);
         }
@@ -265,19 +269,28 @@ static const char *never_decided(const unsigned decided[256])
     return decided[CMD_LEASE_ISSUE] == 0 ? cmd_kind_name(CMD_LEASE_ISSUE) : NULL;
 }
 
-/* Three plays, and more until each kind was decided once. RAP_SEED=N plays that one alone, and longer. */
+/* The short form begins with the seeds that commit the rarest kinds, so that it needs few plays to cover every kind. */
+static uint64_t seed_of_play(size_t n)
+{
+    static const uint64_t short_order[PLAYS_MAX] = {12, 4,  2,  1,  3,  5,  6,  7,  8,  9,
+                                                    10, 11, 13, 14, 15, 16, 17, 18, 19, 20};
+    return test_full_size() ? n + 1 : short_order[n];
+}
+
+/* Three plays, or one in the short form, and more until each kind was decided once. RAP_SEED=N plays that one alone, and longer. */
 static void test_whatever_is_done_what_nodes_are_told_is_signed(void **state)
 {
     const char *one = getenv("RAP_SEED");
     unsigned decided[256] = {0};
     (void)state;
-    for (uint64_t seed = 1; seed <= (one == NULL ? 3 : 1) ||
-                            (one == NULL && seed <= 20 && never_decided(decided) != NULL);
-         seed++) {
+    const size_t least = one == NULL && test_full_size() ? 3 : 1;
+    for (size_t n = 0;
+         n < least || (one == NULL && n < PLAYS_MAX && never_decided(decided) != NULL); n++) {
         void *x = NULL;
         assert_int_equal(fsm_signed_setup(&x), 0);
         fsm_signed_begin(x);
-        play(x, one == NULL ? seed : strtoull(one, NULL, 10), one == NULL ? 400 : 5000, decided);
+        play(x, one == NULL ? seed_of_play(n) : strtoull(one, NULL, 10), one == NULL ? 400 : 5000,
+             decided);
         (void)fsm_signed_teardown(&x);
     }
     if (never_decided(decided) != NULL) {

@@ -4,6 +4,7 @@
 
 #include "base/file.h"
 #include "lib/raft_log_fixture.h"
+#include "lib/test_size.h"
 
 #include <setjmp.h>
 #include <signal.h>
@@ -14,15 +15,9 @@
 
 #include <cmocka.h>
 
-/* Each offset that is damaged opens a database or two. The release build tries four times as many as the sanitizers,
- * to which one way through the code is like another. */
-#ifdef __SANITIZE_ADDRESS__
-#define FILE_STEP 127
-#define WAL_STEP 691
-#else
-#define FILE_STEP 31
-#define WAL_STEP 173
-#endif
+/* Each offset that is damaged opens a database or two. The full size tries four times as many offsets. */
+#define FILE_STEP (test_full_size() ? 31u : 127u)
+#define WAL_STEP (test_full_size() ? 173u : 691u)
 
 /* Opens and loads; the error, or 0. */
 static int try_load(struct rlog_world *w, struct raft_store_loaded *l, struct errmsg *em)

@@ -229,14 +229,16 @@ static void test_a_log_that_was_moved_goes_on_under_its_name(void **state)
 }
 
 /* Whole lines, and those that are told to be lost. */
-static size_t accounted_for(const char *text)
+static size_t accounted_for(const char *text, size_t len)
 {
     static const char whole[] = "msg=\"line\"", lost[] = "msg=\"log lines lost\" count=";
     size_t n = 0;
-    for (const char *at = text, *end; (end = strchr(at, '\n')) != NULL; at = end + 1) {
-        const char *one = strstr(at, whole), *many = strstr(at, lost);
-        n += one != NULL && one < end;
-        n += many != NULL && many < end ? strtoul(many + sizeof lost - 1, NULL, 10) : 0;
+    const char *last = text + len;
+    for (const char *at = text, *end; (end = memchr(at, '\n', (size_t)(last - at))) != NULL;
+         at = end + 1) {
+        const char *many = memmem(at, (size_t)(end - at), lost, sizeof lost - 1);
+        n += memmem(at, (size_t)(end - at), whole, sizeof whole - 1) != NULL;
+        n += many != NULL ? strtoul(many + sizeof lost - 1, NULL, 10) : 0;
     }
     return n;
 }
@@ -255,17 +257,20 @@ static void test_who_does_not_read_the_log_stops_nobody(void **state)
         log_warn(LOG_BASE, "line", "i=%d", i);
     }
     log_flush(1);
-    while (accounted_for(all) < LINES) {
+    for (size_t lines = 0, counted = 0; lines < LINES;) {
         ssize_t n = read(fds[0], all + len, sizeof all - 1 - len);
         assert_true(n > 0);
         len += (size_t)n;
         all[len] = '\0';
+        lines += accounted_for(all + counted, len - counted);
+        const char *newline = memrchr(all + counted, '\n', len - counted);
+        counted = newline == NULL ? counted : (size_t)(newline + 1 - all);
     }
     (void)dup2(kept, STDERR_FILENO);
     (void)close(kept);
     (void)close(fds[1]);
     (void)close(fds[0]);
-    assert_int_equal(accounted_for(all), LINES);
+    assert_int_equal(accounted_for(all, len), LINES);
     assert_non_null(strstr(all, "log lines lost"));
 }
 

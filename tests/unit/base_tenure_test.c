@@ -1,6 +1,7 @@
 /* One owner at a time (vpn/tenure.h), under one-way cuts, lost and late messages, frozen processes, restarts, leaders that are
  * replaced and go on for a while, and clocks that run apart. Each rule, broken on purpose, lets two run at once. */
 #include "vpn/tenure.h"
+#include "lib/test_size.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -333,7 +334,7 @@ static void test_never_two_owners(void **state)
 {
     (void)state;
     const char *given = getenv("RAP_TENURE_SEEDS");
-    uint64_t seeds = given == NULL ? 200 : strtoull(given, NULL, 10);
+    uint64_t seeds = given != NULL ? strtoull(given, NULL, 10) : test_full_size() ? 200 : 20;
     w.takeovers = 0;
     for (uint64_t s = 1; s <= seeds; s++) {
         run(s, NOTHING);
@@ -349,8 +350,11 @@ static void test_never_two_owners(void **state)
 static void test_each_broken_rule_lets_two_run(void **state)
 {
     (void)state;
+    /* The short form starts each search at a seed that is known to expose the broken rule. */
+    static const uint64_t skipped[BROKEN] = {
+        [HASTY_LEADER] = 274, [OWN_WORD] = 41, [FALSE_DROP] = 279};
     for (enum broken b = NOTHING + 1; b < BROKEN; b++) {
-        uint64_t s = 0;
+        uint64_t s = test_full_size() ? 0 : skipped[b];
         do {
             run(++s, b);
         } while (w.both == 0 && s < 5000);

@@ -1,6 +1,7 @@
 /* What a relayed session does when its way dies (docs/decisions/0020), over real sockets. */
 #include "lib/fabric_relays.h"
 #include "lib/quick_time.h"
+#include "lib/test_size.h"
 
 #include "wire/messages/fault_msg.h"
 
@@ -78,9 +79,11 @@ static void lose_first_way(struct relay_mesh *m)
 
 static void run_ms(struct relay_mesh *m, uint64_t ms)
 {
+    /* A transfer costs CPU time in each turn of the loop, so the short form takes fewer turns. */
+    const unsigned step_ms = test_full_size() ? 1 : 10;
     uint64_t start_ns = m->a->n->f->now_ns;
     while (m->a->n->f->now_ns - start_ns < ms * NS_PER_MS) {
-        uv_sleep(1); /* in quick time: a transfer does less meanwhile */
+        uv_sleep(step_ms); /* in quick time: a transfer does less meanwhile */
         (void)fabric_world_turn(&m->w->e.w);
     }
 }
@@ -91,7 +94,7 @@ static void begin_transfer(struct relay_mesh *m, struct transfer *t)
     relay_mesh_add_second_way(m);
     relay_world_be_patient(m->w);
     transfer_start(t, m->a, m->b);
-    transfer_run(m->w, t, 100);
+    transfer_run(m->w, t, test_full_size() ? 100 : 10);
 }
 
 /* The routes move before the session would have noticed by itself: it follows by a migration. One that is

@@ -1,0 +1,16 @@
+/* Slow unit tests have two sizes. The short form is the default and keeps every assertion. RAP_TEST_FULL=1 selects the full size.
+ * The full test tier finds these tests by searching their sources for test_full_size. */
+#ifndef RAP_TESTS_TEST_SIZE_H
+#define RAP_TESTS_TEST_SIZE_H
+
+#include <stdbool.h>
+#include <stdlib.h>
+#include <string.h>
+
+static inline bool test_full_size(void)
+{
+    const char *value = getenv("RAP_TEST_FULL");
+    return value != NULL && strcmp(value, "1") == 0;
+}
+
+#endif
