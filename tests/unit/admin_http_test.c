@@ -307,9 +307,9 @@ static void test_slow_body_is_cut_off(void **state)
 {
     struct fake_admin *f = fake_admin_open(300);
     (void)state;
+    uint64_t start = clock_mono_ns(); /* before the server can start its deadline */
     int fd = dial(f);
     put(fd, "POST /v1/tokens HTTP/1.1\r\nHost: x\r\nContent-Length: 100000\r\n\r\n");
-    uint64_t start = clock_mono_ns();
     bool cut = false;
     for (int i = 0; i < 400 && !cut; i++) {
         struct pollfd p = {.fd = fd, .events = POLLIN};

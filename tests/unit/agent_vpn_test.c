@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 
+#include <poll.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -75,7 +76,9 @@ static void test_loop_goes_on_while_rap_net_is_slow(void **state)
         &(struct vpns_config){.loop = &loop, .node_id = node, .ask = nobody});
     uint64_t began_ms = clock_mono_ms(), longest_ms = 0;
     vpns_configure(v, &cfg, true);
-    while (clock_mono_ms() - began_ms < 500) {
+    struct pollfd dialled = {.fd = slow, .events = POLLIN};
+    while (clock_mono_ms() - began_ms < 500 || poll(&dialled, 1, 0) == 0) {
+        assert_true(clock_mono_ms() - began_ms < 60000);
         uint64_t turn_ms = clock_mono_ms();
         (void)uv_run(&loop, UV_RUN_ONCE);
         turn_ms = clock_mono_ms() - turn_ms;

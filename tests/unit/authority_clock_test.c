@@ -4,6 +4,7 @@
 #include "authority/node_api/serve.h"
 #include "base/clock.h"
 #include "lib/fabric_echo.h"
+#include "lib/quick_time.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -152,5 +153,6 @@ int main(void)
         TEST(test_a_member_has_no_such_service),
         TEST(test_an_expired_authority_is_known_only_at_any_time),
     };
+    quick_time();
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

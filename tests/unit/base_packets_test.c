@@ -1,5 +1,6 @@
 /* Packets over two ducts without a socket: each arrives whole, and both ends hear of room and of the end. */
 #include "lib/duct_pair.h"
+#include "lib/quick_time.h"
 
 #include "vpn/packets.h"
 
@@ -222,5 +223,6 @@ int main(void)
         cmocka_unit_test(test_a_stream_that_is_cut_anywhere_has_the_same_packets),
         cmocka_unit_test(test_sender_fills_a_narrow_line_and_not_the_window),
     };
+    quick_time();
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

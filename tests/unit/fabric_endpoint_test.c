@@ -1,5 +1,6 @@
 /* The socket (endpoint.c): what the kernel is asked, and what its refusals mean. */
 #include "lib/fabric_echo.h"
+#include "lib/quick_time.h"
 
 #include "fabric/fabric_impl.h"
 
@@ -94,5 +95,6 @@ int main(void)
         T(test_segmentation_is_given_up_when_several_destinations_refuse_it),
         T(test_kernel_does_not_decide_how_large_packets_may_be),
     };
+    quick_time();
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "fabric/fabric_impl.h"
 #include "lib/fabric_echo.h"
+#include "lib/quick_time.h"
 
 #include <setjmp.h>
 #include <cmocka.h>
@@ -197,5 +198,6 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_peer_of_a_lasting_stream_that_is_given_up_is_known,
                                         echo_setup, echo_teardown),
     };
+    quick_time();
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,6 +1,7 @@
 /* TLS of accepted sessions on a thread of its own (fabric/handshake.h): here the thread is held in its step, for as
  * long as the test likes. */
 #include "lib/fabric_echo.h"
+#include "lib/quick_time.h"
 
 #include "base/clock.h"
 #include "fabric/fabric_impl.h"
@@ -147,5 +148,6 @@ int main(void)
         T(test_who_cannot_be_served_soon_comes_when_told),
         T(test_who_is_kept_in_touch_with_is_not_sent_away),
     };
+    quick_time();
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

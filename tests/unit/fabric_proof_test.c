@@ -1,5 +1,6 @@
 /* A session is nobody's until its peer has proved its key (fabric/proof.c, decision 0018). */
 #include "lib/fabric_echo.h"
+#include "lib/quick_time.h"
 
 #include "fabric/fabric_impl.h"
 
@@ -261,5 +262,6 @@ int main(void)
         cmocka_unit_test(test_few_streams_wait_for_a_proof),
         cmocka_unit_test(test_datagrams_of_the_unproven_are_dropped),
     };
+    quick_time();
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

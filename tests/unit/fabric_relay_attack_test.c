@@ -1,5 +1,6 @@
 /* What a relay, or a node beside one, may try (RFC 9000 section 21). */
 #include "lib/fabric_relays.h"
+#include "lib/quick_time.h"
 
 #include "base/clock.h"
 
@@ -332,5 +333,6 @@ int main(void)
         LINE(test_malformed_packets_are_counted),
         LINE(test_half_open_handshakes_are_bounded_for_each_source),
     };
+    quick_time();
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,6 @@
 /* Requests and answers between two nodes. */
 #include "lib/fabric_pair.h"
+#include "lib/quick_time.h"
 
 #include "fabric/fabric_impl.h"
 
@@ -403,5 +404,6 @@ int main(void)
         T(test_closing_ends_calls_as_canceled),
         T(test_server_closing_ends_calls_as_closed),
     };
+    quick_time();
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

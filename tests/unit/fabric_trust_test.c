@@ -1,6 +1,7 @@
 /* Who may connect: certificates and authorization of a session. */
 #include "lib/fabric_echo.h"
 #include "lib/fabric_forge.h"
+#include "lib/quick_time.h"
 
 #include "fabric/fabric_impl.h"
 
@@ -352,5 +353,6 @@ int main(void)
         T(test_identity_that_comes_later_dials_what_was_kept),
         T(test_wildcard_and_ipv6_sockets_connect),
     };
+    quick_time();
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

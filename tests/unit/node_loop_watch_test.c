@@ -2,6 +2,7 @@
 #include "node/metrics/loop_watch.h"
 
 #include "base/clock.h"
+#include "lib/quick_time.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -60,5 +61,6 @@ static void test_work_is_counted_and_waiting_is_not(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_work_is_counted_and_waiting_is_not)};
+    quick_time();
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,6 +2,7 @@
 #include "node/synthetic.h"
 
 #include "lib/fabric_echo.h"
+#include "lib/quick_time.h"
 
 #include <setjmp.h>
 #include <cmocka.h>
@@ -299,5 +300,6 @@ int main(void)
         cmocka_unit_test(test_a_quantile_is_reached_by_that_many),
         cmocka_unit_test(test_cut_off_is_who_was_not_answered_for_so_long),
     };
+    quick_time();
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
