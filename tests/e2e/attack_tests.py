@@ -517,32 +517,55 @@ def stranger(kind):
     return head + b"\0" + bytes([0x40 | rest >> 8, rest & 255]) + secrets.token_bytes(rest)
 
 
+class CountingSender:
+    """A UDP socket that counts the bytes it sends and the bytes of all replies."""
+
+    def __init__(self, env, target):
+        self.target, self.sent, self.received, self.longest_reply = target, 0, 0, 0
+        self.socket = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+        env.at_end.append(self.socket.close)
+        self.socket.bind(("127.0.6.6", 0))
+
+    def send(self, packet):
+        self.sent += self.socket.sendto(packet, self.target)
+        self.drain()
+
+    def drain(self):
+        while True:
+            try:
+                size = len(self.socket.recv(65536, socket.MSG_DONTWAIT))
+            except BlockingIOError:
+                return
+            self.received += size
+            self.longest_reply = max(self.longest_reply, size)
+
+    def totals(self):
+        """Bytes sent and received. A reply that overflowed the receive buffer counts as much as the longest one."""
+        self.drain()
+        inode = str(os.fstat(self.socket.fileno()).st_ino)
+        with open("/proc/net/udp", encoding="ascii") as f:
+            dropped, = {int(row[-1]) for row in map(str.split, f) if row[9] == inode}
+        return self.sent, self.received + dropped * self.longest_reply
+
+
 def test_packets_of_strangers_get_back_less_than_they_brought(env):
     """Spoofed Initials, wrong version, noise. RFC 9000 section 8.1: at most three times
     as much; no memory; a host enrols meanwhile."""
     c = env.cluster(authorities=1, nodes=0)
     before = rss_kib(c.a1.process.pid)
-    traffic = {}
+    senders = {kind: CountingSender(env, ("127.0.0.1", c.a1.port)) for kind in ("initial", "version", "noise")}
 
     def flood(_):
-        for kind in ("initial", "version", "noise"):
-            sent = got = 0
-            with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as s:
-                s.bind(("127.0.6.6", 0))
-                s.setblocking(False)
-                for _ in range(5000):
-                    try:
-                        sent += s.sendto(stranger(kind), ("127.0.0.1", c.a1.port))
-                        got += len(s.recv(65536))
-                    except BlockingIOError:
-                        pass
-            traffic[kind] = (sent, got)
+        for kind, sender in senders.items():
+            for _ in range(5000):
+                sender.send(stranger(kind))
     in_parallel(2, [flood, lambda _: c.enroll("during")], lambda work: work(None))
+    expect_flat(c.a1, before, 16384)
+    c.enroll("after")  # its packets queue behind the flood, so a1 has now read all of the flood
+    traffic = {kind: sender.totals() for kind, sender in senders.items()}
     for kind, (sent, got) in traffic.items():
         expect(got < sent, f"{kind}: less comes back", traffic)
     expect(traffic["version"][1] > 0, "another version is told ours", traffic)
-    expect_flat(c.a1, before, 16384)
-    c.enroll("after")
 
 
 def rss_kib(pid):

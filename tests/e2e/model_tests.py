@@ -3,6 +3,8 @@
 import os
 import shutil
 import sqlite3
+import ssl
+import subprocess
 import threading
 import time
 
@@ -259,6 +261,14 @@ def test_authority_ca_is_renewed(env):
     c.a1.refused(NOT_FOUND, "not_found", "authority", "renew", "n1", "--owner-dir", owner, "--yes")
 
 
+def leaf_certificate(node):
+    """The serial number of the node's stored certificate, and its validity period in seconds."""
+    text = subprocess.run(["openssl", "x509", "-in", os.path.join(node.dir, "member", "node.crt"), "-noout", "-serial", "-dates"],
+                          capture_output=True, text=True, check=True).stdout
+    fields = dict(line.split("=", 1) for line in text.splitlines())
+    return fields["serial"], ssl.cert_time_to_seconds(fields["notAfter"]) - ssl.cert_time_to_seconds(fields["notBefore"])
+
+
 def test_leaf_lifetime_is_policy(env):
     """Short-lived certificates renew themselves: the next one is of the new length."""
     c = env.cluster(authorities=1, nodes=1, run_args=QUICK)
@@ -269,11 +279,17 @@ def test_leaf_lifetime_is_policy(env):
     c.n2.stop()
     c.n2.start()
     first = c.a1.ok("node", "show", "n2")["certificate_serial"]
+    enrolled_serial, enrolled_life = leaf_certificate(c.n2)
+    expect(enrolled_life == 66, "n2 enrols with one minute, backdated by a tenth", enrolled_life)
+    c.a1.ok("trust", "policy", "--leaf-lifetime", "5m")
     clock.ahead(45)  # two thirds of its life are over for n2, who decides when
 
     def renewed():
         return c.a1.ok("node", "show", "n2")["certificate_serial"] != first
     wait_until(renewed, "n2 to renew by itself", 120)
+    wait_until(lambda: leaf_certificate(c.n2)[0] != enrolled_serial, "n2 to store its new certificate")
+    _, renewed_life = leaf_certificate(c.n2)
+    expect(renewed_life == 330, "the new certificate has five minutes, backdated by a tenth", renewed_life)
     c.n2.wait_ready()
 
 
