@@ -222,37 +222,67 @@ static const struct fabric_stream_vtab stream_vtab = {.frame = on_frame, .closed
 
 /* Without a usable configuration, or with one past half of its life, the current one is wanted whatever
  * its version: reconnecting must not put a refresh off for ever. */
-static bool wants_any(const struct agent *a)
+static bool wants_any(const struct agent *a, int64_t now_ms)
 {
     if (a->in_force == NULL) {
         return true;
     }
     const struct config_body *b = &a->in_force->body;
-    return clock_wall_ms() >= b->issued_at_ms + (b->expires_at_ms - b->issued_at_ms) / 2;
+    return now_ms >= b->issued_at_ms + (b->expires_at_ms - b->issued_at_ms) / 2;
 }
 
-static int subscribe(struct agent *a, const struct uuid *to)
+#define REFRESH_RETRY_MIN_MS 5000
+#define REFRESH_RETRY_MAX_MS 600000
+
+static int send_subscription(struct agent *a, bool any_version)
 {
     const struct config_subscribe msg = {
         .epoch = a->held_epoch,
-        .config_version = wants_any(a) ? 0 : a->held_version,
+        .config_version = any_version ? 0 : a->held_version,
         .audit_seq = a->audit_seq,
         .set_seq = a->set.seq,
         .set_epoch = a->set.epoch,
         .recovery = a->in_force == NULL ? blob_of(NULL, 0) : a->in_force->body.recovery,
     };
-    const struct fabric_stream_to target = {
-        .node_id = *to, .service = "config", .prompt = true, .routine = true};
     struct buf frame;
     buf_init(&frame, 256 + SIGNED_RECOVERY_MAX);
     msg_encode(&config_subscribe_desc, &msg, &frame);
-    int rc = fabric_stream_open(a->fabric, &target, &stream_vtab, a, &a->stream);
-    if (rc == 0) {
-        a->stream_to = *to;
-        rc = fabric_stream_send(a->stream, buf_blob(&frame));
+    if (any_version) {
+        a->refresh_retry_ms = agent_mono_ms() + backoff_delay_ms(a->refresh_requests++,
+                                                                 REFRESH_RETRY_MIN_MS,
+                                                                 REFRESH_RETRY_MAX_MS, rng_u64());
     }
+    int rc = fabric_stream_send(a->stream, buf_blob(&frame));
     buf_fini(&frame);
     return rc;
+}
+
+static int subscribe(struct agent *a, const struct uuid *to)
+{
+    const struct fabric_stream_to target = {
+        .node_id = *to, .service = "config", .prompt = true, .routine = true};
+    int rc = fabric_stream_open(a->fabric, &target, &stream_vtab, a, &a->stream);
+    if (rc != 0) {
+        return rc;
+    }
+    a->stream_to = *to;
+    return send_subscription(a, wants_any(a, clock_wall_ms()));
+}
+
+/* An authority assumes that a subscriber which names a version holds a recent configuration, and refreshes it hours later. That
+ * assumption is wrong if the node's clock was behind when it subscribed, as after a virtual machine resumes. The authority's
+ * clock decides here, because a node whose own clock is ahead would find every new configuration old. */
+void agent_refresh_if_old(struct agent *a, int64_t authority_now_ms)
+{
+    if (!wants_any(a, authority_now_ms)) {
+        a->refresh_requests = 0;
+        a->refresh_retry_ms = 0;
+        return;
+    }
+    if (a->stream == NULL || agent_mono_ms() < a->refresh_retry_ms) {
+        return;
+    }
+    (void)send_subscription(a, true); /* a request that is not sent is repeated after the delay */
 }
 
 static void close_stream(struct agent *a)

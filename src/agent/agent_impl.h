@@ -92,6 +92,8 @@ struct agent {
     struct uuid stream_to;
     int refused_rc; /* why the last configuration of refused_by was not taken; 0: it was, or none came */
     struct uuid refused_by;
+    uint32_t refresh_requests; /* sent since the configuration became old */
+    uint64_t refresh_retry_ms; /* monotonic; the next request is not sent earlier */
     bool
         told_lost; /* the authorities have lost what was decided before our configuration was made */
     struct uuid process;      /* what this start is called in heartbeats */
@@ -146,6 +148,8 @@ void agent_wake(struct agent *a);
 /* Our identity is refused: why is for the log. */
 void agent_bar(struct agent *a, const char *why);
 void agent_contact(struct agent *a);
+/* Requests a new configuration if the one in force is past half of its life by the authority's clock. */
+void agent_refresh_if_old(struct agent *a, int64_t authority_now_ms);
 /* Reads node.crt again and shows it to the fabric. */
 int agent_load_identity(struct agent *a, struct errmsg *em);
 /* Ends the agent when it is closing and nothing is out any more. */

@@ -69,6 +69,7 @@ static void on_answer(struct agent *a, int rc, struct blob body)
         }
         agent_contact(a);
         agent_uplink_event(a, UPLINK_EV_ACKED, 0, ack.interval_ms);
+        agent_refresh_if_old(a, ack.received_at_ms);
         apply_unstored(a);
         report_flush(a);
         agent_wake(a);

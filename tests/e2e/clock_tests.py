@@ -151,6 +151,25 @@ def test_a_lone_authority_that_was_a_day_ahead_is_set_right(env):
     c.a1.ok("audit", "verify")
 
 
+def test_a_node_whose_clock_is_set_after_it_subscribed_gets_a_new_configuration(env):
+    """A resumed virtual machine reconnects before its clock is corrected, so its configuration still looks valid to it."""
+    c = env.cluster(authorities=1, nodes=1)
+    clocks = skewed(env, c)
+    weekend = 2 * 24 * HOUR
+
+    def has_new_configuration(node):
+        return node.is_ready() and seconds_until(node.get("/v1/config")["expires_at"]) > weekend
+    wait_until(lambda: c.n1.status()["connected"], "n1 to subscribe")
+    c.settle()
+    c.n1.stop()
+    clocks["a1"].ahead(weekend)
+    wait_until(lambda: has_new_configuration(c.a1), "a1 to sign a new configuration")
+    c.n1.start()
+    offset_near(c.n1, -weekend)  # it has subscribed and a heartbeat was answered
+    clocks["n1"].ahead(weekend)
+    wait_until(lambda: has_new_configuration(c.n1), "n1 to get a new configuration")
+
+
 def test_a_cluster_that_slept_through_a_weekend_is_well_when_it_wakes(env):
     """Virtual machines on a laptop: no session notices, and every configuration is too old."""
     c = env.cluster(authorities=3, nodes=1)

@@ -1,5 +1,5 @@
 /* Slow unit tests have two sizes. The short form is the default and keeps every assertion. RAP_TEST_FULL=1 selects the full size.
- * The full test tier finds these tests by searching their sources for test_full_size. */
+ * Search for test_full_size to find these tests. */
 #ifndef RAP_TESTS_TEST_SIZE_H
 #define RAP_TESTS_TEST_SIZE_H
 

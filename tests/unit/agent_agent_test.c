@@ -409,6 +409,43 @@ static void test_authority_known_by_name_is_looked_up(void **state)
     wait_heartbeats(f, 2);
 }
 
+static bool has_subscriptions(void *data)
+{
+    struct fixture *f = data;
+    return f->a1.subscribed + f->a2.subscribed >= f->wanted;
+}
+
+static void test_config_that_becomes_old_while_subscribed_is_requested_again(void **state)
+{
+    struct fixture *f = *state;
+    struct fake_config s;
+    start_fresh(f);
+    wait_heartbeats(f, 1);
+    config_for(f, &s, 9);
+    s.issued_at_ms = clock_wall_ms();
+    s.expires_at_ms = s.issued_at_ms + 8000;
+    publish(f, &s);
+    wait_config(f);
+    f->wanted = 2;
+    assert_true(fake_run_until(&f->loop, has_subscriptions, f));
+    assert_true(clock_wall_ms() >= s.issued_at_ms + 4000);
+    assert_int_equal(f->a1.subscribed_version + f->a2.subscribed_version, 0);
+
+    /* The answer was no newer, so the node asks again, but not with every heartbeat. */
+    const size_t heartbeats = f->a1.heartbeats + f->a2.heartbeats;
+    f->wanted = 3;
+    assert_true(fake_run_until(&f->loop, has_subscriptions, f));
+    assert_true(f->a1.heartbeats + f->a2.heartbeats > heartbeats + 2);
+
+    config_for(f, &s, 10);
+    publish(f, &s);
+    wait_config(f);
+    for (const int64_t end_ms = clock_wall_ms() + 30000; clock_wall_ms() < end_ms;) {
+        wait_heartbeats(f, 1);
+    }
+    assert_int_equal(f->a1.subscribed + f->a2.subscribed, 3);
+}
+
 static void test_expired_config_kept_but_degraded_until_a_new_one(void **state)
 {
     struct fixture *f = *state;
@@ -682,6 +719,7 @@ int main(void)
         T(test_own_revocation_ends_in_a_clear_state),
         T(test_session_closed_as_revoked_ends_in_a_clear_state),
         T(test_authority_known_by_name_is_looked_up),
+        T(test_config_that_becomes_old_while_subscribed_is_requested_again),
         T(test_expired_config_kept_but_degraded_until_a_new_one),
         T(test_damaged_store_still_refuses_older_configs),
         T(test_due_certificate_is_renewed_with_one_request_id),
