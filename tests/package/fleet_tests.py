@@ -5,6 +5,7 @@ import threading
 import time
 
 from hosts import DATA, HERE, Failure, enrol, expect, in_parallel, init, join, token, wait_until  # first: it finds what follows
+from lib import NotRun
 from releasing import bad, patched
 
 WINDOW = "10s"  # a node that is not well by then goes back
@@ -75,8 +76,7 @@ def goes_back(releases, name, hosts, old):
 
 def test_a_fleet_takes_a_good_release_and_one_host_a_bad_one(t):
     if t.root is not None:
-        print("    on this machine's own system only: bad releases are built here", flush=True)
-        return
+        raise NotRun("its faulty releases are built for this machine's own system, not for --root")
     hosts = make_fleet(t)
     authorities, guest = hosts[:3], hosts[-1]
     releases = Releases(t, hosts[0])

@@ -7,6 +7,7 @@ import subprocess
 import sys
 
 from hosts import HERE, die_with_parent, expect, in_parallel, init, join, token, wait_until  # first: it finds what follows
+from lib import NotRun
 from netns import ip
 
 FAR, CLOSED = "10.20.0.9", "10.20.0.8"
@@ -90,8 +91,7 @@ def test_network_goes_on_beside_other_firewalls_and_what_manages_networks(t):
     n5 = c.n5
     folder = packages(t, "firewalld", "ufw", "network-manager")
     if folder is None:
-        print("    without other firewalls: Debian's packages of them cannot be had here", flush=True)
-        return
+        raise NotRun("the packages of firewalld, ufw and NetworkManager cannot be downloaded")
 
     def add(host, *but):
         """All but these, of which one cannot be there beside another."""
@@ -112,7 +112,7 @@ def test_network_goes_on_beside_other_firewalls_and_what_manages_networks(t):
     add(n5, "firewalld")
     if n5.run("test", "-x", "/usr/sbin/dockerd", check=False).rc != 0:  # it comes with this machine's own system
         n5.write("/etc/systemd/system/docker.service", "[Service]\nType=oneshot\nExecStart=/bin/true\n")
-        print("    without Docker, which is not installed here", flush=True)
+        t.skip_part("Docker", "dockerd is not installed")
     for what in (("systemctl", "restart", "docker"), ("ufw", "--force", "enable"), ("ufw", "route", "deny", "to", CLOSED),
                  ("ufw", "reload"), ("systemctl", "restart", "docker")):
         n5.run(*what)
