@@ -67,7 +67,6 @@ target_include_directories(rap_msgpack SYSTEM INTERFACE ${MSGPACK_INCLUDE_DIR})
 # Migrations become C: one table per directory, in file-name order.
 include(cmake/embed.cmake)
 rap_embed_migrations(state)
-rap_embed_migrations(state_26)
 rap_embed_migrations(node)
 rap_embed_migrations(raft)
 rap_embed_migrations(postgres)
@@ -125,7 +124,7 @@ rap_module(json DEPS wire LIBS PkgConfig::JANSSON m)
 rap_module(fabric DEPS pki vpn LIBS PkgConfig::NGTCP2 PkgConfig::UV)
 rap_module(authority DEPS fabric package LIBS PkgConfig::RAFT PkgConfig::ZSTD PkgConfig::UV PkgConfig::PQ
            PkgConfig::SSL
-           EXTRA ${CMAKE_BINARY_DIR}/migrations_state.c ${CMAKE_BINARY_DIR}/migrations_state_26.c
+           EXTRA ${CMAKE_BINARY_DIR}/migrations_state.c
                  ${CMAKE_BINARY_DIR}/migrations_raft.c
                  ${CMAKE_BINARY_DIR}/migrations_postgres.c)
 # Each replica computes the same of whatever number somebody sent: sums wrap.

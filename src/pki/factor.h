@@ -33,7 +33,7 @@ struct factor_touch {
     enum factor_kind kind;
     struct blob names; /* which one: credential id of a passkey, public key of a recovery code */
     struct blob auth_data, client_data, signature;
-    bool escapes;                    /* passkey.h; false: as authorities decided below LEVEL_26 */
+    bool escapes;                    /* passkey.h; false: as authorities decided below LEVEL_29 */
     uint8_t bytes[FACTOR_TOUCH_MAX]; /* the blobs are views of this: never copy the struct */
 };
 /* -ERR_MALFORMED. */

@@ -47,10 +47,8 @@
 #define LEVEL_RIGHTS 23
 #define LEVEL_LOCAL_ADMIN 24
 #define LEVEL_FACTORS 25
-/* From here on a release is one level. */
-#define LEVEL_26 26
-#define LEVEL_27 27
-#define LEVEL_28 28
+/* From here on, each release adds one level. The numbers 26 to 28 are not levels: their migrations run as part of
+ * the raise to level 29 (decision 0005). */
 #define LEVEL_29 29
 
 /*   X(NAME, number, lower-case name, high risk, level, who) : numbers are never reused.
@@ -152,47 +150,47 @@
     X(FAULT_CLEAR, 122, fault_clear, 0, LEVEL_FAULTS, CMD_BY_LEADER) \
     X(FAULT_OVER, 123, fault_over, 0, LEVEL_FAULTS, CMD_BY_SYSTEM) \
     X(LOCAL_ADMIN, 124, local_admin, 1, LEVEL_LOCAL_ADMIN, CMD_BY_PEOPLE) \
-    X(ENTRY_SKIPPED, 125, entry_skipped, 1, LEVEL_26, CMD_BY_OWNER) \
-    X(CLOCK_SET, 130, clock_set, 0, LEVEL_26, CMD_BY_SYSTEM) \
-    X(AUDIT_SEAL, 135, audit_seal, 0, LEVEL_26, CMD_BY_SYSTEM) \
-    X(COMPUTER_ADMIT, 155, computer_admit, 0, LEVEL_26, CMD_BY_ADMIN) \
-    X(WORKLOAD_APPLY, 156, workload_apply, 1, LEVEL_26, CMD_BY_PEOPLE) \
-    X(WORKLOAD_SET, 157, workload_set, 0, LEVEL_26, CMD_BY_PEOPLE) \
-    X(WORKLOAD_DELETE, 158, workload_delete, 0, LEVEL_26, CMD_BY_PEOPLE) \
-    X(WORKLOAD_APPROVE, 230, workload_approve, 1, LEVEL_27, CMD_BY_PEOPLE) \
-    X(CONFIG_COPIES, 159, config_copies, 0, LEVEL_27, CMD_BY_PEOPLE) \
-    X(WORKSPACE_GATE, 205, workspace_gate, 1, LEVEL_27, CMD_BY_PEOPLE) \
-    X(RESOURCE_DESCRIBE, 186, resource_describe, 0, LEVEL_26, CMD_BY_PEOPLE) \
-    X(ALERT_SET, 187, alert_set, 0, LEVEL_26, CMD_BY_SYSTEM) \
-    X(ALERT_OVER, 188, alert_over, 0, LEVEL_26, CMD_BY_SYSTEM) \
-    X(ALERT_TELL, 189, alert_tell, 0, LEVEL_26, CMD_BY_SYSTEM) \
-    X(ALERT_MUTE, 190, alert_mute, 0, LEVEL_26, CMD_BY_PEOPLE) \
-    X(TEAM_CREATE, 166, team_create, 0, LEVEL_26, CMD_BY_PEOPLE) \
-    X(TEAM_MEMBER, 167, team_member, 1, LEVEL_26, CMD_BY_PEOPLE) \
-    X(TEAM_DELETE, 168, team_delete, 1, LEVEL_26, CMD_BY_PEOPLE) \
-    X(VPN_CREATE, 196, vpn_create, 1, LEVEL_26, CMD_BY_PEOPLE) \
-    X(VPN_TAKE, 197, vpn_take, 0, LEVEL_26, CMD_BY_SYSTEM) \
-    X(VPN_MOVE, 198, vpn_move, 0, LEVEL_26, CMD_BY_PEOPLE) \
-    X(VPN_DELETE, 199, vpn_delete, 0, LEVEL_26, CMD_BY_PEOPLE) \
-    X(VPN_ROUTE, 231, vpn_route, 1, LEVEL_28, CMD_BY_PEOPLE) \
-    X(VPN_UNROUTE, 232, vpn_unroute, 1, LEVEL_28, CMD_BY_PEOPLE) \
-    X(VPN_SET, 233, vpn_set, 1, LEVEL_28, CMD_BY_PEOPLE) \
-    X(VPN_FENCE, 234, vpn_fence, 1, LEVEL_28, CMD_BY_PEOPLE) \
-    X(IDP_CREATE, 169, idp_create, 1, LEVEL_26, CMD_BY_PEOPLE) \
-    X(IDP_DELETE, 170, idp_delete, 1, LEVEL_26, CMD_BY_PEOPLE) \
-    X(IDP_SEEN, 171, idp_seen, 0, LEVEL_26, CMD_BY_NODE) \
-    X(DEVICE_VOUCH, 172, device_vouch, 1, LEVEL_26, CMD_BY_NODE) \
-    X(IDP_CONFIRM, 173, idp_confirm, 1, LEVEL_27, CMD_BY_PEOPLE) \
-    X(USER_READMIT, 174, user_readmit, 1, LEVEL_27, CMD_BY_PEOPLE) \
-    X(RELEASE_TRUST, 210, release_trust, 1, LEVEL_27, CMD_BY_PEOPLE) \
-    X(RELEASE_ADD, 211, release_add, 1, LEVEL_27, CMD_BY_PEOPLE) \
-    X(RELEASE_CHANNEL, 212, release_channel, 0, LEVEL_27, CMD_BY_PEOPLE) \
-    X(RELEASE_BLOCK, 213, release_block, 0, LEVEL_27, CMD_BY_PEOPLE) \
-    X(ROLLOUT_START, 214, rollout_start, 1, LEVEL_27, CMD_BY_PEOPLE) \
-    X(ROLLOUT_SET, 215, rollout_set, 0, LEVEL_27, CMD_BY_PEOPLE) \
-    X(ROLLOUT_STEP, 216, rollout_step, 0, LEVEL_27, CMD_BY_SYSTEM) \
-    X(ROLLOUT_PIN, 217, rollout_pin, 0, LEVEL_27, CMD_BY_PEOPLE) \
-    X(SESSION_WATCH, 220, session_watch, 0, LEVEL_27, CMD_BY_PEOPLE)
+    X(ENTRY_SKIPPED, 125, entry_skipped, 1, LEVEL_29, CMD_BY_OWNER) \
+    X(CLOCK_SET, 130, clock_set, 0, LEVEL_29, CMD_BY_SYSTEM) \
+    X(AUDIT_SEAL, 135, audit_seal, 0, LEVEL_29, CMD_BY_SYSTEM) \
+    X(COMPUTER_ADMIT, 155, computer_admit, 0, LEVEL_29, CMD_BY_ADMIN) \
+    X(WORKLOAD_APPLY, 156, workload_apply, 1, LEVEL_29, CMD_BY_PEOPLE) \
+    X(WORKLOAD_SET, 157, workload_set, 0, LEVEL_29, CMD_BY_PEOPLE) \
+    X(WORKLOAD_DELETE, 158, workload_delete, 0, LEVEL_29, CMD_BY_PEOPLE) \
+    X(WORKLOAD_APPROVE, 230, workload_approve, 1, LEVEL_29, CMD_BY_PEOPLE) \
+    X(CONFIG_COPIES, 159, config_copies, 0, LEVEL_29, CMD_BY_PEOPLE) \
+    X(WORKSPACE_GATE, 205, workspace_gate, 1, LEVEL_29, CMD_BY_PEOPLE) \
+    X(RESOURCE_DESCRIBE, 186, resource_describe, 0, LEVEL_29, CMD_BY_PEOPLE) \
+    X(ALERT_SET, 187, alert_set, 0, LEVEL_29, CMD_BY_SYSTEM) \
+    X(ALERT_OVER, 188, alert_over, 0, LEVEL_29, CMD_BY_SYSTEM) \
+    X(ALERT_TELL, 189, alert_tell, 0, LEVEL_29, CMD_BY_SYSTEM) \
+    X(ALERT_MUTE, 190, alert_mute, 0, LEVEL_29, CMD_BY_PEOPLE) \
+    X(TEAM_CREATE, 166, team_create, 0, LEVEL_29, CMD_BY_PEOPLE) \
+    X(TEAM_MEMBER, 167, team_member, 1, LEVEL_29, CMD_BY_PEOPLE) \
+    X(TEAM_DELETE, 168, team_delete, 1, LEVEL_29, CMD_BY_PEOPLE) \
+    X(VPN_CREATE, 196, vpn_create, 1, LEVEL_29, CMD_BY_PEOPLE) \
+    X(VPN_TAKE, 197, vpn_take, 0, LEVEL_29, CMD_BY_SYSTEM) \
+    X(VPN_MOVE, 198, vpn_move, 0, LEVEL_29, CMD_BY_PEOPLE) \
+    X(VPN_DELETE, 199, vpn_delete, 0, LEVEL_29, CMD_BY_PEOPLE) \
+    X(VPN_ROUTE, 231, vpn_route, 1, LEVEL_29, CMD_BY_PEOPLE) \
+    X(VPN_UNROUTE, 232, vpn_unroute, 1, LEVEL_29, CMD_BY_PEOPLE) \
+    X(VPN_SET, 233, vpn_set, 1, LEVEL_29, CMD_BY_PEOPLE) \
+    X(VPN_FENCE, 234, vpn_fence, 1, LEVEL_29, CMD_BY_PEOPLE) \
+    X(IDP_CREATE, 169, idp_create, 1, LEVEL_29, CMD_BY_PEOPLE) \
+    X(IDP_DELETE, 170, idp_delete, 1, LEVEL_29, CMD_BY_PEOPLE) \
+    X(IDP_SEEN, 171, idp_seen, 0, LEVEL_29, CMD_BY_NODE) \
+    X(DEVICE_VOUCH, 172, device_vouch, 1, LEVEL_29, CMD_BY_NODE) \
+    X(IDP_CONFIRM, 173, idp_confirm, 1, LEVEL_29, CMD_BY_PEOPLE) \
+    X(USER_READMIT, 174, user_readmit, 1, LEVEL_29, CMD_BY_PEOPLE) \
+    X(RELEASE_TRUST, 210, release_trust, 1, LEVEL_29, CMD_BY_PEOPLE) \
+    X(RELEASE_ADD, 211, release_add, 1, LEVEL_29, CMD_BY_PEOPLE) \
+    X(RELEASE_CHANNEL, 212, release_channel, 0, LEVEL_29, CMD_BY_PEOPLE) \
+    X(RELEASE_BLOCK, 213, release_block, 0, LEVEL_29, CMD_BY_PEOPLE) \
+    X(ROLLOUT_START, 214, rollout_start, 1, LEVEL_29, CMD_BY_PEOPLE) \
+    X(ROLLOUT_SET, 215, rollout_set, 0, LEVEL_29, CMD_BY_PEOPLE) \
+    X(ROLLOUT_STEP, 216, rollout_step, 0, LEVEL_29, CMD_BY_SYSTEM) \
+    X(ROLLOUT_PIN, 217, rollout_pin, 0, LEVEL_29, CMD_BY_PEOPLE) \
+    X(SESSION_WATCH, 220, session_watch, 0, LEVEL_29, CMD_BY_PEOPLE)
 
 enum cmd_kind {
 #define CMD_ENUM_(NAME, num, ...) CMD_##NAME = num,
@@ -244,8 +242,8 @@ MSG_DECLARE(cmd_entry, CMD_ENTRY_FIELDS)
                                          the leader; from LEVEL_SIGNED on */ \
     X(T, 9, BIN, person, PERSON_PROOF_MAX, 0) /* person_proof, when the actor is one; from LEVEL_RIGHTS on */
 MSG_DECLARE(cmd, CMD_FIELDS)
-#define CMD_BYTES_BEFORE (CMD_BODY_MAX + 512)                 /* an encoded cmd, below LEVEL_26 */
-#define CMD_BYTES_MAX (CMD_BODY_MAX + PERSON_PROOF_MAX + 1024) /* ... and from LEVEL_26 on */
+#define CMD_BYTES_BEFORE (CMD_BODY_MAX + 512)                 /* an encoded cmd, below LEVEL_29 */
+#define CMD_BYTES_MAX (CMD_BODY_MAX + PERSON_PROOF_MAX + 1024) /* ... and from LEVEL_29 on */
 
 /* One node certificate, decided: everything a row needs without parsing DER at apply. */
 #define CMD_CERT_FIELDS(X, T)                                      \

@@ -79,7 +79,7 @@
 #define ACCESS_ASK_MAX 384       /* an encoded access_ask */
 #define USERS_MAX 10000          /* of a cluster */
 #define DEVICES_MAX 64           /* of a user: then the oldest makes room */
-#define DEVICES_MAX_BEFORE_26 16
+#define DEVICES_MAX_BEFORE_29 16
 #define GRANTS_MAX 20000         /* of a cluster */
 #define GRANT_HOURS_MAX_BYTES 48
 #define SSH_LOGIN_MAX_BYTES 32   /* a user of a host */

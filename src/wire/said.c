@@ -227,7 +227,7 @@ bool said_path(struct blob target, const char *before, struct blob *ret_segment,
            (mark == NULL ? !dry : query_is_plain(blob_of(mark + 1, target.len - len - 1), dry));
 }
 
-/* --- from LEVEL_26 on --- */
+/* --- from LEVEL_29 on --- */
 
 enum said_type said_member(struct blob body, const char *key, struct blob *ret_raw)
 {

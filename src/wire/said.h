@@ -26,7 +26,7 @@ int said_item(struct blob body, const char *key, size_t at, struct blob *ret);
 bool said_path(struct blob target, const char *before, struct blob *ret_segment, const char *after,
                bool dry);
 
-/* --- from LEVEL_26 on: members of any type, and texts with every escape of JSON --- */
+/* --- from LEVEL_29 on: members of any type, and texts with every escape of JSON --- */
 enum said_type {
     SAID_ABSENT, /* or null */
     SAID_STRING,

@@ -43,13 +43,13 @@ static void put_one(struct world *w, const struct node *n, struct any_command *a
     }
 }
 
-/* Below LEVEL_26 nothing holds the log's time to a majority's clocks: whoever leads can end every ban by a date. */
+/* Below LEVEL_29 nothing holds the log's time to a majority's clocks: whoever leads can end every ban by a date. */
 static bool is_dated_well(const struct node *n, struct blob command)
 {
     struct fsm_command c;
     fsm_command_read(command, &c);
     int64_t ahead_ms = c.cmd.time_ms - node_wall_ms(n);
-    return fsm_level(n->fsm) >= LEVEL_26 || c.cmd.time_ms == 0 ||
+    return fsm_level(n->fsm) >= LEVEL_29 || c.cmd.time_ms == 0 ||
            (ahead_ms < 3600 * 1000 && ahead_ms > -3600 * 1000);
 }
 
@@ -96,7 +96,7 @@ static void make_entry(struct world *w, const struct node *n, struct buf *out)
         out->len = between(w, 1, out->len);
     }
     raft_msg_pad(out);
-    if (fsm_level(n->fsm) >= LEVEL_26 && chance(w, 100)) {
+    if (fsm_level(n->fsm) >= LEVEL_29 && chance(w, 100)) {
         out->data[between(w, 0, out->len - 1)] ^= 1;
     }
     any_command_fini(&any);

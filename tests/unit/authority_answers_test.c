@@ -143,24 +143,6 @@ static void test_a_cluster_of_abb2254_gets_the_same_answers(void **state)
     check_release("abb2254");
 }
 
-static void test_a_cluster_of_254d843e_gets_the_same_answers(void **state)
-{
-    (void)state;
-    check_release("254d843e");
-}
-
-static void test_a_cluster_of_8bb9a08a_gets_the_same_answers(void **state)
-{
-    (void)state;
-    check_release("8bb9a08a");
-}
-
-static void test_a_cluster_of_3c0f9263_gets_the_same_answers(void **state)
-{
-    (void)state;
-    check_release("3c0f9263");
-}
-
 static void test_a_cluster_of_c5a8116a_gets_the_same_answers(void **state)
 {
     (void)state;
@@ -172,9 +154,6 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_cluster_of_9e0db4a_gets_the_same_answers),
         cmocka_unit_test(test_a_cluster_of_abb2254_gets_the_same_answers),
-        cmocka_unit_test(test_a_cluster_of_254d843e_gets_the_same_answers),
-        cmocka_unit_test(test_a_cluster_of_8bb9a08a_gets_the_same_answers),
-        cmocka_unit_test(test_a_cluster_of_3c0f9263_gets_the_same_answers),
         cmocka_unit_test(test_a_cluster_of_c5a8116a_gets_the_same_answers),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

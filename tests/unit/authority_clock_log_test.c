@@ -64,7 +64,7 @@ static int elect(struct core_cluster *c)
 {
     int leader = core_cluster_elect(c);
     core_cluster_run(c, 2000);
-    assert_true(fsm_level(c->nodes[leader].fsm) >= LEVEL_26);
+    assert_true(fsm_level(c->nodes[leader].fsm) >= LEVEL_29);
     return leader;
 }
 

@@ -117,7 +117,7 @@ static void test_leader_that_takes_a_vote_against_the_state_is_replaced(void **s
         core_cluster_init(&c, 3, 3);
         int leader = core_cluster_elect(&c);
         core_cluster_run(&c, 2000);
-        assert_true(fsm_level(c.nodes[leader].fsm) >= LEVEL_26);
+        assert_true(fsm_level(c.nodes[leader].fsm) >= LEVEL_29);
         for (int i = 0; i < 3; i++) {
             c.nodes[i].core_env.vote_allowed = three_vote;
         }

@@ -573,7 +573,7 @@ static void test_an_entry_that_is_none_says_nothing(void **state)
     buf_fini(&entry);
 }
 
-/* Each record of a certificate is part of the command that holds it. Below LEVEL_26 the refusal is a row, as any other. */
+/* Each record of a certificate is part of the command that holds it. Below LEVEL_29 the refusal is a row, as any other. */
 static void test_a_certificate_that_cannot_be_read_refuses_its_command_alone(void **state)
 {
     struct fsm_world *w = *state;
@@ -608,7 +608,7 @@ static void test_a_certificate_that_cannot_be_read_refuses_its_command_alone(voi
         fsm_entry_fini(&e);
         assert_int_equal(results[0].rc, 0);
         assert_int_not_equal(results[1].rc, 0);
-        assert_int_equal(results[1].unread, fsm_level(w->fsm) >= LEVEL_26);
+        assert_int_equal(results[1].unread, fsm_level(w->fsm) >= LEVEL_29);
     }
     assert_int_equal(fsm_audit_verify(w->fsm, NULL, NULL), 0);
     buf_fini(&odd);

@@ -470,14 +470,14 @@ static void test_demoted_authority_votes_again_only_when_promoted(void **state)
                      2);
 }
 
-static void test_authority_that_never_catches_up_expires_below_level_26(void **state)
+static void test_authority_that_never_catches_up_expires_below_level_29(void **state)
 {
     struct fsm_world *w = *state;
     struct uuid a8 = fsm_make_authority(w, 8, "a8");
     struct uuid n = fsm_make_node(w, 9, "n9");
     struct adding a;
     fsm_must(w, fsm_do(w, CMD_AUTHORITY_ADD, adding(&a, 9, 9)));
-    fsm_world_raise_to(w, LEVEL_26 - 1);
+    fsm_world_raise_to(w, LEVEL_FACTORS);
     /* It waits since before this level: nobody knows how long. */
     w->now_ms += 2 * AUTHORITY_WAIT_MAX_MS;
     refused(w, "nobody knows", CMD_AUTHORITY_EXPIRE, &(struct authority_expire){.node_id = n},
@@ -628,7 +628,7 @@ int main(void)
         FSM_TEST(test_authority_joins_stands_by_and_votes),
         FSM_TEST(test_authority_add_refusals),
         FSM_TEST(test_demoted_authority_votes_again_only_when_promoted),
-        FSM_TEST(test_authority_that_never_catches_up_expires_below_level_26),
+        FSM_TEST(test_authority_that_never_catches_up_expires_below_level_29),
         FSM_TEST(test_authority_remove_bans_its_keys_but_never_the_last_voter),
         FSM_TEST(test_authority_address_follows_the_node),
         FSM_TEST(test_term_start_closes_the_term_before),

@@ -325,13 +325,13 @@ static void make_network(struct fsm_world *w, uint32_t n, const char *name, cons
 }
 
 /* Nodes may have seen any token that was counted up since the backup. A network that is younger than the epoch goes on undisturbed. */
-static void test_tokens_of_networks_rise_after_an_epoch_that_began_at_an_old_level(void **state)
+static void test_tokens_of_networks_rise_after_an_epoch(void **state)
 {
     (void)state;
     struct owned o;
     struct fsm_world *w = &o.w;
     owned_init(&o);
-    fsm_world_raise_to(w, LEVEL_27);
+    fsm_world_raise(w);
     const struct uuid node = fsm_make_node(w, 25, "n5");
     fsm_must(w, fsm_do(w, CMD_NODE_HEALTH,
                        &(struct node_health){.node_id = node,
@@ -345,7 +345,6 @@ static void test_tokens_of_networks_rise_after_an_epoch_that_began_at_an_old_lev
     fsm_must(w, start_epoch(&o, 2, NULL, o.ca.root_key));
     w->now_ms += 1000;
     make_network(w, 2, "lab", "10.30.0.0/16");
-    fsm_world_raise(w);
     assert_true(fsm_count(w, "SELECT token FROM vpn_connections ORDER BY created_at") >= FSM_T0);
     assert_int_equal(fsm_count(w, "SELECT token FROM vpn_connections ORDER BY created_at DESC"), 1);
     owned_fini(&o);
@@ -356,7 +355,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_epoch_starts_with_one_voter_and_everybody_else_joining),
         cmocka_unit_test(test_epoch_is_not_started_by_a_statement_that_does_not_fit),
-        cmocka_unit_test(test_tokens_of_networks_rise_after_an_epoch_that_began_at_an_old_level),
+        cmocka_unit_test(test_tokens_of_networks_rise_after_an_epoch),
         cmocka_unit_test(test_report_comes_in_order_and_only_from_the_authority_itself),
         cmocka_unit_test(test_merge_needs_the_owner_and_the_report_that_was_shown),
         cmocka_unit_test(test_voter_without_its_log_votes_no_more_and_is_audited),

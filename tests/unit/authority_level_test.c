@@ -438,79 +438,82 @@ static void test_level_waits_for_a_member_that_is_away(void **state)
     core_cluster_fini(&c);
 }
 
-/* --- images of level 26 from before its migration had all that it has now --- */
+/* --- 26 to 28, which only unreleased builds used as levels --- */
 
-extern const struct db_migration migrations_state_26[];
-
-/* The tables' names, and a row in each that takes one: numbers, texts and bytes of its own. */
-static unsigned fill(struct db *db, char tables[][64], unsigned most)
+static void check_unreleased(int rc, const struct errmsg *em, unsigned level)
 {
-    struct errmsg em = ERRMSG_INIT;
-    unsigned n = 0;
-    struct db_stmt *st = db_prepare(
-        db, "SELECT m.name AS t, group_concat('\"' || p.name || '\"') AS columns,"
-            " group_concat(CASE p.type WHEN 'INTEGER' THEN p.cid + 7 WHEN 'BLOB' THEN"
-            " 'x''00ff''' ELSE '''it''''s ' || p.name || '''' END) AS vals"
-            " FROM sqlite_schema m JOIN pragma_table_info(m.name) p"
-            " WHERE m.type = 'table' GROUP BY m.name ORDER BY m.name");
-    while (db_step(st) == 1 && n < most) {
-        char sql[4096];
-        (void)snprintf(tables[n], 64, "%s", db_col_text(st, "t"));
-        (void)snprintf(sql, sizeof sql, "INSERT OR IGNORE INTO %s (%s) VALUES (%s)", tables[n],
-                       db_col_text(st, "columns"), db_col_text(st, "vals"));
-        if (db_exec(db, sql, &em) != 0) {
-            fail_msg("%s: %s", sql, em.text);
-        }
-        n++;
+    char want[64];
+    (void)snprintf(want, sizeof want, "level %u was written by an unreleased build", level);
+    assert_int_equal(rc, -ERR_SCHEMA);
+    if (strstr(em->text, want) == NULL) {
+        fail_msg("%s", em->text);
     }
-    db_done(st);
-    return n;
 }
 
-static int64_t number(struct db *db, const char *what, const char *table)
-{
-    char sql[256];
-    int64_t n = -1;
-    (void)snprintf(sql, sizeof sql, "SELECT %s FROM %s", what, table);
-    assert_true(fsm_one_int(db_prepare(db, sql), &n) >= 0);
-    return n;
-}
-
-static void test_images_of_each_earlier_form_of_a_level_keep_their_rows(void **state)
+static void test_replica_stops_unchanged_at_a_raise_to_an_unreleased_level(void **state)
 {
     (void)state;
-    for (const struct db_migration *form = migrations_state_26; form->name != NULL; form++) {
+    struct fsm_world w;
+    char before[65];
+    char after[65];
+    fsm_world_init(&w);
+    fsm_world_raise_to(&w, LEVEL_FACTORS);
+    fsm_digest_hex(w.fsm, before);
+    for (unsigned level = LEVEL_FACTORS + 1; level < LEVEL_29; level++) {
+        struct fsm_entry e;
         struct errmsg em = ERRMSG_INIT;
-        struct db_migration before[32] = {{0}};
-        char tables[128][64];
-        int64_t rows[128];
-        unsigned level, any = 0;
-        struct db *db;
-        memcpy(before, migrations_state, 25 * sizeof *before);
-        before[25] = *form;
-        assert_int_equal(fsm_db_open(&db, &em), 0);
-        assert_int_equal(db_migrate_to(db, before, 26, &em), 0);
-        unsigned n = fill(db, tables, ARRAY_SIZE(tables));
-        for (unsigned i = 0; i < n; i++) {
-            rows[i] = number(db, "count(*)", tables[i]);
-            any += rows[i] > 0;
-        }
-        assert_true(any > 20); /* the others take certain words only */
-        assert_int_equal(fsm_schema_check(db, migrations_state, &level, &em), -ERR_CORRUPT);
-        if (fsm_schema_renew(&db, migrations_state, &em) != 0) {
-            fail_msg("%s: %s", form->name, em.text);
-        }
-        assert_int_equal(fsm_schema_check(db, migrations_state, &level, &em), 0);
-        assert_int_equal(level, 26);
-        for (unsigned i = 0; i < n; i++) {
-            assert_int_equal(number(db, "count(*)", tables[i]), rows[i]);
-        }
-        assert_int_equal(
-            number(db, "count(*)",
-                   "banned_keys WHERE fingerprint = 'it''s fingerprint' AND banned_at = 9"),
-            1);
-        db_close(db);
+        fsm_entry_begin(&e, w.term);
+        fsm_entry_add(&e, raise_envelope(&w), &(struct level_raise){.level = level});
+        int rc = fsm_apply(w.fsm, w.index + 1, w.term, fsm_entry_end(&e), NULL, NULL, &em);
+        check_unreleased(rc, &em, level);
+        fsm_digest_hex(w.fsm, after);
+        assert_string_equal(before, after);
+        assert_int_equal(fsm_level(w.fsm), LEVEL_FACTORS);
+        fsm_entry_fini(&e);
     }
+    assert_int_equal(raise_to(&w, LEVEL_29), 0);
+    assert_int_equal(raise_to(&w, LEVEL_29 - 1), -ERR_CONFLICT);
+    fsm_world_fini(&w);
+}
+
+static void test_snapshot_of_an_unreleased_level_is_refused(void **state)
+{
+    (void)state;
+    struct fsm_world from;
+    struct fsm_world to;
+    fsm_world_init(&from);
+    fsm_world_init(&to);
+    for (unsigned level = LEVEL_FACTORS + 1; level < LEVEL_29; level++) {
+        struct buf image;
+        struct errmsg em = ERRMSG_INIT;
+        buf_init(&image, IMAGE_MAX_BYTES);
+        assert_int_equal(db_migrate_to(fsm_db(from.fsm), migrations_state, level, &em), 0);
+        assert_int_equal(fsm_image(from.fsm, &image), 0);
+        check_unreleased(fsm_restore(to.fsm, buf_blob(&image), &em), &em, level);
+        assert_int_equal(fsm_level(to.fsm), FSM_LEVEL_FIRST);
+        buf_fini(&image);
+    }
+    fsm_world_fini(&from);
+    fsm_world_fini(&to);
+}
+
+static void test_leader_does_not_raise_to_an_unreleased_level_that_a_member_reports(void **state)
+{
+    (void)state;
+    static struct db_migration unreleased[LEVEL_29];
+    struct core_cluster c = {0};
+    memcpy(unreleased, migrations_state, (LEVEL_29 - 1) * sizeof *unreleased);
+    core_cluster_init(&c, 3, 3);
+    core_cluster_stop(&c, 2);
+    c.nodes[2].schema = unreleased;
+    core_cluster_start(&c, 2);
+    commit(&c, core_cluster_elect(&c), 1);
+    core_cluster_run(&c, 2000);
+    for (int i = 0; i < 3; i++) {
+        assert_int_equal(c.nodes[i].fatals, 0);
+        assert_int_equal(fsm_level(c.nodes[i].fsm), LEVEL_FACTORS);
+    }
+    core_cluster_fini(&c);
 }
 
 int main(void)
@@ -530,7 +533,9 @@ int main(void)
         cmocka_unit_test(test_image_of_a_newer_version_is_refused_with_what_to_do),
         cmocka_unit_test(test_rolling_upgrade_raises_when_the_last_member_is_new),
         cmocka_unit_test(test_level_waits_for_a_member_that_is_away),
-        cmocka_unit_test(test_images_of_each_earlier_form_of_a_level_keep_their_rows),
+        cmocka_unit_test(test_replica_stops_unchanged_at_a_raise_to_an_unreleased_level),
+        cmocka_unit_test(test_snapshot_of_an_unreleased_level_is_refused),
+        cmocka_unit_test(test_leader_does_not_raise_to_an_unreleased_level_that_a_member_reports),
     };
     return cmocka_run_group_tests(tests, set_up, NULL);
 }

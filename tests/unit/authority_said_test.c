@@ -636,7 +636,7 @@ static void test_below_this_level_requests_pass_for_what_they_did(void **state)
     struct buf now, golden;
     buf_init(&now, 1u << 20);
     buf_init(&golden, 1u << 20);
-    for (unsigned level = LEVEL_RIGHTS; level < LEVEL_26; level++) {
+    for (unsigned level = LEVEL_RIGHTS; level <= LEVEL_FACTORS; level++) {
         for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
             unsigned digit = 0;
             buf_addf(&now, "%u %s %s ", level, rows[i].method, rows[i].id);

@@ -163,7 +163,7 @@ static void test_passkey_asked_for_by_another_page_is_refused(void **state)
                 "another page");
 }
 
-/* Google Play services write the origin so. Below LEVEL_26 it is refused, above. */
+/* Google Play services write the origin so. Below LEVEL_29 it is refused, above. */
 static void test_what_a_browser_says_is_read_as_json(void **state)
 {
     static const struct {

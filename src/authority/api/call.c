@@ -331,7 +331,7 @@ static void encode_command(const struct pending_call *pc, const struct uuid *req
         cmd.person = buf_blob(&proof);
         cmd.request_id = pc->request_id; /* they signed for it, also for a dry run */
     }
-    buf_init(out, fsm_level(a->fsm) >= LEVEL_26 ? CMD_BYTES_MAX : CMD_BYTES_BEFORE);
+    buf_init(out, fsm_level(a->fsm) >= LEVEL_29 ? CMD_BYTES_MAX : CMD_BYTES_BEFORE);
     msg_encode(&cmd_desc, &cmd, out);
     buf_fini(&proof);
 }

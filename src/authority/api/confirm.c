@@ -44,7 +44,7 @@ int person_confirmed(struct authority *a, const struct person_call *c,
     }
     if (touch_is_possible(state_db(a), who->user) != 1) {
         char name[NAME_MAX_BYTES + 1];
-        return fsm_level(a->fsm) < LEVEL_27 || provider_of(state_db(a), who->user, name) != 1
+        return fsm_level(a->fsm) < LEVEL_29 || provider_of(state_db(a), who->user, name) != 1
                    ? 0
                    : provider_confirms(state_db(a), authority_now_ms(a), who->user, c->touch, touch,
                                        em);

@@ -55,7 +55,7 @@ static void put_provider(const struct authority *a, struct db_stmt *st, struct m
 
 void authority_idps(struct authority *a, struct mp_writer *w, struct mp_doc *d)
 {
-    const bool knows = state_is_known(a) && fsm_level(a->fsm) >= LEVEL_26;
+    const bool knows = state_is_known(a) && fsm_level(a->fsm) >= LEVEL_29;
     struct db_stmt *st = knows ? idps_listed(state_db(a), true) : NULL;
     uint32_t count = 0;
     mp_doc_key(w, d, "providers");
@@ -111,23 +111,22 @@ static int check_joining(struct authority *a, const struct person_call *c,
 int authority_idp_asked(struct authority *a, struct blob person, char idp[NAME_MAX_BYTES + 1],
                         struct mp_writer *w, struct mp_doc *d, struct errmsg *em)
 {
-    const bool renews = idp[0] == '\0', now = fsm_level(a->fsm) >= LEVEL_27;
+    const bool renews = idp[0] == '\0';
     char key[HEX32];
     struct person_call c;
     uint8_t touch[PKI_HASH_BYTES];
     if (!state_is_known(a)) {
         return errmsg_set(em, -ERR_NO_QUORUM, "%s", STATE_UNKNOWN_TEXT);
     }
-    const unsigned needed = renews ? LEVEL_27 : LEVEL_26;
-    if (fsm_level(a->fsm) < needed) {
+    if (fsm_level(a->fsm) < LEVEL_29) {
         return errmsg_set(em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(a->fsm),
                           renews ? "staying signed in by a provider" : "signing in by a provider",
-                          needed);
+                          LEVEL_29);
     }
     int rc = msg_decode(&person_call_desc, MSG_LENIENT, person, &c);
     rc = rc != 0 ? rc : person_check(&a->cfg.cluster_id, authority_now_ms(a), &c, touch, em);
     rc = rc != 0 || renews ? rc : wait(a, &c, em);
-    rc = rc != 0 || renews || !now ? rc : check_joining(a, &c, touch, em);
+    rc = rc != 0 || renews ? rc : check_joining(a, &c, touch, em);
     if (rc != 0) {
         return rc;
     }
@@ -228,8 +227,7 @@ int authority_vouch(struct authority *a, const struct authority_call *call, stru
     }
     uuid_format(&a->cfg.cluster_id, cluster);
     const struct person_proof p = {.device_key = c.device_key, .target = c.target, .body = c.body};
-    rc = idp_vouches(state_db(a), fsm_level(a->fsm), cluster, authority_now_ms(a), &p, token, &v,
-                     em);
+    rc = idp_vouches(state_db(a), cluster, authority_now_ms(a), &p, token, &v, em);
     /* Whom it knows and nobody here invited has guessed nothing: their office goes on. */
     if (rc == 0) {
         guesses_note(person_guesses(a), blob_str("idp"), c.address, true, authority_mono_ms());
@@ -268,7 +266,7 @@ bool authority_idp_due(struct authority *a, struct uuid *ret, struct mp_writer *
     char self[UUID_TEXT_MAX];
     const uint64_t now = authority_mono_ms();
     bool due = false;
-    if (!state_is_known(a) || fsm_level(a->fsm) < LEVEL_26) {
+    if (!state_is_known(a) || fsm_level(a->fsm) < LEVEL_29) {
         return false;
     }
     uuid_format(&a->cfg.node_id, self);

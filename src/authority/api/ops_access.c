@@ -85,7 +85,7 @@ int op_session_report(struct prepare *p)
     int rc = from_node(p, &rq, &node_id);
     rc = rc != 0 ? rc : msg_decode(&session_report_desc, MSG_LENIENT, rq.report, &body);
     body.egress_node_id = node_id;
-    if (fsm_level(p->fsm) < LEVEL_27) {
+    if (fsm_level(p->fsm) < LEVEL_29) {
         body.recording_id = UUID_NIL;
     }
     return put(p, rc, CMD_SESSION_REPORT, &body);

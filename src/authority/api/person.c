@@ -208,7 +208,7 @@ static void put_proof(const struct person_call *c, unsigned level, size_t kept, 
 void person_put_proof(const struct person_call *c, unsigned level, struct buf *out)
 {
     put_proof(c, level,
-              level >= LEVEL_26        ? PERSON_BODY_KEPT_MAX
+              level >= LEVEL_29        ? PERSON_BODY_KEPT_MAX
               : level >= LEVEL_FACTORS ? PERSON_BODY_KEPT_BEFORE
                                        : PERSON_BODY_KEPT_FIRST,
               out);
@@ -216,7 +216,7 @@ void person_put_proof(const struct person_call *c, unsigned level, struct buf *o
 
 void person_put_proof_only(const struct person_call *c, struct buf *out)
 {
-    put_proof(c, LEVEL_27, 0, out);
+    put_proof(c, LEVEL_29, 0, out);
 }
 
 /* --- for the node --- */

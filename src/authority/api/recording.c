@@ -67,9 +67,9 @@ static int find_recording(struct pending_call *pc, struct asking *q, struct errm
     char name[128], id[UUID_TEXT_MAX];
     struct uuid session;
     struct recording_ask ask = {.from = q->from};
-    if (fsm_level(pc->a->fsm) < LEVEL_27) {
+    if (fsm_level(pc->a->fsm) < LEVEL_29) {
         return errmsg_set(em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(pc->a->fsm),
-                          "recording terminals", LEVEL_27);
+                          "recording terminals", LEVEL_29);
     }
     mp_find_str(buf_blob(&pc->args), "id", name, sizeof name);
     int rc = query_resolve(pc->a->fsm, &rows_sessions, name, &session, em);

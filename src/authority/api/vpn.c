@@ -62,9 +62,7 @@ static void put_vpn(struct authority *a, struct blob row, bool alone, struct mp_
     struct vpn_routes routes = {.count = 0};
     mp_find_str(row, "id", id, sizeof id);
     (void)uuid_parse(id, &vpn);
-    if (fsm_level(a->fsm) >= LEVEL_28) {
-        (void)fsm_vpn_routes(state_db(a), id, &routes);
-    }
+    (void)fsm_vpn_routes(state_db(a), id, &routes);
     mp_doc_begin(w, &d);
     mp_doc_copy(w, &d, row);
     mp_find_str(row, "real_network", real, sizeof real);
@@ -88,8 +86,6 @@ static void put_vpn(struct authority *a, struct blob row, bool alone, struct mp_
     if (alone) {
         mp_doc_key(w, &d, "routes");
         put_routes(&routes, w);
-    }
-    if (alone && fsm_level(a->fsm) >= LEVEL_28) {
         uint32_t count;
         mp_doc_key(w, &d, "warnings");
         (void)fsm_vpn_warnings(state_db(a), id, w, &count);

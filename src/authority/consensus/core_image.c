@@ -131,7 +131,7 @@ void core_image_tell(const struct core *c, struct raft_digest *ret)
     }
     if (is_within(c, im->asked_ms, TELL_MS) && ret->applied_index != 0) {
         ret->tells_sum = true;
-        ret->raised = fsm_level(c->fsm) >= LEVEL_27;
+        ret->raised = fsm_level(c->fsm) >= LEVEL_29;
         ret->sum_index = im->sum.index;
         ret->has_sum = im->added;
         memcpy(ret->sum, im->sum.hash, sizeof ret->sum);
@@ -326,7 +326,7 @@ static void count_voter(const struct core *c, raft_id id, struct count *n)
 static enum raft_io_image decide(struct core *c)
 {
     struct core_images *im = &c->images;
-    struct count n = {.yes = 1, .raised = fsm_level(c->fsm) >= LEVEL_27};
+    struct count n = {.yes = 1, .raised = fsm_level(c->fsm) >= LEVEL_29};
     size_t asked = im->voters_count; /* all but this member */
     for (size_t i = 0; i < im->voters_count; i++) {
         asked -= im->voters[i] == c->config.id;
@@ -387,7 +387,7 @@ enum raft_io_image core_image_judge(void *data, raft_id from, const struct raft_
     struct fsm_position at;
     fsm_position(state, &at);
     /* An epoch begins with the state of the one before, and with one voter. */
-    if (c->env->votes_fit != NULL && fsm_level(state) >= LEVEL_27 &&
+    if (c->env->votes_fit != NULL && fsm_level(state) >= LEVEL_29 &&
         at.epoch == raft_io_epoch(c->config.io) &&
         !c->env->votes_fit(c->env->data, state, &s->conf)) {
         log_error(LOG_AUTHORITY, "the leader's state refused",

@@ -38,6 +38,10 @@ unsigned core_level_due(const struct core *c)
         unsigned its = core_level_of(c, id);
         level = its < level && is_asked(c, id) && !PLANTED("level_not_asked") ? its : level;
     }
+    /* A member that reports one of the unreleased levels keeps the cluster at the level before them. */
+    if (fsm_level_check(level, NULL) != 0) {
+        level = LEVEL_FACTORS;
+    }
     return level <= fsm_level(c->fsm) ||
                    (c->env->level_held != NULL && c->env->level_held(c->env->data))
                ? 0

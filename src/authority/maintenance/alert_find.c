@@ -336,7 +336,7 @@ static void find_faults(struct authority *a, struct findings *f)
 
 static void find_rollouts(struct authority *a, struct findings *f)
 {
-    if (fsm_level(a->fsm) < LEVEL_27) {
+    if (fsm_level(a->fsm) < LEVEL_29) {
         return;
     }
     struct db_stmt *st = rollouts_halted(a->fsm);

@@ -203,7 +203,7 @@ unsigned authority_alert_told(struct authority *a, const struct uuid *alert_id)
 void alerts_tick(struct authority *a)
 {
     const uint64_t now = authority_mono_ms();
-    if (fsm_level(a->fsm) < LEVEL_26) {
+    if (fsm_level(a->fsm) < LEVEL_29) {
         return;
     }
     if (a->upkeep->alerting == NULL) {

@@ -169,7 +169,7 @@ bool members_votes_fit(void *data, struct fsm *state, const struct raft_configur
     return fit && strangers == 0;
 }
 
-/* Below LEVEL_26. From there on only people remove an authority: the leader alone says what time it is, and who votes. */
+/* Below LEVEL_29. From there on only people remove an authority: the leader alone says what time it is, and who votes. */
 static bool expire_one(struct authority *a)
 {
     struct authority_expire body;
@@ -225,7 +225,7 @@ void members_reconcile(struct authority *a)
     if (s.role != CORE_LEADER || !s.quorum || a->upkeep->change_busy || a->closing) {
         return;
     }
-    if (fsm_level(a->fsm) >= LEVEL_VOTES && fsm_level(a->fsm) < LEVEL_26 && expire_one(a)) {
+    if (fsm_level(a->fsm) >= LEVEL_VOTES && fsm_level(a->fsm) < LEVEL_29 && expire_one(a)) {
         return;
     }
     /* All of them first: a step asks for the same list. */

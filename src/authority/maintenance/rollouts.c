@@ -230,7 +230,7 @@ void rollouts_tick(struct authority *a)
 {
     struct rollout o;
     const uint64_t now = authority_mono_ms();
-    if (fsm_level(a->fsm) < LEVEL_27 || a->upkeep->rollout_busy ||
+    if (fsm_level(a->fsm) < LEVEL_29 || a->upkeep->rollout_busy ||
         now - a->upkeep->rollouts_looked_ms < LOOK_MS) {
         return;
     }

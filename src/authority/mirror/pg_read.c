@@ -162,7 +162,8 @@ static int make_schema(struct reading *r)
                           "version that wrote it",
                           (unsigned long long)h->level, (long long)known);
     }
-    int rc = fsm_db_open(&r->db, r->em);
+    int rc = fsm_level_check(h->level, r->em);
+    rc = rc != 0 ? rc : fsm_db_open(&r->db, r->em);
     rc = rc != 0 ? rc : db_migrate_to(r->db, migrations_state, (int64_t)h->level, r->em);
     /* Rows come table by table. */
     rc = rc != 0 ? rc : db_exec(r->db, "PRAGMA foreign_keys=OFF", r->em);

@@ -77,7 +77,7 @@ int fsm_held(struct fsm_ctx *x, const char *noun, const char *id, const char *na
 {
     struct named n = {0};
     int rc = 0;
-    for (size_t i = 0; rc == 0 && x->v->level >= LEVEL_26 && i < ARRAY_SIZE(holders); i++) {
+    for (size_t i = 0; rc == 0 && x->v->level >= LEVEL_29 && i < ARRAY_SIZE(holders); i++) {
         rc = strcmp(holders[i].noun, noun) == 0 ? add_named(x, &holders[i], id, &n) : 0;
     }
     return rc != 0 || n.count == 0

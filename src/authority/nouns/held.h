@@ -6,7 +6,7 @@
 #include "authority/state/rows.h"
 
 /* Refuses to remove a node, pool, resource or organization that another row names. The refusal says which row that is,
- * and how to remove it. name: for the message. Returns 0 below LEVEL_26. */
+ * and how to remove it. name: for the message. Returns 0 below LEVEL_29. */
 int fsm_held(struct fsm_ctx *x, const char *noun, const char *id, const char *name);
 
 #endif

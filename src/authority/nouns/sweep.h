@@ -5,7 +5,7 @@
 #include "authority/state/fsm_impl.h"
 #include "authority/state/rows.h"
 
-/* Since LEVEL_26. */
+/* Since LEVEL_29. */
 int fsm_sweep(struct fsm_ctx *x);
 
 #endif

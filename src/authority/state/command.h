@@ -8,7 +8,7 @@
  * `POST /v1/groups` becomes this command; its right, CLUSTER_ADMIN, is the method's and counts in the cluster; a passkey or
  * password need not confirm it. Each field, in the order of its list in wire/, is what the request says: `parent` names the row
  * that parent_group_id is of. Two readers go by it. The leader makes the command of a request (prepare.c). Every authority
- * holds the command against the request that a person signed, when it applies the log (fsm_said.c): so from LEVEL_26 on what a
+ * holds the command against the request that a person signed, when it applies the log (fsm_said.c): so from LEVEL_29 on what a
  * release had stays as it is, the method's path and right too, and a change waits for a level.
  *
  * A command without such a row does not link, and one that leaves out a field does not build. */

@@ -161,7 +161,7 @@ static int dispatch(struct fsm_ctx *x, const struct fsm_command *c)
     if (rc != 0) {
         return rc;
     }
-    if (x->v->level >= LEVEL_26 && fsm_command_certs_check(c, NULL) != 0) {
+    if (x->v->level >= LEVEL_29 && fsm_command_certs_check(c, NULL) != 0) {
         return UNREAD;
     }
     switch ((enum cmd_kind)c->cmd.kind) {
@@ -513,15 +513,24 @@ static int write_position(struct fsm *f, bool config_changed)
     return rc;
 }
 
+static void explain_failure(struct fsm *f, const struct fsm_command *c, size_t i, int rc,
+                            struct errmsg *em)
+{
+    if (rc == -ERR_SCHEMA && c->cmd.kind == CMD_LEVEL_RAISE &&
+        fsm_level_check(c->body.level_raise.level, em) != 0) {
+        return;
+    }
+    (void)errmsg_set(em, rc, "%s (command %zu) cannot be applied: %s: %s",
+                     cmd_kind_name(c->cmd.kind), i, err_text(rc), db_errmsg(f->db));
+}
+
 static int apply_commands(struct fsm *f, struct run *run, struct errmsg *em)
 {
     int rc = 0;
     for (size_t i = 0; rc == 0 && i < run->n; i++) {
         rc = run_command(f, run, i);
         if (rc < 0) {
-            (void)errmsg_set(em, rc, "%s (command %zu) cannot be applied: %s: %s",
-                             cmd_kind_name(run->list[i].cmd.kind), i, err_text(rc),
-                             db_errmsg(f->db));
+            explain_failure(f, &run->list[i], i, rc, em);
         }
     }
     if (rc == 0) {

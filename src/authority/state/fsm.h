@@ -37,6 +37,8 @@ typedef void (*fsm_result_cb)(void *data, size_t n, const struct fsm_result *res
 unsigned fsm_level(const struct fsm *f);
 unsigned fsm_level_known(const struct fsm *f);
 unsigned fsm_levels(void); /* that this program knows */
+/* Returns -ERR_SCHEMA for 26, 27 and 28, which only unreleased builds used as levels, and 0 for any other number. */
+int fsm_level_check(uint64_t level, struct errmsg *em);
 /* The highest that this authority ever told others it knows, by any version of the program: a raise up to there is in
  * earnest, and whoever cannot follow stops. */
 void fsm_set_level_told(struct fsm *f, unsigned level);

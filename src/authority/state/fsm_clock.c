@@ -65,7 +65,7 @@ int fsm_clock_set(struct fsm_ctx *x, const struct clock_set *b)
 int64_t fsm_clock_set_at(struct db *db, unsigned level)
 {
     int64_t at_ms = 0;
-    if (level >= LEVEL_26) {
+    if (level >= LEVEL_29) {
         (void)fsm_one_int(db_prepare(db, "SELECT coalesce(max(set_at), 0) FROM cluster_clock"),
                           &at_ms);
     }

@@ -22,11 +22,11 @@ void fsm_command_read(struct blob in, struct fsm_command *ret)
     unsigned kind = cmd_kind_level(ret->cmd.kind);
     unsigned fields = msg_level(desc, &ret->body);
     unsigned envelope = msg_level(&cmd_desc, &ret->cmd);
-    ret->level = kind >= LEVEL_26 ? kind : 0;
+    ret->level = kind >= LEVEL_29 ? kind : 0;
     ret->level = fields > ret->level ? fields : ret->level;
     ret->level = envelope > ret->level ? envelope : ret->level;
-    if (ret->cmd.person.len > PERSON_PROOF_BEFORE && ret->level < LEVEL_26) {
-        ret->level = LEVEL_26; /* versions before it cannot read as much */
+    if (ret->cmd.person.len > PERSON_PROOF_BEFORE && ret->level < LEVEL_29) {
+        ret->level = LEVEL_29; /* versions before it cannot read as much */
     }
 }
 

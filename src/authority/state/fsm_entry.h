@@ -13,8 +13,8 @@ struct fsm_command {
 #undef MEMBER_
     } body;
     int unread; /* 0, or why nobody can do it: refused without a trace in the state */
-    int certs; /* 0, or why a certificate's record in it cannot be read: a refusal from LEVEL_26 on, for those who may ask */
-    unsigned level; /* below which nobody can do it; 0: that of its kind, before LEVEL_26 */
+    int certs; /* 0, or why a certificate's record in it cannot be read: a refusal from LEVEL_29 on, for those who may ask */
+    unsigned level; /* below which nobody can do it; 0: that of its kind, before LEVEL_29 */
     size_t doc_at;  /* fsm.c's */
     size_t doc_len;
 };

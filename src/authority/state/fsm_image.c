@@ -203,7 +203,7 @@ static int load_audit(struct db *db, struct fsm_vars *v)
 {
     int64_t segments = 0;
     int64_t last = 0;
-    if (v->level >= LEVEL_26 &&
+    if (v->level >= LEVEL_29 &&
         (fsm_one_int(db_prepare(db, "SELECT count(*) FROM audit_segments"), &segments) != 1 ||
          fsm_one_int(db_prepare(db, "SELECT coalesce(max(number), 0) FROM audit_segments"),
                      &last) != 1 ||
@@ -359,7 +359,6 @@ int fsm_prepare(const struct db_migration *schema, struct blob image, struct fsm
     }
     rc = rc != 0 ? rc : shrink(db, em);
     unsigned level = 0;
-    rc = rc != 0 ? rc : fsm_schema_renew(&db, schema, em);
     if (rc == 0) {
         rc = fsm_schema_check(db, schema, &level, em);
     }

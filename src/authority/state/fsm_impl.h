@@ -129,7 +129,7 @@ struct fsm_ctx {
 };
 static inline bool fsm_rows_tell(const struct fsm_ctx *x)
 {
-    return x->v->level >= LEVEL_26 && !x->telling;
+    return x->v->level >= LEVEL_29 && !x->telling;
 }
 
 /* A refusal: the command's result is rc with this text, its changes are undone. Returns rc. Any
@@ -180,10 +180,6 @@ int fsm_schema_raise(struct fsm_ctx *x, unsigned to, struct errmsg *em);
  * not, -ERR_SCHEMA when this binary does not know the level. */
 int fsm_schema_check(struct db *db, const struct db_migration *schema, unsigned *ret_level,
                      struct errmsg *em);
-
-/* --- fsm_schema_before.c --- any thread */
-/* *db may be an image of an earlier version, whose level had other tables: then another database takes its place, with the same rows. */
-int fsm_schema_renew(struct db **db, const struct db_migration *schema, struct errmsg *em);
 
 /* --- fsm_audit.c --- */
 struct fsm_audit {

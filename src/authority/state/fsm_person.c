@@ -129,7 +129,7 @@ static int find_person(struct fsm_ctx *x, const struct person_proof *p, struct b
     " d.public_key = ?1 AND d.trust_state <> 'revoked' AND u.status = 'active' AND"                \
     " (d.expires_at IS NULL OR d.expires_at > ?2)"
     char key[HEX32];
-    struct db_stmt *st = db_prepare(x->db, x->v->level >= LEVEL_27
+    struct db_stmt *st = db_prepare(x->db, x->v->level >= LEVEL_29
                                                ? NOW_("coalesce(d.organization_id, '')")
                                            : x->v->level >= LEVEL_FACTORS ? NOW_("''")
                                                                           : before);
@@ -168,7 +168,7 @@ int fsm_person_take(struct fsm_ctx *x, const void *body)
     const struct blob login = blob_of(x->actor_id.data + len, x->actor_id.len - len);
     x->actor_id = blob_str("unproven"); /* nobody's name stands beside what they did not sign */
     if (msg_decode(&person_proof_desc, MSG_LENIENT, x->cmd->person, &p) != 0 ||
-        (x->v->level < LEVEL_26 && p.body.len > PERSON_BODY_KEPT_BEFORE)) {
+        (x->v->level < LEVEL_29 && p.body.len > PERSON_BODY_KEPT_BEFORE)) {
         return fsm_refuse(x, -ERR_BAD_SIGNATURE, "a person's request comes with their signature");
     }
     int rc = fsm_proof_check(x, &p, touch);
@@ -179,6 +179,6 @@ int fsm_person_take(struct fsm_ctx *x, const void *body)
     }
     x->actor_id = x->cmd->actor_id;
     x->person = who;
-    rc = x->v->level >= LEVEL_26 ? fsm_said_right(x, body) : said_right_before(x, body);
+    rc = x->v->level >= LEVEL_29 ? fsm_said_right(x, body) : said_right_before(x, body);
     return rc != 0 ? rc : fsm_touch_take(x, p.touch, touch, body);
 }

@@ -11,7 +11,7 @@ int fsm_proof_check(struct fsm_ctx *x, const struct person_proof *p,
                     uint8_t ret_touch[PKI_HASH_BYTES]);
 /* Refused unless the request is this very command. */
 int fsm_said(struct fsm_ctx *x, const struct person_proof *p, const void *body);
-/* From LEVEL_26 on: refused unless x->person has the right that the command needs, there where it counts. */
+/* From LEVEL_29 on: refused unless x->person has the right that the command needs, there where it counts. */
 int fsm_said_right(struct fsm_ctx *x, const void *body);
 /* Whether a factor has to confirm commands of this kind, if their person has one: perhaps depending on the body,
  * which said_waits_for_factor looks at. The same at each level. */

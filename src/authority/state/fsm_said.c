@@ -421,7 +421,7 @@ int fsm_said(struct fsm_ctx *x, const struct person_proof *p, const void *body)
 {
     struct said s = {.x = x, .p = p};
     buf_init(&s.at, PERSON_TARGET_MAX);
-    bool same = x->v->level >= LEVEL_26 ? is_said(&s, body) : said_before(&s, body);
+    bool same = x->v->level >= LEVEL_29 ? is_said(&s, body) : said_before(&s, body);
     buf_fini(&s.at);
     if (s.rc != 0) {
         return s.rc;
@@ -432,7 +432,7 @@ int fsm_said(struct fsm_ctx *x, const struct person_proof *p, const void *body)
     }
     return same ? 0
                 : fsm_refuse(x, -ERR_BAD_SIGNATURE,
-                             x->v->level >= LEVEL_26
+                             x->v->level >= LEVEL_29
                                  ? "the person signed another request than this"
                                  : "the person signed another request than this: things are named "
                                    "by their whole id or their name, texts without escapes");

@@ -1,4 +1,4 @@
-/* What a person signed, held against what the leader made of it, at levels below LEVEL_26: for entries of that time alone, which
+/* What a person signed, held against what the leader made of it, at levels below LEVEL_29: for entries of that time alone, which
  * every authority reads as it did then. Commands that are not named here passed by any request that was to change something. */
 #include "authority/state/said_impl.h"
 
@@ -342,7 +342,7 @@ static bool said_user_role(struct said *s, const void *body)
 
 enum right_before {
     ANY_ROLE,   /* in the cluster */
-    RIGHT_NOW,  /* as from LEVEL_26 on */
+    RIGHT_NOW,  /* as from LEVEL_29 on */
     OF_ITS_OWN, /* its function asks for it */
 };
 

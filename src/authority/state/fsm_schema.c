@@ -87,6 +87,17 @@ static int expected_sum(const struct db_migration *schema, int64_t level,
     return rc;
 }
 
+int fsm_level_check(uint64_t level, struct errmsg *em)
+{
+    if (level <= LEVEL_FACTORS || level >= LEVEL_29) {
+        return 0;
+    }
+    return errmsg_set(em, -ERR_SCHEMA,
+                      "schema level %llu was written by an unreleased build and is not supported: "
+                      "upgrade the cluster to RAP 0.1.0 (c5a8116a) and restore a new backup",
+                      (unsigned long long)level);
+}
+
 int fsm_schema_check(struct db *db, const struct db_migration *schema, unsigned *ret_level,
                      struct errmsg *em)
 {
@@ -102,6 +113,10 @@ int fsm_schema_check(struct db *db, const struct db_migration *schema, unsigned 
             "image: the state is of level %lld, this binary knows up to %lld: install "
             "the version that wrote it",
             (long long)level, (long long)known);
+    }
+    rc = fsm_level_check((uint64_t)level, em);
+    if (rc != 0) {
+        return rc;
     }
     uint8_t expected[PKI_HASH_BYTES];
     uint8_t seen[PKI_HASH_BYTES];

@@ -1,5 +1,5 @@
 /* What a provider of a company's sign-in signed, by its keys in the state. It says who signed in (nouns/identity/oidc/idp.h), and confirms what people
- * without a passkey or password of their own decide. Confirming needs LEVEL_27. */
+ * without a passkey or password of their own decide. Confirming needs LEVEL_29. */
 #ifndef RAP_AUTHORITY_PROVIDER_H
 #define RAP_AUTHORITY_PROVIDER_H
 

@@ -1,5 +1,5 @@
 /* What a person signed, held against a command: fsm_said.c by the command's row (command.h), fsm_said_before.c as it was below
- * LEVEL_26. */
+ * LEVEL_29. */
 #ifndef RAP_AUTHORITY_SAID_IMPL_H
 #define RAP_AUTHORITY_SAID_IMPL_H
 

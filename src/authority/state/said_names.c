@@ -3,7 +3,7 @@
 #include "authority/state/said_impl.h"
 #define PART_MIN 4
 
-/* --- from LEVEL_26 on; one that is there is meant before one that is gone --- */
+/* --- from LEVEL_29 on; one that is there is meant before one that is gone --- */
 
 static bool finds_only(struct said *s, const char *sql, const char *text, const char *id)
 {
@@ -33,10 +33,10 @@ static bool finds_any(struct said *s, const char *sql, const char *text)
     return rc > 0;
 }
 
-/* From LEVEL_26 on what is a name is no part of another one's id. */
+/* From LEVEL_29 on what is a name is no part of another one's id. */
 static bool is_a_name(struct said *s, const char *text, const char *low, const struct naming *n)
 {
-    return s->x->v->level >= LEVEL_26 &&
+    return s->x->v->level >= LEVEL_29 &&
            (finds_any(s, n->by_name, text) || finds_any(s, n->by_name, low));
 }
 
@@ -57,7 +57,7 @@ bool said_is_called(struct said *s, const char *text, const struct naming *n,
     if (len == 0 || strcmp(low, id) == 0) {
         return len > 0;
     }
-    if (s->x->v->level >= LEVEL_26 && uuid_parse(low, &whole) == 0) {
+    if (s->x->v->level >= LEVEL_29 && uuid_parse(low, &whole) == 0) {
         return false; /* it is the id of another one */
     }
     if (finds_only(s, n->by_name, text, id) || finds_only(s, n->by_name, low, id)) {

@@ -46,7 +46,7 @@ static void try_nobodys(const struct factor_touch *t, const uint8_t said[PKI_HAS
 int touch_parse(struct blob text, unsigned level, struct factor_touch *ret, struct errmsg *em)
 {
     int rc = factor_touch_parse(text, ret, em);
-    ret->escapes = level >= LEVEL_26;
+    ret->escapes = level >= LEVEL_29;
     return rc;
 }
 
@@ -106,7 +106,7 @@ static int by_provider(struct fsm_ctx *x, struct blob touch, const uint8_t said[
 {
     char name[NAME_MAX_BYTES + 1];
     struct errmsg em = ERRMSG_INIT;
-    int rc = x->v->level < LEVEL_27 ? 0 : provider_of(x->db, x->person.id, name);
+    int rc = x->v->level < LEVEL_29 ? 0 : provider_of(x->db, x->person.id, name);
     if (rc <= 0) {
         return rc;
     }

@@ -26,7 +26,7 @@ MSG_DECLARE(person_call, PERSON_CALL_FIELDS)
 
 /* The same in a command of the log, which has the request id itself. */
 #define PERSON_BODY_KEPT_FIRST 1024  /* below LEVEL_FACTORS */
-#define PERSON_BODY_KEPT_BEFORE 4096 /* below LEVEL_26; from there on it is kept whole */
+#define PERSON_BODY_KEPT_BEFORE 4096 /* below LEVEL_29; from there on it is kept whole */
 #define PERSON_BODY_KEPT_MAX CMD_BODY_MAX
 #define PERSON_PROOF_FIELDS(X, T)                         \
     X(T, 1, FIX, device_key, 32, MSG_REQUIRED)            \
@@ -35,7 +35,7 @@ MSG_DECLARE(person_call, PERSON_CALL_FIELDS)
     X(T, 4, STR, http, 16, MSG_REQUIRED)                  \
     X(T, 5, STR, target, PERSON_TARGET_MAX, MSG_REQUIRED) \
     X(T, 6, BIN, body, PERSON_BODY_KEPT_MAX, 0)           \
-    X(T, 7, FIX, body_hash, 32, 0) /* of a longer one; below LEVEL_26 */  \
+    X(T, 7, FIX, body_hash, 32, 0) /* of a longer one; below LEVEL_29 */  \
     X(T, 8, STR, address, ADDRESS_MAX_BYTES, 0)           \
     X(T, 9, STR, touch, PERSON_TOUCH_MAX, 0) /* from LEVEL_FACTORS on */
 MSG_DECLARE(person_proof, PERSON_PROOF_FIELDS)

@@ -90,7 +90,7 @@ MSG_DECLARE(authority_remove, AUTHORITY_REMOVE_FIELDS)
     X(T, 3, STR, reason, REASON_MAX_BYTES, 0)
 MSG_DECLARE(authority_vote, AUTHORITY_VOTE_FIELDS)
 
-/* Removes an authority that was to vote and has not caught up for AUTHORITY_WAIT_MAX_MS. Below LEVEL_26 only. */
+/* Removes an authority that was to vote and has not caught up for AUTHORITY_WAIT_MAX_MS. Below LEVEL_29 only. */
 #define AUTHORITY_EXPIRE_FIELDS(X, T)                              \
     X(T, 1, ID, node_id, 0, MSG_REQUIRED)
 MSG_DECLARE(authority_expire, AUTHORITY_EXPIRE_FIELDS)

@@ -57,17 +57,17 @@ EVENTS("grant_created", "grant_deleted")
 /* The subject may use the resource: a user, a team, or whoever administers a node or any node of a group. */
 #define GRANT_CREATE_FIELDS(X, T)                  \
     X(T, 1, ID, grant_id, 0, MSG_REQUIRED)         \
-    X(T, 2, STR, subject_kind, 16, MSG_REQUIRED) /* user, node, group; from LEVEL_26 on team, from LEVEL_27 on network */ \
+    X(T, 2, STR, subject_kind, 16, MSG_REQUIRED) /* user, node, group; from LEVEL_29 on team, network */ \
     X(T, 3, ID, subject_id, 0, MSG_REQUIRED)       \
     X(T, 4, ID, resource_id, 0, MSG_REQUIRED)      \
     X(T, 5, I64, expires_at_ms, 0, 0)     /* 0: never */ \
     X(T, 6, I64, max_session_ms, 0, 0)    /* 0: as long as it stands */ \
     X(T, 7, STR, hours, GRANT_HOURS_MAX_BYTES, 0) /* "mon-fri 08:00-18:00 +01:00" */ \
     X(T, 8, FLAG, approval, 0, 0)         /* a second person decides each time */ \
-    X(T, 9, STR, ssh_logins, SSH_LOGINS_MAX_BYTES, MSG_SINCE(LEVEL_26)) /* "dev,root"; "none"; "": as who they are */ \
-    X(T, 10, STR, pattern, RESOURCE_TEXT_MAX, MSG_SINCE(LEVEL_26)) /* "web-*", "prod/web-*"; resource_id is the cluster's then */ \
-    X(T, 11, STR, record, 8, MSG_SINCE(LEVEL_27)) /* try, must; "": nothing is recorded */ \
-    X(T, 12, STR, clipboard, 8, MSG_SINCE(LEVEL_27)) /* in, out, none; "": both ways */
+    X(T, 9, STR, ssh_logins, SSH_LOGINS_MAX_BYTES, MSG_SINCE(LEVEL_29)) /* "dev,root"; "none"; "": as who they are */ \
+    X(T, 10, STR, pattern, RESOURCE_TEXT_MAX, MSG_SINCE(LEVEL_29)) /* "web-*", "prod/web-*"; resource_id is the cluster's then */ \
+    X(T, 11, STR, record, 8, MSG_SINCE(LEVEL_29)) /* try, must; "": nothing is recorded */ \
+    X(T, 12, STR, clipboard, 8, MSG_SINCE(LEVEL_29)) /* in, out, none; "": both ways */
 MSG_DECLARE(grant_create, GRANT_CREATE_FIELDS)
 
 #define GRANT_DELETE_FIELDS(X, T) X(T, 1, ID, grant_id, 0, MSG_REQUIRED)

@@ -52,8 +52,8 @@ EVENTS("idp_created", "idp_deleted", "idp_joined", "idp_keys_confirmed")
     X(T, 2, STR, name, NAME_MAX_BYTES, MSG_REQUIRED) \
     X(T, 3, STR, issuer, IDP_URL_MAX, MSG_REQUIRED) \
     X(T, 4, STR, client_id, IDP_CLIENT_MAX, MSG_REQUIRED) \
-    X(T, 5, STR, ca, IDP_CA_MAX, MSG_SINCE(LEVEL_27)) /* Base64 */     \
-    X(T, 6, FLAG, local_allowed, 0, MSG_SINCE(LEVEL_27))
+    X(T, 5, STR, ca, IDP_CA_MAX, MSG_SINCE(LEVEL_29)) /* Base64 */     \
+    X(T, 6, FLAG, local_allowed, 0, MSG_SINCE(LEVEL_29))
 MSG_DECLARE(idp_create, IDP_CREATE_FIELDS)
 
 #define IDP_DELETE_FIELDS(X, T) X(T, 1, ID, idp_id, 0, MSG_REQUIRED)

@@ -63,7 +63,7 @@ enum session_event {
     X(T, 15, STR, reason, 64, 0)                        \
     X(T, 16, STR, organization_id, ORGANIZATION_MAX_BYTES, 0) \
     X(T, 17, STR, credential, RESOURCE_REF_MAX_BYTES, 0) /* SECRET_*: its name */ \
-    X(T, 18, ID, recording_id, 0, MSG_SINCE(LEVEL_27)) /* at the entry node */
+    X(T, 18, ID, recording_id, 0, MSG_SINCE(LEVEL_29)) /* at the entry node */
 MSG_DECLARE(session_report, SESSION_REPORT_FIELDS)
 
 /* Somebody looks at its recording. */

@@ -74,7 +74,7 @@ EVENTS("user_code_created", "user_created", "user_disabled", "user_enabled", "us
     X(T, 6, ID, binding_id, 0, 0)                     /* these three from LEVEL_RIGHTS on: */ \
     X(T, 7, STR, role, ROLE_MAX_BYTES, 0)             /* wire/right.h; "": none */ \
     X(T, 8, STR, organization_id, ORGANIZATION_MAX_BYTES, 0) \
-    X(T, 9, FLAG, robot, 0, MSG_SINCE(LEVEL_26)) /* the code logs in as often as it is shown, each time for some hours */
+    X(T, 9, FLAG, robot, 0, MSG_SINCE(LEVEL_29)) /* the code logs in as often as it is shown, each time for some hours */
 MSG_DECLARE(user_create, USER_CREATE_FIELDS)
 
 /* Another code, for another device. */
@@ -83,7 +83,7 @@ MSG_DECLARE(user_create, USER_CREATE_FIELDS)
     X(T, 2, ID, code_id, 0, MSG_REQUIRED)     \
     X(T, 3, FIX, code_hash, 32, MSG_REQUIRED) \
     X(T, 4, I64, code_expires_at_ms, 0, MSG_REQUIRED) \
-    X(T, 5, FLAG, robot, 0, MSG_SINCE(LEVEL_26)) /* as in user_create */
+    X(T, 5, FLAG, robot, 0, MSG_SINCE(LEVEL_29)) /* as in user_create */
 MSG_DECLARE(user_code, USER_CODE_FIELDS)
 
 #define USER_SET_FIELDS(X, T)             \

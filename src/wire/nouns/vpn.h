@@ -88,9 +88,9 @@ EVENTS("vpn_created", "vpn_deleted", "vpn_disabled", "vpn_enabled", "vpn_fenced"
     X(T, 4, STR, network, VPN_NETWORK_MAX_BYTES, MSG_REQUIRED)                   \
     X(T, 5, LIST, nodes, VPN_NODES_MAX, MSG_REQUIRED) /* of str: names or ids */ \
     X(T, 6, STR, address, VPN_NETWORK_MAX_BYTES, 0)                              \
-    X(T, 7, STR, peer, VPN_PEER_MAX, MSG_SINCE(LEVEL_27)) /* WireGuard's configuration, without secrets */ \
-    X(T, 8, STR, credential_ref, RESOURCE_REF_MAX_BYTES, MSG_SINCE(LEVEL_27))   \
-    X(T, 9, STR, real_network, VPN_NETWORK_MAX_BYTES, MSG_SINCE(LEVEL_28))       \
+    X(T, 7, STR, peer, VPN_PEER_MAX, MSG_SINCE(LEVEL_29)) /* WireGuard's configuration, without secrets */ \
+    X(T, 8, STR, credential_ref, RESOURCE_REF_MAX_BYTES, MSG_SINCE(LEVEL_29))   \
+    X(T, 9, STR, real_network, VPN_NETWORK_MAX_BYTES, MSG_SINCE(LEVEL_29))       \
     X(T, 10, STR, nat, 16, MSG_SINCE(LEVEL_29)) /* "off", or none */
 MSG_DECLARE(vpn_create, VPN_CREATE_FIELDS)
 

@@ -73,12 +73,12 @@ EVENTS("workload_approved", "workload_changed", "workload_created", "workload_de
     X(T, 2, STR, name, NAME_MAX_BYTES, MSG_REQUIRED)                  \
     X(T, 3, STR, manifest, WORKLOAD_MANIFEST_MAX, MSG_REQUIRED) /* wire/workload_spec.h */ \
     X(T, 4, LIST, nodes, WORKLOAD_PLACES_MAX, MSG_REQUIRED)     /* of str */ \
-    X(T, 5, FLAG, rollout, 0, MSG_SINCE(LEVEL_27)) /* a few nodes at a time; the rest as in rollout_start */ \
-    X(T, 6, LIST, canary, ROLLOUT_RINGS_MAX, MSG_SINCE(LEVEL_27))                       \
-    X(T, 7, LIST, rings, ROLLOUT_RINGS_MAX, MSG_SINCE(LEVEL_27))                        \
-    X(T, 8, U64, at_most, 0, MSG_SINCE(LEVEL_27))                                       \
-    X(T, 9, U64, window_ms, 0, MSG_SINCE(LEVEL_27))                                     \
-    X(T, 10, U64, watch_ms, 0, MSG_SINCE(LEVEL_27))
+    X(T, 5, FLAG, rollout, 0, MSG_SINCE(LEVEL_29)) /* a few nodes at a time; the rest as in rollout_start */ \
+    X(T, 6, LIST, canary, ROLLOUT_RINGS_MAX, MSG_SINCE(LEVEL_29))                       \
+    X(T, 7, LIST, rings, ROLLOUT_RINGS_MAX, MSG_SINCE(LEVEL_29))                        \
+    X(T, 8, U64, at_most, 0, MSG_SINCE(LEVEL_29))                                       \
+    X(T, 9, U64, window_ms, 0, MSG_SINCE(LEVEL_29))                                     \
+    X(T, 10, U64, watch_ms, 0, MSG_SINCE(LEVEL_29))
 MSG_DECLARE(workload_apply, WORKLOAD_APPLY_FIELDS)
 
 /* A container gets the privileges of its manifest: it is that one that was looked at. */

@@ -119,7 +119,7 @@ static int audit_lease(struct fsm_ctx *x, const char *event, const char *id, con
     for (size_t i = 0; rc == 1 && i < ARRAY_SIZE(texts); i++) {
         fsm_json_text(&j, texts[i], db_col_text(st, texts[i]));
     }
-    if (rc == 1 && x->v->level >= LEVEL_27) {
+    if (rc == 1 && x->v->level >= LEVEL_29) {
         put_right(x, &j, db_col_text(st, "grant_id"));
     }
     if (rc == 1) {
@@ -330,7 +330,7 @@ static int find_person(struct fsm_ctx *x, const struct fsm_node *entry, struct a
     bool revoked = false;
     bool disabled = false;
     struct db_stmt *st = db_prepare(
-        x->db, x->v->level >= LEVEL_27 ? WHO_("coalesce(d.organization_id, '')") : WHO_("''"));
+        x->db, x->v->level >= LEVEL_29 ? WHO_("coalesce(d.organization_id, '')") : WHO_("''"));
     db_bind_text(st, a->key);
     int rc = db_step(st);
     if (rc == 1) {
@@ -487,7 +487,7 @@ static int extend_lease(struct fsm_ctx *x, const struct grant_found *g, const ch
 /* The bare name leads to a lease for which it was asked for; what was asked for as prod/db1 is not what db1 means. */
 static int note_name(struct fsm_ctx *x, const struct asking *a, const char *id, bool fresh)
 {
-    if (x->v->level < LEVEL_26 || (!a->by_name && !fresh)) {
+    if (x->v->level < LEVEL_29 || (!a->by_name && !fresh)) {
         return 0;
     }
     struct db_stmt *st = db_prepare(
@@ -686,5 +686,5 @@ int fsm_lease_approve(struct fsm_ctx *x, const struct lease_approve *b)
 ROWS(leases,
      .find = {.noun = "lease", .list = "rap lease list", QUERY_IDS("service_channel_leases", "id")},
      .said = {.by_part = PART_OF("service_channel_leases", "id")},
-     .query = {{.level = LEVEL_27, LEASE_QUERIES(FSM_SQL_LEASE_NOW)},
+     .query = {{.level = LEVEL_29, LEASE_QUERIES(FSM_SQL_LEASE_NOW)},
                {.level = LEVEL_ACCESS, LEASE_QUERIES(FSM_SQL_LEASE)}});

@@ -7,7 +7,7 @@
 #include "wire/workspace_batch.h"
 
 #define FSM_SQL_LEASE FSM_SQL_LEASE_("")
-/* From LEVEL_27 on: by which way a desktop's batches go, and what they are. */
+/* From LEVEL_29 on: by which way a desktop's batches go, and what they are. */
 #define FSM_SQL_LEASE_NOW                                                                     \
     FSM_SQL_LEASE_(", CASE WHEN r.protocol IN ('vnc', 'rdp') THEN '" BATCH_PATH_HEAD           \
                    "' || l.resource_id || '" BATCH_PATH_TAIL "' END AS stream_path, CASE WHEN" \
@@ -50,7 +50,7 @@ int fsm_leases_forget_node(struct fsm_ctx *x, const char *node_id);
 /* The nodes that leases let this node reach: a statement with the column node_id, ?1 bound. */
 struct db_stmt *fsm_leases_peers(struct db *state, const char *node_id);
 
-/* For a grant that demands a recording: refuses a lease that nobody could record. From LEVEL_27 on. */
+/* For a grant that demands a recording: refuses a lease that nobody could record. From LEVEL_29 on. */
 int fsm_lease_recorded(struct fsm_ctx *x, const char *entry, const char *resource,
                        const char *name);
 /* Returns 1 when the lease's next grant demands a recording and its present grant does not. What is open may then be

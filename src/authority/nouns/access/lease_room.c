@@ -49,7 +49,7 @@ struct leases_there {
 static int look_there(struct fsm_ctx *x, const char *entry, const char *resource,
                       struct leases_there *ret)
 {
-    struct db_stmt *st = db_prepare(x->db, x->v->level >= LEVEL_26 ? THERE_(LOGINS_BYTES)
+    struct db_stmt *st = db_prepare(x->db, x->v->level >= LEVEL_29 ? THERE_(LOGINS_BYTES)
                                                                    : THERE_("0 * ?3"));
     db_bind_text(st, entry);
     db_bind_text(st, resource);
@@ -66,7 +66,7 @@ static int look_there(struct fsm_ctx *x, const char *entry, const char *resource
 int fsm_lease_room(struct fsm_ctx *x, const char *entry, const char *resource)
 {
     struct leases_there there = {0};
-    bool now = x->v->level >= LEVEL_26;
+    bool now = x->v->level >= LEVEL_29;
     int rc = look_there(x, entry, resource, &there);
     if (rc == 0 && now && (there.count >= LEASES_OF_NODE_MAX || there.bytes > LEASES_BYTES_MAX)) {
         rc = make_room(x, entry, resource);
@@ -99,7 +99,7 @@ int fsm_lease_room(struct fsm_ctx *x, const char *entry, const char *resource)
 bool leases_overdue(struct fsm *f, int64_t now_ms)
 {
     struct db_stmt *st = db_prepare(
-        f->db, fsm_level(f) >= LEVEL_27        ? DUE_OR_DEVICES(DEVICE_FORGOTTEN("?2"))
+        f->db, fsm_level(f) >= LEVEL_29        ? DUE_OR_DEVICES(DEVICE_FORGOTTEN("?2"))
                : fsm_level(f) >= LEVEL_FACTORS ? DUE_OR_DEVICES("expires_at <= ?2")
                                                : DUE " AND ?2 > 0");
     db_bind_int(st, now_ms);

@@ -100,7 +100,7 @@ static int check_protocol(struct fsm_ctx *x, struct blob protocol)
 static int take_name(struct fsm_ctx *x, struct blob name, char ret[NAME_MAX_BYTES + 1])
 {
     const char *text = (const char *)name.data;
-    if (x->v->level < LEVEL_26 && !text_is_name(text, name.len)) {
+    if (x->v->level < LEVEL_29 && !text_is_name(text, name.len)) {
         return fsm_refuse(x, -ERR_INVALID,
                           "a resource name is 1 to 63 of a-z, 0-9 and -, with no - at either end");
     }
@@ -300,7 +300,7 @@ COMMAND(resource_set, IN_CLUSTER, UNCONFIRMED, .judge = judge_set,
 /* Who was given one thing is not connected to it by the name of another. */
 static int end_leases_elsewhere(struct fsm_ctx *x, const char *id, const struct resource_set *b)
 {
-    if (x->v->level < LEVEL_27) {
+    if (x->v->level < LEVEL_29) {
         return 0;
     }
     struct db_stmt *st = db_prepare(
@@ -456,7 +456,7 @@ ROWS(resources,
               " organization_id || '/' || name = ?1)) LIMIT 2",
           .by_part = PART_OF("organization_resources", "id")},
      .query = {
-         {.level = LEVEL_26,
+         {.level = LEVEL_29,
           .one = FSM_SQL_RESOURCE_NOW " WHERE r.id = ?",
           .page = FSM_SQL_RESOURCE_NOW " WHERE r.id > ?1 ORDER BY r.id LIMIT ?2"},
          {.level = LEVEL_ACCESS,

@@ -21,7 +21,7 @@ bool resource_by_alias(struct prepare *p, const char *host, struct blob device_k
     hex_encode(device_key.data, device_key.len, key);
     struct db_stmt *st = db_prepare(
         fsm_db(p->fsm),
-        fsm_level(p->fsm) >= LEVEL_26
+        fsm_level(p->fsm) >= LEVEL_29
             ? BY_ALIAS_("SELECT r.id FROM " FSM_GRANTS_OF_USER(USER_OF_KEY))
             : BY_ALIAS_("SELECT resource_id FROM access_grants WHERE subject_kind = 'user' AND"
                         " subject_id = " USER_OF_KEY));
@@ -47,7 +47,7 @@ static const char *sql_by_name(struct prepare *p, const char *key)
                                     "SELECT 1 FROM admin_devices WHERE public_key = ?");
     db_bind_text(st, key);
     bool person = fsm_exists(st) == 1;
-    if (fsm_level(p->fsm) >= LEVEL_26) {
+    if (fsm_level(p->fsm) >= LEVEL_29) {
         return person ? BY_NAME_("SELECT r.id FROM " FSM_GRANTS_OF_USER(
                             USER_OF_KEY) " WHERE r.name = ?2")
                       : BY_NAME_("SELECT r.id FROM " FSM_GRANTS_OF_NODE("?3") " WHERE r.name = ?2");

@@ -172,7 +172,7 @@ static int find_owner(struct fsm_ctx *x, const struct session_report *b, const c
         (void)snprintf(ret->user, sizeof ret->user, "%s", db_col_text(st, "user_id"));
     }
     db_done(st);
-    if (others && x->v->level >= LEVEL_26) {
+    if (others && x->v->level >= LEVEL_29) {
         return fsm_refuse(x, -ERR_DENIED, "session %s is open at another node", id);
     }
     return rc < 0 ? rc : known;
@@ -214,7 +214,7 @@ static int end_session(struct fsm_ctx *x, const char *id, const char *reason);
 static int end_forgotten(struct fsm_ctx *x, const char *egress_node_id)
 {
     struct node_ids all = {0};
-    if (x->v->level < LEVEL_26) {
+    if (x->v->level < LEVEL_29) {
         return 0;
     }
     struct db_stmt *st = db_prepare(
@@ -252,13 +252,13 @@ int fsm_session_report(struct fsm_ctx *x, const struct session_report *given)
     }
     int known = find_owner(x, b, fsm_id(&b->session_id, id), egress.id, &owner);
     int told = known < 0 ? known : is_audited(x, id, b->event);
-    if (told == 0 && known == 1 && x->v->level >= LEVEL_26) {
+    if (told == 0 && known == 1 && x->v->level >= LEVEL_29) {
         told = is_over(x, id, b->event); /* the event may have left the state */
     }
     if (told < 0) {
         return told;
     }
-    rc = x->v->level >= LEVEL_26 ? name_as_known(x, &own, &said) : 0;
+    rc = x->v->level >= LEVEL_29 ? name_as_known(x, &own, &said) : 0;
     if (rc == 0 && told == 0 && known == 0 &&
         (b->event == SESSION_OPENED || b->event == SESSION_CLOSED)) {
         rc = insert_session(x, b, id, &owner);
@@ -327,7 +327,7 @@ int fsm_sessions_forget_node(struct fsm_ctx *x, const char *node_id, const char 
 ROWS(sessions,
      .find = {.noun = "session", .list = "rap session list", QUERY_IDS("access_sessions", "id")},
      .said = {.by_part = PART_OF("access_sessions", "id")},
-     .query = {{.level = LEVEL_27,
+     .query = {{.level = LEVEL_29,
                 .one = FSM_SQL_SESSION_NOW " WHERE s.id = ?",
                 .page = FSM_SQL_SESSION_NOW " WHERE s.id > ?1 ORDER BY s.id LIMIT ?2",
                 .status = "open",

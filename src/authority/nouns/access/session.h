@@ -5,7 +5,7 @@
 #include "authority/state/fsm_impl.h"
 #include "authority/state/rows.h"
 
-/* From LEVEL_27 on. */
+/* From LEVEL_29 on. */
 #define FSM_SQL_SESSION_NOW                                                                   \
     "SELECT s.id, s.cluster_id, s.login, s.user_id, s.device_name, s.resource_id,"             \
     " s.resource_name, s.lease_id, s.entry_node_id, e.name AS entry_node_name,"                \

@@ -284,7 +284,7 @@ int fsm_workspace_gate(struct fsm_ctx *x, const struct workspace_gate *b)
 
 ROWS(workspace_gates,
      .find = {.noun = "gate", .list = "rap workspace gates", QUERY_IDS("workspace_gates", "id")},
-     .query = {{.level = LEVEL_27,
+     .query = {{.level = LEVEL_29,
                 .one = GATE " WHERE g.id = ?",
                 .page = GATE " WHERE g.id > ?1 ORDER BY g.id LIMIT ?2"}});
 
@@ -307,7 +307,7 @@ int fsm_clipboard_set(struct fsm_ctx *x, struct blob way, const char *grant_id)
 
 void fsm_clipboard_tell(const struct fsm_ctx *x, struct db_stmt *grant, struct fsm_json *ret)
 {
-    if (x->v->level >= LEVEL_27) {
+    if (x->v->level >= LEVEL_29) {
         fsm_json_text(ret, "clipboard", db_col_text(grant, "clipboard"));
     }
 }
@@ -368,4 +368,4 @@ static const struct told_way ways[] = {
     {0},
 };
 
-const struct telling workspace_telling = {.since = LEVEL_27, .cut = cut, .ways = ways};
+const struct telling workspace_telling = {.since = LEVEL_29, .cut = cut, .ways = ways};

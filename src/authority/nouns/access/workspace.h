@@ -12,7 +12,7 @@ const char *workspace_next_gate(struct db *db, const char *node, const char *kin
 int workspace_put_report(struct db *db, const char *node, const char *node_name, const char *kind,
                          const char *fault, struct mp_writer *w, struct mp_doc *d);
 
-/* Stores which way a grant lets the clipboard of desktops go: in, out or none; "": both ways. From LEVEL_27 on. */
+/* Stores which way a grant lets the clipboard of desktops go: in, out or none; "": both ways. From LEVEL_29 on. */
 int fsm_clipboard_set(struct fsm_ctx *x, struct blob way, const char *grant_id);
 /* Adds the clipboard's way to the details of an audit event, from a row of grants. */
 void fsm_clipboard_tell(const struct fsm_ctx *x, struct db_stmt *grant, struct fsm_json *ret);

@@ -314,12 +314,12 @@ ROWS(releases,
               .names = "SELECT version AS name FROM releases"},
      .said = {.by_name = "SELECT id FROM releases WHERE version = ?1 OR channel = ?1",
               .by_part = PART_OF("releases", "id")},
-     .query = {{.level = LEVEL_27,
+     .query = {{.level = LEVEL_29,
                 .one = FSM_SQL_RELEASE " WHERE r.id = ?",
                 .page = FSM_SQL_RELEASE " WHERE r.id > ?1 ORDER BY r.id LIMIT ?2"}});
 
 ROWS(release_keys, .find = {.noun = "list of release keys", .list = "rap release keys"},
-     .query = {{.level = LEVEL_27,
+     .query = {{.level = LEVEL_29,
                 .page = FSM_SQL_RELEASE_KEYS " WHERE k.cluster_id > ?1 ORDER BY k.cluster_id"
                                              " LIMIT ?2"}});
 

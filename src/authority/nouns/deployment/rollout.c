@@ -22,7 +22,7 @@
 bool rollout_holds_levels(struct fsm *f)
 {
     int64_t open = 0;
-    return fsm_level(f) >= LEVEL_27 &&
+    return fsm_level(f) >= LEVEL_29 &&
            fsm_one_int(db_prepare(fsm_db(f), "SELECT count(*) FROM rollouts WHERE status IN"
                                              " (" ROLLOUT_OPEN ") AND workload_id IS NULL"),
                        &open) == 1 &&
@@ -461,6 +461,6 @@ ROWS(rollouts,
                          ")",
               .by_name2 = "SELECT o.id FROM rollouts o JOIN workloads w ON w.id = o.workload_id"
                           " WHERE w.name = ?1"},
-     .query = {{.level = LEVEL_27,
+     .query = {{.level = LEVEL_29,
                 .one = FSM_SQL_ROLLOUT " WHERE o.id = ?",
                 .page = FSM_SQL_ROLLOUT " WHERE o.id > ?1 ORDER BY o.id LIMIT ?2"}});

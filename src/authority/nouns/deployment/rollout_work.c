@@ -72,7 +72,7 @@ int rollout_work_forget(struct fsm_ctx *x, const char *workload)
         "DELETE FROM rollouts WHERE workload_id = ?",
     };
     int rc = 0;
-    for (size_t i = 0; rc == 0 && x->v->level >= LEVEL_27 && i < ARRAY_SIZE(sql); i++) {
+    for (size_t i = 0; rc == 0 && i < ARRAY_SIZE(sql); i++) {
         rc = run_on(x, sql[i], workload);
     }
     return rc;
@@ -85,7 +85,7 @@ int rollout_work_judge(struct prepare *p, struct blob name, const struct uuid *i
     struct workload_spec spec;
     struct errmsg unread = ERRMSG_INIT; /* what a later release wrote */
     char text[UUID_TEXT_MAX];
-    if (fsm_level(p->fsm) < LEVEL_27) {
+    if (fsm_level(p->fsm) < LEVEL_29) {
         return 0; /* there are none */
     }
     uuid_format(id, text);
@@ -244,9 +244,6 @@ static int begin(struct fsm_ctx *x, const struct begin *b)
 
 int rollout_work_brought(struct fsm_ctx *x, const char *workload, struct blob manifest)
 {
-    if (x->v->level < LEVEL_27) {
-        return 0; /* there are none */
-    }
     struct db_stmt *st = db_prepare(
         x->db, "SELECT 1 FROM rollouts o JOIN workloads w ON w.id = o.workload_id WHERE w.id = ?1"
                " AND o.status = 'done' AND w.manifest = ?2");

@@ -36,14 +36,10 @@ int workload_check_room(struct fsm_ctx *x, const char *id, size_t len)
     db_bind_text(st, id);
     int rc = fsm_one_int(st, &count);
     if (rc >= 0) {
-        st = db_prepare(x->db,
-                        x->v->level >= LEVEL_27
-                            ? "SELECT coalesce(sum(max(length(CAST(w.manifest AS BLOB)), coalesce("
-                              "length(CAST(o.manifest AS BLOB)), 0))), 0) FROM workloads w LEFT"
-                              " JOIN rollouts o ON o.workload_id = w.id AND o.status IN"
-                              " (" ROLLOUT_OPEN ", 'unapproved') WHERE w.id <> ?"
-                            : "SELECT coalesce(sum(length(CAST(manifest AS BLOB))), 0)"
-                              " FROM workloads WHERE id <> ?");
+        st = db_prepare(x->db, "SELECT coalesce(sum(max(length(CAST(w.manifest AS BLOB)), coalesce("
+                               "length(CAST(o.manifest AS BLOB)), 0))), 0) FROM workloads w LEFT"
+                               " JOIN rollouts o ON o.workload_id = w.id AND o.status IN"
+                               " (" ROLLOUT_OPEN ", 'unapproved') WHERE w.id <> ?");
         db_bind_text(st, id);
         rc = fsm_one_int(st, &bytes);
     }
@@ -69,10 +65,6 @@ static int judge_apply(struct prepare *p, const void *body)
 {
     const struct workload_apply *b = body;
     struct workload_spec spec;
-    if (fsm_level(p->fsm) < LEVEL_27 && workload_asks_privileges(b->manifest)) {
-        return errmsg_set(p->em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(p->fsm),
-                          "a manifest with privileges", LEVEL_27);
-    }
     int rc = workload_spec_parse(b->manifest, &spec, NULL, p->em);
     if (rc == 0 && !b->rollout &&
         (b->canary.count > 0 || b->rings.count > 0 || b->at_most > 0 || b->window_ms > 0 ||
@@ -150,9 +142,6 @@ int workload_digest(struct fsm_ctx *x, const char *id, struct blob manifest,
 static int ask_approval(struct fsm_ctx *x, const char *id, struct blob manifest)
 {
     char digest[WORKLOAD_DIGEST_SIZE];
-    if (x->v->level < LEVEL_27) {
-        return 0;
-    }
     int rc = workload_digest(x, id, manifest, digest);
     bool needed = digest[0] != '\0';
     if (rc != 0) {
@@ -167,15 +156,9 @@ static int ask_approval(struct fsm_ctx *x, const char *id, struct blob manifest)
     return db_run(st);
 }
 
-static const char *sql_workload(const struct fsm_ctx *x)
-{
-    return x->v->level >= LEVEL_27 ? FSM_SQL_WORKLOAD " WHERE w.id = ?"
-                                   : FSM_SQL_WORKLOAD_26 " WHERE w.id = ?";
-}
-
 static int put(struct fsm_ctx *x, const char *id)
 {
-    return fsm_doc_put(x, sql_workload(x), id);
+    return fsm_doc_put(x, FSM_SQL_WORKLOAD " WHERE w.id = ?", id);
 }
 
 /* What is run there, and where, is in the audit for good. on_its_way: of the manifest that a rollout brings. */
@@ -184,14 +167,13 @@ static int audit(struct fsm_ctx *x, const char *event, const char *id, bool on_i
     static const char *const columns[] = {"name", "manifest", "places", "digest"};
     struct fsm_json j;
     fsm_json_begin(&j);
-    const size_t count = ARRAY_SIZE(columns) - (x->v->level < LEVEL_27);
     struct db_stmt *st = db_prepare(
         x->db, on_its_way ? "SELECT w.name, o.manifest, w.places, o.digest FROM (" FSM_SQL_WORKLOAD
                             ") w JOIN rollouts o ON o.workload_id = w.id WHERE w.id = ?"
-                          : sql_workload(x));
+                          : FSM_SQL_WORKLOAD " WHERE w.id = ?");
     db_bind_text(st, id);
     int rc = db_step(st);
-    for (size_t i = 0; rc == 1 && i < count; i++) {
+    for (size_t i = 0; rc == 1 && i < ARRAY_SIZE(columns); i++) {
         const char *text = db_col_text(st, columns[i]);
         if (text != NULL) {
             fsm_json_text(&j, columns[i], text);
@@ -206,13 +188,9 @@ static int audit(struct fsm_ctx *x, const char *event, const char *id, bool on_i
 
 COMMAND(workload_apply, IN_CLUSTER, CONFIRMED, .judge = judge_apply,
         .asked = {ASKED(workload_apply, workload, apply, FRESH(workload_id), TEXT(name, "name"),
-                        TEXT(manifest, "manifest"), LIST(nodes, "nodes"),
-                        FLAG(rollout, "rollout", .since = LEVEL_27),
-                        LIST(canary, "canary", .since = LEVEL_27),
-                        LIST(rings, "ring", .since = LEVEL_27),
-                        NUMBER(at_most, "at_most", .since = LEVEL_27),
-                        TIME(window_ms, "window", .since = LEVEL_27),
-                        TIME(watch_ms, "watch", .since = LEVEL_27))});
+                        TEXT(manifest, "manifest"), LIST(nodes, "nodes"), FLAG(rollout, "rollout"),
+                        LIST(canary, "canary"), LIST(rings, "ring"), NUMBER(at_most, "at_most"),
+                        TIME(window_ms, "window"), TIME(watch_ms, "watch"))});
 int fsm_workload_apply(struct fsm_ctx *x, const struct workload_apply *b)
 {
     char id[UUID_TEXT_MAX];
@@ -382,12 +360,9 @@ ROWS(workloads,
               .names = "SELECT name FROM workloads"},
      .said = {.by_name = "SELECT id FROM workloads WHERE name = ?1",
               .by_part = PART_OF("workloads", "id")},
-     .query = {{.level = LEVEL_27,
+     .query = {{.level = LEVEL_29,
                 .one = FSM_SQL_WORKLOAD " WHERE w.id = ?",
-                .page = FSM_SQL_WORKLOAD " WHERE w.id > ?1 ORDER BY w.id LIMIT ?2"},
-               {.level = LEVEL_26,
-                .one = FSM_SQL_WORKLOAD_26 " WHERE w.id = ?",
-                .page = FSM_SQL_WORKLOAD_26 " WHERE w.id > ?1 ORDER BY w.id LIMIT ?2"}});
+                .page = FSM_SQL_WORKLOAD " WHERE w.id > ?1 ORDER BY w.id LIMIT ?2"}});
 
 struct db_stmt *workloads_of_role(struct db *db, const char *role)
 {

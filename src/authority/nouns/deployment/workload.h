@@ -9,16 +9,13 @@
 #define WORKLOAD_DIGEST_SIZE (2 * PKI_HASH_BYTES + 1)
 
 #define FSM_SQL_WORKLOAD                                                                            \
-    WORKLOAD_WITH_(", w.digest, w.applied_by, w.approved_by, (SELECT status FROM rollouts WHERE workload_id" \
-                   " = w.id) AS rollout")
-#define FSM_SQL_WORKLOAD_26 WORKLOAD_WITH_("") /* below LEVEL_27 */
-#define WORKLOAD_WITH_(more)                                                                        \
     "SELECT w.id, w.cluster_id, w.name, w.desired, w.manifest, (SELECT json_group_array(place) FROM" \
     " (SELECT CASE p.kind WHEN 'all' THEN 'all' WHEN 'node' THEN coalesce(n.name, p.ref) WHEN 'group'" \
     " THEN 'group:' || coalesce(g.name, p.ref) ELSE p.kind || ':' || p.ref END AS place"             \
     " FROM workload_places p LEFT JOIN nodes n ON p.kind = 'node' AND n.id = p.ref"                  \
     " LEFT JOIN node_groups g ON p.kind = 'group' AND g.id = p.ref WHERE p.workload_id = w.id"       \
-    " ORDER BY 1)) AS places, w.created_at, w.updated_at" more " FROM workloads w"
+    " ORDER BY 1)) AS places, w.created_at, w.updated_at, w.digest, w.applied_by, w.approved_by,"     \
+    " (SELECT status FROM rollouts WHERE workload_id = w.id) AS rollout FROM workloads w"
 
 /* Hosts that are to run the workload ?1: id, name, config_index. People's computers run none. */
 #define FSM_SQL_WORKLOAD_NODES                                                                       \

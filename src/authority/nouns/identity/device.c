@@ -59,11 +59,10 @@ static int take_code(struct fsm_ctx *x, struct blob hash, struct user_row *ret,
     char text[HEX32];
     char code_id[UUID_TEXT_MAX] = "";
     int64_t expires_at = 0;
-    struct db_stmt *st = db_prepare(
-        x->db, x->v->level >= LEVEL_27   ? CODES_("coalesce(c.robot, 0) AS robot,"
-                                                    " coalesce(c.organization_id, '') AS reach")
-               : x->v->level >= LEVEL_26 ? CODES_("coalesce(c.robot, 0) AS robot, '' AS reach")
-                                         : CODES_("0 AS robot, '' AS reach"));
+    struct db_stmt *st = db_prepare(x->db, x->v->level >= LEVEL_29
+                                               ? CODES_("coalesce(c.robot, 0) AS robot,"
+                                                        " coalesce(c.organization_id, '') AS reach")
+                                               : CODES_("0 AS robot, '' AS reach"));
     db_bind_text(st, fsm_hex(hash, text));
     int rc = db_step(st);
     if (rc == 1) {
@@ -113,7 +112,7 @@ static int make_room(struct fsm_ctx *x, const char *user_id, const char *login)
     if (x->v->level >= LEVEL_FACTORS) {
         struct db_stmt *st = db_prepare(
             x->db,
-            x->v->level >= LEVEL_26
+            x->v->level >= LEVEL_29
                 ? "SELECT id FROM admin_devices WHERE user_id = ? AND trust_state <> 'revoked'"
                   " AND (expires_at IS NULL OR expires_at > ?) ORDER BY expires_at IS NULL,"
                   " accredited_at IS NOT NULL, created_at, id LIMIT 1"
@@ -129,7 +128,7 @@ static int make_room(struct fsm_ctx *x, const char *user_id, const char *login)
         return rc < 0 ? rc
                       : fsm_refuse(x, -ERR_TOO_LARGE,
                                    "user %s has %d devices: revoke one first (`rap device list`)",
-                                   login, DEVICES_MAX_BEFORE_26);
+                                   login, DEVICES_MAX_BEFORE_29);
     }
     rc = end_at(x, id, x->now_ms);
     return rc != 0 ? rc : fsm_access_end(x, "device", id, "device_replaced");
@@ -165,7 +164,7 @@ int fsm_device_new(struct fsm_ctx *x, const char *user_id, const char *login, co
     db_bind_text(st, user_id);
     db_bind_int(st, x->now_ms);
     rc = fsm_one_int(st, &count);
-    const int64_t most = x->v->level >= LEVEL_26 ? DEVICES_MAX : DEVICES_MAX_BEFORE_26;
+    const int64_t most = x->v->level >= LEVEL_29 ? DEVICES_MAX : DEVICES_MAX_BEFORE_29;
     return rc < 0 ? rc : count >= most ? make_room(x, user_id, login) : 0;
 }
 
@@ -197,10 +196,8 @@ int fsm_device_signed_in(struct fsm_ctx *x, const char *user_id, const struct pe
 int fsm_device_vouched(struct fsm_ctx *x, const char *id, const char *idp_id, int64_t at_ms)
 {
     struct db_stmt *st = db_prepare(
-        x->db, x->v->level >= LEVEL_27
-                   ? "UPDATE admin_devices SET idp_id = ?1, vouched_at = ?2, expires_at = ?3"
-                     " WHERE id = ?4"
-                   : "UPDATE admin_devices SET idp_id = ?1, expires_at = ?3 WHERE id = ?4");
+        x->db, "UPDATE admin_devices SET idp_id = ?1, vouched_at = ?2, expires_at = ?3"
+               " WHERE id = ?4");
     db_bind_text(st, idp_id);
     db_bind_int(st, at_ms);
     db_bind_int(st, x->now_ms + SIGN_IN_LIFE_MS);
@@ -399,7 +396,7 @@ int fsm_devices_expire(struct fsm_ctx *x, int64_t before_ms)
     struct db_stmt *st = NULL;
     int rc = 0;
     for (int turn = 0; rc == 0 && turn < 2; turn++) {
-        st = db_prepare(x->db, x->v->level >= LEVEL_27
+        st = db_prepare(x->db, x->v->level >= LEVEL_29
                                    ? "SELECT id FROM admin_devices WHERE " DEVICE_FORGOTTEN(
                                          "?") " ORDER BY expires_at, id LIMIT ?"
                                    : "SELECT id FROM admin_devices WHERE expires_at <= ?"
@@ -482,7 +479,7 @@ int query_of_device(struct fsm *f, struct blob key, int64_t now_ms, struct mp_wr
     char reach[ORGANIZATION_MAX_BYTES + 1] = "";
     const unsigned level = fsm_level(f);
     struct db_stmt *st = db_prepare(
-        db, level >= LEVEL_27
+        db, level >= LEVEL_29
                 ? WHOSE_DEVICE(
                       ", coalesce(d.organization_id, '') AS reach") " AND coalesce(d.expires_at > "
                                                                     "?2, 1)"
@@ -495,7 +492,7 @@ int query_of_device(struct fsm *f, struct blob key, int64_t now_ms, struct mp_wr
     if (rc == 1) {
         (void)snprintf(user, sizeof user, "%s", db_col_text(st, "user_id"));
         (void)snprintf(reach, sizeof reach, "%s",
-                       level >= LEVEL_27 ? db_col_text(st, "reach") : "");
+                       level >= LEVEL_29 ? db_col_text(st, "reach") : "");
         mp_doc_str(w, &d, "login", db_col_text(st, "login"));
         mp_doc_str(w, &d, "device", db_col_text(st, "name"));
         mp_doc_str(w, &d, "device_id", db_col_text(st, "id"));
@@ -506,12 +503,10 @@ int query_of_device(struct fsm *f, struct blob key, int64_t now_ms, struct mp_wr
                           "nobody here knows this device, or it was revoked: `rap login --code "
                           "CODE`, with a code from an administrator");
     }
-    st = db_prepare(db, level >= LEVEL_27   ? THEIRS(OWN_SSH_LOGIN("?1"))
-                        : level >= LEVEL_26 ? THEIRS(OWN_SSH_LOGIN_26("?1"))
-                                            : THEIRS_BEFORE);
+    st = db_prepare(db, level >= LEVEL_29 ? THEIRS(OWN_SSH_LOGIN("?1")) : THEIRS_BEFORE);
     db_bind_text(st, user);
     db_bind_int(st, now_ms);
-    if (level >= LEVEL_26) {
+    if (level >= LEVEL_29) {
         db_bind_text(st, reach);
     }
     mp_doc_key(w, &d, "resources");

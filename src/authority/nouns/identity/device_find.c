@@ -24,7 +24,7 @@ bool device_owner(struct fsm *f, struct blob key, struct device_owner *ret)
     char hex[HEX32];
     struct db_stmt *st = fsm_select(
         f->db,
-        fsm_level(f) >= LEVEL_27        ? OWNER_(SIGNED_IN, "d.organization_id")
+        fsm_level(f) >= LEVEL_29        ? OWNER_(SIGNED_IN, "d.organization_id")
         : fsm_level(f) >= LEVEL_FACTORS ? OWNER_(SIGNED_IN, "''")
                                         : OWNER_("0 AS accredited, 0 AS ends_at", "''"),
         fsm_hex(key, hex));

@@ -31,7 +31,7 @@ static int need_person(struct fsm_ctx *x)
  * made would let it in when the key is over. */
 static int need_no_robot(struct fsm_ctx *x)
 {
-    int rc = x->v->level < LEVEL_26 ? 1 : touch_is_possible(x->db, x->person.id);
+    int rc = x->v->level < LEVEL_29 ? 1 : touch_is_possible(x->db, x->person.id);
     if (rc != 0) {
         return rc < 0 ? rc : 0;
     }
@@ -145,7 +145,7 @@ static int insert(struct fsm_ctx *x, const struct new_factor *f)
     db_bind_opt(st, blob_str(sealed));
     db_bind_int(st, x->now_ms);
     int rc = db_run(st);
-    if (rc != 0 || x->v->level < LEVEL_27) {
+    if (rc != 0 || x->v->level < LEVEL_29) {
         return rc;
     }
     /* What it signs in reaches no further than the device that it was made on. */
@@ -322,5 +322,5 @@ ROWS(factors,
               .list = "rap factor list",
               QUERY_IDS("admin_factors", "id")},
      .said = {.by_part = PART_OF("admin_factors", "id")},
-     .query = {{.level = LEVEL_27, .run = query_factors_now},
+     .query = {{.level = LEVEL_29, .run = query_factors_now},
                {.level = LEVEL_FACTORS, .run = query_factors}});

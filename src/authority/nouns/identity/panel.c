@@ -131,4 +131,4 @@ static int query_panel(struct db *db, const struct query_args *args, struct mp_w
     return rc;
 }
 
-ROWS(panels, .query = {{.level = LEVEL_27, .run = query_panel}});
+ROWS(panels, .query = {{.level = LEVEL_29, .run = query_panel}});

@@ -80,7 +80,7 @@ static int check_factor(struct fsm_ctx *x, const struct sign_in *in,
                         const uint8_t said[PKI_HASH_BYTES], struct signing *ret,
                         struct touch_by *ret_by)
 {
-    const char *by_login = x->v->level < LEVEL_26 ? USER_BY "login = ?"
+    const char *by_login = x->v->level < LEVEL_29 ? USER_BY "login = ?"
                                                   : USER_BY "login = lower(?)";
     struct factor_touch t;
     int rc = in->login.len == 0 ? 1 : find_user(x, by_login, in->login, ret);
@@ -125,13 +125,12 @@ static int use_up(struct fsm_ctx *x, const struct touch_by *by, uint64_t totp_st
 static int check_vouched(struct fsm_ctx *x, const struct signing *u)
 {
     char idp[NAME_MAX_BYTES + 1] = "";
-    if (x->v->level < LEVEL_26) {
+    if (x->v->level < LEVEL_29) {
         return 0;
     }
-#define VOUCHED_ \
-    "SELECT coalesce(i.name, '') AS name FROM idp_people p LEFT JOIN idps i ON i.id = p.idp_id WHERE p.user_id = ?"
-    struct db_stmt *st = db_prepare(x->db, x->v->level >= LEVEL_27 ? VOUCHED_ " AND p.joined = 0"
-                                                                   : VOUCHED_);
+    struct db_stmt *st = db_prepare(
+        x->db, "SELECT coalesce(i.name, '') AS name FROM idp_people p LEFT JOIN idps i ON i.id = "
+               "p.idp_id WHERE p.user_id = ? AND p.joined = 0");
     db_bind_text(st, u->id);
     int rc = db_step(st);
     if (rc == 1) {
@@ -155,7 +154,7 @@ static int find_reach(struct fsm_ctx *x, const struct touch_by *by,
                       char ret[ORGANIZATION_MAX_BYTES + 1])
 {
     ret[0] = '\0';
-    if (x->v->level < LEVEL_27) {
+    if (x->v->level < LEVEL_29) {
         return 0;
     }
     struct db_stmt *st = db_prepare(

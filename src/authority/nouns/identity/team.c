@@ -209,7 +209,7 @@ int fsm_team_member(struct fsm_ctx *x, const struct team_member *b)
 
 int fsm_teams_forget_user(struct fsm_ctx *x, const char *user_id)
 {
-    if (x->v->level < LEVEL_26) {
+    if (x->v->level < LEVEL_29) {
         return 0;
     }
     struct db_stmt *st = db_prepare(x->db, "DELETE FROM team_members WHERE user_id = ?");
@@ -336,6 +336,6 @@ ROWS(teams,
               .by_name = "SELECT id FROM teams WHERE name = ?",
               .names = "SELECT name FROM teams"},
      .said = {.by_name = "SELECT id FROM teams WHERE name = ?1", .by_part = PART_OF("teams", "id")},
-     .query = {{.level = LEVEL_26,
+     .query = {{.level = LEVEL_29,
                 .one = TEAM_NAMED " WHERE q.id = ?",
                 .page = FSM_SQL_TEAM " WHERE t.id > ?1 ORDER BY t.id LIMIT ?2"}});

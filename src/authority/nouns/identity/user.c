@@ -81,7 +81,7 @@ static int find_reach(struct fsm_ctx *x, const struct user_row *u, struct blob o
 {
     int64_t count = 0;
     ret[0] = '\0';
-    int rc = x->v->level < LEVEL_27 || x->person.id[0] == '\0'
+    int rc = x->v->level < LEVEL_29 || x->person.id[0] == '\0'
                  ? 1
                  : fsm_person_has(x, RIGHT_ORGANIZATION_ADMIN, blob_of(NULL, 0));
     if (rc != 0) {
@@ -140,10 +140,8 @@ static int insert_code(struct fsm_ctx *x, const struct user_row *u, struct blob 
     db_bind_int(st, expires_at_ms);
     rc = db_run(st);
     if (rc == 0 && (robot || reach[0] != '\0')) {
-        st = db_prepare(x->db, x->v->level >= LEVEL_27
-                                   ? "UPDATE admin_login_codes SET robot = nullif(?1, 0),"
-                                     " organization_id = nullif(?2, '') WHERE id = ?3"
-                                   : "UPDATE admin_login_codes SET robot = ?1 WHERE id = ?3");
+        st = db_prepare(x->db, "UPDATE admin_login_codes SET robot = nullif(?1, 0),"
+                               " organization_id = nullif(?2, '') WHERE id = ?3");
         db_bind_int(st, robot);
         db_bind_text(st, reach);
         db_bind_text(st, id);
@@ -156,7 +154,7 @@ static int insert_code(struct fsm_ctx *x, const struct user_row *u, struct blob 
 static int take_login(struct fsm_ctx *x, struct blob login, char ret[NAME_MAX_BYTES + 1])
 {
     const char *text = (const char *)login.data;
-    if (x->v->level < LEVEL_26 && !text_is_name(text, login.len)) {
+    if (x->v->level < LEVEL_29 && !text_is_name(text, login.len)) {
         return fsm_refuse(x, -ERR_INVALID,
                           "a user name is 1 to 63 of a-z, 0-9 and -, with no - at either end");
     }
@@ -242,7 +240,7 @@ COMMAND(user_create, IN_EACH(organization_id, "SELECT ?1 AS organization_id"), C
                         MADE_BY(binding_id, .make = make_binding, .since = LEVEL_RIGHTS),
                         TEXT(role, "role", .since = LEVEL_RIGHTS),
                         TEXT(organization_id, "organization_id", .since = LEVEL_RIGHTS),
-                        FLAG(robot, "robot", .since = LEVEL_26))});
+                        FLAG(robot, "robot", .since = LEVEL_29))});
 
 int fsm_user_create(struct fsm_ctx *x, const struct user_create *b)
 {
@@ -277,7 +275,7 @@ int fsm_user_create(struct fsm_ctx *x, const struct user_create *b)
 COMMAND(user_code, IN_ORGANIZATIONS_OF_USER, CONFIRMED, .about_people = true,
         .asked = {ASKED(user_code, user, code, AT(user_id, users), FRESH(code_id),
                         HEX(code_hash, "code_hash"), ENDS(code_expires_at_ms, "ttl", CODE_LIFE_MS),
-                        FLAG(robot, "robot", .since = LEVEL_26))});
+                        FLAG(robot, "robot", .since = LEVEL_29))});
 
 int fsm_user_code(struct fsm_ctx *x, const struct user_code *b)
 {
@@ -322,7 +320,7 @@ COMMAND(user_set, IN_ORGANIZATIONS_OF_USER, CONFIRMED_UNLESS(disabled), TAKES_AW
 /* Who disables a robot ends its key, and what jobs logged in by it: enabled again it needs another one. */
 static int end_robot(struct fsm_ctx *x, const char *user_id)
 {
-    if (x->v->level < LEVEL_27) {
+    if (x->v->level < LEVEL_29) {
         return 0;
     }
     struct db_stmt *st = db_prepare(
@@ -468,7 +466,7 @@ ROWS(users,
               .names = "SELECT login AS name FROM admin_users"},
      .said = {.by_name = "SELECT id FROM admin_users WHERE login = ?1",
               .by_part = PART_OF("admin_users", "id")},
-     .query = {{.level = LEVEL_27,
+     .query = {{.level = LEVEL_29,
                 .one = USER_WITH_TEAMS " WHERE q.id = ?",
                 .page = USER_WITH_TEAMS " WHERE q.id > ?1 ORDER BY q.id LIMIT ?2"},
                {.level = LEVEL_RIGHTS,

@@ -36,7 +36,7 @@ static int check_role(struct fsm_ctx *x, const struct user_role *b)
 {
     enum method_right role;
     if (!right_parse(b->role, &role) ||
-        (role == RIGHT_RECORDING_VIEWER && x->v->level < LEVEL_27)) {
+        (role == RIGHT_RECORDING_VIEWER && x->v->level < LEVEL_29)) {
         return fsm_refuse(x, -ERR_ROLE_UNKNOWN,
                           "people have no role \"%.*s\": `rap help user role` lists them",
                           (int)b->role.len, (const char *)b->role.data);

@@ -259,7 +259,7 @@ int fsm_authority_status(struct fsm_ctx *x, const struct authority_status *b)
     bool votes = true;
     if (strcmp(to, voter) != 0) {
         rc = keep_a_voter(x, &n);
-        if (rc == 0 && x->v->level >= LEVEL_26 && strcmp(n.authority, voter) == 0) {
+        if (rc == 0 && x->v->level >= LEVEL_29 && strcmp(n.authority, voter) == 0) {
             rc = is_to_vote(x, n.id, &votes);
             if (rc == 0 && votes) {
                 return fsm_refuse(x, -ERR_DENIED, "only people take its vote from %s", n.name);
@@ -340,12 +340,12 @@ int fsm_authority_remove(struct fsm_ctx *x, const struct authority_remove *b)
 
 COMMAND_OF_NOBODY(authority_expire, .alone = ALONE_SYSTEM);
 
-/* Below LEVEL_26 only: whoever leads says who votes and what time it is, and would be rid of all others in a day. */
+/* Below LEVEL_29 only: whoever leads says who votes and what time it is, and would be rid of all others in a day. */
 int fsm_authority_expire(struct fsm_ctx *x, const struct authority_expire *b)
 {
     struct fsm_node n;
     int64_t since = 0;
-    if (x->v->level >= LEVEL_26) {
+    if (x->v->level >= LEVEL_29) {
         return fsm_refuse(x, -ERR_DENIED, "only people remove an authority");
     }
     int rc = fsm_authority_get(x, &b->node_id, &n);

@@ -236,4 +236,4 @@ static int query_cluster_before(struct db *db, const struct query_args *args, st
     return put_cluster(db_prepare(db, FSM_SQL_CLUSTER " LIMIT 1"), w, em);
 }
 
-ROWS(cluster, .query = {{.level = LEVEL_26, .run = query_cluster}, {.run = query_cluster_before}});
+ROWS(cluster, .query = {{.level = LEVEL_29, .run = query_cluster}, {.run = query_cluster_before}});

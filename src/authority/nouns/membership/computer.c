@@ -133,7 +133,7 @@ int fsm_computers_end(struct fsm_ctx *x, struct db_stmt *devices, const char *re
 {
     struct node_ids all = {0};
     int rc = node_ids_read(devices, "id", &all);
-    for (size_t i = 0; rc == 0 && i < all.count && x->v->level >= LEVEL_26; i++) {
+    for (size_t i = 0; rc == 0 && i < all.count && x->v->level >= LEVEL_29; i++) {
         rc = end_of_device(x, all.id[i], reason);
     }
     node_ids_fini(&all);
@@ -155,7 +155,7 @@ static int disable(struct fsm_ctx *x, const struct fsm_node *n)
 int fsm_computers_disable(struct fsm_ctx *x, const char *user_id, bool disabled)
 {
     struct node_ids all = {0};
-    if (x->v->level < LEVEL_26) {
+    if (x->v->level < LEVEL_29) {
         return 0;
     }
     struct db_stmt *st = db_prepare(
@@ -167,7 +167,7 @@ int fsm_computers_disable(struct fsm_ctx *x, const char *user_id, bool disabled)
                " ORDER BY n.id");
     db_bind_text(st, user_id);
     db_bind_int(st, disabled);
-    db_bind_int(st, x->v->level >= LEVEL_27 ? x->now_ms : 0); /* below it, of any device */
+    db_bind_int(st, x->now_ms);
     int rc = node_ids_read(st, "id", &all);
     for (size_t i = 0; rc == 0 && i < all.count; i++) {
         struct fsm_node n;
@@ -186,7 +186,7 @@ int fsm_computer_joined(struct fsm_ctx *x, const char *join_id, const char *node
 {
     char device[UUID_TEXT_MAX] = "";
     bool counts = false;
-    if (x->v->level < LEVEL_26) {
+    if (x->v->level < LEVEL_29) {
         return 0;
     }
     struct db_stmt *st = db_prepare(
@@ -224,7 +224,7 @@ int fsm_node_get_host(struct fsm_ctx *x, const struct uuid *id, struct fsm_node 
 {
     char login[NAME_MAX_BYTES + 1] = "";
     int rc = fsm_node_get_active(x, id, ret);
-    if (rc != 0 || x->v->level < LEVEL_26) {
+    if (rc != 0 || x->v->level < LEVEL_29) {
         return rc;
     }
     struct db_stmt *st = db_prepare(

@@ -217,7 +217,7 @@ int fsm_group_move(struct fsm_ctx *x, const struct group_move *b)
 /* What the node was let by other groups than this one ("": none) is over. */
 static int end_of_others(struct fsm_ctx *x, const char *node_id, const char *group)
 {
-    if (x->v->level < LEVEL_26) {
+    if (x->v->level < LEVEL_29) {
         return 0;
     }
     struct db_stmt *st = db_prepare(
@@ -256,7 +256,7 @@ int fsm_group_delete(struct fsm_ctx *x, const struct group_delete *b)
     }
     rc = fsm_held(x, "group", id, g.name);
     rc = rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_GROUP " WHERE g.id = ?", id);
-    if (rc == 0 && x->v->level >= LEVEL_26) {
+    if (rc == 0 && x->v->level >= LEVEL_29) {
         rc = fsm_grants_end_about(x, "group", id, "group_deleted");
     }
     if (rc == 0) {

@@ -179,7 +179,7 @@ int fsm_membership_write(struct fsm_ctx *x, const struct fsm_node *n, bool disab
     db_bind_opt(st, disabled ? reason : blob_of(NULL, 0));
     db_bind_text(st, n->id);
     int rc = db_run(st);
-    if (rc == 0 && disabled && x->v->level >= LEVEL_27) {
+    if (rc == 0 && disabled && x->v->level >= LEVEL_29) {
         rc = fsm_leases_end_from(x, n->id, "node_disabled");
     }
     if (rc == 0) {
@@ -209,7 +209,7 @@ int fsm_disabled_room(struct fsm_ctx *x, bool *ret)
 static int room_for_disabled(struct fsm_ctx *x)
 {
     bool room = true;
-    int rc = x->v->level < LEVEL_26 ? 0 : fsm_disabled_room(x, &room);
+    int rc = x->v->level < LEVEL_29 ? 0 : fsm_disabled_room(x, &room);
     return rc != 0 ? rc
            : !room ? fsm_refuse(
                          x, -ERR_TOO_LARGE,
@@ -271,7 +271,7 @@ bool member_is_watched(struct fsm *f, const struct uuid *node_id)
     char id[UUID_TEXT_MAX];
     uuid_format(node_id, id);
     struct db_stmt *st = db_prepare(
-        fsm_db(f), fsm_level(f) >= LEVEL_26
+        fsm_db(f), fsm_level(f) >= LEVEL_29
                        ? "SELECT 1 FROM cluster_memberships m JOIN nodes n ON n.id = m.node_id"
                          " WHERE m.node_id = ? AND m.membership_status = 'active'"
                          " AND n.device_id IS NULL"
@@ -300,7 +300,7 @@ struct db_stmt *members_active(struct db *db)
 
 struct db_stmt *members_watched(struct fsm *f)
 {
-    return db_prepare(f->db, fsm_level(f) >= LEVEL_26 ? ACTIVE " AND n.device_id IS NULL" : ACTIVE);
+    return db_prepare(f->db, fsm_level(f) >= LEVEL_29 ? ACTIVE " AND n.device_id IS NULL" : ACTIVE);
 }
 
 bool member_has_key(struct db *db, const struct uuid *node_id,

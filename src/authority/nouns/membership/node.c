@@ -153,7 +153,7 @@ int fsm_node_forget(struct fsm_ctx *x, const char *node_id)
         db_bind_text(st, node_id);
         rc = db_run(st);
     }
-    if (rc == 0 && x->v->level >= LEVEL_26) {
+    if (rc == 0 && x->v->level >= LEVEL_29) {
         struct db_stmt *st = db_prepare(
             x->db, "DELETE FROM workload_places WHERE kind = 'node' AND ref = ?");
         db_bind_text(st, node_id);
@@ -162,7 +162,7 @@ int fsm_node_forget(struct fsm_ctx *x, const char *node_id)
     static const char *const rollouts[] = {"DELETE FROM node_releases WHERE node_id = ?",
                                            "DELETE FROM rollout_nodes WHERE node_id = ?",
                                            "DELETE FROM rollout_pins WHERE node_id = ?"};
-    for (size_t i = 0; rc == 0 && x->v->level >= LEVEL_27 && i < ARRAY_SIZE(rollouts); i++) {
+    for (size_t i = 0; rc == 0 && x->v->level >= LEVEL_29 && i < ARRAY_SIZE(rollouts); i++) {
         struct db_stmt *st = db_prepare(x->db, rollouts[i]);
         db_bind_text(st, node_id);
         rc = db_run(st);
@@ -282,7 +282,7 @@ int fsm_note_relay(struct fsm_ctx *x, const char *node_id)
                " UNION ALL SELECT 1 FROM cluster_authorities WHERE node_id = ?1 AND ?2"
                " AND status = 'voter'"); /* they relay until others do */
     db_bind_text(st, node_id);
-    db_bind_int(st, x->v->level >= LEVEL_26);
+    db_bind_int(st, x->v->level >= LEVEL_29);
     int rc = fsm_exists(st);
     x->config_changed = x->config_changed || rc == 1;
     return rc < 0 ? rc : 0;
@@ -529,7 +529,7 @@ static int query_node_counts(struct db *db, const struct query_args *args, struc
     return query_put_page(&p, st, w, em);
 }
 
-ROWS(node_counts, .query = {{.level = LEVEL_26, .run = query_node_counts}});
+ROWS(node_counts, .query = {{.level = LEVEL_29, .run = query_node_counts}});
 
 /* Hosts; people's computers are in `rap device list`. */
 static int query_nodes(struct db *db, const struct query_args *args, struct mp_writer *w,
@@ -582,4 +582,4 @@ ROWS(nodes,
               " LIMIT 2",
           .by_part = PART_OF("nodes", "id"),
           .hosts = true},
-     .query = {{.level = LEVEL_26, .run = query_nodes}, {.run = query_nodes_before}});
+     .query = {{.level = LEVEL_29, .run = query_nodes}, {.run = query_nodes_before}});

@@ -26,7 +26,7 @@
     FSM_SQL_NODE_("CASE m.membership_status WHEN 'active' THEN n.health_status"                \
                   " ELSE 'unknown' END AS health_status,")
 
-/* Notes that a node's own configuration changed, for example its roles or its name. From LEVEL_26 on the changed rows
+/* Notes that a node's own configuration changed, for example its roles or its name. From LEVEL_29 on the changed rows
  * decide who is told (told.c), and what a command notes by this function has no effect. */
 int fsm_node_config(struct fsm_ctx *x, const char *node_id);
 /* Call when something about this node changed that every node is told of relays. Does nothing unless the node is a
@@ -53,7 +53,7 @@ uint64_t nodes_last_change(struct db *db);
 /* How many enrolled nodes there are of each health: health_status, n. */
 struct db_stmt *nodes_by_health(struct db *db);
 /* The active hosts of this health that are no authorities: id, name, leads (the names of up to three resources behind
- * the host) and more (how many others there are). This function and the next two need LEVEL_26. */
+ * the host) and more (how many others there are). This function and the next two need LEVEL_29. */
 struct db_stmt *nodes_unwell(struct db *db, const char *health);
 int64_t nodes_unwell_count(struct db *db, const char *health);
 bool node_is_unwell(struct db *db, const char *health, const char *node_id);

@@ -55,11 +55,11 @@ int place_read(struct fsm_ctx *x, struct blob text, struct place *ret)
                                       (int)name.len, (const char *)name.data);
     }
     (void)begins(text, "node:", &name);
-#define HOST_(name)                                                                            \
-    "SELECT n.id FROM nodes n JOIN cluster_memberships m ON m.node_id = n.id WHERE " name       \
-    " IN (n.name, n.id) AND n.enrollment_status = 'enrolled' AND n.device_id IS NULL LIMIT 2"
-    rc = place_find_row(x, x->v->level >= LEVEL_27 ? HOST_("lower(?1)") : HOST_("?1"), name,
-                        ret->ref);
+    rc = place_find_row(
+        x,
+        "SELECT n.id FROM nodes n JOIN cluster_memberships m ON m.node_id = n.id WHERE lower(?1) "
+        "IN (n.name, n.id) AND n.enrollment_status = 'enrolled' AND n.device_id IS NULL LIMIT 2",
+        name, ret->ref);
     return rc < 0 ? rc
            : rc == 1
                ? 0

@@ -569,7 +569,7 @@ int fsm_join_expire(struct fsm_ctx *x, const struct join_expire *b)
         }
         n++;
     }
-    rc = rc != 0 || x->v->level < LEVEL_26 ? rc : fsm_sweep(x);
+    rc = rc != 0 || x->v->level < LEVEL_29 ? rc : fsm_sweep(x);
     if (rc != 0) {
         return rc;
     }

@@ -91,7 +91,7 @@ static void note_relay(struct fsm_ctx *x, struct blob role)
 {
     bool relays = blob_equal(role, blob_str("relay-node")) ||
                   blob_equal(role, blob_str("core-mesh")) ||
-                  (x->v->level >= LEVEL_26 && blob_equal(role, blob_str("entry-node")));
+                  (x->v->level >= LEVEL_29 && blob_equal(role, blob_str("entry-node")));
     x->config_changed = x->config_changed || (relays && x->v->level >= LEVEL_RELAYS);
 }
 

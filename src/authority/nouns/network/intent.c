@@ -558,7 +558,7 @@ int fsm_intents_follow(struct fsm_ctx *x, const char *node_id)
     " IN (SELECT g.id FROM nodes n JOIN nodes g ON g.name = n.name AND g.id <> n.id"           \
     " AND g.enrollment_status <> 'enrolled' WHERE n.id = ?1)"
     struct node_ids all = {0};
-    if (x->v->level < LEVEL_26) {
+    if (x->v->level < LEVEL_29) {
         return 0;
     }
     struct db_stmt *st = db_prepare(

@@ -34,7 +34,7 @@ int fsm_intents_resource(struct fsm_ctx *x, const char *resource_id);
 int fsm_intents_node(struct fsm_ctx *x, const char *node_id);
 /* Call when a node takes the name of a revoked node: intents that named the revoked node name the new one from now on.
  * Intents that let a node reach or be reached do not move, because access ends with the revocation. Nothing below
- * LEVEL_26. */
+ * LEVEL_29. */
 int fsm_intents_follow(struct fsm_ctx *x, const char *node_id);
 /* Every node that an intent tells this node's address gets a new configuration. */
 int fsm_intents_grant(struct fsm_ctx *x, const char *node_id);

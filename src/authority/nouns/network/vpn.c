@@ -12,30 +12,19 @@
 #define VPN_PROTOCOL "network"
 #define NEW_NODE_MS 10000 /* by then the owner has heard of a node that was added */
 
-#define FSM_SQL_VPN VPN_WITH_(COLUMNS_28_ " coalesce(v.nat, 'on') AS nat,")
-#define FSM_SQL_VPN_28 VPN_WITH_(COLUMNS_28_)
-#define COLUMNS_28_ " v.peer, r.credential_ref, coalesce(v.desired_state, 'enabled') AS desired_state, v.real_network,"
-#define FSM_SQL_VPN_27 VPN_WITH_(" v.peer, r.credential_ref,")
-#define FSM_SQL_VPN_26 VPN_WITH_("") /* below LEVEL_27 */
-#define VPN_WITH_(more)                                                                         \
-    "SELECT v.id, v.cluster_id, r.name, r.target_ref AS network, v.address," more " v.owner_node_id,"    \
+#define FSM_SQL_VPN                                                                             \
+    "SELECT v.id, v.cluster_id, r.name, r.target_ref AS network, v.address, v.peer,"                 \
+    " r.credential_ref, coalesce(v.desired_state, 'enabled') AS desired_state, v.real_network,"  \
+    " coalesce(v.nat, 'on') AS nat, v.owner_node_id,"                                            \
     " o.name AS owner_name, v.token, v.owned_at, v.cause, (SELECT json_group_array(name) FROM"   \
     " (SELECT coalesce(n.name, m.node_id) AS name FROM egress_pool_members m LEFT JOIN nodes n"  \
     " ON n.id = m.node_id WHERE m.pool_id = r.egress_pool_id ORDER BY 1)) AS node_names,"        \
     " v.created_at FROM vpn_connections v JOIN organization_resources r ON r.id = v.id"          \
     " LEFT JOIN nodes o ON o.id = v.owner_node_id"
 
-static const char *sql_vpn(const struct fsm_ctx *x)
-{
-    return x->v->level >= LEVEL_29   ? FSM_SQL_VPN " WHERE v.id = ?"
-           : x->v->level >= LEVEL_28 ? FSM_SQL_VPN_28 " WHERE v.id = ?"
-           : x->v->level >= LEVEL_27 ? FSM_SQL_VPN_27 " WHERE v.id = ?"
-                                     : FSM_SQL_VPN_26 " WHERE v.id = ?";
-}
-
 static int put(struct fsm_ctx *x, const char *id)
 {
-    return fsm_doc_put(x, sql_vpn(x), id);
+    return fsm_doc_put(x, FSM_SQL_VPN " WHERE v.id = ?", id);
 }
 
 struct vpn_row {
@@ -93,7 +82,7 @@ int fsm_vpn_config(struct fsm_ctx *x, const char *vpn_id)
 
 int fsm_vpn_peer(struct fsm_ctx *x, const char *node_id)
 {
-    if (x->v->level < LEVEL_26) {
+    if (x->v->level < LEVEL_29) {
         return 0;
     }
     struct db_stmt *st = db_prepare(x->db, FSM_SQL_VPN_PEERS);
@@ -103,7 +92,7 @@ int fsm_vpn_peer(struct fsm_ctx *x, const char *node_id)
 
 int fsm_vpn_left(struct fsm_ctx *x, const char *pool_id, const char *node_id)
 {
-    if (x->v->level < LEVEL_27) {
+    if (x->v->level < LEVEL_29) {
         return 0;
     }
     struct db_stmt *st = db_prepare(
@@ -117,7 +106,7 @@ int fsm_vpn_left(struct fsm_ctx *x, const char *pool_id, const char *node_id)
 
 int fsm_vpn_is_none(struct fsm_ctx *x, const char *resource_id, const char *name)
 {
-    if (x->v->level < LEVEL_26) {
+    if (x->v->level < LEVEL_29) {
         return 0;
     }
     struct db_stmt *st = db_prepare(x->db, "SELECT 1 FROM vpn_connections WHERE id = ?");
@@ -135,7 +124,7 @@ int fsm_vpn_is_none(struct fsm_ctx *x, const char *resource_id, const char *name
 /* A node beyond those that all are told of would not be asked for its word. */
 int fsm_vpn_has_room(struct fsm_ctx *x, const char *pool_id, const char *name, int64_t count)
 {
-    if (x->v->level < LEVEL_27 || count < VPN_NODES_MAX) {
+    if (x->v->level < LEVEL_29 || count < VPN_NODES_MAX) {
         return 0;
     }
     struct db_stmt *st = db_prepare(x->db,
@@ -159,7 +148,7 @@ static bool overlap(const char *one, const struct vpn_network *other)
 
 int fsm_vpn_is_apart(struct fsm_ctx *x, const char *pool_id)
 {
-    if (x->v->level < LEVEL_28) {
+    if (x->v->level < LEVEL_29) {
         return 0;
     }
     struct errmsg em = ERRMSG_INIT;
@@ -192,19 +181,10 @@ int fsm_vpn_is_apart(struct fsm_ctx *x, const char *pool_id)
 /* The time is above every token that was counted up from an earlier one. */
 int fsm_vpn_new_epoch(struct fsm_ctx *x)
 {
-    if (x->v->level < LEVEL_28) {
+    if (x->v->level < LEVEL_29) {
         return 0;
     }
     struct db_stmt *st = db_prepare(x->db, "UPDATE vpn_connections SET token = max(token + 1, ?)");
-    db_bind_int(st, x->now_ms);
-    return db_run(st);
-}
-
-int fsm_vpn_old_epochs(struct fsm_ctx *x)
-{
-    struct db_stmt *st = db_prepare(
-        x->db, "UPDATE vpn_connections SET token = max(token + 1, ?) WHERE max(token + 1,"
-               " created_at) <= (SELECT max(created_at) FROM cluster_recoveries)");
     db_bind_int(st, x->now_ms);
     return db_run(st);
 }
@@ -233,11 +213,10 @@ static int find_node(struct fsm_ctx *x, struct blob text, bool internet, struct 
 {
     char id[UUID_TEXT_MAX] = "", name[NAME_MAX_BYTES + 1] = "";
     struct db_stmt *st = db_prepare(x->db,
-                                    "SELECT id, name FROM nodes WHERE iif(?2, lower(?1), ?1) IN"
+                                    "SELECT id, name FROM nodes WHERE lower(?1) IN"
                                     " (name, id) AND enrollment_status = 'enrolled' AND device_id"
                                     " IS NULL ORDER BY id");
     db_bind_textn(st, (const char *)text.data, text.len);
-    db_bind_int(st, x->v->level >= LEVEL_27);
     int rc = db_step(st);
     if (rc == 1) {
         (void)snprintf(id, sizeof id, "%s", db_col_text(st, "id"));
@@ -274,9 +253,10 @@ static int check_overlap(struct fsm_ctx *x, const struct vpn_network *n)
         return rc;
     }
     if (same) {
-        return fsm_refuse(
-            x, -ERR_CONFLICT, "%s is at %s already, and an address can lead to one of them%s", name,
-            text, x->v->level < LEVEL_28 ? "" : ": --as gives this one other addresses");
+        return fsm_refuse(x, -ERR_CONFLICT,
+                          "%s is at %s already, and an address can lead to one of them: --as gives "
+                          "this one other addresses",
+                          name, text);
     }
     return count >= VPNS_MAX
                ? fsm_refuse(x, -ERR_TOO_LARGE, "there are %d networks: delete one first", VPNS_MAX)
@@ -334,7 +314,7 @@ static int check_place(struct fsm_ctx *x, const struct vpn_create *b)
     struct errmsg em = ERRMSG_INIT;
     struct vpn_network n = {0};
     uint32_t address;
-    int rc = (x->v->level >= LEVEL_27 ? vpn_network_parse : vpn_subnet_parse)(b->network, &n, &em);
+    int rc = vpn_network_parse(b->network, &n, &em);
     struct vpn_network real = n;
     if (rc == 0 && b->real_network.len > 0) {
         rc = vpn_subnet_parse(b->real_network, &real, &em);
@@ -361,7 +341,7 @@ static int audit(struct fsm_ctx *x, const char *event, const char *id, int64_t s
     static const char *const columns[] = {"name", "network", "owner_name", "cause"};
     struct fsm_json j;
     fsm_json_begin(&j);
-    struct db_stmt *st = db_prepare(x->db, sql_vpn(x));
+    struct db_stmt *st = db_prepare(x->db, FSM_SQL_VPN " WHERE v.id = ?");
     db_bind_text(st, id);
     int rc = db_step(st);
     for (size_t i = 0; rc == 1 && i < ARRAY_SIZE(columns); i++) {
@@ -370,10 +350,10 @@ static int audit(struct fsm_ctx *x, const char *event, const char *id, int64_t s
     if (rc == 1) {
         fsm_json_int(&j, "token", db_col_int(st, "token"));
     }
-    if (rc == 1 && x->v->level >= LEVEL_28 && db_col_text(st, "real_network")[0] != '\0') {
+    if (rc == 1 && db_col_text(st, "real_network")[0] != '\0') {
         fsm_json_text(&j, "real_network", db_col_text(st, "real_network"));
     }
-    if (rc == 1 && x->v->level >= LEVEL_29 && strcmp(db_col_text(st, "nat"), "off") == 0) {
+    if (rc == 1 && strcmp(db_col_text(st, "nat"), "off") == 0) {
         fsm_json_text(&j, "nat", "off");
     }
     if (silent_ms > 0) {
@@ -389,13 +369,8 @@ static int audit(struct fsm_ctx *x, const char *event, const char *id, int64_t s
 static int map(struct fsm_ctx *x, const struct vpn_create *b, const char *id)
 {
     char pool[UUID_TEXT_MAX];
-    if (x->v->level < LEVEL_28) {
-        return 0;
-    }
     struct db_stmt *st = db_prepare(
-        x->db, x->v->level >= LEVEL_29
-                   ? "UPDATE vpn_connections SET real_network = ?1, nat = ?2 WHERE id = ?3"
-                   : "UPDATE vpn_connections SET real_network = ?1 WHERE id = ?3");
+        x->db, "UPDATE vpn_connections SET real_network = ?1, nat = ?2 WHERE id = ?3");
     db_bind_opt(st, b->real_network);
     db_bind_opt(st, b->nat);
     db_bind_text(st, id);
@@ -406,10 +381,8 @@ static int map(struct fsm_ctx *x, const struct vpn_create *b, const char *id)
 COMMAND(vpn_create, IN_CLUSTER, CONFIRMED,
         .asked = {ASKED(vpn_create, vpn, create, FRESH(vpn_id), FRESH(pool_id), TEXT(name, "name"),
                         TEXT(network, "network"), LIST(nodes, "nodes"), TEXT(address, "address"),
-                        TEXT(peer, "peer", .since = LEVEL_27),
-                        TEXT(credential_ref, "credential_ref", .since = LEVEL_27),
-                        TEXT(real_network, "real_network", .since = LEVEL_28),
-                        TEXT(nat, "nat", .since = LEVEL_29, .none = "on"))});
+                        TEXT(peer, "peer"), TEXT(credential_ref, "credential_ref"),
+                        TEXT(real_network, "real_network"), TEXT(nat, "nat", .none = "on"))});
 int fsm_vpn_create(struct fsm_ctx *x, const struct vpn_create *b)
 {
     char id[UUID_TEXT_MAX], first[UUID_TEXT_MAX] = "";
@@ -429,12 +402,9 @@ int fsm_vpn_create(struct fsm_ctx *x, const struct vpn_create *b)
         return rc;
     }
     struct db_stmt *st = db_prepare(
-        x->db, x->v->level >= LEVEL_27
-                   ? "INSERT INTO vpn_connections (id, cluster_id, address, owner_node_id, token,"
-                     " owned_at, cause, created_at, peer) VALUES (?1, ?2, ?3, ?4, 1, ?6, 'created',"
-                     " ?6, ?5)"
-                   : "INSERT INTO vpn_connections (id, cluster_id, address, owner_node_id, token,"
-                     " owned_at, cause, created_at) VALUES (?1, ?2, ?3, ?4, 1, ?6, 'created', ?6)");
+        x->db, "INSERT INTO vpn_connections (id, cluster_id, address, owner_node_id, token,"
+               " owned_at, cause, created_at, peer) VALUES (?1, ?2, ?3, ?4, 1, ?6, 'created',"
+               " ?6, ?5)");
     db_bind_text(st, fsm_id(&b->vpn_id, id));
     db_bind_text(st, x->cluster_id);
     db_bind_opt(st, b->address);
@@ -444,7 +414,7 @@ int fsm_vpn_create(struct fsm_ctx *x, const struct vpn_create *b)
     rc = db_run(st);
     rc = rc != 0 ? rc : map(x, b, id);
     rc = rc != 0 ? rc : audit(x, "vpn_created", id, 0);
-    return rc != 0 ? rc : fsm_vpn_put_warned(x, sql_vpn(x), id);
+    return rc != 0 ? rc : fsm_vpn_put_warned(x, FSM_SQL_VPN " WHERE v.id = ?", id);
 }
 
 /* --- another node --- */
@@ -487,9 +457,6 @@ static int check_member(struct fsm_ctx *x, const struct vpn_row *v, const struct
 /* 1: it is. */
 static int is_disabled(struct fsm_ctx *x, const struct vpn_row *v)
 {
-    if (x->v->level < LEVEL_28) {
-        return 0;
-    }
     struct db_stmt *st = db_prepare(
         x->db, "SELECT 1 FROM vpn_connections WHERE id = ? AND desired_state = 'disabled'");
     db_bind_text(st, v->id);
@@ -647,9 +614,7 @@ int fsm_vpn_delete(struct fsm_ctx *x, const struct vpn_delete *b)
     rc = db_run(st);
     rc = rc != 0 ? rc : fsm_vpn_routes_end(x, v.id);
     rc = rc != 0 ? rc : uuid_parse(v.pool, &pool.pool_id);
-    rc = rc != 0 || x->v->level < LEVEL_27
-             ? rc
-             : fsm_grants_end_about(x, "network", v.id, "network_deleted");
+    rc = rc != 0 ? rc : fsm_grants_end_about(x, "network", v.id, "network_deleted");
     rc = rc != 0
              ? rc
              : quietly(x, len,
@@ -672,13 +637,4 @@ ROWS(vpns,
      .said = {.by_name = VPN_BY_NAME, .by_part = PART_OF("vpn_connections", "id")},
      .query = {{.level = LEVEL_29,
                 .one = FSM_SQL_VPN " WHERE v.id = ?",
-                .page = FSM_SQL_VPN " WHERE v.id > ?1 ORDER BY v.id LIMIT ?2"},
-               {.level = LEVEL_28,
-                .one = FSM_SQL_VPN_28 " WHERE v.id = ?",
-                .page = FSM_SQL_VPN_28 " WHERE v.id > ?1 ORDER BY v.id LIMIT ?2"},
-               {.level = LEVEL_27,
-                .one = FSM_SQL_VPN_27 " WHERE v.id = ?",
-                .page = FSM_SQL_VPN_27 " WHERE v.id > ?1 ORDER BY v.id LIMIT ?2"},
-               {.level = LEVEL_26,
-                .one = FSM_SQL_VPN_26 " WHERE v.id = ?",
-                .page = FSM_SQL_VPN_26 " WHERE v.id > ?1 ORDER BY v.id LIMIT ?2"}});
+                .page = FSM_SQL_VPN " WHERE v.id > ?1 ORDER BY v.id LIMIT ?2"}});

@@ -17,28 +17,26 @@ int fsm_vpn_config(struct fsm_ctx *x, const char *vpn_id);
 int fsm_vpn_pool_config(struct fsm_ctx *x, const char *pool_id);
 /* Refused when the resource is a network: where it is and who leads there are changed by commands of their own. */
 int fsm_vpn_is_none(struct fsm_ctx *x, const char *resource_id, const char *name);
-/* Refused when the pool, which has so many nodes, is a network's and has no room for another. From LEVEL_27 on. */
+/* Refused when the pool, which has so many nodes, is a network's and has no room for another. From LEVEL_29 on. */
 int fsm_vpn_has_room(struct fsm_ctx *x, const char *pool_id, const char *name, int64_t count);
 /* Refused when a node of that pool's network leads to another one whose hosts have the same addresses: it knows one way there. */
 int fsm_vpn_is_apart(struct fsm_ctx *x, const char *pool_id);
 /* A new epoch may begin with older rows than nodes have seen, and nodes ignore a token below one that they know. */
 int fsm_vpn_new_epoch(struct fsm_ctx *x);
-/* An epoch that began below LEVEL_28 left the tokens as they were: they rise when the state reaches LEVEL_29. */
-int fsm_vpn_old_epochs(struct fsm_ctx *x);
 /* Nodes that may lead to the same network as this one get a new configuration: they have to know its address. */
 int fsm_vpn_peer(struct fsm_ctx *x, const char *node_id);
 
-/* What the node was let for the hosts of that pool's network is over. From LEVEL_27 on. */
+/* What the node was let for the hosts of that pool's network is over. From LEVEL_29 on. */
 int fsm_vpn_left(struct fsm_ctx *x, const char *pool_id, const char *node_id);
 
-/* vpn_route.c. The route policies of a network; from LEVEL_28 on. */
+/* vpn_route.c. The route policies of a network; from LEVEL_29 on. */
 struct vpn_routes;
 int fsm_vpn_routes(struct db *state, const char *vpn_id, struct vpn_routes *ret);
 /* They go with their network. */
 int fsm_vpn_routes_end(struct fsm_ctx *x, const char *vpn_id);
 
 /* vpn_join.c. Writes a list of texts: what keeps the hosts of one network from another that they are granted. id: of a grant, a network,
- * or the pool of its nodes. From LEVEL_28 on. */
+ * or the pool of its nodes. From LEVEL_29 on. */
 int fsm_vpn_warnings(struct db *state, const char *id, struct mp_writer *w, uint32_t *ret_count);
 /* As fsm_doc_put; from LEVEL_29 on with that list as "warnings", unless it is empty. */
 int fsm_vpn_put_warned(struct fsm_ctx *x, const char *sql, const char *id);

@@ -10,7 +10,7 @@ struct vpn_row {
     bool owner, member; /* who asks is its owner; is one of its nodes */
     bool disabled;      /* then nobody is its owner */
 };
-/* -ERR_NOT_FOUND: there is no such network. -ERR_UNSUPPORTED below LEVEL_26. */
+/* -ERR_NOT_FOUND: there is no such network. -ERR_UNSUPPORTED below LEVEL_29. */
 int vpn_owner_find(struct fsm *f, const struct vpn_ask *ask, struct vpn_row *ret);
 
 #endif

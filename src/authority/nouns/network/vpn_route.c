@@ -43,9 +43,6 @@ int fsm_vpn_routes(struct db *state, const char *vpn_id, struct vpn_routes *ret)
 
 int fsm_vpn_routes_end(struct fsm_ctx *x, const char *vpn_id)
 {
-    if (x->v->level < LEVEL_28) {
-        return 0;
-    }
     struct db_stmt *st = db_prepare(
         x->db, "DELETE FROM vpn_connection_route_policies WHERE vpn_connection_id = ?");
     db_bind_text(st, vpn_id);

@@ -131,7 +131,7 @@ static struct mp_list fingerprints(struct db_stmt *st, struct buf *out)
 static int64_t revoked_told(struct db *state, unsigned level)
 {
     int64_t sets = 0;
-    return level >= LEVEL_26 &&
+    return level >= LEVEL_29 &&
                    fsm_one_int(db_prepare(state, "SELECT count(*) FROM authority_sets"), &sets) ==
                        1 &&
                    sets > 0
@@ -231,11 +231,11 @@ static void cut_relays(struct db *state, unsigned level, struct cut *c)
     bool placed = level >= LEVEL_MESH;
     /* A thin node relays for nobody, whatever its roles. */
     struct db_stmt *st = db_prepare(
-        state, level >= LEVEL_26 ? PLACED_(RELAY_ROLES_ ", 'entry-node'")
+        state, level >= LEVEL_29 ? PLACED_(RELAY_ROLES_ ", 'entry-node'")
                : placed          ? PLACED_(RELAY_ROLES_)
                         : RELAYS_COLUMNS_ RELAYS_FROM_ RELAYS_WHERE_(RELAY_ROLES_) RELAYS_ORDER_);
     uint32_t count = 0;
-    if (!put_relays(st, placed, &count, c) && level >= LEVEL_26) {
+    if (!put_relays(st, placed, &count, c) && level >= LEVEL_29) {
         (void)put_relays(db_prepare(state, RELAYS_UNTIL_OTHERS_DO_), placed, &count, c);
     }
     c->body.relays = (struct mp_list){.raw = buf_blob(&c->buf[CUT_RELAYS]), .count = count};

@@ -72,13 +72,13 @@ static int cut_lease(struct db *state, unsigned level, struct db_stmt *row, stru
         m.local_allowed = db_col_int(row, "local_allowed") != 0;
     }
     int rc = 0;
-    if (serves && level >= LEVEL_26 && blob_equal(m.protocol, blob_str("ssh"))) {
-        rc = fsm_ssh_logins(state, level, db_col_text(row, "id"), &logins);
+    if (serves && level >= LEVEL_29 && blob_equal(m.protocol, blob_str("ssh"))) {
+        rc = fsm_ssh_logins(state, db_col_text(row, "id"), &logins);
         m.ssh_logins = blob_str(logins.now);
         m.ssh_logins_ms = logins.until_ms;
         m.ssh_logins_after = blob_str(logins.until_ms == 0 ? "" : logins.after);
     }
-    if (rc == 0 && serves && level >= LEVEL_27 &&
+    if (rc == 0 && serves && level >= LEVEL_29 &&
         (blob_equal(m.protocol, blob_str("vnc")) || blob_equal(m.protocol, blob_str("rdp")))) {
         rc = fsm_clipboard_shut(state, db_col_text(row, "id"), &m.clipboard_shut);
     }
@@ -116,10 +116,9 @@ int cut_node_access(struct db *state, unsigned level, const char *id, struct cut
         return 0;
     }
     struct db_stmt *st = db_prepare(
-        state, level >= LEVEL_27   ? LEASES_("l.by_name", "CASE g.record WHEN 'must'"
-                                                            " THEN 2 WHEN 'try' THEN 1 ELSE 0 END")
-               : level >= LEVEL_26 ? LEASES_("l.by_name", "0")
-                                   : LEASES_("1", "0"));
+        state, level >= LEVEL_29 ? LEASES_("l.by_name", "CASE g.record WHEN 'must'"
+                                                        " THEN 2 WHEN 'try' THEN 1 ELSE 0 END")
+                                 : LEASES_("1", "0"));
     db_bind_text(st, id);
     db_bind_int(st, 2 * LEASES_OF_NODE_MAX);
     while ((rc = db_step(st)) == 1) {

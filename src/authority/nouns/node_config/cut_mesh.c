@@ -37,7 +37,7 @@ static int cut_peers(struct db *state, unsigned level, const char *id, struct cu
     struct node_ids of_leases = {0};
     int rc = peers_of(state, level, id, &ids);
     rc = rc != 0 ? rc : put_peers(state, &ids, &c->buf[CUT_PEERS], &c->body.peers);
-    if (rc == 0 && level >= LEVEL_26) {
+    if (rc == 0 && level >= LEVEL_29) {
         rc = peers_of_leases(state, id, &ids, &of_leases);
         rc = rc != 0 ? rc
                      : put_peers(state, &of_leases, &c->buf[CUT_LEASE_PEERS], &c->body.lease_peers);
@@ -236,7 +236,7 @@ static int cut_resources(struct db *state, unsigned level, const char *id, struc
     " FROM organization_resources r WHERE r.organization_id"
     uint32_t count = 0;
     int rc;
-    struct db_stmt *st = db_prepare(state, level >= LEVEL_27
+    struct db_stmt *st = db_prepare(state, level >= LEVEL_29
                                                ? RESOURCES_ SERVES_(NOT_CARRIES_) "r.id"
                                                : RESOURCES_ SERVES_("") "r.id");
     db_bind_text(st, id);
@@ -276,7 +276,7 @@ int cut_node_mesh(struct db *state, unsigned level, const char *id, struct cut *
     rc = cut_intents(state, st, &c->buf[CUT_INTENTS], &c->body.intents);
     if (rc == 0) {
 #define POOLS_ "SELECT p.id, p.name FROM egress_pools p WHERE p.organization_id"
-        st = db_prepare(state, level >= LEVEL_27 ? POOLS_ SERVES_(NOT_CARRIES_) "p.id"
+        st = db_prepare(state, level >= LEVEL_29 ? POOLS_ SERVES_(NOT_CARRIES_) "p.id"
                                                  : POOLS_ SERVES_("") "p.id");
         db_bind_text(st, id);
         rc = cut_pools(state, st, &c->buf[CUT_POOLS], &c->body.pools);

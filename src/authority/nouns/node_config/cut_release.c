@@ -191,4 +191,4 @@ static const struct told_way ways[] = {
     {0},
 };
 
-const struct telling release_telling = {.since = LEVEL_27, .cut = cut, .ways = ways};
+const struct telling release_telling = {.since = LEVEL_29, .cut = cut, .ways = ways};

@@ -4,19 +4,15 @@
 #include "authority/nouns/network/vpn.h"
 #include "wire/vpn_routes.h"
 
-/* The arguments: columns that came later. */
-#define LEADS_TO_(peer, real, nat, enabled)                                                           \
-    "SELECT v.id, r.name, coalesce(r.target_ref, '') AS network, coalesce(v.address, '') AS"     \
-    " address, " peer " AS peer, coalesce(r.credential_ref, '') AS credential_ref,"   \
-    " " real " AS real_network, " nat " AS nat,"                                                 \
-    " v.owner_node_id, v.token, r.egress_pool_id, ?1 AS node_id FROM vpn_connections v JOIN"           \
-    " organization_resources r ON r.id = v.id WHERE r.egress_pool_id IN (SELECT pool_id FROM"    \
-    " egress_pool_members WHERE node_id = ?1) AND EXISTS (SELECT 1 FROM node_role_assignments"   \
+#define LEADS_TO                                                                                  \
+    "SELECT v.id, r.name, coalesce(r.target_ref, '') AS network, coalesce(v.address, '') AS"      \
+    " address, coalesce(v.peer, '') AS peer, coalesce(r.credential_ref, '') AS credential_ref,"   \
+    " coalesce(v.real_network, '') AS real_network, v.nat AS nat,"                                \
+    " v.owner_node_id, v.token, r.egress_pool_id, ?1 AS node_id FROM vpn_connections v JOIN"      \
+    " organization_resources r ON r.id = v.id WHERE r.egress_pool_id IN (SELECT pool_id FROM"     \
+    " egress_pool_members WHERE node_id = ?1) AND EXISTS (SELECT 1 FROM node_role_assignments"    \
     " WHERE node_id = ?1 AND status = 'active' AND (role = 'vpn-exit' OR (role = 'vpn-connector'" \
-    " AND r.target_ref <> '" VPN_INTERNET "')))"                                                 \
-    enabled " ORDER BY v.id"
-#define LEADS_TO_28_(nat) \
-    LEADS_TO_("coalesce(v.peer, '')", "coalesce(v.real_network, '')", nat, " AND v.desired_state IS NOT 'disabled'")
+    " AND r.target_ref <> '" VPN_INTERNET "'))) AND v.desired_state IS NOT 'disabled' ORDER BY v.id"
 
 static int put_nodes(struct db *state, const char *pool_id, struct buf *raw, struct mp_list *ret)
 {
@@ -90,11 +86,10 @@ static int put_disabled(struct db *state, const char *node_id, struct buf *raw, 
     return rc;
 }
 
-static int put_at(unsigned level, struct db *state, struct db_stmt *row, struct buf *raw,
-                  uint32_t *count)
+static int put(struct db *state, struct db_stmt *row, struct buf *raw, uint32_t *count)
 {
     struct vpn_routes routes = {.count = 0};
-    int rc = level >= LEVEL_28 ? fsm_vpn_routes(state, db_col_text(row, "id"), &routes) : 0;
+    int rc = fsm_vpn_routes(state, db_col_text(row, "id"), &routes);
     if (rc != 0) {
         return rc;
     }
@@ -116,7 +111,7 @@ static int put_at(unsigned level, struct db *state, struct db_stmt *row, struct 
              ? put_nodes(state, db_col_text(row, "egress_pool_id"), &nodes, &v.nodes)
              : -ERR_CORRUPT;
     rc = rc != 0 ? rc : put_joined(state, db_col_text(row, "id"), &joined, &v.joined);
-    if (rc == 0 && level >= LEVEL_29 && vpn_is_internet(v.network)) {
+    if (rc == 0 && vpn_is_internet(v.network)) {
         rc = put_disabled(state, db_col_text(row, "node_id"), &disabled, &v.disabled);
     }
     if (strcmp(db_col_text(row, "nat"), "off") == 0) {
@@ -134,33 +129,11 @@ static int put_at(unsigned level, struct db *state, struct db_stmt *row, struct 
     return rc;
 }
 
-static int put_27(struct db *state, struct db_stmt *row, struct buf *raw, uint32_t *count)
-{
-    return put_at(LEVEL_27, state, row, raw, count);
-}
-
-static int put_28(struct db *state, struct db_stmt *row, struct buf *raw, uint32_t *count)
-{
-    return put_at(LEVEL_28, state, row, raw, count);
-}
-
-static int put(struct db *state, struct db_stmt *row, struct buf *raw, uint32_t *count)
-{
-    return put_at(LEVEL_29, state, row, raw, count);
-}
-
 static int cut(struct db *state, unsigned level, const char *id, struct config_body *ret,
                struct buf *raw)
 {
-    const char *sql = level >= LEVEL_29   ? LEADS_TO_28_("v.nat")
-                      : level >= LEVEL_28 ? LEADS_TO_28_("''")
-                      : level >= LEVEL_27 ? LEADS_TO_("coalesce(v.peer, '')", "''", "''", "")
-                                          : LEADS_TO_("''", "''", "''", "");
-    return told_rows(state, sql, id,
-                     level >= LEVEL_29   ? put
-                     : level >= LEVEL_28 ? put_28
-                                         : put_27,
-                     raw, &ret->vpns);
+    (void)level;
+    return told_rows(state, LEADS_TO, id, put, raw, &ret->vpns);
 }
 
 /* Its nodes ask each other, so one that comes or goes concerns all. */
@@ -202,4 +175,4 @@ static const struct told_way ways[] = {
     {0},
 };
 
-const struct telling vpn_telling = {.since = LEVEL_26, .cut = cut, .ways = ways};
+const struct telling vpn_telling = {.since = LEVEL_29, .cut = cut, .ways = ways};

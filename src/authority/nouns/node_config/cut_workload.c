@@ -5,15 +5,13 @@
 #include "authority/nouns/node_config/told.h"
 #include "authority/nouns/deployment/workload.h"
 
-/* From LEVEL_27 on a manifest may be on its way, or wait for a second person. */
+/* A manifest may be on its way, or wait for a second person. */
 #define RUNS_NOW                                                                               \
     "SELECT w.id, w.name, coalesce(o.manifest, w.manifest) AS manifest, w.desired, w.starts, o.id IS" \
     " NULL AND w.digest IS NOT NULL AND w.approved_by IS NULL AS waits FROM workloads w LEFT JOIN"   \
     " rollouts o ON o.workload_id = w.id AND o.status IN (" ROLLOUT_OPEN ") AND EXISTS (SELECT 1"    \
     " FROM rollout_nodes r WHERE r.node_id = ?1 AND r.rollout_id = o.id AND r.status IN ('told',"    \
     " 'done'))" RUNS_HERE_
-#define RUNS_BEFORE                                                                            \
-    "SELECT w.id, w.name, w.manifest, w.desired, w.starts, 0 AS waits FROM workloads w" RUNS_HERE_
 #define RUNS_HERE_                                                                             \
     " WHERE EXISTS (SELECT 1 FROM nodes WHERE id = ?1 AND device_id IS NULL) AND w.id IN (SELECT workload_id FROM"    \
     " workload_places WHERE kind = 'all' OR (kind = 'node' AND ref = ?1) OR (kind = 'role' AND" \
@@ -40,8 +38,8 @@ static int put(struct db *state, struct db_stmt *row, struct buf *raw, uint32_t 
 static int cut(struct db *state, unsigned level, const char *id, struct config_body *ret,
                struct buf *raw)
 {
-    return told_rows(state, level >= LEVEL_27 ? RUNS_NOW : RUNS_BEFORE, id, put, raw,
-                     &ret->workloads);
+    (void)level;
+    return told_rows(state, RUNS_NOW, id, put, raw, &ret->workloads);
 }
 
 static int of_the_workload(struct fsm_ctx *x, const struct told_row *v)
@@ -105,4 +103,4 @@ static const struct told_way ways[] = {
     {0},
 };
 
-const struct telling workload_telling = {.since = LEVEL_26, .cut = cut, .ways = ways};
+const struct telling workload_telling = {.since = LEVEL_29, .cut = cut, .ways = ways};

@@ -104,7 +104,7 @@ static int granted(struct db *state, unsigned level, const char *node_id, struct
         rc = collect(st, ret);
     }
     /* Further on they come after those that an intent names, and none is left out. */
-    return rc != 0 || level < LEVEL_ACCESS || level >= LEVEL_26
+    return rc != 0 || level < LEVEL_ACCESS || level >= LEVEL_29
                ? rc
                : collect(fsm_leases_peers(state, node_id), ret);
 }
@@ -137,7 +137,7 @@ int peers_of(struct db *state, unsigned level, const char *node_id, struct node_
     int rc = level >= LEVEL_INTENTS ? granted(state, level, node_id, ret) : 0;
     sort_unique(ret);
     ret->count = ret->count > PEERS_MAX ? PEERS_MAX : ret->count;
-    if (rc == 0 && level >= LEVEL_26) {
+    if (rc == 0 && level >= LEVEL_29) {
         struct db_stmt *st = db_prepare(state, FSM_SQL_VPN_PEERS);
         db_bind_text(st, node_id);
         rc = collect(st, &more);

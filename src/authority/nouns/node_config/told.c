@@ -1,4 +1,4 @@
-/* Who is told what an entry changed. From LEVEL_26 on no command says so: every row that an entry wrote is looked
+/* Who is told what an entry changed. From LEVEL_29 on no command says so: every row that an entry wrote is looked
  * at, as it was and as it is, and leads to the nodes whose configuration is cut from it (cut.c).
  *
  * A row leads there over others: a lease to its resource, the resource to the node that serves it. Each step reads what
@@ -128,7 +128,7 @@ static int of_the_role(struct fsm_ctx *x, const struct told_row *v)
     (void)told_text(v, "role", word);
     x->config_changed = x->config_changed || strcmp(word, "relay-node") == 0 ||
                         strcmp(word, "core-mesh") == 0 ||
-                        (x->v->level >= LEVEL_26 && strcmp(word, "entry-node") == 0);
+                        (x->v->level >= LEVEL_29 && strcmp(word, "entry-node") == 0);
     return rc != 0 ? rc : fsm_ring_changed(x, told_text(v, "organization_id", word), id);
 }
 
@@ -270,12 +270,6 @@ static int who_serves_them(struct fsm_ctx *x, const struct told_row *v)
     return rc;
 }
 
-/* From LEVEL_27 on they are told when that ends. */
-static int who_serves_them_until(struct fsm_ctx *x, const struct told_row *v)
-{
-    return x->v->level >= LEVEL_27 ? who_serves_them(x, v) : 0;
-}
-
 /* --- which row leads which way --- */
 
 static const struct told_way ways[] = {
@@ -284,7 +278,7 @@ static const struct told_way ways[] = {
      " id subject_kind subject_id resource_id organization_id pattern max_session_ms hours approval"
      " ssh_logins record ",
      who_serves_them},
-    {"access_grants", " expires_at ", who_serves_them_until},
+    {"access_grants", " expires_at ", who_serves_them},
     {"admin_users", " id login ", of_the_user},
     {"authority_sets", " seq ", everybody}, /* how many revocations are told */
     {"banned_keys", " fingerprint not_after banned_at ", everybody},
@@ -462,7 +456,7 @@ void fsm_told_all(struct fsm *f)
 
 int fsm_tell(struct fsm *f, bool *config_changed)
 {
-    if (f->vars.level < LEVEL_26 || f->changes.err != 0 || f->before.err != 0) {
+    if (f->vars.level < LEVEL_29 || f->changes.err != 0 || f->before.err != 0) {
         return 0;
     }
     struct fsm_ctx x = {.f = f,

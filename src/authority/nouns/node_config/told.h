@@ -35,7 +35,7 @@ int told_rows(struct db *state, const char *sql, const char *node_id, told_put p
 int told_cut(struct db *state, unsigned level, const char *node_id, struct cut *c);
 
 /* After the commands of an entry: every node whose configuration they changed has a newer config_index. Sets
- * *config_changed when all of them are told. Nothing below LEVEL_26, where each command says so itself. */
+ * *config_changed when all of them are told. Nothing below LEVEL_29, where each command says so itself. */
 int fsm_tell(struct fsm *f, bool *config_changed);
 
 /* Treats all changes so far as told, because a new level says itself who is told. */

@@ -235,7 +235,7 @@ static int query_alerts(struct db *db, const struct query_args *args, struct mp_
 
 ROWS(alerts, .find = {.noun = "alert", .list = "rap alert list", QUERY_IDS("cluster_alerts", "id")},
      .said = {.by_part = PART_OF("cluster_alerts", "id")},
-     .query = {{.level = LEVEL_26, .run = query_alerts}});
+     .query = {{.level = LEVEL_29, .run = query_alerts}});
 
 bool alert_is_open_for_many(struct db *db, const char *kind)
 {

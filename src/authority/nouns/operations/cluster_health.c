@@ -100,7 +100,7 @@ static int64_t put_health(struct fsm *f, struct mp_writer *w)
     struct mp_doc d;
     int64_t unwell = 0;
     struct db_stmt *st = db_prepare(
-        fsm_db(f), fsm_level(f) >= LEVEL_26 ? HEALTH_(" WHERE n.device_id IS NULL") : HEALTH_(""));
+        fsm_db(f), fsm_level(f) >= LEVEL_29 ? HEALTH_(" WHERE n.device_id IS NULL") : HEALTH_(""));
     mp_doc_begin(w, &d);
     while (db_step(st) == 1) {
         mp_doc_int(w, &d, db_col_text(st, "word"), db_col_int(st, "n"));

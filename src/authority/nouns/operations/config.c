@@ -113,7 +113,7 @@ int keepers_of(struct db *state, unsigned level, const char *node_id, struct kee
     struct storage list[STORAGES_MAX];
     size_t count = 0, copies = 0;
     *ret = (struct keepers){.count = 0};
-    if (level < LEVEL_27) {
+    if (level < LEVEL_29) {
         return 0;
     }
     int rc = read_storages(state, node_id, list, &count);
@@ -207,7 +207,7 @@ static const struct told_way ways[] = {
     {0},
 };
 
-const struct telling config_telling = {.since = LEVEL_27, .cut = cut, .ways = ways};
+const struct telling config_telling = {.since = LEVEL_29, .cut = cut, .ways = ways};
 
 /* --- how many --- */
 

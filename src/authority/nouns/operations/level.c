@@ -3,7 +3,6 @@
 #include "authority/nouns/node_config/told.h"
 #include "authority/nouns/node_config/peers.h"
 #include "authority/nouns/identity/user.h"
-#include "authority/nouns/network/vpn.h"
 
 static int audit_raise(struct fsm_ctx *x, unsigned from)
 {
@@ -40,7 +39,9 @@ int fsm_level_raise(struct fsm_ctx *x, const struct level_raise *b)
         return unknown_level(x, b->level);
     }
     struct errmsg em = ERRMSG_INIT;
-    int rc = fsm_tell(x->f, &x->config_changed);
+    /* The replica stops instead of refusing the command: the rest of such a log would be applied at the wrong level. */
+    int rc = fsm_level_check(b->level, &em);
+    rc = rc != 0 ? rc : fsm_tell(x->f, &x->config_changed);
     rc = rc != 0 ? rc : fsm_schema_raise(x, (unsigned)b->level, &em);
     if (rc != 0) {
         return rc;
@@ -50,8 +51,6 @@ int fsm_level_raise(struct fsm_ctx *x, const struct level_raise *b)
     x->v->level = (unsigned)b->level;
     /* What every node is told grows. */
     x->config_changed = x->config_changed || (from < LEVEL_RELAYS && b->level >= LEVEL_RELAYS) ||
-                        (from < LEVEL_26 && b->level >= LEVEL_26) ||
-                        (from < LEVEL_27 && b->level >= LEVEL_27) ||
                         (from < LEVEL_29 && b->level >= LEVEL_29) ||
                         (from < LEVEL_SIGNED && b->level >= LEVEL_SIGNED);
     if (from < LEVEL_MESH && b->level >= LEVEL_MESH) {
@@ -61,9 +60,6 @@ int fsm_level_raise(struct fsm_ctx *x, const struct level_raise *b)
     }
     if (rc == 0 && from < LEVEL_FACTORS && b->level >= LEVEL_FACTORS) {
         rc = fsm_codes_begin(x);
-    }
-    if (rc == 0 && from < LEVEL_29 && b->level >= LEVEL_29) {
-        rc = fsm_vpn_old_epochs(x);
     }
     if (rc != 0) {
         return rc;

@@ -74,7 +74,7 @@ int fsm_is_banned(struct fsm_ctx *x, const char *fingerprint)
     struct db_stmt *st = db_prepare(x->db, "SELECT 1 FROM banned_keys WHERE fingerprint = ?");
     db_bind_text(st, fingerprint);
     int rc = fsm_exists(st);
-    if (rc != 0 || x->v->level < LEVEL_26 || hex_decode(fingerprint, key, sizeof key) != 0) {
+    if (rc != 0 || x->v->level < LEVEL_29 || hex_decode(fingerprint, key, sizeof key) != 0) {
         return rc;
     }
     st = db_prepare(x->db, "SELECT 1 FROM spent_keys WHERE fingerprint = ?");

@@ -372,7 +372,7 @@ static int leave_vote(struct fsm_ctx *x, const struct uuid *node_id, struct fsm_
     if (voters <= 1) {
         return fsm_refuse(x, -ERR_LAST_VOTER, "%s is the last voter", ret->name);
     }
-    rc = x->v->level >= LEVEL_26 ? keeps_a_majority(x, ret, voters) : 0;
+    rc = x->v->level >= LEVEL_29 ? keeps_a_majority(x, ret, voters) : 0;
     if (rc != 0) {
         return rc;
     }

@@ -423,7 +423,7 @@ static int write_alarm(struct fsm_ctx *x, const struct cert_alarm *b)
 struct db_stmt *fsm_leaves_ending(struct fsm *f, int64_t now_ms)
 {
     struct db_stmt *st = db_prepare(
-        f->db, f->vars.level >= LEVEL_26 ? ENDING_
+        f->db, f->vars.level >= LEVEL_29 ? ENDING_
                    " AND i.node_id NOT IN (SELECT id FROM nodes WHERE device_id IS NOT"
                    " NULL)"
                                          : ENDING_);

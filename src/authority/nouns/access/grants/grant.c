@@ -18,36 +18,31 @@
     " LEFT JOIN node_groups f ON g.subject_kind = 'group' AND f.id = g.subject_id"             \
     " LEFT JOIN organization_resources r ON r.id = g.resource_id"
 
-/* From LEVEL_26 on: of teams, and for all resources of some name. */
-#define FSM_SQL_GRANT_26 GRANT_WITH_("NULL", "", "")
-/* From LEVEL_27 on: of networks, with what they say of recordings and clipboards. */
-#define FSM_SQL_GRANT_NOW                                                                     \
-    GRANT_WITH_("w.name", " g.record, g.clipboard,",                                           \
-                " LEFT JOIN organization_resources w ON g.subject_kind = 'network' AND w.id = g.subject_id")
-#define GRANT_WITH_(network, more, join)                                                      \
+/* From LEVEL_29 on: adds grants to teams and networks, name patterns, and the recording and clipboard settings. */
+#define FSM_SQL_GRANT_NOW                                                                      \
     "SELECT g.id, g.cluster_id, g.subject_kind, g.subject_id,"                                 \
-    " coalesce(u.login, t.name, n.name, f.name, " network ") AS subject_name, CASE WHEN g.pattern IS NULL"  \
+    " coalesce(u.login, t.name, n.name, f.name, w.name) AS subject_name, CASE WHEN g.pattern IS NULL"  \
     " THEN g.resource_id END AS resource_id, coalesce(g.pattern, r.name) AS resource_name,"    \
     " r.protocol, nullif(coalesce(g.organization_id, r.organization_id), '') AS"               \
     " organization_id, g.expires_at, g.max_session_ms, g.hours, g.approval, g.ssh_logins,"     \
-    more " g.created_by_user_id, g.created_at FROM access_grants g LEFT JOIN"                   \
+    " g.record, g.clipboard, g.created_by_user_id, g.created_at FROM access_grants g LEFT JOIN" \
     " admin_users u ON g.subject_kind = 'user' AND u.id = g.subject_id LEFT JOIN teams t ON g.subject_kind ="   \
     " 'team' AND t.id = g.subject_id LEFT JOIN nodes n ON g.subject_kind = 'node' AND"         \
     " n.id = g.subject_id LEFT JOIN node_groups f ON g.subject_kind = 'group' AND"             \
-    " f.id = g.subject_id" join " LEFT JOIN organization_resources r ON r.id = g.resource_id"
+    " f.id = g.subject_id LEFT JOIN organization_resources w ON g.subject_kind = 'network' AND" \
+    " w.id = g.subject_id LEFT JOIN organization_resources r ON r.id = g.resource_id"
 
 static const char *sql_grant(const struct fsm_ctx *x)
 {
-    return x->v->level >= LEVEL_27   ? FSM_SQL_GRANT_NOW " WHERE g.id = ?"
-           : x->v->level >= LEVEL_26 ? FSM_SQL_GRANT_26 " WHERE g.id = ?"
-                                     : FSM_SQL_GRANT " WHERE g.id = ?";
+    return x->v->level >= LEVEL_29 ? FSM_SQL_GRANT_NOW " WHERE g.id = ?"
+                                   : FSM_SQL_GRANT " WHERE g.id = ?";
 }
 
 static int audit_grant(struct fsm_ctx *x, const char *event, const char *id, const char *reason)
 {
     static const char *const texts[] = {"subject_kind", "subject_name", "resource_name",
                                         "hours",        "ssh_logins",   "record"};
-    const size_t count = ARRAY_SIZE(texts) - (x->v->level < LEVEL_26) - (x->v->level < LEVEL_27);
+    const size_t count = ARRAY_SIZE(texts) - (x->v->level < LEVEL_29 ? 2 : 0);
     static const char *const numbers[] = {"max_session_ms", "approval"};
     char organization[ORGANIZATION_MAX_BYTES + 1] = "";
     struct fsm_json j;
@@ -89,10 +84,10 @@ static int check_subject(struct fsm_ctx *x, const struct grant_create *b, const 
         {"node", "SELECT 1 FROM nodes WHERE id = ? AND enrollment_status = 'enrolled'",
          "rap node list"},
         {"group", "SELECT 1 FROM node_groups WHERE id = ?", "rap group list"},
-        {"team", "SELECT 1 FROM teams WHERE id = ?", "rap team list"}, /* from LEVEL_26 on */
-        {"network", "SELECT 1 FROM vpn_connections WHERE id = ?", "rap vpn list"}, /* LEVEL_27 */
+        {"team", "SELECT 1 FROM teams WHERE id = ?", "rap team list"}, /* from LEVEL_29 on */
+        {"network", "SELECT 1 FROM vpn_connections WHERE id = ?", "rap vpn list"}, /* LEVEL_29 */
     };
-    const size_t count = ARRAY_SIZE(kinds) - (x->v->level < LEVEL_26) - (x->v->level < LEVEL_27);
+    const size_t count = ARRAY_SIZE(kinds) - (x->v->level < LEVEL_29 ? 2 : 0);
     for (size_t i = 0; i < count; i++) {
         if (blob_equal(b->subject_kind, blob_str(kinds[i].kind))) {
             struct db_stmt *st = db_prepare(x->db, kinds[i].sql);
@@ -107,12 +102,12 @@ static int check_subject(struct fsm_ctx *x, const struct grant_create *b, const 
 }
 
 /* As hosts and directories make them: dev, j.doe, jdoe@corp.example, _apt. */
-static bool is_login(const struct fsm_ctx *x, struct blob text)
+static bool is_login(struct blob text)
 {
     static const char letters[] =
         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.@+-";
     bool good = text.len > 0 && text.len <= SSH_LOGIN_MAX_BYTES &&
-                strchr(x->v->level >= LEVEL_27 ? ".@+-" : "-", (char)text.data[0]) == NULL;
+                strchr(".@+-", (char)text.data[0]) == NULL;
     for (size_t i = 0; good && i < text.len; i++) {
         good = text.data[i] != '\0' && strchr(letters, text.data[i]) != NULL;
     }
@@ -127,15 +122,11 @@ static int check_logins(struct fsm_ctx *x, struct blob text)
         if (i < text.len && text.data[i] != ',') {
             continue;
         }
-        if (!is_login(x, blob_of(text.data + from, i - from))) {
-            return x->v->level >= LEVEL_27
-                       ? fsm_refuse(x, -ERR_INVALID,
-                                    "--login is one or several users of the host, such as "
-                                    "dev,root, or none; no user can be called \"%.*s\"",
-                                    (int)(i - from), (const char *)text.data + from)
-                       : fsm_refuse(x, -ERR_INVALID,
-                                    "--login is one or several users of the host, such as "
-                                    "dev,root; or none");
+        if (!is_login(blob_of(text.data + from, i - from))) {
+            return fsm_refuse(x, -ERR_INVALID,
+                              "--login is one or several users of the host, such as "
+                              "dev,root, or none; no user can be called \"%.*s\"",
+                              (int)(i - from), (const char *)text.data + from);
         }
         from = i + 1;
     }
@@ -242,7 +233,7 @@ static int check_object(struct fsm_ctx *x, const struct grant_create *b, const c
 static int take_logins(struct fsm_ctx *x, const struct grant_create *b, struct blob *ret)
 {
     *ret = b->ssh_logins;
-    int rc = x->v->level < LEVEL_26 || x->person.id[0] == '\0'
+    int rc = x->v->level < LEVEL_29 || x->person.id[0] == '\0'
                  ? 1
                  : fsm_person_has(x, RIGHT_ORGANIZATION_ADMIN, blob_of(NULL, 0));
     if (rc != 0) {
@@ -290,11 +281,10 @@ static int put_more(struct fsm_ctx *x, const struct grant_create *b, struct blob
     if (logins.len == 0 && b->pattern.len == 0 && b->record.len == 0) {
         return 0;
     }
-#define MORE_(record)                                                                         \
-    "UPDATE access_grants SET ssh_logins = ?1, pattern = nullif(?2, ''), organization_id = CASE ?2"  \
-    " WHEN '' THEN NULL ELSE ?3 END" record " WHERE id = ?5"
-    struct db_stmt *st = db_prepare(x->db,
-                                    x->v->level >= LEVEL_27 ? MORE_(", record = ?4") : MORE_(""));
+    struct db_stmt *st = db_prepare(
+        x->db,
+        "UPDATE access_grants SET ssh_logins = ?1, pattern = nullif(?2, ''), organization_id = "
+        "CASE ?2 WHEN '' THEN NULL ELSE ?3 END, record = ?4 WHERE id = ?5");
     db_bind_opt(st, logins);
     db_bind_text(st, p->names);
     db_bind_text(st, p->organization);
@@ -311,7 +301,7 @@ static const struct {
                 {"team", &rows_teams, 0},
                 {"node", &rows_nodes, 0},
                 {"group", &rows_groups, 0},
-                {"network", &rows_vpns, LEVEL_27}};
+                {"network", &rows_vpns, LEVEL_29}};
 
 /* Who may use it: one of these arguments says. */
 static int make_subject(struct prepare *p, void *body)
@@ -346,9 +336,9 @@ static int make_granted(struct prepare *p, void *body)
         text_copy(text, sizeof text, resource);
         return query_resolve(p->fsm, &rows_resources, text, &b->resource_id, p->em);
     }
-    if (fsm_level(p->fsm) < LEVEL_26) {
+    if (fsm_level(p->fsm) < LEVEL_29) {
         return errmsg_set(p->em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(p->fsm),
-                          "a grant for names with *", LEVEL_26);
+                          "a grant for names with *", LEVEL_29);
     }
     struct db_stmt *st = db_prepare(fsm_db(p->fsm), "SELECT id FROM clusters");
     int rc = db_step(st) == 1 ? uuid_parse(db_col_text(st, "id"), &b->resource_id) : -ERR_CORRUPT;
@@ -393,9 +383,9 @@ COMMAND(grant_create,
                         BY(resource_id, granted, .make = make_granted),
                         ENDS(expires_at_ms, "for", 0), TIME(max_session_ms, "max_session"),
                         TEXT(hours, "hours"), FLAG(approval, "approval"),
-                        TEXT(ssh_logins, "login", .since = LEVEL_26), WITH(pattern),
-                        TEXT(record, "record", .since = LEVEL_27, .none = "off"),
-                        TEXT(clipboard, "clipboard", .since = LEVEL_27))});
+                        TEXT(ssh_logins, "login", .since = LEVEL_29), WITH(pattern),
+                        TEXT(record, "record", .since = LEVEL_29, .none = "off"),
+                        TEXT(clipboard, "clipboard", .since = LEVEL_29))});
 
 int fsm_grant_create(struct fsm_ctx *x, const struct grant_create *b)
 {
@@ -453,7 +443,7 @@ static int end_grant(struct fsm_ctx *x, const char *id, const char *reason)
 {
     struct db_stmt *st;
     int rc = 0;
-    if (x->v->level >= LEVEL_26) {
+    if (x->v->level >= LEVEL_29) {
         rc = audit_grant(x, "grant_deleted", id, reason);
         rc = rc != 0 ? rc : drop_grant(x, id);
     }
@@ -462,7 +452,7 @@ static int end_grant(struct fsm_ctx *x, const char *id, const char *reason)
     }
     st = db_prepare(x->db, "SELECT id FROM service_channel_leases WHERE grant_id = ? ORDER BY id");
     db_bind_text(st, id);
-    if (x->v->level >= LEVEL_26) {
+    if (x->v->level >= LEVEL_29) {
         return fsm_leases_lost(x, st, reason);
     }
     rc = fsm_leases_end(x, st, reason);
@@ -519,7 +509,7 @@ int fsm_grants_end_resource(struct fsm_ctx *x, const char *resource_id, const ch
         x->db, "SELECT id FROM access_grants WHERE resource_id = ? ORDER BY id");
     db_bind_text(st, resource_id);
     int rc = end_grants(x, st, reason);
-    if (rc != 0 || x->v->level < LEVEL_26) {
+    if (rc != 0 || x->v->level < LEVEL_29) {
         return rc;
     }
     /* By grants for all of some name, which stay. */
@@ -547,16 +537,11 @@ int fsm_grants_expire(struct fsm_ctx *x, int64_t before_ms)
     COLUMNS_ ", coalesce(g.record, '') AS record FROM " grants " WHERE r.id = ?2 ORDER BY"      \
              " g.approval, g.record IS 'must', g.clipboard IS NOT NULL, g.max_session_ms <> 0,"  \
              " g.record IS NOT NULL," LEAST_
-#define FIND_26_(grants)                                                                      \
-    COLUMNS_ " FROM " grants " WHERE r.id = ?2 ORDER BY g.approval, g.max_session_ms <> 0," LEAST_
 #define LEAST_ " g.hours IS NOT NULL, g.expires_at IS NOT NULL, g.subject_kind DESC, g.id"
 static const char *sql_find(unsigned level, bool person)
 {
-    if (level >= LEVEL_27) {
+    if (level >= LEVEL_29) {
         return person ? FIND_(FSM_GRANTS_OF_USER("?1")) : FIND_(FSM_GRANTS_OF_NODE("?1"));
-    }
-    if (level >= LEVEL_26) {
-        return person ? FIND_26_(FSM_GRANTS_OF_USER("?1")) : FIND_26_(FSM_GRANTS_OF_NODE("?1"));
     }
     return person ? COLUMNS_ " FROM access_grants g WHERE g.subject_kind = 'user' AND"
                              " g.subject_id = ?1 AND g.resource_id = ?2"
@@ -585,7 +570,7 @@ int fsm_grant_find(struct fsm_ctx *x, const char *user_id, const char *node_id,
             *ret_why = "expired";
             continue;
         }
-        if (hours[0] != '\0' && (x->v->level >= LEVEL_26 ? grant_hours_joined : grant_hours)(
+        if (hours[0] != '\0' && (x->v->level >= LEVEL_29 ? grant_hours_joined : grant_hours)(
                                     blob_str(hours), x->now_ms, &hours_end) != 1) {
             *ret_why = "hours";
             continue;
@@ -593,7 +578,7 @@ int fsm_grant_find(struct fsm_ctx *x, const char *user_id, const char *node_id,
         until = ends != 0 && ends < until ? ends : until;
         *ret = (struct grant_found){.approval = db_col_int(st, "approval") != 0,
                                     .until_ms = hours_end < until ? hours_end : until};
-        ret->must_record = x->v->level >= LEVEL_27 &&
+        ret->must_record = x->v->level >= LEVEL_29 &&
                            strcmp(db_col_text(st, "record"), "must") == 0;
         (void)snprintf(ret->id, sizeof ret->id, "%s", db_col_text(st, "id"));
         found = true;
@@ -617,22 +602,19 @@ ROWS(
                  " organization_resources r ON r.id = g.resource_id WHERE"
                  " u.login || '/' || r.name = ?1 LIMIT 2",
              .by_part = PART_OF("access_grants", "id")},
-    .query = {{.level = LEVEL_27,
+    .query = {{.level = LEVEL_29,
                .one = FSM_SQL_GRANT_NOW " WHERE g.id = ?",
                .page = FSM_SQL_GRANT_NOW " WHERE g.id > ?1 ORDER BY g.id LIMIT ?2"},
-              {.level = LEVEL_26,
-               .one = FSM_SQL_GRANT_26 " WHERE g.id = ?",
-               .page = FSM_SQL_GRANT_26 " WHERE g.id > ?1 ORDER BY g.id LIMIT ?2"},
               {.level = LEVEL_ACCESS,
                .one = FSM_SQL_GRANT " WHERE g.id = ?",
                .page = FSM_SQL_GRANT " WHERE g.id > ?1 ORDER BY g.id LIMIT ?2"}});
 
 /* A row for each person and each grant that lets them use ?3; hosts and groups of hosts stand for whoever is root there. */
-#define WHO_MAY(own_login)                                                                      \
+#define WHO_MAY                                                                                 \
     "SELECT coalesce(u.login, 'node:' || n.name, 'group:' || f.name, 'network:' || w.name) AS login, u.id AS user_id," \
     " u.status, g.subject_kind, t.name AS team_name, coalesce(g.pattern, r.name) AS"             \
     " resource_name, r.id AS resource_id, CASE WHEN r.protocol <> 'ssh' THEN NULL ELSE"          \
-    " coalesce(g.ssh_logins, " own_login ") END AS ssh_logins, g.expires_at,"                     \
+    " coalesce(g.ssh_logins, " OWN_SSH_LOGIN("u.id") ") END AS ssh_logins, g.expires_at,"                     \
     " g.max_session_ms, g.hours, g.approval, g.id AS grant_id FROM organization_resources r JOIN" \
     " (SELECT * FROM access_grants WHERE resource_id = ?3 UNION ALL SELECT * FROM access_grants" \
     " WHERE pattern IS NOT NULL AND organization_id = (SELECT organization_id FROM"              \
@@ -645,8 +627,12 @@ ROWS(
     " g.subject_kind = 'network' AND w.id = g.subject_id WHERE r.id = ?3 AND (g.subject_kind <>"  \
     " 'team' OR u.id IS NOT NULL)"
 
-static int query_who_by(struct db *db, const char *sql, const struct query_args *args,
-                        struct mp_writer *w, struct errmsg *em)
+#define PAGE_OF_WHO                                                            \
+    "SELECT * FROM (" WHO_MAY ") WHERE login || '.' || grant_id > ?1"          \
+    " ORDER BY login || '.' || grant_id LIMIT ?2"
+
+static int query_who(struct db *db, const struct query_args *args, struct mp_writer *w,
+                     struct errmsg *em)
 {
     char resource[QUERY_FOUND_MAX];
     struct query_page p = {.cursor_column = "login", .second_column = "grant_id"};
@@ -655,26 +641,9 @@ static int query_who_by(struct db *db, const char *sql, const struct query_args 
     if (rc != 0) {
         return rc;
     }
-    struct db_stmt *st = query_begin_page(db, sql, args, p.limit);
+    struct db_stmt *st = query_begin_page(db, PAGE_OF_WHO, args, p.limit);
     db_bind_text(st, resource);
     return query_put_page(&p, st, w, em);
 }
 
-#define PAGE_OF_WHO(own_login)                                                                  \
-    "SELECT * FROM (" WHO_MAY(own_login) ") WHERE login || '.' || grant_id > ?1"                 \
-    " ORDER BY login || '.' || grant_id LIMIT ?2"
-
-static int query_who(struct db *db, const struct query_args *args, struct mp_writer *w,
-                     struct errmsg *em)
-{
-    return query_who_by(db, PAGE_OF_WHO(OWN_SSH_LOGIN("u.id")), args, w, em);
-}
-
-static int query_who_before(struct db *db, const struct query_args *args, struct mp_writer *w,
-                            struct errmsg *em)
-{
-    return query_who_by(db, PAGE_OF_WHO(OWN_SSH_LOGIN_26("u.id")), args, w, em);
-}
-
-ROWS(who, .query = {{.level = LEVEL_27, .run = query_who},
-                    {.level = LEVEL_26, .run = query_who_before}});
+ROWS(who, .query = {{.level = LEVEL_29, .run = query_who}});

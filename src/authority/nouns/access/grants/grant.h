@@ -5,7 +5,7 @@
 #include "authority/state/fsm_impl.h"
 #include "authority/state/rows.h"
 
-/* SQL for a FROM: the grants g that a user or the user's teams have for a resource r. From LEVEL_26 on. */
+/* SQL for a FROM: the grants g that a user or the user's teams have for a resource r. From LEVEL_29 on. */
 #define FSM_GRANT_COVERS                                                                      \
     "(g.resource_id = r.id OR (g.pattern IS NOT NULL AND g.organization_id ="                  \
     " r.organization_id AND r.name GLOB g.pattern))"
@@ -25,19 +25,17 @@
 /* SQL: the account that a person gets on a host when no grant names one, which is the person's own login. A person whom
  * a provider named has none, because people may choose their name at a provider. `user` is an expression that gives the
  * person's id. */
-#define OWN_SSH_LOGIN(user) OWN_SSH_LOGIN_(user, " WHERE joined = 0")
-#define OWN_SSH_LOGIN_26(user) OWN_SSH_LOGIN_(user, "") /* below LEVEL_27 */
-#define OWN_SSH_LOGIN_(user, named)                                                              \
-    "(SELECT nullif(login, 'root') FROM admin_users WHERE id = " user " AND id NOT IN (SELECT"    \
-    " user_id FROM idp_people" named "))"
+#define OWN_SSH_LOGIN(user)                                                                    \
+    "(SELECT nullif(login, 'root') FROM admin_users WHERE id = " user " AND id NOT IN (SELECT" \
+    " user_id FROM idp_people WHERE joined = 0))"
 /* The accounts that the host of a resource opens to the person who comes by a lease: "dev,root", or "" for none. From
- * LEVEL_26 on; until_ms from LEVEL_27 on. */
+ * LEVEL_29 on. */
 struct ssh_logins {
     char now[SSH_LOGINS_MAX_BYTES + 1];
     int64_t until_ms; /* a grant for one of them ends then, and the lease later; 0: none does */
     char after[SSH_LOGINS_MAX_BYTES + 1];
 };
-int fsm_ssh_logins(struct db *state, unsigned level, const char *lease_id, struct ssh_logins *ret);
+int fsm_ssh_logins(struct db *state, const char *lease_id, struct ssh_logins *ret);
 
 int fsm_grants_end_about(struct fsm_ctx *x, const char *subject_kind, const char *subject_id,
                          const char *reason);
@@ -47,7 +45,7 @@ int fsm_grants_expire(struct fsm_ctx *x, int64_t before_ms);
 struct grant_found {
     char id[UUID_TEXT_MAX];
     bool approval;
-    bool must_record; /* from LEVEL_27 on */
+    bool must_record; /* from LEVEL_29 on */
     int64_t until_ms; /* a lease that begins now ends by then */
 };
 /* Finds the grant that counts now for this user and resource; with user_id NULL, for the node or a group that the node

@@ -20,11 +20,9 @@ static void add_logins(char *all, size_t room, const char *more)
 }
 
 #define OF_LEASE_(column) "(SELECT " column " FROM service_channel_leases WHERE id = ?1)"
-#define BESIDE_LEASE_                                                                         \
-    "r.id = " OF_LEASE_("resource_id") " AND g.approval = 0 AND g.max_session_ms = 0 AND g.hours"   \
-    " IS NULL AND g.id <> " OF_LEASE_("grant_id")
-#define BESIDE_LEASE                                                                          \
-    BESIDE_LEASE_ " AND (g.record IS NULL OR (SELECT record FROM"     \
+#define BESIDE_LEASE                                                                              \
+    "r.id = " OF_LEASE_("resource_id") " AND g.approval = 0 AND g.max_session_ms = 0 AND g.hours" \
+    " IS NULL AND g.id <> " OF_LEASE_("grant_id") " AND (g.record IS NULL OR (SELECT record FROM" \
     " access_grants WHERE id = " OF_LEASE_("grant_id") ") IN (g.record, 'must'))"
 /* The grant that the lease is by, and those that say nothing against it, such as that it has to be recorded. */
 #define LOGINS_OF_LEASE                                                                          \
@@ -37,22 +35,13 @@ static void add_logins(char *all, size_t room, const char *more)
     " WHERE " BESIDE_LEASE " UNION ALL SELECT coalesce(g.ssh_logins, 'none'), g.ssh_logins IS NOT NULL, 0, g.id,"  \
     " g.expires_at, " OF_LEASE_("expires_at") " FROM " FSM_GRANTS_OF_NODE(OF_LEASE_("entry_node_id"))   \
     " WHERE " OF_LEASE_("user_id") " IS NULL AND " BESIDE_LEASE " ORDER BY own DESC, id"
-/* Below LEVEL_27. */
-#define LOGINS_OF_LEASE_26                                                                       \
-    "SELECT coalesce(g.ssh_logins, " OWN_SSH_LOGIN_26("l.user_id") ", 'none') AS logins,"         \
-    " g.ssh_logins IS NOT NULL AS named, 1 AS own, g.id AS id, NULL AS ends_at, 0 AS lease_ends_at"  \
-    " FROM service_channel_leases l JOIN access_grants g ON g.id = l.grant_id WHERE l.id = ?1 UNION" \
-    " ALL SELECT coalesce(g.ssh_logins, " OWN_SSH_LOGIN_26("u.id") ", 'none'), g.ssh_logins IS NOT"  \
-    " NULL, 0, g.id, NULL, 0 FROM " FSM_GRANTS_OF_USER(OF_LEASE_("user_id")) " JOIN admin_users u ON" \
-    " u.id = " OF_LEASE_("user_id") " WHERE " BESIDE_LEASE_ " ORDER BY own DESC, id"
 
-int fsm_ssh_logins(struct db *state, unsigned level, const char *lease_id, struct ssh_logins *ret)
+int fsm_ssh_logins(struct db *state, const char *lease_id, struct ssh_logins *ret)
 {
     int rc;
     size_t room = SSH_LOGINS_OF_ALL;
     *ret = (struct ssh_logins){.until_ms = 0};
-    struct db_stmt *st = db_prepare(state,
-                                    level >= LEVEL_27 ? LOGINS_OF_LEASE : LOGINS_OF_LEASE_26);
+    struct db_stmt *st = db_prepare(state, LOGINS_OF_LEASE);
     db_bind_text(st, lease_id);
     while ((rc = db_step(st)) == 1) {
         const char *logins = db_col_text(st, "logins");

@@ -9,23 +9,17 @@
 #include "pki/id_token.h"
 #include "pki/passkey.h"
 
-#define FSM_SQL_IDP                                                                              \
-    IDP_WITH_(" AND user_id <> ''", " (SELECT json_group_array(login) FROM (SELECT login FROM"    \
-              " idp_people WHERE idp_id = i.id AND user_id = '' ORDER BY login)) AS removed_names,"  \
-              " i.ca IS NOT NULL AS own_ca, i.local_allowed,")
-#define FSM_SQL_IDP_26 IDP_WITH_("", "") /* below LEVEL_27 */
-#define IDP_WITH_(there, more)                                                                   \
-    "SELECT i.id, i.cluster_id, i.name, i.issuer, i.client_id, (" IDP_AGREED("i.id", "''") ") AS" \
+#define FSM_SQL_IDP                                                                                \
+    "SELECT i.id, i.cluster_id, i.name, i.issuer, i.client_id, (" IDP_AGREED("i.id", "''") ") AS"  \
     " sign_in_url, (SELECT json_group_array(name) FROM (SELECT name FROM teams WHERE idp_id ="     \
-    " i.id ORDER BY name)) AS group_names, (SELECT count(*) FROM idp_people WHERE idp_id = i.id"  \
-    there ") AS people_count," more " i.created_by_user_id, i.created_at FROM idps i"
+    " i.id ORDER BY name)) AS group_names, (SELECT count(*) FROM idp_people WHERE idp_id = i.id"   \
+    " AND user_id <> '') AS people_count, (SELECT json_group_array(login) FROM (SELECT login FROM" \
+    " idp_people WHERE idp_id = i.id AND user_id = '' ORDER BY login)) AS removed_names,"          \
+    " i.ca IS NOT NULL AS own_ca, i.local_allowed, i.created_by_user_id, i.created_at FROM idps i"
 
 static int put(struct fsm_ctx *x, const char *id)
 {
-    return fsm_doc_put(x,
-                       x->v->level >= LEVEL_27 ? FSM_SQL_IDP " WHERE i.id = ?"
-                                               : FSM_SQL_IDP_26 " WHERE i.id = ?",
-                       id);
+    return fsm_doc_put(x, FSM_SQL_IDP " WHERE i.id = ?", id);
 }
 
 bool idp_is_url(struct blob url)
@@ -42,9 +36,8 @@ bool idp_is_url(struct blob url)
 
 COMMAND(idp_create, IN_CLUSTER, CONFIRMED, .about_people = true,
         .asked = {ASKED(idp_create, idp, create, FRESH(idp_id), TEXT(name, "name"),
-                        TEXT(issuer, "issuer"), TEXT(client_id, "client_id"),
-                        TEXT(ca, "ca", .since = LEVEL_27),
-                        FLAG(local_allowed, "local_allowed", .since = LEVEL_27))});
+                        TEXT(issuer, "issuer"), TEXT(client_id, "client_id"), TEXT(ca, "ca"),
+                        FLAG(local_allowed, "local_allowed"))});
 
 int fsm_idp_create(struct fsm_ctx *x, const struct idp_create *b)
 {
@@ -59,8 +52,7 @@ int fsm_idp_create(struct fsm_ctx *x, const struct idp_create *b)
         return fsm_refuse(x, -ERR_INVALID,
                           "the issuer is an address such as https://login.corp.example");
     }
-    if (x->v->level >= LEVEL_27 && !b->local_allowed &&
-        text_is_url_here((const char *)b->issuer.data, b->issuer.len)) {
+    if (!b->local_allowed && text_is_url_here((const char *)b->issuer.data, b->issuer.len)) {
         return fsm_refuse(x, -ERR_INVALID,
                           "that is the authority itself: say so with --allow-local on");
     }
@@ -78,13 +70,9 @@ int fsm_idp_create(struct fsm_ctx *x, const struct idp_create *b)
     if (count >= IDPS_MAX) {
         return fsm_refuse(x, -ERR_TOO_LARGE, "there are %d providers: delete one first", IDPS_MAX);
     }
-    st = db_prepare(
-        x->db,
-        x->v->level >= LEVEL_27
-            ? "INSERT INTO idps (id, cluster_id, name, issuer, client_id, ca, local_allowed,"
-              " created_by_user_id, created_at) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)"
-            : "INSERT INTO idps (id, cluster_id, name, issuer, client_id, created_by_user_id,"
-              " created_at) VALUES (?1, ?2, ?3, ?4, ?5, ?8, ?9)");
+    st = db_prepare(x->db,
+                    "INSERT INTO idps (id, cluster_id, name, issuer, client_id, ca, local_allowed,"
+                    " created_by_user_id, created_at) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)");
     db_bind_text(st, fsm_id(&b->idp_id, id));
     db_bind_text(st, x->cluster_id);
     db_bind_textn(st, (const char *)b->name.data, b->name.len);
@@ -409,14 +397,11 @@ static void name_them(const struct id_token *t, char ret[NAME_MAX_BYTES + 1])
 }
 
 /* Who that is here; whom an administrator removed stays out. */
-static int find_person(struct db *db, unsigned level, struct vouched *v, struct errmsg *em)
+static int find_person(struct db *db, struct vouched *v, struct errmsg *em)
 {
     char removed[NAME_MAX_BYTES + 1] = "";
-    struct db_stmt *st = db_prepare(db, level >= LEVEL_27
-                                            ? "SELECT user_id, coalesce(login, '') AS login FROM"
-                                              " idp_people WHERE idp_id = ? AND subject = ?"
-                                            : "SELECT user_id, '' AS login FROM idp_people"
-                                              " WHERE idp_id = ? AND subject = ?");
+    struct db_stmt *st = db_prepare(db, "SELECT user_id, coalesce(login, '') AS login FROM"
+                                        " idp_people WHERE idp_id = ? AND subject = ?");
     db_bind_text(st, v->idp_id);
     db_bind_text(st, v->subject);
     int rc = db_step(st);
@@ -459,7 +444,7 @@ static int check_renewal(const struct vouched *v, const char *user, struct errms
                : 0;
 }
 
-static int read_claims(struct db *db, unsigned level, const struct id_token *t, struct vouched *ret,
+static int read_claims(struct db *db, const struct id_token *t, struct vouched *ret,
                        struct errmsg *em)
 {
     char user[UUID_TEXT_MAX];
@@ -471,7 +456,7 @@ static int read_claims(struct db *db, unsigned level, const struct id_token *t, 
     id_token_texts(t, "groups", &ret->groups);
     ret->has_groups = id_token_has(t, "groups");
     ret->at_ms = id_token_time(t, "iat");
-    int rc = find_person(db, level, ret, em);
+    int rc = find_person(db, ret, em);
     if (rc == 0 && ret->device[0] != '\0') {
         return check_renewal(ret, user, em);
     }
@@ -493,12 +478,11 @@ static int read_claims(struct db *db, unsigned level, const struct id_token *t, 
     return rc;
 }
 
-int idp_vouches(struct db *db, unsigned level, const char *cluster_id, int64_t now_ms,
-                const struct person_proof *p, struct blob token, struct vouched *ret,
-                struct errmsg *em)
+int idp_vouches(struct db *db, const char *cluster_id, int64_t now_ms, const struct person_proof *p,
+                struct blob token, struct vouched *ret, struct errmsg *em)
 {
     char nonce[ID_TOKEN_NONCE_MAX];
-    const bool renews = level >= LEVEL_27 && said_route(p->target, RENEW_TARGET, NULL);
+    const bool renews = said_route(p->target, RENEW_TARGET, NULL);
     struct uuid cluster;
     struct idp_row idp;
     struct id_token t;
@@ -506,7 +490,7 @@ int idp_vouches(struct db *db, unsigned level, const char *cluster_id, int64_t n
     *ret = (struct vouched){.idp = ""};
     buf_init(&ret->groups, ID_TOKEN_MAX);
     int rc = (renews ? find_device : find_idp)(db, p, &idp, ret, em);
-    if (rc == 0 && !renews && level >= LEVEL_27 && find_joining(db, p, now_ms, ret) != 0) {
+    if (rc == 0 && !renews && find_joining(db, p, now_ms, ret) != 0) {
         rc = errmsg_set(em, -ERR_CORRUPT, "the state cannot be read");
     }
     if (rc != 0) {
@@ -525,7 +509,7 @@ int idp_vouches(struct db *db, unsigned level, const char *cluster_id, int64_t n
                                                            .now_ms = now_ms,
                                                            .renews = renews},
                                   em);
-    rc = rc != 0 ? rc : read_claims(db, level, &t, ret, em);
+    rc = rc != 0 ? rc : read_claims(db, &t, ret, em);
     id_token_fini(&t);
     buf_fini(&key);
     return rc;
@@ -538,13 +522,11 @@ void vouched_fini(struct vouched *v)
 
 int fsm_idps_forget_user(struct fsm_ctx *x, const char *user_id, const char *login)
 {
-    if (x->v->level < LEVEL_26) {
+    if (x->v->level < LEVEL_29) {
         return 0;
     }
     struct db_stmt *st = db_prepare(
-        x->db, x->v->level >= LEVEL_27
-                   ? "UPDATE idp_people SET user_id = '', login = ?1 WHERE user_id = ?2"
-                   : "DELETE FROM idp_people WHERE user_id = ?2");
+        x->db, "UPDATE idp_people SET user_id = '', login = ?1 WHERE user_id = ?2");
     db_bind_text(st, login);
     db_bind_text(st, user_id);
     return db_run(st);
@@ -588,12 +570,9 @@ ROWS(idps,
               .by_name = "SELECT id FROM idps WHERE name = ?",
               .names = "SELECT name FROM idps"},
      .said = {.by_name = "SELECT id FROM idps WHERE name = ?1", .by_part = PART_OF("idps", "id")},
-     .query = {{.level = LEVEL_27,
+     .query = {{.level = LEVEL_29,
                 .one = FSM_SQL_IDP " WHERE i.id = ?",
-                .page = FSM_SQL_IDP " WHERE i.id > ?1 ORDER BY i.id LIMIT ?2"},
-               {.level = LEVEL_26,
-                .one = FSM_SQL_IDP_26 " WHERE i.id = ?",
-                .page = FSM_SQL_IDP_26 " WHERE i.id > ?1 ORDER BY i.id LIMIT ?2"}});
+                .page = FSM_SQL_IDP " WHERE i.id > ?1 ORDER BY i.id LIMIT ?2"}});
 
 #define KEYS_SEEN                                                                                \
     "SELECT s.kid, s.value AS public_key, json_group_array(coalesce(n.name,"  \
@@ -616,4 +595,4 @@ static int query_keys(struct db *db, const struct query_args *args, struct mp_wr
     return query_put_page(&p, st, w, em);
 }
 
-ROWS(idp_keys, .query = {{.level = LEVEL_26, .run = query_keys}});
+ROWS(idp_keys, .query = {{.level = LEVEL_29, .run = query_keys}});

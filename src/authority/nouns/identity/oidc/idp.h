@@ -30,12 +30,11 @@ struct vouched {
         [UUID_TEXT_MAX]; /* who asks from a device of theirs, and is to be the same person; "": it is a new device */
 };
 /* What a device asks for to have its time prolonged. */
-#define RENEW_TARGET "/v1/login/renew" /* from LEVEL_27 on */
+#define RENEW_TARGET "/v1/login/renew"
 /* Checks that the token is this provider's and was made for this very device, and reads what it says. -ERR_BUSY: too
  * few authorities have seen the key that signed the token. The caller calls vouched_fini on ret, after errors too. */
-int idp_vouches(struct db *db, unsigned level, const char *cluster_id, int64_t now_ms,
-                const struct person_proof *p, struct blob token, struct vouched *ret,
-                struct errmsg *em);
+int idp_vouches(struct db *db, const char *cluster_id, int64_t now_ms, const struct person_proof *p,
+                struct blob token, struct vouched *ret, struct errmsg *em);
 void vouched_fini(struct vouched *v);
 /* Keeps a user whom an administrator removed from coming back just because a provider still knows that user. */
 int fsm_idps_forget_user(struct fsm_ctx *x, const char *user_id, const char *login);
@@ -45,7 +44,7 @@ struct db_stmt *idps_listed(struct db *db, bool agreed);
 /* The next three statements say where a provider is asked: issuer, client_id, ca, local_allowed. The first two also
  * have the provider's name. idp_named finds the provider by that name. */
 struct db_stmt *idp_named(struct fsm *f, const char *name);
-/* The provider by which somebody signed in on the device with this key (in hex). From LEVEL_27 on. */
+/* The provider by which somebody signed in on the device with this key (in hex). */
 struct db_stmt *idp_of_device(struct fsm *f, const char *key);
 /* All providers, also with id; unseen: this authority has recorded nothing of the provider; others_at: when another
  * authority last saw something new there. */

@@ -14,12 +14,10 @@ struct db_stmt *idps_listed(struct db *db, bool agreed)
 }
 
 #define ASKED_NOW "i.issuer, i.client_id, coalesce(i.ca, '') AS ca, i.local_allowed"
-#define ASKED_26 "i.issuer, i.client_id, '' AS ca, 1 AS local_allowed" /* below LEVEL_27 */
-#define NAMED_(asked) "SELECT i.name, " asked " FROM idps i WHERE i.name = ?"
 
 struct db_stmt *idp_named(struct fsm *f, const char *name)
 {
-    return fsm_select(f->db, fsm_level(f) >= LEVEL_27 ? NAMED_(ASKED_NOW) : NAMED_(ASKED_26), name);
+    return fsm_select(f->db, "SELECT i.name, " ASKED_NOW " FROM idps i WHERE i.name = ?", name);
 }
 
 struct db_stmt *idp_of_device(struct fsm *f, const char *key)
@@ -30,14 +28,14 @@ struct db_stmt *idp_of_device(struct fsm *f, const char *key)
                       key);
 }
 
-#define LOOKS_(asked)                                                                            \
-    "SELECT i.id, " asked ", NOT EXISTS (SELECT 1 FROM idp_sightings WHERE idp_id ="  \
+#define LOOKS                                                                                    \
+    "SELECT i.id, " ASKED_NOW ", NOT EXISTS (SELECT 1 FROM idp_sightings WHERE idp_id ="  \
     " i.id AND node_id = ?1) AS unseen, coalesce((SELECT max(seen_at) FROM idp_sightings WHERE"   \
     " idp_id = i.id AND node_id NOT IN (?1, '')), 0) AS others_at FROM idps i ORDER BY i.id"
 
 struct db_stmt *idps_to_look_at(struct fsm *f, const char *self)
 {
-    return fsm_select(f->db, fsm_level(f) >= LEVEL_27 ? LOOKS_(ASKED_NOW) : LOOKS_(ASKED_26), self);
+    return fsm_select(f->db, LOOKS, self);
 }
 
 struct db_stmt *idps_of_issuer(struct db *db, const char *issuer)

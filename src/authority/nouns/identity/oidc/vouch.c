@@ -12,18 +12,13 @@
 static int keep_person(struct fsm_ctx *x, const struct vouched *v, const char *user_id, bool joined)
 {
     struct db_stmt *st = db_prepare(
-        x->db, x->v->level >= LEVEL_27
-                   ? "INSERT INTO idp_people (idp_id, subject, user_id, cluster_id, joined)"
-                     " VALUES (?, ?, ?, ?, ?)"
-                   : "INSERT INTO idp_people (idp_id, subject, user_id, cluster_id)"
-                     " VALUES (?, ?, ?, ?)");
+        x->db, "INSERT INTO idp_people (idp_id, subject, user_id, cluster_id, joined)"
+               " VALUES (?, ?, ?, ?, ?)");
     db_bind_text(st, v->idp_id);
     db_bind_text(st, v->subject);
     db_bind_text(st, user_id);
     db_bind_text(st, x->cluster_id);
-    if (x->v->level >= LEVEL_27) {
-        db_bind_int(st, joined);
-    }
+    db_bind_int(st, joined);
     return db_run(st);
 }
 
@@ -152,14 +147,14 @@ int fsm_device_vouch(struct fsm_ctx *x, const struct device_vouch *b)
     uint8_t said[PKI_HASH_BYTES];
     const bool read = msg_decode(&person_proof_desc, MSG_LENIENT, b->said, &p) == 0 &&
                       blob_equal(p.http, blob_str("POST"));
-    const bool renews = read && x->v->level >= LEVEL_27 && said_route(p.target, RENEW_TARGET, NULL);
+    const bool renews = read && said_route(p.target, RENEW_TARGET, NULL);
     if (!renews &&
         (!read || p.body_hash.len > 0 || !said_route(p.target, "/v1/login/provider", NULL))) {
         return fsm_refuse(x, -ERR_BAD_SIGNATURE, "the device signed another request than this");
     }
     int rc = fsm_proof_check(x, &p, said);
     if (rc == 0) {
-        rc = idp_vouches(x->db, x->v->level, x->cluster_id, x->now_ms, &p, b->id_token, &v, &em);
+        rc = idp_vouches(x->db, x->cluster_id, x->now_ms, &p, b->id_token, &v, &em);
         rc = rc != 0              ? fsm_refuse(x, rc, "%s", em.text)
              : renews             ? renew(x, &p, &v)
              : v.joins[0] != '\0' ? join(x, &p, &v, said)
