@@ -29,13 +29,16 @@ static int own_towards(const struct addr *to, struct addr *ret)
 /* The interface of the default route (proc(5), /proc/net/route), "" when there is none. */
 static void default_interface(char ret[IFNAMSIZ])
 {
-    char line[256], name[IFNAMSIZ], to[9], mask[9];
-    unsigned metric, best = UINT_MAX;
+    char line[256], name[IFNAMSIZ], to[9], number[12], mask[9];
+    unsigned best = UINT_MAX;
     FILE *f = fopen("/proc/net/route", "re");
     ret[0] = '\0';
     while (f != NULL && fgets(line, sizeof line, f) != NULL) {
-        if (sscanf(line, "%15s %8s %*s %*s %*s %*s %u %8s", name, to, &metric, mask) == 4 &&
-            strcmp(to, "00000000") == 0 && strcmp(mask, "00000000") == 0 && metric < best) {
+        if (sscanf(line, "%15s %8s %*s %*s %*s %*s %11s %8s", name, to, number, mask) != 4) {
+            continue;
+        }
+        const unsigned metric = (unsigned)strtoul(number, NULL, 10);
+        if (strcmp(to, "00000000") == 0 && strcmp(mask, "00000000") == 0 && metric < best) {
             best = metric;
             memcpy(ret, name, IFNAMSIZ);
         }
