@@ -1,29 +1,43 @@
-# The simulation has its own build of what it runs, with the planted bugs compiled in
-# (-DRAP_PLANTED_BUGS, see base/base.h): no other binary has them, but for builds with sanitizers, where all have.
-file(GLOB_RECURSE planted_sources CONFIGURE_DEPENDS
-     ${CMAKE_SOURCE_DIR}/src/base/*.c ${CMAKE_SOURCE_DIR}/src/wire/*.c ${CMAKE_SOURCE_DIR}/src/pki/*.c
-     ${CMAKE_SOURCE_DIR}/src/package/*.c ${CMAKE_SOURCE_DIR}/src/stream/*.c ${CMAKE_SOURCE_DIR}/src/vpn/*.c
-     ${CMAKE_SOURCE_DIR}/src/authority/state/*.c ${CMAKE_SOURCE_DIR}/src/authority/nouns/*.c)
-# And every other file of theirs that has a planted bug.
-file(GLOB_RECURSE others CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/src/authority/*.c ${CMAKE_SOURCE_DIR}/src/agent/*.c)
-list(REMOVE_ITEM others ${planted_sources})
-foreach(f ${others})
-  file(STRINGS ${f} has_one REGEX "PLANTED\\(" LIMIT_COUNT 1)
-  if(has_one)
-    list(APPEND planted_sources ${f})
+# The simulators run the product's libraries, except for the files that contain a planted bug (see base/base.h). Those are compiled
+# again with RAP_PLANTED_BUGS, and their objects take precedence over the libraries' own. A build with sanitizers has the planted
+# bugs in its libraries already. Run CMake again after you plant the first bug in a file.
+#
+# Defines the target `name`, which gives a simulator the planted files of these folders of src/.
+function(rap_planted name)
+  add_library(${name} INTERFACE)
+  target_compile_definitions(${name} INTERFACE RAP_PLANTED_BUGS)
+  if(RAP_SANITIZE)
+    return()
   endif()
-endforeach()
-list(APPEND planted_sources ${CMAKE_BINARY_DIR}/migrations_state.c ${CMAKE_BINARY_DIR}/migrations_raft.c)
-if(RAP_SANITIZE)
-  set(planted_sources "")
-endif()
+  set(planted ${CMAKE_SOURCE_DIR}/src/base/base.c) # defines planted_bug
+  foreach(folder ${ARGN})
+    file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/src/${folder}/*.c)
+    foreach(source ${sources})
+      file(STRINGS ${source} has_one REGEX "PLANTED\\(" LIMIT_COUNT 1)
+      if(has_one)
+        list(APPEND planted ${source})
+        # Source properties, such as -fwrapv for the state machine, apply only in the directory that set them.
+        get_source_file_property(options ${source} DIRECTORY ${CMAKE_SOURCE_DIR} COMPILE_OPTIONS)
+        if(options)
+          set_source_files_properties(${source} PROPERTIES COMPILE_OPTIONS "${options}")
+        endif()
+      endif()
+    endforeach()
+  endforeach()
+  add_library(${name}_objects OBJECT ${planted})
+  target_compile_definitions(${name}_objects PRIVATE RAP_PLANTED_BUGS)
+  target_link_libraries(${name}_objects PRIVATE rap_agent rap_authority)
+  target_sources(${name} INTERFACE $<TARGET_OBJECTS:${name}_objects>)
+endfunction()
+rap_planted(planted_control_plane pki authority agent)
+rap_planted(planted_mesh fabric/mesh)
+
 file(GLOB sim_sources CONFIGURE_DEPENDS *.c)
 
-add_executable(sim ${sim_sources} ../lib/any_command.c ../lib/ready_schema.c ${planted_sources})
-target_compile_definitions(sim PRIVATE RAP_PLANTED_BUGS)
+add_executable(sim ${sim_sources} ../lib/any_command.c ../lib/ready_schema.c)
 target_include_directories(sim PRIVATE ${CMAKE_SOURCE_DIR}/src . ..)
 # Most of these libraries never runs here.
-target_link_libraries(sim PRIVATE rap_agent rap_authority)
+target_link_libraries(sim PRIVATE planted_control_plane rap_agent rap_authority)
 # What the product takes from the kernel is the seed's to decide (secrets.c), and a stream to a node
 # goes through a modelled network (hosts.c).
 foreach(f rng_bytes clock_wall_ms clock_mono_ms log_write fabric_serve fabric_stream_accept
