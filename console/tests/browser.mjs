@@ -66,7 +66,9 @@ const SIZES = [["phone", 390, 844], ["desktop", 1280, 800]]; // the last one is 
  * given.pictures is a folder. */
 export async function inspect(page, given, name) {
   const found = [];
-  await page.evaluate(AXE);
+  if (!await page.evaluate(() => "axe" in globalThis)) {
+    await page.evaluate(AXE);
+  }
   for (const [size, width, height] of SIZES) {
     await page.setViewportSize({ width, height });
     for (const [colorScheme, rules] of Object.entries(RULES).reverse()) {

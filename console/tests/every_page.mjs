@@ -1,5 +1,8 @@
 /** Every page that console/src/pages.ts has, and the first thing that each leads to, as whoever may see all has them; what opens over a
- * page; and what people see who may not, or not yet. given.furnished: there is something of each kind. */
+ * page; and what people see who may not, or not yet. given.furnished: there is something of each kind.
+ *
+ * Each view takes four runs of axe, so one run inspects only the views of given.part: "pages", "details" (the first item of each page)
+ * or "other" (sign-in, errors, dialogs and a guest's views). */
 import { inspect, run } from "./browser.mjs";
 import { arrived, go, opened, PAGES, signIn } from "./steps.mjs";
 
@@ -13,7 +16,7 @@ await run(async (given, browser) => {
   await page.getByLabel("Code", { exact: true }).fill("NO-SUCH-CODE");
   await page.getByRole("button", { name: "Sign in", exact: true }).click();
   await page.getByRole("alert").waitFor();
-  if (given.furnished) {
+  if (given.part === "other") {
     await look(page, "sign-in-refused");
     for (const way of ["Password", "Recovery code"]) {
       await page.getByText(way, { exact: true }).click();
@@ -28,21 +31,21 @@ await run(async (given, browser) => {
   if (PAGES.length < 15 || missing.length > 0) {
     throw new Error(`of ${PAGES.length} pages the navigation has no ${missing}`);
   }
-  for (const { path, name, one } of PAGES) {
+  for (const { path, name, one } of given.part === "other" ? [] : PAGES) {
     await go(page, name);
     await arrived(page);
-    await look(page, path || "overview");
+    given.part === "pages" && await look(page, path || "overview");
     given.furnished && path === "mesh" && await page.getByText("n2 has no link.").waitFor(); // it is silent
     const first = page.locator(`main a[href^="#/${path}/"]`).first();
     if (path !== "" && await first.count() > 0) {
       await first.click();
       await arrived(page);
-      await look(page, `${path}-one`);
+      (given.part === "details" || !given.furnished) && await look(page, `${path}-one`);
     } else if (one && given.furnished) {
       throw new Error(`${name} leads to nothing: let tests/e2e/pages_tests.py make one`);
     }
   }
-  if (!given.furnished) {
+  if (given.part !== "other") {
     return { found, errors };
   }
 

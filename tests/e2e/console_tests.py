@@ -12,7 +12,7 @@ import subprocess
 import threading
 
 from api_tests import Laptop
-from lib import OK, expect, free_port, items, need_root, parse_json, wait_until
+from lib import OK, Failure, expect, free_port, items, need_root, parse_json, wait_until
 from workload_tests import apply, end_all
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -22,7 +22,10 @@ MARKUP = '<img src=x onerror="document.title=1">'
 
 
 def tool(*args, **kw):
-    done = subprocess.run(args, capture_output=True, text=True, check=False, timeout=200, **kw)
+    try:
+        done = subprocess.run(args, capture_output=True, text=True, check=False, timeout=200, **kw)
+    except subprocess.TimeoutExpired as e:
+        raise Failure(f"{' '.join(args[:2])} did not finish within {e.timeout} s") from None
     expect(done.returncode == 0, f"{args[0]}: exit {done.returncode}", done.stdout, done.stderr[-1100:])
     return done.stdout
 

@@ -53,19 +53,32 @@ def furnish(env, c):
     wait_until(lambda: f"and {MANY - 3} more through it" in a1.cli("alert", "list").out, "an alert that says what n2 leads to")
 
 
-def test_everybody_can_use_every_page(env):
+def inspect_furnished_console(env, part):
+    """Each part is a test of its own, because all views together exceed the time limit of one test on a busy machine."""
     site = Site(env, nodes=2, run_args=QUICK)
     a1 = site.cluster.a1
     furnish(env, site.cluster)
     boss = a1.ok("user", "create", "boss", "--role", "platform_admin", "--grant", "web1")["code"]
     guest = a1.ok("user", "create", "guest", "--grant", "web1", "--grant", "desk1")["code"]
-    site.browse("every_page", link=f"{site.url}/#code={boss}", guest=f"{site.url}/#code={guest}", furnished=True)
+    site.browse("every_page", link=f"{site.url}/#code={boss}", guest=f"{site.url}/#code={guest}", furnished=True, part=part)
+
+
+def test_everybody_can_use_every_page(env):
+    inspect_furnished_console(env, "pages")
+
+
+def test_everybody_can_use_every_page_of_a_single_item(env):
+    inspect_furnished_console(env, "details")
+
+
+def test_everybody_can_use_every_page_of_sign_in_errors_and_dialogs(env):
+    inspect_furnished_console(env, "other")
 
 
 def test_everybody_can_use_every_page_of_a_cluster_that_begins(env):
     site = Site(env)
     code = site.cluster.a1.ok("user", "create", "boss", "--role", "platform_admin")["code"]
-    site.browse("every_page", link=f"{site.url}/#code={code}", furnished=False)
+    site.browse("every_page", link=f"{site.url}/#code={code}", furnished=False, part="pages")
 
 
 def test_a_script_in_a_name_a_fact_or_a_reason_stays_text(env):
