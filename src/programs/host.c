@@ -20,7 +20,8 @@ static int read_mirror(const struct cli_mirror_read *o, struct errmsg *em)
     struct mirror_copy *c;
     int rc = mirror_read(&(struct mirror_read){.dsn = o->dsn,
                                                .cluster_id = o->cluster_id,
-                                               .root_der = o->root_der,
+                                               .check_root = o->check_root,
+                                               .data = o->data,
                                                .old_events = o->old_events},
                          &c, em);
     if (rc == 0) {

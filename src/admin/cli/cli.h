@@ -108,8 +108,9 @@ struct backup_file; /* pki/backup.h */
 /* A cluster as PostgreSQL has it, believed by its seal (authority/mirror/mirror_read.h). */
 struct cli_mirror_read {
     const char *dsn, *cluster_id; /* NULL: the only one there */
-    struct blob root_der;         /* of the owner; may be empty */
     bool old_events;              /* those that left the state are checked, too */
+    /* Called with the verified seal before any row is read. An error ends the read. */
+    int (*check_root)(void *data, const struct backup_file *seal, struct errmsg *em);
     /* Called once with what was read, as a backup; its result is the result. */
     int (*use)(void *data, const struct backup_file *f, uint64_t rows, struct errmsg *em);
     void *data;

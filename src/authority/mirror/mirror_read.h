@@ -11,7 +11,8 @@
 struct mirror_read {
     const char *dsn;
     const char *cluster_id; /* NULL: the only one there */
-    struct blob root_der;   /* of the owner; empty: whatever root the seal stands on */
+    /* Called with the verified seal before any row is read. An error ends the read. NULL accepts any root. */
+    int (*check_root)(void *data, const struct backup_file *seal, struct errmsg *em);
     /* Whether to go on (-ERR_CANCELED if not): asked after each page of rows, and several times a second
      * while PostgreSQL lets wait. NULL: always. */
     bool (*go_on)(void *data);

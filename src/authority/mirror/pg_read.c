@@ -144,7 +144,10 @@ static int read_seal(struct reading *r)
         rc = errmsg_set(r->em, -ERR_CORRUPT, "rap.mirror_seals: the seal does not read");
     }
     if (rc == 0) {
-        rc = seal_open(buf_blob(&r->seal), r->o->root_der, &r->head, r->em);
+        rc = seal_open(buf_blob(&r->seal), blob_of(NULL, 0), &r->head, r->em);
+        if (rc == 0 && r->o->check_root != NULL) {
+            rc = r->o->check_root(r->o->data, &r->head, r->em);
+        }
         rc = rc == 0 ? 0 : errmsg_wrap(r->em, rc, "rap.mirror_seals");
     }
     rc = rc != 0 ? rc : check_position(r, res);

@@ -155,21 +155,21 @@ static int show_mirror(void *data, const struct backup_file *f, uint64_t rows, s
     return 0;
 }
 
+static int check_mirror_root(void *data, const struct backup_file *seal, struct errmsg *em)
+{
+    return owner_check_root(data, seal, em);
+}
+
 static int verify_mirror(struct cli *c, const char *dsn)
 {
     struct errmsg em = ERRMSG_INIT;
-    struct buf root;
-    int rc = cli_read_root(c, &root, &em);
-    rc = rc != 0
-             ? rc
-             : c->ops->read_mirror(&(struct cli_mirror_read){.dsn = dsn,
-                                                             .cluster_id = cli_get(c, "cluster-id"),
-                                                             .root_der = buf_blob(&root),
-                                                             .old_events = true,
-                                                             .use = show_mirror,
-                                                             .data = c},
-                                   &em);
-    buf_fini(&root);
+    int rc = c->ops->read_mirror(&(struct cli_mirror_read){.dsn = dsn,
+                                                           .cluster_id = cli_get(c, "cluster-id"),
+                                                           .check_root = check_mirror_root,
+                                                           .old_events = true,
+                                                           .use = show_mirror,
+                                                           .data = c},
+                                 &em);
     return rc == 0
                ? CLI_OK
                : cli_fail_here(c, rc,

@@ -84,19 +84,6 @@ static int map_file(const char *path, struct mapped *ret, struct errmsg *em)
     return rc;
 }
 
-int cli_read_root(struct cli *c, struct buf *out, struct errmsg *em)
-{
-    const char *dir = cli_get(c, "owner-dir");
-    buf_init(out, CERT_DER_MAX);
-    if (dir == NULL) {
-        return 0;
-    }
-    char *path = path_join(dir, "root.crt");
-    int rc = pki_pem_load(path, out, 1, em);
-    free(path);
-    return rc;
-}
-
 static void put_backup(struct util_body *b, const struct backup_file *f)
 {
     char name[NAME_MAX_BYTES + 1];
@@ -122,14 +109,12 @@ static int check_bytes(struct cli *c, const struct mapped *m, struct util_body *
                        struct errmsg *em)
 {
     struct backup_file f;
-    struct buf root;
-    int rc = cli_read_root(c, &root, em);
-    rc = rc != 0 ? rc : backup_open(blob_of(m->base, m->len), buf_blob(&root), &f, em);
+    int rc = backup_open(blob_of(m->base, m->len), blob_of(NULL, 0), &f, em);
+    rc = rc != 0 ? rc : owner_check_root(c, &f, em);
     rc = rc != 0 ? rc : c->ops->check_backup(&f, em);
     if (rc == 0) {
         put_backup(b, &f);
     }
-    buf_fini(&root);
     return rc;
 }
 
@@ -361,13 +346,20 @@ static int restore_from(void *data, const struct backup_file *f, uint64_t rows, 
     return rc;
 }
 
-static int restore_from_file(struct restoring *r, struct blob root, struct errmsg *em)
+static int check_restored_root(void *data, const struct backup_file *seal, struct errmsg *em)
+{
+    const struct restoring *r = data;
+    return owner_check_root(r->c, seal, em);
+}
+
+static int restore_from_file(struct restoring *r, struct errmsg *em)
 {
     struct mapped m = {.base = NULL};
     struct backup_file f;
     int rc = map_file(r->c->operands[0], &m, em);
     if (rc == 0) {
-        rc = backup_open(blob_of(m.base, m.len), root, &f, em);
+        rc = backup_open(blob_of(m.base, m.len), blob_of(NULL, 0), &f, em);
+        rc = rc != 0 ? rc : owner_check_root(r->c, &f, em);
         rc = rc != 0 ? rc : restore_from(r, &f, 0, em);
         (void)munmap(m.base, m.len);
     }
@@ -378,7 +370,6 @@ int cli_run_authority_restore(struct cli *c)
 {
     struct restoring r = {.c = c, .offline = {.c = c, .exit = CLI_OK}};
     struct errmsg em = ERRMSG_INIT;
-    struct buf root;
     const char *dsn = cli_get(c, "from-postgres");
     int64_t epoch = 0;
     int rc = cli_get_count(c, "epoch", &epoch);
@@ -390,13 +381,13 @@ int cli_run_authority_restore(struct cli *c)
     }
     r.epoch = (uint64_t)epoch;
     buf_init(&r.offline.doc, 1u << 20);
-    int err = cli_read_root(c, &root, &em);
-    if (err == 0 && dsn == NULL) {
-        err = restore_from_file(&r, buf_blob(&root), &em);
-    } else if (err == 0) {
+    int err;
+    if (dsn == NULL) {
+        err = restore_from_file(&r, &em);
+    } else {
         err = c->ops->read_mirror(&(struct cli_mirror_read){.dsn = dsn,
                                                             .cluster_id = cli_get(c, "cluster-id"),
-                                                            .root_der = buf_blob(&root),
+                                                            .check_root = check_restored_root,
                                                             .use = restore_from,
                                                             .data = &r},
                                   &em);
@@ -413,6 +404,5 @@ int cli_run_authority_restore(struct cli *c)
         }
     }
     buf_fini(&r.offline.doc);
-    buf_fini(&root);
     return rc;
 }

@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/text.h"
+#include "pki/backup.h"
 
 char *owner_dir(struct cli *c, const struct uuid *cluster_id)
 {
@@ -26,6 +27,26 @@ int owner_read_cert(const char *path, struct buf *der, struct pki_cert *ret, str
         rc = pki_cert_parse(buf_blob(der), ret, &why);
         rc = rc != 0 ? errmsg_set(em, rc, "%s: %s", path, why.text) : 0;
     }
+    return rc;
+}
+
+int owner_check_root(struct cli *c, const struct backup_file *f, struct errmsg *em)
+{
+    if (cli_get(c, "owner-dir") == NULL) {
+        return 0;
+    }
+    struct buf der;
+    char *dir = owner_dir(c, &f->header.cluster_id);
+    char *path = path_join(dir, "root.crt");
+    buf_init(&der, CERT_DER_MAX);
+    int rc = pki_pem_load(path, &der, 1, em);
+    if (rc == 0 && !blob_equal(buf_blob(&der), f->root_der)) {
+        rc = errmsg_set(em, -ERR_WRONG_CLUSTER, "it is signed under a different root than %s",
+                        path);
+    }
+    buf_fini(&der);
+    free(path);
+    free(dir);
     return rc;
 }
 

@@ -45,8 +45,9 @@ int owner_read_cert(const char *path, struct buf *der, struct pki_cert *ret, str
 /* A certificate in hex, as documents have them. -ERR_BAD_CERT. */
 int owner_parse_hex(struct blob hex, struct pki_cert *ret);
 
-/* cli_backup.c: root.crt of --owner-dir, DER; nothing without that option. out is initialised here. */
-int cli_read_root(struct cli *c, struct buf *out, struct errmsg *em);
+/* Checks that a backup or a mirror's seal is signed under the active root in --owner-dir. Without that option any root
+ * passes. Returns -ERR_WRONG_CLUSTER for another root, or the error of reading root.crt. */
+int owner_check_root(struct cli *c, const struct backup_file *f, struct errmsg *em);
 
 /* cli_backup_audit.c: where old events of the audit lie, beside the backup FILE. Caller frees. */
 char *backup_audit_dir(const char *file, const struct uuid *cluster_id, uint64_t epoch);

@@ -121,9 +121,11 @@ static int plan_prepare(struct cli *c, struct rotation *ro)
         return wrong_phase(c, ro->retiring ? "finish the one under way: `rap trust rotate retire`"
                                            : "go on with `rap trust rotate activate`");
     }
+    char *dir = owner_dir(c, &ro->cluster_id);
     cli_note(c,
              "effect: a new root key in %s; every node trusts both roots; no certificate changes",
-             cli_get(c, "owner-dir") != NULL ? cli_get(c, "owner-dir") : "the owner directory");
+             dir);
+    free(dir);
     int rc = add_root(c, ro, ro->active, TRUST_ROOT_ACTIVE);
     if (rc != CLI_OK || c->dry_run) {
         return rc;
