@@ -109,25 +109,27 @@ static int unknown_noun(struct cli *c, const char *noun, const char *verb)
 static int unknown_command(struct cli *c, const char *noun, const char *verb)
 {
     const char *best = NULL;
-    char next[160];
     if (!noun_exists(noun)) {
         return unknown_noun(c, noun, verb);
     }
-    char verbs[128] = "";
+    char *verbs = NULL;
     for (const struct cli_cmd *cmd = cli_commands(); cmd->noun != NULL; cmd++) {
         if (strcmp(cmd->noun, noun) == 0) {
-            size_t n = strlen(verbs);
+            char *longer = verbs == NULL ? xstrdup(cmd->verb)
+                                         : xasprintf("%s, %s", verbs, cmd->verb);
+            free(verbs);
+            verbs = longer;
             best = verb == NULL ? NULL : text_nearest(verb, best, cmd->verb);
-            (void)snprintf(verbs + n, sizeof verbs - n, "%s%s", n == 0 ? "" : ", ", cmd->verb);
         }
     }
-    if (best != NULL) {
-        (void)snprintf(next, sizeof next, "did you mean `rap %s %s`?", noun, best);
-    } else {
-        (void)snprintf(next, sizeof next, "one of: %s", verbs);
-    }
-    return verb == NULL ? cli_usage(c, next, "rap %s: which one?", noun)
-                        : cli_usage(c, next, "there is no command \"%.64s %.64s\"", noun, verb);
+    CHECK(verbs != NULL);
+    char *next = best != NULL ? xasprintf("did you mean `rap %s %s`?", noun, best)
+                              : xasprintf("one of: %s", verbs);
+    int rc = verb == NULL ? cli_usage(c, next, "rap %s: which one?", noun)
+                          : cli_usage(c, next, "there is no command \"%.64s %.64s\"", noun, verb);
+    free(next);
+    free(verbs);
+    return rc;
 }
 
 /* i-th option that a command takes, its own first; NULL past the end. */

@@ -9,10 +9,10 @@ static const char exit_codes[] =
 
 static void print_opt(FILE *out, const struct cli_opt *o)
 {
-    char left[48];
-    (void)snprintf(left, sizeof left, "--%s%s%s", o->name, o->value == NULL ? "" : " ",
-                   o->value == NULL ? "" : o->value);
+    char *left = xasprintf("--%s%s%s", o->name, o->value == NULL ? "" : " ",
+                           o->value == NULL ? "" : o->value);
     fprintf(out, "  %-26s %s%s\n", left, o->help, o->required ? " (required)" : "");
+    free(left);
 }
 
 static void print_name(FILE *out, const struct cli_cmd *cmd)
@@ -110,13 +110,13 @@ void cli_help_all(FILE *out)
         "When something is wrong: rap doctor. One command: rap help COMMAND [VERB].\n\nCommands:\n",
         out);
     for (const struct cli_cmd *cmd = cli_commands(); cmd->noun != NULL; cmd++) {
-        char name[48];
         if (begins_paragraph(cmd)) {
             fputc('\n', out);
         }
-        (void)snprintf(name, sizeof name, "%s%s%s %s", cmd->noun, cmd->verb == NULL ? "" : " ",
-                       cmd->verb == NULL ? "" : cmd->verb, cmd->operands);
+        char *name = xasprintf("%s%s%s %s", cmd->noun, cmd->verb == NULL ? "" : " ",
+                               cmd->verb == NULL ? "" : cmd->verb, cmd->operands);
         fprintf(out, "  %-26s %s\n", name, cmd->summary);
+        free(name);
     }
     fputs("\nEvery command takes:\n", out);
     for (const struct cli_opt *o = cli_common; o->name != NULL; o++) {
@@ -146,10 +146,9 @@ static int help_noun(FILE *out, const char *noun)
     int found = 0;
     for (const struct cli_cmd *cmd = cli_commands(); cmd->noun != NULL; cmd++) {
         if (strcmp(cmd->noun, noun) == 0) {
-            char name[48];
-            (void)snprintf(name, sizeof name, "%s %s", cmd->verb == NULL ? "" : cmd->verb,
-                           cmd->operands);
+            char *name = xasprintf("%s %s", cmd->verb == NULL ? "" : cmd->verb, cmd->operands);
             fprintf(out, "  rap %s %-20s %s\n", noun, name, cmd->summary);
+            free(name);
             found++;
         }
     }

@@ -56,6 +56,7 @@ void cli_from_method(const struct method *m, struct cli_cmd *ret)
         }
         flags |= strcmp(f->name, "cursor") == 0 ? CLI_LISTS : 0;
     }
+    CHECK(operands.err == 0);
     *verb = '\0';
     ret->noun = words;
     ret->verb = verb + 1;

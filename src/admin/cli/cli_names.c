@@ -173,15 +173,15 @@ static void print_kind(struct cli *c, const char *kind)
 /* "on|off|inherit" is all there is; of "T|never" only one can be said. */
 static void print_choices(struct cli *c, const char *text, size_t len)
 {
-    char word[64];
-    (void)snprintf(word, sizeof word, "%.*s", (int)len, text);
-    if (strchr(word, '|') == NULL) {
+    if (memchr(text, '|', len) == NULL) {
         return;
     }
+    char *word = xasprintf("%.*s", (int)len, text);
     char *save = NULL;
     for (char *p = strtok_r(word, "|", &save); p != NULL; p = strtok_r(NULL, "|", &save)) {
         print_word(c, p);
     }
+    free(word);
 }
 
 static void print_option(struct cli *c, const struct cli_opt *o)

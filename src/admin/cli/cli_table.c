@@ -609,6 +609,7 @@ static struct cli_cmd completed(const struct cli_cmd *cmd)
     }
     if ((cmd->flags & CLI_FIELDS) != 0) {
         size_t n = cli_method_opts(cli_method_of(cmd), whole.opts);
+        CHECK(n == 0 || cmd->opts[CLI_OPTS_MAX - n].name == NULL); /* No option is dropped. */
         memcpy(whole.opts + n, cmd->opts, (CLI_OPTS_MAX - n) * sizeof *cmd->opts);
     }
     return whole;

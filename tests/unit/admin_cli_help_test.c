@@ -1,0 +1,270 @@
+/* Help, usage errors, the man page and completions show the full text of every command in the table. */
+#include "lib/cli_fixture.h"
+
+#include <ctype.h>
+#include <stdarg.h>
+
+#define EACH_COMMAND(cmd) for (const struct cli_cmd *cmd = cli_commands(); (cmd)->noun != NULL; (cmd)++)
+
+/* Returns the text with each run of white space replaced by one space, so that padding and line breaks do not matter. */
+static char *single_spaced(const char *text)
+{
+    char *result = xstrdup(text), *end = result;
+    for (const char *p = text; *p != '\0'; p++) {
+        if (!isspace((unsigned char)*p)) {
+            *end++ = *p;
+        } else if (end > result && end[-1] != ' ') {
+            *end++ = ' ';
+        }
+    }
+    *end = '\0';
+    return result;
+}
+
+/* Returns the text without the backslashes and font changes of roff and fish, single-spaced. */
+static char *unescaped(const char *text)
+{
+    char *plain = xstrdup(text), *end = plain;
+    for (const char *p = text; *p != '\0'; p++) {
+        if (p[0] != '\\' || p[1] == '\0') {
+            *end++ = *p;
+        } else if (p[1] == 'f' && p[2] != '\0') {
+            p += 2;
+        } else if (*++p != '&') {
+            *end++ = (char)(*p == 'e' ? '\\' : *p);
+        }
+    }
+    *end = '\0';
+    char *result = single_spaced(plain);
+    free(plain);
+    return result;
+}
+
+static char *format(const char *fmt, va_list ap) PRINTF_LIKE(1, 0);
+static char *format(const char *fmt, va_list ap)
+{
+    char *text = NULL;
+    assert_true(vasprintf(&text, fmt, ap) >= 0);
+    char *result = single_spaced(text);
+    free(text);
+    return result;
+}
+
+static void shows(const char *output, const char *fmt, ...) PRINTF_LIKE(2, 3);
+static void shows(const char *output, const char *fmt, ...)
+{
+    va_list ap;
+    va_start(ap, fmt);
+    char *expected = format(fmt, ap);
+    va_end(ap);
+    if (strstr(output, expected) == NULL) {
+        fail_msg("the output lacks \"%s\"", expected);
+    }
+    free(expected);
+}
+
+/* Runs a command line and returns its exit code. */
+static int run(const char *fmt, ...) PRINTF_LIKE(1, 2);
+static int run(const char *fmt, ...)
+{
+    va_list ap;
+    va_start(ap, fmt);
+    char *words = format(fmt, ap);
+    va_end(ap);
+    size_t len = strlen(words);
+    if (len > 0 && words[len - 1] == ' ') {
+        words[len - 1] = '\0';
+    }
+    int code = rap(words);
+    free(words);
+    return code;
+}
+
+static const char *or_empty(const char *text)
+{
+    return text == NULL ? "" : text;
+}
+
+/* Returns the nth option of a command: its own, those of its flags, then the common ones. NULL follows the last. */
+static const struct cli_opt *option(const struct cli_cmd *cmd, size_t nth)
+{
+    for (size_t i = 0; i < CLI_OPTS_MAX && cmd->opts[i].name != NULL; i++, nth--) {
+        if (nth == 0) {
+            return &cmd->opts[i];
+        }
+    }
+    for (size_t i = 0; cli_flag_opt(cmd->flags, i) != NULL; i++, nth--) {
+        if (nth == 0) {
+            return cli_flag_opt(cmd->flags, i);
+        }
+    }
+    return cli_common[nth].name == NULL ? NULL : &cli_common[nth];
+}
+
+static void shows_command(const char *output, const struct cli_cmd *cmd)
+{
+    const struct cli_opt *opt;
+    shows(output, "rap %s %s %s", cmd->noun, or_empty(cmd->verb), cmd->operands);
+    shows(output, "%s", cmd->summary);
+    shows(output, "%s", or_empty(cmd->details));
+    for (size_t i = 0; (opt = option(cmd, i)) != NULL; i++) {
+        shows(output, "--%s %s %s", opt->name, or_empty(opt->value), opt->help);
+    }
+}
+
+static void test_help_all_lists_every_command_in_full(void **state)
+{
+    (void)state;
+    assert_int_equal(rap("help all"), 0);
+    char *output = single_spaced(o.out);
+    EACH_COMMAND(cmd)
+    {
+        shows(output, "%s %s %s %s", cmd->noun, or_empty(cmd->verb), cmd->operands, cmd->summary);
+    }
+    free(output);
+}
+
+static void test_help_of_a_group_lists_its_commands_in_full(void **state)
+{
+    (void)state;
+    EACH_COMMAND(cmd)
+    {
+        if (cmd->verb != NULL) {
+            assert_int_equal(run("help %s", cmd->noun), 0);
+            char *output = single_spaced(o.out);
+            shows(output, "rap %s %s %s %s", cmd->noun, cmd->verb, cmd->operands, cmd->summary);
+            free(output);
+        }
+    }
+}
+
+static void test_help_of_a_command_shows_all_its_text(void **state)
+{
+    (void)state;
+    EACH_COMMAND(cmd)
+    {
+        assert_int_equal(run("help %s %s", cmd->noun, or_empty(cmd->verb)), 0);
+        char *output = single_spaced(o.out);
+        shows_command(output, cmd);
+        free(output);
+    }
+}
+
+static void test_a_missing_subcommand_lists_all_subcommands(void **state)
+{
+    (void)state;
+    EACH_COMMAND(cmd)
+    {
+        if (cmd->verb != NULL) {
+            bool last = cmd[1].noun == NULL || strcmp(cmd[1].noun, cmd->noun) != 0;
+            assert_int_equal(run("%s zzzzzzzzzzzzzzzz", cmd->noun), CLI_USAGE);
+            char *listed = xasprintf(" %s%s", cmd->verb, last ? "\n" : ",");
+            contains(o.err, listed);
+            free(listed);
+        }
+    }
+}
+
+static void test_the_man_page_shows_all_text(void **state)
+{
+    (void)state;
+    assert_int_equal(rap("completion man"), 0);
+    char *output = unescaped(o.out);
+    EACH_COMMAND(cmd)
+    {
+        shows_command(output, cmd);
+    }
+    free(output);
+}
+
+static void test_fish_completions_describe_commands_and_options_in_full(void **state)
+{
+    const struct cli_opt *opt;
+    (void)state;
+    assert_int_equal(rap("completion fish"), 0);
+    char *output = unescaped(o.out);
+    EACH_COMMAND(cmd)
+    {
+        shows(output, "-a %s -d '%s'", cmd->verb == NULL ? cmd->noun : cmd->verb, cmd->summary);
+        for (size_t i = 0; (opt = option(cmd, i)) != NULL; i++) {
+            shows(output, "-d '%s'", opt->help);
+        }
+    }
+    free(output);
+}
+
+/* Checks that the last output offers each literal word of a value such as "on|off|T". Returns their number. */
+static size_t offers_choices(const char *value, size_t len)
+{
+    size_t count = 0;
+    char *choices = xasprintf("%.*s", (int)len, value), *lines = xasprintf("\n%s", o.out),
+         *save = NULL;
+    for (char *word = strtok_r(choices, "[|]", &save); word != NULL;
+         word = strtok_r(NULL, "[|]", &save)) {
+        if (islower((unsigned char)word[0]) &&
+            word[strspn(word, "abcdefghijklmnopqrstuvwxyz0123456789_-")] == '\0') {
+            char *line = xasprintf("\n%s\n", word);
+            contains(lines, line);
+            free(line);
+            count++;
+        }
+    }
+    free(choices);
+    free(lines);
+    return count;
+}
+
+static void test_every_choice_of_an_option_is_completed(void **state)
+{
+    size_t count = 0;
+    const struct cli_opt *opt;
+    (void)state;
+    EACH_COMMAND(cmd)
+    {
+        for (size_t i = 0; (opt = option(cmd, i)) != NULL; i++) {
+            if (strchr(or_empty(opt->value), '|') != NULL) {
+                assert_int_equal(
+                    run("completion values %s %s --%s", cmd->noun, or_empty(cmd->verb), opt->name),
+                    0);
+                count += offers_choices(opt->value, strlen(opt->value));
+            }
+        }
+    }
+    assert_true(count > 0);
+}
+
+static void test_every_choice_of_an_operand_is_completed(void **state)
+{
+    size_t count = 0;
+    (void)state;
+    EACH_COMMAND(cmd)
+    {
+        for (const char *p = cmd->operands; *p != '\0'; p += strspn(p, " ")) {
+            size_t len = strcspn(p, " ");
+            if (memchr(p, '|', len) != NULL) {
+                /* The placeholders of the preceding operands serve as their values. */
+                assert_int_equal(run("completion values %s %s %.*s", cmd->noun, or_empty(cmd->verb),
+                                     (int)(p - cmd->operands), cmd->operands),
+                                 0);
+                count += offers_choices(p, len);
+            }
+            p += len;
+        }
+    }
+    assert_true(count > 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        CLI_TEST(test_help_all_lists_every_command_in_full),
+        CLI_TEST(test_help_of_a_group_lists_its_commands_in_full),
+        CLI_TEST(test_help_of_a_command_shows_all_its_text),
+        CLI_TEST(test_a_missing_subcommand_lists_all_subcommands),
+        CLI_TEST(test_the_man_page_shows_all_text),
+        CLI_TEST(test_fish_completions_describe_commands_and_options_in_full),
+        CLI_TEST(test_every_choice_of_an_option_is_completed),
+        CLI_TEST(test_every_choice_of_an_operand_is_completed),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
