@@ -110,6 +110,22 @@ static void test_the_daemons_words_become_checks(void **state)
     }
 }
 
+static void test_a_rolled_out_release_is_not_version_skew(void **state)
+{
+    const char *packages[] = {build_version(), "0.0.9"};
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(packages); i++) {
+        char *members = xasprintf(
+            "\"authority_state\":\"none\",\"connected\":true,\"version\":\"99.0.0\","
+            "\"package_version\":\"%s\"",
+            packages[i]);
+        daemon_reports(members, 1);
+        free(members);
+        assert_int_equal(rap("doctor -o json"), 0);
+        assert_int_equal(strstr(o.out, "version_skew") != NULL, i == 1);
+    }
+}
+
 static void test_what_the_cluster_lacks_is_named(void **state)
 {
     (void)state;
@@ -211,6 +227,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_the_daemons_words_become_checks, setup, cli_teardown),
+        cmocka_unit_test_setup_teardown(test_a_rolled_out_release_is_not_version_skew, setup,
+                                        cli_teardown),
         cmocka_unit_test_setup_teardown(test_what_the_cluster_lacks_is_named, setup, cli_teardown),
         cmocka_unit_test_setup_teardown(test_a_mirror_that_does_not_follow_says_why, setup,
                                         cli_teardown),

@@ -385,6 +385,7 @@ static void document(struct node *n, struct mp_writer *w, struct mp_doc *doc)
 {
     char number[24];
     (void)snprintf(number, sizeof number, "%llu", (unsigned long long)build_own()->number);
+    mp_doc_str(w, doc, "package_version", launcher_package()->version);
     mp_doc_str(w, doc, "release", number);
     mp_doc_str(w, doc, "release_state", release_state_word(n->updates.state));
 }

@@ -438,7 +438,11 @@ static void check_doors(struct doctor_run *r, struct blob doc)
 static void check_version(struct doctor_run *r, struct blob doc)
 {
     char version[64], text[400], waits[200];
-    mp_find_str(doc, "version", version, sizeof version);
+    /* After a rollout the daemon runs a release, and this command is still the program of the package. */
+    mp_find_str(doc, "package_version", version, sizeof version);
+    if (version[0] == '\0') {
+        mp_find_str(doc, "version", version, sizeof version);
+    }
     mp_find_str(doc, "form_waits", waits, sizeof waits);
     int64_t level = mp_find_int(doc, "level");
     int64_t known = mp_find_int(doc, "level_known");
