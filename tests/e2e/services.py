@@ -41,7 +41,7 @@ class Sshd:
     """OpenSSH's server for the user who runs the tests; `key` opens it. environ: what logins there have."""
 
     def __init__(self, env, address="127.0.0.1", prefix=(), name="sshd", environ=None, port=None, key=None,
-                 password=None):
+                 password=None, pam=False):
         self.dir = os.path.join(env.folder, name)
         self.port, self.log = port or free_port(), os.path.join(self.dir, "log")
         self.target = f"{address}:{self.port}"
@@ -52,7 +52,7 @@ class Sshd:
         self.process = spawn(env, [
             *prefix, *with_password(env, password), "/usr/sbin/sshd", "-D", "-f", "/dev/null", "-h", make_key(f"{self.dir}/host"), "-p",
             self.port, "-E", self.log, "-o", f"ListenAddress={address}", "-o", "PidFile=none", "-o",
-            f"AuthorizedKeysFile={self.key}.pub", "-o", "StrictModes=no", "-o", "UsePAM=no",
+            f"AuthorizedKeysFile={self.key}.pub", "-o", "StrictModes=no", "-o", f"UsePAM={'yes' if pam else 'no'}",
             "-o", "Subsystem=sftp internal-sftp", "-o", f"PermitRootLogin={'yes' if password else 'prohibit-password'}",
             *(["-o", "ForceCommand=env 'PS1=here> ' bash --norc --noprofile -i"] if password else []),
             # Without SHLVL bash reads a .bashrc that is not ours.
