@@ -12,8 +12,8 @@
 #endif
 
 #ifdef RAP_STAMPED
-#include "build_stamp.h"
-#else /* The simulators compile this file themselves and are never released. */
+#include <build_stamp.h> /* cmake/version.cmake writes it into the build directory. */
+#else                    /* The simulators compile this file themselves and are never released. */
 #define RAP_VERSION "0.0.0"
 #define RAP_COMMIT ""
 #define RAP_RELEASE "1"
