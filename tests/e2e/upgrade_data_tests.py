@@ -10,9 +10,9 @@ from recovery_tests import backup, owner_copy
 from upgrading import Deployment, audit_hashes, expect_replicas_agree, old_cluster, upgrade, wait_for_the_level
 
 
-def open_directories(env, commit):
-    """All hosts stop, and start with the new version."""
-    c = old_cluster(env, commit, authorities=3, nodes=2)
+def open_directories(env, commit, authorities):
+    """All hosts stop, and start with the new version. The rolling upgrades open more directories of authorities."""
+    c = old_cluster(env, commit, authorities, nodes=2)
     d = Deployment(env, commit, c, c.n2)
     c.stop_all()
     for n in c.nodes.values():
@@ -25,15 +25,15 @@ def open_directories(env, commit):
 
 
 def test_upgrade_opens_data_directories_of_9e0db4a(env):
-    open_directories(env, "9e0db4a")
+    open_directories(env, "9e0db4a", authorities=3)
 
 
 def test_upgrade_opens_data_directories_of_abb2254(env):
-    open_directories(env, "abb2254")
+    open_directories(env, "abb2254", authorities=1)
 
 
 def test_upgrade_opens_data_directories_of_c5a8116a(env):
-    open_directories(env, "c5a8116a")
+    open_directories(env, "c5a8116a", authorities=1)
 
 
 def replace_authority(d, program, file):

@@ -166,6 +166,10 @@ def upgrade_after_refusals(env, commit):
     """The reason for a refusal is part of the state. The new version must therefore compute the same reason for old
     entries, which it replays when it starts, and for new entries while two versions run."""
     c = old_cluster(env, commit, authorities=3, nodes=2)
+    # The requests revoke these nodes. A revoked node of release 0.1.0 keeps dialling, which uses up the enrolment
+    # budget of the loopback address.
+    c.n1.stop()
+    c.n2.stop()
     methods = [m for m in all_methods() if m.http != "GET" and m.path.startswith("/v1/") and m.name not in NOT_ASKED]
     refused = ask_for_everything(c.a1, methods, "n1")
     expect(sum(refused.values()) > 50 and len(refused) > 1, "refusals of many kinds", refused)
@@ -205,7 +209,7 @@ def test_upgrade_replaces_a_leader_that_does_not_raise_the_level(env):
     if not env.long:
         c.a3.kill9()
     wait_for_the_level(c.a1, limit=420)
-    expect(c.leader([c.a1, c.a2]) is not None, "another one to lead")
+    c.wait_leader([c.a1, c.a2])
     expect(not env.long or "does not raise the schema level" in c.a1.log() + c.a2.log(), "why", c.a1.log()[-2000:])
 
 

@@ -64,7 +64,7 @@ def wait_for_the_level(node, limit=LIMIT):
     """Waits until the cluster is at the highest schema level that the node supports, and returns that level."""
     def raised():
         s = node.status()
-        expect(s["level"] == s["level_known"], "the highest level", s)
+        expect("level" in s and s["level"] == s["level_known"], "the highest level", s)
         return s["level"]
     return wait_until(raised, "the schema level to rise", limit)
 
