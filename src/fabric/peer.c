@@ -15,12 +15,19 @@
 #define STABLE_NS (3000 * NS_PER_MS)
 #define RACE_NS (2000 * NS_PER_MS)
 #define CARRIED_FOR_NS (10000 * NS_PER_MS)
+#define REFUSED_PAUSE_NS (30000 * NS_PER_MS)
+
+/* Whether a session is wanted all the time. An authority charges each refused handshake to the enrolment budget of the
+ * source address, so a revoked node that retried at the overlay's pace would lock out all new hosts behind its NAT. */
+static bool is_kept(const struct peer *p)
+{
+    return (p->keep & KEEP_USER) != 0 || (p->keep != 0 && p->f->now_ns >= p->refused_until_ns);
+}
 
 /* Whether somebody waits for a session of this kind, direct or relayed. */
 bool peer_is_awaited(const struct peer *p, bool bulk)
 {
-    return (p->keep != 0 && !bulk) || !list_empty(&p->waiting[bulk]) ||
-           !list_empty(&p->parted[bulk]);
+    return (is_kept(p) && !bulk) || !list_empty(&p->waiting[bulk]) || !list_empty(&p->parted[bulk]);
 }
 
 /* Whether a session of this kind is of use. Besides those who wait for one, relayed packets need a direct data
@@ -31,7 +38,7 @@ bool peer_is_wanted(const struct peer *p, bool bulk)
     const struct relay *r = &p->f->relay;
     return peer_is_awaited(p, bulk) ||
            (bulk && (p->carries || (p->relay != NULL && p->relay->bytes > 0) ||
-                     (p->keep != 0 && r->on && r->vtab.may_relay(r->vtab.data, &p->id))));
+                     (is_kept(p) && r->on && r->vtab.may_relay(r->vtab.data, &p->id))));
 }
 
 struct peer *peer_find(struct fabric *f, const struct uuid *id)
@@ -353,6 +360,9 @@ void peer_session_end(struct session *ss, int rc)
     struct fabric *f = ss->f;
     bool bulk = ss->kind == KIND_BULK;
     bool was_up = ss->up_ns != 0;
+    if (ss->state == SESSION_DRAINING && (rc == -ERR_REVOKED || rc == -ERR_KEY_REVOKED)) {
+        p->refused_until_ns = f->now_ns + REFUSED_PAUSE_NS; /* Draining: the peer closed it. */
+    }
     dial_ended(p, ss, rc);
     if (p->second[bulk] == ss) {
         p->second[bulk] = NULL;
@@ -508,7 +518,7 @@ static void set_keep(struct fabric *f, const struct uuid *id, unsigned who, bool
     if ((p->keep & KEEP_USER) != 0) {
         list_add(&f->kept, &p->kept);
     }
-    if (keep) {
+    if (keep && is_kept(p)) {
         peer_want(p, false);
     }
     dial_arm(

@@ -34,6 +34,7 @@ struct peer {
     struct addr told[PEER_TOLD_MAX]; /* by others, who reach it (where.c); a ring */
     size_t told_count;
     uint64_t ask_ns;           /* others are not asked before: where_ask */
+    uint64_t refused_until_ns; /* it refused our key as revoked: the overlay does not dial before */
     unsigned keep;             /* KEEP_USER, KEEP_OVERLAY: who wants a session all the time */
     struct session *up[2][2];  /* [kind][dialled] */
     struct session *second[2]; /* accepted beside it: the dialler closes one of the two */

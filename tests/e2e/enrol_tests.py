@@ -1,6 +1,7 @@
 """Hosts that enrol themselves: tokens that admit whoever fits their limits."""
 
 import os
+import time
 
 from lib import FAILED, LIMIT, OK, expect, free_port, in_parallel, items, run_rap, says, wait_until
 
@@ -79,3 +80,15 @@ def test_manual_approval_stays_the_default(env):
     expect(r.rc == OK and r.json["state"] == "pending", "it waits for a person", r)
     r = c.a1.cli("token", "create", "--from", "10.0.0.0/33")
     expect(r.rc == 2 and "10.0.0.0/33" in r.err and r.rc != FAILED, "a range that is none is named", r)
+
+
+def test_a_revoked_node_does_not_use_up_the_enrolment_budget_of_its_address(env):
+    """Each refused handshake costs its source address one second's budget, which hosts behind the same NAT share."""
+    c = env.cluster(authorities=1, nodes=1)
+    wait_until(lambda: "overlay is on" in c.n1.log(), "the overlay")
+    c.a1.ok("node", "revoke", "n1", "--reason", "retired", "--yes")
+    wait_until(lambda: "identity revoked" in c.n1.log(), "n1 to learn that it is revoked")
+    time.sleep(8)  # The period in which its attempts are counted.
+    refused = c.a1.log().count('msg="peer refused"')
+    expect(refused <= 3, "the revoked node pauses after its first attempts", refused)
+    c.enroll("n2")
