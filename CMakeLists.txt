@@ -122,11 +122,17 @@ rap_module(wire DEPS base LIBS rap_msgpack)
 rap_module(pki DEPS wire LIBS PkgConfig::CRYPTO EXTRA ${CMAKE_BINARY_DIR}/unicode_tables.c)
 rap_module(json DEPS wire LIBS PkgConfig::JANSSON m)
 rap_module(fabric DEPS pki vpn LIBS PkgConfig::NGTCP2 PkgConfig::UV)
+# A changed frozen text would make replicas diverge, so it fails the build and not only a test.
+file(GLOB_RECURSE refusing_sources CONFIGURE_DEPENDS src/authority/*.c src/pki/*.c src/wire/*.c)
+add_custom_command(OUTPUT ${CMAKE_BINARY_DIR}/refusals.checked
+  COMMAND ${RAP_PYTHON} ${CMAKE_SOURCE_DIR}/tools/check_refusals ${CMAKE_SOURCE_DIR}
+  COMMAND ${CMAKE_COMMAND} -E touch ${CMAKE_BINARY_DIR}/refusals.checked
+  DEPENDS tools/check_refusals src/wire/refusals_29.h ${refusing_sources} VERBATIM)
 rap_module(authority DEPS fabric package LIBS PkgConfig::RAFT PkgConfig::ZSTD PkgConfig::UV PkgConfig::PQ
            PkgConfig::SSL
            EXTRA ${CMAKE_BINARY_DIR}/migrations_state.c
                  ${CMAKE_BINARY_DIR}/migrations_raft.c
-                 ${CMAKE_BINARY_DIR}/migrations_postgres.c)
+                 ${CMAKE_BINARY_DIR}/migrations_postgres.c ${CMAKE_BINARY_DIR}/refusals.checked)
 # Each replica computes the same of whatever number somebody sent: sums wrap.
 file(GLOB_RECURSE state_sources CONFIGURE_DEPENDS src/authority/state/*.c src/authority/nouns/*.c)
 set_source_files_properties(${state_sources} PROPERTIES COMPILE_OPTIONS -fwrapv)

@@ -13,7 +13,8 @@ info:
     * **Changes** take an `Idempotency-Key` (a UUID): the first answer is kept for 24 h and given again
       for the same key. Without one the server makes one and a retry may do the thing twice.
       `?dry_run=true` checks and describes without changing anything.
-    * **Errors** are RFC 9457 problems with a stable `code`. 503 has `Retry-After`: nothing is queued, ask
+    * **Errors** are RFC 9457 problems with a stable `code`. Most refusals also have a stable `reason`, which is
+      more specific. The wording of `detail` may change in any release. 503 has `Retry-After`: nothing is queued, ask
       again with the same key. `no_quorum`, and `timeout` (504) where a majority is there and the request's own
       time was too short, add `epoch`, `term`, `seen`, `needed`, `outcome`;
       `split_not_ready` adds `gaps`, each with `gap`, `subject`, `detail`.
@@ -67,6 +68,10 @@ components:
               detail: {type: string}
               instance: {type: string}
               code: {$ref: '#/components/schemas/code'}
+              reason:
+                type: string
+                description: The stable name of the specific refusal. It is absent when there is only the `code`.
+                examples: [grant_not_found, second_approver_required]
               request_id: {type: string, format: uuid}
               errors:
                 type: array

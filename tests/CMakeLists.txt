@@ -76,6 +76,11 @@ if(RAP_TESTS)
       target_link_options(${name} PRIVATE -Wl,--wrap=open -Wl,--wrap=write -Wl,--wrap=pwrite -Wl,--wrap=fsync
                           -Wl,--wrap=rename -Wl,--wrap=unlink -Wl,--wrap=pread)
     endif()
+    if(name STREQUAL authority_answers_test) # it garbles every text that users see
+      target_link_options(${name} PRIVATE -Wl,--wrap=fsm_refuse_text -Wl,--wrap=fsm_warning_text
+                          -Wl,--wrap=errmsg_set_text -Wl,--wrap=errmsg_wrap_text -Wl,--wrap=err_text
+                          -Wl,--wrap=right_givers)
+    endif()
     if(name MATCHES "^authority_") # lib/ready_schema.c, lib/record_answers.c
       target_link_options(${name} PRIVATE -Wl,--wrap=fsm_schema_new -Wl,--wrap=fsm_schema_raise
                           -Wl,--undefined=__wrap_fsm_schema_raise -Wl,--wrap=fsm_apply

@@ -69,26 +69,65 @@ struct errmsg *errmsg_set_text(struct errmsg *em, const char *fmt, ...)
         va_start(ap, fmt);
         (void)vsnprintf(em->text, sizeof em->text, fmt, ap);
         va_end(ap);
+        em->reason[0] = em->old[0] = '\0';
     }
     return em;
+}
+
+struct errmsg *errmsg_set_old_text(struct errmsg *em, const char *fmt, ...)
+{
+    if (em != NULL) {
+        va_list ap;
+        va_start(ap, fmt);
+        (void)vsnprintf(em->old, sizeof em->old, fmt, ap);
+        va_end(ap);
+    }
+    return em;
+}
+
+void errmsg_set_reason(struct errmsg *em, const char *reason)
+{
+    if (em != NULL) {
+        (void)snprintf(em->reason, sizeof em->reason, "%s", reason != NULL ? reason : "");
+    }
+}
+
+/* Writes "prefix: inner" to text, which does not overlap inner. */
+static void write_prefixed(char *text, size_t size, const char *inner, const char *fmt, va_list ap)
+    PRINTF_LIKE(4, 0);
+
+static void write_prefixed(char *text, size_t size, const char *inner, const char *fmt, va_list ap)
+{
+    int n = vsnprintf(text, size, fmt, ap);
+    size_t used = strlen(text);
+    if (n >= 0 && inner[0] != '\0' && used + 3 < size) {
+        size_t len = strnlen(inner, size - used - 3);
+        memcpy(text + used, ": ", 2);
+        memcpy(text + used + 2, inner, len);
+        text[used + 2 + len] = '\0';
+    }
 }
 
 struct errmsg *errmsg_wrap_text(struct errmsg *em, const char *fmt, ...)
 {
     if (em != NULL) {
-        struct errmsg old = *em;
+        const struct errmsg inner = *em;
         va_list ap;
         va_start(ap, fmt);
-        int n = vsnprintf(em->text, sizeof em->text, fmt, ap);
+        write_prefixed(em->text, sizeof em->text, inner.text, fmt, ap);
         va_end(ap);
-        size_t used = strlen(em->text);
-        if (n >= 0 && old.text[0] != '\0' && used + 3 < sizeof em->text) {
-            size_t room = sizeof em->text - used - 3;
-            size_t len = strnlen(old.text, room);
-            memcpy(em->text + used, ": ", 2);
-            memcpy(em->text + used + 2, old.text, len);
-            em->text[used + 2 + len] = '\0';
-        }
+    }
+    return em;
+}
+
+struct errmsg *errmsg_wrap_old_text(struct errmsg *em, const char *fmt, ...)
+{
+    if (em != NULL) {
+        const struct errmsg inner = *em;
+        va_list ap;
+        va_start(ap, fmt);
+        write_prefixed(em->old, sizeof em->old, inner.old, fmt, ap);
+        va_end(ap);
     }
     return em;
 }

@@ -107,9 +107,14 @@ static inline int err_from_wire(uint64_t number)
 /* The code for a slug, as a negative number; -ERR_INVALID when unknown. */
 int err_from_slug(const char *slug);
 
+#define ERR_REASON_MAX 64
+#define ERR_OLD_MAX 256 /* part of the state's format below level 30 */
+
 /* A fixed buffer for what happened, which each layer may prefix: "mirror: connect: refused". */
 struct errmsg {
     char text[384];
+    char reason[ERR_REASON_MAX]; /* the `reason` of the API error; "": none */
+    char old[ERR_OLD_MAX];       /* see errmsg_set_old; "": none */
 };
 
 #define ERRMSG_INIT ((struct errmsg){.text = ""})
@@ -121,7 +126,21 @@ struct errmsg {
 /* Puts "prefix: " in front. Returns rc. */
 #define errmsg_wrap(em, rc, ...) errmsg_rc_((rc), errmsg_wrap_text((em), __VA_ARGS__))
 
-/* Both return em. */
+/* As errmsg_set and errmsg_wrap, for an error that releases up to schema level 29 wrote into the replicated state.
+ * `old` is OLD_TEXT(...) of wire/refusals_29.h and goes to em->old. The remaining arguments are the text for users,
+ * which may be reworded. */
+#define errmsg_set_old(em, rc, old, ...) \
+    errmsg_rc_((rc), errmsg_set_old_text(errmsg_set_text((em), __VA_ARGS__), old))
+#define errmsg_wrap_old(em, rc, old, ...) \
+    errmsg_rc_((rc), errmsg_wrap_old_text(errmsg_wrap_text((em), __VA_ARGS__), old))
+
+/* Sets the reason of the text that was set last. errmsg_set clears the reason, so a text that replaces another one to
+ * hide something also hides its reason. em and reason may be NULL. */
+void errmsg_set_reason(struct errmsg *em, const char *reason);
+
+/* All return em. */
+struct errmsg *errmsg_set_old_text(struct errmsg *em, const char *fmt, ...) PRINTF_LIKE(2, 3);
+struct errmsg *errmsg_wrap_old_text(struct errmsg *em, const char *fmt, ...) PRINTF_LIKE(2, 3);
 struct errmsg *errmsg_set_text(struct errmsg *em, const char *fmt, ...) PRINTF_LIKE(2, 3);
 struct errmsg *errmsg_wrap_text(struct errmsg *em, const char *fmt, ...) PRINTF_LIKE(2, 3);
 

@@ -7,6 +7,7 @@
 #include "pki/pki_internal.h"
 
 #include "base/rng.h"
+#include "wire/refusals_29.h"
 
 #include <time.h>
 
@@ -209,32 +210,36 @@ void pki_cert_write(struct blob tbs, const uint8_t signature[PKI_SIG_BYTES], str
 
 /* --- the rules that the encoding alone does not enforce --- */
 
-static const char *broken_rule(const struct pki_cert_wire *c)
+static int check_rules(const struct pki_cert_wire *c, struct errmsg *em)
 {
     const struct pki_cert *s = &c->cert;
     static const uint8_t zero[PKI_SERIAL_BYTES];
     if (uuid_is_nil(&s->cluster_id) || uuid_is_nil(&s->node_id) != (s->kind == PKI_ROOT)) {
-        return "a name has no id";
+        return errmsg_set_old(em, -ERR_BAD_CERT, OLD_TEXT(cert_check_rules_1), "a name has no id");
     }
     if ((s->serial[0] & 0x80) != 0 || memcmp(s->serial, zero, sizeof zero) == 0) {
-        return "serial is not a positive number";
+        return errmsg_set_old(em, -ERR_BAD_CERT, OLD_TEXT(cert_check_rules_2),
+                              "serial is not a positive number");
     }
     if (s->not_before_ms < 0 || s->not_after_ms > VALIDITY_END_MS ||
         s->not_before_ms >= s->not_after_ms) {
-        return "validity is empty or out of range";
+        return errmsg_set_old(em, -ERR_BAD_CERT, OLD_TEXT(cert_check_rules_3),
+                              "validity is empty or out of range");
     }
     if (!pki_public_key_is_sound(s->public_key)) {
-        return "weak public key";
+        return errmsg_set_old(em, -ERR_BAD_CERT, OLD_TEXT(cert_check_rules_4), "weak public key");
     }
     if (s->kind == PKI_LEAF && s->authority && !uuid_equal(&s->node_id, &c->issuer_id)) {
-        return "an authority name under another authority's CA";
+        return errmsg_set_old(em, -ERR_BAD_CERT, OLD_TEXT(cert_check_rules_5),
+                              "an authority name under another authority's CA");
     }
     uint8_t own[PKI_KEY_ID_BYTES];
     pki_key_id(s->public_key, own);
     if (s->kind != PKI_ROOT && memcmp(own, c->issuer_key_id, sizeof own) == 0) {
-        return "the issuer's own key";
+        return errmsg_set_old(em, -ERR_BAD_CERT, OLD_TEXT(cert_check_rules_6),
+                              "the issuer's own key");
     }
-    return NULL;
+    return 0;
 }
 
 /* --- reading --- */
@@ -351,77 +356,88 @@ static void read_extensions(struct der_reader *tbs, struct pki_cert_wire *c)
     }
 }
 
-/* Returns NULL, or what is wrong. */
-static const char *read_tbs(struct blob der, struct pki_cert_wire *c)
+static int read_tbs(struct blob der, struct pki_cert_wire *c, struct errmsg *em)
 {
     struct der_reader outer;
     der_reader_init(&outer, der);
     struct der_reader tbs = der_enter(&outer, DER_SEQUENCE);
     (void)der_take(&tbs, DER_CONTEXT_CONSTRUCTED(0));
     if (!read_serial(der_take(&tbs, DER_INTEGER), c->cert.serial)) {
-        return "not a version 3 certificate with a serial of 1 to 16 bytes";
+        return errmsg_set_old(em, -ERR_BAD_CERT, OLD_TEXT(cert_read_tbs_1),
+                              "not a version 3 certificate with a serial of 1 to 16 bytes");
     }
     if (!blob_equal(der_take_any(&tbs), pki_ed25519_alg())) {
-        return "not signed with Ed25519";
+        return errmsg_set_old(em, -ERR_BAD_CERT, OLD_TEXT(cert_read_tbs_2),
+                              "not signed with Ed25519");
     }
     struct blob issuer = der_take_any(&tbs);
     struct der_reader validity = der_enter(&tbs, DER_SEQUENCE);
     if (!read_time(&validity, &c->cert.not_before_ms) ||
         !read_time(&validity, &c->cert.not_after_ms)) {
-        return "validity cannot be read";
+        return errmsg_set_old(em, -ERR_BAD_CERT, OLD_TEXT(cert_read_tbs_3),
+                              "validity cannot be read");
     }
     enum pki_cert_kind issuer_kind;
     struct uuid issuer_cluster_id;
     if (!read_name(der_take_any(&tbs), &c->cert.kind, &c->cert.cluster_id, &c->cert.node_id)) {
-        return "subject is not a name of ours";
+        return errmsg_set_old(em, -ERR_BAD_CERT, OLD_TEXT(cert_read_tbs_4),
+                              "subject is not a name of ours");
     }
     if (!read_name(issuer, &issuer_kind, &issuer_cluster_id, &c->issuer_id)) {
-        return "issuer is not a name of ours";
+        return errmsg_set_old(em, -ERR_BAD_CERT, OLD_TEXT(cert_read_tbs_5),
+                              "issuer is not a name of ours");
     }
     if (!pki_spki_read(der_take_any(&tbs), c->cert.public_key)) {
-        return "not an Ed25519 key";
+        return errmsg_set_old(em, -ERR_BAD_CERT, OLD_TEXT(cert_read_tbs_6), "not an Ed25519 key");
     }
     read_extensions(&tbs, c);
-    return tbs.bad ? "structure is broken" : NULL;
+    return tbs.bad
+               ? errmsg_set_old(em, -ERR_BAD_CERT, OLD_TEXT(cert_read_tbs_7), "structure is broken")
+               : 0;
 }
 
 int pki_cert_read(struct blob der, struct pki_cert_wire *ret, struct errmsg *em)
 {
     struct pki_cert_wire c = {.cert = {.kind = PKI_LEAF}};
     if (der.len > CERT_DER_MAX) {
-        return errmsg_set(em, -ERR_BAD_CERT, "certificate is over %d bytes", CERT_DER_MAX);
+        return errmsg_set_old(em, -ERR_BAD_CERT, OLD_TEXT(pki_cert_read_1, CERT_DER_MAX),
+                              "certificate is over %d bytes", CERT_DER_MAX);
     }
     struct der_reader input;
     der_reader_init(&input, der);
     struct der_reader outer = der_enter(&input, DER_SEQUENCE);
     if (outer.bad || !der_at_end(&input)) {
-        return errmsg_set(em, -ERR_BAD_CERT, "certificate is not one DER value");
+        return errmsg_set_old(em, -ERR_BAD_CERT, OLD_TEXT(pki_cert_read_2),
+                              "certificate is not one DER value");
     }
     c.tbs = der_take_any(&outer);
     struct blob alg = der_take_any(&outer);
     struct blob bits = der_take(&outer, DER_BIT_STRING);
     if (outer.bad || !der_at_end(&outer)) {
-        return errmsg_set(em, -ERR_BAD_CERT, "certificate is not three DER values");
+        return errmsg_set_old(em, -ERR_BAD_CERT, OLD_TEXT(pki_cert_read_3),
+                              "certificate is not three DER values");
     }
     if (!blob_equal(alg, pki_ed25519_alg()) || bits.len != 1 + PKI_SIG_BYTES || bits.data[0] != 0) {
-        return errmsg_set(em, -ERR_BAD_CERT, "certificate is not signed with Ed25519");
+        return errmsg_set_old(em, -ERR_BAD_CERT, OLD_TEXT(pki_cert_read_4),
+                              "certificate is not signed with Ed25519");
     }
     c.signature = blob_of(bits.data + 1, PKI_SIG_BYTES);
-    const char *why = read_tbs(c.tbs, &c);
-    if (why == NULL) {
-        why = broken_rule(&c);
+    int rc = read_tbs(c.tbs, &c, em);
+    if (rc == 0) {
+        rc = check_rules(&c, em);
     }
-    if (why == NULL) {
+    if (rc == 0) {
         struct buf again;
         buf_init(&again, CERT_DER_MAX);
         pki_cert_write_tbs(&c, &again);
         if (again.err != 0 || !blob_equal(buf_blob(&again), c.tbs)) {
-            why = "contents are not what this kind of certificate has";
+            rc = errmsg_set_old(em, -ERR_BAD_CERT, OLD_TEXT(pki_cert_read_5),
+                                "contents are not what this kind of certificate has");
         }
         buf_fini(&again);
     }
-    if (why != NULL) {
-        return errmsg_set(em, -ERR_BAD_CERT, "certificate: %s", why);
+    if (rc != 0) {
+        return errmsg_wrap_old(em, rc, OLD_TEXT(pki_cert_read_6), "certificate");
     }
     pki_fingerprint(c.cert.public_key, c.cert.fingerprint);
     *ret = c;
@@ -492,9 +508,8 @@ int pki_cert_issue(struct pki_cert *spec, const struct pki_key *issuer_key, stru
     if (rc != 0) {
         return rc;
     }
-    const char *why = broken_rule(&c);
-    if (why != NULL) {
-        return errmsg_set(em, -ERR_INVALID, "cannot issue: %s", why);
+    if (check_rules(&c, em) != 0) {
+        return errmsg_wrap(em, -ERR_INVALID, "cannot issue");
     }
     pki_fingerprint(c.cert.public_key, c.cert.fingerprint);
     struct buf tbs;

@@ -4,6 +4,7 @@
 #include "pki/passkey.h"
 #include "pki/pki_internal.h"
 #include "wire/said.h"
+#include "wire/refusals_29.h"
 
 #include <openssl/core_names.h>
 #include <openssl/ecdsa.h>
@@ -157,8 +158,8 @@ int id_token_read(struct blob token, struct id_token *ret, struct errmsg *em)
            said_member(buf_blob(&head), "crit", &raw) == SAID_ABSENT && ret->claims.len > 0;
     buf_fini(&head);
     return good ? 0
-                : errmsg_set(em, -ERR_MALFORMED,
-                             "the provider's answer is no ID token that counts here");
+                : errmsg_set_old(em, -ERR_MALFORMED, OLD_TEXT(id_token_read_1),
+                                 "the provider's answer is no ID token that counts here");
 }
 
 void id_token_fini(struct id_token *t)
@@ -265,29 +266,33 @@ int id_token_check(const struct id_token *t, struct blob key, const struct id_to
     char issuer[IDP_URL_MAX + 1], nonce[128];
     const int64_t since = id_token_time(t, "iat"), until = id_token_time(t, "exp");
     if (!id_token_is_signed(t, key)) {
-        return errmsg_set(em, -ERR_BAD_SIGNATURE, "the provider did not sign this");
+        return errmsg_set_old(em, -ERR_BAD_SIGNATURE, OLD_TEXT(id_token_check_1),
+                              "the provider did not sign this");
     }
     if (!id_token_text(t, "iss", issuer, sizeof issuer) || strcmp(issuer, w->issuer) != 0) {
-        return errmsg_set(em, -ERR_DENIED, "it is issued by \"%.100s\", not by %.100s", issuer,
-                          w->issuer);
+        return errmsg_set_old(em, -ERR_DENIED, OLD_TEXT(id_token_check_2, issuer, w->issuer),
+                              "it is issued by \"%.100s\", not by %.100s", issuer, w->issuer);
     }
     if (!is_for(t, w->client_id)) {
-        return errmsg_set(em, -ERR_DENIED, "it is for another client than %.100s", w->client_id);
+        return errmsg_set_old(em, -ERR_DENIED, OLD_TEXT(id_token_check_3, w->client_id),
+                              "it is for another client than %.100s", w->client_id);
     }
     if ((!w->renews || id_token_has(t, "nonce")) &&
         (!id_token_text(t, "nonce", nonce, sizeof nonce) || strcmp(nonce, w->nonce) != 0)) {
-        return errmsg_set(em, -ERR_DENIED,
-                          "it names another device, or none: its nonce is not this one's");
+        return errmsg_set_old(em, -ERR_DENIED, OLD_TEXT(id_token_check_4),
+                              "it names another device, or none: its nonce is not this one's");
     }
     if (since > w->now_ms + ID_TOKEN_SKEW_MS) {
-        return errmsg_set(em, -ERR_EXPIRED,
-                          "it is from the future: the provider's clock is %lld s ahead",
-                          (long long)((since - w->now_ms) / 1000));
+        return errmsg_set_old(em, -ERR_EXPIRED,
+                              OLD_TEXT(id_token_check_5, (long long)((since - w->now_ms) / 1000)),
+                              "it is from the future: the provider's clock is %lld s ahead",
+                              (long long)((since - w->now_ms) / 1000));
     }
     return until <= w->now_ms - ID_TOKEN_SKEW_MS ||
                    since <= w->now_ms - ID_TOKEN_AGE_MS - ID_TOKEN_SKEW_MS
-               ? errmsg_set(em, -ERR_EXPIRED,
-                            "it is %lld s old, or its clock is behind: sign in again",
-                            (long long)((w->now_ms - since) / 1000))
+               ? errmsg_set_old(em, -ERR_EXPIRED,
+                                OLD_TEXT(id_token_check_6, (long long)((w->now_ms - since) / 1000)),
+                                "it is %lld s old, or its clock is behind: sign in again",
+                                (long long)((w->now_ms - since) / 1000))
                : 0;
 }

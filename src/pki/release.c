@@ -1,6 +1,7 @@
 #include "pki/release.h"
 
 #include "wire/node_msg.h"
+#include "wire/refusals_29.h"
 
 static const char keys_domain[] = "rap-release-keys";
 static const char release_domain[] = "rap-release";
@@ -40,11 +41,13 @@ int release_keys_verify(struct blob in, const uint8_t root_key[PKI_KEY_BYTES],
     struct mp_reader r;
     struct blob key;
     if (msg_decode(&signed_release_keys_desc, MSG_LENIENT, in, &whole) != 0) {
-        return errmsg_set(em, -ERR_MALFORMED, "the list of release keys does not decode");
+        return errmsg_set_old(em, -ERR_MALFORMED, OLD_TEXT(release_keys_verify_1),
+                              "the list of release keys does not decode");
     }
     if (pki_verify(root_key, keys_domain, whole.keys, whole.signature) != 0) {
-        return errmsg_set(em, -ERR_BAD_SIGNATURE,
-                          "the list of release keys is not signed with this cluster's root key");
+        return errmsg_set_old(
+            em, -ERR_BAD_SIGNATURE, OLD_TEXT(release_keys_verify_2),
+            "the list of release keys is not signed with this cluster's root key");
     }
     int rc = msg_decode(&release_keys_desc, MSG_LENIENT, whole.keys, &k);
     mp_reader_init(&r, k.keys.raw);
@@ -52,10 +55,12 @@ int release_keys_verify(struct blob in, const uint8_t root_key[PKI_KEY_BYTES],
         rc = next_key(&r, &left, &key) == 1 ? 0 : -ERR_MALFORMED;
     }
     if (rc != 0 || k.need > k.keys.count || (k.need == 0) != (k.keys.count == 0)) {
-        return errmsg_set(em, -ERR_MALFORMED, "the list of release keys says what cannot be");
+        return errmsg_set_old(em, -ERR_MALFORMED, OLD_TEXT(release_keys_verify_3),
+                              "the list of release keys says what cannot be");
     }
     if (!uuid_equal(&k.cluster_id, cluster_id)) {
-        return errmsg_set(em, -ERR_WRONG_CLUSTER, "the list of release keys is another cluster's");
+        return errmsg_set_old(em, -ERR_WRONG_CLUSTER, OLD_TEXT(release_keys_verify_4),
+                              "the list of release keys is another cluster's");
     }
     *ret = k;
     return 0;
@@ -101,7 +106,8 @@ int release_read(struct blob in, struct signed_release *ret_whole, struct releas
     rc = rc != 0 ? rc : check_files(ret);
     rc = rc != 0 ? rc : check_migrations(ret);
     if (rc != 0 || ret->number == 0) {
-        return errmsg_set(em, -ERR_MALFORMED, "this is no release, or a damaged one");
+        return errmsg_set_old(em, -ERR_MALFORMED, OLD_TEXT(release_read_1),
+                              "this is no release, or a damaged one");
     }
     if (ret_whole != NULL) {
         *ret_whole = whole;
@@ -185,9 +191,10 @@ int release_verify(struct blob in, const struct release_keys *keys, struct relea
         }
     }
     if (keys->need == 0 || count < keys->need) {
-        return errmsg_set(em, -ERR_BAD_SIGNATURE,
-                          "%u of the keys that the owner named have signed it, and %u have to",
-                          count, (unsigned)keys->need);
+        return errmsg_set_old(em, -ERR_BAD_SIGNATURE,
+                              OLD_TEXT(release_verify_1, count, (unsigned)keys->need),
+                              "%u of the keys that the owner named have signed it, and %u have to",
+                              count, (unsigned)keys->need);
     }
     *ret = m;
     return 0;

@@ -1,4 +1,5 @@
 #include "pki/statement.h"
+#include "wire/refusals_29.h"
 
 static const char recovery_domain[] = "rap-recovery";
 static const char merge_domain[] = "rap-merge";
@@ -35,20 +36,23 @@ int statement_verify(struct blob in, const uint8_t root_key[PKI_KEY_BYTES],
     struct recovery_statement s;
     int rc = msg_decode(&signed_recovery_desc, MSG_LENIENT, in, &whole);
     if (rc != 0) {
-        return errmsg_set(em, rc, "the recovery statement does not decode");
+        return errmsg_set_old(em, rc, OLD_TEXT(statement_verify_1),
+                              "the recovery statement does not decode");
     }
     /* The signature is checked first: nothing is believed of a body that the owner did not sign. */
     rc = pki_verify(root_key, recovery_domain, whole.body, whole.signature);
     if (rc != 0 && !PLANTED("statement_of_anybody")) {
-        return errmsg_set(em, rc,
-                          "the recovery statement is not signed with this cluster's root key");
+        return errmsg_set_old(em, rc, OLD_TEXT(statement_verify_2),
+                              "the recovery statement is not signed with this cluster's root key");
     }
     rc = recovery_statement_decode(whole.body, &s);
     if (rc != 0) {
-        return errmsg_set(em, rc, "the recovery statement is not acceptable: %s", err_text(rc));
+        return errmsg_set_old(em, rc, OLD_TEXT(statement_verify_3, old_err_text(rc)),
+                              "the recovery statement is not acceptable: %s", err_text(rc));
     }
     if (!uuid_equal(&s.cluster_id, cluster_id) && !PLANTED("statement_of_another_cluster")) {
-        return errmsg_set(em, -ERR_WRONG_CLUSTER, "the recovery statement is for another cluster");
+        return errmsg_set_old(em, -ERR_WRONG_CLUSTER, OLD_TEXT(statement_verify_4),
+                              "the recovery statement is for another cluster");
     }
     *ret = s;
     return 0;
@@ -159,15 +163,18 @@ int split_report_verify(struct blob in, struct split_report *ret, uint8_t ret_pi
     struct split_report r;
     int rc = msg_decode(&signed_split_report_desc, MSG_STRICT, in, &whole);
     if (rc != 0) {
-        return errmsg_set(em, rc, "the report does not decode");
+        return errmsg_set_old(em, rc, OLD_TEXT(split_report_verify_1),
+                              "the report does not decode");
     }
     rc = pki_verify(whole.root_key.data, split_report_domain, whole.body, whole.signature);
     if (rc != 0) {
-        return errmsg_set(em, rc, "the report is not signed with the root key it names");
+        return errmsg_set_old(em, rc, OLD_TEXT(split_report_verify_2),
+                              "the report is not signed with the root key it names");
     }
     rc = split_report_decode(whole.body, &r);
     if (rc != 0) {
-        return errmsg_set(em, rc, "the report is not acceptable: %s", err_text(rc));
+        return errmsg_set_old(em, rc, OLD_TEXT(split_report_verify_3, old_err_text(rc)),
+                              "the report is not acceptable: %s", err_text(rc));
     }
     pki_fingerprint(whole.root_key.data, ret_pin);
     *ret = r;

@@ -1,6 +1,7 @@
 #include "pki/pki_internal.h"
 
 #include "base/table.h"
+#include "wire/refusals_29.h"
 
 struct ban {
     uint8_t fingerprint[PKI_HASH_BYTES];
@@ -51,16 +52,19 @@ int pki_root_read(const struct uuid *cluster_id, struct blob der, struct pki_cer
     struct pki_cert_wire root;
     int rc = pki_cert_read(der, &root, em);
     if (rc != 0) {
-        return errmsg_wrap(em, rc, "root");
+        return errmsg_wrap_old(em, rc, OLD_TEXT(pki_root_read_1), "root");
     }
     if (root.cert.kind != PKI_ROOT) {
-        return errmsg_set(em, -ERR_BAD_CERT, "not a root certificate");
+        return errmsg_set_old(em, -ERR_BAD_CERT, OLD_TEXT(pki_root_read_2),
+                              "not a root certificate");
     }
     if (!uuid_equal(&root.cert.cluster_id, cluster_id)) {
-        return errmsg_set(em, -ERR_WRONG_CLUSTER, "root of another cluster");
+        return errmsg_set_old(em, -ERR_WRONG_CLUSTER, OLD_TEXT(pki_root_read_3),
+                              "root of another cluster");
     }
     if (!pki_verify_raw(root.cert.public_key, root.tbs, root.signature)) {
-        return errmsg_set(em, -ERR_BAD_SIGNATURE, "root did not sign itself");
+        return errmsg_set_old(em, -ERR_BAD_SIGNATURE, OLD_TEXT(pki_root_read_4),
+                              "root did not sign itself");
     }
     *ret = root.cert;
     return 0;
@@ -226,7 +230,8 @@ static int find_held_root(const struct pki_trust *t, const struct pki_cert *show
     if (shown != NULL) {
         r = trust_roots_find(&t->roots, shown->fingerprint);
         if (r == NULL) {
-            return errmsg_set(em, -ERR_BAD_CERT, "chain ends in another root");
+            return errmsg_set_old(em, -ERR_BAD_CERT, OLD_TEXT(trust_find_held_root_1),
+                                  "chain ends in another root");
         }
     } else {
         r = trust_roots_above(&t->roots, issuer->issuer_key_id);
@@ -260,29 +265,41 @@ static int find_root(const struct pki_trust *t, const struct blob *chain, size_t
         return find_held_root(t, count == 3 ? &shown : NULL, issuer, ret, em);
     }
     if (!t->has_pin) {
-        return errmsg_set(em, -ERR_BAD_CERT, "no root is trusted yet");
+        return errmsg_set_old(em, -ERR_BAD_CERT, OLD_TEXT(trust_find_root_1),
+                              "no root is trusted yet");
     }
     if (count != 3) {
-        return errmsg_set(em, -ERR_BAD_CERT, "chain does not show its root");
+        return errmsg_set_old(em, -ERR_BAD_CERT, OLD_TEXT(trust_find_root_2),
+                              "chain does not show its root");
     }
     if (memcmp(shown.fingerprint, t->pin, PKI_HASH_BYTES) != 0) {
-        return errmsg_set(
-            em, -ERR_BAD_CERT,
+        return errmsg_set_old(
+            em, -ERR_BAD_CERT, OLD_TEXT(trust_find_root_3),
             "root is not the pinned one: if the owner rotated it, ask for a new token");
     }
     *ret = shown;
     return 0;
 }
 
+/* What an error calls a certificate of the chain. */
+struct cert_label {
+    const char *text, *old;
+};
+static const struct cert_label label_leaf = {"leaf", OLD_label_leaf};
+static const struct cert_label label_issuer = {"issuer", OLD_label_issuer};
+static const struct cert_label label_certificate = {"certificate", OLD_label_certificate};
+static const struct cert_label label_issuing_ca = {"issuing CA", OLD_label_issuing_ca};
+static const struct cert_label label_root = {"root", OLD_label_root};
+
 static int check_signed_by(const struct pki_cert_wire *c, const struct pki_cert *above,
-                           const char *what, struct errmsg *em)
+                           const struct cert_label *what, struct errmsg *em)
 {
     uint8_t id[PKI_KEY_ID_BYTES];
     pki_key_id(above->public_key, id);
     if (memcmp(id, c->issuer_key_id, sizeof id) != 0 ||
         !pki_verify_raw(above->public_key, c->tbs, c->signature)) {
-        return errmsg_set(em, -ERR_BAD_SIGNATURE, "%s is not signed by the certificate above it",
-                          what);
+        return errmsg_set_old(em, -ERR_BAD_SIGNATURE, OLD_TEXT(trust_check_signed_by_1, what->old),
+                              "%s is not signed by the certificate above it", what->text);
     }
     return 0;
 }
@@ -298,7 +315,7 @@ static int check_issuer(struct verified *v, const struct pki_cert_wire *issuer, 
             return 0;
         }
     }
-    int rc = check_signed_by(issuer, root, "issuer", em);
+    int rc = check_signed_by(issuer, root, &label_issuer, em);
     if (rc == 0) {
         memcpy(v->hash[v->next], hash, sizeof hash);
         v->next = (v->next + 1) % VERIFIED_MAX;
@@ -307,16 +324,19 @@ static int check_issuer(struct verified *v, const struct pki_cert_wire *issuer, 
 }
 
 static int check_usable(const struct pki_trust *t, const struct pki_cert *c, int64_t now_ms,
-                        const char *what, struct errmsg *em)
+                        const struct cert_label *what, struct errmsg *em)
 {
     if (pki_trust_is_banned(t, c->fingerprint)) {
-        return errmsg_set(em, -ERR_REVOKED, "%s is revoked", what);
+        return errmsg_set_old(em, -ERR_REVOKED, OLD_TEXT(trust_check_usable_1, what->old),
+                              "%s is revoked", what->text);
     }
     if (now_ms < c->not_before_ms) {
-        return errmsg_set(em, -ERR_CERT_EXPIRED, "%s is not valid yet: check the clocks", what);
+        return errmsg_set_old(em, -ERR_CERT_EXPIRED, OLD_TEXT(trust_check_usable_2, what->old),
+                              "%s is not valid yet: check the clocks", what->text);
     }
     if (now_ms > c->not_after_ms) {
-        return errmsg_set(em, -ERR_CERT_EXPIRED, "%s has expired", what);
+        return errmsg_set_old(em, -ERR_CERT_EXPIRED, OLD_TEXT(trust_check_usable_3, what->old),
+                              "%s has expired", what->text);
     }
     return 0;
 }
@@ -328,22 +348,25 @@ int pki_chain_verify(const struct pki_trust *t, const struct blob *chain, size_t
     struct pki_cert_wire issuer;
     struct pki_cert root = {.kind = PKI_ROOT};
     if (count < 2 || count > 3) {
-        return errmsg_set(em, -ERR_BAD_CERT, "a chain has 2 or 3 certificates, not %zu", count);
+        return errmsg_set_old(em, -ERR_BAD_CERT, OLD_TEXT(pki_chain_verify_1, count),
+                              "a chain has 2 or 3 certificates, not %zu", count);
     }
     int rc = pki_cert_read(chain[0], &leaf, em);
     if (rc != 0) {
-        return errmsg_wrap(em, rc, "leaf");
+        return errmsg_wrap_old(em, rc, OLD_TEXT(pki_chain_verify_2), "leaf");
     }
     rc = pki_cert_read(chain[1], &issuer, em);
     if (rc != 0) {
-        return errmsg_wrap(em, rc, "issuer");
+        return errmsg_wrap_old(em, rc, OLD_TEXT(pki_chain_verify_3), "issuer");
     }
     if (leaf.cert.kind != PKI_LEAF || issuer.cert.kind != PKI_ISSUER) {
-        return errmsg_set(em, -ERR_BAD_CERT, "a chain is leaf, issuer, root");
+        return errmsg_set_old(em, -ERR_BAD_CERT, OLD_TEXT(pki_chain_verify_4),
+                              "a chain is leaf, issuer, root");
     }
     if (!uuid_equal(&leaf.cert.cluster_id, &t->cluster_id) ||
         !uuid_equal(&issuer.cert.cluster_id, &t->cluster_id)) {
-        return errmsg_set(em, -ERR_WRONG_CLUSTER, "certificate is of another cluster");
+        return errmsg_set_old(em, -ERR_WRONG_CLUSTER, OLD_TEXT(pki_chain_verify_5),
+                              "certificate is of another cluster");
     }
     rc = find_root(t, chain, count, &issuer, &root, em);
     if (rc != 0) {
@@ -352,11 +375,12 @@ int pki_chain_verify(const struct pki_trust *t, const struct blob *chain, size_t
     /* This check completes the authority rule: pki_cert_read accepts an authority's name only together with the same
      * id in the issuer's name, and the root has signed the issuer's name. */
     if (!uuid_equal(&leaf.issuer_id, &issuer.cert.node_id)) {
-        return errmsg_set(em, -ERR_BAD_CERT, "leaf names another issuer");
+        return errmsg_set_old(em, -ERR_BAD_CERT, OLD_TEXT(pki_chain_verify_6),
+                              "leaf names another issuer");
     }
     rc = check_issuer(t->verified, &issuer, chain[1], &root, em);
     if (rc == 0) {
-        rc = check_signed_by(&leaf, &issuer.cert, "leaf", em);
+        rc = check_signed_by(&leaf, &issuer.cert, &label_leaf, em);
     }
     if (rc != 0) {
         return rc;
@@ -372,15 +396,16 @@ int pki_chain_verify(const struct pki_trust *t, const struct blob *chain, size_t
     memcpy(ret->fingerprint, leaf.cert.fingerprint, PKI_HASH_BYTES);
     memcpy(ret->issuer_fingerprint, issuer.cert.fingerprint, PKI_HASH_BYTES);
     memcpy(ret->root_fingerprint, root.fingerprint, PKI_HASH_BYTES);
-    rc = check_usable(t, &leaf.cert, now_ms, "certificate", em);
+    rc = check_usable(t, &leaf.cert, now_ms, &label_certificate, em);
     if (rc == 0) {
-        rc = check_usable(t, &issuer.cert, now_ms, "issuing CA", em);
+        rc = check_usable(t, &issuer.cert, now_ms, &label_issuing_ca, em);
     }
     if (rc == 0) {
-        rc = check_usable(t, &root, now_ms, "root", em);
+        rc = check_usable(t, &root, now_ms, &label_root, em);
     }
     if (rc == 0 && leaf.cert.authority && pki_trust_is_retired(t, issuer.cert.fingerprint)) {
-        rc = errmsg_set(em, -ERR_REVOKED, "this node was removed as an authority");
+        rc = errmsg_set_old(em, -ERR_REVOKED, OLD_TEXT(pki_chain_verify_7),
+                            "this node was removed as an authority");
     }
     return rc;
 }
@@ -419,23 +444,25 @@ int pki_issuer_verify(const struct pki_trust *t, struct blob issuer_der, int64_t
     struct pki_cert root = {.kind = PKI_ROOT};
     int rc = pki_cert_read(issuer_der, &issuer, em);
     if (rc != 0) {
-        return errmsg_wrap(em, rc, "issuer");
+        return errmsg_wrap_old(em, rc, OLD_TEXT(pki_issuer_verify_1), "issuer");
     }
     if (issuer.cert.kind != PKI_ISSUER) {
-        return errmsg_set(em, -ERR_BAD_CERT, "not the certificate of an issuing CA");
+        return errmsg_set_old(em, -ERR_BAD_CERT, OLD_TEXT(pki_issuer_verify_2),
+                              "not the certificate of an issuing CA");
     }
     if (!uuid_equal(&issuer.cert.cluster_id, &t->cluster_id)) {
-        return errmsg_set(em, -ERR_WRONG_CLUSTER, "certificate is of another cluster");
+        return errmsg_set_old(em, -ERR_WRONG_CLUSTER, OLD_TEXT(pki_issuer_verify_3),
+                              "certificate is of another cluster");
     }
     rc = find_root(t, &issuer_der, 1, &issuer, &root, em);
     if (rc == 0) {
         rc = check_issuer(t->verified, &issuer, issuer_der, &root, em);
     }
     if (rc == 0) {
-        rc = check_usable(t, &issuer.cert, now_ms, "issuing CA", em);
+        rc = check_usable(t, &issuer.cert, now_ms, &label_issuing_ca, em);
     }
     if (rc == 0) {
-        rc = check_usable(t, &root, now_ms, "root", em);
+        rc = check_usable(t, &root, now_ms, &label_root, em);
     }
     if (rc == 0) {
         *ret = issuer.cert;

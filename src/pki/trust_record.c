@@ -2,6 +2,7 @@
 #include "pki/pki_internal.h"
 
 #include "wire/node_msg.h"
+#include "wire/refusals_29.h"
 
 void trust_roots_clear(struct trust_roots *r)
 {
@@ -57,22 +58,26 @@ static int read_roots(const struct uuid *cluster_id, const struct trust_record *
         struct pki_cert cert;
         if (msg_decode(&trust_root_desc, MSG_LENIENT, mp_get_bin(&r, SIZE_MAX), &item) != 0 ||
             item.status < TRUST_ROOT_ACTIVE || item.status > TRUST_ROOT_RETIRING) {
-            return errmsg_set(em, -ERR_MALFORMED, "a root of the record does not decode");
+            return errmsg_set_old(em, -ERR_MALFORMED, OLD_TEXT(trust_record_read_roots_1),
+                                  "a root of the record does not decode");
         }
         int rc = pki_root_read(cluster_id, item.der, &cert, em);
         if (rc != 0) {
             return rc;
         }
         if (trust_roots_find(ret, cert.fingerprint) != NULL) {
-            return errmsg_set(em, -ERR_MALFORMED, "the record lists one root twice");
+            return errmsg_set_old(em, -ERR_MALFORMED, OLD_TEXT(trust_record_read_roots_2),
+                                  "the record lists one root twice");
         }
         active += item.status == TRUST_ROOT_ACTIVE;
         trust_roots_add(ret, &cert, item.der, (enum trust_root_status)item.status);
     }
     ret->seq = record->seq;
     ret->epoch = record->epoch;
-    return active == 1 ? 0
-                       : errmsg_set(em, -ERR_MALFORMED, "the record has %zu active roots", active);
+    return active == 1
+               ? 0
+               : errmsg_set_old(em, -ERR_MALFORMED, OLD_TEXT(trust_record_read_roots_3, active),
+                                "the record has %zu active roots", active);
 }
 
 static bool has_signed(const struct signed_trust *st, const struct pki_cert *root)
@@ -96,13 +101,14 @@ static int check_signatures(const struct signed_trust *st, const struct trust_ro
     bool known = false;
     for (size_t i = 0; i < listed->count; i++) {
         if (!has_signed(st, &listed->list[i].cert)) {
-            return errmsg_set(em, -ERR_BAD_SIGNATURE,
-                              "a root that the record lists has not signed it");
+            return errmsg_set_old(em, -ERR_BAD_SIGNATURE, OLD_TEXT(trust_record_check_signatures_1),
+                                  "a root that the record lists has not signed it");
         }
         known = known || trust_roots_find(held, listed->list[i].cert.fingerprint) != NULL;
     }
     return known ? 0
-                 : errmsg_set(em, -ERR_BAD_SIGNATURE, "no root that is trusted here has signed it");
+                 : errmsg_set_old(em, -ERR_BAD_SIGNATURE, OLD_TEXT(trust_record_check_signatures_2),
+                                  "no root that is trusted here has signed it");
 }
 
 int trust_record_read(const struct uuid *cluster_id, const struct trust_roots *held,
@@ -115,14 +121,19 @@ int trust_record_read(const struct uuid *cluster_id, const struct trust_roots *h
         msg_decode(&signed_trust_desc, MSG_LENIENT, signed_trust, &st) != 0 ||
         msg_decode(&trust_record_desc, MSG_LENIENT, st.record, &record) != 0 ||
         record.seq > INT64_MAX || record.epoch > INT64_MAX) {
-        return errmsg_set(em, -ERR_MALFORMED, "record of roots does not decode");
+        return errmsg_set_old(em, -ERR_MALFORMED, OLD_TEXT(trust_record_read_1),
+                              "record of roots does not decode");
     }
     if (!uuid_equal(&record.cluster_id, cluster_id)) {
-        return errmsg_set(em, -ERR_WRONG_CLUSTER, "record of another cluster's roots");
+        return errmsg_set_old(em, -ERR_WRONG_CLUSTER, OLD_TEXT(trust_record_read_2),
+                              "record of another cluster's roots");
     }
     if (record.seq <= held->seq) {
-        return errmsg_set(em, -ERR_ROLLBACK, "record %llu of roots is not newer than %llu",
-                          (unsigned long long)record.seq, (unsigned long long)held->seq);
+        return errmsg_set_old(em, -ERR_ROLLBACK,
+                              OLD_TEXT(trust_record_read_3, (unsigned long long)record.seq,
+                                       (unsigned long long)held->seq),
+                              "record %llu of roots is not newer than %llu",
+                              (unsigned long long)record.seq, (unsigned long long)held->seq);
     }
     int rc = read_roots(cluster_id, &record, &listed, em);
     if (rc == 0) {
@@ -130,7 +141,9 @@ int trust_record_read(const struct uuid *cluster_id, const struct trust_roots *h
     }
     if (rc != 0) {
         trust_roots_clear(&listed);
-        return errmsg_wrap(em, rc, "record %llu of roots", (unsigned long long)record.seq);
+        return errmsg_wrap_old(em, rc,
+                               OLD_TEXT(trust_record_read_4, (unsigned long long)record.seq),
+                               "record %llu of roots", (unsigned long long)record.seq);
     }
     *ret = listed;
     return 0;

@@ -2,6 +2,7 @@
 
 #include "pki/pki_internal.h"
 #include "pki/statement.h"
+#include "wire/refusals_29.h"
 
 /* --- who the authority is --- */
 
@@ -51,7 +52,8 @@ int witness_set_read(struct blob statement, struct witness_set *ret, struct errm
     struct authority_set msg;
     int rc = msg_decode(&authority_set_desc, MSG_LENIENT, statement, &msg);
     if (rc != 0 || msg.version != WITNESS_VERSION || msg.epoch > INT64_MAX || msg.seq > INT64_MAX) {
-        return errmsg_set(em, -ERR_MALFORMED, "authority set does not decode");
+        return errmsg_set_old(em, -ERR_MALFORMED, OLD_TEXT(witness_set_read_1),
+                              "authority set does not decode");
     }
     struct witness_set set = {
         .known = true, .cluster_id = msg.cluster_id, .epoch = msg.epoch, .seq = msg.seq};
@@ -63,7 +65,8 @@ int witness_set_read(struct blob statement, struct witness_set *ret, struct errm
         struct blob item = mp_get_bin(&r, AUTHORITY_SET_MAX);
         if (r.err != 0 || msg_decode(&authority_set_member_desc, MSG_LENIENT, item, &m) != 0 ||
             !add_member(&set, &m)) {
-            return errmsg_set(em, -ERR_MALFORMED, "authority set has a bad member");
+            return errmsg_set_old(em, -ERR_MALFORMED, OLD_TEXT(witness_set_read_2),
+                                  "authority set has a bad member");
         }
     }
     *ret = set;
@@ -228,7 +231,8 @@ int witness_set_advance(struct witness_set *set, const struct uuid *cluster_id,
         return rc;
     }
     if (!uuid_equal(&next.cluster_id, cluster_id)) {
-        return errmsg_set(em, -ERR_WRONG_CLUSTER, "authority set of another cluster");
+        return errmsg_set_old(em, -ERR_WRONG_CLUSTER, OLD_TEXT(witness_set_advance_1),
+                              "authority set of another cluster");
     }
     if (set->known && memcmp(next.hash, set->hash, sizeof next.hash) == 0) {
         return 0;
@@ -240,25 +244,33 @@ int witness_set_advance(struct witness_set *set, const struct uuid *cluster_id,
     bool root;
     CHECK(msg_decode(&authority_set_desc, MSG_LENIENT, statement, &msg) == 0);
     if (count_signers(set, cluster_id, root_key, link, &members, &root) != 0) {
-        return errmsg_set(em, -ERR_MALFORMED, "authority set has a bad signature");
+        return errmsg_set_old(em, -ERR_MALFORMED, OLD_TEXT(witness_set_advance_2),
+                              "authority set has a bad signature");
     }
     if (!is_newer(&next, set)) {
-        return errmsg_set(em, -ERR_BAD_SET, "another authority set %llu than the one held",
-                          (unsigned long long)next.seq);
+        return errmsg_set_old(
+            em, -ERR_BAD_SET, OLD_TEXT(witness_set_advance_3, (unsigned long long)next.seq),
+            "another authority set %llu than the one held", (unsigned long long)next.seq);
     }
     bool follows = set->known && next.seq == set->seq + 1 && next.epoch == set->epoch &&
                    blob_equal(msg.previous, blob_of(set->hash, sizeof set->hash));
     if (!root && !follows) {
-        return errmsg_set(em, -ERR_BAD_SET,
-                          "authority set %llu does not follow set %llu and the root did not sign "
-                          "it",
-                          (unsigned long long)next.seq, (unsigned long long)set->seq);
+        return errmsg_set_old(
+            em, -ERR_BAD_SET,
+            OLD_TEXT(witness_set_advance_4, (unsigned long long)next.seq,
+                     (unsigned long long)set->seq),
+            "authority set %llu does not follow set %llu and the root did not sign "
+            "it",
+            (unsigned long long)next.seq, (unsigned long long)set->seq);
     }
     if (!root && members < witness_majority(set)) {
-        return errmsg_set(em, -ERR_BAD_SET,
-                          "authority set %llu is signed by %zu of the %zu members before it, not "
-                          "by %zu",
-                          (unsigned long long)next.seq, members, set->count, witness_majority(set));
+        return errmsg_set_old(
+            em, -ERR_BAD_SET,
+            OLD_TEXT(witness_set_advance_5, (unsigned long long)next.seq, members, set->count,
+                     witness_majority(set)),
+            "authority set %llu is signed by %zu of the %zu members before it, not "
+            "by %zu",
+            (unsigned long long)next.seq, members, set->count, witness_majority(set));
     }
     *set = next;
     return 0;

@@ -41,7 +41,7 @@ void right_givers(enum method_right needed, char *out, size_t size)
     size_t len = 0;
     out[0] = '\0';
     for (unsigned i = 0; i < RIGHT_SELF && len < size; i++) {
-        /* Texts of answers are kept in the state, and releases before this role answer without it. */
+        /* recording_viewer is listed only where it is the role that is needed. */
         if (right_covers((enum method_right)i, needed) &&
             (i != RIGHT_RECORDING_VIEWER || needed == RIGHT_RECORDING_VIEWER)) {
             len += (size_t)snprintf(out + len, size - len, "%s%s", len == 0 ? "" : ", ",

@@ -7,7 +7,7 @@ import shutil
 import signal
 import subprocess
 
-from lib import CONFLICT, DEGRADED, DENIED, OK, NotRun, expect, free_port, items, need_root, wait_until
+from lib import CONFLICT, DEGRADED, DENIED, OK, NotRun, expect, free_port, items, need_root, reason_of, wait_until
 from api_tests import Laptop
 from workload_tests import QUICK, apply, cluster, end_all, manifest, on, own_folder, parents, wait_state
 
@@ -153,12 +153,12 @@ def test_workload_with_privileges_runs_once_a_second_person_has_approved_just_th
     command = re.search(r"ana asked for privileges, .*`rap (workload approve box --digest ([0-9a-f]{32}))`", told.out)
     expect(told.rc == DEGRADED and command, "who waits for whom, and what comes next", told)
     expect(command[0] in ben.rap("workload", "show", "box").out, "the second person sees the same")
-    refused = ana.rap(*command[1].split())
-    expect(refused.rc == DENIED and "a second person" in refused.err, "not who asked", refused)
+    refused = ana.rap(*command[1].split(), "-o", "json")
+    expect(refused.rc == DENIED and reason_of(refused) == "second_approver_required", "not who asked", refused)
     # Another place, or another manifest, is another thing.
     ana.rap("workload", "apply", manifest(env, text.replace("nodes: a1", "nodes: all") % "cat /proc/self/status"))
-    refused = ben.rap(*command[1].split())
-    expect(refused.rc == CONFLICT and "runs elsewhere" in refused.err, "what was looked at, and nothing else", refused)
+    refused = ben.rap(*command[1].split(), "-o", "json")
+    expect(refused.rc == CONFLICT and reason_of(refused) == "workload_digest_mismatch", "what was looked at, and nothing else", refused)
     expect(on(c.a1, "box", "a1")["state"] == "unapproved" and not parents(env), "it runs nowhere", on(c.a1, "box", "a1"))
     ana.rap("workload", "apply", manifest(env, text % "cat /proc/self/status"))
     ben.ok(*command[1].split())

@@ -173,6 +173,12 @@ def says(result, slug):
     return re.search(rf"\b{re.escape(slug)}\b", result.out + result.err) is not None
 
 
+def reason_of(result):
+    """The `reason` of the API error that a command with `-o json` printed, or None."""
+    found = re.search(r'"reason": *"(\w+)"', result.err)
+    return found and found[1]
+
+
 def open_files(pid):
     """What a process has open, as links of /proc. That of a `rap` is root's alone to see."""
     found = []

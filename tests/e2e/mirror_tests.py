@@ -8,7 +8,7 @@ import subprocess
 import threading
 
 from lib import (CONFLICT, DEGRADED, DENIED, FAILED, LIMIT, OK, TIMED_OUT, UNAVAILABLE, USAGE, Failure, expect,
-                 in_parallel, items, says, wait_until)
+                 in_parallel, items, reason_of, says, wait_until)
 from cluster_tests import events
 from join_tests import token_parts
 from pg import ADMIN, ROLE, Postgres, binary, postgres
@@ -543,7 +543,7 @@ def test_mirror_required_refuses_and_recovers(env):
     c.a2.ok("user", "disable", "ana")
     c.a2.refused(UNAVAILABLE, "mirror_unavailable", "user", "enable", "ana", "--timeout", "100ms")
     closing = c.a1.refused(CONFLICT, "conflict", "cluster", "update", "--local-admin", "read-only", "--owner-dir", c.owner_dir())
-    expect("nobody could administer" in closing.err, "the owner is heard", closing)
+    expect(reason_of(closing) == "cluster_admin_would_be_missing", "the owner is heard", closing)
     c.a1.ok("mirror", "enable", "--dsn", pg.dsn(), "--mode", "async", "--no-wait")
     c.a1.ok("node", "enable", "n1")
     c.a1.ok("role", "assign", "n1", "core-mesh")

@@ -91,7 +91,7 @@ def test_a_list_that_went_well_is_silent_on_standard_error(env):
     c.a1.cli("user", "create", "a b")
     r = run_rap(env.rap, "audit", "list", "--data-dir", c.a1.dir)
     expect(r.rc == OK and r.err == "", "others' mistakes are no error of this command", r)
-    expect("a user name is" in r.out, "they are part of the list", r.out)
+    expect("user name invalid" in r.out, "they are part of the list", r.out)
 
 
 def test_who_is_nowhere_yet_is_told_the_way_on(env):

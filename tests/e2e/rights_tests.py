@@ -176,9 +176,9 @@ class Asked(Browser):
 
     def cannot_tell(self, m, things):
         """Whether what another organization has is answered like what there is not."""
-        said = [json.loads(self.hear(m, re.sub(r"\{\w+\}", name, m.path), None)[1])["detail"]
+        said = [json.loads(self.hear(m, re.sub(r"\{\w+\}", name, m.path), None)[1])
                 for name in (things.of[m.noun]["other"], NOT_THERE)]
-        return said[0] == said[1]
+        return all(said[0].get(key) == said[1].get(key) for key in ("code", "detail", "reason"))
 
     def all_they_may(self, methods, things):
         for m in methods:

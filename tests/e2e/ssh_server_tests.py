@@ -6,7 +6,7 @@ import subprocess
 from access_tests import offer
 from api_tests import Laptop
 from console_tests import Site
-from lib import DENIED, OK, expect, free_port, items, need_root, parse_json, wait_until
+from lib import DENIED, OK, expect, free_port, items, need_root, parse_json, reason_of, wait_until
 from services import Person, make_key, spawn
 
 # Root's own files, as on a host with the package: sshd runs nothing that others could change.
@@ -308,8 +308,8 @@ def test_who_administers_an_organization_opens_no_user_of_a_host(env):
     host.turn("on")
     offer(c.a1, "web1", c.n2, f"localhost:{host.port}", "ssh", "--org", "north")
     boss = Laptop(env).log_in(c.a1, f"127.0.0.1:{site.port}", "ops", "--role", "organization_admin", "--organization", "north")
-    refused = boss.rap("grant", "create", "--user", "ops", "--resource", "web1", "--login", "root")
-    expect(refused.rc == DENIED and "whole cluster" in refused.err, "root there is not theirs to give", refused)
+    refused = boss.rap("grant", "create", "--user", "ops", "--resource", "web1", "--login", "root", "-o", "json")
+    expect(refused.rc == DENIED and reason_of(refused) == "grant_login_requires_cluster_admin", "root there is not theirs to give", refused)
     boss.ok("grant", "create", "--user", "ops", "--resource", "web1")
     ops = Person(env, "ops", c.n1)
     expect(ops.rap("login", "--code", c.a1.ok("user", "code", "ops")["code"]).rc == OK, "on a host, too")

@@ -5,7 +5,7 @@ import time
 from access_tests import CUT_S, offer
 from api_tests import Laptop
 from console_tests import Site
-from lib import OK, USAGE, expect, free_port, items
+from lib import OK, USAGE, expect, free_port, items, reason_of
 from services import Echo, Person, talk
 
 
@@ -71,7 +71,7 @@ def test_a_browser_shows_teams_and_who_may_use_a_service(env):
     a1.ok("team", "add", "dev", "ana")
     a1.ok("grant", "create", "--team", "dev", "--resource", "web-*", "--login", "deploy")
     unknown = a1.cli("grant", "create", "--user", "bob", "--resource", "web-1", "--login", "deploy,@admins")
-    expect(unknown.rc == USAGE and "no user can be called" in unknown.err, "no host has such a user", unknown)
+    expect(unknown.rc == USAGE and reason_of(unknown) == "grant_login_invalid" and "@admins" in unknown.err, "no host has such a user", unknown)
     a1.ok("grant", "create", "--user", "bob", "--resource", "web-1")
     code = a1.ok("user", "create", "boss", "--role", "cluster_admin")["code"]
     seen = site.browse("teams", link=f"{site.url}/#code={code}")

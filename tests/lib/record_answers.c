@@ -1,18 +1,16 @@
 /* With RAP_RECORD=DIR in the environment, the tests of the state write down what they apply and what comes of it:
  * tests/tools/pick_answers makes of it what later versions are held to (authority_answers_test.c). Programs are
  * linked with --wrap=fsm_apply. A line is an entry: story, level before it, index, term, first bytes of the digest after it and of the
- * root of what nodes are told, the entry, and for each command its kind and result, with the text of a refusal. What a test wrote into
+ * root of what nodes are told, the entry, and for each command its kind and result, with the [reason] of a refusal. What a test wrote into
  * the state itself is a line, too: story, level, "sql" and the statement. */
-#include "authority/state/fsm.h"
+#include "lib/record_answers.h"
+
 #include "authority/state/fsm_impl.h"
 #include "base/text.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
-
-#define TEXT_MAX 256
-#define TOLD_MAX 64
 
 int __real_fsm_apply(struct fsm *f, uint64_t index, uint64_t term, struct blob entry,
                      fsm_result_cb cb, void *data, struct errmsg *em);
@@ -82,21 +80,21 @@ struct told {
     struct buf text;
 };
 
+void record_result(const struct fsm_result *result, struct buf *out)
+{
+    char reason[ERR_REASON_MAX];
+    mp_find_str(result->doc, "reason", reason, sizeof reason);
+    buf_addf(out, "\t%llu %d", (unsigned long long)result->kind, result->rc);
+    if (result->rc != 0 && reason[0] != '\0') {
+        buf_addf(out, " [%s]", reason);
+    }
+}
+
 static void note(void *data, size_t n, const struct fsm_result *results)
 {
     struct told *t = data;
     for (size_t i = 0; i < n; i++) {
-        char detail[TEXT_MAX] = "";
-        char line[TEXT_MAX + TOLD_MAX];
-        if (results[i].rc != 0) {
-            mp_find_str(results[i].doc, "detail", detail, sizeof detail);
-        }
-        for (char *p = detail; *p != '\0'; p++) {
-            *p = *p < ' ' || *p > '~' ? '?' : *p;
-        }
-        int len = snprintf(line, sizeof line, "\t%llu %d%s%s", (unsigned long long)results[i].kind,
-                           results[i].rc, detail[0] == '\0' ? "" : " ", detail);
-        buf_add(&t->text, line, (size_t)len);
+        record_result(&results[i], &t->text);
     }
     if (t->cb != NULL) {
         t->cb(t->data, n, results);

@@ -503,8 +503,8 @@ void check_ack(struct node *n, const struct uuid *id, const uint8_t hash[32], ui
     struct world *w = n->w;
     struct oracle *o = n->oracle;
     struct request_row *row = row_of(o, id);
-    uint64_t doc_sum = hash_bytes(r->doc.data, r->doc.len);
-    world_trace(w, doc_sum);
+    uint64_t doc_sum = answer_sum(r);
+    world_trace(w, hash_bytes(r->doc.data, r->doc.len));
     if (row->index == 0) {
         violate(w, "S2: node %d acknowledged what is not committed", n->i);
         return;
@@ -539,14 +539,15 @@ void check_ack(struct node *n, const struct uuid *id, const uint8_t hash[32], ui
     if (err_retryable(r->rc)) {
         return; /* not kept: a retry may get another */
     }
-    if (row->answered && (row->rc != r->rc || row->doc_sum != doc_sum)) {
+    if (row->answered &&
+        (row->rc != r->rc || (row->doc_sum != doc_sum && row->doc_sum != 0 && doc_sum != 0))) {
         violate(w, "S4: a retry got another answer: %s, then %s", err_text(row->rc),
                 err_text(r->rc));
         return;
     }
     row->answered = true;
     row->rc = r->rc;
-    row->doc_sum = doc_sum;
+    row->doc_sum = doc_sum != 0 ? doc_sum : row->doc_sum;
     w->stats.acks++;
     w->stats.refusals += r->rc != 0;
     if (row->index > o->max_acked_index) {

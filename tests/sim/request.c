@@ -580,3 +580,9 @@ void cluster_init_encode(struct world *w, struct buf *out)
     buf_fini(&raw);
     buf_fini(&cert);
 }
+
+uint64_t answer_sum(const struct fsm_result *r)
+{
+    const struct blob answer = r->rc == 0 ? r->doc : mp_find(r->doc, "reason");
+    return r->rc != 0 && answer.len == 0 ? 0 : hash_bytes(answer.data, answer.len);
+}

@@ -38,9 +38,9 @@ static void test_a_node_that_an_intent_names_is_not_removed_and_the_refusal_name
     fsm_must(w, revoke(w, node));
     assert_int_equal(fsm_do(w, CMD_NODE_REMOVE, &(struct node_remove){.node_id = node}),
                      -ERR_CONFLICT);
-    assert_string_equal(
-        fsm_doc_text(w, "detail"),
-        "node n1 is named by intent keep-out, intent two: `rap intent delete keep-out` first");
+    assert_string_equal(fsm_doc_text(w, "reason"), "object_in_use");
+    assert_non_null(strstr(fsm_doc_text(w, "detail"), "keep-out"));
+    assert_non_null(strstr(fsm_doc_text(w, "detail"), "two"));
     for (uint32_t i = 1; i <= 2; i++) {
         fsm_must(w, fsm_do(w, CMD_INTENT_DELETE,
                            &(struct intent_delete){.intent_id = fsm_fake_id(70, i)}));
@@ -63,8 +63,8 @@ static void test_a_pool_that_a_resource_names_is_not_deleted_and_the_refusal_nam
                                                  .egress_pool_id = pool}));
     assert_int_equal(fsm_do(w, CMD_POOL_DELETE, &(struct pool_delete){.pool_id = pool}),
                      -ERR_CONFLICT);
-    assert_string_equal(fsm_doc_text(w, "detail"),
-                        "pool dmz is named by resource db1: `rap resource delete db1` first");
+    assert_string_equal(fsm_doc_text(w, "reason"), "object_in_use");
+    assert_non_null(strstr(fsm_doc_text(w, "detail"), "db1"));
 }
 
 static int64_t about(struct fsm_world *w, const char *name, const char *column, struct uuid node)

@@ -156,7 +156,7 @@ static bool is_heard(struct lab *l, uint64_t kind, const char *actor_kind, const
     struct msg_arena arena = {.count = 0};
     struct errmsg em = ERRMSG_INIT;
     struct buf body, command, doc;
-    char detail[256];
+    char reason[ERR_REASON_MAX];
     int result = 0;
     void *sample = xmalloc(d->size);
     msg_sample_fixed(d, &arena, sample);
@@ -179,14 +179,14 @@ static bool is_heard(struct lab *l, uint64_t kind, const char *actor_kind, const
     msg_encode(&cmd_desc, &c, &command);
     assert_int_equal(command.err, 0);
     int rc = fsm_would(l->w.fsm, buf_blob(&command), &result, &doc, &em);
-    mp_find_str(buf_blob(&doc), "detail", detail, sizeof detail);
+    mp_find_str(buf_blob(&doc), "reason", reason, sizeof reason);
     free(sample);
     msg_arena_free(&arena);
     buf_fini(&body);
     buf_fini(&command);
     buf_fini(&doc);
-    return rc != 0 ||
-           (strcmp(detail, LOCAL_REFUSED_TEXT) != 0 && strstr(detail, "may not ask for") == NULL);
+    return rc != 0 || (strcmp(reason, "local_admin_read_only") != 0 &&
+                       strcmp(reason, "actor_not_allowed") != 0);
 }
 
 static const struct {
@@ -278,7 +278,7 @@ static void test_it_is_refused_while_nobody_could_administer_afterwards(void **s
     struct fsm_world *w = &l->w;
     uint8_t hash[32];
     fsm_check_refused(w, "nobody at all", restrict_root(l), -ERR_CONFLICT);
-    assert_non_null(strstr(fsm_doc_text(w, "detail"), "rap user create"));
+    assert_string_equal(fsm_doc_text(w, "reason"), "cluster_admin_would_be_missing");
     l->ops_id = make_user(l, 1, "ops", "auditor", hash);
     bind_device(l, hash);
     fsm_check_refused(w, "somebody who reads", restrict_root(l), -ERR_CONFLICT);
@@ -480,8 +480,7 @@ static void test_a_revoked_token_is_refused_in_the_words_of_before(void **state)
     fsm_must(&l->w, fsm_do(&l->w, CMD_TOKEN_REVOKE,
                            &(struct token_revoke){.token_id = fsm_fake_id(3, 5)}));
     fsm_check_refused(&l->w, "revoked", admit(l, 5, waiting), -ERR_TOKEN_REVOKED);
-    assert_string_equal(fsm_doc_text(&l->w, "detail"),
-                        "the token that was to admit this host was revoked: approve by hand");
+    assert_string_equal(fsm_doc_text(&l->w, "reason"), "auto_approval_token_invalid");
 }
 
 /* A restored cluster is as the image was, and the owner's key opens it. */

@@ -189,7 +189,7 @@ static void test_node_revoke_bans_the_key_and_ends_everything(void **state)
     refused(w, "an authority", CMD_NODE_REVOKE,
             &(struct node_revoke){.node_id = fsm_fake_id(1, 1), .reason = blob_str("x")},
             -ERR_CONFLICT);
-    assert_non_null(strstr(fsm_doc_text(w, "detail"), "rap authority remove"));
+    assert_string_equal(fsm_doc_text(w, "reason"), "node_is_authority");
 
     fsm_must(w, fsm_do(w, CMD_NODE_REMOVE, &(struct node_remove){.node_id = n}));
     assert_string_equal(fsm_doc_text(w, "name"), "n7");

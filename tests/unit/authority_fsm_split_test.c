@@ -305,7 +305,7 @@ static void test_the_seed_of_an_open_split_stays_unless_forced(void **state)
     struct membership_set disable = {.node_id = l.n1.id, .disabled = true};
     struct node_revoke revoke = {.node_id = l.n1.id, .reason = blob_str("stolen")};
     assert_int_equal(fsm_do(&l.w, CMD_MEMBERSHIP_SET, &disable), -ERR_SPLIT_NOT_READY);
-    assert_non_null(strstr(fsm_doc_text(&l.w, "detail"), "rap split finish site-b"));
+    assert_string_equal(fsm_doc_text(&l.w, "reason"), "node_is_split_seed");
     assert_int_equal(fsm_do(&l.w, CMD_NODE_REVOKE, &revoke), -ERR_SPLIT_NOT_READY);
     /* What is already gone does not keep the others. */
     assert_int_equal(

@@ -348,6 +348,25 @@ static void test_network_that_a_pattern_joins_is_made_with_a_warning(void **stat
     assert_true(warns(w, "n1 is a node of both"));
 }
 
+static void test_level_29_stores_warnings_and_level_30_only_answers_with_them(void **state)
+{
+    static const char stored[] =
+        "SELECT count(*) FROM request_results WHERE instr(doc, CAST('warnings' AS BLOB)) > 0";
+    struct fsm_world *w = *state;
+    fsm_world_raise_to(w, LEVEL_29);
+    (void)connector(w, 1);
+    create(w, (const char *const[]){"n1", NULL});
+    create_lab(w, "n1");
+    assert_int_equal(join(w, 1, 2), 0);
+    assert_true(warns(w, "n1"));
+    assert_int_equal(fsm_count(w, stored), 1);
+    fsm_world_raise_to(w, LEVEL_30);
+    assert_int_equal(join(w, 2, 1), 0);
+    assert_true(warns(w, "n1"));
+    assert_string_not_equal(fsm_doc_text(w, "id"), "");
+    assert_int_equal(fsm_count(w, stored), 1);
+}
+
 static void test_no_grant_leads_hosts_to_addresses_that_they_have_themselves(void **state)
 {
     struct fsm_world *w = *state;
@@ -361,7 +380,7 @@ static void test_no_grant_leads_hosts_to_addresses_that_they_have_themselves(voi
                                             .nodes = FSM_LIST("n1")}));
     assert_int_equal(create_as(w, "10.120.7.0/24", "n2", ""), 0);
     assert_int_equal(join(w, 2, 1), -ERR_CONFLICT);
-    assert_non_null(strstr(fsm_doc_text(w, "detail"), "--as"));
+    assert_string_equal(fsm_doc_text(w, "reason"), "site_subnet_overlap");
     assert_int_equal(fsm_count(w, "SELECT count(*) FROM access_grants"), 0);
     assert_int_equal(join(w, 1, 2), 0);
     assert_int_equal(join(w, 2, 0), 0);
@@ -417,6 +436,7 @@ int main(void)
         FSM_TEST_RAISED(test_network_that_exists_twice_is_mapped_by_nodes_of_its_own),
         FSM_TEST_RAISED(test_who_gives_two_joined_networks_the_same_node_is_warned),
         FSM_TEST_RAISED(test_network_that_a_pattern_joins_is_made_with_a_warning),
+        FSM_TEST(test_level_29_stores_warnings_and_level_30_only_answers_with_them),
         FSM_TEST_RAISED(test_no_grant_leads_hosts_to_addresses_that_they_have_themselves),
         FSM_TEST_RAISED(test_network_without_nat_has_a_way_back_and_no_node_that_would_translate),
         FSM_TEST_RAISED(test_part_has_one_policy_which_goes_with_its_network),

@@ -133,6 +133,12 @@ export function aboutWhat(e: AuditEvent): string {
   return e.subject_name ?? [node_name, subject_name, resource_name].map(text).filter((name) => name !== "").join(", ");
 }
 
+/** From schema level 30 on, a refusal records its reason (node_is_authority) and the request path instead of a sentence. */
+export function whyRefused(details: AuditEvent["details"]): string {
+  const detail = text(details?.detail), target = text(details?.target);
+  return /^[a-z]+(_[a-z]+)+$/.test(detail) ? detail.replaceAll("_", " ") + (target === "" ? "" : ` (${target})`) : detail;
+}
+
 function say(event: string, about: string, details: Record<string, unknown>): string {
   const words = SAYS[event];
   return words !== undefined ? words(about, (key) => text(details[key])) : `${event.replaceAll("_", " ")}${about === "" ? "" : `: ${about}`}`;

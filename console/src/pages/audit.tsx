@@ -1,7 +1,7 @@
 /** Who did what, to what, by what right? */
 import { useState } from "preact/hooks";
 import { optional, reads } from "../api/reads";
-import { byWhat, says, whoDid } from "../api/says";
+import { byWhat, says, whoDid, whyRefused } from "../api/says";
 import type { AuditEvent } from "../api/types";
 import { filter } from "../base/address";
 import { number, timeAs, word } from "../base/format";
@@ -68,6 +68,6 @@ const Events = ({ events, more }: { events: AuditEvent[]; more: boolean }) => (
 );
 
 const Why = ({ of: { details, event_type } }: { of: AuditEvent }) => {
-  const why = event_type === "command_refused" ? details?.detail : details?.reason;
+  const why = event_type === "command_refused" ? whyRefused(details) : details?.reason;
   return typeof why === "string" && why !== "" ? <q>{why}</q> : null;
 };

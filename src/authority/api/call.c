@@ -348,6 +348,7 @@ int call_would(struct pending_call *pc, struct errmsg *em)
                               : fsm_would(pc->a->fsm, buf_blob(&command), &result, &doc, em);
     if (rc == 0 && result != 0) {
         mp_find_str(buf_blob(&doc), "detail", em->text, sizeof em->text);
+        mp_find_str(buf_blob(&doc), "reason", em->reason, sizeof em->reason);
     }
     buf_fini(&command);
     buf_fini(&doc);

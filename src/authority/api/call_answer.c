@@ -109,6 +109,9 @@ void call_answer_text(struct pending_call *pc, int rc, const struct errmsg *em)
     mp_writer_init(&w, &doc);
     mp_doc_begin(&w, &d);
     mp_doc_str(&w, &d, "detail", told.text[0] != '\0' ? told.text : err_text(rc));
+    if (told.reason[0] != '\0') {
+        mp_doc_str(&w, &d, "reason", told.reason);
+    }
     if (pc->prep.more.len > 0) {
         mp_doc_copy(&w, &d, buf_blob(&pc->prep.more));
     }

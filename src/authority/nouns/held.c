@@ -2,44 +2,56 @@
  * somebody has to decide first. */
 #include "authority/nouns/held.h"
 
+struct holder_words {
+    const char *by;   /* what names it */
+    const char *next; /* the command that takes that away */
+};
+
 static const struct holder {
     const char *noun; /* what is to go */
-    const char *by;   /* what names it */
-    const char *sql;  /* the names of those; ?1: the id of what is to go */
-    const char *next; /* the command that takes that away */
+    const char *sql;  /* the names of what names it; ?1: the id of what is to go */
+    struct holder_words shown, old;
 } holders[] = {
-    {"node", "intent",
+    {"node",
      "SELECT name FROM cluster_route_intents WHERE (destination_kind = 'node' AND"
      " destination_ref = ?1) OR (source_kind = 'node' AND source_ref = ?1) OR"
      " (via_kind = 'node' AND via_ref = ?1) ORDER BY name",
-     "rap intent delete"},
-    {"node", "open split",
+     {"intent", "rap intent delete"},
+     {OLD_holder_intent, OLD_holder_intent_command}},
+    {"node",
      "SELECT name FROM cluster_splits WHERE status = 'open' AND (seed_node_id = ?1 OR id IN"
      " (SELECT split_id FROM cluster_split_nodes WHERE node_id = ?1)) ORDER BY name",
-     "rap split cancel"},
-    {"pool", "intent",
+     {"open split", "rap split cancel"},
+     {OLD_holder_split, OLD_holder_split_command}},
+    {"pool",
      "SELECT name FROM cluster_route_intents WHERE destination_kind = 'pool' AND"
      " destination_ref = ?1 ORDER BY name",
-     "rap intent delete"},
-    {"pool", "resource",
+     {"intent", "rap intent delete"},
+     {OLD_holder_intent, OLD_holder_intent_command}},
+    {"pool",
      "SELECT name FROM organization_resources WHERE egress_pool_id = ?1 ORDER BY name",
-     "rap resource delete"},
-    {"resource", "intent",
+     {"resource", "rap resource delete"},
+     {OLD_holder_resource, OLD_holder_resource_command}},
+    {"resource",
      "SELECT name FROM cluster_route_intents WHERE destination_kind = 'resource' AND"
      " destination_ref = ?1 ORDER BY name",
-     "rap intent delete"},
-    {"resource", "network",
+     {"intent", "rap intent delete"},
+     {OLD_holder_intent, OLD_holder_intent_command}},
+    {"resource",
      "SELECT r.name FROM vpn_connections v JOIN organization_resources r ON r.id = v.id WHERE"
      " v.id = ?1",
-     "rap vpn delete"},
-    {"group", "workload",
+     {"network", "rap vpn delete"},
+     {OLD_holder_network, OLD_holder_network_command}},
+    {"group",
      "SELECT w.name FROM workloads w JOIN workload_places p ON p.workload_id = w.id WHERE"
      " p.kind = 'group' AND p.ref = ?1 ORDER BY w.name",
-     "rap workload delete"},
-    {"organization", "intent",
+     {"workload", "rap workload delete"},
+     {OLD_holder_workload, OLD_holder_workload_command}},
+    {"organization",
      "SELECT name FROM cluster_route_intents WHERE source_kind = 'organization' AND"
      " source_ref = ?1 ORDER BY name",
-     "rap intent delete"},
+     {"intent", "rap intent delete"},
+     {OLD_holder_intent, OLD_holder_intent_command}},
 };
 
 #define NAMED_MAX 5 /* in one refusal */
@@ -50,24 +62,31 @@ struct named {
     char next[NAME_MAX_BYTES + 32]; /* for the first */
 };
 
-static int add_named(struct fsm_ctx *x, const struct holder *h, const char *id, struct named *n)
+/* The limits and the punctuation are part of the frozen text. */
+static void add_name(struct named *n, const struct holder_words *words, const char *name)
+{
+    size_t at = strlen(n->text);
+    if (n->count == 0) {
+        (void)snprintf(n->next, sizeof n->next, "%s %s", words->next, name);
+    }
+    if (n->count < NAMED_MAX && at + strlen(name) + 24 < sizeof n->text) {
+        (void)snprintf(n->text + at, sizeof n->text - at, "%s%s %s", n->count == 0 ? "" : ", ",
+                       words->by, name);
+    } else if (at > 0 && n->text[at - 1] != '.') {
+        (void)snprintf(n->text + at, sizeof n->text - at, ", ...");
+    }
+    n->count++;
+}
+
+static int add_named(struct fsm_ctx *x, const struct holder *h, const char *id, struct named *shown,
+                     struct named *old)
 {
     struct db_stmt *st = db_prepare(x->db, h->sql);
     db_bind_text(st, id);
     int rc;
     while ((rc = db_step(st)) == 1) {
-        const char *name = db_col_text(st, "name");
-        size_t at = strlen(n->text);
-        if (n->count == 0) {
-            (void)snprintf(n->next, sizeof n->next, "%s %s", h->next, name);
-        }
-        if (n->count < NAMED_MAX && at + strlen(name) + 24 < sizeof n->text) {
-            (void)snprintf(n->text + at, sizeof n->text - at, "%s%s %s", n->count == 0 ? "" : ", ",
-                           h->by, name);
-        } else if (at > 0 && n->text[at - 1] != '.') {
-            (void)snprintf(n->text + at, sizeof n->text - at, ", ...");
-        }
-        n->count++;
+        add_name(shown, &h->shown, db_col_text(st, "name"));
+        add_name(old, &h->old, db_col_text(st, "name"));
     }
     db_done(st);
     return rc;
@@ -75,13 +94,13 @@ static int add_named(struct fsm_ctx *x, const struct holder *h, const char *id, 
 
 int fsm_held(struct fsm_ctx *x, const char *noun, const char *id, const char *name)
 {
-    struct named n = {0};
+    struct named n = {0}, old = {0};
     int rc = 0;
     for (size_t i = 0; rc == 0 && x->v->level >= LEVEL_29 && i < ARRAY_SIZE(holders); i++) {
-        rc = strcmp(holders[i].noun, noun) == 0 ? add_named(x, &holders[i], id, &n) : 0;
+        rc = strcmp(holders[i].noun, noun) == 0 ? add_named(x, &holders[i], id, &n, &old) : 0;
     }
     return rc != 0 || n.count == 0
                ? rc
-               : fsm_refuse(x, -ERR_CONFLICT, "%s %s is named by %s: `%s` first", noun, name,
-                            n.text, n.next);
+               : fsm_refuse(x, -ERR_CONFLICT, WHY(object_in_use, noun, name, old.text, old.next),
+                            "%s %s is named by %s: `%s` first", noun, name, n.text, n.next);
 }

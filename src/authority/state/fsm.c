@@ -19,6 +19,7 @@
 #include "base/clock.h"
 
 #define DOCS_MAX ((size_t)256 << 20)
+#define WARNINGS_MAX_BYTES ((size_t)64 << 10)
 #define PRUNE_PER_COMMAND 2
 
 int fsm_can_read(const struct fsm *f, struct blob command, struct errmsg *em)
@@ -108,16 +109,6 @@ struct db *fsm_db(struct fsm *f)
     return f->db;
 }
 
-struct fsm_ctx *fsm_refuse_text(struct fsm_ctx *x, const char *fmt, ...)
-{
-    va_list ap;
-    va_start(ap, fmt);
-    (void)vsnprintf(x->detail, sizeof x->detail, fmt, ap);
-    va_end(ap);
-    x->refused = true;
-    return x;
-}
-
 /* --- who may ask what --- */
 
 static bool actor_may(const struct fsm_ctx *x)
@@ -145,16 +136,23 @@ static bool actor_may(const struct fsm_ctx *x)
 static int dispatch(struct fsm_ctx *x, const struct fsm_command *c)
 {
     if (!actor_may(x)) {
-        return fsm_refuse(x, -ERR_DENIED, "a %.*s may not ask for %s", (int)x->actor_kind.len,
+        return fsm_refuse(x, -ERR_DENIED,
+                          WHY(actor_not_allowed, (int)x->actor_kind.len,
+                              (const char *)x->actor_kind.data, cmd_kind_name(x->cmd->kind)),
+                          "a %.*s may not ask for %s", (int)x->actor_kind.len,
                           (const char *)x->actor_kind.data, cmd_kind_name(x->cmd->kind));
     }
     bool needs_cluster = x->cmd->kind != CMD_CLUSTER_INIT && x->cmd->kind != CMD_LEVEL_RAISE;
     if (needs_cluster && x->v->cluster_id[0] == '\0') {
-        return fsm_refuse(x, -ERR_CONFLICT, "there is no cluster yet: `rap init` makes one");
+        return fsm_refuse(x, -ERR_CONFLICT, WHY(cluster_not_initialized),
+                          "there is no cluster yet: `rap init` makes one");
     }
     if (cmd_kind_level(x->cmd->kind) > x->v->level) {
-        return fsm_refuse(x, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, x->v->level,
-                          cmd_kind_name(x->cmd->kind), cmd_kind_level(x->cmd->kind));
+        return fsm_refuse(x, -ERR_UNSUPPORTED,
+                          WHY(schema_level_too_low, x->v->level, cmd_kind_name(x->cmd->kind),
+                              cmd_kind_level(x->cmd->kind)),
+                          FSM_LEVEL_TEXT, x->v->level, cmd_kind_name(x->cmd->kind),
+                          cmd_kind_level(x->cmd->kind));
     }
     int rc = fsm_person_take(x, &c->body);
     rc = rc != 0 ? rc : fsm_local_check(x);
@@ -203,9 +201,8 @@ static int find_result(struct db *db, const struct uuid *id, uint64_t kind, stru
         bool same = strcmp(db_col_text(st, "request_hash"), fsm_hex(hash, hex)) == 0 &&
                     (kind == 0 || (uint64_t)db_col_int(st, "kind") == kind);
         if (same) {
-            struct blob b = db_col_blob(st, "doc");
-            buf_add(doc, b.data, b.len);
             *ret_rc = (int)db_col_int(st, "rc");
+            fsm_result_put_repeated(*ret_rc, db_col_blob(st, "doc"), doc);
         } else {
             struct mp_writer w;
             mp_writer_init(&w, doc);
@@ -284,6 +281,12 @@ static bool refusal_is_audited(const struct fsm_ctx *x, int rc)
     return x->cmd->kind == CMD_JOIN_SUBMIT || cmd_kind_high_risk(x->cmd->kind) || rc == -ERR_DENIED;
 }
 
+static struct blob path_of(struct blob target)
+{
+    const uint8_t *query = memchr(target.data, '?', target.len);
+    return query == NULL ? target : blob_of(target.data, (size_t)(query - target.data));
+}
+
 static int audit_refusal(struct fsm_ctx *x, int rc, const struct fsm_command *c)
 {
     char fingerprint[HEX32];
@@ -291,7 +294,10 @@ static int audit_refusal(struct fsm_ctx *x, int rc, const struct fsm_command *c)
     fsm_json_begin(&j);
     fsm_json_text(&j, "command", cmd_kind_name(x->cmd->kind));
     fsm_json_text(&j, "error", err_slug(rc));
-    fsm_json_text(&j, "detail", x->detail);
+    fsm_json_text(&j, "detail", fsm_refusal_audit_detail(x));
+    if (x->v->level >= LEVEL_30 && x->target.len > 0) {
+        fsm_json_str(&j, "target", path_of(x->target));
+    }
     bool join = x->cmd->kind == CMD_JOIN_SUBMIT;
     if (join) {
         const struct join_submit *b = &c->body.join_submit;
@@ -371,17 +377,20 @@ static int run_new(struct fsm_ctx *x, const struct fsm_command *c, struct fsm_re
     if (result == UNREAD) {
         return undo_unread(x, &at, c, ret);
     }
-    if (result == -ERR_CONFLICT && !x->refused) {
+    if (result == -ERR_CONFLICT && x->refusal.reason == NULL) {
         /* A constraint stands behind every check: an id used twice, for one. All replicas see the
          * same rows, so all refuse. */
-        (void)fsm_refuse(x, result, "an id of this %s is in use", cmd_kind_name(c->cmd.kind));
+        (void)fsm_refuse(x, result, WHY(id_in_use, cmd_kind_name(c->cmd.kind)),
+                         "an id of this %s is in use", cmd_kind_name(c->cmd.kind));
     }
-    if (result != 0 && !x->refused) {
+    if (result != 0 && x->refusal.reason == NULL) {
         if (is_failure_here(result)) {
             return result;
         }
-        (void)fsm_refuse(x, result, "%s cannot be done as it was asked for: %s",
-                         cmd_kind_name(c->cmd.kind), err_text(result));
+        (void)fsm_refuse(x, result,
+                         WHY(command_failed, cmd_kind_name(c->cmd.kind), old_err_text(result)),
+                         "%s cannot be done as it was asked for: %s", cmd_kind_name(c->cmd.kind),
+                         err_text(result));
     }
     if (result != 0) {
         rc = undo(x, &at);
@@ -389,7 +398,7 @@ static int run_new(struct fsm_ctx *x, const struct fsm_command *c, struct fsm_re
         if (rc == 0 && refusal_is_audited(x, result)) {
             rc = audit_refusal(x, result, c);
         }
-        put_detail(&x->doc, x->detail);
+        fsm_refusal_put_stored(x);
     }
     if (rc == 0) {
         rc = savepoint(x, "RELEASE command");
@@ -397,6 +406,9 @@ static int run_new(struct fsm_ctx *x, const struct fsm_command *c, struct fsm_re
     struct blob doc = blob_of(x->doc.out->data + at.doc_at, x->doc.out->len - at.doc_at);
     if (rc == 0 && x->doc.out->err == 0 && !err_retryable(result)) {
         rc = keep_result(x, result, doc);
+    }
+    if (rc == 0 && x->doc.out->err == 0) {
+        fsm_result_put_answer(x, result, at.doc_at);
     }
     if (rc == 0) {
         ret->rc = result;
@@ -476,7 +488,9 @@ static int run_command(struct fsm *f, struct run *run, size_t i)
         ret->replayed = ret->rc != -ERR_REUSED_ID;
         rc = 0;
     } else if (rc == 0) {
+        buf_init(&x.warnings, WARNINGS_MAX_BYTES);
         rc = run_new(&x, c, ret);
+        buf_fini(&x.warnings);
         run->config_changed = run->config_changed || x.config_changed;
     }
     c->doc_len = docs->len - c->doc_at;

@@ -18,7 +18,7 @@ int fsm_new(struct fsm **ret, struct errmsg *em);
 void fsm_free(struct fsm *f);
 
 /* One command's outcome, in order of the entry. doc: a msgpack document (mp.h) - the thing made or
- * changed, or {"detail": text} of a refusal; valid during the callback. replayed: the request id
+ * changed, or {"detail": text, "reason": name} of a refusal; valid during the callback. replayed: the request id
  * was seen before and this is its first result. */
 struct fsm_result {
     struct uuid request_id;

@@ -35,7 +35,8 @@ int fsm_clock_set(struct fsm_ctx *x, const struct clock_set *b)
         return rc;
     }
     if (b->to_ms < founded_ms || ahead_ms < CLOCK_LEAP_MAX_MS) {
-        return fsm_refuse(x, -ERR_CONFLICT, "the log's time is not to be set back to that");
+        return fsm_refuse(x, -ERR_CONFLICT, WHY(clock_reset_invalid),
+                          "the log's time is not to be set back to that");
     }
     x->now_ms = b->to_ms;
     x->v->time_ms = b->to_ms;

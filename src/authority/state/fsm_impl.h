@@ -2,12 +2,13 @@
  * the tables that CMD_KINDS and the rows of methods make of what nouns give it (command.h, rows.h).
  *
  *   fsm.c         entry -> commands -> one transaction; results by request id
+ * fsm_result.c  refusals and warnings: what the state stores, and what the caller receives
  *   fsm_entry.c   what an entry says, and what nobody can read
  *   fsm_track.c   row changes -> digest, mirror callback (preupdate hook)
  *   fsm_audit.c   the audit chain; fsm_segment.c what of it left the state; query_audit.c what people ask of it
  *   fsm_image.c   image and restore; fsm_schema.c what its schema must be; fsm_sum.c what all rows add up to
  *   fsm_doc.c     rows -> documents; query.c lists them, query_find.c knows what people call them
- *   fsm_util.c    what the functions of commands need: refusals, ids, lists
+ *   fsm_util.c    what the functions of commands need: ids, lists
  *   fsm_witness.c what a majority signs: tree and history
  *   prepare.c     the leader makes a command of a request
  *   fsm_person.c  who signed a request, and what they may; fsm_local.c what root on an authority's host may
@@ -19,6 +20,7 @@
 #include "authority/state/fsm.h"
 #include "base/text.h"
 #include "pki/pki.h"
+#include "wire/refusals_29.h"
 
 #define HEX32 65 /* text of 32 bytes */
 #define HEX16 33
@@ -108,6 +110,13 @@ struct fsm_person {
     const char *touch; /* the kind of factor that confirmed it; NULL: none */
 };
 
+/* Set by fsm_refuse. */
+struct fsm_refusal {
+    const char *reason;    /* NULL: the command is not refused */
+    char old[ERR_OLD_MAX]; /* what the state stores below level 30 */
+    char text[384];        /* for the caller; never stored */
+};
+
 /* One command on its way. */
 struct fsm_ctx {
     struct fsm *f;
@@ -122,8 +131,9 @@ struct fsm_ctx {
     bool dry;             /* what it would come to: nothing stays */
     struct mp_writer doc; /* the result document */
     bool savepoints;
-    bool refused;
-    char detail[256];
+    struct fsm_refusal refusal;
+    struct blob target;  /* of the signed request, once its signature is verified */
+    struct buf warnings; /* a msgpack array for the caller, never stored; empty: none */
     bool config_changed; /* for every node; see fsm_node_config */
     bool telling;        /* inside fsm_tell */
 };
@@ -132,10 +142,36 @@ static inline bool fsm_rows_tell(const struct fsm_ctx *x)
     return x->v->level >= LEVEL_29 && !x->telling;
 }
 
-/* A refusal: the command's result is rc with this text, its changes are undone. Returns rc. Any
- * other negative rc of a handler means that the entry cannot be applied at all. */
-#define fsm_refuse(x, rc, ...) errmsg_rc_((rc), fsm_refuse_text((x), __VA_ARGS__))
+/* --- fsm_result.c --- */
+/* Refuses the command: its result is rc, and its changes are undone. Returns rc. Any other negative rc of a handler
+ * means that the entry cannot be applied at all.
+ *
+ *     return fsm_refuse(x, -ERR_NOT_FOUND, WHY_NEW(widget_not_found), "Widget %s does not exist", id);
+ *
+ * The state stores rc and the reason, so neither may change after a release. The text goes only to the caller and may
+ * be reworded at any time (decision 0100). */
+#define fsm_refuse(x, rc, why, ...) \
+    errmsg_rc_((rc), fsm_refuse_text(fsm_refuse_why((x), why), __VA_ARGS__))
+/* The reason of a refusal that occurs only from level 30 on. */
+#define WHY_NEW(reason) #reason, "%s", #reason
+/* The reason of an older refusal, and the arguments of its frozen text, which the state stores below level 30. The
+ * arguments are frozen too. */
+#define WHY(reason, ...) #reason, OLD_##reason, ##__VA_ARGS__
+/* As WHY, where releases had several texts for one reason: variant is 2, 3, ... */
+#define WHY_VARIANT(reason, variant, ...) #reason, OLD_##reason##_##variant, ##__VA_ARGS__
+struct fsm_ctx *fsm_refuse_why(struct fsm_ctx *x, const char *reason, const char *old_fmt, ...)
+    PRINTF_LIKE(3, 4);
 struct fsm_ctx *fsm_refuse_text(struct fsm_ctx *x, const char *fmt, ...) PRINTF_LIKE(2, 3);
+/* Formats a warning for the caller. */
+void fsm_warning_text(char *out, size_t size, const char *fmt, ...) PRINTF_LIKE(3, 4);
+/* The `detail` of the refusal's audit event. */
+const char *fsm_refusal_audit_detail(const struct fsm_ctx *x);
+/* Appends to x->doc the document that the state stores for the refusal. */
+void fsm_refusal_put_stored(struct fsm_ctx *x);
+/* Replaces the stored result, which begins at offset doc_at of x->doc, with the document for the caller. */
+void fsm_result_put_answer(struct fsm_ctx *x, int rc, size_t doc_at);
+/* Appends the document for a caller that repeats a request, made from the stored result. */
+void fsm_result_put_repeated(int rc, struct blob stored, struct buf *out);
 
 /* --- fsm_track.c --- */
 void fsm_track_attach(struct fsm *f); /* after f->db is set */

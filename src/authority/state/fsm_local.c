@@ -42,7 +42,7 @@ int fsm_local_check(struct fsm_ctx *x)
     return !x->v->local_read_only ||
                    local_may(x->cmd->kind, x->actor_kind, x->actor_id, x->person.id[0] != '\0')
                ? 0
-               : fsm_refuse(x, -ERR_DENIED, "%s", LOCAL_REFUSED_TEXT);
+               : fsm_refuse(x, -ERR_DENIED, WHY(local_admin_read_only), "%s", LOCAL_REFUSED_TEXT);
 }
 
 /* --- one-time codes --- */
@@ -78,14 +78,14 @@ int fsm_local_code(struct fsm_ctx *x, const struct device_bind *b, uint8_t ret[P
     }
     if (rc > 0) {
         return code_signed(x, b) ? 0
-                                 : fsm_refuse(x, -ERR_BAD_SIGNATURE,
+                                 : fsm_refuse(x, -ERR_BAD_SIGNATURE, WHY(login_code_proof_invalid),
                                               "who has this code did not sign for this device");
     }
     memcpy(ret, b->code_hash.data, PKI_HASH_BYTES);
     return rc < 0 || !x->v->local_read_only
                ? rc
                : fsm_refuse(
-                     x, -ERR_CODE_UNKNOWN,
+                     x, -ERR_CODE_UNKNOWN, WHY_VARIANT(login_code_invalid, 2),
                      "there is no such code, or it was used, has expired, or a program made it "
                      "that is too old for this cluster: ask for another, `rap user code NAME`");
 }

@@ -427,15 +427,17 @@ int fsm_said(struct fsm_ctx *x, const struct person_proof *p, const void *body)
         return s.rc;
     }
     if (same && s.changed) {
-        return fsm_refuse(x, -ERR_CONFLICT,
+        return fsm_refuse(x, -ERR_CONFLICT, WHY(concurrent_modification),
                           "somebody else changed it at the same moment: try again");
     }
+    if (!same && x->v->level < LEVEL_29) {
+        return fsm_refuse(x, -ERR_BAD_SIGNATURE, WHY_VARIANT(signed_request_mismatch, 2),
+                          "the person signed another request than this: things are named by their "
+                          "whole id or their name, texts without escapes");
+    }
     return same ? 0
-                : fsm_refuse(x, -ERR_BAD_SIGNATURE,
-                             x->v->level >= LEVEL_29
-                                 ? "the person signed another request than this"
-                                 : "the person signed another request than this: things are named "
-                                   "by their whole id or their name, texts without escapes");
+                : fsm_refuse(x, -ERR_BAD_SIGNATURE, WHY(signed_request_mismatch),
+                             "the person signed another request than this");
 }
 
 /* --- rights --- */
@@ -447,7 +449,8 @@ int fsm_said_right(struct fsm_ctx *x, const void *body)
     enum msg_type type;
     int rc, more;
     if (c->asked[0].method == NULL) {
-        return fsm_refuse(x, -ERR_DENIED, "no person asks for that");
+        return fsm_refuse(x, -ERR_DENIED, WHY(command_not_available_to_users),
+                          "no person asks for that");
     }
     const enum method_right right = c->asked[0].method->right;
     if (c->self || c->in == NULL) {

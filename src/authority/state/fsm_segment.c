@@ -159,11 +159,13 @@ int fsm_audit_seal(struct fsm_ctx *x, const struct audit_seal *b)
     struct fsm_segment s = {.number = b->number};
     uint64_t first = x->v->segments * HISTORY_PART + 1;
     if (b->number != x->v->segments + 1) {
-        return fsm_refuse(x, -ERR_DECIDED, "%llu segments of the audit are sealed",
-                          (unsigned long long)x->v->segments);
+        return fsm_refuse(
+            x, -ERR_DECIDED, WHY(audit_segment_already_sealed, (unsigned long long)x->v->segments),
+            "%llu segments of the audit are sealed", (unsigned long long)x->v->segments);
     }
     if (x->v->audit_seq < first + HISTORY_PART || x->v->sealed_index == x->index) {
-        return fsm_refuse(x, -ERR_CONFLICT, "the audit is not that long yet");
+        return fsm_refuse(x, -ERR_CONFLICT, WHY(audit_segment_incomplete),
+                          "the audit is not that long yet");
     }
     int rc = collect(x->db, first, &s, &x->f->segment_hashes, &x->f->segment_rows);
     rc = rc != 0 ? rc : insert(x, &s, first);

@@ -83,17 +83,22 @@ int fsm_words(struct fsm_ctx *x, const struct mp_list *list, enum fsm_words kind
     for (uint32_t i = 0; i < list->count; i++) {
         struct blob w = mp_get_str(&r, ROLE_MAX_BYTES * 2);
         if (r.err != 0) {
-            return fsm_refuse(x, -ERR_INVALID, "a list of %s holds something else than short text",
+            return fsm_refuse(x, -ERR_INVALID,
+                              WHY(list_item_invalid, kind == FSM_ROLES ? "roles" : "capabilities"),
+                              "a list of %s holds something else than short text",
                               kind == FSM_ROLES ? "roles" : "capabilities");
         }
         /* Any well-formed capability is kept, known to this binary or not, so that members of
          * different versions agree; it means something only where a role asks for it. */
         if (kind == FSM_CAPABILITIES && !capability_shaped(w)) {
-            return fsm_refuse(x, -ERR_INVALID, "a capability is 1 to 64 of a-z, 0-9 and _");
+            return fsm_refuse(x, -ERR_INVALID, WHY(capability_name_invalid),
+                              "a capability is 1 to 64 of a-z, 0-9 and _");
         }
         if (kind == FSM_ROLES && !role_is_known(w)) {
-            return fsm_refuse(x, -ERR_ROLE_UNKNOWN, "there is no role \"%.*s\"",
-                              (int)(w.len < 64 ? w.len : 64), (const char *)w.data);
+            return fsm_refuse(
+                x, -ERR_ROLE_UNKNOWN,
+                WHY(node_role_unknown, (int)(w.len < 64 ? w.len : 64), (const char *)w.data),
+                "there is no role \"%.*s\"", (int)(w.len < 64 ? w.len : 64), (const char *)w.data);
         }
         if (fsm_words_have(out, w)) {
             continue;
@@ -137,7 +142,9 @@ int fsm_each(struct fsm_ctx *x, struct db_stmt *ids, const char *sql)
 }
 int fsm_switch(struct fsm_ctx *x, uint64_t v)
 {
-    return v <= SWITCH_ON ? 0 : fsm_refuse(x, -ERR_INVALID, "a switch is on or off");
+    return v <= SWITCH_ON
+               ? 0
+               : fsm_refuse(x, -ERR_INVALID, WHY(switch_value_invalid), "a switch is on or off");
 }
 
 void node_ids_add(struct node_ids *ids, const char *id)

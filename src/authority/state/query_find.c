@@ -90,9 +90,11 @@ int query_find(struct db *db, const struct query_finder *f, const char *text,
     if (rc == 0) {
         char near[QUERY_FOUND_MAX];
         nearest(db, f, word, near);
-        return errmsg_set(em, -ERR_NOT_FOUND, "there is no %s \"%.64s\"%s%s%s: see `%s`", f->noun,
-                          text, near[0] == '\0' ? "" : QUERY_MEANT, near,
-                          near[0] == '\0' ? "" : QUERY_MEANT_END, f->list);
+        rc = errmsg_set(em, -ERR_NOT_FOUND, "there is no %s \"%.64s\"%s%s%s: see `%s`", f->noun,
+                        text, near[0] == '\0' ? "" : QUERY_MEANT, near,
+                        near[0] == '\0' ? "" : QUERY_MEANT_END, f->list);
+        errmsg_set_reason(em, f->reason);
+        return rc;
     }
     if (rc == -ERR_AMBIGUOUS) {
         return errmsg_set(

@@ -51,6 +51,7 @@ int query_bad_cursor(struct errmsg *em);
 /* Statements give the column id; each NULL when the kind has no such thing. */
 struct query_finder {
     const char *noun;
+    const char *reason;   /* of the API error when none is found; NULL: none */
     const char *list;     /* the command that shows them */
     const char *by_id;    /* ?1 id */
     const char *by_name;  /* ?1 name, the preferred ones */

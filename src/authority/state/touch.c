@@ -112,7 +112,7 @@ static int by_provider(struct fsm_ctx *x, struct blob touch, const uint8_t said[
     }
     rc = provider_confirms(x->db, x->now_ms, x->person.id, touch, said, &em);
     x->person.touch = rc == 0 ? "provider" : NULL;
-    return rc == 0 ? 0 : fsm_refuse(x, rc, "%s", em.text);
+    return rc == 0 ? 0 : fsm_refuse(x, rc, WHY(sso_step_up_failed, em.old), "%s", em.text);
 }
 
 int fsm_touch_needed(struct fsm_ctx *x, struct blob touch, const uint8_t said[PKI_HASH_BYTES])
@@ -124,14 +124,15 @@ int fsm_touch_needed(struct fsm_ctx *x, struct blob touch, const uint8_t said[PK
         return rc < 0 ? rc : by_provider(x, touch, said);
     }
     if (touch.len == 0) {
-        return fsm_refuse(x, -ERR_TOUCH_NEEDED, "confirm it with your passkey or password");
+        return fsm_refuse(x, -ERR_TOUCH_NEEDED, WHY(step_up_required),
+                          "confirm it with your passkey or password");
     }
     rc = touch_parse(touch, x->v->level, &t, NULL) != 0
              ? 0
              : touch_verify(x->db, x->person.id, &t, said, &by);
     if (rc <= 0) {
         return rc < 0 ? rc
-                      : fsm_refuse(x, -ERR_TOUCH_WRONG,
+                      : fsm_refuse(x, -ERR_TOUCH_WRONG, WHY(step_up_failed, x->person.login),
                                    "no passkey, password or code of %s confirms this",
                                    x->person.login);
     }

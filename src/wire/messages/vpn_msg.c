@@ -1,4 +1,5 @@
 #include "wire/messages/vpn_msg.h"
+#include "wire/refusals_29.h"
 
 #include <arpa/inet.h>
 
@@ -69,21 +70,23 @@ int vpn_subnet_parse(struct blob text, struct vpn_network *ret, struct errmsg *e
     }
     if (slash == NULL || slash[1] < '0' || slash[1] > '9' || *end != '\0' || len < 8 || len > 30 ||
         !read_ipv4(copy, &base)) {
-        return errmsg_set(em, -ERR_INVALID,
-                          "a network is an IPv4 address and /8 to /30, such as 10.20.0.0/16");
+        return errmsg_set_old(em, -ERR_INVALID, OLD_TEXT(vpn_subnet_parse_1),
+                              "a network is an IPv4 address and /8 to /30, such as 10.20.0.0/16");
     }
     uint32_t mask = 0xffffffffu << (32 - len);
     if ((base & ~mask) != 0) {
         uint32_t fixed = htonl(base & mask);
         char begins[INET_ADDRSTRLEN];
         (void)inet_ntop(AF_INET, &fixed, begins, sizeof begins);
-        return errmsg_set(em, -ERR_INVALID, "%s/%lu is an address in a network: that is %s/%lu",
-                          copy, len, begins, len);
+        return errmsg_set_old(
+            em, -ERR_INVALID, OLD_TEXT(vpn_subnet_parse_2, copy, len, begins, len),
+            "%s/%lu is an address in a network: that is %s/%lu", copy, len, begins, len);
     }
     for (size_t i = 0; i < ARRAY_SIZE(never); i++) {
         if (overlaps(base, mask, never[i].base, never[i].mask)) {
-            return errmsg_set(em, -ERR_INVALID,
-                              "%s/%lu has addresses that every host keeps for itself", copy, len);
+            return errmsg_set_old(em, -ERR_INVALID, OLD_TEXT(vpn_subnet_parse_3, copy, len),
+                                  "%s/%lu has addresses that every host keeps for itself", copy,
+                                  len);
         }
     }
     *ret = (struct vpn_network){base, mask};
@@ -115,7 +118,8 @@ int vpn_address_parse(struct blob text, const struct vpn_network *in, uint32_t *
     (void)snprintf(copy, sizeof copy, "%.*s", (int)text.len, (const char *)text.data);
     if (in->mask == 0 || !read_ipv4(copy, &a) || (a & in->mask) != in->base || a == in->base ||
         a == (in->base | ~in->mask)) {
-        return errmsg_set(em, -ERR_INVALID, "\"%s\" is no address of a host in that network", copy);
+        return errmsg_set_old(em, -ERR_INVALID, OLD_TEXT(vpn_address_parse_1, copy),
+                              "\"%s\" is no address of a host in that network", copy);
     }
     *ret = a;
     return 0;

@@ -79,6 +79,38 @@ static void who(struct people *p, struct blob event, char *out, size_t size)
                    host[0] == '\0' ? "" : "@", host);
 }
 
+/* From schema level 30 on, the detail of a refusal is its reason, such as node_is_authority. */
+static bool is_reason(const char *detail)
+{
+    return strchr(detail, '_') != NULL &&
+           detail[strspn(detail, "abcdefghijklmnopqrstuvwxyz_")] == '\0';
+}
+
+/* Writes "node is authority (/v1/nodes/a1/revoke)". Returns false if the event has no reason. */
+static bool describe_reason(struct blob details, struct buf *out)
+{
+    static const char *const subjects[] = {"target", "node_name", "command"};
+    char reason[ERR_REASON_MAX + 1];
+    mp_find_str(details, "detail", reason, sizeof reason);
+    if (mp_find(details, "error").len == 0 || !is_reason(reason)) {
+        return false;
+    }
+    for (char *p = reason; (p = strchr(p, '_')) != NULL;) {
+        *p = ' ';
+    }
+    buf_add_str(out, reason);
+    for (size_t i = 0; i < ARRAY_SIZE(subjects); i++) {
+        const struct blob subject = mp_find(details, subjects[i]);
+        if (subject.len > 0) {
+            buf_add_str(out, " (");
+            out_cell(subject, OUT_TEXT, 0, out);
+            buf_add_str(out, ")");
+            break;
+        }
+    }
+    return true;
+}
+
 /* What an event says about itself in words, cleaned for a terminal: why something was refused, and what to do. */
 static void words_of(struct blob event, struct buf *out)
 {
@@ -88,7 +120,7 @@ static void words_of(struct blob event, struct buf *out)
     read_details(event, &details);
     struct blob words = mp_find(buf_blob(&details), "detail");
     mp_reader_init(&r, words);
-    if (mp_peek(&r) == MP_STR) {
+    if (mp_peek(&r) == MP_STR && !describe_reason(buf_blob(&details), out)) {
         out_cell(words, OUT_TEXT, 0, out);
     }
     buf_fini(&details);

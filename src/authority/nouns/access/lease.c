@@ -235,8 +235,8 @@ int fsm_lease_revoke(struct fsm_ctx *x, const struct lease_revoke *b)
     int rc = fsm_exists(st);
     if (rc <= 0) {
         return rc < 0 ? rc
-                      : fsm_refuse(x, -ERR_NOT_FOUND, "there is no lease %s: see `rap lease list`",
-                                   id);
+                      : fsm_refuse(x, -ERR_NOT_FOUND, WHY(lease_not_found, id),
+                                   "there is no lease %s: see `rap lease list`", id);
     }
     (void)snprintf(reason, sizeof reason, "%.*s", (int)b->reason.len, (const char *)b->reason.data);
     rc = fsm_doc_put(x, FSM_SQL_LEASE " WHERE l.id = ?", id);
@@ -294,17 +294,21 @@ static int check_ask(struct fsm_ctx *x, const struct lease_issue *b, struct acce
         rc = pki_verify(b->device_key.data, ACCESS_ASK_DOMAIN, b->ask, b->signature);
     }
     if (rc != 0) {
-        return fsm_refuse(x, -ERR_BAD_SIGNATURE, "the device did not sign what was asked for");
+        return fsm_refuse(x, -ERR_BAD_SIGNATURE, WHY(access_request_signature_invalid),
+                          "the device did not sign what was asked for");
     }
     if (!uuid_equal(&ret->cluster_id, &cluster)) {
-        return fsm_refuse(x, -ERR_WRONG_CLUSTER, "the device asked for access in another cluster");
+        return fsm_refuse(x, -ERR_WRONG_CLUSTER, WHY(access_request_wrong_cluster),
+                          "the device asked for access in another cluster");
     }
     if (!uuid_equal(&ret->entry_node_id, &b->entry_node_id)) {
-        return fsm_refuse(x, -ERR_WRONG_NODE, "the device asked on another host");
+        return fsm_refuse(x, -ERR_WRONG_NODE, WHY(access_request_wrong_node),
+                          "the device asked on another host");
     }
     int64_t off = ret->asked_at_ms - x->now_ms;
     return off > ASK_AGE_MAX_MS || off < -ASK_AGE_MAX_MS
                ? fsm_refuse(x, -ERR_EXPIRED,
+                            WHY(clock_skew_too_large, (long long)((off < 0 ? -off : off) / 1000)),
                             "the clocks of this host and of the authority are %lld s apart: "
                             "`rap doctor` says which is wrong",
                             (long long)((off < 0 ? -off : off) / 1000))
@@ -345,17 +349,18 @@ static int find_person(struct fsm_ctx *x, const struct fsm_node *entry, struct a
     int known = rc == 1 ? fsm_device_end(x, a->device, &a->device_ends_ms) : 0;
     rc = known != 0 ? known : rc;
     if (rc == 1 && is_over(x, a->device_ends_ms)) {
-        return fsm_refuse(x, -ERR_NOT_LOGGED_IN,
+        return fsm_refuse(x, -ERR_NOT_LOGGED_IN, WHY(login_expired, a->login),
                           "%s signed in on this device for a time, and that is over: sign in again",
                           a->login);
     }
     if (rc != 0) {
         return rc < 0     ? rc
-               : revoked  ? fsm_refuse(x, -ERR_REVOKED,
+               : revoked  ? fsm_refuse(x, -ERR_REVOKED, WHY(device_revoked, a->login, a->login),
                                        "this device was revoked: an administrator gives %s a code "
                                         "for a new one (`rap user code %s`)",
                                        a->login, a->login)
-               : disabled ? fsm_refuse(x, -ERR_SUSPENDED, "user %s is disabled", a->login)
+               : disabled ? fsm_refuse(x, -ERR_SUSPENDED, WHY(user_disabled, a->login),
+                                       "user %s is disabled", a->login)
                           : 0;
     }
     /* The entry node's own key: whoever administers that host. */
@@ -367,7 +372,7 @@ static int find_person(struct fsm_ctx *x, const struct fsm_node *entry, struct a
     db_bind_blob(st, blob_of(key, sizeof key));
     rc = fsm_exists(st);
     (void)snprintf(a->login, sizeof a->login, "node:%s", entry->name);
-    return rc == 0 ? fsm_refuse(x, -ERR_NOT_LOGGED_IN,
+    return rc == 0 ? fsm_refuse(x, -ERR_NOT_LOGGED_IN, WHY(device_unknown),
                                 "nobody here knows this device: `rap login --code CODE`, with a "
                                 "code from an administrator (`rap user create NAME`)")
                    : (rc < 0 ? rc : 0);
@@ -378,10 +383,11 @@ static int no_grant(struct fsm_ctx *x, const struct asking *a, const char *name,
     bool node = a->user[0] == '\0';
     const char *who = node ? a->login + 5 : a->login;
     if (strcmp(why, "hours") == 0) {
-        return fsm_refuse(x, -ERR_NO_GRANT, "%s may use %s, but not at this time of day", who,
-                          name);
+        return fsm_refuse(x, -ERR_NO_GRANT, WHY(grant_outside_schedule, who, name),
+                          "%s may use %s, but not at this time of day", who, name);
     }
     return fsm_refuse(x, -ERR_NO_GRANT,
+                      WHY(grant_required, who, name, node ? "node" : "user", who, name),
                       "%s has no grant for \"%s\": `rap whoami` lists what there is; an "
                       "administrator gives one with `rap grant create --%s %s --resource %s`",
                       who, name, node ? "node" : "user", who, name);
@@ -523,6 +529,7 @@ int fsm_lease_issue(struct fsm_ctx *x, const struct lease_issue *b)
     }
     if (a.reach[0] != '\0' && strcmp(a.reach, a.organization) != 0) {
         return fsm_refuse(x, -ERR_NO_GRANT,
+                          WHY(device_limited_to_organization, a.login, a.reach, a.login),
                           "%s logged in by a code of who administers %s, which is good for that "
                           "organization alone: who administers the cluster makes another one, `rap "
                           "user code %s`",
@@ -647,27 +654,33 @@ int fsm_lease_approve(struct fsm_ctx *x, const struct lease_approve *b)
     }
     db_done(st);
     if (rc <= 0 || !pending) {
-        return rc < 0 ? rc
-               : rc == 0
-                   ? fsm_refuse(x, -ERR_NOT_FOUND, "there is no lease %s: see `rap lease list`", id)
-                   : fsm_refuse(x, -ERR_DECIDED, "lease %s was approved already", id);
+        return rc < 0    ? rc
+               : rc == 0 ? fsm_refuse(x, -ERR_NOT_FOUND, WHY(lease_not_found, id),
+                                      "there is no lease %s: see `rap lease list`", id)
+                         : fsm_refuse(x, -ERR_DECIDED, WHY(lease_already_approved, id),
+                                      "lease %s was approved already", id);
     }
     if (x->v->level >= LEVEL_FACTORS && user[0] != '\0' && strcmp(user, x->person.id) == 0) {
-        return fsm_refuse(x, -ERR_DENIED, "%s asked for this: a second person approves it",
-                          x->person.login);
+        return fsm_refuse(x, -ERR_DENIED, WHY(second_approver_required, x->person.login),
+                          "%s asked for this: a second person approves it", x->person.login);
     }
     rc = fsm_device_end(x, device, &ends_ms);
     if (rc == 0 && is_over(x, ends_ms)) {
-        rc = fsm_refuse(x, -ERR_DECIDED, "whoever asked for this is signed in no more");
+        rc = fsm_refuse(x, -ERR_DECIDED, WHY(lease_requester_logged_out),
+                        "whoever asked for this is signed in no more");
     }
     if (rc != 0) {
         return rc;
     }
     rc = fsm_grant_find(x, user[0] == '\0' ? NULL : user, entry, resource, &g, &why);
     if (rc <= 0) {
-        return rc < 0 ? rc
-                      : fsm_refuse(x, -ERR_NO_GRANT, "the grant of this lease does not count %s",
-                                   strcmp(why, "hours") == 0 ? "at this time of day" : "any more");
+        return rc < 0
+                   ? rc
+                   : fsm_refuse(x, -ERR_NO_GRANT,
+                                WHY(lease_grant_not_valid,
+                                    strcmp(why, "hours") == 0 ? "at this time of day" : "any more"),
+                                "the grant of this lease does not count %s",
+                                strcmp(why, "hours") == 0 ? "at this time of day" : "any more");
     }
     end_with_device(&g, ends_ms);
     st = db_prepare(x->db, "UPDATE service_channel_leases SET status = 'active', expires_at = ?,"
@@ -680,11 +693,3 @@ int fsm_lease_approve(struct fsm_ctx *x, const struct lease_approve *b)
     rc = rc != 0 ? rc : audit_lease(x, "lease_approved", id, NULL);
     return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_LEASE " WHERE l.id = ?", id);
 }
-
-/* --- what is told of them --- */
-
-ROWS(leases,
-     .find = {.noun = "lease", .list = "rap lease list", QUERY_IDS("service_channel_leases", "id")},
-     .said = {.by_part = PART_OF("service_channel_leases", "id")},
-     .query = {{.level = LEVEL_29, LEASE_QUERIES(FSM_SQL_LEASE_NOW)},
-               {.level = LEVEL_ACCESS, LEASE_QUERIES(FSM_SQL_LEASE)}});

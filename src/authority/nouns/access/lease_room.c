@@ -77,13 +77,13 @@ int fsm_lease_room(struct fsm_ctx *x, const char *entry, const char *resource)
     }
     if (now && there.bytes > LEASES_BYTES_MAX) {
         return fsm_refuse(
-            x, -ERR_BUSY,
+            x, -ERR_BUSY, WHY(lease_size_limit_reached, (long long)there.count),
             "%lld leases with long names begin or end at these nodes already, as many "
             "as nodes can be told: some must end first (`rap lease list`)",
             (long long)there.count);
     }
     return there.count >= LEASES_OF_NODE_MAX
-               ? fsm_refuse(x, -ERR_BUSY,
+               ? fsm_refuse(x, -ERR_BUSY, WHY(lease_limit_reached, LEASES_OF_NODE_MAX),
                             "%d leases begin or end at these nodes already: some must end first "
                             "(`rap lease list`)",
                             LEASES_OF_NODE_MAX)

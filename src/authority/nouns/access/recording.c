@@ -13,7 +13,7 @@ int fsm_lease_recorded(struct fsm_ctx *x, const char *entry, const char *resourc
     db_bind_text(st, entry);
     db_bind_text(st, resource);
     int rc = fsm_exists(st);
-    return rc == 0 ? fsm_refuse(x, -ERR_RECORDED,
+    return rc == 0 ? fsm_refuse(x, -ERR_RECORDED, WHY(recording_requires_console, name),
                                 "who uses %s is recorded, and only what a browser shows is: "
                                 "open it in the console",
                                 name)
@@ -55,10 +55,10 @@ int fsm_session_watch(struct fsm_ctx *x, const struct session_watch *b)
     db_done(st);
     const struct fsm_audit a = {
         .event = "recording_watched", .subject_type = "session", .subject_id = id};
-    rc = rc < 0 ? rc
-         : rc == 0
-             ? fsm_refuse(x, -ERR_NOT_FOUND, "there is no session %s: see `rap session list`", id)
-         : !recorded ? fsm_refuse(x, -ERR_NOT_FOUND,
+    rc = rc < 0      ? rc
+         : rc == 0   ? fsm_refuse(x, -ERR_NOT_FOUND, WHY(session_not_found, id),
+                                  "there is no session %s: see `rap session list`", id)
+         : !recorded ? fsm_refuse(x, -ERR_NOT_FOUND, WHY(recording_not_found),
                                   "nothing of this session was recorded: `rap grant create "
                                   "--record must` asks for that")
                      : fsm_audit_add(x, &a, fsm_json_end(&j));

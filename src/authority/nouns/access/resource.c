@@ -43,7 +43,7 @@ static int get_resource(struct fsm_ctx *x, const struct uuid *resource_id, struc
                        db_col_text(st, "organization_id"));
     }
     db_done(st);
-    return rc == 0  ? fsm_refuse(x, -ERR_NOT_FOUND,
+    return rc == 0  ? fsm_refuse(x, -ERR_NOT_FOUND, WHY(resource_not_found, ret->id),
                                  "there is no resource %s: see `rap resource list`", ret->id)
            : rc < 0 ? rc
                     : 0;
@@ -65,11 +65,12 @@ static int check_pool(struct fsm_ctx *x, const struct uuid *pool_id, const char 
     }
     db_done(st);
     if (rc == 0) {
-        return fsm_refuse(x, -ERR_NOT_FOUND, "there is no pool %s: see `rap pool list`", id);
+        return fsm_refuse(x, -ERR_NOT_FOUND, WHY(pool_not_found, id),
+                          "there is no pool %s: see `rap pool list`", id);
     }
     if (rc == 1 && owner[0] != '\0' && strcmp(owner, organization) != 0) {
-        return fsm_refuse(x, -ERR_SCOPE, "that pool is of organization %s, not of %s", owner,
-                          organization);
+        return fsm_refuse(x, -ERR_SCOPE, WHY(pool_organization_mismatch, owner, organization),
+                          "that pool is of organization %s, not of %s", owner, organization);
     }
     return rc < 0 ? rc : 0;
 }
@@ -81,7 +82,7 @@ static int check_server(struct fsm_ctx *x, const struct uuid *node_id, const str
     bool by_node = !uuid_is_nil(node_id);
     bool by_pool = !uuid_is_nil(pool_id);
     if (by_node == by_pool) {
-        return fsm_refuse(x, -ERR_INVALID,
+        return fsm_refuse(x, -ERR_INVALID, WHY(resource_node_or_pool_required),
                           "a resource is served by a node or by a pool: give --node or --pool");
     }
     return by_node ? fsm_node_get_host(x, node_id, &n) : check_pool(x, pool_id, organization);
@@ -91,7 +92,7 @@ static int check_protocol(struct fsm_ctx *x, struct blob protocol)
 {
     return text_is_name((const char *)protocol.data, protocol.len)
                ? 0
-               : fsm_refuse(x, -ERR_INVALID,
+               : fsm_refuse(x, -ERR_INVALID, WHY(resource_protocol_invalid, PROTOCOL_MAX_BYTES),
                             "a protocol is 1 to %d of a-z, 0-9 and -, such as rdp, vnc or ssh",
                             PROTOCOL_MAX_BYTES);
 }
@@ -101,12 +102,12 @@ static int take_name(struct fsm_ctx *x, struct blob name, char ret[NAME_MAX_BYTE
 {
     const char *text = (const char *)name.data;
     if (x->v->level < LEVEL_29 && !text_is_name(text, name.len)) {
-        return fsm_refuse(x, -ERR_INVALID,
+        return fsm_refuse(x, -ERR_INVALID, WHY(resource_name_invalid),
                           "a resource name is 1 to 63 of a-z, 0-9 and -, with no - at either end");
     }
     if (!text_is_service(text, name.len)) {
         return fsm_refuse(
-            x, -ERR_INVALID,
+            x, -ERR_INVALID, WHY_VARIANT(resource_name_invalid, 2),
             "a resource is called as hosts are, with 1 to 63 letters, digits, - and _ "
             "and dots between them, such as db.prod or web1.corp.example");
     }
@@ -118,7 +119,8 @@ static int check_new(struct fsm_ctx *x, const struct resource_create *b, const c
 {
     int64_t count = 0;
     if (b->organization_id.len == 0 && x->v->level < LEVEL_ACCESS) {
-        return fsm_refuse(x, -ERR_INVALID, "whose resource is it? give --org");
+        return fsm_refuse(x, -ERR_INVALID, WHY(resource_organization_required),
+                          "whose resource is it? give --org");
     }
     struct db_stmt *st = db_prepare(x->db, "SELECT 1 FROM organization_resources"
                                            " WHERE organization_id = ? AND name = ?");
@@ -126,21 +128,29 @@ static int check_new(struct fsm_ctx *x, const struct resource_create *b, const c
     db_bind_text(st, name);
     int rc = fsm_exists(st);
     if (rc == 1 && x->v->level < LEVEL_ACCESS) {
-        return fsm_refuse(x, -ERR_NAME_TAKEN, "organization %.*s has a resource %.*s already",
+        return fsm_refuse(x, -ERR_NAME_TAKEN,
+                          WHY(resource_name_taken, (int)b->organization_id.len,
+                              (const char *)b->organization_id.data, (int)b->name.len,
+                              (const char *)b->name.data),
+                          "organization %.*s has a resource %.*s already",
                           (int)b->organization_id.len, (const char *)b->organization_id.data,
                           (int)b->name.len, (const char *)b->name.data);
     }
     if (rc == 1) {
-        return fsm_refuse(x, -ERR_NAME_TAKEN, "there is a resource %.*s%s%s already",
-                          (int)b->organization_id.len, (const char *)b->organization_id.data,
+        return fsm_refuse(x, -ERR_NAME_TAKEN,
+                          WHY_VARIANT(resource_name_taken, 2, (int)b->organization_id.len,
+                                      (const char *)b->organization_id.data,
+                                      b->organization_id.len > 0 ? "/" : "", name),
+                          "there is a resource %.*s%s%s already", (int)b->organization_id.len,
+                          (const char *)b->organization_id.data,
                           b->organization_id.len > 0 ? "/" : "", name);
     }
     rc = rc < 0 ? rc
                 : fsm_one_int(db_prepare(x->db, "SELECT count(*) FROM organization_resources"),
                               &count);
     if (rc >= 0 && count >= RESOURCES_MAX) {
-        return fsm_refuse(x, -ERR_TOO_LARGE, "there are %d resources: delete one first",
-                          RESOURCES_MAX);
+        return fsm_refuse(x, -ERR_TOO_LARGE, WHY(resource_limit_reached, RESOURCES_MAX),
+                          "there are %d resources: delete one first", RESOURCES_MAX);
     }
     return rc < 0 ? rc : 0;
 }
@@ -421,8 +431,8 @@ int fsm_resource_describe(struct fsm_ctx *x, const struct resource_describe *b)
     db_bind_text(st, fsm_id(&b->resource_id, id));
     int rc = fsm_exists(st);
     if (rc == 0) {
-        return fsm_refuse(x, -ERR_NOT_FOUND, "there is no resource %s: see `rap resource list`",
-                          id);
+        return fsm_refuse(x, -ERR_NOT_FOUND, WHY(resource_not_found, id),
+                          "there is no resource %s: see `rap resource list`", id);
     }
     if (rc < 0) {
         return rc;
@@ -443,6 +453,7 @@ ROWS(resources,
      .find =
          {/* Names are an organization's: ORG/NAME tells two of them apart. */
           .noun = "resource",
+          .reason = "resource_not_found",
           .list = "rap resource list",
           QUERY_IDS("organization_resources", "id"),
           .by_name =

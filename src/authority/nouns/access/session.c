@@ -173,7 +173,8 @@ static int find_owner(struct fsm_ctx *x, const struct session_report *b, const c
     }
     db_done(st);
     if (others && x->v->level >= LEVEL_29) {
-        return fsm_refuse(x, -ERR_DENIED, "session %s is open at another node", id);
+        return fsm_refuse(x, -ERR_DENIED, WHY(session_on_other_node, id),
+                          "session %s is open at another node", id);
     }
     return rc < 0 ? rc : known;
 }
@@ -248,7 +249,8 @@ int fsm_session_report(struct fsm_ctx *x, const struct session_report *given)
     }
     if (b->event < SESSION_OPENED || b->event >= ARRAY_SIZE(events) ||
         b->closed_at_ms < (b->event == SESSION_CLOSED ? b->opened_at_ms : 0)) {
-        return fsm_refuse(x, -ERR_INVALID, "a session opens, closes or is refused, in this order");
+        return fsm_refuse(x, -ERR_INVALID, WHY(session_event_out_of_order),
+                          "a session opens, closes or is refused, in this order");
     }
     int known = find_owner(x, b, fsm_id(&b->session_id, id), egress.id, &owner);
     int told = known < 0 ? known : is_audited(x, id, b->event);
@@ -325,7 +327,10 @@ int fsm_sessions_forget_node(struct fsm_ctx *x, const char *node_id, const char 
 /* --- what is told of them --- */
 
 ROWS(sessions,
-     .find = {.noun = "session", .list = "rap session list", QUERY_IDS("access_sessions", "id")},
+     .find = {.noun = "session",
+              .reason = "session_not_found",
+              .list = "rap session list",
+              QUERY_IDS("access_sessions", "id")},
      .said = {.by_part = PART_OF("access_sessions", "id")},
      .query = {{.level = LEVEL_29,
                 .one = FSM_SQL_SESSION_NOW " WHERE s.id = ?",

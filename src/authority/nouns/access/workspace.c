@@ -191,21 +191,22 @@ static int check_order(struct fsm_ctx *x, const struct workspace_gate *b, const 
     const size_t gate = gate_number((const char *)b->gate.data, b->gate.len),
                  all = ARRAY_SIZE(gates);
     if (gate == all) {
-        return fsm_refuse(x, -ERR_INVALID,
+        return fsm_refuse(x, -ERR_INVALID, WHY(workspace_gate_unknown),
                           "there is no such gate: they are operator_confirmation, binary, "
                           "permission, supervisor, health_probe, payload and enablement");
     }
     if (b->enables != (gate == all - 1 && !b->stopped)) {
-        return fsm_refuse(x, -ERR_INVALID,
+        return fsm_refuse(x, -ERR_INVALID, WHY(workspace_enable_flag_invalid),
                           "`enable` goes with the gate enablement, and with no other one");
     }
     if (l->next == all && !(b->stopped && gate == all - 1)) {
-        return fsm_refuse(x, -ERR_CONFLICT, "all gates are passed: `rap workspace close` ends it");
+        return fsm_refuse(x, -ERR_CONFLICT, WHY(workspace_gates_already_passed),
+                          "all gates are passed: `rap workspace close` ends it");
     }
     return l->next == all || gate == l->next
                ? 0
-               : fsm_refuse(x, -ERR_CONFLICT, "no gate is skipped: the next one is %s",
-                            gates[l->next]);
+               : fsm_refuse(x, -ERR_CONFLICT, WHY(workspace_gate_out_of_order, gates[l->next]),
+                            "no gate is skipped: the next one is %s", gates[l->next]);
 }
 
 static void digest_row(const char *node, const struct workspace_gate *b, const struct last *l,
@@ -252,7 +253,8 @@ int fsm_workspace_gate(struct fsm_ctx *x, const struct workspace_gate *b)
     struct last l;
     (void)fsm_id(&b->node_id, node);
     if (!blob_equal(b->kind, blob_str("vnc")) && !blob_equal(b->kind, blob_str("rdp"))) {
-        return fsm_refuse(x, -ERR_INVALID, "the kind of a desktop is vnc or rdp");
+        return fsm_refuse(x, -ERR_INVALID, WHY(desktop_kind_invalid),
+                          "the kind of a desktop is vnc or rdp");
     }
     int rc = find_last(x->db, node, b->kind, &l);
     rc = rc != 0 ? rc : check_order(x, b, &l);
@@ -283,7 +285,10 @@ int fsm_workspace_gate(struct fsm_ctx *x, const struct workspace_gate *b)
 }
 
 ROWS(workspace_gates,
-     .find = {.noun = "gate", .list = "rap workspace gates", QUERY_IDS("workspace_gates", "id")},
+     .find = {.noun = "gate",
+              .reason = "workspace_gate_not_found",
+              .list = "rap workspace gates",
+              QUERY_IDS("workspace_gates", "id")},
      .query = {{.level = LEVEL_29,
                 .one = GATE " WHERE g.id = ?",
                 .page = GATE " WHERE g.id > ?1 ORDER BY g.id LIMIT ?2"}});
@@ -297,7 +302,8 @@ int fsm_clipboard_set(struct fsm_ctx *x, struct blob way, const char *grant_id)
     }
     if (!blob_equal(way, blob_str("in")) && !blob_equal(way, blob_str("out")) &&
         !blob_equal(way, blob_str("none"))) {
-        return fsm_refuse(x, -ERR_INVALID, "--clipboard is in, out or none");
+        return fsm_refuse(x, -ERR_INVALID, WHY(clipboard_mode_invalid),
+                          "--clipboard is in, out or none");
     }
     struct db_stmt *st = db_prepare(x->db, "UPDATE access_grants SET clipboard = ? WHERE id = ?");
     db_bind_textn(st, (const char *)way.data, way.len);

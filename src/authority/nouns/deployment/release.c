@@ -22,7 +22,9 @@ static int read_keys(struct fsm_ctx *x, struct blob signed_keys, struct release_
     CHECK(uuid_parse(x->cluster_id, &cluster) == 0);
     int rc = fsm_root_key(x, root);
     rc = rc != 0 ? rc : release_keys_verify(signed_keys, root, &cluster, ret, &em);
-    return rc != 0 && em.text[0] != '\0' ? fsm_refuse(x, rc, "%s", em.text) : rc;
+    return rc != 0 && em.text[0] != '\0'
+               ? fsm_refuse(x, rc, WHY(release_keys_invalid, em.old), "%s", em.text)
+               : rc;
 }
 
 COMMAND(release_trust, IN_CLUSTER, CONFIRMED, .alone = ALONE_ANYBODY,
@@ -42,7 +44,8 @@ int fsm_release_trust(struct fsm_ctx *x, const struct release_trust *b)
         return rc;
     }
     if (k.seq != (uint64_t)seq + 1) {
-        return fsm_refuse(x, -ERR_CONFLICT, "this list was used, or another one came first");
+        return fsm_refuse(x, -ERR_CONFLICT, WHY(release_keys_stale),
+                          "this list was used, or another one came first");
     }
     x->actor_kind = blob_str(ACTOR_OWNER); /* whoever typed it */
     buf_init(&json, 1024);
@@ -85,10 +88,13 @@ static int read_release(struct fsm_ctx *x, struct blob in, struct release_manife
         rc = read_keys(x, db_col_blob(st, "signed"), &k);
         rc = rc != 0 ? rc : release_verify(in, &k, ret, &em);
     } else if (rc == 0) {
-        rc = errmsg_set(&em, -ERR_DENIED, "the owner has named nobody who may sign releases");
+        rc = errmsg_set_old(&em, -ERR_DENIED, OLD_TEXT(release_read_release_1),
+                            "the owner has named nobody who may sign releases");
     }
     db_done(st);
-    return rc != 0 && em.text[0] != '\0' ? fsm_refuse(x, rc, "%s", em.text) : rc;
+    return rc != 0 && em.text[0] != '\0'
+               ? fsm_refuse(x, rc, WHY(release_verification_failed, em.old), "%s", em.text)
+               : rc;
 }
 
 static int check_new(struct fsm_ctx *x, const struct release_manifest *m)
@@ -99,16 +105,19 @@ static int check_new(struct fsm_ctx *x, const struct release_manifest *m)
     if (m->number > INT64_MAX || m->floor > m->number ||
         !blob_equal(m->component, blob_str(RELEASE_OF_NODE))) {
         db_done(st);
-        return fsm_refuse(x, -ERR_INVALID, "this release says what cannot be");
+        return fsm_refuse(x, -ERR_INVALID, WHY(release_manifest_invalid),
+                          "this release says what cannot be");
     }
     db_bind_textn(st, (const char *)m->version.data, m->version.len);
     db_bind_int(st, (int64_t)m->number);
     int rc = fsm_exists(st);
     if (rc == 1) {
-        return fsm_refuse(x, -ERR_EXISTS,
-                          "there is a release %.*s already, or another one of its number: what is "
-                          "released stays as it is",
-                          (int)m->version.len, (const char *)m->version.data);
+        return fsm_refuse(
+            x, -ERR_EXISTS,
+            WHY(release_already_exists, (int)m->version.len, (const char *)m->version.data),
+            "there is a release %.*s already, or another one of its number: what is "
+            "released stays as it is",
+            (int)m->version.len, (const char *)m->version.data);
     }
     rc = rc < 0 ? rc
                 : fsm_one_int(db_prepare(x->db, "SELECT coalesce(max(floor), 0) FROM releases"),
@@ -118,6 +127,7 @@ static int check_new(struct fsm_ctx *x, const struct release_manifest *m)
     }
     if ((int64_t)m->number < floor) {
         return fsm_refuse(x, -ERR_ROLLBACK,
+                          WHY(release_too_old, (int)m->version.len, (const char *)m->version.data),
                           "release %.*s is too old: a newer one says that nobody goes back so far",
                           (int)m->version.len, (const char *)m->version.data);
     }
@@ -143,8 +153,8 @@ static int make_room(struct fsm_ctx *x)
     return rc < 0 ? rc
            : count < RELEASES_MAX
                ? 0
-               : fsm_refuse(x, -ERR_TOO_LARGE, "there are %d releases that nodes run",
-                            RELEASES_MAX);
+               : fsm_refuse(x, -ERR_TOO_LARGE, WHY(release_limit_reached, RELEASES_MAX),
+                            "there are %d releases that nodes run", RELEASES_MAX);
 }
 
 /* 1: the cluster has this very manifest, with other signatures. The owner may have named other keys since. */
@@ -236,8 +246,8 @@ static int must_exist(struct fsm_ctx *x, const char *id)
     struct db_stmt *st = db_prepare(x->db, "SELECT 1 FROM releases WHERE id = ?");
     db_bind_text(st, id);
     int rc = fsm_exists(st);
-    return rc == 0
-               ? fsm_refuse(x, -ERR_NOT_FOUND, "there is no release %s: see `rap release list`", id)
+    return rc == 0  ? fsm_refuse(x, -ERR_NOT_FOUND, WHY(release_not_found, id),
+                                 "there is no release %s: see `rap release list`", id)
            : rc < 0 ? rc
                     : 0;
 }
@@ -254,7 +264,8 @@ int fsm_release_channel(struct fsm_ctx *x, const struct release_channel *b)
     if (rc == 0 && !none && !blob_equal(b->channel, blob_str("stable")) &&
         !blob_equal(b->channel, blob_str("current")) &&
         !blob_equal(b->channel, blob_str("candidate"))) {
-        return fsm_refuse(x, -ERR_INVALID, "a channel is stable, current, candidate or none");
+        return fsm_refuse(x, -ERR_INVALID, WHY(release_channel_invalid),
+                          "a channel is stable, current, candidate or none");
     }
     struct db_stmt *st = db_prepare(x->db, "UPDATE releases SET channel = NULL WHERE channel = ?");
     db_bind_textn(st, (const char *)b->channel.data, b->channel.len);
@@ -308,6 +319,7 @@ int fsm_release_block(struct fsm_ctx *x, const struct release_block *b)
 
 ROWS(releases,
      .find = {.noun = "release",
+              .reason = "release_not_found",
               .list = "rap release list",
               QUERY_IDS("releases", "id"),
               .by_name = "SELECT id FROM releases WHERE version = ?1 OR channel = ?1",
@@ -318,7 +330,10 @@ ROWS(releases,
                 .one = FSM_SQL_RELEASE " WHERE r.id = ?",
                 .page = FSM_SQL_RELEASE " WHERE r.id > ?1 ORDER BY r.id LIMIT ?2"}});
 
-ROWS(release_keys, .find = {.noun = "list of release keys", .list = "rap release keys"},
+ROWS(release_keys,
+     .find = {.noun = "list of release keys",
+              .reason = "release_keys_not_found",
+              .list = "rap release keys"},
      .query = {{.level = LEVEL_29,
                 .page = FSM_SQL_RELEASE_KEYS " WHERE k.cluster_id > ?1 ORDER BY k.cluster_id"
                                              " LIMIT ?2"}});

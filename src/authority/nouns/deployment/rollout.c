@@ -63,10 +63,10 @@ static int check_release(struct fsm_ctx *x, const char *id)
     int rc = db_step(st);
     bool blocked = rc == 1 && db_col_int(st, "blocked") != 0;
     db_done(st);
-    return rc == 0
-               ? fsm_refuse(x, -ERR_NOT_FOUND, "there is no release %s: see `rap release list`", id)
+    return rc == 0   ? fsm_refuse(x, -ERR_NOT_FOUND, WHY(release_not_found, id),
+                                  "there is no release %s: see `rap release list`", id)
            : rc < 0  ? rc
-           : blocked ? fsm_refuse(x, -ERR_DENIED, "this release is blocked")
+           : blocked ? fsm_refuse(x, -ERR_DENIED, WHY(release_blocked), "this release is blocked")
                      : 0;
 }
 
@@ -203,18 +203,20 @@ int fsm_rollout_start(struct fsm_ctx *x, const struct rollout_start *b)
     const char *release = fsm_id(&b->release_id, named);
     if (!uuid_is_nil(&b->workload_id)) {
         return b->back ? rollout_work_back(x, b)
-                       : fsm_refuse(x, -ERR_INVALID, "a manifest is applied with its workload");
+                       : fsm_refuse(x, -ERR_INVALID, WHY(rollout_manifest_not_allowed),
+                                    "a manifest is applied with its workload");
     }
     int rc = get_last(x, &last);
     if (rc < 0) {
         return rc;
     }
     if (b->back && rc == 0) {
-        return fsm_refuse(x, -ERR_NOT_FOUND,
+        return fsm_refuse(x, -ERR_NOT_FOUND, WHY(rollout_not_found),
                           "there was no rollout: nodes run what their packages have");
     }
     if (b->back && !uuid_is_nil(&b->release_id)) {
-        return fsm_refuse(x, -ERR_INVALID, "the way back leads to what there was");
+        return fsm_refuse(x, -ERR_INVALID, WHY(rollback_target_invalid),
+                          "the way back leads to what there was");
     }
     /* What all had before this one. A rollout that was never done leaves that as it was, and so does the same release once more. */
     const char *before = strcmp(last.status, "done") == 0 && strcmp(last.release, release) != 0
@@ -278,8 +280,10 @@ int fsm_rollout_set(struct fsm_ctx *x, const struct rollout_set *b)
     bool running = strcmp(last.status, "running") == 0;
     bool held = strcmp(last.status, "paused") == 0 || strcmp(last.status, "halted") == 0;
     if (b->paused ? !running : !held) {
-        return fsm_refuse(x, -ERR_CONFLICT, "%s: see `rap rollout show`",
-                          b->paused ? "no rollout is running" : "no rollout is paused or halted");
+        return b->paused ? fsm_refuse(x, -ERR_CONFLICT, WHY(rollout_not_running),
+                                      "no rollout is running: see `rap rollout show`")
+                         : fsm_refuse(x, -ERR_CONFLICT, WHY(rollout_not_paused),
+                                      "no rollout is paused or halted: see `rap rollout show`");
     }
     rc = b->paused || last.release[0] == '\0' ? 0 : check_release(x, last.release);
     if (rc == 0 && !b->paused) { /* who failed is forgiven; another rollout tries it anew */
@@ -385,27 +389,29 @@ int fsm_rollout_step(struct fsm_ctx *x, const struct rollout_step *b)
         return rc;
     }
     if (strcmp(last.id, id) != 0 || strcmp(last.status, "ended") == 0) {
-        return fsm_refuse(x, -ERR_CONFLICT, "another rollout has begun");
+        return fsm_refuse(x, -ERR_CONFLICT, WHY(rollout_superseded), "another rollout has begun");
     }
     /* The leader may have asked for more before it saw that people want no more. */
     const bool held = strcmp(last.status, "paused") == 0 || strcmp(last.status, "halted") == 0;
     if (held &&
         (blob_equal(b->status, blob_str("told")) || blob_equal(b->status, blob_str("trying")) ||
          (!one && blob_equal(b->status, blob_str("done"))))) {
-        return fsm_refuse(x, -ERR_CONFLICT, "this rollout was paused");
+        return fsm_refuse(x, -ERR_CONFLICT, WHY(rollout_paused), "this rollout was paused");
     }
     for (size_t i = 0; i < (one ? ARRAY_SIZE(of_nodes) : ARRAY_SIZE(of_all)); i++) {
         known = known || blob_equal(b->status, blob_str(one ? of_nodes[i] : of_all[i]));
     }
     if (!known) {
-        return fsm_refuse(x, -ERR_INVALID, "no such step");
+        return fsm_refuse(x, -ERR_INVALID, WHY(rollout_step_invalid), "no such step");
     }
     if (one) {
         struct db_stmt *st = db_prepare(x->db, "SELECT 1 FROM nodes WHERE id = ?");
         db_bind_text(st, fsm_id(&b->node_id, node));
         rc = fsm_exists(st);
         if (rc != 1) {
-            return rc < 0 ? rc : fsm_refuse(x, -ERR_NOT_FOUND, "there is no such node");
+            return rc < 0 ? rc
+                          : fsm_refuse(x, -ERR_NOT_FOUND, WHY_VARIANT(node_not_found, 2),
+                                       "there is no such node");
         }
         rc = step_node(x, &last, b, node);
     } else {
@@ -455,6 +461,7 @@ int fsm_rollout_pin(struct fsm_ctx *x, const struct rollout_pin *b)
 
 ROWS(rollouts,
      .find = {.noun = "rollout",
+              .reason = "rollout_not_found",
               .list = "rap rollout list",
               QUERY_IDS("rollouts", "id"),
               .by_name = "SELECT id FROM rollouts WHERE ?1 = 'latest' AND id = (" ROLLOUT_LATEST

@@ -151,7 +151,7 @@ static int check_places(struct fsm_ctx *x, const struct mp_list *nodes, const ch
     }
     return rc < 0 ? rc
            : same ? 0
-                  : fsm_refuse(x, -ERR_CONFLICT,
+                  : fsm_refuse(x, -ERR_CONFLICT, WHY(rollout_changes_placement),
                                "it is to run on other nodes, too, which a rollout does not change: "
                                "apply the manifest that there is for those nodes first");
 }
@@ -162,7 +162,7 @@ static int check_runs(struct fsm_ctx *x, const char *workload)
                                     "SELECT 1 FROM workloads WHERE id = ? AND desired = 'running'");
     db_bind_text(st, workload);
     int rc = fsm_exists(st);
-    return rc == 0  ? fsm_refuse(x, -ERR_CONFLICT,
+    return rc == 0  ? fsm_refuse(x, -ERR_CONFLICT, WHY(workload_stopped),
                                  "it is stopped, so nobody can see whether it runs: start it first")
            : rc < 0 ? rc
                     : 0;
@@ -180,8 +180,8 @@ static int check_canaries(struct fsm_ctx *x, const char *id, const char *workloa
     db_bind_text(st, id);
     int rc = db_step(st);
     if (rc == 1) {
-        rc = fsm_refuse(x, -ERR_INVALID, "%s does not run it, and can be no canary",
-                        db_col_text(st, "name"));
+        rc = fsm_refuse(x, -ERR_INVALID, WHY(canary_node_invalid, db_col_text(st, "name")),
+                        "%s does not run it, and can be no canary", db_col_text(st, "name"));
     }
     db_done(st);
     return rc;
@@ -278,6 +278,8 @@ int rollout_work_begin(struct fsm_ctx *x, const struct workload_apply *b, const 
     }
     if (is_open(&last) && last.have > 0) {
         return fsm_refuse(x, -ERR_CONFLICT,
+                          WHY(rollout_in_progress, (long long)last.have, (int)b->name.len,
+                              (const char *)b->name.data),
                           "%lld of its nodes have the manifest of another rollout: wait for it, or "
                           "`rap rollout back --workload %.*s`",
                           (long long)last.have, (int)b->name.len, (const char *)b->name.data);
@@ -334,9 +336,11 @@ int rollout_work_set(struct fsm_ctx *x, const struct rollout_set *b)
     }
     bool running = strcmp(w.status, "running") == 0;
     if (b->paused ? !running : running || !is_open(&w)) {
-        return fsm_refuse(x, -ERR_CONFLICT, "%s: see `rap rollout list`",
-                          b->paused ? "no rollout of it is running"
-                                    : "no rollout of it is paused or halted");
+        return b->paused
+                   ? fsm_refuse(x, -ERR_CONFLICT, WHY_VARIANT(rollout_not_running, 2),
+                                "no rollout of it is running: see `rap rollout list`")
+                   : fsm_refuse(x, -ERR_CONFLICT, WHY_VARIANT(rollout_not_paused, 2),
+                                "no rollout of it is paused or halted: see `rap rollout list`");
     }
     /* Who failed has another turn: what was wrong may have been the host. */
     rc = b->paused
@@ -387,7 +391,8 @@ int rollout_work_back(struct fsm_ctx *x, const struct rollout_start *b)
         return begin_before(x, b, workload, w.id);
     }
     if (w.status[0] == '\0' || strcmp(w.status, "ended") == 0) {
-        return fsm_refuse(x, -ERR_NOT_FOUND, "no rollout brought it what it has");
+        return fsm_refuse(x, -ERR_NOT_FOUND, WHY_VARIANT(rollout_not_found, 2),
+                          "no rollout brought it what it has");
     }
     bool left = is_open(&w) && w.have > 0;
     struct db_stmt *st = db_prepare(x->db,
@@ -421,7 +426,9 @@ static int step_node(struct fsm_ctx *x, const struct rollout_step *b, const char
     db_bind_text(st, fsm_id(&b->node_id, node));
     int rc = fsm_exists(st);
     if (rc != 1) {
-        return rc < 0 ? rc : fsm_refuse(x, -ERR_NOT_FOUND, "there is no such node");
+        return rc < 0 ? rc
+                      : fsm_refuse(x, -ERR_NOT_FOUND, WHY_VARIANT(node_not_found, 2),
+                                   "there is no such node");
     }
     /* Since when it has another manifest, and since when it is well with it. */
     bool turns = blob_equal(b->status, blob_str("told")) || blob_equal(b->status, blob_str("back"));
@@ -493,9 +500,10 @@ static int check_step(struct fsm_ctx *x, const struct rollout_step *b, const cha
         }
     }
     return rc < 0    ? rc
-           : rc == 0 ? fsm_refuse(x, -ERR_CONFLICT, "this rollout is over")
-           : !known  ? fsm_refuse(x, -ERR_INVALID, "no such step")
-           : !fits   ? fsm_refuse(x, -ERR_CONFLICT, "this rollout was paused or called back")
+           : rc == 0 ? fsm_refuse(x, -ERR_CONFLICT, WHY(rollout_finished), "this rollout is over")
+           : !known  ? fsm_refuse(x, -ERR_INVALID, WHY(rollout_step_invalid), "no such step")
+           : !fits   ? fsm_refuse(x, -ERR_CONFLICT, WHY_VARIANT(rollout_paused, 2),
+                                  "this rollout was paused or called back")
                      : 0;
 }
 

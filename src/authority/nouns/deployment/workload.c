@@ -47,12 +47,13 @@ int workload_check_room(struct fsm_ctx *x, const char *id, size_t len)
         return rc;
     }
     if (count >= WORKLOADS_MAX) {
-        return fsm_refuse(x, -ERR_TOO_LARGE, "there are %d workloads: delete one first",
-                          WORKLOADS_MAX);
+        return fsm_refuse(x, -ERR_TOO_LARGE, WHY(workload_limit_reached, WORKLOADS_MAX),
+                          "there are %d workloads: delete one first", WORKLOADS_MAX);
     }
     return bytes + (int64_t)len <= (int64_t)WORKLOADS_BYTES_MAX
                ? 0
                : fsm_refuse(x, -ERR_TOO_LARGE,
+                            WHY(workload_size_limit_reached, WORKLOADS_BYTES_MAX >> 10),
                             "the manifests of all workloads are %u KiB at most: delete one, or put "
                             "what is long into files",
                             WORKLOADS_BYTES_MAX >> 10);
@@ -196,7 +197,7 @@ int fsm_workload_apply(struct fsm_ctx *x, const struct workload_apply *b)
     char id[UUID_TEXT_MAX];
     if (!text_is_name((const char *)b->name.data, b->name.len)) {
         return fsm_refuse(
-            x, -ERR_INVALID,
+            x, -ERR_INVALID, WHY(workload_name_invalid),
             "a workload is called with 1 to 63 of a-z, 0-9 and -, no - at either end");
     }
     int known = place_find_row(x, "SELECT id FROM workloads WHERE name = ?", b->name, id);
@@ -206,6 +207,8 @@ int fsm_workload_apply(struct fsm_ctx *x, const struct workload_apply *b)
     int rc = known < 0 ? known : workload_check_room(x, id, b->manifest.len);
     if (rc == 0 && b->rollout) {
         rc = known == 0 ? fsm_refuse(x, -ERR_NOT_FOUND,
+                                     WHY_VARIANT(workload_not_found, 2, (int)b->name.len,
+                                                 (const char *)b->name.data),
                                      "there is no workload %.*s yet, so nothing to go back to: "
                                      "apply it without a rollout first",
                                      (int)b->name.len, (const char *)b->name.data)
@@ -240,7 +243,7 @@ static int must_exist(struct fsm_ctx *x, const char *id)
     struct db_stmt *st = db_prepare(x->db, "SELECT 1 FROM workloads WHERE id = ?");
     db_bind_text(st, id);
     int rc = fsm_exists(st);
-    return rc == 0  ? fsm_refuse(x, -ERR_NOT_FOUND,
+    return rc == 0  ? fsm_refuse(x, -ERR_NOT_FOUND, WHY(workload_not_found, id),
                                  "there is no workload %s: see `rap workload list`", id)
            : rc < 0 ? rc
                     : 0;
@@ -264,21 +267,25 @@ static int check_approval(struct fsm_ctx *x, const struct workload_approve *b, c
         const char *has_it = db_col_int(st, "place") == 0 ? "rollout" : "workload";
         bool theirs = x->person.id[0] != '\0' &&
                       blob_equal(x->actor_id, blob_str(db_col_text(st, "applied_by")));
-        rc = digest[0] == '\0' ? fsm_refuse(x, -ERR_DECIDED, "it asks for no privileges, and runs")
+        rc = digest[0] == '\0' ? fsm_refuse(x, -ERR_DECIDED, WHY(workload_approval_not_required),
+                                            "it asks for no privileges, and runs")
              : b->digest.len < WORKLOAD_DIGEST_SEEN
                  ? fsm_refuse(x, -ERR_FINGERPRINT,
+                              WHY(workload_digest_too_short, WORKLOAD_DIGEST_SEEN, has_it),
                               "at least %d digits of its digest are needed: `rap %s show` has them",
                               WORKLOAD_DIGEST_SEEN, has_it)
              : strlen(digest) < b->digest.len || memcmp(digest, b->digest.data, b->digest.len) != 0
-                 ? fsm_refuse(x, -ERR_FINGERPRINT,
+                 ? fsm_refuse(x, -ERR_FINGERPRINT, WHY(workload_digest_mismatch, has_it),
                               "it is another manifest by now, or runs elsewhere: look at `rap %s "
                               "show`, which has its digest",
                               has_it)
              : db_col_int(st, "approved") != 0
-                 ? fsm_refuse(x, -ERR_DECIDED, "it was approved already")
-             : theirs ? fsm_refuse(x, -ERR_DENIED, "%s asked for this: a second person approves it",
-                                   x->person.login)
-                      : 0;
+                 ? fsm_refuse(x, -ERR_DECIDED, WHY(workload_already_approved),
+                              "it was approved already")
+             : theirs
+                 ? fsm_refuse(x, -ERR_DENIED, WHY(second_approver_required, x->person.login),
+                              "%s asked for this: a second person approves it", x->person.login)
+                 : 0;
     }
     db_done(st);
     return rc;
@@ -354,6 +361,7 @@ int fsm_workload_delete(struct fsm_ctx *x, const struct workload_delete *b)
 
 ROWS(workloads,
      .find = {.noun = "workload",
+              .reason = "workload_not_found",
               .list = "rap workload list",
               QUERY_IDS("workloads", "id"),
               .by_name = "SELECT id FROM workloads WHERE name = ?",

@@ -38,7 +38,7 @@ static int check_binding(struct fsm_ctx *x, const struct device_bind *b)
     int rc = pki_verify(b->public_key.data, ACCESS_BIND_DOMAIN, buf_blob(&bytes), b->signature);
     buf_fini(&bytes);
     return rc == 0 ? 0
-                   : fsm_refuse(x, -ERR_BAD_SIGNATURE,
+                   : fsm_refuse(x, -ERR_BAD_SIGNATURE, WHY(device_key_proof_invalid),
                                 "the key that was shown did not sign for this code");
 }
 
@@ -79,12 +79,13 @@ static int take_code(struct fsm_ctx *x, struct blob hash, struct user_row *ret,
         return rc;
     }
     if (rc == 0 || expires_at <= x->now_ms) {
-        return fsm_refuse(x, -ERR_CODE_UNKNOWN,
+        return fsm_refuse(x, -ERR_CODE_UNKNOWN, WHY(login_code_invalid),
                           "there is no such code, or it was used or has expired: ask for another, "
                           "an administrator makes one with `rap user code NAME`");
     }
     if (ret->disabled) {
-        return fsm_refuse(x, -ERR_SUSPENDED, "user %s is disabled", ret->login);
+        return fsm_refuse(x, -ERR_SUSPENDED, WHY(user_disabled, ret->login), "user %s is disabled",
+                          ret->login);
     }
     if (robot) {
         ret_code->robot_ends_ms = expires_at;
@@ -127,6 +128,7 @@ static int make_room(struct fsm_ctx *x, const char *user_id, const char *login)
     if (rc <= 0) {
         return rc < 0 ? rc
                       : fsm_refuse(x, -ERR_TOO_LARGE,
+                                   WHY(device_limit_reached, login, DEVICES_MAX_BEFORE_29),
                                    "user %s has %d devices: revoke one first (`rap device list`)",
                                    login, DEVICES_MAX_BEFORE_29);
     }
@@ -151,7 +153,7 @@ int fsm_device_new(struct fsm_ctx *x, const char *user_id, const char *login, co
     int rc = fsm_exists(st);
     if (rc != 0) {
         return rc < 0 ? rc
-                      : fsm_refuse(x, -ERR_KEY_KNOWN,
+                      : fsm_refuse(x, -ERR_KEY_KNOWN, WHY(device_key_in_use),
                                    "this device's key is bound already: `rap logout`, then log in "
                                    "again");
     }
@@ -251,7 +253,8 @@ int fsm_device_bind(struct fsm_ctx *x, const struct device_bind *b)
     struct code code = {.robot_ends_ms = 0};
     uint64_t life_ms = b->life_ms;
     if (b->life_ms > SIGN_IN_LIFE_MAX_MS) {
-        return fsm_refuse(x, -ERR_INVALID, "for is between a moment and 30 days, such as \"8h\"");
+        return fsm_refuse(x, -ERR_INVALID, WHY(login_duration_invalid),
+                          "for is between a moment and 30 days, such as \"8h\"");
     }
     int rc = fsm_node_get_active(x, &b->node_id, &n);
     rc = rc != 0 ? rc : fsm_node_is_actor(x, &n);
@@ -306,8 +309,8 @@ static int get_device(struct fsm_ctx *x, const struct uuid *device_id, char ret_
         (void)snprintf(user, sizeof user, "%s", db_col_text(st, "user_id"));
     }
     db_done(st);
-    return rc == 0 ? fsm_refuse(x, -ERR_NOT_FOUND, "there is no device %s: see `rap device list`",
-                                ret_id)
+    return rc == 0 ? fsm_refuse(x, -ERR_NOT_FOUND, WHY(device_not_found, ret_id),
+                                "there is no device %s: see `rap device list`", ret_id)
                    : (rc < 0 ? rc : fsm_person_may_touch(x, user));
 }
 
@@ -324,7 +327,8 @@ int fsm_device_revoke(struct fsm_ctx *x, const struct device_revoke *b)
     bool revoked = false;
     int rc = get_device(x, &b->device_id, id, &revoked);
     if (rc == 0 && revoked) {
-        return fsm_refuse(x, -ERR_DECIDED, "device %s is revoked already", id);
+        return fsm_refuse(x, -ERR_DECIDED, WHY(device_already_revoked, id),
+                          "device %s is revoked already", id);
     }
     if (rc != 0) {
         return rc;
@@ -352,7 +356,8 @@ int fsm_device_accredit(struct fsm_ctx *x, const struct device_accredit *b)
         return rc;
     }
     if (strcmp(id, x->person.device_id) == 0) {
-        return fsm_refuse(x, -ERR_DENIED, "no device accredits itself: ask from another");
+        return fsm_refuse(x, -ERR_DENIED, WHY(device_cannot_accredit_itself),
+                          "no device accredits itself: ask from another");
     }
     struct db_stmt *st = db_prepare(
         x->db, "SELECT 1 FROM admin_devices WHERE id = ? AND trust_state = 'known' AND"
@@ -362,7 +367,7 @@ int fsm_device_accredit(struct fsm_ctx *x, const struct device_accredit *b)
     rc = fsm_exists(st);
     if (rc <= 0) {
         return rc < 0 ? rc
-                      : fsm_refuse(x, -ERR_DECIDED,
+                      : fsm_refuse(x, -ERR_DECIDED, WHY(device_not_accreditable, id),
                                    "device %s is accredited already, revoked or over", id);
     }
     st = db_prepare(x->db, "UPDATE admin_devices SET accredited_at = ? WHERE id = ?");
@@ -524,6 +529,7 @@ int query_of_device(struct fsm *f, struct blob key, int64_t now_ms, struct mp_wr
 
 ROWS(devices,
      .find = {.noun = "device",
+              .reason = "device_not_found",
               .list = "rap device list",
               QUERY_IDS("admin_devices", "id"),
               .by_name =

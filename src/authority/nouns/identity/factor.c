@@ -22,7 +22,7 @@ static int need_person(struct fsm_ctx *x)
 {
     return x->person.id[0] != '\0'
                ? 0
-               : fsm_refuse(x, -ERR_DENIED,
+               : fsm_refuse(x, -ERR_DENIED, WHY(factor_requires_login),
                             "each person has passkeys, a password and recovery codes for "
                             "themself: ask from a device that is logged in (`rap login`)");
 }
@@ -41,6 +41,7 @@ static int need_no_robot(struct fsm_ctx *x)
     rc = fsm_exists(st);
     return rc <= 0 ? rc
                    : fsm_refuse(x, -ERR_DENIED,
+                                WHY(service_account_cannot_have_factors, x->person.login),
                                 "jobs log in as %s with a robot's key, and robots have no passkeys "
                                 "or passwords: make a user of its own for the robot",
                                 x->person.login);
@@ -78,11 +79,11 @@ static int read_factor(struct fsm_ctx *x, struct new_factor *f)
     struct blob body = x->person.said, kind;
     if (!said_plain(body, "kind", &kind) || !factor_kind_read(kind, &f->kind) ||
         f->kind == FACTOR_RECOVERY) {
-        return fsm_refuse(x, -ERR_INVALID, "kind is passkey or password");
+        return fsm_refuse(x, -ERR_INVALID, WHY(factor_kind_invalid), "kind is passkey or password");
     }
     if (!said_plain_or_none(body, "name", &f->name) || !is_clean(f->name)) {
-        return fsm_refuse(x, -ERR_INVALID, "a name has at most %d bytes, without escapes",
-                          NAME_MAX_BYTES);
+        return fsm_refuse(x, -ERR_INVALID, WHY(factor_name_invalid, NAME_MAX_BYTES),
+                          "a name has at most %d bytes, without escapes", NAME_MAX_BYTES);
     }
     bool good = said_plain_or_none(body, "site", &f->site) &&
                 read_hex(body, "public_key", f->key, sizeof f->key, &f->key_len) &&
@@ -95,7 +96,7 @@ static int read_factor(struct fsm_ctx *x, struct new_factor *f)
     good = good && factor_key_is_sound(&key) && passkey == (f->credential_len > 0) &&
            (f->sealed_len == 0 || (!passkey && f->sealed_len == sizeof f->sealed));
     return good ? 0
-                : fsm_refuse(x, -ERR_INVALID,
+                : fsm_refuse(x, -ERR_INVALID, WHY(factor_key_invalid, factor_kind_name(f->kind)),
                              "that is no key of a %s: public_key, and of a passkey credential_id "
                              "and site, as docs/openapi.yaml has them",
                              factor_kind_name(f->kind));
@@ -110,7 +111,9 @@ static int check_room(struct fsm_ctx *x, const struct new_factor *f)
     db_bind_text(st, credential);
     int rc = fsm_exists(st);
     if (rc != 0) {
-        return rc < 0 ? rc : fsm_refuse(x, -ERR_EXISTS, "this passkey is known already");
+        return rc < 0 ? rc
+                      : fsm_refuse(x, -ERR_EXISTS, WHY(passkey_already_registered),
+                                   "this passkey is known already");
     }
     st = db_prepare(x->db, "SELECT count(*) FROM admin_factors WHERE user_id = ? AND"
                            " kind IN ('passkey', 'password')");
@@ -118,8 +121,8 @@ static int check_room(struct fsm_ctx *x, const struct new_factor *f)
     rc = fsm_one_int(st, &count);
     return rc < 0 ? rc
            : count >= FACTORS_MAX
-               ? fsm_refuse(x, -ERR_TOO_LARGE, "you have %d passkeys and passwords: remove one",
-                            FACTORS_MAX)
+               ? fsm_refuse(x, -ERR_TOO_LARGE, WHY(factor_limit_reached, FACTORS_MAX),
+                            "you have %d passkeys and passwords: remove one", FACTORS_MAX)
                : 0;
 }
 
@@ -219,7 +222,8 @@ int fsm_factor_remove(struct fsm_ctx *x, const struct factor_remove *b)
     rc = fsm_exists(st);
     if (rc <= 0) {
         return rc < 0 ? rc
-                      : fsm_refuse(x, -ERR_NOT_FOUND, "you have no passkey or password %s", id);
+                      : fsm_refuse(x, -ERR_NOT_FOUND, WHY(factor_not_found, id),
+                                   "you have no passkey or password %s", id);
     }
     rc = fsm_doc_put(x, FACTOR, id);
     rc = rc != 0 ? rc : audit_factor(x, "factor_removed", id);
@@ -240,7 +244,8 @@ static int insert_code(struct fsm_ctx *x, size_t at, struct blob hex)
     (void)snprintf(text, sizeof text, "%.*s", (int)hex.len, (const char *)hex.data);
     if (hex.len != sizeof text - 1 || hex_decode(text, f.key, PKI_KEY_BYTES) != 0 ||
         !factor_key_is_sound(&key)) {
-        return fsm_refuse(x, -ERR_INVALID, "public_keys: %zu is no key of a recovery code", at + 1);
+        return fsm_refuse(x, -ERR_INVALID, WHY(recovery_code_key_invalid, at + 1),
+                          "public_keys: %zu is no key of a recovery code", at + 1);
     }
     pki_sha256(key.public_key, hash);
     struct uuid id = uuid_make(x->now_ms, hash);
@@ -267,7 +272,8 @@ int fsm_factor_codes(struct fsm_ctx *x, const struct factor_codes *b)
         count++;
     }
     if (rc == 0 && (more != 0 || count != RECOVERY_CODES || b->count != RECOVERY_CODES)) {
-        rc = fsm_refuse(x, -ERR_INVALID, "public_keys: a list of %d keys", RECOVERY_CODES);
+        rc = fsm_refuse(x, -ERR_INVALID, WHY(recovery_code_count_invalid, RECOVERY_CODES),
+                        "public_keys: a list of %d keys", RECOVERY_CODES);
     }
     rc = rc != 0 ? rc
                  : fsm_audit_simple(x, "recovery_codes_made", "user", x->person.id, "login",
@@ -319,6 +325,7 @@ static int query_factors_now(struct db *db, const struct query_args *args, struc
 
 ROWS(factors,
      .find = {.noun = "passkey or password",
+              .reason = "factor_not_found",
               .list = "rap factor list",
               QUERY_IDS("admin_factors", "id")},
      .said = {.by_part = PART_OF("admin_factors", "id")},

@@ -16,12 +16,13 @@ static int check_order(struct fsm_ctx *x, const struct local_admin *b, int64_t s
     }
     if (local_order_verify(&o, b->signature, key) != 0) {
         return fsm_refuse(
-            x, -ERR_DENIED,
+            x, -ERR_DENIED, WHY(local_admin_signature_invalid),
             "only the platform owner changes who administers: this is not signed with "
             "the root key of the cluster");
     }
     if (b->seq != (uint64_t)seq + 1) {
-        return fsm_refuse(x, -ERR_CONFLICT, "this order was used, or another one came first");
+        return fsm_refuse(x, -ERR_CONFLICT, WHY(local_admin_order_stale),
+                          "this order was used, or another one came first");
     }
     x->actor_kind = blob_str(ACTOR_OWNER); /* whoever typed it */
     return 0;
@@ -50,7 +51,7 @@ static int check_somebody(struct fsm_ctx *x)
     db_done(st);
     return rc < 0  ? rc
            : found ? 0
-                   : fsm_refuse(x, -ERR_CONFLICT,
+                   : fsm_refuse(x, -ERR_CONFLICT, WHY(cluster_admin_would_be_missing),
                                 "nobody could administer afterwards: `rap user create NAME --role "
                                 "cluster_admin`, and they `rap login https://AUTHORITY` first");
 }
@@ -74,8 +75,9 @@ int fsm_local_admin(struct fsm_ctx *x, const struct local_admin *b)
     int64_t ended = 0;
     int rc = local_settings_get(x->db, x->v->level, &held);
     if (rc == 0 && held.read_only == b->read_only) {
-        return fsm_refuse(x, -ERR_DECIDED, "local administration is %s already",
-                          b->read_only ? "read-only" : "full");
+        return fsm_refuse(
+            x, -ERR_DECIDED, WHY(local_admin_unchanged, b->read_only ? "read-only" : "full"),
+            "local administration is %s already", b->read_only ? "read-only" : "full");
     }
     rc = rc != 0 ? rc : check_order(x, b, held.seq);
     rc = rc != 0 || !b->read_only ? rc : check_somebody(x);

@@ -69,11 +69,11 @@ int fsm_organization_set(struct fsm_ctx *x, const struct organization_set *b)
         return had;
     }
     if (b->test_telemetry > SWITCH_ON) {
-        return fsm_refuse(x, -ERR_INVALID, "a switch is on or off");
+        return fsm_refuse(x, -ERR_INVALID, WHY(switch_value_invalid), "a switch is on or off");
     }
     /* Those of before may have been called anything. */
     if (had == 0 && !text_is_name(id, strlen(id))) {
-        return fsm_refuse(x, -ERR_INVALID,
+        return fsm_refuse(x, -ERR_INVALID, WHY(organization_id_invalid),
                           "an organization is 1 to 63 of a-z, 0-9 and -, with no - at either end;"
                           " --name is for what people call it");
     }
@@ -117,7 +117,7 @@ int fsm_organization_delete(struct fsm_ctx *x, const struct organization_delete 
     int rc = exists(x, id);
     if (rc != 1) {
         return rc < 0 ? rc
-                      : fsm_refuse(x, -ERR_NOT_FOUND,
+                      : fsm_refuse(x, -ERR_NOT_FOUND, WHY(organization_not_found, id),
                                    "there is no organization %s: see `rap organization list`", id);
     }
     for (size_t i = 0; i < ARRAY_SIZE(uses); i++) {
@@ -125,10 +125,11 @@ int fsm_organization_delete(struct fsm_ctx *x, const struct organization_delete 
         db_bind_text(st, id);
         rc = fsm_exists(st);
         if (rc != 0) {
-            return rc < 0
-                       ? rc
-                       : fsm_refuse(x, -ERR_CONFLICT, "organization %s has a %s: see `rap %s list`",
-                                    id, uses[i].what, uses[i].what);
+            return rc < 0 ? rc
+                          : fsm_refuse(x, -ERR_CONFLICT,
+                                       WHY(organization_not_empty, id, uses[i].what, uses[i].what),
+                                       "organization %s has a %s: see `rap %s list`", id,
+                                       uses[i].what, uses[i].what);
         }
     }
     rc = fsm_held(x, "organization", id, id);
@@ -146,6 +147,7 @@ int fsm_organization_delete(struct fsm_ctx *x, const struct organization_delete 
 
 ROWS(organizations,
      .find = {.noun = "organization",
+              .reason = "organization_not_found",
               .list = "rap organization list",
               .by_id = "SELECT id FROM organizations WHERE id = ?",
               .by_name = "SELECT id FROM organizations WHERE id = ?",

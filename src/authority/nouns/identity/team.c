@@ -28,9 +28,9 @@ static int get_team(struct fsm_ctx *x, const struct uuid *id, struct team *ret)
         (void)snprintf(ret->name, sizeof ret->name, "%s", db_col_text(st, "name"));
     }
     db_done(st);
-    return rc == 0
-               ? fsm_refuse(x, -ERR_NOT_FOUND, "there is no team %s: see `rap team list`", ret->id)
-               : (rc < 0 ? rc : 0);
+    return rc == 0 ? fsm_refuse(x, -ERR_NOT_FOUND, WHY(team_not_found, ret->id),
+                                "there is no team %s: see `rap team list`", ret->id)
+                   : (rc < 0 ? rc : 0);
 }
 
 static int judge_create(struct prepare *p, const void *body)
@@ -51,15 +51,16 @@ static int feed(struct fsm_ctx *x, const char *team, const struct team_create *b
     char idp[UUID_TEXT_MAX];
     if (uuid_is_nil(&b->idp_id)) {
         return b->idp_group.len == 0 ? 0
-                                     : fsm_refuse(x, -ERR_INVALID, "a group of which provider?");
+                                     : fsm_refuse(x, -ERR_INVALID, WHY(team_idp_required),
+                                                  "a group of which provider?");
     }
     struct db_stmt *st = db_prepare(x->db, "SELECT 1 FROM idps WHERE id = ?");
     db_bind_text(st, fsm_id(&b->idp_id, idp));
     int rc = fsm_exists(st);
     if (rc <= 0) {
         return rc < 0 ? rc
-                      : fsm_refuse(x, -ERR_NOT_FOUND, "there is no provider %s: see `rap idp list`",
-                                   idp);
+                      : fsm_refuse(x, -ERR_NOT_FOUND, WHY(idp_not_found, idp),
+                                   "there is no provider %s: see `rap idp list`", idp);
     }
     st = db_prepare(x->db, "UPDATE teams SET idp_id = ?, idp_group = ? WHERE id = ?");
     db_bind_text(st, idp);
@@ -77,22 +78,24 @@ int fsm_team_create(struct fsm_ctx *x, const struct team_create *b)
     char id[UUID_TEXT_MAX];
     int64_t count = 0;
     if (!text_is_name((const char *)b->name.data, b->name.len)) {
-        return fsm_refuse(x, -ERR_INVALID,
+        return fsm_refuse(x, -ERR_INVALID, WHY(team_name_invalid),
                           "a team name is 1 to 63 of a-z, 0-9 and -, with no - at either end");
     }
     struct db_stmt *st = db_prepare(x->db, "SELECT 1 FROM teams WHERE name = ?");
     db_bind_textn(st, (const char *)b->name.data, b->name.len);
     int rc = fsm_exists(st);
     if (rc == 1) {
-        return fsm_refuse(x, -ERR_NAME_TAKEN, "there is a team %.*s already", (int)b->name.len,
-                          (const char *)b->name.data);
+        return fsm_refuse(
+            x, -ERR_NAME_TAKEN, WHY(team_name_taken, (int)b->name.len, (const char *)b->name.data),
+            "there is a team %.*s already", (int)b->name.len, (const char *)b->name.data);
     }
     rc = rc < 0 ? rc : fsm_one_int(db_prepare(x->db, "SELECT count(*) FROM teams"), &count);
     if (rc < 0) {
         return rc;
     }
     if (count >= TEAMS_MAX) {
-        return fsm_refuse(x, -ERR_TOO_LARGE, "there are %d teams: delete one first", TEAMS_MAX);
+        return fsm_refuse(x, -ERR_TOO_LARGE, WHY(team_limit_reached, TEAMS_MAX),
+                          "there are %d teams: delete one first", TEAMS_MAX);
     }
     st = db_prepare(x->db,
                     "INSERT INTO teams (id, cluster_id, name, created_by_user_id, created_at)"
@@ -155,7 +158,7 @@ static int join(struct fsm_ctx *x, const struct team *t, const char *user, bool 
         return rc;
     }
     if (count >= TEAM_MEMBERS_MAX) {
-        return fsm_refuse(x, -ERR_TOO_LARGE,
+        return fsm_refuse(x, -ERR_TOO_LARGE, WHY(team_member_limit_reached, TEAM_MEMBERS_MAX),
                           "teams have %d members together: take somebody out first",
                           TEAM_MEMBERS_MAX);
     }
@@ -189,8 +192,8 @@ int fsm_team_member(struct fsm_ctx *x, const struct team_member *b)
     rc = fsm_exists(st);
     if (rc <= 0) {
         return rc < 0 ? rc
-                      : fsm_refuse(x, -ERR_NOT_FOUND, "there is no user %s: see `rap user list`",
-                                   user);
+                      : fsm_refuse(x, -ERR_NOT_FOUND, WHY(user_not_found, user),
+                                   "there is no user %s: see `rap user list`", user);
     }
     st = db_prepare(x->db, "SELECT 1 FROM team_members WHERE team_id = ? AND user_id = ?");
     db_bind_text(st, t.id);
@@ -200,8 +203,10 @@ int fsm_team_member(struct fsm_ctx *x, const struct team_member *b)
         return rc;
     }
     if ((rc == 1) != b->removed) {
-        return fsm_refuse(x, -ERR_DECIDED, "they are %s team %s",
-                          b->removed ? "not in" : "already in", t.name);
+        return fsm_refuse(
+            x, -ERR_DECIDED,
+            WHY(team_membership_unchanged, b->removed ? "not in" : "already in", t.name),
+            "they are %s team %s", b->removed ? "not in" : "already in", t.name);
     }
     rc = b->removed ? leave(x, &t, user) : join(x, &t, user, false);
     return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_TEAM " WHERE t.id = ?", t.id);
@@ -331,6 +336,7 @@ int fsm_team_delete(struct fsm_ctx *x, const struct team_delete *b)
 
 ROWS(teams,
      .find = {.noun = "team",
+              .reason = "team_not_found",
               .list = "rap team list",
               QUERY_IDS("teams", "id"),
               .by_name = "SELECT id FROM teams WHERE name = ?",

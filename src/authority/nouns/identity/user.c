@@ -23,9 +23,9 @@ static int get_user(struct fsm_ctx *x, const struct uuid *user_id, struct user_r
         ret->disabled = strcmp(db_col_text(st, "status"), "disabled") == 0;
     }
     db_done(st);
-    return rc == 0
-               ? fsm_refuse(x, -ERR_NOT_FOUND, "there is no user %s: see `rap user list`", ret->id)
-               : (rc < 0 ? rc : fsm_person_may_touch(x, ret->id));
+    return rc == 0 ? fsm_refuse(x, -ERR_NOT_FOUND, WHY(user_not_found, ret->id),
+                                "there is no user %s: see `rap user list`", ret->id)
+                   : (rc < 0 ? rc : fsm_person_may_touch(x, ret->id));
 }
 
 static int audit_user(struct fsm_ctx *x, const char *event, const struct user_row *u,
@@ -102,7 +102,7 @@ static int find_reach(struct fsm_ctx *x, const struct user_row *u, struct blob o
     db_done(st);
     return rc < 0       ? rc
            : count == 1 ? 0
-                        : fsm_refuse(x, -ERR_DENIED,
+                        : fsm_refuse(x, -ERR_DENIED, WHY(user_in_multiple_organizations, u->login),
                                      "%s belongs to several organizations: who administers the "
                                      "cluster makes a code for them",
                                      u->login);
@@ -118,11 +118,11 @@ static int insert_code(struct fsm_ctx *x, const struct user_row *u, struct blob 
     if (robot &&
         (expires_at_ms <= x->now_ms || expires_at_ms - x->now_ms > ROBOT_KEY_LIFE_MAX_MS)) {
         return fsm_refuse(
-            x, -ERR_INVALID,
+            x, -ERR_INVALID, WHY(service_account_ttl_invalid),
             "a robot's key lives between a moment and 366 days: choose another --ttl");
     }
     if (!robot && (expires_at_ms <= x->now_ms || expires_at_ms - x->now_ms > TOKEN_TTL_MAX_MS)) {
-        return fsm_refuse(x, -ERR_INVALID,
+        return fsm_refuse(x, -ERR_INVALID, WHY(login_code_ttl_invalid),
                           "a code lives between a moment and 30 days: choose another --ttl");
     }
     int rc = find_reach(x, u, organization, reach);
@@ -155,11 +155,11 @@ static int take_login(struct fsm_ctx *x, struct blob login, char ret[NAME_MAX_BY
 {
     const char *text = (const char *)login.data;
     if (x->v->level < LEVEL_29 && !text_is_name(text, login.len)) {
-        return fsm_refuse(x, -ERR_INVALID,
+        return fsm_refuse(x, -ERR_INVALID, WHY(user_name_invalid),
                           "a user name is 1 to 63 of a-z, 0-9 and -, with no - at either end");
     }
     if (!text_is_login(text, login.len)) {
-        return fsm_refuse(x, -ERR_INVALID,
+        return fsm_refuse(x, -ERR_INVALID, WHY_VARIANT(user_name_invalid, 2),
                           "a user name is 1 to 63 letters, digits and . _ - + @, with a letter or "
                           "digit at both ends, such as jane.doe@corp.example");
     }
@@ -173,7 +173,8 @@ static int insert_user(struct fsm_ctx *x, const struct user_row *u)
     int64_t count = 0;
     int rc = fsm_one_int(db_prepare(x->db, "SELECT count(*) FROM admin_users"), &count);
     if (rc >= 0 && count >= USERS_MAX) {
-        return fsm_refuse(x, -ERR_TOO_LARGE, "there are %d users: remove one first", USERS_MAX);
+        return fsm_refuse(x, -ERR_TOO_LARGE, WHY(user_limit_reached, USERS_MAX),
+                          "there are %d users: remove one first", USERS_MAX);
     }
     if (rc < 0) {
         return rc;
@@ -251,7 +252,7 @@ int fsm_user_create(struct fsm_ctx *x, const struct user_create *b)
     }
     rc = login_exists(x, u.login);
     if (rc == 1) {
-        return fsm_refuse(x, -ERR_NAME_TAKEN,
+        return fsm_refuse(x, -ERR_NAME_TAKEN, WHY(user_name_taken, u.login, u.login),
                           "there is a user %s already: `rap user code %s` makes a code for another "
                           "device",
                           u.login, u.login);
@@ -342,8 +343,9 @@ int fsm_user_set(struct fsm_ctx *x, const struct user_set *b)
     struct user_row u;
     int rc = get_user(x, &b->user_id, &u);
     if (rc == 0 && u.disabled == b->disabled) {
-        return fsm_refuse(x, -ERR_DECIDED, "user %s is %s already", u.login,
-                          b->disabled ? "disabled" : "active");
+        return fsm_refuse(x, -ERR_DECIDED,
+                          WHY(user_status_unchanged, u.login, b->disabled ? "disabled" : "active"),
+                          "user %s is %s already", u.login, b->disabled ? "disabled" : "active");
     }
     if (rc == 0) {
         struct db_stmt *st = db_prepare(
@@ -460,6 +462,7 @@ void user_by_login(struct fsm *f, const char *login, char ret[UUID_TEXT_MAX])
 
 ROWS(users,
      .find = {.noun = "user",
+              .reason = "user_not_found",
               .list = "rap user list",
               QUERY_IDS("admin_users", "id"),
               .by_name = "SELECT id FROM admin_users WHERE login = ?",

@@ -38,15 +38,17 @@ static int check_role(struct fsm_ctx *x, const struct user_role *b)
     if (!right_parse(b->role, &role) ||
         (role == RIGHT_RECORDING_VIEWER && x->v->level < LEVEL_29)) {
         return fsm_refuse(x, -ERR_ROLE_UNKNOWN,
+                          WHY(user_role_unknown, (int)b->role.len, (const char *)b->role.data),
                           "people have no role \"%.*s\": `rap help user role` lists them",
                           (int)b->role.len, (const char *)b->role.data);
     }
     if (in_cluster(role) != (b->organization_id.len == 0)) {
-        return fsm_refuse(x, -ERR_INVALID,
-                          in_cluster(role)
-                              ? "%s is a role in the cluster: leave --organization out"
-                              : "%s is a role in an organization: add --organization O",
-                          method_right_name(role));
+        const char *name = method_right_name(role);
+        return in_cluster(role)
+                   ? fsm_refuse(x, -ERR_INVALID, WHY(user_role_is_cluster_wide, name),
+                                "%s is a role in the cluster: leave --organization out", name)
+                   : fsm_refuse(x, -ERR_INVALID, WHY(user_role_requires_organization, name),
+                                "%s is a role in an organization: add --organization O", name);
     }
     return 0;
 }
@@ -80,14 +82,16 @@ int fsm_role_bind(struct fsm_ctx *x, const char *user_id, const struct user_role
     }
     rc = fsm_exists(find_binding(x, user_id, b));
     if (rc == 1) {
-        return fsm_refuse(x, -ERR_EXISTS, "they have that role already");
+        return fsm_refuse(x, -ERR_EXISTS, WHY(user_role_already_assigned),
+                          "they have that role already");
     }
     struct db_stmt *st = db_prepare(x->db,
                                     "SELECT count(*) FROM admin_role_bindings WHERE user_id = ?");
     db_bind_text(st, user_id);
     rc = rc < 0 ? rc : fsm_one_int(st, &count);
     if (rc >= 0 && count >= ROLES_MAX) {
-        return fsm_refuse(x, -ERR_TOO_LARGE, "a user has at most %d roles", ROLES_MAX);
+        return fsm_refuse(x, -ERR_TOO_LARGE, WHY(user_role_limit_reached, ROLES_MAX),
+                          "a user has at most %d roles", ROLES_MAX);
     }
     rc = rc < 0 ? rc : fsm_organization_named(x, b->organization_id);
     if (rc < 0) {
@@ -151,9 +155,9 @@ int fsm_user_role(struct fsm_ctx *x, const struct user_role *b)
     db_bind_text(st, fsm_id(&b->user_id, id));
     int rc = fsm_exists(st);
     if (rc <= 0) {
-        return rc < 0
-                   ? rc
-                   : fsm_refuse(x, -ERR_NOT_FOUND, "there is no user %s: see `rap user list`", id);
+        return rc < 0 ? rc
+                      : fsm_refuse(x, -ERR_NOT_FOUND, WHY(user_not_found, id),
+                                   "there is no user %s: see `rap user list`", id);
     }
     if (!uuid_is_nil(&b->binding_id)) {
         rc = may_take_in(x, id);
@@ -164,7 +168,9 @@ int fsm_user_role(struct fsm_ctx *x, const struct user_role *b)
     rc = rc != 0 ? rc : fsm_person_may_give(x, b->role, b->organization_id);
     rc = rc != 0 ? rc : fsm_exists(find_binding(x, id, b));
     if (rc <= 0) {
-        return rc < 0 ? rc : fsm_refuse(x, -ERR_NOT_FOUND, "they do not have that role");
+        return rc < 0 ? rc
+                      : fsm_refuse(x, -ERR_NOT_FOUND, WHY(user_role_not_assigned),
+                                   "they do not have that role");
     }
     rc = fsm_each(x, find_binding(x, id, b), "DELETE FROM admin_role_bindings WHERE id = ?");
     rc = rc != 0 ? rc : audit_role(x, "user_role_removed", id, b->role, b->organization_id);

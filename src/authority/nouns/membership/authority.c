@@ -80,15 +80,17 @@ static int add_checks(struct fsm_ctx *x, const struct authority_add *b, const st
 {
     char issuer[HEX32];
     if (n->authority[0] != '\0') {
-        return fsm_refuse(x, -ERR_EXISTS, "node %s is an authority already (%s)", n->name,
-                          n->authority);
+        return fsm_refuse(x, -ERR_EXISTS, WHY(node_already_authority, n->name, n->authority),
+                          "node %s is an authority already (%s)", n->name, n->authority);
     }
     if (!blob_equal(cert->issuer_der, b->issuer_der)) {
-        return fsm_refuse(x, -ERR_BAD_CERT, "the leaf of %s is not under its own CA", n->name);
+        return fsm_refuse(x, -ERR_BAD_CERT, WHY(authority_certificate_issuer_mismatch, n->name),
+                          "the leaf of %s is not under its own CA", n->name);
     }
     int rc = fsm_is_banned(x, fsm_hex(b->issuer_fingerprint, issuer));
     if (rc == 1) {
-        return fsm_refuse(x, -ERR_KEY_REVOKED, "the key of this CA was revoked: make a new one");
+        return fsm_refuse(x, -ERR_KEY_REVOKED, WHY(ca_key_revoked),
+                          "the key of this CA was revoked: make a new one");
     }
     if (rc < 0) {
         return rc;
@@ -98,7 +100,8 @@ static int add_checks(struct fsm_ctx *x, const struct authority_add *b, const st
     db_bind_text(st, issuer);
     rc = fsm_exists(st);
     if (rc == 1) {
-        return fsm_refuse(x, -ERR_KEY_KNOWN, "another authority has this CA key");
+        return fsm_refuse(x, -ERR_KEY_KNOWN, WHY(ca_key_in_use),
+                          "another authority has this CA key");
     }
     int64_t present = 0;
     if (rc == 0) {
@@ -106,8 +109,8 @@ static int add_checks(struct fsm_ctx *x, const struct authority_add *b, const st
                            &present);
     }
     if (rc == 0 && present >= AUTHORITIES_MAX) {
-        return fsm_refuse(x, -ERR_TOO_LARGE, "there are %d authorities: remove one first",
-                          AUTHORITIES_MAX);
+        return fsm_refuse(x, -ERR_TOO_LARGE, WHY(authority_limit_reached, AUTHORITIES_MAX),
+                          "there are %d authorities: remove one first", AUTHORITIES_MAX);
     }
     return rc;
 }
@@ -159,7 +162,7 @@ int fsm_authority_get(struct fsm_ctx *x, const struct uuid *id, struct fsm_node 
     struct fsm_node n;
     int rc = fsm_node_get(x, id, &n);
     if (rc == 0 && (n.authority[0] == '\0' || strcmp(n.authority, "removed") == 0)) {
-        return fsm_refuse(x, -ERR_NOT_FOUND,
+        return fsm_refuse(x, -ERR_NOT_FOUND, WHY(authority_not_found, n.name),
                           "node %s is not an authority: see `rap authority list`", n.name);
     }
     if (rc == 0) {
@@ -176,8 +179,8 @@ static int keep_a_voter(struct fsm_ctx *x, const struct fsm_node *n)
     }
     int rc = voters(x, &count);
     if (rc == 0 && count <= 1) {
-        return fsm_refuse(x, -ERR_LAST_VOTER, "%s is the last voter: add another authority first",
-                          n->name);
+        return fsm_refuse(x, -ERR_LAST_VOTER, WHY(last_voter, n->name),
+                          "%s is the last voter: add another authority first", n->name);
     }
     return rc;
 }
@@ -219,8 +222,9 @@ int fsm_authority_vote(struct fsm_ctx *x, const struct authority_vote *b)
     int rc = fsm_authority_get(x, &b->node_id, &n);
     rc = rc != 0 ? rc : is_to_vote(x, n.id, &votes);
     if (rc == 0 && votes == b->votes) {
-        return fsm_refuse(x, -ERR_DECIDED, "authority %s is %s already", n.name,
-                          votes ? "to vote" : "demoted");
+        return fsm_refuse(x, -ERR_DECIDED,
+                          WHY(authority_vote_unchanged, n.name, votes ? "to vote" : "demoted"),
+                          "authority %s is %s already", n.name, votes ? "to vote" : "demoted");
     }
     if (rc == 0 && !b->votes) {
         rc = keep_a_voter(x, &n);
@@ -253,8 +257,9 @@ int fsm_authority_status(struct fsm_ctx *x, const struct authority_status *b)
         return rc;
     }
     if (!move_allowed(n.authority, to)) {
-        return fsm_refuse(x, -ERR_CONFLICT, "authority %s cannot go from %s to %s", n.name,
-                          n.authority, to);
+        return fsm_refuse(x, -ERR_CONFLICT,
+                          WHY(authority_status_transition_invalid, n.name, n.authority, to),
+                          "authority %s cannot go from %s to %s", n.name, n.authority, to);
     }
     bool votes = true;
     if (strcmp(to, voter) != 0) {
@@ -262,13 +267,15 @@ int fsm_authority_status(struct fsm_ctx *x, const struct authority_status *b)
         if (rc == 0 && x->v->level >= LEVEL_29 && strcmp(n.authority, voter) == 0) {
             rc = is_to_vote(x, n.id, &votes);
             if (rc == 0 && votes) {
-                return fsm_refuse(x, -ERR_DENIED, "only people take its vote from %s", n.name);
+                return fsm_refuse(x, -ERR_DENIED, WHY(authority_demotion_requires_admin, n.name),
+                                  "only people take its vote from %s", n.name);
             }
         }
     } else if (x->v->level >= LEVEL_VOTES) {
         rc = is_to_vote(x, n.id, &votes);
         if (rc == 0 && !votes) {
-            return fsm_refuse(x, -ERR_CONFLICT, "authority %s was demoted", n.name);
+            return fsm_refuse(x, -ERR_CONFLICT, WHY(authority_demoted, n.name),
+                              "authority %s was demoted", n.name);
         }
         rc = rc != 0 ? rc : fsm_authority_waits(x, n.id, false);
     }
@@ -346,7 +353,8 @@ int fsm_authority_expire(struct fsm_ctx *x, const struct authority_expire *b)
     struct fsm_node n;
     int64_t since = 0;
     if (x->v->level >= LEVEL_29) {
-        return fsm_refuse(x, -ERR_DENIED, "only people remove an authority");
+        return fsm_refuse(x, -ERR_DENIED, WHY(authority_removal_requires_admin),
+                          "only people remove an authority");
     }
     int rc = fsm_authority_get(x, &b->node_id, &n);
     if (rc != 0) {
@@ -361,7 +369,8 @@ int fsm_authority_expire(struct fsm_ctx *x, const struct authority_expire *b)
     }
     if (since == 0 || x->now_ms - since < AUTHORITY_WAIT_MAX_MS ||
         strcmp(n.authority, voter) == 0) {
-        return fsm_refuse(x, -ERR_CONFLICT, "authority %s has time to catch up", n.name);
+        return fsm_refuse(x, -ERR_CONFLICT, WHY(authority_catch_up_not_expired, n.name),
+                          "authority %s has time to catch up", n.name);
     }
     return take_out(x, &n, blob_str("never caught up"));
 }
@@ -411,6 +420,7 @@ bool authority_next(struct db_stmt *st, struct authority_row *ret)
 
 ROWS(authorities,
      .find = {.noun = "authority",
+              .reason = "authority_not_found",
               .list = "rap authority list",
               QUERY_IDS("cluster_authorities", "node_id"),
               .by_name = "SELECT n.id FROM nodes n JOIN cluster_authorities a ON a.node_id = n.id"

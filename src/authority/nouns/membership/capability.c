@@ -8,6 +8,7 @@
 struct membership_of_set {
     const char *have, *put, *drop; /* SQL; ?1 the word, put: ?2 cluster, ?3 time */
     const char *word_in, *word_out;
+    const char *old_in, *old_out; /* the same words, frozen */
 };
 
 static int set_member(struct fsm_ctx *x, const struct membership_of_set *s, struct blob word,
@@ -20,8 +21,11 @@ static int set_member(struct fsm_ctx *x, const struct membership_of_set *s, stru
         return rc;
     }
     if ((rc == 1) == in) {
-        return fsm_refuse(x, -ERR_DECIDED, "%.*s is %s already", (int)word.len,
-                          (const char *)word.data, in ? s->word_in : s->word_out);
+        return fsm_refuse(x, -ERR_DECIDED,
+                          WHY(policy_unchanged, (int)word.len, (const char *)word.data,
+                              in ? s->old_in : s->old_out),
+                          "%.*s is %s already", (int)word.len, (const char *)word.data,
+                          in ? s->word_in : s->word_out);
     }
     st = db_prepare(x->db, in ? s->put : s->drop);
     db_bind_textn(st, (const char *)word.data, word.len);
@@ -57,9 +61,15 @@ int fsm_role_require(struct fsm_ctx *x, const struct role_require *b)
     static const struct membership_of_set roles = {
         "SELECT 1 FROM required_roles WHERE role = ?",
         "INSERT INTO required_roles (role, cluster_id, created_at) VALUES (?, ?, ?)",
-        "DELETE FROM required_roles WHERE role = ?", "required", "not required"};
+        "DELETE FROM required_roles WHERE role = ?",
+        "required",
+        "not required",
+        OLD_word_required,
+        OLD_word_not_required};
     if (!role_is_known(b->role)) {
-        return fsm_refuse(x, -ERR_ROLE_UNKNOWN, "there is no role \"%.*s\"", (int)b->role.len,
+        return fsm_refuse(x, -ERR_ROLE_UNKNOWN,
+                          WHY(node_role_unknown, (int)b->role.len, (const char *)b->role.data),
+                          "there is no role \"%.*s\"", (int)b->role.len,
                           (const char *)b->role.data);
     }
     int rc = set_member(x, &roles, b->role, b->required);
@@ -108,6 +118,8 @@ int fsm_capability_verify(struct fsm_ctx *x, const struct capability_verify *b)
     rc = db_run(st);
     if (rc == 0 && db_changes(x->db) == 0) {
         return fsm_refuse(x, -ERR_CAPABILITY,
+                          WHY(capability_not_reported, n.name, (int)b->capability.len,
+                              (const char *)b->capability.data),
                           "node %s does not report %.*s: what it reports is the upper bound",
                           n.name, (int)b->capability.len, (const char *)b->capability.data);
     }
@@ -127,11 +139,17 @@ int fsm_capability_policy(struct fsm_ctx *x, const struct capability_policy *b)
     static const struct membership_of_set policies = {
         "SELECT 1 FROM capability_policies WHERE capability = ?",
         "INSERT INTO capability_policies (capability, cluster_id, created_at) VALUES (?, ?, ?)",
-        "DELETE FROM capability_policies WHERE capability = ?", "verified automatically",
-        "verified by hand"};
+        "DELETE FROM capability_policies WHERE capability = ?",
+        "verified automatically",
+        "verified by hand",
+        OLD_word_verified_automatically,
+        OLD_word_verified_manually};
     if (!capability_is_known(b->capability)) {
-        return fsm_refuse(x, -ERR_INVALID, "there is no capability \"%.*s\"",
-                          (int)b->capability.len, (const char *)b->capability.data);
+        return fsm_refuse(
+            x, -ERR_INVALID,
+            WHY(capability_unknown, (int)b->capability.len, (const char *)b->capability.data),
+            "there is no capability \"%.*s\"", (int)b->capability.len,
+            (const char *)b->capability.data);
     }
     int rc = set_member(x, &policies, b->capability, b->automatic);
     if (rc == 0 && b->automatic) {

@@ -66,8 +66,8 @@ static int first_issuer(struct fsm_ctx *x, const struct cluster_init *b,
     }
     struct errmsg em = ERRMSG_INIT;
     if (pki_cert_parse(cert->issuer_der, &issuer, &em) != 0) {
-        return fsm_refuse(x, -ERR_BAD_CERT, "the issuing CA certificate is not readable: %s",
-                          em.text);
+        return fsm_refuse(x, -ERR_BAD_CERT, WHY(ca_certificate_malformed, em.old),
+                          "the issuing CA certificate is not readable: %s", em.text);
     }
     memcpy(ret, issuer.fingerprint, PKI_HASH_BYTES);
     return 0;
@@ -111,10 +111,11 @@ COMMAND_OF_NOBODY(cluster_init);
 int fsm_cluster_init(struct fsm_ctx *x, const struct cluster_init *b)
 {
     if (x->v->cluster_id[0] != '\0') {
-        return fsm_refuse(x, -ERR_EXISTS, "this log holds cluster %s already", x->v->cluster_id);
+        return fsm_refuse(x, -ERR_EXISTS, WHY(cluster_already_initialized, x->v->cluster_id),
+                          "this log holds cluster %s already", x->v->cluster_id);
     }
     if (!text_is_name((const char *)b->name.data, b->name.len)) {
-        return fsm_refuse(x, -ERR_INVALID,
+        return fsm_refuse(x, -ERR_INVALID, WHY(cluster_name_invalid),
                           "a cluster name is 1 to 63 of a-z, 0-9 and -, with no - at either end");
     }
     struct cmd_cert cert;
@@ -155,13 +156,14 @@ int fsm_cluster_update(struct fsm_ctx *x, const struct cluster_update *b)
 {
     int rc = fsm_switch(x, b->test_telemetry);
     if (rc == 0 && b->name.len > 0 && !text_is_name((const char *)b->name.data, b->name.len)) {
-        rc = fsm_refuse(x, -ERR_INVALID,
+        rc = fsm_refuse(x, -ERR_INVALID, WHY(cluster_name_invalid),
                         "a cluster name is 1 to 63 of a-z, 0-9 and -, with no - at either end");
     }
     if (rc == 0 && b->heartbeat_sample_ms != 0 &&
         (b->heartbeat_sample_ms < HEARTBEAT_SAMPLE_MIN_MS ||
          b->heartbeat_sample_ms > HEARTBEAT_SAMPLE_MAX_MS)) {
-        rc = fsm_refuse(x, -ERR_INVALID, "heartbeats are sampled every 1s to 24h");
+        rc = fsm_refuse(x, -ERR_INVALID, WHY(heartbeat_sample_interval_invalid),
+                        "heartbeats are sampled every 1s to 24h");
     }
     if (rc != 0) {
         return rc;

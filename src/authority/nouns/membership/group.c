@@ -31,7 +31,8 @@ static int get_group(struct fsm_ctx *x, const char *id, struct group *ret)
     }
     db_done(st);
     if (rc == 0) {
-        return fsm_refuse(x, -ERR_NOT_FOUND, "there is no group %s: see `rap group list`", id);
+        return fsm_refuse(x, -ERR_NOT_FOUND, WHY(group_not_found, id),
+                          "there is no group %s: see `rap group list`", id);
     }
     return rc < 0 ? rc : 0;
 }
@@ -60,7 +61,8 @@ static int check_place(struct fsm_ctx *x, const char *moving, const char *parent
     (void)snprintf(at, sizeof at, "%s", parent);
     for (; at[0] != '\0'; depth++) {
         if (strcmp(at, moving) == 0) {
-            return fsm_refuse(x, -ERR_CONFLICT, "a group cannot be inside itself");
+            return fsm_refuse(x, -ERR_CONFLICT, WHY(group_cycle),
+                              "a group cannot be inside itself");
         }
         int rc = get_group(x, at, &g);
         if (rc != 0) {
@@ -70,13 +72,14 @@ static int check_place(struct fsm_ctx *x, const char *moving, const char *parent
     }
     return depth <= GROUP_DEPTH_MAX
                ? 0
-               : fsm_refuse(x, -ERR_TOO_LARGE, "groups nest at most %d deep", GROUP_DEPTH_MAX);
+               : fsm_refuse(x, -ERR_TOO_LARGE, WHY(group_nesting_too_deep, GROUP_DEPTH_MAX),
+                            "groups nest at most %d deep", GROUP_DEPTH_MAX);
 }
 
 static int check_name(struct fsm_ctx *x, struct blob name, const char *parent, const char *own)
 {
     if (!text_is_name((const char *)name.data, name.len)) {
-        return fsm_refuse(x, -ERR_INVALID,
+        return fsm_refuse(x, -ERR_INVALID, WHY(group_name_invalid),
                           "a group name is 1 to 63 of a-z, 0-9 and -, with no - at either end");
     }
     struct db_stmt *st = db_prepare(x->db,
@@ -86,8 +89,10 @@ static int check_name(struct fsm_ctx *x, struct blob name, const char *parent, c
     db_bind_textn(st, (const char *)name.data, name.len);
     db_bind_text(st, own);
     int rc = fsm_exists(st);
-    return rc == 1 ? fsm_refuse(x, -ERR_NAME_TAKEN, "there is a group %.*s there already",
-                                (int)name.len, (const char *)name.data)
+    return rc == 1 ? fsm_refuse(x, -ERR_NAME_TAKEN,
+                                WHY(group_name_taken, (int)name.len, (const char *)name.data),
+                                "there is a group %.*s there already", (int)name.len,
+                                (const char *)name.data)
                    : rc;
 }
 
@@ -136,7 +141,8 @@ int fsm_group_create(struct fsm_ctx *x, const struct group_create *b)
         return rc;
     }
     if (count >= GROUPS_MAX) {
-        return fsm_refuse(x, -ERR_TOO_LARGE, "there are %d groups: delete one first", GROUPS_MAX);
+        return fsm_refuse(x, -ERR_TOO_LARGE, WHY(group_limit_reached, GROUPS_MAX),
+                          "there are %d groups: delete one first", GROUPS_MAX);
     }
     rc = check_place(x, id, parent, 1);
     if (rc == 0) {
@@ -250,7 +256,7 @@ int fsm_group_delete(struct fsm_ctx *x, const struct group_delete *b)
         return rc;
     }
     if (inside > 0) {
-        return fsm_refuse(x, -ERR_CONFLICT,
+        return fsm_refuse(x, -ERR_CONFLICT, WHY(group_not_empty, g.name),
                           "group %s is not empty: move its groups and nodes elsewhere first",
                           g.name);
     }
@@ -308,6 +314,7 @@ int fsm_group_assign(struct fsm_ctx *x, const struct group_assign *b)
 
 ROWS(groups,
      .find = {.noun = "group",
+              .reason = "group_not_found",
               .list = "rap group list",
               QUERY_IDS("node_groups", "id"),
               .by_name = "SELECT id FROM node_groups WHERE name = ?",

@@ -62,7 +62,8 @@ int fsm_heartbeat_log(struct fsm_ctx *x, const struct heartbeat_log *b)
         rc = msg_decode(&heartbeat_sample_desc, MSG_STRICT, mp_get_bin(&r, SIZE_MAX), &s);
         if (rc != 0) {
             /* Not a reason to stop: whoever leads could then stop everybody. */
-            return fsm_refuse(x, -ERR_MALFORMED, "an observation does not decode");
+            return fsm_refuse(x, -ERR_MALFORMED, WHY(observation_malformed),
+                              "an observation does not decode");
         }
         struct db_stmt *st = db_prepare(x->db, "SELECT 1 FROM cluster_memberships WHERE node_id = ?"
                                                " AND membership_status = 'active'");

@@ -36,7 +36,8 @@ int fsm_node_get(struct fsm_ctx *x, const struct uuid *id, struct fsm_node *ret)
     }
     db_done(st);
     if (rc == 0) {
-        return fsm_refuse(x, -ERR_NOT_FOUND, "there is no node %s: see `rap node list`", text);
+        return fsm_refuse(x, -ERR_NOT_FOUND, WHY_VARIANT(node_not_found, 3, text),
+                          "there is no node %s: see `rap node list`", text);
     }
     return rc < 0 ? rc : 0;
 }
@@ -49,13 +50,13 @@ int fsm_node_get_active(struct fsm_ctx *x, const struct uuid *id, struct fsm_nod
         return rc;
     }
     if (n.enrolled && strcmp(n.membership, "disabled") == 0) {
-        return fsm_refuse(x, -ERR_SUSPENDED,
+        return fsm_refuse(x, -ERR_SUSPENDED, WHY(node_disabled, n.name, n.name),
                           "the membership of node %s is disabled: `rap node enable %s` first",
                           n.name, n.name);
     }
     if (!n.enrolled || strcmp(n.membership, "active") != 0) {
-        return fsm_refuse(x, -ERR_REVOKED, "node %s is not a member any more (%s)", n.name,
-                          n.membership);
+        return fsm_refuse(x, -ERR_REVOKED, WHY(node_not_member, n.name, n.membership),
+                          "node %s is not a member any more (%s)", n.name, n.membership);
     }
     *ret = n;
     return 0;
@@ -65,7 +66,8 @@ int fsm_node_is_actor(struct fsm_ctx *x, const struct fsm_node *n)
 {
     if (blob_equal(x->actor_kind, blob_str(ACTOR_NODE)) &&
         !blob_equal(x->actor_id, blob_str(n->id))) {
-        return fsm_refuse(x, -ERR_WRONG_NODE, "a node may only speak for itself");
+        return fsm_refuse(x, -ERR_WRONG_NODE, WHY(node_identity_mismatch),
+                          "a node may only speak for itself");
     }
     return 0;
 }
@@ -74,7 +76,7 @@ int fsm_name_free(struct fsm_ctx *x, struct blob name, const char *own_node,
                   const char *own_request)
 {
     if (!text_is_name((const char *)name.data, name.len)) {
-        return fsm_refuse(x, -ERR_INVALID,
+        return fsm_refuse(x, -ERR_INVALID, WHY(name_invalid),
                           "a name is 1 to 63 of a-z, 0-9 and -, with no - at either end");
     }
     struct db_stmt *st = db_prepare(x->db, "SELECT id FROM nodes WHERE name = ?1"
@@ -83,8 +85,10 @@ int fsm_name_free(struct fsm_ctx *x, struct blob name, const char *own_node,
     db_bind_text(st, own_node == NULL ? "" : own_node);
     int rc = fsm_exists(st);
     if (rc == 1) {
-        return fsm_refuse(x, -ERR_NAME_TAKEN, "a node named %.*s exists: choose another name",
-                          (int)name.len, (const char *)name.data);
+        return fsm_refuse(x, -ERR_NAME_TAKEN,
+                          WHY(node_name_taken, (int)name.len, (const char *)name.data),
+                          "a node named %.*s exists: choose another name", (int)name.len,
+                          (const char *)name.data);
     }
     if (rc < 0) {
         return rc;
@@ -96,6 +100,7 @@ int fsm_name_free(struct fsm_ctx *x, struct blob name, const char *own_node,
     rc = fsm_exists(st);
     if (rc == 1) {
         return fsm_refuse(x, -ERR_NAME_TAKEN,
+                          WHY(node_name_pending, (int)name.len, (const char *)name.data),
                           "another join request for the name %.*s is waiting: see `rap request "
                           "list`",
                           (int)name.len, (const char *)name.data);
@@ -212,7 +217,7 @@ static int room_for_disabled(struct fsm_ctx *x)
     int rc = x->v->level < LEVEL_29 ? 0 : fsm_disabled_room(x, &room);
     return rc != 0 ? rc
            : !room ? fsm_refuse(
-                         x, -ERR_TOO_LARGE,
+                         x, -ERR_TOO_LARGE, WHY(disabled_node_limit_reached, DISABLED_TOLD_MAX),
                          "%d members are disabled, as many as nodes can be told: `rap node revoke` "
                          "those that do not come back",
                          DISABLED_TOLD_MAX)
@@ -241,14 +246,17 @@ int fsm_membership_set(struct fsm_ctx *x, const struct membership_set *b)
     }
     bool disabled = strcmp(n.membership, "disabled") == 0;
     if (!n.enrolled) {
-        return fsm_refuse(x, -ERR_REVOKED, "node %s is revoked: it can only join anew", n.name);
+        return fsm_refuse(x, -ERR_REVOKED, WHY(node_revoked, n.name),
+                          "node %s is revoked: it can only join anew", n.name);
     }
     if (b->disabled == disabled) {
-        return fsm_refuse(x, -ERR_DECIDED, "the membership of %s is %s already", n.name,
+        return fsm_refuse(x, -ERR_DECIDED,
+                          WHY(node_membership_unchanged, n.name, disabled ? "disabled" : "active"),
+                          "the membership of %s is %s already", n.name,
                           disabled ? "disabled" : "active");
     }
     if (b->disabled && n.authority[0] != '\0' && strcmp(n.authority, "removed") != 0) {
-        return fsm_refuse(x, -ERR_CONFLICT,
+        return fsm_refuse(x, -ERR_CONFLICT, WHY(node_is_authority, n.name, n.name),
                           "node %s is an authority: use `rap authority remove %s` first", n.name,
                           n.name);
     }

@@ -111,11 +111,12 @@ int fsm_node_revoke(struct fsm_ctx *x, const struct node_revoke *b)
         return rc;
     }
     if (!n.enrolled) {
-        return fsm_refuse(x, -ERR_DECIDED, "node %s is revoked already", n.name);
+        return fsm_refuse(x, -ERR_DECIDED, WHY(node_already_revoked, n.name),
+                          "node %s is revoked already", n.name);
     }
     if (n.authority[0] != '\0' && strcmp(n.authority, "removed") != 0) {
         return fsm_refuse(
-            x, -ERR_CONFLICT,
+            x, -ERR_CONFLICT, WHY_VARIANT(node_is_authority, 2, n.name, n.name),
             "node %s is an authority: use `rap authority remove %s`, which revokes it", n.name,
             n.name);
     }
@@ -181,7 +182,7 @@ int fsm_node_remove(struct fsm_ctx *x, const struct node_remove *b)
         return rc;
     }
     if (n.enrolled) {
-        return fsm_refuse(x, -ERR_CONFLICT,
+        return fsm_refuse(x, -ERR_CONFLICT, WHY(node_still_enrolled, n.name, n.name),
                           "node %s is enrolled: use `rap node revoke %s --reason TEXT` first",
                           n.name, n.name);
     }
@@ -330,7 +331,8 @@ int fsm_node_health(struct fsm_ctx *x, const struct node_health *b)
     struct fsm_node n;
     struct reported old = {.health = ""};
     if (!health_is_known(b->health)) {
-        return fsm_refuse(x, -ERR_INVALID, "health is healthy, degraded, unhealthy or stale");
+        return fsm_refuse(x, -ERR_INVALID, WHY(node_health_invalid),
+                          "health is healthy, degraded, unhealthy or stale");
     }
     int rc = fsm_node_get_active(x, &b->node_id, &n);
     if (rc == 0) {
@@ -568,6 +570,7 @@ static int query_nodes_before(struct db *db, const struct query_args *args, stru
 
 ROWS(nodes,
      .find = {.noun = "node",
+              .reason = "node_not_found",
               .list = "rap node list",
               QUERY_IDS("nodes", "id"),
               .by_name = "SELECT id FROM nodes WHERE name = ? AND enrollment_status = 'enrolled'",

@@ -38,19 +38,27 @@ int place_read(struct fsm_ctx *x, struct blob text, struct place *ret)
     if (begins(text, "role:", &name)) {
         (void)snprintf(ret->kind, sizeof ret->kind, "role");
         text_copy(ret->ref, sizeof ret->ref, name);
-        return role_is_known(name) ? 0
-                                   : fsm_refuse(x, -ERR_ROLE_UNKNOWN, "there is no role \"%.*s\"",
-                                                (int)name.len, (const char *)name.data);
+        return role_is_known(name)
+                   ? 0
+                   : fsm_refuse(x, -ERR_ROLE_UNKNOWN,
+                                WHY(node_role_unknown, (int)name.len, (const char *)name.data),
+                                "there is no role \"%.*s\"", (int)name.len,
+                                (const char *)name.data);
     }
     if (begins(text, "group:", &name)) {
         (void)snprintf(ret->kind, sizeof ret->kind, "group");
         rc = place_find_row(x, "SELECT id FROM node_groups WHERE name = ?1 OR id = ?1 LIMIT 2",
                             name, ret->ref);
-        return rc < 0   ? rc
-               : rc > 1 ? fsm_refuse(x, -ERR_AMBIGUOUS, "there are several groups %.*s: give an id",
-                                     (int)name.len, (const char *)name.data)
+        return rc < 0 ? rc
+               : rc > 1
+                   ? fsm_refuse(x, -ERR_AMBIGUOUS,
+                                WHY(group_name_ambiguous, (int)name.len, (const char *)name.data),
+                                "there are several groups %.*s: give an id", (int)name.len,
+                                (const char *)name.data)
                : rc == 1 ? 0
                          : fsm_refuse(x, -ERR_NOT_FOUND,
+                                      WHY_VARIANT(group_not_found, 2, (int)name.len,
+                                                  (const char *)name.data),
                                       "there is no group \"%.*s\": see `rap group list`",
                                       (int)name.len, (const char *)name.data);
     }
@@ -60,11 +68,12 @@ int place_read(struct fsm_ctx *x, struct blob text, struct place *ret)
         "SELECT n.id FROM nodes n JOIN cluster_memberships m ON m.node_id = n.id WHERE lower(?1) "
         "IN (n.name, n.id) AND n.enrollment_status = 'enrolled' AND n.device_id IS NULL LIMIT 2",
         name, ret->ref);
-    return rc < 0 ? rc
-           : rc == 1
-               ? 0
-               : fsm_refuse(x, -ERR_NOT_FOUND, "there is no host \"%.*s\": see `rap node list`",
-                            (int)name.len, (const char *)name.data);
+    return rc < 0    ? rc
+           : rc == 1 ? 0
+                     : fsm_refuse(x, -ERR_NOT_FOUND,
+                                  WHY(node_not_found, (int)name.len, (const char *)name.data),
+                                  "there is no host \"%.*s\": see `rap node list`", (int)name.len,
+                                  (const char *)name.data);
 }
 
 int place_read_all(struct fsm_ctx *x, const struct mp_list *texts, void *data,
@@ -77,7 +86,8 @@ int place_read_all(struct fsm_ctx *x, const struct mp_list *texts, void *data,
     for (uint32_t i = 0; rc == 0 && i < texts->count; i++) {
         struct place p;
         struct blob text = mp_get_str(&r, NAME_MAX_BYTES + 8);
-        rc = r.err != 0 ? fsm_refuse(x, -ERR_INVALID, "a place is longer than any name")
+        rc = r.err != 0 ? fsm_refuse(x, -ERR_INVALID, WHY(placement_name_too_long),
+                                     "a place is longer than any name")
                         : place_read(x, text, &p);
         rc = rc != 0 ? rc : take(x, data, i, &p);
     }

@@ -60,7 +60,7 @@ static int token_by_hash(struct fsm_ctx *x, struct blob hash, struct token *ret)
     }
     db_done(st);
     if (rc == 0) {
-        return fsm_refuse(x, -ERR_TOKEN_UNKNOWN,
+        return fsm_refuse(x, -ERR_TOKEN_UNKNOWN, WHY(token_unknown),
                           "this cluster gave out no such token: ask its admin for a new one");
     }
     return rc < 0 ? rc : 0;
@@ -84,32 +84,39 @@ static bool comes_from(const char *ranges, struct blob address)
 static int token_allows(struct fsm_ctx *x, const struct token *t, const struct join_submit *b)
 {
     if (t->revoked && !PLANTED("revoked_token_used")) {
-        return fsm_refuse(x, -ERR_TOKEN_REVOKED, "the token was revoked: ask for a new one");
+        return fsm_refuse(x, -ERR_TOKEN_REVOKED, WHY(token_revoked),
+                          "the token was revoked: ask for a new one");
     }
     if (t->expires_at <= x->now_ms && !PLANTED("expired_token_used")) {
-        return fsm_refuse(x, -ERR_TOKEN_EXPIRED, "the token has expired: ask for a new one");
+        return fsm_refuse(x, -ERR_TOKEN_EXPIRED, WHY(token_expired),
+                          "the token has expired: ask for a new one");
     }
     if (t->used_count >= t->max_uses && !PLANTED("token_overused")) {
-        return fsm_refuse(x, -ERR_TOKEN_USED,
+        return fsm_refuse(x, -ERR_TOKEN_USED, WHY(token_exhausted, (long long)t->max_uses),
                           "all %lld uses of the token are taken: ask for a "
                           "new one",
                           (long long)t->max_uses);
     }
     if (t->scope_name[0] != '\0' && !match_name(blob_str(t->scope_name), b->node_name)) {
-        return fsm_refuse(x, -ERR_TOKEN_SCOPE, "the token is for a node named %s", t->scope_name);
+        return fsm_refuse(x, -ERR_TOKEN_SCOPE, WHY(token_name_mismatch, t->scope_name),
+                          "the token is for a node named %s", t->scope_name);
     }
     if (t->scope_sources[0] != '\0' && !comes_from(t->scope_sources, b->source_address)) {
-        return fsm_refuse(x, -ERR_TOKEN_SCOPE, "the token is for hosts at %s, not at %.*s",
-                          t->scope_sources, (int)b->source_address.len,
-                          (const char *)b->source_address.data);
+        return fsm_refuse(x, -ERR_TOKEN_SCOPE,
+                          WHY(token_source_mismatch, t->scope_sources, (int)b->source_address.len,
+                              (const char *)b->source_address.data),
+                          "the token is for hosts at %s, not at %.*s", t->scope_sources,
+                          (int)b->source_address.len, (const char *)b->source_address.data);
     }
     struct mp_reader r;
     mp_reader_init(&r, b->requested_roles.raw);
     for (uint32_t i = 0; t->scope_roles[0] != '\0' && i < b->requested_roles.count; i++) {
         struct blob role = mp_get_str(&r, SIZE_MAX);
         if (!fsm_words_have(t->scope_roles, role)) {
-            return fsm_refuse(x, -ERR_TOKEN_SCOPE, "the token does not allow asking for role %.*s",
-                              (int)role.len, (const char *)role.data);
+            return fsm_refuse(x, -ERR_TOKEN_SCOPE,
+                              WHY(token_role_not_allowed, (int)role.len, (const char *)role.data),
+                              "the token does not allow asking for role %.*s", (int)role.len,
+                              (const char *)role.data);
         }
     }
     return 0;
@@ -121,7 +128,7 @@ static int key_is_new(struct fsm_ctx *x, const char *fingerprint)
     db_bind_text(st, fingerprint);
     int rc = fsm_exists(st);
     if (rc == 1) {
-        return fsm_refuse(x, -ERR_KEY_KNOWN,
+        return fsm_refuse(x, -ERR_KEY_KNOWN, WHY(node_key_in_use),
                           "this key belongs to an enrolled node: a host joins a cluster once");
     }
     return rc;
@@ -134,7 +141,7 @@ static int key_not_banned(struct fsm_ctx *x, const char *fingerprint)
         return 0;
     }
     if (rc == 1) {
-        return fsm_refuse(x, -ERR_KEY_REVOKED,
+        return fsm_refuse(x, -ERR_KEY_REVOKED, WHY_VARIANT(node_key_revoked, 2),
                           "this key was revoked and stays revoked: make a new "
                           "one by joining from an empty data directory");
     }
@@ -157,7 +164,7 @@ static int pending_of_key(struct fsm_ctx *x, const char *fingerprint, const stru
     }
     db_done(st);
     if (rc == 1 && !same) {
-        return fsm_refuse(x, -ERR_EXISTS,
+        return fsm_refuse(x, -ERR_EXISTS, WHY(join_request_already_pending, ret_id),
                           "a request with this key is waiting already, under another token: %s",
                           ret_id);
     }
@@ -234,11 +241,12 @@ static int submit_checks(struct fsm_ctx *x, const struct join_submit *b, const s
         return rc;
     }
     if (b->expires_at_ms <= x->now_ms) {
-        return fsm_refuse(x, -ERR_EXPIRED,
+        return fsm_refuse(x, -ERR_EXPIRED, WHY(join_request_expired),
                           "the request was over before it was recorded: try again");
     }
     if (x->v->pending_requests >= JOIN_PENDING_MAX) {
-        return fsm_refuse(x, -ERR_BUSY, "%d join requests are waiting: decide some, or try later",
+        return fsm_refuse(x, -ERR_BUSY, WHY(join_request_limit_reached, JOIN_PENDING_MAX),
+                          "%d join requests are waiting: decide some, or try later",
                           JOIN_PENDING_MAX);
     }
     return 0;
@@ -251,7 +259,8 @@ static int join_checks(struct fsm_ctx *x, const struct join_submit *b, struct ch
     uint8_t own[PKI_HASH_BYTES];
     pki_fingerprint(b->public_key.data, own);
     if (!blob_equal(b->fingerprint, blob_of(own, sizeof own))) {
-        return fsm_refuse(x, -ERR_FINGERPRINT, "the fingerprint is not that of the key");
+        return fsm_refuse(x, -ERR_FINGERPRINT, WHY(join_fingerprint_mismatch),
+                          "the fingerprint is not that of the key");
     }
     (void)fsm_hex(b->fingerprint, ret->fingerprint);
     int rc = token_by_hash(x, b->token_hash, &ret->token);
@@ -279,7 +288,12 @@ int fsm_check_join(struct fsm *f, const struct join_submit *b, int64_t now_ms, s
     struct checked_join s;
     char id[UUID_TEXT_MAX];
     int rc = join_checks(&x, b, &s, id);
-    return rc < 0 ? errmsg_set(em, rc, "%s", x.refused ? x.detail : err_text(rc)) : 0;
+    if (rc >= 0) {
+        return 0;
+    }
+    rc = errmsg_set(em, rc, "%s", x.refusal.reason != NULL ? x.refusal.text : err_text(rc));
+    errmsg_set_reason(em, x.refusal.reason);
+    return rc;
 }
 
 COMMAND_OF_NOBODY(join_submit, .alone = ALONE_NODE);
@@ -367,18 +381,19 @@ static int pending_join_get(struct fsm_ctx *x, const struct uuid *id, struct pen
     }
     db_done(st);
     if (rc == 0) {
-        return fsm_refuse(x, -ERR_NOT_FOUND, "there is no join request %s: see `rap request list`",
-                          text);
+        return fsm_refuse(x, -ERR_NOT_FOUND, WHY(join_request_not_found, text),
+                          "there is no join request %s: see `rap request list`", text);
     }
     if (rc < 0) {
         return rc;
     }
     if (strcmp(status, "pending") != 0 && !PLANTED("decided_twice")) {
-        return fsm_refuse(x, -ERR_DECIDED, "join request %s is %s already", text, status);
+        return fsm_refuse(x, -ERR_DECIDED, WHY(join_request_already_decided, text, status),
+                          "join request %s is %s already", text, status);
     }
     if (over) {
-        return fsm_refuse(x, -ERR_EXPIRED, "join request %s has expired: the host must join again",
-                          text);
+        return fsm_refuse(x, -ERR_EXPIRED, WHY_VARIANT(join_request_expired, 2, text),
+                          "join request %s has expired: the host must join again", text);
     }
     return 0;
 }
@@ -441,7 +456,7 @@ static int approve_checks(struct fsm_ctx *x, const struct pending_join *q,
 {
     if (!blob_equal(cert->public_key, blob_of(q->public_key, sizeof q->public_key)) &&
         !PLANTED("key_not_compared")) {
-        return fsm_refuse(x, -ERR_FINGERPRINT,
+        return fsm_refuse(x, -ERR_FINGERPRINT, WHY_VARIANT(certificate_key_mismatch, 2, q->id),
                           "the certificate is for another key than the request %s", q->id);
     }
     int rc = key_not_banned(x, q->fingerprint);
@@ -651,6 +666,7 @@ static int query_requests(struct db *db, const struct query_args *args, struct m
 
 ROWS(requests,
      .find = {.noun = "join request",
+              .reason = "join_request_not_found",
               .list = "rap request list",
               QUERY_IDS("node_join_requests", "id"),
               .by_name =

@@ -38,10 +38,11 @@ static int role_checks(struct fsm_ctx *x, const struct role_assign *b, const str
     int role_len = (int)b->role.len;
     const char *role = (const char *)b->role.data;
     if (!role_is_known(b->role)) {
-        return fsm_refuse(x, -ERR_ROLE_UNKNOWN, "there is no role \"%.*s\"", role_len, role);
+        return fsm_refuse(x, -ERR_ROLE_UNKNOWN, WHY(node_role_unknown, role_len, role),
+                          "there is no role \"%.*s\"", role_len, role);
     }
     if (blob_equal(b->role, blob_str("authority"))) {
-        return fsm_refuse(x, -ERR_DENIED,
+        return fsm_refuse(x, -ERR_DENIED, WHY(authority_role_not_assignable, n->name),
                           "the role authority needs the owner's key: use `rap authority add %s`",
                           n->name);
     }
@@ -53,8 +54,11 @@ static int role_checks(struct fsm_ctx *x, const struct role_assign *b, const str
         db_bind_text(st, capability);
         int rc = fsm_exists(st);
         if (rc == 0) {
-            return fsm_refuse(x, -ERR_CAPABILITY, "node %s does not report %s, which %.*s needs",
-                              n->name, capability, role_len, role);
+            return fsm_refuse(
+                x, -ERR_CAPABILITY,
+                WHY_VARIANT(capability_not_reported, 2, n->name, capability, role_len, role),
+                "node %s does not report %s, which %.*s needs", n->name, capability, role_len,
+                role);
         }
         if (rc < 0) {
             return rc;
@@ -68,8 +72,8 @@ static int role_checks(struct fsm_ctx *x, const struct role_assign *b, const str
     db_bind_textn(st, (const char *)b->organization_id.data, b->organization_id.len);
     int rc = fsm_exists(st);
     if (rc == 1) {
-        return fsm_refuse(x, -ERR_EXISTS, "node %s has the role %.*s already", n->name, role_len,
-                          role);
+        return fsm_refuse(x, -ERR_EXISTS, WHY(node_role_already_assigned, n->name, role_len, role),
+                          "node %s has the role %.*s already", n->name, role_len, role);
     }
     if (rc < 0) {
         return rc;
@@ -80,8 +84,8 @@ static int role_checks(struct fsm_ctx *x, const struct role_assign *b, const str
     db_bind_text(st, n->id);
     rc = fsm_one_int(st, &roles);
     if (rc == 1 && roles >= ROLES_MAX) {
-        return fsm_refuse(x, -ERR_TOO_LARGE, "node %s has %d roles: remove one first", n->name,
-                          ROLES_MAX);
+        return fsm_refuse(x, -ERR_TOO_LARGE, WHY(node_role_limit_reached, n->name, ROLES_MAX),
+                          "node %s has %d roles: remove one first", n->name, ROLES_MAX);
     }
     return rc < 0 ? rc : 0;
 }
@@ -169,7 +173,7 @@ int fsm_role_unassign(struct fsm_ctx *x, const struct role_unassign *b)
     }
     if (blob_equal(b->role, blob_str("authority")) && n.authority[0] != '\0' &&
         strcmp(n.authority, "removed") != 0) {
-        return fsm_refuse(x, -ERR_DENIED,
+        return fsm_refuse(x, -ERR_DENIED, WHY(authority_role_not_removable, n.name),
                           "the role authority ends with the authority: use `rap authority remove "
                           "%s`",
                           n.name);
@@ -185,8 +189,11 @@ int fsm_role_unassign(struct fsm_ctx *x, const struct role_unassign *b)
     (void)snprintf(id, sizeof id, "%s", rc == 1 ? db_col_text(st, "id") : "");
     db_done(st);
     if (rc == 0) {
-        return fsm_refuse(x, -ERR_NOT_FOUND, "node %s has no role %.*s: see `rap role list`",
-                          n.name, (int)b->role.len, (const char *)b->role.data);
+        return fsm_refuse(
+            x, -ERR_NOT_FOUND,
+            WHY(node_role_not_assigned, n.name, (int)b->role.len, (const char *)b->role.data),
+            "node %s has no role %.*s: see `rap role list`", n.name, (int)b->role.len,
+            (const char *)b->role.data);
     }
     rc = rc < 0 ? rc : fsm_peers_changed(x, n.id);
     if (rc != 0) {

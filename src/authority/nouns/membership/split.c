@@ -26,7 +26,7 @@ static void by_owner(struct fsm_ctx *x)
 
 static int not_the_owner(struct fsm_ctx *x)
 {
-    return fsm_refuse(x, -ERR_DENIED,
+    return fsm_refuse(x, -ERR_DENIED, WHY(split_signature_invalid),
                       "only the platform owner splits a cluster: this is not signed with its root "
                       "key");
 }
@@ -98,12 +98,14 @@ int fsm_split_begin(struct fsm_ctx *x, const struct split_begin *b)
     if (rc != 0) {
         return rc == -ERR_DENIED
                    ? not_the_owner(x)
-                   : fsm_refuse(x, rc, "the terms of the split are not acceptable: %s",
-                                err_text(rc));
+                   : fsm_refuse(x, rc, WHY(split_terms_invalid, old_err_text(rc)),
+                                "the terms of the split are not acceptable: %s", err_text(rc));
     }
     rc = split_begin_refusal(x->db, x->cluster_id, &t, &refused, &em);
     if (rc != 0 || refused != 0) {
-        return rc != 0 ? rc : fsm_refuse(x, refused, "%s", em.text);
+        return rc != 0
+                   ? rc
+                   : fsm_refuse(x, refused, WHY(split_precondition_failed, em.old), "%s", em.text);
     }
     by_owner(x);
     (void)fsm_id(&t.split_id, id);
@@ -132,10 +134,12 @@ static int get_open(struct fsm_ctx *x, const struct split_end *end, struct blob 
     by_owner(x);
     rc = split_get(x->db, &e.split_id, ret);
     if (rc == 0) {
-        return fsm_refuse(x, -ERR_NOT_FOUND, "there is no such split: see `rap split list`");
+        return fsm_refuse(x, -ERR_NOT_FOUND, WHY(split_not_found),
+                          "there is no such split: see `rap split list`");
     }
     if (rc == 1 && strcmp(ret->status, "open") != 0) {
-        return fsm_refuse(x, -ERR_DECIDED, "split %s is %s already", ret->name, ret->status);
+        return fsm_refuse(x, -ERR_DECIDED, WHY(split_already_closed, ret->name, ret->status),
+                          "split %s is %s already", ret->name, ret->status);
     }
     return rc < 0 ? rc : 0;
 }
@@ -147,9 +151,10 @@ static int check_ready(struct fsm_ctx *x, const struct split *s, struct blob rep
     split_gaps_init(&gaps);
     int rc = split_gaps_find(x->db, s, report, x->now_ms, &gaps, &em);
     if (rc != 0 && em.text[0] != '\0') {
-        rc = fsm_refuse(x, rc, "%s", em.text);
+        rc = fsm_refuse(x, rc, WHY(split_report_invalid, em.old), "%s", em.text);
     } else if (rc == 0 && gaps.count > 0) {
-        rc = fsm_refuse(x, -ERR_SPLIT_NOT_READY, "%u gaps: %s", gaps.count, gaps.brief);
+        rc = fsm_refuse(x, -ERR_SPLIT_NOT_READY, WHY(split_not_ready, gaps.count, gaps.brief),
+                        "%u gaps: %s", gaps.count, gaps.brief);
     }
     split_gaps_fini(&gaps);
     return rc;
@@ -253,6 +258,7 @@ int fsm_split_holds(struct fsm_ctx *x, const struct fsm_node *n, bool force)
         return rc;
     }
     return fsm_refuse(x, -ERR_SPLIT_NOT_READY,
+                      WHY(node_is_split_seed, n->name, s.name, s.name, s.name),
                       "node %s is the seed of the open split %s: `rap split finish %s --report F` "
                       "lists what is missing there, `rap split cancel %s` gives it up; --force "
                       "does not wait",
@@ -265,6 +271,7 @@ ROWS(
     splits,
     .find =
         {.noun = "split",
+         .reason = "split_not_found",
          .list = "rap split list",
          QUERY_IDS("cluster_splits", "id"),
          .by_name = "SELECT id FROM cluster_splits WHERE name = ? AND status = 'open'",

@@ -297,16 +297,10 @@ int split_gaps_find(struct db *db, const struct split *s, struct blob signed_rep
 
 /* --- the start --- */
 
-static int refusal(int *ret_rc, int rc, struct errmsg *em, const char *fmt, ...) PRINTF_LIKE(4, 5);
-
-static int refusal(int *ret_rc, int rc, struct errmsg *em, const char *fmt, ...)
+/* The check ran and its outcome is a refusal. */
+static int refusal(int *ret_rc, int rc)
 {
-    char text[256];
-    va_list ap;
-    va_start(ap, fmt);
-    (void)vsnprintf(text, sizeof text, fmt, ap);
-    va_end(ap);
-    *ret_rc = errmsg_set(em, rc, "%s", text);
+    *ret_rc = rc;
     return 0;
 }
 
@@ -321,21 +315,29 @@ static int node_refusal(struct db *db, const char *id, int *ret_rc, struct errms
     db_bind_text(st, id);
     int rc = db_step(st);
     if (rc == 0) {
-        rc = refusal(ret_rc, -ERR_NOT_FOUND, em, "there is no node %s: see `rap node list`", id);
+        rc = refusal(ret_rc,
+                     errmsg_set_old(em, -ERR_NOT_FOUND, OLD_TEXT(split_gaps_node_refusal_1, id),
+                                    "there is no node %s: see `rap node list`", id));
     } else if (rc == 1) {
         const char *name = db_col_text(st, "name");
         if (strcmp(db_col_text(st, "enrollment_status"), "enrolled") != 0 ||
             strcmp(db_col_text(st, "membership_status"), "active") != 0) {
-            rc = refusal(ret_rc, -ERR_CONFLICT, em, "node %s is no active member: leave it out",
-                         name);
+            rc = refusal(ret_rc, errmsg_set_old(em, -ERR_CONFLICT,
+                                                OLD_TEXT(split_gaps_node_refusal_2, name),
+                                                "node %s is no active member: leave it out", name));
         } else if (strcmp(db_col_text(st, "authority"), "removed") != 0) {
-            rc = refusal(ret_rc, -ERR_CONFLICT, em,
-                         "node %s is an authority here and cannot be in both: choose another, or "
-                         "`rap authority remove %s` and let it join again",
-                         name, name);
+            rc = refusal(
+                ret_rc,
+                errmsg_set_old(
+                    em, -ERR_CONFLICT, OLD_TEXT(split_gaps_node_refusal_3, name, name),
+                    "node %s is an authority here and cannot be in both: choose another, or "
+                    "`rap authority remove %s` and let it join again",
+                    name, name));
         } else if ((rc = split_of_node(db, id, &open)) == 1) {
-            rc = refusal(ret_rc, -ERR_CONFLICT, em, "node %s is in the open split %s already", name,
-                         open.name);
+            rc = refusal(
+                ret_rc, errmsg_set_old(em, -ERR_CONFLICT,
+                                       OLD_TEXT(split_gaps_node_refusal_4, name, open.name),
+                                       "node %s is in the open split %s already", name, open.name));
         }
     }
     db_done(st);
@@ -350,7 +352,9 @@ int split_begin_refusal(struct db *db, const char *cluster_id, const struct spli
     *ret_rc = 0;
     uuid_format(&t->cluster_id, id);
     if (strcmp(id, cluster_id) != 0) {
-        return refusal(ret_rc, -ERR_WRONG_CLUSTER, em, "these terms split another cluster");
+        return refusal(ret_rc,
+                       errmsg_set_old(em, -ERR_WRONG_CLUSTER, OLD_TEXT(split_begin_refusal_1),
+                                      "these terms split another cluster"));
     }
     uuid_format(&t->split_id, id);
     struct db_stmt *st = db_prepare(db, "SELECT id = ?1 AS same FROM cluster_splits WHERE id = ?1"
@@ -361,9 +365,12 @@ int split_begin_refusal(struct db *db, const char *cluster_id, const struct spli
     bool same = rc == 1 && db_col_int(st, "same") != 0;
     db_done(st);
     if (rc == 1) {
-        return refusal(ret_rc, same ? -ERR_DECIDED : -ERR_EXISTS, em,
-                       same ? "this split began already"
-                            : "a split of this name is open: finish or cancel it first");
+        return refusal(
+            ret_rc,
+            same ? errmsg_set_old(em, -ERR_DECIDED, OLD_TEXT(split_begin_refusal_2),
+                                  "this split began already")
+                 : errmsg_set_old(em, -ERR_EXISTS, OLD_TEXT(split_begin_refusal_3),
+                                  "a split of this name is open: finish or cancel it first"));
     }
     mp_reader_init(&r, t->nodes.raw);
     for (uint32_t i = 0; rc == 0 && *ret_rc == 0 && i < t->nodes.count; i++) {

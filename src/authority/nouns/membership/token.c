@@ -62,7 +62,7 @@ static int sources_json(struct fsm_ctx *x, const struct mp_list *list, char out[
         struct blob range = mp_get_str(&r, RANGE_TEXT_MAX);
         if (r.err != 0 || !match_range_valid(range)) {
             return fsm_refuse(
-                x, -ERR_INVALID,
+                x, -ERR_INVALID, WHY(token_source_range_invalid),
                 "a range of addresses is like 10.0.0.0/8, 2001:db8::/32 or one address");
         }
         len += (size_t)snprintf(out + len, JSON_LIST_MAX - len, "%c\"%.*s\"", i == 0 ? '[' : ',',
@@ -77,12 +77,12 @@ static int check_scope(struct fsm_ctx *x, const struct token_create *b)
 {
     bool new_level = x->v->level >= LEVEL_AUTO_APPROVE;
     if (!new_level && (b->scope_sources.count > 0 || b->auto_approve != 0)) {
-        return fsm_refuse(x, -ERR_UNSUPPORTED, "the state is at level %u: upgrade every authority",
-                          x->v->level);
+        return fsm_refuse(x, -ERR_UNSUPPORTED, WHY_VARIANT(schema_level_too_low, 2, x->v->level),
+                          "the state is at level %u: upgrade every authority", x->v->level);
     }
     if (b->scope_name.len > 0 && !(new_level && match_name_valid(b->scope_name)) &&
         !text_is_name((const char *)b->scope_name.data, b->scope_name.len)) {
-        return fsm_refuse(x, -ERR_INVALID,
+        return fsm_refuse(x, -ERR_INVALID, WHY(name_invalid),
                           "a name is 1 to 63 of a-z, 0-9 and -, with no - at either end");
     }
     return 0;
@@ -127,11 +127,12 @@ COMMAND(token_create, IN_CLUSTER, CONFIRMED_IF(auto_approve),
 int fsm_token_create(struct fsm_ctx *x, const struct token_create *b)
 {
     if (b->expires_at_ms <= x->now_ms || b->expires_at_ms - x->now_ms > TOKEN_TTL_MAX_MS) {
-        return fsm_refuse(x, -ERR_INVALID,
+        return fsm_refuse(x, -ERR_INVALID, WHY(token_ttl_invalid),
                           "a token lives between a moment and 30 days: choose another --ttl");
     }
     if (b->max_uses > TOKEN_USES_MAX) {
-        return fsm_refuse(x, -ERR_INVALID, "a token has at most %d uses", TOKEN_USES_MAX);
+        return fsm_refuse(x, -ERR_INVALID, WHY(token_max_uses_invalid, TOKEN_USES_MAX),
+                          "a token has at most %d uses", TOKEN_USES_MAX);
     }
     bool scoped = b->scope_name.len > 0 || b->scope_roles.count > 0 || b->scope_sources.count > 0;
     struct fsm_json scope;
@@ -202,15 +203,16 @@ int fsm_token_admits(struct fsm_ctx *x, const char *join_id)
     db_bind_textn(st, (const char *)x->actor_id.data + len, x->actor_id.len - len);
     db_bind_int(st, x->v->local_read_only);
     int rc = fsm_exists(st);
-    /* What a refusal says is state: a version without the setting writes the first of these, too. */
-    return rc == 0  ? fsm_refuse(x, -ERR_TOKEN_REVOKED, "%s",
-                                !x->v->local_read_only
-                                     ? "the token that was to admit this host was revoked: approve "
-                                       "by hand"
-                                     : "the token that was to admit this host was revoked, or no "
-                                       "person made it: approve by hand")
-           : rc > 0 ? 0
-                    : rc;
+    if (rc != 0) {
+        return rc < 0 ? rc : 0;
+    }
+    if (x->v->local_read_only) {
+        return fsm_refuse(x, -ERR_TOKEN_REVOKED, WHY_VARIANT(auto_approval_token_invalid, 2),
+                          "the token that was to admit this host was revoked, or no person made "
+                          "it: approve by hand");
+    }
+    return fsm_refuse(x, -ERR_TOKEN_REVOKED, WHY(auto_approval_token_invalid),
+                      "the token that was to admit this host was revoked: approve by hand");
 }
 
 COMMAND(token_revoke, IN_CLUSTER, UNCONFIRMED,
@@ -228,10 +230,12 @@ int fsm_token_revoke(struct fsm_ctx *x, const struct token_revoke *b)
         return rc;
     }
     if (rc == 0) {
-        return fsm_refuse(x, -ERR_NOT_FOUND, "there is no token %s: see `rap token list`", id);
+        return fsm_refuse(x, -ERR_NOT_FOUND, WHY(token_not_found, id),
+                          "there is no token %s: see `rap token list`", id);
     }
     if (revoked) {
-        return fsm_refuse(x, -ERR_DECIDED, "token %s is revoked already", id);
+        return fsm_refuse(x, -ERR_DECIDED, WHY(token_already_revoked, id),
+                          "token %s is revoked already", id);
     }
     st = db_prepare(x->db, "UPDATE node_join_tokens SET revoked_at = ? WHERE id = ?");
     db_bind_int(st, x->now_ms);
@@ -258,7 +262,10 @@ bool token_exists(struct fsm *f, const uint8_t hash[PKI_HASH_BYTES])
 /* --- what is told of them --- */
 
 ROWS(tokens,
-     .find = {.noun = "token", .list = "rap token list", QUERY_IDS("node_join_tokens", "id")},
+     .find = {.noun = "token",
+              .reason = "token_not_found",
+              .list = "rap token list",
+              QUERY_IDS("node_join_tokens", "id")},
      .said = {.by_part = PART_OF("node_join_tokens", "id")},
      .query = {{.level = LEVEL_AUTO_APPROVE,
                 .one = FSM_SQL_TOKEN " WHERE t.id = ?",

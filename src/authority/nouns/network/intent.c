@@ -158,8 +158,10 @@ static int check_selector(struct fsm_ctx *x, const char *what, struct blob kind,
 {
     bool bare = blob_equal(kind, blob_str("any")) || blob_equal(kind, blob_str("direct"));
     if (bare != (ref.len == 0)) {
-        return fsm_refuse(x, -ERR_INVALID, "%s: %.*s %s", what, (int)kind.len,
-                          (const char *)kind.data,
+        return fsm_refuse(x, -ERR_INVALID,
+                          WHY(intent_selector_invalid, what, (int)kind.len, (const char *)kind.data,
+                              bare ? "stands alone" : "needs what it is about, as in kind:NAME"),
+                          "%s: %.*s %s", what, (int)kind.len, (const char *)kind.data,
                           bare ? "stands alone" : "needs what it is about, as in kind:NAME");
     }
     int rc = 1;
@@ -172,8 +174,11 @@ static int check_selector(struct fsm_ctx *x, const char *what, struct blob kind,
     } else if (blob_equal(kind, blob_str("role"))) {
         rc = role_is_known(ref);
     }
-    return rc == 0 ? fsm_refuse(x, -ERR_NOT_FOUND, "%s: there is no %.*s %.*s", what, (int)kind.len,
-                                (const char *)kind.data, (int)ref.len, (const char *)ref.data)
+    return rc == 0  ? fsm_refuse(x, -ERR_NOT_FOUND,
+                                 WHY(intent_selector_not_found, what, (int)kind.len,
+                                     (const char *)kind.data, (int)ref.len, (const char *)ref.data),
+                                 "%s: there is no %.*s %.*s", what, (int)kind.len,
+                                 (const char *)kind.data, (int)ref.len, (const char *)ref.data)
            : rc < 0 ? rc
                     : 0;
 }
@@ -185,20 +190,23 @@ static int check_meaning(struct fsm_ctx *x, const struct intent_create *b)
     bool from_any = blob_equal(b->source_kind, blob_str("any"));
     if (blob_equal(b->policy, blob_str("direct"))) {
         return to_any || from_any || !via_any || b->qos_class.len > 0
-                   ? fsm_refuse(x, -ERR_INVALID,
+                   ? fsm_refuse(x, -ERR_INVALID, WHY(intent_direct_invalid),
                                 "direct tells some nodes the addresses of others: it needs --from "
                                 "and --to narrower than any, and neither --via nor --qos")
                    : 0;
     }
     if (via_any && !blob_equal(b->policy, blob_str("deny")) && b->qos_class.len == 0) {
-        return fsm_refuse(x, -ERR_INVALID,
-                          "%.*s needs --via direct, node:N or region:R (or --qos, to say only how "
-                          "the traffic is treated)",
-                          (int)b->policy.len, (const char *)b->policy.data);
+        return fsm_refuse(
+            x, -ERR_INVALID,
+            WHY(intent_via_required, (int)b->policy.len, (const char *)b->policy.data),
+            "%.*s needs --via direct, node:N or region:R (or --qos, to say only how "
+            "the traffic is treated)",
+            (int)b->policy.len, (const char *)b->policy.data);
     }
     if (b->qos_class.len > 0 && (!is_one_of(b->qos_class, qos_class_names) ||
                                  blob_equal(b->qos_class, blob_str("control")))) {
-        return fsm_refuse(x, -ERR_INVALID, "a class is interactive, reliable, bulk or droppable");
+        return fsm_refuse(x, -ERR_INVALID, WHY(qos_class_invalid),
+                          "a class is interactive, reliable, bulk or droppable");
     }
     return 0;
 }
@@ -211,12 +219,12 @@ static int check_service(struct fsm_ctx *x, const struct intent_create *b)
         return 0;
     }
     if (!is_one_of(b->service_class, service_class_names)) {
-        return fsm_refuse(x, -ERR_INVALID,
+        return fsm_refuse(x, -ERR_INVALID, WHY(intent_service_invalid),
                           "a service is synthetic, remote_workspace or vpn_packet");
     }
     if (!blob_equal(b->policy, blob_str("deny")) || !blob_equal(b->via_kind, blob_str("any")) ||
         b->qos_class.len > 0) {
-        return fsm_refuse(x, -ERR_INVALID,
+        return fsm_refuse(x, -ERR_INVALID, WHY(intent_service_requires_deny),
                           "an intent about a service denies it, without --via and --qos: what goes "
                           "between two nodes shares one way");
     }
@@ -253,8 +261,8 @@ static int check_organization(struct fsm_ctx *x, const struct intent_create *b,
     (void)snprintf(ret, ORGANIZATION_MAX_BYTES + 1, "%.*s", (int)b->organization_id.len,
                    b->organization_id.len == 0 ? "" : (const char *)b->organization_id.data);
     if (rc == 0 && ret[0] != '\0' && owner[0] != '\0' && strcmp(ret, owner) != 0) {
-        return fsm_refuse(x, -ERR_SCOPE, "what --to names is of organization %s, not of %s", owner,
-                          ret);
+        return fsm_refuse(x, -ERR_SCOPE, WHY(intent_organization_mismatch, owner, ret),
+                          "what --to names is of organization %s, not of %s", owner, ret);
     }
     if (blob_equal(b->destination_kind, blob_str("resource"))) {
         (void)snprintf(ret, ORGANIZATION_MAX_BYTES + 1, "%s", owner);
@@ -269,18 +277,21 @@ static int check_kinds(struct fsm_ctx *x, const struct intent_create *b)
     bool newer = b->organization_id.len > 0 || b->service_class.len > 0 ||
                  blob_equal(b->destination_kind, blob_str("resource"));
     if (!text_is_name((const char *)b->name.data, b->name.len)) {
-        return fsm_refuse(x, -ERR_INVALID,
+        return fsm_refuse(x, -ERR_INVALID, WHY(name_invalid),
                           "a name is 1 to 63 of a-z, 0-9 and -, with no - at either end");
     }
     if (newer && x->v->level < LEVEL_RESOURCES) {
-        return fsm_refuse(x, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, x->v->level,
-                          "an intent about a resource, an organization or a service",
-                          LEVEL_RESOURCES);
+        return fsm_refuse(
+            x, -ERR_UNSUPPORTED,
+            WHY(schema_level_too_low, x->v->level,
+                "an intent about a resource, an organization or a service", LEVEL_RESOURCES),
+            FSM_LEVEL_TEXT, x->v->level, "an intent about a resource, an organization or a service",
+            LEVEL_RESOURCES);
     }
     if (!is_one_of(b->policy, intent_policy_names) || !is_one_of(b->source_kind, sources) ||
         !is_one_of(b->destination_kind, destinations) ||
         !is_one_of(b->via_kind, intent_via_names)) {
-        return fsm_refuse(x, -ERR_INVALID,
+        return fsm_refuse(x, -ERR_INVALID, WHY(intent_kind_invalid),
                           "policies: prefer, avoid, require, deny, direct; from: any, node:N, "
                           "role:R, region:R, organization:O; to: any, node:N, pool:P, resource:R; "
                           "via: any, direct, node:N, region:R");
@@ -299,16 +310,20 @@ static int check_intent(struct fsm_ctx *x, const struct intent_create *b)
     rc = rc != 0 ? rc : check_meaning(x, b);
     if (rc == 0) {
         rc = count_rows(x, "SELECT 1 FROM cluster_route_intents WHERE name = ?", b->name);
-        rc = rc == 1 ? fsm_refuse(x, -ERR_NAME_TAKEN, "there is an intent %.*s already",
-                                  (int)b->name.len, (const char *)b->name.data)
-                     : rc;
+        rc = rc == 1
+                 ? fsm_refuse(x, -ERR_NAME_TAKEN,
+                              WHY(intent_name_taken, (int)b->name.len, (const char *)b->name.data),
+                              "there is an intent %.*s already", (int)b->name.len,
+                              (const char *)b->name.data)
+                 : rc;
     }
     if (rc == 0) {
         rc = fsm_one_int(db_prepare(x->db, "SELECT count(*) FROM cluster_route_intents"), &count);
         rc = rc < 0 ? rc : 0;
     }
     if (rc == 0 && count >= INTENTS_MAX) {
-        rc = fsm_refuse(x, -ERR_TOO_LARGE, "there are %d intents: delete one first", INTENTS_MAX);
+        rc = fsm_refuse(x, -ERR_TOO_LARGE, WHY(intent_limit_reached, INTENTS_MAX),
+                        "there are %d intents: delete one first", INTENTS_MAX);
     }
     return rc;
 }
@@ -338,8 +353,8 @@ static int get_intent(struct fsm_ctx *x, const struct uuid *intent_id, struct in
                        db_col_text(st, "source_ref"));
     }
     db_done(st);
-    return rc == 0  ? fsm_refuse(x, -ERR_NOT_FOUND, "there is no intent %s: see `rap intent list`",
-                                 ret->id)
+    return rc == 0  ? fsm_refuse(x, -ERR_NOT_FOUND, WHY(intent_not_found, ret->id),
+                                 "there is no intent %s: see `rap intent list`", ret->id)
            : rc < 0 ? rc
                     : 0;
 }
@@ -520,7 +535,7 @@ int fsm_intents_none_about(struct fsm_ctx *x, const char *kind, const char *id, 
     db_bind_text(st, id);
     int rc = fsm_exists(st);
     return rc == 1
-               ? fsm_refuse(x, -ERR_CONFLICT,
+               ? fsm_refuse(x, -ERR_CONFLICT, WHY_VARIANT(object_in_use, 2, kind, name),
                             "an intent is about %s %s: `rap intent delete` it first", kind, name)
                : rc;
 }
@@ -534,7 +549,8 @@ int fsm_intent_set(struct fsm_ctx *x, const struct intent_set *b)
     struct intent_row row;
     int rc = get_intent(x, &b->intent_id, &row);
     if (rc == 0 && (strcmp(row.status, "disabled") == 0) == b->disabled) {
-        rc = fsm_refuse(x, -ERR_DECIDED, "intent %s is %s already", row.name, row.status);
+        rc = fsm_refuse(x, -ERR_DECIDED, WHY(intent_status_unchanged, row.name, row.status),
+                        "intent %s is %s already", row.name, row.status);
     }
     if (rc != 0) {
         return rc;
@@ -609,6 +625,7 @@ int fsm_intent_delete(struct fsm_ctx *x, const struct intent_delete *b)
 
 ROWS(intents,
      .find = {.noun = "intent",
+              .reason = "intent_not_found",
               .list = "rap intent list",
               QUERY_IDS("cluster_route_intents", "id"),
               .by_name = "SELECT id FROM cluster_route_intents WHERE name = ?",

@@ -30,7 +30,8 @@ static int check_cut_off(struct fsm_ctx *x, uint64_t ms)
     }
     return ms >= CUT_OFF_MS_MIN && ms <= CUT_OFF_MS_MAX
                ? 0
-               : fsm_refuse(x, -ERR_INVALID, "--cut-off-after is 1s to 168h, or never");
+               : fsm_refuse(x, -ERR_INVALID, WHY(cut_off_duration_invalid),
+                            "--cut-off-after is 1s to 168h, or never");
 }
 
 /* After the row is there. 0: as it was. */
@@ -78,15 +79,16 @@ COMMAND(mesh_set, IN_CLUSTER, UNCONFIRMED,
 int fsm_mesh_set(struct fsm_ctx *x, const struct mesh_set *b)
 {
     if (b->overlay > SWITCH_ON || b->synthetic > SWITCH_ON) {
-        return fsm_refuse(x, -ERR_INVALID, "a switch is on or off");
+        return fsm_refuse(x, -ERR_INVALID, WHY(switch_value_invalid), "a switch is on or off");
     }
     if (b->overlay == SWITCH_KEEP && b->synthetic == SWITCH_KEEP && b->cut_off_after_ms == 0) {
-        return fsm_refuse(x, -ERR_INVALID,
+        return fsm_refuse(x, -ERR_INVALID, WHY(mesh_settings_empty),
                           "nothing to set: give --overlay, --synthetic or --cut-off-after");
     }
     if (b->cut_off_after_ms != 0 && x->v->level < LEVEL_CUT_OFF) {
-        return fsm_refuse(x, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, x->v->level, "--cut-off-after",
-                          LEVEL_CUT_OFF);
+        return fsm_refuse(x, -ERR_UNSUPPORTED,
+                          WHY(schema_level_too_low, x->v->level, "--cut-off-after", LEVEL_CUT_OFF),
+                          FSM_LEVEL_TEXT, x->v->level, "--cut-off-after", LEVEL_CUT_OFF);
     }
     int unfit = check_cut_off(x, b->cut_off_after_ms);
     if (unfit != 0) {
@@ -136,18 +138,21 @@ static bool is_inheritable(struct blob v)
 static int check_node_mesh(struct fsm_ctx *x, const struct node_mesh_set *b)
 {
     if (!is_inheritable(b->overlay) || !is_inheritable(b->synthetic)) {
-        return fsm_refuse(x, -ERR_INVALID, "overlay and synthetic are on, off or inherit");
+        return fsm_refuse(x, -ERR_INVALID, WHY(node_mesh_switch_invalid),
+                          "overlay and synthetic are on, off or inherit");
     }
     if (!mesh_kind_is_known(b->kind)) {
-        return fsm_refuse(x, -ERR_INVALID, "kind is auto, thin, normal or core");
+        return fsm_refuse(x, -ERR_INVALID, WHY(node_mesh_kind_invalid),
+                          "kind is auto, thin, normal or core");
     }
     if (b->region.len > 0 && !text_is_name((const char *)b->region.data, b->region.len)) {
-        return fsm_refuse(x, -ERR_INVALID,
+        return fsm_refuse(x, -ERR_INVALID, WHY(region_name_invalid),
                           "a region is 1 to 63 of a-z, 0-9 and -, with no - at either end");
     }
     if (b->bandwidth_mbps > BANDWIDTH_MBPS_MAX || b->trust > TRUST_LEVEL_MAX) {
-        return fsm_refuse(x, -ERR_INVALID, "bandwidth is at most %u Mbit/s, trust 0 to %u",
-                          BANDWIDTH_MBPS_MAX, TRUST_LEVEL_MAX);
+        return fsm_refuse(
+            x, -ERR_INVALID, WHY(node_mesh_value_out_of_range, BANDWIDTH_MBPS_MAX, TRUST_LEVEL_MAX),
+            "bandwidth is at most %u Mbit/s, trust 0 to %u", BANDWIDTH_MBPS_MAX, TRUST_LEVEL_MAX);
     }
     return 0;
 }

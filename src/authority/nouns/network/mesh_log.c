@@ -117,7 +117,8 @@ int fsm_mesh_log(struct fsm_ctx *x, const struct mesh_log *b)
         struct mesh_link_seen c;
         if (msg_decode(&mesh_link_seen_desc, MSG_STRICT, mp_get_bin(&r, SIZE_MAX), &c) != 0) {
             /* Not a reason to stop: whoever leads could then stop everybody. */
-            return fsm_refuse(x, -ERR_MALFORMED, "an observation does not decode");
+            return fsm_refuse(x, -ERR_MALFORMED, WHY(observation_malformed),
+                              "an observation does not decode");
         }
         rc = put_link(x, &c);
     }
@@ -125,7 +126,8 @@ int fsm_mesh_log(struct fsm_ctx *x, const struct mesh_log *b)
     for (uint32_t i = 0; rc == 0 && i < b->routes.count; i++) {
         struct mesh_route_seen c;
         if (msg_decode(&mesh_route_seen_desc, MSG_STRICT, mp_get_bin(&r, SIZE_MAX), &c) != 0) {
-            return fsm_refuse(x, -ERR_MALFORMED, "an observation does not decode");
+            return fsm_refuse(x, -ERR_MALFORMED, WHY(observation_malformed),
+                              "an observation does not decode");
         }
         rc = put_route(x, &c);
     }

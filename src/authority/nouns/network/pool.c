@@ -26,8 +26,8 @@ static int get_pool(struct fsm_ctx *x, const struct uuid *pool_id, struct pool_r
     int rc = db_step(st);
     (void)snprintf(ret->name, sizeof ret->name, "%s", rc == 1 ? db_col_text(st, "name") : "");
     db_done(st);
-    return rc == 0
-               ? fsm_refuse(x, -ERR_NOT_FOUND, "there is no pool %s: see `rap pool list`", ret->id)
+    return rc == 0  ? fsm_refuse(x, -ERR_NOT_FOUND, WHY(pool_not_found, ret->id),
+                                 "there is no pool %s: see `rap pool list`", ret->id)
            : rc < 0 ? rc
                     : 0;
 }
@@ -41,22 +41,24 @@ int fsm_pool_create(struct fsm_ctx *x, const struct pool_create *b)
     char id[UUID_TEXT_MAX];
     int64_t count = 0;
     if (!text_is_name((const char *)b->name.data, b->name.len)) {
-        return fsm_refuse(x, -ERR_INVALID,
+        return fsm_refuse(x, -ERR_INVALID, WHY(pool_name_invalid),
                           "a pool name is 1 to 63 of a-z, 0-9 and -, with no - at either end");
     }
     struct db_stmt *st = db_prepare(x->db, "SELECT 1 FROM egress_pools WHERE name = ?");
     db_bind_textn(st, (const char *)b->name.data, b->name.len);
     int rc = fsm_exists(st);
     if (rc == 1) {
-        return fsm_refuse(x, -ERR_NAME_TAKEN, "there is a pool %.*s already", (int)b->name.len,
-                          (const char *)b->name.data);
+        return fsm_refuse(
+            x, -ERR_NAME_TAKEN, WHY(pool_name_taken, (int)b->name.len, (const char *)b->name.data),
+            "there is a pool %.*s already", (int)b->name.len, (const char *)b->name.data);
     }
     rc = rc < 0 ? rc : fsm_one_int(db_prepare(x->db, "SELECT count(*) FROM egress_pools"), &count);
     if (rc < 0) {
         return rc;
     }
     if (count >= POOLS_MAX) {
-        return fsm_refuse(x, -ERR_TOO_LARGE, "there are %d pools: delete one first", POOLS_MAX);
+        return fsm_refuse(x, -ERR_TOO_LARGE, WHY(pool_limit_reached, POOLS_MAX),
+                          "there are %d pools: delete one first", POOLS_MAX);
     }
     st = db_prepare(x->db, "INSERT INTO egress_pools (id, cluster_id, name, organization_id,"
                            " created_at) VALUES (?, ?, ?, ?, ?)");
@@ -81,7 +83,7 @@ static int not_needed(struct fsm_ctx *x, const struct pool_row *pool)
                                            " WHERE egress_pool_id = ?");
     db_bind_text(st, pool->id);
     int rc = fsm_exists(st);
-    return rc == 1 ? fsm_refuse(x, -ERR_CONFLICT,
+    return rc == 1 ? fsm_refuse(x, -ERR_CONFLICT, WHY_VARIANT(object_in_use, 3, pool->name),
                                 "a resource is served by pool %s: `rap resource set` or `rap "
                                 "resource delete` it first",
                                 pool->name)
@@ -128,15 +130,18 @@ static int check_member(struct fsm_ctx *x, const struct pool_row *pool, const st
         return rc;
     }
     if ((rc == 1) != removed) {
-        return fsm_refuse(x, -ERR_DECIDED, "node %s is %s pool %s already", n->name,
-                          removed ? "not in" : "in", pool->name);
+        return fsm_refuse(
+            x, -ERR_DECIDED,
+            WHY(pool_membership_unchanged, n->name, removed ? "not in" : "in", pool->name),
+            "node %s is %s pool %s already", n->name, removed ? "not in" : "in", pool->name);
     }
     st = db_prepare(x->db, "SELECT count(*) FROM egress_pool_members WHERE pool_id = ?");
     db_bind_text(st, pool->id);
     rc = fsm_one_int(st, &count);
     if (rc >= 0 && !removed && count >= POOL_MEMBERS_MAX) {
-        return fsm_refuse(x, -ERR_TOO_LARGE, "pool %s has %d nodes: remove one first", pool->name,
-                          POOL_MEMBERS_MAX);
+        return fsm_refuse(x, -ERR_TOO_LARGE,
+                          WHY(pool_member_limit_reached, pool->name, POOL_MEMBERS_MAX),
+                          "pool %s has %d nodes: remove one first", pool->name, POOL_MEMBERS_MAX);
     }
     return rc < 0 ? rc : removed ? 0 : fsm_vpn_has_room(x, pool->id, pool->name, count);
 }
@@ -217,6 +222,7 @@ int fsm_pool_forget_node(struct fsm_ctx *x, const char *node_id)
 
 ROWS(pools,
      .find = {.noun = "pool",
+              .reason = "pool_not_found",
               .list = "rap pool list",
               QUERY_IDS("egress_pools", "id"),
               .by_name = "SELECT id FROM egress_pools WHERE name = ?",

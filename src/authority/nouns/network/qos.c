@@ -10,7 +10,7 @@ static int check_qos(struct fsm_ctx *x, const struct qos_set *b)
 {
     bool control = blob_equal(b->channel_class, blob_str("control"));
     if (word_number(qos_class_names, b->channel_class) == 0) {
-        return fsm_refuse(x, -ERR_INVALID,
+        return fsm_refuse(x, -ERR_INVALID, WHY_VARIANT(qos_class_invalid, 2),
                           "classes: control, interactive, reliable, bulk, droppable");
     }
     if (b->reset) {
@@ -21,13 +21,16 @@ static int check_qos(struct fsm_ctx *x, const struct qos_set *b)
         b->limit_kib > QOS_LIMIT_KIB_MAX || b->life_ms < QOS_LIFE_MS_MIN ||
         b->life_ms > QOS_LIFE_MS_MAX) {
         return fsm_refuse(x, -ERR_INVALID,
+                          WHY(qos_value_out_of_range, QOS_PRIORITY_MAX, QOS_FLOOR_PERMILLE_MAX,
+                              QOS_RATE_KBPS_MAX, QOS_LIMIT_KIB_MIN, QOS_LIMIT_KIB_MAX,
+                              QOS_LIFE_MS_MIN, QOS_LIFE_MS_MAX),
                           "priority 0 to %d, floor 0 to %d permille, rate up to %u kbit/s, limit "
                           "%d to %d KiB, life %d to %d ms",
                           QOS_PRIORITY_MAX, QOS_FLOOR_PERMILLE_MAX, QOS_RATE_KBPS_MAX,
                           QOS_LIMIT_KIB_MIN, QOS_LIMIT_KIB_MAX, QOS_LIFE_MS_MIN, QOS_LIFE_MS_MAX);
     }
     if (control && (b->priority != 0 || b->rate_kbps != 0 || b->droppable)) {
-        return fsm_refuse(x, -ERR_INVALID,
+        return fsm_refuse(x, -ERR_INVALID, WHY(qos_control_class_fixed),
                           "control keeps priority 0, has no rate and is not droppable: the cluster "
                           "is run over it");
     }

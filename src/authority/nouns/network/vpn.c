@@ -52,8 +52,8 @@ static int get_vpn(struct fsm_ctx *x, const struct uuid *vpn_id, struct vpn_row 
         ret->owned_at = db_col_int(st, "owned_at");
     }
     db_done(st);
-    return rc == 0  ? fsm_refuse(x, -ERR_NOT_FOUND, "there is no network %s: see `rap vpn list`",
-                                 ret->id)
+    return rc == 0  ? fsm_refuse(x, -ERR_NOT_FOUND, WHY(network_not_found, ret->id),
+                                 "there is no network %s: see `rap vpn list`", ret->id)
            : rc < 0 ? rc
                     : 0;
 }
@@ -114,7 +114,7 @@ int fsm_vpn_is_none(struct fsm_ctx *x, const char *resource_id, const char *name
     int rc = fsm_exists(st);
     return rc == 1
                ? fsm_refuse(
-                     x, -ERR_CONFLICT,
+                     x, -ERR_CONFLICT, WHY(object_is_network, name, name, name),
                      "%s is a network: `rap pool add %s NODE` lets another node lead there, and "
                      "`rap vpn delete %s` ends it",
                      name, name, name)
@@ -133,6 +133,7 @@ int fsm_vpn_has_room(struct fsm_ctx *x, const char *pool_id, const char *name, i
     db_bind_text(st, pool_id);
     int rc = fsm_exists(st);
     return rc == 1 ? fsm_refuse(x, -ERR_TOO_LARGE,
+                                WHY(gateway_limit_reached, VPN_NODES_MAX, name, name),
                                 "%d nodes lead to %s, and no more may: `rap pool remove %s NODE`",
                                 VPN_NODES_MAX, name, name)
                    : rc;
@@ -168,6 +169,8 @@ int fsm_vpn_is_apart(struct fsm_ctx *x, const char *pool_id)
         if (vpn_network_parse(blob_str(db_col_text(st, "own")), &own, &em) == 0 &&
             overlap(db_col_text(st, "other"), &own)) {
             rc = fsm_refuse(x, -ERR_CONFLICT,
+                            WHY(gateway_subnet_overlap, db_col_text(st, "node"),
+                                db_col_text(st, "name"), db_col_text(st, "other")),
                             "node %s leads to %s, whose hosts have %s, too: give another node",
                             db_col_text(st, "node"), db_col_text(st, "name"),
                             db_col_text(st, "other"));
@@ -201,10 +204,13 @@ static int check_role(struct fsm_ctx *x, const char *node_id, const char *name, 
     db_bind_text(st, node_id);
     db_bind_int(st, internet);
     int rc = fsm_exists(st);
-    return rc == 0  ? fsm_refuse(x, -ERR_CONFLICT,
-                                 "node %s may not lead to %s: `rap role assign %s %s` lets it", name,
-                                internet ? "the internet" : "networks", name,
-                                internet ? "vpn-exit" : "vpn-connector")
+    return rc == 0
+               ? fsm_refuse(x, -ERR_CONFLICT,
+                            WHY(gateway_role_required, name, internet ? "the internet" : "networks",
+                                name, internet ? "vpn-exit" : "vpn-connector"),
+                            "node %s may not lead to %s: `rap role assign %s %s` lets it", name,
+                            internet ? "the internet" : "networks", name,
+                            internet ? "vpn-exit" : "vpn-connector")
            : rc < 0 ? rc
                     : 0;
 }
@@ -224,8 +230,10 @@ static int find_node(struct fsm_ctx *x, struct blob text, bool internet, struct 
     }
     db_done(st);
     if (rc == 0) {
-        return fsm_refuse(x, -ERR_NOT_FOUND, "there is no host \"%.*s\": see `rap node list`",
-                          (int)text.len, (const char *)text.data);
+        return fsm_refuse(x, -ERR_NOT_FOUND,
+                          WHY(node_not_found, (int)text.len, (const char *)text.data),
+                          "there is no host \"%.*s\": see `rap node list`", (int)text.len,
+                          (const char *)text.data);
     }
     rc = rc < 0 ? rc : check_role(x, id, name, internet);
     return rc != 0 ? rc : uuid_parse(id, ret);
@@ -253,14 +261,14 @@ static int check_overlap(struct fsm_ctx *x, const struct vpn_network *n)
         return rc;
     }
     if (same) {
-        return fsm_refuse(x, -ERR_CONFLICT,
+        return fsm_refuse(x, -ERR_CONFLICT, WHY(network_overlap, name, text),
                           "%s is at %s already, and an address can lead to one of them: --as gives "
                           "this one other addresses",
                           name, text);
     }
-    return count >= VPNS_MAX
-               ? fsm_refuse(x, -ERR_TOO_LARGE, "there are %d networks: delete one first", VPNS_MAX)
-               : 0;
+    return count >= VPNS_MAX ? fsm_refuse(x, -ERR_TOO_LARGE, WHY(network_limit_reached, VPNS_MAX),
+                                          "there are %d networks: delete one first", VPNS_MAX)
+                             : 0;
 }
 
 /* What is made besides has its own answer, which nobody asked for. */
@@ -268,6 +276,7 @@ static int quietly(struct fsm_ctx *x, size_t len, int rc)
 {
     if (rc == 0) {
         x->doc.out->len = len;
+        buf_clear(&x->warnings);
     }
     return rc;
 }
@@ -279,13 +288,15 @@ static int make_pool(struct fsm_ctx *x, const struct vpn_create *b, char first[U
     int rc = quietly(
         x, len, fsm_pool_create(x, &(struct pool_create){.pool_id = b->pool_id, .name = b->name}));
     if (rc == 0 && b->nodes.count == 0) {
-        rc = fsm_refuse(x, -ERR_INVALID, "which node leads there? give --node");
+        rc = fsm_refuse(x, -ERR_INVALID, WHY(gateway_required),
+                        "which node leads there? give --node");
     }
     mp_reader_init(&r, b->nodes.raw);
     for (uint32_t i = 0; rc == 0 && i < b->nodes.count; i++) {
         struct pool_member m = {.pool_id = b->pool_id};
         struct blob text = mp_get_str(&r, NAME_MAX_BYTES);
-        rc = r.err != 0 ? fsm_refuse(x, -ERR_INVALID, "a node is named by a text")
+        rc = r.err != 0 ? fsm_refuse(x, -ERR_INVALID, WHY(gateway_name_malformed),
+                                     "a node is named by a text")
                         : find_node(x, text, vpn_is_internet(b->network), &m.node_id);
         rc = rc != 0 ? rc : quietly(x, len, fsm_pool_member(x, &m));
         if (rc == 0 && i == 0) {
@@ -295,18 +306,30 @@ static int make_pool(struct fsm_ctx *x, const struct vpn_create *b, char first[U
     return rc;
 }
 
-/* Why the network cannot be as --nat says; NULL: it can. */
-static const char *against_nat(const struct vpn_create *b)
+static int check_nat(const struct vpn_create *b, struct errmsg *em)
 {
-    return b->nat.len == 0                        ? NULL
-           : !blob_equal(b->nat, blob_str("off")) ? "--nat is on or off"
-           : vpn_is_internet(b->network)
-               ? "the internet has no way back to people's own addresses: leave --nat off out"
-           : b->peer.len > 0
-               ? "a peer of WireGuard takes only the address that it gave you: leave --nat off out"
-           : b->address.len == 0 ? "--nat off needs --address, a free address of that network: its "
-                                   "router sends answers there"
-                                 : NULL;
+    if (b->nat.len == 0) {
+        return 0;
+    }
+    if (!blob_equal(b->nat, blob_str("off"))) {
+        return errmsg_set_old(em, -ERR_INVALID, OLD_TEXT(vpn_check_nat_1), "--nat is on or off");
+    }
+    if (vpn_is_internet(b->network)) {
+        return errmsg_set_old(
+            em, -ERR_INVALID, OLD_TEXT(vpn_check_nat_2),
+            "the internet has no way back to people's own addresses: leave --nat off out");
+    }
+    if (b->peer.len > 0) {
+        return errmsg_set_old(
+            em, -ERR_INVALID, OLD_TEXT(vpn_check_nat_3),
+            "a peer of WireGuard takes only the address that it gave you: leave --nat off out");
+    }
+    if (b->address.len == 0) {
+        return errmsg_set_old(em, -ERR_INVALID, OLD_TEXT(vpn_check_nat_4),
+                              "--nat off needs --address, a free address of that network: its "
+                              "router sends answers there");
+    }
+    return 0;
 }
 
 static int check_place(struct fsm_ctx *x, const struct vpn_create *b)
@@ -320,20 +343,21 @@ static int check_place(struct fsm_ctx *x, const struct vpn_create *b)
         rc = vpn_subnet_parse(b->real_network, &real, &em);
     }
     if (rc == 0 && real.mask != n.mask) {
-        rc = errmsg_set(&em, -ERR_INVALID,
-                        "addresses are mapped one to one: give two networks of the same size");
+        rc = errmsg_set_old(&em, -ERR_INVALID, OLD_TEXT(vpn_check_place_1),
+                            "addresses are mapped one to one: give two networks of the same size");
     }
     if (rc == 0 && b->address.len > 0) {
         rc = vpn_address_parse(b->address, &real, &address, &em);
     }
     if (rc == 0 && b->peer.len > 0 && n.mask == 0) {
-        rc = errmsg_set(&em, -ERR_INVALID,
-                        "which network is behind that peer? the internet is not");
+        rc = errmsg_set_old(&em, -ERR_INVALID, OLD_TEXT(vpn_check_place_2),
+                            "which network is behind that peer? the internet is not");
     }
-    if (rc == 0 && against_nat(b) != NULL) {
-        rc = errmsg_set(&em, -ERR_INVALID, "%s", against_nat(b));
+    if (rc == 0) {
+        rc = check_nat(b, &em);
     }
-    return rc != 0 ? fsm_refuse(x, rc, "%s", em.text) : check_overlap(x, &n);
+    return rc != 0 ? fsm_refuse(x, rc, WHY(network_settings_invalid, em.old), "%s", em.text)
+                   : check_overlap(x, &n);
 }
 
 static int audit(struct fsm_ctx *x, const char *event, const char *id, int64_t silent_ms)
@@ -447,7 +471,7 @@ static int check_member(struct fsm_ctx *x, const struct vpn_row *v, const struct
         (void)snprintf(name, sizeof name, "%s", db_col_text(st, "name"));
     }
     db_done(st);
-    return rc == 0  ? fsm_refuse(x, -ERR_NOT_FOUND,
+    return rc == 0  ? fsm_refuse(x, -ERR_NOT_FOUND, WHY(gateway_not_found, v->name, v->name),
                                  "that node does not lead to %s: `rap pool add %s NODE` lets it",
                                  v->name, v->name)
            : rc < 0 ? rc
@@ -473,14 +497,16 @@ int fsm_vpn_take(struct fsm_ctx *x, const struct vpn_take *b)
     rc = rc != 0 ? rc : check_member(x, &v, &b->node_id, id, &added_at);
     rc = rc != 0 ? rc : is_disabled(x, &v);
     if (rc != 0) {
-        return rc < 0 ? rc : fsm_refuse(x, -ERR_CONFLICT, "%s is disabled", v.name);
+        return rc < 0 ? rc
+                      : fsm_refuse(x, -ERR_CONFLICT, WHY(network_disabled, v.name),
+                                   "%s is disabled", v.name);
     }
     if (v.token != b->token || strcmp(v.owner, id) == 0) {
-        return fsm_refuse(x, -ERR_CONFLICT, "another node was first");
+        return fsm_refuse(x, -ERR_CONFLICT, WHY(gateway_already_elected), "another node was first");
     }
     /* An owner that is cut off from here goes on as long as all that it knows of let it: this one has to be one of them. */
     if (added_at > v.owned_at && !b->asked) {
-        return fsm_refuse(x, -ERR_CONFLICT,
+        return fsm_refuse(x, -ERR_CONFLICT, WHY(gateway_not_acknowledged),
                           "the node that leads there does not know of this one yet");
     }
     rc = set_owner(x, &v, id, "taken_over");
@@ -501,10 +527,11 @@ int fsm_vpn_move(struct fsm_ctx *x, const struct vpn_move *b)
         return rc;
     }
     if (strcmp(v.owner, id) == 0) {
-        return fsm_refuse(x, -ERR_DECIDED, "that node leads to %s already", v.name);
+        return fsm_refuse(x, -ERR_DECIDED, WHY(gateway_already_active, v.name),
+                          "that node leads to %s already", v.name);
     }
     if (added_at > v.owned_at && x->now_ms - added_at < NEW_NODE_MS) {
-        return fsm_refuse(x, -ERR_BUSY,
+        return fsm_refuse(x, -ERR_BUSY, WHY(gateway_not_ready),
                           "that node was added a moment ago: try again in ten seconds");
     }
     rc = set_owner(x, &v, id, "moved");
@@ -558,7 +585,9 @@ int fsm_vpn_fence(struct fsm_ctx *x, const struct vpn_fence *b)
     rc = rc != 0 || !uuid_is_nil(&out.node_id) ? rc : uuid_parse(v.owner, &out.node_id);
     rc = rc != 0 ? rc : has_node(x, &v, fsm_id(&out.node_id, id));
     if (rc != 1) {
-        return rc < 0 ? rc : fsm_refuse(x, -ERR_DECIDED, "that node is out of %s already", v.name);
+        return rc < 0 ? rc
+                      : fsm_refuse(x, -ERR_DECIDED, WHY(gateway_already_removed, v.name),
+                                   "that node is out of %s already", v.name);
     }
     rc = quietly(x, len, fsm_pool_member(x, &out));
     rc = rc != 0 ? rc : fsm_audit_simple(x, "vpn_fenced", "vpn", v.id, "node_id", blob_str(id));
@@ -584,7 +613,8 @@ int fsm_vpn_set(struct fsm_ctx *x, const struct vpn_set *b)
         return rc;
     }
     if ((rc == 1) == b->disabled) {
-        return fsm_refuse(x, -ERR_DECIDED, "%s is %s already", v.name, wanted);
+        return fsm_refuse(x, -ERR_DECIDED, WHY(network_status_unchanged, v.name, wanted),
+                          "%s is %s already", v.name, wanted);
     }
     struct db_stmt *st = db_prepare(
         x->db, "UPDATE vpn_connections SET desired_state = ?, token = token + ? WHERE id = ?");
@@ -629,6 +659,7 @@ int fsm_vpn_delete(struct fsm_ctx *x, const struct vpn_delete *b)
     " r.name = ?1"
 ROWS(vpns,
      .find = {.noun = "network",
+              .reason = "network_not_found",
               .list = "rap vpn list",
               QUERY_IDS("vpn_connections", "id"),
               .by_name = VPN_BY_NAME,

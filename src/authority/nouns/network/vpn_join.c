@@ -25,18 +25,28 @@
     " w.id WHERE " FSM_GRANT_COVERS " AND ?1 IN (g.id, f.id, r.id, f.egress_pool_id,"             \
     " r.egress_pool_id) ORDER BY f.name, r.name"
 
+struct warning {
+    char text[WARNING_BYTES];
+    char old[WARNING_BYTES]; /* frozen: level 29 stores it in the result */
+};
+
+enum wording { WORDING_CURRENT, WORDING_FROZEN };
+
 /* The route there would take their own network away from the hosts of the site. A wider one would not. */
-static bool has_them_itself(struct db_stmt *row, char ret[WARNING_BYTES])
+static bool has_them_itself(struct db_stmt *row, struct warning *ret)
 {
     if (!vpn_subnet_is_within(blob_str(db_col_text(row, "other_network")),
                               blob_str(db_col_text(row, "site_real")))) {
         return false;
     }
-    (void)snprintf(ret, WARNING_BYTES,
-                   "%s is at %s, which the hosts of %s have themselves: `rap vpn create` it anew "
-                   "with another --as",
-                   db_col_text(row, "other"), db_col_text(row, "other_network"),
-                   db_col_text(row, "site"));
+    (void)snprintf(ret->old, sizeof ret->old,
+                   OLD_TEXT(warning_subnet_overlap, db_col_text(row, "other"),
+                            db_col_text(row, "other_network"), db_col_text(row, "site")));
+    fsm_warning_text(ret->text, sizeof ret->text,
+                     "%s is at %s, which the hosts of %s have themselves: `rap vpn create` it anew "
+                     "with another --as",
+                     db_col_text(row, "other"), db_col_text(row, "other_network"),
+                     db_col_text(row, "site"));
     return true;
 }
 
@@ -45,52 +55,63 @@ static bool has_hosts(struct db_stmt *row)
     return !vpn_is_internet(blob_str(db_col_text(row, "site_network")));
 }
 
-static bool is_internet(struct db_stmt *row, char ret[WARNING_BYTES])
+static bool is_internet(struct db_stmt *row, struct warning *ret)
 {
-    (void)snprintf(ret, WARNING_BYTES,
-                   "%s is the internet, from where nobody is led to %s: `rap grant delete` ends "
-                   "that grant",
-                   db_col_text(row, "site"), db_col_text(row, "other"));
+    (void)snprintf(
+        ret->old, sizeof ret->old,
+        OLD_TEXT(warning_source_is_internet, db_col_text(row, "site"), db_col_text(row, "other")));
+    fsm_warning_text(ret->text, sizeof ret->text,
+                     "%s is the internet, from where nobody is led to %s: `rap grant delete` ends "
+                     "that grant",
+                     db_col_text(row, "site"), db_col_text(row, "other"));
     return !has_hosts(row);
 }
 
 /* Such a node knows a nearer way there than its tunnel, and forwards by tunnels alone. */
-static bool shares_a_node(struct db_stmt *row, char ret[WARNING_BYTES])
+static bool shares_a_node(struct db_stmt *row, struct warning *ret)
 {
     const char *node = db_col_text(row, "shared");
-    (void)snprintf(ret, WARNING_BYTES,
-                   "%s is a node of both, and may lead no host of %s to %s: give each its own "
-                   "nodes, by `rap pool add` and `rap pool remove %s %s`",
-                   node, db_col_text(row, "site"), db_col_text(row, "other"),
-                   db_col_text(row, "leave"), node);
+    (void)snprintf(ret->old, sizeof ret->old,
+                   OLD_TEXT(warning_shared_gateway, node, db_col_text(row, "site"),
+                            db_col_text(row, "other"), db_col_text(row, "leave"), node));
+    fsm_warning_text(ret->text, sizeof ret->text,
+                     "%s is a node of both, and may lead no host of %s to %s: give each its own "
+                     "nodes, by `rap pool add` and `rap pool remove %s %s`",
+                     node, db_col_text(row, "site"), db_col_text(row, "other"),
+                     db_col_text(row, "leave"), node);
     return node[0] != '\0' && has_hosts(row) &&
            !vpn_is_internet(blob_str(db_col_text(row, "other_network")));
 }
 
-static bool has_no_address(struct db_stmt *row, char ret[WARNING_BYTES])
+static bool has_no_address(struct db_stmt *row, struct warning *ret)
 {
-    (void)snprintf(ret, WARNING_BYTES,
-                   "%s has no --address: the route of its router to %s leads nowhere once %s takes "
-                   "over; `rap vpn create` it anew with one",
-                   db_col_text(row, "site"), db_col_text(row, "other"), db_col_text(row, "next"));
+    (void)snprintf(ret->old, sizeof ret->old,
+                   OLD_TEXT(warning_no_address, db_col_text(row, "site"), db_col_text(row, "other"),
+                            db_col_text(row, "next")));
+    fsm_warning_text(
+        ret->text, sizeof ret->text,
+        "%s has no --address: the route of its router to %s leads nowhere once %s takes "
+        "over; `rap vpn create` it anew with one",
+        db_col_text(row, "site"), db_col_text(row, "other"), db_col_text(row, "next"));
     return db_col_text(row, "next")[0] != '\0' && has_hosts(row);
 }
 
-int fsm_vpn_warnings(struct db *state, const char *id, struct mp_writer *w, uint32_t *ret_count)
+static int put_warnings(struct db *state, const char *id, enum wording wording, struct mp_writer *w,
+                        uint32_t *ret_count)
 {
     /* The worst first, for there is room for few. */
-    static bool (*const finds[])(struct db_stmt *row, char ret[WARNING_BYTES]) = {
+    static bool (*const finds[])(struct db_stmt *row, struct warning *ret) = {
         has_them_itself, shares_a_node, is_internet, has_no_address};
     const size_t at = mp_list_begin(w);
     uint32_t count = 0;
     int rc = 0;
     for (size_t i = 0; rc >= 0 && i < ARRAY_SIZE(finds); i++) {
-        char text[WARNING_BYTES];
+        struct warning found;
         struct db_stmt *st = db_prepare(state, DIRECTIONS);
         db_bind_text(st, id);
         while (count < WARNINGS_MAX && (rc = db_step(st)) == 1) {
-            if (finds[i](st, text)) {
-                mp_put_str(w, text);
+            if (finds[i](st, &found)) {
+                mp_put_str(w, wording == WORDING_FROZEN ? found.old : found.text);
                 count++;
             }
         }
@@ -101,14 +122,15 @@ int fsm_vpn_warnings(struct db *state, const char *id, struct mp_writer *w, uint
     return rc < 0 ? rc : 0;
 }
 
-int fsm_vpn_put_warned(struct fsm_ctx *x, const char *sql, const char *id)
+int fsm_vpn_warnings(struct db *state, const char *id, struct mp_writer *w, uint32_t *ret_count)
+{
+    return put_warnings(state, id, WORDING_CURRENT, w, ret_count);
+}
+
+/* Adds the frozen warnings to the document that begins at offset len of x->doc. */
+static int store_warnings(struct fsm_ctx *x, size_t len, const char *id)
 {
     struct buf *out = x->doc.out;
-    const size_t len = out->len;
-    int rc = fsm_doc_put(x, sql, id);
-    if (rc != 0 || x->v->level < LEVEL_29 || out->err != 0) {
-        return rc;
-    }
     struct buf warned;
     struct mp_writer w;
     struct mp_doc d;
@@ -118,7 +140,7 @@ int fsm_vpn_put_warned(struct fsm_ctx *x, const char *sql, const char *id)
     mp_doc_begin(&w, &d);
     mp_doc_copy(&w, &d, blob_of(out->data + len, out->len - len));
     mp_doc_key(&w, &d, "warnings");
-    rc = fsm_vpn_warnings(x->db, id, &w, &count);
+    int rc = put_warnings(x->db, id, WORDING_FROZEN, &w, &count);
     mp_doc_end(&w, &d);
     if (rc == 0 && count > 0 && warned.err == 0) {
         out->len = len;
@@ -128,16 +150,38 @@ int fsm_vpn_put_warned(struct fsm_ctx *x, const char *sql, const char *id)
     return rc;
 }
 
+int fsm_vpn_put_warned(struct fsm_ctx *x, const char *sql, const char *id)
+{
+    const size_t len = x->doc.out->len;
+    int rc = fsm_doc_put(x, sql, id);
+    if (rc != 0 || x->v->level < LEVEL_29 || x->doc.out->err != 0) {
+        return rc;
+    }
+    struct mp_writer w;
+    uint32_t count;
+    buf_clear(&x->warnings);
+    mp_writer_init(&w, &x->warnings);
+    rc = fsm_vpn_warnings(x->db, id, &w, &count);
+    if (rc != 0 || count == 0) {
+        buf_clear(&x->warnings);
+        return rc;
+    }
+    return x->v->level < LEVEL_30 ? store_warnings(x, len, id) : 0;
+}
+
 int fsm_vpn_can_join(struct fsm_ctx *x, const char *grant_id)
 {
-    char text[WARNING_BYTES];
+    struct warning found;
     if (x->v->level < LEVEL_29) {
         return 0;
     }
     struct db_stmt *st = db_prepare(x->db, DIRECTIONS);
     db_bind_text(st, grant_id);
     int rc = db_step(st);
-    const bool refused = rc == 1 && has_them_itself(st, text);
+    const bool refused = rc == 1 && has_them_itself(st, &found);
     db_done(st);
-    return refused ? fsm_refuse(x, -ERR_CONFLICT, "%s", text) : rc < 0 ? rc : 0;
+    return refused
+               ? fsm_refuse(x, -ERR_CONFLICT, WHY(site_subnet_overlap, found.old), "%s", found.text)
+           : rc < 0 ? rc
+                    : 0;
 }

@@ -67,11 +67,11 @@ static int find_place(struct fsm_ctx *x, const struct uuid *vpn_id, struct blob 
     db_done(st);
     if (rc != 1) {
         return rc < 0 ? rc
-                      : fsm_refuse(x, -ERR_NOT_FOUND, "there is no network %s: see `rap vpn list`",
-                                   ret->vpn_id);
+                      : fsm_refuse(x, -ERR_NOT_FOUND, WHY(network_not_found, ret->vpn_id),
+                                   "there is no network %s: see `rap vpn list`", ret->vpn_id);
     }
     if (bad != 0) {
-        return fsm_refuse(x, bad, "%s", em.text);
+        return fsm_refuse(x, bad, WHY(route_policy_range_invalid, em.old), "%s", em.text);
     }
     vpn_part_format(&part, ret->cidr);
     st = db_prepare(x->db, "SELECT id FROM vpn_connection_route_policies WHERE vpn_connection_id ="
@@ -114,16 +114,18 @@ static int check_words(struct fsm_ctx *x, const struct vpn_route *b)
 {
     const uint64_t action = word_number(vpn_action_names, b->action);
     if (action == 0) {
-        return fsm_refuse(x, -ERR_INVALID, "an action is reach, around or refuse");
+        return fsm_refuse(x, -ERR_INVALID, WHY(route_policy_action_invalid),
+                          "an action is reach, around or refuse");
     }
     if (b->priority == 0 || b->priority > VPN_PRIORITY_MAX) {
-        return fsm_refuse(x, -ERR_INVALID, PRIORITIES);
+        return fsm_refuse(x, -ERR_INVALID, WHY(route_policy_priority_invalid), PRIORITIES);
     }
     if (b->qos_class.len > 0 && word_number(qos_class_names, b->qos_class) <= VPN_CLASS_CONTROL) {
-        return fsm_refuse(x, -ERR_INVALID, "a class is interactive, reliable, bulk or droppable");
+        return fsm_refuse(x, -ERR_INVALID, WHY(qos_class_invalid),
+                          "a class is interactive, reliable, bulk or droppable");
     }
     return b->qos_class.len > 0 && action != VPN_REACH
-               ? fsm_refuse(x, -ERR_INVALID,
+               ? fsm_refuse(x, -ERR_INVALID, WHY(route_policy_class_not_allowed),
                             "only what is reached has a class: no relay carries the rest")
                : 0;
 }
@@ -135,7 +137,9 @@ static int check_room(struct fsm_ctx *x, const struct place *p, const char *id)
     db_bind_text(st, id);
     int rc = fsm_exists(st);
     if (rc != 0) {
-        return rc < 0 ? rc : fsm_refuse(x, -ERR_CONFLICT, "another policy has that id");
+        return rc < 0 ? rc
+                      : fsm_refuse(x, -ERR_CONFLICT, WHY(route_policy_id_in_use),
+                                   "another policy has that id");
     }
     st = db_prepare(x->db, "SELECT 1 FROM vpn_connection_route_policies WHERE vpn_connection_id = ?"
                            " LIMIT 1 OFFSET ?");
@@ -143,6 +147,7 @@ static int check_room(struct fsm_ctx *x, const struct place *p, const char *id)
     db_bind_int(st, VPN_ROUTES_MAX - 1);
     rc = fsm_exists(st);
     return rc == 1 ? fsm_refuse(x, -ERR_TOO_LARGE,
+                                WHY(route_policy_limit_reached, p->name, VPN_ROUTES_MAX, p->name),
                                 "%s has %d policies, and no more may be: `rap vpn unroute %s CIDR`",
                                 p->name, VPN_ROUTES_MAX, p->name)
                    : rc;
@@ -197,8 +202,9 @@ int fsm_vpn_unroute(struct fsm_ctx *x, const struct vpn_unroute *b)
     struct place p;
     int rc = find_place(x, &b->vpn_id, b->cidr, &p);
     if (rc == 0 && p.id[0] == '\0') {
-        rc = fsm_refuse(x, -ERR_NOT_FOUND, "%s has no policy for %s: `rap vpn show %s` lists them",
-                        p.name, p.cidr, p.name);
+        rc = fsm_refuse(x, -ERR_NOT_FOUND, WHY(route_policy_not_found, p.name, p.cidr, p.name),
+                        "%s has no policy for %s: `rap vpn show %s` lists them", p.name, p.cidr,
+                        p.name);
     }
     rc = rc != 0 ? rc : tell_of(x, "vpn_route_removed", &p);
     if (rc != 0) {

@@ -34,8 +34,8 @@ static int get_alert(struct fsm_ctx *x, const struct uuid *alert_id, struct aler
         ret->over = !db_col_is_null(st, "ended_at");
     }
     db_done(st);
-    return rc == 0  ? fsm_refuse(x, -ERR_NOT_FOUND, "there is no alert %s: see `rap alert list`",
-                                 ret->id)
+    return rc == 0  ? fsm_refuse(x, -ERR_NOT_FOUND, WHY(alert_not_found, ret->id),
+                                 "there is no alert %s: see `rap alert list`", ret->id)
            : rc < 0 ? rc
                     : 0;
 }
@@ -73,7 +73,8 @@ static int begin(struct fsm_ctx *x, const struct alert_set *b, char id[UUID_TEXT
     int rc = fsm_one_int(
         db_prepare(x->db, "SELECT count(*) FROM cluster_alerts WHERE ended_at IS NULL"), &open);
     if (rc >= 0 && open >= ALERTS_OPEN_MAX) {
-        return fsm_refuse(x, -ERR_TOO_LARGE, "there are %d open alerts", ALERTS_OPEN_MAX);
+        return fsm_refuse(x, -ERR_TOO_LARGE, WHY(alert_limit_reached, ALERTS_OPEN_MAX),
+                          "there are %d open alerts", ALERTS_OPEN_MAX);
     }
     if (rc < 0) {
         return rc;
@@ -96,7 +97,7 @@ int fsm_alert_set(struct fsm_ctx *x, const struct alert_set *b)
 {
     char id[UUID_TEXT_MAX];
     if (!blob_equal(b->severity, blob_str("bad")) && !blob_equal(b->severity, blob_str("warn"))) {
-        return fsm_refuse(x, -ERR_INVALID, "an alert is bad or warn");
+        return fsm_refuse(x, -ERR_INVALID, WHY(alert_severity_invalid), "an alert is bad or warn");
     }
     int rc = find_open(x, b, id);
     if (rc == 1) {
@@ -127,7 +128,8 @@ int fsm_alert_over(struct fsm_ctx *x, const struct alert_over *b)
     struct alert_row row;
     int rc = get_alert(x, &b->alert_id, &row);
     if (rc == 0 && row.over) {
-        return fsm_refuse(x, -ERR_CONFLICT, "that alert is over already");
+        return fsm_refuse(x, -ERR_CONFLICT, WHY(alert_already_resolved),
+                          "that alert is over already");
     }
     if (rc != 0) {
         return rc;
@@ -154,7 +156,8 @@ int fsm_alert_tell(struct fsm_ctx *x, const struct alert_tell *b)
                       x->now_ms - row.told_at >= ALERT_TELLING_MS &&
                       (b->told == ALERT_TELLING || b->told == ALERT_TELLING_OVER);
     if (!next && !anew) {
-        return fsm_refuse(x, -ERR_CONFLICT, "people are told by another authority");
+        return fsm_refuse(x, -ERR_CONFLICT, WHY(alert_notification_already_claimed),
+                          "people are told by another authority");
     }
     struct db_stmt *st = db_prepare(x->db,
                                     "UPDATE cluster_alerts SET told = ?, told_at = ? WHERE id = ?");
@@ -186,7 +189,8 @@ int fsm_alert_mute(struct fsm_ctx *x, const struct alert_mute *b)
     struct alert_row row;
     int rc = get_alert(x, &b->alert_id, &row);
     if (rc == 0 && b->until_ms > x->now_ms + ALERT_MUTE_MAX_MS) {
-        return fsm_refuse(x, -ERR_TOO_LARGE, "an alert is muted for 90d at most");
+        return fsm_refuse(x, -ERR_TOO_LARGE, WHY(alert_mute_too_long),
+                          "an alert is muted for 90d at most");
     }
     if (rc != 0) {
         return rc;
@@ -233,7 +237,11 @@ static int query_alerts(struct db *db, const struct query_args *args, struct mp_
     return query_put_page(&p, st, w, em);
 }
 
-ROWS(alerts, .find = {.noun = "alert", .list = "rap alert list", QUERY_IDS("cluster_alerts", "id")},
+ROWS(alerts,
+     .find = {.noun = "alert",
+              .reason = "alert_not_found",
+              .list = "rap alert list",
+              QUERY_IDS("cluster_alerts", "id")},
      .said = {.by_part = PART_OF("cluster_alerts", "id")},
      .query = {{.level = LEVEL_29, .run = query_alerts}});
 

@@ -107,7 +107,8 @@ int fsm_fault_clear(struct fsm_ctx *x, const struct fault_clear *b)
     db_bind_text(st, uuid_is_nil(&b->fault_id) ? "" : fsm_id(&b->fault_id, id));
     int rc = end_faults(x, st, outcome, b->reason, &count);
     if (rc == 0 && count == 0 && !uuid_is_nil(&b->fault_id)) {
-        return fsm_refuse(x, -ERR_DECIDED, "this fault has ended already");
+        return fsm_refuse(x, -ERR_DECIDED, WHY(fault_already_ended),
+                          "this fault has ended already");
     }
     count_doc(x, "cleared", count);
     return rc;
@@ -161,12 +162,13 @@ static int check_permit(struct fsm_ctx *x, const struct faults_allow *b, int64_t
         return rc;
     }
     if (fault_permit_verify(&p, b->signature, key) != 0) {
-        return fsm_refuse(x, -ERR_DENIED,
+        return fsm_refuse(x, -ERR_DENIED, WHY(fault_permit_signature_invalid),
                           "only the platform owner allows faults: this is not signed with the root "
                           "key of the cluster");
     }
     if (b->seq != (uint64_t)seq + 1) {
-        return fsm_refuse(x, -ERR_CONFLICT, "this permit was used, or another one came first");
+        return fsm_refuse(x, -ERR_CONFLICT, WHY(fault_permit_stale),
+                          "this permit was used, or another one came first");
     }
     x->actor_kind = blob_str(ACTOR_OWNER); /* whoever typed it */
     return 0;
@@ -190,8 +192,9 @@ int fsm_faults_allow(struct fsm_ctx *x, const struct faults_allow *b)
     uint32_t ended = 0;
     int rc = fault_settings_get(x->db, x->v->level, &held);
     if (rc == 0 && held.allowed == b->allowed) {
-        return fsm_refuse(x, -ERR_DECIDED, "faults are %s already",
-                          b->allowed ? "allowed" : "forbidden");
+        return fsm_refuse(x, -ERR_DECIDED,
+                          WHY(fault_policy_unchanged, b->allowed ? "allowed" : "forbidden"),
+                          "faults are %s already", b->allowed ? "allowed" : "forbidden");
     }
     rc = rc != 0 || !b->allowed ? rc : check_permit(x, b, held.seq);
     if (rc != 0) {
@@ -245,7 +248,7 @@ static int check_way_back(struct fsm_ctx *x, const struct fault *f)
     if (rc < 0 || left) {
         return rc < 0 ? rc : 0;
     }
-    return fsm_refuse(x, -ERR_NO_WAY_BACK,
+    return fsm_refuse(x, -ERR_NO_WAY_BACK, WHY(fault_not_clearable),
                       "no authority would be left that could be told to clear it: leave one out, "
                       "or wait for its end with --force");
 }
@@ -260,17 +263,18 @@ static int check_inject(struct fsm_ctx *x, const struct fault_inject *b, const s
         return rc;
     }
     if (!held.allowed) {
-        return fsm_refuse(x, -ERR_FAULTS_FORBIDDEN,
+        return fsm_refuse(x, -ERR_FAULTS_FORBIDDEN, WHY(fault_injection_disabled),
                           "this cluster does not allow faults: its owner does with `rap cluster "
                           "update --faults allow`");
     }
     if (f->for_ms < FAULT_LIFE_MIN_MS || f->for_ms > FAULT_LIFE_MAX_MS || f->nodes.count == 0 ||
         b->in_ms > FAULT_LIFE_MAX_MS) {
-        return fsm_refuse(x, -ERR_INVALID, "a fault befalls nodes, for 1s to 1h");
+        return fsm_refuse(x, -ERR_INVALID, WHY(fault_scope_invalid),
+                          "a fault befalls nodes, for 1s to 1h");
     }
     if (on >= FAULTS_MAX) {
-        return fsm_refuse(x, -ERR_CONFLICT, "%d faults are on already: `rap fault clear`",
-                          FAULTS_MAX);
+        return fsm_refuse(x, -ERR_CONFLICT, WHY(fault_limit_reached, FAULTS_MAX),
+                          "%d faults are on already: `rap fault clear`", FAULTS_MAX);
     }
     return b->force ? 0 : check_way_back(x, f);
 }
@@ -285,7 +289,8 @@ static int insert_nodes(struct fsm_ctx *x, const char *id, const struct mp_list 
         struct fsm_node n;
         struct uuid node_id = mp_get_uuid(&r);
         if (r.err != 0) {
-            return fsm_refuse(x, -ERR_MALFORMED, "an id of a node does not decode");
+            return fsm_refuse(x, -ERR_MALFORMED, WHY(fault_node_id_malformed),
+                              "an id of a node does not decode");
         }
         rc = fsm_node_get_active(x, &node_id, &n);
         if (rc != 0) {
@@ -427,7 +432,7 @@ int fsm_fault_inject(struct fsm_ctx *x, const struct fault_inject *b)
     struct fault f;
     char id[UUID_TEXT_MAX];
     if (msg_decode(&fault_desc, MSG_STRICT, b->fault, &f) != 0) {
-        return fsm_refuse(x, -ERR_MALFORMED, "the fault does not decode");
+        return fsm_refuse(x, -ERR_MALFORMED, WHY(fault_malformed), "the fault does not decode");
     }
     int rc = check_inject(x, b, &f);
     if (rc != 0) {
@@ -437,7 +442,8 @@ int fsm_fault_inject(struct fsm_ctx *x, const struct fault_inject *b)
     db_bind_text(st, fsm_id(&f.fault_id, id));
     rc = fsm_exists(st);
     if (rc == 1) {
-        return fsm_refuse(x, -ERR_EXISTS, "there is a fault of this id already");
+        return fsm_refuse(x, -ERR_EXISTS, WHY(fault_id_in_use),
+                          "there is a fault of this id already");
     }
     rc = rc < 0 ? rc : insert_fault(x, b, &f, id);
     rc = rc != 0 ? rc : audit_inject(x, b, &f, id);
@@ -449,7 +455,10 @@ int fsm_fault_inject(struct fsm_ctx *x, const struct fault_inject *b)
 /* --- what is told of them --- */
 
 ROWS(faults,
-     .find = {.noun = "fault", .list = "rap fault list --all", QUERY_IDS("cluster_faults", "id")},
+     .find = {.noun = "fault",
+              .reason = "fault_not_found",
+              .list = "rap fault list --all",
+              QUERY_IDS("cluster_faults", "id")},
      .said = {.by_part = PART_OF("cluster_faults", "id")},
      .query = {
          {.level = LEVEL_FAULTS,

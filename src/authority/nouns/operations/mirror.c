@@ -260,11 +260,12 @@ int fsm_mirror_set(struct fsm_ctx *x, const struct mirror_set *b)
     struct settings now;
     bool disable = is_word(b->mode, "disabled");
     if (!disable && !is_word(b->mode, "async") && !is_word(b->mode, "required")) {
-        return fsm_refuse(x, -ERR_INVALID, "a mirror's mode is async or required");
+        return fsm_refuse(x, -ERR_INVALID, WHY(mirror_mode_invalid),
+                          "a mirror's mode is async or required");
     }
     if (!disable && (b->dsn.len == 0 || b->max_lag_ms < MIRROR_LAG_MS_MIN ||
                      b->max_lag_ms > MIRROR_LAG_MS_MAX)) {
-        return fsm_refuse(x, -ERR_INVALID,
+        return fsm_refuse(x, -ERR_INVALID, WHY(mirror_settings_invalid),
                           "a mirror needs a connection string and a lag between 1s and 1h");
     }
     int rc = load(x, &now);
@@ -272,7 +273,7 @@ int fsm_mirror_set(struct fsm_ctx *x, const struct mirror_set *b)
         return rc;
     }
     if (disable && !now.enabled) {
-        return fsm_refuse(x, -ERR_NOT_FOUND, "no mirror is enabled");
+        return fsm_refuse(x, -ERR_NOT_FOUND, WHY(mirror_not_found), "no mirror is enabled");
     }
     /* An alarm is about one database: it goes when another one is named, or by a rebuild. */
     struct db_stmt *st = db_prepare(
@@ -307,7 +308,8 @@ int fsm_mirror_rebuild(struct fsm_ctx *x, const struct mirror_rebuild *b)
         return rc;
     }
     if (!now.enabled) {
-        return fsm_refuse(x, -ERR_CONFLICT, "no mirror is enabled: `rap mirror enable --dsn S`");
+        return fsm_refuse(x, -ERR_CONFLICT, WHY(mirror_not_enabled),
+                          "no mirror is enabled: `rap mirror enable --dsn S`");
     }
     struct db_stmt *st = db_prepare(
         x->db, "UPDATE mirror_settings SET rebuilds = rebuilds + 1, alarm = NULL,"
@@ -330,14 +332,15 @@ int fsm_mirror_event(struct fsm_ctx *x, const struct mirror_event *b)
     struct settings now;
     bool alarm = is_word(b->event, "mirror_alarm");
     if (!alarm && !is_word(b->event, "mirror_rewound")) {
-        return fsm_refuse(x, -ERR_INVALID, "no such event of a mirror");
+        return fsm_refuse(x, -ERR_INVALID, WHY(mirror_event_invalid), "no such event of a mirror");
     }
     int rc = load(x, &now);
     if (rc != 0) {
         return rc;
     }
     if (!now.enabled || (alarm && now.alarmed)) {
-        return fsm_refuse(x, -ERR_CONFLICT, "the mirror is off, or under alarm already");
+        return fsm_refuse(x, -ERR_CONFLICT, WHY(mirror_alarm_not_applicable),
+                          "the mirror is off, or under alarm already");
     }
     if (alarm) {
         struct db_stmt *st = db_prepare(

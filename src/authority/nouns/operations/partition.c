@@ -16,7 +16,8 @@ static int ids_json(struct fsm_ctx *x, const struct mp_list *list, char out[JSON
     for (uint32_t i = 0; i < list->count; i++) {
         struct uuid u = mp_get_uuid(&r);
         if (r.err != 0) {
-            return fsm_refuse(x, -ERR_MALFORMED, "an id of an authority does not decode");
+            return fsm_refuse(x, -ERR_MALFORMED, WHY(authority_id_malformed),
+                              "an id of an authority does not decode");
         }
         at += (size_t)snprintf(out + at, JSON_LIST_MAX - at, "%s\"%s\"", i == 0 ? "" : ",",
                                fsm_id(&u, id));
@@ -147,6 +148,7 @@ int fsm_partition_seen(struct fsm_ctx *x, const struct partition_seen *b)
 
 ROWS(partitions,
      .find = {.noun = "partition",
+              .reason = "partition_not_found",
               .list = "rap partition list",
               QUERY_IDS("cluster_partitions", "id")},
      .query = {{.level = LEVEL_RECOVERY,

@@ -30,12 +30,13 @@ int fsm_cert_rotate(struct fsm_ctx *x, const struct fsm_node *n, const struct cm
 {
     char fingerprint[HEX32];
     if (strcmp(fsm_hex(cert->fingerprint, fingerprint), n->fingerprint) != 0) {
-        return fsm_refuse(x, -ERR_FINGERPRINT,
+        return fsm_refuse(x, -ERR_FINGERPRINT, WHY(certificate_key_mismatch, n->name),
                           "the certificate is for another key than that of node %s", n->name);
     }
     int rc = fsm_is_banned(x, n->fingerprint);
     if (rc == 1) {
-        return fsm_refuse(x, -ERR_KEY_REVOKED, "the key of node %s was revoked", n->name);
+        return fsm_refuse(x, -ERR_KEY_REVOKED, WHY(node_key_revoked, n->name),
+                          "the key of node %s was revoked", n->name);
     }
     if (rc == 0) {
         rc = rotate_identities(x, n->id);
@@ -106,7 +107,8 @@ static int serial_is_free(struct fsm_ctx *x, const struct cmd_cert *c)
     db_bind_text(st, fsm_hex(c->serial, serial));
     int rc = fsm_exists(st);
     if (rc == 1) {
-        return fsm_refuse(x, -ERR_EXISTS, "certificate serial %s is in use: issue another", serial);
+        return fsm_refuse(x, -ERR_EXISTS, WHY(certificate_serial_in_use, serial),
+                          "certificate serial %s is in use: issue another", serial);
     }
     return rc;
 }
@@ -115,15 +117,17 @@ int fsm_cert_decode(struct fsm_ctx *x, struct blob in, struct cmd_cert *ret)
 {
     int rc = msg_decode(&cmd_cert_desc, MSG_STRICT, in, ret);
     if (rc != 0) {
-        return fsm_refuse(x, -ERR_BAD_CERT, "the record of the certificate cannot be read");
+        return fsm_refuse(x, -ERR_BAD_CERT, WHY(certificate_record_malformed),
+                          "the record of the certificate cannot be read");
     }
     if (ret->not_before_ms >= ret->not_after_ms || ret->not_after_ms <= x->now_ms) {
-        return fsm_refuse(x, -ERR_BAD_CERT, "the certificate has expired or never begins");
+        return fsm_refuse(x, -ERR_BAD_CERT, WHY(certificate_validity_invalid),
+                          "the certificate has expired or never begins");
     }
     uint8_t fingerprint[PKI_HASH_BYTES];
     pki_fingerprint(ret->public_key.data, fingerprint);
     if (!blob_equal(ret->fingerprint, blob_of(fingerprint, sizeof fingerprint))) {
-        return fsm_refuse(x, -ERR_FINGERPRINT,
+        return fsm_refuse(x, -ERR_FINGERPRINT, WHY(certificate_fingerprint_mismatch),
                           "the certificate's fingerprint is not that of its key");
     }
     return serial_is_free(x, ret);
@@ -140,7 +144,7 @@ int fsm_cert_issuer_known(struct fsm_ctx *x, const struct cmd_cert *c)
     db_bind_blob(st, c->issuer_der);
     int rc = fsm_exists(st);
     if (rc == 0) {
-        return fsm_refuse(x, -ERR_NOT_AUTHORITY,
+        return fsm_refuse(x, -ERR_NOT_AUTHORITY, WHY(certificate_issuer_unknown),
                           "the certificate was issued by a CA that is not of a present authority");
     }
     return rc < 0 ? rc : 0;

@@ -52,24 +52,31 @@ static int check_report(struct fsm_ctx *x, const struct divergence_report *r,
         return rc;
     }
     if (n->authority[0] == '\0' || strcmp(n->authority, "removed") == 0) {
-        return fsm_refuse(x, -ERR_NOT_AUTHORITY, "node %s is not an authority", n->name);
+        return fsm_refuse(x, -ERR_NOT_AUTHORITY, WHY(node_not_authority, n->name),
+                          "node %s is not an authority", n->name);
     }
     if (r->epoch != x->v->epoch || r->from_epoch >= r->epoch) {
-        return fsm_refuse(x, -ERR_FENCED, "this is epoch %llu, the report is for %llu",
+        return fsm_refuse(x, -ERR_FENCED,
+                          WHY(divergence_report_epoch_mismatch, (unsigned long long)x->v->epoch,
+                              (unsigned long long)r->epoch),
+                          "this is epoch %llu, the report is for %llu",
                           (unsigned long long)x->v->epoch, (unsigned long long)r->epoch);
     }
     if (r->last_index > EPOCH_MAX || r->commit_index > r->last_index ||
         r->common_index > r->last_index || r->rows_total > EPOCH_MAX || r->last_term > EPOCH_MAX) {
-        return fsm_refuse(x, -ERR_INVALID, "the report contradicts itself");
+        return fsm_refuse(x, -ERR_INVALID, WHY(divergence_report_inconsistent),
+                          "the report contradicts itself");
     }
     if (have->exists && have->total != r->rows_total) {
-        return fsm_refuse(x, -ERR_CONFLICT, "another report of %s began before", n->name);
+        return fsm_refuse(x, -ERR_CONFLICT, WHY(divergence_report_already_started, n->name),
+                          "another report of %s began before", n->name);
     }
     uint64_t most = r->rows_total < DIVERGENCE_ROWS_MAX ? r->rows_total : DIVERGENCE_ROWS_MAX;
     if (r->first_row != have->stored || have->stored + r->rows.count > most ||
         (r->rows.count == 0 && most > 0)) {
-        return fsm_refuse(x, -ERR_CONFLICT, "row %llu was expected next",
-                          (unsigned long long)have->stored);
+        return fsm_refuse(x, -ERR_CONFLICT,
+                          WHY(divergence_report_out_of_order, (unsigned long long)have->stored),
+                          "row %llu was expected next", (unsigned long long)have->stored);
     }
     return 0;
 }
@@ -108,7 +115,8 @@ static int insert_rows(struct fsm_ctx *x, const char *node_id, const struct dive
         if (msg_decode(&divergence_row_desc, MSG_STRICT, mp_get_bin(&reader, CMD_BODY_MAX), &row) !=
                 0 ||
             row.log_index > EPOCH_MAX || row.log_term > EPOCH_MAX) {
-            return fsm_refuse(x, -ERR_MALFORMED, "row %u of the report does not decode", i);
+            return fsm_refuse(x, -ERR_MALFORMED, WHY(divergence_report_row_malformed, i),
+                              "row %u of the report does not decode", i);
         }
         rc = insert_row(x, node_id, r, r->first_row + i, &row);
     }
@@ -173,7 +181,7 @@ int fsm_divergence_reported(struct fsm_ctx *x, const struct divergence_reported 
     struct stored_report have;
     int rc = msg_decode(&divergence_report_desc, MSG_STRICT, b->report, &r);
     if (rc != 0) {
-        return fsm_refuse(x, rc, "the report does not decode");
+        return fsm_refuse(x, rc, WHY(divergence_report_malformed), "the report does not decode");
     }
     rc = fsm_node_get_active(x, &r.node_id, &n);
     if (rc == 0) {
@@ -207,13 +215,14 @@ static int check_consent(struct fsm_ctx *x, const struct partition_merge *b,
                          const struct fsm_node *n, const struct stored_report *have)
 {
     if (!have->exists || strcmp(have->status, "receiving") == 0) {
-        return fsm_refuse(x, -ERR_NOT_FOUND,
+        return fsm_refuse(x, -ERR_NOT_FOUND, WHY(divergence_report_not_found, n->name),
                           "%s has not handed over its report: see "
                           "`rap partition list`",
                           n->name);
     }
     if (strcmp(have->status, "merged") == 0) {
-        return fsm_refuse(x, -ERR_DECIDED, "%s was merged already", n->name);
+        return fsm_refuse(x, -ERR_DECIDED, WHY(partition_already_merged, n->name),
+                          "%s was merged already", n->name);
     }
     uint8_t key[PKI_KEY_BYTES];
     struct merge_consent c = {.node_id = b->node_id, .epoch = b->epoch, .rows = b->rows};
@@ -223,11 +232,13 @@ static int check_consent(struct fsm_ctx *x, const struct partition_merge *b,
         return rc;
     }
     if (b->rows != have->total) {
-        return fsm_refuse(x, -ERR_CONFLICT, "the report of %s has %llu rows: look at it again",
-                          n->name, (unsigned long long)have->total);
+        return fsm_refuse(x, -ERR_CONFLICT,
+                          WHY(divergence_report_changed, n->name, (unsigned long long)have->total),
+                          "the report of %s has %llu rows: look at it again", n->name,
+                          (unsigned long long)have->total);
     }
     if (consent_verify(&c, b->signature, key) != 0) {
-        return fsm_refuse(x, -ERR_BAD_SIGNATURE,
+        return fsm_refuse(x, -ERR_BAD_SIGNATURE, WHY(merge_signature_invalid),
                           "the consent is not signed with this cluster's root key");
     }
     return 0;

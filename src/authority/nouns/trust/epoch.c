@@ -31,21 +31,26 @@ static int check_statement(struct fsm_ctx *x, struct blob in, struct recovery_st
     CHECK(uuid_parse(x->cluster_id, &cluster_id) == 0);
     rc = statement_verify(in, key, &cluster_id, &s, &em);
     if (rc != 0) {
-        return fsm_refuse(x, rc, "%s", em.text);
+        return fsm_refuse(x, rc, WHY(recovery_statement_invalid, em.old), "%s", em.text);
     }
     bool follows = s.kind == RECOVERY_RESTORE ? s.epoch > x->v->epoch : s.epoch == x->v->epoch + 1;
     if (!follows) {
-        return fsm_refuse(x, -ERR_CONFLICT, "epoch %llu cannot follow epoch %llu",
-                          (unsigned long long)s.epoch, (unsigned long long)x->v->epoch);
+        return fsm_refuse(x, -ERR_CONFLICT,
+                          WHY(recovery_epoch_invalid, (unsigned long long)s.epoch,
+                              (unsigned long long)x->v->epoch),
+                          "epoch %llu cannot follow epoch %llu", (unsigned long long)s.epoch,
+                          (unsigned long long)x->v->epoch);
     }
     if (x->index != s.base_index + 1 ||
         !blob_equal(s.base_digest, blob_of(x->f->digest, sizeof x->f->digest))) {
         return fsm_refuse(x, -ERR_CONFLICT,
+                          WHY(recovery_history_mismatch, (unsigned long long)x->index),
                           "the statement is about another history than the one before entry %llu",
                           (unsigned long long)x->index);
     }
     if (s.voters.count != 1) {
-        return fsm_refuse(x, -ERR_UNSUPPORTED, "an epoch starts with one voter; others re-join");
+        return fsm_refuse(x, -ERR_UNSUPPORTED, WHY(recovery_requires_single_voter),
+                          "an epoch starts with one voter; others re-join");
     }
     *ret = s;
     return 0;
@@ -90,7 +95,8 @@ static int replace_voter(struct fsm_ctx *x, const struct epoch_start *b, const s
     struct cmd_cert cert;
     int64_t not_after = 0;
     if (n->authority[0] == '\0' || strcmp(n->authority, "removed") == 0 || !n->enrolled) {
-        return fsm_refuse(x, -ERR_NOT_AUTHORITY, "node %s is not an authority", n->name);
+        return fsm_refuse(x, -ERR_NOT_AUTHORITY, WHY(node_not_authority, n->name),
+                          "node %s is not an authority", n->name);
     }
     int rc = fsm_cert_decode(x, b->cert, &cert);
     if (rc == 0) {
@@ -297,7 +303,8 @@ int fsm_epoch_start(struct fsm_ctx *x, const struct epoch_start *b)
         struct fsm_node n;
         rc = fsm_node_get_active(x, &voter, &n);
         if (rc == 0 && (n.authority[0] == '\0' || strcmp(n.authority, "removed") == 0)) {
-            rc = fsm_refuse(x, -ERR_NOT_AUTHORITY, "node %s is not an authority", n.name);
+            rc = fsm_refuse(x, -ERR_NOT_AUTHORITY, WHY(node_not_authority, n.name),
+                            "node %s is not an authority", n.name);
         }
     }
     if (rc == 0) {
@@ -345,7 +352,7 @@ static int keeps_a_majority(struct fsm_ctx *x, const struct fsm_node *n, int64_t
                                            " AND waiting_since > added_at"),
                          &out);
     if (rc >= 0 && 2 * (voters - 1) <= voters + out) {
-        return fsm_refuse(x, -ERR_CONFLICT,
+        return fsm_refuse(x, -ERR_CONFLICT, WHY(voter_needed_for_quorum, n->name),
                           "without %s fewer than a majority of the authorities would vote",
                           n->name);
     }
@@ -361,7 +368,8 @@ static int leave_vote(struct fsm_ctx *x, const struct uuid *node_id, struct fsm_
         return rc;
     }
     if (strcmp(ret->authority, "voter") != 0) {
-        return fsm_refuse(x, -ERR_CONFLICT, "%s is not a voter", ret->name);
+        return fsm_refuse(x, -ERR_CONFLICT, WHY(authority_not_voter, ret->name),
+                          "%s is not a voter", ret->name);
     }
     rc = fsm_one_int(
         db_prepare(x->db, "SELECT count(*) FROM cluster_authorities WHERE status = 'voter'"),
@@ -370,7 +378,8 @@ static int leave_vote(struct fsm_ctx *x, const struct uuid *node_id, struct fsm_
         return rc;
     }
     if (voters <= 1) {
-        return fsm_refuse(x, -ERR_LAST_VOTER, "%s is the last voter", ret->name);
+        return fsm_refuse(x, -ERR_LAST_VOTER, WHY_VARIANT(last_voter, 2, ret->name),
+                          "%s is the last voter", ret->name);
     }
     rc = x->v->level >= LEVEL_29 ? keeps_a_majority(x, ret, voters) : 0;
     if (rc != 0) {

@@ -4,9 +4,14 @@
  * the entry's stamp for the time. Like the owner's signed recoveries and sets, which were always checked. */
 #include "authority/nouns/trust/owner.h"
 
-static int refuse(struct fsm_ctx *x, int rc, const char *what, const struct errmsg *em)
+static const char *cause(int rc, const struct errmsg *em)
 {
-    return fsm_refuse(x, rc, "%s: %s", what, em->text[0] != '\0' ? em->text : err_text(rc));
+    return em->text[0] != '\0' ? em->text : err_text(rc);
+}
+
+static const char *old_cause(int rc, const struct errmsg *em)
+{
+    return em->old[0] != '\0' ? em->old : old_err_text(rc);
 }
 
 static int trust_of(struct fsm_ctx *x, struct blob root_der, struct pki_trust **ret,
@@ -37,11 +42,13 @@ static int active_trust(struct fsm_ctx *x, struct pki_trust **ret)
     }
     db_done(st);
     if (found && rc != 0) {
-        return refuse(x, rc, "the root certificate", &em);
+        return fsm_refuse(x, rc, WHY(root_certificate_invalid, old_cause(rc, &em)),
+                          "the root certificate: %s", cause(rc, &em));
     }
     return found    ? 0
            : rc < 0 ? rc
-                    : fsm_refuse(x, -ERR_NOT_FOUND, "the cluster has no active root");
+                    : fsm_refuse(x, -ERR_NOT_FOUND, WHY(root_certificate_not_found),
+                                 "the cluster has no active root");
 }
 
 static bool same_cert(const struct cmd_cert *said, const struct pki_cert *is)
@@ -77,11 +84,13 @@ int fsm_owner_made_authority(struct fsm_ctx *x, const struct authority_add *b,
     }
     pki_trust_free(trust);
     if (rc != 0) {
-        return refuse(x, rc, "the owner's certificate of this authority", &em);
+        return fsm_refuse(x, rc, WHY(authority_certificate_invalid, old_cause(rc, &em)),
+                          "the owner's certificate of this authority: %s", cause(rc, &em));
     }
     if (!who.authority || !uuid_equal(&who.node_id, &b->node_id) || !same_cert(leaf, &cert) ||
         memcmp(b->issuer_fingerprint.data, issuer.fingerprint, PKI_HASH_BYTES) != 0) {
-        return fsm_refuse(x, -ERR_BAD_CERT, "what the owner certified is another authority");
+        return fsm_refuse(x, -ERR_BAD_CERT, WHY(authority_certificate_mismatch),
+                          "what the owner certified is another authority");
     }
     return 0;
 }
@@ -102,11 +111,13 @@ int fsm_owner_renewed_issuer(struct fsm_ctx *x, const struct authority_renew *b)
     rc = pki_issuer_verify(trust, b->issuer_der, x->now_ms, &issuer, root, &em);
     pki_trust_free(trust);
     if (rc != 0) {
-        return refuse(x, rc, "the owner's certificate of this CA", &em);
+        return fsm_refuse(x, rc, WHY(ca_certificate_invalid, old_cause(rc, &em)),
+                          "the owner's certificate of this CA: %s", cause(rc, &em));
     }
     if (!uuid_equal(&issuer.node_id, &b->node_id) ||
         memcmp(issuer.fingerprint, b->issuer_fingerprint.data, PKI_HASH_BYTES) != 0) {
-        return fsm_refuse(x, -ERR_BAD_CERT, "what the owner certified is another CA");
+        return fsm_refuse(x, -ERR_BAD_CERT, WHY(ca_certificate_mismatch),
+                          "what the owner certified is another CA");
     }
     return 0;
 }
@@ -144,11 +155,14 @@ static int check_issuers(struct fsm_ctx *x, const struct trust_rotate *b, struct
             rc = pki_issuer_verify(under, item.der, x->now_ms, &issuer, root, &em);
         }
         if (rc == 0 && !uuid_equal(&issuer.node_id, &item.node_id)) {
-            rc = errmsg_set(&em, -ERR_BAD_CERT, "it is another authority's");
+            rc = errmsg_set_old(&em, -ERR_BAD_CERT, OLD_TEXT(owner_check_issuers_1),
+                                "it is another authority's");
         }
     }
     pki_trust_free(under);
-    return rc == 0 ? 0 : refuse(x, rc, "a CA under the new root", &em);
+    return rc == 0 ? 0
+                   : fsm_refuse(x, rc, WHY(ca_not_under_new_root, old_cause(rc, &em)),
+                                "a CA under the new root: %s", cause(rc, &em));
 }
 
 int fsm_owner_rotated(struct fsm_ctx *x, const struct trust_rotate *b)
@@ -166,10 +180,12 @@ int fsm_owner_rotated(struct fsm_ctx *x, const struct trust_rotate *b)
     rc = pki_trust_check(trust, b->record, &view, &em);
     pki_trust_free(trust);
     if (rc != 0) {
-        return refuse(x, rc, "the owner's record of roots", &em);
+        return fsm_refuse(x, rc, WHY(trust_record_invalid, old_cause(rc, &em)),
+                          "the owner's record of roots: %s", cause(rc, &em));
     }
     if (!same_roots(b, &view)) {
-        return fsm_refuse(x, -ERR_BAD_CERT, "the owner's record lists other roots");
+        return fsm_refuse(x, -ERR_BAD_CERT, WHY(trust_record_mismatch),
+                          "the owner's record lists other roots");
     }
     return check_issuers(x, b, view.roots[view.roots[0].status == TRUST_ROOT_ACTIVE ? 0 : 1].der);
 }

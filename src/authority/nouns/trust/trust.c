@@ -24,12 +24,14 @@ int fsm_root_key(struct fsm_ctx *x, uint8_t ret[PKI_KEY_BYTES])
         x->db, "SELECT certificate FROM cluster_trust_roots WHERE status = 'active'");
     int rc = db_step(st);
     if (rc == 1 && pki_cert_parse(db_col_blob(st, "certificate"), &root, &em) != 0) {
-        rc = fsm_refuse(x, -ERR_BAD_CERT, "the root certificate is not readable: %s", em.text);
+        rc = fsm_refuse(x, -ERR_BAD_CERT, WHY(root_certificate_malformed, em.old),
+                        "the root certificate is not readable: %s", em.text);
     } else if (rc == 1) {
         memcpy(ret, root.public_key, PKI_KEY_BYTES);
         rc = 0;
     } else if (rc == 0) {
-        rc = fsm_refuse(x, -ERR_NOT_FOUND, "the cluster has no active root");
+        rc = fsm_refuse(x, -ERR_NOT_FOUND, WHY(root_certificate_not_found),
+                        "the cluster has no active root");
     }
     db_done(st);
     return rc;
@@ -105,7 +107,7 @@ int fsm_authority_renew(struct fsm_ctx *x, const struct authority_renew *b)
         return rc;
     }
     if (strcmp(fsm_hex(b->root_id, root_id), roots.active) != 0) {
-        return fsm_refuse(x, -ERR_BAD_CERT,
+        return fsm_refuse(x, -ERR_BAD_CERT, WHY(ca_root_mismatch),
                           "the CA is certified by another root than the active one: see `rap trust "
                           "show`");
     }
@@ -115,7 +117,7 @@ int fsm_authority_renew(struct fsm_ctx *x, const struct authority_renew *b)
     db_bind_text(st, fsm_hex(b->issuer_fingerprint, issuer));
     rc = fsm_exists(st);
     if (rc == 0) {
-        return fsm_refuse(x, -ERR_FINGERPRINT,
+        return fsm_refuse(x, -ERR_FINGERPRINT, WHY(ca_key_mismatch, n.name),
                           "the certificate is for another CA key than that of authority %s: for a "
                           "new key remove the authority and add it again",
                           n.name);
@@ -150,7 +152,8 @@ static int put_issuers(struct fsm_ctx *x, const struct trust_rotate *b, const ch
         struct trust_issuer item;
         char node_id[UUID_TEXT_MAX];
         if (msg_decode(&trust_issuer_desc, MSG_STRICT, mp_get_bin(&r, SIZE_MAX), &item) != 0) {
-            return fsm_refuse(x, -ERR_MALFORMED, "a CA of the list does not decode");
+            return fsm_refuse(x, -ERR_MALFORMED, WHY(ca_list_malformed),
+                              "a CA of the list does not decode");
         }
         if (rc == 0) {
             rc = put_issuer(x, fsm_id(&item.node_id, node_id), item.der, root_id);
@@ -170,7 +173,7 @@ static int put_issuers(struct fsm_ctx *x, const struct trust_rotate *b, const ch
         rc = rc < 0 ? rc : 0;
     }
     if (rc == 0 && (!fits || done != present)) {
-        return fsm_refuse(x, -ERR_CONFLICT,
+        return fsm_refuse(x, -ERR_CONFLICT, WHY(authority_list_changed),
                           "the list of authorities has changed meanwhile: run it again");
     }
     return rc;
@@ -195,7 +198,7 @@ static int left_behind(struct fsm_ctx *x, const struct trust_rotate *b, const ch
         return rc;
     }
     return n == 0 ? 0
-                  : fsm_refuse(x, -ERR_CONFLICT,
+                  : fsm_refuse(x, -ERR_CONFLICT, WHY(root_still_in_use, n),
                                "%" PRId64 " active nodes hold a certificate under this root only: "
                                "`rap trust show` lists them; wait, revoke or disable them, or "
                                "--force, and they must join again",
@@ -227,7 +230,8 @@ static int prepare(struct fsm_ctx *x, const struct trust_rotate *b, const char *
     db_bind_text(st, other);
     int rc = fsm_exists(st);
     if (rc == 1 || b->new_root_der.len == 0) {
-        return fsm_refuse(x, -ERR_CONFLICT, "a rotation needs a root key that was never used");
+        return fsm_refuse(x, -ERR_CONFLICT, WHY(root_key_reused),
+                          "a rotation needs a root key that was never used");
     }
     if (rc < 0) {
         return rc;
@@ -338,7 +342,7 @@ int fsm_trust_rotate(struct fsm_ctx *x, const struct trust_rotate *b)
         return rc;
     }
     if (b->seq != (uint64_t)seq + 1) {
-        return fsm_refuse(x, -ERR_CONFLICT,
+        return fsm_refuse(x, -ERR_CONFLICT, WHY(trust_record_stale, b->seq, seq),
                           "record %" PRIu64 " does not follow record %" PRId64
                           ": another rotation came first, see `rap trust show`",
                           b->seq, seq);
@@ -349,7 +353,7 @@ int fsm_trust_rotate(struct fsm_ctx *x, const struct trust_rotate *b)
     }
     struct step step = run_step(x, b, &now, active, other);
     if (step.phase == NULL) {
-        return fsm_refuse(x, -ERR_CONFLICT,
+        return fsm_refuse(x, -ERR_CONFLICT, WHY(root_rotation_step_invalid),
                           "this is no step from where the rotation is: see `rap trust show`");
     }
     rc = step.rc;
@@ -453,11 +457,12 @@ int fsm_cert_alarm(struct fsm_ctx *x, const struct cert_alarm *b)
                 blob_equal(b->subject_kind, blob_str("issuer")) ||
                 blob_equal(b->subject_kind, blob_str("node"));
     if (event == NULL || !kind) {
-        return fsm_refuse(x, -ERR_INVALID, "no such alarm");
+        return fsm_refuse(x, -ERR_INVALID, WHY(certificate_alarm_invalid), "no such alarm");
     }
     int rc = read_severity(x, b, before);
     if (rc == 0 && blob_equal(b->severity, blob_str(before))) {
-        return fsm_refuse(x, -ERR_CONFLICT, "the alarm stands at %s already", before);
+        return fsm_refuse(x, -ERR_CONFLICT, WHY(certificate_alarm_unchanged, before),
+                          "the alarm stands at %s already", before);
     }
     if (rc == 0) {
         rc = write_alarm(x, b);
@@ -502,7 +507,8 @@ COMMAND(cert_policy, IN_CLUSTER, CONFIRMED, .judge = judge_policy,
 int fsm_cert_policy(struct fsm_ctx *x, const struct cert_policy *b)
 {
     if (b->leaf_life_ms < LEAF_LIFE_MIN_MS || b->leaf_life_ms > LEAF_LIFE_MAX_MS) {
-        return fsm_refuse(x, -ERR_INVALID, "a node certificate lives between 1m and 90d");
+        return fsm_refuse(x, -ERR_INVALID, WHY(certificate_lifetime_invalid),
+                          "a node certificate lives between 1m and 90d");
     }
     struct db_stmt *st = db_prepare(x->db, "UPDATE clusters SET leaf_life_ms = ? WHERE id = ?");
     db_bind_int(st, b->leaf_life_ms);

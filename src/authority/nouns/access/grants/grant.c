@@ -93,12 +93,15 @@ static int check_subject(struct fsm_ctx *x, const struct grant_create *b, const 
             struct db_stmt *st = db_prepare(x->db, kinds[i].sql);
             db_bind_text(st, id);
             int rc = fsm_exists(st);
-            return rc == 0 ? fsm_refuse(x, -ERR_NOT_FOUND, "there is no %s %s: see `%s`",
-                                        kinds[i].kind, id, kinds[i].list)
-                           : (rc < 0 ? rc : 0);
+            return rc == 0
+                       ? fsm_refuse(x, -ERR_NOT_FOUND,
+                                    WHY(grant_subject_not_found, kinds[i].kind, id, kinds[i].list),
+                                    "there is no %s %s: see `%s`", kinds[i].kind, id, kinds[i].list)
+                       : (rc < 0 ? rc : 0);
         }
     }
-    return fsm_refuse(x, -ERR_INVALID, "a grant is for a user, a node or a group of nodes");
+    return fsm_refuse(x, -ERR_INVALID, WHY(grant_subject_kind_invalid),
+                      "a grant is for a user, a node or a group of nodes");
 }
 
 /* As hosts and directories make them: dev, j.doe, jdoe@corp.example, _apt. */
@@ -123,10 +126,12 @@ static int check_logins(struct fsm_ctx *x, struct blob text)
             continue;
         }
         if (!is_login(blob_of(text.data + from, i - from))) {
-            return fsm_refuse(x, -ERR_INVALID,
-                              "--login is one or several users of the host, such as "
-                              "dev,root, or none; no user can be called \"%.*s\"",
-                              (int)(i - from), (const char *)text.data + from);
+            return fsm_refuse(
+                x, -ERR_INVALID,
+                WHY(grant_login_invalid, (int)(i - from), (const char *)text.data + from),
+                "--login is one or several users of the host, such as "
+                "dev,root, or none; no user can be called \"%.*s\"",
+                (int)(i - from), (const char *)text.data + from);
         }
         from = i + 1;
     }
@@ -151,7 +156,7 @@ static int take_pattern(struct fsm_ctx *x, struct blob text, struct pattern *ret
         good = (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || strchr("*-._", c) != NULL;
     }
     if (!good) {
-        return fsm_refuse(x, -ERR_INVALID,
+        return fsm_refuse(x, -ERR_INVALID, WHY(grant_pattern_invalid),
                           "a pattern is a name of resources with *, such as 'web-*' or "
                           "'ORGANIZATION/web-*'");
     }
@@ -166,14 +171,16 @@ static int check_limits(struct fsm_ctx *x, const struct grant_create *b)
     int64_t until;
     int64_t count = 0;
     if (b->expires_at_ms != 0 && b->expires_at_ms <= x->now_ms) {
-        return fsm_refuse(x, -ERR_INVALID, "the grant would be over already: choose another --for");
+        return fsm_refuse(x, -ERR_INVALID, WHY(grant_expiry_in_past),
+                          "the grant would be over already: choose another --for");
     }
     if (b->max_session_ms != 0 &&
         (b->max_session_ms < LEASE_LIFE_MIN_MS || b->max_session_ms > LEASE_LIFE_MAX_MS)) {
-        return fsm_refuse(x, -ERR_INVALID, "--max-session is between 1m and 7d");
+        return fsm_refuse(x, -ERR_INVALID, WHY(grant_max_session_invalid),
+                          "--max-session is between 1m and 7d");
     }
     if (b->hours.len > 0 && grant_hours(b->hours, x->now_ms, &until) < 0) {
-        return fsm_refuse(x, -ERR_INVALID,
+        return fsm_refuse(x, -ERR_INVALID, WHY(grant_schedule_invalid),
                           "--hours is like \"mon-fri 08:00-18:00\", in UTC or with an offset: "
                           "\"mon-fri 08:00-18:00 +01:00\"");
     }
@@ -184,7 +191,8 @@ static int check_limits(struct fsm_ctx *x, const struct grant_create *b)
     rc = fsm_one_int(db_prepare(x->db, "SELECT count(*) FROM access_grants"), &count);
     return rc < 0 ? rc
            : count >= GRANTS_MAX
-               ? fsm_refuse(x, -ERR_TOO_LARGE, "there are %d grants: delete one first", GRANTS_MAX)
+               ? fsm_refuse(x, -ERR_TOO_LARGE, WHY(grant_limit_reached, GRANTS_MAX),
+                            "there are %d grants: delete one first", GRANTS_MAX)
                : 0;
 }
 
@@ -212,7 +220,7 @@ static int check_object(struct fsm_ctx *x, const struct grant_create *b, const c
         if (rc <= 0) {
             return rc < 0
                        ? rc
-                       : fsm_refuse(x, -ERR_NOT_FOUND,
+                       : fsm_refuse(x, -ERR_NOT_FOUND, WHY(resource_not_found, resource),
                                     "there is no resource %s: see `rap resource list`", resource);
         }
         st = db_prepare(x->db, "SELECT 1 FROM access_grants WHERE subject_kind = ? AND subject_id ="
@@ -223,7 +231,7 @@ static int check_object(struct fsm_ctx *x, const struct grant_create *b, const c
     }
     rc = fsm_exists(st);
     return rc <= 0 ? rc
-                   : fsm_refuse(x, -ERR_EXISTS,
+                   : fsm_refuse(x, -ERR_EXISTS, WHY(grant_already_exists),
                                 "there is such a grant already (`rap grant list`): delete it "
                                 "first to change it");
 }
@@ -240,7 +248,7 @@ static int take_logins(struct fsm_ctx *x, const struct grant_create *b, struct b
         return rc < 0 ? rc : 0;
     }
     if (ret->len > 0 && !blob_equal(*ret, blob_str("none"))) {
-        return fsm_refuse(x, -ERR_DENIED,
+        return fsm_refuse(x, -ERR_DENIED, WHY(grant_login_requires_cluster_admin),
                           "--login is for who administers the whole cluster: users of hosts belong "
                           "to no organization");
     }
@@ -255,11 +263,12 @@ static int check_record(struct fsm_ctx *x, const struct grant_create *b, const c
         return 0;
     }
     if (!blob_equal(b->record, blob_str("try")) && !blob_equal(b->record, blob_str("must"))) {
-        return fsm_refuse(x, -ERR_INVALID, "--record is off, try or must");
+        return fsm_refuse(x, -ERR_INVALID, WHY(recording_mode_invalid),
+                          "--record is off, try or must");
     }
     if (!blob_equal(b->subject_kind, blob_str("user")) &&
         !blob_equal(b->subject_kind, blob_str("team"))) {
-        return fsm_refuse(x, -ERR_INVALID,
+        return fsm_refuse(x, -ERR_INVALID, WHY(recording_requires_user_subject),
                           "terminals of people are recorded: a host has none (--user, --team)");
     }
     if (b->pattern.len > 0) {
@@ -270,7 +279,7 @@ static int check_record(struct fsm_ctx *x, const struct grant_create *b, const c
         "SELECT 1 FROM organization_resources WHERE id = ? AND protocol IN ('ssh', 'vnc', 'rdp')");
     db_bind_text(st, resource);
     int rc = fsm_exists(st);
-    return rc == 0 ? fsm_refuse(x, -ERR_INVALID,
+    return rc == 0 ? fsm_refuse(x, -ERR_INVALID, WHY(recording_protocol_unsupported),
                                 "only terminals and desktops are recorded: ssh, vnc and rdp")
                    : (rc < 0 ? rc : 0);
 }
@@ -486,8 +495,8 @@ int fsm_grant_delete(struct fsm_ctx *x, const struct grant_delete *b)
     int rc = fsm_exists(st);
     if (rc <= 0) {
         return rc < 0 ? rc
-                      : fsm_refuse(x, -ERR_NOT_FOUND, "there is no grant %s: see `rap grant list`",
-                                   id);
+                      : fsm_refuse(x, -ERR_NOT_FOUND, WHY(grant_not_found, id),
+                                   "there is no grant %s: see `rap grant list`", id);
     }
     rc = fsm_doc_put(x, sql_grant(x), id);
     return rc != 0 ? rc : end_grant(x, id, "grant_deleted");
@@ -592,6 +601,7 @@ int fsm_grant_find(struct fsm_ctx *x, const char *user_id, const char *node_id,
 ROWS(
     grants,
     .find = {.noun = "grant",
+             .reason = "grant_not_found",
              .list = "rap grant list",
              QUERY_IDS("access_grants", "id"),
              .by_name = "SELECT g.id FROM access_grants g JOIN admin_users u ON u.id = g.subject_id"

@@ -45,30 +45,32 @@ int fsm_idp_create(struct fsm_ctx *x, const struct idp_create *b)
     int64_t count = 0;
     if (!text_is_name((const char *)b->name.data, b->name.len)) {
         return fsm_refuse(
-            x, -ERR_INVALID,
+            x, -ERR_INVALID, WHY(idp_name_invalid),
             "a provider's name is 1 to 63 of a-z, 0-9 and -, with no - at either end");
     }
     if (!idp_is_url(b->issuer) || memchr(b->issuer.data, '?', b->issuer.len) != NULL) {
-        return fsm_refuse(x, -ERR_INVALID,
+        return fsm_refuse(x, -ERR_INVALID, WHY(idp_issuer_invalid),
                           "the issuer is an address such as https://login.corp.example");
     }
     if (!b->local_allowed && text_is_url_here((const char *)b->issuer.data, b->issuer.len)) {
-        return fsm_refuse(x, -ERR_INVALID,
+        return fsm_refuse(x, -ERR_INVALID, WHY(idp_issuer_is_local),
                           "that is the authority itself: say so with --allow-local on");
     }
     struct db_stmt *st = db_prepare(x->db, "SELECT 1 FROM idps WHERE name = ?");
     db_bind_textn(st, (const char *)b->name.data, b->name.len);
     int rc = fsm_exists(st);
     if (rc == 1) {
-        return fsm_refuse(x, -ERR_NAME_TAKEN, "there is a provider %.*s already", (int)b->name.len,
-                          (const char *)b->name.data);
+        return fsm_refuse(
+            x, -ERR_NAME_TAKEN, WHY(idp_name_taken, (int)b->name.len, (const char *)b->name.data),
+            "there is a provider %.*s already", (int)b->name.len, (const char *)b->name.data);
     }
     rc = rc < 0 ? rc : fsm_one_int(db_prepare(x->db, "SELECT count(*) FROM idps"), &count);
     if (rc < 0) {
         return rc;
     }
     if (count >= IDPS_MAX) {
-        return fsm_refuse(x, -ERR_TOO_LARGE, "there are %d providers: delete one first", IDPS_MAX);
+        return fsm_refuse(x, -ERR_TOO_LARGE, WHY(idp_limit_reached, IDPS_MAX),
+                          "there are %d providers: delete one first", IDPS_MAX);
     }
     st = db_prepare(x->db,
                     "INSERT INTO idps (id, cluster_id, name, issuer, client_id, ca, local_allowed,"
@@ -103,8 +105,8 @@ int fsm_idp_delete(struct fsm_ctx *x, const struct idp_delete *b)
     db_done(st);
     if (rc <= 0) {
         return rc < 0 ? rc
-                      : fsm_refuse(x, -ERR_NOT_FOUND, "there is no provider %s: see `rap idp list`",
-                                   id);
+                      : fsm_refuse(x, -ERR_NOT_FOUND, WHY(idp_not_found, id),
+                                   "there is no provider %s: see `rap idp list`", id);
     }
     rc = put(x, id);
     st = db_prepare(x->db, "SELECT id FROM admin_devices WHERE idp_id = ? AND expires_at > ? ORDER"
@@ -158,7 +160,9 @@ static int check_seen(struct fsm_ctx *x, const struct idp_seen *b, const char *n
     bool good = known && said.err == 0 &&
                 pki_verify(key, IDP_SEEN_DOMAIN, buf_blob(&said), b->signature) == 0;
     buf_fini(&said);
-    return good ? 0 : fsm_refuse(x, -ERR_BAD_SIGNATURE, "no authority signed that it saw this");
+    return good ? 0
+                : fsm_refuse(x, -ERR_BAD_SIGNATURE, WHY(idp_observation_signature_invalid),
+                             "no authority signed that it saw this");
 }
 
 /* Of one authority, or of a person (""), instead of what it said before. */
@@ -195,7 +199,7 @@ static int begin_seen(struct fsm_ctx *x, const struct sighting *s, struct blob a
 {
     char text[IDP_URL_MAX + 1];
     if (!idp_is_url(address)) {
-        return fsm_refuse(x, -ERR_INVALID, "nobody signs in there");
+        return fsm_refuse(x, -ERR_INVALID, WHY(idp_login_url_invalid), "nobody signs in there");
     }
     (void)snprintf(text, sizeof text, "%.*s", (int)address.len, (const char *)address.data);
     int rc = forget_seen(x, s->idp, s->node);
@@ -227,7 +231,9 @@ int fsm_idp_seen(struct fsm_ctx *x, const struct idp_seen *b)
     db_bind_text(st, fsm_id(&b->idp_id, idp));
     int rc = fsm_exists(st);
     if (rc <= 0) {
-        return rc < 0 ? rc : fsm_refuse(x, -ERR_NOT_FOUND, "there is no provider %s", idp);
+        return rc < 0 ? rc
+                      : fsm_refuse(x, -ERR_NOT_FOUND, WHY_VARIANT(idp_not_found, 2, idp),
+                                   "there is no provider %s", idp);
     }
     rc = check_seen(x, b, fsm_id(&b->node_id, node));
     if (rc != 0) {
@@ -245,7 +251,8 @@ int fsm_idp_seen(struct fsm_ctx *x, const struct idp_seen *b)
     /* Nobody says again what was so once. */
     const int64_t off = b->seen_at_ms - x->now_ms;
     if (b->seen_at_ms <= before || off > ASK_AGE_MAX_MS || off < -ASK_AGE_MAX_MS) {
-        return fsm_refuse(x, -ERR_EXPIRED, "that authority saw it at another time");
+        return fsm_refuse(x, -ERR_EXPIRED, WHY(idp_observation_expired),
+                          "that authority saw it at another time");
     }
     (void)fsm_id(&b->idp_id, s.idp);
     (void)fsm_id(&b->node_id, s.node);
@@ -255,7 +262,8 @@ int fsm_idp_seen(struct fsm_ctx *x, const struct idp_seen *b)
         struct idp_key k;
         if (msg_decode(&idp_key_desc, MSG_STRICT, mp_get_bin(&r, CMD_BODY_MAX), &k) != 0 ||
             !passkey_key_is_sound(k.public_key)) {
-            return fsm_refuse(x, -ERR_INVALID, "that is no key of a provider");
+            return fsm_refuse(x, -ERR_INVALID, WHY(idp_key_invalid),
+                              "that is no key of a provider");
         }
         rc = insert_seen(x, &s, k.kid, fsm_hex(k.public_key, hex));
     }
@@ -284,7 +292,7 @@ static int confirm_key(struct fsm_ctx *x, const struct sighting *s, struct blob 
     const size_t len = strlen(hex) / 2;
     if (kid > IDP_KID_MAX || len == 0 || hex_decode(hex, der, len) != 0 ||
         !passkey_key_is_sound(blob_of(der, len))) {
-        return fsm_refuse(x, -ERR_INVALID, "that is no key of a provider");
+        return fsm_refuse(x, -ERR_INVALID, WHY(idp_key_invalid), "that is no key of a provider");
     }
     return insert_seen(x, s, blob_of(text.data, kid), fsm_hex(blob_of(der, len), hex));
 }
@@ -297,7 +305,9 @@ int fsm_idp_confirm(struct fsm_ctx *x, const struct idp_confirm *b)
     db_bind_text(st, fsm_id(&b->idp_id, s.idp));
     int rc = fsm_exists(st);
     if (rc <= 0) {
-        return rc < 0 ? rc : fsm_refuse(x, -ERR_NOT_FOUND, "there is no provider %s", s.idp);
+        return rc < 0 ? rc
+                      : fsm_refuse(x, -ERR_NOT_FOUND, WHY_VARIANT(idp_not_found, 2, s.idp),
+                                   "there is no provider %s", s.idp);
     }
     rc = begin_seen(x, &s, b->address);
     mp_reader_init(&r, b->keys.raw);
@@ -335,16 +345,20 @@ static int find_idp(struct db *db, const struct person_proof *p, struct idp_row 
 {
     struct blob name;
     if (!said_plain(p->body, "idp", &name) || name.len > NAME_MAX_BYTES) {
-        return errmsg_set(em, -ERR_INVALID, "by which provider?");
+        return errmsg_set_old(em, -ERR_INVALID, OLD_TEXT(idp_find_idp_1), "by which provider?");
     }
     struct db_stmt *st = db_prepare(db, "SELECT " IDP_ROW " FROM idps i WHERE i.name = ?");
     db_bind_textn(st, name.len == 0 ? "" : (const char *)name.data, name.len);
     int rc = read_idp(st, ret, v);
     db_done(st);
     return rc == 1  ? 0
-           : rc < 0 ? errmsg_set(em, rc, "%s", err_text(rc))
-                    : errmsg_set(em, -ERR_NOT_FOUND, "nobody signs in here by a provider %.*s",
-                                 (int)name.len, name.len == 0 ? "" : (const char *)name.data);
+           : rc < 0 ? errmsg_set_old(em, rc, OLD_TEXT(idp_find_idp_2, old_err_text(rc)), "%s",
+                                     err_text(rc))
+                    : errmsg_set_old(em, -ERR_NOT_FOUND,
+                                     OLD_TEXT(idp_find_idp_3, (int)name.len,
+                                              name.len == 0 ? "" : (const char *)name.data),
+                                     "nobody signs in here by a provider %.*s", (int)name.len,
+                                     name.len == 0 ? "" : (const char *)name.data);
 }
 
 /* The one that vouched for this device before. */
@@ -365,9 +379,10 @@ static int find_device(struct db *db, const struct person_proof *p, struct idp_r
     }
     db_done(st);
     return rc == 1  ? 0
-           : rc < 0 ? errmsg_set(em, rc, "%s", err_text(rc))
-                    : errmsg_set(em, -ERR_NOT_LOGGED_IN,
-                                 "no provider vouched for this device lately: sign in again");
+           : rc < 0 ? errmsg_set_old(em, rc, OLD_TEXT(idp_find_device_1, old_err_text(rc)), "%s",
+                                     err_text(rc))
+                    : errmsg_set_old(em, -ERR_NOT_LOGGED_IN, OLD_TEXT(idp_find_device_2),
+                                     "no provider vouched for this device lately: sign in again");
 }
 
 /* In our letters, without what is behind the @ of a mail address. */
@@ -409,12 +424,14 @@ static int find_person(struct db *db, struct vouched *v, struct errmsg *em)
     (void)snprintf(removed, sizeof removed, "%s",
                    rc == 1 && v->user[0] == '\0' ? db_col_text(st, "login") : "");
     db_done(st);
-    return rc < 0 ? errmsg_set(em, rc, "%s", err_text(rc))
+    return rc < 0 ? errmsg_set_old(em, rc, OLD_TEXT(idp_find_person_1, old_err_text(rc)), "%s",
+                                   err_text(rc))
            : removed[0] != '\0'
-               ? errmsg_set(em, -ERR_DENIED,
-                            "%s was removed here, and stays out though %s knows them: an "
-                            "administrator may let them in again, `rap user readmit %s`",
-                            removed, v->idp, removed)
+               ? errmsg_set_old(em, -ERR_DENIED,
+                                OLD_TEXT(idp_find_person_2, removed, v->idp, removed),
+                                "%s was removed here, and stays out though %s knows them: an "
+                                "administrator may let them in again, `rap user readmit %s`",
+                                removed, v->idp, removed)
                : 0;
 }
 
@@ -438,9 +455,11 @@ static int find_joining(struct db *db, const struct person_proof *p, int64_t now
 static int check_renewal(const struct vouched *v, const char *user, struct errmsg *em)
 {
     return strcmp(v->user, user) != 0
-               ? errmsg_set(em, -ERR_DENIED, "it is about somebody else than this device's person")
+               ? errmsg_set_old(em, -ERR_DENIED, OLD_TEXT(idp_check_renewal_1),
+                                "it is about somebody else than this device's person")
            : v->at_ms <= v->last_ms
-               ? errmsg_set(em, -ERR_EXPIRED, "it says nothing new: that token was shown before")
+               ? errmsg_set_old(em, -ERR_EXPIRED, OLD_TEXT(idp_check_renewal_2),
+                                "it says nothing new: that token was shown before")
                : 0;
 }
 
@@ -450,7 +469,7 @@ static int read_claims(struct db *db, const struct id_token *t, struct vouched *
     char user[UUID_TEXT_MAX];
     (void)snprintf(user, sizeof user, "%s", ret->user);
     if (!id_token_text(t, "sub", ret->subject, sizeof ret->subject)) {
-        return errmsg_set(em, -ERR_DENIED, "it names nobody");
+        return errmsg_set_old(em, -ERR_DENIED, OLD_TEXT(idp_read_claims_1), "it names nobody");
     }
     name_them(t, ret->login);
     id_token_texts(t, "groups", &ret->groups);
@@ -463,14 +482,15 @@ static int read_claims(struct db *db, const struct id_token *t, struct vouched *
     if (rc == 0 && ret->joins[0] != '\0') {
         return ret->user[0] == '\0'
                    ? 0
-                   : errmsg_set(em, -ERR_EXISTS,
-                                "%s vouches for %s here already: nobody else joins "
-                                "them",
-                                ret->idp, ret->login);
+                   : errmsg_set_old(em, -ERR_EXISTS,
+                                    OLD_TEXT(idp_read_claims_2, ret->idp, ret->login),
+                                    "%s vouches for %s here already: nobody else joins "
+                                    "them",
+                                    ret->idp, ret->login);
     }
     if (rc == 0 && ret->user[0] == '\0' && !teams_take(db, ret->idp_id, buf_blob(&ret->groups))) {
-        return errmsg_set(
-            em, -ERR_DENIED,
+        return errmsg_set_old(
+            em, -ERR_DENIED, OLD_TEXT(idp_read_claims_3, ret->idp, ret->login, ret->idp),
             "%s knows %s, but no team here is for them: an administrator makes one, `rap team "
             "create NAME --from %s`",
             ret->idp, ret->login, ret->idp);
@@ -491,7 +511,7 @@ int idp_vouches(struct db *db, const char *cluster_id, int64_t now_ms, const str
     buf_init(&ret->groups, ID_TOKEN_MAX);
     int rc = (renews ? find_device : find_idp)(db, p, &idp, ret, em);
     if (rc == 0 && !renews && find_joining(db, p, now_ms, ret) != 0) {
-        rc = errmsg_set(em, -ERR_CORRUPT, "the state cannot be read");
+        rc = errmsg_set_old(em, -ERR_CORRUPT, OLD_TEXT(idp_vouches_1), "the state cannot be read");
     }
     if (rc != 0) {
         return rc;
@@ -546,7 +566,7 @@ int fsm_user_readmit(struct fsm_ctx *x, const struct user_readmit *b)
     int rc = fsm_exists(st);
     if (rc <= 0) {
         return rc < 0 ? rc
-                      : fsm_refuse(x, -ERR_NOT_FOUND,
+                      : fsm_refuse(x, -ERR_NOT_FOUND, WHY(removed_user_not_found, login),
                                    "nobody called %s was removed whom a provider vouches for: "
                                    "`rap idp show NAME` lists them",
                                    login);
@@ -565,6 +585,7 @@ int fsm_user_readmit(struct fsm_ctx *x, const struct user_readmit *b)
 
 ROWS(idps,
      .find = {.noun = "provider",
+              .reason = "idp_not_found",
               .list = "rap idp list",
               QUERY_IDS("idps", "id"),
               .by_name = "SELECT id FROM idps WHERE name = ?",

@@ -34,10 +34,10 @@ static int find_user(struct fsm_ctx *x, const char *id, struct user_row *ret)
         ret->disabled = strcmp(db_col_text(st, "status"), "disabled") == 0;
     }
     db_done(st);
-    return rc == 1
-               ? (ret->disabled ? fsm_refuse(x, -ERR_SUSPENDED, "user %s is disabled", ret->login)
-                                : 0)
-               : (rc < 0 ? rc : -ERR_CORRUPT);
+    return rc == 1 ? (ret->disabled ? fsm_refuse(x, -ERR_SUSPENDED, WHY(user_disabled, ret->login),
+                                                 "user %s is disabled", ret->login)
+                                    : 0)
+                   : (rc < 0 ? rc : -ERR_CORRUPT);
 }
 
 static int find_or_make(struct fsm_ctx *x, const struct vouched *v, struct user_row *ret)
@@ -76,7 +76,7 @@ static int check_groups(struct fsm_ctx *x, const struct vouched *v)
     db_bind_text(st, v->user);
     db_bind_text(st, v->idp_id);
     int rc = fsm_exists(st);
-    return rc == 1 ? fsm_refuse(x, -ERR_DENIED,
+    return rc == 1 ? fsm_refuse(x, -ERR_DENIED, WHY(sso_groups_claim_missing, v->idp),
                                 "%s says nothing of groups this time: sign in again", v->idp)
                    : rc;
 }
@@ -99,7 +99,7 @@ static int sign_in(struct fsm_ctx *x, const struct person_proof *p, const struct
     char key[HEX32], id[UUID_TEXT_MAX];
     if (!said_plain_or_none(p->body, "name", &name) || name.len > NAME_MAX_BYTES ||
         !text_is_clean((const char *)name.data, name.len)) {
-        return fsm_refuse(x, -ERR_INVALID,
+        return fsm_refuse(x, -ERR_INVALID, WHY(device_name_invalid, NAME_MAX_BYTES),
                           "a device's name is a text without escapes, of at most %d bytes",
                           NAME_MAX_BYTES);
     }
@@ -150,12 +150,13 @@ int fsm_device_vouch(struct fsm_ctx *x, const struct device_vouch *b)
     const bool renews = read && said_route(p.target, RENEW_TARGET, NULL);
     if (!renews &&
         (!read || p.body_hash.len > 0 || !said_route(p.target, "/v1/login/provider", NULL))) {
-        return fsm_refuse(x, -ERR_BAD_SIGNATURE, "the device signed another request than this");
+        return fsm_refuse(x, -ERR_BAD_SIGNATURE, WHY_VARIANT(signed_request_mismatch, 3),
+                          "the device signed another request than this");
     }
     int rc = fsm_proof_check(x, &p, said);
     if (rc == 0) {
         rc = idp_vouches(x->db, x->cluster_id, x->now_ms, &p, b->id_token, &v, &em);
-        rc = rc != 0              ? fsm_refuse(x, rc, "%s", em.text)
+        rc = rc != 0              ? fsm_refuse(x, rc, WHY(sso_login_failed, em.old), "%s", em.text)
              : renews             ? renew(x, &p, &v)
              : v.joins[0] != '\0' ? join(x, &p, &v, said)
                                   : sign_in(x, &p, &v);
