@@ -396,7 +396,7 @@ static void fill_defaults(struct fabric_config *c)
     l->sessions_max = or_default(l->sessions_max, 20000);
     l->half_open_max = or_default(l->half_open_max, 1024);
     l->retry_above = or_default(l->retry_above, 16);
-    l->streams_per_session = or_default(l->streams_per_session, 2048);
+    l->streams_per_session = or_default(l->streams_per_session, 4096);
     l->handshakes_per_turn = or_default(l->handshakes_per_turn, 1);
     l->enroll_sessions_max = or_default(l->enroll_sessions_max, 2048);
     l->enroll_per_second = or_default(l->enroll_per_second, 64);

@@ -51,7 +51,7 @@ struct fabric_limits {            /* 0 = default */
                                      prove itself, 8, or up to an eighth of them when it finishes
                                      them (source_limit.h) */
     uint32_t retry_above;         /* half-open handshakes above which Retry is sent; 16 */
-    uint32_t streams_per_session; /* concurrent, opened by the peer; 2048 */
+    uint32_t streams_per_session; /* concurrent, opened by the peer; 4096 */
     uint32_t handshakes_per_turn; /* new connections accepted in one loop turn; 1 */
     uint32_t enroll_sessions_max; /* 2048; from one source address at most half of them */
     uint32_t enroll_per_second;   /* attempts to enrol from one source address: this many, and 64

@@ -8,7 +8,6 @@
 #include "base/budget.h"
 #include "stream/duct.h"
 #include "base/net/frame_pipe.h"
-#include "base/share.h"
 #include "wire/nouns/session.h"
 
 #include <sys/queue.h>
@@ -18,8 +17,9 @@
 #define TICK_MS 1000
 #define STREAMS_MAX 4096          /* that this node dials */
 #define SESSION_STREAMS_MAX 512   /* of one session */
-#define CLIENTS_MAX 4096
-#define TO_ONE_NODE_MAX 2000      /* streams: what the fabric carries between two nodes, but for a few */
+#define HOST_CONNECTIONS_MAX 4096 /* that begin on this host */
+#define CLIENTS_MAX (2 * HOST_CONNECTIONS_MAX) /* on the local socket: connections and control streams */
+#define TO_ONE_NODE_MAX 2000      /* connections, and as many control streams: both fit in fabric_limits.streams_per_session */
 #define MEMORY_MAX ((size_t)256 << 20) /* for what slow readers did not take yet, of all who use services behind this node */
 #define LEASE_WAIT_MS 5000        /* for the configuration that has a lease */
 #define DIAL_MS 10000

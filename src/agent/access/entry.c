@@ -11,6 +11,7 @@
  * request in the name of the host itself is for root and the user that runs this node. */
 #include "agent/access/access_impl.h"
 
+#include "agent/access/quota.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/text.h"
@@ -45,6 +46,7 @@ struct client {
     bool asked;    /* for a lease: once is enough */
     bool asking;   /* an authority has our question: the client waits for it even when it is gone */
     bool gone;
+    bool connection; /* to a service; otherwise a control stream, such as the hold of a session */
     LIST_ENTRY(client) entry_;
 };
 
@@ -187,31 +189,48 @@ static void link_close(void *data)
     }
 }
 
-/* Of the connections to this host's node. */
-static bool user_has_share(const struct client *c)
+/* Refuses c unless its Unix user may have another socket, or another connection, on this host. */
+static bool admit_on_host(struct client *c)
 {
     const struct client *o;
-    uint64_t all = 0, mine = 0;
+    struct errmsg em = ERRMSG_INIT;
+    struct quota q = {.limit = c->connection ? HOST_CONNECTIONS_MAX : CLIENTS_MAX,
+                      .what = c->connection ? "connections from this host"
+                                            : "sockets to the node of this host"};
     LIST_FOREACH(o, &c->a->clients, entry_)
     {
-        all += o != c;
-        mine += o != c && o->uid == c->uid;
+        const bool counts = o != c && (!c->connection || (o->connection && o->state != CL_ENDED));
+        q.used += counts;
+        q.mine += counts && o->uid == c->uid;
     }
-    return has_share(mine, all, CLIENTS_MAX);
+    const int rc = quota_check(&q, &em);
+    if (rc != 0) {
+        refuse(c, rc, em.text);
+    }
+    return rc == 0;
 }
 
-/* Of the streams to one other node; people may share a user of this host. */
-static bool person_has_share(const struct client *c, const struct uuid *egress)
+/* Refuses c unless its RAP user may have another stream to that node. Connections and control
+ * streams have separate quotas, so that a session does not take the place of a connection. */
+static bool admit_to_node(struct client *c, const struct uuid *egress)
 {
     const struct client *o;
-    uint64_t all = 0, mine = 0;
+    struct errmsg em = ERRMSG_INIT;
+    struct quota q = {.limit = TO_ONE_NODE_MAX,
+                      .what = c->connection ? "connections from this host to the serving node"
+                                            : "sessions from this host to the serving node"};
     LIST_FOREACH(o, &c->a->clients, entry_)
     {
-        bool counts = o != c && o->stream != NULL && uuid_equal(&o->egress, egress);
-        all += counts;
-        mine += counts && strcmp(o->login, c->login) == 0;
+        const bool counts = o != c && o->stream != NULL && o->connection == c->connection &&
+                            uuid_equal(&o->egress, egress);
+        q.used += counts;
+        q.mine += counts && strcmp(o->login, c->login) == 0;
     }
-    return has_share(mine, all, TO_ONE_NODE_MAX);
+    const int rc = quota_check(&q, &em);
+    if (rc != 0) {
+        refuse(c, rc, em.text);
+    }
+    return rc == 0;
 }
 
 static int open_at(struct client *c, const struct uuid *egress)
@@ -228,10 +247,7 @@ static int open_at(struct client *c, const struct uuid *egress)
         way_begin(c->way);
         return 0;
     }
-    if (!person_has_share(c, egress)) {
-        refuse(c, -ERR_BUSY,
-               "you have as many connections to the node behind which the service is as leave room "
-               "for others who work on this host: close some");
+    if (!admit_to_node(c, egress)) {
         return 0;
     }
     struct fabric_stream *before = c->stream; /* of ask_anew: while there is one the way is kept */
@@ -470,6 +486,10 @@ static void on_ask(struct client *c, const struct access_request *given, bool re
         get_lease(c, rq);
         return;
     }
+    c->connection = rq->stream != 0;
+    if (c->connection && !admit_on_host(c)) {
+        return;
+    }
     buf_init(&c->request, ACCESS_FRAME_MAX);
     msg_encode(&access_request_desc, rq, &c->request);
     rc = find_lease(c, &l);
@@ -604,10 +624,8 @@ static void on_connection(uv_stream_t *listener, int status)
     c->uid = frame_pipe_user(&c->pipe);
     if (rv != 0) {
         end(c);
-    } else if (!user_has_share(c)) {
-        refuse(c, -ERR_BUSY,
-               "you have as many connections to the node of this host as leave room for others who "
-               "work here: close some");
+    } else {
+        (void)admit_on_host(c); /* a refused client has its answer */
     }
 }
 

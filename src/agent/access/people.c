@@ -1,6 +1,7 @@
 /* People who use services behind this node, and what each has of what they share. */
 #include "agent/access/egress_impl.h"
 
+#include "agent/access/quota.h"
 #include "base/text.h"
 
 void people_divide_memory(struct access *a)
@@ -55,13 +56,14 @@ int person_check_share(struct access *a, const struct session *s, struct blob lo
                        struct errmsg *em)
 {
     const struct person *p = find_person(a, login);
-    if (!has_share(p == NULL ? 0 : p->streams, a->counts.streams, STREAMS_MAX)) {
+    if (s != NULL && s->streams_now >= SESSION_STREAMS_MAX) {
         return errmsg_set(em, -ERR_BUSY,
-                          "you have as many connections to services behind this node as leave room "
-                          "for others: close some");
+                          "the limit of %d connections per session is reached: close some",
+                          SESSION_STREAMS_MAX);
     }
-    return s == NULL || s->streams_now < SESSION_STREAMS_MAX
-               ? 0
-               : errmsg_set(em, -ERR_BUSY, "one session has at most %d connections: close some",
-                            SESSION_STREAMS_MAX);
+    return quota_check(&(struct quota){.what = "connections through the serving node",
+                                       .limit = STREAMS_MAX,
+                                       .used = a->counts.streams,
+                                       .mine = p == NULL ? 0 : p->streams},
+                       em);
 }
