@@ -87,6 +87,43 @@ def test_a_program_ends_as_its_server_does(env):
     expect(r.rc == 56 and r.out == "row\n" * 1000, "curl has what came, and says that it broke off", r.rc, r.err)
 
 
+def test_a_reset_by_the_service_is_not_reported_as_a_lost_path(env):
+    """A real loss is reported once for the session, and so is the recovery."""
+    c = env.cluster(authorities=1, nodes=2)
+
+    def serve(s):
+        while s.recv(1) == b"k":
+            s.sendall(b"k")
+        s.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, RESET)
+        s.close()
+    offer(c.a1, "db1", c.n2, Service(env, serve).target)
+    ops = Person(env, "ops", c.n1).log_in(c.a1, "db1")
+    port, connect = ops.connect("db1")
+
+    def send(byte):
+        s = socket.create_connection(("127.0.0.1", port), timeout=30)
+        s.sendall(byte)
+        return s
+
+    def messages(process):
+        process.terminate()
+        return [line for line in process.stderr.read().decode().splitlines() if "is gone" in line or "is back" in line]
+    for _ in range(100):
+        expect(read_all(send(b"r")) == (b"", False), "the client sees the reset")
+    expect((seen := messages(connect)) == [], "resets cause no message about the path", seen)
+
+    port, connect = ops.connect("db1")
+    kept = [send(b"k") for _ in range(3)]
+    expect(all(s.recv(1) == b"k" for s in kept), "three connections are open")
+    c.n1.stop()
+    wait_until(lambda: b"is gone" in connect.stderr.readline(), "the loss to be reported")
+    kept.pop().close()
+    c.n1.start()
+    expect(b"is back" in (line := connect.stderr.readline()), "the next message is the recovery", line)
+    expect(send(b"k").recv(1) == b"k", "a new connection works")
+    expect((seen := messages(connect)) == [], "nothing more is reported", seen)
+
+
 def children(pid):
     found = []
     for name in filter(str.isdigit, os.listdir("/proc")):

@@ -68,7 +68,8 @@ struct tunnel {
     uint64_t received; /* by streams that are over */
     struct talk_list talks;
     bool closing, told;
-    unsigned calling; /* a callback of the caller's, who may close us there */
+    bool reported_lost; /* the last call of cfg.way said that the path is down */
+    unsigned calling;   /* a callback of the caller's, who may close us there */
 };
 
 static void maybe_free(struct tunnel *t)
@@ -83,6 +84,26 @@ static bool is_stream(const struct talk *k)
     return k->number != HOLD && k->number != RENEWAL;
 }
 
+/* Reports changes of the path, once for the whole session. The path is down while a conversation
+ * that was open waits to reconnect. */
+static void report_path(struct tunnel *t)
+{
+    const struct talk *k;
+    bool lost = false;
+    bool connected = false;
+    LIST_FOREACH(k, &t->talks, link)
+    {
+        lost = lost || (!k->over && k->lost_ms != 0 && (k->was_open || !t->cfg.many));
+        connected = connected || (!k->over && k->answered);
+    }
+    if (lost != t->reported_lost && (lost || connected) && !t->closing) {
+        t->reported_lost = lost;
+        if (t->cfg.way != NULL) {
+            t->cfg.way(t->cfg.data, !lost);
+        }
+    }
+}
+
 static void talk_release(struct talk *k)
 {
     struct tunnel *t = k->t;
@@ -92,6 +113,9 @@ static void talk_release(struct talk *k)
     LIST_REMOVE(k, link);
     t->received += k->duct.received;
     t->calling++;
+    if (k->lost_ms != 0) {
+        report_path(t);
+    }
     if (k->s.free_handles != NULL) {
         k->s.free_handles(k->s.handles);
     }
@@ -208,9 +232,7 @@ static void try_again(struct talk *k)
     }
     if (k->lost_ms == 0) {
         k->lost_ms = now_ms;
-        if (k->t->cfg.way != NULL) {
-            k->t->cfg.way(k->t->cfg.data, false);
-        }
+        report_path(k->t);
     } else if (now_ms - k->lost_ms > ACCESS_WAIT_MS && !is_patient(k)) {
         talk_end(k, -ERR_TIMEOUT, "there was no way to the service for five minutes");
         return;
@@ -343,7 +365,6 @@ static void on_answer(struct talk *k, struct blob frame)
         return;
     }
     bool first = !k->was_open;
-    bool was_lost = k->lost_ms != 0;
     k->answered = k->was_open = true;
     k->woke = false;
     k->lost_ms = k->pause_ms = 0;
@@ -352,8 +373,8 @@ static void on_answer(struct talk *k, struct blob frame)
     if (t->cfg.at != NULL) {
         t->cfg.at(t->cfg.data, &m.node_id, m.egress_count);
     }
-    if (was_lost && t->cfg.way != NULL) {
-        t->cfg.way(t->cfg.data, true);
+    if (t->reported_lost) {
+        report_path(t);
     }
     if (m.expires_at_ms > t->expires_at_ms) {
         on_lease(t, m.expires_at_ms);
@@ -416,7 +437,8 @@ static void on_line_closed(void *data, int rc)
             talk_end(k, 0, ""); /* only the last word was not confirmed */
         }
     }
-    if (!is_stream(k) || !k->duct.last) {
+    /* The node closes the line after a stream has ended, which can be before the duct reports it. */
+    if (!is_stream(k) || !(k->duct.last || k->duct.over)) {
         try_again(k);
     }
     talk_release(k);

@@ -33,7 +33,8 @@ struct tunnel_config {
     /* Called when the grant wants a recording; must: nothing is opened without one. Returns the recording's id, or nil
      * with the reason in em. The callback is NULL unless the terminal is one of the node's own. */
     struct uuid (*record)(void *data, bool must, struct errmsg *em);
-    /* up false: the way is gone, and looked for. May be NULL. */
+    /* Called with false when the path is lost and with true when it is restored, in turns. A
+     * connection that the service closes or resets is not a lost path. May be NULL. */
     void (*way)(void *data, bool up);
 };
 
