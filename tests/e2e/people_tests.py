@@ -170,3 +170,29 @@ def test_many_jobs_at_once_have_one_key_and_leave_nothing(env):
     p = job("true")
     out, err = p.communicate(timeout=60)
     expect("disabled" in err and p.returncode != OK, "until somebody ends it", p.returncode, err)
+
+
+def test_every_command_that_needs_a_login_explains_sudo(env):
+    """The user is logged in, and root is not."""
+    need_root()
+    c = env.cluster(authorities=1, nodes=1)
+    c.a1.ok("resource", "create", "web1", "--node", "a1", "--protocol", "ssh", "--target", Echo(env).target, "--allow-local", "on")
+    ana, root = Person(env, "ana", c.n1).log_in(c.a1, "web1"), Person(env, "root", c.n1)
+    for user in (ana, root):
+        user.environ.pop("SUDO_USER", None)
+    by_grant = (("ssh", "web1"), ("connect", "web1"), ("connect", "web1", "--stdio"), ("connect", "web1", "--", "true"))
+    by_login = (("whoami",), ("proxy",), ("desktop", "web1"), ("ssh-config",), ("names",))
+
+    def expect_hint(*words, **environ):
+        r = root.rap(*words, SUDO_USER="ana", **environ)
+        expect(r.rc != OK and "you are root here, and not ana" in r.err and "without sudo" in r.err, f"sudo rap {words}", r)
+    for words in by_grant + by_login:
+        expect_hint(*words)
+        expect_hint(*words, RAP_DATA_DIR=os.path.join(root.home, "none"))
+    expect_hint("factor", "list", RAP_DATA_DIR=c.a1.dir)
+    expect_hint("node", "list", "--context", "demo", RAP_DATA_DIR="")
+    for words in by_grant:
+        r = root.rap(*words)
+        expect(r.rc != OK and "without sudo or su" in r.err and "rap login" in r.err, f"rap {words} after su", r)
+    r = ana.rap("connect", "db9", "--stdio", SUDO_USER="ana")
+    expect("ana has no grant" in r.err and "sudo" not in r.err, "there is no hint where the login was found", r)

@@ -111,6 +111,7 @@ struct cli {
     const char *config;      /* the configuration file that was read; NULL: none */
     struct remote *remote;   /* remote.h: an authority elsewhere; NULL: the node of this host */
     bool proxy_told;         /* that it goes by a proxy, and does not arrive */
+    bool as_host;            /* no user is logged in, so requests use the host's own grants */
     bool own_dir;            /* data_dir was not named: it is the service's, if there is one */
     const atomic_bool *gone; /* set: whoever asked no longer waits for an answer; NULL ok */
     /* Hears each failure that is said, as JSON has it; NULL ok. */
@@ -137,6 +138,9 @@ int cli_get_count(struct cli *c, const char *name, int64_t *ret);
 /* Each prints and returns the exit code. next: what to do now; NULL: a text by code. */
 int cli_usage(struct cli *c, const char *next, const char *fmt, ...) PRINTF_LIKE(3, 4);
 int cli_fail(struct cli *c, int rc, const char *next, const char *fmt, ...) PRINTF_LIKE(4, 5);
+/* As cli_fail, where no login was found. Under sudo, the advice says that logins are per Unix user.
+ * cli_fail does the same for -ERR_NOT_LOGGED_IN and, with as_host, for -ERR_NO_GRANT. */
+int cli_fail_no_login(struct cli *c, int rc, const char *next, const char *detail);
 /* As cli_fail, for what went wrong on this host (cli_ops). */
 int cli_fail_here(struct cli *c, int rc, const char *next, const char *what,
                   const struct errmsg *em);

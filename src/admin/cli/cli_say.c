@@ -221,6 +221,46 @@ static bool is_of_clock(const char *detail, char ret_next[ADVICE_MAX])
     return strstr(detail, "check the clocks") != NULL;
 }
 
+/* The user who ran this command through sudo, or NULL. */
+static const char *sudo_user(void)
+{
+    const char *user = getenv("SUDO_USER");
+    return geteuid() == 0 && user != NULL && user[0] != '\0' && strcmp(user, "root") != 0 ? user
+                                                                                          : NULL;
+}
+
+/* The advice for a command that found no login. The caller frees it. */
+static char *login_advice(int rc, const char *next)
+{
+    const char *user = sudo_user();
+    char *text;
+    if (user != NULL) {
+        text = xasprintf("you are root here, and not %.64s, and each Unix user has a separate "
+                         "login. To use yours, run the command without sudo. Otherwise: %s",
+                         user, next);
+    } else if (rc == -ERR_NO_GRANT) {
+        text = xasprintf("this Unix user is not logged in, so the request used the grants of the "
+                         "host. Run the command without sudo or su, or run `rap login`. "
+                         "Otherwise: %s",
+                         next);
+    } else {
+        text = xstrdup(next);
+    }
+    make_clean(text);
+    return text;
+}
+
+int cli_fail_no_login(struct cli *c, int rc, const char *next, const char *detail)
+{
+    char *detail_text = xstrdup(detail);
+    char *next_text = login_advice(rc, next);
+    make_clean(detail_text);
+    say(c, err_slug(rc), detail_text, next_text);
+    free(detail_text);
+    free(next_text);
+    return err_exit(rc);
+}
+
 int cli_fail(struct cli *c, int rc, const char *next, const char *fmt, ...)
 {
     char detail[1024];
@@ -251,7 +291,11 @@ int cli_fail(struct cli *c, int rc, const char *next, const char *fmt, ...)
     }
     char other[ADVICE_MAX];
     next = next == NULL ? cut_way_on(detail) : next;
-    say(c, err_slug(rc), detail, next == NULL ? advice(c, rc, other) : next);
+    next = next == NULL ? advice(c, rc, other) : next;
+    if ((rc == -ERR_NOT_LOGGED_IN && c->remote == NULL) || (rc == -ERR_NO_GRANT && c->as_host)) {
+        return cli_fail_no_login(c, rc, next, detail);
+    }
+    say(c, err_slug(rc), detail, next);
     return err_exit(rc);
 }
 
@@ -333,11 +377,13 @@ static int no_node_here(struct cli *c)
     free(start);
     free(asked);
     free(member);
-    return is_member || (!waits && !c->own_dir)
+    if (waits) {
+        return cli_fail(c, -ERR_UNREACHABLE, next, "this computer is not let into its cluster yet");
+    }
+    return is_member || !c->own_dir
                ? cli_fail(c, -ERR_UNREACHABLE, next, "no daemon answers on %s/rap.sock",
                           c->data_dir)
-               : cli_fail(c, -ERR_UNREACHABLE, next, "this computer is %s",
-                          waits ? "not let into its cluster yet" : "in no cluster yet");
+               : cli_fail_no_login(c, -ERR_UNREACHABLE, next, "this computer is in no cluster yet");
 }
 
 static int no_daemon(struct cli *c, int rc)
@@ -383,12 +429,15 @@ int cli_problem(struct cli *c, int rc, struct blob doc)
     }
     char other[ADVICE_MAX];
     make_clean(detail);
+    const bool needs_login = c->remote == NULL && strstr(detail, "`rap login") != NULL;
     const char *next = cut_way_on(detail);
     if (rc == -ERR_DENIED && c->remote != NULL && (c->cmd->flags & CLI_READS) != 0) {
         next = "`rap whoami` shows what you may use; an administrator gives roles with `rap user "
                "role add`";
     }
     next = next == NULL ? advice(c, rc, other) : next;
+    char *with_hint = needs_login ? login_advice(rc, next) : NULL;
+    next = needs_login ? with_hint : next;
     if (c->failed != NULL) {
         c->failed(c->failed_data, err_slug(rc), detail, next);
     }
@@ -396,6 +445,7 @@ int cli_problem(struct cli *c, int rc, struct blob doc)
     print_members(c, doc);
     print_gaps(c, doc);
     fprintf(c->err, "  next: %s\n", next);
+    free(with_hint);
     return err_exit(rc);
 }
 

@@ -27,8 +27,9 @@ int remote_open(struct cli *c)
     rc = rc != 0 ? rc : context_key(&x, &r->key, &em);
     if (rc != 0) {
         free(r);
-        return cli_fail(c, rc, "rap context list, or log in again: `rap login URL --code CODE`",
-                        "%s", em.text);
+        const char *next = "rap context list, or log in again: `rap login URL --code CODE`";
+        return rc == -ERR_NOT_FOUND ? cli_fail_no_login(c, rc, next, em.text)
+                                    : cli_fail(c, rc, next, "%s", em.text);
     }
     r->at = x;
     r->kept = true;

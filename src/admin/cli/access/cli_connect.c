@@ -424,6 +424,7 @@ int connect_for(struct cli *c, struct keeper *keeper)
     if (n.share != NULL) { /* for hosts, so not in the name of whoever is here */
         device_fini(&n.use.device);
         n.use.device = (struct device){.cluster_id = n.use.cluster_id};
+        c->as_host = false; /* a login would not help */
         (void)prctl(PR_SET_PDEATHSIG, SIGTERM);
     }
     (void)signal(SIGPIPE, SIG_IGN);

@@ -49,9 +49,11 @@ static int no_node(struct cli *c, int rc, const struct errmsg *em)
             "you are %s in %s, and this computer only administers it: no node runs here", x.login,
             x.cluster_name);
     }
-    return cli_fail(c, -ERR_UNREACHABLE, way,
-                    "this computer is in no cluster%s, so it reaches no service",
-                    may_look ? " yet" : ", or its node does not run");
+    return cli_fail_no_login(
+        c, -ERR_UNREACHABLE, way,
+        may_look ? "this computer is in no cluster yet, so it reaches no service"
+                 : "this computer is in no cluster, or its node does not run, so it reaches no "
+                   "service");
 }
 
 int use_hello(struct cli *c, struct use *u)
@@ -67,6 +69,11 @@ int use_hello(struct cli *c, struct use *u)
     buf_init(&raw, RPC_FRAME_MAX);
     int rc = ask_node(c->data_dir, &(struct access_request){.verb = ACCESS_HELLO}, u->timeout_ms,
                       &raw, &a, &em);
+    if (rc == 0 && a.error != 0) {
+        const int exit_code = use_refused(c, &a);
+        buf_fini(&raw);
+        return exit_code;
+    }
     if (rc == 0) {
         u->cluster_id = a.cluster_id;
         u->node_id = a.node_id;
@@ -75,6 +82,7 @@ int use_hello(struct cli *c, struct use *u)
         rc = computer_is(c->data_dir)
                  ? computer_device(c->data_dir, &u->cluster_id, &u->device, &em)
                  : device_load(&u->cluster_id, &u->device, &em);
+        c->as_host = u->device.key == NULL && u->device.asks == NULL;
     }
     buf_fini(&raw);
     return rc == 0 ? CLI_OK : no_node(c, rc, &em);
@@ -110,11 +118,6 @@ int use_refused(struct cli *c, const struct access_answer *a)
 
 int use_failed(struct cli *c, int rc, const char *detail)
 {
-    const char *sudo = getenv("SUDO_USER");
-    if (sudo != NULL && geteuid() == 0 && strcmp(sudo, "root") != 0 &&
-        (rc == -ERR_NO_GRANT || rc == -ERR_NOT_LOGGED_IN)) {
-        return cli_fail(c, rc, "run it without sudo", "you are root here, and not %s", sudo);
-    }
     return cli_fail(
         c, rc,
         rc == -ERR_TARGET_UNREACHABLE
