@@ -145,11 +145,16 @@ bool node_is_ready(const struct node *n)
 
 int here_status_show(struct node *n, struct admin_call *c, struct mp_writer *w, struct errmsg *em)
 {
-    (void)c;
     (void)em;
     struct agent_status as;
     struct authority_state st = {.state = "none"};
     struct mp_doc doc;
+    if (c->ready) { /* anyone may ask, so this must stay cheap */
+        mp_doc_begin(w, &doc);
+        mp_doc_bool(w, &doc, "ready", node_is_ready(n));
+        mp_doc_end(w, &doc);
+        return 0;
+    }
     const struct config *cfg = agent_in_force(n->agent);
     agent_status(n->agent, &as);
     if (n->authority != NULL) {

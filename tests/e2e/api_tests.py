@@ -114,7 +114,7 @@ def test_a_request_counts_once_as_it_was_signed(env):
     laptop = Laptop(env).log_in(c.a1, f"127.0.0.1:{port}", "ops", "--role", "cluster_admin")
     s = Signer(env, laptop, port, c.a1.status()["cluster_id"])
     expect(s.ask("GET", "/livez") == (200, ""), "the process lives, for anybody")
-    for target in ("/v1/status", "/readyz", "/v1/nodes", "/metrics", "/nothing"):
+    for target in ("/v1/status", "/readyz?stale=true", "/v1/nodes", "/metrics", "/nothing"):
         expect(s.ask("GET", target) == (403, "denied"), f"{target} is for who signs")
     headers = s.sign("GET", "/v1/nodes")
     expect(s.ask("GET", "/v1/nodes", headers=headers) == (200, ""), "a signed one is answered")

@@ -17,6 +17,7 @@
 #include "admin/listen.h"
 #include "admin/ready.h"
 #include "base/metrics/prom.h"
+#include "wire/http/health_check.h"
 #include "wire/mp.h"
 
 #include <unistd.h>
@@ -61,8 +62,22 @@ static int64_t header_value(struct blob doc, const char *key)
     return mp_find(doc, key).len > 0 ? mp_find_int(doc, key) : -1;
 }
 
+/* Readiness is public, so the answer carries nothing else of the node's status. */
+static void set_readiness(struct request *r, bool ready)
+{
+    r->status = ready ? 200 : 503;
+    buf_clear(&r->out);
+    buf_add_str(&r->out, ready ? "{\"ready\":true}" : "{\"ready\":false}");
+    set_state(r, REQUEST_ANSWERED);
+}
+
 static void set_answer(struct request *r, int rc, struct blob doc)
 {
+    /* A signed request keeps the reason why it was refused. */
+    if (r->api.method->kind == METHOD_READY && (rc == 0 || r->health_check)) {
+        set_readiness(r, rc == 0 && status_is_ready(doc));
+        return;
+    }
     if (rc != 0) {
         struct api_problem p = {.status = err_http(rc), .code = err_slug(rc), .doc = doc};
         set_problem(r, &p);
@@ -90,10 +105,6 @@ static void set_answer(struct request *r, int rc, struct blob doc)
         mp_reader_init(&text, mp_find(doc, "text"));
         struct blob b = mp_get_bin(&text, SERVER_DOC_MAX);
         buf_add(&r->out, b.data, b.len);
-    } else if (r->api.method->kind == METHOD_READY) {
-        bool ready = status_is_ready(doc);
-        r->status = ready ? 200 : 503;
-        buf_add_str(&r->out, ready ? "{\"ready\":true}" : "{\"ready\":false}");
     } else if (doc.len == 0) {
         buf_add_str(&r->out, "{}");
     } else if (json_from_doc(doc, JSON_HIDE, &r->out) != 0) {
@@ -238,14 +249,13 @@ static void begin_request(struct request *r, const char *method)
     }
 }
 
-/* Nothing is told to who has not signed, but that the process lives. */
+/* Every remote request must be signed, except for health checks. */
 static int take_person(struct request *r, const char *method)
 {
     struct errmsg em = ERRMSG_INIT;
     struct person_headers h;
     http_person(r->mhd, &h);
-    if (!r->conn->door->remote ||
-        (strcmp(method, "GET") == 0 && strcmp(r->target, "/livez") == 0)) {
+    if (!r->conn->door->remote) {
         return 0;
     }
     struct addr from = r->conn->from;
@@ -281,12 +291,19 @@ static void finish_request(struct request *r, const char *method)
         set_state(r, REQUEST_ANSWERED);
         return;
     }
-    if (take_person(r, method) != 0) {
+    const char *health = health_check_path(blob_str(method), blob_str(r->target));
+    r->health_check = health != NULL;
+    if (health == NULL && take_person(r, method) != 0) {
         return;
     }
+    if (health != NULL && strcmp(method, "OPTIONS") == 0) {
+        (void)snprintf(r->allow, sizeof r->allow, "%s", HEALTH_METHODS);
+    }
     struct api_input in = {
-        .method = method,
-        .target = r->conn->door->metrics ? "/v1/metrics" : r->target,
+        .method = health != NULL ? "GET" : method,
+        .target = health != NULL           ? health
+                  : r->conn->door->metrics ? "/v1/metrics"
+                                           : r->target,
         .content_type = header(r, "Content-Type"),
         .idempotency_key = header(r, "Idempotency-Key"),
         .body = buf_blob(&r->body),

@@ -4,6 +4,7 @@
 #include "admin/listen.h"
 #include "wire/http/http1.h"
 #include "wire/http/websocket.h"
+#include "wire/http/health_check.h"
 
 #include <microhttpd.h>
 #include <netinet/in.h>
@@ -59,9 +60,12 @@ static const char *not_metrics(struct MHD_Connection *mhd, const char *method, c
     if (host != NULL && !listen_host_is_local(host)) {
         return "Host must be localhost or a loopback address";
     }
-    return strcmp(method, "GET") == 0 && target != NULL && strcmp(target, "/metrics") == 0
-               ? NULL
-               : "only GET /metrics is served here: the API is on the local socket";
+    const bool reads = strcmp(method, "GET") == 0 || strcmp(method, "HEAD") == 0;
+    if (target != NULL && ((reads && strcmp(target, "/metrics") == 0) ||
+                           health_check_path(blob_str(method), blob_str(target)) != NULL)) {
+        return NULL;
+    }
+    return "only /metrics, /livez and /readyz are served here: the API is on the local socket";
 }
 
 int http_refuse(struct MHD_Connection *mhd, const char *method, const char *target, bool metrics,

@@ -8,8 +8,8 @@
 
 struct MHD_Connection;
 
-/* Before the body is read: 0, or why this cannot be a request, a constant. At the door of metrics only that page is served.
- * target NULL: too long. */
+/* Before the body is read: 0, or why this cannot be a request, a constant. The metrics listener serves only
+ * metrics and health checks. target NULL: too long. */
 int http_refuse(struct MHD_Connection *mhd, const char *method, const char *target, bool metrics,
                 const char **ret_why);
 /* Whether the request asks to become a WebSocket (RFC 6455, section 4.2.1). */

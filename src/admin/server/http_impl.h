@@ -69,6 +69,7 @@ struct request {
     struct MHD_Connection *mhd;
     char *target;                               /* NULL: over API_TARGET_MAX */
     bool page;                                  /* a browser asks for it, who has not signed */
+    bool health_check;                          /* needs no signature */
     bool carries;                               /* a WebSocket for packets */
     struct MHD_UpgradeResponseHandle *upgraded; /* that it has become */
     bool socket;                                /* a WebSocket for a shell follows */

@@ -32,7 +32,7 @@ static bool is_return(const char *target)
 
 bool page_is_asked(const char *method, const char *target)
 {
-    return strcmp(method, "GET") == 0 && target != NULL &&
+    return (strcmp(method, "GET") == 0 || strcmp(method, "HEAD") == 0) && target != NULL &&
            (strcmp(target, "/") == 0 || is_return(target) || strcmp(target, TERMINAL) == 0 ||
             strcmp(target, DESKTOP) == 0 || is_asset(target));
 }

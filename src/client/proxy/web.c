@@ -1,6 +1,7 @@
 #include "client/proxy/web.h"
 
 #include "base/text.h"
+#include "wire/http/health_check.h"
 
 #include <strings.h>
 
@@ -48,6 +49,12 @@ static int read_target(struct blob target, struct web_request *ret)
     if (ret->connect) {
         ret->authority = target;
         return read_authority(target, 443, ret);
+    }
+    const char *health = health_check_path(ret->head.method, target);
+    if (health != NULL && (target.data[0] == '*' || http1_value(&ret->head, "Host").len == 0)) {
+        ret->own = true; /* the check names no site, so it is about this server */
+        ret->path = blob_str(health);
+        return 0;
     }
     if (target.len > 0 && target.data[0] == '/') {
         ret->own = true;

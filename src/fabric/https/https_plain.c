@@ -3,6 +3,7 @@
 #include "base/buf.h"
 #include "base/file.h"
 #include "wire/http/http1.h"
+#include "wire/http/health_check.h"
 
 #include <sys/socket.h>
 
@@ -60,16 +61,32 @@ static bool answer_challenge(int fd, struct blob target, const char *folder)
     return there;
 }
 
+/* A liveness check that names no site cannot be redirected, and is answered here. */
+static bool answer_liveness(int fd, const struct http1_head *h)
+{
+    static const char ok[] = "HTTP/1.1 200 OK\r\nAllow: " HEALTH_METHODS
+                             "\r\nContent-Length: 0\r\nConnection: close\r\n\r\n";
+    const char *path = health_check_path(h->method, h->target);
+    if (path == NULL || strcmp(path, HEALTH_LIVE_PATH) != 0 ||
+        (h->target.data[0] == '/' && http1_value(h, "Host").len > 0)) {
+        return false;
+    }
+    (void)send(fd, ok, sizeof ok - 1, MSG_NOSIGNAL); /* a failure shows as a failed check */
+    return true;
+}
+
 /* 307: the same request there. Nothing is kept: another day another program may have that port. */
 void https_plain_answer(int fd, struct blob request, const char *challenges)
 {
     struct http1_head h;
     struct buf out;
     char *url = NULL;
+    bool with_body = true;
     if (http1_read_request(request, &h) > 0) {
-        if (answer_challenge(fd, h.target, challenges)) {
+        if (answer_challenge(fd, h.target, challenges) || answer_liveness(fd, &h)) {
             return;
         }
+        with_body = !blob_equal(h.method, blob_str("HEAD"));
         struct blob host = http1_value(&h, "Host");
         if (is_plain_text(host) && memchr(host.data, '/', host.len) == NULL &&
             is_plain_text(h.target) && h.target.data[0] == '/') {
@@ -87,7 +104,7 @@ void https_plain_answer(int fd, struct blob request, const char *challenges)
     buf_addf(&out,
              "Content-Type: text/plain; charset=utf-8\r\nContent-Length: %zu\r\nConnection: "
              "close\r\n\r\n%s",
-             strlen(text), text);
+             strlen(text), with_body ? text : "");
     (void)send(fd, out.data, out.len,
                MSG_NOSIGNAL); /* the socket of a new connection takes that much */
     buf_fini(&out);
