@@ -4,6 +4,7 @@ import { run } from "./browser.mjs";
 import { PAGES, signIn } from "./steps.mjs";
 
 const TIMES = 3;
+const TINY_PAGES = 2;
 
 await run(async (given, browser) => {
   const { context, page, errors } = await browser();
@@ -21,9 +22,9 @@ await run(async (given, browser) => {
   });
   const took = {};
   let bytes = 0;
-  for (const path of [...PAGES.map((p) => p.path), ...given.more]) {
+  for (const path of [...PAGES.slice(0, given.tiny ? TINY_PAGES : undefined).map((p) => p.path), ...given.more]) {
     took[path] = [];
-    for (let i = 0; i < TIMES; i++) {
+    for (let i = 0; i < (given.tiny ? 1 : TIMES); i++) {
       await page.goto("about:blank");
       await page.goto(`${given.url}/#/${path}`, { waitUntil: "commit" });
       took[path].push(await page.evaluate(() => globalThis.drawn));

@@ -3,6 +3,7 @@
  * backup, and a start -, and the files with old events. At the end, verifying all of these. */
 #include "authority/audit_archive/archive.h"
 #include "authority/consensus/raft_image.h"
+#include "bench/size.h"
 #include "lib/fsm_fixture.h"
 
 #include <stdlib.h>
@@ -153,16 +154,18 @@ static uint32_t number(int argc, char **argv, int i, uint32_t usual)
 
 int main(int argc, char **argv)
 {
+    argc = bench_read_size(argc, argv);
     struct fsm_world w;
     struct files f = {.dir = "/tmp/rap-age-XXXXXX"};
     uint32_t host = 0;
-    const uint32_t days = 365 * number(argc, argv, 1, 10);
+    const uint32_t days = SIZED(365 * number(argc, argv, 1, 10), 1);
     CHECK(mkdtemp(f.dir) != NULL);
     fsm_world_init(&w);
     fsm_world_raise(&w);
     fsm_on_segment(w.fsm, on_segment, &f);
     for (uint32_t day = 1; day <= days; day++) {
-        one_day(&w, number(argc, argv, 2, 1000), number(argc, argv, 3, 14), &host);
+        one_day(&w, number(argc, argv, 2, SIZED(1000, KEPT + HISTORY_PART)),
+                number(argc, argv, 3, 14), &host);
         if (day == 1 || day == 60 || day % 365 == 0) {
             measure(&w, day, &f);
         }

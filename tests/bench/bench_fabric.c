@@ -7,6 +7,7 @@
  *
  * docs/PERFORMANCE.md has the targets. */
 #include "bench/fabric_load.h"
+#include "bench/size.h"
 
 #include "base/clock.h"
 
@@ -18,8 +19,8 @@
 #include <unistd.h>
 
 #define ROUNDS 5
-#define BULK_MS 1500
-#define HANDSHAKES 500
+#define BULK_MS SIZED(1500u, 30u)
+#define HANDSHAKES SIZED(500, 5)
 
 static struct result fabric_bulk(uint16_t packet, double *ret_cpu)
 {
@@ -169,15 +170,15 @@ static void bench_rpc(void)
     static double us[RPC_MAX];
     struct child c;
     bench_connect(&c);
-    (void)bench_measure_rpc(us, 300);
-    size_t n = bench_measure_rpc(us, 2000);
+    (void)bench_measure_rpc(us, SIZED(300, 30));
+    size_t n = bench_measure_rpc(us, SIZED(2000, 30));
     double p50 = bench_at(us, n, 0.5);
     double p99 = bench_at(us, n, 0.99);
     printf("rpc idle n %zu p50 %.0f us p99 %.0f us\n", n, p50, p99);
     struct feeder src;
     bench_bulk_start(&src);
-    (void)bench_measure_rpc(us, 500);
-    n = bench_measure_rpc(us, 2000);
+    (void)bench_measure_rpc(us, SIZED(500, 30));
+    n = bench_measure_rpc(us, SIZED(2000, 30));
     src.stop = true;
     printf("rpc beside bulk n %zu p50 %.0f us p99 %.0f us\n", n, bench_at(us, n, 0.5),
            bench_at(us, n, 0.99));
@@ -222,7 +223,7 @@ static void bench_handshake(void)
 
 /* --- memory of idle sessions --- */
 
-#define SESSIONS_MAX 5000
+#define SESSIONS_MAX SIZED(5000u, 40u)
 #define SESSIONS_AT_ONCE 32
 
 static size_t held;
@@ -282,7 +283,7 @@ static bool all_held(void *data)
 
 static void bench_sessions(void)
 {
-    static const size_t steps[] = {1000, SESSIONS_MAX};
+    const size_t steps[] = {SIZED(1000, 10), SESSIONS_MAX};
     struct addr addr;
     size_t count = 0;
     bench_server->config.limits.enroll_per_second = 1000000;
@@ -305,7 +306,7 @@ static void bench_sessions(void)
         }
         bench_turn_until(all_held, &count, 10000);
         bench_must(held == count, "handshake");
-        bench_turn_until(bench_forever, NULL, 3000); /* idle */
+        bench_turn_until(bench_forever, NULL, SIZED(3000, 30)); /* idle */
         double server = (rss_kib(c.pid) - server_kib) / (double)count;
         double client = (rss_kib(getpid()) - client_kib) / (double)count;
         printf("%zu idle sessions: KiB each server %.1f client %.1f\n", count, server, client);
@@ -317,6 +318,7 @@ static void bench_sessions(void)
 
 int main(int argc, char **argv)
 {
+    argc = bench_read_size(argc, argv);
     const char *only = argc > 1 ? argv[1] : "";
     (void)setvbuf(stdout, NULL, _IOLBF, 0);
     heap_keep(); /* as the daemon */

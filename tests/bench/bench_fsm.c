@@ -2,6 +2,7 @@
  * entries of one and of many commands (bench_fsm [COMMANDS [A_ENTRY]]; with A_ENTRY, of an image too). Prints the state digest too: two builds that print the same
  * digest computed the same. */
 #include "authority/consensus/raft_image.h"
+#include "bench/size.h"
 #include "lib/fsm_fixture.h"
 
 #include <time.h>
@@ -102,13 +103,14 @@ static void run(uint32_t batch, uint32_t total, bool with_image)
 
 int main(int argc, char **argv)
 {
-    uint32_t total = argc > 1 ? (uint32_t)strtoul(argv[1], NULL, 10) : 40000;
+    argc = bench_read_size(argc, argv);
+    uint32_t total = argc > 1 ? (uint32_t)strtoul(argv[1], NULL, 10) : SIZED(40000, 400);
     if (argc > 2) {
         run((uint32_t)strtoul(argv[2], NULL, 10), total, true);
     } else {
         run(1, total, false);
         run(16, total, false);
-        run(100, total, false);
+        run(100, total, bench_tiny);
     }
     return 0;
 }

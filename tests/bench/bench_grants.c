@@ -1,6 +1,7 @@
 /* What a company's grants cost, in CPU time: 2,000 people and 1,024 services, granted one by one (20,000 grants, as many as there may
  * be), and by 200 teams with patterns of names. A line each: a lease, what a person may use, and who may use one service - all pages
  * of it, the first time for those that a team let use it, the second for a team of everybody. */
+#include "bench/size.h"
 #include "lib/fsm_people.h"
 #include "wire/messages/access_msg.h"
 
@@ -8,12 +9,14 @@
 
 #include <time.h>
 
-#define PEOPLE 2000
-#define SERVICES 1024
+#define PEOPLE_MAX 2000u
+#define PEOPLE SIZED(PEOPLE_MAX, 20u)
+#define SERVICES SIZED(1024u, 256u)
 #define TEAMS 200
 #define TEAMS_OF_ONE 5
 #define GRANTS_OF_ONE 10
-#define LEASES 500
+#define LEASES_MAX 500u
+#define LEASES SIZED(LEASES_MAX, 10u)
 
 static struct admin *people; /* of the company at hand */
 
@@ -26,7 +29,7 @@ static double cpu_us(void)
 
 static void make_people(struct fsm_world *w, struct uuid node)
 {
-    static char names[PEOPLE][16];
+    static char names[PEOPLE_MAX][16];
     for (uint32_t i = 0; i < PEOPLE; i++) {
         (void)snprintf(names[i], sizeof names[i], "p%u", i);
         admin_make(w, i + 1, names[i], "auditor", "", &people[i]);
@@ -157,9 +160,9 @@ struct company {
     const char *how;
     void (*grant)(struct fsm_world *w);
     struct fsm_world w;
-    struct admin people[PEOPLE];
+    struct admin people[PEOPLE_MAX];
     struct uuid node;
-    double leases[LEASES];
+    double leases[LEASES_MAX];
 };
 
 static void found(struct company *c)
@@ -196,8 +199,9 @@ static void report_team_of_all(struct company *c)
                  who / 1000);
 }
 
-int main(void)
+int main(int argc, char **argv)
 {
+    (void)bench_read_size(argc, argv); /* there are no other arguments */
     static struct company both[] = {{.how = "one by one", .grant = grant_one_by_one},
                                     {.how = "by teams", .grant = grant_by_teams}};
     found(&both[0]);

@@ -1,16 +1,21 @@
 """What the benchmarks share: a cluster of real processes in a directory that goes away, the peer's
-processes beside it, and the closing `ratio` lines."""
+processes beside it, and the closing `ratio` lines.
+
+Every benchmark has a tiny size, which `smoke` runs: it reads its options with parse_args() and starts with run()."""
 
 import contextlib
 import glob
 import json
 import os
 import shutil
+import signal
 import socket
 import subprocess
 import sys
 import tempfile
+import threading
 import time
+import traceback
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
@@ -21,23 +26,93 @@ import lib  # noqa: E402 pylint: disable=wrong-import-position
 
 RAP = os.path.join(ROOT, "build", "rap")
 TOOLS = os.path.join(ROOT, "build", "tests", "bench")
+SKIPPED = 77  # the exit status of a benchmark that cannot run on this machine
+TINY = False
+
+lib.PORTS = range(10000, 20000)  # below those of the end-to-end tests
+
+
+def parse_args(parser, **tiny):
+    """Parses the command line. With --tiny, the keyword arguments replace the defaults of the options."""
+    global TINY  # pylint: disable=global-statement
+    parser.add_argument("--tiny", action="store_true", help="only check that the benchmark completes")
+    TINY = parser.parse_args().tiny
+    if TINY:
+        parser.set_defaults(**tiny)
+        print("tiny size: the figures are not measurements", flush=True)
+    return parser.parse_args()
+
+
+def sized(normal, tiny):
+    return tiny if TINY else normal
+
+
+def need_programs(*programs):
+    if missing := [p for p in programs if shutil.which(p) is None]:
+        raise lib.NotRun(f"not installed: {', '.join(missing)}")
+
+
+def need_postgres():
+    if not glob.glob("/usr/lib/postgresql/*/bin/initdb"):
+        raise lib.NotRun("not installed: PostgreSQL")
+
+
+def need_browser():
+    need_programs("chromium", "node", "certutil")
+    if not os.path.isdir(os.path.join(ROOT, "console", "node_modules", "playwright-core")):
+        raise lib.NotRun("not installed: playwright-core in console/node_modules")
+
+
+def describe(error):
+    """The error, and the innermost line of a benchmark that it passed."""
+    text = str(error) if isinstance(error, lib.Failure) else f"{type(error).__name__}: {error}"
+    if isinstance(error, subprocess.CalledProcessError) and (error.stderr or error.stdout):
+        text += f"\n    saw: {lib.shortened(repr(error.stderr or error.stdout))}"
+    ours = [f for f in traceback.extract_tb(error.__traceback__) if os.path.dirname(os.path.abspath(f.filename)) == HERE]
+    return text + "".join(f"\n    at {os.path.basename(f.filename)}:{f.lineno}" for f in ours[-1:])
+
+
+def run(main):
+    """Runs a benchmark. A failure prints a message and exits with 1; a missing prerequisite exits with SKIPPED."""
+    thread_errors = []
+
+    def on_thread_error(event):
+        if not event.thread.daemon:  # a daemon thread is background load, and fails when the cluster stops
+            thread_errors.append(event.exc_value)
+        print(f"a thread stopped: {describe(event.exc_value)}", file=sys.stderr)
+    threading.excepthook = on_thread_error
+    signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that the cluster is removed
+    try:
+        main()
+        if thread_errors:
+            raise thread_errors[0]
+    except (lib.NeedsRoot, lib.NotRun) as e:
+        print(f"skipped: {str(e) or 'it needs root'}", file=sys.stderr)
+        sys.exit(SKIPPED)
+    except KeyboardInterrupt:
+        sys.exit("failed: interrupted")
+    except Exception as e:  # pylint: disable=broad-except
+        sys.exit(f"failed: {describe(e)}")
 
 
 @contextlib.contextmanager
 def environment():
-    """An Env whose directory lies beside the build tree: the disk the build is on, not a tmpfs."""
-    folder = tempfile.mkdtemp(prefix="bench-", dir=os.path.join(ROOT, "build"))
+    """An Env whose directory lies beside the build tree: the disk the build is on, not a tmpfs. At the tiny size the
+    disk does not matter."""
+    folder = tempfile.mkdtemp(prefix="bench-", dir=sized(os.path.join(ROOT, "build"), None))
     env = lib.Env(RAP, os.path.join(folder, "run"))
     try:
         yield env
     finally:
-        env.cleanup()
-        shutil.rmtree(folder, ignore_errors=True)
+        try:
+            env.cleanup()
+        finally:
+            shutil.rmtree(folder, ignore_errors=True)
 
 
 def elsewhere():
     """In a child that plays other hosts: what keeps this one busy does not keep them."""
-    if os.geteuid() == 0:
+    if os.geteuid() == 0 and not TINY:
         os.nice(-5)  # what is tested here goes before them
 
 
@@ -84,7 +159,7 @@ class Member:
         self.process = subprocess.Popen(
             [os.path.join(TOOLS, "load_heartbeats"), cluster.owner_dir(), os.path.join(keys, key), authority.id,
              authority.address], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
-        if os.geteuid() == 0:
+        if os.geteuid() == 0 and not TINY:
             os.sched_setscheduler(self.process.pid, os.SCHED_FIFO, os.sched_param(1))
 
     def ask(self):
@@ -97,7 +172,7 @@ class Member:
         self.ask()
         while_running()
         r = self.ask()
-        lib.expect(r["failed"] == 0 and r["done"] > 1000, "heartbeats are answered", r)
+        lib.expect(TINY or (r["failed"] == 0 and r["done"] > 1000), "heartbeats are answered", r)
         return r
 
     def end(self):
@@ -166,7 +241,7 @@ def load_etcd(env, url, clients, seconds):
         os.unlink(log)
     before = etcd_revision(url)
     done = subprocess.run(
-        ["h2load", "-c1", f"-m{clients}", f"-D{seconds}", "--warm-up-time=1s", f"--log-file={log}",
+        ["h2load", "-c1", f"-m{clients}", *sized([f"-D{seconds}", "--warm-up-time=1s"], [f"-n{clients}"]), f"--log-file={log}",
          "-H", "content-type: application/grpc", "-H", "te: trailers", "-d",
          put_request(os.path.join(env.folder, "put.bin")), url + "/etcdserverpb.KV/Put"],
         capture_output=True, text=True, check=True)
@@ -178,8 +253,13 @@ def load_etcd(env, url, clients, seconds):
             "p50_ms": quantile(took, 0.5), "p99_ms": quantile(took, 0.99)}
 
 
+def divide(a, b):
+    """NaN instead of an error where too little was measured, such as less than a clock tick of CPU time."""
+    return a / b if b else float("nan")
+
+
 def ratio(name, value, target, better="higher"):
-    good = value >= target if better == "higher" else value <= target
+    good = TINY or (value >= target if better == "higher" else value <= target)
     print(f"ratio {name} {value:.2f} target {'>=' if better == 'higher' else '<='} {target}"
           f"{'' if good else '  MISSED'}", flush=True)
 

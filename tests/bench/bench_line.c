@@ -2,13 +2,14 @@
  * namespaces of its own: root. `bench_line WORD` runs the lines whose name has that word. */
 #include "bench/fabric_load.h"
 #include "bench/line.h"
+#include "bench/size.h"
 
 #include "base/clock.h"
 
 #include <netinet/tcp.h>
 #include <unistd.h>
 
-#define TRANSFER_MS 5000
+#define TRANSFER_MS SIZED(5000u, 100u)
 #define ROUNDS_MAX 9
 
 static const struct {
@@ -150,12 +151,13 @@ static void measure(size_t i, int rounds)
 
 int main(int argc, char **argv)
 {
+    argc = bench_read_size(argc, argv);
     const char *only = argc > 1 ? argv[1] : "";
-    int rounds = argc > 2 ? (int)strtol(argv[2], NULL, 10) : 3;
+    int rounds = argc > 2 ? (int)strtol(argv[2], NULL, 10) : SIZED(3, 1);
     (void)setvbuf(stdout, NULL, _IOLBF, 0);
     if (!line_make(&line)) {
-        printf("bench_line: left out, it makes network namespaces (run as root)\n");
-        return 0;
+        printf("skipped: it needs root and /dev/net/tun\n");
+        return BENCH_SKIPPED;
     }
     line_enter(&line, false);
     heap_keep();

@@ -9,14 +9,15 @@
  *
  * docs/PERFORMANCE.md has the targets. */
 #include "bench/fabric_load.h"
+#include "bench/size.h"
 
 #include "base/clock.h"
 
 #include <unistd.h>
 
 #define ROUNDS 3
-#define BULK_MS 1500
-#define RPC_MS 1500
+#define BULK_MS SIZED(1500u, 20u)
+#define RPC_MS SIZED(1500u, 20u)
 #define RELAYS 2
 #define MODES (RELAYS + 1) /* direct, one relay, two */
 
@@ -200,13 +201,13 @@ static void rpc(size_t mode, int round)
     static double us[RPC_MAX];
     struct run r;
     run_start(&r, mode);
-    (void)bench_measure_rpc(us, 200);
+    (void)bench_measure_rpc(us, SIZED(200, 20));
     size_t n = bench_measure_rpc(us, RPC_MS);
     latency[mode][round] = bench_at(us, n, 0.5);
     tail[mode][round] = bench_at(us, n, 0.99);
     struct feeder src;
     bench_bulk_start(&src);
-    (void)bench_measure_rpc(us, 300);
+    (void)bench_measure_rpc(us, SIZED(300, 20));
     n = bench_measure_rpc(us, RPC_MS);
     src.stop = true;
     beside[mode][round] = bench_at(us, n, 0.99);
@@ -220,8 +221,9 @@ static double median(double *v)
     return v[ROUNDS / 2];
 }
 
-int main(void)
+int main(int argc, char **argv)
 {
+    (void)bench_read_size(argc, argv); /* there are no other arguments */
     static const char *const names[MODES] = {"direct", "1 relay", "2 relays"};
     (void)setvbuf(stdout, NULL, _IOLBF, 0);
     heap_keep(); /* as the daemon */

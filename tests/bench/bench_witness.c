@@ -1,11 +1,13 @@
 /* What a majority's signatures cost (docs/decisions/0008): CPU time of one change of the tree at 10,000
  * nodes, of one signature, and of a node's check of a configuration with and without a witness; and the bytes
  * that a configuration grows by. */
+#include "bench/size.h"
 #include "lib/fake_witness.h"
 
 #include <time.h>
 
-#define NODES 10000
+#define NODES SIZED(10000u, 100u)
+#define TIMES SIZED(1000u, 10u)
 
 static int64_t cpu_ns(void)
 {
@@ -80,20 +82,20 @@ static void config(void)
             history_root(&w.history, 40, e.history);
         }
         int64_t start = cpu_ns();
-        for (unsigned i = 0; i < 1000; i++) {
+        for (unsigned i = 0; i < TIMES; i++) {
             struct config *cfg = NULL;
             CHECK(config_verify(buf_blob(bytes), &e, &cfg, NULL) == 0 &&
                   cfg->witnessed == (k == 1));
             config_free(cfg);
         }
         say(k == 0 ? "a snapshot checked, one signature" : "a snapshot checked, two of three",
-            cpu_ns() - start, 1000);
+            cpu_ns() - start, TIMES);
     }
     int64_t start = cpu_ns();
-    for (unsigned i = 0; i < 1000; i++) {
+    for (unsigned i = 0; i < TIMES; i++) {
         witness_sign(nodes[0].key, FAKE_NOW_MS, blob_of(own, sizeof own), sig);
     }
-    say("a statement signed", cpu_ns() - start, 1000);
+    say("a statement signed", cpu_ns() - start, TIMES);
     /* The tree of the fake has 22 items; a path grows by 32 bytes with each doubling. */
     (void)printf("%-44s %9zu bytes, %zu without\n", "a snapshot of 22 nodes, two of three",
                  full.len, plain.len);
@@ -106,8 +108,9 @@ static void config(void)
     fake_cluster_fini(&c);
 }
 
-int main(void)
+int main(int argc, char **argv)
 {
+    (void)bench_read_size(argc, argv); /* there are no other arguments */
     tree();
     config();
     return 0;

@@ -249,7 +249,7 @@ size_t bench_measure_rpc(double *us, uint64_t for_ms)
 {
     size_t n = 0;
     uint64_t end = clock_mono_ns() + for_ms * NS_PER_MS;
-    for (uint64_t t0 = clock_mono_ns(); t0 < end && n < RPC_MAX;) {
+    for (uint64_t t0 = clock_mono_ns(); (t0 < end || n == 0) && n < RPC_MAX;) {
         bench_call("echo");
         uint64_t t1 = clock_mono_ns();
         us[n++] = (double)(t1 - t0) / 1e3;

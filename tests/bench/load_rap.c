@@ -245,7 +245,8 @@ int main(int argc, char **argv)
     }
     unsigned clients = (unsigned)strtoul(argv[6], NULL, 10);
     b.clients = xcalloc(clients, sizeof *b.clients);
-    load_init(&b.load, clients, 1.0, strtod(argv[7], NULL));
+    const double seconds = strtod(argv[7], NULL);
+    load_init(&b.load, clients, seconds < 1 ? 0 : 1.0, seconds); /* a tiny run has no warm-up */
     b.nodes_wanted = argc > 8 ? strtoul(argv[8], NULL, 10) : 0;
     b.keys = argc > 9 ? argv[9] : NULL;
     b.run = clock_mono_ns();
@@ -264,7 +265,8 @@ int main(int argc, char **argv)
     CHECK(uv_timer_start(&b.end, on_end, 100, 100) == 0);
     (void)uv_run(&b.loop, UV_RUN_DEFAULT);
     load_print(&b.load, "rap");
-    bool ok = b.nodes_wanted > 0 ? b.nodes_made == b.nodes_wanted : b.load.done > 0;
+    bool ok = b.nodes_wanted > 0 ? b.nodes_made == b.nodes_wanted
+                                 : (seconds < 1 ? b.load.answered : b.load.done) > 0;
     load_fini(&b.load);
     load_ca_fini(&b.ca);
     for (unsigned i = 0; i < clients; i++) {

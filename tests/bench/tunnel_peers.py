@@ -51,11 +51,16 @@ def listening(s, port, where="b1"):
                    f"a listener on port {port}", 20)
 
 
+def iperf_size(seconds):
+    """The options that end a transfer of iperf3. At the tiny size it ends after a few bytes, which costs little CPU time."""
+    return b.sized(("--time", str(seconds)), ("--bytes", "512K"))
+
+
 def iperf(s, address, seconds, where="b1"):
     """Bytes a second of one TCP stream from n1 to that address."""
     s.start(where, "iperf3", "--server", "--one-off", "--bind", address)
     listening(s, 5201, where)
-    out = s.run("n1", "iperf3", "--client", address, "--time", str(seconds), "--json")
+    out = s.run("n1", "iperf3", "--client", address, *iperf_size(seconds), "--json")
     return b.json.loads(out.stdout)["end"]["sum_received"]["bits_per_second"] / 8
 
 
@@ -68,7 +73,7 @@ def attempt(what):
 
 def ping_ms(s, address):
     """Median round trip of an ICMP echo, microseconds."""
-    out = s.run("n1", "ping", "-q", "-i", "0.002", "-c", "300", address, text=True).stdout
+    out = s.run("n1", "ping", "-q", "-i", "0.002", "-c", str(b.sized(300, 3)), address, text=True).stdout
     return float(out.rsplit("=", 1)[1].split("/")[1]) * 1000
 
 
@@ -142,7 +147,7 @@ def tunnel_round(net, env, start, seconds, where="b1", address=TUNNEL["b1"]):
         for i in range(2):
             subprocess.run([*s.prefix(name), "ip", "link", "del", f"wg{os.getpid() % 10000}x{i}"],
                            capture_output=True, check=False)
-    return {"rate": rate, "cpu": cpu / (rate * seconds / 1e9) if processes else None, "p50": rtt}
+    return {"rate": rate, "cpu": b.divide(cpu, rate * seconds / 1e9) if processes else None, "p50": rtt}
 
 
 def installed():
