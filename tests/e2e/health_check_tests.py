@@ -69,6 +69,7 @@ def test_health_checks_pass_on_every_listener_and_readiness_follows_the_quorum(e
         expect((by_head[0], by_head[2]) == (by_get[0], ""), f"HEAD {target} is GET without the body", by_head)
     for method in METHODS:
         expect(request(tls(api), method, "/v1/status")[0] == 403, f"{method} of the API still needs a signature")
+        expect(request(plain(metrics), method, "/v1/status")[0] == 404, f"{method} of the API is not on the metrics listener")
     expect(request(tls(api), "POST", "/readyz")[0] == 403, "POST is no health check")
 
     expect(request(plain(api), "OPTIONS", "/", None)[0] == 200, "HAProxy's default check passes without TLS")

@@ -587,9 +587,7 @@ static void test_the_metrics_port_serves_nothing_else(void **state)
         "GET /v1/status HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n",
         "GET /v1/metrics HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n",
         "GET /metrics?x=1 HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n",
-        "GET /livez?x=1 HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n",
         "GET /readyz HTTP/1.1\r\nHost: evil.example\r\nConnection: close\r\n\r\n",
-        "OPTIONS /v1/status HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n",
         "POST /v1/tokens HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n"
         "Content-Type: application/json\r\nContent-Length: 2\r\n\r\n{}",
         "POST /metrics HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n"

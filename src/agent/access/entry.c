@@ -9,9 +9,8 @@
  *
  * What a person may do is in the signatures of the device, never in this socket: whoever opens it is nobody. Only a
  * request in the name of the host itself is for root and the user that runs this node. */
-#include "agent/access/access_impl.h"
+#include "agent/access/entry_impl.h"
 
-#include "agent/access/quota.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/text.h"
@@ -22,33 +21,6 @@
 #define OPENING_MS 20000
 #define NEW_MS 10000
 #define AWAY_MS 3000 /* of a stream into a network */
-
-enum client_state { CL_NEW, CL_ASKING, CL_WAITING, CL_OPENING, CL_RELAYING, CL_ENDED };
-
-struct client {
-    struct access *a;
-    struct frame_pipe pipe;
-    uid_t uid;                      /* who it is on this host; -1: nobody knows */
-    char login[NAME_MAX_BYTES + 9]; /* and to the cluster, once there is a lease */
-    enum client_state state;
-    uint64_t until_ms;  /* monotonic: of states that have an end */
-    struct buf request; /* as it goes to the egress node */
-    struct buf held;    /* a frame that the stream had no room for */
-    struct buf back;    /* a frame that the client had no room for */
-    struct uuid lease_id;
-    struct access_link link;      /* of the two ways to an egress node: */
-    struct fabric_stream *stream; /* another one: */
-    struct uuid egress;           /* or */
-    struct way *way;              /* this one */
-    uint32_t tries;               /* egress nodes that did not answer */
-    bool network; /* any of its nodes may be needed at once, and the client has pauses of its own */
-    bool has_next; /* of a network: another node tells who leads there, should this one refuse */
-    bool asked;    /* for a lease: once is enough */
-    bool asking;   /* an authority has our question: the client waits for it even when it is gone */
-    bool gone;
-    bool connection; /* to a service; otherwise a control stream, such as the hold of a session */
-    LIST_ENTRY(client) entry_;
-};
 
 static void client_free(struct client *c)
 {
@@ -189,44 +161,12 @@ static void link_close(void *data)
     }
 }
 
-/* Refuses c unless its Unix user may have another socket, or another connection, on this host. */
-static bool admit_on_host(struct client *c)
+/* Refuses c if it exceeds a quota of this host or, unless egress is NULL, of the path to that node. */
+static bool admit(struct client *c, const struct uuid *egress)
 {
-    const struct client *o;
     struct errmsg em = ERRMSG_INIT;
-    struct quota q = {.limit = c->connection ? HOST_CONNECTIONS_MAX : CLIENTS_MAX,
-                      .what = c->connection ? "connections from this host"
-                                            : "sockets to the node of this host"};
-    LIST_FOREACH(o, &c->a->clients, entry_)
-    {
-        const bool counts = o != c && (!c->connection || (o->connection && o->state != CL_ENDED));
-        q.used += counts;
-        q.mine += counts && o->uid == c->uid;
-    }
-    const int rc = quota_check(&q, &em);
-    if (rc != 0) {
-        refuse(c, rc, em.text);
-    }
-    return rc == 0;
-}
-
-/* Refuses c unless its RAP user may have another stream to that node. Connections and control
- * streams have separate quotas, so that a session does not take the place of a connection. */
-static bool admit_to_node(struct client *c, const struct uuid *egress)
-{
-    const struct client *o;
-    struct errmsg em = ERRMSG_INIT;
-    struct quota q = {.limit = TO_ONE_NODE_MAX,
-                      .what = c->connection ? "connections from this host to the serving node"
-                                            : "sessions from this host to the serving node"};
-    LIST_FOREACH(o, &c->a->clients, entry_)
-    {
-        const bool counts = o != c && o->stream != NULL && o->connection == c->connection &&
-                            uuid_equal(&o->egress, egress);
-        q.used += counts;
-        q.mine += counts && strcmp(o->login, c->login) == 0;
-    }
-    const int rc = quota_check(&q, &em);
+    const int rc = egress == NULL ? entry_check_host_quota(c, &em)
+                                  : entry_check_node_quota(c, egress, &em);
     if (rc != 0) {
         refuse(c, rc, em.text);
     }
@@ -247,7 +187,7 @@ static int open_at(struct client *c, const struct uuid *egress)
         way_begin(c->way);
         return 0;
     }
-    if (!admit_to_node(c, egress)) {
+    if (!admit(c, egress)) {
         return 0;
     }
     struct fabric_stream *before = c->stream; /* of ask_anew: while there is one the way is kept */
@@ -487,7 +427,7 @@ static void on_ask(struct client *c, const struct access_request *given, bool re
         return;
     }
     c->connection = rq->stream != 0;
-    if (c->connection && !admit_on_host(c)) {
+    if (c->connection && !admit(c, NULL)) {
         return;
     }
     buf_init(&c->request, ACCESS_FRAME_MAX);
@@ -625,7 +565,7 @@ static void on_connection(uv_stream_t *listener, int status)
     if (rv != 0) {
         end(c);
     } else {
-        (void)admit_on_host(c); /* a refused client has its answer */
+        (void)admit(c, NULL); /* a refused client has its answer */
     }
 }
 

@@ -1,0 +1,41 @@
+/* A client of the entry node, as entry.c and entry_quota.c see it. */
+#ifndef RAP_AGENT_ACCESS_ENTRY_IMPL_H
+#define RAP_AGENT_ACCESS_ENTRY_IMPL_H
+
+#include "agent/access/access_impl.h"
+
+enum client_state { CL_NEW, CL_ASKING, CL_WAITING, CL_OPENING, CL_RELAYING, CL_ENDED };
+
+struct client {
+    struct access *a;
+    struct frame_pipe pipe;
+    uid_t uid;                      /* who it is on this host; -1: nobody knows */
+    char login[NAME_MAX_BYTES + 9]; /* and to the cluster, once there is a lease */
+    enum client_state state;
+    uint64_t until_ms;  /* monotonic: of states that have an end */
+    struct buf request; /* as it goes to the egress node */
+    struct buf held;    /* a frame that the stream had no room for */
+    struct buf back;    /* a frame that the client had no room for */
+    struct uuid lease_id;
+    struct access_link link;      /* of the two ways to an egress node: */
+    struct fabric_stream *stream; /* another one: */
+    struct uuid egress;           /* or */
+    struct way *way;              /* this one */
+    uint32_t tries;               /* egress nodes that did not answer */
+    bool network; /* any of its nodes may be needed at once, and the client has pauses of its own */
+    bool has_next; /* of a network: another node tells who leads there, should this one refuse */
+    bool asked;    /* for a lease: once is enough */
+    bool asking;   /* an authority has our question: the client waits for it even when it is gone */
+    bool gone;
+    bool connection; /* to a service; otherwise a control stream, such as the hold of a session */
+    LIST_ENTRY(client) entry_;
+};
+
+/* Returns -ERR_BUSY unless the Unix user of c may have another connection on this host, or, if c is
+ * not a connection, another socket. */
+int entry_check_host_quota(const struct client *c, struct errmsg *em);
+/* Returns -ERR_BUSY unless the RAP user of c may have another stream to that node. Connections and
+ * control streams have separate quotas, so that a session does not take the place of a connection. */
+int entry_check_node_quota(const struct client *c, const struct uuid *egress, struct errmsg *em);
+
+#endif
