@@ -1,7 +1,8 @@
 /* Ordinary nodes as their authority sees them, many in one process: each has a session of its own, takes its
  * configuration and sends heartbeats, spread over the interval. Nothing else of a node is here.
  * A line "mark" on standard input asks how long it takes from then on until each of them has a new
- * configuration; one of JSON answers, when all have or after ten minutes. "end", or the end of the input, ends it.
+ * configuration; "marked" confirms it, and one of JSON answers, when all have or after ten minutes.
+ * "end", or the end of the input, ends it.
  * Each has a loop of its own, and one epoll says whose turn it is: a fabric looks after itself in every turn of
  * its loop, which would be all of them for each packet.
  * usage: load_nodes OWNER_DIR KEYS FIRST COUNT AUTHORITY_ID AUTHORITY_ADDR INTERVAL_MS
@@ -207,6 +208,7 @@ static void serve(struct nodes *all)
     struct epoll_event ready[256];
     char line[64];
     uint64_t ticked = 0;
+    bool started = false; /* a configuration that came before the first mark would never count */
     for (;;) {
         int count = epoll_wait(all->poll, ready, ARRAY_SIZE(ready), 5);
         for (int i = 0; i < count; i++) {
@@ -219,9 +221,12 @@ static void serve(struct nodes *all)
                 return;
             }
             all->mark_ms = now_ms();
+            started = true;
+            (void)puts("marked");
+            (void)fflush(stdout);
         }
         uint64_t now = now_ms();
-        if (now - ticked >= TICK_MS) {
+        if (started && now - ticked >= TICK_MS) {
             ticked = now;
             tick(all, now);
         }
