@@ -1,5 +1,6 @@
 """Each documented connection limit can be reached exactly, and the next connection is refused with the reason."""
 
+import contextlib
 import os
 import resource
 import selectors
@@ -48,12 +49,15 @@ def echo_once(s):
         return False
 
 
-def is_answered(s):
-    try:
-        s.sendall(b"e")
-        return s.recv(1) == b"e"
-    except ConnectionError:
-        return False
+def count_answered(sockets):
+    for s in sockets:
+        with contextlib.suppress(ConnectionError):
+            s.sendall(b"e")
+    answered = 0
+    for s in sockets:
+        with contextlib.suppress(ConnectionError):
+            answered += s.recv(1) == b"e"
+    return answered
 
 
 class Session:
@@ -71,7 +75,7 @@ class Session:
             s = socket.create_connection(("127.0.0.1", self.port), timeout=30)
         except ConnectionResetError:
             return False
-        if not is_answered(s):
+        if not count_answered([s]):
             s.close()
             return False
         self.sockets.append(s)
@@ -88,11 +92,12 @@ class Session:
 
 def open_connections(user, count):
     """Opens that many connections in as few sessions as possible. The last session has room for another."""
-    sessions = [Session(user)]
-    for i in range(count):
-        expect(sessions[-1].open_one(), f"{user.name}: connection {i + 1} of {count} is answered", sessions[-1].stderr())
-        if len(sessions[-1].sockets) == PER_SESSION:
-            sessions.append(Session(user))
+    sizes = [PER_SESSION] * (count // PER_SESSION) + [count % PER_SESSION]
+    sessions = [Session(user) for _ in sizes]
+    for session, size in zip(sessions, sizes):
+        session.sockets += [socket.create_connection(("127.0.0.1", session.port), timeout=60) for _ in range(size)]
+        answered = count_answered(session.sockets)
+        expect(answered == size, f"{user.name}: {answered} of {size} connections are answered", session.stderr())
     return sessions
 
 
@@ -136,7 +141,7 @@ def test_every_connection_limit_is_reached_exactly_and_refused_beyond(env):
     late = add_user(c.a1, 0)
     late.expect_refusal("the limit of 4096 connections through the serving node is reached")
 
-    expect(all(is_answered(s) for session in sessions for s in session.sockets), "every connection still works")
+    expect(sum(count_answered(s.sockets) for s in sessions) == PER_NODE, "every connection still works")
     sessions[0].sockets.pop().close()
     wait_until(late.open_one, "a closed connection to make room")
     expect(not any("is gone" in s.stderr() for s in sessions), "no refusal is reported as a lost path")
