@@ -12,6 +12,7 @@ from lib import NotRun, expect, wait_until
 from services import Person
 
 PER_SESSION, HOST_TO_NODE, PER_NODE, PER_HOST = 512, 2000, 4096, 4096
+BATCH = 32  # connections that are opened at once
 
 
 def start_echo(env):
@@ -95,9 +96,11 @@ def open_connections(user, count):
     sizes = [PER_SESSION] * (count // PER_SESSION) + [count % PER_SESSION]
     sessions = [Session(user) for _ in sizes]
     for session, size in zip(sessions, sizes):
-        session.sockets += [socket.create_connection(("127.0.0.1", session.port), timeout=60) for _ in range(size)]
-        answered = count_answered(session.sockets)
-        expect(answered == size, f"{user.name}: {answered} of {size} connections are answered", session.stderr())
+        while (left := size - len(session.sockets)) > 0:
+            batch = [socket.create_connection(("127.0.0.1", session.port), timeout=60) for _ in range(min(left, BATCH))]
+            session.sockets += batch
+            expect(count_answered(batch) == len(batch), f"{user.name}: {len(session.sockets)} connections of a session are answered",
+                   session.stderr())
     return sessions
 
 
