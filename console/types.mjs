@@ -1,8 +1,8 @@
-/** Writes openapi.d.ts, which the page's types are made of, from ../docs/openapi.yaml: an interface for each answer, and the least
+/** Writes openapi.d.ts, which the page's types are made of, from ../docs/reference/openapi.yaml: an interface for each answer, and the least
  * role that is enough for each method. ./test runs it; the page is built without. */
 import { readFileSync, writeFileSync } from "node:fs";
 
-const text = readFileSync(new URL("../docs/openapi.yaml", import.meta.url), "utf8");
+const text = readFileSync(new URL("../docs/reference/openapi.yaml", import.meta.url), "utf8");
 const TOKEN = /\s*(?:([{}[\],])|"((?:[^"\\]|\\.)*)"|'([^']*)'|([^\s{}[\],:'"](?:[^{}[\],:]|:(?! |\n))*)|(:))/y;
 
 /** A value in braces or brackets, as tools/openapi writes them. */
@@ -11,7 +11,7 @@ function parse(from) {
   const next = () => {
     const [all, mark, quoted, single, plain, colon] = TOKEN.exec(text) ?? [];
     if (all === undefined) {
-      throw new Error("docs/openapi.yaml does not read");
+      throw new Error("docs/reference/openapi.yaml does not read");
     }
     return { mark: mark ?? colon, word: quoted ?? single ?? plain?.trim() };
   };

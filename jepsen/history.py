@@ -1,4 +1,4 @@
-"""The history of a run: one event a line, in the order in which they happened (docs/FAULTS.md)."""
+"""The history of a run: one event a line, in the order in which they happened (docs/operate/fault-injection.md)."""
 
 import json
 import threading

@@ -1,4 +1,4 @@
-/* Writes the methods into docs/openapi.yaml, from the rows of wire/method.h: `openapi docs/openapi.yaml`. With --check it
+/* Writes the methods into docs/reference/openapi.yaml, from the rows of wire/method.h: `openapi docs/reference/openapi.yaml`. With --check it
  * changes nothing and exits 1 when the file says something else. */
 #include "base/buf.h"
 #include "base/err.h"
@@ -399,7 +399,7 @@ int main(int argc, char **argv)
     struct buf old, new;
     int status = 1;
     if (argc != 2 && !check) {
-        fprintf(stderr, "usage: openapi [--check] docs/openapi.yaml\n");
+        fprintf(stderr, "usage: openapi [--check] docs/reference/openapi.yaml\n");
         return 2;
     }
     buf_init(&old, DOC_MAX);

@@ -31,7 +31,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }}: this authority reaches no majority: nothing is decided through it"
-          action: "rap config show; docs/OPERATIONS.md, authorities that are lost or cut off"
+          action: "rap config show; docs/operate/backup-and-recovery.md"
       - alert: RapTwoLeaders
         expr: |
           count by (cluster) (rap_raft_role{role="leader"} * on (instance) group_left (cluster) rap_node_info == 1) > 1
@@ -103,7 +103,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }}: certificates of the cluster run out"
-          action: "rap trust show; docs/OPERATIONS.md, certificate expiry"
+          action: "rap trust show; docs/operate/certificates.md#certificate-expiry"
       - alert: RapConfigStale
         expr: |
           rap_agent_config_expires_timestamp_seconds - time() < 6 * 3600
@@ -148,7 +148,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }}: PostgreSQL is not to be believed"
-          action: "rap mirror status; docs/OPERATIONS.md, a mirror alarm"
+          action: "rap mirror status; docs/operate/postgresql.md#mirror-alarms"
       - alert: RapForgery
         expr: |
           rap_forgeries_reported > 0

@@ -1968,7 +1968,7 @@ paths:
       requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
       required: [name, code_hash], properties: {name: {type: string}, code_hash: {type: string, description: "of the
       one-time code: SHA-256 of \"rap-login-code\" and its 16 characters, in hex; where only people decide, of its key
-      (OPERATIONS)"}, ttl: {type: string, examples: [15m], description: "30m, 8h, 30d"}, role: {type: string,
+      (docs/reference/api.md)"}, ttl: {type: string, examples: [15m], description: "30m, 8h, 30d"}, role: {type: string,
       description: "lets them administer"}, organization_id: {type: string, description: "where the role counts"},
       robot: {type: boolean, description: "the code is a robot's key: it logs in as often as it is shown, each time
       for at most 12h"}}}}}}, responses: {'201': {$ref: '#/components/responses/user'},

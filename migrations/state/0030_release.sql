@@ -1,4 +1,4 @@
 -- Level 30. Until it is released, every schema change is added to this file, one paragraph for each subject.
 
--- A refusal is stored as its reason, without a text (docs/decisions/0100). No table changes.
+-- A refusal is stored as its reason, without a text (decision 0100). No table changes.
 SELECT 1;

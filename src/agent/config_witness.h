@@ -1,4 +1,4 @@
-/* The part of config.h that asks for a majority (docs/decisions/0008). */
+/* The part of config.h that asks for a majority (decision 0008). */
 #ifndef RAP_AGENT_CONFIG_WITNESS_H
 #define RAP_AGENT_CONFIG_WITNESS_H
 

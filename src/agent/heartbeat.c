@@ -35,7 +35,7 @@ static void compare_clocks(struct agent *a, int64_t received_at_ms)
     static struct log_limit limit;
     if (llabs(a->clock_ahead_ms) >= CLOCK_AHEAD_WARN_MS && log_allow(&limit, 1)) {
         log_warn(LOG_AGENT, "clock differs from the authority's",
-                 "ahead_s=%lld next=\"set the clocks; OPERATIONS, A clock that is wrong\"",
+                 "ahead_s=%lld next=\"set the clocks; docs/operate/troubleshooting.md#clock_skew\"",
                  (long long)(a->clock_ahead_ms / 1000));
     }
 }

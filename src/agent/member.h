@@ -58,7 +58,7 @@ struct member_settings {
 };
 int member_create(const char *data_dir, const struct member_settings *s, struct member **ret,
                   struct errmsg *em);
-#define MEMBER_RUNBOOK "docs/OPERATIONS.md#a-node-whose-store-is-damaged"
+#define MEMBER_RUNBOOK "docs/operate/troubleshooting.md#damaged-node-database"
 /* -ERR_NOT_FOUND: this data directory has no membership (em says what to run). -ERR_BUSY as above.
  * -ERR_CORRUPT: settings or the key are damaged or missing, or the store is, beside a certificate; em names
  * the runbook. So does member_create then, which makes no other member of this one. */

@@ -11,7 +11,7 @@
 struct authority;
 
 /* The last line of one that ends by itself says where to read on. */
-#define AUTHORITY_RUNBOOK "docs/OPERATIONS.md#an-authority-that-ended-by-itself"
+#define AUTHORITY_RUNBOOK "docs/operate/troubleshooting.md#an-authority-exits"
 
 struct authority_config {
     uv_loop_t *loop;

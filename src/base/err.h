@@ -151,7 +151,7 @@ static inline int errmsg_rc_(int rc, const void *told)
 }
 
 /* When rc is a failing disk or damaged data (-ERR_IO, -ERR_CORRUPT), adds where to read what to do:
- * a place in the runbooks, "docs/OPERATIONS.md#...". Returns rc. */
+ * a place in the runbooks, "docs/operate/troubleshooting.md#...". Returns rc. */
 int errmsg_runbook(struct errmsg *em, int rc, const char *place);
 #define ERRMSG_RUNBOOK "; what to do: " /* before the place */
 

@@ -1,5 +1,5 @@
 /* The authority as a part of the nodes that are one. While its log is damaged, this part runs what heals the log
- * (docs/decisions/0014). */
+ * (decision 0014). */
 #include "node/api.h"
 
 #include "package/build.h"

@@ -1,4 +1,4 @@
-/* Faults that people inject into this node (docs/FAULTS.md). The leader says when one begins; from then on it is this
+/* Faults that people inject into this node (docs/operate/fault-injection.md). The leader says when one begins; from then on it is this
  * node's alone, and ends when its time is over, whoever is in reach then. Only authorities are heard (service "fault"), and only
  * while the signed configuration says that the owner allows faults: when it says so no more, all of them end. */
 #ifndef RAP_NODE_FAULTS_H

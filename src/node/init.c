@@ -165,7 +165,7 @@ static void put_cluster_init(struct birth *b, struct mp_writer *list)
     buf_fini(&caps);
 }
 
-/* Writes the first authority set, signed by the root: the chain of sets begins with it (docs/decisions/0008). */
+/* Writes the first authority set, signed by the root: the chain of sets begins with it (decision 0008). */
 static void put_authority_set(struct birth *b, struct mp_writer *list)
 {
     struct witness_set none = {.known = false};

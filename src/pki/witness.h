@@ -1,4 +1,4 @@
-/* Checking that a majority of the authority signed something (docs/decisions/0008). Pure:
+/* Checking that a majority of the authority signed something (decision 0008). Pure:
  * no clock, no state but what is handed in. The formats are in wire/messages/witness_msg.h. */
 #ifndef RAP_PKI_WITNESS_H
 #define RAP_PKI_WITNESS_H

@@ -1,5 +1,5 @@
 /* The methods of the API, one row each, in the file of their noun (wire/nouns/). From the rows come routes, the
- * checks of what is sent, who answers, who may ask, docs/openapi.yaml, and commands with their help and completion.
+ * checks of what is sent, who answers, who may ask, docs/reference/openapi.yaml, and commands with their help and completion.
  *
  *     ANSWER(group, COL("NAME", "name", TEXT) KEYS(LIST, "member_names"))      what is told of a group
  *     QUERY(group, list, groups, AUDITOR, "/v1/groups", "folders of nodes", .many = true, .fields = {PAGE})

@@ -320,7 +320,7 @@ MSG_DECLARE(synthetic, SYNTHETIC_FIELDS)
 MSG_DECLARE(synthetic_ack, SYNTHETIC_ACK_FIELDS)
 
 /* Signed by the authority that sends it; and, in a cluster that has an authority set, with what
- * shows that a majority decided it (docs/decisions/0008). */
+ * shows that a majority decided it (decision 0008). */
 #define SIGNED_CONFIG_FIELDS(X, T)                                                            \
     X(T, 1, BIN, body, CONFIG_MAX_BYTES, MSG_REQUIRED)          \
     X(T, 2, LIST, signatures, AUTHORITIES_MAX, MSG_REQUIRED) /* of bin: config_signature */   \

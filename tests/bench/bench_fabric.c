@@ -5,7 +5,7 @@
  *     rpc         128 bytes there and back, one at a time: idle, and beside a bulk stream
  *     handshake   mutual handshakes one after another: rate and CPU of each side
  *
- * docs/PERFORMANCE.md has the targets. */
+ * docs/reference/performance.md has the targets. */
 #include "bench/fabric_load.h"
 #include "bench/size.h"
 

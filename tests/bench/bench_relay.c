@@ -7,7 +7,7 @@
  *     rpc    128 bytes there and back, one at a time: with nothing else going on, and beside the bulk
  *            stream
  *
- * docs/PERFORMANCE.md has the targets. */
+ * docs/reference/performance.md has the targets. */
 #include "bench/fabric_load.h"
 #include "bench/size.h"
 

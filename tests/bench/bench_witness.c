@@ -1,4 +1,4 @@
-/* What a majority's signatures cost (docs/decisions/0008): CPU time of one change of the tree at 10,000
+/* What a majority's signatures cost (decision 0008): CPU time of one change of the tree at 10,000
  * nodes, of one signature, and of a node's check of a configuration with and without a witness; and the bytes
  * that a configuration grows by. */
 #include "bench/size.h"

@@ -75,7 +75,7 @@ def test_a_team_administers_from_a_laptop(env):
 
 
 class Signer:
-    """A program of one's own, with OpenSSL: what is signed, by the words of docs/operations/api.md."""
+    """A program of one's own, with OpenSSL: what is signed, by the words of docs/reference/api.md."""
 
     def __init__(self, env, laptop, port, cluster_id):
         self.key = os.path.join(laptop.home, ".config/rap/demo.context.key")

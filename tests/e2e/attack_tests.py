@@ -291,7 +291,7 @@ def test_a_member_that_asks_for_too_much_is_refused_and_audited(env):
 
 def test_a_stolen_authority_that_sends_nonsense_harms_nobody(env):
     """Raft and RPC, from a peer that may speak them. What it may *decide* is another
-    matter (docs/SECURITY.md)."""
+    matter (docs/security.md)."""
     c = env.cluster(authorities=3, nodes=1)
     if c.wait_leader() is c.a3:
         c.a1.ok("authority", "transfer", "a1", "--yes")

@@ -1,5 +1,5 @@
 """What a page does in a browser, with OpenSSL alone: a device key that signs requests, and factors that confirm them. By the
-words of docs/operations/api.md."""
+words of docs/reference/api.md."""
 
 import base64
 import ctypes

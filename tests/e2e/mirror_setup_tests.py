@@ -50,11 +50,12 @@ def test_mirror_is_enabled_only_when_every_authority_can_use_it(env):
 
 
 def test_mirror_steps_of_the_manual_work_as_written(env):
-    """docs/operations/postgresql.md: on a server that has nothing of ours."""
+    """docs/operate/postgresql.md: on a server that has nothing of ours."""
     c = env.cluster(authorities=1, nodes=0)
-    with open(os.path.join(ROOT, "docs", "operations", "postgresql.md"), encoding="utf-8") as f:
+    with open(os.path.join(ROOT, "docs", "operate", "postgresql.md"), encoding="utf-8") as f:
         section = f.read()
-    script = re.search(r"^```\n(.*?)^```$", section, re.M | re.S)[1]
+    steps = section.split("\n## Set up the mirror\n")[1].split("\n## ")[0]
+    script = "".join(re.findall(r"^ *```sh\n(.*?)^ *```$", steps, re.M | re.S))
     hba = re.search(r"hostssl rap rap_mirror [^`\n]+", section)[0]
     pg = Postgres(env, tcp=True)
     start_with_tls(pg, f"hostssl all {ADMIN} 127.0.0.1/32 trust", hba.replace("192.0.2.0/24", "127.0.0.1/32"))

@@ -7,7 +7,7 @@ from lib import OK, UNAVAILABLE, expect, items, says, wait_until
 from netns import NetCluster
 
 MIB = 1 << 20
-# Twice the target of docs/PERFORMANCE.md, for the machine may be busy. What was seen is printed.
+# Twice the target of docs/reference/performance.md, for the machine may be busy. What was seen is printed.
 GAP_LIMIT_MS = 3000
 
 

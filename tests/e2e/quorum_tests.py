@@ -161,7 +161,7 @@ def minority_refuses(env, authorities, pick):
     work = [(ask, (via, args)) for via in left for args in gated(c, request, kept, away[0])]
     work += [(f, via) for via in left for f in (ask_api, read)] + [(ask_to_join, None)]
     in_parallel(len(work), work, lambda w: w[0](w[1]))
-    # A call outlives its host by as long as it may wait for a leader (docs/decisions/0003): what began later has
+    # A call outlives its host by as long as it may wait for a leader (decision 0003): what began later has
     # ended, and so has the last thing that the host asked.
     in_parallel(len(left), left, lambda via: ask((via, ("token", "create"))))
 

@@ -1,5 +1,5 @@
 """Recovery by the owner: lost quorums, promoted minorities, and the histories that must not be
-believed (docs/decisions/0007). tests/README.md names these tests as the drills
+believed (decision 0007). tests/README.md names these tests as the drills
 behind its runbooks."""
 
 import json
@@ -400,7 +400,7 @@ def test_removal_that_survives_less_is_refused_without_force(env):
     leader.refused(CONFLICT, "quorum_at_risk", "authority", "remove", one.name, "--yes", "--force")
     leader.ok("authority", "remove", two.name, "--yes")
     wait_until(lambda: leader.status()["voters"] == 2, "two voters")
-    # Of two, one cannot shrink the authority set that nodes believe (docs/decisions/0008).
+    # Of two, one cannot shrink the authority set that nodes believe (decision 0008).
     r = leader.refused(CONFLICT, "quorum_at_risk", "authority", "remove", one.name, "--yes", "--force")
     expect("add another first" in r.err, "the way out", r.err)
     leader.refused(CONFLICT, "quorum_at_risk", "authority", "remove", leader.name, "--yes", "--force")

@@ -48,16 +48,16 @@ def kept(node):
     return [os.path.join(folder, f) for f in (os.listdir(folder) if os.path.isdir(folder) else []) if "." not in f]
 
 
-def typed(page, given):
-    """The command lines of a page of the manual, with what this cluster has in place of its examples."""
-    with open(os.path.join(os.path.dirname(__file__), "../../docs/operations", page), encoding="utf-8") as f:
-        blocks = re.findall(r"^```\n(.*?)^```", f.read(), re.S | re.M)
+def typed(given):
+    """The command lines of the manual's staged rollouts, with what this cluster has in place of its examples."""
+    with open(os.path.join(os.path.dirname(__file__), "../../docs/operate/upgrade.md"), encoding="utf-8") as f:
+        blocks = re.findall(r"^ *```sh\n(.*?)^ *```", f.read().split("\n## Staged rollouts\n")[1], re.S | re.M)
     lines = [shlex.split(line, comments=True) for line in "".join(blocks).splitlines()]
     return [[given.get(word, word) for word in line[1:]] for line in lines if line[:1] == ["rap"]]
 
 
 def test_release_the_manual_holds_and_every_node_follows(env):
-    """docs/operations/releases.md: its commands as they stand there, and then the way back. People and workloads notice nothing."""
+    """docs/operate/upgrade.md#staged-rollouts: its commands as they stand there, and then the way back. People and workloads notice nothing."""
     c = env.cluster(authorities=1, nodes=2, run_args=QUICK)
     env.at_end.append(lambda: end_all(env))
     apply(env, c.a1, "name: web\nrun: sleep 5001\nnodes: [n1]\n")
@@ -70,10 +70,10 @@ def test_release_the_manual_holds_and_every_node_follows(env):
     given |= {"rap_*.deb": packed(good), "/media/owner/demo": c.owner_dir(),
               "KEY2": c.a1.ok("release", "keys", "--new", given["other.key"])["key"]}
     c.a1.ok("group", "create", "lab")
-    first, *rest = typed("releases.md", given)
+    first, *rest = typed(given)
     given["KEY1"] = c.a1.ok(*first)["key"]
     c.n2.stop()  # it is off, and nobody waits for it
-    for line in typed("releases.md", given)[1:]:
+    for line in typed(given)[1:]:
         c.a1.ok(*line, *(SOON if line[:2] == ["rollout", "start"] else ()))
     expect(len(rest) == 6 and rest[4][:3] == ["rollout", "start", "1.4.0"], "the page has what this test knows", rest)
     c.a1.ok("rollout", "pause")

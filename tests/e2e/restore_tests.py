@@ -1,4 +1,4 @@
-"""A cluster out of PostgreSQL alone (docs/decisions/0013): what the
+"""A cluster out of PostgreSQL alone (decision 0013): what the
 mirror holds is signed, so it can be believed, or named as edited, when no authority is left."""
 
 import os

@@ -52,7 +52,7 @@ FINDS_NOTHING = {"role.unassign", "user.role_remove", "authority.transfer", "par
 
 
 class Method:
-    """As docs/openapi.yaml has it, which a test keeps as the program is."""
+    """As docs/reference/openapi.yaml has it, which a test keeps as the program is."""
 
     def __init__(self, http, path, text):
         self.name = re.search(r"operationId: ([\w.]+)", text)[1]
@@ -73,7 +73,7 @@ class Method:
 
 
 def all_methods():
-    with open(os.path.join(ROOT, "docs/openapi.yaml"), encoding="utf-8") as f:
+    with open(os.path.join(ROOT, "docs/reference/openapi.yaml"), encoding="utf-8") as f:
         paths = f.read().split("\npaths:\n")[1]
     return [Method(http, path, " ".join(text.split()))
             for path, rest in re.findall(r"^  (/\S*):\n((?:    .*\n)+)", paths, re.M)

@@ -1,4 +1,4 @@
-"""An entry of the log that nobody can apply, and the owner's way back (docs/decisions/0046)."""
+"""An entry of the log that nobody can apply, and the owner's way back (decision 0046)."""
 
 import os
 import sqlite3

@@ -1,5 +1,5 @@
 """A split: nodes seed a cluster with a root of its own and leave
-the old one when it can stand alone. The steps are those of docs/operations/split.md."""
+the old one when it can stand alone. The steps are those of docs/operate/split.md."""
 
 import glob
 import json

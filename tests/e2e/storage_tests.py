@@ -66,7 +66,7 @@ def disk_fails_under(env, which, *faults):
     r = victim.cli("token", "create", "--timeout", "2s")
     if r.rc == 0:
         acknowledged.add(r.json["id"])
-    ended(victim, "raft", "docs/OPERATIONS.md#an-authority")
+    ended(victim, "raft", "docs/operate/troubleshooting.md#an-authority")
     c.wait_leader(others)
     acknowledged |= make_tokens(others[0], 3)
     victim.start(wait=False)  # the fault is still there: it cannot vote, and says so
@@ -257,7 +257,7 @@ def refused_on_a_majority(c, damage, found):
     for n in c.authorities():
         n.start(wait=False)
     for n in damaged:
-        ended(n, found, "a majority is lost", "docs/OPERATIONS.md#an-authority")
+        ended(n, found, "a majority is lost", "docs/operate/troubleshooting.md#an-authority")
     expect([read_bytes(file_of(n, "raft.db")) for n in damaged] == before, "nothing was changed")
 
 
@@ -396,7 +396,7 @@ def test_damaged_log_of_the_only_authority_is_refused_at_once(env):
     c.a1.stop()
     flip_entry(c.a1)
     c.a1.start(wait=False)
-    ended(c.a1, "checksum does not match", "docs/OPERATIONS.md#an-authority")
+    ended(c.a1, "checksum does not match", "docs/operate/troubleshooting.md#an-authority")
 
 
 def flip_node_id(path):
@@ -431,7 +431,7 @@ def test_node_with_a_damaged_store_does_not_guess(env):
         for name, damage in STORE_DAMAGES.items():
             damage(path)
             node.start(wait=False)
-            ended(node, "node.db", "docs/OPERATIONS.md#a-node")
+            ended(node, "node.db", "docs/operate/troubleshooting.md#damaged-node-database")
             if name != "flipped":  # that one says what a whole one says: there is a membership
                 r = node.cli(*node.join_args(token, "--no-wait"))
                 expect(r.rc not in (OK, 2) and "node.db" in r.err, f"{name}: a join is refused", r)

@@ -1,4 +1,4 @@
-"""Going back to a release after an upgrade, as docs/operations/upgrade.md describes it."""
+"""Going back to a release after an upgrade, as docs/operate/upgrade.md describes it."""
 
 import contextlib
 import os

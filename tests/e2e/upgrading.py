@@ -1,4 +1,4 @@
-"""Fixtures for the upgrade tests: clusters that run a release, and the steps of docs/operations/upgrade.md."""
+"""Fixtures for the upgrade tests: clusters that run a release, and the steps of docs/operate/upgrade.md."""
 
 import contextlib
 import os

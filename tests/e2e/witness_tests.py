@@ -1,4 +1,4 @@
-"""A decision carries its quorum (docs/decisions/0008)."""
+"""A decision carries its quorum (decision 0008)."""
 
 import json
 import os
@@ -188,7 +188,7 @@ def test_certificate_in_a_nodes_name_opens_nothing_at_other_nodes(env):
 
 
 def test_one_authority_is_stolen(env):
-    """docs/operations/recover.md, "One authority is stolen": the runbook, step by step."""
+    """docs/operate/backup-and-recovery.md, "Compromised authority": the runbook, step by step."""
     # Renewals are spread over four heartbeats.
     c = env.cluster(authorities=3, nodes=1, run_args=("--agent-heartbeat", "700ms"))
     c.a1.ok("authority", "transfer", "a3", "--yes")

@@ -1,4 +1,4 @@
-"""Releases on a fleet, by the unit of the package: docs/operations/releases.md."""
+"""Releases on a fleet, by the unit of the package: docs/operate/upgrade.md#staged-rollouts."""
 
 import os
 import threading

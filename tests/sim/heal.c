@@ -1,5 +1,5 @@
 /* A member whose log is damaged comes in again by itself, as heal.c and heal_grant.c of the authority do it
- * (docs/decisions/0014): it asks whoever leads, which takes it out of the configuration (members.c); only
+ * (decision 0014): it asks whoever leads, which takes it out of the configuration (members.c); only
  * when that is committed does it begin an empty log. */
 #include "sim.h"
 

@@ -1,4 +1,4 @@
-/* What the clients of a run are told, as a history for `rap fault check` (docs/FAULTS.md): things that they make are sets,
+/* What the clients of a run are told, as a history for `rap fault check` (docs/operate/fault-injection.md): things that they make are sets,
  * uses of a token a counter, requests to join decisions, the audit a log. With it the run's own checks of safety
  * say nothing: what clients cannot see is no part of this trial. */
 #include "sim.h"

@@ -125,7 +125,7 @@ int64_t node_wall_ms(const struct node *n)
 }
 
 /* The disks of this world lose what was not synced and nothing else, so whoever is said to have lost
- * more is accused wrongly (docs/decisions/0007). Not so a standby that was damaged and began anew: it is
+ * more is accused wrongly (decision 0007). Not so a standby that was damaged and began anew: it is
  * taken out and in again, as the product's members.c does it. */
 static void check_accusations(const struct node *n)
 {

@@ -4,10 +4,10 @@ foreach(name bench_smoke_test check_tree_test check_refusals_test check_hardenin
 endforeach()
 add_test(NAME check_mirror_ddl COMMAND ${CMAKE_SOURCE_DIR}/tools/mirror_ddl ${CMAKE_SOURCE_DIR})
 add_test(NAME check_tree COMMAND ${CMAKE_SOURCE_DIR}/tools/check_tree ${CMAKE_SOURCE_DIR})
-# docs/openapi.yaml is written from the rows of the methods: `build-dev/tests/tools/openapi docs/openapi.yaml`.
+# docs/reference/openapi.yaml is written from the rows of the methods: `build-dev/tests/tools/openapi docs/reference/openapi.yaml`.
 add_executable(openapi ${CMAKE_SOURCE_DIR}/tools/openapi.c)
 target_link_libraries(openapi PRIVATE rap_wire)
-add_test(NAME openapi_is_the_rows COMMAND openapi --check ${CMAKE_SOURCE_DIR}/docs/openapi.yaml)
+add_test(NAME openapi_is_the_rows COMMAND openapi --check ${CMAKE_SOURCE_DIR}/docs/reference/openapi.yaml)
 # These do not depend on how the product is compiled, so only one build runs them.
 get_property(all DIRECTORY PROPERTY TESTS)
 set_property(TEST ${all} PROPERTY LABELS tools)

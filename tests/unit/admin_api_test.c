@@ -1,4 +1,4 @@
-/* Requests to calls, without a socket; and that docs/openapi.yaml tells the same story. */
+/* Requests to calls, without a socket; and that docs/reference/openapi.yaml tells the same story. */
 #include "admin/server/api.h"
 #include "json/json.h"
 #include "admin/ready.h"

@@ -1,4 +1,4 @@
-/* Recoveries, reports and merges in the replicated state (docs/decisions/0007). */
+/* Recoveries, reports and merges in the replicated state (decision 0007). */
 #include "authority/state/fsm_impl.h"
 #include "lib/fsm_fixture.h"
 #include "lib/pki_fixture.h"
@@ -222,7 +222,7 @@ static void test_merge_needs_the_owner_and_the_report_that_was_shown(void **stat
     owned_fini(&o);
 }
 
-/* S22, docs/decisions/0014 */
+/* S22, decision 0014 */
 static void test_voter_without_its_log_votes_no_more_and_is_audited(void **state)
 {
     (void)state;

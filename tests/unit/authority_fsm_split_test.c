@@ -1,4 +1,4 @@
-/* Splits in the replicated state (docs/decisions/0022): who may begin one, what it
+/* Splits in the replicated state (decision 0022): who may begin one, what it
  * waits for, who leaves in which order, and what is refused meanwhile. */
 #include "authority/nouns/membership/split_gaps.h"
 #include "lib/fsm_fixture.h"

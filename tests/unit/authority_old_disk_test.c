@@ -1,5 +1,5 @@
 /* A member of another epoch, and one whose store holds less than it acknowledged, are not heard
- * (docs/decisions/0007). */
+ * (decision 0007). */
 #include "lib/raft_io_fixture.h"
 
 #include <setjmp.h>

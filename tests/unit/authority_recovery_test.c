@@ -1,5 +1,5 @@
 /* Recovery by the owner: what is believed of a statement, what becomes of the log, what a fenced
- * authority finds in its own (docs/decisions/0007). */
+ * authority finds in its own (decision 0007). */
 #include "authority/recovery/divergence.h"
 #include "authority/recovery/heal.h"
 #include "authority/consensus/raft_log.h"

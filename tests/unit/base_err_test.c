@@ -123,14 +123,14 @@ static void test_long_messages_are_cut(void **state)
 static void test_runbook_is_named_for_disks_and_damage_only(void **state)
 {
     (void)state;
-    static const char place[] = "docs/OPERATIONS.md#a";
+    static const char place[] = "docs/security.md#a";
     struct errmsg em = ERRMSG_INIT;
     char large[1000];
     memset(large, 'a', sizeof large - 1);
     large[sizeof large - 1] = '\0';
     (void)errmsg_set(&em, -ERR_IO, "short");
     assert_int_equal(errmsg_runbook(&em, -ERR_IO, place), -ERR_IO);
-    assert_string_equal(em.text, "short; what to do: docs/OPERATIONS.md#a");
+    assert_string_equal(em.text, "short; what to do: docs/security.md#a");
     (void)errmsg_set(&em, -ERR_CORRUPT, "%s", large);
     (void)errmsg_runbook(&em, -ERR_CORRUPT, place);
     assert_int_equal(strlen(em.text), sizeof em.text - 1);

@@ -183,7 +183,7 @@ static void test_one_way_loss_takes_both_ends_down_and_is_named(void **state)
 }
 
 /* An end that still hears the other learns sooner that it is not heard: it, and not the one that
- * hears nothing, goes on sending what gets lost. The bounds are those of docs/decisions/0020. */
+ * hears nothing, goes on sending what gets lost. The bounds are those of decision 0020. */
 static void test_one_way_loss_is_suspected_sooner_than_silence(void **state)
 {
     struct wire w;

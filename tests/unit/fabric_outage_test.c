@@ -1,4 +1,4 @@
-/* What a relayed session does when its way dies (docs/decisions/0020), over real sockets. */
+/* What a relayed session does when its way dies (decision 0020), over real sockets. */
 #include "lib/fabric_relays.h"
 #include "lib/quick_time.h"
 #include "lib/test_size.h"

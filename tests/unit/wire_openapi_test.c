@@ -1,4 +1,4 @@
-/* docs/openapi.yaml, read as a program reads it. That it is what the rows give, tools/openapi --check says. */
+/* docs/reference/openapi.yaml, read as a program reads it. That it is what the rows give, tools/openapi --check says. */
 #include "base/base.h"
 #include "wire/method.h"
 
@@ -14,7 +14,7 @@ static yaml_document_t doc;
 static int load(void **state)
 {
     yaml_parser_t parser;
-    FILE *f = fopen(RAP_SOURCE_DIR "/docs/openapi.yaml", "rb");
+    FILE *f = fopen(RAP_SOURCE_DIR "/docs/reference/openapi.yaml", "rb");
     (void)state;
     assert_non_null(f);
     assert_int_equal(yaml_parser_initialize(&parser), 1);

@@ -1,4 +1,4 @@
-/** A request to the API, signed by this device (docs/openapi.yaml; docs/OPERATIONS.md, "A program of your own"). */
+/** A request to the API, signed by this device (docs/reference/openapi.yaml; docs/reference/api.md). */
 import { hex, sha256, utf8, type Bytes } from "../base/bytes";
 import { deviceId, type Device } from "../keys/device";
 import { sign as signBytes } from "../keys/sign";
@@ -61,7 +61,7 @@ async function read(answer: Response): Promise<unknown> {
   throw new Problem(p.code ?? `http_${answer.status}`, p.detail ?? `the answer was HTTP ${answer.status}`);
 }
 
-/** T is what docs/openapi.yaml says of this route. Throws a Problem. */
+/** T is what docs/reference/openapi.yaml says of this route. Throws a Problem. */
 export async function call<T>(device: Device, method: Method, target: string, what?: object, confirm?: Confirm): Promise<T> {
   const body = what === undefined ? "" : JSON.stringify(what);
   const headers = await sign(device, method, target, body, confirm);

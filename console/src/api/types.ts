@@ -1,4 +1,4 @@
-/** What the API tells, made from docs/openapi.yaml (types.mjs), where each field may be null. What pages rely on is named here. */
+/** What the API tells, made from docs/reference/openapi.yaml (types.mjs), where each field may be null. What pages rely on is named here. */
 import type { Rights, Schemas } from "../../openapi";
 
 export type MethodName = keyof Rights;

@@ -26,11 +26,11 @@ static const struct {
      "try again; a code of the app is good once: wait for the next one, and see that "
      "the phone's clock is right. Who has lost it: `rap user reset NAME`, by an "
      "administrator"},
-    {ERR_SPLIT_NOT_READY, "do what each gap says; OPERATIONS, Splitting a cluster, has the order"},
-    {ERR_NO_WAY_BACK, "leave it out of --nodes; docs/FAULTS.md says more"},
+    {ERR_SPLIT_NOT_READY, "do what each gap says; docs/operate/split.md has the order"},
+    {ERR_NO_WAY_BACK, "leave it out of --nodes; docs/operate/fault-injection.md says more"},
     {ERR_ADDRESS_TAKEN, "choose another with --listen, or end that process: `ss -lunp` names it"},
     {ERR_MIRROR_NOT_READY, "do what is missing, then repeat this; nothing was changed (--force "
-                           "enables it all the same). OPERATIONS, PostgreSQL, has all steps in "
+                           "enables it all the same). docs/operate/postgresql.md has all steps in "
                            "order"},
     {ERR_MIRROR_UNAVAILABLE, "`rap mirror status` tells what PostgreSQL lacks; nothing is queued "
                              "for later"},

@@ -203,8 +203,8 @@ static const struct cli_cmd own[] = {
      CLI_MUTATES, cli_run_partition_merge, {OWNER_DIR, PASSPHRASE}},
     {"split", "begin", "", NULL,
      "Make the new cluster first (`rap init` on the seed's host, in a data directory of its own). The nodes "
-     "stay members here until `rap split finish`; until then the seed cannot be removed. OPERATIONS, "
-     "Splitting a cluster, has every step.",
+     "stay members here until `rap split finish`; until then the seed cannot be removed. "
+     "docs/operate/split.md has every step.",
      CLI_MUTATES, cli_run_split_begin,
      {{"name", "NAME", "name of the new cluster", true, false},
       {"new-root", "F", "root.crt of the new cluster's owner directory", false, false},
@@ -561,7 +561,7 @@ static const struct cli_cmd own[] = {
      CLI_OFFLINE, cli_run_fault_run,
      {{"out", "F", "what the clients asked and were told, for `rap fault check`", false, false}}},
     {"fault", "check", "FILE", "whether what clients were told, while things failed, fits together",
-     "FILE is a history: one JSON object a line, as docs/FAULTS.md says; - for standard input. Exits 1 when something "
+     "FILE is a history: one JSON object a line, as docs/operate/fault-injection.md says; - for standard input. Exits 1 when something "
      "acknowledged is lost, read too late or done twice, 8 when parts of it are too much to be judged.",
      CLI_OFFLINE, cli_run_fault_check, {{0}}},
 

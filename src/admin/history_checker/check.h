@@ -1,5 +1,5 @@
 /* Whether a history could have happened on one machine that does one thing after the other: what was acknowledged is
- * there, what is read was written, nothing happens twice. One model an object; docs/FAULTS.md says what each promises. */
+ * there, what is read was written, nothing happens twice. One model an object; docs/operate/fault-injection.md says what each promises. */
 #ifndef RAP_ADMIN_CHECK_CHECK_H
 #define RAP_ADMIN_CHECK_CHECK_H
 

@@ -1,5 +1,5 @@
 /* A history: what clients asked of a cluster and what they were told, in the order in which it happened. One JSON
- * object a line; docs/FAULTS.md describes them. */
+ * object a line; docs/operate/fault-injection.md describes them. */
 #ifndef RAP_ADMIN_CHECK_OP_HISTORY_H
 #define RAP_ADMIN_CHECK_OP_HISTORY_H
 

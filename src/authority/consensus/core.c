@@ -102,7 +102,7 @@ static int apply(struct raft_fsm *rf, const struct raft_buffer *buf, void **resu
     if (rc != 0) {
         core_fail(c,
                   "entry %llu does not apply here: %s: %.160s (if every authority stops there: "
-                  "docs/OPERATIONS.md#an-entry-that-stops-every-authority)",
+                  "docs/operate/troubleshooting.md#entry-n-does-not-apply-here)",
                   (unsigned long long)a.index, err_text(rc), em.text);
         return RAFT_SHUTDOWN;
     }

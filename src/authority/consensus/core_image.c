@@ -365,7 +365,7 @@ static void refuse(struct core *c)
     if (log_allow(&limit, 2)) {
         log_error(LOG_AUTHORITY, "the leader's state is not that of the others",
                   "leader=%llu index=%llu next=\"it is not taken: one of them lies or is damaged, "
-                  "see docs/operations/recover.md#one-authority-is-stolen\"",
+                  "see docs/operate/backup-and-recovery.md#compromised-authority\"",
                   im->from, (unsigned long long)im->given.index);
     }
     forget(c, DEAF_MS);

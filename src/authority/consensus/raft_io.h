@@ -27,7 +27,7 @@
  *   - the buffer of a snapshot of our own holds no bytes: its base is the struct db_image that
  *     raft_fsm.snapshot made; all others hold a packed image
  *   - messages of another epoch never reach libraft, nor those of a voter whose store has lost what it
- *     acknowledged (docs/decisions/0007)
+ *     acknowledged (decision 0007)
  *   - every message is decoded by raft_msg (bounded) and its sender taken from the session
  *   - an error of the store ends the process through `fatal`: libraft's asserts are compiled out */
 #ifndef RAP_AUTHORITY_RAFT_IO_H

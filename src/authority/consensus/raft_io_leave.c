@@ -70,7 +70,7 @@ static void leave(struct raft_io_impl *im, struct raft_io_peer *p, const char *w
     im->led_ms = now;
     log_error(LOG_AUTHORITY, "an authority is not heard for a while",
               "raft_id=%llu seconds=%llu why=\"%s\" next=\"look after it: it is overloaded, or see "
-              "docs/operations/recover.md#one-authority-is-stolen\"",
+              "docs/operate/backup-and-recovery.md#compromised-authority\"",
               p->id, (unsigned long long)(ms / 1000), why);
 }
 

@@ -1,6 +1,6 @@
 /* raft.db while the authority is stopped: read it, begin it anew behind a snapshot, give it up, or begin it
  * without what was there. Raft itself knows no such step; it is the owner's word that makes it safe
- * (docs/decisions/0007), or that the member has lost its vote first (0014). */
+ * (decision 0007), or that the member has lost its vote first (0014). */
 #include "authority/consensus/raft_log.h"
 
 #include "authority/consensus/raft_image.h"

@@ -21,10 +21,10 @@ static void warn(const struct authority *a)
     int64_t off_ms = a->clock_ahead_ms;
     (void)core_clock_ahead_ms(a->core, &off_ms);
     if (llabs(off_ms) >= CLOCK_AHEAD_WARN_MS && log_allow(&limit, 1)) {
-        log_warn(
-            LOG_AUTHORITY, "clock differs from the other authorities'",
-            "ahead_s=%lld next=\"set the clock of this host; OPERATIONS, A clock that is wrong\"",
-            (long long)(off_ms / 1000));
+        log_warn(LOG_AUTHORITY, "clock differs from the other authorities'",
+                 "ahead_s=%lld next=\"set the clock of this host; "
+                 "docs/operate/troubleshooting.md#clock_skew\"",
+                 (long long)(off_ms / 1000));
     }
 }
 

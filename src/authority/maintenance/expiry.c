@@ -1,6 +1,6 @@
 /* What runs out. Once in a while the leader looks at roots, CAs and the certificates of active
  * nodes; a threshold that was crossed becomes a command, and so an audit row, once ("Certificate
- * expiry" in docs/OPERATIONS.md). */
+ * expiry" in docs/operate/certificates.md). */
 #include "authority/authority_impl.h"
 #include "authority/nouns/trust/severity.h"
 #include "authority/nouns/trust/trust.h"

@@ -1,6 +1,6 @@
 /* Whom the leader hears. A member that stays silent, or is heard again, for as long as
  * PARTITION_AFTER_MS becomes a command; rows of cluster_partitions follow. And: a voter
- * that shows an old disk is taken out of the vote by a command (docs/decisions/0007). */
+ * that shows an old disk is taken out of the vote by a command (decision 0007). */
 #include "authority/nouns/membership/authority.h"
 #include "authority/nouns/operations/partition.h"
 #include "authority/authority_impl.h"

@@ -1,4 +1,4 @@
-/* PostgreSQL follows the log (docs/decisions/0006). Every authority keeps what recent
+/* PostgreSQL follows the log (decision 0006). Every authority keeps what recent
  * entries changed; the leader alone writes, off the apply path: rows and position of consecutive
  * entries in one transaction that the database itself refuses to a writer who was superseded.
  *

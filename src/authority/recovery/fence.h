@@ -1,4 +1,4 @@
-/* Epochs between running authorities (docs/decisions/0007).
+/* Epochs between running authorities (decision 0007).
  *
  *   in force ──a statement of a higher epoch, signed by the owner──> fenced: no Raft, no decisions
  *   fenced   ──its divergence report is stored on the new side; with notes alone, or with the owner's

@@ -1,4 +1,4 @@
-/* An authority whose raft.db does not load, while the others are a majority (docs/decisions/0014).
+/* An authority whose raft.db does not load, while the others are a majority (decision 0014).
  *
  *   damaged ──asks the leader──> which commits authority_damaged: this member leaves the Raft configuration
  *           ──"come", with the leader's term and commit index──> a note beside raft.db, and a restart

@@ -1,5 +1,5 @@
 /* The leader's side of heal.h: a member without a log leaves the vote by a command, and with it the Raft
- * configuration (members.c). Only when that is committed may it begin anew (docs/decisions/0014). */
+ * configuration (members.c). Only when that is committed may it begin anew (decision 0014). */
 #include "authority/nouns/membership/authority.h"
 #include "authority/authority_impl.h"
 

@@ -1,4 +1,4 @@
-/* Recovery by the owner (docs/decisions/0007): what a log holds, the statement that
+/* Recovery by the owner (decision 0007): what a log holds, the statement that
  * would go on from it, and going on. For an authority whose raft.db nobody has open.
  *
  * Whatever was in the log counts, committed or not: what was acknowledged with this member's help is

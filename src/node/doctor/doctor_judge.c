@@ -134,7 +134,7 @@ static size_t judge_identity(const struct doctor_target *t, const struct doctor_
     } else if (rc == 0 && p->not_after_ms < p->now_ms - p->clock_ahead_ms - p->authority_ahead_ms) {
         doctor_check_set(c, "identity", CLI_CHECK_FAIL, "certificate_expired",
                          "the certificate of the authority at %s has expired", at);
-        next(c, "rap doctor on that host; docs/OPERATIONS.md, certificate expiry", "");
+        next(c, "rap doctor on that host; docs/operate/certificates.md#certificate-expiry", "");
     } else if (rc == 0) {
         doctor_check_set(c, "identity", CLI_CHECK_PASS, "ok",
                          "an authority under the root that this host trusts answers");

@@ -1,4 +1,4 @@
-/* The metrics of a node. docs/OPERATIONS.md "Watching it" explains how to read them.
+/* The metrics of a node. docs/operate/monitoring.md explains how to read them.
  *
  * The numbers are kept where they arise (*_counters, *_stats). Here those of the process, the agent and the fabric
  * get their names and units; each part adds its own. Labels have few values: kinds, reasons, states, and the at most

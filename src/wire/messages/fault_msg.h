@@ -1,4 +1,4 @@
-/* Faults that people inject into their own cluster, to see it bear them (docs/FAULTS.md). A fault names nodes, never
+/* Faults that people inject into their own cluster, to see it bear them (docs/operate/fault-injection.md). A fault names nodes, never
  * addresses, and lasts at most FAULT_LIFE_MAX_MS.
  *
  *   service "fault"   rpc, authority -> node: fault_ask -> nothing, or a refusal with a document {detail} */

@@ -1,4 +1,4 @@
-/* What recoveries say (docs/decisions/0007): the owner's signed statement that the authority goes
+/* What recoveries say (decision 0007): the owner's signed statement that the authority goes
  * on from a point of the log, what a fenced authority asks and reports, and the head of a backup
  * file. Signed and checked by pki/statement.h.
  *

@@ -1,4 +1,4 @@
-/* A split (docs/decisions/0022): selected nodes seed a new cluster with a root of its own. What the owner
+/* A split (decision 0022): selected nodes seed a new cluster with a root of its own. What the owner
  * of the old cluster signs, and what the owner of the new one reports of it. Signed and checked by
  * pki/statement.h. Decoded strictly: replicas decide by it. */
 #ifndef RAP_WIRE_SPLIT_MSG_H

@@ -1,4 +1,4 @@
-/* What a majority of the authority signs (docs/decisions/0008): statements about what was
+/* What a majority of the authority signs (decision 0008): statements about what was
  * decided, and the chain of statements about who the authority is. What is signed is the bytes as
  * sent, which are decoded after the signature was checked; signing domains keep the kinds apart. */
 #ifndef RAP_WIRE_WITNESS_MSG_H

@@ -76,7 +76,7 @@ MSG_DECLARE(authority_status, AUTHORITY_STATUS_FIELDS)
 
 /* The authority's key is banned and its CA retired: nothing under that CA is an authority any more. Ordinary leaves
  * that the CA signed are renewed elsewhere at once, and count at an authority only for the key that the state lists
- * for that node (see docs/SECURITY.md). */
+ * for that node (see docs/security.md). */
 #define AUTHORITY_REMOVE_FIELDS(X, T)                              \
     X(T, 1, ID, node_id, 0, MSG_REQUIRED)                          \
     X(T, 2, STR, reason, REASON_MAX_BYTES, 0)                      \

@@ -13,7 +13,7 @@ QUERY(user, list, users, ORGANIZATION_ADMIN, "/v1/users", "people who may reach 
 CHANGE(user, create, USER_CREATE, ORGANIZATION_ADMIN, "POST", "/v1/users", 201,
     "make a user, and a one-time code to log in with", .fields = {NEED("name", NULL, "", .key = "login"),
     NEED("code_hash", NULL, "of the one-time code: SHA-256 of \"rap-login-code\" and its 16 characters, in "
-    "hex; where only people decide, of its key (OPERATIONS)"), TIME("ttl", NULL, "30m, 8h, 30d", .key = "ttl_ms"),
+    "hex; where only people decide, of its key (docs/reference/api.md)"), TIME("ttl", NULL, "30m, 8h, 30d", .key = "ttl_ms"),
     OPTION("role", NULL, "lets them administer"), OPTION("organization_id", NULL, "where the role counts"),
     FLAG("robot", "the code is a robot's key: it logs in as often as it is shown, each time for at most 12h")})
 

@@ -1,4 +1,4 @@
-/* One authority's directory is in our hands (docs/decisions/0008): certificates under its CA for whom we
+/* One authority's directory is in our hands (decision 0008): certificates under its CA for whom we
  * like, and an authority of our own that tells nodes what nobody decided. */
 #include "attacker.h"
 

@@ -390,11 +390,12 @@ int cli_run_fault_run(struct cli *c)
     int err = text_file_read(c->operands[0], SCENARIO_MAX_BYTES, &text, &em);
     err = err != 0 ? err : scenario_parse(c->operands[0], buf_blob(&text), s, &em);
     buf_fini(&text);
-    int rc = err != 0
-                 ? cli_fail(c, err,
-                            err == -ERR_NOT_FOUND ? NULL : "docs/FAULTS.md describes scenarios",
-                            "%s", em.text)
-                 : look_around(c, &v);
+    int rc = err != 0 ? cli_fail(c, err,
+                                 err == -ERR_NOT_FOUND
+                                     ? NULL
+                                     : "docs/operate/fault-injection.md describes scenarios",
+                                 "%s", em.text)
+                      : look_around(c, &v);
     FILE *out = rc != CLI_OK ? NULL : fopen(path == NULL ? "/dev/null" : path, "we");
     if (rc == CLI_OK && out == NULL) {
         rc = cli_fail(c, -ERR_IO, "name another file with --out", "%s: %s", path, strerror(errno));

@@ -1,4 +1,4 @@
-/* A scenario for `rap fault run`: what is broken when, and what must hold meanwhile. YAML; docs/FAULTS.md describes it. */
+/* A scenario for `rap fault run`: what is broken when, and what must hold meanwhile. YAML; docs/operate/fault-injection.md describes it. */
 #ifndef RAP_ADMIN_CLI_SCENARIO_H
 #define RAP_ADMIN_CLI_SCENARIO_H
 

@@ -1,5 +1,5 @@
 /* Clients in the background of `rap fault run`: one writes a register through the API, two read it, and each writes down
- * what it asked and what it was told (docs/FAULTS.md, A history). The register is the name of an organization that is there for
+ * what it asked and what it was told (docs/operate/fault-injection.md#history-format). The register is the name of an organization that is there for
  * nothing else, and goes when the load ends. */
 #ifndef RAP_ADMIN_FAULT_LOAD_H
 #define RAP_ADMIN_FAULT_LOAD_H

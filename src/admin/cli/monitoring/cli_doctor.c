@@ -301,7 +301,7 @@ static void check_mirror(struct doctor_run *r)
         }
         if (alarm[0] != '\0') {
             tell(r, "mirror", CLI_CHECK_FAIL, "mirror_alarm", "PostgreSQL is not to be believed",
-                 "rap mirror status; docs/OPERATIONS.md, a mirror alarm");
+                 "rap mirror status; docs/operate/postgresql.md#mirror-alarms");
         } else if (strcmp(mode, "disabled") == 0) {
             tell(r, "mirror", CLI_CHECK_PASS, "ok", "no mirror is configured", "");
         } else if (!mp_find_bool(d, "available")) {

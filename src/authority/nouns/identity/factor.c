@@ -98,7 +98,7 @@ static int read_factor(struct fsm_ctx *x, struct new_factor *f)
     return good ? 0
                 : fsm_refuse(x, -ERR_INVALID, WHY(factor_key_invalid, factor_kind_name(f->kind)),
                              "that is no key of a %s: public_key, and of a passkey credential_id "
-                             "and site, as docs/openapi.yaml has them",
+                             "and site, as docs/reference/openapi.yaml has them",
                              factor_kind_name(f->kind));
 }
 

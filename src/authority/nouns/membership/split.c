@@ -1,4 +1,4 @@
-/* Splits (docs/decisions/0022):
+/* Splits (decision 0022):
  *
  *     split_begin --> open --split_finish--> finished   memberships disabled, the seed's last
  *                       \--split_cancel--> cancelled

@@ -1,5 +1,5 @@
 /* What a fenced authority hands over, and the owner's consent that it comes back without
- * (docs/decisions/0007):
+ * (decision 0007):
  *
  *     (none) --first part--> receiving --last part--> reported --partition_merge--> merged */
 #include "authority/state/command.h"

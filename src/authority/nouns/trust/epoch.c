@@ -1,4 +1,4 @@
-/* Recoveries by the owner and what they leave behind (docs/decisions/0007):
+/* Recoveries by the owner and what they leave behind (decision 0007):
  *
  *     epoch_start           the log goes on from a point with one voter; everybody else re-joins
  *     authority_fenced      a log behind what it acknowledged votes no more
