@@ -57,8 +57,8 @@ def test_policies_decide_what_of_a_network_is_reached_also_for_open_connections(
     def tried(host, way="tcp"):
         return begin(host, way).readline().strip()
 
-    for why, *args in (("which is 10.20.0.0/16", "10.30.0.0/24", "--action", "refuse"),
-                       ("reach, around or refuse", OTHER, "--action", "deny"),
+    for why, *args in (("route_policy_range_invalid", "10.30.0.0/24", "--action", "refuse"),
+                       ("route_policy_action_invalid", OTHER, "--action", "deny"),
                        ("1 to 65535", OTHER, "--action", "refuse", "--priority", "0")):
         r = c.a1.cli("vpn", "route", "office", *args)
         expect(r.rc != OK and why in r.err + r.out, f"it says \"{why}\"", args, r.out, r.err)
