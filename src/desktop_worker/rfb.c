@@ -197,7 +197,7 @@ bool rfb_open(struct rfb *r)
         rfb_fail(r, "not_vnc", "what answers there is no VNC server");
         return false;
     }
-    (void)snprintf(answer, sizeof answer, "RFB 003.00%u\n", minor);
+    (void)snprintf(answer, sizeof answer, "RFB 003.00%c\n", (char)('0' + minor));
     say(r, answer, VERSION_BYTES);
     if (!sign_in(r, minor)) {
         return false;

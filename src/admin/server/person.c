@@ -13,7 +13,7 @@ static bool read_time(const char *text, int64_t *ret)
 int person_read(const struct person_headers *h, const char *http, const char *target,
                 struct blob body, const struct addr *from, struct buf *ret, struct errmsg *em)
 {
-    uint8_t key[32];
+    uint8_t key[32] = {0};
     uint8_t signature[64];
     char address[ADDR_TEXT_MAX];
     struct person_call c = {.device_key = blob_of(key, sizeof key),

@@ -152,7 +152,7 @@ static int check_gaps(struct prepare *p, const struct uuid *id, struct blob repo
 
 int op_split_finish(struct prepare *p)
 {
-    uint8_t signature[PKI_SIG_BYTES];
+    uint8_t signature[PKI_SIG_BYTES] = {0};
     struct buf text;
     struct buf report;
     struct split_finish body = {.signature = blob_of(signature, sizeof signature)};

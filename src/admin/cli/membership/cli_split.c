@@ -470,7 +470,7 @@ static int post_end(struct cli *c, struct blob split, const char *verb, struct b
 int cli_run_split_finish(struct cli *c)
 {
     uint8_t sig[PKI_SIG_BYTES];
-    uint8_t hash[PKI_HASH_BYTES];
+    uint8_t hash[PKI_HASH_BYTES] = {0};
     char name[NAME_MAX_BYTES + 1];
     struct buf split, text, report;
     struct split_end e = {.outcome = SPLIT_FINISHED, .report_hash = blob_of(hash, sizeof hash)};

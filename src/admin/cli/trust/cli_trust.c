@@ -304,7 +304,7 @@ int cli_run_authority_anchor(struct cli *c)
     struct uuid cluster_id;
     char active[2 * PKI_HASH_BYTES + 1] = "";
     char hex[2 * AUTHORITY_SET_MAX + 1];
-    uint8_t bytes[AUTHORITY_SET_MAX];
+    uint8_t bytes[AUTHORITY_SET_MAX] = {0};
     struct buf trust, path, signed_set;
     struct owner_root root = {.key = NULL};
     struct util_body body;
