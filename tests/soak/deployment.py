@@ -82,7 +82,10 @@ class Deployment:
         wait_state(self.cluster.a1, name, "running")
 
     def check(self):
-        """Fails unless the connections that were opened at the start still work."""
+        """Fails if a connection or the workload has ended, or if a failover has split the load between the gateways."""
+        if self.gateway:
+            expect(self.cluster.vpn()["owner_name"] == "n5",
+                   "the subnet failed over during the run, which can hide a leak; the machine may be overloaded")
         for client in self.clients.values():
             client.exchange("kept", KIB)
         wait_state(self.cluster.a1, "service", "running")

@@ -40,8 +40,12 @@ def exchange(connection: socket.socket, size: int) -> None:
 
 def client(address: tuple[str, int]) -> None:
     kept = socket.create_connection(address, TIMEOUT_S)
+    kept_error = None  # After an error, a late echo would be mistaken for corrupt data.
     for line in sys.stdin:
         command, size = line.split()
+        if command == "kept" and kept_error is not None:
+            print(kept_error, flush=True)
+            continue
         try:
             if command == "kept":
                 exchange(kept, int(size))
@@ -50,6 +54,8 @@ def client(address: tuple[str, int]) -> None:
                     exchange(connection, int(size))
             print("ok", flush=True)
         except OSError as e:
+            if command == "kept":
+                kept_error = e
             print(e, flush=True)
 
 

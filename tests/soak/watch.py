@@ -10,6 +10,10 @@ import growth
 import processes
 
 
+class TooFewSamples(Exception):
+    pass
+
+
 @dataclasses.dataclass
 class History:
     name: str
@@ -86,7 +90,7 @@ class Watch:
                                     "LEAK" if leaks else ""))
         count = growth.trend(self.process_count, self.seconds)
         if count is None:
-            raise RuntimeError("the machine was too busy to take a sample in every quarter")
+            raise TooFewSamples("the machine was too busy to take a sample in every quarter")
         if count.leaks:
             report.leaks.append(f"the number of processes grows by {self.per_day(count):.0f} per day")
         if count.undecided:
