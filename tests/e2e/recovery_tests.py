@@ -1,5 +1,5 @@
 """Recovery by the owner: lost quorums, promoted minorities, and the histories that must not be
-believed (decision 0007). tests/README.md names these tests as the drills
+believed (decision 0007). tests/PROMISES.md names these tests as the drills
 behind its runbooks."""
 
 import json
