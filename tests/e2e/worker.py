@@ -45,6 +45,8 @@ def on_alarm(_signum, _frame):
 
 
 def on_term(_signum, _frame):
+    for signum in (signal.SIGTERM, signal.SIGHUP):
+        signal.signal(signum, lambda *_: None)  # a second signal must not cut the clean-up short
     raise KeyboardInterrupt
 
 
@@ -136,7 +138,7 @@ def listen(inbox):
     for line in sys.stdin:
         inbox.put(line.split())
     inbox.put(None)
-    os.kill(os.getpid(), signal.SIGTERM)
+    signal.pthread_kill(threading.main_thread().ident, signal.SIGTERM)
 
 
 def main():
@@ -150,6 +152,7 @@ def main():
     signal.signal(signal.SIGALRM, on_alarm)
     signal.signal(signal.SIGTERM, on_term)
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # the runner handles it, and closes our input
+    signal.signal(signal.SIGHUP, on_term)
     folder = tempfile.mkdtemp(prefix="rap-e2e-")
     keep = False
     try:

@@ -74,6 +74,7 @@ def run(session, stage, directory, selection, retry=False, env=None):
         second, details = attempt(session, f"{stage}, retry", directory, exactly(first_logs), 1, env)
         results.failed = []
         results.add(second)
+        results.failed += [[name, first_logs[name]] for name, _ in second.skipped if name in first_logs]
         if f"{stage}, retry" not in dict(second.failed):
-            results.retried += [[name, log] for name, log in first_logs.items() if name not in dict(second.failed)]
+            results.retried += [[name, log] for name, log in first_logs.items() if name not in dict(results.failed)]
     session.record(stage, results, details)

@@ -1,5 +1,6 @@
 """The static checks. `quick` runs in every tier, and `thorough` in `./dev lint` and `./dev soak`."""
 
+import os
 import re
 import subprocess
 
@@ -10,10 +11,21 @@ from harness.session import CORES
 PLAIN_HASH = "-DHASH_FUNCTION=HASH_BER"
 
 
-def files():
+def paths():
+    """The files that Git does not ignore. In a source archive, all files except built and downloaded ones."""
     listed = subprocess.run(["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"],
-                            stdout=subprocess.PIPE, text=True, check=True).stdout.split("\0")
-    for path in filter(None, listed):
+                            capture_output=True, text=True, check=False)
+    if listed.returncode == 0 and listed.stdout:
+        yield from filter(None, listed.stdout.split("\0"))
+        return
+    for folder, folders, names in os.walk("."):
+        folders[:] = [f for f in folders if not re.fullmatch(r"build(-.*)?|node_modules|\.git", f)]
+        yield from (os.path.relpath(os.path.join(folder, name)) for name in names)
+
+
+def files():
+    """(path, first line) of each source file."""
+    for path in paths():
         try:
             with open(path, "rb") as f:
                 yield path, f.readline(100).decode(errors="replace")

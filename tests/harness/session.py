@@ -114,9 +114,9 @@ class Session:
         else:
             self.skip(stage, "it needs root, or sudo without a password")
 
-    def build(self, stage, preset, directory, targets=(), idle=False):
+    def build(self, stage, preset, directory, targets=(), idle=False, nice=0):
         script = 'cmake --preset "$1" && directory=$2 jobs=$3 && shift 3 && exec ninja -C "$directory" -j "$jobs" "$@"'
-        return self.prepare(stage, ["sh", "-c", script, "sh", preset, directory, CORES, *targets], idle=idle)
+        return self.prepare(stage, ["nice", "-n", nice, "sh", "-c", script, "sh", preset, directory, CORES, *targets], idle=idle)
 
     def start(self, stages):
         """Runs stages(session) beside what follows, until join()."""
@@ -137,15 +137,17 @@ class Session:
         for process in running:
             process.wait()
 
-    def save(self, path):
+    def save(self, path, source_state):
         with open(path, "w", encoding="utf-8") as f:
             json.dump({"results": dataclasses.asdict(self.results), "times": self.times,
-                       "seconds": time.monotonic() - self.started}, f)
+                       "seconds": time.monotonic() - self.started, "source_state": source_state}, f)
 
-    def continue_from(self, path):
-        """Includes a saved session in this one's summary."""
+    def continue_from(self, path, source_state):
+        """Includes a saved session in this one's summary, if it tested the same sources."""
         with open(path, encoding="utf-8") as f:
             saved = json.load(f)
+        if saved.get("source_state") != source_state:
+            return
         self.results.add(Results(**saved["results"]))
         self.times += saved["times"]
         self.started -= saved["seconds"]

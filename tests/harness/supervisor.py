@@ -35,6 +35,16 @@ def children():
     return found
 
 
+def kill(pid, name):
+    try:
+        os.kill(pid, signal.SIGKILL)
+    except PermissionError:
+        print(f"Process {pid} ({name}) outlived the command and runs as another user.", flush=True)
+        return False
+    print(f"Killed process {pid} ({name}), which outlived the command.", flush=True)
+    return True
+
+
 def end_descendants(grace_seconds):
     deadline = time.monotonic() + grace_seconds
     with contextlib.suppress(ChildProcessError):  # none is left
@@ -42,12 +52,8 @@ def end_descendants(grace_seconds):
             if os.waitpid(-1, os.WNOHANG)[0] != 0:
                 continue
             if time.monotonic() >= deadline:
-                for pid, name in children().items():
-                    print(f"Killing process {pid} ({name}), which outlived the command.", flush=True)
-                    try:
-                        os.kill(pid, signal.SIGKILL)
-                    except PermissionError:
-                        return  # it runs under sudo
+                if not sum(kill(pid, name) for pid, name in children().items()):
+                    return
             time.sleep(0.05)
 
 

@@ -20,21 +20,25 @@ def default(session):
     built = session.build("Release build", "release", "build", E2E_TARGETS)
     if built:
         session.start(linters.new_c_files)
-    sanitized = session.build("Sanitizer build", "dev", "build-dev", ["test_programs"])
+        session.start(smoke)
+    # The smoke tests mostly wait, so the compiler runs beside them and yields to them.
+    sanitized = session.build("Sanitizer build", "dev", "build-dev", ["test_programs"], nice=10)
     session.join()
     if sanitized:
         ctest.run(session, "Unit tests under ASan and UBSan", "build-dev", NOT_UNDER_SANITIZERS)
-    if built:
-        session.check("Hardening of the binary", ["tools/check_hardening", "build/rap"])
-        session.suite("End-to-end smoke tests", ["tests/e2e/run", "--tier", "smoke", "--jobs", min(3 * CORES, 8)])
+
+
+def smoke(session):
+    session.check("Hardening of the binary", ["tools/check_hardening", "build/rap"])
+    session.suite("End-to-end smoke tests", ["tests/e2e/run", "--tier", "smoke", "--jobs", min(3 * CORES, 8)])
 
 
 def seeds(count):
     """A range of simulator seeds that follows from the commit, so that each commit tries new ones."""
     if "RAP_SIM_SEEDS" in os.environ:
         return os.environ["RAP_SIM_SEEDS"]
-    commit = subprocess.run(["git", "rev-parse", "HEAD"], stdout=subprocess.PIPE, text=True, check=True).stdout
-    first = int(commit[:7], 16) + 1
+    commit = subprocess.run(["tools/source_commit"], capture_output=True, text=True, check=False).stdout
+    first = int(commit[:7] or "0", 16) + 1
     return f"{first}-{first + count - 1}"
 
 

@@ -92,6 +92,8 @@ def run_all(tests, new_fixture, jobs, retry_logs=None):
         else:
             report(results, name, result)
     for name, result in attempts({name: tests[name] for name in first_attempts}, new_fixture, 1):
+        if result["outcome"] == "skipped":
+            result = {"outcome": "failed", "why": f"see {first_attempts[name]}"}
         report(results, name, result)
         if result["outcome"] == "ok":
             results.announce_retried(name, first_attempts[name])
