@@ -259,6 +259,26 @@ def test_each_of_two_shells_ends_with_the_grant_for_its_user(env):
         expect(shells["dev"].wait(10) != OK, "until its own grant ends", how)
 
 
+def test_the_end_of_one_timed_grant_keeps_the_shell_of_another(env):
+    """The serving node decides alone, because the authority is stopped."""
+    c = env.cluster(authorities=1, nodes=1)
+    host = Host(env, c.n1)
+    host.turn("on")
+    offer(c.a1, "web1", c.n1, f"localhost:{host.port}", "ssh")
+    ana = Person(env, "ana", c.n1).log_in(c.a1)
+    c.a1.ok("grant", "create", "--user", "ana", "--resource", "web1", "--login", "none")
+    c.a1.ok("grant", "create", "--user", "ana", "--resource", "web*", "--login", "ops", "--for", "1h")
+    c.a1.ok("grant", "create", "--user", "ana", "--resource", "w*", "--login", "dev", "--for", "15s")
+    shells = {login: ana.start("ssh", f"{login}@web1", "id -un; cat") for login in ("dev", "ops")}
+    for login, shell in shells.items():
+        expect(shell.stdout.readline().decode() == f"{login}\n", "a shell as", login)
+    c.a1.stop()
+    expect(shells["dev"].wait(30) != OK, "the shell as dev ends with its grant")
+    shells["ops"].stdin.write(b"still open\n")
+    shells["ops"].stdin.flush()
+    expect(shells["ops"].stdout.readline() == b"still open\n", "the shell as ops stays open")
+
+
 def test_root_of_a_host_that_was_granted_it_gets_a_shell(env):
     c = env.cluster(authorities=1, nodes=2)
     host = Host(env, c.n2)

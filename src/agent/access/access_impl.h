@@ -72,7 +72,10 @@ void egress_close(struct access *a);
 /* Whether sshd asks this node: `rap ssh-server on` was said. */
 bool ssh_server_asks(const struct access *a);
 /* The accounts that sshd now opens to the person who comes by this lease. */
-struct blob lease_ssh_logins(const struct config_lease *l);
+struct blob lease_ssh_logins(const struct config_lease *l, char memory[SSH_LOGINS_MAX_BYTES + 1]);
+/* The accounts that are open at now_ms, once a lease's ssh_logins_ms has passed. The lists are those of config_lease. */
+void ssh_logins_remaining(struct blob after, struct blob ends, int64_t now_ms,
+                          char ret[SSH_LOGINS_MAX_BYTES + 1]);
 /* Where who has this key may come from, as this user of the host: [{from, port, login}], a row for each open connection. */
 void ssh_server_answer(struct access *a, struct blob login, struct blob key, struct buf *out);
 
@@ -89,7 +92,7 @@ struct leases {
         struct uuid id;
         int64_t expires_at_ms, max_session_ms;
         bool serves;
-        const char *ssh_logins, *ssh_logins_after; /* in text */
+        const char *ssh_logins, *ssh_logins_after, *ssh_login_ends; /* in text */
         int64_t ssh_logins_ms;
     } *line;
     size_t count;

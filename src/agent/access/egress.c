@@ -469,11 +469,12 @@ static int decide(struct way *w)
         a->counts.refused++;
         refuse(w, rc, em.text);
     } else if (rq.look) {
+        char logins[SSH_LOGINS_MAX_BYTES + 1];
         answer(w, &(struct access_answer){.expires_at_ms = l.expires_at_ms,
                                           .node_id = a->node_id,
                                           .lease_id = l.lease_id,
                                           .ssh_logins = ask.ssh_key.len > 0 && ssh_server_asks(a)
-                                                            ? lease_ssh_logins(&l)
+                                                            ? lease_ssh_logins(&l, logins)
                                                             : blob_of(NULL, 0),
                                           .egress_count = rq.egress_count});
         way_close(w);
@@ -599,9 +600,16 @@ static void look_at_waiting(struct access *a, uint64_t now_ms)
 }
 
 /* Another grant may stand, but for other users of this host. */
-static void end_lost_logins(struct session *s, const char *logins)
+static void end_lost_logins(struct session *s, const struct lease_line *l, int64_t now_ms)
 {
+    char remaining[SSH_LOGINS_MAX_BYTES + 1];
+    const char *logins = l->ssh_logins;
     struct stream *st, *next;
+    if (l->ssh_logins_ms != 0 && l->ssh_logins_ms <= now_ms) {
+        ssh_logins_remaining(blob_str(l->ssh_logins_after), blob_str(l->ssh_login_ends), now_ms,
+                             remaining);
+        logins = remaining;
+    }
     for (st = LIST_FIRST(&s->streams); st != NULL; st = next) {
         next = LIST_NEXT(st, entry_);
         if (!ssh_server_stands(st, logins)) {
@@ -628,8 +636,7 @@ void egress_recheck(struct access *a)
                         "the grant ends each session after this time: run the command again");
         } else if (rc == 0 && l->serves && !cut_off) {
             s->expires_at_ms = l->expires_at_ms;
-            const bool over = l->ssh_logins_ms != 0 && l->ssh_logins_ms <= now_ms;
-            end_lost_logins(s, over ? l->ssh_logins_after : l->ssh_logins);
+            end_lost_logins(s, l, now_ms);
         } else {
             session_end(s, -ERR_LEASE_ENDED, rc == -ERR_EXPIRED ? "lease_expired" : "lease_ended",
                         cut_off              ? "services end while the authority is out of reach"

@@ -62,7 +62,7 @@ void leases_refresh(struct leases *all, const struct config *c)
     size_t room = 0;
     config_iter_init(&it, c->body.leases);
     while (config_next(&it, &config_lease_desc, &l) == 1) {
-        room += l.ssh_logins.len + l.ssh_logins_after.len + 2;
+        room += l.ssh_logins.len + l.ssh_logins_after.len + l.ssh_login_ends.len + 3;
     }
     char *text = all->text = xcalloc(room + 1, 1);
     all->line = xcalloc(c->body.leases.count, sizeof *all->line);
@@ -80,6 +80,9 @@ void leases_refresh(struct leases *all, const struct config *c)
         text += l.ssh_logins.len + 1;
         text_copy(text, l.ssh_logins_after.len + 1, l.ssh_logins_after);
         text += l.ssh_logins_after.len + 1;
+        all->line[all->count - 1].ssh_login_ends = text;
+        text_copy(text, l.ssh_login_ends.len + 1, l.ssh_login_ends);
+        text += l.ssh_login_ends.len + 1;
     }
     qsort(all->line, all->count, sizeof *all->line, by_id);
 }

@@ -11,6 +11,7 @@
 
 #include "base/clock.h"
 #include "base/file.h"
+#include "base/text.h"
 
 /* So long sshd waits for somebody to log in, if nobody told it otherwise. A question is about a connection as young as that. */
 #define LOGIN_MS 120000
@@ -38,21 +39,46 @@ static bool has_login(struct blob all, struct blob login)
     return false;
 }
 
-/* A grant for one of them may end before the lease does, and no authority be there to say so. */
-struct blob lease_ssh_logins(const struct config_lease *l)
+void ssh_logins_remaining(struct blob after, struct blob ends, int64_t now_ms,
+                          char ret[SSH_LOGINS_MAX_BYTES + 1])
 {
-    return l->ssh_logins_ms != 0 && l->ssh_logins_ms <= clock_wall_ms() ? l->ssh_logins_after
-                                                                        : l->ssh_logins;
+    char entries[SSH_LOGINS_MAX_BYTES + 1];
+    char *rest = NULL;
+    text_copy(ret, SSH_LOGINS_MAX_BYTES + 1, after);
+    text_copy(entries, sizeof entries, ends);
+    for (const char *entry = strtok_r(entries, ",", &rest); entry != NULL;
+         entry = strtok_r(NULL, ",", &rest)) {
+        const size_t len = strcspn(entry, "=");
+        const size_t at = strlen(ret);
+        if (entry[len] == '=' && strtoll(entry + len + 1, NULL, 10) > now_ms &&
+            at + 1 + len <= SSH_LOGINS_MAX_BYTES &&
+            !has_login(blob_str(ret), blob_of(entry, len))) {
+            (void)snprintf(ret + at, SSH_LOGINS_MAX_BYTES + 1 - at, "%s%.*s", at > 0 ? "," : "",
+                           (int)len, entry);
+        }
+    }
+}
+
+/* A grant for one of them may end before the lease does, and no authority be there to say so. */
+struct blob lease_ssh_logins(const struct config_lease *l, char memory[SSH_LOGINS_MAX_BYTES + 1])
+{
+    const int64_t now_ms = clock_wall_ms();
+    if (l->ssh_logins_ms == 0 || l->ssh_logins_ms > now_ms) {
+        return l->ssh_logins;
+    }
+    ssh_logins_remaining(l->ssh_logins_after, l->ssh_login_ends, now_ms, memory);
+    return blob_str(memory);
 }
 
 static bool admits(const struct session *s, struct blob login, struct blob key)
 {
     struct config_lease l;
+    char logins[SSH_LOGINS_MAX_BYTES + 1];
     const struct access *a = s->a;
     return key.len == sizeof s->ssh_key && pki_equal(key, blob_of(s->ssh_key, sizeof s->ssh_key)) &&
            lease_find(a->cfg.config(a->cfg.data), &(struct lease_wanted){.id = &s->lease_id},
                       clock_wall_ms(), &l) == 0 &&
-           l.serves && has_login(lease_ssh_logins(&l), login);
+           l.serves && has_login(lease_ssh_logins(&l, logins), login);
 }
 
 bool ssh_server_stands(const struct stream *st, const char *logins)

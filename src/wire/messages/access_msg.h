@@ -126,7 +126,8 @@ enum access_record { RECORD_OFF = 0, RECORD_TRY = 1, RECORD_MUST = 2 };
     X(T, 19, I64, ssh_logins_ms, 0, 0)  /* until then, where a grant for one ends before the lease; from then on: */ \
     X(T, 20, STR, ssh_logins_after, SSH_LOGINS_MAX_BYTES, 0)              \
     X(T, 21, U64, record, 0, 0)         /* enum access_record: told to the entry node */ \
-    X(T, 22, U64, clipboard_shut, 0, 0) /* of a desktop, with `serves`: enum batch_way (wire/workspace_batch.h) */
+    X(T, 22, U64, clipboard_shut, 0, 0) /* of a desktop, with `serves`: enum batch_way (wire/workspace_batch.h) */ \
+    X(T, 40, STR, ssh_login_ends, SSH_LOGINS_MAX_BYTES, 0) /* beside ssh_logins_after, each until its time: "ops=1780003600000" */
 MSG_DECLARE(config_lease, CONFIG_LEASE_FIELDS)
 
 /* --- from a web ingress to an authority: the first frame of a stream "web"; a connection's bytes follow (fabric/piped.h) --- */

@@ -77,6 +77,7 @@ static int cut_lease(struct db *state, unsigned level, struct db_stmt *row, stru
         m.ssh_logins = blob_str(logins.now);
         m.ssh_logins_ms = logins.until_ms;
         m.ssh_logins_after = blob_str(logins.until_ms == 0 ? "" : logins.after);
+        m.ssh_login_ends = blob_str(level >= LEVEL_30 ? logins.ends : "");
     }
     if (rc == 0 && serves && level >= LEVEL_29 &&
         (blob_equal(m.protocol, blob_str("vnc")) || blob_equal(m.protocol, blob_str("rdp")))) {

@@ -33,7 +33,10 @@
 struct ssh_logins {
     char now[SSH_LOGINS_MAX_BYTES + 1];
     int64_t until_ms; /* a grant for one of them ends then, and the lease later; 0: none does */
-    char after[SSH_LOGINS_MAX_BYTES + 1];
+    char after[SSH_LOGINS_MAX_BYTES + 1]; /* the accounts that last as long as the lease */
+    /* The accounts that end between until_ms and the lease, each with its end: "ops=1780003600000". An account that does not fit
+     * ends at until_ms. */
+    char ends[SSH_LOGINS_MAX_BYTES + 1];
 };
 int fsm_ssh_logins(struct db *state, const char *lease_id, struct ssh_logins *ret);
 

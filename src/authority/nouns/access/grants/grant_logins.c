@@ -36,6 +36,37 @@ static void add_logins(char *all, size_t room, const char *more)
     " g.expires_at, " OF_LEASE_("expires_at") " FROM " FSM_GRANTS_OF_NODE(OF_LEASE_("entry_node_id"))   \
     " WHERE " OF_LEASE_("user_id") " IS NULL AND " BESIDE_LEASE " ORDER BY own DESC, id"
 
+static void add_ends(struct ssh_logins *all, const char *logins, int64_t ends_ms)
+{
+    /* Both lists together are no longer than one may be, so that the lease's share of a configuration does not grow. */
+    const size_t room = SSH_LOGINS_MAX_BYTES - strlen(all->after);
+    for (const char *from = logins; *from != '\0';) {
+        char entry[SSH_LOGINS_MAX_BYTES + 24];
+        const size_t len = strcspn(from, ",");
+        (void)snprintf(entry, sizeof entry, "%.*s=%lld", (int)len, from, (long long)ends_ms);
+        add_logins(all->ends, room, entry);
+        from += len + (from[len] != '\0');
+    }
+}
+
+/* Fills in ret->ends, once the other members are known. */
+static int find_later_ends(struct db *state, const char *lease_id, struct ssh_logins *ret)
+{
+    int rc;
+    struct db_stmt *st = db_prepare(state, LOGINS_OF_LEASE);
+    db_bind_text(st, lease_id);
+    while ((rc = db_step(st)) == 1) {
+        const char *logins = db_col_text(st, "logins");
+        const int64_t ends = db_col_int(st, "ends_at");
+        if (ends > ret->until_ms && ends < db_col_int(st, "lease_ends_at") &&
+            strcmp(logins, "none") != 0) {
+            add_ends(ret, logins, ends);
+        }
+    }
+    db_done(st);
+    return rc;
+}
+
 int fsm_ssh_logins(struct db *state, const char *lease_id, struct ssh_logins *ret)
 {
     int rc;
@@ -61,5 +92,5 @@ int fsm_ssh_logins(struct db *state, const char *lease_id, struct ssh_logins *re
         }
     }
     db_done(st);
-    return rc;
+    return rc != 0 || ret->until_ms == 0 ? rc : find_later_ends(state, lease_id, ret);
 }
