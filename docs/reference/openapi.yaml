@@ -558,7 +558,7 @@ components:
       mirror_unavailable: 503, membership_disabled: 403, split_not_ready: 409, address_taken: 409,
       mirror_not_ready: 409, code_unknown: 404, not_logged_in: 403, no_grant: 403, approval_needed: 409,
       lease_ended: 403, target_refused: 403, target_unreachable: 503, faults_forbidden: 403, no_way_back: 409,
-      secret_unusable: 403, touch_needed: 403, recorded: 403, touch_wrong: 403}}
+      secret_unusable: 403, touch_needed: 403, factor_needed: 403, recorded: 403, touch_wrong: 403}}
     live: {type: object, properties: {live: {type: [boolean, 'null']}}}
     ready: {type: object, properties: {ready: {type: [boolean, 'null']}}}
     status: {type: object, properties: {node_id: {type: [string, 'null']}, node_name: {type: [string, 'null']},
@@ -627,8 +627,9 @@ components:
       faults_on: {type: [integer, 'null']}, test_telemetry: {type: [boolean, 'null']},
       faults_allowed: {type: [boolean, 'null']}, faults_seq: {type: [integer, 'null'], description: "of the last
       permit"}, local_admin: {type: [string, 'null'], description: "full; read-only: root on an authority's host
-      decides nothing, only people who sign"}, local_admin_seq: {type: [integer, 'null'], description: "of the owner's
-      last order about it"}, nodes_by_health: {type: [object, 'null']}, memberships: {type: [object, 'null']},
+      decides nothing, only people who sign"}, factors: {type: [string, 'null'], description: "the MFA policy:
+      optional, privileged or required"}, local_admin_seq: {type: [integer, 'null'], description: "of the owner's last
+      order about it"}, nodes_by_health: {type: [object, 'null']}, memberships: {type: [object, 'null']},
       role_coverage: {type: [array, 'null'], items: {type: object}}, quorum: {type: [object, 'null'], description: "authorities
       seen and needed, and since when there are too few"}, ingress: {type: [array, 'null'], items: {type: string},
       description: "where people with a browser come in, NODE: open, or what is missing for that"},
@@ -894,7 +895,9 @@ components:
       with egress_pool_id null: nobody serves it now"}, purpose: {type: [string, 'null'], description: "what it is
       for, in a line"}}}
     user: {type: object, properties: {login: {type: [string, 'null']}, status: {type: string},
-      roles: {type: [array, 'null'], items: {type: string}}, devices: {type: [array, 'null'], items: {type: string}},
+      roles: {type: [array, 'null'], items: {type: string}}, factor: {type: [string, 'null'], description: "passkey,
+      password, both with a comma, provider or service-account; null: none"},
+      devices: {type: [array, 'null'], items: {type: string}},
       team_names: {type: [array, 'null'], items: {type: string}},
       resources: {type: [array, 'null'], items: {type: string}},
       created_at: {type: [string, 'null'], format: date-time}, id: {type: [string, 'null']},
@@ -1142,14 +1145,15 @@ paths:
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/cluster'},
       default: {$ref: '#/components/responses/problem'}}}
     patch: {operationId: cluster.update, tags: [cluster], x-right: cluster_admin, summary: "name, region, metadata,
-      sampling of heartbeats", parameters: [{$ref: '#/components/parameters/idempotency_key'},
+      sampling of heartbeats, MFA policy", parameters: [{$ref: '#/components/parameters/idempotency_key'},
       {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
       requestBody: {required: false, content: {application/json: {schema: {type: object, additionalProperties: false,
       properties: {name: {type: string, description: "what it is called"}, region: {type: string, description: "where
       it is"}, metadata: {type: string, description: "an object of yours"}, test_telemetry: {type: boolean,
       description: "mark its telemetry as a test's"}, heartbeat_sample: {type: string, examples: [15m], description: "keep
-      an observation of each node this often (first 15m)"}}}}}},
-      responses: {'200': {$ref: '#/components/responses/cluster'},
+      an observation of each node this often (first 15m)"}, factors: {type: string, enum: ["optional", "privileged",
+      "required"], description: "who needs an MFA factor: no user, owners and platform administrators, or all
+      administrators; needs the role owner"}}}}}}, responses: {'200': {$ref: '#/components/responses/cluster'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/cluster/local-admin:
     patch: {operationId: cluster.local_admin, tags: [cluster], x-right: owner, summary: "whether root on an

@@ -81,6 +81,7 @@
     X(NO_WAY_BACK, 108, "no_way_back", "nobody could end it", 0, 409, 5)                                   \
     X(SECRET, 110, "secret_unusable", "the secret of the service cannot be used", 0, 403, 4)               \
     X(TOUCH_NEEDED, 115, "touch_needed", "confirm it with your passkey or password", 0, 403, 4)            \
+    X(FACTOR_NEEDED, 126, "factor_needed", "this cluster requires MFA, and you have no factor", 0, 403, 4) \
     X(RECORDED, 117, "recorded", "sessions have to be recorded", 0, 403, 4)                                \
     X(TOUCH_WRONG, 116, "touch_wrong", "that passkey, password or code does not confirm this", 0, 403, 4)
 

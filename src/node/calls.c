@@ -48,6 +48,23 @@ static bool answer_locally(struct node *n, struct admin_call *c)
     return true;
 }
 
+static void answer_refusal(struct admin_call *c, int rc, const struct errmsg *em)
+{
+    struct buf doc;
+    struct mp_writer w;
+    struct mp_doc d;
+    buf_init(&doc, 4096);
+    mp_writer_init(&w, &doc);
+    mp_doc_begin(&w, &d);
+    mp_doc_str(&w, &d, "detail", em->text[0] != '\0' ? em->text : err_text(rc));
+    if (em->reason[0] != '\0') {
+        mp_doc_str(&w, &d, "reason", em->reason);
+    }
+    mp_doc_end(&w, &d);
+    admin_answer(c, rc, buf_blob(&doc));
+    buf_fini(&doc);
+}
+
 static void on_call(void *data, struct admin_call *c)
 {
     struct node *n = data;
@@ -58,7 +75,7 @@ static void on_call(void *data, struct admin_call *c)
     struct errmsg em = ERRMSG_INIT;
     int rc = node_person(n, c, &em);
     if (rc != 0) {
-        answer_error(c, rc, em.text[0] != '\0' ? em.text : err_text(rc));
+        answer_refusal(c, rc, &em);
         return;
     }
     if (answer_locally(n, c)) {

@@ -5,6 +5,7 @@
 #include "agent/address.h"
 #include "agent/agent.h"
 #include "agent/member.h"
+#include "authority/state/step_up.h"
 #include "authority/consensus/core.h"
 #include "authority/consensus/raft_log.h"
 #include "base/clock.h"
@@ -184,6 +185,23 @@ static void put_authority_set(struct birth *b, struct mp_writer *list)
     buf_fini(&signed_set);
 }
 
+static struct blob mfa_policy_name(const struct cli_init *o)
+{
+    return blob_str(o->factors == NULL ? "privileged" : o->factors);
+}
+
+/* Returns the number of commands that it wrote. A cluster without a stored policy does not require MFA. */
+static uint32_t put_mfa_policy(struct birth *b, struct mp_writer *list)
+{
+    const struct cluster_update update = {.factors = mfa_policy_name(b->o)};
+    if (blob_equal(update.factors, blob_str("optional"))) {
+        return 0;
+    }
+    put_command(b, CMD_LEVEL_RAISE, ACTOR_SYSTEM, &(struct level_raise){.level = LEVEL_30}, list);
+    put_command(b, CMD_CLUSTER_UPDATE, ACTOR_OWNER, &update, list);
+    return 2;
+}
+
 /* Writes log entry 2, which makes the cluster by ordinary commands, so that a replica needs nothing but the log. */
 static void first_entry(struct birth *b, struct buf *out)
 {
@@ -198,11 +216,12 @@ static void first_entry(struct birth *b, struct buf *out)
     put_command(b, CMD_LEVEL_RAISE, ACTOR_SYSTEM, &(struct level_raise){.level = LEVEL_MESH}, &w);
     /* Authorities relay until other nodes do, so that nodes behind a NAT can be reached from the first day. */
     put_command(b, CMD_MESH_SET, ACTOR_OWNER, &(struct mesh_set){.overlay = SWITCH_ON}, &w);
+    const uint32_t count = 5 + put_mfa_policy(b, &w);
     CHECK(list.err == 0);
     struct cmd_entry entry = {
         .version = CMD_VERSION,
         .term = 1,
-        .commands = {.raw = buf_blob(&list), .count = 5},
+        .commands = {.raw = buf_blob(&list), .count = count},
     };
     msg_encode(&cmd_entry_desc, &entry, out);
     buf_fini(&list);
@@ -232,6 +251,10 @@ static int check_options(struct birth *b, struct errmsg *em)
 {
     struct addr addr;
     const struct cli_init *o = b->o;
+    enum mfa_policy policy;
+    if (!mfa_policy_parse(mfa_policy_name(o), &policy)) {
+        return errmsg_set(em, -ERR_INVALID, "--factors must be optional, privileged or required");
+    }
     if (!text_is_name(o->cluster, strlen(o->cluster))) {
         return errmsg_set(em, -ERR_INVALID,
                           "\"%s\" is no cluster name: 1-63 of a-z, 0-9 and -, no - at either end",

@@ -107,6 +107,8 @@ struct method {
     bool many;  /* the answer is a list: {"items": [...], "next_cursor": ...} */
     bool some;  /* a command that names nothing to change is refused */
     bool bare;  /* there is no command for it */
+    bool
+        neutral; /* an ACTION that neither widens access nor discloses secrets; all others need step-up authentication */
     struct method_field fields[METHOD_FIELDS_MAX]; /* up to the first without a name */
     const char *answer;                            /* whose ANSWER it is; NULL: the noun's */
     const char *details;                           /* more for help; NULL ok */

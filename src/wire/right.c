@@ -55,3 +55,9 @@ enum method_right method_right_of(const struct method *m, bool *ret_reads)
     *ret_reads = m != NULL && (m->kind == METHOD_READ || m->kind == METHOD_TEXT);
     return m == NULL ? RIGHT_OWNER : m->right;
 }
+
+bool method_action_needs_step_up(const struct method *m)
+{
+    /* Users call RIGHT_SELF actions to log in and out. Each of those checks its own proof. */
+    return m->kind == METHOD_ACTION && m->right != RIGHT_SELF && !m->neutral;
+}

@@ -6,6 +6,8 @@
 
 /* The right that a method needs, and whether it only reads. A method that does not exist (NULL) needs the owner's. */
 enum method_right method_right_of(const struct method *m, bool *ret_reads);
+/* Whether a method that becomes no command needs step-up authentication. For commands, see authority/state/command.h. */
+bool method_action_needs_step_up(const struct method *m);
 
 /* Whether a role is enough for what needs that right. Authorities decide by this function when they apply the log, so
  * its answers never change. */

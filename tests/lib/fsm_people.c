@@ -92,14 +92,15 @@ void sign_command(struct fsm_world *w, const struct admin *a, const char *target
     person_sign(a->key, &said, signature);
     buf_init(&touch, FACTOR_TOUCH_MAX);
     confirm(a, &said, &touch);
-    const struct person_proof p = {.device_key = blob_of(a->public_key, PKI_KEY_BYTES),
-                                   .signature = blob_of(signature, sizeof signature),
-                                   .time_ms = said.time_ms,
-                                   .http = said.http,
-                                   .target = said.target,
-                                   .body = blob_str(json),
-                                   .address = blob_str("192.0.2.9"),
-                                   .touch = buf_blob(&touch)};
+    const struct person_proof p = {
+        .device_key = blob_of(a->public_key, PKI_KEY_BYTES),
+        .signature = blob_of(signature, sizeof signature),
+        .time_ms = said.time_ms,
+        .http = said.http,
+        .target = said.target,
+        .body = blob_str(json),
+        .address = blob_str(a->address == NULL ? "192.0.2.9" : a->address),
+        .touch = buf_blob(&touch)};
     buf_init(&ret->proof, PERSON_PROOF_MAX);
     msg_encode(&person_proof_desc, &p, &ret->proof);
     buf_fini(&touch);

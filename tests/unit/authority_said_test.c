@@ -617,7 +617,7 @@ static void test_each_field_of_a_command_is_what_was_signed(void **state)
         for (size_t k = 0; k < d->count; k++) {
             union body body = asked->body;
             alter(&d->fields[k], &body, memory);
-            bool passed = passes(p, asked, asked->kind, &body, LEVEL_29);
+            bool passed = passes(p, asked, asked->kind, &body, LEVEL_30);
             if (passed != is_free(rows[i].free, d->fields[k].name)) {
                 fail_msg("%s %s: %s of %s %s", asked->method->name, asked->json, d->fields[k].name,
                          d->name, passed ? "is the leader's to choose" : "is not free");

@@ -1,7 +1,7 @@
 /* Every method for every role: who may what, as tests/golden/rights.txt has it for people to read. A row that changes there is a
  * right that somebody gets or loses. confirmed.txt has what a person with a factor confirms. */
 #include "authority/api/person.h"
-#include "authority/state/fsm_person.h"
+#include "authority/state/step_up.h"
 #include "base/file.h"
 #include "wire/cmd.h"
 #include "wire/right.h"
@@ -59,9 +59,14 @@ static void test_people_confirm_what_is_written(void **state)
     for (uint64_t kind = 0; kind <= CMD_KIND_MAX; kind++) {
         if ((cmd_kind_who(kind) & CMD_BY_ADMIN) != 0) {
             buf_addf(&now, "%s%s\n", cmd_kind_name(kind),
-                     said_is_confirmed(kind) ? " confirmed" : "");
+                     step_up_applies_to_kind(fsm_levels(), kind) ? " confirmed" : "");
         } else {
-            assert_false(said_is_confirmed(kind));
+            assert_false(step_up_applies_to_kind(fsm_levels(), kind));
+        }
+    }
+    for (const struct method *m = methods; m->name != NULL; m++) {
+        if (method_action_needs_step_up(m)) {
+            buf_addf(&now, "%s confirmed\n", m->name);
         }
     }
     check_golden("confirmed.txt", &now);

@@ -14,6 +14,7 @@ import { Table } from "../parts/table";
 const NEW = "rap user create NAME --grant RESOURCE";
 const isDisabled = (u: User): boolean => u.status === "disabled";
 const may = (u: User): string => [...u.roles, ...u.resources].join(", ") || "nothing yet";
+const factor = (u: User): string => u.factor?.replace(",", ", ").replace("-", " ") ?? "none";
 
 export function People() {
   const q = filter("q");
@@ -30,6 +31,7 @@ export function People() {
             empty={<Empty title="Nobody is called so." command={NEW}>That prints a link for them.</Empty>} columns={[
               { name: "Name", cell: (u) => <>{u.login}{isDisabled(u) && <span class="note"> disabled</span>}</>, under: may },
               { name: "May", cell: may, wide: true },
+              { name: "MFA", cell: factor },
               { name: "Devices", cell: (u) => u.devices.length, end: true },
             ]} />
           {items.length > 0 && <p class="foot">Somebody new? <Command text={NEW} /></p>}
@@ -52,6 +54,7 @@ export function PersonPage() {
           </>}>
             {isDisabled(user) ? "They can open nothing until somebody enables them." : user.roles.length + user.resources.length === 0 ? "They may use nothing yet." : `They may: ${may(user)}.`}
           </Head>
+          <p>MFA factor: {factor(user)}.</p>
           <Devices of={user} all={(devices?.items ?? []).filter((d) => d.user_id === user.id)} />
           <p class="foot">Another device, or a lost one? <Command text={codeFor(user)} /></p>
           <p class="foot"><a href={href("audit", "", { actor: user.login })}>What {user.login} did</a></p>

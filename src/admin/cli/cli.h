@@ -11,7 +11,8 @@
 
 struct cli_init {
     const char *data_dir, *cluster, *name, *listen, *advertise, *owner_dir,
-        *passphrase; /* NULL ok */
+        *passphrase;     /* NULL ok */
+    const char *factors; /* the MFA policy; NULL: privileged */
 };
 struct cli_init_result {
     struct uuid cluster_id, node_id;

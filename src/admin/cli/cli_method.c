@@ -2,6 +2,7 @@
 #include "admin/cli/cli_util.h"
 
 #include "wire/method.h"
+#include "wire/right.h"
 
 #include <ctype.h>
 #include <strings.h>
@@ -44,6 +45,7 @@ void cli_from_method(const struct method *m, struct cli_cmd *ret)
                      : m->kind == METHOD_CHANGE ? CLI_MUTATES
                                                 : 0;
     flags |= m->many ? CLI_TABLE : 0;
+    flags |= method_action_needs_step_up(m) ? CLI_CONFIRMS : 0;
     *ret = (struct cli_cmd){.run = cli_run_method};
     (void)cli_method_opts(m, ret->opts);
     buf_init(&operands, 256);

@@ -35,7 +35,9 @@ static const struct cli_cmd own[] = {
      "installed as a service, and without --data-dir, the service runs afterwards and after each boot.",
      CLI_OFFLINE, cli_run_init,
      {{"cluster", "NAME", "name of the cluster", true, false}, LISTEN, ADVERTISE,
-      {"api", "IP:PORT", "let people log in and administer over HTTPS there", false, false}, NAME, OWNER_DIR, PASSPHRASE, NO_SERVICE}},
+      {"api", "IP:PORT", "let people log in and administer over HTTPS there", false, false},
+      {"factors", "optional|privileged|required", "which administrators need an MFA factor (default privileged)", false, false},
+      NAME, OWNER_DIR, PASSPHRASE, NO_SERVICE}},
     {"agent", "run", "", "run the node in the foreground; logs on stderr",
      "Ready when `rap status --check` exits 0. SIGTERM ends it cleanly, SIGHUP makes it read its configuration "
      "file again. That file is YAML: `listen: 192.0.2.11:7400`, an option a line; flags are true or false. What "
@@ -174,7 +176,7 @@ static const struct cli_cmd own[] = {
 
     {"authority", "backup", "FILE|-", "the state of the cluster as a signed file, mode 0600",
      "Consistent: everything acknowledged before is in it. It holds no private key.",
-     0, cli_run_authority_backup, {OWNER_DIR}},
+     CLI_CONFIRMS, cli_run_authority_backup, {OWNER_DIR}},
     {"authority", "verify", "FILE|-", "check a backup: signature, hash, and what is in it", NULL,
      CLI_OFFLINE, cli_run_authority_verify, {OWNER_DIR}},
     {"authority", "restore", "[FILE|-]", "go on from a backup or from PostgreSQL, on a host without a "
@@ -318,8 +320,9 @@ static const struct cli_cmd own[] = {
       {"totp", "CODE", "of the authenticator app; asked for when absent", false, false}}},
     {"logout", NULL, "", "forget who you are on this host", "Networks that are kept in your name end, too.", CLI_OFFLINE, cli_run_logout, {{0}}},
     {"factor", "list", "", "your passkeys, password and recovery codes",
-     "They confirm what is of consequence, such as letting a host in, so that a stolen laptop alone does not decide "
-     "anything; and they sign you in on a new machine. Whoever has none is asked for none.",
+     "A factor confirms every command that widens access, so that a stolen device key alone grants nothing. It also logs "
+     "you in on a new device. A user without a factor is not asked for one, unless the cluster requires MFA: see "
+     "`rap help cluster update`.",
      CLI_READS | CLI_TABLE, cli_run_factor_list, {{0}}},
     {"factor", "add", "password", "set your password, and an authenticator app that goes with it",
      "It takes the place of the one before. Browsers make passkeys, at the address of `rap agent run --api`.", 0,
@@ -528,7 +531,7 @@ static const struct cli_cmd own[] = {
      {{"svg", "F|-", "draw it into this file", false, false}}},
 
     {"cluster", "show", "", NULL, NULL, CLI_READS, cli_run_cluster_show, {{0}}},
-    {"cluster", "update", "", "name, region, metadata, sampling of heartbeats, faults, who administers",
+    {"cluster", "update", "", "name, region, metadata, sampling of heartbeats, MFA, faults, who administers",
      "--faults allow needs the owner's root key, and lets whoever administers inject faults: `rap help fault inject`. "
      "--local-admin read-only: root on an authority's host reads, and only people who signed a decision decide, from where "
      "they `rap login https://AUTHORITY`. One-time codes that nobody has used are void then. The root key sets it, and takes "

@@ -207,6 +207,7 @@ void remote_close(struct cli *c)
         curl_easy_cleanup(c->remote->curl);
         pki_key_free(c->remote->key);
         pki_key_free(c->remote->factor);
+        pki_key_free(c->remote->step_up_key);
         free(c->remote);
         c->remote = NULL;
     }

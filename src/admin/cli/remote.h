@@ -21,7 +21,10 @@ struct remote {
     enum factor_kind factor_kind;
     char provider[NAME_MAX_BYTES +
                   1]; /* cli_sign_in.c: a sign-in there confirms each change; "": none does */
-    unsigned tries;   /* of this request's confirmation */
+    /* cli_sign_in.c: with this key one sign-in confirms all changes (pki/step_up_key.h); NULL: each needs its own */
+    struct pki_key *step_up_key;
+    char step_up_token[FACTOR_TOUCH_MAX + 1]; /* "": the user has not signed in yet */
+    unsigned tries;                           /* of this request's confirmation */
     const char *totp; /* header Rap-Totp, while somebody signs in with a password */
 };
 

@@ -4,22 +4,72 @@
 #include "authority/nouns/identity/user.h"
 #include "authority/api/call_impl.h"
 #include "authority/api/guesses.h"
+#include "authority/state/command.h"
 #include "authority/state/fsm_person.h"
 #include "authority/state/provider.h"
+#include "authority/state/step_up.h"
 #include "authority/state/touch.h"
 #include "authority/node_api/serve.h"
 #include "authority/api/calls.h"
 #include "base/text.h"
+#include "wire/right.h"
 
 #include <string.h>
 
-static bool is_confirmed(const struct person_wants *w)
+static int request_needs_step_up(struct authority *a, const struct person_call *c,
+                                 const struct person_wants *wants, bool *ret)
 {
-    uint64_t kind = op_kind(w->method);
-    bool takes = strcmp(w->method, "user.disable") == 0 || strcmp(w->method, "node.disable") == 0;
-    return strcmp(w->method, "partition.promote") == 0 ||
-           (said_is_confirmed(kind) && !takes &&
-            (kind != CMD_TOKEN_CREATE || mp_find_int(w->args, "auto_approve") != 0));
+    const struct method *m = method_find(wants->method);
+    const uint64_t kind = op_kind(wants->method);
+    if (kind == 0) {
+        *ret = m != NULL && method_action_needs_step_up(m);
+        return 0;
+    }
+    *ret = step_up_applies_to_kind(fsm_level(a->fsm), kind);
+    /* A proof is always verified here, where guesses are counted: the leader's state may differ from this one. */
+    if (!*ret || c->touch.len > 0 || command_asked(kind, m) == NULL ||
+        cmd_kind_level(kind) > fsm_level(a->fsm)) {
+        return 0;
+    }
+    struct new_ids ids = {.left = 0};
+    struct errmsg ignored = ERRMSG_INIT;
+    struct prepare p = {.fsm = a->fsm,
+                        .ids = &ids,
+                        .args = wants->args,
+                        .now_ms = authority_now_ms(a),
+                        .em = &ignored};
+    return prepare_step_up_applies(&p, m, kind, ret);
+}
+
+/* Whether the user has to present a factor for this request. -ERR_FACTOR_NEEDED: the user has to, and has none. */
+static int must_step_up(struct authority *a, const struct person_call *c,
+                        const struct person_wants *wants, const struct person_who *who, bool *ret,
+                        struct errmsg *em)
+{
+    const struct step_up_device device = {c->device_key, c->address, authority_now_ms(a)};
+    const unsigned level = fsm_level(a->fsm);
+    const uint64_t kind = op_kind(wants->method);
+    struct mfa_status mfa;
+    struct device_trust trust;
+    int rc = request_needs_step_up(a, c, wants, ret);
+    if (rc != 0 || !*ret) {
+        return rc;
+    }
+    rc = mfa_status_get(state_db(a), level, who->user, &mfa);
+    if (rc != 0) {
+        return rc;
+    }
+    rc = device_trust_get(state_db(a), level, &device, mfa.required, &trust);
+    if (rc != 0) {
+        return rc;
+    }
+    const bool enrolls = trust.may_enroll && kind != 0 && command_of(kind)->enrolls_factor;
+    *ret = !trust.waives_step_up && !(mfa.missing && enrolls);
+    if (*ret && mfa.missing) {
+        rc = errmsg_set(em, -ERR_FACTOR_NEEDED, MFA_MISSING_TEXT, who->login, who->login);
+        errmsg_set_reason(em, "mfa_factor_required");
+    }
+    return rc;
 }
 
 static int wait(struct authority *a, struct blob who, struct blob from, struct errmsg *em)
@@ -38,21 +88,22 @@ int person_confirmed(struct authority *a, const struct person_call *c,
     struct factor_touch t;
     struct touch_by by;
     const struct blob login = blob_str(who->login);
-    if (fsm_level(a->fsm) < LEVEL_FACTORS || wants->dry_run || who->accredited ||
-        !is_confirmed(wants)) {
-        return 0;
+    bool needed = false;
+    int rc = fsm_level(a->fsm) < LEVEL_FACTORS ? 0 : must_step_up(a, c, wants, who, &needed, em);
+    if (rc != 0 || !needed || wants->dry_run) {
+        return rc;
     }
     if (touch_is_possible(state_db(a), who->user) != 1) {
         char name[NAME_MAX_BYTES + 1];
         return fsm_level(a->fsm) < LEVEL_29 || provider_of(state_db(a), who->user, name) != 1
                    ? 0
-                   : provider_confirms(state_db(a), authority_now_ms(a), who->user, c->touch, touch,
-                                       em);
+                   : provider_step_up(state_db(a), fsm_level(a->fsm), authority_now_ms(a),
+                                      who->user, c->touch, touch, em);
     }
     if (c->touch.len == 0) {
         return errmsg_set(em, -ERR_TOUCH_NEEDED, "confirm it with your passkey or password");
     }
-    int rc = wants->arrived ? wait(a, login, c->address, em) : 0;
+    rc = wants->arrived ? wait(a, login, c->address, em) : 0;
     rc = rc != 0 ? rc : touch_parse(c->touch, fsm_level(a->fsm), &t, em);
     if (rc != 0) {
         return rc;

@@ -99,7 +99,6 @@ static int find_device(struct authority *a, const struct person_call *c, struct 
     (void)snprintf(ret->login, sizeof ret->login, "%s", o.login);
     (void)snprintf(ret->device, sizeof ret->device, "%s", o.device);
     (void)snprintf(ret->reach, sizeof ret->reach, "%s", o.reach);
-    ret->accredited = o.accredited;
     return ret->user[0] == '\0' ? errmsg_set(em, -ERR_NOT_LOGGED_IN,
                                              "no person of this cluster has this device: `rap "
                                              "login URL --code CODE`")

@@ -13,9 +13,8 @@ struct person_who {
     char user[UUID_TEXT_MAX]; /* "": the call is no person's */
     char login[NAME_MAX_BYTES + 1], device[NAME_MAX_BYTES + 1];
     char reach[ORGANIZATION_MAX_BYTES +
-               1];   /* the device is good for this organization alone; "": for all */
-    bool scoped;     /* sees and changes what is an organization's of theirs */
-    bool accredited; /* what the device asks for needs no factor */
+               1]; /* the device is good for this organization alone; "": for all */
+    bool scoped;   /* sees and changes what is an organization's of theirs */
 };
 
 struct person_wants {

@@ -1,12 +1,12 @@
 /* What a command of the log says of itself, besides its row in CMD_KINDS: which method asks for it, what each of its fields
  * is made of, who must have which right, and where. It stands above the function that applies the command.
  *
- *     COMMAND(group_create, IN_CLUSTER, UNCONFIRMED,
+ *     COMMAND(group_create, IN_CLUSTER, NEUTRAL,
  *             .asked = {ASKED(group_create, group, create, FRESH(group_id), NAMED(parent_group_id, "parent", groups),
  *                             TEXT(name, "name"), TEXT(kind, "kind"))});
  *
- * `POST /v1/groups` becomes this command; its right, CLUSTER_ADMIN, is the method's and counts in the cluster; a passkey or
- * password need not confirm it. Each field, in the order of its list in wire/, is what the request says: `parent` names the row
+ * `POST /v1/groups` becomes this command; its right, CLUSTER_ADMIN, is the method's and counts in the cluster; it does not
+ * change who has access, so it needs no step-up authentication. Each field, in the order of its list in wire/, is what the request says: `parent` names the row
  * that parent_group_id is of. Two readers go by it. The leader makes the command of a request (prepare.c). Every authority
  * holds the command against the request that a person signed, when it applies the log (fsm_said.c): so from LEVEL_29 on what a
  * release had stays as it is, the method's path and right too, and a change waits for a level.
@@ -77,10 +77,26 @@ struct when {
     const char *field;
 };
 
+/* What a command does to access. */
+struct effect {
+    enum {
+        EFFECT_IS_INTERNAL, /* no user asks for the command */
+        EFFECT_IS_NEUTRAL,
+        EFFECT_IS_NARROWING,
+        EFFECT_IS_WIDENING,
+        EFFECT_IS_IRREVERSIBLE,
+    } is;
+    struct when when;
+    /* Decides instead of `when`. The body may name rows that do not exist. */
+    int (*widens)(struct db *db, const void *body, bool *ret);
+};
+
 struct command {
     bool self;                 /* everybody has the right, for what is theirs */
     const char *in_field, *in; /* NULL: in the cluster */
-    struct when confirmed;     /* by a passkey or password, of a person who has one */
+    struct effect effect;
+    bool
+        enrolls_factor; /* a newly enrolled device may ask for it although its user lacks a required factor */
     struct when
         takes_away; /* a right from a host or a person: decided though PostgreSQL is behind */
     /* The way out, which stays open however far PostgreSQL is behind: also for people who have to sign in first, and for the
@@ -115,21 +131,33 @@ bool command_when(const struct when *w, uint64_t kind, const void *body);
 
 /* --- where the right counts --- IN_CLUSTER; FOR_THEMSELF: everybody has it; IN_EACH: in every organization that the statement
  * gives for a field, in the cluster when it gives none.
- * --- whether a factor confirms it --- CONFIRMED, UNCONFIRMED, CONFIRMED_IF and CONFIRMED_UNLESS a flag is set: what takes
- * something away from people, or gives nobody anything, is not held up. */
+ * --- what it does to access --- The third argument of COMMAND is one of these words, and anything else does not compile.
+ *  WIDENS        afterwards a user, node or program can reach, run or read more, or a safeguard is weaker. Removing a restriction
+ *                widens access. Needs step-up authentication.
+ *  WIDENS_IF, WIDENS_UNLESS    the same if a field is set, or is not set
+ *  WIDENS_WHEN   the same if a function of the body and the state says so
+ *  IRREVERSIBLE  it destroys or disrupts something, and no command undoes that. Needs step-up authentication.
+ *  NARROWS       it only takes access away
+ *  NEUTRAL       it does not change access
+ * tests/unit/authority_fsm_escalation_test.c checks these claims against the state. */
 #define IN_CLUSTER .in = NULL
 #define FOR_THEMSELF .self = true
 #define IN_EACH(f, sql) .in_field = #f, .in = sql
-#define UNCONFIRMED .confirmed = {WHEN_NEVER, NULL}
-#define CONFIRMED .confirmed = {WHEN_ALWAYS, NULL}
-#define CONFIRMED_IF(f) .confirmed = {WHEN_SET, #f}
-#define CONFIRMED_UNLESS(f) .confirmed = {WHEN_NOT_SET, #f}
+#define EFFECT_WIDENS {EFFECT_IS_WIDENING, {WHEN_ALWAYS, NULL}, NULL}
+#define EFFECT_WIDENS_IF(f) {EFFECT_IS_WIDENING, {WHEN_SET, #f}, NULL}
+#define EFFECT_WIDENS_UNLESS(f) {EFFECT_IS_WIDENING, {WHEN_NOT_SET, #f}, NULL}
+#define EFFECT_WIDENS_WHEN(fn) {EFFECT_IS_WIDENING, {WHEN_ALWAYS, NULL}, fn}
+#define EFFECT_IRREVERSIBLE {EFFECT_IS_IRREVERSIBLE, {WHEN_ALWAYS, NULL}, NULL}
+#define EFFECT_NARROWS {EFFECT_IS_NARROWING, {WHEN_NEVER, NULL}, NULL}
+#define EFFECT_NEUTRAL {EFFECT_IS_NEUTRAL, {WHEN_NEVER, NULL}, NULL}
+#define EFFECT_CONFIRMED EFFECT_WIDENS
+#define EFFECT_UNCONFIRMED EFFECT_NEUTRAL
 #define TAKES_AWAY .takes_away = {WHEN_ALWAYS, NULL}
 #define TAKES_AWAY_IF(f) .takes_away = {WHEN_SET, #f}
 #define TAKES_AWAY_UNLESS(f) .takes_away = {WHEN_NOT_SET, #f}
 
-#define COMMAND(name, where, confirmed_, ...) \
-    const struct command command_##name = {where, confirmed_, __VA_ARGS__}
+#define COMMAND(name, where, effect_, ...) \
+    const struct command command_##name = {where, .effect = EFFECT_##effect_, __VA_ARGS__}
 /* What time, a node or the leader asks for. */
 #define COMMAND_OF_NOBODY(name, ...) \
     const struct command command_##name = {.self = false, __VA_ARGS__}

@@ -185,5 +185,5 @@ int fsm_person_take(struct fsm_ctx *x, const void *body)
     x->actor_id = x->cmd->actor_id;
     x->person = who;
     rc = x->v->level >= LEVEL_29 ? fsm_said_right(x, body) : said_right_before(x, body);
-    return rc != 0 ? rc : fsm_touch_take(x, p.touch, touch, body);
+    return rc != 0 ? rc : fsm_touch_take(x, &p, touch, body);
 }

@@ -13,20 +13,16 @@ int fsm_proof_check(struct fsm_ctx *x, const struct person_proof *p,
 int fsm_said(struct fsm_ctx *x, const struct person_proof *p, const void *body);
 /* From LEVEL_29 on: refused unless x->person has the right that the command needs, there where it counts. */
 int fsm_said_right(struct fsm_ctx *x, const void *body);
-/* Whether a factor has to confirm commands of this kind, if their person has one: perhaps depending on the body,
- * which said_waits_for_factor looks at. The same at each level. */
-bool said_is_confirmed(uint64_t kind);
-bool said_waits_for_factor(uint64_t kind, const void *body);
 /* Whether one of the roles of x->person is enough for `needed` in this organization ("": in the cluster). 1, 0, <0. */
 int fsm_person_has(struct fsm_ctx *x, enum method_right needed, struct blob organization);
 /* With the roles that are enough. */
 int fsm_person_refuse(struct fsm_ctx *x, enum method_right needed);
 /* Refused unless one of the roles of x->person is enough in this organization; "": in the cluster. */
 int fsm_person_needs(struct fsm_ctx *x, enum method_right needed, struct blob organization);
-/* Refused unless a factor of x->person confirmed it, if they have one. */
+/* Refused unless a factor of x->person confirmed it. A user without a factor passes unless the MFA policy requires one. */
 int fsm_touch_needed(struct fsm_ctx *x, struct blob touch, const uint8_t said[PKI_HASH_BYTES]);
-/* As fsm_touch_needed, if the command has to be confirmed. */
-int fsm_touch_take(struct fsm_ctx *x, struct blob touch, const uint8_t said[PKI_HASH_BYTES],
-                   const void *body);
+/* As fsm_touch_needed, if the command needs step-up authentication and the device does not waive it. */
+int fsm_touch_take(struct fsm_ctx *x, const struct person_proof *p,
+                   const uint8_t said[PKI_HASH_BYTES], const void *body);
 
 #endif

@@ -469,7 +469,7 @@ int fsm_said_right(struct fsm_ctx *x, const void *body)
     return rc != 0 || any ? rc : fsm_person_needs(x, right, blob_of(NULL, 0));
 }
 
-/* --- what a factor confirms: the same at each level --- */
+/* --- conditions --- */
 
 bool command_when(const struct when *w, uint64_t kind, const void *body)
 {
@@ -486,14 +486,4 @@ bool command_when(const struct when *w, uint64_t kind, const void *body)
             return command_number(type, field) == 0;
     }
     return true;
-}
-
-bool said_is_confirmed(uint64_t kind)
-{
-    return cmd_kind_name(kind) != NULL && command_of(kind)->confirmed.is != WHEN_NEVER;
-}
-
-bool said_waits_for_factor(uint64_t kind, const void *body)
-{
-    return command_when(&command_of(kind)->confirmed, kind, body);
 }

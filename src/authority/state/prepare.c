@@ -1,6 +1,7 @@
 /* A request becomes the body of a command, field by field. fsm_said.c has the other half: what was made here is held against
  * what the person signed. */
 #include "authority/state/command.h"
+#include "authority/state/step_up.h"
 #include "base/rng.h"
 
 struct uuid prepare_id(const struct prepare *p)
@@ -73,6 +74,7 @@ struct making {
     struct db_stmt
         *held; /* the row that changes, while its values are looked at; NULL: there is none */
     char held_id[ORGANIZATION_MAX_BYTES + 1];
+    bool skips_errors; /* a field that cannot be made stays empty */
 };
 
 /* The argument that the request's member became: of the path when name is NULL. NULL: the method has no such member. */
@@ -283,7 +285,7 @@ static int make_fields(struct making *k, const struct asked *asked, const struct
                        void *body)
 {
     int rc = 0;
-    for (size_t i = 0; rc == 0 && i < asked->count; i++) {
+    for (size_t i = 0; (rc == 0 || k->skips_errors) && i < asked->count; i++) {
         k->how = &asked->fields[i];
         k->field = &d->fields[i];
         k->at = command_field(d, i, body);
@@ -330,6 +332,23 @@ int prepare_command(struct prepare *p, const struct method *m, uint64_t kind, st
     if (rc == 0) {
         msg_encode(d, body, ret_body);
     }
+    if (k.held != NULL) {
+        db_done(k.held);
+    }
+    free_memory(p);
+    free(body);
+    return rc;
+}
+
+int prepare_step_up_applies(struct prepare *p, const struct method *m, uint64_t kind, bool *ret)
+{
+    const struct asked *asked = command_asked(kind, m);
+    const struct msg_desc *d = cmd_body_desc(kind);
+    struct making k = {.p = p, .method = m, .skips_errors = true};
+    CHECK(asked != NULL);
+    void *body = xcalloc(1, d->size);
+    (void)make_fields(&k, asked, d, body); /* prepare_command reports the errors */
+    int rc = step_up_applies(fsm_db(p->fsm), fsm_level(p->fsm), kind, body, ret);
     if (k.held != NULL) {
         db_done(k.held);
     }

@@ -45,4 +45,8 @@ int prepare_check_known(struct prepare *p, const struct method *m, uint64_t kind
 /* The encoded body of the command `kind` that the method asks for. */
 int prepare_command(struct prepare *p, const struct method *m, uint64_t kind, struct buf *ret_body);
 
+/* Whether that command will need step-up authentication. A name that resolves to nothing is no error here, so the answer does not
+ * disclose which names exist. Needs fsm, ids, args, now_ms and em of p. */
+int prepare_step_up_applies(struct prepare *p, const struct method *m, uint64_t kind, bool *ret);
+
 #endif

@@ -1,6 +1,8 @@
 #include "authority/state/provider.h"
 
 #include "base/text.h"
+#include "pki/step_up_key.h"
+#include "wire/cmd.h"
 #include "wire/refusals_29.h"
 
 int provider_key(struct db *db, const char *idp_id, const char *kid, struct buf *ret,
@@ -113,4 +115,25 @@ int provider_confirms(struct db *db, int64_t now_ms, const char *user_id, struct
     buf_fini(&key);
     buf_fini(&nonce);
     return rc == 0 ? 0 : -ERR_TOUCH_WRONG;
+}
+
+int provider_step_up(struct db *db, unsigned level, int64_t now_ms, const char *user_id,
+                     struct blob touch, const uint8_t said[PKI_HASH_BYTES], struct errmsg *em)
+{
+    uint8_t nonce[PKI_HASH_BYTES];
+    struct blob token;
+    struct buf plain;
+    if (level < LEVEL_30 || !step_up_key_verify(touch, said, nonce, &token)) {
+        int rc = provider_confirms(db, now_ms, user_id, touch, said, em);
+        if (rc == -ERR_TOUCH_NEEDED && level >= LEVEL_30) {
+            errmsg_set_reason(em, STEP_UP_KEY_REASON);
+        }
+        return rc;
+    }
+    buf_init(&plain, PERSON_TOUCH_MAX);
+    buf_add_str(&plain, PROVIDER_TOUCH);
+    buf_add(&plain, token.data, token.len);
+    int rc = provider_confirms(db, now_ms, user_id, buf_blob(&plain), nonce, em);
+    buf_fini(&plain);
+    return rc;
 }

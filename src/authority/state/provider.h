@@ -24,5 +24,8 @@ int provider_of(struct db *db, const char *user_id, char ret_name[NAME_MAX_BYTES
 /* 0: this person signed in there anew to confirm what `said` is the hash of. -ERR_TOUCH_NEEDED, -ERR_TOUCH_WRONG. */
 int provider_confirms(struct db *db, int64_t now_ms, const char *user_id, struct blob touch,
                       const uint8_t said[PKI_HASH_BYTES], struct errmsg *em);
+/* As provider_confirms. From level 30 on it also accepts a temporary key (pki/step_up_key.h). */
+int provider_step_up(struct db *db, unsigned level, int64_t now_ms, const char *user_id,
+                     struct blob touch, const uint8_t said[PKI_HASH_BYTES], struct errmsg *em);
 
 #endif

@@ -1,5 +1,7 @@
+#include "authority/state/command.h"
 #include "authority/state/fsm_person.h"
 #include "authority/state/provider.h"
+#include "authority/state/step_up.h"
 #include "authority/state/touch.h"
 
 #include "base/text.h"
@@ -110,7 +112,7 @@ static int by_provider(struct fsm_ctx *x, struct blob touch, const uint8_t said[
     if (rc <= 0) {
         return rc;
     }
-    rc = provider_confirms(x->db, x->now_ms, x->person.id, touch, said, &em);
+    rc = provider_step_up(x->db, x->v->level, x->now_ms, x->person.id, touch, said, &em);
     x->person.touch = rc == 0 ? "provider" : NULL;
     return rc == 0 ? 0 : fsm_refuse(x, rc, WHY(sso_step_up_failed, em.old), "%s", em.text);
 }
@@ -119,7 +121,16 @@ int fsm_touch_needed(struct fsm_ctx *x, struct blob touch, const uint8_t said[PK
 {
     struct factor_touch t;
     struct touch_by by;
-    int rc = touch_is_possible(x->db, x->person.id);
+    struct mfa_status mfa;
+    int rc = mfa_status_get(x->db, x->v->level, x->person.id, &mfa);
+    if (rc != 0) {
+        return rc;
+    }
+    if (mfa.missing) {
+        return fsm_refuse(x, -ERR_FACTOR_NEEDED, WHY_NEW(mfa_factor_required), MFA_MISSING_TEXT,
+                          x->person.login, x->person.login);
+    }
+    rc = touch_is_possible(x->db, x->person.id);
     if (rc <= 0) {
         return rc < 0 ? rc : by_provider(x, touch, said);
     }
@@ -140,11 +151,32 @@ int fsm_touch_needed(struct fsm_ctx *x, struct blob touch, const uint8_t said[PK
     return use_up(x, &by);
 }
 
-int fsm_touch_take(struct fsm_ctx *x, struct blob touch, const uint8_t said[PKI_HASH_BYTES],
-                   const void *body)
+int fsm_touch_take(struct fsm_ctx *x, const struct person_proof *p,
+                   const uint8_t said[PKI_HASH_BYTES], const void *body)
 {
-    return x->v->level < LEVEL_FACTORS || x->dry || x->person.accredited ||
-                   !said_waits_for_factor(x->cmd->kind, body)
-               ? 0
-               : fsm_touch_needed(x, touch, said);
+    const struct step_up_device device = {p->device_key, p->address, x->now_ms};
+    const unsigned level = x->v->level;
+    struct mfa_status mfa;
+    struct device_trust trust;
+    bool applies = false;
+    if (level < LEVEL_FACTORS || x->dry) {
+        return 0;
+    }
+    int rc = step_up_applies(x->db, level, x->cmd->kind, body, &applies);
+    if (rc != 0 || !applies) {
+        return rc;
+    }
+    rc = mfa_status_get(x->db, level, x->person.id, &mfa);
+    if (rc != 0) {
+        return rc;
+    }
+    rc = device_trust_get(x->db, level, &device, mfa.required, &trust);
+    if (rc != 0) {
+        return rc;
+    }
+    if (mfa.missing && trust.may_enroll && command_of(x->cmd->kind)->enrolls_factor) {
+        return 0;
+    }
+    rc = trust.waives_step_up ? 0 : fsm_touch_needed(x, p->touch, said);
+    return rc != 0 || !x->person.accredited ? rc : device_trust_note_network(x->db, level, &device);
 }

@@ -18,7 +18,7 @@ QUERY(authority, list, authorities, AUDITOR, "/v1/authorities", "the nodes that 
 
 CALL(authority, prepare, MEMBERS, ACTION, RECOVERY_ADMIN, "POST", "/v1/authorities/prepare", 200,
     "ask a node for the request of its issuing key", .bare = true, .answer = "prepared",
-    .fields = {NEED("node", NULL, "", .key = "id")})
+    .fields = {NEED("node", NULL, "", .key = "id")}, .neutral = true)
 
 CALL(authority, add, MEMBERS, CHANGE, OWNER, "POST", "/v1/authorities", 202,
     "make a node an authority; needs the owner's root key", .fields = {NEED("node", NULL, "", .key = "id"),
@@ -42,7 +42,7 @@ CALL(authority, demote, MEMBERS, CHANGE, RECOVERY_ADMIN, "POST", "/v1/authoritie
 
 CALL(authority, transfer, MEMBERS, ACTION, RECOVERY_ADMIN, "POST", "/v1/authorities/transfer", 200,
     "hand leadership over, to N or to whoever is fit", .fields = {OPTION("node", NULL, "", .key = "id")},
-    .answer = "leadership")
+    .answer = "leadership", .neutral = true)
 
 CALL(authority, anchor, LEADER, CHANGE, OWNER, "POST", "/v1/trust/authority-set", 200,
     "vouch for the authorities as they are; needs the owner's root key", .answer = "trust",

@@ -7,6 +7,7 @@ ANSWER(cluster, KEYS(TEXT, "id name slug status region root_id metadata") KEYS(T
        KEYS(NUMBER, "role_gaps open_partitions certificate_alarms faults_on")
        KEYS(FLAG, "test_telemetry faults_allowed") KEYS(NUMBER, "faults_seq", "of the last permit")
        KEYS(TEXT, "local_admin", "full; read-only: root on an authority's host decides nothing, only people who sign")
+       KEYS(TEXT, "factors", "the MFA policy: optional, privileged or required")
        KEYS(NUMBER, "local_admin_seq", "of the owner's last order about it")
        KEYS(DOC, "nodes_by_health memberships") KEYS(DOCS, "role_coverage")
        KEYS(DOC, "quorum", "authorities seen and needed, and since when there are too few")
@@ -17,11 +18,13 @@ ANSWER(cluster, KEYS(TEXT, "id name slug status region root_id metadata") KEYS(T
 QUERY(cluster, show, cluster, AUDITOR, "/v1/cluster", "the cluster: health, roles without a holder, alarms")
 
 CHANGE(cluster, update, CLUSTER_UPDATE, CLUSTER_ADMIN, "PATCH", "/v1/cluster", 200,
-    "name, region, metadata, sampling of heartbeats", .fields = {OPTION("name", "N", "what it is called"),
+    "name, region, metadata, sampling of heartbeats, MFA policy", .fields = {OPTION("name", "N", "what it is called"),
     OPTION("region", "R", "where it is"), OPTION("metadata", "JSON", "an object of yours"),
     SWITCH("test_telemetry", "mark its telemetry as a test's"),
     TIME("heartbeat_sample", "T", "keep an observation of each node this often (first "
-    "15m)", .key = "heartbeat_sample_ms")}, .some = true, .done = "updated")
+    "15m)", .key = "heartbeat_sample_ms"),
+    OPTION("factors", "optional|privileged|required", "who needs an MFA factor: no user, owners and platform "
+    "administrators, or all administrators; needs the role owner")}, .some = true, .done = "updated")
 
 ANSWER(local_admin, KEYS(TEXT, "local_admin") KEYS(NUMBER, "codes_ended", "one-time codes that nobody had used"))
 
@@ -39,7 +42,7 @@ CHANGE(capability, policy, CAPABILITY_POLICY, CLUSTER_ADMIN, "POST", "/v1/cluste
     .done = "noted")
 
 EVENTS("certificate_issued", "clock_set_back", "cluster_admin_restored", "cluster_admin_restricted",
-       "cluster_created", "cluster_updated", "level_raised")
+       "cluster_created", "cluster_updated", "level_raised", "mfa_policy_changed")
 /* clang-format on */
 
 #elif !defined(RAP_WIRE_NOUN_CLUSTER_H)
@@ -68,7 +71,8 @@ MSG_DECLARE(cluster_init, CLUSTER_INIT_FIELDS)
     X(T, 2, STR, region, NAME_MAX_BYTES, 0)                            \
     X(T, 3, STR, metadata, FACTS_MAX_BYTES, 0) /* JSON object, as text */ \
     X(T, 4, U64, test_telemetry, 0, 0)         /* enum cmd_switch */   \
-    X(T, 5, I64, heartbeat_sample_ms, 0, 0)
+    X(T, 5, I64, heartbeat_sample_ms, 0, 0)                            \
+    X(T, 6, STR, factors, 16, MSG_SINCE(LEVEL_30)) /* the MFA policy */
 MSG_DECLARE(cluster_update, CLUSTER_UPDATE_FIELDS)
 
 /* Reports of this capability are verified as they come, and so are those that have come already. */

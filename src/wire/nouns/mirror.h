@@ -31,7 +31,7 @@ CHANGE(mirror, disable, MIRROR_SET, PLATFORM_ADMIN, "DELETE", "/v1/mirror", 200,
 
 CALL(mirror, verify, STALE, ACTION, PLATFORM_ADMIN, "POST", "/v1/mirror/verify", 200,
     "compare every row with the state at one index", .answer = "comparison",
-    .fields = {FLAG("preview", "raise no alarm; compare a mirror under alarm too")})
+    .fields = {FLAG("preview", "raise no alarm; compare a mirror under alarm too")}, .neutral = true)
 
 CHANGE(mirror, rebuild, MIRROR_REBUILD, PLATFORM_ADMIN, "POST", "/v1/mirror/rebuild", 200,
     "write what PostgreSQL has anew from the state; ends an alarm", .fields = {REASON})

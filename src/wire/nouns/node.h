@@ -63,7 +63,7 @@ HERE(node, ping, ACTION, CLUSTER_ADMIN, "POST", "/v1/nodes/{id}/ping", 200,
     TIME("pace", "T", "60 kB of them each T, to see a stream live on", .key = "pace_ms")},
     .details = "N answers when test traffic is on (`rap mesh set --synthetic on`). Names are known to "
     "authorities; elsewhere give the id, pool:NAME, resource:NAME, or route:ID of `rap route open`. --bytes "
-    "sends that much after the pings and tells the rate and the longest gap.")
+    "sends that much after the pings and tells the rate and the longest gap.", .neutral = true)
 
 CHANGE(node, disable, MEMBERSHIP_SET, CLUSTER_ADMIN, "POST", "/v1/nodes/{id}/disable", 200,
     "suspend a node's membership: it authorizes nothing until enabled", .fields = {ID("N"),

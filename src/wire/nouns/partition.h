@@ -18,7 +18,7 @@ QUERY(partition, show, partitions, AUDITOR, "/v1/partitions/{id}",
 
 CALL(partition, probe, LOCAL, ACTION, RECOVERY_ADMIN, "POST", "/v1/partitions/probe", 200,
     "ask every voter what it sees; what a promotion of this side would do, and the statement to sign",
-    .bare = true, .answer = "plan")
+    .bare = true, .answer = "plan", .neutral = true)
 
 CALL(partition, promote, LOCAL, ACTION, OWNER, "POST", "/v1/partitions/promote", 202,
     "go on with this side of a partition; needs the owner's root key",

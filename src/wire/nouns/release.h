@@ -20,7 +20,7 @@ HERE(release, put, ACTION, PLATFORM_ADMIN, "POST", "/v1/releases/files", 200,
     "a piece of a file of a release, for this node to keep", .bare = true, .answer = "release_piece",
     .fields = {NEED("sha256", NULL, "of the whole file, in hex"), NUMBER("size", NULL, "of the whole file"),
     NUMBER("offset", NULL, "of this piece; without one, how much is here already is all that is asked"),
-    OPTION("bytes", NULL, "in hex, in texts of at most 4095", .type = METHOD_STRS)})
+    OPTION("bytes", NULL, "in hex, in texts of at most 4095", .type = METHOD_STRS)}, .neutral = true)
 
 QUERY(release, keys, release_keys, AUDITOR, "/v1/release-keys", "who may sign releases", .many = true,
     .answer = "release_keys", .fields = {PAGE}, .empty = "nobody may sign releases: the owner names them")

@@ -20,10 +20,10 @@ HERE(route, open, ACTION, CLUSTER_ADMIN, "POST", "/v1/routes", 201,
     .details = "SELECTOR is node:ID, pool:NAME, or resource:NAME (resource:ORG/NAME where two organizations "
     "of this node have one of that name). The answer is an opaque id: which node it leads to, and over "
     "which relays, is chosen at each use (`rap node ping route:ID`) and may change. It expires when it was "
-    "not used for 10 minutes.")
+    "not used for 10 minutes.", .neutral = true)
 
 HERE(route, close, ACTION, CLUSTER_ADMIN, "POST", "/v1/routes/{id}/close", 200, "give a route up",
-    .answer = "route_id", .fields = {ID("ID")}, .done = "closed")
+    .answer = "route_id", .fields = {ID("ID")}, .done = "closed", .neutral = true)
 
 HERE(route, explain, READ, AUDITOR, "GET", "/v1/routes/{dst}", 200,
     "the paths to a node: their costs, the one chosen, or why none", .fields = {PATH("dst", "DST")},

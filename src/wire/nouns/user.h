@@ -3,6 +3,7 @@
 /* clang-format off */
 
 ANSWER(user, COL("NAME", "login", TEXT) COL("STATUS", "status", STATE) COL("ROLES", "roles", LIST)
+       COL("FACTOR", "factor", TEXT, "passkey, password, both with a comma, provider or service-account; null: none")
        COL("DEVICES", "devices", LIST) COL("TEAMS", "team_names", LIST)
        COL("RESOURCES", "resources", LIST) COL("CREATED", "created_at", TIME)
        KEYS(TEXT, "id cluster_id created_by_user_id") KEYS(TIME, "updated_at"))
@@ -54,7 +55,8 @@ CHANGE(user, readmit, USER_READMIT, CLUSTER_ADMIN, "POST", "/v1/users/readmit", 
     .fields = {WORD("login", "NAME", "as they were called")},
     .done = "with their next sign-in they are back, with what their teams have")
 
-EVENTS("user_code_created", "user_created", "user_disabled", "user_enabled", "user_readmitted", "user_removed", "user_reset",
+EVENTS("service_account_key_created",
+       "user_code_created", "user_created", "user_disabled", "user_enabled", "user_readmitted", "user_removed", "user_reset",
        "user_role_added", "user_role_removed")
 /* clang-format on */
 

@@ -22,7 +22,8 @@ HERE(workspace, show, READ, AUDITOR, "GET", ADAPTER_SESSIONS, 200, "desktops beh
 
 HERE(workspace, control, ACTION, CLUSTER_ADMIN, "POST", ADAPTER_SESSIONS "/{id}/control", 200, "end the session of a desktop",
     .answer = "workspace_control", .fields = {ID("SESSION"),
-    WORD("action", "close|expire|reset", "after reset the next picture begins it anew"), OPTION("reason", "TEXT", "why")})
+    WORD("action", "close|expire|reset", "after reset the next picture begins it anew"), OPTION("reason", "TEXT", "why")},
+    .neutral = true)
 
 HERE(workspace, mailbox, ACTION, CLUSTER_ADMIN, "GET", ADAPTER_SESSIONS "/{id}/mailbox", 200,
     "what became of the last batches of a desktop", .answer = "workspace_mailbox", .fields = {ID("SESSION"),
@@ -34,7 +35,7 @@ HERE(workspace, mailbox, ACTION, CLUSTER_ADMIN, "GET", ADAPTER_SESSIONS "/{id}/m
     FILTER("after_sequence", "N", "only newer ones", .type = METHOD_UINT, .option = "after"),
     FILTER("resume_from", "ack|checkpoint", "after its cursor", .option = "resume"),
     FILTER("wait", NULL, "for something new, at most 10s", .key = "wait_ms", .type = METHOD_DURATION),
-    FILTER("wait_ms", "N", "the same, in milliseconds", .type = METHOD_UINT, .option = "wait-ms")})
+    FILTER("wait_ms", "N", "the same, in milliseconds", .type = METHOD_UINT, .option = "wait-ms")}, .neutral = true)
 
 HERE(workspace, consumers, READ, AUDITOR, "GET", ADAPTER_SESSIONS "/{id}/mailbox/consumers", 200, "who reads the mailbox of a desktop",
     .answer = "workspace_consumers", .fields = {ID("SESSION")})
@@ -51,7 +52,7 @@ HERE(workspace, probe, ACTION, CLUSTER_ADMIN, "POST", "/v1/remote-workspace/fram
     NUMBER("frames", "N", "in the batch (first 0: the way alone is looked at)"), NUMBER("sequence", "N", "of the batch"),
     OPTION("service_class", "CLASS", "(first remote_workspace)"), OPTION("channel_class", "CLASS", "(first: the channel)"),
     OPTION("payload_encoding", "ENCODING", "(first none, and there is no other)"),
-    SWITCH("probe_only", "(first on, and nothing else is taken)", .option = "probe-only")})
+    SWITCH("probe_only", "(first on, and nothing else is taken)", .option = "probe-only")}, .neutral = true)
 
 ANSWER(workspace_forgotten, KEYS(TEXT, "resource"))
 HERE(workspace, forget, ACTION, CLUSTER_ADMIN, "DELETE", "/v1/remote-workspace/certificates/{id}", 200,

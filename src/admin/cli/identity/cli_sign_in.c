@@ -9,6 +9,7 @@
 
 #include "pki/id_token.h"
 #include "pki/totp.h"
+#include "pki/step_up_key.h"
 
 #include <unistd.h>
 
@@ -333,7 +334,8 @@ static int sign_in_device(struct cli *c, const char *name, struct buf *doc)
 }
 
 /* While a request is being made, so over a connection of its own. */
-void provider_touch(struct cli *c, const uint8_t hash[PKI_HASH_BYTES], char ret[REMOTE_TOUCH_MAX])
+static void provider_touch_once(struct cli *c, const uint8_t hash[PKI_HASH_BYTES],
+                                char ret[REMOTE_TOUCH_MAX])
 {
     char name[NAME_MAX_BYTES + 1];
     struct remote *r = xcalloc(1, sizeof *r), *outer = c->remote;
@@ -343,6 +345,7 @@ void provider_touch(struct cli *c, const uint8_t hash[PKI_HASH_BYTES], char ret[
     (void)snprintf(name, sizeof name, "%s", r->provider);
     r->curl = NULL;
     r->factor = NULL;
+    r->step_up_key = NULL;
     r->provider[0] = '\0';
     buf_init(&doc, CLIENT_DOC_MAX);
     buf_init(&nonce, 64);
@@ -367,6 +370,35 @@ void provider_touch(struct cli *c, const uint8_t hash[PKI_HASH_BYTES], char ret[
     c->remote = outer;
     buf_wipe(&doc);
     buf_fini(&nonce);
+}
+
+void provider_touch(struct cli *c, const uint8_t hash[PKI_HASH_BYTES], char ret[REMOTE_TOUCH_MAX])
+{
+    struct remote *r = c->remote;
+    struct buf header;
+    if (r->step_up_key != NULL && r->step_up_token[0] == '\0') {
+        uint8_t nonce[PKI_HASH_BYTES];
+        char plain[REMOTE_TOUCH_MAX] = "";
+        step_up_key_nonce(r->step_up_key, nonce);
+        provider_touch_once(c, nonce, plain);
+        if (plain[0] == '\0') {
+            return;
+        }
+        (void)snprintf(r->step_up_token, sizeof r->step_up_token, "%s", strchr(plain, '.') + 1);
+    }
+    if (strlen(r->step_up_token) + STEP_UP_KEY_OVERHEAD > FACTOR_TOUCH_MAX) {
+        pki_key_free(r->step_up_key); /* such a token fits into a request only without the key */
+        r->step_up_key = NULL;
+        r->step_up_token[0] = '\0';
+    }
+    if (r->step_up_key == NULL) {
+        provider_touch_once(c, hash, ret);
+        return;
+    }
+    buf_init(&header, REMOTE_TOUCH_MAX);
+    step_up_key_sign(r->step_up_key, hash, r->step_up_token, &header);
+    (void)snprintf(ret, REMOTE_TOUCH_MAX, "%s", buf_cstr(&header));
+    buf_fini(&header);
 }
 
 int sign_in_by_provider(struct cli *c)

@@ -1,6 +1,7 @@
 #include "admin/cli/identity/touch.h"
 
 #include "admin/cli/client.h"
+#include "pki/step_up_key.h"
 
 #define TRIES 3
 #define LIST_MS 10000
@@ -93,6 +94,9 @@ int touch_for(struct cli *c, int rc, struct blob problem)
     char prompt[128];
     struct remote *r = c->remote;
     const char *file = file_of(c);
+    if (rc == -ERR_TOUCH_WRONG && r->step_up_token[0] != '\0' && r->tries == 0) {
+        rc = -ERR_TOUCH_NEEDED; /* the token confirmed an earlier request */
+    }
     if (rc == -ERR_TOUCH_WRONG && (file != NULL || ++r->tries >= TRIES)) {
         return cli_problem(c, rc, problem);
     }
@@ -106,6 +110,12 @@ int touch_for(struct cli *c, int rc, struct blob problem)
                         "this is confirmed by a sign-in at %s", r->provider);
     }
     if (r->provider[0] != '\0') {
+        char reason[ERR_REASON_MAX];
+        mp_find_str(problem, "reason", reason, sizeof reason);
+        if (r->step_up_key == NULL && strcmp(reason, STEP_UP_KEY_REASON) == 0) {
+            r->step_up_key = pki_key_generate();
+        }
+        r->step_up_token[0] = '\0'; /* it may have expired during a long command */
         return r->tries++ == 0 ? CLI_OK : cli_problem(c, rc, problem);
     }
     if ((kinds & (1u << FACTOR_PASSWORD | 1u << FACTOR_RECOVERY)) == 0) {

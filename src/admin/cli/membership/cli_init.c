@@ -160,6 +160,7 @@ int cli_run_init(struct cli *c)
         .listen = cli_get(c, "listen"),
         .advertise = cli_get(c, "advertise"),
         .owner_dir = cli_get(c, "owner-dir"),
+        .factors = cli_get(c, "factors"),
         .passphrase = passphrase.len == 0 ? NULL : buf_cstr(&passphrase),
     };
     int err = c->ops->init(&o, &r, &em);

@@ -220,7 +220,7 @@ static bool said_by_session(struct said *s, const void *body)
     return same;
 }
 
-COMMAND(lease_revoke, IN_ORGANIZATION_OF_LEASE, UNCONFIRMED, TAKES_AWAY,
+COMMAND(lease_revoke, IN_ORGANIZATION_OF_LEASE, NARROWS, TAKES_AWAY,
         .asked = {ASKED(lease_revoke, lease, revoke, AT(lease_id, leases), TEXT(reason, "reason")),
                   ASKED(lease_revoke, session, end,
                         BY(lease_id, session, .make = make_lease_of_session),
@@ -624,7 +624,7 @@ int fsm_leases_lost(struct fsm_ctx *x, struct db_stmt *ids, const char *reason)
     return rc < 0 ? rc : 0;
 }
 
-COMMAND(lease_approve, IN_ORGANIZATION_OF_LEASE, UNCONFIRMED,
+COMMAND(lease_approve, IN_ORGANIZATION_OF_LEASE, WIDENS,
         .asked = {ASKED(lease_approve, lease, approve, AT(lease_id, leases))});
 
 int fsm_lease_approve(struct fsm_ctx *x, const struct lease_approve *b)
@@ -672,7 +672,7 @@ int fsm_lease_approve(struct fsm_ctx *x, const struct lease_approve *b)
     if (rc != 0) {
         return rc;
     }
-    rc = fsm_grant_find(x, user[0] == '\0' ? NULL : user, entry, resource, &g, &why);
+    rc = fsm_lease_own_grant(x, id, user[0] == '\0' ? NULL : user, entry, resource, &g, &why);
     if (rc <= 0) {
         return rc < 0
                    ? rc

@@ -60,4 +60,10 @@ int fsm_lease_unrecorded(struct fsm_ctx *x, const struct grant_found *next, cons
 /* Whether lease_expire would find something: a lease, a grant, a one-time code or a sign-in that is over. */
 bool leases_overdue(struct fsm *f, int64_t now_ms);
 
+struct grant_found;
+/* An approved lease takes all its terms from the grant under which it was requested. Returns as fsm_grant_find. */
+int fsm_lease_own_grant(struct fsm_ctx *x, const char *lease_id, const char *user_id,
+                        const char *entry, const char *resource, struct grant_found *ret,
+                        const char **ret_why);
+
 #endif

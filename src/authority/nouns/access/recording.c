@@ -33,7 +33,7 @@ int fsm_lease_unrecorded(struct fsm_ctx *x, const struct grant_found *next, cons
     return rc < 0 ? rc : rc == 0;
 }
 
-COMMAND(session_watch, IN_CLUSTER, UNCONFIRMED,
+COMMAND(session_watch, IN_CLUSTER, NEUTRAL,
         .asked = {ASKED(session_watch, session, watch, AT(session_id, sessions))});
 
 /* Who looks is in the audit before they see anything (api/recording.c). */

@@ -224,7 +224,7 @@ static int judge_create(struct prepare *p, const void *body)
     return rc != 0 ? rc : judge_server(p, &b->node_id, &b->egress_pool_id);
 }
 
-COMMAND(resource_create, IN_CLUSTER, UNCONFIRMED, .judge = judge_create,
+COMMAND(resource_create, IN_CLUSTER, WIDENS, .judge = judge_create,
         .asked = {ASKED(resource_create, resource, create, FRESH(resource_id),
                         TEXT(organization_id, "organization_id"), TEXT(name, "name"),
                         TEXT(protocol, "protocol"), TEXT(target_ref, "target_ref"),
@@ -297,7 +297,7 @@ static int judge_set(struct prepare *p, const void *body)
     return rc != 0 ? rc : judge_server(p, &b->node_id, &b->egress_pool_id);
 }
 
-COMMAND(resource_set, IN_CLUSTER, UNCONFIRMED, .judge = judge_set,
+COMMAND(resource_set, IN_CLUSTER, WIDENS, .judge = judge_set,
         .asked = {
             ASKED(resource_set, resource, set, AT(resource_id, resources, .held = HELD_RESOURCE),
                   TEXT(protocol, "protocol", .keeps = true),
@@ -357,7 +357,7 @@ int fsm_resource_set(struct fsm_ctx *x, const struct resource_set *b)
     return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_RESOURCE " WHERE r.id = ?", row.id);
 }
 
-COMMAND(resource_delete, IN_CLUSTER, UNCONFIRMED,
+COMMAND(resource_delete, IN_CLUSTER, NARROWS,
         .asked = {ASKED(resource_delete, resource, delete, AT(resource_id, resources))});
 
 int fsm_resource_delete(struct fsm_ctx *x, const struct resource_delete *b)
@@ -421,7 +421,7 @@ static int audit_purpose(struct fsm_ctx *x, const char *id, struct blob purpose)
     return rc;
 }
 
-COMMAND(resource_describe, IN_CLUSTER, UNCONFIRMED,
+COMMAND(resource_describe, IN_CLUSTER, NEUTRAL,
         .asked = {ASKED(resource_describe, resource, describe, AT(resource_id, resources),
                         TEXT(purpose, "purpose"))});
 int fsm_resource_describe(struct fsm_ctx *x, const struct resource_describe *b)

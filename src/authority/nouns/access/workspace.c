@@ -242,7 +242,7 @@ static int audit(struct fsm_ctx *x, const struct workspace_gate *b, const char *
     return rc;
 }
 
-COMMAND(workspace_gate, IN_CLUSTER, CONFIRMED_IF(enables), TAKES_AWAY_IF(stopped),
+COMMAND(workspace_gate, IN_CLUSTER, WIDENS_IF(enables), TAKES_AWAY_IF(stopped),
         .asked = {ASKED(workspace_gate, workspace, gate, FRESH(gate_id),
                         NAMED(node_id, "node", nodes), TEXT(kind, "kind"), TEXT(gate, "gate"),
                         TEXT(evidence, "evidence"), FLAG(stopped, "stop"),

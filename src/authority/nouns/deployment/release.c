@@ -27,7 +27,7 @@ static int read_keys(struct fsm_ctx *x, struct blob signed_keys, struct release_
                : rc;
 }
 
-COMMAND(release_trust, IN_CLUSTER, CONFIRMED, .alone = ALONE_ANYBODY,
+COMMAND(release_trust, IN_CLUSTER, WIDENS, .alone = ALONE_ANYBODY,
         .asked = {ASKED(release_trust, release, trust, HEX(keys, "keys"))});
 
 int fsm_release_trust(struct fsm_ctx *x, const struct release_trust *b)
@@ -186,7 +186,7 @@ static int sign_anew(struct fsm_ctx *x, const char *id, struct blob release, str
     return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_RELEASE " WHERE r.id = ?", id);
 }
 
-COMMAND(release_add, IN_CLUSTER, CONFIRMED,
+COMMAND(release_add, IN_CLUSTER, WIDENS,
         .asked = {ASKED(release_add, release, add, FRESH(release_id), HEX(release, "release"))});
 
 int fsm_release_add(struct fsm_ctx *x, const struct release_add *b)
@@ -252,7 +252,7 @@ static int must_exist(struct fsm_ctx *x, const char *id)
                     : 0;
 }
 
-COMMAND(release_channel, IN_CLUSTER, UNCONFIRMED,
+COMMAND(release_channel, IN_CLUSTER, WIDENS,
         .asked = {ASKED(release_channel, release, channel, AT(release_id, releases),
                         TEXT(channel, "channel"))});
 
@@ -297,7 +297,7 @@ static int call_off(struct fsm_ctx *x, const char *id)
     return rc != 0 ? (db_done(st), rc) : db_run(st);
 }
 
-COMMAND(release_block, IN_CLUSTER, UNCONFIRMED, TAKES_AWAY,
+COMMAND(release_block, IN_CLUSTER, NARROWS, TAKES_AWAY,
         .asked = {ASKED(release_block, release, block, AT(release_id, releases),
                         TEXT(reason, "reason"))});
 

@@ -185,7 +185,7 @@ static int judge_start(struct prepare *p, const void *body)
     return rc != 0 ? rc : rollout_judge(p, b->window_ms, b->watch_ms, &b->canary, &b->rings);
 }
 
-COMMAND(rollout_start, IN_CLUSTER, CONFIRMED_UNLESS(back), .judge = judge_start,
+COMMAND(rollout_start, IN_CLUSTER, WIDENS, .judge = judge_start,
         .asked = {ASKED(rollout_start, rollout, start, FRESH(rollout_id),
                         NAMED(release_id, "release", releases), IS(back, 0), LIST(canary, "canary"),
                         LIST(rings, "ring"), NUMBER(at_most, "at_most"),
@@ -261,7 +261,7 @@ static int set_status(struct fsm_ctx *x, const char *id, const char *status, str
     return db_run(st);
 }
 
-COMMAND(rollout_set, IN_CLUSTER, UNCONFIRMED, TAKES_AWAY_IF(paused),
+COMMAND(rollout_set, IN_CLUSTER, WIDENS_UNLESS(paused), TAKES_AWAY_IF(paused),
         .asked = {ASKED(rollout_set, rollout, pause, IS(paused, 1), TEXT(reason, "reason"),
                         NAMED(workload_id, "workload", workloads)),
                   ASKED(rollout_set, rollout, resume, IS(paused, 0), TEXT(reason, "reason"),
@@ -427,7 +427,7 @@ int fsm_rollout_step(struct fsm_ctx *x, const struct rollout_step *b)
     return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_ROLLOUT " WHERE o.id = ?", id);
 }
 
-COMMAND(rollout_pin, IN_CLUSTER, UNCONFIRMED,
+COMMAND(rollout_pin, IN_CLUSTER, WIDENS,
         .asked = {ASKED(rollout_pin, rollout, pin, AT(node_id, nodes), IS(pinned, 1)),
                   ASKED(rollout_pin, rollout, unpin, AT(node_id, nodes), IS(pinned, 0))});
 

@@ -187,7 +187,7 @@ static int audit(struct fsm_ctx *x, const char *event, const char *id, bool on_i
     return rc;
 }
 
-COMMAND(workload_apply, IN_CLUSTER, CONFIRMED, .judge = judge_apply,
+COMMAND(workload_apply, IN_CLUSTER, WIDENS, .judge = judge_apply,
         .asked = {ASKED(workload_apply, workload, apply, FRESH(workload_id), TEXT(name, "name"),
                         TEXT(manifest, "manifest"), LIST(nodes, "nodes"), FLAG(rollout, "rollout"),
                         LIST(canary, "canary"), LIST(rings, "ring"), NUMBER(at_most, "at_most"),
@@ -291,7 +291,7 @@ static int check_approval(struct fsm_ctx *x, const struct workload_approve *b, c
     return rc;
 }
 
-COMMAND(workload_approve, IN_CLUSTER, CONFIRMED,
+COMMAND(workload_approve, IN_CLUSTER, WIDENS,
         .asked = {ASKED(workload_approve, workload, approve, AT(workload_id, workloads),
                         TEXT(digest, "digest"))});
 int fsm_workload_approve(struct fsm_ctx *x, const struct workload_approve *b)
@@ -315,7 +315,7 @@ int fsm_workload_approve(struct fsm_ctx *x, const struct workload_approve *b)
     return rc != 0 ? rc : put(x, id);
 }
 
-COMMAND(workload_set, IN_CLUSTER, UNCONFIRMED, TAKES_AWAY_IF(stopped),
+COMMAND(workload_set, IN_CLUSTER, WIDENS_UNLESS(stopped), TAKES_AWAY_IF(stopped),
         .asked = {ASKED(workload_set, workload, start, AT(workload_id, workloads), IS(stopped, 0),
                         IS(anew, 0)),
                   ASKED(workload_set, workload, stop, AT(workload_id, workloads), IS(stopped, 1),
@@ -346,7 +346,7 @@ int fsm_workload_set(struct fsm_ctx *x, const struct workload_set *b)
     return rc != 0 ? rc : put(x, id);
 }
 
-COMMAND(workload_delete, IN_CLUSTER, UNCONFIRMED, TAKES_AWAY,
+COMMAND(workload_delete, IN_CLUSTER, NARROWS, TAKES_AWAY,
         .asked = {ASKED(workload_delete, workload, delete, AT(workload_id, workloads))});
 int fsm_workload_delete(struct fsm_ctx *x, const struct workload_delete *b)
 {

@@ -1,6 +1,7 @@
 /* Devices: keys of people, bound by a one-time code; what a device is told of its person. */
 #include "authority/nouns/access/grants/grant.h"
 #include "authority/state/command.h"
+#include "authority/state/step_up.h"
 #include "authority/nouns/membership/computer.h"
 #include "authority/nouns/identity/device.h"
 #include "authority/nouns/membership/membership.h"
@@ -317,7 +318,7 @@ static int get_device(struct fsm_ctx *x, const struct uuid *device_id, char ret_
 #define IN_ORGANIZATIONS_OF_DEVICE                                                                    \
     IN_EACH(device_id, "SELECT b.organization_id FROM admin_devices d JOIN admin_role_bindings b ON" \
                        " b.user_id = d.user_id WHERE d.id = ?1 ORDER BY b.id")
-COMMAND(device_revoke, IN_ORGANIZATIONS_OF_DEVICE, UNCONFIRMED, TAKES_AWAY, .about_people = true,
+COMMAND(device_revoke, IN_ORGANIZATIONS_OF_DEVICE, NARROWS, TAKES_AWAY, .about_people = true,
         .asked = {
             ASKED(device_revoke, device, revoke, AT(device_id, devices), TEXT(reason, "reason"))});
 
@@ -343,7 +344,7 @@ int fsm_device_revoke(struct fsm_ctx *x, const struct device_revoke *b)
     return rc != 0 ? rc : fsm_device_put(x, id);
 }
 
-COMMAND(device_accredit, IN_ORGANIZATIONS_OF_DEVICE, CONFIRMED, .about_people = true,
+COMMAND(device_accredit, IN_ORGANIZATIONS_OF_DEVICE, WIDENS, .about_people = true,
         .asked = {ASKED(device_accredit, device, accredit, AT(device_id, devices))});
 
 /* What asks for no touch is known well to somebody else, or to the same person on another device. */
@@ -361,8 +362,10 @@ int fsm_device_accredit(struct fsm_ctx *x, const struct device_accredit *b)
     }
     struct db_stmt *st = db_prepare(
         x->db, "SELECT 1 FROM admin_devices WHERE id = ? AND trust_state = 'known' AND"
-               " accredited_at IS NULL AND coalesce(expires_at > ?, 1)");
+               " coalesce(accredited_at < ?, 1) AND coalesce(expires_at > ?, 1)");
     db_bind_text(st, id);
+    /* An accreditation that has lapsed can be renewed. */
+    db_bind_int(st, x->v->level >= LEVEL_30 ? x->now_ms - ACCREDITATION_LIFE_MS : INT64_MIN);
     db_bind_int(st, x->now_ms);
     rc = fsm_exists(st);
     if (rc <= 0) {

@@ -2,6 +2,7 @@
  * authority can confirm anything in a person's place. */
 #include "authority/state/command.h"
 #include "authority/nouns/identity/factor.h"
+#include "authority/state/step_up.h"
 #include "authority/state/touch.h"
 #include "pki/factor.h"
 
@@ -187,7 +188,7 @@ static int audit_factor(struct fsm_ctx *x, const char *event, const char *id)
     return rc;
 }
 
-COMMAND(factor_add, FOR_THEMSELF, CONFIRMED, .about_people = true,
+COMMAND(factor_add, FOR_THEMSELF, WIDENS, .about_people = true, .enrolls_factor = true,
         .asked = {ASKED(factor_add, factor, add, FRESH(factor_id))});
 
 int fsm_factor_add(struct fsm_ctx *x, const struct factor_add *b)
@@ -205,7 +206,21 @@ int fsm_factor_add(struct fsm_ctx *x, const struct factor_add *b)
     return rc != 0 ? rc : fsm_doc_put(x, FACTOR, f.id);
 }
 
-COMMAND(factor_remove, FOR_THEMSELF, CONFIRMED, TAKES_AWAY, .about_people = true,
+/* The lock-out guard, checked after the removal. */
+static int check_factor_remains(struct fsm_ctx *x)
+{
+    struct mfa_status mfa;
+    int rc = mfa_status_get(x->db, x->v->level, x->person.id, &mfa);
+    if (rc != 0 || !mfa.missing) {
+        return rc;
+    }
+    return fsm_refuse(x, -ERR_CONFLICT, WHY_NEW(last_factor_required),
+                      "This cluster requires MFA, and this is your last factor. Add another one "
+                      "first");
+}
+
+/* Without a factor, a user is no longer asked for step-up authentication. */
+COMMAND(factor_remove, FOR_THEMSELF, WIDENS, TAKES_AWAY, .about_people = true,
         .asked = {ASKED(factor_remove, factor, remove, AT(factor_id, factors))});
 
 int fsm_factor_remove(struct fsm_ctx *x, const struct factor_remove *b)
@@ -232,7 +247,7 @@ int fsm_factor_remove(struct fsm_ctx *x, const struct factor_remove *b)
         db_bind_text(st, id);
         rc = db_run(st);
     }
-    return rc;
+    return rc != 0 ? rc : check_factor_remains(x);
 }
 
 static int insert_code(struct fsm_ctx *x, size_t at, struct blob hex)
@@ -255,7 +270,7 @@ static int insert_code(struct fsm_ctx *x, size_t at, struct blob hex)
     return insert(x, &f);
 }
 
-COMMAND(factor_codes, FOR_THEMSELF, CONFIRMED, .about_people = true,
+COMMAND(factor_codes, FOR_THEMSELF, WIDENS, .about_people = true,
         .asked = {ASKED(factor_codes, factor, codes, IS(count, RECOVERY_CODES))});
 
 int fsm_factor_codes(struct fsm_ctx *x, const struct factor_codes *b)

@@ -1,6 +1,7 @@
 /* Whether root on an authority's host decides, or only people who sign (state/fsm_local.c). */
 #include "authority/state/command.h"
 #include "authority/state/fsm_local.h"
+#include "authority/state/step_up.h"
 #include "wire/right.h"
 #include "pki/statement.h"
 #include "authority/nouns/trust/trust.h"
@@ -29,8 +30,8 @@ static int check_order(struct fsm_ctx *x, const struct local_admin *b, int64_t s
 }
 
 #define DEVICES_OF_PEOPLE                                                                     \
-    "SELECT DISTINCT b.role FROM admin_role_bindings b JOIN admin_users u ON u.id = b.user_id" \
-    " JOIN admin_devices d ON d.user_id = u.id WHERE b.organization_id = ''"                   \
+    "SELECT DISTINCT b.role, u.id FROM admin_role_bindings b JOIN admin_users u ON"           \
+    " u.id = b.user_id JOIN admin_devices d ON d.user_id = u.id WHERE b.organization_id = ''"                   \
     " AND u.status = 'active' AND d.trust_state <> 'revoked'"
 
 /* There is somebody who administers from elsewhere. */
@@ -45,15 +46,21 @@ static int check_somebody(struct fsm_ctx *x)
     db_bind_int(st, x->now_ms);
     int rc;
     while ((rc = db_step(st)) == 1) {
+        struct mfa_status mfa;
+        rc = mfa_status_get(x->db, x->v->level, db_col_text(st, "id"), &mfa);
+        if (rc != 0) {
+            break;
+        }
         found = found || (right_parse(blob_str(db_col_text(st, "role")), &role) &&
-                          right_covers(role, RIGHT_CLUSTER_ADMIN));
+                          right_covers(role, RIGHT_CLUSTER_ADMIN) && !mfa.missing);
     }
     db_done(st);
     return rc < 0  ? rc
            : found ? 0
                    : fsm_refuse(x, -ERR_CONFLICT, WHY(cluster_admin_would_be_missing),
                                 "nobody could administer afterwards: `rap user create NAME --role "
-                                "cluster_admin`, and they `rap login https://AUTHORITY` first");
+                                "cluster_admin`, and they `rap login https://AUTHORITY` first, and "
+                                "add a factor if the cluster requires MFA");
 }
 
 /* What root made before, and others could use after, is nobody's decision: a code binds a device. */
@@ -65,7 +72,7 @@ static int end_codes(struct fsm_ctx *x, int64_t *ret_count)
                              "DELETE FROM admin_login_codes WHERE id = ?");
 }
 
-COMMAND(local_admin, IN_CLUSTER, CONFIRMED, .way_out = true, .alone = ALONE_ANYBODY,
+COMMAND(local_admin, IN_CLUSTER, WIDENS, .way_out = true, .alone = ALONE_ANYBODY,
         .asked = {ASKED(local_admin, cluster, local_admin, FLAG(read_only, "read_only"),
                         NUMBER(seq, "seq"), HEX(signature, "signature"))});
 

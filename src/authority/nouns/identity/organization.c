@@ -56,7 +56,7 @@ static void copy_id(struct blob id, char ret[ORGANIZATION_MAX_BYTES + 1])
     (void)snprintf(ret, ORGANIZATION_MAX_BYTES + 1, "%.*s", (int)id.len, (const char *)id.data);
 }
 
-COMMAND(organization_set, IN_CLUSTER, UNCONFIRMED,
+COMMAND(organization_set, IN_CLUSTER, NEUTRAL,
         .asked = {ASKED(organization_set, organization, set, AT_TEXT(organization_id),
                         TEXT(name, "name"), SWITCH(test_telemetry, "test_telemetry"))});
 
@@ -98,7 +98,7 @@ int fsm_organization_set(struct fsm_ctx *x, const struct organization_set *b)
     return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_ORGANIZATION " WHERE o.id = ?", id);
 }
 
-COMMAND(organization_delete, IN_CLUSTER, UNCONFIRMED,
+COMMAND(organization_delete, IN_CLUSTER, NARROWS,
         .asked = {ASKED(organization_delete, organization, delete, AT_TEXT(organization_id))});
 
 int fsm_organization_delete(struct fsm_ctx *x, const struct organization_delete *b)

@@ -41,7 +41,7 @@ static int judge_create(struct prepare *p, const void *body)
                : errmsg_set(p->em, -ERR_INVALID, "a group of which provider? --from says it");
 }
 
-COMMAND(team_create, IN_CLUSTER, UNCONFIRMED, .judge = judge_create,
+COMMAND(team_create, IN_CLUSTER, WIDENS_IF(idp_id), .judge = judge_create,
         .asked = {ASKED(team_create, team, create, FRESH(team_id), TEXT(name, "name"),
                         NAMED(idp_id, "idp", idps), TEXT(idp_group, "group"))});
 
@@ -173,7 +173,7 @@ static int join(struct fsm_ctx *x, const struct team *t, const char *user, bool 
     return rc != 0 ? rc : audit_member(x, "team_joined", t, user);
 }
 
-COMMAND(team_member, IN_CLUSTER, UNCONFIRMED, TAKES_AWAY_IF(removed),
+COMMAND(team_member, IN_CLUSTER, WIDENS_UNLESS(removed), TAKES_AWAY_IF(removed),
         .asked = {ASKED(team_member, team, add, AT(team_id, teams), NAMED(user_id, "user", users),
                         IS(removed, 0)),
                   ASKED(team_member, team, remove, AT(team_id, teams),
@@ -307,7 +307,7 @@ int fsm_teams_forget_idp(struct fsm_ctx *x, const char *idp_id)
     return rc != 0 ? rc : db_run(st);
 }
 
-COMMAND(team_delete, IN_CLUSTER, UNCONFIRMED, TAKES_AWAY,
+COMMAND(team_delete, IN_CLUSTER, NARROWS, TAKES_AWAY,
         .asked = {ASKED(team_delete, team, delete, AT(team_id, teams))});
 
 int fsm_team_delete(struct fsm_ctx *x, const struct team_delete *b)

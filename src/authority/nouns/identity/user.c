@@ -2,6 +2,7 @@
  * made the user, the key never leaves the device. */
 #include "authority/state/command.h"
 #include "authority/state/fsm_person.h"
+#include "authority/state/step_up.h"
 #include "authority/nouns/membership/computer.h"
 #include "authority/nouns/identity/device.h"
 #include "authority/nouns/access/grants/grant.h"
@@ -139,6 +140,9 @@ static int insert_code(struct fsm_ctx *x, const struct user_row *u, struct blob 
     db_bind_int(st, x->now_ms);
     db_bind_int(st, expires_at_ms);
     rc = db_run(st);
+    if (rc == 0 && robot && x->v->level >= LEVEL_30) { /* the key exempts the user from MFA */
+        rc = audit_user(x, "service_account_key_created", u, blob_of(NULL, 0));
+    }
     if (rc == 0 && (robot || reach[0] != '\0')) {
         st = db_prepare(x->db, "UPDATE admin_login_codes SET robot = nullif(?1, 0),"
                                " organization_id = nullif(?2, '') WHERE id = ?3");
@@ -233,7 +237,7 @@ static int make_binding(struct prepare *p, void *body)
     return 0;
 }
 
-COMMAND(user_create, IN_EACH(organization_id, "SELECT ?1 AS organization_id"), CONFIRMED,
+COMMAND(user_create, IN_EACH(organization_id, "SELECT ?1 AS organization_id"), WIDENS,
         .about_people = true, .judge = judge_create,
         .asked = {ASKED(user_create, user, create, FRESH(user_id), TEXT(login, "name"),
                         FRESH(code_id), HEX(code_hash, "code_hash"),
@@ -273,7 +277,7 @@ int fsm_user_create(struct fsm_ctx *x, const struct user_create *b)
 
 #define IN_ORGANIZATIONS_OF_USER \
     IN_EACH(user_id, "SELECT organization_id FROM admin_role_bindings WHERE user_id = ?1 ORDER BY id")
-COMMAND(user_code, IN_ORGANIZATIONS_OF_USER, CONFIRMED, .about_people = true,
+COMMAND(user_code, IN_ORGANIZATIONS_OF_USER, WIDENS, .about_people = true,
         .asked = {ASKED(user_code, user, code, AT(user_id, users), FRESH(code_id),
                         HEX(code_hash, "code_hash"), ENDS(code_expires_at_ms, "ttl", CODE_LIFE_MS),
                         FLAG(robot, "robot", .since = LEVEL_29))});
@@ -311,7 +315,7 @@ int fsm_access_end(struct fsm_ctx *x, const char *by, const char *id, const char
     return rc != 0 ? rc : end_leases(x, by, id, reason);
 }
 
-COMMAND(user_set, IN_ORGANIZATIONS_OF_USER, CONFIRMED_UNLESS(disabled), TAKES_AWAY_IF(disabled),
+COMMAND(user_set, IN_ORGANIZATIONS_OF_USER, WIDENS_UNLESS(disabled), TAKES_AWAY_IF(disabled),
         .about_people = true,
         .asked = {ASKED(user_set, user, disable, AT(user_id, users), IS(disabled, 1),
                         TEXT(reason, "reason")),
@@ -378,7 +382,7 @@ static int drop_factors(struct fsm_ctx *x, const char *user_id)
 #define CODES_OF "SELECT id FROM admin_login_codes WHERE user_id = ? ORDER BY id"
 #define CODE_DROP "DELETE FROM admin_login_codes WHERE id = ?"
 
-COMMAND(user_remove, IN_ORGANIZATIONS_OF_USER, CONFIRMED, TAKES_AWAY, .about_people = true,
+COMMAND(user_remove, IN_ORGANIZATIONS_OF_USER, IRREVERSIBLE, TAKES_AWAY, .about_people = true,
         .asked = {ASKED(user_remove, user, remove, AT(user_id, users), TEXT(reason, "reason"))});
 
 int fsm_user_remove(struct fsm_ctx *x, const struct user_remove *b)
@@ -406,7 +410,7 @@ int fsm_user_remove(struct fsm_ctx *x, const struct user_remove *b)
     return rc;
 }
 
-COMMAND(user_reset, IN_ORGANIZATIONS_OF_USER, CONFIRMED, .about_people = true,
+COMMAND(user_reset, IN_ORGANIZATIONS_OF_USER, WIDENS, .about_people = true,
         .asked = {ASKED(user_reset, user, reset, AT(user_id, users), FRESH(code_id),
                         HEX(code_hash, "code_hash"),
                         ENDS(code_expires_at_ms, "ttl", CODE_LIFE_MS))});
@@ -457,7 +461,8 @@ void user_by_login(struct fsm *f, const char *login, char ret[UUID_TEXT_MAX])
     " organization_resources r ON r.id = g.resource_id WHERE g.subject_kind = 'user' AND"          \
     " g.subject_id = q.id ORDER BY 1)) AS resources, (SELECT json_group_array(name) FROM (SELECT"  \
     " t.name FROM team_members m JOIN teams t ON t.id = m.team_id WHERE m.user_id = q.id ORDER BY" \
-    " t.name)) AS team_names, q.roles, q.created_by_user_id, q.created_at, q.updated_at FROM"           \
+    " t.name)) AS team_names, q.roles, " MFA_FACTOR_OF("q.id") " AS factor,"                       \
+    " q.created_by_user_id, q.created_at, q.updated_at FROM"                                       \
     " (" FSM_SQL_USER_NOW ") q"
 
 ROWS(users,

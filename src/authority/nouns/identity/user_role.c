@@ -1,5 +1,6 @@
 /* What a person may do besides using services, in the cluster or in one organization. */
 #include "authority/state/command.h"
+#include "authority/state/step_up.h"
 #include "authority/nouns/identity/organization.h"
 #include "authority/nouns/identity/user.h"
 #include "authority/nouns/identity/user_role.h"
@@ -141,8 +142,20 @@ static int judge_role(struct prepare *p, const void *body)
                : errmsg_set(p->em, -ERR_INVALID, "which role in that organization? add --role R");
 }
 
-COMMAND(user_role, IN_EACH(organization_id, "SELECT ?1 AS organization_id"), CONFIRMED,
-        TAKES_AWAY_UNLESS(binding_id), .about_people = true, .judge = judge_role,
+/* Removing a role can lift the MFA requirement from a user who has no factor, and so unblock that user's other roles. */
+static int role_change_widens(struct db *db, const void *body, bool *ret)
+{
+    const struct user_role *b = body;
+    struct mfa_status mfa;
+    char id[UUID_TEXT_MAX];
+    int rc = mfa_status_get(db, LEVEL_30, fsm_id(&b->user_id, id), &mfa);
+    *ret = rc != 0 || !uuid_is_nil(&b->binding_id) || mfa.missing;
+    return rc;
+}
+
+COMMAND(user_role, IN_EACH(organization_id, "SELECT ?1 AS organization_id"),
+        WIDENS_WHEN(role_change_widens), TAKES_AWAY_UNLESS(binding_id), .about_people = true,
+        .judge = judge_role,
         .asked = {ASKED(user_role, user, role_add, AT(user_id, users), FRESH(binding_id),
                         TEXT(role, "role"), TEXT(organization_id, "organization_id")),
                   ASKED(user_role, user, role_remove, AT(user_id, users), IS(binding_id, 0),

@@ -115,7 +115,7 @@ static int add_checks(struct fsm_ctx *x, const struct authority_add *b, const st
     return rc;
 }
 
-COMMAND(authority_add, IN_CLUSTER, CONFIRMED, .alone = ALONE_ANYBODY,
+COMMAND(authority_add, IN_CLUSTER, WIDENS, .alone = ALONE_ANYBODY,
         .asked = {ASKED(authority_add, authority, add, NAMED(node_id, "node", nodes), MADE(address),
                         HEX(issuer_der, "issuer"), MADE(issuer_fingerprint), MADE(cert))});
 
@@ -209,7 +209,7 @@ static int is_to_vote(struct fsm_ctx *x, const char *node_id, bool *ret)
     return rc < 0 ? rc : 0;
 }
 
-COMMAND(authority_vote, IN_CLUSTER, CONFIRMED,
+COMMAND(authority_vote, IN_CLUSTER, WIDENS,
         .asked = {ASKED(authority_vote, authority, promote, AT(node_id, authorities), IS(votes, 1),
                         TEXT(reason, "reason")),
                   ASKED(authority_vote, authority, demote, AT(node_id, authorities), IS(votes, 0),
@@ -330,7 +330,7 @@ static int take_out(struct fsm_ctx *x, const struct fsm_node *node, struct blob 
     return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_AUTHORITY " WHERE a.node_id = ?", n.id);
 }
 
-COMMAND(authority_remove, IN_CLUSTER, CONFIRMED, TAKES_AWAY,
+COMMAND(authority_remove, IN_CLUSTER, IRREVERSIBLE, TAKES_AWAY,
         .asked = {ASKED(authority_remove, authority, remove, AT(node_id, authorities),
                         TEXT(reason, "reason", .query = true),
                         FLAG(force, "force", .query = true, .since = LEVEL_SPLITS))});

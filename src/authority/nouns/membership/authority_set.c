@@ -114,7 +114,7 @@ int fsm_authority_set_recovered(struct fsm_ctx *x, struct blob signed_recovery)
                : fsm_take_link(x, signed_recovery, &next);
 }
 
-COMMAND(authority_set_next, IN_CLUSTER, UNCONFIRMED, .alone = ALONE_ANYBODY,
+COMMAND(authority_set_next, IN_CLUSTER, WIDENS, .alone = ALONE_ANYBODY,
         .asked = {ASKED(authority_set_next, authority, anchor, HEX(signed_set, "authority_set"))});
 
 int fsm_authority_set_next(struct fsm_ctx *x, const struct authority_set_next *b)

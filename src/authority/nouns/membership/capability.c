@@ -52,7 +52,7 @@ static int judge_require(struct prepare *p, const void *body)
     return role_check(((const struct role_require *)body)->role, p->em);
 }
 
-COMMAND(role_require, IN_CLUSTER, UNCONFIRMED, .judge = judge_require,
+COMMAND(role_require, IN_CLUSTER, NEUTRAL, .judge = judge_require,
         .asked = {ASKED(role_require, role, require, TEXT(role, "role"),
                         FLAG(required, "not", .inverted = true))});
 
@@ -95,7 +95,7 @@ static int judge_capability(struct prepare *p, const void *body)
                             near == NULL ? "" : "?)");
 }
 
-COMMAND(capability_verify, IN_CLUSTER, UNCONFIRMED, TAKES_AWAY_UNLESS(verified),
+COMMAND(capability_verify, IN_CLUSTER, WIDENS_IF(verified), TAKES_AWAY_UNLESS(verified),
         .judge = judge_capability,
         .asked = {ASKED(capability_verify, node, verify, AT(node_id, nodes),
                         TEXT(capability, "capability"),
@@ -130,7 +130,7 @@ int fsm_capability_verify(struct fsm_ctx *x, const struct capability_verify *b)
     return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_NODE " WHERE n.id = ?", n.id);
 }
 
-COMMAND(capability_policy, IN_CLUSTER, CONFIRMED,
+COMMAND(capability_policy, IN_CLUSTER, WIDENS_IF(automatic),
         .asked = {ASKED(capability_policy, capability, policy, TEXT(capability, "capability"),
                         FLAG(automatic, "manual", .inverted = true))});
 

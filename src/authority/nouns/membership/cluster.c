@@ -1,5 +1,6 @@
 /* The cluster itself and its terms. */
 #include "authority/state/command.h"
+#include "authority/nouns/identity/mfa.h"
 #include "authority/nouns/membership/authority.h"
 #include "authority/nouns/membership/capability.h"
 #include "authority/nouns/trust/certificate.h"
@@ -147,10 +148,18 @@ int fsm_cluster_init(struct fsm_ctx *x, const struct cluster_init *b)
     return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_CLUSTER " WHERE c.id = ?", x->cluster_id);
 }
 
-COMMAND(cluster_update, IN_CLUSTER, UNCONFIRMED,
+static int update_widens(struct db *db, const void *body, bool *ret)
+{
+    (void)db;
+    *ret = ((const struct cluster_update *)body)->factors.len > 0;
+    return 0;
+}
+
+COMMAND(cluster_update, IN_CLUSTER, WIDENS_WHEN(update_widens),
         .asked = {ASKED(cluster_update, cluster, update, TEXT(name, "name"), TEXT(region, "region"),
                         TEXT(metadata, "metadata"), SWITCH(test_telemetry, "test_telemetry"),
-                        TIME(heartbeat_sample_ms, "heartbeat_sample"))});
+                        TIME(heartbeat_sample_ms, "heartbeat_sample"),
+                        TEXT(factors, "factors", .since = LEVEL_30))});
 
 int fsm_cluster_update(struct fsm_ctx *x, const struct cluster_update *b)
 {
@@ -164,6 +173,9 @@ int fsm_cluster_update(struct fsm_ctx *x, const struct cluster_update *b)
          b->heartbeat_sample_ms > HEARTBEAT_SAMPLE_MAX_MS)) {
         rc = fsm_refuse(x, -ERR_INVALID, WHY(heartbeat_sample_interval_invalid),
                         "heartbeats are sampled every 1s to 24h");
+    }
+    if (rc == 0 && b->factors.len > 0) {
+        rc = fsm_mfa_policy_set(x, b->factors);
     }
     if (rc != 0) {
         return rc;
@@ -219,16 +231,25 @@ static int put_cluster(struct db_stmt *st, struct mp_writer *w, struct errmsg *e
 }
 
 /* People's computers are counted apart from hosts. */
+#define CLUSTER_WITH_POLICY(policy)                                                        \
+    FSM_SQL_CLUSTER_(" AND device_id IS NULL",                                             \
+                     " (SELECT count(*) FROM nodes WHERE enrollment_status = 'enrolled'"   \
+                     " AND device_id IS NOT NULL) AS computers_count, " policy " AS factors,") \
+    " LIMIT 1"
+
 static int query_cluster(struct db *db, const struct query_args *args, struct mp_writer *w,
                          struct errmsg *em)
 {
     (void)args;
-    return put_cluster(db_prepare(db, FSM_SQL_CLUSTER_(" AND device_id IS NULL",
-                                                       " (SELECT count(*) FROM nodes WHERE"
-                                                       " enrollment_status = 'enrolled' AND"
-                                                       " device_id IS NOT NULL)"
-                                                       " AS computers_count,") " LIMIT 1"),
-                       w, em);
+    return put_cluster(db_prepare(db, CLUSTER_WITH_POLICY("coalesce(c.mfa_policy, 'optional')")), w,
+                       em);
+}
+
+static int query_cluster_29(struct db *db, const struct query_args *args, struct mp_writer *w,
+                            struct errmsg *em)
+{
+    (void)args;
+    return put_cluster(db_prepare(db, CLUSTER_WITH_POLICY("'optional'")), w, em);
 }
 
 static int query_cluster_before(struct db *db, const struct query_args *args, struct mp_writer *w,
@@ -238,4 +259,6 @@ static int query_cluster_before(struct db *db, const struct query_args *args, st
     return put_cluster(db_prepare(db, FSM_SQL_CLUSTER " LIMIT 1"), w, em);
 }
 
-ROWS(cluster, .query = {{.level = LEVEL_29, .run = query_cluster}, {.run = query_cluster_before}});
+ROWS(cluster, .query = {{.level = LEVEL_30, .run = query_cluster},
+                        {.level = LEVEL_29, .run = query_cluster_29},
+                        {.run = query_cluster_before}});

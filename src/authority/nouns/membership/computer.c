@@ -48,7 +48,7 @@ static bool said_by_computer(struct said *s, const void *body)
            uuid_equal(&said, &((const struct computer_admit *)body)->node_id);
 }
 
-COMMAND(computer_admit, FOR_THEMSELF, UNCONFIRMED,
+COMMAND(computer_admit, FOR_THEMSELF, NEUTRAL,
         .asked = {ASKED(computer_admit, computer, admit, FRESH(token_id),
                         HEX(token_hash, "secret_hash"), ENDS(expires_at_ms, "", COMPUTER_JOINS_MS),
                         BY(node_id, computer))});

@@ -124,7 +124,7 @@ static int judge_create(struct prepare *p, const void *body)
     return judge_name(p, ((const struct group_create *)body)->name);
 }
 
-COMMAND(group_create, IN_CLUSTER, UNCONFIRMED, .judge = judge_create,
+COMMAND(group_create, IN_CLUSTER, NEUTRAL, .judge = judge_create,
         .asked = {ASKED(group_create, group, create, FRESH(group_id),
                         NAMED(parent_group_id, "parent", groups), TEXT(name, "name"),
                         TEXT(kind, "kind"))});
@@ -174,7 +174,7 @@ static int judge_move(struct prepare *p, const void *body)
     return judge_name(p, ((const struct group_move *)body)->name);
 }
 
-COMMAND(group_move, IN_CLUSTER, UNCONFIRMED, .judge = judge_move,
+COMMAND(group_move, IN_CLUSTER, WIDENS, .judge = judge_move,
         .asked = {ASKED(group_move, group, move, AT(group_id, groups, .held = HELD_GROUP),
                         NAMED(parent_group_id, "parent", groups, .keeps = true, .none = "/"),
                         TEXT(name, "name", .keeps = true))});
@@ -235,7 +235,7 @@ static int end_of_others(struct fsm_ctx *x, const char *node_id, const char *gro
     return fsm_leases_end(x, st, "left_group");
 }
 
-COMMAND(group_delete, IN_CLUSTER, UNCONFIRMED,
+COMMAND(group_delete, IN_CLUSTER, NARROWS,
         .asked = {ASKED(group_delete, group, delete, AT(group_id, groups))});
 
 int fsm_group_delete(struct fsm_ctx *x, const struct group_delete *b)
@@ -274,7 +274,7 @@ int fsm_group_delete(struct fsm_ctx *x, const struct group_delete *b)
                    : fsm_audit_simple(x, "group_deleted", "group", id, "name", blob_str(g.name));
 }
 
-COMMAND(group_assign, IN_CLUSTER, UNCONFIRMED,
+COMMAND(group_assign, IN_CLUSTER, WIDENS_IF(group_id),
         .asked = {ASKED(group_assign, node, group, AT(node_id, nodes),
                         NAMED(group_id, "group", groups))});
 

@@ -230,7 +230,7 @@ static int judge_membership(struct prepare *p, const void *body)
     return b->disabled ? prepare_reason_given(p, b->reason) : 0;
 }
 
-COMMAND(membership_set, IN_CLUSTER, CONFIRMED_UNLESS(disabled), TAKES_AWAY_IF(disabled),
+COMMAND(membership_set, IN_CLUSTER, WIDENS_UNLESS(disabled), TAKES_AWAY_IF(disabled),
         .judge = judge_membership,
         .asked = {ASKED(membership_set, node, disable, AT(node_id, nodes), IS(disabled, 1),
                         TEXT(reason, "reason"), FLAG(force, "force", .since = LEVEL_SPLITS)),

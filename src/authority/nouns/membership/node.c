@@ -59,7 +59,7 @@ static int judge_name(struct prepare *p, const void *body)
                             "a node name is 1-63 of a-z, 0-9 and -, no - at either end");
 }
 
-COMMAND(node_rename, IN_CLUSTER, UNCONFIRMED, .judge = judge_name,
+COMMAND(node_rename, IN_CLUSTER, NEUTRAL, .judge = judge_name,
         .asked = {ASKED(node_rename, node, rename, AT(node_id, nodes), TEXT(name, "name"))});
 
 int fsm_node_rename(struct fsm_ctx *x, const struct node_rename *b)
@@ -99,7 +99,7 @@ static int judge_revoke(struct prepare *p, const void *body)
     return prepare_reason_given(p, ((const struct node_revoke *)body)->reason);
 }
 
-COMMAND(node_revoke, IN_CLUSTER, CONFIRMED, TAKES_AWAY, .judge = judge_revoke,
+COMMAND(node_revoke, IN_CLUSTER, IRREVERSIBLE, TAKES_AWAY, .judge = judge_revoke,
         .asked = {ASKED(node_revoke, node, revoke, AT(node_id, nodes), TEXT(reason, "reason"),
                         FLAG(force, "force", .since = LEVEL_SPLITS))});
 
@@ -171,7 +171,7 @@ int fsm_node_forget(struct fsm_ctx *x, const char *node_id)
     return rc;
 }
 
-COMMAND(node_remove, IN_CLUSTER, UNCONFIRMED, TAKES_AWAY,
+COMMAND(node_remove, IN_CLUSTER, NARROWS, TAKES_AWAY,
         .asked = {ASKED(node_remove, node, remove, AT(node_id, nodes))});
 
 int fsm_node_remove(struct fsm_ctx *x, const struct node_remove *b)
@@ -370,7 +370,7 @@ int fsm_node_health(struct fsm_ctx *x, const struct node_health *b)
     return 0;
 }
 
-COMMAND(node_update, IN_CLUSTER, UNCONFIRMED,
+COMMAND(node_update, IN_CLUSTER, NEUTRAL,
         .asked = {ASKED(node_update, node, update, AT(node_id, nodes),
                         SWITCH(test_telemetry, "test_telemetry"))});
 

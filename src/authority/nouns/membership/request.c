@@ -492,7 +492,7 @@ static bool said_by_fingerprint(struct said *s, const void *body)
            said_hex_of(s, "fingerprint", cert.fingerprint, &any) && any;
 }
 
-COMMAND(join_approve, IN_CLUSTER, CONFIRMED, .alone = ALONE_PERSON | ALONE_TOKEN,
+COMMAND(join_approve, IN_CLUSTER, WIDENS, .alone = ALONE_PERSON | ALONE_TOKEN,
         .asked = {ASKED(join_approve, request, approve, AT(join_id, requests), FRESH(node_id),
                         BY(cert, fingerprint))});
 
@@ -529,7 +529,7 @@ static int judge_reject(struct prepare *p, const void *body)
     return prepare_reason_given(p, ((const struct join_reject *)body)->reason);
 }
 
-COMMAND(join_reject, IN_CLUSTER, UNCONFIRMED, .judge = judge_reject,
+COMMAND(join_reject, IN_CLUSTER, NARROWS, .judge = judge_reject,
         .asked = {
             ASKED(join_reject, request, reject, AT(join_id, requests), TEXT(reason, "reason"))});
 

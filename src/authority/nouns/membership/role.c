@@ -125,7 +125,7 @@ static int judge_assign(struct prepare *p, const void *body)
     return role_check(((const struct role_assign *)body)->role, p->em);
 }
 
-COMMAND(role_assign, IN_CLUSTER, CONFIRMED, .judge = judge_assign,
+COMMAND(role_assign, IN_CLUSTER, WIDENS, .judge = judge_assign,
         .asked = {ASKED(role_assign, role, assign, FRESH(assignment_id),
                         NAMED(node_id, "node", nodes), TEXT(role, "role"),
                         TEXT(organization_id, "organization_id"), IS_TEXT(policy, ""))});
@@ -160,7 +160,8 @@ static int judge_unassign(struct prepare *p, const void *body)
     return role_check(((const struct role_unassign *)body)->role, p->em);
 }
 
-COMMAND(role_unassign, IN_CLUSTER, CONFIRMED, TAKES_AWAY, .judge = judge_unassign,
+/* A deny intent for a role stops applying to a node that loses the role. */
+COMMAND(role_unassign, IN_CLUSTER, WIDENS, TAKES_AWAY, .judge = judge_unassign,
         .asked = {ASKED(role_unassign, role, unassign, NAMED(node_id, "node", nodes),
                         TEXT(role, "role"), TEXT(organization_id, "organization_id"))});
 

@@ -80,7 +80,7 @@ static int audit_begin(struct fsm_ctx *x, const struct split_terms *t, const cha
     return rc;
 }
 
-COMMAND(split_begin, IN_CLUSTER, UNCONFIRMED, .alone = ALONE_ANYBODY,
+COMMAND(split_begin, IN_CLUSTER, WIDENS, .alone = ALONE_ANYBODY,
         .asked = {ASKED(split_begin, split, begin, WITH(terms), HEX(signature, "signature"))});
 
 int fsm_split_begin(struct fsm_ctx *x, const struct split_begin *b)
@@ -196,7 +196,7 @@ static int close_split(struct fsm_ctx *x, const struct split *s, const char *sta
     return db_run(st);
 }
 
-COMMAND(split_finish, IN_CLUSTER, CONFIRMED, .alone = ALONE_ANYBODY,
+COMMAND(split_finish, IN_CLUSTER, IRREVERSIBLE, .alone = ALONE_ANYBODY,
         .asked = {ASKED(split_finish, split, finish, AT(split_id, splits), WITH(report),
                         HEX(signature, "signature"))});
 
@@ -231,7 +231,7 @@ int fsm_split_finish(struct fsm_ctx *x, const struct split_finish *b)
     return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_SPLIT " WHERE s.id = ?", s.id);
 }
 
-COMMAND(split_cancel, IN_CLUSTER, UNCONFIRMED, .alone = ALONE_ANYBODY,
+COMMAND(split_cancel, IN_CLUSTER, NARROWS, .alone = ALONE_ANYBODY,
         .asked = {ASKED(split_cancel, split, cancel, AT(split_id, splits), TEXT(reason, "reason"),
                         HEX(signature, "signature"))});
 

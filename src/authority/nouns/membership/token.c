@@ -117,7 +117,7 @@ static bool said_by_secret_hash(struct said *s, const void *body)
     return said_hex_of(s, "secret_hash", ((const struct token_create *)body)->token_hash, &any);
 }
 
-COMMAND(token_create, IN_CLUSTER, CONFIRMED_IF(auto_approve),
+COMMAND(token_create, IN_CLUSTER, WIDENS_IF(auto_approve),
         .asked = {ASKED(token_create, token, create, FRESH(token_id), BY(token_hash, secret_hash),
                         ENDS(expires_at_ms, "ttl", 3600000),
                         NUMBER(max_uses, "max_uses", .otherwise = 1), LIST(scope_roles, "roles"),
@@ -215,7 +215,7 @@ int fsm_token_admits(struct fsm_ctx *x, const char *join_id)
                       "the token that was to admit this host was revoked: approve by hand");
 }
 
-COMMAND(token_revoke, IN_CLUSTER, UNCONFIRMED,
+COMMAND(token_revoke, IN_CLUSTER, NARROWS,
         .asked = {ASKED(token_revoke, token, revoke, AT(token_id, tokens))});
 
 int fsm_token_revoke(struct fsm_ctx *x, const struct token_revoke *b)

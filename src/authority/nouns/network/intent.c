@@ -474,7 +474,14 @@ static bool said_by_selectors(struct said *s, const void *body)
            is_selector(s, "via", b->via_kind, b->via_ref);
 }
 
-COMMAND(intent_create, IN_CLUSTER, UNCONFIRMED,
+static int create_widens(struct db *db, const void *body, bool *ret)
+{
+    (void)db;
+    *ret = !blob_equal(((const struct intent_create *)body)->policy, blob_str("deny"));
+    return 0;
+}
+
+COMMAND(intent_create, IN_CLUSTER, WIDENS_WHEN(create_widens),
         .asked = {ASKED(intent_create, intent, create, FRESH(intent_id), TEXT(name, "name"),
                         TEXT(policy, "policy"), BY(source_kind, selectors, .make = make_selectors),
                         WITH(source_ref), WITH(destination_kind), WITH(destination_ref),
@@ -540,7 +547,32 @@ int fsm_intents_none_about(struct fsm_ctx *x, const char *kind, const char *id, 
                : rc;
 }
 
-COMMAND(intent_set, IN_CLUSTER, UNCONFIRMED,
+#define IF_IT_RESTRICTS_PATHS \
+    "SELECT 1 FROM cluster_route_intents WHERE id = ? AND policy NOT IN ('prefer', 'direct')"
+#define IF_IT_SELECTS_PATHS "SELECT 1 FROM cluster_route_intents WHERE id = ? AND policy <> 'deny'"
+
+static int intent_matches(struct db *db, const char *sql, const struct uuid *intent_id, bool *ret)
+{
+    char id[UUID_TEXT_MAX];
+    int rc = fsm_exists(fsm_select(db, sql, fsm_id(intent_id, id)));
+    *ret = rc != 0;
+    return rc < 0 ? rc : 0;
+}
+
+static int set_widens(struct db *db, const void *body, bool *ret)
+{
+    const struct intent_set *b = body;
+    return intent_matches(db, b->disabled ? IF_IT_RESTRICTS_PATHS : IF_IT_SELECTS_PATHS,
+                          &b->intent_id, ret);
+}
+
+static int delete_widens(struct db *db, const void *body, bool *ret)
+{
+    const struct intent_delete *b = body;
+    return intent_matches(db, IF_IT_RESTRICTS_PATHS, &b->intent_id, ret);
+}
+
+COMMAND(intent_set, IN_CLUSTER, WIDENS_WHEN(set_widens),
         .asked = {ASKED(intent_set, intent, enable, AT(intent_id, intents), IS(disabled, 0)),
                   ASKED(intent_set, intent, disable, AT(intent_id, intents), IS(disabled, 1))});
 
@@ -603,7 +635,7 @@ int fsm_intents_follow(struct fsm_ctx *x, const char *node_id)
     return rc;
 }
 
-COMMAND(intent_delete, IN_CLUSTER, UNCONFIRMED,
+COMMAND(intent_delete, IN_CLUSTER, WIDENS_WHEN(delete_widens),
         .asked = {ASKED(intent_delete, intent, delete, AT(intent_id, intents))});
 
 int fsm_intent_delete(struct fsm_ctx *x, const struct intent_delete *b)

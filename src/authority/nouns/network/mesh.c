@@ -71,7 +71,16 @@ static bool said_by_cut_off(struct said *s, const void *body)
     return is == (text[0] == '\0' ? 0 : ms == 0 ? CUT_OFF_NEVER : ms == 1 ? 2 : (uint64_t)ms);
 }
 
-COMMAND(mesh_set, IN_CLUSTER, UNCONFIRMED,
+/* The cut-off bounds how long an isolated node serves leases that may have been revoked. */
+static int mesh_set_widens(struct db *db, const void *body, bool *ret)
+{
+    const struct mesh_set *b = body;
+    (void)db;
+    *ret = b->overlay == SWITCH_ON || b->cut_off_after_ms != 0;
+    return 0;
+}
+
+COMMAND(mesh_set, IN_CLUSTER, WIDENS_WHEN(mesh_set_widens),
         .asked = {
             ASKED(mesh_set, mesh, set, SWITCH(overlay, "overlay"), SWITCH(synthetic, "synthetic"),
                   BY(cut_off_after_ms, cut_off, .make = make_cut_off, .since = LEVEL_CUT_OFF))});
@@ -178,7 +187,7 @@ static int audit_node_mesh(struct fsm_ctx *x, const struct node_mesh_set *b, con
     "SELECT overlay, synthetic, kind, coalesce(region, '') AS region, coalesce(bandwidth_mbps, 0) AS"      \
     " bandwidth_mbps, trust FROM node_mesh_settings WHERE node_id = ?1 UNION ALL"                          \
     " SELECT 'inherit', 'inherit', 'auto', '', 0, 100 LIMIT 1"
-COMMAND(node_mesh_set, IN_CLUSTER, UNCONFIRMED,
+COMMAND(node_mesh_set, IN_CLUSTER, WIDENS,
         .asked = {ASKED(node_mesh_set, node, mesh, AT(node_id, nodes, .held = HELD_MESH),
                         TEXT(overlay, "overlay", .keeps = true),
                         TEXT(synthetic, "synthetic", .keeps = true),

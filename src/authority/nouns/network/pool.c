@@ -32,7 +32,7 @@ static int get_pool(struct fsm_ctx *x, const struct uuid *pool_id, struct pool_r
                     : 0;
 }
 
-COMMAND(pool_create, IN_CLUSTER, UNCONFIRMED,
+COMMAND(pool_create, IN_CLUSTER, NEUTRAL,
         .asked = {ASKED(pool_create, pool, create, FRESH(pool_id), TEXT(name, "name"),
                         TEXT(organization_id, "organization_id"))});
 
@@ -90,7 +90,7 @@ static int not_needed(struct fsm_ctx *x, const struct pool_row *pool)
                    : rc;
 }
 
-COMMAND(pool_delete, IN_CLUSTER, UNCONFIRMED,
+COMMAND(pool_delete, IN_CLUSTER, NARROWS,
         .asked = {ASKED(pool_delete, pool, delete, AT(pool_id, pools))});
 
 int fsm_pool_delete(struct fsm_ctx *x, const struct pool_delete *b)
@@ -146,7 +146,7 @@ static int check_member(struct fsm_ctx *x, const struct pool_row *pool, const st
     return rc < 0 ? rc : removed ? 0 : fsm_vpn_has_room(x, pool->id, pool->name, count);
 }
 
-COMMAND(pool_member, IN_CLUSTER, UNCONFIRMED,
+COMMAND(pool_member, IN_CLUSTER, WIDENS_UNLESS(removed),
         .asked = {ASKED(pool_member, pool, add, AT(pool_id, pools), NAMED(node_id, "node", nodes),
                         IS(removed, 0)),
                   ASKED(pool_member, pool, remove, AT(pool_id, pools),

@@ -83,7 +83,7 @@ static int judge_class(struct prepare *p, const void *body)
                             "classes: control, interactive, reliable, bulk, droppable");
 }
 
-COMMAND(qos_set, IN_CLUSTER, UNCONFIRMED, .judge = judge_class,
+COMMAND(qos_set, IN_CLUSTER, NEUTRAL, .judge = judge_class,
         .asked = {ASKED(qos_set, qos, set, AT_TEXT(channel_class, .held = HELD_QOS), IS(reset, 0),
                         NUMBER(priority, "priority", .keeps = true),
                         NUMBER(rate_kbps, "rate", .keeps = true),

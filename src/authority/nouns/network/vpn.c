@@ -402,7 +402,7 @@ static int map(struct fsm_ctx *x, const struct vpn_create *b, const char *id)
     return rc != 0 ? rc : fsm_vpn_is_apart(x, fsm_id(&b->pool_id, pool));
 }
 
-COMMAND(vpn_create, IN_CLUSTER, CONFIRMED,
+COMMAND(vpn_create, IN_CLUSTER, WIDENS,
         .asked = {ASKED(vpn_create, vpn, create, FRESH(vpn_id), FRESH(pool_id), TEXT(name, "name"),
                         TEXT(network, "network"), LIST(nodes, "nodes"), TEXT(address, "address"),
                         TEXT(peer, "peer"), TEXT(credential_ref, "credential_ref"),
@@ -514,7 +514,7 @@ int fsm_vpn_take(struct fsm_ctx *x, const struct vpn_take *b)
     return rc != 0 ? rc : put(x, v.id);
 }
 
-COMMAND(vpn_move, IN_CLUSTER, UNCONFIRMED,
+COMMAND(vpn_move, IN_CLUSTER, NEUTRAL,
         .asked = {ASKED(vpn_move, vpn, move, AT(vpn_id, vpns), NAMED(node_id, "node", nodes))});
 int fsm_vpn_move(struct fsm_ctx *x, const struct vpn_move *b)
 {
@@ -572,7 +572,7 @@ static int has_node(struct fsm_ctx *x, const struct vpn_row *v, const char *node
 }
 
 /* Who names the node may say it twice, or after another one took over, and harms none that works. */
-COMMAND(vpn_fence, IN_CLUSTER, UNCONFIRMED, TAKES_AWAY,
+COMMAND(vpn_fence, IN_CLUSTER, NARROWS, TAKES_AWAY,
         .asked = {ASKED(vpn_fence, vpn, fence, AT(vpn_id, vpns), NAMED(node_id, "node", nodes))});
 int fsm_vpn_fence(struct fsm_ctx *x, const struct vpn_fence *b)
 {
@@ -600,7 +600,7 @@ int fsm_vpn_fence(struct fsm_ctx *x, const struct vpn_fence *b)
 }
 
 /* The token rises, so the owner stops with the leader's next answer, whatever its configuration and the other nodes say. */
-COMMAND(vpn_set, IN_CLUSTER, CONFIRMED_UNLESS(disabled), TAKES_AWAY_IF(disabled),
+COMMAND(vpn_set, IN_CLUSTER, WIDENS_UNLESS(disabled), TAKES_AWAY_IF(disabled),
         .asked = {ASKED(vpn_set, vpn, disable, AT(vpn_id, vpns), IS(disabled, 1)),
                   ASKED(vpn_set, vpn, enable, AT(vpn_id, vpns), IS(disabled, 0))});
 int fsm_vpn_set(struct fsm_ctx *x, const struct vpn_set *b)
@@ -626,7 +626,7 @@ int fsm_vpn_set(struct fsm_ctx *x, const struct vpn_set *b)
     return rc != 0 ? rc : put(x, v.id);
 }
 
-COMMAND(vpn_delete, IN_CLUSTER, UNCONFIRMED,
+COMMAND(vpn_delete, IN_CLUSTER, NARROWS,
         .asked = {ASKED(vpn_delete, vpn, delete, AT(vpn_id, vpns))});
 int fsm_vpn_delete(struct fsm_ctx *x, const struct vpn_delete *b)
 {

@@ -162,7 +162,7 @@ static int judge_priority(struct prepare *p, const void *body)
                : 0;
 }
 
-COMMAND(vpn_route, IN_CLUSTER, CONFIRMED, .judge = judge_priority,
+COMMAND(vpn_route, IN_CLUSTER, WIDENS, .judge = judge_priority,
         .asked = {ASKED(vpn_route, vpn, route, AT(vpn_id, vpns), FRESH(policy_id),
                         TEXT(cidr, "cidr"), TEXT(action, "action"),
                         NUMBER(priority, "priority", .otherwise = VPN_PRIORITY_USUAL),
@@ -195,7 +195,7 @@ int fsm_vpn_route(struct fsm_ctx *x, const struct vpn_route *b)
     return rc != 0 ? rc : tell_of(x, "vpn_route_set", &p);
 }
 
-COMMAND(vpn_unroute, IN_CLUSTER, CONFIRMED,
+COMMAND(vpn_unroute, IN_CLUSTER, WIDENS,
         .asked = {ASKED(vpn_unroute, vpn, unroute, AT(vpn_id, vpns), TEXT(cidr, "cidr"))});
 int fsm_vpn_unroute(struct fsm_ctx *x, const struct vpn_unroute *b)
 {

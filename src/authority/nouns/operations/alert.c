@@ -181,7 +181,7 @@ static int audit_mute(struct fsm_ctx *x, const struct alert_row *row, int64_t un
     return rc;
 }
 
-COMMAND(alert_mute, IN_CLUSTER, UNCONFIRMED,
+COMMAND(alert_mute, IN_CLUSTER, NEUTRAL,
         .asked = {ASKED(alert_mute, alert, mute, AT(alert_id, alerts),
                         ENDS(until_ms, "for", ALERT_MUTE_MS))});
 int fsm_alert_mute(struct fsm_ctx *x, const struct alert_mute *b)

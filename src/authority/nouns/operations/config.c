@@ -211,7 +211,7 @@ const struct telling config_telling = {.since = LEVEL_29, .cut = cut, .ways = wa
 
 /* --- how many --- */
 
-COMMAND(config_copies, IN_CLUSTER, UNCONFIRMED,
+COMMAND(config_copies, IN_CLUSTER, NEUTRAL,
         .asked = {ASKED(config_copies, config, copies, NUMBER(copies, "copies"))});
 
 int fsm_config_copies(struct fsm_ctx *x, const struct config_copies *b)

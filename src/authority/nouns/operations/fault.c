@@ -91,7 +91,7 @@ static void count_doc(struct fsm_ctx *x, const char *key, uint32_t count)
     mp_doc_end(&x->doc, &d);
 }
 
-COMMAND(fault_clear, IN_CLUSTER, UNCONFIRMED, .alone = ALONE_ANYBODY,
+COMMAND(fault_clear, IN_CLUSTER, NEUTRAL, .alone = ALONE_ANYBODY,
         .asked = {ASKED(fault_clear, fault, clear, NAMED(fault_id, "id", faults),
                         IS_TEXT(outcome, "cleared"), TEXT(reason, "reason"))});
 
@@ -182,7 +182,7 @@ static int judge_allow(struct prepare *p, const void *body)
                : errmsg_set(p->em, -ERR_INVALID, "signature is not %d bytes in hex", PKI_SIG_BYTES);
 }
 
-COMMAND(faults_allow, IN_CLUSTER, CONFIRMED, .alone = ALONE_ANYBODY, .judge = judge_allow,
+COMMAND(faults_allow, IN_CLUSTER, WIDENS, .alone = ALONE_ANYBODY, .judge = judge_allow,
         .asked = {ASKED(faults_allow, fault, allow, FLAG(allowed, "allowed"), NUMBER(seq, "seq"),
                         HEX(signature, "signature"))});
 
@@ -423,7 +423,7 @@ static bool said_by_fault(struct said *s, const void *body)
            are_nodes(s, "from", &f.from);
 }
 
-COMMAND(fault_inject, IN_CLUSTER, CONFIRMED,
+COMMAND(fault_inject, IN_CLUSTER, IRREVERSIBLE,
         .asked = {ASKED(fault_inject, fault, inject, BY(fault, fault), IS(in_ms, FAULT_LEAD_MS),
                         TEXT(reason, "reason"), FLAG(force, "force"))});
 

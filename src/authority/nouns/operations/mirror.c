@@ -248,7 +248,7 @@ static bool said_by_dsn(struct said *s, const void *body)
     return same;
 }
 
-COMMAND(mirror_set, IN_CLUSTER, CONFIRMED, .way_out = true,
+COMMAND(mirror_set, IN_CLUSTER, WIDENS, .way_out = true,
         .asked = {ASKED(mirror_set, mirror, enable, TEXT(mode, "mode", .word = "async"),
                         BY(dsn, dsn),
                         TIME(max_lag_ms, "max_lag", .otherwise = MIRROR_LAG_MS_DEFAULT)),
@@ -297,7 +297,7 @@ int fsm_mirror_set(struct fsm_ctx *x, const struct mirror_set *b)
     return rc != 0 ? rc : fsm_doc_put(x, SQL_MIRROR, x->cluster_id);
 }
 
-COMMAND(mirror_rebuild, IN_CLUSTER, UNCONFIRMED, .way_out = true,
+COMMAND(mirror_rebuild, IN_CLUSTER, NEUTRAL, .way_out = true,
         .asked = {ASKED(mirror_rebuild, mirror, rebuild, TEXT(reason, "reason"))});
 
 int fsm_mirror_rebuild(struct fsm_ctx *x, const struct mirror_rebuild *b)

@@ -244,7 +244,7 @@ static int check_consent(struct fsm_ctx *x, const struct partition_merge *b,
     return 0;
 }
 
-COMMAND(partition_merge, IN_CLUSTER, CONFIRMED, .alone = ALONE_ANYBODY,
+COMMAND(partition_merge, IN_CLUSTER, IRREVERSIBLE, .alone = ALONE_ANYBODY,
         .asked = {ASKED(partition_merge, partition, merge, NAMED(node_id, "node", authorities),
                         NUMBER(epoch, "epoch"), NUMBER(rows, "rows"),
                         HEX(signature, "signature"))});

@@ -501,7 +501,7 @@ static int judge_policy(struct prepare *p, const void *body)
                : errmsg_set(p->em, -ERR_INVALID, "a node certificate lives between 1m and 90d");
 }
 
-COMMAND(cert_policy, IN_CLUSTER, CONFIRMED, .judge = judge_policy,
+COMMAND(cert_policy, IN_CLUSTER, WIDENS, .judge = judge_policy,
         .asked = {ASKED(cert_policy, trust, policy, TIME(leaf_life_ms, "leaf_lifetime"))});
 
 int fsm_cert_policy(struct fsm_ctx *x, const struct cert_policy *b)

@@ -386,7 +386,7 @@ static bool said_by_granted(struct said *s, const void *body)
 
 COMMAND(grant_create,
         IN_EACH(resource_id, "SELECT organization_id FROM organization_resources WHERE id = ?1"),
-        UNCONFIRMED,
+        WIDENS,
         .asked = {ASKED(grant_create, grant, create, FRESH(grant_id),
                         BY(subject_kind, subject, .make = make_subject), WITH(subject_id),
                         BY(resource_id, granted, .make = make_granted),
@@ -484,8 +484,7 @@ COMMAND(grant_delete,
         IN_EACH(grant_id,
                 "SELECT r.organization_id FROM access_grants g JOIN organization_resources r"
                 " ON r.id = g.resource_id WHERE g.id = ?1"),
-        UNCONFIRMED, TAKES_AWAY,
-        .asked = {ASKED(grant_delete, grant, delete, AT(grant_id, grants))});
+        NARROWS, TAKES_AWAY, .asked = {ASKED(grant_delete, grant, delete, AT(grant_id, grants))});
 
 int fsm_grant_delete(struct fsm_ctx *x, const struct grant_delete *b)
 {
@@ -563,6 +562,13 @@ static const char *sql_find(unsigned level, bool person)
 int fsm_grant_find(struct fsm_ctx *x, const char *user_id, const char *node_id,
                    const char *resource_id, struct grant_found *ret, const char **ret_why)
 {
+    return fsm_grant_find_by_id(x, NULL, user_id, node_id, resource_id, ret, ret_why);
+}
+
+int fsm_grant_find_by_id(struct fsm_ctx *x, const char *grant_id, const char *user_id,
+                         const char *node_id, const char *resource_id, struct grant_found *ret,
+                         const char **ret_why)
+{
     bool found = false;
     int rc;
     *ret_why = "none";
@@ -575,6 +581,9 @@ int fsm_grant_find(struct fsm_ctx *x, const char *user_id, const char *node_id,
         int64_t until = x->now_ms + (session_ms == 0 ? LEASE_LIFE_MS : session_ms);
         int64_t hours_end = INT64_MAX;
         const char *hours = db_col_text(st, "hours");
+        if (grant_id != NULL && strcmp(grant_id, db_col_text(st, "id")) != 0) {
+            continue;
+        }
         if (ends != 0 && ends <= x->now_ms) {
             *ret_why = "expired";
             continue;

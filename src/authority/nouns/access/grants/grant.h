@@ -55,5 +55,9 @@ struct grant_found {
  * is in. Returns 1, or 0 when no grant counts: *ret_why then has the word for the refusal's text. */
 int fsm_grant_find(struct fsm_ctx *x, const char *user_id, const char *node_id,
                    const char *resource_id, struct grant_found *ret, const char **ret_why);
+/* As fsm_grant_find, but only this grant is considered. With grant_id NULL, all are. */
+int fsm_grant_find_by_id(struct fsm_ctx *x, const char *grant_id, const char *user_id,
+                         const char *node_id, const char *resource_id, struct grant_found *ret,
+                         const char **ret_why);
 
 #endif

@@ -34,7 +34,7 @@ bool idp_is_url(struct blob url)
     return good;
 }
 
-COMMAND(idp_create, IN_CLUSTER, CONFIRMED, .about_people = true,
+COMMAND(idp_create, IN_CLUSTER, WIDENS, .about_people = true,
         .asked = {ASKED(idp_create, idp, create, FRESH(idp_id), TEXT(name, "name"),
                         TEXT(issuer, "issuer"), TEXT(client_id, "client_id"), TEXT(ca, "ca"),
                         FLAG(local_allowed, "local_allowed"))});
@@ -89,7 +89,8 @@ int fsm_idp_create(struct fsm_ctx *x, const struct idp_create *b)
     return rc != 0 ? rc : put(x, id);
 }
 
-COMMAND(idp_delete, IN_CLUSTER, UNCONFIRMED, TAKES_AWAY, .about_people = true,
+/* Users whose only factor is the provider would no longer be asked for step-up authentication. */
+COMMAND(idp_delete, IN_CLUSTER, WIDENS, TAKES_AWAY, .about_people = true,
         .asked = {ASKED(idp_delete, idp, delete, AT(idp_id, idps))});
 
 int fsm_idp_delete(struct fsm_ctx *x, const struct idp_delete *b)
@@ -274,7 +275,7 @@ int fsm_idp_seen(struct fsm_ctx *x, const struct idp_seen *b)
     return rc;
 }
 
-COMMAND(idp_confirm, IN_CLUSTER, CONFIRMED,
+COMMAND(idp_confirm, IN_CLUSTER, WIDENS,
         .asked = {ASKED(idp_confirm, idp, keys_confirm, AT(idp_id, idps),
                         TEXT(address, "sign_in_url"), LIST(keys, "keys"))});
 
@@ -552,7 +553,7 @@ int fsm_idps_forget_user(struct fsm_ctx *x, const char *user_id, const char *log
     return db_run(st);
 }
 
-COMMAND(user_readmit, IN_CLUSTER, CONFIRMED, .about_people = true,
+COMMAND(user_readmit, IN_CLUSTER, WIDENS, .about_people = true,
         .asked = {ASKED(user_readmit, user, readmit, TEXT(login, "login"))});
 
 int fsm_user_readmit(struct fsm_ctx *x, const struct user_readmit *b)

@@ -1,0 +1,94 @@
+#include "authority/nouns/identity/mfa.h"
+
+#include "authority/state/fsm_person.h"
+#include "authority/state/step_up.h"
+
+#define NAMES_SHOWN_MAX 5
+
+/* The lock-out guard: the user who requires MFA must still be able to administer afterwards. The local socket needs no factor. */
+static int check_caller(struct fsm_ctx *x, enum mfa_policy policy)
+{
+    struct mfa_status caller;
+    if (x->person.id[0] == '\0') {
+        return 0;
+    }
+    int rc = fsm_person_needs(x, RIGHT_OWNER, blob_of(NULL, 0));
+    if (rc != 0) {
+        return rc;
+    }
+    rc = mfa_status_get(x->db, x->v->level, x->person.id, &caller);
+    if (rc != 0 || caller.has_factor || policy == MFA_OPTIONAL) {
+        return rc;
+    }
+    return fsm_refuse(x, -ERR_FACTOR_NEEDED, WHY_NEW(mfa_policy_requires_own_factor),
+                      "User %s has no factor and would be locked out. Add one first with `rap "
+                      "factor add password`",
+                      x->person.login);
+}
+
+/* Counts the active users whose factor is missing, and lists the first of them. */
+static int find_missing(struct fsm_ctx *x, struct buf *names, size_t *ret_count)
+{
+    struct db_stmt *st = db_prepare(
+        x->db, "SELECT id, login FROM admin_users WHERE status = 'active' AND id IN (SELECT user_id"
+               " FROM admin_role_bindings) ORDER BY login");
+    size_t count = 0;
+    int rc;
+    while ((rc = db_step(st)) == 1) {
+        struct mfa_status status;
+        rc = mfa_status_get(x->db, x->v->level, db_col_text(st, "id"), &status);
+        if (rc != 0) {
+            break;
+        }
+        if (status.missing && count < NAMES_SHOWN_MAX) {
+            buf_addf(names, "%s%s", count == 0 ? "" : ", ", db_col_text(st, "login"));
+        }
+        count += status.missing ? 1 : 0;
+    }
+    db_done(st);
+    *ret_count = count;
+    return rc;
+}
+
+static int warn_of_missing_factors(struct fsm_ctx *x)
+{
+    char text[512];
+    struct buf names;
+    size_t count = 0;
+    buf_init(&names, (size_t)NAMES_SHOWN_MAX * (NAME_MAX_BYTES + 3));
+    int rc = find_missing(x, &names, &count);
+    if (rc == 0 && count > 0) {
+        struct mp_writer w;
+        fsm_warning_text(text, sizeof text,
+                         "%zu %s no factor and cannot widen access: %s%s. Create a one-time code "
+                         "for each with `rap user code NAME`",
+                         count, count == 1 ? "administrator has" : "administrators have",
+                         buf_cstr(&names), count > NAMES_SHOWN_MAX ? " and others" : "");
+        mp_writer_init(&w, &x->warnings);
+        mp_put_array(&w, 1);
+        mp_put_str(&w, text);
+    }
+    buf_fini(&names);
+    return rc;
+}
+
+int fsm_mfa_policy_set(struct fsm_ctx *x, struct blob name)
+{
+    enum mfa_policy policy;
+    if (!mfa_policy_parse(name, &policy)) {
+        return fsm_refuse(x, -ERR_INVALID, WHY_NEW(mfa_policy_invalid),
+                          "--factors must be optional, privileged or required");
+    }
+    int rc = check_caller(x, policy);
+    if (rc != 0) {
+        return rc;
+    }
+    struct db_stmt *st = db_prepare(x->db, "UPDATE clusters SET mfa_policy = ?");
+    db_bind_opt(st, name);
+    rc = db_run(st);
+    if (rc != 0) {
+        return rc;
+    }
+    rc = fsm_audit_simple(x, "mfa_policy_changed", "cluster", x->cluster_id, "factors", name);
+    return rc != 0 ? rc : warn_of_missing_factors(x);
+}

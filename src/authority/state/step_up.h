@@ -1,0 +1,69 @@
+/* Step-up authentication: which commands need it, and for which users and devices it is required or waived. The authority that
+ * receives a request (api/confirm.c) and every authority that applies the command (touch.c) decide with these functions. */
+#ifndef RAP_AUTHORITY_STEP_UP_H
+#define RAP_AUTHORITY_STEP_UP_H
+
+#include "base/db.h"
+
+/* --- step_up.c: commands --- */
+
+/* Whether any command of this kind can need step-up authentication at this level. */
+bool step_up_applies_to_kind(unsigned level, uint64_t kind);
+/* Whether this command needs it. */
+int step_up_applies(struct db *db, unsigned level, uint64_t kind, const void *body, bool *ret);
+/* step_up_29.c */
+const struct when *step_up_rule_29(uint64_t kind);
+
+/* --- mfa_policy.c: users. Below level 30 the policy is MFA_OPTIONAL. --- */
+
+enum mfa_policy {
+    MFA_OPTIONAL,   /* a user without a factor is not asked for one */
+    MFA_PRIVILEGED, /* owners and platform administrators need a factor */
+    MFA_REQUIRED,   /* users with any role except organization_user need a factor */
+};
+bool mfa_policy_parse(struct blob name, enum mfa_policy *ret);
+
+/* SQL: the kinds of factor of a user, such as "passkey,password", "provider" or "service-account"; NULL if there is none. */
+#define MFA_FACTOR_OF(user)                                                                      \
+    "coalesce((SELECT group_concat(kind) FROM (SELECT DISTINCT kind FROM admin_factors WHERE"    \
+    " user_id = " user " AND kind IN ('passkey', 'password') ORDER BY kind)),"                   \
+    " (SELECT 'provider' FROM idp_people p JOIN idps i ON i.id = p.idp_id WHERE p.user_id = " user \
+    "), (SELECT 'service-account' FROM admin_login_codes WHERE user_id = " user " AND robot = 1))"
+
+struct mfa_status {
+    bool required;   /* the policy covers one of the user's roles */
+    bool has_factor; /* a passkey, a password or a linked provider account */
+    bool missing;    /* required, and the user has no factor and is not a service account */
+};
+int mfa_status_get(struct db *db, unsigned level, const char *user_id, struct mfa_status *ret);
+
+/* The refusal of a user whose factor is missing. Both arguments are the login. */
+#define MFA_MISSING_TEXT                                                                          \
+    "This cluster requires MFA, and user %s has no factor. Add one with `rap factor add password`" \
+    " within an hour of logging in with a one-time code. An administrator creates the code with"   \
+    " `rap user code %s`"
+
+/* --- device_trust.c: devices --- */
+
+#define ACCREDITATION_LIFE_MS (90LL * 24 * 3600 * 1000)
+#define KNOWN_NETWORK_LIFE_MS (30LL * 24 * 3600 * 1000)
+#define ENROLLMENT_WINDOW_MS (3600LL * 1000)
+
+/* The device that signed a request. */
+struct step_up_device {
+    struct blob key;
+    struct blob address; /* as the receiving authority reports it */
+    int64_t now_ms;
+};
+struct device_trust {
+    /* The device is accredited. If MFA is required of its user, the accreditation is also recent and the network is known. */
+    bool waives_step_up;
+    /* A one-time code bound the device within ENROLLMENT_WINDOW_MS, so it may add its user's first factor. */
+    bool may_enroll;
+};
+int device_trust_get(struct db *db, unsigned level, const struct step_up_device *device,
+                     bool mfa_required, struct device_trust *ret);
+/* Records the network of an accredited device whose sensitive request was accepted. Only for the state machine. */
+int device_trust_note_network(struct db *db, unsigned level, const struct step_up_device *device);
+
+#endif

@@ -1,0 +1,29 @@
+/* API requests against a state machine. A request takes the path that it takes on a leader: the API parses it, the command's row
+ * makes the command, and the state machine applies it with the user's signature. The checks of api/confirm.c are left out, so the
+ * state machine alone decides.
+ *
+ *     rc = fsm_request(w, &ana, "team.add", "dev", "{\"user\":\"ben\"}");
+ */
+#ifndef TESTS_LIB_FSM_REQUEST_H
+#define TESTS_LIB_FSM_REQUEST_H
+
+#include "lib/fsm_people.h"
+#include "wire/method.h"
+
+/* Whether fsm_request supports the method: it becomes a command, and needs neither the root key nor another node. */
+bool fsm_request_supports(const struct method *m);
+/* who NULL: the local socket. id fills the {id} of the path, and may end with a query. Returns the error of the parser, of the
+ * leader or of the state machine; only the last leaves a document in w->doc. */
+int fsm_request(struct fsm_world *w, const struct admin *who, const char *method, const char *id,
+                const char *json);
+/* The same from the local socket. It must succeed. */
+void fsm_request_must(struct fsm_world *w, const char *method, const char *id, const char *json_fmt,
+                      ...) PRINTF_LIKE(4, 5);
+
+/* Adds a password for the user. ret_password, which the caller frees, is set in either case. */
+int fsm_request_password(struct fsm_world *w, const struct admin *who,
+                         struct pki_key **ret_password);
+/* Asks for a lease on a resource, named as in the API, from the first authority. */
+int fsm_request_lease(struct fsm_world *w, const struct admin *who, const char *resource);
+
+#endif
