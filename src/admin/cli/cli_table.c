@@ -486,7 +486,7 @@ static const struct cli_cmd own[] = {
      "FILE is YAML or JSON. `name: hello`, `run: [/usr/bin/python3, -m, http.server, \"8600\"]` and `nodes: [n1]`, a line "
      "each, are a whole one: each named node runs it within seconds, keeps it running, and ends it when it is taken out. "
      "`nodes: all`, `role: R` and `group: G` name many. Also: image (a container), env, user, dir, restart (always, on-failure, never), stop, "
-     "ready, alive, limits (WORKLOADS has them). Several stand in one file with `---` between them; - is standard input. Exits 8 when "
+     "ready, alive, limits (see docs/workloads.md). Several stand in one file with `---` between them; - is standard input. Exits 8 when "
      "one does not run.",
      CLI_MUTATES | CLI_NO_WAIT | CLI_MORE | CLI_FIELDS, cli_run_workload_apply,
      {{"file", "F|-", "-f; the same", false, true}}},
