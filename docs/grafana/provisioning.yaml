@@ -1,4 +1,4 @@
-# Put beside Grafana's configuration, in provisioning/dashboards/, and rap.json into the folder it names.
+# Copy this file to Grafana's provisioning/dashboards/ folder, and rap.json to the path below.
 apiVersion: 1
 providers:
   - name: rap

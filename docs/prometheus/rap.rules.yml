@@ -1,4 +1,4 @@
-# Alerts on what `rap agent run --metrics` serves. The job is called "rap" in the scrape configuration:
+# Alerting rules for the metrics of `rap agent run --metrics`. They expect a scrape job named "rap":
 #   scrape_configs:
 #     - job_name: rap
 #       static_configs: [{targets: ["127.0.0.1:9464"]}]
@@ -12,8 +12,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.instance }}: a node's metrics cannot be read"
-          action: "rap status --check there; the daemon's last log line says why it ended"
+          summary: "{{ $labels.instance }}: the node's metrics cannot be scraped"
+          action: "Run rap status --check on the node. The last line of its log gives the reason for an exit."
       - alert: RapNotWatched
         expr: |
           absent(up{job="rap"})
@@ -21,8 +21,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "no node is watched: the scrape job {{ $labels.job }} has no targets"
-          action: "the scrape configuration of Prometheus: the head of this file has an example"
+          summary: "the scrape job {{ $labels.job }} has no targets"
+          action: "Check the Prometheus scrape configuration. The top of the rules file has an example."
       - alert: RapNoQuorum
         expr: |
           rap_raft_quorum == 0
@@ -30,8 +30,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.instance }}: this authority reaches no majority: nothing is decided through it"
-          action: "rap config show; docs/operate/backup-and-recovery.md"
+          summary: "{{ $labels.instance }}: the authority has no quorum and cannot commit changes"
+          action: "List the authorities with rap config show. See docs/operate/backup-and-recovery.md."
       - alert: RapTwoLeaders
         expr: |
           count by (cluster) (rap_raft_role{role="leader"} * on (instance) group_left (cluster) rap_node_info == 1) > 1
@@ -39,8 +39,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.cluster }}: more than one authority says that it leads"
-          action: "rap partition list; one of them is cut off or fenced"
+          summary: "{{ $labels.cluster }}: more than one authority claims to be the leader"
+          action: "Run rap partition list. One of the leaders is isolated or fenced."
       - alert: RapFenced
         expr: |
           rap_authority_state{state="fenced"} == 1
@@ -48,8 +48,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }}: the owner let the cluster go on without this authority"
-          action: "rap partition reports on the others, then rap partition merge"
+          summary: "{{ $labels.instance }}: the cluster was recovered without this authority"
+          action: "Run rap partition reports on another authority, and then rap partition merge."
       - alert: RapElections
         expr: |
           changes(rap_raft_term[10m]) > 3
@@ -57,8 +57,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }}: leaders change again and again"
-          action: "look at rap_raft_peer_in_contact, the network between authorities, and slow disks (rap_command_commit_seconds)"
+          summary: "{{ $labels.instance }}: leader elections are frequent"
+          action: "Check rap_raft_peer_in_contact, the network between authorities, and disk latency (rap_command_commit_seconds)."
       - alert: RapAuthorityBehind
         expr: |
           rap_raft_peer_lag_entries > 4096
@@ -66,8 +66,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }}: a member of the group is far behind the leader"
-          action: "rap authority list; is it down, or its disk slow?"
+          summary: "{{ $labels.instance }}: an authority lags far behind the leader"
+          action: "Run rap authority list. Check whether the authority is down or has a slow disk."
       - alert: RapAuthorityOutOfContact
         expr: |
           rap_raft_peer_in_contact == 0
@@ -75,8 +75,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }}: a member of the group is out of contact"
-          action: "rap partition list; rap doctor on that host"
+          summary: "{{ $labels.instance }}: an authority is unreachable"
+          action: "Run rap partition list, and rap doctor on the unreachable host."
       - alert: RapCommitSlow
         expr: |
           histogram_quantile(0.99, sum by (le, instance) (rate(rap_command_commit_seconds_bucket[5m]))) > 0.5
@@ -84,8 +84,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }}: one command of a hundred takes more than half a second"
-          action: "the disks of a majority, or the network between authorities"
+          summary: "{{ $labels.instance }}: the p99 commit latency exceeds 0.5 seconds"
+          action: "Check the disks of the authorities and the network between them."
       - alert: RapCertificateExpiring
         expr: |
           rap_certificate_expires_timestamp_seconds{certificate="leaf"} - time() < 5 * 86400
@@ -93,8 +93,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }}: a node's certificate ends within five days: it does not renew itself"
-          action: "rap doctor on that node"
+          summary: "{{ $labels.instance }}: the node's certificate expires within five days and has not been renewed"
+          action: "Run rap doctor on the node."
       - alert: RapCertificateAlarm
         expr: |
           max by (instance) (rap_certificate_alarms) > 0
@@ -102,8 +102,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }}: certificates of the cluster run out"
-          action: "rap trust show; docs/operate/certificates.md#certificate-expiry"
+          summary: "{{ $labels.instance }}: certificates of the cluster expire soon"
+          action: "Run rap trust show. See docs/operate/certificates.md#certificate-expiry."
       - alert: RapConfigStale
         expr: |
           rap_agent_config_expires_timestamp_seconds - time() < 6 * 3600
@@ -111,8 +111,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }}: a node has had no new configuration for most of a day"
-          action: "rap doctor on that node"
+          summary: "{{ $labels.instance }}: the node's signed configuration expires within six hours"
+          action: "Run rap doctor on the node."
       - alert: RapNodeCutOff
         expr: |
           rap_agent_connected == 0
@@ -120,8 +120,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }}: a node hears no authority"
-          action: "rap doctor on that node"
+          summary: "{{ $labels.instance }}: the node cannot reach any authority"
+          action: "Run rap doctor on the node."
       - alert: RapClockSkew
         expr: |
           abs(rap_agent_clock_ahead_seconds) > 60 or abs(rap_raft_clock_ahead_seconds) > 60
@@ -129,8 +129,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }}: a node's clock is more than a minute off"
-          action: "time synchronisation on that host; certificates depend on it"
+          summary: "{{ $labels.instance }}: the node's clock is off by more than a minute"
+          action: "Fix time synchronization on the host. Certificate validation depends on it."
       - alert: RapMirrorBehind
         expr: |
           rap_mirror_lag_seconds > 60
@@ -138,8 +138,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }}: PostgreSQL is behind the log"
-          action: "rap mirror status"
+          summary: "{{ $labels.instance }}: the PostgreSQL mirror lags by more than a minute"
+          action: "Run rap mirror status."
       - alert: RapMirrorAlarm
         expr: |
           rap_mirror_alarm == 1
@@ -147,8 +147,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.instance }}: PostgreSQL is not to be believed"
-          action: "rap mirror status; docs/operate/postgresql.md#mirror-alarms"
+          summary: "{{ $labels.instance }}: the PostgreSQL mirror has an alarm and cannot be trusted"
+          action: "Run rap mirror status. See docs/operate/postgresql.md#mirror-alarms."
       - alert: RapForgery
         expr: |
           rap_forgeries_reported > 0
@@ -156,8 +156,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.instance }}: a node was shown something that no majority signed"
-          action: "rap audit list --category security"
+          summary: "{{ $labels.instance }}: a node received data that no quorum has signed"
+          action: "Run rap audit list --category security."
       - alert: RapRefusals
         expr: |
           sum by (instance) (rate(rap_refusals_total[10m])) > 1
@@ -165,8 +165,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }}: peers or hosts are turned away all the time"
-          action: "rap audit list --category security"
+          summary: "{{ $labels.instance }}: peers or joining hosts are being refused continuously"
+          action: "Run rap audit list --category security."
       - alert: RapHandshakesFail
         expr: |
           rate(rap_fabric_handshakes_failed_total[10m]) > 5
@@ -174,8 +174,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }}: handshakes fail all the time"
-          action: "a wrong clock, a wrong pin, or somebody who tries; rap doctor"
+          summary: "{{ $labels.instance }}: handshakes are failing continuously"
+          action: "Run rap doctor. The cause is a wrong clock, a wrong root pin or an attack."
       - alert: RapRelayDrops
         expr: |
           sum by (instance, reason) (rate(rap_relay_dropped_total{reason=~"spoofed|no_role|loop|malformed"}[10m])) > 1
@@ -183,8 +183,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }}: a relay drops packets that should not exist"
-          action: "rap route list -o json there: who sends them?"
+          summary: "{{ $labels.instance }}: the relay is dropping invalid packets"
+          action: "Run rap route list -o json on the relay to find the sender."
       - alert: RapMemory
         expr: |
           process_resident_memory_bytes{job="rap"} > 2e9
@@ -192,8 +192,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }}: a node uses more than 2 GB"
-          action: "a large state (rap_state_bytes), or a fault of rap"
+          summary: "{{ $labels.instance }}: the node uses more than 2 GB of memory"
+          action: "Check rap_state_bytes. If the state is small, report a bug."
       - alert: RapFilesRunOut
         expr: |
           process_open_fds{job="rap"} / process_max_fds{job="rap"} > 0.8
@@ -201,8 +201,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }}: a node is about to run out of file descriptors"
-          action: "LimitNOFILE of its unit"
+          summary: "{{ $labels.instance }}: the node uses more than 80% of its file descriptors"
+          action: "Raise LimitNOFILE in the systemd unit."
       - alert: RapLoopBlocked
         expr: |
           rap_loop_turn_longest_seconds > 0.25
@@ -210,5 +210,5 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }}: a node's loop stands still for long"
-          action: "its CPU and disk; elections start at the election timeout"
+          summary: "{{ $labels.instance }}: the node's event loop was blocked for more than 0.25 seconds"
+          action: "Check the host's CPU and disk. A stall beyond the election timeout causes an election."

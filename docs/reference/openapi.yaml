@@ -4,23 +4,24 @@ info:
   version: 1.0.0
   license: {name: Apache-2.0, identifier: Apache-2.0}
   description: |
-    Served on `<data-dir>/rap.sock` (HTTP/1.1, mode 0600). Who is connected is told by the kernel: the
-    actor in the audit is `uid:N`. The command line is a client of this API.
+    The API is served on `<data-dir>/rap.sock` (HTTP/1.1, mode 0600). The kernel identifies the caller, whom the
+    audit log records as `uid:N`. Over HTTPS, requests are signed as described in api.md. The CLI is a client
+    of this API.
 
-    * **Reads** are linearizable; `?stale=true` answers from what this node knows, and is refused with
-      `no_quorum` as long as an authority has seen no majority since its start. `Rap-Index` is the
-      index of the log the answer reflects, `Rap-Last-Contact-Ms` how long ago the leader was heard.
-    * **Changes** take an `Idempotency-Key` (a UUID): the first answer is kept for 24 h and given again
-      for the same key. Without one the server makes one and a retry may do the thing twice.
-      `?dry_run=true` checks and describes without changing anything.
+    * **Reads** are linearizable. `?stale=true` reads the local copy, and fails with `no_quorum` until the
+      authority has reached a quorum once since it started. `Rap-Index` is the log index that the response
+      reflects. `Rap-Last-Contact-Ms` is the time since the last contact with the leader.
+    * **Changes** take an `Idempotency-Key` (a UUID). The first response is stored for 24 h and returned again
+      for the same key. Without a key the server generates one, so a retry may repeat the change.
+      `?dry_run=true` validates and describes a change without making it.
     * **Errors** are RFC 9457 problems with a stable `code`. Most refusals also have a stable `reason`, which is
-      more specific. The wording of `detail` may change in any release. 503 has `Retry-After`: nothing is queued, ask
-      again with the same key. `no_quorum`, and `timeout` (504) where a majority is there and the request's own
-      time was too short, add `epoch`, `term`, `seen`, `needed`, `outcome`;
-      `split_not_ready` adds `gaps`, each with `gap`, `subject`, `detail`.
-    * Unknown members, unknown query parameters and duplicate members are refused, not ignored.
-    * Bodies are at most 1 MiB; a whole request must arrive within 15 s.
-    * `x-right` is the least role that is enough. Who administers by the local socket has all of them.
+      more specific. The wording of `detail` may change in any release. Status 503 has `Retry-After`: the
+      request was not queued, so repeat it with the same key. `timeout` (504) means that there is a quorum but
+      the request's deadline passed. `no_quorum` and `timeout` add `epoch`, `term`, `seen`, `needed` and
+      `outcome`. `split_not_ready` adds `gaps`, each with `gap`, `subject` and `detail`.
+    * Unknown fields, unknown query parameters and duplicate fields are refused, not ignored.
+    * A body has at most 1 MiB, and the whole request must arrive within 15 s.
+    * `x-right` is the lowest role that may call an operation. Callers on the local socket have all roles.
 servers:
   - url: http://localhost
     description: over the UNIX socket, e.g. `curl --unix-socket /var/lib/rap/rap.sock http://localhost/v1/status`

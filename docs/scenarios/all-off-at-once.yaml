@@ -1,5 +1,5 @@
-# The power fails: every authority is killed at the same moment, and stays away for ten seconds.
-# Needs services that are started again, as `rap init` and `rap join` leave them.
+# A power failure: all authorities are killed at once, and stay offline for ten seconds.
+# Requires a supervisor that restarts them, such as the packaged systemd service.
 name: all off at once
 steps:
   - inject: kill

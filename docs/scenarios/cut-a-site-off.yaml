@@ -1,4 +1,4 @@
-# This host stands alone. It refuses to decide, and says so; what was decided elsewhere is there afterwards.
+# This authority is isolated. It refuses writes, and afterwards has the writes that the others committed.
 name: cut a site off
 steps:
   - inject: partition

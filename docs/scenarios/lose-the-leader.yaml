@@ -1,4 +1,4 @@
-# The leader is cut off from everybody. The others decide without it, and it comes back by itself.
+# The leader is isolated. The others elect a new leader, and the old one rejoins automatically.
 name: lose the leader
 steps:
   - leader: elsewhere

@@ -1,4 +1,4 @@
-# The leader hears everybody, and nobody hears the leader: the unkindest cut, for it sees nothing wrong.
+# The leader's outgoing packets are lost. It still receives packets, so the failure is hard for it to detect.
 name: one-way link
 steps:
   - leader: elsewhere

@@ -1,4 +1,4 @@
-# What is open between two nodes waits while the link is gone, and goes on.
+# A stream between two nodes waits during a link failure, and then resumes.
 # Needs test traffic: rap mesh set --synthetic on
 name: streams survive
 steps:
