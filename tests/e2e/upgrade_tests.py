@@ -255,10 +255,9 @@ def test_upgrade_holds_new_features_back_until_the_last_authority(env):
             asked.refused(FAILED, "unsupported", "team", "list")
             r = asked.refused(FAILED, "unsupported", "workload", "stop", "worker")
             expect("every authority" in r.err, "other methods are refused likewise", r)
-    # An older leader reads only the fields that it knows, so it must not receive a request that has a newer one.
     r = c.a1.cli("vpn", "create", "lab", "--network", "10.30.0.0/16", "--node", "a1", "--address", "10.30.0.4",
                  "--nat", "off")
-    expect(r.rc == FAILED and re.search(r"nat needs \d+", r.out + r.err), "a newer option waits for the level", r)
+    expect(r.rc == FAILED and "has no vpn.create: upgrade every authority" in r.err, "a subnet waits for the upgrade", r)
     upgrade(c.a3)
     wait_for_the_level(c.a1)
     c.a1.ok("team", "create", "dev")
