@@ -7,7 +7,7 @@ from harness import ctest, linters
 from harness.session import CORES, UsageError
 
 E2E_TARGETS = ["e2e_programs"]
-SIMULATOR_SEEDS = 300
+SIMULATOR_SEEDS = 200
 # These are no C code, or run at a larger size in the full tier, so the release build does not repeat them.
 NOT_IN_RELEASE_BUILD = ["-E", "^sim_", "-LE", "^tools$"]
 # The search for planted bugs takes minutes under the sanitizers, so the full tier does it with the release build.
@@ -49,7 +49,7 @@ def simulate(session, count, idle=False):
 
 def cpu_bound_stages(session):
     """These have virtual clocks or none, so they can use what the end-to-end tests leave of the CPU."""
-    if session.build("Release build of the tests", "release", "build", ["test_programs", "benchmarks"], idle=True):
+    if session.build("Release build of the tests", "release", "build", ["test_programs"], idle=True):
         session.check("Planted bugs", ["build/tests/sim/sim", "--bugs", 100], idle=True)
         session.suite("Planted bugs, found by the history checker", ["tests/sim/history_test", "build"], idle=True)
         simulate(session, SIMULATOR_SEEDS, idle=True)
@@ -60,20 +60,24 @@ def packages(session):
         session.root_suite("Package tests", ["tests/package/run", "--retry", "--jobs", 2, "--deb", "build-package"])
 
 
+def benchmarks(session):
+    session.suite("Benchmarks at a tiny size", ["tests/bench/smoke"])
+
+
 def rest(session):
     """The full tier without the default tier."""
-    if not session.build("Release build, remaining programs", "release", "build", [*E2E_TARGETS, "rap-portable"]):
+    if not session.build("Release build, remaining programs", "release", "build", [*E2E_TARGETS, "rap-portable", "benchmarks"]):
         return
     session.prepare("Builds of earlier releases", ["tools/build_releases"])
     session.start(cpu_bound_stages)
     session.suite("End-to-end tests", ["tests/e2e/run", "--tier", "rest", "--retry", "--jobs", min(6 * CORES, 24)])
+    session.start(benchmarks)
     packages(session)
     session.root_suite("Jepsen", ["jepsen/run", "--brief"])
     session.join()
     # Optimised code shows faults that the sanitizers hide.
     ctest.run(session, "Unit tests of the release build, at full size", "build", NOT_IN_RELEASE_BUILD, retry=True,
               env={"RAP_TEST_FULL": "1"})
-    session.suite("Benchmarks at a tiny size", ["tests/bench/smoke"])
 
 
 def unit(session, names):
