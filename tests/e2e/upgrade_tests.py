@@ -264,3 +264,12 @@ def test_upgrade_holds_new_features_back_until_the_last_authority(env):
     expect(begin(c, NewCluster(env, "n1"))["status"] == "open", "an upgraded cluster can be split")
     c.settle()
     c.one_digest()
+
+
+def test_upgrade_sends_no_newer_option_to_an_older_leader(env):
+    """An older leader reads only the fields that it knows, so it would report success and ignore the option."""
+    c = old_cluster(env, "c5a8116a", authorities=3, nodes=0)
+    upgrade(c.a1)
+    make_leader(c, c.a3)
+    r = c.a1.cli("cluster", "update", "--factors", "required")
+    expect(r.rc == FAILED and re.search(r"factors needs \d+", r.out + r.err), "a newer option waits for the level", r)
