@@ -7,3 +7,8 @@ SELECT 1;
 -- that maps each network to the time of its last use.
 ALTER TABLE clusters ADD COLUMN mfa_policy TEXT;
 ALTER TABLE admin_devices ADD COLUMN known_networks TEXT;
+
+-- Tenant isolation.
+ALTER TABLE admin_users ADD COLUMN disabled_by_delegate INTEGER; -- 1: an organization administrator disabled the user
+ALTER TABLE admin_users ADD COLUMN quota_organization_id TEXT;   -- the organization whose administrator created the user
+ALTER TABLE admin_devices ADD COLUMN named_after_host INTEGER;   -- 1: the device has the name of the host that it logged in on

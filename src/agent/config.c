@@ -22,6 +22,12 @@ void config_iter_peers(struct config_iter *it, const struct config_body *b)
     it->then[1] = b->keepers;
 }
 
+void config_iter_relays(struct config_iter *it, const struct config_body *b)
+{
+    config_iter_init(it, b->relays);
+    it->then[0] = b->organization_relays;
+}
+
 static int next_bin(struct config_iter *it, struct blob *ret)
 {
     for (size_t i = 0; it->left == 0 && i < ARRAY_SIZE(it->then); i++) {

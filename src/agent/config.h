@@ -95,6 +95,8 @@ struct config_iter {
 void config_iter_init(struct config_iter *it, struct mp_list list);
 /* Over all whose address this node is told beside relays and authorities. */
 void config_iter_peers(struct config_iter *it, const struct config_body *b);
+/* Over the relays for all nodes, and then those of organizations. */
+void config_iter_relays(struct config_iter *it, const struct config_body *b);
 int config_next(struct config_iter *it, const struct msg_desc *kind, void *ret);
 /* The next item of a list of fingerprints, such as revocations or retired_issuers. */
 int config_next_fingerprint(struct config_iter *it, const uint8_t **ret);

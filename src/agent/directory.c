@@ -138,7 +138,7 @@ static bool lists_peer(const struct config *cfg, const struct uuid *id, struct b
             return true;
         }
     }
-    config_iter_init(&it, cfg->body.relays);
+    config_iter_relays(&it, &cfg->body);
     while (config_next(&it, &config_relay_desc, &relay) == 1) {
         if (uuid_equal(&relay.node_id, id)) {
             *ret_address = relay.address;
@@ -173,7 +173,7 @@ void directory_apply(struct agent *a, const struct config *old)
     while (config_next(&it, &config_peer_desc, &peer) == 1) {
         set_peer(a, &peer.node_id, peer.address);
     }
-    config_iter_init(&it, a->in_force->body.relays);
+    config_iter_relays(&it, &a->in_force->body);
     while (config_next(&it, &config_relay_desc, &relay) == 1) {
         set_peer(a, &relay.node_id, relay.address);
     }
@@ -188,7 +188,7 @@ void directory_apply(struct agent *a, const struct config *old)
     while (config_next(&it, &config_peer_desc, &peer) == 1) {
         forget_peer(a, &peer.node_id);
     }
-    config_iter_init(&it, old->body.relays);
+    config_iter_relays(&it, &old->body);
     while (config_next(&it, &config_relay_desc, &relay) == 1) {
         forget_peer(a, &relay.node_id);
     }

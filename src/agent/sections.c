@@ -19,6 +19,7 @@ const struct config_section config_sections[] = {
     ROWS(lease_peers, config_peer),
     ROWS(keepers, config_peer),
     ROWS(relays, config_relay),
+    ROWS(organization_relays, config_relay),
     ROWS(leases, config_lease),
     ROWS(workspaces, config_workspace),
     ROWS(qos, config_qos),

@@ -178,12 +178,14 @@ struct op_prepared {
     struct buf extra; /* document merged into the answer, or empty */
     struct buf more;  /* document merged into a refusal by the preparation, or empty */
 };
+struct person_who;
 struct op_input {
     struct blob args;
     const char *method;
     const char *actor_kind;
     const char *actor_id;
-    bool signed_by_actor; /* a person, whose signature this authority has seen */
+    const struct person_who *who; /* NULL: the caller is not a tenant */
+    bool signed_by_actor;         /* a person, whose signature this authority has seen */
 };
 /* The refusal of a method that this program has never heard of; by it a member knows a leader that is older. */
 #define NO_METHOD_TEXT "no method "

@@ -1,5 +1,6 @@
 #include "base/db.h"
 
+#include "base/buf.h"
 #include "base/db_pages.h"
 #include "base/disk_fault.h"
 #include "base/file.h"
@@ -32,6 +33,7 @@ struct db {
     int checkpoint_pages;
     bool durable;
     int fault; /* errno of the injected fault that the last statement met; 0: none */
+    const struct db_view *view; /* NULL: none */
     struct db_stmt *stmts;
     struct {
         const char *sql;
@@ -78,6 +80,15 @@ static void configure(void)
     db_pages_install();
 }
 
+static void view_allows(sqlite3_context *context, int count, sqlite3_value **values)
+{
+    const struct db *db = sqlite3_user_data(context);
+    const char *text = (const char *)sqlite3_value_text(values[0]);
+    CHECK(count == 1);
+    sqlite3_result_int(context,
+                       db->view != NULL && text != NULL && db->view->allows(db->view, text));
+}
+
 int db_open(const char *path, enum db_kind kind, struct db **ret, struct errmsg *em)
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
@@ -107,6 +118,8 @@ int db_open(const char *path, enum db_kind kind, struct db **ret, struct errmsg 
         goto out;
     }
     (void)sqlite3_extended_result_codes(db->raw, 1);
+    CHECK(sqlite3_create_function(db->raw, "view_allows", 1, SQLITE_UTF8 | SQLITE_DIRECTONLY, db,
+                                  view_allows, NULL, NULL) == SQLITE_OK);
     rc = db_exec(db, kind == DB_MEMORY ? memory_pragmas : durable_pragmas, em);
     if (rc != 0) {
         errmsg_wrap(em, rc, "%s", kind == DB_MEMORY ? "memory database" : path);
@@ -197,7 +210,7 @@ static struct db_stmt *find_stmt(struct db *db, const char *sql)
     return st;
 }
 
-struct db_stmt *db_prepare(struct db *db, const char *sql)
+static struct db_stmt *prepare_cached(struct db *db, const char *sql)
 {
     struct db_stmt *st = find_stmt(db, sql);
     if (st == NULL) {
@@ -220,6 +233,26 @@ struct db_stmt *db_prepare(struct db *db, const char *sql)
     st->in_use = true;
     st->bound = 0;
     return st;
+}
+
+struct db_stmt *db_prepare(struct db *db, const char *sql)
+{
+    struct buf rewritten;
+    if (db->view == NULL) {
+        return prepare_cached(db, sql);
+    }
+    buf_init(&rewritten, SIZE_MAX);
+    db->view->rewrite(db->view, sql, &rewritten);
+    struct db_stmt *st = prepare_cached(db, buf_cstr(&rewritten));
+    buf_fini(&rewritten);
+    return st;
+}
+
+const struct db_view *db_set_view(struct db *db, const struct db_view *view)
+{
+    const struct db_view *before = db->view;
+    db->view = view;
+    return before;
 }
 
 static int next_param(struct db_stmt *st)

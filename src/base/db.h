@@ -48,6 +48,16 @@ void db_checkpoint_every(struct db *db, int pages);
 void db_hurry(struct db *db, bool on);
 #define DB_JOURNAL "-wal"
 
+/* A view restricts what statements read. db_prepare passes every statement through `rewrite`, and the rewritten SQL may call
+ * view_allows(text), which is false for NULL. */
+struct buf;
+struct db_view {
+    void (*rewrite)(const struct db_view *v, const char *sql, struct buf *out);
+    bool (*allows)(const struct db_view *v, const char *text);
+};
+/* Activates the view, or none if it is NULL. Returns the view that was active before. */
+const struct db_view *db_set_view(struct db *db, const struct db_view *view);
+
 /* The statement for this text, kept by the db (looked up by content). It must not be in use: one
  * db_prepare, then db_done before the next db_prepare of the same text. */
 struct db_stmt *db_prepare(struct db *db, const char *sql);

@@ -328,8 +328,8 @@ static void put_mesh(struct mp_writer *w, struct mp_doc *doc, const struct confi
     put_text(w, &item, "region", mesh.own.region);
     mp_doc_end(w, &item);
     mp_doc_key(w, doc, "relays");
-    mp_put_array(w, cfg->body.relays.count);
-    config_iter_init(&it, cfg->body.relays);
+    mp_put_array(w, cfg->body.relays.count + cfg->body.organization_relays.count);
+    config_iter_relays(&it, &cfg->body);
     while (config_next(&it, &config_relay_desc, &relay) == 1) {
         mp_doc_begin(w, &item);
         mp_doc_uuid(w, &item, "node_id", &relay.node_id);

@@ -81,6 +81,11 @@
 #define DEVICES_MAX 64           /* of a user: then the oldest makes room */
 #define DEVICES_MAX_BEFORE_29 16
 #define GRANTS_MAX 20000         /* of a cluster */
+/* Quotas of one organization. */
+#define ORGANIZATION_USERS_MAX 1000
+#define ORGANIZATION_GRANTS_MAX 2000
+#define ORGANIZATION_CODES_MAX 2000
+#define ORGANIZATION_REVOKED_DEVICES_MAX 2000
 #define GRANT_HOURS_MAX_BYTES 48
 #define SSH_LOGIN_MAX_BYTES 32   /* a user of a host */
 #define SSH_LOGINS_MAX_BYTES 128 /* "dev,root": of one grant */

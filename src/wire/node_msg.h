@@ -206,6 +206,7 @@ MSG_DECLARE(op_request, OP_REQUEST_FIELDS)
     X(T, 48, LIST, keepers, KEEPERS_MAX, 0)    /* of bin: config_peer: who have its newest configuration (wire/messages/copy_msg.h) */ \
     X(T, 49, BIN, release, CONFIG_RELEASE_MAX, 0) /* config_release */ \
     X(T, 52, LIST, workspaces, WORKSPACE_KINDS, 0) /* of bin: config_workspace (wire/nouns/workspace.h) */ \
+    X(T, 53, LIST, organization_relays, RELAYS_MAX, 0) /* of bin: config_relay that serves one organization */ \
     X(T, 64, LIST, relays, RELAYS_MAX, 0)      /* of bin: config_relay */   \
     X(T, 72, I64, leaf_life_ms, 0, 0)          /* of an authority's own certificate; 0: the default */ \
     X(T, 73, LIST, disabled_keys, 20000, 0)    /* of bin 32: members that are disabled */ \

@@ -9,7 +9,7 @@ import subprocess
 import time
 import uuid
 
-from lib import DENIED, OK, clean_env, expect, free_port, items, parse_json, wait_until, Result
+from lib import DENIED, NOT_FOUND, OK, clean_env, expect, free_port, items, parse_json, wait_until, Result
 from netns import NetCluster
 
 PORT = 7443
@@ -147,9 +147,10 @@ def test_who_administers_an_organization_sees_and_changes_what_is_its_own(env):
     boss.ok("grant", "create", "--user", "clerk-north", "--resource", "db-north")
     boss.ok("user", "disable", "clerk-north")
     resource, = [r["id"] for r in items(c.a1.cli("resource", "list")) if r["name"] == "db-south"]
-    for what in (("grant", "create", "--user", "clerk-north", "--resource", resource), ("node", "list"),
-                 ("user", "disable", "clerk-south"), ("token", "create"), ("audit", "list"),
-                 ("user", "role", "add", "clerk-north", "auditor")):
+    for what in (("grant", "create", "--user", "clerk-north", "--resource", resource), ("user", "disable", "clerk-south")):
+        refused = boss.rap(*what)
+        expect(refused.rc == NOT_FOUND, f"{what} refers to an object outside the organization", refused)
+    for what in (("node", "list"), ("token", "create"), ("audit", "list"), ("user", "role", "add", "clerk-north", "auditor")):
         refused = boss.rap(*what)
         expect(refused.rc == DENIED, f"{what} is not theirs", refused)
 

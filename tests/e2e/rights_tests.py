@@ -172,6 +172,8 @@ class Asked(Browser):
         if status < 400:
             return not m.lists or m.noun not in things.of or things.of[m.noun][place] in text
         code = json.loads(text)["code"]
+        if m.name == "user.role_remove" and json.loads(text).get("reason") == "user_not_found":
+            return False
         return code != "denied" and (code != "not_found" or NOT_THERE in target or m.name in FINDS_NOTHING)
 
     def cannot_tell(self, m, things):

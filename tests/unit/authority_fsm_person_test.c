@@ -285,8 +285,8 @@ static void test_a_request_of_somebody_who_reads_becomes_no_decision(void **stat
 static int give(struct fsm_world *w, const struct admin *a, const struct admin *to,
                 const char *role, const char *organization)
 {
-    char target[128], json[256];
-    (void)snprintf(target, sizeof target, "/v1/users/%s/roles", to->login);
+    char target[128], json[256], id[UUID_TEXT_MAX];
+    (void)snprintf(target, sizeof target, "/v1/users/%s/roles", fsm_id(&to->user, id));
     (void)snprintf(json, sizeof json, "{\"role\":\"%s\",\"organization_id\":\"%s\"}", role,
                    organization);
     return as_admin(w, a, target, json, CMD_USER_ROLE,
@@ -300,10 +300,10 @@ static int give(struct fsm_world *w, const struct admin *a, const struct admin *
 static int code(struct fsm_world *w, const struct admin *a, const struct admin *of)
 {
     uint8_t hash[32];
-    char target[128], json[256], hex[65];
+    char target[128], json[256], hex[65], id[UUID_TEXT_MAX];
     fsm_fake_token(++w->next_request, hash);
     (void)fsm_hex(blob_of(hash, sizeof hash), hex);
-    (void)snprintf(target, sizeof target, "/v1/users/%s/code", of->login);
+    (void)snprintf(target, sizeof target, "/v1/users/%s/code", fsm_id(&of->user, id));
     (void)snprintf(json, sizeof json, "{\"ttl\":\"1h\",\"code_hash\":\"%s\"}", hex);
     return as_admin(w, a, target, json, CMD_USER_CODE,
                     &(struct user_code){.user_id = of->user,

@@ -73,7 +73,7 @@ static void test_people_confirm_what_is_written(void **state)
 }
 
 /* What a member of an answer comes out as when it goes to people of one organization. */
-static bool is_told(const char *key, size_t len)
+static bool is_told(const struct method *m, const char *key, size_t len)
 {
     struct buf doc, out;
     struct mp_writer w;
@@ -81,15 +81,44 @@ static bool is_told(const char *key, size_t len)
     buf_init(&doc, 256);
     buf_init(&out, 256);
     mp_writer_init(&w, &doc);
-    mp_put_map(&w, 1);
+    mp_put_map(&w, 2);
     mp_put_strn(&w, key, len);
     mp_put_str(&w, "x");
-    assert_int_equal(person_hide(buf_blob(&doc), &out), 0);
+    mp_put_str(&w, "subject_name"); /* subject_id is visible only beside it */
+    mp_put_str(&w, "x");
+    assert_int_equal(tenant_filter_answer(m, LEVEL_30, buf_blob(&doc), &out), 0);
     (void)snprintf(name, sizeof name, "%.*s", (int)len, key);
     const bool told = mp_find(buf_blob(&out), name).len > 1;
     buf_fini(&doc);
     buf_fini(&out);
     return told;
+}
+
+/* These methods describe the caller's own login. The node answers them itself, without the filter. */
+static bool is_answered_locally(const struct method *m)
+{
+    static const struct method *const local[] = {
+        METHOD(live, show),
+        METHOD(ready, show),
+#define HERE(noun, verb, ...) METHOD(noun, verb),
+#include "wire/method_rows.h"
+    };
+    for (size_t i = 0; i < ARRAY_SIZE(local); i++) {
+        if (local[i] == m) {
+            assert_int_equal(m->right, RIGHT_SELF);
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Every method is checked, including those that have no list of fields yet. */
+static void test_an_unlisted_field_is_hidden_from_tenants(void **state)
+{
+    (void)state;
+    for (const struct method *m = methods; m->name != NULL; m++) {
+        assert_false(is_told(m, "new_field", strlen("new_field")));
+    }
 }
 
 /* A new member of an answer is told to nobody in an organization unseen: it changes this file. */
@@ -101,14 +130,14 @@ static void test_organizations_are_told_what_is_written(void **state)
     for (const struct method *r = methods; r->name != NULL; r++) {
         bool reads;
         const enum method_right needed = method_right_of(r, &reads);
-        if (!right_allows(RIGHT_ORGANIZATION_ADMIN, needed, reads)) {
+        if (!right_allows(RIGHT_ORGANIZATION_ADMIN, needed, reads) || is_answered_locally(r)) {
             continue;
         }
         buf_addf(&now, "%s", r->name);
         for (const struct method_col *c = method_answer(r); c != NULL && c->key != NULL; c++) {
             for (const char *key = c->key; *key != '\0'; key += strspn(key, " |")) {
                 const size_t len = strcspn(key, " |");
-                buf_addf(&now, " %s%.*s", is_told(key, len) ? "" : "-", (int)len, key);
+                buf_addf(&now, " %s%.*s", is_told(r, key, len) ? "" : "-", (int)len, key);
                 key += len;
             }
         }
@@ -150,6 +179,7 @@ int main(void)
         cmocka_unit_test(test_roles_may_what_is_written),
         cmocka_unit_test(test_people_confirm_what_is_written),
         cmocka_unit_test(test_organizations_are_told_what_is_written),
+        cmocka_unit_test(test_an_unlisted_field_is_hidden_from_tenants),
         cmocka_unit_test(test_no_role_changes_more_than_its_own),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

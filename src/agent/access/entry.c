@@ -69,7 +69,8 @@ static void refuse(struct client *c, int rc, const char *detail)
 {
     answer(c, &(struct access_answer){.error = (uint64_t)-rc,
                                       .detail = blob_str(detail[0] == '\0' ? err_text(rc) : detail),
-                                      .lease_id = c->lease_id});
+                                      .lease_id = c->lease_id,
+                                      .resource = blob_str(c->resource)});
     end(c);
 }
 
@@ -88,6 +89,36 @@ static int take_answer(struct client *c, struct blob frame)
     return rc;
 }
 
+/* Appends the first frame for the client, with the name of the resource as this node knows it. The serving node may belong to
+ * another organization, so it has no say in that name. */
+static void put_named_answer(const struct client *c, struct blob frame, struct buf *out)
+{
+    struct access_answer m;
+    if (msg_decode(&access_answer_desc, MSG_LENIENT, frame, &m) != 0) {
+        buf_add(out, frame.data, frame.len);
+        return;
+    }
+    m.resource = blob_str(c->resource);
+    msg_encode(&access_answer_desc, &m, out);
+}
+
+/* Passes a frame of the serving node on to the client. -ERR_BUSY: a copy is in `keep`, unless that is NULL. */
+static int send_to_client(struct client *c, struct blob frame, bool first, struct buf *keep)
+{
+    struct buf named;
+    buf_init(&named, 2 * (size_t)RPC_FRAME_MAX);
+    if (first) {
+        put_named_answer(c, frame, &named);
+        frame = buf_blob(&named);
+    }
+    int rc = frame_pipe_send(&c->pipe, frame);
+    if (rc == -ERR_BUSY && keep != NULL) {
+        buf_add(keep, frame.data, frame.len);
+    }
+    buf_fini(&named);
+    return rc;
+}
+
 /* Else it is a stream that began by a lease that was over, and keeps the way there warm until there is another lease. */
 static bool is_at_egress(const struct client *c)
 {
@@ -100,7 +131,8 @@ static void on_stream_frame(struct fabric_stream *s, void *data, struct blob fra
     if (!is_at_egress(c)) {
         return;
     }
-    int refused = c->state == CL_OPENING ? take_answer(c, frame) : 0;
+    const bool first = c->state == CL_OPENING;
+    int refused = first ? take_answer(c, frame) : 0;
     if (refused == -ERR_LEASE_ENDED && ask_anew(c)) {
         return;
     }
@@ -109,9 +141,8 @@ static void on_stream_frame(struct fabric_stream *s, void *data, struct blob fra
         open_next(c);
         return;
     }
-    int rc = frame_pipe_send(&c->pipe, frame);
+    int rc = send_to_client(c, frame, first, &c->back);
     if (rc == -ERR_BUSY) {
-        buf_add(&c->back, frame.data, frame.len);
         fabric_stream_pause(s, true);
     } else if (rc != 0 || refused != 0) {
         end(c);
@@ -146,10 +177,11 @@ static void on_stream_drained(struct fabric_stream *s, void *data)
 static int link_send(void *data, struct blob frame)
 {
     struct client *c = data;
-    if (c->state == CL_OPENING) {
+    const bool first = c->state == CL_OPENING;
+    if (first) {
         (void)take_answer(c, frame); /* link_close follows a refusal */
     }
-    return frame_pipe_send(&c->pipe, frame);
+    return send_to_client(c, frame, first, NULL);
 }
 
 static void link_close(void *data)
@@ -212,6 +244,9 @@ static void open_with(struct client *c, const struct config_lease *l)
     struct buf out;
     struct uuid egress;
     CHECK(msg_decode(&access_request_desc, MSG_LENIENT, buf_blob(&c->request), &rq) == 0);
+    (void)snprintf(c->resource, sizeof c->resource, "%.*s%s%.*s", (int)l->organization_id.len,
+                   (const char *)l->organization_id.data, l->organization_id.len > 0 ? "/" : "",
+                   (int)l->resource_name.len, (const char *)l->resource_name.data);
     const char *record = lease_record(l, &rq, c->uid);
     if (record != NULL) {
         refuse(c, -ERR_RECORDED, record);

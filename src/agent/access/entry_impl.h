@@ -17,11 +17,12 @@ struct client {
     struct buf held;    /* a frame that the stream had no room for */
     struct buf back;    /* a frame that the client had no room for */
     struct uuid lease_id;
-    struct access_link link;      /* of the two ways to an egress node: */
-    struct fabric_stream *stream; /* another one: */
-    struct uuid egress;           /* or */
-    struct way *way;              /* this one */
-    uint32_t tries;               /* egress nodes that did not answer */
+    char resource[RESOURCE_TEXT_MAX + 1]; /* the lease's NAME or ORG/NAME; "": no lease yet */
+    struct access_link link;              /* of the two ways to an egress node: */
+    struct fabric_stream *stream;         /* another one: */
+    struct uuid egress;                   /* or */
+    struct way *way;                      /* this one */
+    uint32_t tries;                       /* egress nodes that did not answer */
     bool network; /* any of its nodes may be needed at once, and the client has pauses of its own */
     bool has_next; /* of a network: another node tells who leads there, should this one refuse */
     bool asked;    /* for a lease: once is enough */

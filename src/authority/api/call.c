@@ -409,12 +409,9 @@ void call_execute(struct pending_call *pc, const char *method, const struct blob
     if (answer_known_join(pc) || call_answer_again(pc)) {
         return;
     }
-    struct op_input in = {
-        .args = args != NULL ? *args : buf_blob(&pc->args),
-        .method = method,
-        .actor_kind = pc->actor_kind,
-        .actor_id = pc->actor_id,
-    };
+    struct op_input in = call_input(pc);
+    in.args = args != NULL ? *args : in.args;
+    in.method = method;
     call_begin_prepared(&pc->prep);
     int rc = op_prepare(a, &in, &pc->prep, &em);
     if (rc != 0) {

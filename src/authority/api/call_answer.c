@@ -31,65 +31,51 @@ static void release(struct pending_call *pc)
     free(pc);
 }
 
-static void answer_hidden(struct pending_call *pc, struct blob all)
+static void answer_tenant(struct pending_call *pc, struct blob all)
 {
     struct buf doc;
+    const struct method *m = method_find(pc->method);
     buf_init(&doc, CALL_DOC_MAX);
-    const int rc = person_hide(all, &doc);
+    const int rc = m == NULL ? -ERR_DENIED
+                             : tenant_filter_answer(m, fsm_level(pc->a->fsm), all, &doc);
     pc->cb(pc->data, rc, rc == 0 ? buf_blob(&doc) : blob_of(NULL, 0));
-    buf_wipe(&doc);
-}
-
-/* Commands answer with all that the state has of them. */
-static void answer_changed_user(struct pending_call *pc, struct blob user)
-{
-    struct buf doc;
-    struct mp_writer w;
-    buf_init(&doc, CALL_DOC_MAX);
-    mp_writer_init(&w, &doc);
-    person_put_user(pc->a, &pc->who, user, &w);
-    answer_hidden(pc, buf_blob(&doc));
     buf_wipe(&doc);
 }
 
 void call_answer(struct pending_call *pc, int rc, struct blob doc)
 {
-    /* The leader has told what is theirs already, and knows more than we. */
-    const bool theirs = pc->who.scoped && pc->state != CALL_FORWARDED && !pc->reads &&
-                        strncmp(pc->method, "user.", 5) == 0;
     CHECK(!pc->answered);
     split_try_note(pc, rc, doc);
     LIST_REMOVE(pc, link); /* what is still outstanding may come back when the authority is gone */
     pc->answered = true;
     pc->state = CALL_DONE;
-    if (rc == 0 && theirs) {
-        answer_changed_user(pc, doc);
-    } else if (rc == 0 && pc->who.scoped) {
-        answer_hidden(pc, doc);
+    if (rc == 0 && pc->who.scoped) {
+        answer_tenant(pc, doc);
     } else {
         pc->cb(pc->data, rc, doc);
     }
     release(pc);
 }
 
-static struct op_input input_of(const struct pending_call *pc)
+struct op_input call_input(const struct pending_call *pc)
 {
     return (struct op_input){.args = buf_blob(&pc->args),
                              .method = pc->method,
                              .actor_kind = pc->actor_kind,
-                             .actor_id = pc->actor_id};
+                             .actor_id = pc->actor_id,
+                             .who = pc->who.scoped ? &pc->who : NULL};
 }
 
 int call_prepare(struct pending_call *pc, struct errmsg *em)
 {
-    const struct op_input in = input_of(pc);
+    const struct op_input in = call_input(pc);
     call_begin_prepared(&pc->prep);
     return op_prepare(pc->a, &in, &pc->prep, em);
 }
 
 void call_note_refused(struct pending_call *pc, int rc, const char *detail)
 {
-    const struct op_input in = input_of(pc);
+    const struct op_input in = call_input(pc);
     if (!pc->dry_run) {
         refused_call(pc->a, &in, pc->kind, rc, detail);
     }
@@ -100,17 +86,13 @@ void call_answer_text(struct pending_call *pc, int rc, const struct errmsg *em)
     struct buf doc;
     struct mp_writer w;
     struct mp_doc d;
-    struct errmsg told = *em;
     call_note_refused(pc, rc, em->text);
-    if (rc == -ERR_NOT_FOUND && pc->who.scoped) {
-        person_forget_meant(told.text);
-    }
     buf_init(&doc, CALL_DOC_MAX);
     mp_writer_init(&w, &doc);
     mp_doc_begin(&w, &d);
-    mp_doc_str(&w, &d, "detail", told.text[0] != '\0' ? told.text : err_text(rc));
-    if (told.reason[0] != '\0') {
-        mp_doc_str(&w, &d, "reason", told.reason);
+    mp_doc_str(&w, &d, "detail", em->text[0] != '\0' ? em->text : err_text(rc));
+    if (em->reason[0] != '\0') {
+        mp_doc_str(&w, &d, "reason", em->reason);
     }
     if (pc->prep.more.len > 0) {
         mp_doc_copy(&w, &d, buf_blob(&pc->prep.more));

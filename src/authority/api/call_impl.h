@@ -149,6 +149,8 @@ void call_note_refused(struct pending_call *pc, int rc, const char *detail);
 void call_begin_prepared(struct op_prepared *p);
 /* Prepares the call as it was asked (op_prepare), into pc->prep. */
 int call_prepare(struct pending_call *pc, struct errmsg *em);
+/* The call as it was asked, with views into pc. */
+struct op_input call_input(const struct pending_call *pc);
 void call_forget_prepared(struct op_prepared *p);
 /* Prepares the method with these arguments (NULL: the call's own) and proposes. */
 void call_execute(struct pending_call *pc, const char *method, const struct blob *args);

@@ -359,14 +359,16 @@ void call_answer_state(struct pending_call *pc, int rc, struct blob body, const 
     buf_fini(&doc);
 }
 
-/* Who has a role in an organization only sees what is of that one. */
-static int keep_theirs(struct pending_call *pc, const char *kind, struct buf *body,
-                       struct errmsg *em)
+static int run_read_in_view(struct pending_call *pc, const char *kind, struct buf *out,
+                            struct errmsg *em)
 {
-    struct buf all = *body;
-    buf_init(body, CALL_DOC_MAX);
-    int rc = person_filter(pc->a, &pc->who, kind, buf_blob(&all), body, em);
-    buf_fini(&all);
+    struct tenant_view view;
+    const struct tenant tenant = person_tenant(&pc->who, method_find(pc->method));
+    int rc = tenant_view_begin(&view, pc->a->fsm, &tenant);
+    if (rc == 0) {
+        rc = run_read(pc, kind, out, em);
+    }
+    tenant_view_end(&view);
     return rc;
 }
 
@@ -383,8 +385,7 @@ void call_answer_read(struct pending_call *pc)
         return;
     }
     buf_init(&body, CALL_DOC_MAX);
-    int rc = run_read(pc, kind, &body, &em);
-    rc = rc != 0 || !pc->who.scoped ? rc : keep_theirs(pc, kind, &body, &em);
+    int rc = run_read_in_view(pc, kind, &body, &em);
     if (rc == -ERR_NOT_FOUND && pc->who.scoped) { /* whether or not others have it */
         const int noun = (int)strcspn(pc->method, ".");
         (void)errmsg_set(&em, rc, "there is no such %.*s, or it is not yours: see `rap %.*s list`",

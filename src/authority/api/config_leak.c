@@ -32,6 +32,8 @@ const struct leak_list leak_lists[] = {
     {"keepers", &config_peer_desc, "node",
      "asks it for its configuration while no authority answers"},
     {"relays", &config_relay_desc, "relay", "may need it to reach others"},
+    {"organization_relays", &config_relay_desc, "relay",
+     "serves the same organization, or is a relay or an authority"},
     {"disabled_keys", NULL, "disabled members", "refuses them"},
     {"qos", &config_qos_desc, "class of traffic", "tells traffic apart by it"},
     {"all_intents", &config_intent_desc, "intent", "obeys it, as all nodes do"},

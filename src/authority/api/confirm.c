@@ -17,7 +17,8 @@
 #include <string.h>
 
 static int request_needs_step_up(struct authority *a, const struct person_call *c,
-                                 const struct person_wants *wants, bool *ret)
+                                 const struct person_wants *wants, const struct person_who *who,
+                                 bool *ret)
 {
     const struct method *m = method_find(wants->method);
     const uint64_t kind = op_kind(wants->method);
@@ -37,6 +38,7 @@ static int request_needs_step_up(struct authority *a, const struct person_call *
                         .ids = &ids,
                         .args = wants->args,
                         .now_ms = authority_now_ms(a),
+                        .tenant = person_tenant(who, m),
                         .em = &ignored};
     return prepare_step_up_applies(&p, m, kind, ret);
 }
@@ -51,7 +53,7 @@ static int must_step_up(struct authority *a, const struct person_call *c,
     const uint64_t kind = op_kind(wants->method);
     struct mfa_status mfa;
     struct device_trust trust;
-    int rc = request_needs_step_up(a, c, wants, ret);
+    int rc = request_needs_step_up(a, c, wants, who, ret);
     if (rc != 0 || !*ret) {
         return rc;
     }

@@ -291,6 +291,9 @@ int op_prepare(struct authority *a, const struct op_input *in, struct op_prepare
         .out = ret,
         .em = em,
     };
+    if (in->who != NULL) {
+        p.tenant = person_tenant(in->who, method_find(in->method));
+    }
     int rc = op_make(&p, in->method);
     return rc != 0 ? rc : ret->body.err != 0 ? ret->body.err : mirror_allows(&p);
 }

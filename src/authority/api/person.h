@@ -3,6 +3,7 @@
 #define RAP_AUTHORITY_PERSON_H
 
 #include "authority/authority_impl.h"
+#include "authority/state/tenant_view.h"
 
 /* What was signed, and guessed, lately. */
 struct person_memory;
@@ -46,18 +47,10 @@ void person_put_proof(const struct person_call *c, unsigned level, struct buf *o
 /* As person_put_proof, with a hash of the body. */
 void person_put_proof_only(const struct person_call *c, struct buf *out);
 
-/* --- person_hide.c --- */
-/* An answer without what is no organization's. */
-int person_hide(struct blob doc, struct buf *out);
-
-/* --- person_scope.c --- */
-/* Leaves of a read what this person may see: of its rows, or of one document. -ERR_NOT_FOUND: that one is not theirs. */
-int person_filter(struct authority *a, const struct person_who *who, const char *kind,
-                  struct blob doc, struct buf *out, struct errmsg *em);
-/* A user as such a person sees them, whatever they have in other organizations. */
-void person_put_user(struct authority *a, const struct person_who *who, struct blob user,
-                     struct mp_writer *w);
-/* Takes the name that may have been meant out of a refusal: it could be another organization's. */
-void person_forget_meant(char *text);
+/* --- tenant_fields.c --- */
+/* Copies the method's answer, with null in every field that is not listed for tenants. `level` is that of the state. */
+int tenant_filter_answer(const struct method *m, unsigned level, struct blob doc, struct buf *out);
+/* Whose view of the state this call gets. The result points into `who`. */
+struct tenant person_tenant(const struct person_who *who, const struct method *m);
 
 #endif

@@ -16,6 +16,7 @@ enum cut_buf {
     CUT_REVOCATIONS,
     CUT_RETIRED,
     CUT_RELAYS,
+    CUT_ORGANIZATION_RELAYS,
     CUT_DISABLED,
     CUT_SCOPES,
     CUT_PEERS,
@@ -32,6 +33,9 @@ enum cut_buf {
     CUT_NOUNS_MAX = 16,
     CUT_BUF_COUNT = CUT_NOUNS + CUT_NOUNS_MAX
 };
+
+/* SQL: the roles that put a node into a list of relays. */
+#define CUT_RELAY_ROLES "'relay-node', 'core-mesh', 'entry-node'"
 
 struct fsm;
 struct cut {

@@ -1,4 +1,4 @@
-#include "authority/state/fsm_impl.h"
+#include "authority/state/fsm_person.h"
 
 #include "base/clock.h"
 
@@ -115,13 +115,19 @@ void fsm_doc_row(struct db_stmt *st, struct mp_writer *w)
 
 int fsm_doc_put(struct fsm_ctx *x, const char *sql, const char *id)
 {
+    struct tenant_view view;
+    int rc = fsm_person_view_begin(x, &x->person, &view);
     struct db_stmt *st = db_prepare(x->db, sql);
     db_bind_text(st, id);
-    int rc = db_step(st);
+    rc = rc != 0 ? rc : db_step(st);
     if (rc == 1) {
         fsm_doc_row(st, &x->doc);
     }
     db_done(st);
-    CHECK(rc != 0);
+    tenant_view_end(&view);
+    if (rc == 0) {
+        CHECK(x->person.tenant_view); /* the row exists, but it is outside the view */
+        mp_put_map(&x->doc, 0);
+    }
     return rc < 0 ? rc : 0;
 }

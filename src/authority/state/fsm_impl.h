@@ -106,6 +106,9 @@ struct fsm_person {
                1]; /* the device is good for this organization alone; "": for all */
     struct blob
         said; /* the body of the request, a view into the command; empty: it is too long to be kept */
+    /* These two are set from level 30. */
+    bool delegated;    /* the user does not administer the whole cluster */
+    bool tenant_view;  /* names and the result are read through the user's tenant view */
     bool accredited;   /* the device asks for no touch */
     const char *touch; /* the kind of factor that confirmed it; NULL: none */
 };

@@ -158,6 +158,55 @@ static int find_person(struct fsm_ctx *x, const struct person_proof *p, struct b
                                              "no device of theirs that counts now signed this");
 }
 
+/* Sets who->delegated and who->tenant_view. */
+static int classify_person(struct fsm_ctx *x, struct fsm_person *who)
+{
+    const struct method *m = command_of(x->cmd->kind)->asked[0].method;
+    enum method_right role;
+    int rc;
+    if (x->v->level < LEVEL_30) {
+        return 0;
+    }
+    who->delegated = true;
+    who->tenant_view = m != NULL && tenant_view_applies(m->right);
+    if (who->reach[0] != '\0') {
+        return 0;
+    }
+    struct db_stmt *st = fsm_select(
+        x->db, "SELECT role FROM admin_role_bindings WHERE user_id = ? AND organization_id = ''",
+        who->id);
+    while ((rc = db_step(st)) == 1) {
+        who->tenant_view = false;
+        if (right_parse(blob_str(db_col_text(st, "role")), &role) &&
+            right_covers(role, RIGHT_ORGANIZATION_ADMIN)) {
+            who->delegated = false;
+        }
+    }
+    db_done(st);
+    return rc;
+}
+
+int fsm_person_view_begin(struct fsm_ctx *x, const struct fsm_person *who, struct tenant_view *v)
+{
+    return tenant_view_begin(v, x->f,
+                             &(struct tenant){.user_id = who->tenant_view ? who->id : NULL,
+                                              .device_organization = who->reach,
+                                              .right = RIGHT_ORGANIZATION_ADMIN});
+}
+
+/* A name in a tenant's request means what it means in the tenant's view, where the leader has resolved it. */
+static int check_said_in_view(struct fsm_ctx *x, const struct fsm_person *who,
+                              const struct person_proof *p, const void *body)
+{
+    struct tenant_view view;
+    int rc = fsm_person_view_begin(x, who, &view);
+    if (rc == 0) {
+        rc = fsm_said(x, p, body);
+    }
+    tenant_view_end(&view);
+    return rc;
+}
+
 int fsm_person_take(struct fsm_ctx *x, const void *body)
 {
     static const char prefix[] = ACTOR_USER;
@@ -178,7 +227,8 @@ int fsm_person_take(struct fsm_ctx *x, const void *body)
     }
     int rc = fsm_proof_check(x, &p, touch);
     rc = rc != 0 ? rc : find_person(x, &p, login, &who);
-    rc = rc != 0 ? rc : fsm_said(x, &p, body);
+    rc = rc != 0 ? rc : classify_person(x, &who);
+    rc = rc != 0 ? rc : check_said_in_view(x, &who, &p, body);
     if (rc != 0) {
         return rc;
     }

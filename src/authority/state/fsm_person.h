@@ -4,6 +4,7 @@
 #define RAP_AUTHORITY_FSM_PERSON_H
 
 #include "authority/state/fsm_impl.h"
+#include "authority/state/tenant_view.h"
 #include "wire/method.h"
 
 /* Refused unless the device signed this for the command's request id, lately. ret_touch: what a factor signs then. */
@@ -15,6 +16,8 @@ int fsm_said(struct fsm_ctx *x, const struct person_proof *p, const void *body);
 int fsm_said_right(struct fsm_ctx *x, const void *body);
 /* Whether one of the roles of x->person is enough for `needed` in this organization ("": in the cluster). 1, 0, <0. */
 int fsm_person_has(struct fsm_ctx *x, enum method_right needed, struct blob organization);
+/* Activates the tenant view of this user, if the command runs in one. End it with tenant_view_end. */
+int fsm_person_view_begin(struct fsm_ctx *x, const struct fsm_person *who, struct tenant_view *v);
 /* With the roles that are enough. */
 int fsm_person_refuse(struct fsm_ctx *x, enum method_right needed);
 /* Refused unless one of the roles of x->person is enough in this organization; "": in the cluster. */

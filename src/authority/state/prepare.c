@@ -304,6 +304,21 @@ static int make_fields(struct making *k, const struct asked *asked, const struct
     return rc;
 }
 
+/* A tenant's request can name only the objects in the tenant's view. */
+static int make_fields_in_view(struct making *k, const struct asked *asked,
+                               const struct msg_desc *d, void *body)
+{
+    struct tenant_view view;
+    const struct tenant everything = {.user_id = NULL};
+    int rc = tenant_view_begin(&view, k->p->fsm,
+                               tenant_view_applies(k->method->right) ? &k->p->tenant : &everything);
+    if (rc == 0) {
+        rc = make_fields(k, asked, d, body);
+    }
+    tenant_view_end(&view);
+    return rc;
+}
+
 int prepare_check_known(struct prepare *p, const struct method *m, uint64_t kind, unsigned known)
 {
     const struct asked *asked = m == NULL || kind == 0 ? NULL : command_asked(kind, m);
@@ -325,7 +340,7 @@ int prepare_command(struct prepare *p, const struct method *m, uint64_t kind, st
     struct making k = {.p = p, .method = m};
     CHECK(asked != NULL);
     void *body = xcalloc(1, d->size);
-    int rc = make_fields(&k, asked, d, body);
+    int rc = make_fields_in_view(&k, asked, d, body);
     if (rc == 0 && command_of(kind)->judge != NULL) {
         rc = command_of(kind)->judge(p, body);
     }
@@ -347,7 +362,7 @@ int prepare_step_up_applies(struct prepare *p, const struct method *m, uint64_t 
     struct making k = {.p = p, .method = m, .skips_errors = true};
     CHECK(asked != NULL);
     void *body = xcalloc(1, d->size);
-    (void)make_fields(&k, asked, d, body); /* prepare_command reports the errors */
+    (void)make_fields_in_view(&k, asked, d, body); /* prepare_command reports the errors */
     int rc = step_up_applies(fsm_db(p->fsm), fsm_level(p->fsm), kind, body, ret);
     if (k.held != NULL) {
         db_done(k.held);

@@ -4,6 +4,7 @@
 #define RAP_AUTHORITY_PREPARE_H
 
 #include "authority/state/fsm.h"
+#include "authority/state/tenant_view.h"
 
 struct method;
 
@@ -18,6 +19,7 @@ struct prepare {
     struct new_ids *ids;
     struct blob args; /* a document; keys as method_key has them */
     int64_t now_ms;
+    struct tenant tenant; /* in whose view names are resolved */
     struct errmsg *em;
     struct prepare_memory *memory; /* of texts that stand in no argument */
 

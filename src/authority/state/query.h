@@ -50,9 +50,6 @@ struct query_args {
     /* The page ends at this event: those behind it were not looked at. 0: all were. */
     int64_t reached;
 };
-/* What stands before and behind a name, in the text of -ERR_NOT_FOUND. */
-#define QUERY_MEANT " (did you mean "
-#define QUERY_MEANT_END "?)"
 int query_run(struct fsm *f, const char *kind, const struct query_args *args, struct mp_writer *out,
               struct errmsg *em);
 

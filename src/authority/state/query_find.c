@@ -91,8 +91,8 @@ int query_find(struct db *db, const struct query_finder *f, const char *text,
         char near[QUERY_FOUND_MAX];
         nearest(db, f, word, near);
         rc = errmsg_set(em, -ERR_NOT_FOUND, "there is no %s \"%.64s\"%s%s%s: see `%s`", f->noun,
-                        text, near[0] == '\0' ? "" : QUERY_MEANT, near,
-                        near[0] == '\0' ? "" : QUERY_MEANT_END, f->list);
+                        text, near[0] == '\0' ? "" : " (did you mean ", near,
+                        near[0] == '\0' ? "" : "?)", f->list);
         errmsg_set_reason(em, f->reason);
         return rc;
     }

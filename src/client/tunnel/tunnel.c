@@ -60,6 +60,7 @@ struct tunnel {
     char resource[RESOURCE_TEXT_MAX + 1];
     char data_dir[4096];
     struct uuid session_id, lease_id;
+    char organization[ORGANIZATION_MAX_BYTES + 1];
     struct uuid recording;
     bool record_tried;
     char protocol[PROTOCOL_MAX_BYTES + 1];
@@ -388,6 +389,10 @@ static void on_answer(struct talk *k, struct blob frame)
     if (is_stream(k) && duct_link(&k->duct, m.received, m.speaks) != 0) {
         talk_end(k, -ERR_MALFORMED, "the other end says it has what was never sent");
     } else if (k->number == HOLD && first && t->cfg.opened != NULL) {
+        const uint8_t *slash = m.resource.len == 0 ? NULL
+                                                   : memchr(m.resource.data, '/', m.resource.len);
+        text_copy(t->organization, sizeof t->organization,
+                  blob_of(m.resource.data, slash == NULL ? 0 : (size_t)(slash - m.resource.data)));
         text_copy(t->protocol, sizeof t->protocol, m.protocol);
         t->cfg.opened(t->cfg.data, 0, "", &t->lease_id);
     }
@@ -558,4 +563,9 @@ void tunnel_close(struct tunnel *t)
         talk_end(k, -ERR_CANCELED, "");
     }
     maybe_free(t);
+}
+
+const char *tunnel_organization(const struct tunnel *t)
+{
+    return t->organization;
 }

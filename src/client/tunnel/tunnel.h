@@ -60,4 +60,7 @@ uint64_t tunnel_received(const struct tunnel *t);
 /* Streams end; freed when all is closed. */
 void tunnel_close(struct tunnel *t);
 
+/* The organization of the resource once the tunnel is open; "" before that, and for the platform's resources. */
+const char *tunnel_organization(const struct tunnel *t);
+
 #endif

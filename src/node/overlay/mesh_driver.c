@@ -398,7 +398,7 @@ static bool has_entry_nodes(const struct config *cfg)
 {
     struct config_iter it;
     struct config_relay relay;
-    config_iter_init(&it, cfg->body.relays);
+    config_iter_relays(&it, &cfg->body);
     while (config_next(&it, &config_relay_desc, &relay) == 1) {
         if (takes_in_all(&relay)) {
             return true;
@@ -424,7 +424,7 @@ void mesh_driver_directory(struct mesh_driver *md, const struct config *cfg)
     bool relays = false; /* authorities relay without the role until other nodes do */
     const bool by_entry = md->cfg.guest && has_entry_nodes(cfg);
     config_mesh(cfg, &mesh);
-    config_iter_init(&it, cfg->body.relays);
+    config_iter_relays(&it, &cfg->body);
     while (ev.count < RELAYS_MAX && config_next(&it, &config_relay_desc, &relay) == 1) {
         if (by_entry && !takes_in_all(&relay)) {
             continue;

@@ -88,6 +88,7 @@ enum access_recorder { RECORDER_NONE = 0, RECORDER_THERE = 1, RECORDER_TRIED = 2
     X(T, 8, STR, protocol, PROTOCOL_MAX_BYTES, 0)                                  \
     X(T, 9, ID, lease_id, 0, 0)                                                        \
     X(T, 10, STR, ssh_logins, SSH_LOGINS_MAX_BYTES, 0) /* with `look`: as which users that host lets in who has the ask's ssh_key */ \
+    X(T, 11, STR, resource, RESOURCE_TEXT_MAX, 0) /* OPEN, from the entry node: NAME or ORG/NAME of the lease's resource */ \
     X(T, 145, U64, speaks, 0, 0)           /* OPEN: DUCT_EXACT, if the request said so */          \
     X(T, 146, U64, egress_count, 0, 0)     /* OPEN: as in the request */
 MSG_DECLARE(access_answer, ACCESS_ANSWER_FIELDS)

@@ -84,7 +84,8 @@ static void quote(struct buf *out, const char *text)
 
 /* What is known before ssh starts. */
 struct there {
-    char node[UUID_TEXT_MAX]; /* "": there is one, or nobody knows */
+    char key_name[RESOURCE_TEXT_MAX + 1]; /* under which the host key is stored */
+    char node[UUID_TEXT_MAX];             /* "": there is one, or nobody knows */
     char logins[SSH_LOGINS_MAX_BYTES +
                 1]; /* that its sshd lets this device in as, without a key of the person's */
 };
@@ -116,7 +117,15 @@ static bool look_there(struct cli *c, const struct use *u, const char *resource,
     device_sign_ask(&u->device, &what, &ask, signature, &rq);
     int rc = ask_node(c->data_dir, &rq, USE_TIMEOUT_MS, &raw, &a, &em);
     bool refused = rc == 0 && a.error != 0 && !err_retryable(err_from_wire(a.error));
-    if (refused) {
+    /* Browser terminals of all organizations share one known_hosts file, so they must use the resolved name. */
+    const bool shared = u->device.asks != NULL;
+    const bool unresolved = shared && (rc != 0 || a.resource.len == 0);
+    text_copy(ret->key_name, sizeof ret->key_name,
+              shared && !unresolved ? a.resource : blob_str(resource));
+    if (unresolved && (rc != 0 || a.error == 0)) {
+        (void)use_failed(c, rc != 0 ? rc : -ERR_UNSUPPORTED,
+                         rc != 0 ? em.text : "The node did not identify the resource");
+    } else if (refused || unresolved) {
         (void)use_refused(c, &a);
     } else if (rc == 0 && a.error == 0) {
         text_copy(ret->logins, sizeof ret->logins, a.ssh_logins);
@@ -126,7 +135,7 @@ static bool look_there(struct cli *c, const struct use *u, const char *resource,
     }
     buf_fini(&raw);
     buf_fini(&ask);
-    return !refused;
+    return !refused && !unresolved;
 }
 
 void ssh_put_proxy_command(const struct ssh_way *w, const char *resource, const char *node,
@@ -316,7 +325,8 @@ int cli_run_ssh(struct cli *c)
     buf_add_str(&proxy, "ProxyCommand=");
     ssh_put_proxy_command(&w, resource, there.node, &proxy);
     buf_addf(&known, "UserKnownHostsFile=\"%s\"", w.known_hosts);
-    buf_addf(&alias, "HostKeyAlias=%s%s%s", resource, there.node[0] == '\0' ? "" : ".", there.node);
+    buf_addf(&alias, "HostKeyAlias=%s%s%s", there.key_name, there.node[0] == '\0' ? "" : ".",
+             there.node);
     const char *options[8] = {buf_cstr(&proxy), buf_cstr(&alias), buf_cstr(&known),
                               "StrictHostKeyChecking=accept-new"};
     size_t options_count = 4;

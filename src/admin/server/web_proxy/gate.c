@@ -1,5 +1,6 @@
 #include "admin/server/web_proxy/gate.h"
 
+#include "admin/server/web_proxy/session_quota.h"
 #include "admin/server/api.h"
 #include "client/proxy/visit.h"
 #include "base/clock.h"
@@ -408,6 +409,24 @@ static void stay_here(struct caller *c)
     }
 }
 
+/* Ends one session of an organization that exceeds its quota, if there is such an organization. */
+static void evict_over_quota(struct gate *g)
+{
+    static struct session_use uses[GATE_SESSIONS_MAX];
+    size_t count = 0;
+    struct page *p;
+    LIST_FOREACH(p, &g->pages, link)
+    {
+        CHECK(count < ARRAY_SIZE(uses));
+        uses[count++] = (struct session_use){
+            .organization = tunnel_organization(p->tunnel), .used_ms = p->used_ms, .session = p};
+    }
+    p = session_quota_pick_victim(uses, count, GATE_ORGANIZATION_SESSIONS_MAX);
+    if (p != NULL) {
+        page_end(p, -ERR_BUSY, "");
+    }
+}
+
 static void sign_in(struct caller *c, const struct uuid *session, bool has_cookie,
                     const char *resource)
 {
@@ -425,6 +444,9 @@ static void sign_in(struct caller *c, const struct uuid *session, bool has_cooki
     if (p == NULL && (uuid_is_nil(session) || !is_for(g, said, session, resource))) {
         show_begun_elsewhere(c, rq->host, has_cookie);
         return;
+    }
+    if (p == NULL && g->pages_count >= GATE_SESSIONS_MAX) {
+        evict_over_quota(g);
     }
     if (p == NULL && g->pages_count >= GATE_SESSIONS_MAX) {
         show(c, 403, rq->host, "As many pages are open as this authority serves: try again later.");

@@ -15,6 +15,7 @@
 #include "admin/server/server.h"
 
 #define GATE_SESSIONS_MAX 1024
+#define GATE_ORGANIZATION_SESSIONS_MAX 256 /* applies only while all sessions are taken */
 #define GATE_VISITS_MAX 2048
 #define GATE_IDLE_MS 120000 /* of a connection between two requests */
 

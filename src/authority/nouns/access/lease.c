@@ -1,6 +1,7 @@
 /* Leases: this device may use this resource from this entry node, until then. Issued by what grants say, told to
  * both ends in their signed configuration, and gone from there when anything it stands on goes. */
 #include "authority/state/command.h"
+#include "authority/nouns/identity/delegation.h"
 #include "authority/nouns/identity/device.h"
 #include "authority/nouns/access/grants/grant.h"
 #include "authority/nouns/access/lease.h"
@@ -23,70 +24,6 @@ static int tell_ends(struct fsm_ctx *x, const char *lease_id)
                " WHERE l.id = ?1");
     db_bind_text(st, lease_id);
     return fsm_nodes_config(x, st);
-}
-
-int fsm_leases_resource(struct fsm_ctx *x, const char *resource_id)
-{
-    if (x->v->level < LEVEL_ACCESS) {
-        return 0;
-    }
-    struct db_stmt *st = db_prepare(
-        x->db,
-        "SELECT entry_node_id AS node_id FROM service_channel_leases WHERE resource_id = ?1"
-        " UNION SELECT r.node_id FROM organization_resources r WHERE r.id = ?1 AND r.node_id IS"
-        " NOT NULL AND EXISTS (SELECT 1 FROM service_channel_leases WHERE resource_id = ?1)"
-        " UNION SELECT m.node_id FROM organization_resources r JOIN egress_pool_members m"
-        " ON m.pool_id = r.egress_pool_id WHERE r.id = ?1"
-        " AND EXISTS (SELECT 1 FROM service_channel_leases WHERE resource_id = ?1)");
-    db_bind_text(st, resource_id);
-    return fsm_nodes_config(x, st);
-}
-
-int fsm_leases_pool(struct fsm_ctx *x, const char *pool_id)
-{
-    struct node_ids all = {0};
-    if (x->v->level < LEVEL_ACCESS || fsm_rows_tell(x)) {
-        return 0;
-    }
-    struct db_stmt *st = db_prepare(
-        x->db, "SELECT id FROM organization_resources WHERE egress_pool_id = ? ORDER BY id");
-    db_bind_text(st, pool_id);
-    int rc = node_ids_read(st, "id", &all);
-    for (size_t i = 0; rc == 0 && i < all.count; i++) {
-        rc = fsm_leases_resource(x, all.id[i]);
-    }
-    node_ids_fini(&all);
-    return rc;
-}
-
-int fsm_leases_peer(struct fsm_ctx *x, const char *node_id)
-{
-    if (x->v->level < LEVEL_ACCESS) {
-        return 0;
-    }
-    struct db_stmt *st = db_prepare(
-        x->db,
-        "SELECT l.entry_node_id AS node_id FROM organization_resources r JOIN"
-        " service_channel_leases l ON l.resource_id = r.id WHERE r.node_id = ?1 UNION"
-        " SELECT l.entry_node_id FROM egress_pool_members m JOIN organization_resources r"
-        " ON r.egress_pool_id = m.pool_id JOIN service_channel_leases l ON l.resource_id = r.id"
-        " WHERE m.node_id = ?1");
-    db_bind_text(st, node_id);
-    return fsm_nodes_config(x, st);
-}
-
-struct db_stmt *fsm_leases_peers(struct db *state, const char *node_id)
-{
-    struct db_stmt *st = db_prepare(
-        state,
-        "SELECT r.node_id AS node_id FROM service_channel_leases l JOIN organization_resources r"
-        " ON r.id = l.resource_id WHERE l.entry_node_id = ?1 AND l.status = 'active'"
-        " AND r.node_id IS NOT NULL AND r.node_id <> ?1"
-        " UNION SELECT m.node_id FROM service_channel_leases l JOIN organization_resources r"
-        " ON r.id = l.resource_id JOIN egress_pool_members m ON m.pool_id = r.egress_pool_id"
-        " WHERE l.entry_node_id = ?1 AND l.status = 'active' AND m.node_id <> ?1");
-    db_bind_text(st, node_id);
-    return st;
 }
 
 /* --- the end --- */
@@ -503,6 +440,28 @@ static int note_name(struct fsm_ctx *x, const struct asking *a, const char *id, 
     return db_run(st);
 }
 
+/* From level 30, a resource that the user may not use is refused exactly like one that does not exist. A device that is limited to
+ * one organization learns nothing about the user's grants in another. */
+static int conceal_resource(struct fsm_ctx *x, const struct asking *a, struct blob asked)
+{
+    struct grant_found g;
+    const char *why = "none";
+    char name[RESOURCE_TEXT_MAX + 1];
+    if (x->v->level < LEVEL_30) {
+        return 0;
+    }
+    const bool foreign = a->reach[0] != '\0' && a->organization[0] != '\0' &&
+                         strcmp(a->reach, a->organization) != 0;
+    int rc = foreign ? 0
+                     : fsm_grant_find(x, a->user[0] == '\0' ? NULL : a->user, a->entry, a->resource,
+                                      &g, &why);
+    if (rc != 0) {
+        return rc < 0 ? rc : 0;
+    }
+    text_copy(name, sizeof name, asked);
+    return no_grant(x, a, name, why);
+}
+
 COMMAND_OF_NOBODY(lease_issue);
 
 int fsm_lease_issue(struct fsm_ctx *x, const struct lease_issue *b)
@@ -524,6 +483,7 @@ int fsm_lease_issue(struct fsm_ctx *x, const struct lease_issue *b)
     (void)fsm_hex(b->device_key, a.key);
     rc = find_person(x, &entry, &a);
     rc = rc != 0 ? rc : find_resource(x, b, &ask, &a);
+    rc = rc != 0 ? rc : conceal_resource(x, &a, ask.resource);
     if (rc != 0) {
         return rc;
     }
@@ -663,6 +623,10 @@ int fsm_lease_approve(struct fsm_ctx *x, const struct lease_approve *b)
     if (x->v->level >= LEVEL_FACTORS && user[0] != '\0' && strcmp(user, x->person.id) == 0) {
         return fsm_refuse(x, -ERR_DENIED, WHY(second_approver_required, x->person.login),
                           "%s asked for this: a second person approves it", x->person.login);
+    }
+    rc = delegation_check_approval(x, id);
+    if (rc != 0) {
+        return rc;
     }
     rc = fsm_device_end(x, device, &ends_ms);
     if (rc == 0 && is_over(x, ends_ms)) {

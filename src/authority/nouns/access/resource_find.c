@@ -4,6 +4,10 @@
 #include "wire/protocol.h"
 
 #define USER_OF_KEY "(SELECT user_id FROM admin_devices WHERE public_key = ?1)"
+/* A device that is limited to an organization can use only that organization's resources. */
+#define DEVICE_MAY_USE                                                                    \
+    "coalesce((SELECT organization_id FROM admin_devices WHERE public_key = ?1) ="        \
+    " r.organization_id, 1)"
 
 /* By the host of its target: of several, one that the device's person was granted. */
 bool resource_by_alias(struct prepare *p, const char *host, struct blob device_key,
@@ -49,7 +53,7 @@ static const char *sql_by_name(struct prepare *p, const char *key)
     bool person = fsm_exists(st) == 1;
     if (fsm_level(p->fsm) >= LEVEL_29) {
         return person ? BY_NAME_("SELECT r.id FROM " FSM_GRANTS_OF_USER(
-                            USER_OF_KEY) " WHERE r.name = ?2")
+                            USER_OF_KEY) " WHERE r.name = ?2 AND " DEVICE_MAY_USE)
                       : BY_NAME_("SELECT r.id FROM " FSM_GRANTS_OF_NODE("?3") " WHERE r.name = ?2");
     }
     return person

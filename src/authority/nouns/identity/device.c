@@ -4,6 +4,7 @@
 #include "authority/state/step_up.h"
 #include "authority/nouns/membership/computer.h"
 #include "authority/nouns/identity/device.h"
+#include "authority/nouns/identity/quota.h"
 #include "authority/nouns/membership/membership.h"
 #include "wire/messages/access_msg.h"
 #include "wire/protocol.h"
@@ -143,7 +144,8 @@ int fsm_device_reaches(struct fsm_ctx *x, const char *id, const char *organizati
                                     "UPDATE admin_devices SET organization_id = ? WHERE id = ?");
     db_bind_text(st, organization);
     db_bind_text(st, id);
-    return db_run(st);
+    int rc = db_run(st);
+    return rc != 0 ? rc : quota_prune_revoked_devices(x, organization);
 }
 
 int fsm_device_new(struct fsm_ctx *x, const char *user_id, const char *login, const char *key)
@@ -242,6 +244,18 @@ int fsm_device_audit(struct fsm_ctx *x, const char *event, const char *id, struc
     return rc;
 }
 
+/* Tenants do not see a device's name if it is the name of a host, even after the host is renamed. */
+static int mark_if_named_after_host(struct fsm_ctx *x, const char *id)
+{
+    if (x->v->level < LEVEL_30) {
+        return 0;
+    }
+    return db_run(fsm_select(x->db,
+                             "UPDATE admin_devices SET named_after_host = 1 WHERE id = ? AND name ="
+                             " (SELECT n.name FROM nodes n WHERE n.id = admin_devices.node_id)",
+                             id));
+}
+
 COMMAND_OF_NOBODY(device_bind, .about_people = true);
 
 int fsm_device_bind(struct fsm_ctx *x, const struct device_bind *b)
@@ -291,6 +305,7 @@ int fsm_device_bind(struct fsm_ctx *x, const struct device_bind *b)
     if (rc == 0 && life_ms > 0 && x->v->level >= LEVEL_FACTORS) {
         rc = end_at(x, id, x->now_ms + (int64_t)life_ms);
     }
+    rc = rc != 0 ? rc : mark_if_named_after_host(x, id);
     rc = rc != 0 || code.reach[0] == '\0' ? rc : fsm_device_reaches(x, id, code.reach);
     rc = rc != 0 ? rc : fsm_device_audit(x, "device_bound", id, blob_of(NULL, 0));
     return rc != 0 ? rc : fsm_device_put(x, id);
@@ -470,7 +485,7 @@ static void put_resource(struct db *db, struct db_stmt *row, struct mp_writer *w
     " = ?1 AND s.closed_at IS NULL) AS open FROM (SELECT r.id AS id, r.name AS name,"            \
     " nullif(r.organization_id, '') AS organization_id, r.protocol AS protocol, g.expires_at AS" \
     " expires_at, g.hours AS hours, g.approval AS approval, g.max_session_ms AS max_session_ms," \
-    " r.purpose AS purpose, CASE WHEN r.protocol = 'ssh' THEN nullif(coalesce(g.ssh_logins,"     \
+    " r.purpose AS purpose, CASE WHEN r.protocol = 'ssh' AND ?3 = '' THEN nullif(coalesce(g.ssh_logins," \
     " " own_login "), 'none') END AS ssh_logins," \
     " min(8 * g.approval + 4 * (g.max_session_ms <> 0) + 2 * (g.hours IS"  \
     " NOT NULL) + (g.expires_at IS NOT NULL)) AS least FROM " FSM_GRANTS_OF_USER("?1")           \

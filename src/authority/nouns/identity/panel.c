@@ -32,14 +32,13 @@ static const struct {
                " GROUP BY u.id ORDER BY u.login LIMIT " SHOWN_MAX},
     {"grants",
      "SELECT CASE WHEN " IS_IN(
-         "u.id") " THEN u.login ELSE t.name END AS name, g.subject_kind = 'team'"
+         "u.id") " THEN u.login END AS name, g.subject_kind = 'team'"
                  " AS team, coalesce(g.pattern, r.name) AS resource_name, g.expires_at, "
                  "g.hours, g.approval,"
                  " g.record FROM access_grants g LEFT JOIN organization_resources r ON "
                  "r.id = g.resource_id LEFT"
                  " JOIN admin_users u ON g.subject_kind = 'user' AND u.id = g.subject_id "
-                 "LEFT JOIN teams t ON"
-                 " g.subject_kind = 'team' AND t.id = g.subject_id WHERE "
+                 "WHERE "
                  "coalesce(g.organization_id,"
                  " r.organization_id) = ?1 ORDER BY resource_name, name LIMIT " SHOWN_MAX},
     {"sessions", "SELECT s.id, CASE WHEN " IS_IN(
@@ -123,10 +122,13 @@ static int query_panel(struct db *db, const struct query_args *args, struct mp_w
     mp_doc_str(w, &d, "id", id);
     mp_doc_str(w, &d, "name", db_step(st) == 1 ? db_col_text(st, "name") : id);
     db_done(st);
+    /* The parts summarize the health of hosts and the audit log, which a tenant view hides. Each is limited to the organization. */
+    const struct db_view *view = db_set_view(db, NULL);
     for (size_t i = 0; rc == 0 && i < ARRAY_SIZE(parts); i++) {
         mp_doc_key(w, &d, parts[i].name);
         rc = put_part(db, parts[i].sql, id, w);
     }
+    (void)db_set_view(db, view); /* it returns the NULL that was set above */
     mp_doc_end(w, &d);
     return rc;
 }

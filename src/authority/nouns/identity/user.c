@@ -4,7 +4,9 @@
 #include "authority/state/fsm_person.h"
 #include "authority/state/step_up.h"
 #include "authority/nouns/membership/computer.h"
+#include "authority/nouns/identity/delegation.h"
 #include "authority/nouns/identity/device.h"
+#include "authority/nouns/identity/quota.h"
 #include "authority/nouns/access/grants/grant.h"
 #include "authority/nouns/identity/oidc/idp.h"
 #include "authority/nouns/access/lease.h"
@@ -24,9 +26,10 @@ static int get_user(struct fsm_ctx *x, const struct uuid *user_id, struct user_r
         ret->disabled = strcmp(db_col_text(st, "status"), "disabled") == 0;
     }
     db_done(st);
-    return rc == 0 ? fsm_refuse(x, -ERR_NOT_FOUND, WHY(user_not_found, ret->id),
-                                "there is no user %s: see `rap user list`", ret->id)
-                   : (rc < 0 ? rc : fsm_person_may_touch(x, ret->id));
+    rc = rc == 0 ? fsm_refuse(x, -ERR_NOT_FOUND, WHY(user_not_found, ret->id),
+                              "there is no user %s: see `rap user list`", ret->id)
+                 : (rc < 0 ? rc : fsm_person_may_touch(x, ret->id));
+    return rc != 0 ? rc : delegation_check_user(x, ret->id);
 }
 
 static int audit_user(struct fsm_ctx *x, const char *event, const struct user_row *u,
@@ -127,6 +130,7 @@ static int insert_code(struct fsm_ctx *x, const struct user_row *u, struct blob 
                           "a code lives between a moment and 30 days: choose another --ttl");
     }
     int rc = find_reach(x, u, organization, reach);
+    rc = rc != 0 ? rc : quota_check_login_code(x, reach);
     if (rc != 0) {
         return rc;
     }
@@ -263,6 +267,7 @@ int fsm_user_create(struct fsm_ctx *x, const struct user_create *b)
     }
     (void)fsm_id(&b->user_id, u.id);
     rc = rc < 0 ? rc : insert_user(x, &u);
+    rc = rc != 0 ? rc : quota_charge_user(x, u.id, b->organization_id);
     rc = rc != 0 ? rc
                  : insert_code(x, &u, b->organization_id, &b->code_id, b->code_hash,
                                b->code_expires_at_ms, b->robot);
@@ -345,12 +350,16 @@ static int end_robot(struct fsm_ctx *x, const char *user_id)
 int fsm_user_set(struct fsm_ctx *x, const struct user_set *b)
 {
     struct user_row u;
+    bool overrides = false;
     int rc = get_user(x, &b->user_id, &u);
-    if (rc == 0 && u.disabled == b->disabled) {
+    rc = rc != 0 || !b->disabled ? rc : delegation_overrides_disable(x, u.id, &overrides);
+    if (rc == 0 && u.disabled == b->disabled && !overrides) {
         return fsm_refuse(x, -ERR_DECIDED,
                           WHY(user_status_unchanged, u.login, b->disabled ? "disabled" : "active"),
                           "user %s is %s already", u.login, b->disabled ? "disabled" : "active");
     }
+    rc = rc != 0 || b->disabled ? rc : delegation_check_enable(x, u.id);
+    rc = rc != 0 ? rc : delegation_record_status(x, u.id, b->disabled);
     if (rc == 0) {
         struct db_stmt *st = db_prepare(
             x->db, "UPDATE admin_users SET status = ?, updated_at = ? WHERE id = ?");

@@ -185,9 +185,13 @@ int fsm_user_role(struct fsm_ctx *x, const struct user_role *b)
                       : fsm_refuse(x, -ERR_NOT_FOUND, WHY(user_role_not_assigned),
                                    "they do not have that role");
     }
+    /* The result comes first, because the user may leave the caller's view together with the role. */
+    rc = fsm_doc_put(x, FSM_SQL_USER " WHERE u.id = ?", id);
+    if (rc != 0) {
+        return rc;
+    }
     rc = fsm_each(x, find_binding(x, id, b), "DELETE FROM admin_role_bindings WHERE id = ?");
-    rc = rc != 0 ? rc : audit_role(x, "user_role_removed", id, b->role, b->organization_id);
-    return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_USER " WHERE u.id = ?", id);
+    return rc != 0 ? rc : audit_role(x, "user_role_removed", id, b->role, b->organization_id);
 }
 
 struct db_stmt *user_roles(struct db *db, const char *user_id, const char *reach)

@@ -56,6 +56,8 @@ static void cut_roles(struct db *state, const char *id, struct cut *c)
     c->body.roles = (struct mp_list){.raw = buf_blob(&c->buf[CUT_ROLES]), .count = count};
 }
 
+static void cut_organization_relays(struct db *state, const char *id, struct cut *c);
+
 int cut_node(struct db *state, unsigned level, const struct uuid *node_id, struct cut *c)
 {
     char id[UUID_TEXT_MAX];
@@ -66,6 +68,9 @@ int cut_node(struct db *state, unsigned level, const struct uuid *node_id, struc
     }
     if (strcmp(c->membership, "active") == 0) { /* a disabled one authorizes nothing */
         cut_roles(state, id, c);
+        if (level >= LEVEL_30) {
+            cut_organization_relays(state, id, c);
+        }
         rc = cut_node_mesh(state, level, id, c);
         rc = rc != 0 ? rc : cut_node_access(state, level, id, c);
         rc = rc != 0 ? rc : told_cut(state, level, id, c);
@@ -176,13 +181,15 @@ static void cut_revocations(struct db *state, unsigned level, int64_t at_ms, str
     " AND r.status = 'active' AND n.identity_state = 'active'"                             \
     " AND coalesce(n.address, '') <> ''"
 #define RELAY_ROLES_ "'relay-node', 'core-mesh'"
-#define PLACED_(roles)                                                                     \
+#define PLACED_(roles) PLACED_HAVING_(roles, "")
+#define PLACED_HAVING_(roles, having)                                                      \
     RELAYS_COLUMNS_ ", max(r.role = 'entry-node') AS entry,"                               \
                     " coalesce(s.region, '') AS region,"                                   \
                     " coalesce(s.bandwidth_mbps, 0) AS bandwidth_mbps,"                    \
                     " coalesce(s.trust, 100) AS trust" RELAYS_FROM_                        \
                     " LEFT JOIN node_mesh_settings s ON s.node_id = n.id" RELAYS_WHERE_(   \
-                        roles) " AND coalesce(s.kind, 'auto') <> 'thin'" RELAYS_ORDER_
+                        roles) " AND coalesce(s.kind, 'auto') <> 'thin'"                  \
+                    " GROUP BY n.id" having " ORDER BY n.id LIMIT ?"
 #define RELAYS_ORDER_ " GROUP BY n.id ORDER BY n.id LIMIT ?"
 
 /* As long as nobody has the role for everybody, the authorities do its work. CROSS JOIN: no member is looked
@@ -200,7 +207,7 @@ static void cut_revocations(struct db *state, unsigned level, int64_t at_ms, str
     " o.role IN (" RELAY_ROLES_ ", 'entry-node')) ORDER BY n.id LIMIT ?"
 
 /* Whether one of them relays for everybody. */
-static bool put_relays(struct db_stmt *st, bool placed, uint32_t *count, struct cut *c)
+static bool put_relays(struct db_stmt *st, bool placed, uint32_t *count, struct buf *out)
 {
     bool any = false;
     db_bind_int(st, RELAYS_MAX - *count);
@@ -219,7 +226,7 @@ static bool put_relays(struct db_stmt *st, bool placed, uint32_t *count, struct 
             row.distrust = TRUST_LEVEL_MAX - (uint64_t)db_col_int(st, "trust");
         }
         if (uuid_parse(db_col_text(st, "id"), &row.node_id) == 0) {
-            msg_list_add(&config_relay_desc, &row, &c->buf[CUT_RELAYS], count);
+            msg_list_add(&config_relay_desc, &row, out, count);
         }
     }
     db_done(st);
@@ -231,14 +238,43 @@ static void cut_relays(struct db *state, unsigned level, struct cut *c)
     bool placed = level >= LEVEL_MESH;
     /* A thin node relays for nobody, whatever its roles. */
     struct db_stmt *st = db_prepare(
-        state, level >= LEVEL_29 ? PLACED_(RELAY_ROLES_ ", 'entry-node'")
-               : placed          ? PLACED_(RELAY_ROLES_)
+        state, level >= LEVEL_30
+                   ? PLACED_HAVING_(CUT_RELAY_ROLES, " HAVING max(r.organization_id IS NULL)")
+               : level >= LEVEL_29 ? PLACED_(RELAY_ROLES_ ", 'entry-node'")
+               : placed            ? PLACED_(RELAY_ROLES_)
                         : RELAYS_COLUMNS_ RELAYS_FROM_ RELAYS_WHERE_(RELAY_ROLES_) RELAYS_ORDER_);
     uint32_t count = 0;
-    if (!put_relays(st, placed, &count, c) && level >= LEVEL_29) {
-        (void)put_relays(db_prepare(state, RELAYS_UNTIL_OTHERS_DO_), placed, &count, c);
+    if (!put_relays(st, placed, &count, &c->buf[CUT_RELAYS]) && level >= LEVEL_29) {
+        (void)put_relays(db_prepare(state, RELAYS_UNTIL_OTHERS_DO_), placed, &count,
+                         &c->buf[CUT_RELAYS]);
     }
     c->body.relays = (struct mp_list){.raw = buf_blob(&c->buf[CUT_RELAYS]), .count = count};
+}
+
+/* From level 30, a relay that serves only organizations is listed for the nodes of its organization, for other relays and for
+ * authorities. Client devices have no role, and so receive none. */
+static void cut_organization_relays(struct db *state, const char *id, struct cut *c)
+{
+#define ROLES_OF_NODE_ " FROM node_role_assignments WHERE node_id = ?1 AND status = 'active'"
+    uint32_t count = 0;
+    struct db_stmt *st = db_prepare(state, "SELECT 1" ROLES_OF_NODE_ " UNION ALL SELECT 1 FROM"
+                                           " cluster_authorities WHERE node_id = ?1");
+    db_bind_text(st, id);
+    if (fsm_exists(st) != 1) { /* most nodes have no role, and are spared the larger query */
+        return;
+    }
+    st = db_prepare(
+        state,
+        PLACED_HAVING_(CUT_RELAY_ROLES,
+                       " HAVING NOT max(r.organization_id IS NULL) AND"
+                       " (min(r.organization_id) IN (SELECT organization_id" ROLES_OF_NODE_ ")"
+                       " OR EXISTS (SELECT 1" ROLES_OF_NODE_ " AND role IN (" CUT_RELAY_ROLES "))"
+                       " OR EXISTS (SELECT 1 FROM cluster_authorities WHERE node_id = ?1 AND"
+                       " status <> 'removed'))"));
+    db_bind_text(st, id);
+    (void)put_relays(st, true, &count, &c->buf[CUT_ORGANIZATION_RELAYS]); /* none relays for all */
+    c->body.organization_relays = (struct mp_list){
+        .raw = buf_blob(&c->buf[CUT_ORGANIZATION_RELAYS]), .count = count};
 }
 
 static int cut_policy(struct db *state, struct cut *c)

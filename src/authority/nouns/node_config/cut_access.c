@@ -36,6 +36,24 @@ static int cut_egress(struct db *state, const char *lease_id, struct buf *raw, s
     return rc;
 }
 
+/* An organization administrator can log in with a code that they made for a user, but cannot grant SSH accounts. From level 30, a
+ * device that is limited to an organization therefore opens none. */
+static int cut_ssh_logins(struct db *state, unsigned level, const char *lease_id,
+                          struct ssh_logins *ret)
+{
+    if (level >= LEVEL_30) {
+        int rc = fsm_exists(fsm_select(state,
+                                       "SELECT 1 FROM service_channel_leases l JOIN admin_devices d"
+                                       " ON d.id = l.device_id WHERE l.id = ? AND"
+                                       " d.organization_id IS NOT NULL",
+                                       lease_id));
+        if (rc != 0) {
+            return rc < 0 ? rc : 0;
+        }
+    }
+    return fsm_ssh_logins(state, lease_id, ret);
+}
+
 static int cut_lease(struct db *state, unsigned level, struct db_stmt *row, struct cut *c,
                      uint32_t *count)
 {
@@ -73,7 +91,7 @@ static int cut_lease(struct db *state, unsigned level, struct db_stmt *row, stru
     }
     int rc = 0;
     if (serves && level >= LEVEL_29 && blob_equal(m.protocol, blob_str("ssh"))) {
-        rc = fsm_ssh_logins(state, db_col_text(row, "id"), &logins);
+        rc = cut_ssh_logins(state, level, db_col_text(row, "id"), &logins);
         m.ssh_logins = blob_str(logins.now);
         m.ssh_logins_ms = logins.until_ms;
         m.ssh_logins_after = blob_str(logins.until_ms == 0 ? "" : logins.after);

@@ -97,9 +97,37 @@ static int who_obeys_about_it(struct fsm_ctx *x, const struct told_row *v)
     return fsm_intents_node(x, told_text(v, "id", id));
 }
 
+/* Tells the nodes that have this node in their own list of relays (cut_organization_relays). */
+static int tell_users_of_relay(struct fsm_ctx *x, const char *node_id)
+{
+    if (x->v->level < LEVEL_30) {
+        return 0;
+    }
+    int rc = fsm_exists(fsm_select(x->db,
+                                   "SELECT 1 FROM node_role_assignments WHERE node_id = ? AND"
+                                   " organization_id IS NOT NULL AND role IN (" CUT_RELAY_ROLES ")",
+                                   node_id));
+    if (rc != 1) {
+        return rc;
+    }
+    return tell_each(x,
+                     "SELECT node_id FROM node_role_assignments WHERE status = 'active' AND (role"
+                     " IN (" CUT_RELAY_ROLES ") OR organization_id IN (SELECT organization_id FROM"
+                     " node_role_assignments WHERE node_id = ?1)) UNION SELECT node_id FROM"
+                     " cluster_authorities WHERE status <> 'removed'",
+                     node_id);
+}
+
+static int tell_authority_of_relays(struct fsm_ctx *x, const struct told_row *v)
+{
+    char id[CELL_MAX + 1];
+    return x->v->level < LEVEL_30 ? 0 : fsm_node_config(x, told_text(v, "node_id", id));
+}
+
 static int who_reaches(struct fsm_ctx *x, const char *node_id)
 {
     int rc = fsm_note_relay(x, node_id);
+    rc = rc != 0 ? rc : tell_users_of_relay(x, node_id);
     rc = rc != 0 ? rc : fsm_peers_changed(x, node_id);
     return rc != 0 ? rc : fsm_vpn_peer(x, node_id);
 }
@@ -129,6 +157,7 @@ static int of_the_role(struct fsm_ctx *x, const struct told_row *v)
     x->config_changed = x->config_changed || strcmp(word, "relay-node") == 0 ||
                         strcmp(word, "core-mesh") == 0 ||
                         (x->v->level >= LEVEL_29 && strcmp(word, "entry-node") == 0);
+    rc = rc != 0 ? rc : tell_users_of_relay(x, id);
     return rc != 0 ? rc : fsm_ring_changed(x, told_text(v, "organization_id", word), id);
 }
 
@@ -136,6 +165,7 @@ static int of_the_settings(struct fsm_ctx *x, const struct told_row *v)
 {
     char id[CELL_MAX + 1];
     int rc = fsm_node_config(x, told_text(v, "node_id", id));
+    rc = rc != 0 ? rc : tell_users_of_relay(x, id);
     return rc != 0 ? rc : fsm_note_relay(x, id);
 }
 
@@ -226,6 +256,15 @@ static int of_the_user(struct fsm_ctx *x, const struct told_row *v)
     return tell_each(x, ENDS_OF_LEASES_("user_id"), told_text(v, "id", id));
 }
 
+static int tell_device_leases(struct fsm_ctx *x, const struct told_row *v)
+{
+    char id[CELL_MAX + 1], organization[CELL_MAX + 1];
+    if (x->v->level < LEVEL_30 || told_text(v, "organization_id", organization)[0] == '\0') {
+        return 0;
+    }
+    return tell_each(x, ENDS_OF_LEASES_("device_id"), told_text(v, "id", id));
+}
+
 /* As whom sshd lets somebody in is read from all of their grants: whoever serves what they use is told. */
 static int who_serves_user(struct fsm_ctx *x, const char *user)
 {
@@ -279,10 +318,12 @@ static const struct told_way ways[] = {
      " ssh_logins record ",
      who_serves_them},
     {"access_grants", " expires_at ", who_serves_them},
+    {"admin_devices", " id organization_id ", tell_device_leases},
     {"admin_users", " id login ", of_the_user},
     {"authority_sets", " seq ", everybody}, /* how many revocations are told */
     {"banned_keys", " fingerprint not_after banned_at ", everybody},
     {"cluster_authorities", " node_id address issuer_fingerprint status ", everybody},
+    {"cluster_authorities", " node_id status ", tell_authority_of_relays},
     {"cluster_memberships", " node_id cluster_id membership_status ", of_the_member},
     {"cluster_route_intents",
      " id name policy source_kind source_ref destination_kind destination_ref via_kind via_ref"
@@ -309,7 +350,8 @@ static const struct told_way ways[] = {
      everybody},
     {"team_members", " team_id user_id ", who_serves_the_member},
     {"service_channel_leases",
-     " id entry_node_id resource_id grant_id user_id device_key status expires_at by_name ",
+     " id entry_node_id resource_id grant_id user_id device_id device_key status expires_at"
+     " by_name ",
      of_the_lease},
     {0},
 };
@@ -445,6 +487,20 @@ static int tell_rows(struct fsm_ctx *x, struct blob changes, struct blob before)
                           &(struct told_row){t, c.op == 'D' ? blob_of(NULL, 0) : c.row, leases});
         }
     }
+    return rc;
+}
+
+int fsm_tell_tenant_isolation(struct fsm_ctx *x)
+{
+    x->config_changed = true;
+    x->telling = true;
+    int rc = fsm_nodes_config(
+        x, db_prepare(x->db,
+                      "SELECT node_id FROM node_role_assignments WHERE status = 'active' UNION"
+                      " SELECT node_id FROM cluster_authorities WHERE status <> 'removed' UNION"
+                      " SELECT node_id FROM organization_resources WHERE node_id IS NOT NULL UNION"
+                      " SELECT node_id FROM egress_pool_members"));
+    x->telling = false;
     return rc;
 }
 

@@ -38,6 +38,9 @@ int told_cut(struct db *state, unsigned level, const char *node_id, struct cut *
  * *config_changed when all of them are told. Nothing below LEVEL_29, where each command says so itself. */
 int fsm_tell(struct fsm *f, bool *config_changed);
 
+/* Level 30 moves organizations' relays into the nodes' own parts, and takes SSH accounts out of some leases. */
+int fsm_tell_tenant_isolation(struct fsm_ctx *x);
+
 /* Treats all changes so far as told, because a new level says itself who is told. */
 void fsm_told_all(struct fsm *f);
 

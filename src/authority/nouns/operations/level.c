@@ -60,6 +60,9 @@ int fsm_level_raise(struct fsm_ctx *x, const struct level_raise *b)
         rc = fsm_peers_begin(x);
         x->telling = false;
     }
+    if (rc == 0 && from < LEVEL_30 && b->level >= LEVEL_30) {
+        rc = fsm_tell_tenant_isolation(x);
+    }
     if (rc == 0 && from < LEVEL_FACTORS && b->level >= LEVEL_FACTORS) {
         rc = fsm_codes_begin(x);
     }

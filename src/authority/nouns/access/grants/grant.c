@@ -5,6 +5,8 @@
 #include "authority/nouns/access/grants/grant.h"
 #include "authority/nouns/access/grants/grant_hours.h"
 #include "authority/nouns/access/lease.h"
+#include "authority/nouns/identity/delegation.h"
+#include "authority/nouns/identity/quota.h"
 #include "authority/nouns/network/vpn.h"
 #include "authority/nouns/access/workspace.h"
 
@@ -403,12 +405,14 @@ int fsm_grant_create(struct fsm_ctx *x, const struct grant_create *b)
     char resource[UUID_TEXT_MAX];
     struct pattern pattern = {.names = ""};
     struct blob logins;
-    int rc = check_subject(x, b, fsm_id(&b->subject_id, subject));
+    int rc = delegation_check_grant_subject(x, b->subject_kind, fsm_id(&b->subject_id, subject));
+    rc = rc != 0 ? rc : check_subject(x, b, subject);
     rc = rc != 0 ? rc : check_limits(x, b);
     rc = rc != 0 ? rc : take_logins(x, b, &logins);
     (void)fsm_id(b->pattern.len > 0 ? &b->grant_id : &b->resource_id, resource);
     rc = rc != 0 ? rc : check_object(x, b, subject, resource, &pattern);
     rc = rc != 0 ? rc : check_record(x, b, resource);
+    rc = rc != 0 ? rc : quota_check_grant(x, resource);
     if (rc != 0) {
         return rc;
     }
@@ -639,7 +643,8 @@ ROWS(
     " WHERE pattern IS NOT NULL AND organization_id = (SELECT organization_id FROM"              \
     " organization_resources WHERE id = ?3) AND (SELECT name FROM organization_resources WHERE"  \
     " id = ?3) GLOB pattern) g LEFT JOIN teams t ON g.subject_kind = 'team' AND t.id ="          \
-    " g.subject_id LEFT JOIN team_members m ON m.team_id = t.id LEFT JOIN admin_users u ON"      \
+    " g.subject_id LEFT JOIN team_members m ON g.subject_kind = 'team' AND"      \
+    " m.team_id = g.subject_id LEFT JOIN admin_users u ON"                                       \
     " u.id = CASE g.subject_kind WHEN 'user' THEN g.subject_id ELSE m.user_id END LEFT JOIN"     \
     " nodes n ON g.subject_kind = 'node' AND n.id = g.subject_id LEFT JOIN node_groups f ON"     \
     " g.subject_kind = 'group' AND f.id = g.subject_id LEFT JOIN organization_resources w ON"    \

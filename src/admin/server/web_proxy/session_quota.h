@@ -1,0 +1,17 @@
+/* Chooses which web application session to end when an authority has no room for another one. */
+#ifndef RAP_ADMIN_SESSION_QUOTA_H
+#define RAP_ADMIN_SESSION_QUOTA_H
+
+#include "base/base.h"
+
+struct session_use {
+    const char *organization; /* "": the platform, which has no quota */
+    uint64_t used_ms;
+    void *session;
+};
+
+/* Returns the least recently used session of the organization that has the most sessions, or NULL if no organization has more
+ * than `quota`. Reorders `uses`. */
+void *session_quota_pick_victim(struct session_use *uses, size_t count, size_t quota);
+
+#endif

@@ -1,0 +1,146 @@
+/* The fields of API answers that tenants receive. Every other field is null for them, so a new field stays hidden until it is
+ * listed here. state/tenant_view.c decides which rows and values reach an answer in the first place. */
+#include "authority/api/person.h"
+
+#include "base/text.h"
+
+/* Each name is between spaces. `answer` is the name of an ANSWER in wire/nouns/, or ANSWER.FIELD for the objects in a field. */
+static const struct {
+    const char *answer;
+    const char *fields;
+} listed[] = {
+    {"organization", " id cluster_id name slug status test_telemetry created_at "},
+    {"panel", " id name resources people grants sessions entries events "},
+    {"panel.resources", " name protocol purpose works open "},
+    {"panel.people", " login status administers "},
+    {"panel.grants", " name team resource_name expires_at hours approval record "},
+    {"panel.sessions", " id login resource_name opened_at recorded "},
+    {"panel.entries", " name kind nodes ready "},
+    {"panel.events", " created_at event_type actor login resource_name "},
+    {"intent", " id cluster_id name organization_id policy from to status qos_class service_class"
+               " created_at updated_at "},
+    {"pool", " id cluster_id name organization_id created_at "},
+    {"resource", " id cluster_id name organization_id protocol target_ref local_allowed purpose"
+                 " created_at updated_at "},
+    {"user", " id cluster_id login status roles devices team_names resources factor created_at"
+             " updated_at "},
+    {"device", " id cluster_id user_id login name public_key trust_state created_at expires_at"
+               " revoked_at "},
+    {"computer", " id cluster_id root_fingerprint addresses authority_set_pin "},
+    {"factor", " id kind name site has_totp credential_id created_at "},
+    {"codes", " count "},
+    {"grant", " id cluster_id organization_id subject_kind subject_id subject_name resource_id"
+              " resource_name protocol expires_at hours approval ssh_logins record clipboard"
+              " max_session_ms created_at "},
+    {"who", " login user_id status subject_kind team_name resource_id resource_name grant_id"
+            " ssh_logins expires_at hours approval max_session_ms "},
+    {"lease", " id cluster_id organization_id status login user_id device_id device_name"
+              " resource_id resource_name service_class grant_id issued_at expires_at stream_path"
+              " stream_media_type "},
+    {"session", " id cluster_id login user_id device_name resource_id resource_name lease_id"
+                " opened_at closed_at reason bytes_in bytes_out recording "
+                /* session.end answers with the session's lease: */
+                " organization_id status device_id service_class grant_id issued_at expires_at "},
+};
+
+/* Any answer may have these at its top level: paging, the position in the log, and the result of a dry run. */
+#define ENVELOPE " items next_cursor _index _last_contact_ms dry_run method command "
+/* Below level 30, a command stores one result for all callers. These fields may then name objects of other organizations. */
+#define UNSCOPED_BELOW_30 \
+    " devices resources name device_name device_id user_id login subject_id subject_name "
+
+#define ANSWER_NAME_MAX 128
+
+struct filter {
+    struct mp_reader in;
+    struct mp_writer out;
+    bool unscoped;
+};
+
+static bool has_word(const char *words, struct blob word)
+{
+    char padded[ANSWER_NAME_MAX];
+    (void)snprintf(padded, sizeof padded, " %.*s ", (int)word.len, (const char *)word.data);
+    return strstr(words, padded) != NULL;
+}
+
+static bool is_listed(const char *answer, struct blob field)
+{
+    for (size_t i = 0; i < ARRAY_SIZE(listed); i++) {
+        if (strcmp(listed[i].answer, answer) == 0) {
+            return has_word(listed[i].fields, field);
+        }
+    }
+    return false;
+}
+
+static bool is_visible(const struct filter *f, const char *answer, struct blob object,
+                       struct blob field)
+{
+    /* The id of a grant's subject is visible only together with the subject's name. */
+    if (blob_equal(field, blob_str("subject_id")) && mp_find(object, "subject_name").len <= 1) {
+        return false;
+    }
+    return is_listed(answer, field) && !(f->unscoped && has_word(UNSCOPED_BELOW_30, field));
+}
+
+static void filter_value(struct filter *f, const char *answer, bool top);
+
+static void filter_object(struct filter *f, const char *answer, bool top)
+{
+    struct mp_reader whole = f->in;
+    const struct blob object = mp_skip(&whole);
+    uint32_t n = mp_get_map(&f->in, UINT16_MAX);
+    mp_put_map(&f->out, n);
+    for (; n > 0 && f->in.err == 0; n--) {
+        char nested[ANSWER_NAME_MAX];
+        const struct blob field = mp_get_str(&f->in, 64);
+        mp_put_strn(&f->out, (const char *)field.data, field.len);
+        if (top && has_word(ENVELOPE, field)) {
+            filter_value(f, answer, false);
+        } else if (is_visible(f, answer, object, field)) {
+            (void)snprintf(nested, sizeof nested, "%s.%.*s", answer, (int)field.len,
+                           (const char *)field.data);
+            filter_value(f, nested, false);
+        } else {
+            (void)mp_skip(&f->in); /* the reader keeps its error */
+            mp_put_nil(&f->out);
+        }
+    }
+}
+
+static void filter_value(struct filter *f, const char *answer, bool top)
+{
+    const enum mp_type type = mp_peek(&f->in);
+    if (type == MP_MAP) {
+        filter_object(f, answer, top);
+    } else if (type == MP_ARRAY) {
+        uint32_t n = mp_get_array(&f->in, UINT32_MAX);
+        mp_put_array(&f->out, n);
+        for (; n > 0 && f->in.err == 0; n--) {
+            filter_value(f, answer, false);
+        }
+    } else {
+        mp_put_raw(&f->out, mp_skip(&f->in));
+    }
+}
+
+int tenant_filter_answer(const struct method *m, unsigned level, struct blob doc, struct buf *out)
+{
+    char answer[ANSWER_NAME_MAX];
+    const char *name = m->answer != NULL ? m->answer : m->name;
+    (void)snprintf(answer, sizeof answer, "%.*s", (int)strcspn(name, "."), name);
+    struct filter f = {.unscoped = level < LEVEL_30 && m->kind == METHOD_CHANGE &&
+                                   tenant_view_applies(m->right)};
+    mp_reader_init(&f.in, doc);
+    mp_writer_init(&f.out, out);
+    filter_value(&f, answer, true);
+    return f.in.err != 0 ? f.in.err : out->err;
+}
+
+struct tenant person_tenant(const struct person_who *who, const struct method *m)
+{
+    return (struct tenant){.user_id = who->scoped ? who->user : NULL,
+                           .device_organization = who->reach,
+                           .right = m != NULL ? m->right : RIGHT_OWNER};
+}

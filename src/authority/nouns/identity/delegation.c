@@ -1,0 +1,160 @@
+/* A delegated administrator never obtains, restores or approves more access than they could grant. */
+#include "authority/nouns/identity/delegation.h"
+
+#include "authority/nouns/access/grants/grant.h"
+#include "authority/state/fsm_person.h"
+
+/* Whether the caller administers one of the organizations in the column organization_id. Takes over the statement. */
+static int administers_any(struct fsm_ctx *x, struct db_stmt *st, bool *ret)
+{
+    int rc;
+    *ret = false;
+    while ((rc = db_step(st)) == 1) {
+        rc = fsm_person_has(x, RIGHT_ORGANIZATION_ADMIN,
+                            blob_str(db_col_text(st, "organization_id")));
+        if (rc != 0) {
+            *ret = rc == 1;
+            break;
+        }
+    }
+    db_done(st);
+    return rc < 0 ? rc : 0;
+}
+
+static int administers_user(struct fsm_ctx *x, const char *user_id, bool *ret)
+{
+    return administers_any(
+        x,
+        fsm_select(x->db, "SELECT organization_id FROM admin_role_bindings WHERE user_id = ?",
+                   user_id),
+        ret);
+}
+
+/* The columns that could_grant_all reads, for a grant g and a resource r that it covers. A grant that names no SSH account opens
+ * the user's own account. */
+#define ACCESS_COLUMNS                                                                     \
+    "SELECT r.organization_id, r.protocol = 'ssh' AND g.ssh_logins IS NOT 'none' AS opens_account"
+
+/* Whether the caller could grant the access in every row. Takes over the statement. */
+static int could_grant_all(struct fsm_ctx *x, struct db_stmt *st, bool *ret)
+{
+    int rc;
+    *ret = true;
+    while ((rc = db_step(st)) == 1) {
+        rc = db_col_int(st, "opens_account") != 0
+                 ? 0
+                 : fsm_person_has(x, RIGHT_ORGANIZATION_ADMIN,
+                                  blob_str(db_col_text(st, "organization_id")));
+        if (rc != 1) {
+            *ret = false;
+            break;
+        }
+    }
+    db_done(st);
+    return rc < 0 ? rc : 0;
+}
+
+int delegation_check_grant_subject(struct fsm_ctx *x, struct blob kind, const char *id)
+{
+    bool member = false;
+    if (!x->person.delegated) {
+        return 0;
+    }
+    int rc = blob_equal(kind, blob_str("user")) ? administers_user(x, id, &member) : 0;
+    if (rc != 0 || member) {
+        return rc;
+    }
+    return fsm_refuse(x, -ERR_NOT_FOUND, WHY_NEW(organization_user_not_found),
+                      "An organization administrator can grant access only to users of the "
+                      "organization. Run `rap user list` to see them");
+}
+
+int delegation_check_approval(struct fsm_ctx *x, const char *lease_id)
+{
+    char user_id[UUID_TEXT_MAX];
+    bool member = false;
+    bool covered = false;
+    if (!x->person.delegated) {
+        return 0;
+    }
+    int rc = fsm_one_text(
+        fsm_select(x->db, "SELECT coalesce(user_id, '') FROM service_channel_leases WHERE id = ?",
+                   lease_id),
+        user_id, sizeof user_id);
+    if (rc < 0) {
+        return rc;
+    }
+    rc = administers_user(x, user_id, &member);
+    if (rc != 0) {
+        return rc;
+    }
+    rc = could_grant_all(x,
+                         fsm_select(x->db,
+                                    ACCESS_COLUMNS
+                                    " FROM service_channel_leases l JOIN organization_resources r"
+                                    " ON r.id = l.resource_id LEFT JOIN access_grants g"
+                                    " ON g.id = l.grant_id WHERE l.id = ?",
+                                    lease_id),
+                         &covered);
+    if (rc != 0 || (member && covered)) {
+        return rc;
+    }
+    return fsm_refuse(x, -ERR_DENIED, WHY_NEW(approval_requires_cluster_admin),
+                      "Only a cluster administrator can approve this request, because it opens an "
+                      "SSH account or comes from outside your organization");
+}
+
+static int refuse_disabled_user(struct fsm_ctx *x)
+{
+    return fsm_refuse(
+        x, -ERR_DENIED, WHY_NEW(disabled_user_requires_cluster_admin),
+        "This user is disabled. Ask a cluster administrator to run `rap user enable`");
+}
+
+int delegation_check_user(struct fsm_ctx *x, const char *user_id)
+{
+    if (!x->person.delegated) {
+        return 0;
+    }
+    int rc = fsm_exists(fsm_select(x->db,
+                                   "SELECT 1 FROM admin_users WHERE id = ? AND status = 'disabled'"
+                                   " AND disabled_by_delegate IS NULL",
+                                   user_id));
+    return rc == 1 ? refuse_disabled_user(x) : rc;
+}
+
+int delegation_check_enable(struct fsm_ctx *x, const char *user_id)
+{
+    bool covered = false;
+    if (!x->person.delegated) {
+        return 0;
+    }
+    int rc = could_grant_all(
+        x, fsm_select(x->db, ACCESS_COLUMNS " FROM " FSM_GRANTS_OF_USER("?1"), user_id), &covered);
+    return rc != 0 || covered ? rc : refuse_disabled_user(x);
+}
+
+int delegation_record_status(struct fsm_ctx *x, const char *user_id, bool disabled)
+{
+    if (x->v->level < LEVEL_30) {
+        return 0;
+    }
+    struct db_stmt *st = db_prepare(x->db,
+                                    "UPDATE admin_users SET disabled_by_delegate = nullif(?1, 0)"
+                                    " WHERE id = ?2 AND disabled_by_delegate IS NOT nullif(?1, 0)");
+    db_bind_int(st, disabled && x->person.delegated);
+    db_bind_text(st, user_id);
+    return db_run(st);
+}
+
+int delegation_overrides_disable(struct fsm_ctx *x, const char *user_id, bool *ret)
+{
+    *ret = false;
+    if (x->v->level < LEVEL_30 || x->person.delegated) {
+        return 0;
+    }
+    int rc = fsm_exists(fsm_select(
+        x->db, "SELECT 1 FROM admin_users WHERE id = ? AND disabled_by_delegate = 1", user_id));
+    *ret = rc == 1;
+    return rc < 0 ? rc : 0;
+}

@@ -1,0 +1,22 @@
+/* Limits on delegated administrators: users who administer organizations, but not the cluster. Each check passes for all other
+ * callers, and below level 30. */
+#ifndef RAP_AUTHORITY_NOUN_DELEGATION_H
+#define RAP_AUTHORITY_NOUN_DELEGATION_H
+
+#include "authority/state/fsm_impl.h"
+
+/* Refused unless the subject of a new grant is a user of an organization that the caller administers. */
+int delegation_check_grant_subject(struct fsm_ctx *x, struct blob kind, const char *id);
+/* Refused unless the caller could have created the grant behind this access request. */
+int delegation_check_approval(struct fsm_ctx *x, const char *lease_id);
+/* Refused if the user was disabled from outside their organization. */
+int delegation_check_user(struct fsm_ctx *x, const char *user_id);
+/* Refused unless the caller could have granted all the access that enabling the user restores. */
+int delegation_check_enable(struct fsm_ctx *x, const char *user_id);
+
+/* Records whether the caller who disables or enables this user is a delegated administrator. */
+int delegation_record_status(struct fsm_ctx *x, const char *user_id, bool disabled);
+/* Whether a cluster administrator disables a user whom a delegated administrator has disabled already. */
+int delegation_overrides_disable(struct fsm_ctx *x, const char *user_id, bool *ret);
+
+#endif
