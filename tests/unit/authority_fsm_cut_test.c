@@ -2,6 +2,7 @@
  * so it may change with the cluster's config_version only. */
 #include "lib/fsm_fixture.h"
 
+#include "authority/nouns/membership/node.h"
 #include "authority/state/fsm_cut.h"
 #include "wire/cmd.h"
 
@@ -99,6 +100,55 @@ static void test_relays_are_listed_and_move_the_clusters_version(void **state)
     assert_int_equal(relays(w, &relay, address), 0);
 }
 
+/* The relays in the node's own part of its configuration. Each must be acme's. */
+static uint32_t acme_relays(struct fsm_world *w, struct uuid node)
+{
+    struct cut c;
+    struct mp_reader r;
+    struct config_relay relay;
+    cut_init(&c);
+    assert_int_equal(cut_node(fsm_db(w->fsm), fsm_level(w->fsm), &node, &c), 0);
+    const uint32_t count = c.body.organization_relays.count;
+    mp_reader_init(&r, c.body.organization_relays.raw);
+    for (uint32_t i = 0; i < count; i++) {
+        assert_int_equal(
+            msg_decode(&config_relay_desc, MSG_STRICT, mp_get_bin(&r, SIZE_MAX), &relay), 0);
+        assert_true(blob_equal(relay.organization_id, blob_str("acme")));
+    }
+    cut_fini(&c);
+    return count;
+}
+
+static void test_level_30_moves_an_organizations_relay_to_its_nodes(void **state)
+{
+    struct fsm_world *w = *state;
+    struct config_relay relay;
+    char address[64];
+    fsm_world_raise_to(w, LEVEL_29);
+    struct uuid n = fsm_make_node(w, 21, "alpha");
+    struct uuid own = fsm_make_node(w, 22, "own");
+    struct uuid foreign = fsm_make_node(w, 23, "foreign");
+    assert_int_equal(report(w, n, "192.0.2.1:7400"), 0);
+    assert_int_equal(assign(w, n, 1, "relay-node", "acme"), 0);
+    const struct uuid hosts[] = {own, foreign};
+    for (size_t i = 0; i < ARRAY_SIZE(hosts); i++) {
+        fsm_must(w, fsm_do(w, CMD_NODE_HEALTH,
+                           &(struct node_health){.node_id = hosts[i],
+                                                 .health = blob_str("healthy"),
+                                                 .capabilities = fsm_list(capability_names)}));
+    }
+    assert_int_equal(assign(w, own, 2, "update-cache", "acme"), 0);
+    assert_int_equal(assign(w, foreign, 3, "update-cache", "globex"), 0);
+    assert_int_equal(relays(w, &relay, address), 1);
+    const uint64_t before = config_index(w);
+    fsm_world_raise(w);
+    assert_int_equal(relays(w, &relay, address), 0);
+    assert_int_equal(acme_relays(w, own), 1);
+    assert_int_equal(acme_relays(w, foreign), 0);
+    assert_true(config_index(w) > before);
+    assert_true(node_config_index(w->fsm, &own) == w->index);
+}
+
 static void test_a_relay_for_everybody_is_not_narrowed_by_one_for_an_organization(void **state)
 {
     struct fsm_world *w = *state;
@@ -107,9 +157,10 @@ static void test_a_relay_for_everybody_is_not_narrowed_by_one_for_an_organizatio
     struct uuid n = fsm_make_node(w, 21, "alpha");
     assert_int_equal(report(w, n, "192.0.2.1:7400"), 0);
     assert_int_equal(assign(w, n, 1, "relay-node", "acme"), 0);
-    assert_int_equal(relays(w, &relay, address), 1);
-    assert_int_equal(relay.organization_id.len, 4);
+    assert_int_equal(relays(w, &relay, address), 0);
+    assert_int_equal(acme_relays(w, n), 1);
     assert_int_equal(assign(w, n, 2, "core-mesh", ""), 0);
+    assert_int_equal(acme_relays(w, n), 0);
     assert_int_equal(relays(w, &relay, address), 1);
     assert_int_equal(relay.organization_id.len, 0);
     assert_int_equal(relay.roles, CONFIG_RELAY_NODE | CONFIG_CORE_MESH);
@@ -226,6 +277,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         FSM_TEST_RAISED(test_relays_are_listed_and_move_the_clusters_version),
+        FSM_TEST(test_level_30_moves_an_organizations_relay_to_its_nodes),
         FSM_TEST_RAISED(test_a_relay_for_everybody_is_not_narrowed_by_one_for_an_organization),
         FSM_TEST_RAISED(test_authorities_relay_until_others_do),
         FSM_TEST_RAISED(test_authorities_relay_for_hosts_beside_nodes_that_take_in_computers),

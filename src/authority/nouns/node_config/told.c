@@ -492,9 +492,16 @@ static int tell_rows(struct fsm_ctx *x, struct blob changes, struct blob before)
 
 int fsm_tell_tenant_isolation(struct fsm_ctx *x)
 {
+    int rc = fsm_exists(db_prepare(
+        x->db, "SELECT 1 FROM node_role_assignments WHERE organization_id IS NOT NULL AND role IN"
+               " (" CUT_RELAY_ROLES ") UNION ALL SELECT 1 FROM service_channel_leases l JOIN"
+               " admin_devices d ON d.id = l.device_id WHERE d.organization_id IS NOT NULL"));
+    if (rc != 1) {
+        return rc;
+    }
     x->config_changed = true;
     x->telling = true;
-    int rc = fsm_nodes_config(
+    rc = fsm_nodes_config(
         x, db_prepare(x->db,
                       "SELECT node_id FROM node_role_assignments WHERE status = 'active' UNION"
                       " SELECT node_id FROM cluster_authorities WHERE status <> 'removed' UNION"
