@@ -106,6 +106,11 @@ components:
     cluster: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/cluster'}}}}
+    leftover_page: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+      Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
+      {type: object, required: [items, next_cursor],
+      properties: {items: {type: array, items: {$ref: '#/components/schemas/leftover'}},
+      next_cursor: {type: [string, 'null']}}}}}}
     local_admin: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/local_admin'}}}}
@@ -636,6 +641,8 @@ components:
       description: "where people with a browser come in, NODE: open, or what is missing for that"},
       health: {type: [string, 'null'], description: "healthy, degraded, partitioned, no_quorum"},
       reasons: {type: [array, 'null'], items: {type: string}, description: "why it is not healthy, a sentence each"}}}
+    leftover: {type: object, properties: {kind: {type: [string, 'null']}, detail: {type: [string, 'null']},
+      next: {type: [string, 'null']}, id: {type: [string, 'null']}}}
     local_admin: {type: object, properties: {local_admin: {type: [string, 'null']},
       codes_ended: {type: [integer, 'null'], description: "one-time codes that nobody had used"}}}
     capability: {type: object, properties: {capability: {type: [string, 'null']}, automatic: {type: [boolean, 'null']}}}
@@ -903,7 +910,9 @@ components:
       resources: {type: [array, 'null'], items: {type: string}},
       created_at: {type: [string, 'null'], format: date-time}, id: {type: [string, 'null']},
       cluster_id: {type: [string, 'null']}, created_by_user_id: {type: [string, 'null']},
-      updated_at: {type: [string, 'null'], format: date-time}}}
+      updated_at: {type: [string, 'null'], format: date-time},
+      linked_accounts: {type: [array, 'null'], items: {type: string}, description: "identity provider accounts that
+      also log in as this user, as PROVIDER:SUBJECT"}}}
     team: {type: object, properties: {name: {type: [string, 'null']}, members_count: {type: [integer, 'null']},
       resources: {type: [array, 'null'], items: {type: string}},
       created_at: {type: [string, 'null'], format: date-time}, id: {type: [string, 'null']},
@@ -1155,6 +1164,12 @@ paths:
       an observation of each node this often (first 15m)"}, factors: {type: string, enum: ["optional", "privileged",
       "required"], description: "who needs an MFA factor: no user, owners and platform administrators, or all
       administrators; needs the role owner"}}}}}}, responses: {'200': {$ref: '#/components/responses/cluster'},
+      default: {$ref: '#/components/responses/problem'}}}
+  /v1/cluster/leftovers:
+    get: {operationId: cluster.leftovers, tags: [cluster], x-right: auditor, summary: "roles, grants and users that an
+      earlier version may have left behind", parameters: [{$ref: '#/components/parameters/limit'},
+      {$ref: '#/components/parameters/cursor'}, {$ref: '#/components/parameters/stale'},
+      {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/leftover_page'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/cluster/local-admin:
     patch: {operationId: cluster.local_admin, tags: [cluster], x-right: owner, summary: "whether root on an
@@ -1994,7 +2009,7 @@ paths:
       responses: {'200': {$ref: '#/components/responses/user'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/users/{id}/reset:
     post: {operationId: user.reset, tags: [user], x-right: organization_admin, summary: "somebody lost what they log
-      in with: every factor, device and code goes, and there is one new code",
+      in with: every factor, device, code and linked account goes, and there is one new code",
       parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/idempotency_key'},
       {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
       requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
@@ -2041,6 +2056,14 @@ paths:
       content: {application/json: {schema: {type: object, additionalProperties: false, properties: {reason: {type: string,
       description: "why; kept in the audit"}}}}}}, responses: {'200': {$ref: '#/components/responses/user'},
       default: {$ref: '#/components/responses/problem'}}}
+  /v1/users/{id}/unlink:
+    post: {operationId: user.unlink, tags: [user], x-right: cluster_admin, summary: "remove the identity provider
+      accounts that are linked to a user", parameters: [{$ref: '#/components/parameters/id'},
+      {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
+      {$ref: '#/components/parameters/timeout'}], requestBody: {required: false,
+      content: {application/json: {schema: {type: object, additionalProperties: false, properties: {provider: {type: string,
+      description: "only the accounts at this provider"}}}}}},
+      responses: {'200': {$ref: '#/components/responses/user'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/users/readmit:
     post: {operationId: user.readmit, tags: [user], x-right: cluster_admin, summary: "somebody who was removed may
       sign in by their company's provider again, as a new user",
@@ -2105,6 +2128,15 @@ paths:
     get: {operationId: idp.show, tags: [idp], x-right: auditor, summary: "one provider",
       parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/stale'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/idp'},
+      default: {$ref: '#/components/responses/problem'}}}
+    post: {operationId: idp.set, tags: [idp], x-right: platform_admin, summary: "change the client id or CA of an
+      identity provider; its users and teams stay", parameters: [{$ref: '#/components/parameters/id'},
+      {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
+      {$ref: '#/components/parameters/timeout'}], requestBody: {required: false,
+      content: {application/json: {schema: {type: object, additionalProperties: false, properties: {client_id: {type: string,
+      description: "the new client id"}, ca: {type: string, description: "the CA of the provider's certificate (in the
+      API its PEM as Base64); none: the CAs of the host"}, local_allowed: {type: boolean, description: "whether the
+      provider may run on an authority"}}}}}}, responses: {'200': {$ref: '#/components/responses/idp'},
       default: {$ref: '#/components/responses/problem'}}}
     delete: {operationId: idp.delete, tags: [idp], x-right: platform_admin, summary: "a provider vouches for nobody
       any more; who signed in by it is signed out", parameters: [{$ref: '#/components/parameters/id'},

@@ -6,3 +6,13 @@ ALTER TABLE rap.clusters ADD COLUMN "mfa_policy" text;
 ALTER TABLE rap.admin_devices ADD COLUMN "named_after_host" bigint;
 ALTER TABLE rap.admin_users ADD COLUMN "disabled_by_delegate" bigint;
 ALTER TABLE rap.admin_users ADD COLUMN "quota_organization_id" text;
+ALTER TABLE rap.idp_people ADD COLUMN "issuer" text;
+CREATE TABLE rap.pruned_releases (
+    "cluster_id" text COLLATE "C" NOT NULL,
+    "number" bigint NOT NULL,
+    "version" text,
+    "floor" bigint,
+    "blocked" bigint,
+    PRIMARY KEY ("cluster_id", "number")
+);
+SELECT rap.protect('pruned_releases');

@@ -12,3 +12,18 @@ ALTER TABLE admin_devices ADD COLUMN known_networks TEXT;
 ALTER TABLE admin_users ADD COLUMN disabled_by_delegate INTEGER; -- 1: an organization administrator disabled the user
 ALTER TABLE admin_users ADD COLUMN quota_organization_id TEXT;   -- the organization whose administrator created the user
 ALTER TABLE admin_devices ADD COLUMN named_after_host INTEGER;   -- 1: the device has the name of the host that it logged in on
+
+-- An account at an identity provider is identified by issuer and subject. The issuer is NULL only if the provider was
+-- deleted below level 30 and the audit log in the state no longer has that event.
+ALTER TABLE idp_people ADD COLUMN issuer TEXT;
+CREATE INDEX idp_people_by_subject ON idp_people (subject, idp_id);
+CREATE INDEX idp_people_linked ON idp_people (idp_id, subject) WHERE joined = 1;
+
+-- The block and the version floor of a release outlive its row.
+CREATE TABLE pruned_releases (
+    number INTEGER PRIMARY KEY NOT NULL,
+    cluster_id TEXT NOT NULL,
+    version TEXT NOT NULL,
+    floor INTEGER NOT NULL,
+    blocked INTEGER NOT NULL
+) STRICT, WITHOUT ROWID;

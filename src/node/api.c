@@ -359,7 +359,7 @@ static int ask_provider(struct node *n, struct admin_call *c, char idp[NAME_MAX_
     }
     /* Some providers want a secret of each client. */
     if (rc == 0 && n->options->secrets_dir != NULL) {
-        char *file = xasprintf("%s/idp-%s", n->options->secrets_dir, idp);
+        char *file = xasprintf("%s/" IDP_SECRET_PREFIX "%s", n->options->secrets_dir, idp);
         mp_doc_str(&question, &d, "secret_file", file_exists(file) ? file : "");
         free(file);
     }

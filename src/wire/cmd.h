@@ -183,6 +183,8 @@
     X(DEVICE_VOUCH, 172, device_vouch, 1, LEVEL_29, CMD_BY_NODE) \
     X(IDP_CONFIRM, 173, idp_confirm, 1, LEVEL_29, CMD_BY_PEOPLE) \
     X(USER_READMIT, 174, user_readmit, 1, LEVEL_29, CMD_BY_PEOPLE) \
+    X(IDP_SET, 175, idp_set, 1, LEVEL_30, CMD_BY_PEOPLE) \
+    X(USER_UNLINK, 176, user_unlink, 1, LEVEL_30, CMD_BY_PEOPLE) \
     X(RELEASE_TRUST, 210, release_trust, 1, LEVEL_29, CMD_BY_PEOPLE) \
     X(RELEASE_ADD, 211, release_add, 1, LEVEL_29, CMD_BY_PEOPLE) \
     X(RELEASE_CHANNEL, 212, release_channel, 0, LEVEL_29, CMD_BY_PEOPLE) \

@@ -35,11 +35,11 @@ class Site:
 
     names = f"DNS:{NAME}"
 
-    def __init__(self, env, authorities=1, nodes=0, run_args=()):
+    def __init__(self, env, authorities=1, nodes=0, run_args=(), cluster=None):
         self.env, self.port, self.home = env, free_port(), os.path.join(env.folder, "home")
         self.url = f"https://{NAME}:{self.port}"
         self.cert, self.key = self.certify()
-        self.cluster = env.cluster(authorities, nodes, run_args=run_args)
+        self.cluster = cluster or env.cluster(authorities, nodes, run_args=run_args)
         a1 = self.cluster.a1
         a1.stop()
         a1.run_args += ["--api", f"127.0.0.1:{self.port}", "--api-cert", self.cert, "--api-key", self.key]

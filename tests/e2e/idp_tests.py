@@ -27,7 +27,8 @@ from services import Echo, spawn, talk
 class Provider:
     """People, and the groups of each."""
 
-    def __init__(self, env, redirect, alg="RS256", clock=None, tls=None, prefix=(), kind="native"):
+    def __init__(self, env, redirect, alg="RS256", clock=None, tls=None, prefix=(), kind="native", more_redirects=()):
+        self.more_redirects = more_redirects
         self.more, self.tls, self.prefix, self.kind = clock.environment if clock else {}, tls, prefix, kind
         self.env, self.port, self.file = env, free_port(), os.path.join(env.folder, "people.json")
         self.url, self.redirect, self.process = f"http{'s' if tls else ''}://127.0.0.1:{self.port}", redirect, None
@@ -38,8 +39,8 @@ class Provider:
         if self.process is not None:
             self.process.kill()
             self.process.wait()
-        said = {"port": self.port, "people": self.file, "redirects": [self.redirect], "alg": alg, "tls": self.tls, "kind": self.kind,
-                "kid": kid}
+        said = {"port": self.port, "people": self.file, "redirects": [self.redirect, *self.more_redirects], "alg": alg, "tls": self.tls,
+                "kind": self.kind, "kid": kid}
         self.process = spawn(self.env, [*self.prefix, "node", os.path.join(HERE, "../../console/tests/provider.mjs"), json.dumps(said)],
                              stdout=subprocess.PIPE, text=True, env=os.environ | self.more)
         expect(self.process.stdout.readline() == "ready\n", "the provider runs: `./dev deps test` brings it")
@@ -157,10 +158,10 @@ def test_people_of_a_company_sign_in_by_its_provider(env):
 
     words, here = way_in(site), Terminal(env, name="here")
     rc, said = here.sign_in(provider, "eve", words)
-    expect(rc == DENIED and "no team here is for them" in said, "nobody else becomes a user", rc, said)
+    expect(rc == DENIED and "No team accepts" in said, "nobody else becomes a user", rc, said)
     expect([u["login"] for u in items(a1.cli("user", "list"))] == ["dev1"], "not even a little")
     again = [here.sign_in(provider, "eve", words)[1] for _ in range(7)]
-    expect(all("no team here is for them" in said for said in again), "whom nobody invited keeps none of their office waiting", again)
+    expect(all("No team accepts" in said for said in again), "whom nobody invited keeps none of their office waiting", again)
     removed = run_rap(env.rap, "team", "remove", "dev", "dev1", "--data-dir", a1.dir)
     expect(removed.rc == OK and "corp:developers" in removed.err and "back in" in removed.err, "who takes them out by hand is warned", removed)
     expect(here.sign_in(provider, "dev1", words)[0] == OK and a1.ok("team", "show", "dev")["member_names"] == ["dev1"], "for so it is")

@@ -48,7 +48,7 @@ MISTYPED = {"organizations": "riva", "users": "user-riva", "resources": "db-riva
             "route-intents": "way-riva"}
 # What these look for there is not: whoever may ask is told so.
 FINDS_NOTHING = {"role.unassign", "user.role_remove", "authority.transfer", "partition.merge", "mirror.disable", "login.provider", "rollout.start", "rollout.back", "workspace.probe",
-                 "login.token", "user.readmit", "session.watch", "session.recording"}
+                 "login.token", "user.readmit", "user.unlink", "session.watch", "session.recording"}
 
 
 class Method:

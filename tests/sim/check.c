@@ -222,6 +222,8 @@ static uint64_t audit_rows(uint64_t kind, int rc)
         case CMD_VPN_ROUTE:
         case CMD_VPN_UNROUTE:
         case CMD_IDP_CREATE:
+        case CMD_IDP_SET:
+        case CMD_USER_UNLINK:
         case CMD_IDP_DELETE:
         case CMD_IDP_SEEN:
         case CMD_DEVICE_VOUCH:

@@ -137,6 +137,18 @@ static void test_a_list_beside_a_secret_says_what_it_is_for(void **state)
     assert_int_equal(may_go(p, "10.0.0.5:80", false), -ERR_DENIED); /* others could write it */
 }
 
+static void test_the_client_secret_of_a_provider_goes_only_to_listed_targets(void **state)
+{
+    const struct place *p = *state;
+    const struct secret_question q = {.target = blob_str("10.0.0.5:80"),
+                                      .resource_id = blob_str("id-1")};
+    struct errmsg em = ERRMSG_INIT;
+    assert_int_equal(chmod(p->dir, 0700), 0);
+    assert_int_equal(secret_file_is_for(p->dir, "idp-corp", &q, &em), -ERR_DENIED);
+    free(put(p, "idp-corp.for", q.target, 0600));
+    assert_int_equal(secret_file_is_for(p->dir, "idp-corp", &q, &em), 0);
+}
+
 static void test_a_program_is_asked_and_its_answer_taken(void **state)
 {
     static const struct {
@@ -249,6 +261,7 @@ int main(void)
         T(test_a_file_as_people_save_it_holds_the_same_secret),
         T(test_a_file_that_others_could_read_or_choose_is_refused),
         T(test_a_list_beside_a_secret_says_what_it_is_for),
+        T(test_the_client_secret_of_a_provider_goes_only_to_listed_targets),
         T(test_a_program_is_asked_and_its_answer_taken),
         T(test_a_program_that_nobody_waits_for_ends),
         cmocka_unit_test(test_a_program_that_is_not_there_is_named),

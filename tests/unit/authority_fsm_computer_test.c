@@ -239,6 +239,79 @@ static void test_computers_of_before_leave_nothing(void **state)
     pki_key_free(ana.key);
 }
 
+static void log_in_again(struct fsm_world *w, struct admin *a, uint8_t n, uint64_t life_ms)
+{
+    const uint8_t code[32] = {n};
+    fsm_must(w, fsm_do(w, CMD_USER_CODE,
+                       &(struct user_code){.user_id = a->user,
+                                           .code_id = fsm_fake_id(28, n),
+                                           .code_hash = blob_of(code, sizeof code),
+                                           .code_expires_at_ms = w->now_ms + FSM_HOUR}));
+    pki_key_free(a->key);
+    a->device = fsm_fake_id(29, n);
+    fsm_must(w, admin_bind(w, a, code, life_ms));
+}
+
+static void expire_after(struct fsm_world *w, int64_t ms)
+{
+    w->now_ms += ms;
+    fsm_must(w, of_system(w, CMD_LEASE_EXPIRE, &(struct lease_expire){.before_ms = w->now_ms}));
+}
+
+static void test_a_client_node_is_disabled_from_expiry_until_the_next_login(void **state)
+{
+    struct fsm_world *w = *state;
+    struct admin ana;
+    admin_make(w, 1, "ana", "", "", &ana);
+    log_in_again(w, &ana, 1, FSM_HOUR);
+    const struct uuid laptop = make_computer(w, &ana, 2, "ana-laptop");
+    expire_after(w, FSM_HOUR - 1);
+    assert_int_equal(fsm_count(w, DISABLED), 0);
+    expire_after(w, 1);
+    assert_int_equal(fsm_count(w, DISABLED), 1);
+    log_in_again(w, &ana, 2, FSM_HOUR);
+    assert_int_equal(fsm_count(w, DISABLED), 1);
+    fsm_must(w, admit(w, &ana, 9, laptop));
+    assert_int_equal(fsm_count(w, DISABLED), 0);
+
+    /* Half of the list of disabled members is reserved for administrators. */
+    char sql[400];
+    (void)snprintf(sql, sizeof sql,
+                   "WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < %d)"
+                   " INSERT INTO cluster_memberships (cluster_id, node_id, membership_status,"
+                   " joined_at) SELECT 'c', 'n' || i, 'disabled', 0 FROM n",
+                   DISABLED_TOLD_MAX / 2);
+    assert_int_equal(db_exec(fsm_db(w->fsm), sql, NULL), 0);
+    expire_after(w, FSM_HOUR);
+    assert_int_equal(fsm_count(w, NODE), 0);
+    pki_key_free(ana.key);
+}
+
+static void test_a_client_node_does_not_inherit_the_intents_of_a_host(void **state)
+{
+    static const char on_client[] = "SELECT count(*) FROM cluster_route_intents i JOIN nodes n ON"
+                                    " n.id = i.destination_ref WHERE n.device_id IS NOT NULL";
+    struct fsm_world *w = *state;
+    struct admin ana;
+    char id[UUID_TEXT_MAX];
+    const struct uuid host = fsm_make_node(w, 40, "web1");
+    uuid_format(&host, id);
+    fsm_must(w, fsm_do(w, CMD_INTENT_CREATE,
+                       &(struct intent_create){.intent_id = fsm_fake_id(70, 1),
+                                               .name = blob_str("keep-out"),
+                                               .policy = blob_str("deny"),
+                                               .source_kind = blob_str("any"),
+                                               .destination_kind = blob_str("node"),
+                                               .destination_ref = blob_str(id),
+                                               .via_kind = blob_str("any")}));
+    fsm_must(w, fsm_do(w, CMD_NODE_REVOKE,
+                       &(struct node_revoke){.node_id = host, .reason = blob_str("new disk")}));
+    admin_make(w, 1, "ana", "", "", &ana);
+    (void)make_computer(w, &ana, 2, "web1");
+    assert_int_equal(fsm_count(w, on_client), 0);
+    pki_key_free(ana.key);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -250,6 +323,8 @@ int main(void)
         FSM_TEST_RAISED(test_one_that_is_closed_for_long_alarms_nobody),
         FSM_TEST_RAISED(test_it_has_no_sessions_to_tell_of),
         FSM_TEST_RAISED(test_computers_of_before_leave_nothing),
+        FSM_TEST_RAISED(test_a_client_node_is_disabled_from_expiry_until_the_next_login),
+        FSM_TEST_RAISED(test_a_client_node_does_not_inherit_the_intents_of_a_host),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -489,6 +489,28 @@ static void test_a_new_leader_listens_before_it_goes_on(void **state)
     assert_int_equal(r.node, 1);
 }
 
+static void test_the_block_and_the_floor_of_a_release_outlive_its_row(void **state)
+{
+    struct shop s;
+    struct uuid id;
+    (void)state;
+    shop_init(&s);
+    assert_int_equal(name_keys(&s, &s.owner, 1, 2, 1), 0);
+    assert_int_equal(add(&s, 0, 1, "1.0", 100, 90, &id), 0);
+    assert_int_equal(fsm_do(&s.w, CMD_RELEASE_BLOCK, &(struct release_block){.release_id = id}), 0);
+    for (unsigned i = 1; i <= 20; i++) {
+        char version[16];
+        (void)snprintf(version, sizeof version, "1.%u", i);
+        assert_int_equal(add(&s, 0, 1, version, 100 + i, 0, NULL), 0);
+    }
+    assert_int_equal(fsm_count(&s.w, "SELECT count(*) FROM releases WHERE number = 100"), 0);
+    assert_int_equal(add(&s, 0, 1, "1.0", 100, 90, NULL), -ERR_CONFLICT);
+    assert_string_equal(fsm_doc_text(&s.w, "reason"), "release_was_blocked");
+    assert_int_equal(add(&s, 0, 1, "0.8", 80, 0, NULL), -ERR_ROLLBACK);
+    assert_int_equal(add(&s, 0, 1, "1.1", 101, 0, NULL), 0);
+    shop_fini(&s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -509,6 +531,7 @@ int main(void)
         cmocka_unit_test(test_others_wait_for_a_canary_without_room_and_for_no_other_node),
         cmocka_unit_test(test_who_was_told_before_its_turn_keeps_nobody_from_theirs),
         cmocka_unit_test(test_a_new_leader_listens_before_it_goes_on),
+        cmocka_unit_test(test_the_block_and_the_floor_of_a_release_outlive_its_row),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -235,6 +235,8 @@ static const struct row {
      "{\"name\":\"lab\",\"network\":\"10.30.0.0/16\",\"nodes\":[\"web1\"],"
      "\"address\":\"10.30.0.4\",\"nat\":\"off\"}",
      "", "vpn_id pool_id"},
+    {"idp.set", "corp", "{\"client_id\":\"rap2\",\"ca\":\"none\",\"local_allowed\":true}", "", ""},
+    {"user.unlink", "ana", "{\"provider\":\"corp\"}", "", ""},
 };
 
 union body {

@@ -56,6 +56,9 @@ export function PersonPage() {
           </Head>
           <p>MFA factor: {factor(user)}.</p>
           <Devices of={user} all={(devices?.items ?? []).filter((d) => d.user_id === user.id)} />
+          {(user.linked_accounts ?? []).length > 0 && (
+            <p class="foot">Linked accounts that also log in as this user: {user.linked_accounts?.join(", ")}. <Command text={`rap user unlink ${user.login}`} /></p>
+          )}
           <p class="foot">Another device, or a lost one? <Command text={codeFor(user)} /></p>
           <p class="foot"><a href={href("audit", "", { actor: user.login })}>What {user.login} did</a></p>
         </>

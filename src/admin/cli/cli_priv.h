@@ -201,6 +201,7 @@ int cli_run_team_create(struct cli *c);
 int cli_run_team_show(struct cli *c);
 int cli_run_robot_run(struct cli *c);
 int cli_run_idp_create(struct cli *c);
+int cli_run_idp_set(struct cli *c);
 int cli_run_idp_keys(struct cli *c);
 int cli_run_idp_test(struct cli *c);
 int cli_run_idp_ask(struct cli *c);

@@ -372,6 +372,7 @@ static const struct cli_cmd own[] = {
      "`rap idp test NAME` shows what it says of you, and `rap team create dev --from NAME --group developers` lets people in. "
      "They run `rap login --provider NAME`, or use the page. Codes, passwords and passkeys go on working.",
      CLI_MUTATES | CLI_FIELDS, cli_run_idp_create, {{0}}},
+    {"idp", "set", "P", NULL, NULL, CLI_MUTATES | CLI_FIELDS, cli_run_idp_set, {{0}}},
     {"idp", "test", "P", "sign in there, and see each thing it says of you; nobody is logged in by it", NULL, 0,
      cli_run_idp_test, {{"secret-file", "F|-", "the client's secret, if the provider gave one", false, false},
       {"ca", "FILE", "of its certificate, where this host does not trust it", false, false}}},

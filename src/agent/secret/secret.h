@@ -58,5 +58,7 @@ int secret_from_program(const struct secret_run *run, struct buf *ret, struct er
 /* A program's answer. Both NULL-safe buffers are initialised by the caller; the one that is said is filled.
  * -ERR_MALFORMED. A JSON reader of its own, so that no copy of the secret is left in anybody's memory. */
 int secret_read_answer(struct blob json, struct buf *ret_secret, struct buf *ret_error);
+/* The start of the file name of an identity provider's client secret. Such a file is for no target by default. */
+#define IDP_SECRET_PREFIX "idp-"
 
 #endif

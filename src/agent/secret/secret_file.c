@@ -124,7 +124,13 @@ int secret_file_is_for(const char *dir, const char *name, const struct secret_qu
     int rc = secret_from_file(dir, of, &list, em);
     bool listed = rc == 0 && (has_line(buf_blob(&list), q->target) ||
                               has_line(buf_blob(&list), q->resource_id));
-    if ((rc == 0 && !listed) || (rc == -ERR_NOT_FOUND && q->elsewhere)) {
+    if (rc == -ERR_NOT_FOUND && strncmp(name, IDP_SECRET_PREFIX, strlen(IDP_SECRET_PREFIX)) == 0) {
+        rc = errmsg_set(em, -ERR_DENIED,
+                        "%s/%s is not sent to a service, because names that start with %s are "
+                        "client secrets of identity providers. If this file is not one, rename it "
+                        "or list its targets in %s",
+                        dir, name, IDP_SECRET_PREFIX, of);
+    } else if ((rc == 0 && !listed) || (rc == -ERR_NOT_FOUND && q->elsewhere)) {
         rc = errmsg_set(em, -ERR_DENIED,
                         "%s/%s is for another target than \"%.*s\": if it may go there, too, add "
                         "that line to %s/%s",

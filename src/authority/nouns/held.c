@@ -1,6 +1,7 @@
 /* What a row names cannot vanish under it. Some of what names a node ends with it (fsm_node_shut_out); for the rest,
- * somebody has to decide first. */
+ * somebody has to decide first. `holders` is the list of LEVEL_29. Later levels use reference_rules.c. */
 #include "authority/nouns/held.h"
+#include "authority/nouns/references.h"
 
 struct holder_words {
     const char *by;   /* what names it */
@@ -92,11 +93,41 @@ static int add_named(struct fsm_ctx *x, const struct holder *h, const char *id, 
     return rc;
 }
 
+/* One row can refer to the object in several columns. */
+static bool is_listed(const struct named *n, const struct holder_words *words, const char *name)
+{
+    char list[sizeof n->text + 4], item[sizeof n->text];
+    (void)snprintf(list, sizeof list, ", %s,", n->text);
+    (void)snprintf(item, sizeof item, ", %s %s,", words->by, name);
+    return strstr(list, item) != NULL;
+}
+
+static int add_blocking_rows(struct fsm_ctx *x, const struct reference *rule, const char *id,
+                             struct named *n)
+{
+    const struct holder_words words = {.by = rule->noun, .next = rule->command};
+    struct db_stmt *st = reference_rows(x->db, rule, rule->name, id);
+    int rc;
+    while ((rc = db_step(st)) == 1) {
+        if (!is_listed(n, &words, db_col_text(st, "id"))) {
+            add_name(n, &words, db_col_text(st, "id"));
+        }
+    }
+    db_done(st);
+    return rc;
+}
+
 int fsm_held(struct fsm_ctx *x, const char *noun, const char *id, const char *name)
 {
     struct named n = {0}, old = {0};
     int rc = 0;
-    for (size_t i = 0; rc == 0 && x->v->level >= LEVEL_29 && i < ARRAY_SIZE(holders); i++) {
+    for (const struct reference *rule = reference_rules;
+         rc == 0 && x->v->level >= LEVEL_30 && rule->column != NULL; rule++) {
+        if (rule->on_delete == REFERENCE_REFUSE && strcmp(object_noun(rule->object), noun) == 0) {
+            rc = add_blocking_rows(x, rule, id, &n);
+        }
+    }
+    for (size_t i = 0; rc == 0 && x->v->level == LEVEL_29 && i < ARRAY_SIZE(holders); i++) {
         rc = strcmp(holders[i].noun, noun) == 0 ? add_named(x, &holders[i], id, &n, &old) : 0;
     }
     return rc != 0 || n.count == 0

@@ -67,6 +67,7 @@ void fsm_doc_row(struct db_stmt *st, struct mp_writer *w)
                                         "canary",
                                         "rings",
                                         "team_names",
+                                        "linked_accounts",
                                         NULL};
     static const char *const flags[] = {
         "authority",     "high_risk",    "verified",  "test_telemetry", "has_quorum",

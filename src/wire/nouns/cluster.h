@@ -17,6 +17,12 @@ ANSWER(cluster, KEYS(TEXT, "id name slug status region root_id metadata") KEYS(T
 
 QUERY(cluster, show, cluster, AUDITOR, "/v1/cluster", "the cluster: health, roles without a holder, alarms")
 
+ANSWER(leftover, COL("KIND", "kind", TEXT) COL("DETAIL", "detail", TEXT) COL("FIX", "next", TEXT) KEYS(TEXT, "id"))
+
+QUERY(cluster, leftovers, leftovers, AUDITOR, "/v1/cluster/leftovers",
+    "roles, grants and users that an earlier version may have left behind", .many = true, .answer = "leftover",
+    .fields = {PAGE}, .empty = "no leftovers")
+
 CHANGE(cluster, update, CLUSTER_UPDATE, CLUSTER_ADMIN, "PATCH", "/v1/cluster", 200,
     "name, region, metadata, sampling of heartbeats, MFA policy", .fields = {OPTION("name", "N", "what it is called"),
     OPTION("region", "R", "where it is"), OPTION("metadata", "JSON", "an object of yours"),

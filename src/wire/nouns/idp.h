@@ -22,6 +22,13 @@ CHANGE(idp, create, IDP_CREATE, PLATFORM_ADMIN, "POST", "/v1/idps", 201,
 
 QUERY(idp, show, idps, AUDITOR, "/v1/idps/{id}", "one provider", .fields = {ID("P")})
 
+CHANGE(idp, set, IDP_SET, PLATFORM_ADMIN, "POST", "/v1/idps/{id}", 200,
+    "change the client id or CA of an identity provider; its users and teams stay", .fields = {ID("P"),
+    OPTION("client_id", "ID", "the new client id"),
+    OPTION("ca", "FILE|none", "the CA of the provider's certificate (in the API its PEM as Base64); none: the CAs of the host"),
+    SWITCH("local_allowed", "whether the provider may run on an authority", .option = "allow-local")},
+    .done = "changed")
+
 QUERY(idp, keys, idp_keys, AUDITOR, "/v1/idps/{id}/keys", "keys a provider signs with, and which authorities saw them",
     .many = true, .fields = {ID("P")}, .answer = "idp_key",
     .empty = "no authority has seen one yet: `rap idp ask` on an authority says why")
@@ -36,7 +43,7 @@ CHANGE(idp, delete, IDP_DELETE, PLATFORM_ADMIN, "DELETE", "/v1/idps/{id}", 200,
     "a provider vouches for nobody any more; who signed in by it is signed out", .fields = {ID("P")},
     .done = "deleted; what people opened by it ends within seconds")
 
-EVENTS("idp_created", "idp_deleted", "idp_joined", "idp_keys_confirmed")
+EVENTS("idp_changed", "idp_created", "idp_deleted", "idp_joined", "idp_keys_confirmed", "idp_unlinked")
 /* clang-format on */
 
 #elif !defined(RAP_WIRE_NOUN_IDP_H)
@@ -46,7 +53,6 @@ EVENTS("idp_created", "idp_deleted", "idp_joined", "idp_keys_confirmed")
 #include "wire/msg.h"
 #include "wire/messages/person_msg.h"
 
-/* Issuer and client never change: with others it would be another provider. */
 #define IDP_CREATE_FIELDS(X, T)                     \
     X(T, 1, ID, idp_id, 0, MSG_REQUIRED)            \
     X(T, 2, STR, name, NAME_MAX_BYTES, MSG_REQUIRED) \
@@ -55,6 +61,14 @@ EVENTS("idp_created", "idp_deleted", "idp_joined", "idp_keys_confirmed")
     X(T, 5, STR, ca, IDP_CA_MAX, MSG_SINCE(LEVEL_29)) /* Base64 */     \
     X(T, 6, FLAG, local_allowed, 0, MSG_SINCE(LEVEL_29))
 MSG_DECLARE(idp_create, IDP_CREATE_FIELDS)
+
+/* An absent field keeps its value. The issuer never changes, because it identifies the accounts. */
+#define IDP_SET_FIELDS(X, T)                                 \
+    X(T, 1, ID, idp_id, 0, MSG_REQUIRED)                     \
+    X(T, 2, STR, client_id, IDP_CLIENT_MAX, 0)               \
+    X(T, 3, STR, ca, IDP_CA_MAX, 0) /* Base64, or "none" */  \
+    X(T, 4, U64, local_allowed, 0, 0) /* enum cmd_switch */
+MSG_DECLARE(idp_set, IDP_SET_FIELDS)
 
 #define IDP_DELETE_FIELDS(X, T) X(T, 1, ID, idp_id, 0, MSG_REQUIRED)
 MSG_DECLARE(idp_delete, IDP_DELETE_FIELDS)

@@ -6,7 +6,8 @@ ANSWER(user, COL("NAME", "login", TEXT) COL("STATUS", "status", STATE) COL("ROLE
        COL("FACTOR", "factor", TEXT, "passkey, password, both with a comma, provider or service-account; null: none")
        COL("DEVICES", "devices", LIST) COL("TEAMS", "team_names", LIST)
        COL("RESOURCES", "resources", LIST) COL("CREATED", "created_at", TIME)
-       KEYS(TEXT, "id cluster_id created_by_user_id") KEYS(TIME, "updated_at"))
+       KEYS(TEXT, "id cluster_id created_by_user_id") KEYS(TIME, "updated_at")
+       KEYS(LIST, "linked_accounts", "identity provider accounts that also log in as this user, as PROVIDER:SUBJECT"))
 
 QUERY(user, list, users, ORGANIZATION_ADMIN, "/v1/users", "people who may reach services", .many = true,
     .fields = {PAGE, SEARCH}, .empty = "no users: make one with `rap user create NAME --grant RESOURCE`")
@@ -26,7 +27,7 @@ CHANGE(user, code, USER_CODE, ORGANIZATION_ADMIN, "POST", "/v1/users/{id}/code",
     FLAG("robot", "as for a new user")})
 
 CHANGE(user, reset, USER_RESET, ORGANIZATION_ADMIN, "POST", "/v1/users/{id}/reset", 200,
-    "somebody lost what they log in with: every factor, device and code goes, and there is one new code",
+    "somebody lost what they log in with: every factor, device, code and linked account goes, and there is one new code",
     .fields = {ID("ID"), NEED("code_hash", NULL, "as for a new user"),
     TIME("ttl", NULL, "30m, 8h, 30d", .key = "ttl_ms")}, .bare = true)
 
@@ -49,6 +50,11 @@ CHANGE(user, enable, USER_SET, ORGANIZATION_ADMIN, "POST", "/v1/users/{id}/enabl
 CHANGE(user, remove, USER_REMOVE, ORGANIZATION_ADMIN, "POST", "/v1/users/{id}/remove", 200,
     "remove a user with devices and grants", .fields = {ID("U"), REASON},
     .done = "removed, with devices and grants; sessions of theirs end within seconds")
+
+CHANGE(user, unlink, USER_UNLINK, CLUSTER_ADMIN, "POST", "/v1/users/{id}/unlink", 200,
+    "remove the identity provider accounts that are linked to a user", .fields = {ID("U"),
+    OPTION("provider", "P", "only the accounts at this provider")},
+    .done = "unlinked; the logins and team memberships from these accounts end within seconds")
 
 CHANGE(user, readmit, USER_READMIT, CLUSTER_ADMIN, "POST", "/v1/users/readmit", 200,
     "somebody who was removed may sign in by their company's provider again, as a new user",
@@ -98,6 +104,11 @@ MSG_DECLARE(user_set, USER_SET_FIELDS)
     X(T, 1, ID, user_id, 0, MSG_REQUIRED) \
     X(T, 2, STR, reason, REASON_MAX_BYTES, 0)
 MSG_DECLARE(user_remove, USER_REMOVE_FIELDS)
+
+#define USER_UNLINK_FIELDS(X, T)          \
+    X(T, 1, ID, user_id, 0, MSG_REQUIRED) \
+    X(T, 2, ID, idp_id, 0, 0) /* absent: every provider */
+MSG_DECLARE(user_unlink, USER_UNLINK_FIELDS)
 
 #define USER_READMIT_FIELDS(X, T) X(T, 1, STR, login, NAME_MAX_BYTES, MSG_REQUIRED)
 MSG_DECLARE(user_readmit, USER_READMIT_FIELDS)

@@ -385,6 +385,38 @@ int cli_run_idp_create(struct cli *c)
     return rc;
 }
 
+int cli_run_idp_set(struct cli *c)
+{
+    const char *client_id = cli_get(c, "client-id");
+    const char *local = cli_get(c, "allow-local");
+    const char *ca = cli_get(c, "ca");
+    struct util_body body;
+    struct buf path, certificates;
+    if (local != NULL && strcmp(local, "on") != 0 && strcmp(local, "off") != 0) {
+        return cli_usage(c, NULL, "--allow-local is on or off");
+    }
+    buf_init(&certificates, IDP_CA_MAX);
+    int rc = ca == NULL || strcmp(ca, "none") == 0 ? CLI_OK : read_ca(c, &certificates, &ca);
+    util_path(&path, "/v1/idps/", c->operands[0], "");
+    util_body_begin(&body);
+    if (client_id != NULL) {
+        mp_doc_str(&body.w, &body.d, "client_id", client_id);
+    }
+    if (ca != NULL) {
+        mp_doc_str(&body.w, &body.d, "ca", ca);
+    }
+    if (local != NULL) {
+        mp_doc_bool(&body.w, &body.d, "local_allowed", strcmp(local, "on") == 0);
+    }
+    if (rc == CLI_OK) {
+        rc = util_mutate(c, "POST", &path, util_body_end(&body), "changed");
+    }
+    util_body_fini(&body);
+    buf_fini(&path);
+    buf_fini(&certificates);
+    return rc;
+}
+
 /* What this host hears from it, for who administers from a network that reaches the provider when most authorities do not. */
 static int confirm_keys(struct cli *c, const char *name)
 {

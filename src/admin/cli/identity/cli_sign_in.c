@@ -438,6 +438,7 @@ int join_provider(struct cli *c)
     if (rc == CLI_OK) {
         cli_tell(c, "%s signs you in as %s from now on, beside what you have", name,
                  c->remote->at.login);
+        cli_note(c, "The teams of your groups apply after `rap login --provider %s`", name);
     }
     buf_wipe(&doc);
     return rc;

@@ -336,6 +336,28 @@ static void look_at_split(struct doctor_run *r, struct blob split)
     tell(r, "split", CLI_CHECK_WARN, "split_open", text, next);
 }
 
+/* `rap cluster leftovers` lists those beyond the first page. */
+static void check_leftovers(struct doctor_run *r)
+{
+    struct buf doc;
+    buf_init(&doc, CLIENT_DOC_MAX);
+    if (client_once(r->c, "GET", "/v1/cluster/leftovers?limit=20", blob_of(NULL, 0), NULL, ASK_MS,
+                    &doc) == 0) {
+        struct mp_reader in;
+        mp_reader_init(&in, mp_find(buf_blob(&doc), "items"));
+        const uint32_t n = mp_get_array(&in, UINT32_MAX);
+        for (uint32_t i = 0; i < n && in.err == 0; i++) {
+            char kind[32], detail[400], next[256];
+            const struct blob row = mp_skip(&in);
+            mp_find_str(row, "kind", kind, sizeof kind);
+            mp_find_str(row, "detail", detail, sizeof detail);
+            mp_find_str(row, "next", next, sizeof next);
+            tell(r, "leftovers", CLI_CHECK_WARN, kind, detail, next);
+        }
+    }
+    buf_fini(&doc);
+}
+
 static void check_splits(struct doctor_run *r)
 {
     struct buf doc;
@@ -510,6 +532,7 @@ static void check_daemon_status(struct doctor_run *r)
         if (mp_find_bool(doc, "quorum")) {
             check_signers(r);
             check_cluster(r);
+            check_leftovers(r);
         }
         check_mirror(r);
         check_splits(r);

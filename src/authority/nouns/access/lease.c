@@ -8,6 +8,7 @@
 #include "authority/nouns/membership/membership.h"
 #include "authority/nouns/node_config/peers.h"
 #include "authority/nouns/access/session.h"
+#include "authority/nouns/identity/oidc/account.h"
 #include "wire/messages/access_msg.h"
 #include "wire/protocol.h"
 
@@ -199,6 +200,10 @@ int fsm_lease_expire(struct fsm_ctx *x, const struct lease_expire *b)
         db_bind_int(st, b->before_ms);
         db_bind_int(st, FSM_EXPIRE_STEP);
         rc = fsm_each(x, st, "DELETE FROM admin_login_codes WHERE id = ?");
+    }
+    if (rc == 0 && x->v->level >= LEVEL_30) {
+        rc = fsm_device_logins_expire(x, b->before_ms);
+        rc = rc != 0 ? rc : fsm_accounts_expire_teams(x, b->before_ms);
     }
     return rc != 0 ? rc : fsm_devices_expire(x, b->before_ms - SIGN_IN_KEPT_MS);
 }

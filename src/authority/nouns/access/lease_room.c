@@ -1,6 +1,7 @@
 /* How many leases nodes can be told: those that begin at one of two nodes, or end there. */
 #include "authority/nouns/identity/device.h"
 #include "authority/nouns/access/lease.h"
+#include "authority/nouns/identity/oidc/account.h"
 
 /* Of an encoded config_lease, without the names in it. */
 #define LEASE_FIXED_BYTES 250
@@ -98,6 +99,10 @@ int fsm_lease_room(struct fsm_ctx *x, const char *entry, const char *resource)
 
 bool leases_overdue(struct fsm *f, int64_t now_ms)
 {
+    if (fsm_level(f) >= LEVEL_30 &&
+        (device_logins_overdue(f->db, now_ms) || accounts_teams_overdue(f->db, now_ms))) {
+        return true;
+    }
     struct db_stmt *st = db_prepare(
         f->db, fsm_level(f) >= LEVEL_29        ? DUE_OR_DEVICES(DEVICE_FORGOTTEN("?2"))
                : fsm_level(f) >= LEVEL_FACTORS ? DUE_OR_DEVICES("expires_at <= ?2")

@@ -11,6 +11,7 @@
 #include "authority/nouns/identity/organization.h"
 #include "authority/nouns/access/resource.h"
 #include "authority/nouns/network/vpn.h"
+#include "authority/nouns/references.h"
 #include "wire/credential.h"
 #include "wire/protocol.h"
 
@@ -371,6 +372,10 @@ int fsm_resource_delete(struct fsm_ctx *x, const struct resource_delete *b)
     rc = rc != 0 ? rc : fsm_intents_none_about(x, "resource", row.id, row.name);
     rc = rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_RESOURCE " WHERE r.id = ?", row.id);
     rc = rc != 0 ? rc : fsm_intents_resource(x, row.id);
+    if (rc == 0 && x->v->level >= LEVEL_30) {
+        rc = audit_resource(x, "resource_deleted", row.id);
+        return rc != 0 ? rc : fsm_object_delete(x, OBJECT_RESOURCE, row.id, "resource_deleted");
+    }
     if (rc == 0 && x->v->level >= LEVEL_ACCESS) {
         rc = fsm_grants_end_resource(x, row.id, "resource_deleted");
     }

@@ -97,6 +97,19 @@ static int read_release(struct fsm_ctx *x, struct blob in, struct release_manife
                : rc;
 }
 
+static int refuse_if_blocked(struct fsm_ctx *x, const struct release_manifest *m)
+{
+    struct db_stmt *st = db_prepare(
+        x->db, "SELECT 1 FROM pruned_releases WHERE blocked AND (version = ? OR number = ?)");
+    db_bind_textn(st, (const char *)m->version.data, m->version.len);
+    db_bind_int(st, (int64_t)m->number);
+    const int rc = fsm_exists(st);
+    return rc == 1 ? fsm_refuse(x, -ERR_CONFLICT, WHY_NEW(release_was_blocked),
+                                "Release %.*s was blocked and cannot be added again",
+                                (int)m->version.len, (const char *)m->version.data)
+                   : rc;
+}
+
 static int check_new(struct fsm_ctx *x, const struct release_manifest *m)
 {
     int64_t floor = 0;
@@ -119,9 +132,14 @@ static int check_new(struct fsm_ctx *x, const struct release_manifest *m)
             "released stays as it is",
             (int)m->version.len, (const char *)m->version.data);
     }
-    rc = rc < 0 ? rc
-                : fsm_one_int(db_prepare(x->db, "SELECT coalesce(max(floor), 0) FROM releases"),
-                              &floor);
+    if (rc == 0 && x->v->level >= LEVEL_30) {
+        rc = refuse_if_blocked(x, m);
+    }
+    const char *highest_floor = x->v->level >= LEVEL_30
+                                    ? "SELECT coalesce(max(floor), 0) FROM (SELECT floor FROM"
+                                      " releases UNION ALL SELECT floor FROM pruned_releases)"
+                                    : "SELECT coalesce(max(floor), 0) FROM releases";
+    rc = rc < 0 ? rc : fsm_one_int(db_prepare(x->db, highest_floor), &floor);
     if (rc < 0) {
         return rc;
     }
@@ -134,21 +152,30 @@ static int check_new(struct fsm_ctx *x, const struct release_manifest *m)
     return 0;
 }
 
+#define UNUSED_RELEASES                                                                    \
+    "SELECT id FROM releases WHERE channel IS NULL AND id NOT IN (SELECT release_id"       \
+    " FROM node_releases WHERE release_id IS NOT NULL UNION SELECT before_id FROM"         \
+    " node_releases WHERE before_id IS NOT NULL UNION SELECT release_id FROM rollouts"     \
+    " WHERE release_id IS NOT NULL AND status <> 'ended' UNION SELECT before_id FROM"      \
+    " rollouts WHERE before_id IS NOT NULL AND status <> 'ended')"                         \
+    " ORDER BY number DESC, id LIMIT 100 OFFSET 16"
+
 /* Room is made by the oldest that is nobody's. */
 static int make_room(struct fsm_ctx *x)
 {
     int64_t count = 0;
-    int rc = fsm_each(
-        x,
-        db_prepare(
-            x->db,
-            "SELECT id FROM releases WHERE channel IS NULL AND id NOT IN (SELECT release_id"
-            " FROM node_releases WHERE release_id IS NOT NULL UNION SELECT before_id FROM"
-            " node_releases WHERE before_id IS NOT NULL UNION SELECT release_id FROM rollouts"
-            " WHERE release_id IS NOT NULL AND status <> 'ended' UNION SELECT before_id FROM"
-            " rollouts WHERE before_id IS NOT NULL AND status <> 'ended')"
-            " ORDER BY number DESC, id LIMIT 100 OFFSET 16"),
-        "DELETE FROM releases WHERE id = ?");
+    int rc = 0;
+    if (x->v->level >= LEVEL_30) {
+        rc = fsm_each(x, db_prepare(x->db, UNUSED_RELEASES),
+                      "INSERT INTO pruned_releases (number, cluster_id, version, floor,"
+                      " blocked) SELECT number, cluster_id, version, floor, blocked FROM releases"
+                      " WHERE id = ? AND (blocked OR floor > 0) ON CONFLICT DO UPDATE SET"
+                      " floor = max(floor, excluded.floor), version = excluded.version,"
+                      " blocked = excluded.blocked");
+    }
+    if (rc == 0) {
+        rc = fsm_each(x, db_prepare(x->db, UNUSED_RELEASES), "DELETE FROM releases WHERE id = ?");
+    }
     rc = rc != 0 ? rc : fsm_one_int(db_prepare(x->db, "SELECT count(*) FROM releases"), &count);
     return rc < 0 ? rc
            : count < RELEASES_MAX

@@ -17,6 +17,7 @@
 #include "authority/nouns/deployment/workload.h"
 
 #include "authority/state/command.h"
+#include "authority/nouns/references.h"
 #include "pki/release.h"
 
 bool rollout_holds_levels(struct fsm *f)
@@ -96,6 +97,9 @@ static int forget_old(struct fsm_ctx *x)
 #define OLD_                                                                                   \
     "SELECT id FROM rollouts WHERE workload_id IS NULL ORDER BY created_at DESC, id DESC LIMIT" \
     " 100 OFFSET 20"
+    if (x->v->level >= LEVEL_30) {
+        return fsm_objects_delete(x, OBJECT_ROLLOUT, db_prepare(x->db, OLD_), "pruned");
+    }
     int rc = fsm_each(x, db_prepare(x->db, OLD_),
                       "DELETE FROM rollout_places WHERE rollout_id = ?");
     return rc != 0 ? rc : fsm_each(x, db_prepare(x->db, OLD_), "DELETE FROM rollouts WHERE id = ?");

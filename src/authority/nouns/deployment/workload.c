@@ -7,6 +7,7 @@
 #include "authority/nouns/deployment/workload.h"
 
 #include "authority/state/command.h"
+#include "authority/nouns/references.h"
 #include "base/text.h"
 #include "pki/pki.h"
 #include "wire/workload_spec.h"
@@ -354,6 +355,9 @@ int fsm_workload_delete(struct fsm_ctx *x, const struct workload_delete *b)
     int rc = must_exist(x, fsm_id(&b->workload_id, id));
     rc = rc != 0 ? rc : put(x, id);
     rc = rc != 0 ? rc : audit(x, "workload_deleted", id, false);
+    if (rc == 0 && x->v->level >= LEVEL_30) {
+        return fsm_object_delete(x, OBJECT_WORKLOAD, id, "workload_deleted");
+    }
     rc = rc != 0 ? rc : rollout_work_forget(x, id);
     rc = rc != 0 ? rc : run_on(x, "DELETE FROM workload_places WHERE workload_id = ?", id);
     return rc != 0 ? rc : run_on(x, "DELETE FROM workloads WHERE id = ?", id);

@@ -9,6 +9,7 @@
 #include "wire/messages/access_msg.h"
 #include "wire/protocol.h"
 #include "authority/nouns/identity/user.h"
+#include "authority/nouns/references.h"
 
 #define FSM_SQL_DEVICE                                                                        \
     "SELECT d.id, d.cluster_id, d.user_id, u.login, d.name, d.node_id, n.name AS node_name,"   \
@@ -222,6 +223,24 @@ int fsm_devices_end(struct fsm_ctx *x, struct db_stmt *ids, const char *reason)
     return rc;
 }
 
+int fsm_devices_revoke(struct fsm_ctx *x, struct db_stmt *ids, const char *reason)
+{
+    struct node_ids all = {0};
+    int rc = node_ids_read(ids, "id", &all);
+    for (size_t i = 0; rc == 0 && i < all.count; i++) {
+        struct db_stmt *st = fsm_select(
+            x->db,
+            "UPDATE admin_devices SET trust_state = 'revoked', revoked_at = ?2"
+            " WHERE id = ?1 AND trust_state <> 'revoked'",
+            all.id[i]);
+        db_bind_int(st, x->now_ms);
+        rc = db_run(st);
+        rc = rc != 0 ? rc : fsm_access_end(x, "device", all.id[i], reason);
+    }
+    node_ids_fini(&all);
+    return rc;
+}
+
 int fsm_device_audit(struct fsm_ctx *x, const char *event, const char *id, struct blob reason)
 {
     struct fsm_json j;
@@ -411,6 +430,33 @@ int fsm_device_end(struct fsm_ctx *x, const char *device_id, int64_t *ret_ms)
     return rc < 0 ? rc : 0;
 }
 
+static struct db_stmt *expired_with_client_node(struct db *db, int64_t before_ms)
+{
+    struct db_stmt *st = db_prepare(
+        db, "SELECT d.id FROM admin_devices d CROSS JOIN nodes n ON n.device_id = d.id CROSS JOIN"
+            " cluster_memberships m ON m.node_id = n.id WHERE d.expires_at <= ? AND"
+            " m.membership_status = 'active' ORDER BY d.expires_at, d.id LIMIT ?");
+    db_bind_int(st, before_ms);
+    db_bind_int(st, FSM_EXPIRE_STEP);
+    return st;
+}
+
+bool device_logins_overdue(struct db *db, int64_t now_ms)
+{
+    return fsm_exists(expired_with_client_node(db, now_ms)) == 1;
+}
+
+int fsm_device_logins_expire(struct fsm_ctx *x, int64_t before_ms)
+{
+    struct node_ids all = {0};
+    int rc = node_ids_read(expired_with_client_node(x->db, before_ms), "id", &all);
+    for (size_t i = 0; rc == 0 && i < all.count; i++) {
+        rc = fsm_references_end(x, OBJECT_DEVICE, OBJECT_EXPIRED, all.id[i], "device_expired");
+    }
+    node_ids_fini(&all);
+    return rc;
+}
+
 int fsm_devices_expire(struct fsm_ctx *x, int64_t before_ms)
 {
     if (x->v->level < LEVEL_FACTORS) {
@@ -426,6 +472,9 @@ int fsm_devices_expire(struct fsm_ctx *x, int64_t before_ms)
                                      " ORDER BY expires_at, id LIMIT ?");
         db_bind_int(st, before_ms);
         db_bind_int(st, FSM_EXPIRE_STEP);
+        if (x->v->level >= LEVEL_30) {
+            return fsm_objects_delete(x, OBJECT_DEVICE, st, "device_expired");
+        }
         rc = turn == 0 ? fsm_computers_end(x, st, "device_expired")
                        : fsm_each(x, st, "DELETE FROM admin_devices WHERE id = ?");
     }

@@ -23,11 +23,17 @@ int fsm_device_vouched(struct fsm_ctx *x, const char *id, const char *idp_id, in
 int fsm_device_reaches(struct fsm_ctx *x, const char *id, const char *organization);
 /* Ends the devices in the statement's column id, and all that is open by them. Takes over the statement. */
 int fsm_devices_end(struct fsm_ctx *x, struct db_stmt *ids, const char *reason);
+/* As fsm_devices_end, but the devices are revoked, so their logins cannot be renewed. */
+int fsm_devices_revoke(struct fsm_ctx *x, struct db_stmt *ids, const char *reason);
 int fsm_device_audit(struct fsm_ctx *x, const char *event, const char *id, struct blob reason);
 /* Makes the device's row the document of the command's result. */
 int fsm_device_put(struct fsm_ctx *x, const char *id);
 /* Until when a device belongs to somebody who signed in with a factor; 0: without end, or it belongs to nobody. */
 int fsm_device_end(struct fsm_ctx *x, const char *device_id, int64_t *ret_ms);
+/* Whether a device's login has expired while its client node is still an active member. From LEVEL_30 on. */
+bool device_logins_overdue(struct db *db, int64_t now_ms);
+/* Applies the rules for expiry to such devices. */
+int fsm_device_logins_expire(struct fsm_ctx *x, int64_t before_ms);
 /* Forgets the devices whose sign-in ended by then. */
 int fsm_devices_expire(struct fsm_ctx *x, int64_t before_ms);
 /* Whose device has this key, and what that person may use. -ERR_NOT_LOGGED_IN. */

@@ -3,6 +3,7 @@
 #include "authority/state/command.h"
 #include "authority/nouns/held.h"
 #include "authority/nouns/identity/organization.h"
+#include "authority/nouns/references.h"
 
 #define FSM_SQL_ORGANIZATION                                                                  \
     "SELECT o.id, o.cluster_id, o.name, o.slug, o.status, o.test_telemetry, o.created_at"      \
@@ -49,6 +50,21 @@ static int exists(struct fsm_ctx *x, const char *id)
     struct db_stmt *st = db_prepare(x->db, "SELECT 1 FROM organizations WHERE id = ?");
     db_bind_text(st, id);
     return fsm_exists(st);
+}
+
+int fsm_organization_require(struct fsm_ctx *x, const char *id)
+{
+    const int rc = id[0] == '\0' ? 1 : exists(x, id);
+    if (rc != 0) {
+        return rc < 0 ? rc : 0;
+    }
+    if (!text_is_name(id, strlen(id))) {
+        return fsm_refuse(x, -ERR_INVALID, WHY_NEW(organization_reference_invalid),
+                          "Organization \"%s\" does not exist, and a new organization name has 1 "
+                          "to 63 of a-z, 0-9 and -, with no - at either end",
+                          id);
+    }
+    return insert_organization(x, blob_str(id));
 }
 
 static void copy_id(struct blob id, char ret[ORGANIZATION_MAX_BYTES + 1])
@@ -135,6 +151,9 @@ int fsm_organization_delete(struct fsm_ctx *x, const struct organization_delete 
     rc = fsm_held(x, "organization", id, id);
     rc = rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_ORGANIZATION " WHERE o.id = ?", id);
     rc = rc != 0 ? rc : audit_organization(x, "organization_deleted", id);
+    if (rc == 0 && x->v->level >= LEVEL_30) {
+        return fsm_object_delete(x, OBJECT_ORGANIZATION, id, "organization_deleted");
+    }
     if (rc == 0) {
         struct db_stmt *st = db_prepare(x->db, "DELETE FROM organizations WHERE id = ?");
         db_bind_text(st, id);

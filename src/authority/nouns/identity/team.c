@@ -3,6 +3,7 @@
 #include "authority/nouns/access/grants/grant.h"
 #include "authority/nouns/access/lease.h"
 #include "authority/nouns/identity/team.h"
+#include "authority/nouns/references.h"
 
 #define FSM_SQL_TEAM                                                                          \
     "SELECT t.id, t.cluster_id, t.name, (SELECT count(*) FROM team_members WHERE team_id ="    \
@@ -288,6 +289,21 @@ int fsm_teams_follow(struct fsm_ctx *x, const char *user_id, const char *idp_id,
     return rc;
 }
 
+int fsm_teams_leave_idp(struct fsm_ctx *x, const char *user_id, const char *idp_id)
+{
+    struct node_ids teams = {0};
+    struct db_stmt *st = fsm_select(
+        x->db,
+        "SELECT t.id FROM team_members m JOIN teams t ON t.id = m.team_id WHERE m.user_id = ? AND"
+        " m.by_idp <> 0 AND t.idp_id = ? ORDER BY t.id",
+        user_id);
+    db_bind_text(st, idp_id);
+    int rc = node_ids_read(st, "id", &teams);
+    rc = rc != 0 ? rc : change(x, &teams, user_id, false);
+    node_ids_fini(&teams);
+    return rc;
+}
+
 int fsm_teams_forget_idp(struct fsm_ctx *x, const char *idp_id)
 {
     struct node_ids people = {0};
@@ -315,6 +331,12 @@ int fsm_team_delete(struct fsm_ctx *x, const struct team_delete *b)
     struct team t;
     int rc = get_team(x, &b->team_id, &t);
     rc = rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_TEAM " WHERE t.id = ?", t.id);
+    if (rc == 0 && x->v->level >= LEVEL_30) {
+        rc = fsm_object_delete(x, OBJECT_TEAM, t.id, "team_deleted");
+        return rc != 0
+                   ? rc
+                   : fsm_audit_simple(x, "team_deleted", "team", t.id, "name", blob_str(t.name));
+    }
     rc = rc != 0 ? rc : fsm_grants_end_about(x, "team", t.id, "team_deleted");
     static const char *const sql[] = {"DELETE FROM team_members WHERE team_id = ?",
                                       "DELETE FROM teams WHERE id = ?"};

@@ -15,5 +15,7 @@ int fsm_teams_follow(struct fsm_ctx *x, const char *user_id, const char *idp_id,
                      struct blob groups);
 /* Call when the provider is gone: takes out of their teams the people who were in them by the provider's groups. */
 int fsm_teams_forget_idp(struct fsm_ctx *x, const char *idp_id);
+/* Removes the user from the teams that the provider's groups led to. */
+int fsm_teams_leave_idp(struct fsm_ctx *x, const char *user_id, const char *idp_id);
 
 #endif

@@ -13,6 +13,8 @@
 #include "authority/nouns/identity/team.h"
 #include "authority/nouns/identity/user.h"
 #include "authority/nouns/identity/user_role.h"
+#include "authority/nouns/references.h"
+#include "authority/nouns/identity/oidc/account.h"
 #include "pki/person.h"
 
 /* Refused with -ERR_NOT_FOUND. */
@@ -312,6 +314,9 @@ static int end_leases(struct fsm_ctx *x, const char *by, const char *id, const c
 int fsm_access_end(struct fsm_ctx *x, const char *by, const char *id, const char *reason)
 {
     bool device = strcmp(by, "device") == 0;
+    if (device && x->v->level >= LEVEL_30) {
+        return fsm_references_end(x, OBJECT_DEVICE, OBJECT_REVOKED, id, reason);
+    }
     struct db_stmt *devices = db_prepare(
         x->db, device ? "SELECT id FROM admin_devices WHERE id = ?"
                       : "SELECT id FROM admin_devices WHERE user_id = ? ORDER BY id");
@@ -404,6 +409,10 @@ int fsm_user_remove(struct fsm_ctx *x, const struct user_remove *b)
     struct user_row u;
     int rc = get_user(x, &b->user_id, &u);
     rc = rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_USER " WHERE u.id = ?", u.id);
+    if (rc == 0 && x->v->level >= LEVEL_30) {
+        rc = fsm_object_delete(x, OBJECT_USER, u.id, "user_removed");
+        return rc != 0 ? rc : audit_user(x, "user_removed", &u, b->reason);
+    }
     rc = rc != 0 ? rc : fsm_access_end(x, "user", u.id, "user_removed");
     rc = rc != 0 ? rc : fsm_grants_end_about(x, "user", u.id, "user_removed");
     rc = rc != 0 ? rc : fsm_teams_forget_user(x, u.id);
@@ -419,6 +428,28 @@ int fsm_user_remove(struct fsm_ctx *x, const struct user_remove *b)
     return rc;
 }
 
+static int end_credentials(struct fsm_ctx *x, const char *user_id)
+{
+    if (x->v->level >= LEVEL_30) {
+        return fsm_references_end(x, OBJECT_USER, OBJECT_REVOKED, user_id, "user_reset");
+    }
+    int rc = drop_factors(x, user_id);
+    if (rc == 0) {
+        struct db_stmt *st = db_prepare(x->db, CODES_OF);
+        db_bind_text(st, user_id);
+        rc = fsm_each(x, st, CODE_DROP);
+    }
+    if (rc == 0) {
+        struct db_stmt *st = db_prepare(
+            x->db, "UPDATE admin_devices SET trust_state = 'revoked', revoked_at = ?"
+                   " WHERE user_id = ? AND trust_state <> 'revoked'");
+        db_bind_int(st, x->now_ms);
+        db_bind_text(st, user_id);
+        rc = db_run(st);
+    }
+    return rc != 0 ? rc : fsm_access_end(x, "user", user_id, "user_reset");
+}
+
 COMMAND(user_reset, IN_ORGANIZATIONS_OF_USER, WIDENS, .about_people = true,
         .asked = {ASKED(user_reset, user, reset, AT(user_id, users), FRESH(code_id),
                         HEX(code_hash, "code_hash"),
@@ -428,25 +459,44 @@ int fsm_user_reset(struct fsm_ctx *x, const struct user_reset *b)
 {
     struct user_row u;
     int rc = get_user(x, &b->user_id, &u);
-    rc = rc != 0 ? rc : drop_factors(x, u.id);
-    if (rc == 0) {
-        struct db_stmt *st = db_prepare(x->db, CODES_OF);
-        db_bind_text(st, u.id);
-        rc = fsm_each(x, st, CODE_DROP);
-    }
-    if (rc == 0) {
-        struct db_stmt *st = db_prepare(
-            x->db, "UPDATE admin_devices SET trust_state = 'revoked', revoked_at = ?"
-                   " WHERE user_id = ? AND trust_state <> 'revoked'");
-        db_bind_int(st, x->now_ms);
-        db_bind_text(st, u.id);
-        rc = db_run(st);
-    }
-    rc = rc != 0 ? rc : fsm_access_end(x, "user", u.id, "user_reset");
+    rc = rc != 0 ? rc : end_credentials(x, u.id);
     rc = rc != 0 ? rc
                  : insert_code(x, &u, blob_of(NULL, 0), &b->code_id, b->code_hash,
                                b->code_expires_at_ms, false);
     rc = rc != 0 ? rc : audit_user(x, "user_reset", &u, blob_of(NULL, 0));
+    return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_USER " WHERE u.id = ?", u.id);
+}
+
+/* A linked account can be the user's only means of step-up authentication, so removing it is confirmed. */
+COMMAND(user_unlink, IN_CLUSTER, WIDENS, TAKES_AWAY, .about_people = true,
+        .asked = {
+            ASKED(user_unlink, user, unlink, AT(user_id, users), NAMED(idp_id, "provider", idps))});
+
+int fsm_user_unlink(struct fsm_ctx *x, const struct user_unlink *b)
+{
+    struct user_row u;
+    char idp[UUID_TEXT_MAX] = "";
+    int rc = get_user(x, &b->user_id, &u);
+    if (rc != 0) {
+        return rc;
+    }
+    if (!uuid_is_nil(&b->idp_id)) {
+        (void)fsm_id(&b->idp_id, idp);
+    }
+    struct db_stmt *st = fsm_select(
+        x->db,
+        "SELECT 1 FROM idp_people WHERE user_id = ?1 AND joined = 1 AND"
+        " (?2 = '' OR issuer = (SELECT issuer FROM idps WHERE id = ?2))",
+        u.id);
+    db_bind_text(st, idp);
+    rc = fsm_exists(st);
+    if (rc == 0) {
+        return fsm_refuse(x, -ERR_NOT_FOUND, WHY_NEW(linked_account_not_found),
+                          "User %s has no such linked account. The account whose first login "
+                          "created a user ends with `rap user disable` or `rap user remove`",
+                          u.login);
+    }
+    rc = rc < 0 ? rc : fsm_accounts_unlink(x, u.id, idp, "user_unlinked");
     return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_USER " WHERE u.id = ?", u.id);
 }
 
@@ -474,6 +524,9 @@ void user_by_login(struct fsm *f, const char *login, char ret[UUID_TEXT_MAX])
     " q.created_by_user_id, q.created_at, q.updated_at FROM"                                       \
     " (" FSM_SQL_USER_NOW ") q"
 
+#define USER_WITH_ACCOUNTS \
+    "SELECT w.*, " LINKED_ACCOUNTS("w.id") " AS linked_accounts FROM (" USER_WITH_TEAMS ") w"
+
 ROWS(users,
      .find = {.noun = "user",
               .reason = "user_not_found",
@@ -483,7 +536,10 @@ ROWS(users,
               .names = "SELECT login AS name FROM admin_users"},
      .said = {.by_name = "SELECT id FROM admin_users WHERE login = ?1",
               .by_part = PART_OF("admin_users", "id")},
-     .query = {{.level = LEVEL_29,
+     .query = {{.level = LEVEL_30,
+                .one = USER_WITH_ACCOUNTS " WHERE w.id = ?",
+                .page = USER_WITH_ACCOUNTS " WHERE w.id > ?1 ORDER BY w.id LIMIT ?2"},
+               {.level = LEVEL_29,
                 .one = USER_WITH_TEAMS " WHERE q.id = ?",
                 .page = USER_WITH_TEAMS " WHERE q.id > ?1 ORDER BY q.id LIMIT ?2"},
                {.level = LEVEL_RIGHTS,

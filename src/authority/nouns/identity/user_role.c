@@ -124,6 +124,39 @@ int fsm_role_unbind_all(struct fsm_ctx *x, const char *user_id)
     return fsm_each(x, st, "DELETE FROM admin_role_bindings WHERE id = ?");
 }
 
+static int unbind_role(struct fsm_ctx *x, const char *id)
+{
+    char user[UUID_TEXT_MAX] = "", role[NAME_MAX_BYTES + 1] = "";
+    char organization[ORGANIZATION_MAX_BYTES + 1] = "";
+    struct db_stmt *st = fsm_select(
+        x->db, "SELECT user_id, role, organization_id FROM admin_role_bindings WHERE id = ?", id);
+    int rc = db_step(st);
+    if (rc == 1) {
+        (void)snprintf(user, sizeof user, "%s", db_col_text(st, "user_id"));
+        (void)snprintf(role, sizeof role, "%s", db_col_text(st, "role"));
+        (void)snprintf(organization, sizeof organization, "%s", db_col_text(st, "organization_id"));
+    }
+    db_done(st);
+    if (rc <= 0) {
+        return rc;
+    }
+    rc = db_run(fsm_select(x->db, "DELETE FROM admin_role_bindings WHERE id = ?", id));
+    return rc != 0
+               ? rc
+               : audit_role(x, "user_role_removed", user, blob_str(role), blob_str(organization));
+}
+
+int fsm_roles_unbind(struct fsm_ctx *x, struct db_stmt *ids)
+{
+    struct node_ids all = {0};
+    int rc = node_ids_read(ids, "id", &all);
+    for (size_t i = 0; rc == 0 && i < all.count; i++) {
+        rc = unbind_role(x, all.id[i]);
+    }
+    node_ids_fini(&all);
+    return rc;
+}
+
 /* Whoever has a role in one organization alone is its administrators' to disable, and to log in as with a new code. They
  * take in nobody whom they could not touch before. */
 static int may_take_in(struct fsm_ctx *x, const char *user_id)

@@ -26,6 +26,10 @@ static int keep(struct fsm_ctx *x, const struct uuid *node_id)
     db_bind_text(st, x->person.device_id);
     db_bind_text(st, id);
     rc = db_run(st);
+    if (rc == 0 &&
+        x->v->level >= LEVEL_30) { /* The node is disabled if the previous login expired. */
+        rc = fsm_computers_disable(x, x->person.id, false);
+    }
     return rc != 0 ? rc : 1;
 }
 
@@ -153,6 +157,41 @@ static int disable(struct fsm_ctx *x, const struct fsm_node *n)
                    : shut_out(x, n, WITH_PERSON);
 }
 
+#define LOGIN_EXPIRED "login_expired"
+
+/* Half of the list of disabled members stays free for administrators. */
+static int suspend(struct fsm_ctx *x, const struct fsm_node *n)
+{
+    int64_t count = 0;
+    const int rc = fsm_one_int(
+        db_prepare(x->db,
+                   "SELECT count(*) FROM cluster_memberships WHERE membership_status = 'disabled'"),
+        &count);
+    if (rc < 0) {
+        return rc;
+    }
+    return count < DISABLED_TOLD_MAX / 2 ? fsm_membership_write(x, n, true, blob_str(LOGIN_EXPIRED))
+                                         : shut_out(x, n, LOGIN_EXPIRED);
+}
+
+int fsm_computers_suspend(struct fsm_ctx *x, const char *device_id)
+{
+    struct node_ids all = {0};
+    struct db_stmt *st = fsm_select(
+        x->db,
+        "SELECT n.id FROM nodes n JOIN cluster_memberships m ON m.node_id = n.id WHERE"
+        " n.device_id = ? AND m.membership_status = 'active' ORDER BY n.id",
+        device_id);
+    int rc = node_ids_read(st, "id", &all);
+    for (size_t i = 0; rc == 0 && i < all.count; i++) {
+        struct fsm_node n;
+        rc = get(x, all.id[i], &n);
+        rc = rc != 0 ? rc : suspend(x, &n);
+    }
+    node_ids_fini(&all);
+    return rc;
+}
+
 int fsm_computers_disable(struct fsm_ctx *x, const char *user_id, bool disabled)
 {
     struct node_ids all = {0};
@@ -160,15 +199,17 @@ int fsm_computers_disable(struct fsm_ctx *x, const char *user_id, bool disabled)
         return 0;
     }
     struct db_stmt *st = db_prepare(
-        x->db, "SELECT n.id FROM admin_devices d JOIN nodes n ON n.device_id = d.id"
-               " JOIN cluster_memberships m ON m.node_id = n.id WHERE d.user_id = ?1 AND"
-               " n.enrollment_status = 'enrolled' AND iif(?2, m.membership_status = 'active',"
-               " m.membership_status = 'disabled' AND m.disabled_reason = '" WITH_PERSON "' AND"
-               " coalesce(d.expires_at > ?3, 1))"
-               " ORDER BY n.id");
+        x->db,
+        "SELECT n.id FROM admin_devices d JOIN nodes n ON n.device_id = d.id"
+        " JOIN cluster_memberships m ON m.node_id = n.id WHERE d.user_id = ?1 AND"
+        " n.enrollment_status = 'enrolled' AND iif(?2, m.membership_status = 'active',"
+        " m.membership_status = 'disabled' AND m.disabled_reason IN ('" WITH_PERSON "', ?4) AND"
+        " coalesce(d.expires_at > ?3, 1))"
+        " ORDER BY n.id");
     db_bind_text(st, user_id);
     db_bind_int(st, disabled);
     db_bind_int(st, x->now_ms);
+    db_bind_text(st, x->v->level >= LEVEL_30 ? LOGIN_EXPIRED : WITH_PERSON);
     int rc = node_ids_read(st, "id", &all);
     for (size_t i = 0; rc == 0 && i < all.count; i++) {
         struct fsm_node n;

@@ -17,5 +17,8 @@ int fsm_computers_disable(struct fsm_ctx *x, const char *user_id, bool disabled)
 /* fsm_node_get_active for a node that is to serve or to decide. A person's computer is refused, and the refusal names
  * the person. */
 int fsm_node_get_host(struct fsm_ctx *x, const struct uuid *id, struct fsm_node *ret);
+/* Disables the client node of a device whose login has expired. A renewal or a new login enables it again. If too many
+ * members are disabled, the node is revoked instead. */
+int fsm_computers_suspend(struct fsm_ctx *x, const char *device_id);
 
 #endif

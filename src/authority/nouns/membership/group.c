@@ -5,6 +5,7 @@
 #include "authority/nouns/held.h"
 #include "authority/nouns/access/lease.h"
 #include "authority/nouns/membership/membership.h"
+#include "authority/nouns/references.h"
 
 #define FSM_SQL_GROUP                                                                          \
     "SELECT g.id, g.cluster_id, g.parent_group_id, p.name AS parent_name, g.name, g.kind,"     \
@@ -262,10 +263,12 @@ int fsm_group_delete(struct fsm_ctx *x, const struct group_delete *b)
     }
     rc = fsm_held(x, "group", id, g.name);
     rc = rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_GROUP " WHERE g.id = ?", id);
-    if (rc == 0 && x->v->level >= LEVEL_29) {
+    if (rc == 0 && x->v->level == LEVEL_29) {
         rc = fsm_grants_end_about(x, "group", id, "group_deleted");
     }
-    if (rc == 0) {
+    if (rc == 0 && x->v->level >= LEVEL_30) {
+        rc = fsm_object_delete(x, OBJECT_GROUP, id, "group_deleted");
+    } else if (rc == 0) {
         st = db_prepare(x->db, "DELETE FROM node_groups WHERE id = ?");
         db_bind_text(st, id);
         rc = db_run(st);

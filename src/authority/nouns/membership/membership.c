@@ -10,6 +10,7 @@
 #include "authority/nouns/network/pool.h"
 #include "authority/nouns/access/resource.h"
 #include "authority/nouns/membership/split.h"
+#include "authority/nouns/references.h"
 
 #include <inttypes.h>
 
@@ -117,6 +118,24 @@ int fsm_node_last_expiry(struct fsm_ctx *x, const char *node_id, int64_t *ret)
     return rc < 0 ? rc : 0;
 }
 
+static int end_dependent_rows(struct fsm_ctx *x, const struct fsm_node *n)
+{
+    if (x->v->level >= LEVEL_30) {
+        return fsm_references_end(x, OBJECT_NODE, OBJECT_REVOKED, n->id, "node_revoked");
+    }
+    int rc = fsm_leases_forget_node(x, n->id);
+    if (rc == 0 && x->v->level >= LEVEL_INTENTS) {
+        rc = fsm_pool_forget_node(x, n->id);
+    }
+    if (rc == 0 && x->v->level >= LEVEL_RESOURCES) {
+        rc = fsm_resource_forget_node(x, n->id);
+    }
+    if (rc == 0 && x->v->level >= LEVEL_MESH_LOG) {
+        rc = fsm_mesh_forget_node(x, n->id);
+    }
+    return rc;
+}
+
 int fsm_node_shut_out(struct fsm_ctx *x, const struct fsm_node *n, struct blob reason)
 {
     int64_t not_after = 0;
@@ -128,16 +147,7 @@ int fsm_node_shut_out(struct fsm_ctx *x, const struct fsm_node *n, struct blob r
         rc = fsm_peers_changed(x, n->id);
     }
     if (rc == 0) {
-        rc = fsm_leases_forget_node(x, n->id);
-    }
-    if (rc == 0 && x->v->level >= LEVEL_INTENTS) {
-        rc = fsm_pool_forget_node(x, n->id);
-    }
-    if (rc == 0 && x->v->level >= LEVEL_RESOURCES) {
-        rc = fsm_resource_forget_node(x, n->id);
-    }
-    if (rc == 0 && x->v->level >= LEVEL_MESH_LOG) {
-        rc = fsm_mesh_forget_node(x, n->id);
+        rc = end_dependent_rows(x, n);
     }
     static const struct {
         const char *sql;

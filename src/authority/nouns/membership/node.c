@@ -10,6 +10,7 @@
 #include "authority/nouns/membership/node.h"
 #include "authority/nouns/node_config/peers.h"
 #include "authority/nouns/membership/split.h"
+#include "authority/nouns/references.h"
 
 int fsm_node_insert(struct fsm_ctx *x, const struct fsm_new_node *n)
 {
@@ -33,7 +34,7 @@ int fsm_node_insert(struct fsm_ctx *x, const struct fsm_new_node *n)
     db_bind_text(st, n->id);
     db_bind_int(st, x->now_ms);
     rc = db_run(st);
-    return rc != 0 ? rc : fsm_intents_follow(x, n->id);
+    return rc != 0 || n->kind_unknown ? rc : fsm_intents_follow(x, n->id);
 }
 
 int fsm_node_config(struct fsm_ctx *x, const char *node_id)
@@ -135,6 +136,9 @@ int fsm_node_revoke(struct fsm_ctx *x, const struct node_revoke *b)
 
 int fsm_node_forget(struct fsm_ctx *x, const char *node_id)
 {
+    if (x->v->level >= LEVEL_30) {
+        return fsm_object_delete(x, OBJECT_NODE, node_id, "node_removed");
+    }
     static const char *const sql[] = {
         "DELETE FROM node_role_assignments WHERE node_id = ?",
         "DELETE FROM node_capabilities WHERE node_id = ?",

@@ -38,6 +38,8 @@ struct fsm_new_node {
     struct blob fingerprint; /* 32 bytes */
     struct blob address;
     struct blob facts;
+    /* It may still become a client node. The caller then calls fsm_intents_follow. */
+    bool kind_unknown;
 };
 /* The node and its active membership. */
 int fsm_node_insert(struct fsm_ctx *x, const struct fsm_new_node *n);

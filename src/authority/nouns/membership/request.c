@@ -13,6 +13,7 @@
 #include "authority/nouns/membership/request.h"
 #include "authority/nouns/sweep.h"
 #include "authority/nouns/membership/token.h"
+#include "authority/nouns/network/intent.h"
 #include "base/match.h"
 
 #define FSM_SQL_REQUEST                                                                        \
@@ -427,6 +428,7 @@ static int admit(struct fsm_ctx *x, const struct pending_join *q, const char *no
                                     .fingerprint = cert->fingerprint,
                                     .address = blob_str(q->address),
                                     .facts = blob_str(q->facts),
+                                    .kind_unknown = x->v->level >= LEVEL_30,
                                 });
     if (rc == 0) {
         rc = fsm_identity_insert(x, node_id, cert);
@@ -438,6 +440,9 @@ static int admit(struct fsm_ctx *x, const struct pending_join *q, const char *no
         rc = fsm_capabilities_set(x, node_id, &capabilities, &changed);
     }
     rc = rc != 0 ? rc : fsm_computer_joined(x, q->id, node_id);
+    if (rc == 0 && x->v->level >= LEVEL_30) {
+        rc = fsm_intents_follow(x, node_id);
+    }
     if (rc == 0) {
         rc = fsm_audit_simple(x, "join_approved", "join_request", q->id, "node_id",
                               blob_str(node_id));

@@ -602,9 +602,11 @@ int fsm_intent_set(struct fsm_ctx *x, const struct intent_set *b)
 
 int fsm_intents_follow(struct fsm_ctx *x, const char *node_id)
 {
+/* ?2 is set from LEVEL_30 on. A client chooses its own name, so it inherits only the denials of another client. */
 #define GONE_                                                                                 \
     " IN (SELECT g.id FROM nodes n JOIN nodes g ON g.name = n.name AND g.id <> n.id"           \
-    " AND g.enrollment_status <> 'enrolled' WHERE n.id = ?1)"
+    " AND g.enrollment_status <> 'enrolled' WHERE n.id = ?1 AND (NOT ?2 OR iif(n.device_id IS"    \
+    " NULL, g.device_id IS NULL, g.device_id IS NOT NULL AND policy = 'deny')))"
     struct node_ids all = {0};
     if (x->v->level < LEVEL_29) {
         return 0;
@@ -615,6 +617,7 @@ int fsm_intents_follow(struct fsm_ctx *x, const char *node_id)
                " (destination_kind = 'node' AND destination_ref" GONE_ ") OR"
                " (via_kind = 'node' AND via_ref" GONE_ ")) ORDER BY id");
     db_bind_text(st, node_id);
+    db_bind_int(st, x->v->level >= LEVEL_30);
     int rc = node_ids_read(st, "id", &all);
     for (size_t i = 0; rc == 0 && i < all.count; i++) {
         st = db_prepare(x->db,
@@ -624,8 +627,9 @@ int fsm_intents_follow(struct fsm_ctx *x, const char *node_id)
                         " destination_ref = iif(destination_kind = 'node' AND destination_ref" GONE_
                         ", ?1, destination_ref),"
                         " via_ref = iif(via_kind = 'node' AND via_ref" GONE_ ", ?1, via_ref),"
-                        " updated_at = ?2 WHERE id = ?3");
+                        " updated_at = ?3 WHERE id = ?4");
         db_bind_text(st, node_id);
+        db_bind_int(st, x->v->level >= LEVEL_30);
         db_bind_int(st, x->now_ms);
         db_bind_text(st, all.id[i]);
         rc = db_run(st);

@@ -8,6 +8,7 @@
 #include "authority/nouns/identity/organization.h"
 #include "authority/nouns/network/pool.h"
 #include "authority/nouns/network/vpn.h"
+#include "authority/nouns/references.h"
 
 #define FSM_SQL_POOL                                                                          \
     "SELECT p.id, p.cluster_id, p.name, p.organization_id,"                                    \
@@ -107,7 +108,10 @@ int fsm_pool_delete(struct fsm_ctx *x, const struct pool_delete *b)
     rc = rc != 0 ? rc : fsm_intents_pool(x, pool.id);
     static const char *const sql[] = {"DELETE FROM egress_pool_members WHERE pool_id = ?",
                                       "DELETE FROM egress_pools WHERE id = ?"};
-    for (size_t i = 0; rc == 0 && i < ARRAY_SIZE(sql); i++) {
+    if (rc == 0 && x->v->level >= LEVEL_30) {
+        rc = fsm_object_delete(x, OBJECT_POOL, pool.id, "pool_deleted");
+    }
+    for (size_t i = 0; rc == 0 && x->v->level < LEVEL_30 && i < ARRAY_SIZE(sql); i++) {
         struct db_stmt *st = db_prepare(x->db, sql[i]);
         db_bind_text(st, pool.id);
         rc = db_run(st);

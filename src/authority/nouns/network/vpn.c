@@ -7,6 +7,7 @@
 #include "authority/nouns/node_config/peers.h"
 
 #include "authority/state/command.h"
+#include "authority/nouns/references.h"
 #include "wire/messages/vpn_msg.h"
 
 #define VPN_PROTOCOL "network"
@@ -639,12 +640,14 @@ int fsm_vpn_delete(struct fsm_ctx *x, const struct vpn_delete *b)
     }
     const size_t len = x->doc.out->len;
     struct pool_delete pool;
-    struct db_stmt *st = db_prepare(x->db, "DELETE FROM vpn_connections WHERE id = ?");
-    db_bind_text(st, v.id);
-    rc = db_run(st);
-    rc = rc != 0 ? rc : fsm_vpn_routes_end(x, v.id);
+    if (x->v->level >= LEVEL_30) {
+        rc = fsm_object_delete(x, OBJECT_NETWORK, v.id, "network_deleted");
+    } else {
+        rc = db_run(fsm_select(x->db, "DELETE FROM vpn_connections WHERE id = ?", v.id));
+        rc = rc != 0 ? rc : fsm_vpn_routes_end(x, v.id);
+        rc = rc != 0 ? rc : fsm_grants_end_about(x, "network", v.id, "network_deleted");
+    }
     rc = rc != 0 ? rc : uuid_parse(v.pool, &pool.pool_id);
-    rc = rc != 0 ? rc : fsm_grants_end_about(x, "network", v.id, "network_deleted");
     rc = rc != 0
              ? rc
              : quietly(x, len,

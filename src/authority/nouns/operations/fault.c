@@ -10,6 +10,7 @@
 #include "authority/nouns/operations/fault.h"
 #include "authority/nouns/membership/membership.h"
 #include "authority/nouns/trust/trust.h"
+#include "authority/nouns/references.h"
 #include "base/clock.h"
 #include "pki/statement.h"
 
@@ -126,6 +127,9 @@ static int forget_old(struct fsm_ctx *x)
                                     "SELECT id FROM cluster_faults WHERE ended_at IS NOT NULL"
                                     " ORDER BY ended_at DESC, id LIMIT 100 OFFSET ?");
     db_bind_int(st, FAULTS_KEPT);
+    if (x->v->level >= LEVEL_30) {
+        return fsm_objects_delete(x, OBJECT_FAULT, st, "pruned");
+    }
     int rc = node_ids_read(st, "id", &old);
     for (size_t i = 0; rc == 0 && i < old.count * ARRAY_SIZE(tables); i++) {
         st = db_prepare(x->db, tables[i % ARRAY_SIZE(tables)]);

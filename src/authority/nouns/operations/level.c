@@ -3,6 +3,8 @@
 #include "authority/nouns/node_config/told.h"
 #include "authority/nouns/node_config/peers.h"
 #include "authority/nouns/identity/user.h"
+#include "authority/nouns/references.h"
+#include "authority/nouns/identity/oidc/account.h"
 
 static int audit_raise(struct fsm_ctx *x, unsigned from)
 {
@@ -65,6 +67,10 @@ int fsm_level_raise(struct fsm_ctx *x, const struct level_raise *b)
     }
     if (rc == 0 && from < LEVEL_FACTORS && b->level >= LEVEL_FACTORS) {
         rc = fsm_codes_begin(x);
+    }
+    if (rc == 0 && from < LEVEL_30 && b->level >= LEVEL_30) {
+        rc = fsm_accounts_upgrade(x);
+        rc = rc != 0 ? rc : fsm_references_repair(x);
     }
     if (rc != 0) {
         return rc;

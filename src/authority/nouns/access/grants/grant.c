@@ -9,6 +9,8 @@
 #include "authority/nouns/identity/quota.h"
 #include "authority/nouns/network/vpn.h"
 #include "authority/nouns/access/workspace.h"
+#include "authority/nouns/references.h"
+#include "authority/nouns/identity/organization.h"
 
 #define FSM_SQL_GRANT                                                                         \
     "SELECT g.id, g.cluster_id, g.subject_kind, g.subject_id,"                                 \
@@ -206,6 +208,9 @@ static int check_object(struct fsm_ctx *x, const struct grant_create *b, const c
     int rc;
     if (b->pattern.len > 0) {
         rc = take_pattern(x, b->pattern, ret);
+        if (rc == 0 && x->v->level >= LEVEL_30) {
+            rc = fsm_organization_require(x, ret->organization);
+        }
         if (rc != 0) {
             return rc;
         }
@@ -463,6 +468,10 @@ static int end_grant(struct fsm_ctx *x, const char *id, const char *reason)
     if (rc != 0) {
         return rc;
     }
+    if (x->v->level >=
+        LEVEL_30) { /* The row is gone first, so that its leases look for another grant. */
+        return fsm_references_end(x, OBJECT_GRANT, OBJECT_DELETED, id, reason);
+    }
     st = db_prepare(x->db, "SELECT id FROM service_channel_leases WHERE grant_id = ? ORDER BY id");
     db_bind_text(st, id);
     if (x->v->level >= LEVEL_29) {
@@ -503,6 +512,11 @@ int fsm_grant_delete(struct fsm_ctx *x, const struct grant_delete *b)
     }
     rc = fsm_doc_put(x, sql_grant(x), id);
     return rc != 0 ? rc : end_grant(x, id, "grant_deleted");
+}
+
+int fsm_grants_end(struct fsm_ctx *x, struct db_stmt *ids, const char *reason)
+{
+    return end_grants(x, ids, reason);
 }
 
 int fsm_grants_end_about(struct fsm_ctx *x, const char *subject_kind, const char *subject_id,

@@ -59,5 +59,7 @@ int fsm_grant_find(struct fsm_ctx *x, const char *user_id, const char *node_id,
 int fsm_grant_find_by_id(struct fsm_ctx *x, const char *grant_id, const char *user_id,
                          const char *node_id, const char *resource_id, struct grant_found *ret,
                          const char **ret_why);
+/* Deletes and audits the grants in the statement's column id. Takes over the statement. */
+int fsm_grants_end(struct fsm_ctx *x, struct db_stmt *ids, const char *reason);
 
 #endif

@@ -6,6 +6,8 @@
 #include "authority/nouns/membership/membership.h"
 #include "authority/nouns/identity/team.h"
 #include "authority/state/command.h"
+#include "authority/nouns/references.h"
+#include "authority/nouns/identity/oidc/account.h"
 #include "pki/id_token.h"
 #include "pki/passkey.h"
 
@@ -85,7 +87,69 @@ int fsm_idp_create(struct fsm_ctx *x, const struct idp_create *b)
     db_bind_opt(st, x->actor_id);
     db_bind_int(st, x->now_ms);
     rc = db_run(st);
+    if (rc == 0 && x->v->level >= LEVEL_30) {
+        rc = fsm_accounts_adopt(x, id);
+    }
     rc = rc != 0 ? rc : fsm_audit_simple(x, "idp_created", "idp", id, "issuer", b->issuer);
+    return rc != 0 ? rc : put(x, id);
+}
+
+static int audit_change(struct fsm_ctx *x, const char *id, const struct idp_set *b)
+{
+    struct fsm_json j;
+    fsm_json_begin(&j);
+    if (b->client_id.len > 0) {
+        fsm_json_str(&j, "client_id", b->client_id);
+    }
+    if (b->ca.len > 0) {
+        fsm_json_text(&j, "ca", blob_equal(b->ca, blob_str("none")) ? "removed" : "replaced");
+    }
+    if (b->local_allowed != SWITCH_KEEP) {
+        fsm_json_int(&j, "local_allowed", b->local_allowed == SWITCH_ON);
+    }
+    const struct fsm_audit a = {.event = "idp_changed", .subject_type = "idp", .subject_id = id};
+    const int rc = fsm_audit_add(x, &a, fsm_json_end(&j));
+    fsm_json_fini(&j);
+    return rc;
+}
+
+COMMAND(idp_set, IN_CLUSTER, WIDENS, .about_people = true,
+        .asked = {ASKED(idp_set, idp, set, AT(idp_id, idps), TEXT(client_id, "client_id"),
+                        TEXT(ca, "ca"), SWITCH(local_allowed, "local_allowed"))});
+
+int fsm_idp_set(struct fsm_ctx *x, const struct idp_set *b)
+{
+    char id[UUID_TEXT_MAX], issuer[IDP_URL_MAX + 1];
+    int rc = fsm_one_text(
+        fsm_select(x->db, "SELECT issuer FROM idps WHERE id = ?", fsm_id(&b->idp_id, id)), issuer,
+        sizeof issuer);
+    if (rc <= 0) {
+        return rc < 0 ? rc
+                      : fsm_refuse(x, -ERR_NOT_FOUND, WHY(idp_not_found, id),
+                                   "there is no provider %s: see `rap idp list`", id);
+    }
+    if (b->local_allowed > SWITCH_ON ||
+        (b->client_id.len == 0 && b->ca.len == 0 && b->local_allowed == SWITCH_KEEP)) {
+        return fsm_refuse(x, -ERR_INVALID, WHY_NEW(idp_change_missing),
+                          "Specify what to change: --client-id, --ca or --allow-local on|off");
+    }
+    if (b->local_allowed == SWITCH_OFF && text_is_url_here(issuer, strlen(issuer))) {
+        return fsm_refuse(x, -ERR_INVALID, WHY_NEW(idp_needs_local_access),
+                          "The issuer %s is on the authority's own host, so --allow-local must "
+                          "stay on",
+                          issuer);
+    }
+    struct db_stmt *st = fsm_select(x->db,
+                                    "UPDATE idps SET client_id = coalesce(?2, client_id), ca = "
+                                    "nullif(coalesce(?3, ca), 'none'),"
+                                    " local_allowed = iif(?4, ?5, local_allowed) WHERE id = ?1",
+                                    id);
+    db_bind_opt(st, b->client_id);
+    db_bind_opt(st, b->ca);
+    db_bind_int(st, b->local_allowed != SWITCH_KEEP);
+    db_bind_int(st, b->local_allowed == SWITCH_ON);
+    rc = db_run(st);
+    rc = rc != 0 ? rc : audit_change(x, id, b);
     return rc != 0 ? rc : put(x, id);
 }
 
@@ -110,6 +174,11 @@ int fsm_idp_delete(struct fsm_ctx *x, const struct idp_delete *b)
                                    "there is no provider %s: see `rap idp list`", id);
     }
     rc = put(x, id);
+    if (rc == 0 && x->v->level >= LEVEL_30) {
+        rc = fsm_object_delete(x, OBJECT_IDP, id, "idp_deleted");
+        return rc != 0 ? rc
+                       : fsm_audit_simple(x, "idp_deleted", "idp", id, "issuer", blob_str(issuer));
+    }
     st = db_prepare(x->db, "SELECT id FROM admin_devices WHERE idp_id = ? AND expires_at > ? ORDER"
                            " BY id");
     db_bind_text(st, id);
@@ -416,11 +485,18 @@ static void name_them(const struct id_token *t, char ret[NAME_MAX_BYTES + 1])
 static int find_person(struct db *db, struct vouched *v, struct errmsg *em)
 {
     char removed[NAME_MAX_BYTES + 1] = "";
-    struct db_stmt *st = db_prepare(db, "SELECT user_id, coalesce(login, '') AS login FROM"
-                                        " idp_people WHERE idp_id = ? AND subject = ?");
-    db_bind_text(st, v->idp_id);
-    db_bind_text(st, v->subject);
-    int rc = db_step(st);
+    int64_t level = 0;
+    int rc = db_version(db, &level);
+    struct db_stmt *st;
+    if (level >= LEVEL_30) {
+        st = account_find(db, v->idp_id, v->subject);
+    } else {
+        st = db_prepare(db, "SELECT user_id, coalesce(login, '') AS login FROM"
+                            " idp_people WHERE idp_id = ? AND subject = ?");
+        db_bind_text(st, v->idp_id);
+        db_bind_text(st, v->subject);
+    }
+    rc = rc != 0 ? rc : db_step(st);
     (void)snprintf(v->user, sizeof v->user, "%s", rc == 1 ? db_col_text(st, "user_id") : "");
     (void)snprintf(removed, sizeof removed, "%s",
                    rc == 1 && v->user[0] == '\0' ? db_col_text(st, "login") : "");
@@ -492,9 +568,12 @@ static int read_claims(struct db *db, const struct id_token *t, struct vouched *
     if (rc == 0 && ret->user[0] == '\0' && !teams_take(db, ret->idp_id, buf_blob(&ret->groups))) {
         return errmsg_set_old(
             em, -ERR_DENIED, OLD_TEXT(idp_read_claims_3, ret->idp, ret->login, ret->idp),
-            "%s knows %s, but no team here is for them: an administrator makes one, `rap team "
-            "create NAME --from %s`",
-            ret->idp, ret->login, ret->idp);
+            "No team accepts %s from %s, because %s. An administrator can compare the claims in "
+            "`rap idp test %s` with the groups in `rap team list`",
+            ret->login, ret->idp,
+            ret->has_groups ? "no team is mapped to any of their groups"
+                            : "the ID token has no groups claim",
+            ret->idp);
     }
     return rc;
 }

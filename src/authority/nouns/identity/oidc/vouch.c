@@ -7,10 +7,14 @@
 #include "authority/nouns/identity/user.h"
 #include "authority/state/command.h"
 #include "authority/state/fsm_person.h"
+#include "authority/nouns/identity/oidc/account.h"
 
 /* The same person for ever, whatever they are called there. */
 static int keep_person(struct fsm_ctx *x, const struct vouched *v, const char *user_id, bool joined)
 {
+    if (x->v->level >= LEVEL_30) {
+        return fsm_account_record(x, v->idp_id, v->subject, user_id, joined);
+    }
     struct db_stmt *st = db_prepare(
         x->db, "INSERT INTO idp_people (idp_id, subject, user_id, cluster_id, joined)"
                " VALUES (?, ?, ?, ?, ?)");
@@ -43,7 +47,9 @@ static int find_user(struct fsm_ctx *x, const char *id, struct user_row *ret)
 static int find_or_make(struct fsm_ctx *x, const struct vouched *v, struct user_row *ret)
 {
     if (v->user[0] != '\0') {
-        return find_user(x, v->user, ret);
+        const int found = find_user(x, v->user, ret);
+        /* The account may be known only from another provider with the same issuer. */
+        return found != 0 || x->v->level < LEVEL_30 ? found : keep_person(x, v, ret->id, false);
     }
     int rc = fsm_user_vouched(x, v->login, ret);
     return rc != 0 ? rc : keep_person(x, v, ret->id, false);
@@ -111,6 +117,18 @@ static int sign_in(struct fsm_ctx *x, const struct person_proof *p, const struct
     return rc != 0 ? rc : tell(x, "device_signed_in", &u, id, name, p, v->idp);
 }
 
+/* A linked account would log in as the service account after its key has ended. */
+static int refuse_service_account(struct fsm_ctx *x, const struct user_row *u)
+{
+    const int rc = fsm_exists(fsm_select(
+        x->db, "SELECT 1 FROM admin_login_codes WHERE user_id = ? AND robot = 1", u->id));
+    return rc == 1 ? fsm_refuse(x, -ERR_DENIED, WHY_NEW(service_account_cannot_link),
+                                "%s is a service account and cannot be linked to an account at an "
+                                "identity provider",
+                                u->login)
+                   : rc;
+}
+
 /* The same person as at the provider from now on. It lets them in on other devices, so it is confirmed as a new passkey is. */
 static int join(struct fsm_ctx *x, const struct person_proof *p, const struct vouched *v,
                 const uint8_t said[PKI_HASH_BYTES])
@@ -118,6 +136,9 @@ static int join(struct fsm_ctx *x, const struct person_proof *p, const struct vo
     char id[UUID_TEXT_MAX] = "", key[HEX32];
     struct user_row u;
     int rc = find_user(x, v->joins, &u);
+    if (rc == 0 && x->v->level >= LEVEL_30) {
+        rc = refuse_service_account(x, &u);
+    }
     if (rc != 0) {
         return rc;
     }
@@ -125,7 +146,10 @@ static int join(struct fsm_ctx *x, const struct person_proof *p, const struct vo
     (void)snprintf(x->person.login, sizeof x->person.login, "%s", u.login);
     rc = fsm_touch_needed(x, p->touch, said);
     rc = rc != 0 ? rc : keep_person(x, v, u.id, true);
-    rc = rc != 0 ? rc : fsm_teams_follow(x, u.id, v->idp_id, buf_blob(&v->groups));
+    /* From LEVEL_30 on, the provider's groups count only during a login by that provider. */
+    if (rc == 0 && x->v->level < LEVEL_30) {
+        rc = fsm_teams_follow(x, u.id, v->idp_id, buf_blob(&v->groups));
+    }
     rc = rc != 0 ? rc
                  : fsm_audit_simple(x, "idp_joined", "user", u.id, "provider", blob_str(v->idp));
     struct db_stmt *st = db_prepare(x->db, "SELECT id FROM admin_devices WHERE public_key = ?");

@@ -1,0 +1,293 @@
+#include "authority/nouns/identity/oidc/account.h"
+
+#include "authority/nouns/identity/device.h"
+#include "authority/nouns/identity/team.h"
+#include "authority/nouns/identity/user.h"
+#include "wire/messages/person_msg.h"
+
+#define ISSUER_OF(idp) "(SELECT issuer FROM idps WHERE id = " idp ")"
+#define SUBJECT_MAX 256
+
+/* The provider's own row comes first, because below LEVEL_30 one account could get a user at each provider. The issuer
+ * of a provider that was deleted below LEVEL_30 may be unknown. Such a row can only refuse a login: it is a ban, or it
+ * leads to a user who is disabled. */
+struct db_stmt *account_find(struct db *db, const char *idp_id, const char *subject)
+{
+    struct db_stmt *st = fsm_select(
+        db,
+        "SELECT user_id, coalesce(login, '') AS login FROM idp_people WHERE subject = ?2 AND"
+        " (issuer = " ISSUER_OF(
+            "?1") " OR (issuer IS NULL AND user_id NOT IN"
+                  " (SELECT id FROM admin_users WHERE status = 'active')))"
+                  " ORDER BY idp_id <> ?1, issuer IS NULL, user_id <> '', idp_id LIMIT 1",
+        idp_id);
+    db_bind_text(st, subject);
+    return st;
+}
+
+int fsm_account_record(struct fsm_ctx *x, const char *idp_id, const char *subject,
+                       const char *user_id, bool linked)
+{
+    struct db_stmt *st = fsm_select(
+        x->db,
+        "INSERT INTO idp_people (idp_id, subject, user_id, cluster_id, issuer, joined)"
+        " SELECT i.id, ?2, ?3, i.cluster_id, i.issuer, coalesce((SELECT min(joined) FROM idp_people"
+        " WHERE issuer = i.issuer AND subject = ?2 AND user_id = ?3), ?4) FROM idps i"
+        " WHERE i.id = ?1 ON CONFLICT DO NOTHING",
+        idp_id);
+    db_bind_text(st, subject);
+    db_bind_text(st, user_id);
+    db_bind_int(st, linked);
+    return db_run(st);
+}
+
+static int move_accounts(struct fsm_ctx *x, const char *from, const char *to)
+{
+    struct db_stmt *st = fsm_select(
+        x->db,
+        "INSERT INTO idp_people (idp_id, subject, user_id, cluster_id, login, joined, issuer)"
+        " SELECT ?2, subject, user_id, cluster_id, login, joined, issuer FROM idp_people"
+        " WHERE idp_id = ?1 ORDER BY subject ON CONFLICT DO NOTHING",
+        from);
+    db_bind_text(st, to);
+    const int rc = db_run(st);
+    if (rc != 0) {
+        return rc;
+    }
+    /* A row that lost to another user's row stays, because it marks its own user as named by a provider. */
+    st = fsm_select(x->db,
+                    "DELETE FROM idp_people WHERE idp_id = ?1 AND EXISTS (SELECT 1 FROM idp_people"
+                    " n WHERE n.idp_id = ?2 AND n.subject = idp_people.subject AND"
+                    " n.user_id = idp_people.user_id)",
+                    from);
+    db_bind_text(st, to);
+    return db_run(st);
+}
+
+int fsm_accounts_adopt(struct fsm_ctx *x, const char *idp_id)
+{
+    struct node_ids deleted = {0};
+    /* Ids rise with time, so the newest provider decides where two disagree. */
+    int rc = node_ids_read(
+        fsm_select(x->db,
+                   "SELECT DISTINCT idp_id FROM idp_people WHERE idp_id NOT IN"
+                   " (SELECT id FROM idps) AND issuer = " ISSUER_OF("?") " ORDER BY idp_id DESC",
+                   idp_id),
+        "idp_id", &deleted);
+    for (size_t i = 0; rc == 0 && i < deleted.count; i++) {
+        rc = move_accounts(x, deleted.id[i], idp_id);
+    }
+    node_ids_fini(&deleted);
+    return rc;
+}
+
+/* `rap user readmit` lifts a ban by this name. A login can be used again, so a number keeps two bans apart. */
+static int choose_ban_name(struct fsm_ctx *x, const char *user_id, char ret[NAME_MAX_BYTES + 1])
+{
+    char login[NAME_MAX_BYTES + 1];
+    int rc = fsm_one_text(fsm_select(x->db,
+                                     "SELECT coalesce((SELECT login FROM admin_users WHERE id = ?),"
+                                     " 'removed')",
+                                     user_id),
+                          login, sizeof login);
+    for (unsigned n = 1; rc == 1; n++) {
+        if (n == 1) {
+            (void)snprintf(ret, NAME_MAX_BYTES + 1, "%s", login);
+        } else {
+            (void)snprintf(ret, NAME_MAX_BYTES + 1, "%.*s-%u", NAME_MAX_BYTES - 11, login, n);
+        }
+        rc = fsm_exists(
+            fsm_select(x->db, "SELECT 1 FROM idp_people WHERE user_id = '' AND login = ?", ret));
+    }
+    return rc;
+}
+
+int fsm_accounts_ban(struct fsm_ctx *x, const char *user_id)
+{
+    char name[NAME_MAX_BYTES + 1];
+    const int rc = choose_ban_name(x, user_id, name);
+    if (rc != 0) {
+        return rc;
+    }
+    struct db_stmt *st = fsm_select(
+        x->db, "UPDATE idp_people SET user_id = '', login = ?2 WHERE user_id = ?1", user_id);
+    db_bind_text(st, name);
+    return db_run(st);
+}
+
+struct account_link {
+    char idp_id[UUID_TEXT_MAX], user_id[UUID_TEXT_MAX];
+    char subject[SUBJECT_MAX];
+    char issuer[IDP_URL_MAX + 1];
+};
+
+#define LINKS                                                                            \
+    "SELECT p.idp_id, p.user_id, p.subject, p.issuer FROM idp_people p WHERE p.joined = 1" \
+    " AND p.user_id <> ''"
+#define FIRST_LINK " ORDER BY p.idp_id, p.subject LIMIT 1"
+
+/* Returns 1 and the statement's first row, 0, or an error. Takes over the statement. */
+static int read_link(struct db_stmt *st, struct account_link *ret)
+{
+    const int rc = db_step(st);
+    if (rc == 1) {
+        (void)snprintf(ret->idp_id, sizeof ret->idp_id, "%s", db_col_text(st, "idp_id"));
+        (void)snprintf(ret->user_id, sizeof ret->user_id, "%s", db_col_text(st, "user_id"));
+        (void)snprintf(ret->subject, sizeof ret->subject, "%s", db_col_text(st, "subject"));
+        (void)snprintf(ret->issuer, sizeof ret->issuer, "%s", db_col_text(st, "issuer"));
+    }
+    db_done(st);
+    return rc;
+}
+
+static int audit_unlink(struct fsm_ctx *x, const struct account_link *link, const char *reason)
+{
+    struct fsm_json j;
+    fsm_json_begin(&j);
+    fsm_json_text(&j, "issuer", link->issuer);
+    fsm_json_text(&j, "subject", link->subject);
+    fsm_json_text(&j, "reason", reason);
+    const struct fsm_audit a = {
+        .event = "idp_unlinked", .subject_type = "user", .subject_id = link->user_id};
+    const int rc = fsm_audit_add(x, &a, fsm_json_end(&j));
+    fsm_json_fini(&j);
+    return rc;
+}
+
+/* Without a ban, the account of a disabled user would log in as a new user. */
+static int remove_link_row(struct fsm_ctx *x, const struct account_link *link)
+{
+    char name[NAME_MAX_BYTES + 1];
+    const bool banned = user_is_disabled(x->db, link->user_id, name);
+    const int rc = banned ? choose_ban_name(x, link->user_id, name) : 0;
+    if (rc != 0) {
+        return rc;
+    }
+    struct db_stmt *st = fsm_select(
+        x->db,
+        banned ? "UPDATE idp_people SET user_id = '', login = ?3 WHERE idp_id = ?1 AND subject = ?2"
+               : "DELETE FROM idp_people WHERE idp_id = ?1 AND subject = ?2",
+        link->idp_id);
+    db_bind_text(st, link->subject);
+    if (banned) {
+        db_bind_text(st, name);
+    }
+    return db_run(st);
+}
+
+static int remove_link(struct fsm_ctx *x, const struct account_link *link, const char *reason)
+{
+    int rc = remove_link_row(x, link);
+    if (rc == 0) {
+        rc = fsm_teams_leave_idp(x, link->user_id, link->idp_id);
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    struct db_stmt *st = fsm_select(x->db,
+                                    "SELECT id FROM admin_devices WHERE user_id = ? AND idp_id = ?"
+                                    " AND trust_state <> 'revoked' ORDER BY id",
+                                    link->user_id);
+    db_bind_text(st, link->idp_id);
+    rc = fsm_devices_revoke(x, st, reason);
+    return rc != 0 ? rc : audit_unlink(x, link, reason);
+}
+
+int fsm_accounts_unlink(struct fsm_ctx *x, const char *user_id, const char *idp_id,
+                        const char *reason)
+{
+    for (;;) {
+        struct account_link link;
+        struct db_stmt *st = fsm_select(
+            x->db,
+            LINKS " AND p.user_id = ?1 AND (?2 = '' OR p.issuer = " ISSUER_OF("?2") ")" FIRST_LINK,
+            user_id);
+        db_bind_text(st, idp_id);
+        int rc = read_link(st, &link);
+        if (rc <= 0) {
+            return rc;
+        }
+        rc = remove_link(x, &link, reason);
+        if (rc != 0) {
+            return rc;
+        }
+    }
+}
+
+/* The other devices of a user with a linked account never ask the provider, so they cannot keep its groups current. */
+#define LINKS_WITH_STALE_TEAMS                                                                    \
+    LINKS " AND EXISTS (SELECT 1 FROM team_members m JOIN teams t ON t.id = m.team_id"            \
+          " WHERE m.user_id = p.user_id AND m.by_idp <> 0 AND t.idp_id = p.idp_id)"               \
+          " AND NOT EXISTS (SELECT 1 FROM admin_devices d WHERE d.user_id = p.user_id AND"        \
+          " d.idp_id = p.idp_id AND d.trust_state <> 'revoked' AND d.expires_at > ?)" FIRST_LINK
+
+static int find_stale_teams(struct db *db, int64_t now_ms, struct account_link *ret)
+{
+    struct db_stmt *st = db_prepare(db, LINKS_WITH_STALE_TEAMS);
+    db_bind_int(st, now_ms);
+    return read_link(st, ret);
+}
+
+bool accounts_teams_overdue(struct db *db, int64_t now_ms)
+{
+    struct account_link link;
+    return find_stale_teams(db, now_ms, &link) == 1;
+}
+
+int fsm_accounts_expire_teams(struct fsm_ctx *x, int64_t before_ms)
+{
+    for (size_t i = 0; i < FSM_EXPIRE_STEP; i++) {
+        struct account_link link;
+        int rc = find_stale_teams(x->db, before_ms, &link);
+        if (rc <= 0) {
+            return rc;
+        }
+        rc = fsm_teams_leave_idp(x, link.user_id, link.idp_id);
+        if (rc != 0) {
+            return rc;
+        }
+    }
+    return 0;
+}
+
+/* The audit log has the issuer of a deleted provider, unless that event was moved to the archive. */
+static int record_issuers(struct fsm_ctx *x)
+{
+    int rc = fsm_each(
+        x, db_prepare(x->db, "SELECT DISTINCT idp_id AS id FROM idp_people ORDER BY 1"),
+        "UPDATE idp_people SET issuer = coalesce(" ISSUER_OF(
+            "?1") ","
+                  " (SELECT json_extract(details, '$.issuer') FROM cluster_audit_events WHERE"
+                  " event_type = 'idp_deleted' AND subject_id = ?1)) WHERE idp_id = ?1");
+    struct node_ids providers = {0};
+    if (rc == 0) {
+        rc = node_ids_read(db_prepare(x->db, "SELECT id FROM idps ORDER BY id"), "id", &providers);
+    }
+    for (size_t i = 0; rc == 0 && i < providers.count; i++) {
+        rc = fsm_accounts_adopt(x, providers.id[i]);
+    }
+    node_ids_fini(&providers);
+    return rc;
+}
+
+#define LAST_EVENT(type)                                                                     \
+    "(SELECT coalesce(max(seq), 0) FROM cluster_audit_events WHERE event_type = '" type "'" \
+    " AND subject_id = p.user_id)"
+#define USERS_WITH_INVALID_LINKS                                                                \
+    "SELECT DISTINCT p.user_id FROM idp_people p WHERE p.joined = 1 AND p.user_id <> '' AND"    \
+    " (p.user_id IN (SELECT user_id FROM admin_login_codes WHERE robot = 1)"                    \
+    " OR " LAST_EVENT("user_reset") " > " LAST_EVENT("idp_joined") ") ORDER BY 1"
+
+int fsm_accounts_upgrade(struct fsm_ctx *x)
+{
+    struct node_ids users = {0};
+    int rc = record_issuers(x);
+    if (rc == 0) {
+        rc = node_ids_read(db_prepare(x->db, USERS_WITH_INVALID_LINKS), "user_id", &users);
+    }
+    for (size_t i = 0; rc == 0 && i < users.count; i++) {
+        rc = fsm_accounts_unlink(x, users.id[i], "", "orphaned");
+    }
+    node_ids_fini(&users);
+    return rc;
+}

@@ -1,0 +1,295 @@
+/* The rule for every column of the state that refers to another row (references.h). Replicas must agree on the rules
+ * and their order, so a change after a release needs a new level. */
+#include "authority/nouns/references.h"
+
+#include "authority/nouns/access/grants/grant.h"
+#include "authority/nouns/access/lease.h"
+#include "authority/nouns/access/resource.h"
+#include "authority/nouns/access/session.h"
+#include "authority/nouns/identity/device.h"
+#include "authority/nouns/identity/oidc/account.h"
+#include "authority/nouns/identity/team.h"
+#include "authority/nouns/identity/user_role.h"
+#include "authority/nouns/membership/computer.h"
+#include "authority/nouns/network/pool.h"
+
+static struct db_stmt *ids_of(struct fsm_ctx *x, const struct reference_end *e)
+{
+    return reference_rows(x->db, e->rule, "r.id", e->id);
+}
+
+static int end_leases(struct fsm_ctx *x, const struct reference_end *e)
+{
+    return fsm_leases_end(x, ids_of(x, e), e->reason);
+}
+
+/* Leases have an index by user and none by device. */
+static int end_device_leases(struct fsm_ctx *x, const struct reference_end *e)
+{
+    char user[UUID_TEXT_MAX];
+    const int rc = fsm_one_text(
+        fsm_select(x->db, "SELECT user_id FROM admin_devices WHERE id = ?", e->id), user,
+        sizeof user);
+    if (rc <= 0) {
+        return rc < 0 ? rc : end_leases(x, e);
+    }
+    struct db_stmt *st = fsm_select(
+        x->db,
+        "SELECT id FROM service_channel_leases WHERE user_id = ? AND device_id = ? ORDER BY id",
+        user);
+    db_bind_text(st, e->id);
+    return fsm_leases_end(x, st, e->reason);
+}
+
+/* A lease continues if another grant allows it. */
+static int move_leases(struct fsm_ctx *x, const struct reference_end *e)
+{
+    return fsm_leases_lost(x, ids_of(x, e), e->reason);
+}
+
+static int end_grants(struct fsm_ctx *x, const struct reference_end *e)
+{
+    return fsm_grants_end(x, ids_of(x, e), e->reason);
+}
+
+static int unbind_roles(struct fsm_ctx *x, const struct reference_end *e)
+{
+    return fsm_roles_unbind(x, ids_of(x, e));
+}
+
+static int release_user_quota(struct fsm_ctx *x, const struct reference_end *e)
+{
+    return fsm_each(x, ids_of(x, e),
+                    "UPDATE admin_users SET quota_organization_id = NULL WHERE id = ?");
+}
+
+static int end_devices(struct fsm_ctx *x, const struct reference_end *e)
+{
+    return e->event == OBJECT_DELETED
+               ? fsm_objects_delete(x, OBJECT_DEVICE, ids_of(x, e), e->reason)
+               : fsm_devices_revoke(x, ids_of(x, e), e->reason);
+}
+
+static int end_sso_logins(struct fsm_ctx *x, const struct reference_end *e)
+{
+    struct db_stmt *st = fsm_select(
+        x->db, "SELECT id FROM admin_devices WHERE idp_id = ? AND expires_at > ? ORDER BY id",
+        e->id);
+    db_bind_int(st, x->now_ms);
+    const int rc = fsm_devices_end(x, st, e->reason);
+    return rc != 0
+               ? rc
+               : fsm_each(x, ids_of(x, e), "UPDATE admin_devices SET idp_id = NULL WHERE id = ?");
+}
+
+/* An expired login can be renewed, so its client node is disabled instead of revoked. */
+static int end_client_nodes(struct fsm_ctx *x, const struct reference_end *e)
+{
+    return e->event == OBJECT_EXPIRED
+               ? fsm_computers_suspend(x, e->id)
+               : fsm_computers_end(x, fsm_select(x->db, "SELECT ? AS id", e->id), e->reason);
+}
+
+static int end_accounts(struct fsm_ctx *x, const struct reference_end *e)
+{
+    return e->event == OBJECT_DELETED ? fsm_accounts_ban(x, e->id)
+                                      : fsm_accounts_unlink(x, e->id, "", e->reason);
+}
+
+static int detach_teams(struct fsm_ctx *x, const struct reference_end *e)
+{
+    return fsm_teams_forget_idp(x, e->id);
+}
+
+static int close_sessions(struct fsm_ctx *x, const struct reference_end *e)
+{
+    return fsm_sessions_forget_node(x, e->id, e->reason);
+}
+
+static int leave_pools(struct fsm_ctx *x, const struct reference_end *e)
+{
+    return fsm_pool_forget_node(x, e->id);
+}
+
+static int detach_resources(struct fsm_ctx *x, const struct reference_end *e)
+{
+    return fsm_resource_forget_node(x, e->id);
+}
+
+static int delete_rollouts(struct fsm_ctx *x, const struct reference_end *e)
+{
+    return fsm_objects_delete(x, OBJECT_ROLLOUT, ids_of(x, e), e->reason);
+}
+
+/* clang-format off */
+#define RULE(object_, table_, column_, on_delete_, on_revoke_, ...)                              \
+    {.table = table_, .column = column_, .object = OBJECT_##object_,                             \
+     .on_delete = REFERENCE_##on_delete_, .on_revoke = REFERENCE_##on_revoke_, __VA_ARGS__}
+#define KEPT(object_, table_, column_, ...) RULE(object_, table_, column_, KEEP, KEEP, __VA_ARGS__)
+#define BLOCKS(object_, table_, column_, noun_, name_, command_, ...) \
+    RULE(object_, table_, column_, REFUSE, KEEP, .noun = noun_, .name = name_, .command = command_, __VA_ARGS__)
+#define INTENT_BLOCKS(object_, column_, ...) \
+    BLOCKS(object_, "cluster_route_intents", column_, "intent", "r.name", "rap intent delete", __VA_ARGS__)
+#define NODE_NAME "(SELECT name FROM nodes WHERE id = r.node_id)"
+
+const struct reference reference_rules[] = {
+    /*   object, table, column, on delete, on revoke (also reset and expiry) */
+
+    /* The id of an organization is its name and can be used again, so only history may keep it. A credential that is
+     * limited to the organization is deleted, because it would be valid everywhere with a cleared column. */
+    BLOCKS(ORGANIZATION, "node_role_assignments", "organization_id", "a role of node", NODE_NAME, "rap role unassign",
+           .only = "status <> 'removed'"),
+    BLOCKS(ORGANIZATION, "egress_pools", "organization_id", "pool", "r.name", "rap pool delete", ),
+    BLOCKS(ORGANIZATION, "organization_resources", "organization_id", "resource", "r.name", "rap resource delete", ),
+    INTENT_BLOCKS(ORGANIZATION, "organization_id", ),
+    INTENT_BLOCKS(ORGANIZATION, "source_ref", .only = "source_kind = 'organization'"),
+    RULE(ORGANIZATION, "service_channel_leases", "organization_id", CALL, KEEP, .call = end_leases),
+    RULE(ORGANIZATION, "access_grants", "organization_id", CALL, KEEP, .call = end_grants, .only = "pattern IS NOT NULL"),
+    RULE(ORGANIZATION, "admin_role_bindings", "organization_id", CALL, KEEP, .call = unbind_roles),
+    RULE(ORGANIZATION, "admin_devices", "organization_id", CALL, KEEP, .call = end_devices),
+    RULE(ORGANIZATION, "admin_login_codes", "organization_id", DELETE, KEEP, ),
+    RULE(ORGANIZATION, "admin_factors", "organization_id", DELETE, KEEP, ),
+    RULE(ORGANIZATION, "admin_users", "quota_organization_id", CALL, KEEP, .call = release_user_quota),
+    KEPT(ORGANIZATION, "nodes", "organization_id", ), /* always NULL */
+    KEPT(ORGANIZATION, "cluster_audit_events", "organization_id", ),
+
+    /* A reset ends every credential and keeps the rights. A deletion turns provider accounts into bans. */
+    RULE(USER, "service_channel_leases", "user_id", CALL, CALL, .call = end_leases),
+    RULE(USER, "admin_devices", "user_id", CALL, CALL, .call = end_devices),
+    RULE(USER, "admin_login_codes", "user_id", DELETE, DELETE, ),
+    RULE(USER, "admin_factors", "user_id", DELETE, DELETE, ),
+    RULE(USER, "idp_people", "user_id", CALL, CALL, .call = end_accounts),
+    RULE(USER, "access_grants", "subject_id", CALL, KEEP, .call = end_grants, .only = "subject_kind = 'user'"),
+    RULE(USER, "team_members", "user_id", DELETE, KEEP, ),
+    RULE(USER, "admin_role_bindings", "user_id", DELETE, KEEP, ),
+    KEPT(USER, "access_sessions", "user_id", ),
+
+    /* A revoked client node keeps its device id, which tells it from a host. A token checks its device when it is used. */
+    RULE(DEVICE, "service_channel_leases", "device_id", CALL, CALL, .call = end_device_leases),
+    RULE(DEVICE, "nodes", "device_id", CALL, CALL, .call = end_client_nodes, .only = "enrollment_status = 'enrolled'"),
+    KEPT(DEVICE, "node_join_tokens", "device_id", ),
+
+    RULE(TEAM, "access_grants", "subject_id", CALL, KEEP, .call = end_grants, .only = "subject_kind = 'team'"),
+    RULE(TEAM, "team_members", "team_id", DELETE, KEEP, ),
+
+    /* Accounts and bans belong to the issuer and outlive the provider (identity/oidc/account.h). */
+    RULE(IDP, "admin_devices", "idp_id", CALL, KEEP, .call = end_sso_logins),
+    RULE(IDP, "teams", "idp_id", CALL, KEEP, .call = detach_teams),
+    RULE(IDP, "idp_sightings", "idp_id", DELETE, KEEP, ),
+    KEPT(IDP, "idp_people", "idp_id", ),
+
+    /* fsm_node_shut_out marks the membership, identities and roles of a revoked node as ended, and bans its key. */
+    INTENT_BLOCKS(NODE, "source_ref", .only = "source_kind = 'node'"),
+    INTENT_BLOCKS(NODE, "destination_ref", .only = "destination_kind = 'node'"),
+    INTENT_BLOCKS(NODE, "via_ref", .only = "via_kind = 'node'"),
+    BLOCKS(NODE, "cluster_splits", "seed_node_id", "open split", "r.name", "rap split cancel", .only = "status = 'open'"),
+    BLOCKS(NODE, "cluster_split_nodes", "node_id", "open split", "(SELECT name FROM cluster_splits WHERE id = r.split_id)",
+           "rap split cancel", .only = "split_id IN (SELECT id FROM cluster_splits WHERE status = 'open')"),
+    RULE(NODE, "service_channel_leases", "entry_node_id", CALL, CALL, .call = end_leases),
+    RULE(NODE, "access_grants", "subject_id", CALL, CALL, .call = end_grants, .only = "subject_kind = 'node'"),
+    RULE(NODE, "access_sessions", "egress_node_id", KEEP, CALL, .call = close_sessions),
+    KEPT(NODE, "access_sessions", "entry_node_id", ), /* The serving node closes it when the lease ends. */
+    RULE(NODE, "egress_pool_members", "node_id", CALL, CALL, .call = leave_pools),
+    RULE(NODE, "organization_resources", "node_id", CALL, CALL, .call = detach_resources),
+    RULE(NODE, "mesh_links", "from_node_id", DELETE, DELETE, ),
+    RULE(NODE, "mesh_links", "to_node_id", DELETE, DELETE, ),
+    RULE(NODE, "mesh_routes", "from_node_id", DELETE, DELETE, ),
+    RULE(NODE, "mesh_routes", "to_node_id", DELETE, DELETE, ),
+    RULE(NODE, "node_role_assignments", "node_id", DELETE, KEEP, ),
+    RULE(NODE, "node_capabilities", "node_id", DELETE, KEEP, ),
+    RULE(NODE, "node_latest_state", "node_id", DELETE, KEEP, ),
+    RULE(NODE, "node_identities", "node_id", DELETE, KEEP, ),
+    RULE(NODE, "cluster_memberships", "node_id", DELETE, KEEP, ),
+    RULE(NODE, "node_mesh_settings", "node_id", DELETE, KEEP, ),
+    RULE(NODE, "workload_places", "ref", DELETE, KEEP, .only = "kind = 'node'"),
+    RULE(NODE, "node_releases", "node_id", DELETE, KEEP, ),
+    RULE(NODE, "rollout_nodes", "node_id", DELETE, KEEP, ),
+    RULE(NODE, "rollout_pins", "node_id", DELETE, KEEP, ),
+    KEPT(NODE, "vpn_connections", "owner_node_id", ), /* until a standby fails over */
+    KEPT(NODE, "idp_sightings", "node_id", ),         /* counts only while the node is a voter */
+    KEPT(NODE, "node_heartbeats", "node_id", ),       /* until the sweep */
+    KEPT(NODE, "admin_devices", "node_id", ),         /* where the device logged in */
+    KEPT(NODE, "cluster_authorities", "node_id", ),
+    KEPT(NODE, "cluster_authority_terms", "leader_node_id", ),
+    KEPT(NODE, "cluster_fault_nodes", "node_id", ),
+    KEPT(NODE, "cluster_recoveries", "node_id", ),
+    KEPT(NODE, "divergence_entries", "node_id", ),
+    KEPT(NODE, "divergence_reports", "node_id", ),
+    KEPT(NODE, "node_join_requests", "approved_node_id", ),
+    KEPT(NODE, "workspace_gates", "node_id", ),
+
+    BLOCKS(GROUP, "node_groups", "parent_group_id", "group", "r.name", "rap group delete", ),
+    BLOCKS(GROUP, "cluster_memberships", "group_id", "node", NODE_NAME, "rap node group", ),
+    BLOCKS(GROUP, "workload_places", "ref", "workload", "(SELECT name FROM workloads WHERE id = r.workload_id)",
+           "rap workload delete", .only = "kind = 'group'"),
+    RULE(GROUP, "access_grants", "subject_id", CALL, KEEP, .call = end_grants, .only = "subject_kind = 'group'"),
+
+    INTENT_BLOCKS(POOL, "destination_ref", .only = "destination_kind = 'pool'"),
+    BLOCKS(POOL, "organization_resources", "egress_pool_id", "resource", "r.name", "rap resource delete", ),
+    RULE(POOL, "egress_pool_members", "pool_id", DELETE, KEEP, ),
+
+    INTENT_BLOCKS(RESOURCE, "destination_ref", .only = "destination_kind = 'resource'"),
+    BLOCKS(RESOURCE, "vpn_connections", "id", "network", "(SELECT name FROM organization_resources WHERE id = r.id)",
+           "rap vpn delete", ),
+    RULE(RESOURCE, "access_grants", "resource_id", CALL, KEEP, .call = end_grants, .only = "pattern IS NULL"),
+    RULE(RESOURCE, "service_channel_leases", "resource_id", CALL, KEEP, .call = end_leases),
+    KEPT(RESOURCE, "access_sessions", "resource_id", ),
+
+    RULE(NETWORK, "vpn_connection_route_policies", "vpn_connection_id", DELETE, KEEP, ),
+    RULE(NETWORK, "access_grants", "subject_id", CALL, KEEP, .call = end_grants, .only = "subject_kind = 'network'"),
+
+    RULE(GRANT, "service_channel_leases", "grant_id", CALL, CALL, .call = move_leases),
+
+    RULE(WORKLOAD, "rollouts", "workload_id", CALL, KEEP, .call = delete_rollouts),
+    RULE(WORKLOAD, "workload_places", "workload_id", DELETE, KEEP, ),
+
+    RULE(ROLLOUT, "rollout_nodes", "rollout_id", DELETE, KEEP, ),
+    RULE(ROLLOUT, "rollout_places", "rollout_id", DELETE, KEEP, ),
+    KEPT(ROLLOUT, "node_releases", "rollout_id", ), /* The node continues to run the release. */
+
+    RULE(FAULT, "cluster_fault_nodes", "fault_id", DELETE, KEEP, ),
+
+    /* The object is never deleted, or only when no row needs it any more. */
+    KEPT(OTHER, NULL, "cluster_id", ),
+    KEPT(OTHER, NULL, "root_id", ),
+    KEPT(OTHER, "cluster_authorities", "previous_root_id", ),
+    KEPT(OTHER, "cluster_split_nodes", "split_id", ),
+    KEPT(OTHER, "node_join_requests", "join_token_id", ),
+    KEPT(OTHER, "node_releases", "release_id", ),
+    KEPT(OTHER, "node_releases", "before_id", ),
+    KEPT(OTHER, "rollouts", "release_id", ),
+    KEPT(OTHER, "rollouts", "before_id", ),
+
+    /* Records of the past. An id that no longer exists matches nothing. */
+    KEPT(OTHER, "access_sessions", "lease_id", ),
+    KEPT(OTHER, "mesh_routes", "intent_id", ),
+    KEPT(OTHER, "rollout_places", "ref", ),
+    KEPT(OTHER, "alert_mutes", "subject_id", ),
+    KEPT(OTHER, "certificate_alarms", "subject_id", ),
+    KEPT(OTHER, "cluster_alerts", "subject_id", ),
+    KEPT(OTHER, "cluster_audit_events", "subject_id", ),
+    KEPT(OTHER, "divergence_entries", "subject_id", ),
+
+    /* The author of a change. What an administrator created belongs to the cluster and outlives that administrator. */
+    KEPT(OTHER, NULL, "actor_id", ),
+    KEPT(OTHER, NULL, "applied_by", ),
+    KEPT(OTHER, NULL, "approved_by", ),
+    KEPT(OTHER, NULL, "approved_by_user_id", ),
+    KEPT(OTHER, NULL, "assigned_by_user_id", ),
+    KEPT(OTHER, NULL, "created_by", ),
+    KEPT(OTHER, NULL, "created_by_user_id", ),
+    KEPT(OTHER, NULL, "injected_by", ),
+    KEPT(OTHER, NULL, "resolved_by", ),
+    KEPT(OTHER, NULL, "reviewed_by_user_id", ),
+
+    /* These columns are named like references and identify something outside the state. */
+    KEPT(OTHER, NULL, "request_id", ),
+    KEPT(OTHER, "admin_factors", "credential_id", ),
+    KEPT(OTHER, "admin_login_codes", "code_id", ),
+    KEPT(OTHER, "cluster_splits", "new_cluster_id", ),
+    KEPT(OTHER, "idps", "client_id", ),
+    KEPT(OTHER, "organization_resources", "credential_ref", ),
+    KEPT(OTHER, "organization_resources", "target_ref", ),
+    {.column = NULL},
+};
+/* clang-format on */
