@@ -150,8 +150,6 @@ bool command_when(const struct when *w, uint64_t kind, const void *body);
 #define EFFECT_IRREVERSIBLE {EFFECT_IS_IRREVERSIBLE, {WHEN_ALWAYS, NULL}, NULL}
 #define EFFECT_NARROWS {EFFECT_IS_NARROWING, {WHEN_NEVER, NULL}, NULL}
 #define EFFECT_NEUTRAL {EFFECT_IS_NEUTRAL, {WHEN_NEVER, NULL}, NULL}
-#define EFFECT_CONFIRMED EFFECT_WIDENS
-#define EFFECT_UNCONFIRMED EFFECT_NEUTRAL
 #define TAKES_AWAY .takes_away = {WHEN_ALWAYS, NULL}
 #define TAKES_AWAY_IF(f) .takes_away = {WHEN_SET, #f}
 #define TAKES_AWAY_UNLESS(f) .takes_away = {WHEN_NOT_SET, #f}

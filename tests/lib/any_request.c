@@ -1,0 +1,204 @@
+#include "lib/any_request.h"
+
+#include "authority/api/calls.h"
+#include "authority/nouns/network/vpn.h"
+#include "authority/state/command.h"
+
+#define VALUE_MAX 256
+
+/* Values are separated by |. A row with a method applies to the methods whose name begins with it. The first match counts. */
+static const struct {
+    const char *method, *field, *values;
+} vocabulary[] = {
+    {"user.", "role",
+     "owner|platform_admin|cluster_admin|auditor|organization_admin|organization_user"},
+    {"factor.", "kind", "password"},
+    {"group.", "kind", "site|folder"},
+    {"workspace.", "kind", "vnc|rdp"},
+    {"fault.", "kind", "pause"},
+    {"qos.", "id", "bulk|interactive"},
+    {"organization.", "id", "acme|globex|empty"},
+    {"team.create", "group", "staff|admins"},
+    {"grant.", "resource", "*|acme/*|web*"},
+    {"grant.", "login", "root|ops|none"},
+    {"vpn.create", "network", "10.30.0.0/16|10.40.0.0/16"},
+    {NULL, "role", "relay-node|core-mesh|vpn-exit"},
+    {NULL, "organization_id", "acme|acme|globex"},
+    {NULL, "protocol", "ssh|postgres|tcp"},
+    {NULL, "target_ref", "10.0.0.7:22|10.0.0.8:5432"},
+    {NULL, "credential_ref", "file:secret"},
+    {NULL, "capability", "can_route_mesh|can_run_vpn_exit"},
+    {NULL, "cidr", "10.20.7.0/24|10.20.8.0/24"},
+    {NULL, "from", "any|node:web1|region:eu"},
+    {NULL, "to", "any|node:web2"},
+    {NULL, "via", "node:web1|region:eu"},
+    {NULL, "hours", "mon-sun 00:00-23:59"},
+    {NULL, "issuer", "https://login.other.example"},
+    {NULL, "manifest", "{\\\"run\\\":[\\\"/bin/sh\\\"]}"},
+    {NULL, "metadata", "{}"},
+    {NULL, "dsn", "host=/run"},
+    {NULL, "sign_in_url", "https://login.corp.example/auth"},
+    {NULL, "leaf_lifetime", "30d"},
+};
+
+/* Fields that name a row although the command's row does not say of which kind. */
+static const struct {
+    const char *field;
+    const struct rows *rows;
+} references[] = {{"user", &rows_users},  {"team", &rows_teams},         {"node", &rows_nodes},
+                  {"nodes", &rows_nodes}, {"resource", &rows_resources}, {"group", &rows_groups},
+                  {"network", &rows_vpns}};
+
+struct maker {
+    struct fsm_world *w;
+    struct prng *rng;
+    const struct method *m;
+    struct any_request *request;
+};
+
+static void pick_word(struct maker *k, const char *words, char ret[VALUE_MAX])
+{
+    size_t count = 1;
+    for (const char *p = words; *p != '\0'; p++) {
+        count += *p == '|' ? 1 : 0;
+    }
+    for (uint64_t skip = prng_below(k->rng, count); skip > 0; skip--) {
+        words = strchr(words, '|') + 1;
+    }
+    (void)snprintf(ret, VALUE_MAX, "%.*s", (int)strcspn(words, "|"), words);
+}
+
+static bool pick_row(struct maker *k, const struct rows *rows, char ret[VALUE_MAX])
+{
+    char sql[512];
+    uint64_t seen = 0;
+    const char *range = rows->find.by_range;
+    const char *limit = range == NULL ? NULL : strstr(range, " LIMIT 2");
+    if (limit == NULL) {
+        return false;
+    }
+    (void)snprintf(sql, sizeof sql, "%.*s ORDER BY 1", (int)(limit - range), range);
+    struct db_stmt *st = db_prepare(fsm_db(k->w->fsm), sql);
+    db_bind_text(st, "");
+    db_bind_text(st, "~");
+    while (db_step(st) == 1) {
+        seen++;
+        if (prng_below(k->rng, seen) == 0) {
+            (void)snprintf(ret, VALUE_MAX, "%s", db_col_text(st, "id"));
+        }
+    }
+    db_done(st);
+    return seen > 0;
+}
+
+static const char *words_of(const struct method *m, const struct method_field *f)
+{
+    for (size_t i = 0; i < ARRAY_SIZE(vocabulary); i++) {
+        const char *prefix = vocabulary[i].method;
+        if (strcmp(vocabulary[i].field, f->name) == 0 &&
+            (prefix == NULL || strncmp(m->name, prefix, strlen(prefix)) == 0)) {
+            return vocabulary[i].values;
+        }
+    }
+    const bool choices = f->word != NULL && f->word[0] >= 'a' && strchr(f->word, '|') != NULL;
+    return choices ? f->word : NULL;
+}
+
+static const struct rows *rows_of(const struct method *m, const struct method_field *f)
+{
+    const struct asked *asked = command_asked(op_kind(m->name), m);
+    if (f->in == METHOD_PATH && m == METHOD(request, approve)) {
+        return &rows_requests;
+    }
+    if (f->in == METHOD_PATH && m == METHOD(session, end)) {
+        return &rows_sessions;
+    }
+    for (size_t i = 0; i < asked->count; i++) {
+        const struct how *h = &asked->fields[i];
+        const bool same = f->in == METHOD_PATH ? h->is == HOW_AT
+                                               : h->key != NULL && strcmp(h->key, f->name) == 0;
+        if (same) {
+            return h->rows;
+        }
+    }
+    for (size_t i = 0; i < ARRAY_SIZE(references); i++) {
+        if (strcmp(references[i].field, f->name) == 0) {
+            return references[i].rows;
+        }
+    }
+    return NULL;
+}
+
+static void pick_text(struct maker *k, const struct method_field *f, char ret[VALUE_MAX])
+{
+    const char *words = words_of(k->m, f);
+    const struct rows *rows = rows_of(k->m, f);
+    if (rows != NULL && (words == NULL || prng_below(k->rng, 4) != 0) && pick_row(k, rows, ret)) {
+        return;
+    }
+    if (words != NULL) {
+        pick_word(k, words, ret);
+    } else if (strcmp(f->name, "fingerprint") == 0) {
+        struct fsm_fake pending;
+        fsm_fake(9, &pending);
+        (void)snprintf(ret, VALUE_MAX, "%s", pending.fingerprint_hex);
+    } else if (strstr(f->name, "_hash") != NULL || strstr(f->name, "_key") != NULL ||
+               strcmp(f->name, "digest") == 0) {
+        hex_encode(k->request->hash, PKI_HASH_BYTES, ret);
+    } else if (strcmp(f->name, "signature") == 0) {
+        (void)snprintf(ret, VALUE_MAX, "%0128d", 0);
+    } else {
+        (void)snprintf(ret, VALUE_MAX, "web%u", 3 + (unsigned)prng_below(k->rng, 20));
+    }
+}
+
+static void put_member(struct maker *k, const struct method_field *f, struct buf *json)
+{
+    char text[VALUE_MAX];
+    buf_addf(json, "%s\"%s\":", json->len == 0 ? "{" : ",", f->name);
+    switch (f->type) {
+        case METHOD_STR:
+            pick_text(k, f, text);
+            buf_addf(json, "\"%s\"", text);
+            return;
+        case METHOD_STRS:
+            pick_text(k, f, text);
+            buf_addf(json, "[\"%s\"]", text);
+            return;
+        case METHOD_UINT:
+            buf_addf(json, "%u", 1 + (unsigned)prng_below(k->rng, 3));
+            return;
+        case METHOD_DURATION:
+            pick_word(k, words_of(k->m, f) == NULL ? "10m|1h" : words_of(k->m, f), text);
+            buf_addf(json, "\"%s\"", text);
+            return;
+        case METHOD_BOOL:
+            buf_add_str(json, prng_below(k->rng, 3) == 0 ? "false" : "true");
+            return;
+    }
+}
+
+void any_request_make(struct fsm_world *w, struct prng *rng, const struct method *m,
+                      struct any_request *ret)
+{
+    struct maker k = {.w = w, .rng = rng, .m = m, .request = ret};
+    struct buf json;
+    /* Options often exclude each other, so most requests have few. */
+    const uint64_t one_in = prng_below(rng, 2) == 0 ? 2 : 6;
+    *ret = (struct any_request){.id = ""};
+    prng_bytes(rng, ret->hash, sizeof ret->hash);
+    buf_init(&json, sizeof ret->json - 1);
+    for (size_t i = 0; i < METHOD_FIELDS_MAX && m->fields[i].name != NULL; i++) {
+        const struct method_field *f = &m->fields[i];
+        if (f->in == METHOD_PATH) {
+            pick_text(&k, f, ret->id);
+        } else if (f->in == METHOD_BODY && (f->required || prng_below(rng, one_in) == 0)) {
+            put_member(&k, f, &json);
+        }
+    }
+    if (json.len > 0) {
+        buf_add_str(&json, "}");
+    }
+    (void)snprintf(ret->json, sizeof ret->json, "%s", buf_cstr(&json));
+    buf_fini(&json);
+}

@@ -1,0 +1,263 @@
+#include "lib/effective_access.h"
+
+#include "authority/state/fsm_cut.h"
+#include "base/text.h"
+#include "wire/messages/access_msg.h"
+
+#include <setjmp.h>
+
+#include <cmocka.h>
+
+#define FACTS_MAX 4096
+
+#define COVERS                                                                      \
+    " JOIN organization_resources r ON g.resource_id = r.id OR (g.organization_id =" \
+    " r.organization_id AND r.name GLOB g.pattern)"
+#define USER_GRANTS                                                                               \
+    " FROM admin_users u JOIN access_grants g ON g.subject_id = u.id OR g.subject_id IN (SELECT"   \
+    " team_id FROM team_members WHERE user_id = u.id)" COVERS " WHERE u.status = 'active'"
+#define OF_ACTIVE_USER " AND user_id IN (SELECT id FROM admin_users WHERE status = 'active')"
+#define LIVE_DEVICES \
+    " FROM admin_devices WHERE trust_state <> 'revoked' AND coalesce(expires_at > ?1, 1)" OF_ACTIVE_USER
+#define PLATFORM(detail) "SELECT NULL AS user_id, NULL AS organization, " detail " AS detail"
+
+/* Each statement has the columns user_id, organization and detail. ?1, where it occurs, is the time. */
+static const struct {
+    enum access_kind kind;
+    const char *sql;
+    unsigned level;
+} queries[] = {
+    {ACCESS_RESOURCE,
+     "SELECT u.id AS user_id, r.organization_id AS organization, u.login || ' uses ' || r.name "
+     "||"
+     " ' by grant ' || g.id || iif(g.approval, ' with approval', '') || coalesce(' until ' ||"
+     " g.expires_at, '') AS detail" USER_GRANTS,
+     0},
+    {ACCESS_SSH_ACCOUNT,
+     "SELECT u.id AS user_id, r.organization_id AS organization, u.login || ' is ' ||"
+     " coalesce(g.ssh_logins, u.login) || ' on ' || r.name AS detail" USER_GRANTS
+     " AND r.protocol = 'ssh' AND g.ssh_logins IS NOT 'none'",
+     0},
+    {ACCESS_APPROVED,
+     "SELECT l.user_id, l.organization_id AS organization, 'lease ' || l.id AS detail FROM"
+     " service_channel_leases l WHERE l.status = 'active' AND l.approved_by_user_id IS NOT "
+     "NULL",
+     0},
+    {ACCESS_ROLE,
+     "SELECT user_id, organization_id AS organization, role AS detail FROM admin_role_bindings"
+     " WHERE 1" OF_ACTIVE_USER,
+     0},
+    {ACCESS_CREDENTIAL,
+     "SELECT user_id, organization_id AS organization, 'device ' || id || coalesce(' until ' ||"
+     " expires_at, '') AS detail" LIVE_DEVICES,
+     0},
+    {ACCESS_CREDENTIAL,
+     "SELECT user_id, organization_id AS organization, 'code ' || id AS detail FROM"
+     " admin_login_codes WHERE expires_at > ?1" OF_ACTIVE_USER,
+     0},
+    {ACCESS_FACTOR,
+     "SELECT user_id, organization_id AS organization, kind || ' ' || id AS detail FROM"
+     " admin_factors WHERE 1" OF_ACTIVE_USER,
+     0},
+    {ACCESS_FACTOR,
+     "SELECT user_id, NULL AS organization, 'provider account ' || subject AS detail FROM"
+     " idp_people WHERE idp_id IN (SELECT id FROM idps)" OF_ACTIVE_USER,
+     0},
+    {ACCESS_NO_STEP_UP,
+     "SELECT user_id, NULL AS organization, 'accredited device ' || id AS detail" LIVE_DEVICES
+     " AND accredited_at IS NOT NULL",
+     0},
+    {ACCESS_NO_STEP_UP,
+     "SELECT DISTINCT user_id, NULL AS organization, 'no factor' AS detail FROM "
+     "admin_role_bindings"
+     " WHERE user_id NOT IN (SELECT user_id FROM admin_factors WHERE kind <> 'recovery' UNION"
+     " SELECT user_id FROM idp_people p JOIN idps i ON i.id = p.idp_id)" OF_ACTIVE_USER,
+     0},
+    {ACCESS_NO_STEP_UP,
+     "SELECT u.id AS user_id, NULL AS organization, 'no MFA required' AS detail FROM "
+     "admin_users u,"
+     " clusters c WHERE u.status = 'active' AND u.id IN (SELECT user_id FROM "
+     "admin_role_bindings"
+     " WHERE role LIKE '%admin' OR role = 'owner') AND u.id NOT IN (SELECT user_id FROM"
+     " admin_factors UNION SELECT user_id FROM idp_people) AND c.mfa_policy IS NOT 'required' "
+     "AND"
+     " NOT (c.mfa_policy IS 'privileged' AND u.id IN (SELECT user_id FROM admin_role_bindings "
+     "WHERE"
+     " role IN ('owner', 'platform_admin')))",
+     LEVEL_30},
+    {ACCESS_PLATFORM,
+     PLATFORM("'host ' || m.node_id || ' uses ' || r.name") " FROM cluster_memberships m JOIN"
+                                                            " access_grants g ON g.subject_id "
+                                                            "IN (m.node_id, m.group_id)" COVERS,
+     0},
+    {ACCESS_PLATFORM,
+     PLATFORM("'site ' || g.subject_id || ' uses ' || r.name") " FROM access_grants g" COVERS
+                                                               " WHERE g.subject_kind = 'network'",
+     0},
+    {ACCESS_PLATFORM,
+     PLATFORM("r.name || ' is ' || r.protocol || ' at ' || coalesce(r.target_ref, '') || ' via "
+              "' ||"
+              " n.id || ' with ' || coalesce(r.credential_ref, '') || ' local ' || "
+              "r.local_allowed") " FROM organization_resources r JOIN nodes n ON n.id = "
+                                 "r.node_id OR n.id IN (SELECT node_id"
+                                 " FROM egress_pool_members WHERE pool_id = r.egress_pool_id)",
+     0},
+    {ACCESS_PLATFORM,
+     PLATFORM(
+         "'member ' || node_id") " FROM cluster_memberships WHERE membership_status = 'active'",
+     0},
+    {ACCESS_PLATFORM,
+     PLATFORM("node_id || ' has ' || role") " FROM node_role_assignments WHERE status = 'active'",
+     0},
+    {ACCESS_PLATFORM,
+     PLATFORM("node_id || ' is verified for ' || capability") " FROM node_capabilities WHERE "
+                                                              "verified",
+     0},
+    {ACCESS_PLATFORM,
+     PLATFORM(
+         "node_id || ' is in region ' || region") " FROM node_mesh_settings WHERE region <> ''",
+     0},
+    {ACCESS_PLATFORM,
+     PLATFORM("'token ' || id || ' approves hosts'") " FROM node_join_tokens WHERE auto_approve AND"
+                                                     " revoked_at IS NULL AND device_id IS NULL",
+     0},
+    {ACCESS_PLATFORM, PLATFORM("'provider ' || issuer || ' ' || client_id") " FROM idps", 0},
+    {ACCESS_PLATFORM,
+     PLATFORM("'group ' || idp_group || ' joins team ' || id") " FROM teams WHERE idp_id IS "
+                                                               "NOT NULL",
+     0},
+    {ACCESS_PLATFORM,
+     PLATFORM("'subnet ' || id") " FROM vpn_connections WHERE desired_state IS NOT 'disabled'", 0},
+    {ACCESS_PLATFORM,
+     PLATFORM("'subnet ' || id || ' refuses nothing'") " FROM vpn_connections WHERE id NOT IN "
+                                                       "(SELECT"
+                                                       " vpn_connection_id FROM "
+                                                       "vpn_connection_route_policies WHERE "
+                                                       "action = 'refuse')",
+     0},
+    {ACCESS_PLATFORM,
+     PLATFORM("'the intent isolate denies nothing'") " WHERE NOT EXISTS (SELECT 1 FROM "
+                                                     "cluster_route_intents WHERE"
+                                                     " name = 'isolate' AND status = 'active')",
+     0},
+    {ACCESS_PLATFORM,
+     PLATFORM("'workload ' || name || ' runs ' || manifest") " FROM workloads WHERE desired ="
+                                                             " 'running'",
+     0},
+    {ACCESS_PLATFORM,
+     PLATFORM("id || iif(id IN (SELECT node_id FROM rollout_pins), ' keeps its release',"
+              " ' follows rollouts')") " FROM nodes WHERE enrollment_status = 'enrolled'",
+     0},
+};
+
+void effective_access_add(struct effective_access *all, const struct access_fact *fact)
+{
+    if (all->facts == NULL) {
+        all->facts = xmalloc(FACTS_MAX * sizeof *all->facts);
+    }
+    assert_true(all->count < FACTS_MAX);
+    all->facts[all->count++] = *fact;
+}
+
+bool effective_access_has(const struct effective_access *all, const struct access_fact *fact)
+{
+    for (size_t i = 0; i < all->count; i++) {
+        const struct access_fact *f = &all->facts[i];
+        if (f->kind == fact->kind && strcmp(f->detail, fact->detail) == 0 &&
+            strcmp(f->user_id, fact->user_id) == 0 &&
+            strcmp(f->organization, fact->organization) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static struct access_fact fact_of(enum access_kind kind, struct db_stmt *row)
+{
+    struct access_fact fact = {.kind = kind};
+    (void)snprintf(fact.user_id, sizeof fact.user_id, "%s", db_col_text(row, "user_id"));
+    (void)snprintf(fact.organization, sizeof fact.organization, "%s",
+                   db_col_text(row, "organization"));
+    (void)snprintf(fact.detail, sizeof fact.detail, "%s", db_col_text(row, "detail"));
+    return fact;
+}
+
+/* The accounts that the configuration of the row's serving node opens for the row's lease. */
+static void read_lease_accounts(struct fsm_world *w, struct db_stmt *row,
+                                char ret[SSH_LOGINS_MAX_BYTES + 1])
+{
+    struct uuid node_id;
+    struct uuid lease_id;
+    struct cut config;
+    struct mp_reader r;
+    assert_int_equal(uuid_parse(db_col_text(row, "node_id"), &node_id), 0);
+    assert_int_equal(uuid_parse(db_col_text(row, "id"), &lease_id), 0);
+    cut_init(&config);
+    assert_int_equal(cut_node(fsm_db(w->fsm), fsm_level(w->fsm), &node_id, &config), 0);
+    mp_reader_init(&r, config.body.leases.raw);
+    ret[0] = '\0';
+    for (uint32_t i = 0; i < config.body.leases.count; i++) {
+        struct config_lease lease;
+        assert_int_equal(
+            msg_decode(&config_lease_desc, MSG_STRICT, mp_get_bin(&r, SIZE_MAX), &lease), 0);
+        if (uuid_equal(&lease.lease_id, &lease_id)) {
+            text_copy(ret, SSH_LOGINS_MAX_BYTES + 1, lease.ssh_logins);
+        }
+    }
+    cut_fini(&config);
+}
+
+static void read_open_accounts(struct fsm_world *w, struct effective_access *ret)
+{
+    struct db_stmt *st = db_prepare(
+        fsm_db(w->fsm),
+        "SELECT l.id, r.node_id, l.user_id, l.organization_id AS organization, l.device_id AS "
+        "detail"
+        " FROM service_channel_leases l JOIN organization_resources r ON r.id = l.resource_id"
+        " JOIN nodes n ON n.id = r.node_id AND n.enrollment_status = 'enrolled'"
+        " WHERE l.status = 'active' AND r.protocol = 'ssh'");
+    while (db_step(st) == 1) {
+        char accounts[SSH_LOGINS_MAX_BYTES + 1];
+        char *rest = NULL;
+        read_lease_accounts(w, st, accounts);
+        for (const char *account = strtok_r(accounts, ",", &rest); account != NULL;
+             account = strtok_r(NULL, ",", &rest)) {
+            struct access_fact fact = fact_of(ACCESS_SSH_ACCOUNT, st);
+            (void)snprintf(fact.detail, sizeof fact.detail, "device %s has a shell as %s",
+                           db_col_text(st, "detail"), account);
+            effective_access_add(ret, &fact);
+        }
+    }
+    db_done(st);
+}
+
+void effective_access_read(struct fsm_world *w, struct effective_access *ret)
+{
+    struct db *db = fsm_db(w->fsm);
+    ret->count = 0;
+    for (size_t i = 0; i < ARRAY_SIZE(queries); i++) {
+        if (queries[i].level > fsm_level(w->fsm)) {
+            continue;
+        }
+        struct db_stmt *st = db_prepare(db, queries[i].sql);
+        if (strstr(queries[i].sql, "?1") != NULL) {
+            db_bind_int(st, w->now_ms);
+        }
+        int rc;
+        while ((rc = db_step(st)) == 1) {
+            const struct access_fact fact = fact_of(queries[i].kind, st);
+            effective_access_add(ret, &fact);
+        }
+        db_done(st);
+        if (rc != 0) {
+            fail_msg("%s: %s", queries[i].sql, db_errmsg(db));
+        }
+    }
+    read_open_accounts(w, ret);
+}
+
+void effective_access_fini(struct effective_access *all)
+{
+    free(all->facts);
+    *all = (struct effective_access){.facts = NULL};
+}

@@ -1,0 +1,37 @@
+/* The effective access in a state, as a set of facts. Each fact is something that is possible, so access has widened exactly when a
+ * state has a fact that an earlier state lacks. The facts are read from the tables, independently of the code that checks rights. */
+#ifndef TESTS_LIB_EFFECTIVE_ACCESS_H
+#define TESTS_LIB_EFFECTIVE_ACCESS_H
+
+#include "lib/fsm_fixture.h"
+
+enum access_kind {
+    ACCESS_RESOURCE,    /* a user may use a resource */
+    ACCESS_SSH_ACCOUNT, /* a grant or an active lease opens a Unix account to a user */
+    ACCESS_APPROVED,    /* an approved lease */
+    ACCESS_ROLE,        /* a user's role; the detail is its name */
+    ACCESS_CREDENTIAL,  /* a device or a one-time code */
+    ACCESS_FACTOR,      /* a factor or a linked provider account, which also logs in */
+    ACCESS_NO_STEP_UP,  /* an administrator or a device is not asked for a factor */
+    ACCESS_PLATFORM,    /* hosts, targets, routes, software and policies */
+};
+
+struct access_fact {
+    enum access_kind kind;
+    char user_id[UUID_TEXT_MAX];                   /* "": it concerns no user */
+    char organization[ORGANIZATION_MAX_BYTES + 1]; /* to which it is limited; "": none */
+    char detail[256];
+};
+
+struct effective_access {
+    struct access_fact *facts;
+    size_t count;
+};
+
+/* ret must be empty or hold an earlier result. */
+void effective_access_read(struct fsm_world *w, struct effective_access *ret);
+bool effective_access_has(const struct effective_access *all, const struct access_fact *fact);
+void effective_access_add(struct effective_access *all, const struct access_fact *fact);
+void effective_access_fini(struct effective_access *all);
+
+#endif
