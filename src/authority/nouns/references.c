@@ -103,7 +103,9 @@ static int delete_rows(struct fsm_ctx *x, const struct reference *rule, const ch
 
 static int apply_rule(struct fsm_ctx *x, const struct reference_end *e)
 {
-    switch (e->event == OBJECT_DELETED ? e->rule->on_delete : e->rule->on_revoke) {
+    const enum reference_action action = e->event == OBJECT_DELETED ? e->rule->on_delete
+                                                                    : e->rule->on_revoke;
+    switch (action) {
         case REFERENCE_KEEP:
         case REFERENCE_REFUSE:
             return 0;
