@@ -122,12 +122,25 @@ int agent_load_identity(struct agent *a, struct errmsg *em)
     return rc;
 }
 
+static void set_revoked(struct agent *a, bool revoked)
+{
+    a->revoked = revoked;
+    if (a->cfg.revocation_changed != NULL) {
+        a->cfg.revocation_changed(a->cfg.data);
+    }
+}
+
+bool agent_is_revoked(const struct agent *a)
+{
+    return a->revoked;
+}
+
 void agent_bar(struct agent *a, const char *why)
 {
     if (a->revoked) {
         return;
     }
-    a->revoked = true;
+    set_revoked(a, true);
     log_error(LOG_AGENT, "identity revoked",
               "why=\"%s\" next=\"this key is never accepted again: ask an administrator; to enrol "
               "this host anew, stop rap, remove the member directory and run rap join with a new "
@@ -139,7 +152,7 @@ void agent_contact(struct agent *a)
 {
     a->last_contact_ms = clock_wall_ms();
     if (a->revoked && (a->in_force == NULL || !config_revokes(a->in_force, a->leaf.fingerprint))) {
-        a->revoked = false;
+        set_revoked(a, false);
         log_info(LOG_AGENT, "identity accepted again", "%s", "");
     }
 }

@@ -24,6 +24,8 @@ struct agent_config {
     void *data;
     /* A newer configuration was verified, stored and is in force. */
     void (*config_changed)(void *data, const struct config *cfg);
+    /* agent_is_revoked has changed. May run inside a callback of the fabric. May be NULL. */
+    void (*revocation_changed)(void *data);
     /* Our certificate was renewed and stored; the fabric has it already. An authority renews its
      * own leaf under its own CA, which the cluster's state does not know yet: the daemon proposes
      * it. May be NULL, like config_changed. */
@@ -50,6 +52,8 @@ int agent_open(const struct agent_config *config, struct agent **ret, struct err
  * closed in cb at the latest: it still names the agent as a service. */
 void agent_close(struct agent *a, void (*cb)(void *data), void *data);
 
+/* Whether the cluster refuses this node's key. */
+bool agent_is_revoked(const struct agent *a);
 /* The configuration in force; NULL when none was ever received. */
 const struct config *agent_in_force(const struct agent *a);
 /* What a configuration is checked against now: everything but held, again and allow_expired. Valid as long

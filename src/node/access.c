@@ -12,12 +12,7 @@
 static const struct config *on_config(void *data)
 {
     const struct node *n = data;
-    struct agent_status s;
-    if (n->agent == NULL) {
-        return NULL;
-    }
-    agent_status(n->agent, &s);
-    return strcmp(s.health, "revoked") == 0 ? NULL : agent_in_force(n->agent);
+    return n->agent == NULL || node_rights(n).revoked ? NULL : agent_in_force(n->agent);
 }
 
 static bool on_denies(void *data, const struct uuid *node_id, const char *service_class)
@@ -33,7 +28,7 @@ static bool on_cut_off(void *data)
     if (n->agent != NULL) {
         agent_status(n->agent, &s);
     }
-    return n->cut_off.is || s.behind;
+    return node_rights(n).cut_off || s.behind;
 }
 
 /* --- asking an authority --- */

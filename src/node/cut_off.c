@@ -41,6 +41,7 @@ static void look(struct node *n)
     if (n->agent == NULL || !cut_off_step(&n->cut_off, last_contact_ms(n, now), now)) {
         return;
     }
+    node_rights_changed(n);
     if (n->cut_off.is) {
         log_warn(LOG_BASE, "cut off: services end", "after_ms=%llu next=\"an authority answers\"",
                  (unsigned long long)n->cut_off.limit_ms);

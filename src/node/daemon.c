@@ -135,6 +135,11 @@ static void on_config_changed(void *data, const struct config *cfg)
     }
 }
 
+static void on_revocation_changed(void *data)
+{
+    node_rights_changed(data);
+}
+
 void node_report(void *data, struct heartbeat *hb, struct buf *links, struct buf *routes)
 {
     for (size_t i = 0; i < PARTS_COUNT; i++) {
@@ -153,6 +158,7 @@ static int open_agent(struct node *n, struct errmsg *em)
                                              .heartbeat_ms = n->options->agent_heartbeat_ms,
                                              .data = n,
                                              .config_changed = on_config_changed,
+                                             .revocation_changed = on_revocation_changed,
                                              .identity_renewed = node_identity_renewed,
                                              .authority_installed = node_authority_installed,
                                              .mesh_report = node_report,

@@ -169,7 +169,7 @@ static void configure(struct node *n, const struct config *cfg, const struct con
     {
         j->wanted = false;
     }
-    if (cfg != NULL && !config_is_disabled(cfg)) {
+    if (cfg != NULL && node_may_serve(n)) {
         read_config(n->joins, cfg);
     }
     for (j = LIST_FIRST(&n->joins->list); j != NULL; j = next) {

@@ -14,6 +14,7 @@
 #include "node/node.h"
 #include "node/overlay/mesh_driver.h"
 #include "node/part.h"
+#include "node/rights.h"
 #include "node/supervise.h"
 #include "node/update/updates.h"
 #include "node/workloads.h"
@@ -61,6 +62,7 @@ struct node {
     struct access *access;                   /* people at services */
     struct synthetic_server synthetic;
     struct cut_off cut_off;
+    uv_timer_t rights_timer; /* node/rights.h */
     struct computer computer;
     struct faults faults;
     struct supervise supervise;

@@ -14,6 +14,7 @@ struct node;
 
 /* Parts open and report in this order, and close in the reverse one. */
 #define PARTS(P)                                                                             \
+    P(rights)    /* reconfigures all parts when the node loses or regains its rights */      \
     P(synthetic) /* answers test traffic */                                                  \
     P(cut_off)   /* services end when no authority is heard for too long */                  \
     P(faults)    /* that people inject */                                                    \
@@ -39,7 +40,8 @@ struct part {
     /* The agent has the stored configuration, and the loop does not run yet. An error ends the process. */
     int (*open)(struct node *n, struct errmsg *em);
     /* A configuration is in force: right after open, with each newer one, and when options changed. cfg NULL: none yet. mesh:
-     * its switches, all off when there is none or the node is disabled. */
+     * its switches, all off when there is none or the node is disabled. This hook is also called when the node loses or regains
+     * its rights, so a part that provides a service must check node_may_serve here (node/rights.h). */
     void (*configure)(struct node *n, const struct config *cfg, const struct config_mesh *mesh);
     /* For a heartbeat that is about to go: fills it in with what it appends to the buffers. */
     void (*report)(struct node *n, struct heartbeat *hb, struct buf *links, struct buf *routes);

@@ -32,7 +32,9 @@ static void on_echo(void *data, struct fabric_request *rq, struct blob body)
 {
     struct node *n = data;
     struct synthetic m;
-    int rc = !n->synthetic.on ? -ERR_NO_SERVICE : n->cut_off.is ? -ERR_DENIED : check(body, &m);
+    int rc = !n->synthetic.on     ? -ERR_NO_SERVICE
+             : !node_may_serve(n) ? -ERR_DENIED
+                                  : check(body, &m);
     if (rc == 0 && !within_rate(&n->synthetic)) {
         rc = -ERR_BUSY;
     }
@@ -49,7 +51,7 @@ static void on_bulk_frame(struct fabric_stream *s, void *data, struct blob frame
     struct bulk *b = data;
     struct synthetic m;
     struct buf out;
-    int rc = b->node->cut_off.is ? -ERR_DENIED : check(frame, &m);
+    int rc = !node_may_serve(b->node) ? -ERR_DENIED : check(frame, &m);
     if (rc == 0 && b->bytes + m.body.len > STREAM_BYTES_MAX) {
         rc = -ERR_TOO_LARGE;
     }
@@ -83,7 +85,7 @@ static void on_bulk(void *data, struct fabric_stream *s)
                                                    .closed = on_bulk_closed};
     struct node *n = data;
     int rc = !n->synthetic.on                      ? -ERR_NO_SERVICE
-             : n->cut_off.is                       ? -ERR_DENIED
+             : !node_may_serve(n)                  ? -ERR_DENIED
              : n->synthetic.streams >= STREAMS_MAX ? -ERR_BUSY
                                                    : 0;
     if (rc != 0) {

@@ -6,18 +6,11 @@
 #define ASK_MS 1500
 #define OWED_MS 80 /* then the next question goes to another authority */
 
-static bool may_serve(const struct node *n, const struct config *cfg)
-{
-    struct agent_status s;
-    agent_status(n->agent, &s);
-    return !n->cut_off.is && strcmp(s.health, "revoked") != 0 && !config_is_disabled(cfg);
-}
-
 static void configure(struct node *n, const struct config *cfg, const struct config_mesh *mesh)
 {
     (void)mesh;
     if (n->vpns != NULL && n->agent != NULL) {
-        vpns_configure(n->vpns, cfg, cfg != NULL && may_serve(n, cfg));
+        vpns_configure(n->vpns, cfg, cfg != NULL && node_may_serve(n));
     }
 }
 

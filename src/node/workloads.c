@@ -4,49 +4,15 @@
 
 #include "base/file.h"
 
-#define LOOK_MS 1000
 #define SAMPLES_MAX (192u << 10)
 
-/* Whether workloads may not run here: the cluster has taken this node's key back or disabled it, or has not been
- * heard for as long as the owner allows. Nothing runs then, and nothing is lost. */
-static bool may_not_serve(const struct node *n, const struct config *cfg)
-{
-    struct agent_status s;
-    agent_status(n->agent, &s);
-    return n->cut_off.is || strcmp(s.health, "revoked") == 0 || config_is_disabled(cfg);
-}
-
-static void on_timer(uv_timer_t *t);
-
-static void apply(struct node *n)
-{
-    const struct config *cfg = n->agent == NULL ? NULL : agent_in_force(n->agent);
-    if (cfg != NULL && n->workloads.work != NULL) {
-        n->workloads.paused = may_not_serve(n, cfg);
-        work_configure(n->workloads.work, cfg, n->workloads.paused);
-        /* Without workloads the timer stops, so that an idle node has few timers. */
-        if (cfg->body.workloads.count == 0) {
-            (void)uv_timer_stop(&n->workloads.timer);
-        } else if (!uv_is_active((uv_handle_t *)&n->workloads.timer)) {
-            CHECK(uv_timer_start(&n->workloads.timer, on_timer, LOOK_MS, LOOK_MS) == 0);
-        }
-    }
-}
-
-static void on_timer(uv_timer_t *t)
-{
-    struct node *n = t->data;
-    const struct config *cfg = n->agent == NULL ? NULL : agent_in_force(n->agent);
-    if (cfg != NULL && may_not_serve(n, cfg) != n->workloads.paused) {
-        apply(n);
-    }
-}
-
+/* Workloads are paused while the node may not serve, and keep their data. */
 static void configure(struct node *n, const struct config *cfg, const struct config_mesh *mesh)
 {
-    (void)cfg;
     (void)mesh;
-    apply(n);
+    if (cfg != NULL && n->workloads.work != NULL) {
+        work_configure(n->workloads.work, cfg, !node_may_serve(n));
+    }
 }
 
 static void on_changed(void *data)
@@ -99,8 +65,6 @@ static int part_open(struct node *n, struct errmsg *em)
                                                         .changed = on_changed});
     free(dir);
     buf_init(&n->workloads.samples, SAMPLES_MAX);
-    CHECK(uv_timer_init(&n->loop, &n->workloads.timer) == 0);
-    n->workloads.timer.data = n;
     fabric_serve(n->fabric, &(struct fabric_service){.name = "workload.log",
                                                      .flags = FABRIC_SVC_AUTHORITY,
                                                      .data = n,
@@ -136,7 +100,6 @@ static void part_close(struct node *n)
     work_close(n->workloads.work);
     n->workloads.work = NULL;
     buf_fini(&n->workloads.samples);
-    uv_close((uv_handle_t *)&n->workloads.timer, NULL);
 }
 
 const struct part workloads_part = {.open = part_open,

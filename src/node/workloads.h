@@ -6,9 +6,7 @@
 
 struct workloads {
     struct work *work;
-    uv_timer_t timer; /* looks whether this node may serve */
     struct buf samples;
-    bool paused;
 };
 
 /* authority_config.workload_log */
