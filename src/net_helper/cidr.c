@@ -1,6 +1,7 @@
 #include "net_helper/cidr.h"
 
 #include "net_helper/needs.h"
+#include "net_helper/request.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -8,20 +9,23 @@
 #include <stdlib.h>
 #include <string.h>
 
+const struct cidr cidr_private[CIDR_PRIVATE_COUNT] = {
+    {0, 8},           {0x0a000000, 8},  {0x64400000, 10}, {0x7f000000, 8}, {0xa9fe0000, 16},
+    {0xac100000, 12}, {0xc0a80000, 16}, {0xc6120000, 15}, {0xe0000000, 3}};
+
 bool cidr_read(char *text, struct cidr *ret)
 {
     char *slash = strchr(text, '/');
-    char *end = NULL;
+    unsigned len;
     if (slash == NULL) {
         return false;
     }
     *slash = '\0';
-    unsigned long len = strtoul(slash + 1, &end, 10);
-    if (!needs_address(text, &ret->base) || end == slash + 1 || *end != '\0' ||
-        (len < 8 && len != 0) || len > 32) {
+    if (!needs_address(text, &ret->base) || !request_number(slash + 1, 32, &len) ||
+        (len < 8 && len != 0)) {
         return false;
     }
-    ret->len = (unsigned)len;
+    ret->len = len;
     return len == 0 ? ret->base == 0 : len == 32 || (ret->base & (0xffffffffu >> len)) == 0;
 }
 
@@ -53,19 +57,35 @@ size_t cidr_routes(struct cidr within, struct cidr_route *ret, size_t max)
     return n;
 }
 
+static bool overlaps_any(struct cidr n, const struct cidr *ranges, size_t count)
+{
+    for (size_t i = 0; n.len != 0 && i < count; i++) {
+        if (cidr_is_within(n, ranges[i]) || cidr_is_within(ranges[i], n)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool cidr_is_reserved(struct cidr n)
+{
+    static const struct cidr reserved[] = {
+        {0, 8}, {0x7f000000, 8}, {0xa9fe0000, 16}, INNER, {0xe0000000, 3}};
+    return overlaps_any(n, reserved, sizeof reserved / sizeof reserved[0]);
+}
+
+static bool line_allows(struct cidr line, struct cidr n)
+{
+    return line.len == 0 ? !overlaps_any(n, cidr_private, CIDR_PRIVATE_COUNT)
+                         : cidr_is_within(n, line);
+}
+
 bool cidr_may_touch(struct cidr n)
 {
-    /* This host, link-local, what goes to people in their tunnels, multicast and beyond: never. */
-    static const struct cidr never[] = {
-        {0, 8}, {0x7f000000, 8}, {0xa9fe0000, 16}, INNER, {0xe0000000, 8}};
     static const char mark[] = "\xef\xbb\xbf"; /* as editors of Windows begin a file */
     char *line = NULL, *rest;
     size_t room = 0;
-    bool may = true;
-    for (size_t i = 0; n.len != 0 && i < sizeof never / sizeof never[0]; i++) {
-        may = may && !cidr_is_within(n, never[i]) && !cidr_is_within(never[i], n);
-    }
-    may = may && n.base < 0xe0000000u;
+    const bool may = !cidr_is_reserved(n);
     FILE *f = fopen(ALLOWED, "re");
     if (f == NULL) {
         return may && errno == ENOENT;
@@ -75,7 +95,7 @@ bool cidr_may_touch(struct cidr n)
         struct cidr one;
         char *word = line + (strncmp(line, mark, 3) == 0 ? 3 : 0);
         word = strtok_r(word, " \t\r\n", &rest); /* a comment may follow */
-        listed = listed || (word != NULL && cidr_read(word, &one) && cidr_is_within(n, one));
+        listed = listed || (word != NULL && cidr_read(word, &one) && line_allows(one, n));
     }
     free(line);
     (void)fclose(f);

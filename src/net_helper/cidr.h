@@ -9,6 +9,10 @@
 #define ALLOWED "/etc/rap/networks"
 #define INNER ((struct cidr){0xc6120000u, 15}) /* 198.18.0.0/15 */
 
+/* The ranges that are not part of the internet. */
+#define CIDR_PRIVATE_COUNT 9
+extern const struct cidr cidr_private[CIDR_PRIVATE_COUNT];
+
 /* "10.20.0.0/16"; the text is changed. False: it is no network. */
 bool cidr_read(char *text, struct cidr *ret);
 bool cidr_is_within(struct cidr a, struct cidr b);
@@ -19,7 +23,10 @@ struct cidr_route {
 };
 /* The routes of table main to that network or a part of it; how many, at most `max`. */
 size_t cidr_routes(struct cidr within, struct cidr_route *ret, size_t max);
-/* False for what no host is led to, and for what ALLOWED, if it is there, does not list. */
+/* Whether it overlaps this host's own, link-local, tunnel or multicast addresses. The internet (len 0) does not. */
+bool cidr_is_reserved(struct cidr n);
+/* False for a reserved network, and for one that ALLOWED, if it exists, does not list. A line 0.0.0.0/0 lists the internet
+ * and its public subnets, but no private range. */
 bool cidr_may_touch(struct cidr n);
 
 #endif

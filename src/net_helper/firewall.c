@@ -1,5 +1,7 @@
 #include "net_helper/firewall.h"
 
+#include "net_helper/cidr.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -108,10 +110,13 @@ void firewall_say(const char *fmt, ...)
 }
 
 /* People reach the network, and are not reached from there: only answers go to them. The chain nat comes before those of the host,
- * for answers to an address that those chose would not be found in the network's zone. */
+ * for answers to an address that those chose would not be found in the network's zone.
+ *
+ * The chain output applies the same rule to programs of this host. The chain ingress drops every packet from the tunnel that
+ * the chain allowed does not accept. It runs before NAT, so that ports that a container publishes stay reachable. */
 bool firewall_begin(const char *tun, char *ret_why, size_t size)
 {
-    char text[2560];
+    char text[3072];
     (void)snprintf(
         text, sizeof text,
         "add table inet rap { flags owner; }\n"
@@ -121,6 +126,13 @@ bool firewall_begin(const char *tun, char *ret_why, size_t size)
         "add rule inet rap forward oifname \"%s\" oifname != @alive counter drop\n"
         "add rule inet rap forward oifname \"%s\" ct state != { established, related } counter "
         "drop\n"
+        "add chain inet rap output { type filter hook output priority -10; policy accept; }\n"
+        "add rule inet rap output oifname \"%s\" ct state != { established, related } counter "
+        "drop\n"
+        "add chain inet rap allowed\n"
+        "add chain inet rap ingress { type filter hook prerouting priority -310; policy accept; }\n"
+        "add rule inet rap ingress iifname \"%s\" ip saddr 198.18.0.0/15 jump allowed\n"
+        "add rule inet rap ingress iifname \"%s\" counter drop\n"
         "add chain inet rap input { type filter hook input priority -10; policy accept; }\n"
         "add chain inet rap nat { type nat hook postrouting priority 99; }\n"
         "add set inet rap here { type ipv4_addr; flags timeout; }\n"
@@ -134,7 +146,7 @@ bool firewall_begin(const char *tun, char *ret_why, size_t size)
         "add chain arp rap input { type filter hook input priority 0; policy accept; }\n"
         "add chain arp rap output { type filter hook output priority 0; policy accept; }\n"
         "add chain inet rap names { type nat hook prerouting priority -100; policy accept; }\n",
-        tun, tun, tun);
+        tun, tun, tun, tun, tun, tun);
     return firewall_make(text, "rap", "names", ret_why, size);
 }
 
@@ -185,6 +197,33 @@ static void guard(const struct led *l)
     }
 }
 
+/* Lets packets from the tunnel reach this network, by the addresses that clients use for it. */
+static void allow_destination(const char *tun, const struct led *l)
+{
+    char base[16];
+    if (l->network.len == 0) {
+        (void)fputs("; add rule inet rap allowed ip daddr 198.18.0.1 accept"
+                    "; add rule inet rap allowed ip daddr != {",
+                    nft);
+        for (size_t i = 0; i < CIDR_PRIVATE_COUNT; i++) {
+            (void)fprintf(nft, "%s %s/%u", i == 0 ? "" : ",", text_of(cidr_private[i].base, base),
+                          cidr_private[i].len);
+        }
+        (void)fputs(" } accept", nft);
+        return;
+    }
+    (void)fprintf(nft, "; add rule inet rap allowed ip daddr %s/%u accept",
+                  text_of(l->as != 0 ? l->as : l->network.base, base), l->network.len);
+    if (l->as != 0) {
+        /* NAT skips a packet that belongs to no connection, which would then go to the unmapped address. */
+        (void)fprintf(
+            nft,
+            "; add rule inet rap between iifname \"%s\" ip daddr %s/%u ct state { invalid,"
+            " untracked } counter drop",
+            tun, base, l->network.len);
+    }
+}
+
 /* What people send to this host itself stays out of the network's zone, for answers of a container that has the port come by another
  * device, and would not be found there. Of a mapped network that is not known yet, so this host's answers go into the zone. */
 static void sort_people(const char *tun, const struct led *l)
@@ -207,6 +246,10 @@ static void sort_people(const char *tun, const struct led *l)
     if (l->as != 0 && l->address != 0) {
         (void)fprintf(nft, "; add rule inet rap own oifname \"%s\" ip saddr %s/%u ct zone set %u",
                       tun, real, len, l->zone);
+    } else if (l->address != 0) {
+        /* Packets to the shared address are in the zone. Its replies must be too, or the chain output drops them. */
+        (void)fprintf(nft, "; add rule inet rap own oifname \"%s\" ip saddr %s ct zone set %u", tun,
+                      text_of(l->address, rest), l->zone);
     }
 }
 
@@ -240,11 +283,13 @@ void firewall_set(const char *tun, const struct led *led, size_t count)
 {
     char a[16], b[16], token[16];
     (void)fprintf(
-        nft, "flush chain inet rap nat; flush chain inet rap input; flush chain inet rap zones;"
-             " flush chain arp rap input; flush chain arp rap output; flush chain inet rap names;"
-             " flush chain inet rap between; flush chain inet rap own");
+        nft,
+        "flush chain inet rap nat; flush chain inet rap input; flush chain inet rap zones;"
+        " flush chain arp rap input; flush chain arp rap output; flush chain inet rap names;"
+        " flush chain inet rap between; flush chain inet rap own; flush chain inet rap allowed");
     for (size_t i = 0; i < count; i++) {
         guard(&led[i]);
+        allow_destination(tun, &led[i]);
         if (led[i].network.len == 0) {
             continue; /* last, for it is everywhere */
         }

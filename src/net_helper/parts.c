@@ -7,14 +7,9 @@
 #include <string.h>
 
 #define OWN_MAX 256
-#define PRIVATE (sizeof private / sizeof private[0])
+#define PRIVATE CIDR_PRIVATE_COUNT
 /* Each cut on the way down to a part leaves one piece beside it. */
 #define PIECES_MAX ((PARTS_MAX + PRIVATE) * 32 + 1)
-
-/* What is nobody's on the internet. */
-static const struct cidr private[] = {{0, 8},           {0x0a000000, 8},  {0x64400000, 10},
-                                      {0x7f000000, 8},  {0xa9fe0000, 16}, {0xac100000, 12},
-                                      {0xc0a80000, 16}, {0xc6120000, 15}, {0xe0000000, 3}};
 
 struct part {
     struct cidr is;
@@ -127,7 +122,7 @@ int parts_begin(const char *device, struct cidr network)
     (void)snprintf(tun, sizeof tun, "%s", device);
     whole = network;
     for (count = 0; network.len == 0 && count < PRIVATE; count++) {
-        parts[count] = (struct part){.is = private[count], .by_tunnel = false};
+        parts[count] = (struct part){.is = cidr_private[count], .by_tunnel = false};
     }
     fixed = count;
     held.count = 0;

@@ -19,7 +19,8 @@
  *   release NETWORK                 it does not any more                   as above
  *   forget NETWORK                  nor will it                            as above
  *
- * /etc/rap/networks, if there is one, lists the networks that it may touch, a line each. */
+ * /etc/rap/networks, if there is one, lists the networks that it may touch, a line each. The caller is not trusted: every
+ * network and every address that this host takes on is checked against that list, and the firewall forwards to no others. */
 #include "net_helper/cidr.h"
 #include "net_helper/firewall.h"
 #include "net_helper/links.h"
@@ -27,6 +28,7 @@
 #include "net_helper/needs.h"
 #include "net_helper/others.h"
 #include "net_helper/person.h"
+#include "net_helper/request.h"
 #include "net_helper/state.h"
 #include "net_helper/wireguard.h"
 
@@ -47,6 +49,9 @@
 #define PEER_NEW_MS 2000
 #define GUARD_MS 1000
 #define ANNOUNCE_MS 2000 /* that an address is here, each time that it is held */
+#define PRIORITY_MAX 7
+#define TUNNEL_DNS 0xc6120001u /* 198.18.0.1 */
+#define WORDS_MAX 5
 #define NO_WAY "this host has no way into that network: "
 
 static int client;
@@ -146,8 +151,8 @@ static void begin_person(char *words[4], int count)
     struct person p = {.from.len = 0};
     char name[IF_NAMESIZE], why[200];
     if (count < 3 || count > 4 || !needs_address(words[1], &p.address) ||
-        !cidr_is_within((struct cidr){p.address, 32}, INNER) || !cidr_read(words[2], &p.to) ||
-        (count == 4 && !cidr_read(words[3], &p.from))) {
+        !cidr_is_within((struct cidr){p.address, 32}, INNER) || p.address == TUNNEL_DNS ||
+        !cidr_read(words[2], &p.to) || (count == 4 && !cidr_read(words[3], &p.from))) {
         answer(-1, "rap-net was asked for something that it does not know");
         return;
     }
@@ -291,6 +296,7 @@ static struct led *begin(struct cidr n, uint32_t address, const char *peer)
 }
 
 static void end(struct led *l);
+static void release_network(struct led *l, bool forget);
 
 /* Follows the way into the network, whose device may come after the node, or be another one by now. False: there is none, and the
  * node was told, so that another one leads there. */
@@ -355,24 +361,27 @@ static void hold(char *words[5], int count)
 {
     struct cidr n, as = {0};
     uint32_t address = 0;
-    char *end = NULL;
+    unsigned ms = 0;
     const bool by_peer = count >= 4 && strcmp(words[3], "peer") == 0;
     const bool bare = count >= 4 && strncmp(words[3], "via:", 4) == 0;
-    unsigned long ms = count >= 4 ? strtoul(words[1], &end, 10) : 0;
-    if (!leads || end == NULL || *end != '\0' || ms > LINKS_ADDRESS_MAX_S * 1000 ||
+    if (!leads || count < 4 || !request_number(words[1], LINKS_ADDRESS_MAX_S * 1000, &ms) ||
         !cidr_read(words[2], &n) ||
-        (count == 5 && (!cidr_read(words[4], &as) || as.len != n.len)) ||
+        (count == 5 && (!cidr_read(words[4], &as) || as.len != n.len ||
+                        (as.base != n.base && cidr_is_reserved(as)))) ||
         (strcmp(words[3], "-") != 0 && !by_peer &&
-         (!needs_address(words[3] + (bare ? 4 : 0), &address) ||
+         (n.len == 0 || !needs_address(words[3] + (bare ? 4 : 0), &address) ||
           !cidr_is_within((struct cidr){address, 32}, n)))) {
         answer(-1, "rap-net was asked for something that it does not know");
         return;
     }
+    struct led *l = find(n);
     if (!cidr_may_touch(n)) {
         refuse(n, "no tunnel may lead there from this host: root decides, in " ALLOWED, 0);
+        if (l != NULL) { /* root has removed it from the list */
+            release_network(l, true);
+        }
         return;
     }
-    struct led *l = find(n);
     if (by_peer && (l == NULL || !l->peer)) {
         /* It ended while its node was frozen. What is for the partner must not leave by any other device. */
         if (ms > 0) {
@@ -385,9 +394,7 @@ static void hold(char *words[5], int count)
         map(l, count == 5 ? as : n, bare && l->address != 0);
     }
     if (l != NULL && look_at_device(l) && ms > 0) {
-        int rc = l->address == 0
-                     ? 0
-                     : links_address(l->device, l->address, 32, (unsigned)(ms + 999) / 1000);
+        int rc = l->address == 0 ? 0 : links_address(l->device, l->address, 32, (ms + 999) / 1000);
         if (rc != 0) {
             refuse(n, "the address: ", -rc);
             return;
@@ -396,7 +403,7 @@ static void hold(char *words[5], int count)
         l->since_ms = l->held && l->until_ms > now_ms ? l->since_ms : now_ms;
         l->held = true;
         l->until_ms = now_ms + (long long)ms;
-        firewall_alive(tun, longest_ms(), l->address, (unsigned)ms);
+        firewall_alive(tun, longest_ms(), l->address, ms);
         if (l->address != 0 && now_ms - l->since_ms < ANNOUNCE_MS) {
             firewall_announce(l);
         }
@@ -422,6 +429,12 @@ static void begin_peer(char *text)
     }
     if (!cidr_may_touch(n)) {
         refuse(n, "no tunnel may lead there from this host: root decides, in " ALLOWED, 0);
+    } else if (!cidr_may_touch((struct cidr){address, 32})) {
+        (void)snprintf(why, sizeof why,
+                       "the WireGuard address %s is reserved, or is not listed in " ALLOWED, own);
+        refuse(n, why, 0);
+    } else if (!request_wireguard_is_allowed(conf)) {
+        refuse(n, "the WireGuard configuration has a setting that rap-net does not allow", 0);
     } else if (find(n) == NULL) {
         if (!wireguard_begin(conf, address, n, device, why, sizeof why)) {
             refuse(n, why, 0);
@@ -507,13 +520,8 @@ static int look_at_guards(int wait)
     return wait < 0 || wait > GUARD_MS ? GUARD_MS : wait;
 }
 
-static void release(char *words[4], int count, bool forget)
+static void release_network(struct led *l, bool forget)
 {
-    struct cidr n;
-    struct led *l = leads && count == 2 && cidr_read(words[1], &n) ? find(n) : NULL;
-    if (l == NULL) {
-        return;
-    }
     end(l);
     if (forget || l->peer) {
         const struct led before = *l;
@@ -525,9 +533,19 @@ static void release(char *words[4], int count, bool forget)
     firewall_alive(tun, longest_ms(), 0, 0);
 }
 
+static void release(char *words[4], int count, bool forget)
+{
+    struct cidr n;
+    struct led *l = leads && count == 2 && cidr_read(words[1], &n) ? find(n) : NULL;
+    if (l != NULL) {
+        release_network(l, forget);
+    }
+}
+
 static void take(char *text)
 {
-    char *words[5], *rest = NULL;
+    char *words[WORDS_MAX], *rest = NULL;
+    unsigned priority;
     int n = 0;
     if (strncmp(text, "peer ", 5) == 0) {
         begin_peer(text);
@@ -537,13 +555,18 @@ static void take(char *text)
         set_parts(text + 6);
         return;
     }
-    for (char *w = strtok_r(text, " ", &rest); w != NULL && n < 5; w = strtok_r(NULL, " ", &rest)) {
+    for (char *w = strtok_r(text, " ", &rest); w != NULL; w = strtok_r(NULL, " ", &rest)) {
+        if (n == WORDS_MAX) {
+            n = 0; /* refused below */
+            break;
+        }
         words[n++] = w;
     }
     if (n > 0 && strcmp(words[0], "person") == 0) {
         begin_person(words, n);
-    } else if (n == 2 && strcmp(words[0], "through") == 0) {
-        open_way = !person_through((unsigned)strtoul(words[1], NULL, 10) & 7);
+    } else if (n == 2 && strcmp(words[0], "through") == 0 &&
+               request_number(words[1], PRIORITY_MAX, &priority)) {
+        open_way = !person_through(priority);
     } else if (n == 1 && strcmp(words[0], "lead") == 0) {
         lead();
     } else if (n > 0 && strcmp(words[0], "hold") == 0) {
@@ -582,9 +605,12 @@ static int serve(int fd)
             }
         }
         if (p[0].revents != 0) {
-            ssize_t n = recv(client, text, sizeof text - 1, 0);
+            ssize_t n = recv(client, text, sizeof text - 1, MSG_TRUNC);
             if (n <= 0) {
                 break;
+            }
+            if ((size_t)n >= sizeof text || memchr(text, '\0', (size_t)n) != NULL) {
+                n = 0; /* a part of a request is refused like an empty one */
             }
             text[n] = '\0';
             take(text);
