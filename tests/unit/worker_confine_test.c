@@ -5,6 +5,8 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <pthread.h>
 #include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
@@ -88,9 +90,90 @@ static void test_a_worker_has_memory_and_no_file_network_or_other_process(void *
     close(listener);
 }
 
+#ifndef __SANITIZE_ADDRESS__ /* which runs without the system call filter */
+/* A socket of the node's network namespace that is not connected, as after a reset by the server. */
+static int inherited;
+
+static bool fast_open_by_sendto(void)
+{
+    return sendto(inherited, "x", 1, MSG_FASTOPEN | MSG_NOSIGNAL, (const struct sockaddr *)&port,
+                  sizeof port) == 1 ||
+           errno != EACCES;
+}
+
+static bool fast_open_by_sendmsg(void)
+{
+    char byte = 'x';
+    struct iovec part = {.iov_base = &byte, .iov_len = 1};
+    const struct msghdr m = {
+        .msg_name = &port, .msg_namelen = sizeof port, .msg_iov = &part, .msg_iovlen = 1};
+    return sendmsg(inherited, &m, MSG_FASTOPEN | MSG_NOSIGNAL) == 1 || errno != EACCES;
+}
+
+static bool executable_memory(void)
+{
+    void *page = mmap(NULL, 4096, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    return mprotect(page, 4096, PROT_READ | PROT_EXEC) == 0 ||
+           mmap(NULL, 4096, PROT_EXEC, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0) != MAP_FAILED;
+}
+
+static bool signals_to_the_parent(void)
+{
+    return fcntl(inherited, F_SETOWN, getppid()) == 0;
+}
+
+static bool an_unlisted_socket_option(void)
+{
+    return setsockopt(inherited, IPPROTO_IP, IP_TTL, &(int){9}, sizeof(int)) == 0;
+}
+
+static bool a_child_process(void)
+{
+    return fork() >= 0;
+}
+
+static void *do_nothing(void *data)
+{
+    return data;
+}
+
+static bool what_a_decoder_needs(void)
+{
+    pthread_t thread;
+    return setsockopt(inherited, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int)) == 0 &&
+           fcntl(inherited, F_SETFL, O_NONBLOCK) == 0 &&
+           send(inherited, "x", 1, MSG_NOSIGNAL) < 0 && errno == EPIPE &&
+           pthread_create(&thread, NULL, do_nothing, NULL) == 0 && pthread_join(thread, NULL) == 0;
+}
+
+static void test_arguments_of_allowed_system_calls_are_filtered(void **state)
+{
+    (void)state;
+    int listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    socklen_t len = sizeof port;
+    port = (struct sockaddr_in){.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
+    assert_int_equal(bind(listener, (const struct sockaddr *)&port, sizeof port), 0);
+    assert_int_equal(listen(listener, 1), 0);
+    assert_int_equal(getsockname(listener, (struct sockaddr *)&port, &len), 0);
+    inherited = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    assert_true(has(what_a_decoder_needs));
+    assert_false(has(fast_open_by_sendto));
+    assert_false(has(fast_open_by_sendmsg));
+    assert_false(has(executable_memory));
+    assert_false(has(signals_to_the_parent));
+    assert_false(has(an_unlisted_socket_option));
+    assert_false(has(a_child_process));
+    close(inherited);
+    close(listener);
+}
+#endif
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+#ifndef __SANITIZE_ADDRESS__
+        cmocka_unit_test(test_arguments_of_allowed_system_calls_are_filtered),
+#endif
         cmocka_unit_test(test_a_worker_has_memory_and_no_file_network_or_other_process)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
