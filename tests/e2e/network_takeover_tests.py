@@ -93,6 +93,7 @@ def test_node_that_is_fenced_is_out_at_once_until_somebody_lets_it_in(env):
     c.n5.freeze()  # it neither hears of it nor answers
     said = run_rap(env.rap, "vpn", "fence", "office", "--data-dir", c.a1.dir)
     expect(said.rc == OK and "rap pool add office n5" in said.err + said.out, "who lets it in again", said)
+    expect("Make sure that it is switched off" in said.err + said.out, "the warning about an unreachable gateway", said)
     v = c.vpn()
     expect(v["owner_name"] == "n6" and v["node_names"] == ["n6"], "n5 is out", v)
     wait_until(lambda: reaches(c), "the network to be reached by n6", 10)

@@ -335,6 +335,12 @@ int cli_run_vpn_fence(struct cli *c)
         cli_note(c, "%s leads to %s no more, until `rap pool add %s %s`; %s does now", node, v.name,
                  v.name, node,
                  now.owner_is_in && strcmp(now.state, "disabled") != 0 ? now.owner : "nobody");
+        if (strcasecmp(node, v.owner) == 0) {
+            cli_note(c,
+                     "If %s cannot reach an authority, it may still be forwarding. Make sure that "
+                     "it is switched off.",
+                     node);
+        }
     }
     return rc;
 }
