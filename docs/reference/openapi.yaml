@@ -899,9 +899,9 @@ components:
       platform's own"}, created_at: {type: [string, 'null'], format: date-time}, id: {type: [string, 'null']},
       cluster_id: {type: [string, 'null']}, egress_pool_id: {type: [string, 'null']},
       credential_ref: {type: [string, 'null']}, local_allowed: {type: [boolean, 'null']},
-      updated_at: {type: [string, 'null'], format: date-time}, node_id: {type: [string, 'null'], description: "null
-      with egress_pool_id null: nobody serves it now"}, purpose: {type: [string, 'null'], description: "what it is
-      for, in a line"}}}
+      legacy_rdp_allowed: {type: [boolean, 'null']}, updated_at: {type: [string, 'null'], format: date-time},
+      node_id: {type: [string, 'null'], description: "null with egress_pool_id null: nobody serves it now"},
+      purpose: {type: [string, 'null'], description: "what it is for, in a line"}}}
     user: {type: object, properties: {login: {type: [string, 'null']}, status: {type: string},
       roles: {type: [array, 'null'], items: {type: string}}, factor: {type: [string, 'null'], description: "passkey,
       password, both with a comma, provider or service-account; null: none"},
@@ -1010,11 +1010,12 @@ components:
       cluster_id: {type: [string, 'null'], description: "JSON"}, manifest: {type: [string, 'null'], description: "JSON"},
       desired: {type: [string, 'null'], description: "running or stopped"},
       created_at: {type: [string, 'null'], format: date-time}, digest: {type: [string, 'null'], description: "of a
-      manifest with `privileges` and of its places: what a second person approves"},
-      applied_by: {type: [string, 'null'], description: "who asked for that"}, approved_by: {type: [string, 'null'],
-      description: "null: nobody yet"}, rollout: {type: [string, 'null'], description: "how the last rollout of a
-      manifest is; null: there was none"}, instances: {type: [array, 'null'], items: {type: object}, description: "one
-      node each: how it is there; of one workload only"}}}
+      manifest with `privileges` or `user: root`, and of its places: what a second person approves"},
+      applied_by: {type: [string, 'null'], description: "who applied the manifest"},
+      approved_by: {type: [string, 'null'], description: "null: nobody yet"}, rollout: {type: [string, 'null'],
+      description: "how the last rollout of a manifest is; null: there was none"},
+      instances: {type: [array, 'null'], items: {type: object}, description: "one node each: how it is there; of one
+      workload only"}}}
     workload_log: {type: object, properties: {text: {type: [string, 'null']}, node_name: {type: [string, 'null']},
       cursor: {type: [string, 'null'], description: "what follows is there"}, skipped_bytes: {type: [integer, 'null'],
       description: "that were written since the cursor, and are gone"}, more: {type: [boolean, 'null'], description: "there
@@ -1944,7 +1945,8 @@ paths:
       vnc"}, node: {type: string, description: "who leads there: this node, or"}, pool: {type: string, description: "any
       node of this egress pool"}, target_ref: {type: string, description: "what that node dials"}, credential_ref: {type: string,
       description: "file:NAME or exec:NAME: the node signs in with this secret"}, local_allowed: {type: boolean,
-      description: "the target may be that node itself"}}}}}},
+      description: "the target may be that node itself"}, legacy_rdp_allowed: {type: boolean, description: "rdp:
+      browsers may log in without TLS, which can expose the password"}}}}}},
       responses: {'201': {$ref: '#/components/responses/resource'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/resources/{id}:
@@ -1960,7 +1962,8 @@ paths:
       description: "who leads there: this node, or"}, pool: {type: string, description: "any node of this egress pool"},
       target_ref: {type: string, description: "what that node dials"}, credential_ref: {type: string, description: "file:NAME
       or exec:NAME: the node signs in with this secret; none"}, local_allowed: {type: boolean, description: "the
-      target may be that node itself"}}}}}}, responses: {'200': {$ref: '#/components/responses/resource'},
+      target may be that node itself"}, legacy_rdp_allowed: {type: boolean, description: "rdp: browsers may log in
+      without TLS, which can expose the password"}}}}}}, responses: {'200': {$ref: '#/components/responses/resource'},
       default: {$ref: '#/components/responses/problem'}}}
     delete: {operationId: resource.delete, tags: [resource], x-right: cluster_admin, summary: "delete a resource, and
       the grants for it", parameters: [{$ref: '#/components/parameters/id'},
@@ -2427,8 +2430,8 @@ paths:
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/workload'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/workloads/{id}/approve:
-    post: {operationId: workload.approve, tags: [workload], x-right: platform_admin, summary: "let a container run
-      with the privileges that its manifest asks for", parameters: [{$ref: '#/components/parameters/id'},
+    post: {operationId: workload.approve, tags: [workload], x-right: platform_admin, summary: "approve a workload that
+      runs as root or with container privileges", parameters: [{$ref: '#/components/parameters/id'},
       {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
       {$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
       content: {application/json: {schema: {type: object, additionalProperties: false, required: [digest],

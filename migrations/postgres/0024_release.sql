@@ -16,3 +16,4 @@ CREATE TABLE rap.pruned_releases (
     PRIMARY KEY ("cluster_id", "number")
 );
 SELECT rap.protect('pruned_releases');
+ALTER TABLE rap.organization_resources ADD COLUMN "legacy_rdp_allowed" bigint;

@@ -27,3 +27,6 @@ CREATE TABLE pruned_releases (
     floor INTEGER NOT NULL,
     blocked INTEGER NOT NULL
 ) STRICT, WITHOUT ROWID;
+
+-- 1: a browser desktop may log in to this RDP server without TLS.
+ALTER TABLE organization_resources ADD COLUMN legacy_rdp_allowed INTEGER;

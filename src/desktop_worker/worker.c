@@ -191,6 +191,9 @@ static void obey(struct worker *k, struct blob said)
         take_sign_in(k, rest);
     } else if (said.data[0] == CONTROL_PIN) {
         take_pin(k, rest);
+    } else if (said.data[0] == CONTROL_POLICY && rest.len >= 1 && !k->has_policy && !k->open) {
+        k->has_policy = true;
+        k->legacy_rdp_allowed = rest.data[0] == 1;
     }
 }
 

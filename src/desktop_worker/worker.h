@@ -40,6 +40,8 @@ struct worker {
     bool pinned; /* the server has to show this certificate: */
     uint8_t pin[32];
     char advice[256]; /* ... or people do this */
+    bool has_policy;  /* CONTROL_POLICY has arrived, and a later one is ignored */
+    bool legacy_rdp_allowed;
     uint32_t sequence[CHANNELS_END], drawn;
     unsigned seen; /* of screen.fresh, and since when: */
     uint32_t first_ms, last_ms;

@@ -203,3 +203,15 @@ bool ipv4_returned(struct blob v, uint32_t *ret_to)
     *ret_to = get32(icmp + 8 + 16);
     return icmp[8] >> 4 == 4;
 }
+
+bool ipv4_opens_connection(struct blob v)
+{
+    enum { TCP_FLAGS_AT = 13, TCP_FLAG_SYN = 0x02, TCP_FLAG_ACK = 0x10 };
+    const uint8_t *ip = v.data + PACKETS_VNET;
+    if (v.len < PACKETS_VNET + 20 || ip[9] != IPPROTO_TCP || ((ip[6] & 0x1f) | ip[7]) != 0) {
+        return false;
+    }
+    const size_t flags_at = (size_t)(ip[0] & 15) * 4 + TCP_FLAGS_AT;
+    return v.len <= PACKETS_VNET + flags_at ||
+           (ip[flags_at] & (TCP_FLAG_SYN | TCP_FLAG_ACK)) == TCP_FLAG_SYN;
+}

@@ -68,5 +68,7 @@ bool ipv4_ends(struct blob vnet_and_packet, uint32_t *ret_from, uint32_t *ret_to
 /* True if a router reports that a packet of ours cannot go on, because it is too large for instance. ret_to: where
  * that packet was to go. */
 bool ipv4_returned(struct blob vnet_and_packet, uint32_t *ret_to);
+/* True if the packet would open a TCP connection, or is a first fragment that is too short to show its TCP flags. */
+bool ipv4_opens_connection(struct blob vnet_and_packet);
 
 #endif

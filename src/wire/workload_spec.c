@@ -453,6 +453,23 @@ bool workload_asks_privileges(struct blob manifest)
     return said_member(manifest, "privileges", &raw) != SAID_ABSENT;
 }
 
+bool workload_asks_root(struct blob manifest)
+{
+    struct blob raw;
+    struct buf user;
+    if (said_member(manifest, "image", &raw) == SAID_STRING) {
+        return false;
+    }
+    const enum said_type type = said_member(manifest, "user", &raw);
+    if (type != SAID_STRING) {
+        return type != SAID_ABSENT; /* an ambiguous manifest needs approval */
+    }
+    buf_init(&user, WORKLOAD_MANIFEST_MAX);
+    const bool root = !said_string(raw, &user) || blob_equal(buf_blob(&user), blob_str("root"));
+    buf_fini(&user);
+    return root;
+}
+
 int workload_spec_parse(struct blob manifest, struct workload_spec *ret, const char **ret_field,
                         struct errmsg *em)
 {

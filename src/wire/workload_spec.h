@@ -52,6 +52,9 @@ void workload_spec_fini(struct workload_spec *s);
 /* Whether another person than the manifest's author has to approve it (authority/nouns/deployment/workload.c). This function must
  * not change in a later release, because every authority has to say the same of an entry of the log. */
 bool workload_asks_privileges(struct blob manifest);
+/* Whether it is a host program with `user: root`, which needs the same approval from level 30 on. This function must not change
+ * either. */
+bool workload_asks_root(struct blob manifest);
 
 /* The members there are, and whether one holds a list. NULL-terminated; "stop_signal" is `signal` of `stop` for people. */
 extern const char *const workload_fields[];

@@ -82,6 +82,7 @@ enum batch_control {
     CONTROL_RESYNC,   /* what the page shows is not known */
     CONTROL_SIGN_IN,  /* "USER\0PASSWORD" */
     CONTROL_PIN, /* of the node, first: SHA-256 of the certificate that the server has to show; what to do about another one */
+    CONTROL_POLICY, /* from the node, before any batch of the page: {1: legacy RDP security is allowed; 0: it is not} */
     CONTROL_STATE = 16, /* to the page: "STATE CODE\nTEXT" */
     CONTROL_SHOWN,      /* to the node: SHA-256 of the certificate that the server showed */
     CONTROL_DENIED,     /* from the node: {enum batch_way}: the clipboard does not go that way */

@@ -37,7 +37,7 @@ password={password}
 """
 
 
-def start_xrdp(env, screen, port=None):
+def start_xrdp(env, screen, port=None, tls=True):
     """A Windows desktop, as far as its clients can tell; its picture is that of a VNC server. Each has a certificate of its own."""
     port = port or free_port()
     path = os.path.join(env.folder, f"xrdp{len(env.helpers)}")
@@ -45,7 +45,8 @@ def start_xrdp(env, screen, port=None):
     subprocess.run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=win1", "-keyout",
                     f"{cert}.key", "-out", cert], check=True, capture_output=True)
     with open(f"{path}.ini", "w", encoding="ascii") as f:
-        f.write(XRDP.format(port=port, cert=cert, log=f"{path}.log", screen=screen.port, password=PASSWORD))
+        text = XRDP if tls else XRDP.replace("security_layer=tls", "security_layer=rdp\ncrypt_level=none")
+        f.write(text.format(port=port, cert=cert, log=f"{path}.log", screen=screen.port, password=PASSWORD))
     process = spawn(env, ["xrdp", "-n", "-c", f"{path}.ini"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
 
     def says(text):

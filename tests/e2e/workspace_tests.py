@@ -521,6 +521,34 @@ def test_a_windows_desktop_with_another_certificate_is_refused(env):
         sign_in(b"\x10open place")
 
 
+def test_rdp_server_without_tls_is_refused_unless_the_resource_allows_it(env):
+    need_root()  # xrdp
+    need_programs("Xvnc", "xrdp", rdp_worker(env))
+    a1 = env.cluster(authorities=1, nodes=0).a1
+    with VncServer(env) as screen:
+        offer(a1, "win1", a1, start_xrdp(env, screen, tls=False)[0], "rdp")
+        ops = Person(env, "ops", a1).log_in(a1, "win1")
+        a1.ok("workspace", "open", a1.name, "rdp")
+
+        def login_result():
+            desk = wait_until(lambda: open_desk(ops, "win1"), "the node to enable desktops")
+            desk.until(b"\x10asks user")
+            desk.say(3, b"\x05na\0na")
+            state = desk.until(b"\x10")
+            desk.end()
+            return state
+        state = login_result()
+        expect(state.startswith(b"\x10closed") and b"--allow-legacy-rdp" in state, "the login is refused, with the remedy", state)
+        a1.ok("resource", "set", "win1", "--allow-legacy-rdp", "on")
+        a1.ok("resource", "set", "win1", "--node", a1.name)
+        expect(a1.ok("resource", "show", "win1")["legacy_rdp_allowed"] is True, "the option is kept")
+        wait_until(lambda: login_result().startswith(b"\x10open"), "the desktop to open")
+        a1.ok("resource", "set", "win1", "--allow-legacy-rdp", "off")
+        wait_until(lambda: login_result().startswith(b"\x10closed"), "the login to be refused again")
+    r = a1.cli("resource", "create", "db", "--node", a1.name, "--protocol", "postgres", "--allow-legacy-rdp", "on")
+    expect(r.rc != OK and "protocol is rdp" in r.out + r.err, "the option is for RDP only", r)
+
+
 def test_a_windows_desktop_that_wants_the_password_first_opens(env):
     """By NLA, as Windows has it unless somebody turns that off; the server is FreeRDP's. A name may have its domain."""
     server = shutil.which("freerdp-shadow-cli3") or "freerdp-shadow-cli"

@@ -1,6 +1,7 @@
 /* What this node may dial, the words people type codes in, and whose connection a port of loopback has. */
 #include "client/tunnel/port.h"
 #include "client/tunnel/port_owner.h"
+#include "agent/access/access_impl.h"
 #include "agent/access/target.h"
 #include "base/share.h"
 #include "pki/login_code.h"
@@ -139,9 +140,25 @@ static void test_one_person_leaves_room_for_others(void **state)
     assert_true(has_share(20, 199 * 20, 4096)); /* two hundred people who are modest */
 }
 
+static void test_the_lease_overrides_the_serving_nodes_network(void **state)
+{
+    (void)state;
+    const struct access_answer forged = {.protocol = blob_str("network"),
+                                         .network = blob_str("internet")};
+    struct access_answer m = forged;
+    lease_correct_answer(&m, true, blob_str("10.20.0.0/16"));
+    assert_true(blob_equal(m.protocol, forged.protocol));
+    assert_true(blob_equal(m.network, blob_str("10.20.0.0/16")));
+    m = forged;
+    lease_correct_answer(&m, false, blob_str(""));
+    assert_false(blob_equal(m.protocol, forged.protocol));
+    assert_int_equal(m.network.len, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_the_lease_overrides_the_serving_nodes_network),
         cmocka_unit_test(test_a_target_is_where_it_says_and_never_where_it_must_not),
         cmocka_unit_test(test_a_code_is_the_same_however_it_is_typed),
         cmocka_unit_test(test_one_person_leaves_room_for_others),

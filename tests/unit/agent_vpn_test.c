@@ -207,9 +207,28 @@ static void test_refusal_fits_what_was_sent_and_errors_get_none(void **state)
     assert_int_equal(refused(17, 1, "fragment", 8, out), 0);
 }
 
+static bool opens_connection(uint8_t protocol, const char *rest, size_t len)
+{
+    uint8_t packet[PACKETS_VNET + 40] = {[PACKETS_VNET] = 0x45, [PACKETS_VNET + 9] = protocol};
+    memcpy(packet + PACKETS_VNET + 20, rest, len);
+    return ipv4_opens_connection(blob_of(packet, PACKETS_VNET + 20 + len));
+}
+
+static void test_only_a_bare_syn_opens_a_connection(void **state)
+{
+    (void)state;
+    assert_true(opens_connection(6, TCP("\x02"), 20));
+    assert_true(opens_connection(6, TCP("\xc2"), 20)); /* with ECN */
+    assert_true(opens_connection(6, TCP("\x10"), 8));  /* the flags are in the next fragment */
+    assert_false(opens_connection(6, TCP("\x12"), 20));
+    assert_false(opens_connection(6, TCP("\x04"), 20));
+    assert_false(opens_connection(17, TCP("\x02"), 20));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_only_a_bare_syn_opens_a_connection),
         cmocka_unit_test(test_keys_come_to_what_is_known_of_a_peer),
         cmocka_unit_test(test_refusal_fits_what_was_sent_and_errors_get_none),
         cmocka_unit_test(test_loop_goes_on_while_rap_net_is_slow),

@@ -209,6 +209,64 @@ static void test_a_manifest_whose_nodes_went_keeps_no_other_away(void **state)
     place = "all";
 }
 
+/* --- root --- */
+
+#define ROOT "{\"run\":[\"/bin/sleep\",\"1\"],\"user\":\"root\"}"
+#define ROOT_2 "{\"run\":[\"/bin/sleep\",\"2\"],\"user\":\"root\"}"
+#define UNAPPROVED "workloads WHERE digest IS NOT NULL AND approved_by IS NULL"
+
+static void test_root_on_the_host_needs_approval(void **state)
+{
+    static const struct {
+        const char *manifest;
+        int64_t unapproved;
+    } cases[] = {{ROOT, 1},
+                 {"{\"run\":[\"x\"],\"user\":\"\\u0072oot\"}", 1},
+                 {"{\"run\":[\"x\"],\"user\":\"www\",\"user\":\"root\"}", 1},
+                 {"{\"run\":[\"x\"],\"user\":\"root\",\"image\":null}", 1},
+                 {"{\"run\":[\"x\"],\"user\":\"www\"}", 0},
+                 {"{\"image\":\"nginx\",\"user\":\"root\"}", 0},
+                 {M1, 0}};
+    struct fsm_world *w = *state;
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        fsm_must(w, apply(w, cases[i].manifest));
+        assert_int_equal(has(w, UNAPPROVED), cases[i].unapproved);
+    }
+    fsm_must(w, roll(w, 1, ROOT, 0));
+    assert_int_equal(has(w, "rollouts WHERE status = 'unapproved'"), 1);
+}
+
+static void upgrade_with_root_workload(struct fsm_world *w)
+{
+    fsm_world_raise_to(w, LEVEL_29);
+    fsm_must(w, apply(w, ROOT));
+    fsm_world_raise(w);
+    fsm_must(w, apply(w, ROOT));
+    assert_int_equal(has(w, "workloads WHERE digest IS NULL AND applied_by IS NULL"), 1);
+}
+
+static void test_root_workload_from_before_the_upgrade_runs_until_its_manifest_changes(void **state)
+{
+    struct fsm_world *w = *state;
+    upgrade_with_root_workload(w);
+    fsm_must(w, apply(w, ROOT_2));
+    assert_int_equal(has(w, UNAPPROVED), 1);
+    fsm_must(w, apply(w, ROOT));
+    assert_int_equal(has(w, UNAPPROVED), 1);
+}
+
+static void test_root_workload_from_before_the_upgrade_needs_approval_on_other_nodes(void **state)
+{
+    struct fsm_world *w = *state;
+    upgrade_with_root_workload(w);
+    fsm_must(w, fsm_do(w, CMD_WORKLOAD_APPLY,
+                       &(struct workload_apply){.workload_id = fsm_fake_id(6, 2),
+                                                .name = blob_str("box"),
+                                                .manifest = blob_str(ROOT),
+                                                .nodes = FSM_LIST("seed")}));
+    assert_int_equal(has(w, UNAPPROVED), 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -219,6 +277,9 @@ int main(void)
         FSM_TEST_RAISED(test_privileges_on_their_way_are_approved_as_it_says),
         FSM_TEST_RAISED(test_a_way_back_needs_room_for_the_manifest_before),
         FSM_TEST_RAISED(test_a_manifest_whose_nodes_went_keeps_no_other_away),
+        FSM_TEST_RAISED(test_root_on_the_host_needs_approval),
+        FSM_TEST(test_root_workload_from_before_the_upgrade_runs_until_its_manifest_changes),
+        FSM_TEST(test_root_workload_from_before_the_upgrade_needs_approval_on_other_nodes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -159,6 +159,9 @@ int lease_find(const struct config *c, const struct lease_wanted *w, int64_t now
 /* Why it is not opened yet, or not at all, where the grant asks for a recording: "must" and "try" are for the terminal that asks.
  * uid: of whoever asks on this host. Of a recording rq says only what a program of this node's own said. */
 const char *lease_record(const struct config_lease *l, struct access_request *rq, uid_t uid);
+/* The client installs routes according to the serving node's answer, so the lease overrides that answer: whether the resource is
+ * a network, and which one. */
+void lease_correct_answer(struct access_answer *m, bool is_network, struct blob network);
 /* Whether `text` - NAME, ORG/NAME or an id - is what this lease is for. */
 bool lease_is_for(const struct config_lease *l, struct blob text);
 

@@ -71,6 +71,17 @@ static void say_pin(int worker, const struct shown *v)
     }
 }
 
+/* Always sent, because the worker obeys only the first one, and the page must not be the one to send it. */
+static void send_policy(int worker, const struct config_lease *l)
+{
+    uint8_t out[BATCH_HEAD + 2];
+    batch_put(&(struct batch){.channel = CHANNEL_control, .frames = 1, .length = 2}, out);
+    out[BATCH_HEAD] = CONTROL_POLICY;
+    out[BATCH_HEAD + 1] = l->legacy_rdp_allowed;
+    /* The socket is new and has room, so this fails only if the worker has exited. */
+    (void)send(worker, out, sizeof out, MSG_NOSIGNAL);
+}
+
 static void on_shown(void *data, const uint8_t sha256[PKI_HASH_BYTES])
 {
     const struct shown *v = data;
@@ -117,6 +128,7 @@ int egress_desk(struct stream *st, struct blob secret, struct errmsg *em)
     struct shown *v = xcalloc(1, sizeof *v);
     v->a = a;
     desk_pin_init(&v->pin, &l);
+    send_policy(worker, &l);
     say_pin(worker, v);
     say_secret(worker, secret);
     (void)snprintf(runtime, sizeof runtime, "%s-worker", st->desk);

@@ -99,6 +99,7 @@ static void put_named_answer(const struct client *c, struct blob frame, struct b
         return;
     }
     m.resource = blob_str(c->resource);
+    lease_correct_answer(&m, c->network, blob_str(c->leased_network));
     msg_encode(&access_answer_desc, &m, out);
 }
 
@@ -267,6 +268,7 @@ static void open_with(struct client *c, const struct config_lease *l)
     buf_fini(&c->request);
     c->request = out;
     c->network = blob_equal(l->protocol, blob_str("network"));
+    text_copy(c->leased_network, sizeof c->leased_network, l->network);
     struct uuid next;
     c->has_next = c->network && !fixed && access_choose_egress(c->a, l, NULL, c->tries + 1, &next);
     int rc = open_at(c, &egress);

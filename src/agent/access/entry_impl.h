@@ -17,6 +17,7 @@ struct client {
     struct buf held;    /* a frame that the stream had no room for */
     struct buf back;    /* a frame that the client had no room for */
     struct uuid lease_id;
+    char leased_network[VPN_NETWORK_MAX_BYTES + 1]; /* "": the lease names none */
     char resource[RESOURCE_TEXT_MAX + 1]; /* the lease's NAME or ORG/NAME; "": no lease yet */
     struct access_link link;              /* of the two ways to an egress node: */
     struct fabric_stream *stream;         /* another one: */

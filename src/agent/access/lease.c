@@ -119,3 +119,11 @@ int lease_find(const struct config *c, const struct lease_wanted *w, int64_t now
     }
     return rc;
 }
+
+void lease_correct_answer(struct access_answer *m, bool is_network, struct blob network)
+{
+    m->network = network;
+    if (!is_network && blob_equal(m->protocol, blob_str("network"))) {
+        m->protocol = blob_str("tcp");
+    }
+}

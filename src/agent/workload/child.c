@@ -346,6 +346,12 @@ int child_start(const struct child_start *c, pid_t *ret, struct buf *layers, str
     if (rc != 0) {
         return rc;
     }
+    if (who.uid == 0 && c->spec->user != NULL && c->root_denied) {
+        return errmsg_set(em, -ERR_DENIED,
+                          "User %s has uid 0 on this host. Write `user: root`, which a second "
+                          "administrator approves",
+                          c->spec->user);
+    }
     if (who.change) {
         (void)!fchown(c->own, who.uid, who.gid);
     }

@@ -18,6 +18,7 @@ struct child_start {
     const char *notify;  /* a socket where it says that it is ready; NULL: it does not */
     int output;          /* its stdout and stderr */
     const struct work_group *group;
+    bool root_denied; /* as in config_workload */
 };
 
 /* Advice for when this process cannot become another user; "" where no package decides which user the process is. */

@@ -265,6 +265,7 @@ static void read_spec(struct parent *p)
     p->has_spec = workload_spec_parse(p->workload.manifest, &p->spec, NULL, &em) == 0;
     p->was_container = p->was_container || (p->has_spec && p->spec.image != NULL);
     p->run.spec = &p->spec;
+    p->run.start.root_denied = p->workload.root_denied;
     if (!p->has_spec) {
         run_is(&p->run, WORKLOAD_DEGRADED, "this node cannot read its manifest: %s", em.text);
         p->over = true;
@@ -283,6 +284,7 @@ static void take_order(struct parent *p)
           msg_decode(&config_workload_desc, MSG_LENIENT, o.workload, &w) == 0);
     p->wanted = o;
     p->workload = w;
+    p->run.start.root_denied = w.root_denied;
 }
 
 static bool same_program(const struct config_workload *a, const struct config_workload *b)

@@ -21,6 +21,7 @@ static const struct {
                " created_at updated_at "},
     {"pool", " id cluster_id name organization_id created_at "},
     {"resource", " id cluster_id name organization_id protocol target_ref local_allowed purpose"
+                 " legacy_rdp_allowed"
                  " created_at updated_at "},
     {"user", " id cluster_id login status roles devices team_names resources factor created_at"
              " updated_at "},

@@ -69,12 +69,30 @@ void fsm_doc_row(struct db_stmt *st, struct mp_writer *w)
                                         "team_names",
                                         "linked_accounts",
                                         NULL};
-    static const char *const flags[] = {
-        "authority",     "high_risk",    "verified",  "test_telemetry", "has_quorum",
-        "committed",     "overlay",      "synthetic", "droppable",      "approval",
-        "local_allowed", "auto_approve", "one_way",   "has_totp",       "own_ca",
-        "blocked",       "back",         "pinned",    "works",          "administers",
-        "team",          "recorded",     NULL};
+    static const char *const flags[] = {"authority",
+                                        "high_risk",
+                                        "verified",
+                                        "test_telemetry",
+                                        "has_quorum",
+                                        "committed",
+                                        "overlay",
+                                        "synthetic",
+                                        "droppable",
+                                        "approval",
+                                        "local_allowed",
+                                        "auto_approve",
+                                        "one_way",
+                                        "has_totp",
+                                        "own_ca",
+                                        "blocked",
+                                        "back",
+                                        "pinned",
+                                        "works",
+                                        "administers",
+                                        "team",
+                                        "recorded",
+                                        "legacy_rdp_allowed",
+                                        NULL};
     static const char *const times[] = {"certificate_not_before", "certificate_not_after", NULL};
     sqlite3_stmt *raw = db_stmt_handle(st);
     int n = sqlite3_column_count(raw);

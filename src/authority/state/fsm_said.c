@@ -111,7 +111,11 @@ static bool is_held(struct said *s, const struct one *o)
     struct db_stmt *st = db_prepare(s->x->db, row->held);
     db_bind_text(st, id);
     int rc = db_step(st);
-    bool same = rc == 1 && strcmp(db_col_text(st, o->how->field), want) == 0;
+    const char *held = rc == 1 ? db_col_text(st, o->how->field) : "";
+    if (o->type == MSG_FLAG && held[0] == '\0' && s->x->v->level >= LEVEL_30) {
+        held = "0"; /* a column that a migration adds is NULL in existing rows */
+    }
+    bool same = rc == 1 && strcmp(held, want) == 0;
     db_done(st);
     s->rc = rc < 0 ? rc : s->rc;
     s->changed = s->changed || (!same && rc == 1);

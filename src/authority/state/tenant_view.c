@@ -77,6 +77,7 @@ static const struct visible_table visible_tables[] = {
     {.name = "idps", .rows = "1", .columns = " id "},
     {.name = "organization_resources", .rows = OWN("t.organization_id"),
      .columns = " id cluster_id organization_id name protocol target_ref local_allowed purpose"
+                " legacy_rdp_allowed"
                 " created_at updated_at "},
     {.name = "access_grants", .since = LEVEL_29,
      .rows = OWN("t.organization_id") " OR " OWN_RESOURCE("t.resource_id"),

@@ -64,6 +64,7 @@ struct tunnel {
     struct uuid recording;
     bool record_tried;
     char protocol[PROTOCOL_MAX_BYTES + 1];
+    char leased_network[VPN_NETWORK_MAX_BYTES + 1];
     int64_t expires_at_ms, renew_at_ms; /* wall clock, of the lease; 0: there is none yet */
     uint64_t next;
     uint64_t received; /* by streams that are over */
@@ -370,6 +371,7 @@ static void on_answer(struct talk *k, struct blob frame)
     k->woke = false;
     k->lost_ms = k->pause_ms = 0;
     k->egress = m.node_id;
+    text_copy(t->leased_network, sizeof t->leased_network, m.network);
     t->lease_id = m.lease_id;
     if (t->cfg.at != NULL) {
         t->cfg.at(t->cfg.data, &m.node_id, m.egress_count);
@@ -540,6 +542,11 @@ void tunnel_add(struct tunnel *t, const struct tunnel_stream *s)
 const char *tunnel_protocol(const struct tunnel *t)
 {
     return t->protocol;
+}
+
+const char *tunnel_leased_network(const struct tunnel *t)
+{
+    return t->leased_network;
 }
 
 uint64_t tunnel_received(const struct tunnel *t)

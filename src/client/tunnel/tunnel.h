@@ -55,6 +55,8 @@ struct tunnel_stream {
 void tunnel_add(struct tunnel *t, const struct tunnel_stream *s);
 /* With many, once it is open: what is spoken there. "": the node that dials it is older, and does not say. */
 const char *tunnel_protocol(const struct tunnel *t);
+/* Once a stream is open: the subnet that the signed lease names, or "internet". "": the cluster is below level 30. */
+const char *tunnel_leased_network(const struct tunnel *t);
 /* What the service has said so far, in bytes of all streams. */
 uint64_t tunnel_received(const struct tunnel *t);
 /* Streams end; freed when all is closed. */

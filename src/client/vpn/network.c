@@ -13,6 +13,7 @@
 #include "base/clock.h"
 #include "vpn/net_helper.h"
 #include "base/rng.h"
+#include "base/text.h"
 #include "wire/messages/vpn_msg.h"
 
 #include <sys/queue.h>
@@ -56,8 +57,9 @@ struct network {
     struct acks *acks;
     uv_timer_t acks_timer;
     bool internet;
-    struct vpn_routes routes; /* that this host follows */
-    bool here;                /* the node of this host leads there */
+    struct vpn_network routed; /* what the TUN device has a route to */
+    struct vpn_routes routes;  /* that this host follows */
+    bool here;                 /* the node of this host leads there */
     uv_timer_t through, patience;
     bool lost;            /* and people know */
     struct tunnel *scout; /* asks for any node; NULL: not now */
@@ -272,6 +274,10 @@ static int make_tun(struct network *n, const char *network, struct mp_list route
                    a & 255);
     (void)snprintf(text, sizeof text, "person %s %s%s%s", address, network,
                    n->cfg.share == NULL ? "" : " ", n->cfg.share == NULL ? "" : n->cfg.share);
+    if (vpn_network_parse(blob_str(n->internet ? VPN_INTERNET : network), &n->routed, &em) != 0) {
+        end(n, -ERR_MALFORMED, em.text);
+        return -ERR_MALFORMED;
+    }
     n->helper = net_helper_open(&em);
     int rc = n->helper < 0
                  ? n->helper
@@ -336,6 +342,16 @@ static void say_hello_again(uv_timer_t *t)
     }
 }
 
+/* The signed lease decides what this host routes. A lease names no network below level 30, and the gateway's is used then. */
+static void choose_network(const struct way *w, struct blob of_gateway,
+                           char ret[VPN_NETWORK_MAX_BYTES + 1])
+{
+    const struct blob leased = blob_str(tunnel_leased_network(w->tunnel));
+    const struct blob chosen = leased.len > 0 ? leased : of_gateway;
+    text_copy(ret, VPN_NETWORK_MAX_BYTES + 1,
+              vpn_is_internet(chosen) ? blob_str("0.0.0.0/0") : chosen);
+}
+
 static void on_said(void *data, struct blob message)
 {
     struct way *w = data;
@@ -363,8 +379,7 @@ static void on_said(void *data, struct blob message)
     w->node_id = m.node_id;
     w->token = m.token;
     w->running = m.running;
-    (void)snprintf(network, sizeof network, "%.*s", (int)m.network.len,
-                   (const char *)m.network.data);
+    choose_network(w, m.network, network);
     if (!n->tun_open && make_tun(n, network, m.routes) != 0) {
         return;
     }
@@ -391,12 +406,23 @@ static void on_said(void *data, struct blob message)
 
 /* --- from there --- */
 
+/* The gateway filters too, but is not trusted to. An ICMP error may come from any router on the path. */
+static bool may_be_reply(const struct network *n, uint32_t from, struct blob packet)
+{
+    uint32_t original_to;
+    if (ipv4_returned(packet, &original_to)) {
+        return vpn_network_has(&n->routed, original_to);
+    }
+    return vpn_network_has(&n->routed, from) && !ipv4_opens_connection(packet);
+}
+
 static void on_packet(void *data, struct blob packet)
 {
     struct way *w = data;
     uint32_t from, to;
     w->heard_ms = clock_mono_ms();
-    if (w->n->tun_open && ipv4_ends(packet, &from, &to) && to == w->n->address) {
+    if (w->n->tun_open && ipv4_ends(packet, &from, &to) && to == w->n->address &&
+        may_be_reply(w->n, from, packet)) {
         (void)!write(w->n->tun, packet.data, packet.len);
     }
 }

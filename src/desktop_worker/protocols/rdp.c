@@ -343,9 +343,10 @@ static void settle(rdpSettings *s)
     (void)freerdp_settings_set_uint32(s, FreeRDP_ConnectionType, CONNECTION_TYPE_LAN);
     (void)freerdp_settings_set_uint32(s, FreeRDP_FrameAcknowledge, 2);
     (void)freerdp_settings_set_uint32(s, FreeRDP_LargePointerFlag, 1);
-    if (worker.pinned) { /* whoever shows none is not that server */
-        (void)freerdp_settings_set_bool(s, FreeRDP_RdpSecurity, false);
-    }
+    /* Legacy RDP security has no certificate, and lets the server turn encryption off. A server that has presented a
+     * certificate before must present it again. */
+    CHECK(freerdp_settings_set_bool(s, FreeRDP_RdpSecurity,
+                                    worker.legacy_rdp_allowed && !worker.pinned));
     explicit_bzero(worker.password, sizeof worker.password);
 }
 
@@ -369,6 +370,16 @@ static void say_why(rdpContext *c)
         {FREERDP_ERROR_SECURITY_NEGO_CONNECT_FAILED, "nla",
          "the desktop's server and this one agree on no way to sign in"}};
     const UINT32 error = freerdp_get_last_error(c);
+    /* The node has connected already, so "connect failed" means that FreeRDP tried to reconnect after the negotiation failed. */
+    if (!met && !worker.legacy_rdp_allowed && !worker.pinned &&
+        (error == FREERDP_ERROR_CONNECT_FAILED ||
+         error == FREERDP_ERROR_SECURITY_NEGO_CONNECT_FAILED)) {
+        worker_say_state(&worker, "closed", "nla",
+                         "The RDP server accepted neither NLA nor TLS. Enable one of them on the "
+                         "server, or allow an unencrypted login with `rap resource set NAME "
+                         "--allow-legacy-rdp on`.");
+        return;
+    }
     for (size_t i = 0; i < ARRAY_SIZE(all); i++) {
         if (error == all[i].error) {
             worker_say_state(&worker, "closed", all[i].code, all[i].text);

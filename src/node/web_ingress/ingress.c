@@ -541,8 +541,7 @@ static bool find_missing(const struct ingress *in, struct errmsg *why)
         (void)errmsg_set(why, 0, "authority: none answers this node: `rap doctor` there");
         return true;
     }
-    const struct node_rights rights = node_rights(n);
-    if (s.behind || rights.disabled || rights.revoked) {
+    if (s.behind || node_rights(n).disabled || node_rights(n).revoked) {
         (void)errmsg_set(why, 0, "configuration: it is not the current one: `rap doctor` there");
     } else if (!shown.named) {
         (void)errmsg_set(why, 0, "certificate: none: set api-cert and api-key in rap.yaml there");

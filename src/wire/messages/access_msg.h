@@ -90,7 +90,8 @@ enum access_recorder { RECORDER_NONE = 0, RECORDER_THERE = 1, RECORDER_TRIED = 2
     X(T, 10, STR, ssh_logins, SSH_LOGINS_MAX_BYTES, 0) /* with `look`: as which users that host lets in who has the ask's ssh_key */ \
     X(T, 11, STR, resource, RESOURCE_TEXT_MAX, 0) /* OPEN, from the entry node: NAME or ORG/NAME of the lease's resource */ \
     X(T, 145, U64, speaks, 0, 0)           /* OPEN: DUCT_EXACT, if the request said so */          \
-    X(T, 146, U64, egress_count, 0, 0)     /* OPEN: as in the request */
+    X(T, 146, U64, egress_count, 0, 0)     /* OPEN: as in the request */                      \
+    X(T, 160, STR, network, VPN_NETWORK_MAX_BYTES, 0) /* OPEN: set by the entry node, from the lease */
 MSG_DECLARE(access_answer, ACCESS_ANSWER_FIELDS)
 
 /* The socket by which every user of a host reaches its node: in the data directory; or in /run/rap, for the service
@@ -128,6 +129,8 @@ enum access_record { RECORD_OFF = 0, RECORD_TRY = 1, RECORD_MUST = 2 };
     X(T, 20, STR, ssh_logins_after, SSH_LOGINS_MAX_BYTES, 0)              \
     X(T, 21, U64, record, 0, 0)         /* enum access_record: told to the entry node */ \
     X(T, 22, U64, clipboard_shut, 0, 0) /* of a desktop, with `serves`: enum batch_way (wire/workspace_batch.h) */ \
+    X(T, 30, STR, network, VPN_NETWORK_MAX_BYTES, 0) /* for the entry node, from level 30: the subnet, or "internet" */ \
+    X(T, 31, FLAG, legacy_rdp_allowed, 0, 0) /* with `serves`: the worker may log in without TLS */ \
     X(T, 40, STR, ssh_login_ends, SSH_LOGINS_MAX_BYTES, 0) /* beside ssh_logins_after, each until its time: "ops=1780003600000" */
 MSG_DECLARE(config_lease, CONFIG_LEASE_FIELDS)
 

@@ -13,7 +13,8 @@
     X(T, 2, STR, name, NAME_MAX_BYTES, MSG_REQUIRED)                \
     X(T, 3, STR, manifest, WORKLOAD_MANIFEST_MAX, MSG_REQUIRED)     \
     X(T, 4, FLAG, stopped, 0, 0)                                    \
-    X(T, 5, U64, starts, 0, 0) /* rises when people want it to begin anew */
+    X(T, 5, U64, starts, 0, 0) /* rises when people want it to begin anew */ \
+    X(T, 6, FLAG, root_denied, 0, 0) /* it has no approval, so its `user` must not be another name for uid 0 */
 MSG_DECLARE(config_workload, CONFIG_WORKLOAD_FIELDS)
 
 /* How a workload is on the node that reports. */

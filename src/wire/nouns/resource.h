@@ -6,7 +6,7 @@ ANSWER(resource, COL("NAME", "name", TEXT) COL("PROTOCOL", "protocol", TEXT) COL
        COL("POOL", "egress_pool_name", TEXT) COL("TARGET", "target_ref", TEXT)
        WIDE("ORGANIZATION", "organization_id", TEXT, "null: the platform's own")
        WIDE("CREATED", "created_at", TIME) WIDE("ID", "id", ID)
-       KEYS(TEXT, "cluster_id egress_pool_id credential_ref") KEYS(FLAG, "local_allowed")
+       KEYS(TEXT, "cluster_id egress_pool_id credential_ref") KEYS(FLAG, "local_allowed legacy_rdp_allowed")
        KEYS(TIME, "updated_at") KEYS(TEXT, "node_id", "null with egress_pool_id null: nobody serves it now")
        KEYS(TEXT, "purpose", "what it is for, in a line"))
 
@@ -23,7 +23,9 @@ CHANGE(resource, create, RESOURCE_CREATE, CLUSTER_ADMIN, "POST", "/v1/resources"
     OPTION("target_ref", "HOST:PORT", "what that node dials", .option = "target"),
     OPTION("credential_ref", "REF", "file:NAME or exec:NAME: the node signs in with this secret",
     .option = "credential"),
-    SWITCH("local_allowed", "the target may be that node itself", .option = "allow-local")},
+    SWITCH("local_allowed", "the target may be that node itself", .option = "allow-local"),
+    SWITCH("legacy_rdp_allowed", "rdp: browsers may log in without TLS, which can expose the password",
+    .option = "allow-legacy-rdp")},
     .details = "Without --target it is the node itself, at the protocol's port: `rap resource create web1 "
     "--node n1 --protocol ssh`. A target is told to the nodes that dial it and to nobody else.",
     .done = "created; `rap user create NAME --grant RESOURCE` lets somebody use it")
@@ -39,7 +41,9 @@ CHANGE(resource, set, RESOURCE_SET, CLUSTER_ADMIN, "PATCH", "/v1/resources/{id}"
     OPTION("target_ref", "HOST:PORT", "what that node dials", .option = "target"),
     OPTION("credential_ref", "REF", "file:NAME or exec:NAME: the node signs in with this secret; none",
     .option = "credential"),
-    SWITCH("local_allowed", "the target may be that node itself", .option = "allow-local")},
+    SWITCH("local_allowed", "the target may be that node itself", .option = "allow-local"),
+    SWITCH("legacy_rdp_allowed", "rdp: browsers may log in without TLS, which can expose the password",
+    .option = "allow-legacy-rdp")},
     .details = "What is not given stays. --node ends --pool, and the other way round.", .some = true,
     .done = "noted")
 
@@ -71,7 +75,8 @@ EVENTS("resource_changed", "resource_created", "resource_deleted", "resource_des
     X(T, 7, ID, egress_pool_id, 0, 0)                                         \
     X(T, 8, STR, credential_ref, RESOURCE_REF_MAX_BYTES, 0) \
     /* From LEVEL_ACCESS on: the target may be the node that dials it. */ \
-    X(T, 9, FLAG, local_allowed, 0, 0)
+    X(T, 9, FLAG, local_allowed, 0, 0) \
+    X(T, 10, FLAG, legacy_rdp_allowed, 0, MSG_SINCE(LEVEL_30))
 MSG_DECLARE(resource_create, RESOURCE_CREATE_FIELDS)
 
 #define RESOURCE_SET_FIELDS(X, T)                                             \
@@ -82,7 +87,8 @@ MSG_DECLARE(resource_create, RESOURCE_CREATE_FIELDS)
     X(T, 7, ID, egress_pool_id, 0, 0)                                         \
     X(T, 8, STR, credential_ref, RESOURCE_REF_MAX_BYTES, 0) \
     /* From LEVEL_ACCESS on: the target may be the node that dials it. */ \
-    X(T, 9, FLAG, local_allowed, 0, 0)
+    X(T, 9, FLAG, local_allowed, 0, 0) \
+    X(T, 10, FLAG, legacy_rdp_allowed, 0, MSG_SINCE(LEVEL_30))
 MSG_DECLARE(resource_set, RESOURCE_SET_FIELDS)
 
 #define RESOURCE_DELETE_FIELDS(X, T) X(T, 1, ID, resource_id, 0, MSG_REQUIRED)

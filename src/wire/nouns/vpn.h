@@ -39,11 +39,13 @@ CHANGE(vpn, create, VPN_CREATE, CLUSTER_ADMIN, "POST", "/v1/vpn-connections", 20
     .done = "created; `rap grant create --user NAME --resource NETWORK` lets somebody use it")
 
 CHANGE(vpn, move, VPN_MOVE, CLUSTER_ADMIN, "POST", "/v1/vpn-connections/{id}/move", 200,
-    "have another of its nodes lead to a network", .fields = {ID("V"), WORD("node", "N", "")}, .done = "moved")
+    "have another of its nodes lead to a network", .fields = {ID("V"), WORD("node", "N", "")}, .done = "moved",
+    .details = "If the active gateway cannot reach an authority, switch it off first. It may otherwise continue to forward.")
 
 CHANGE(vpn, fence, VPN_FENCE, RECOVERY_ADMIN, "POST", "/v1/vpn-connections/{id}/fence", 200,
     "take a node out of a network; if it leads there, the next one does",
-    .fields = {ID("V"), OPTION("node", "N", "without it, the one that leads there now")})
+    .fields = {ID("V"), OPTION("node", "N", "without it, the one that leads there now")},
+    .details = "A gateway that cannot reach an authority may continue to forward. Make sure that it is switched off.")
 
 CHANGE(vpn, disable, VPN_SET, CLUSTER_ADMIN, "POST", "/v1/vpn-connections/{id}/disable", 200,
     "keep a network with its grants, but have no node lead there", .fields = {ID("V")},

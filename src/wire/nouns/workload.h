@@ -7,8 +7,8 @@ ANSWER(workload, COL("NAME", "name", TEXT) COL("STATE", "state", STATE, "the wor
        COL("NODES", "nodes_count", NUMBER, "nodes that are to run it") COL("RESTARTS", "restarts", NUMBER)
        COL("WHERE", "places", LIST) COL("CHANGED", "updated_at", TIME) WIDE("ID", "id", ID)
        KEYS(TEXT, "cluster_id manifest", "JSON") KEYS(TEXT, "desired", "running or stopped") KEYS(TIME, "created_at")
-       KEYS(TEXT, "digest", "of a manifest with `privileges` and of its places: what a second person approves")
-       KEYS(TEXT, "applied_by", "who asked for that") KEYS(TEXT, "approved_by", "null: nobody yet")
+       KEYS(TEXT, "digest", "of a manifest with `privileges` or `user: root`, and of its places: what a second person approves")
+       KEYS(TEXT, "applied_by", "who applied the manifest") KEYS(TEXT, "approved_by", "null: nobody yet")
        KEYS(TEXT, "rollout", "how the last rollout of a manifest is; null: there was none")
        KEYS(DOCS, "instances", "one node each: how it is there; of one workload only"))
 
@@ -35,7 +35,7 @@ CHANGE(workload, apply, WORKLOAD_APPLY, PLATFORM_ADMIN, "POST", "/v1/workloads",
     TIME("watch", "T", "how long canaries, and all in the end, are watched before it goes on (default 2m)", .key = "watch_ms")})
 
 CHANGE(workload, approve, WORKLOAD_APPROVE, PLATFORM_ADMIN, "POST", "/v1/workloads/{id}/approve", 200,
-    "let a container run with the privileges that its manifest asks for", .fields = {ID("W"),
+    "approve a workload that runs as root or with container privileges", .fields = {ID("W"),
     NEED("digest", "D", "of what you have looked at: `rap workload show W` has it")}, .done = "approved")
 
 CHANGE(workload, start, WORKLOAD_SET, CLUSTER_ADMIN, "POST", "/v1/workloads/{id}/start", 200,

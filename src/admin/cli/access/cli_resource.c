@@ -52,8 +52,9 @@ static int take_field(struct reading *r, struct service *s, const yaml_node_pair
     }
     const size_t at = find_field(r->m, key);
     if (at == FIELDS_MAX) {
-        static const char *const known[] = {"org",    "protocol",   "node",        "pool",
-                                            "target", "credential", "allow-local", NULL};
+        static const char *const known[] = {"org",         "protocol",         "node",
+                                            "pool",        "target",           "credential",
+                                            "allow-local", "allow-legacy-rdp", NULL};
         const char *near = text_nearest_of(known, blob_str(key));
         return yaml_wrong(&r->in, yaml_line(k), "a service has no \"%.40s\"%s%s%s", key,
                           near == NULL ? "" : ": did you mean ", near == NULL ? "" : near,

@@ -17,6 +17,9 @@
 
 #define FSM_SQL_RESOURCE FSM_SQL_RESOURCE_("")
 #define FSM_SQL_RESOURCE_NOW FSM_SQL_RESOURCE_("r.local_allowed, r.purpose,")
+#define FSM_SQL_RESOURCE_30 \
+    FSM_SQL_RESOURCE_("r.local_allowed, r.purpose, coalesce(r.legacy_rdp_allowed, 0) AS" \
+                      " legacy_rdp_allowed,")
 /* more: columns that are there from some level on. */
 #define FSM_SQL_RESOURCE_(more)                                                               \
     "SELECT r.id, r.cluster_id, nullif(r.organization_id, '') AS organization_id, r.name,"     \
@@ -171,11 +174,16 @@ static int audit_resource(struct fsm_ctx *x, const char *event, const char *id)
     char organization[ORGANIZATION_MAX_BYTES + 1] = "";
     struct fsm_json j;
     fsm_json_begin(&j);
-    struct db_stmt *st = db_prepare(x->db, FSM_SQL_RESOURCE " WHERE r.id = ?");
+    const bool level_30 = x->v->level >= LEVEL_30;
+    struct db_stmt *st = db_prepare(x->db, level_30 ? FSM_SQL_RESOURCE_30 " WHERE r.id = ?"
+                                                    : FSM_SQL_RESOURCE " WHERE r.id = ?");
     db_bind_text(st, id);
     int rc = db_step(st);
     for (size_t i = 0; rc == 1 && i < ARRAY_SIZE(columns); i++) {
         fsm_json_text(&j, columns[i], db_col_text(st, columns[i]));
+    }
+    if (rc == 1 && level_30 && db_col_int(st, "legacy_rdp_allowed") != 0) {
+        fsm_json_text(&j, "legacy_rdp", "allowed");
     }
     if (rc == 1) {
         (void)snprintf(organization, sizeof organization, "%s", db_col_text(st, "organization_id"));
@@ -203,6 +211,33 @@ static int set_local_allowed(struct fsm_ctx *x, const char *id, bool allowed)
     return db_run(st);
 }
 
+static int set_legacy_rdp_allowed(struct fsm_ctx *x, const char *id, bool allowed)
+{
+    if (x->v->level < LEVEL_30) {
+        return 0;
+    }
+    struct db_stmt *st = db_prepare(x->db,
+                                    "UPDATE organization_resources SET legacy_rdp_allowed = ?1"
+                                    " WHERE id = ?2 AND coalesce(legacy_rdp_allowed, 0) <> ?1");
+    db_bind_int(st, allowed);
+    db_bind_text(st, id);
+    return db_run(st);
+}
+
+static int judge_legacy_rdp(struct prepare *p, struct blob protocol, bool allowed)
+{
+    static const char key[] = "legacy_rdp_allowed";
+    if (fsm_level(p->fsm) < LEVEL_30 &&
+        (mp_find_bool(p->args, key) || mp_find_int(p->args, key) != 0)) {
+        return errmsg_set(p->em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(p->fsm), key,
+                          (unsigned)LEVEL_30);
+    }
+    return allowed && !blob_equal(protocol, blob_str("rdp"))
+               ? errmsg_set(p->em, -ERR_INVALID,
+                            "--allow-legacy-rdp must be off unless the protocol is rdp")
+               : 0;
+}
+
 static int judge_server(struct prepare *p, const struct uuid *node_id, const struct uuid *pool_id)
 {
     return uuid_is_nil(node_id) || uuid_is_nil(pool_id)
@@ -222,6 +257,7 @@ static int judge_create(struct prepare *p, const void *body)
     int rc = protocol_judge(b->protocol, p->em);
     rc = rc != 0 ? rc : protocol_judge_target(b->target_ref, p->em);
     rc = rc != 0 ? rc : credential_judge(b->protocol, b->credential_ref, p->em);
+    rc = rc != 0 ? rc : judge_legacy_rdp(p, b->protocol, b->legacy_rdp_allowed);
     return rc != 0 ? rc : judge_server(p, &b->node_id, &b->egress_pool_id);
 }
 
@@ -231,7 +267,8 @@ COMMAND(resource_create, IN_CLUSTER, WIDENS, .judge = judge_create,
                         TEXT(protocol, "protocol"), TEXT(target_ref, "target_ref"),
                         NAMED(node_id, "node", nodes), NAMED(egress_pool_id, "pool", pools),
                         TEXT(credential_ref, "credential_ref", .none = "none"),
-                        FLAG(local_allowed, "local_allowed", .since = LEVEL_ACCESS))});
+                        FLAG(local_allowed, "local_allowed", .since = LEVEL_ACCESS),
+                        FLAG(legacy_rdp_allowed, "legacy_rdp_allowed", .since = LEVEL_30))});
 
 int fsm_resource_create(struct fsm_ctx *x, const struct resource_create *b)
 {
@@ -268,6 +305,7 @@ int fsm_resource_create(struct fsm_ctx *x, const struct resource_create *b)
     db_bind_int(st, x->now_ms);
     rc = db_run(st);
     rc = rc != 0 ? rc : set_local_allowed(x, id, b->local_allowed);
+    rc = rc != 0 ? rc : set_legacy_rdp_allowed(x, id, b->legacy_rdp_allowed);
     rc = rc != 0 ? rc : fsm_organization_named(x, b->organization_id);
     rc = rc != 0 ? rc : fsm_intents_resource(x, id);
     rc = rc != 0 ? rc : audit_resource(x, "resource_created", id);
@@ -295,18 +333,20 @@ static int judge_set(struct prepare *p, const void *body)
     db_bind_textn(st, b->target_ref.len == 0 ? "" : (const char *)b->target_ref.data,
                   b->target_ref.len);
     rc = fsm_exists(st) == 1 || rc != 0 ? rc : protocol_judge_target(b->target_ref, p->em);
+    rc = rc != 0 ? rc : judge_legacy_rdp(p, b->protocol, b->legacy_rdp_allowed);
     return rc != 0 ? rc : judge_server(p, &b->node_id, &b->egress_pool_id);
 }
 
 COMMAND(resource_set, IN_CLUSTER, WIDENS, .judge = judge_set,
-        .asked = {
-            ASKED(resource_set, resource, set, AT(resource_id, resources, .held = HELD_RESOURCE),
-                  TEXT(protocol, "protocol", .keeps = true),
-                  TEXT(target_ref, "target_ref", .keeps = true),
-                  NAMED(node_id, "node", nodes, .keeps = true, .ended_by = "pool"),
-                  NAMED(egress_pool_id, "pool", pools, .keeps = true, .ended_by = "node"),
-                  TEXT(credential_ref, "credential_ref", .keeps = true, .none = "none"),
-                  FLAG(local_allowed, "local_allowed", .keeps = true, .since = LEVEL_ACCESS))});
+        .asked = {ASKED(
+            resource_set, resource, set, AT(resource_id, resources, .held = HELD_RESOURCE),
+            TEXT(protocol, "protocol", .keeps = true),
+            TEXT(target_ref, "target_ref", .keeps = true),
+            NAMED(node_id, "node", nodes, .keeps = true, .ended_by = "pool"),
+            NAMED(egress_pool_id, "pool", pools, .keeps = true, .ended_by = "node"),
+            TEXT(credential_ref, "credential_ref", .keeps = true, .none = "none"),
+            FLAG(local_allowed, "local_allowed", .keeps = true, .since = LEVEL_ACCESS),
+            FLAG(legacy_rdp_allowed, "legacy_rdp_allowed", .keeps = true, .since = LEVEL_30))});
 
 /* Who was given one thing is not connected to it by the name of another. */
 static int end_leases_elsewhere(struct fsm_ctx *x, const char *id, const struct resource_set *b)
@@ -352,6 +392,7 @@ int fsm_resource_set(struct fsm_ctx *x, const struct resource_set *b)
     db_bind_text(st, row.id);
     rc = db_run(st);
     rc = rc != 0 ? rc : set_local_allowed(x, row.id, b->local_allowed);
+    rc = rc != 0 ? rc : set_legacy_rdp_allowed(x, row.id, b->legacy_rdp_allowed);
     rc = rc != 0 ? rc : fsm_intents_resource(x, row.id);
     rc = rc != 0 ? rc : fsm_leases_resource(x, row.id);
     rc = rc != 0 ? rc : audit_resource(x, "resource_changed", row.id);
@@ -472,6 +513,9 @@ ROWS(resources,
               " organization_id || '/' || name = ?1)) LIMIT 2",
           .by_part = PART_OF("organization_resources", "id")},
      .query = {
+         {.level = LEVEL_30,
+          .one = FSM_SQL_RESOURCE_30 " WHERE r.id = ?",
+          .page = FSM_SQL_RESOURCE_30 " WHERE r.id > ?1 ORDER BY r.id LIMIT ?2"},
          {.level = LEVEL_29,
           .one = FSM_SQL_RESOURCE_NOW " WHERE r.id = ?",
           .page = FSM_SQL_RESOURCE_NOW " WHERE r.id > ?1 ORDER BY r.id LIMIT ?2"},

@@ -210,7 +210,7 @@ static int insert(struct fsm_ctx *x, const struct begin *b, const char *digest)
     db_bind_text(st, b->workload);
     db_bind_textn(st, (const char *)b->manifest.data, b->manifest.len);
     db_bind_opt(st, blob_str(digest));
-    db_bind_opt(st, waits ? x->actor_id : blob_of(NULL, 0));
+    db_bind_opt(st, workload_applied_by(x, waits));
     db_bind_text(st, waits ? "unapproved" : "running");
     db_bind_int(st, rollout_at_most(b->at_most));
     db_bind_int(st, b->window_ms);

@@ -115,16 +115,12 @@ static int write_places(struct fsm_ctx *x, char *id, const struct mp_list *nodes
     return rc != 0 ? rc : place_read_all(x, nodes, id, insert_place);
 }
 
-int workload_digest(struct fsm_ctx *x, const char *id, struct blob manifest,
-                    char ret[WORKLOAD_DIGEST_SIZE])
+static int hash_manifest_and_places(struct fsm_ctx *x, const char *id, struct blob manifest,
+                                    char ret[WORKLOAD_DIGEST_SIZE])
 {
     uint8_t digest[PKI_HASH_BYTES];
     struct buf all;
     int rc;
-    ret[0] = '\0';
-    if (!workload_asks_privileges(manifest)) {
-        return 0;
-    }
     buf_init(&all, WORKLOAD_MANIFEST_MAX + WORKLOAD_PLACES_MAX * 256);
     buf_add(&all, manifest.data, manifest.len);
     struct db_stmt *st = db_prepare(x->db, "SELECT kind, ref FROM workload_places WHERE workload_id"
@@ -140,10 +136,47 @@ int workload_digest(struct fsm_ctx *x, const char *id, struct blob manifest,
     return rc;
 }
 
+int workload_digest(struct fsm_ctx *x, const char *id, struct blob manifest,
+                    char ret[WORKLOAD_DIGEST_SIZE])
+{
+    const bool needed = workload_asks_privileges(manifest) ||
+                        (x->v->level >= LEVEL_30 && workload_asks_root(manifest));
+    ret[0] = '\0';
+    return needed ? hash_manifest_and_places(x, id, manifest, ret) : 0;
+}
+
+struct blob workload_applied_by(const struct fsm_ctx *x, bool needs_approval)
+{
+    return needs_approval || x->v->level >= LEVEL_30 ? x->actor_id : blob_of(NULL, 0);
+}
+
+/* A workload that was applied below level 30 may run as root without approval until its manifest or its places change. Returns
+ * the hash of both if this is such a workload with this manifest, and "" otherwise. */
+static int find_exemption(struct fsm_ctx *x, const char *id, struct blob manifest,
+                          char ret[WORKLOAD_DIGEST_SIZE])
+{
+    ret[0] = '\0';
+    if (x->v->level < LEVEL_30) {
+        return 0;
+    }
+    struct db_stmt *st = db_prepare(x->db, "SELECT 1 FROM workloads WHERE id = ? AND manifest = ?"
+                                           " AND applied_by IS NULL AND digest IS NULL");
+    db_bind_text(st, id);
+    db_bind_textn(st, (const char *)manifest.data, manifest.len);
+    int rc = fsm_exists(st);
+    return rc == 1 ? hash_manifest_and_places(x, id, manifest, ret) : rc;
+}
+
 /* Another manifest, or another place, is approved anew. */
-static int ask_approval(struct fsm_ctx *x, const char *id, struct blob manifest)
+static int ask_approval(struct fsm_ctx *x, const char *id, struct blob manifest, const char *exempt)
 {
     char digest[WORKLOAD_DIGEST_SIZE];
+    if (exempt[0] != '\0') {
+        int rc = hash_manifest_and_places(x, id, manifest, digest);
+        if (rc != 0 || strcmp(digest, exempt) == 0) {
+            return rc;
+        }
+    }
     int rc = workload_digest(x, id, manifest, digest);
     bool needed = digest[0] != '\0';
     if (rc != 0) {
@@ -154,7 +187,7 @@ static int ask_approval(struct fsm_ctx *x, const char *id, struct blob manifest)
                " digest = ?2, applied_by = ?3 WHERE id = ?1");
     db_bind_text(st, id);
     db_bind_text(st, needed ? digest : NULL);
-    db_bind_opt(st, needed ? x->actor_id : blob_of(NULL, 0));
+    db_bind_opt(st, workload_applied_by(x, needed));
     return db_run(st);
 }
 
@@ -218,6 +251,8 @@ int fsm_workload_apply(struct fsm_ctx *x, const struct workload_apply *b)
     }
     rc = rc != 0 ? rc : rollout_work_brought(x, id, b->manifest);
     rc = rc == 0 ? rollout_work_forget(x, id) : rc;
+    char exempt[WORKLOAD_DIGEST_SIZE];
+    rc = rc < 0 ? rc : find_exemption(x, id, b->manifest, exempt);
     if (rc < 0) {
         return rc;
     }
@@ -234,7 +269,7 @@ int fsm_workload_apply(struct fsm_ctx *x, const struct workload_apply *b)
     db_bind_int(st, x->now_ms);
     rc = db_run(st);
     rc = rc != 0 ? rc : write_places(x, id, &b->nodes);
-    rc = rc != 0 ? rc : ask_approval(x, id, b->manifest);
+    rc = rc != 0 ? rc : ask_approval(x, id, b->manifest, exempt);
     rc = rc != 0 ? rc : audit(x, known == 0 ? "workload_created" : "workload_changed", id, false);
     return rc != 0 ? rc : put(x, id);
 }

@@ -38,9 +38,11 @@ int fsm_workload_place_config(struct fsm_ctx *x, const char *kind, const char *r
 int fsm_workload_config(struct fsm_ctx *x, const char *workload_id);
 
 /* The digest of what a person approves: the manifest, and where the workload runs. "": the manifest asks for no
- * privileges. */
+ * privileges, and from level 30 on not for root either. */
 int workload_digest(struct fsm_ctx *x, const char *id, struct blob manifest,
                     char ret[WORKLOAD_DIGEST_SIZE]);
+/* The value of the column applied_by. From level 30 on it is always set, so NULL marks a manifest from before the upgrade. */
+struct blob workload_applied_by(const struct fsm_ctx *x, bool needs_approval);
 
 /* Whether a manifest of so many bytes has room beside those of all others. */
 int workload_check_room(struct fsm_ctx *x, const char *id, size_t len);

@@ -88,6 +88,11 @@ static int cut_lease(struct db *state, unsigned level, struct db_stmt *row, stru
         m.target = blob_str(db_col_text(row, "target_ref"));
         m.credential = blob_str(db_col_text(row, "credential_ref"));
         m.local_allowed = db_col_int(row, "local_allowed") != 0;
+        m.legacy_rdp_allowed = db_col_int(row, "legacy_rdp_allowed") != 0;
+    }
+    if (begins && level >= LEVEL_30 && blob_equal(m.protocol, blob_str("network")) &&
+        strlen(db_col_text(row, "target_ref")) <= VPN_NETWORK_MAX_BYTES) {
+        m.network = blob_str(db_col_text(row, "target_ref"));
     }
     int rc = 0;
     if (serves && level >= LEVEL_29 && blob_equal(m.protocol, blob_str("ssh"))) {
@@ -110,14 +115,15 @@ static int cut_lease(struct db *state, unsigned level, struct db_stmt *row, stru
     return rc;
 }
 
-/* by_name_, record_: columns that came later. */
-#define LEASES_(by_name_, record_) \
+#define RECORD_29 "CASE g.record WHEN 'must' THEN 2 WHEN 'try' THEN 1 ELSE 0 END"
+/* by_name_, record_, legacy_rdp_: columns that came later. */
+#define LEASES_(by_name_, record_, legacy_rdp_) \
     "SELECT * FROM (SELECT l.id, l.entry_node_id, l.resource_id, l.device_key, l.expires_at," \
     " coalesce(u.login, 'node:' || e.name) AS login, r.name, r.organization_id, r.protocol," \
     " coalesce(r.target_ref, '') AS target_ref, coalesce(r.credential_ref, '') AS" \
     " credential_ref, r.local_allowed, l.entry_node_id = ?1 AS begins," \
     " coalesce(g.max_session_ms, 0) AS max_session_ms, " by_name_ " AS by_name," \
-    " " record_ " AS record," \
+    " " record_ " AS record, " legacy_rdp_ " AS legacy_rdp_allowed," \
     " (coalesce(r.node_id, '') = ?1 OR EXISTS (SELECT 1 FROM egress_pool_members m WHERE" \
     "  m.pool_id = r.egress_pool_id AND m.node_id = ?1)) AS serves" \
     " FROM service_channel_leases l JOIN organization_resources r ON r.id = l.resource_id" \
@@ -135,9 +141,9 @@ int cut_node_access(struct db *state, unsigned level, const char *id, struct cut
         return 0;
     }
     struct db_stmt *st = db_prepare(
-        state, level >= LEVEL_29 ? LEASES_("l.by_name", "CASE g.record WHEN 'must'"
-                                                        " THEN 2 WHEN 'try' THEN 1 ELSE 0 END")
-                                 : LEASES_("1", "0"));
+        state, level >= LEVEL_30   ? LEASES_("l.by_name", RECORD_29, "r.legacy_rdp_allowed")
+               : level >= LEVEL_29 ? LEASES_("l.by_name", RECORD_29, "0")
+                                   : LEASES_("1", "0", "0"));
     db_bind_text(st, id);
     db_bind_int(st, 2 * LEASES_OF_NODE_MAX);
     while ((rc = db_step(st)) == 1) {

@@ -8,7 +8,9 @@
 /* A manifest may be on its way, or wait for a second person. */
 #define RUNS_NOW                                                                               \
     "SELECT w.id, w.name, coalesce(o.manifest, w.manifest) AS manifest, w.desired, w.starts, o.id IS" \
-    " NULL AND w.digest IS NOT NULL AND w.approved_by IS NULL AS waits FROM workloads w LEFT JOIN"   \
+    " NULL AND w.digest IS NOT NULL AND w.approved_by IS NULL AS waits,"                             \
+    " iif(o.id IS NULL, w.digest IS NULL AND w.applied_by IS NOT NULL, o.digest IS NULL AND"         \
+    " o.applied_by IS NOT NULL) AS root_denied FROM workloads w LEFT JOIN"                           \
     " rollouts o ON o.workload_id = w.id AND o.status IN (" ROLLOUT_OPEN ") AND EXISTS (SELECT 1"    \
     " FROM rollout_nodes r WHERE r.node_id = ?1 AND r.rollout_id = o.id AND r.status IN ('told',"    \
     " 'done'))" RUNS_HERE_
@@ -26,7 +28,8 @@ static int put(struct db *state, struct db_stmt *row, struct buf *raw, uint32_t 
                                 .manifest = blob_str(db_col_text(row, "manifest")),
                                 .stopped = strcmp(db_col_text(row, "desired"), "stopped") == 0 ||
                                            db_col_int(row, "waits") != 0,
-                                .starts = (uint64_t)db_col_int(row, "starts")};
+                                .starts = (uint64_t)db_col_int(row, "starts"),
+                                .root_denied = db_col_int(row, "root_denied") != 0};
     (void)state;
     if (uuid_parse(db_col_text(row, "id"), &w.workload_id) != 0) {
         return -ERR_CORRUPT;
@@ -93,13 +96,26 @@ static int of_the_grouped(struct fsm_ctx *x, const struct told_row *v)
     return rc == 1 ? fsm_node_config(x, told_text(v, "node_id", id)) : rc;
 }
 
+/* These columns decide root_denied, which is never set below level 30. */
+static int of_the_workloads_author(struct fsm_ctx *x, const struct told_row *v)
+{
+    return x->v->level < LEVEL_30 ? 0 : of_the_workload(x, v);
+}
+
+static int of_the_rollouts_author(struct fsm_ctx *x, const struct told_row *v)
+{
+    return x->v->level < LEVEL_30 ? 0 : of_the_rollout(x, v);
+}
+
 static const struct told_way ways[] = {
     {"cluster_memberships", " node_id group_id ", of_the_grouped},
     {"node_groups", " id parent_group_id ", of_the_group},
     {"rollout_nodes", " node_id rollout_id status ", of_the_node},
     {"rollouts", " id workload_id manifest status ", of_the_rollout},
+    {"rollouts", " id digest applied_by ", of_the_rollouts_author},
     {"workload_places", " workload_id kind ref ", of_the_place},
     {"workloads", " id name manifest desired starts digest approved_by ", of_the_workload},
+    {"workloads", " id applied_by ", of_the_workloads_author},
     {0},
 };
 

@@ -344,7 +344,7 @@ static const struct told_way ways[] = {
     {"nodes", " id ", who_obeys_about_it},
     {"organization_resources",
      " id organization_id name protocol target_ref credential_ref local_allowed node_id"
-     " egress_pool_id ",
+     " egress_pool_id legacy_rdp_allowed ",
      of_the_resource},
     {"qos_policies", " channel_class priority rate droppable floor_permille limit_kib life_ms ",
      everybody},

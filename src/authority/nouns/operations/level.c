@@ -30,6 +30,25 @@ static int unknown_level(struct fsm_ctx *x, uint64_t level)
                             "not every authority knows level %llu", (unsigned long long)level);
 }
 
+#define NETWORK_LEASES                                                                        \
+    "SELECT DISTINCT l.entry_node_id AS node_id FROM service_channel_leases l JOIN"           \
+    " organization_resources r ON r.id = l.resource_id WHERE l.status = 'active' AND"         \
+    " r.protocol = 'network' ORDER BY 1"
+
+/* From level 30 on a lease names its subnet, which changes the configuration of its entry node. */
+static int renew_network_leases(struct fsm_ctx *x)
+{
+    int rc = fsm_exists(db_prepare(x->db, NETWORK_LEASES));
+    if (rc != 1) {
+        return rc;
+    }
+    x->config_changed = true;
+    x->telling = true;
+    rc = fsm_nodes_config(x, db_prepare(x->db, NETWORK_LEASES));
+    x->telling = false;
+    return rc;
+}
+
 COMMAND_OF_NOBODY(level_raise);
 
 int fsm_level_raise(struct fsm_ctx *x, const struct level_raise *b)
@@ -61,6 +80,9 @@ int fsm_level_raise(struct fsm_ctx *x, const struct level_raise *b)
         x->telling = true;
         rc = fsm_peers_begin(x);
         x->telling = false;
+    }
+    if (rc == 0 && from < LEVEL_30 && b->level >= LEVEL_30) {
+        rc = renew_network_leases(x);
     }
     if (rc == 0 && from < LEVEL_30 && b->level >= LEVEL_30) {
         rc = fsm_tell_tenant_isolation(x);
