@@ -490,7 +490,7 @@ def test_partner_is_reached_by_the_file_that_they_sent_and_by_one_node_at_a_time
     said = run_rap(env.rap, "vpn", "create", "partner", "--wireguard", f"{env.folder}/partner.conf", "--node", "n5", "--node", "n6",
                    "--data-dir", c.a1.dir)
     expect(said.rc == OK and "/etc/rap/secrets/partner" in said.err and key not in said.out + said.err, "where its key belongs", said)
-    v = wait_until(lambda: (v := c.vpn())["state"] == "blocked" and v, "the missing key to be told")
+    v = wait_until(lambda: (v := c.vpn())["state"] == "blocked" and "not answered yet" not in v["detail"] and v, "the missing key to be told")
     expect("partner" in v["detail"] and key not in json.dumps(v), "what is missing", v)
     with open(f"{secrets}/partner", "w", encoding="ascii", opener=lambda path, flags: os.open(path, flags, 0o600)) as f:
         f.write(key + "\n")
