@@ -1,5 +1,6 @@
 import { useCallback, useEffect, useRef, useState } from "preact/hooks";
 import { call } from "./api/call";
+import { revokeOwnDevice } from "./api/logout";
 import { Problem } from "./api/problem";
 import { lookAgain, readFor, useReads } from "./api/read";
 import { optional, reads } from "./api/reads";
@@ -8,7 +9,7 @@ import type { Factor, Page, Person } from "./api/types";
 import { go, href, opening, takeCode, useAddress, type Answer } from "./base/address";
 import { Confirming } from "./factors/confirming";
 import { IDLE_MS, forget, isIdle, keep, load, onForgotten, touched, type Session } from "./keys/keep";
-import type { Device } from "./keys/device";
+import { deviceId, type Device } from "./keys/device";
 import { PAGES, pagesFor } from "./pages";
 import { OpenPage } from "./pages/open";
 import { Account } from "./parts/account";
@@ -24,7 +25,7 @@ import { ToTerminal, portOf } from "./signin/by_provider";
 import { SignIn } from "./signin/signin";
 
 const IDLE = `Nobody was here for ${IDLE_MS / 60_000} minutes, so this browser forgot its key.`;
-const SIGNED_OUT = "You signed out: this browser forgot its key.";
+const SIGNED_OUT = "You signed out.";
 const LOOK_MS = 15_000;
 
 /** Whoever came by a one-time code and has nothing else is offered something better first. */
@@ -61,11 +62,12 @@ export function App({ first, code: firstCode, answer: firstAnswer }: { first: Ke
   const [code, setCode] = useState(firstCode);
   const [answer, setAnswer] = useState(firstAnswer);
   const [why, setWhy] = useState(first.why);
-  const signOut = useCallback((said: string, next = "") => {
+  const [leaving, setLeaving] = useState(false);
+  const signOut = useCallback((said: string) => {
     setWhy(said);
     setSession(null);
     readFor(null, () => undefined);
-    void forget().then(() => next !== "" && location.assign(next));
+    return forget();
   }, []);
   const idle = useCallback(() => signOut(IDLE), [signOut]);
   useIdle(session, idle);
@@ -80,6 +82,10 @@ export function App({ first, code: firstCode, answer: firstAnswer }: { first: Ke
     const entered = { device, person: await call<Person>(device, "GET", "/v1/person") };
     await keep(entered).catch(() => undefined); // some private windows keep nothing: then it ends with them
     touched();
+    if (session !== null && session.person.login !== entered.person.login) {
+      readFor(null, () => undefined);
+      await revokeOwnDevice(session); // The new user must not inherit the web application sessions.
+    }
     const to = opening() ?? ((await hasNoFactor(device)) ? href("keys") : null);
     to !== null && go(to);
     stay();
@@ -95,18 +101,31 @@ export function App({ first, code: firstCode, answer: firstAnswer }: { first: Ke
       <div class="before">
         <header class="brand"><Logo /> RAP</header>
         <main id="main">
-          {answer !== null && portOf(answer) !== ""
+          {leaving ? <p role="status">Signing out…</p> : answer !== null && portOf(answer) !== ""
             ? <ToTerminal answer={answer} />
             : <SignIn key={code} code={code} answer={answer} why={why} done={enter} stay={session === null ? null : stay} />}
         </main>
       </div>
     );
   }
-  const leave = (next = "") => {
+  /** The stored key is deleted without waiting for the cluster, so that closing the tab early cannot keep it. */
+  const leave = async (next = "") => {
     go(href("")); // the next one begins at the beginning
-    signOut(SIGNED_OUT, next);
+    setLeaving(true);
+    const [warning] = await Promise.all([revokeOwnDevice(session), signOut(SIGNED_OUT)]);
+    setLeaving(false);
+    if (warning !== "") {
+      setWhy(next === "" ? warning : `You are still signed in at your identity provider. ${warning}`);
+    } else if (next !== "") {
+      location.assign(next);
+    }
   };
-  readFor(session, signOut); // before anything below asks
+  /** Another tab may have replaced the refused key with the next user's, which must stay. */
+  const refused = async (said: string) => {
+    const stored = await load().catch(() => undefined);
+    stored !== undefined && deviceId(stored.device) !== deviceId(session.device) ? location.reload() : await signOut(said);
+  };
+  readFor(session, refused); // before anything below asks
   return (
     <Here.Provider value={{ session, signOut: leave }}>
       <Confirming session={session}>

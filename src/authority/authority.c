@@ -402,6 +402,7 @@ int authority_open(const struct authority_config *config, struct authority **ret
 {
     struct authority *a = xcalloc(1, sizeof *a);
     a->call = authority_call;
+    a->admit_person = authority_person;
     a->serve = xcalloc(1, sizeof *a->serve);
     a->calling = xcalloc(1, sizeof *a->calling);
     a->upkeep = xcalloc(1, sizeof *a->upkeep);

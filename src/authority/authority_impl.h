@@ -62,6 +62,9 @@ struct archiving;
 struct authority {
     /* authority_call, for the rooms that api/ stands upon; call_internal asks by it. */
     void (*call)(struct authority *a, const struct authority_call *call);
+    /* authority_person, for the parts that api/ depends on. */
+    int (*admit_person)(struct authority *a, const struct authority_call *call,
+                        char ret_actor[AUTHORITY_ACTOR_MAX], struct errmsg *em);
     struct authority_config cfg;
     char *dir;
     struct pki_key *issuer_key;

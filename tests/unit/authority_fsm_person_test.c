@@ -348,6 +348,31 @@ static void test_nobody_gives_or_takes_more_than_they_have(void **state)
 }
 
 /* Whoever is in an organization alone is its administrators' to disable, and to log in as with a new code. */
+static int revoke_device_of(struct fsm_world *w, const struct admin *by, const struct admin *whose)
+{
+    char id[UUID_TEXT_MAX], target[96];
+    uuid_format(&whose->device, id);
+    (void)snprintf(target, sizeof target, "/v1/devices/%s/revoke", id);
+    return as_admin(w, by, target, "{}", CMD_DEVICE_REVOKE,
+                    &(struct device_revoke){.device_id = whose->device});
+}
+
+static void test_a_device_revokes_itself_without_a_role_from_level_30(void **state)
+{
+    struct fsm_world *w = *state;
+    struct admin ana, ben;
+    fsm_world_raise_to(w, LEVEL_29);
+    admin_make(w, 1, "ana", "organization_user", "north", &ana);
+    admin_make(w, 2, "ben", "organization_user", "north", &ben);
+    assert_int_equal(revoke_device_of(w, &ana, &ana), -ERR_DENIED);
+    fsm_world_raise_to(w, LEVEL_30);
+    assert_int_equal(revoke_device_of(w, &ana, &ben), -ERR_DENIED);
+    fsm_must(w, revoke_device_of(w, &ana, &ana));
+    assert_string_equal(fsm_doc_text(w, "trust_state"), "revoked");
+    assert_int_equal(revoke_device_of(w, &ana, &ana), -ERR_DENIED);
+    forget_keys((const struct admin *[]){&ana, &ben, NULL});
+}
+
 static void test_an_organization_takes_in_nobody_of_another_or_of_the_platform(void **state)
 {
     struct fsm_world *w = *state;
@@ -543,6 +568,7 @@ static void test_a_target_says_one_thing(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        FSM_TEST(test_a_device_revokes_itself_without_a_role_from_level_30),
         FSM_TEST_RAISED(test_a_revocation_is_the_one_that_was_signed),
         FSM_TEST_RAISED(test_a_grant_is_the_one_that_was_signed),
         FSM_TEST_RAISED(test_a_body_beside_the_hash_of_the_signed_one_says_nothing),

@@ -318,7 +318,10 @@ static const struct cli_cmd own[] = {
        false, false},
       {"password-file", "F|-", "with --user: it is in there", false, false},
       {"totp", "CODE", "of the authenticator app; asked for when absent", false, false}}},
-    {"logout", NULL, "", "forget who you are on this host", "Networks that are kept in your name end, too.", CLI_OFFLINE, cli_run_logout, {{0}}},
+    {"logout", NULL, "", "revoke this device, close its sessions and delete its key",
+     "Your persistent VPN connections are removed. If no authority confirms the logout, the key\n"
+     "is still deleted and the command prints a warning.",
+     CLI_OFFLINE, cli_run_logout, {{0}}},
     {"factor", "list", "", "your passkeys, password and recovery codes",
      "A factor confirms every command that widens access, so that a stolen device key alone grants nothing. It also logs "
      "you in on a new device. A user without a factor is not asked for one, unless the cluster requires MFA: see "
@@ -344,7 +347,7 @@ static const struct cli_cmd own[] = {
      cli_run_context_list, {{0}}},
     {"context", "use", "NAME", "send commands there from now on; local: to the node of this host", NULL,
      CLI_OFFLINE, cli_run_context_use, {{0}}},
-    {"context", "remove", "NAME", "forget a cluster, and the key for it", NULL, CLI_OFFLINE,
+    {"context", "remove", "NAME", "log out of a cluster and remove its context", NULL, CLI_OFFLINE,
      cli_run_context_remove, {{0}}},
     {"ssh", NULL, "[USER@]R [...]", "a shell, or a command, on a resource",
      "OpenSSH's own client, with everything it takes, options before the name and after it. `rap ssh-config` "

@@ -521,6 +521,7 @@ static void on_request(struct client *c, struct blob frame)
             on_hello(c);
             return;
         case ACCESS_LOGIN:
+        case ACCESS_LOGOUT:
         case ACCESS_WHOAMI:
             ask(c, frame);
             return;

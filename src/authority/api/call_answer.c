@@ -1,5 +1,6 @@
 /* How a call ends: with a document, a refusal with a text, or the news that nobody can decide. */
 #include "authority/api/call_impl.h"
+#include "authority/nouns/identity/logout.h"
 #include "authority/api/calls.h"
 #include "authority/node_api/serve.h"
 #include "authority/state/prepare.h"
@@ -57,13 +58,22 @@ void call_answer(struct pending_call *pc, int rc, struct blob doc)
     release(pc);
 }
 
+/* A logout concerns the caller's own device, which is in no view of a user without a role. */
+static bool is_logout(const struct pending_call *pc)
+{
+    struct person_call c;
+    return msg_decode(&person_call_desc, MSG_LENIENT, buf_blob(&pc->person), &c) == 0 &&
+           fsm_level(pc->a->fsm) >= LEVEL_30 &&
+           logout_is_requested(pc->a->fsm, c.device_key, pc->method, buf_blob(&pc->args));
+}
+
 struct op_input call_input(const struct pending_call *pc)
 {
     return (struct op_input){.args = buf_blob(&pc->args),
                              .method = pc->method,
                              .actor_kind = pc->actor_kind,
                              .actor_id = pc->actor_id,
-                             .who = pc->who.scoped ? &pc->who : NULL};
+                             .who = pc->who.scoped && !is_logout(pc) ? &pc->who : NULL};
 }
 
 int call_prepare(struct pending_call *pc, struct errmsg *em)

@@ -6,6 +6,7 @@
 #include "authority/state/fsm_impl.h"
 #include "authority/nouns/membership/cluster.h"
 #include "authority/nouns/identity/device.h"
+#include "authority/nouns/identity/logout.h"
 #include "authority/nouns/identity/user.h"
 #include "authority/nouns/identity/user_role.h"
 #include "authority/node_api/serve.h"
@@ -132,14 +133,20 @@ static bool is_enough(struct authority *a, enum method_right needed, bool reads,
     return may;
 }
 
-static int check_right(struct authority *a, const char *method, struct person_who *ret,
-                       struct errmsg *em)
+static int check_right(struct authority *a, const struct person_call *c,
+                       const struct person_wants *wants, struct person_who *ret, struct errmsg *em)
 {
+    const char *method = wants->method;
     char enough[128];
     bool reads;
     enum method_right needed = method_right_of(method_find(method), &reads);
     if (is_enough(a, needed, reads, ret)) {
         return 0;
+    }
+    if (logout_is_requested(a->fsm, c->device_key, method, wants->args)) {
+        return fsm_level(a->fsm) >= LEVEL_30 ? 0
+                                             : errmsg_set(em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT,
+                                                          fsm_level(a->fsm), "logout", LEVEL_30);
     }
     right_givers(needed, enough, sizeof enough);
     return errmsg_set(em, -ERR_DENIED,
@@ -164,7 +171,7 @@ int person_admit(struct authority *a, const struct person_call *c, const struct 
     rc = rc != 0 ? rc : find_device(a, c, &who, em);
     rc = rc != 0 || !wants->arrived ? rc : take_once(a, c, em);
     *ret = rc == 0 ? who : (struct person_who){.user = ""};
-    rc = rc != 0 ? rc : check_right(a, wants->method, ret, em);
+    rc = rc != 0 ? rc : check_right(a, c, wants, ret, em);
     return rc != 0 ? rc : person_confirmed(a, c, wants, ret, touch, em);
 }
 
@@ -307,6 +314,9 @@ static void put_resources(struct authority *a, struct blob device_key, struct mp
     mp_writer_init(&own, &doc);
     if (fsm_level(a->fsm) >= LEVEL_ACCESS &&
         query_of_device(a->fsm, device_key, authority_now_ms(a), &own, NULL) == 0 && doc.err == 0) {
+        mp_doc_key(w, d, "device_id");
+        mp_put_raw(w, mp_find(buf_blob(&doc), "device_id"));
+        mp_doc_bool(w, d, "needs_code", mp_find_bool(buf_blob(&doc), "needs_code"));
         mp_doc_key(w, d, "resources");
         mp_put_raw(w, mp_find(buf_blob(&doc), "resources"));
     }

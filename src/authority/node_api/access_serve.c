@@ -2,6 +2,7 @@
  * access_request, answered by an access_answer. */
 #include "authority/authority_impl.h"
 #include "authority/nouns/identity/device.h"
+#include "authority/nouns/identity/logout.h"
 #include "authority/node_api/serve.h"
 #include "wire/messages/access_msg.h"
 
@@ -61,6 +62,43 @@ static int whoami(struct authority *a, const struct access_request *rq, struct b
                    : query_of_device(a->fsm, rq->device_key, authority_now_ms(a), &w, em);
 }
 
+/* A node relays the API request by which a device revokes itself, and no other. 0: decided() follows. */
+static int start_logout(struct asking *q, const struct access_request *rq, struct errmsg *em)
+{
+    struct authority *a = q->a;
+    struct person_call signed_call;
+    struct buf args, person;
+    char method[48] = "", actor[AUTHORITY_ACTOR_MAX] = "";
+    struct authority_call call = {
+        .method = method, .actor_kind = ACTOR_ADMIN, .actor_id = actor, .cb = decided, .data = q};
+    if (a->cfg.read_request == NULL) {
+        return -ERR_UNSUPPORTED;
+    }
+    int rc = msg_decode(&person_call_desc, MSG_LENIENT, rq->ask, &signed_call);
+    if (rc != 0) {
+        return rc;
+    }
+    signed_call.address = blob_of(NULL, 0); /* The caller must not choose the audited address. */
+    buf_init(&args, RPC_FRAME_MAX);
+    buf_init(&person, PERSON_CALL_MAX);
+    msg_encode(&person_call_desc, &signed_call, &person);
+    rc = a->cfg.read_request(a->cfg.data, &signed_call, method, &args, &call.dry_run, em);
+    call.args = buf_blob(&args);
+    call.person = buf_blob(&person);
+    if (rc == 0 && !logout_is_requested(a->fsm, signed_call.device_key, method, call.args)) {
+        rc = errmsg_set(em, -ERR_INVALID, "The request does not revoke the device that signed it");
+    }
+    if (rc == 0) {
+        rc = a->admit_person(a, &call, actor, em);
+    }
+    if (rc == 0) {
+        a->call(a, &call);
+    }
+    buf_fini(&args);
+    buf_fini(&person);
+    return rc;
+}
+
 static const char *method_of(uint64_t verb)
 {
     return verb == ACCESS_LOGIN    ? "device.bind"
@@ -85,6 +123,12 @@ void authority_access(struct authority *a, const struct uuid *node_id, struct bl
         uuid_format(node_id, actor);
         call_internal(a, method, request, NULL, ACTOR_NODE, actor, decided, q);
         return;
+    }
+    if (rc == 0 && rq.verb == ACCESS_LOGOUT) {
+        rc = start_logout(q, &rq, &em);
+        if (rc == 0) {
+            return;
+        }
     }
     buf_init(&doc, RPC_FRAME_MAX / 2);
     if (rc == 0) {

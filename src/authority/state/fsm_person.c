@@ -228,6 +228,14 @@ int fsm_person_take(struct fsm_ctx *x, const void *body)
     int rc = fsm_proof_check(x, &p, touch);
     rc = rc != 0 ? rc : find_person(x, &p, login, &who);
     rc = rc != 0 ? rc : classify_person(x, &who);
+    if (x->cmd->kind == CMD_DEVICE_REVOKE) {
+        char id[UUID_TEXT_MAX];
+        /* A logout concerns the caller's own device, which is in no view of a user without a role. */
+        if (strcmp(fsm_id(&((const struct device_revoke *)body)->device_id, id), who.device_id) ==
+            0) {
+            who.tenant_view = false;
+        }
+    }
     rc = rc != 0 ? rc : check_said_in_view(x, &who, &p, body);
     if (rc != 0) {
         return rc;

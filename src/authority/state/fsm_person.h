@@ -14,6 +14,8 @@ int fsm_proof_check(struct fsm_ctx *x, const struct person_proof *p,
 int fsm_said(struct fsm_ctx *x, const struct person_proof *p, const void *body);
 /* From LEVEL_29 on: refused unless x->person has the right that the command needs, there where it counts. */
 int fsm_said_right(struct fsm_ctx *x, const void *body);
+/* Whether the command revokes this device and is signed by it. That needs no role from level 30 on. */
+bool fsm_said_is_logout(const struct fsm_ctx *x, const struct uuid *device_id);
 /* Whether one of the roles of x->person is enough for `needed` in this organization ("": in the cluster). 1, 0, <0. */
 int fsm_person_has(struct fsm_ctx *x, enum method_right needed, struct blob organization);
 /* Activates the tenant view of this user, if the command runs in one. End it with tenant_view_end. */

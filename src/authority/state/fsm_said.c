@@ -1,6 +1,7 @@
 /* What a person signed is what is done: the request as it came, held against the command that the leader made of it. Every
  * authority decides by it when it applies the log, so what is true here stays so. command.h says what the rows of commands are. */
 #include "authority/state/command.h"
+#include "authority/state/fsm_person.h"
 
 #include "base/clock.h"
 #include "wire/right.h"
@@ -446,6 +447,13 @@ int fsm_said(struct fsm_ctx *x, const struct person_proof *p, const void *body)
 
 /* --- rights --- */
 
+bool fsm_said_is_logout(const struct fsm_ctx *x, const struct uuid *device_id)
+{
+    char id[UUID_TEXT_MAX];
+    return x->v->level >= LEVEL_30 && x->cmd->kind == CMD_DEVICE_REVOKE &&
+           strcmp(fsm_id(device_id, id), x->person.device_id) == 0;
+}
+
 int fsm_said_right(struct fsm_ctx *x, const void *body)
 {
     const struct command *c = command_of(x->cmd->kind);
@@ -455,6 +463,10 @@ int fsm_said_right(struct fsm_ctx *x, const void *body)
     if (c->asked[0].method == NULL) {
         return fsm_refuse(x, -ERR_DENIED, WHY(command_not_available_to_users),
                           "no person asks for that");
+    }
+    if (x->cmd->kind == CMD_DEVICE_REVOKE &&
+        fsm_said_is_logout(x, &((const struct device_revoke *)body)->device_id)) {
+        return 0;
     }
     const enum method_right right = c->asked[0].method->right;
     if (c->self || c->in == NULL) {

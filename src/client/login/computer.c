@@ -1,6 +1,7 @@
 #include "client/login/computer.h"
 
 #include "client/daemon/background.h"
+#include "client/login/context.h"
 #include "client/login/renewal.h"
 #include "base/clock.h"
 #include "client/daemon/computer.h"
@@ -85,6 +86,16 @@ int computer_wake(const char *data_dir, struct errmsg *em)
 {
     return computer_is(data_dir) && computer_has_joined(data_dir) ? start(data_dir, true, em)
                                                                   : -ERR_NOT_FOUND;
+}
+
+bool computer_is_logged_out(const char *data_dir)
+{
+    char dir[DEVICE_PATH_MAX];
+    struct context at;
+    struct errmsg em = ERRMSG_INIT;
+    const char *slash = strrchr(data_dir, '/'); /* computer_dir() */
+    return slash != NULL && !computer_is(data_dir) && computer_dir(slash + 1, dir, &em) == 0 &&
+           strcmp(dir, data_dir) == 0 && context_find(slash + 1, &at, &em) == -ERR_NOT_FOUND;
 }
 
 void computer_renew(const char *data_dir)

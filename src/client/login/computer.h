@@ -21,6 +21,8 @@ int computer_start(const char *data_dir, struct errmsg *em);
 /* For a program that runs for long. The node may have ended or been killed meanwhile: when this returns, one runs, of
  * whatever build, for this program may be older than the others. -ERR_NOT_FOUND: there is no such directory. */
 int computer_wake(const char *data_dir, struct errmsg *em);
+/* Whether the directory was that of a client node whose context has been removed by a logout. */
+bool computer_is_logged_out(const char *data_dir);
 /* The sign-in of its person lasts longer, if that is due: a program that runs for days asks for it now and then. */
 void computer_renew(const char *data_dir);
 /* Ends the node, and removes all it had. 0 also when there was none. only_if: asked under the lock; may be NULL. */

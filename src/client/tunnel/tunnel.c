@@ -472,6 +472,9 @@ static void on_connected(uv_connect_t *rq, int status)
         send_request(k);
         return;
     }
+    if (status == UV_ENOENT && computer_is_logged_out(k->t->data_dir)) {
+        talk_end(k, -ERR_NOT_LOGGED_IN, "You logged out. Run `rap login` to log in again");
+    }
     /* UV_EAGAIN: many connect at once, and the node has not come to this one yet. */
     if (!k->over && !wake_node(k, status) && !k->was_open && k->number != RENEWAL &&
         status != UV_EAGAIN) {

@@ -42,6 +42,7 @@ enum access_verb {
     ACCESS_LEASE = 5,    /* a lease for what was asked, or a later end of the one there is */
     ACCESS_REPORT = 6,   /* authorities only: what came of a session */
     ACCESS_SSH_KEYS = 7, /* this host's sshd: may who has ssh_key in as ssh_login? */
+    ACCESS_LOGOUT = 8,   /* `ask` is a person_call by which the device revokes itself */
 };
 #define ACCESS_REQUEST_FIELDS(X, T)                                                \
     X(T, 1, U64, verb, 0, MSG_REQUIRED)                                            \

@@ -3,7 +3,7 @@
 /* clang-format off */
 
 ANSWER(person, KEYS(TEXT, "login device") KEYS(LIST, "roles", "one in an organization is ROLE@ORGANIZATION")
-       KEYS(TEXT, "local_admin", "as the cluster says")
+       KEYS(TEXT, "local_admin", "as the cluster says") KEYS(TEXT, "device_id") KEYS(FLAG, "needs_code")
        KEYS(LIST, "can", "methods") KEYS(DOCS, "resources", "what they may use")
        KEYS(TEXT, "page", "where browsers find the page of the node that answers; absent when it has none")
        KEYS(TEXT, "pages", "by a web ingress: below which name it has internal pages, apps.example.com"))

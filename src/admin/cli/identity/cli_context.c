@@ -317,17 +317,6 @@ int cli_run_context_use(struct cli *c)
     return change(c, context_use, "commands go there from now on");
 }
 
-int cli_run_context_remove(struct cli *c)
-{
-    struct context at;
-    if (context_find(c->operands[0], &at, NULL) == 0) {
-        keep_logged_out(c, at.name, &at.cluster_id);
-    }
-    return change(c, context_remove,
-                  "its key is gone from here; an administrator can revoke the device, too: `rap "
-                  "device revoke`");
-}
-
 /* What an administrator is to the cluster, and may do there. */
 int context_whoami(struct cli *c)
 {

@@ -1,4 +1,4 @@
-/* Who this person is to the cluster: login, logout, whoami. */
+/* Who this person is to the cluster: login, whoami. */
 #include "admin/cli/vpn/cli_keep.h"
 #include "admin/cli/ssh/cli_ssh.h"
 #include "admin/cli/remote.h"
@@ -365,35 +365,5 @@ int cli_run_login(struct cli *c)
     }
     free(url);
     pki_key_free(code.key);
-    return rc;
-}
-
-int cli_run_logout(struct cli *c)
-{
-    struct use u;
-    struct errmsg em = ERRMSG_INIT;
-    struct context at;
-    const char *chosen = remote_chosen(c);
-    if (c->own_dir &&
-        (chosen != NULL ? strcmp(chosen, CONTEXT_LOCAL) != 0 : !computer_host_is_node(c)) &&
-        context_find(chosen, &at, NULL) == 0) {
-        c->operands[0] = at.name; /* this computer is the person's own, and its node ends, too */
-        return cli_run_context_remove(c);
-    }
-    int rc = use_hello(c, &u);
-    if (rc != CLI_OK) {
-        return rc;
-    }
-    keep_logged_out(c, CONTEXT_LOCAL, &u.cluster_id);
-    int had = device_forget(&u.cluster_id, &em);
-    if (had < 0) {
-        rc = cli_fail(c, had, NULL, "%s", em.text);
-    } else {
-        cli_note(c, had == 1
-                        ? "the key of this host is gone; an administrator can revoke the device, "
-                          "too: `rap device revoke`"
-                        : "nobody was logged in");
-    }
-    use_fini(&u);
     return rc;
 }

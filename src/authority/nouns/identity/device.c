@@ -2,9 +2,11 @@
 #include "authority/nouns/access/grants/grant.h"
 #include "authority/state/command.h"
 #include "authority/state/step_up.h"
+#include "authority/state/fsm_person.h"
 #include "authority/nouns/membership/computer.h"
 #include "authority/nouns/identity/device.h"
 #include "authority/nouns/identity/quota.h"
+#include "authority/nouns/identity/logout.h"
 #include "authority/nouns/membership/membership.h"
 #include "wire/messages/access_msg.h"
 #include "wire/protocol.h"
@@ -344,6 +346,9 @@ static int get_device(struct fsm_ctx *x, const struct uuid *device_id, char ret_
         (void)snprintf(user, sizeof user, "%s", db_col_text(st, "user_id"));
     }
     db_done(st);
+    if (rc == 1 && fsm_said_is_logout(x, device_id)) {
+        return 0;
+    }
     return rc == 0 ? fsm_refuse(x, -ERR_NOT_FOUND, WHY(device_not_found, ret_id),
                                 "there is no device %s: see `rap device list`", ret_id)
                    : (rc < 0 ? rc : fsm_person_may_touch(x, user));
@@ -575,6 +580,7 @@ int query_of_device(struct fsm *f, struct blob key, int64_t now_ms, struct mp_wr
                           "nobody here knows this device, or it was revoked: `rap login --code "
                           "CODE`, with a code from an administrator");
     }
+    mp_doc_bool(w, &d, "needs_code", logout_needs_new_code(f, user));
     st = db_prepare(db, level >= LEVEL_29 ? THEIRS(OWN_SSH_LOGIN("?1")) : THEIRS_BEFORE);
     db_bind_text(st, user);
     db_bind_int(st, now_ms);

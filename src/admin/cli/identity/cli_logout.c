@@ -1,0 +1,284 @@
+/* `rap logout` and `rap context remove`: revoke this device, then delete its key (decision 0115). The key is deleted
+ * even if the revocation fails, and the command then succeeds with a warning. */
+#include "admin/cli/remote.h"
+#include "admin/cli/vpn/cli_keep.h"
+
+#include "base/clock.h"
+#include "client/login/computer.h"
+#include "pki/person.h"
+#include "wire/messages/person_msg.h"
+
+#include <unistd.h>
+
+#define LOGOUT_TIMEOUT_MS 10000
+#define RETRY_PAUSE_MS 200
+#define REASON "logout"
+
+struct logout {
+    struct cli *c;
+    const struct use *host; /* the login on this host's node; NULL: the context in c->remote */
+    char login[NAME_MAX_BYTES + 1];
+    char device[2 * NAME_MAX_BYTES + 2]; /* its id, or USER/HOST; empty: unknown */
+    bool needs_code;
+    int rc; /* of the last request */
+    char detail[384];
+};
+
+static uint32_t timeout_ms(const struct cli *c)
+{
+    return c->timeout_given ? c->timeout_ms : LOGOUT_TIMEOUT_MS;
+}
+
+/* --- requests: each sets l->rc, and leaves the answer or the problem in doc --- */
+
+static void request_over_https(struct logout *l, const char *method, const char *path,
+                               struct blob body, struct buf *doc)
+{
+    char request_id[UUID_TEXT_MAX];
+    const struct uuid id = uuid_new();
+    const uint64_t start_ms = clock_mono_ms();
+    const uint32_t limit_ms = timeout_ms(l->c);
+    uuid_format(&id, request_id);
+    for (uint64_t spent_ms = 0;;) {
+        buf_clear(doc);
+        l->rc = client_once(l->c, method, path, body, body.len > 0 ? request_id : NULL,
+                            limit_ms - (uint32_t)spent_ms, doc);
+        spent_ms = clock_mono_ms() - start_ms + RETRY_PAUSE_MS;
+        if (!client_again(l->rc, buf_blob(doc), false, (int64_t)spent_ms, limit_ms)) {
+            break;
+        }
+        clock_pause_ms(RETRY_PAUSE_MS);
+    }
+    mp_find_str(buf_blob(doc), "detail", l->detail, sizeof l->detail);
+}
+
+static void request_through_node(struct logout *l, const struct access_request *rq, struct buf *doc)
+{
+    struct errmsg em = ERRMSG_INIT;
+    struct access_answer a;
+    struct buf raw;
+    buf_init(&raw, RPC_FRAME_MAX);
+    l->rc = ask_node(l->c->data_dir, rq, timeout_ms(l->c), &raw, &a, &em);
+    text_copy(l->detail, sizeof l->detail, l->rc == 0 ? a.detail : blob_str(em.text));
+    if (l->rc == 0) {
+        l->rc = a.error == 0 ? 0 : err_from_wire(a.error);
+        buf_add(doc, a.doc.data, a.doc.len);
+    }
+    buf_fini(&raw);
+}
+
+static void identify_device(struct logout *l)
+{
+    char name[NAME_MAX_BYTES + 1];
+    struct buf doc;
+    buf_init(&doc, CLIENT_DOC_MAX);
+    if (l->host == NULL) {
+        request_over_https(l, "GET", "/v1/person", blob_of(NULL, 0), &doc);
+    } else {
+        uint8_t signature[PKI_SIG_BYTES];
+        struct access_request rq = {.verb = ACCESS_WHOAMI};
+        struct buf ask;
+        buf_init(&ask, ACCESS_ASK_MAX);
+        device_sign_whoami(&l->host->device, &l->host->node_id, &ask, signature, &rq);
+        request_through_node(l, &rq, &doc);
+        buf_fini(&ask);
+    }
+    if (l->rc == 0) {
+        mp_find_str(buf_blob(&doc), "login", l->login, sizeof l->login);
+        mp_find_str(buf_blob(&doc), "device", name, sizeof name);
+        mp_find_str(buf_blob(&doc), "device_id", l->device, sizeof l->device);
+        l->needs_code = mp_find_bool(buf_blob(&doc), "needs_code");
+        if (l->device[0] == '\0') { /* Version 0.1.0 does not report the id over HTTPS. */
+            (void)snprintf(l->device, sizeof l->device, "%s/%s", l->login, name);
+        }
+    }
+    buf_fini(&doc);
+}
+
+/* The node relays the same signed API request that a context sends over HTTPS. */
+static void revoke_through_node(struct logout *l, const char *path, struct buf *doc)
+{
+    const struct device *d = &l->host->device;
+    const struct blob body = blob_str("{\"reason\":\"" REASON "\"}");
+    uint8_t signature[PKI_SIG_BYTES];
+    struct person_said said = {.cluster_id = d->cluster_id,
+                               .request_id = uuid_new(),
+                               .time_ms = clock_wall_ms(),
+                               .http = blob_str("POST"),
+                               .target = blob_str(path)};
+    pki_sha256(body, said.body_hash);
+    person_sign(d->key, &said, signature);
+    const struct person_call call = {.device_key = blob_of(d->public_key, PKI_KEY_BYTES),
+                                     .signature = blob_of(signature, sizeof signature),
+                                     .request_id = said.request_id,
+                                     .time_ms = said.time_ms,
+                                     .http = said.http,
+                                     .target = said.target,
+                                     .body = body};
+    struct buf ask;
+    buf_init(&ask, ACCESS_ASK_MAX);
+    msg_encode(&person_call_desc, &call, &ask);
+    request_through_node(l, &(struct access_request){.verb = ACCESS_LOGOUT, .ask = buf_blob(&ask)},
+                         doc);
+    buf_fini(&ask);
+}
+
+static void revoke_device(struct logout *l)
+{
+    struct buf path, doc;
+    buf_init(&doc, CLIENT_DOC_MAX);
+    util_path(&path, "/v1/devices/", l->device, "/revoke");
+    if (l->host == NULL) {
+        struct util_body body;
+        util_body_begin(&body);
+        mp_doc_str(&body.w, &body.d, "reason", REASON);
+        request_over_https(l, "POST", buf_cstr(&path), util_body_end(&body), &doc);
+        util_body_fini(&body);
+    } else {
+        revoke_through_node(l, buf_cstr(&path), &doc);
+    }
+    buf_fini(&path);
+    buf_fini(&doc);
+}
+
+/* --- the dialogue --- */
+
+/* Only a terminal is asked, so that scripts need no --yes. Returns an exit code. */
+static int warn_of_lockout(const struct logout *l)
+{
+    struct cli *c = l->c;
+    cli_note(c,
+             "User %s has no password, passkey or SSO account. Logging in again needs a new invite "
+             "code from an administrator (`rap user code %s`).",
+             l->login, l->login);
+    const bool interactive = !c->no_input && isatty(fileno(c->in)) && isatty(fileno(c->err));
+    return interactive ? cli_confirm(c, "Log out?") : CLI_OK;
+}
+
+static void report_outcome(const struct logout *l)
+{
+    if (l->rc == 0) {
+        cli_note(l->c, "Logged out. The cluster revoked this device and closed its sessions.");
+        return;
+    }
+    if (l->rc == -ERR_REVOKED || l->rc == -ERR_NOT_LOGGED_IN) {
+        cli_note(l->c, "Logged out. The cluster no longer accepted this device.");
+        return;
+    }
+    const bool too_old = l->device[0] != '\0' &&
+                         (l->rc == -ERR_UNSUPPORTED || l->rc == -ERR_DENIED);
+    cli_note(l->c, "Warning: this device's key is deleted, but the cluster did not confirm the "
+                   "logout. Open sessions may continue.");
+    cli_note(l->c, "Cause: %s",
+             too_old                ? "the cluster or this host's node is not upgraded yet"
+             : l->detail[0] != '\0' ? l->detail
+                                    : err_text(l->rc));
+    if (l->device[0] != '\0') {
+        cli_note(l->c, "Ask an administrator to run `rap device revoke %s`.", l->device);
+    } else {
+        cli_note(l->c, "Ask an administrator to find the device with `rap device list` and to run "
+                       "`rap device revoke`.");
+    }
+}
+
+/* Returns an exit code, which is CLI_OK unless the user declines. */
+static int end_login(struct logout *l, const char *context, const struct uuid *cluster_id)
+{
+    if (l->rc == 0) {
+        identify_device(l);
+    }
+    const int answer = l->needs_code ? warn_of_lockout(l) : CLI_OK;
+    if (answer != CLI_OK) {
+        return answer;
+    }
+    keep_logged_out(l->c, context, cluster_id);
+    if (l->rc == 0) {
+        revoke_device(l);
+    }
+    return CLI_OK;
+}
+
+/* --- the commands --- */
+
+static int log_out_of_context(struct cli *c, const struct context *at)
+{
+    struct errmsg em = ERRMSG_INIT;
+    struct logout l = {.c = c};
+    struct pki_key *key = NULL;
+    /* remote_open() is not used, because it renews an SSO login and fails if that login has expired. */
+    l.rc = context_key(at, &key, &em);
+    (void)snprintf(l.detail, sizeof l.detail, "%s", em.text);
+    if (l.rc == 0) {
+        c->remote = xcalloc(1, sizeof *c->remote);
+        c->remote->at = *at;
+        c->remote->key = key;
+        pki_key_public(key, c->remote->public_key);
+    }
+    const int answer = end_login(&l, at->name, &at->cluster_id);
+    if (answer != CLI_OK) {
+        return answer;
+    }
+    const int rc = context_remove(at->name, &em);
+    if (rc != 0) {
+        return cli_fail(c, rc, "rap context list", "%s", em.text);
+    }
+    report_outcome(&l);
+    return CLI_OK;
+}
+
+static int log_out_of_host(struct cli *c, const struct use *u)
+{
+    struct errmsg em = ERRMSG_INIT;
+    struct logout l = {.c = c, .host = u};
+    const int answer = end_login(&l, CONTEXT_LOCAL, &u->cluster_id);
+    if (answer != CLI_OK) {
+        return answer;
+    }
+    const int rc = device_forget(&u->cluster_id, &em);
+    if (rc < 0) {
+        return cli_fail(c, rc, NULL, "%s", em.text);
+    }
+    report_outcome(&l);
+    return CLI_OK;
+}
+
+int cli_run_context_remove(struct cli *c)
+{
+    struct errmsg em = ERRMSG_INIT;
+    struct context at;
+    const int rc = context_find(c->operands[0], &at, &em);
+    return rc == 0 ? log_out_of_context(c, &at)
+                   : cli_fail(c, rc, "rap context list", "%s", em.text);
+}
+
+int cli_run_logout(struct cli *c)
+{
+    struct use u;
+    struct context at;
+    const char *chosen = remote_chosen(c);
+    const bool has_context = c->own_dir && (chosen == NULL || strcmp(chosen, CONTEXT_LOCAL) != 0) &&
+                             context_find(chosen, &at, NULL) == 0;
+    if (has_context && (chosen != NULL || !computer_host_is_node(c))) {
+        return log_out_of_context(c, &at);
+    }
+    int rc = use_hello(c, &u);
+    if (rc != CLI_OK) {
+        return rc;
+    }
+    if (u.device.key != NULL) {
+        rc = log_out_of_host(c, &u);
+        if (rc == CLI_OK && has_context) {
+            cli_note(c,
+                     "You are still logged in to context %s. To log out of it, run "
+                     "`rap logout --context %s`.",
+                     at.name, at.name);
+        }
+    } else if (has_context) {
+        rc = log_out_of_context(c, &at);
+    } else {
+        keep_logged_out(c, CONTEXT_LOCAL, &u.cluster_id);
+        cli_note(c, "You are not logged in.");
+    }
+    use_fini(&u);
+    return rc;
+}
