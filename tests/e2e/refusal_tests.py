@@ -41,6 +41,7 @@ def refuse_under_each_leader(c, upgraded, level):
         expect(leader.status()["level"] == level, f"schema level {level}", leader.status())
         details = last_refused_revocation(leader)
         expect(details["detail"] == (FROZEN if level == 29 else "node_is_authority"), "the audited detail", details)
+        expect(details.get("target") == (None if level == 29 else "node:a1"), "the refused command's object", details)
     for node in c.authorities():
         node.expect_running()
         expect(node.ok("audit", "verify")["ok"] is True, f"the audit log of {node.name} to verify")

@@ -88,6 +88,36 @@ static void test_level_30_stores_the_reason_and_the_request_path(void **state)
     assert_audited(w, "$.target", "/v1/nodes/seed/revoke");
 }
 
+static void test_unsigned_command_is_audited_with_its_objects(void **state)
+{
+    struct fsm_world *w = *state;
+    struct admin ops;
+    char id[UUID_TEXT_MAX], expected[UUID_TEXT_MAX + 8];
+    refuse(w, fsm_envelope(w, CMD_NODE_REVOKE));
+    assert_audited(w, "$.detail", "node_is_authority");
+    assert_audited(w, "$.target", "node:seed");
+
+    const struct device_revoke unknown = {.device_id = fsm_fake_id(22, 4711)};
+    assert_int_equal(fsm_do(w, CMD_DEVICE_REVOKE, &unknown), -ERR_NOT_FOUND);
+    (void)snprintf(expected, sizeof expected, "device:%s", fsm_id(&unknown.device_id, id));
+    assert_audited(w, "$.target", expected);
+
+    admin_make(w, 1, "ops", "cluster_admin", "", &ops);
+    const struct user_role role = {
+        .user_id = ops.user, .binding_id = fsm_fake_id(23, 4711), .role = blob_str("pilot")};
+    assert_int_not_equal(fsm_do(w, CMD_USER_ROLE, &role), 0);
+    assert_audited(w, "$.target", "user:ops role:pilot");
+    pki_key_free(ops.key);
+}
+
+static void test_unsigned_command_has_no_target_at_level_29(void **state)
+{
+    struct fsm_world *w = *state;
+    fsm_world_raise_to(w, LEVEL_29);
+    refuse(w, fsm_envelope(w, CMD_NODE_REVOKE));
+    assert_audited(w, "$.target", "");
+}
+
 static void test_path_with_an_invalid_signature_is_not_audited(void **state)
 {
     struct fsm_world *w = *state;
@@ -144,6 +174,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         FSM_TEST(test_level_29_stores_the_frozen_text),
         FSM_TEST_RAISED(test_level_30_stores_the_reason_and_the_request_path),
+        FSM_TEST_RAISED(test_unsigned_command_is_audited_with_its_objects),
+        FSM_TEST(test_unsigned_command_has_no_target_at_level_29),
         FSM_TEST_RAISED(test_path_with_an_invalid_signature_is_not_audited),
         FSM_TEST_RAISED(test_retry_gets_the_reason_and_the_general_text),
         FSM_TEST(test_retry_across_the_upgrade_gets_the_stored_text),

@@ -16,6 +16,7 @@
  * savepoints first, and once more with them when it turns out that one was needed. */
 #include "authority/state/fsm_entry.h"
 #include "authority/state/fsm_cut.h"
+#include "authority/state/refusal_target.h"
 #include "base/clock.h"
 
 #define DOCS_MAX ((size_t)256 << 20)
@@ -281,12 +282,6 @@ static bool refusal_is_audited(const struct fsm_ctx *x, int rc)
     return x->cmd->kind == CMD_JOIN_SUBMIT || cmd_kind_high_risk(x->cmd->kind) || rc == -ERR_DENIED;
 }
 
-static struct blob path_of(struct blob target)
-{
-    const uint8_t *query = memchr(target.data, '?', target.len);
-    return query == NULL ? target : blob_of(target.data, (size_t)(query - target.data));
-}
-
 static int audit_refusal(struct fsm_ctx *x, int rc, const struct fsm_command *c)
 {
     char fingerprint[HEX32];
@@ -295,10 +290,8 @@ static int audit_refusal(struct fsm_ctx *x, int rc, const struct fsm_command *c)
     fsm_json_text(&j, "command", cmd_kind_name(x->cmd->kind));
     fsm_json_text(&j, "error", err_slug(rc));
     fsm_json_text(&j, "detail", fsm_refusal_audit_detail(x));
-    if (x->v->level >= LEVEL_30 && x->target.len > 0) {
-        fsm_json_str(&j, "target", path_of(x->target));
-    }
     bool join = x->cmd->kind == CMD_JOIN_SUBMIT;
+    int rv = x->v->level >= LEVEL_30 && !join ? refusal_target_add(x, &c->body, &j) : 0;
     if (join) {
         const struct join_submit *b = &c->body.join_submit;
         fsm_json_str(&j, "node_name", b->node_name);
@@ -309,7 +302,9 @@ static int audit_refusal(struct fsm_ctx *x, int rc, const struct fsm_command *c)
         .event = join ? "join_denied" : "command_refused",
         .subject_type = join ? "join_request" : "command",
     };
-    int rv = fsm_audit_add(x, &a, fsm_json_end(&j));
+    if (rv == 0) {
+        rv = fsm_audit_add(x, &a, fsm_json_end(&j));
+    }
     fsm_json_fini(&j);
     return rv;
 }
