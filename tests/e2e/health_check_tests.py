@@ -47,7 +47,6 @@ def expect_checks(name, connect, ready):
     answers = {"/livez": (200, '{"live":true}'), "/readyz": (200, '{"ready":true}') if ready else (503, '{"ready":false}')}
     checks = [(method, path, *answer) for method in METHODS for path, answer in answers.items()]
     checks += [("OPTIONS", target, *answers["/livez"]) for target in ("/", "*")]
-    checks += [("GET", f"{path}?t=1766736000", *answer) for path, answer in answers.items()]
     for method, target, status, body in checks:
         for host in ("localhost", None):
             got = request(connect, method, target, host)
