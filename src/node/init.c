@@ -187,7 +187,7 @@ static void put_authority_set(struct birth *b, struct mp_writer *list)
 
 static struct blob mfa_policy_name(const struct cli_init *o)
 {
-    return blob_str(o->factors == NULL ? "privileged" : o->factors);
+    return blob_str(o->factors == NULL ? "optional" : o->factors);
 }
 
 /* Returns the number of commands that it wrote. A cluster without a stored policy does not require MFA. */

@@ -391,9 +391,7 @@ class Cluster:
     # --- growing ---
     def init(self, name="demo"):
         seed = self.add("a1")
-        # Most tests administer without a factor. Older releases do not know the option, and never require one.
-        policy = ("--factors", "optional") if "--factors" in run_rap(seed.rap, "help", "init").out else ()
-        seed.ok("init", "--cluster", name, "--listen", seed.address, "--name", "a1", *policy)
+        seed.ok("init", "--cluster", name, "--listen", seed.address, "--name", "a1")
         seed.start()
         return seed
 

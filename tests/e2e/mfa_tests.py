@@ -50,9 +50,9 @@ def test_a_new_cluster_requires_mfa_of_owners_and_then_of_all_administrators(env
     address = f"127.0.0.1:{port}"
     env.clusters.append(Cluster(env, os.path.join(env.folder, "new")))
     a1 = env.clusters[-1].add("a1")
-    a1.ok("init", "--cluster", "demo", "--listen", a1.address, "--name", "a1")
+    a1.ok("init", "--cluster", "demo", "--listen", a1.address, "--name", "a1", "--factors", "privileged")
     a1.start(args=("--api", address))
-    expect(a1.ok("cluster", "show")["factors"] == "privileged", "the policy of a new cluster")
+    expect(a1.ok("cluster", "show")["factors"] == "privileged", "the policy that `rap init` selected")
     olga = Typist(env, name="olga").log_in(a1, address, "olga", "--role", "owner")
     ben = Typist(env, name="ben").log_in(a1, address, "ben", "--role", "cluster_admin")
     refused = olga.rap("user", "create", "eve", "-o", "json")

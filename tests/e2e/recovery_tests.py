@@ -650,7 +650,7 @@ def test_cluster_that_never_ran_is_recovered_too(env):
     """Its state is of the first schema level: the entry that begins the epoch raises it."""
     c = env.new_cluster()
     seed = c.add("a1")
-    seed.ok("init", "--cluster", "demo", "--listen", seed.address, "--name", "a1", "--factors", "optional")
+    seed.ok("init", "--cluster", "demo", "--listen", seed.address, "--name", "a1")
     recover(seed, c.owner_dir())
     seed.start()
     status = seed.status()

@@ -151,7 +151,7 @@ def test_state_keeps_its_level_until_there_is_room_for_a_backup(env):
     a1 = c.add("a1")
     disk = FailingDisk(env, a1, restart=False)
     disk.fail("write ENOSPC state.before")
-    a1.ok("init", "--cluster", "demo", "--listen", a1.address, "--name", "a1", "--factors", "optional")
+    a1.ok("init", "--cluster", "demo", "--listen", a1.address, "--name", "a1")
     a1.start()
     wait_until(lambda: "state.before" in waits(a1), "it to say what it waits for")
     level = a1.status()["level"]

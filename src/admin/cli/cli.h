@@ -12,7 +12,7 @@
 struct cli_init {
     const char *data_dir, *cluster, *name, *listen, *advertise, *owner_dir,
         *passphrase;     /* NULL ok */
-    const char *factors; /* the MFA policy; NULL: privileged */
+    const char *factors; /* the MFA policy; NULL: optional */
 };
 struct cli_init_result {
     struct uuid cluster_id, node_id;

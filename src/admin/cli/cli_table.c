@@ -36,7 +36,7 @@ static const struct cli_cmd own[] = {
      CLI_OFFLINE, cli_run_init,
      {{"cluster", "NAME", "name of the cluster", true, false}, LISTEN, ADVERTISE,
       {"api", "IP:PORT", "let people log in and administer over HTTPS there", false, false},
-      {"factors", "optional|privileged|required", "which administrators need an MFA factor (default privileged)", false, false},
+      {"factors", "optional|privileged|required", "which administrators need an MFA factor (default optional)", false, false},
       NAME, OWNER_DIR, PASSPHRASE, NO_SERVICE}},
     {"agent", "run", "", "run the node in the foreground; logs on stderr",
      "Ready when `rap status --check` exits 0. SIGTERM ends it cleanly, SIGHUP makes it read its configuration "
