@@ -933,8 +933,7 @@ components:
     person: {type: object, properties: {login: {type: [string, 'null']}, device: {type: [string, 'null']},
       roles: {type: [array, 'null'], items: {type: string}, description: "one in an organization is ROLE@ORGANIZATION"},
       local_admin: {type: [string, 'null'], description: "as the cluster says"}, device_id: {type: [string, 'null']},
-      needs_code: {type: [boolean, 'null']},
-      can: {type: [array, 'null'], items: {type: string}, description: "methods"},
+      needs_code: {type: [boolean, 'null']}, can: {type: [array, 'null'], items: {type: string}, description: "methods"},
       resources: {type: [array, 'null'], items: {type: object}, description: "what they may use"},
       page: {type: [string, 'null'], description: "where browsers find the page of the node that answers; absent when
       it has none"}, pages: {type: [string, 'null'], description: "by a web ingress: below which name it has internal
