@@ -114,7 +114,8 @@ int fsm_organization_set(struct fsm_ctx *x, const struct organization_set *b)
     return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_ORGANIZATION " WHERE o.id = ?", id);
 }
 
-COMMAND(organization_delete, IN_CLUSTER, NARROWS,
+/* It also deletes the factors that are limited to the organization, which may be a user's only ones. */
+COMMAND(organization_delete, IN_CLUSTER, IRREVERSIBLE,
         .asked = {ASKED(organization_delete, organization, delete, AT_TEXT(organization_id))});
 
 int fsm_organization_delete(struct fsm_ctx *x, const struct organization_delete *b)
