@@ -287,6 +287,22 @@ static void test_a_client_node_is_disabled_from_expiry_until_the_next_login(void
     pki_key_free(ana.key);
 }
 
+static void test_a_login_does_not_enable_a_node_that_was_disabled_after_expiry(void **state)
+{
+    struct fsm_world *w = *state;
+    struct admin ana;
+    admin_make(w, 1, "ana", "", "", &ana);
+    log_in_again(w, &ana, 1, FSM_HOUR);
+    const struct uuid laptop = make_computer(w, &ana, 2, "ana-laptop");
+    expire_after(w, FSM_HOUR);
+    fsm_must(w, fsm_do(w, CMD_MEMBERSHIP_SET,
+                       &(struct membership_set){.node_id = laptop, .disabled = true}));
+    log_in_again(w, &ana, 2, FSM_HOUR);
+    (void)admit(w, &ana, 9, laptop); /* The state below shows whether it had an effect. */
+    assert_int_equal(fsm_count(w, DISABLED), 1);
+    pki_key_free(ana.key);
+}
+
 static void test_a_client_node_does_not_inherit_the_intents_of_a_host(void **state)
 {
     static const char on_client[] = "SELECT count(*) FROM cluster_route_intents i JOIN nodes n ON"
@@ -324,6 +340,7 @@ int main(void)
         FSM_TEST_RAISED(test_it_has_no_sessions_to_tell_of),
         FSM_TEST_RAISED(test_computers_of_before_leave_nothing),
         FSM_TEST_RAISED(test_a_client_node_is_disabled_from_expiry_until_the_next_login),
+        FSM_TEST_RAISED(test_a_login_does_not_enable_a_node_that_was_disabled_after_expiry),
         FSM_TEST_RAISED(test_a_client_node_does_not_inherit_the_intents_of_a_host),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

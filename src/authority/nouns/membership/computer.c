@@ -192,6 +192,20 @@ int fsm_computers_suspend(struct fsm_ctx *x, const char *device_id)
     return rc;
 }
 
+int fsm_computer_is_suspended(struct fsm_ctx *x, const char *node_id, bool *ret)
+{
+    const int rc = fsm_exists(fsm_select(
+        x->db,
+        "SELECT 1 FROM cluster_memberships WHERE node_id = ? AND membership_status = 'disabled'"
+        " AND disabled_reason IN ('" WITH_PERSON "', '" LOGIN_EXPIRED "')",
+        node_id));
+    if (rc < 0) {
+        return rc;
+    }
+    *ret = rc == 1;
+    return 0;
+}
+
 int fsm_computers_disable(struct fsm_ctx *x, const char *user_id, bool disabled)
 {
     struct node_ids all = {0};

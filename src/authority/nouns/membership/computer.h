@@ -20,5 +20,7 @@ int fsm_node_get_host(struct fsm_ctx *x, const struct uuid *id, struct fsm_node 
 /* Disables the client node of a device whose login has expired. A renewal or a new login enables it again. If too many
  * members are disabled, the node is revoked instead. */
 int fsm_computers_suspend(struct fsm_ctx *x, const char *device_id);
+/* Whether the node is disabled only until its user logs in or is enabled again. */
+int fsm_computer_is_suspended(struct fsm_ctx *x, const char *node_id, bool *ret);
 
 #endif

@@ -3,6 +3,7 @@
 #include "authority/state/command.h"
 #include "authority/nouns/trust/certificate.h"
 #include "authority/nouns/access/lease.h"
+#include "authority/nouns/membership/computer.h"
 #include "authority/nouns/membership/membership.h"
 #include "authority/nouns/network/mesh_log.h"
 #include "authority/nouns/membership/node.h"
@@ -259,7 +260,15 @@ int fsm_membership_set(struct fsm_ctx *x, const struct membership_set *b)
         return fsm_refuse(x, -ERR_REVOKED, WHY(node_revoked, n.name),
                           "node %s is revoked: it can only join anew", n.name);
     }
-    if (b->disabled == disabled) {
+    /* An administrator's disable replaces a suspension, which the next login would otherwise lift. */
+    bool suspended = false;
+    if (b->disabled && x->v->level >= LEVEL_30) {
+        rc = fsm_computer_is_suspended(x, n.id, &suspended);
+        if (rc != 0) {
+            return rc;
+        }
+    }
+    if (b->disabled == disabled && !suspended) {
         return fsm_refuse(x, -ERR_DECIDED,
                           WHY(node_membership_unchanged, n.name, disabled ? "disabled" : "active"),
                           "the membership of %s is %s already", n.name,
@@ -271,7 +280,7 @@ int fsm_membership_set(struct fsm_ctx *x, const struct membership_set *b)
                           n.name);
     }
     if (b->disabled) {
-        rc = room_for_disabled(x);
+        rc = suspended ? 0 : room_for_disabled(x);
         rc = rc != 0 ? rc : fsm_split_holds(x, &n, b->force);
     }
     rc = rc != 0 ? rc : fsm_membership_write(x, &n, b->disabled, b->reason);
