@@ -271,7 +271,8 @@ def test_the_end_of_one_timed_grant_keeps_the_shell_of_another(env):
     c.a1.ok("grant", "create", "--user", "ana", "--resource", "w*", "--login", "dev", "--for", "15s")
     shells = {login: ana.start("ssh", f"{login}@web1", "id -un; cat") for login in ("dev", "ops")}
     for login, shell in shells.items():
-        expect(shell.stdout.readline().decode() == f"{login}\n", "a shell as", login)
+        line = shell.stdout.readline().decode()
+        expect(line == f"{login}\n", f"a shell as {login}", line or shell.stderr.read(), host.log()[-1000:])
     c.a1.stop()
     expect(shells["dev"].wait(30) != OK, "the shell as dev ends with its grant")
     shells["ops"].stdin.write(b"still open\n")
