@@ -2,6 +2,7 @@
 
 import glob
 import os
+import subprocess
 
 from harness import linters, tiers
 
@@ -11,11 +12,20 @@ TORTURE = {"kill_torture": [], "transfer_torture": [], "mirror_torture": [], "en
            "crowd": ["--seconds", 600]}
 
 
+def new_seeds(count):
+    """A range of simulator seeds that follows from the commit, so that each commit tries new ones."""
+    if "RAP_SIM_SEEDS" in os.environ:
+        return os.environ["RAP_SIM_SEEDS"]
+    commit = subprocess.run(["tools/source_commit"], capture_output=True, text=True, check=False).stdout
+    first = int(commit[:7] or "0", 16) + 1
+    return f"{first}-{first + count - 1}"
+
+
 def simulators(session):
     if session.build("Build of the simulators", "release", "build", ["sim", "sim_mesh", "sim_stolen"]):
-        tiers.simulate(session, SIMULATOR_SEEDS)
+        tiers.simulate(session, new_seeds(SIMULATOR_SEEDS))
         for name, program, count in (("Overlay", "mesh/sim_mesh", 200), ("Compromised authority", "stolen/sim_stolen", 20)):
-            seeds = tiers.seeds(count)
+            seeds = new_seeds(count)
             session.check(f"{name} simulator, seeds {seeds}", [f"build/tests/sim/{program}", "--seeds", seeds])
 
 

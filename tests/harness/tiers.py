@@ -1,13 +1,10 @@
 """What `./dev test`, `./dev test --full` and `./dev test unit` run. tests/README.md describes the tiers."""
 
-import os
-import subprocess
-
 from harness import ctest, linters
 from harness.session import CORES, UsageError
 
 E2E_TARGETS = ["e2e_programs"]
-SIMULATOR_SEEDS = 200
+SIMULATOR_SEEDS = "1-200"  # fixed, so that a commit fails only for a fault that it introduces
 # These are no C code, or run at a larger size in the full tier, so the release build does not repeat them.
 NOT_IN_RELEASE_BUILD = ["-E", "^sim_", "-LE", "^tools$"]
 # The search for planted bugs takes minutes under the sanitizers, so the full tier does it with the release build.
@@ -33,18 +30,8 @@ def smoke(session):
     session.suite("End-to-end smoke tests", ["tests/e2e/run", "--tier", "smoke", "--jobs", min(3 * CORES, 8)])
 
 
-def seeds(count):
-    """A range of simulator seeds that follows from the commit, so that each commit tries new ones."""
-    if "RAP_SIM_SEEDS" in os.environ:
-        return os.environ["RAP_SIM_SEEDS"]
-    commit = subprocess.run(["tools/source_commit"], capture_output=True, text=True, check=False).stdout
-    first = int(commit[:7] or "0", 16) + 1
-    return f"{first}-{first + count - 1}"
-
-
-def simulate(session, count, idle=False):
-    chosen = seeds(count)
-    session.check(f"Simulator, seeds {chosen}", ["build/tests/sim/sim", "--seeds", chosen, "--seconds", 300], idle=idle)
+def simulate(session, seeds, idle=False):
+    session.check(f"Simulator, seeds {seeds}", ["build/tests/sim/sim", "--seeds", seeds, "--seconds", 300], idle=idle)
 
 
 def cpu_bound_stages(session):
