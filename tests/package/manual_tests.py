@@ -171,7 +171,7 @@ class Reader:
             if "leave it running" in block.lead:
                 running.append(Terminal(self.hosts[block.hosts()[0]], block.commands))
                 running[-1].wait_started()
-            elif running:  # the command that was left running may not be ready yet
+            elif running or "can take a second" in block.lead:  # a command that was left running may not be ready yet
                 output += wait_until(lambda b=block: self.run_block(*b.hosts(), b), f"output from {block.commands.strip()}", 30)
             else:
                 output += "".join(self.run_block(name, block) for name in block.hosts())
