@@ -270,7 +270,8 @@ static void put_response(struct buf *out, const char *name, bool many)
     char key[80];
     (void)snprintf(key, sizeof key, "%s%s:", name, many ? "_page" : "");
     begin(&l, 4, key);
-    add(&l, " {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},");
+    add(&l,
+        " {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},");
     add(&l, " Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}},");
     add(&l, " content: {application/json: {schema:");
     if (many) {
@@ -318,7 +319,7 @@ static void put_components(struct buf *out)
     const char *lead = " x-status: {";
     buf_add_str(out, "  schemas:\n");
     begin(&l, 4, "code:");
-    add(&l, " {type: string, description: stable; x-status has the HTTP status of each,");
+    add(&l, " {type: string, description: A stable error code; x-status has its HTTP status,");
 #define CODE_(NAME, num, slug, text, retry, http, exit) \
     addf(&l, "%s%s: %d", lead, slug, http);              \
     lead = ", ";
@@ -354,12 +355,12 @@ static void put_operation(struct buf *out, const struct method *m)
     put_parameters(&l, m);
     put_body(&l, m);
     if (m->kind == METHOD_TEXT) {
-        add(&l, " responses: {'200': {description: done, content: {text/plain: {schema: {type: "
+        add(&l, " responses: {'200': {description: Success, content: {text/plain: {schema: {type: "
                 "string}}}}}}\n");
         return;
     }
     if (m->kind == METHOD_SOCKET) {
-        addf(&l, " responses: {'%d': {description: a WebSocket},", m->status);
+        addf(&l, " responses: {'%d': {description: A WebSocket},", m->status);
         add(&l, " default: {$ref: '#/components/responses/problem'}}}\n");
         return;
     }

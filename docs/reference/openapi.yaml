@@ -29,34 +29,34 @@ components:
   parameters:
     id:
       {name: id, in: path, required: true, schema: {type: string},
-       description: "an id, 4 characters or more that only one id begins or ends with, or a name, in any case; of a node also the
-         full name of its host"}
+       description: "An id, a unique prefix or suffix of an id (at least 4 characters), or a name in any letter case.
+         A node also matches the full name of its host"}
     dst:
       {name: dst, in: path, required: true, schema: {type: string},
-       description: "a node's id, or the beginning of one (4 characters or more) that this node has heard of; on an authority also
-         its name; pool:NAME or resource:NAME"}
+       description: "A node id, a prefix (at least 4 characters) of an id that this node knows, pool:NAME or
+         resource:NAME. An authority also accepts a node name"}
     limit: {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 500, default: 100}}
-    cursor: {name: cursor, in: query, schema: {type: string}, description: next_cursor of the page before}
+    cursor: {name: cursor, in: query, schema: {type: string}, description: The next_cursor of the previous page}
     stale: {name: stale, in: query, schema: {type: boolean, default: false}}
     dry_run:
       {name: dry_run, in: query, schema: {type: boolean, default: false},
-       description: "decided as it would be now, refusals included, and nothing changes"}
+       description: "Evaluate the request, including any refusal, without changing anything"}
     timeout:
       {name: timeout, in: query, schema: {type: string, default: 30s, examples: [500ms, 30s]},
-       description: "how long the server may take, at most 120s"}
+       description: "The deadline of the request, at most 120s"}
     idempotency_key:
       {name: Idempotency-Key, in: header, schema: {type: string, format: uuid},
-       description: "the same key gets the same answer; another request under it is 422"}
+       description: "A repeated key gets the same response. A different request with the same key gets status 422"}
   headers:
-    Rap-Index: {description: index of the log the answer reflects; with reads, schema: {type: integer}}
-    Rap-Last-Contact-Ms: {description: milliseconds since the leader was heard; with reads, schema: {type: integer}}
+    Rap-Index: {description: The log index that a read reflects, schema: {type: integer}}
+    Rap-Last-Contact-Ms: {description: Milliseconds since the last contact with the leader (reads only), schema: {type: integer}}
   responses:
     problem:
-      description: refused or failed
+      description: The request was refused or failed
       headers:
-        Retry-After: {description: seconds; with 503, schema: {type: integer}}
-        Allow: {description: with 405, schema: {type: string}}
-        Rap-Request-Id: {description: the Idempotency-Key in force, schema: {type: string, format: uuid}}
+        Retry-After: {description: The seconds to wait after status 503, schema: {type: integer}}
+        Allow: {description: The allowed methods after status 405, schema: {type: string}}
+        Rap-Request-Id: {description: The Idempotency-Key that the server used, schema: {type: string, format: uuid}}
       content:
         application/problem+json:
           schema:
@@ -79,479 +79,479 @@ components:
                 items: {type: object, properties: {pointer: {type: string}, code: {type: string}, detail: {type: string}}}
               epoch: {type: integer}
               term: {type: integer}
-              seen: {type: integer, description: authorities in contact}
-              needed: {type: integer, description: a majority}
-              outcome: {type: string, enum: [none, unknown], description: "none: nothing was proposed"}
+              seen: {type: integer, description: The number of authorities in contact}
+              needed: {type: integer, description: The size of a quorum}
+              outcome: {type: string, enum: [none, unknown], description: "none means that no change was proposed"}
     # From here on written by tools/openapi from the rows of src/wire/nouns/
-    live: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    live: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/live'}}}}
-    ready: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    ready: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/ready'}}}}
-    status: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    status: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/status'}}}}
-    config: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    config: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/config'}}}}
-    verified_config: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    verified_config: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/verified_config'}}}}
-    fabric_page: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    fabric_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {type: object, required: [items, next_cursor],
       properties: {items: {type: array, items: {$ref: '#/components/schemas/fabric'}},
       next_cursor: {type: [string, 'null']}}}}}}
-    cluster: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    cluster: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/cluster'}}}}
-    leftover_page: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    leftover_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {type: object, required: [items, next_cursor],
       properties: {items: {type: array, items: {$ref: '#/components/schemas/leftover'}},
       next_cursor: {type: [string, 'null']}}}}}}
-    local_admin: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    local_admin: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/local_admin'}}}}
-    capability: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    capability: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/capability'}}}}
-    group_page: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    group_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {type: object, required: [items, next_cursor],
       properties: {items: {type: array, items: {$ref: '#/components/schemas/group'}},
       next_cursor: {type: [string, 'null']}}}}}}
-    group: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    group: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/group'}}}}
-    organization_page: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    organization_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {type: object, required: [items, next_cursor],
       properties: {items: {type: array, items: {$ref: '#/components/schemas/organization'}},
       next_cursor: {type: [string, 'null']}}}}}}
-    organization: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    organization: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/organization'}}}}
-    panel: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    panel: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/panel'}}}}
-    membership_page: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    membership_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {type: object, required: [items, next_cursor],
       properties: {items: {type: array, items: {$ref: '#/components/schemas/membership'}},
       next_cursor: {type: [string, 'null']}}}}}}
-    alert_page: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    alert_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {type: object, required: [items, next_cursor],
       properties: {items: {type: array, items: {$ref: '#/components/schemas/alert'}},
       next_cursor: {type: [string, 'null']}}}}}}
-    alert: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    alert: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/alert'}}}}
-    audit_page: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    audit_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {type: object, required: [items, next_cursor],
       properties: {items: {type: array, items: {$ref: '#/components/schemas/audit'}},
       next_cursor: {type: [string, 'null']}}}}}}
-    verified_audit: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    verified_audit: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/verified_audit'}}}}
-    segment: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    segment: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/segment'}}}}
-    token_page: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    token_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {type: object, required: [items, next_cursor],
       properties: {items: {type: array, items: {$ref: '#/components/schemas/token'}},
       next_cursor: {type: [string, 'null']}}}}}}
-    token: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    token: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/token'}}}}
-    request_page: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    request_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {type: object, required: [items, next_cursor],
       properties: {items: {type: array, items: {$ref: '#/components/schemas/request'}},
       next_cursor: {type: [string, 'null']}}}}}}
-    request: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    request: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/request'}}}}
-    node_page: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    node_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {type: object, required: [items, next_cursor],
       properties: {items: {type: array, items: {$ref: '#/components/schemas/node'}},
       next_cursor: {type: [string, 'null']}}}}}}
-    node_count_page: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    node_count_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {type: object, required: [items, next_cursor],
       properties: {items: {type: array, items: {$ref: '#/components/schemas/node_count'}},
       next_cursor: {type: [string, 'null']}}}}}}
-    node: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    node: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/node'}}}}
-    service_page: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    service_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {type: object, required: [items, next_cursor],
       properties: {items: {type: array, items: {$ref: '#/components/schemas/service'}},
       next_cursor: {type: [string, 'null']}}}}}}
-    ping: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    ping: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/ping'}}}}
-    membership: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    membership: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/membership'}}}}
-    node_mesh: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    node_mesh: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/node_mesh'}}}}
-    heartbeat_page: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    heartbeat_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {type: object, required: [items, next_cursor],
       properties: {items: {type: array, items: {$ref: '#/components/schemas/heartbeat'}},
       next_cursor: {type: [string, 'null']}}}}}}
-    requirement: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    requirement: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/requirement'}}}}
-    role_kind_page: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    role_kind_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {type: object, required: [items, next_cursor],
       properties: {items: {type: array, items: {$ref: '#/components/schemas/role_kind'}},
       next_cursor: {type: [string, 'null']}}}}}}
-    role_page: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    role_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {type: object, required: [items, next_cursor],
       properties: {items: {type: array, items: {$ref: '#/components/schemas/role'}},
       next_cursor: {type: [string, 'null']}}}}}}
-    role: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    role: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/role'}}}}
-    authority_page: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    authority_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {type: object, required: [items, next_cursor],
       properties: {items: {type: array, items: {$ref: '#/components/schemas/authority'}},
       next_cursor: {type: [string, 'null']}}}}}}
-    prepared: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    prepared: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/prepared'}}}}
-    authority: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    authority: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/authority'}}}}
-    leadership: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    leadership: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/leadership'}}}}
-    trust: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    trust: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/trust'}}}}
-    backup: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    backup: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/backup'}}}}
-    piece: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    piece: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/piece'}}}}
-    term_page: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    term_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {type: object, required: [items, next_cursor],
       properties: {items: {type: array, items: {$ref: '#/components/schemas/term'}},
       next_cursor: {type: [string, 'null']}}}}}}
-    fault_page: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    fault_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {type: object, required: [items, next_cursor],
       properties: {items: {type: array, items: {$ref: '#/components/schemas/fault'}},
       next_cursor: {type: [string, 'null']}}}}}}
-    permit: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    permit: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/permit'}}}}
-    fault: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    fault: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/fault'}}}}
-    cleared: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    cleared: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/cleared'}}}}
-    partition_page: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    partition_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {type: object, required: [items, next_cursor],
       properties: {items: {type: array, items: {$ref: '#/components/schemas/partition'}},
       next_cursor: {type: [string, 'null']}}}}}}
-    partition: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    partition: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/partition'}}}}
-    plan: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    plan: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/plan'}}}}
-    report_page: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    report_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {type: object, required: [items, next_cursor],
       properties: {items: {type: array, items: {$ref: '#/components/schemas/report'}},
       next_cursor: {type: [string, 'null']}}}}}}
-    divergence_page: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    divergence_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {type: object, required: [items, next_cursor],
       properties: {items: {type: array, items: {$ref: '#/components/schemas/divergence'}},
       next_cursor: {type: [string, 'null']}}}}}}
-    split_page: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    split_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {type: object, required: [items, next_cursor],
       properties: {items: {type: array, items: {$ref: '#/components/schemas/split'}},
       next_cursor: {type: [string, 'null']}}}}}}
-    split: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    split: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/split'}}}}
-    split_report: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    split_report: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/split_report'}}}}
-    mirror: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    mirror: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/mirror'}}}}
-    comparison: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    comparison: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/comparison'}}}}
-    mesh: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    mesh: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/mesh'}}}}
-    link_page: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    link_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {type: object, required: [items, next_cursor],
       properties: {items: {type: array, items: {$ref: '#/components/schemas/link'}},
       next_cursor: {type: [string, 'null']}}}}}}
-    way_page: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    way_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {type: object, required: [items, next_cursor],
       properties: {items: {type: array, items: {$ref: '#/components/schemas/way'}},
       next_cursor: {type: [string, 'null']}}}}}}
-    intent_page: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    intent_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {type: object, required: [items, next_cursor],
       properties: {items: {type: array, items: {$ref: '#/components/schemas/intent'}},
       next_cursor: {type: [string, 'null']}}}}}}
-    intent: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    intent: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/intent'}}}}
-    qos_page: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    qos_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {type: object, required: [items, next_cursor],
       properties: {items: {type: array, items: {$ref: '#/components/schemas/qos'}},
       next_cursor: {type: [string, 'null']}}}}}}
-    qos: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    qos: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/qos'}}}}
-    pool_page: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    pool_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {type: object, required: [items, next_cursor],
       properties: {items: {type: array, items: {$ref: '#/components/schemas/pool'}},
       next_cursor: {type: [string, 'null']}}}}}}
-    pool: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    pool: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/pool'}}}}
-    route_page: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    route_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {type: object, required: [items, next_cursor],
       properties: {items: {type: array, items: {$ref: '#/components/schemas/route'}},
       next_cursor: {type: [string, 'null']}}}}}}
-    route_id: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    route_id: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/route_id'}}}}
-    route: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    route: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/route'}}}}
-    resource_page: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    resource_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {type: object, required: [items, next_cursor],
       properties: {items: {type: array, items: {$ref: '#/components/schemas/resource'}},
       next_cursor: {type: [string, 'null']}}}}}}
-    resource: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    resource: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/resource'}}}}
-    user_page: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    user_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {type: object, required: [items, next_cursor],
       properties: {items: {type: array, items: {$ref: '#/components/schemas/user'}},
       next_cursor: {type: [string, 'null']}}}}}}
-    user: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    user: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/user'}}}}
-    team_page: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    team_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {type: object, required: [items, next_cursor],
       properties: {items: {type: array, items: {$ref: '#/components/schemas/team'}},
       next_cursor: {type: [string, 'null']}}}}}}
-    team: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    team: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/team'}}}}
-    idp_page: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    idp_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {type: object, required: [items, next_cursor],
       properties: {items: {type: array, items: {$ref: '#/components/schemas/idp'}},
       next_cursor: {type: [string, 'null']}}}}}}
-    idp: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    idp: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/idp'}}}}
-    idp_key_page: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    idp_key_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {type: object, required: [items, next_cursor],
       properties: {items: {type: array, items: {$ref: '#/components/schemas/idp_key'}},
       next_cursor: {type: [string, 'null']}}}}}}
-    person: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    person: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/person'}}}}
-    login: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    login: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/login'}}}}
-    device: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    device: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/device'}}}}
-    providers: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    providers: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/providers'}}}}
-    id_token: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    id_token: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/id_token'}}}}
-    device_page: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    device_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {type: object, required: [items, next_cursor],
       properties: {items: {type: array, items: {$ref: '#/components/schemas/device'}},
       next_cursor: {type: [string, 'null']}}}}}}
-    computer: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    computer: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/computer'}}}}
-    factor_page: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    factor_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {type: object, required: [items, next_cursor],
       properties: {items: {type: array, items: {$ref: '#/components/schemas/factor'}},
       next_cursor: {type: [string, 'null']}}}}}}
-    factor: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    factor: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/factor'}}}}
-    codes: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    codes: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/codes'}}}}
-    grant_page: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    grant_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {type: object, required: [items, next_cursor],
       properties: {items: {type: array, items: {$ref: '#/components/schemas/grant'}},
       next_cursor: {type: [string, 'null']}}}}}}
-    grant: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    grant: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/grant'}}}}
-    who_page: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    who_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {type: object, required: [items, next_cursor],
       properties: {items: {type: array, items: {$ref: '#/components/schemas/who'}},
       next_cursor: {type: [string, 'null']}}}}}}
-    lease_page: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    lease_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {type: object, required: [items, next_cursor],
       properties: {items: {type: array, items: {$ref: '#/components/schemas/lease'}},
       next_cursor: {type: [string, 'null']}}}}}}
-    lease: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    lease: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/lease'}}}}
-    session_page: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    session_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {type: object, required: [items, next_cursor],
       properties: {items: {type: array, items: {$ref: '#/components/schemas/session'}},
       next_cursor: {type: [string, 'null']}}}}}}
-    session: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    session: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/session'}}}}
-    recording: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    recording: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/recording'}}}}
-    workload_page: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    workload_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {type: object, required: [items, next_cursor],
       properties: {items: {type: array, items: {$ref: '#/components/schemas/workload'}},
       next_cursor: {type: [string, 'null']}}}}}}
-    workload: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    workload: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/workload'}}}}
-    workload_log: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    workload_log: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/workload_log'}}}}
-    workspace: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    workspace: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/workspace'}}}}
-    workspace_control: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    workspace_control: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/workspace_control'}}}}
-    workspace_mailbox: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    workspace_mailbox: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/workspace_mailbox'}}}}
-    workspace_consumers: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    workspace_consumers: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/workspace_consumers'}}}}
-    workspace_preflight: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    workspace_preflight: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/workspace_preflight'}}}}
-    workspace_receipt: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    workspace_receipt: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/workspace_receipt'}}}}
-    workspace_forgotten: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    workspace_forgotten: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/workspace_forgotten'}}}}
-    workspace_gate_page: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    workspace_gate_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {type: object, required: [items, next_cursor],
       properties: {items: {type: array, items: {$ref: '#/components/schemas/workspace_gate'}},
       next_cursor: {type: [string, 'null']}}}}}}
-    workspace_gate: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    workspace_gate: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/workspace_gate'}}}}
-    workspace_check: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    workspace_check: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/workspace_check'}}}}
-    workspace_report: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    workspace_report: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/workspace_report'}}}}
-    vpn_page: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    vpn_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {type: object, required: [items, next_cursor],
       properties: {items: {type: array, items: {$ref: '#/components/schemas/vpn'}},
       next_cursor: {type: [string, 'null']}}}}}}
-    vpn: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    vpn: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/vpn'}}}}
-    vpn_route: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    vpn_route: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/vpn_route'}}}}
-    release_page: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    release_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {type: object, required: [items, next_cursor],
       properties: {items: {type: array, items: {$ref: '#/components/schemas/release'}},
       next_cursor: {type: [string, 'null']}}}}}}
-    release: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    release: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/release'}}}}
-    release_piece: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    release_piece: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/release_piece'}}}}
-    release_keys_page: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    release_keys_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {type: object, required: [items, next_cursor],
       properties: {items: {type: array, items: {$ref: '#/components/schemas/release_keys'}},
       next_cursor: {type: [string, 'null']}}}}}}
-    release_keys: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    release_keys: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/release_keys'}}}}
-    rollout_page: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    rollout_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {type: object, required: [items, next_cursor],
       properties: {items: {type: array, items: {$ref: '#/components/schemas/rollout'}},
       next_cursor: {type: [string, 'null']}}}}}}
-    rollout: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    rollout: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/rollout'}}}}
-    rollout_pin: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    rollout_pin: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/rollout_pin'}}}}
-    leak_page: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    leak_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {type: object, required: [items, next_cursor],
       properties: {items: {type: array, items: {$ref: '#/components/schemas/leak'}},
       next_cursor: {type: [string, 'null']}}}}}}
-    config_copies: {description: done, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+    config_copies: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/config_copies'}}}}
   schemas:
-    code: {type: string, description: stable; x-status has the HTTP status of each, x-status: {invalid: 400,
+    code: {type: string, description: A stable error code; x-status has its HTTP status, x-status: {invalid: 400,
       malformed: 400, too_large: 413, not_found: 404, denied: 403, conflict: 409, exists: 409, ambiguous: 409, io: 500,
       corrupt: 500, schema: 500, busy: 503, timeout: 504, canceled: 503, closed: 503, unreachable: 503, no_quorum: 503,
       not_leader: 503, outcome_unknown: 503, fenced: 409, crypto: 500, bad_signature: 400, bad_certificate: 400,
@@ -584,24 +584,28 @@ components:
       config_expires_at: {type: [string, 'null'], format: date-time},
       certificate_expires_at: {type: [string, 'null'], format: date-time},
       next_expiry_at: {type: [string, 'null'], format: date-time},
-      epoch_began_at: {type: [string, 'null'], format: date-time}, seen: {type: [integer, 'null'], description: "voters
-      in contact with the leader, itself included; null: not known here yet"}, level_known: {type: [integer, 'null'],
-      description: "highest level that this binary knows"}, state_known: {type: [boolean, 'null'], description: "false
-      on an authority that has seen no majority since its start: it does not know yet what of its log counts, answers
-      no reads, and leaves out forgery_reports, level and state_digest"}, forgery_reports: {type: [integer, 'null'],
-      description: "forgeries that nodes reported in the last 24 hours"}, level: {type: [integer, 'null'],
-      description: "schema level of the replicated state"}, form_waits: {type: [string, 'null'], description: "why
-      what this host keeps has the form of the version before; absent: it has not"},
-      identity_used_at: {type: [string, 'null'], format: date-time, description: "from where another host uses the
-      identity of this node"}, clock_ahead_ms: {type: [integer, 'null'], description: "how far this clock is ahead of
-      the one of the authority"}, advertise: {type: [string, 'null'], description: "what others are told to dial"},
-      configs_kept: {type: [integer, 'null'], description: "configurations of others, for the time without an
-      authority"}, configs_kept_version: {type: [integer, 'null'], description: "what was decided up to there is in
-      them"}, epoch_began_by: {type: [string, 'null'], description: "recover, promote or restore; absent in epoch 1"},
-      epoch_rival: {type: [boolean, 'null'], description: "somebody else began this epoch with another statement"},
-      faults_allowed: {type: [boolean, 'null']}, faults: {type: [array, 'null'], items: {type: object}, description: "injected
-      ones that are on here"}, faults_in_cluster: {type: [integer, 'null'], description: "known to an authority"},
-      fenced_by_epoch: {type: [integer, 'null'], description: "only on a fenced authority"}}}
+      epoch_began_at: {type: [string, 'null'], format: date-time}, seen: {type: [integer, 'null'], description: "The
+      number of voters in contact with the leader, including the leader; null if not yet known here"},
+      level_known: {type: [integer, 'null'], description: "The highest schema level that this binary supports"},
+      state_known: {type: [boolean, 'null'], description: "false on an authority that has had no quorum since it
+      started. Such an authority does not know which log entries are committed, answers no reads, and omits
+      forgery_reports, level and state_digest"}, forgery_reports: {type: [integer, 'null'], description: "The number
+      of forgeries that nodes reported in the last 24 hours"}, level: {type: [integer, 'null'], description: "The
+      schema level of the replicated state"}, form_waits: {type: [string, 'null'], description: "The reason that this
+      host's data still has the storage format of the previous version; absent if it does not"},
+      identity_used_at: {type: [string, 'null'], format: date-time, description: "The address from which another host
+      uses the identity of this node"}, clock_ahead_ms: {type: [integer, 'null'], description: "How far this host's
+      clock is ahead of the authority's"}, advertise: {type: [string, 'null'], description: "The address at which
+      other nodes reach this node"}, configs_kept: {type: [integer, 'null'], description: "The number of other nodes'
+      configurations that this node caches for control plane outages"}, configs_kept_version: {type: [integer, 'null'],
+      description: "The version up to which the cached configurations include all changes"},
+      epoch_began_by: {type: [string, 'null'], description: "recover, promote or restore; absent in epoch 1"},
+      epoch_rival: {type: [boolean, 'null'], description: "Whether another recovery started the same epoch with a
+      different statement"}, faults_allowed: {type: [boolean, 'null']},
+      faults: {type: [array, 'null'], items: {type: object}, description: "The injected faults that are active on this
+      node"}, faults_in_cluster: {type: [integer, 'null'], description: "On an authority, the number of active faults
+      in the cluster"}, fenced_by_epoch: {type: [integer, 'null'], description: "On a fenced authority, the epoch that
+      fenced it"}}}
     config: {type: object, properties: {cluster_id: {type: [string, 'null']}, node_id: {type: [string, 'null']},
       signed_by: {type: [string, 'null']}, audit_head: {type: [string, 'null']}, epoch: {type: [integer, 'null']},
       config_version: {type: [integer, 'null']}, audit_seq: {type: [integer, 'null']},
@@ -616,7 +620,7 @@ components:
       authority_set: {type: [integer, 'null']}, authority_set_members: {type: [integer, 'null']},
       signed_by: {type: [string, 'null']}, expires_at: {type: [string, 'null'], format: date-time}}}
     fabric: {type: object, properties: {node_id: {type: [string, 'null']}, path: {type: [string, 'null'], description:
-      "direct, or via and the id of the neighbour"}, address: {type: [string, 'null']},
+      "direct, or via followed by the id of the next hop"}, address: {type: [string, 'null']},
       authority: {type: [boolean, 'null']}, rtt_us: {type: [integer, 'null']}, packets_lost: {type: [integer, 'null']},
       up_since_at: {type: [string, 'null'], format: date-time}, dialled: {type: [boolean, 'null']},
       bytes_in: {type: [integer, 'null']}, bytes_out: {type: [integer, 'null']},
@@ -631,20 +635,22 @@ components:
       pending_requests_count: {type: [integer, 'null']}, role_gaps: {type: [integer, 'null']},
       open_partitions: {type: [integer, 'null']}, certificate_alarms: {type: [integer, 'null']},
       faults_on: {type: [integer, 'null']}, test_telemetry: {type: [boolean, 'null']},
-      faults_allowed: {type: [boolean, 'null']}, faults_seq: {type: [integer, 'null'], description: "of the last
-      permit"}, local_admin: {type: [string, 'null'], description: "full; read-only: root on an authority's host
-      decides nothing, only people who sign"}, factors: {type: [string, 'null'], description: "the MFA policy:
-      optional, privileged or required"}, local_admin_seq: {type: [integer, 'null'], description: "of the owner's last
-      order about it"}, nodes_by_health: {type: [object, 'null']}, memberships: {type: [object, 'null']},
-      role_coverage: {type: [array, 'null'], items: {type: object}}, quorum: {type: [object, 'null'], description: "authorities
-      seen and needed, and since when there are too few"}, ingress: {type: [array, 'null'], items: {type: string},
-      description: "where people with a browser come in, NODE: open, or what is missing for that"},
-      health: {type: [string, 'null'], description: "healthy, degraded, partitioned, no_quorum"},
-      reasons: {type: [array, 'null'], items: {type: string}, description: "why it is not healthy, a sentence each"}}}
+      faults_allowed: {type: [boolean, 'null']}, faults_seq: {type: [integer, 'null'], description: "The sequence
+      number of the last permission to inject faults"}, local_admin: {type: [string, 'null'], description: "full, or
+      read-only if root on an authority cannot make changes and users must sign them"},
+      factors: {type: [string, 'null'], description: "The MFA policy: optional, privileged or required"},
+      local_admin_seq: {type: [integer, 'null'], description: "The sequence number of the owner's last change of
+      local_admin"}, nodes_by_health: {type: [object, 'null']}, memberships: {type: [object, 'null']},
+      role_coverage: {type: [array, 'null'], items: {type: object}}, quorum: {type: [object, 'null'], description: "The
+      number of authorities in contact, the number needed, and since when there are too few"},
+      ingress: {type: [array, 'null'], items: {type: string}, description: "One entry per web ingress node: \"NODE:
+      open\", or what the node lacks to serve browsers"}, health: {type: [string, 'null'], description: "healthy,
+      degraded, partitioned or no_quorum"}, reasons: {type: [array, 'null'], items: {type: string}, description: "The
+      reasons that the cluster is not healthy, one sentence each"}}}
     leftover: {type: object, properties: {kind: {type: [string, 'null']}, detail: {type: [string, 'null']},
       next: {type: [string, 'null']}, id: {type: [string, 'null']}}}
     local_admin: {type: object, properties: {local_admin: {type: [string, 'null']},
-      codes_ended: {type: [integer, 'null'], description: "one-time codes that nobody had used"}}}
+      codes_ended: {type: [integer, 'null'], description: "The number of unused invite codes that became invalid"}}}
     capability: {type: object, properties: {capability: {type: [string, 'null']}, automatic: {type: [boolean, 'null']}}}
     group: {type: object, properties: {name: {type: [string, 'null']}, parent_name: {type: [string, 'null']},
       kind: {type: [string, 'null']}, nodes_count: {type: [integer, 'null']}, id: {type: [string, 'null']},
@@ -656,38 +662,40 @@ components:
       test_telemetry: {type: [boolean, 'null']}, created_at: {type: [string, 'null'], format: date-time},
       cluster_id: {type: [string, 'null']}, slug: {type: [string, 'null']}, status: {type: [string, 'null']}}}
     panel: {type: object, properties: {id: {type: [string, 'null']}, name: {type: [string, 'null']},
-      resources: {type: [array, 'null'], items: {type: object}, description: "what it has, whether it works, and how
-      often it is open"}, people: {type: [array, 'null'], items: {type: object}, description: "who is in it"},
-      grants: {type: [array, 'null'], items: {type: object}, description: "who may use what"},
-      sessions: {type: [array, 'null'], items: {type: object}, description: "what is open"},
-      entries: {type: [array, 'null'], items: {type: object}, description: "where people come in and services are
-      reached: how many nodes, and how many are well"}, events: {type: [array, 'null'], items: {type: object},
-      description: "what happened, the newest first"}}}
+      resources: {type: [array, 'null'], items: {type: object}, description: "The organization's resources, with their
+      health and number of open sessions"}, people: {type: [array, 'null'], items: {type: object}, description: "The
+      organization's users"}, grants: {type: [array, 'null'], items: {type: object}, description: "The organization's
+      grants"}, sessions: {type: [array, 'null'], items: {type: object}, description: "The open sessions"},
+      entries: {type: [array, 'null'], items: {type: object}, description: "The number of entry and serving nodes, and
+      how many of them are healthy"}, events: {type: [array, 'null'], items: {type: object}, description: "The audit
+      events, newest first"}}}
     membership: {type: object, properties: {cluster_id: {type: [string, 'null']}, node_id: {type: [string, 'null']},
       node_name: {type: [string, 'null']}, membership_status: {type: [string, 'null']},
       group_id: {type: [string, 'null']}, joined_at: {type: [string, 'null'], format: date-time},
       last_seen_at: {type: [string, 'null'], format: date-time}}}
-    alert: {type: object, properties: {title: {type: [string, 'null']}, severity: {type: string, description: "bad,
-      warn"}, began_at: {type: [string, 'null'], format: date-time},
-      ended_at: {type: [string, 'null'], format: date-time}, next: {type: [string, 'null'], description: "the command
-      that helps"}, id: {type: [string, 'null']}, detail: {type: [string, 'null']},
+    alert: {type: object, properties: {title: {type: [string, 'null']}, severity: {type: string, description: "bad
+      (critical) or warn"}, began_at: {type: [string, 'null'], format: date-time},
+      ended_at: {type: [string, 'null'], format: date-time}, next: {type: [string, 'null'], description: "The
+      suggested command"}, id: {type: [string, 'null']}, detail: {type: [string, 'null']},
       muted_until_at: {type: [string, 'null'], format: date-time}, cluster_id: {type: [string, 'null']},
       kind: {type: [string, 'null']}, subject_id: {type: [string, 'null']}, subject_name: {type: [string, 'null']},
-      told_at: {type: [string, 'null'], format: date-time}, told: {type: [integer, 'null'], description: "0: nobody,
-      2: that it began, 4: that it is over; 1 and 3: under way"}}}
+      told_at: {type: [string, 'null'], format: date-time}, told: {type: [integer, 'null'], description: "The
+      notification state. 0: none sent; 1: sending the firing notice; 2: firing notice sent; 3: sending the resolved
+      notice; 4: resolved notice sent"}}}
     audit: {type: object, properties: {seq: {type: [integer, 'null']}, authority_term: {type: [integer, 'null']},
       authority_index: {type: [integer, 'null']}, id: {type: [string, 'null']}, cluster_id: {type: [string, 'null']},
       organization_id: {type: [string, 'null']}, event_type: {type: [string, 'null']},
       actor_kind: {type: [string, 'null']}, actor_id: {type: [string, 'null']}, subject_type: {type: [string, 'null']},
       subject_id: {type: [string, 'null']}, prev_hash: {type: [string, 'null']}, hash: {type: [string, 'null']},
       high_risk: {type: [boolean, 'null']}, details: {type: [object, 'null']},
-      created_at: {type: [string, 'null'], format: date-time}, actor_name: {type: [string, 'null'], description: "with
-      names: of the node that did it"}, actor_host: {type: [string, 'null'], description: "with names: the authority
-      on whose host actor_id is a uid"}, subject_name: {type: [string, 'null'], description: "with names"}}}
+      created_at: {type: [string, 'null'], format: date-time}, actor_name: {type: [string, 'null'], description: "With
+      names=true, the name of the node that acted"}, actor_host: {type: [string, 'null'], description: "With
+      names=true, the authority on whose host actor_id is a uid"}, subject_name: {type: [string, 'null'], description:
+      "With names=true, the name of the subject"}}}
     verified_audit: {type: object, properties: {rows: {type: [integer, 'null']}, head: {type: [string, 'null']},
       ok: {type: [boolean, 'null']}}}
     segment: {type: object, properties: {offset: {type: [integer, 'null']}, size_bytes: {type: [integer, 'null']},
-      data: {type: [string, 'null'], description: "in hex"}}}
+      data: {type: [string, 'null'], description: "The bytes, in hex"}}}
     token: {type: object, properties: {id: {type: [string, 'null']}, used_count: {type: [integer, 'null']},
       max_uses: {type: [integer, 'null']}, expires_at: {type: [string, 'null'], format: date-time},
       revoked_at: {type: [string, 'null'], format: date-time},
@@ -695,10 +703,10 @@ components:
       scope_sources: {type: [array, 'null'], items: {type: string}}, auto_approve: {type: [boolean, 'null']},
       created_at: {type: [string, 'null'], format: date-time}, cluster_id: {type: [string, 'null']},
       created_by_user_id: {type: [string, 'null']}, root_fingerprint: {type: [string, 'null']},
-      scope: {type: [object, 'null']}, token: {type: [string, 'null'], description: "shown once, only when the caller
-      sent no secret_hash"}, addresses: {type: [string, 'null'], description: "host:port, comma-separated"},
-      authority_set_pin: {type: [string, 'null'], description: "epoch.seq.hash of the authority set; a joining host
-      believes this one or a later one"}}}
+      scope: {type: [object, 'null']}, token: {type: [string, 'null'], description: "The token, which is returned
+      once, and only if the caller sent no secret_hash"}, addresses: {type: [string, 'null'], description: "The
+      authorities, as comma-separated host:port"}, authority_set_pin: {type: [string, 'null'], description: "The
+      authority set as epoch.seq.hash; a joining host trusts this set or a later one"}}}
     request: {type: object, properties: {node_name: {type: [string, 'null']}, status: {type: string},
       node_fingerprint: {type: string}, source_address: {type: [string, 'null']},
       created_at: {type: [string, 'null'], format: date-time}, id: {type: [string, 'null']},
@@ -710,23 +718,23 @@ components:
       reviewed_at: {type: [string, 'null'], format: date-time}}}
     node: {type: object, properties: {name: {type: [string, 'null']}, membership_status: {type: string},
       health_status: {type: string}, roles: {type: [array, 'null'], items: {type: string}},
-      address: {type: [string, 'null']}, last_heartbeat_at: {type: [string, 'null'], format: date-time, description: "when
-      the leader last heard it; null: not since it leads, or a stale read elsewhere"}, id: {type: [string, 'null']},
-      group_name: {type: [string, 'null']}, identity_state: {type: string}, agent_version: {type: [string, 'null']},
-      fingerprint: {type: [string, 'null']}, enrollment_status: {type: [string, 'null']},
-      certificate_serial: {type: [string, 'null']}, group_id: {type: [string, 'null']},
-      capabilities: {type: [array, 'null'], items: {type: string}},
+      address: {type: [string, 'null']}, last_heartbeat_at: {type: [string, 'null'], format: date-time, description: "The
+      time of the last heartbeat; null if the current leader has received none, or in a stale read on another
+      authority"}, id: {type: [string, 'null']}, group_name: {type: [string, 'null']}, identity_state: {type: string},
+      agent_version: {type: [string, 'null']}, fingerprint: {type: [string, 'null']},
+      enrollment_status: {type: [string, 'null']}, certificate_serial: {type: [string, 'null']},
+      group_id: {type: [string, 'null']}, capabilities: {type: [array, 'null'], items: {type: string}},
       unverified_capabilities: {type: [array, 'null'], items: {type: string}},
       certificate_not_before: {type: [string, 'null'], format: date-time},
       certificate_not_after: {type: [string, 'null'], format: date-time},
       certificate_expires_at: {type: [string, 'null'], format: date-time},
       joined_at: {type: [string, 'null'], format: date-time}, last_seen_at: {type: [string, 'null'], format: date-time},
       facts: {type: [object, 'null']}, mesh: {type: [object, 'null']}, authority: {type: [boolean, 'null']},
-      test_telemetry: {type: [boolean, 'null']}, links: {type: [array, 'null'], items: {type: object}, description: "of
-      one node alone: its overlay's links as its last heartbeat told this leader; never committed"}}}
-    node_count: {type: object, properties: {group_name: {type: [string, 'null'], description: "null: in none"},
-      nodes: {type: [integer, 'null']}, stale: {type: [integer, 'null']}, unhealthy: {type: [integer, 'null']},
-      degraded: {type: [integer, 'null']}}}
+      test_telemetry: {type: [boolean, 'null']}, links: {type: [array, 'null'], items: {type: object}, description: "For
+      a single node, its overlay links from its last heartbeat to this leader; this data is not replicated"}}}
+    node_count: {type: object, properties: {group_name: {type: [string, 'null'], description: "null for the nodes that
+      are in no group"}, nodes: {type: [integer, 'null']}, stale: {type: [integer, 'null']},
+      unhealthy: {type: [integer, 'null']}, degraded: {type: [integer, 'null']}}}
     service: {type: object, properties: {service_type: {type: [string, 'null']}, reported_state: {type: string},
       runtime_mode: {type: [string, 'null'], description: "built in, native or container"},
       detail: {type: [string, 'null']}}}
@@ -744,10 +752,10 @@ components:
       observed_at: {type: [string, 'null'], format: date-time}, node_id: {type: [string, 'null']}}}
     requirement: {type: object, properties: {role: {type: [string, 'null']}, required: {type: [boolean, 'null']}}}
     role_kind: {type: object, properties: {role: {type: [string, 'null']}, assigned: {type: [integer, 'null']},
-      effective: {type: [integer, 'null'], description: "nodes that have it, are well and report what it takes"},
-      required: {type: [boolean, 'null']}, purpose: {type: [string, 'null']}, runs: {type: [string, 'null'],
-      description: "built in; or a workload that is for it, which runs best as a container, or native"},
-      capability: {type: [string, 'null'], description: "what a node must report"}}}
+      effective: {type: [integer, 'null'], description: "The number of healthy nodes that have the role and report its
+      capability"}, required: {type: [boolean, 'null']}, purpose: {type: [string, 'null']},
+      runs: {type: [string, 'null'], description: "built in, or the recommended form of a workload for the role:
+      container or native"}, capability: {type: [string, 'null'], description: "The capability that a node must report"}}}
     role: {type: object, properties: {node_name: {type: [string, 'null']}, node_id: {type: [string, 'null']},
       role: {type: [string, 'null']}, state: {type: string}, organization_id: {type: [string, 'null']},
       assigned_by_user_id: {type: [string, 'null']}, assigned_at: {type: [string, 'null'], format: date-time},
@@ -755,14 +763,16 @@ components:
       policy: {type: [string, 'null']}, authority_index: {type: [integer, 'null']}}}
     authority: {type: object, properties: {name: {type: [string, 'null']}, node_id: {type: [string, 'null']},
       status: {type: string}, signs: {type: [boolean, 'null']}, leader: {type: [boolean, 'null']},
-      in_contact: {type: [boolean, 'null'], description: "whether it answers the leader; null: not known here, as for
-      half a second under a new leader"}, address: {type: [string, 'null']},
+      in_contact: {type: [boolean, 'null'], description: "Whether the authority answers the leader; null if unknown
+      here, as in the first half second of a new leader"}, address: {type: [string, 'null']},
       added_at: {type: [string, 'null'], format: date-time}, cluster_id: {type: [string, 'null']},
       issuer_fingerprint: {type: [string, 'null']}, removed_at: {type: [string, 'null'], format: date-time},
-      match_index: {type: [integer, 'null'], description: "what it has of the log; null: only the leader knows"}}}
+      match_index: {type: [integer, 'null'], description: "The last log index that the authority has; null unless the
+      leader answers the request"}}}
     prepared: {type: object, properties: {node_id: {type: [string, 'null']}, cluster_id: {type: [string, 'null']},
       name: {type: [string, 'null']}, address: {type: [string, 'null']}, voters: {type: [integer, 'null']},
-      tolerates: {type: [integer, 'null']}, csr: {type: [string, 'null'], description: "PKCS#10 DER as hex"}}}
+      tolerates: {type: [integer, 'null']}, csr: {type: [string, 'null'], description: "The PKCS#10 request, as DER in
+      hex"}}}
     leadership: {type: object, properties: {leader: {type: [string, 'null']}, term: {type: [integer, 'null']}}}
     trust: {type: object, properties: {cluster_id: {type: [string, 'null']}, last_phase: {type: [string, 'null']},
       authority_set: {type: [string, 'null']}, authority_set_pin: {type: [string, 'null']},
@@ -777,9 +787,10 @@ components:
       audit_head: {type: [string, 'null']}, epoch: {type: [integer, 'null']}, term: {type: [integer, 'null']},
       index: {type: [integer, 'null']}, level: {type: [integer, 'null']}, size_bytes: {type: [integer, 'null']},
       audit_seq: {type: [integer, 'null']}, created_at: {type: [string, 'null'], format: date-time},
-      audit_segments: {type: [integer, 'null'], description: "files with older events, which are read apart"}}}
+      audit_segments: {type: [integer, 'null'], description: "The number of files of archived audit events, which are
+      read separately"}}}
     piece: {type: object, properties: {offset: {type: [integer, 'null']}, data: {type: [string, 'null'], description:
-      "in hex"}}}
+      "The bytes, in hex"}}}
     term: {type: object, properties: {epoch: {type: [integer, 'null']}, term: {type: [integer, 'null']},
       leader_name: {type: [string, 'null']}, started_at: {type: [string, 'null'], format: date-time},
       ended_at: {type: [string, 'null'], format: date-time}, cluster_id: {type: [string, 'null']},
@@ -787,52 +798,54 @@ components:
     fault: {type: object, properties: {kind: {type: [string, 'null']},
       node_names: {type: [array, 'null'], items: {type: string}},
       from_names: {type: [array, 'null'], items: {type: string}}, status: {type: string, description: "on, over,
-      cleared, failed"}, ends_at: {type: [string, 'null'], format: date-time, description: "the nodes end it then,
-      told or not"}, reason: {type: [string, 'null']}, id: {type: [string, 'null']}, amount: {type: [integer, 'null'],
-      description: "milliseconds, or permille"}, one_way: {type: [boolean, 'null']},
-      injected_by: {type: [string, 'null']}, begins_at: {type: [string, 'null'], format: date-time},
-      ended_at: {type: [string, 'null'], format: date-time}}}
+      cleared or failed"}, ends_at: {type: [string, 'null'], format: date-time, description: "The time at which the
+      nodes stop the fault, even if no authority is reachable"}, reason: {type: [string, 'null']},
+      id: {type: [string, 'null']}, amount: {type: [integer, 'null'], description: "Milliseconds, or parts per
+      thousand"}, one_way: {type: [boolean, 'null']}, injected_by: {type: [string, 'null']},
+      begins_at: {type: [string, 'null'], format: date-time}, ended_at: {type: [string, 'null'], format: date-time}}}
     permit: {type: object, properties: {allowed: {type: [boolean, 'null']}}}
     cleared: {type: object, properties: {cleared: {type: [integer, 'null']}, not_reached: {type: [string, 'null'],
-      description: "nodes where it ends when its time is over"}}}
-    partition: {type: object, properties: {member_names: {type: [array, 'null'], items: {type: string}, description: "their
-      names; the id where there is none"}, status: {type: string}, has_quorum: {type: [boolean, 'null']},
-      detected_at: {type: [string, 'null'], format: date-time},
+      description: "The unreachable nodes, on which the fault continues until it expires"}}}
+    partition: {type: object, properties: {member_names: {type: [array, 'null'], items: {type: string}, description: "The
+      names of the unreachable authorities, or their ids if they have no name"}, status: {type: string},
+      has_quorum: {type: [boolean, 'null']}, detected_at: {type: [string, 'null'], format: date-time},
       resolved_at: {type: [string, 'null'], format: date-time}, id: {type: [string, 'null']},
       resolution: {type: [string, 'null']}, reachable: {type: [array, 'null'], items: {type: string}},
-      resolved_by: {type: [string, 'null']}, members: {type: [array, 'null'], items: {type: string}, description: "authorities
-      out of contact"}}}
+      resolved_by: {type: [string, 'null']}, members: {type: [array, 'null'], items: {type: string}, description: "The
+      ids of the unreachable authorities"}}}
     plan: {type: object, properties: {cluster_id: {type: [string, 'null']}, node_id: {type: [string, 'null']},
       kind: {type: [string, 'null']}, epoch: {type: [integer, 'null']}, new_epoch: {type: [integer, 'null']},
       base_index: {type: [integer, 'null']}, base_term: {type: [integer, 'null']},
       authorities: {type: [array, 'null'], items: {type: object}},
-      reachable: {type: [array, 'null'], items: {type: string}}, statement: {type: [string, 'null'], description: "what
-      the owner signs, in hex"}}}
+      reachable: {type: [array, 'null'], items: {type: string}}, statement: {type: [string, 'null'], description: "The
+      statement that the owner signs, in hex"}}}
     report: {type: object, properties: {node_name: {type: [string, 'null']}, node_id: {type: [string, 'null']},
-      status: {type: string}, from_epoch: {type: [integer, 'null']}, epoch: {type: [integer, 'null'], description: "that
-      fenced it"}, rows_total: {type: [integer, 'null']}, reported_at: {type: [string, 'null'], format: date-time},
-      common_index: {type: [integer, 'null'], description: "last entry both histories share"},
-      last_index: {type: [integer, 'null']}, rows_stored: {type: [integer, 'null']}}}
+      status: {type: string}, from_epoch: {type: [integer, 'null']}, epoch: {type: [integer, 'null'], description: "The
+      epoch that fenced the authority"}, rows_total: {type: [integer, 'null']},
+      reported_at: {type: [string, 'null'], format: date-time}, common_index: {type: [integer, 'null'], description: "The
+      last log entry that both histories share"}, last_index: {type: [integer, 'null']},
+      rows_stored: {type: [integer, 'null']}}}
     divergence: {type: object, properties: {log_index: {type: [integer, 'null']}, committed: {type: [boolean, 'null']},
       kind: {type: [string, 'null']}, actor_id: {type: [string, 'null']}, subject_id: {type: [string, 'null']},
       created_at: {type: [string, 'null'], format: date-time}, log_term: {type: [integer, 'null']},
       actor_kind: {type: [string, 'null']}, request_id: {type: [string, 'null']}}}
-    split: {type: object, properties: {name: {type: [string, 'null'], description: "of the new cluster"},
+    split: {type: object, properties: {name: {type: [string, 'null'], description: "The name of the new cluster"},
       status: {type: string}, seed_name: {type: [string, 'null']},
       begun_at: {type: [string, 'null'], format: date-time}, ended_at: {type: [string, 'null'], format: date-time},
       id: {type: [string, 'null']}, new_cluster_id: {type: [string, 'null']}, cluster_id: {type: [string, 'null']},
       seed_node_id: {type: [string, 'null']}, reason: {type: [string, 'null']},
-      last_attempt_at: {type: [string, 'null'], format: date-time}, root_pin: {type: [string, 'null'], description: "fingerprint
-      of the new cluster's root"}, members: {type: [array, 'null'], items: {type: string}, description: "names of the
-      nodes"}, staying: {type: [array, 'null'], items: {type: string}, description: "while it is open: names of those
-      that have not left"}, last_attempt: {type: [string, 'null'], description: "what this authority answered to the
-      last finish of an open split, since it started"}}}
+      last_attempt_at: {type: [string, 'null'], format: date-time}, root_pin: {type: [string, 'null'], description: "The
+      fingerprint of the new cluster's root"}, members: {type: [array, 'null'], items: {type: string}, description: "The
+      names of the leaving nodes"}, staying: {type: [array, 'null'], items: {type: string}, description: "While the
+      split is open, the names of the nodes that have not left yet"}, last_attempt: {type: [string, 'null'],
+      description: "This authority's answer to the last attempt to finish the open split, if one was made since the
+      authority started"}}}
     split_report: {type: object, properties: {cluster_id: {type: [string, 'null']},
       cluster_name: {type: [string, 'null']}, epoch: {type: [integer, 'null']}, voters: {type: [integer, 'null']},
       voters_in_contact: {type: [integer, 'null']}, nodes: {type: [array, 'null'], items: {type: object}},
-      roles: {type: [array, 'null'], items: {type: object}}, config_version: {type: [integer, 'null'], description: "of
-      the configuration in force for every node"}, admin_name: {type: [string, 'null'], description: "the authority
-      whose API was asked"}}}
+      roles: {type: [array, 'null'], items: {type: object}}, config_version: {type: [integer, 'null'], description: "The
+      version of the configuration that is in force for every node"}, admin_name: {type: [string, 'null'],
+      description: "The authority that answered the request"}}}
     mirror: {type: object, properties: {max_lag_ms: {type: [integer, 'null']}, applied_index: {type: [integer, 'null']},
       mirror_index: {type: [integer, 'null']}, lag_ms: {type: [integer, 'null']},
       rows_per_second: {type: [integer, 'null']}, rows: {type: [integer, 'null']},
@@ -841,21 +854,22 @@ components:
       last_error: {type: [string, 'null']}, alarm_detail: {type: [string, 'null']},
       leader_node_id: {type: [string, 'null']}, last_error_at: {type: [string, 'null'], format: date-time},
       alarm_at: {type: [string, 'null'], format: date-time}, verified_at: {type: [string, 'null'], format: date-time},
-      mode: {type: [string, 'null'], description: "disabled, async, required"}, state: {type: [string, 'null'],
-      description: "disabled, standby, waiting, connecting, checking, following, resyncing, verifying, fenced, failed"},
-      dsn: {type: [string, 'null'], description: "without secrets"}, available: {type: [boolean, 'null'], description:
-      "whether high-risk requests are decided"}, reserve_used: {type: [integer, 'null'], description: "requests that
-      took rights away and were decided while PostgreSQL was too far behind"}, lag_entries: {type: [integer, 'null'],
-      description: "-1 while PostgreSQL's position is not known"}, alarm: {type: [string, 'null'], description: "ahead,
-      diverged, edited or unfit; empty: none"}}}
+      mode: {type: [string, 'null'], description: "disabled, async or required"}, state: {type: [string, 'null'],
+      description: "disabled, standby, waiting, connecting, checking, following, resyncing, verifying, fenced or
+      failed"}, dsn: {type: [string, 'null'], description: "The connection string, which contains no secrets"},
+      available: {type: [boolean, 'null'], description: "Whether the cluster accepts security-sensitive requests"},
+      reserve_used: {type: [integer, 'null'], description: "The number of requests that revoked access and were
+      committed while PostgreSQL lagged too far"}, lag_entries: {type: [integer, 'null'], description: "The lag in log
+      entries; -1 while the position of PostgreSQL is unknown"}, alarm: {type: [string, 'null'], description: "ahead,
+      diverged, edited or unfit; empty if there is no alarm"}}}
     comparison: {type: object, properties: {index: {type: [integer, 'null']}, mirror_index: {type: [integer, 'null']},
       differences: {type: [integer, 'null']}, preview: {type: [boolean, 'null']},
       tables: {type: [array, 'null'], items: {type: object}}, rows: {type: [array, 'null'], items: {type: object},
-      description: "at most 50"}}}
+      description: "Up to 50 rows that differ"}}}
     mesh: {type: object, properties: {cluster_id: {type: [string, 'null']}, overlay: {type: [boolean, 'null']},
-      updated_at: {type: [string, 'null'], format: date-time}, synthetic: {type: [boolean, 'null'], description: "nodes
-      answer test traffic"}, cut_off_after_ms: {type: [integer, 'null'], description: "services end so long after the
-      last contact with the authority; null: never"}}}
+      updated_at: {type: [string, 'null'], format: date-time}, synthetic: {type: [boolean, 'null'], description: "Whether
+      nodes answer test traffic"}, cut_off_after_ms: {type: [integer, 'null'], description: "The time after its last
+      contact with an authority at which a node stops serving; null means never"}}}
     link: {type: object, properties: {from_node_name: {type: [string, 'null']}, from_node_id: {type: [string, 'null']},
       to_node_name: {type: [string, 'null']}, to_node_id: {type: [string, 'null']}, status: {type: string},
       rtt_us: {type: [integer, 'null']}, loss_permille: {type: [integer, 'null']},
@@ -875,70 +889,75 @@ components:
       destination_ref: {type: [string, 'null']}, via_kind: {type: [string, 'null']}, via_ref: {type: [string, 'null']},
       updated_at: {type: [string, 'null'], format: date-time}}}
     qos: {type: object, properties: {channel_class: {type: [string, 'null']}, priority: {type: [integer, 'null']},
-      floor_permille: {type: [integer, 'null']}, rate: {type: [integer, 'null'], description: "kbit/s for each next
-      hop"}, limit_kib: {type: [integer, 'null']}, life_ms: {type: [integer, 'null']},
+      floor_permille: {type: [integer, 'null']}, rate: {type: [integer, 'null'], description: "The rate limit in
+      kbit/s per next hop"}, limit_kib: {type: [integer, 'null']}, life_ms: {type: [integer, 'null']},
       droppable: {type: [boolean, 'null']}, configured: {type: [boolean, 'null']}}}
     pool: {type: object, properties: {name: {type: [string, 'null']},
       member_names: {type: [array, 'null'], items: {type: string}}, organization_id: {type: [string, 'null']},
       created_at: {type: [string, 'null'], format: date-time}, id: {type: [string, 'null']},
       cluster_id: {type: [string, 'null']}, members: {type: [array, 'null'], items: {type: string}},
-      warnings: {type: [array, 'null'], items: {type: string}, description: "after a change of a network's nodes: what
-      keeps joined sites apart"}}}
+      warnings: {type: [array, 'null'], items: {type: string}, description: "After a change of a subnet's routers, the
+      problems that keep joined sites apart"}}}
     route: {type: object, properties: {destination: {type: [string, 'null']}, next_hop: {type: [string, 'null']},
-      direct: {type: [boolean, 'null'], description: "the next hop is the destination"},
-      metric_us: {type: [integer, 'null'], description: "latency, and what loss, load and failures are worth"},
+      direct: {type: [boolean, 'null'], description: "Whether the next hop is the destination"},
+      metric_us: {type: [integer, 'null'], description: "The latency, plus penalties for loss, load and failures"},
       hops: {type: [integer, 'null']}, refusal: {type: [string, 'null']}, seqno: {type: [integer, 'null']},
-      selected: {type: [boolean, 'null']}, feasible: {type: [boolean, 'null'], description: "it cannot close a loop
-      (RFC 8966 section 3.5.1)"}, intent: {type: [string, 'null'], description: "the owner's intent that is about this
-      way"}, intent_cost_us: {type: [integer, 'null'], description: "what it adds for this node's choice"}}}
+      selected: {type: [boolean, 'null']}, feasible: {type: [boolean, 'null'], description: "Whether the route cannot
+      form a loop (RFC 8966 section 3.5.1)"}, intent: {type: [string, 'null'], description: "The routing intent that
+      applies to this path"}, intent_cost_us: {type: [integer, 'null'], description: "The cost that the intent adds
+      when this node selects a path"}}}
     route_id: {type: object, properties: {route_id: {type: [string, 'null']},
-      expires_at: {type: [string, 'null'], format: date-time, description: "unless it is used before"}}}
+      expires_at: {type: [string, 'null'], format: date-time, description: "The time at which the route expires unless
+      it is used"}}}
     resource: {type: object, properties: {name: {type: [string, 'null']}, protocol: {type: [string, 'null']},
       node_name: {type: [string, 'null']}, egress_pool_name: {type: [string, 'null']},
-      target_ref: {type: [string, 'null']}, organization_id: {type: [string, 'null'], description: "null: the
-      platform's own"}, created_at: {type: [string, 'null'], format: date-time}, id: {type: [string, 'null']},
-      cluster_id: {type: [string, 'null']}, egress_pool_id: {type: [string, 'null']},
+      target_ref: {type: [string, 'null']}, organization_id: {type: [string, 'null'], description: "null if the
+      resource belongs to no organization"}, created_at: {type: [string, 'null'], format: date-time},
+      id: {type: [string, 'null']}, cluster_id: {type: [string, 'null']}, egress_pool_id: {type: [string, 'null']},
       credential_ref: {type: [string, 'null']}, local_allowed: {type: [boolean, 'null']},
       legacy_rdp_allowed: {type: [boolean, 'null']}, updated_at: {type: [string, 'null'], format: date-time},
-      node_id: {type: [string, 'null'], description: "null with egress_pool_id null: nobody serves it now"},
-      purpose: {type: [string, 'null'], description: "what it is for, in a line"}}}
+      node_id: {type: [string, 'null'], description: "The serving node; if this and egress_pool_id are both null, no
+      node serves the resource"}, purpose: {type: [string, 'null'], description: "A one-line description"}}}
     user: {type: object, properties: {login: {type: [string, 'null']}, status: {type: string},
       roles: {type: [array, 'null'], items: {type: string}}, factor: {type: [string, 'null'], description: "passkey,
-      password, both with a comma, provider or service-account; null: none"},
+      password, both separated by a comma, provider or service-account; null if the user has none"},
       devices: {type: [array, 'null'], items: {type: string}},
       team_names: {type: [array, 'null'], items: {type: string}},
       resources: {type: [array, 'null'], items: {type: string}},
       created_at: {type: [string, 'null'], format: date-time}, id: {type: [string, 'null']},
       cluster_id: {type: [string, 'null']}, created_by_user_id: {type: [string, 'null']},
       updated_at: {type: [string, 'null'], format: date-time},
-      linked_accounts: {type: [array, 'null'], items: {type: string}, description: "identity provider accounts that
-      also log in as this user, as PROVIDER:SUBJECT"}}}
+      linked_accounts: {type: [array, 'null'], items: {type: string}, description: "The identity provider accounts
+      that also log in as this user, as PROVIDER:SUBJECT"}}}
     team: {type: object, properties: {name: {type: [string, 'null']}, members_count: {type: [integer, 'null']},
       resources: {type: [array, 'null'], items: {type: string}},
       created_at: {type: [string, 'null'], format: date-time}, id: {type: [string, 'null']},
-      fed_by: {type: [string, 'null'], description: "PROVIDER:GROUP of a company's sign-in"},
-      cluster_id: {type: [string, 'null']}, created_by_user_id: {type: [string, 'null']},
-      member_names: {type: [array, 'null'], items: {type: string}, description: "of one team"}}}
+      fed_by: {type: [string, 'null'], description: "The identity provider group that supplies the members, as
+      PROVIDER:GROUP"}, cluster_id: {type: [string, 'null']}, created_by_user_id: {type: [string, 'null']},
+      member_names: {type: [array, 'null'], items: {type: string}, description: "For a single team, the names of its
+      members"}}}
     idp: {type: object, properties: {name: {type: [string, 'null']}, issuer: {type: [string, 'null']},
-      client_id: {type: [string, 'null']}, group_names: {type: [array, 'null'], items: {type: string}, description: "fed
-      by it"}, people_count: {type: [integer, 'null']}, created_at: {type: [string, 'null'], format: date-time},
-      id: {type: [string, 'null']}, cluster_id: {type: [string, 'null']}, created_by_user_id: {type: [string, 'null']},
-      removed_names: {type: [array, 'null'], items: {type: string}, description: "who was removed, and stays out"},
-      own_ca: {type: [boolean, 'null']}, local_allowed: {type: [boolean, 'null']},
-      sign_in_url: {type: [string, 'null'], description: "where people sign in; null until most authorities have seen
-      it"}}}
+      client_id: {type: [string, 'null']}, group_names: {type: [array, 'null'], items: {type: string}, description: "The
+      teams whose members come from this provider"}, people_count: {type: [integer, 'null']},
+      created_at: {type: [string, 'null'], format: date-time}, id: {type: [string, 'null']},
+      cluster_id: {type: [string, 'null']}, created_by_user_id: {type: [string, 'null']},
+      removed_names: {type: [array, 'null'], items: {type: string}, description: "The removed users, who cannot log in
+      again"}, own_ca: {type: [boolean, 'null']}, local_allowed: {type: [boolean, 'null']},
+      sign_in_url: {type: [string, 'null'], description: "The provider's login URL; null until a quorum of authorities
+      has seen it"}}}
     idp_key: {type: object, properties: {kid: {type: [string, 'null']},
       node_names: {type: [array, 'null'], items: {type: string}}, seen_at: {type: [string, 'null'], format: date-time},
-      state: {type: string}, public_key: {type: [string, 'null'], description: "as DER, in hex"}}}
+      state: {type: string}, public_key: {type: [string, 'null'], description: "The key, as DER in hex"}}}
     person: {type: object, properties: {login: {type: [string, 'null']}, device: {type: [string, 'null']},
-      roles: {type: [array, 'null'], items: {type: string}, description: "one in an organization is ROLE@ORGANIZATION"},
-      local_admin: {type: [string, 'null'], description: "as the cluster says"}, device_id: {type: [string, 'null']},
-      needs_code: {type: [boolean, 'null']}, can: {type: [array, 'null'], items: {type: string}, description: "methods"},
-      resources: {type: [array, 'null'], items: {type: object}, description: "what they may use"},
-      page: {type: [string, 'null'], description: "where browsers find the page of the node that answers; absent when
-      it has none"}, pages: {type: [string, 'null'], description: "by a web ingress: below which name it has internal
-      pages, apps.example.com"}}}
-    login: {type: object, properties: {chain: {type: [string, 'null'], description: "certificates, PEM"},
+      roles: {type: [array, 'null'], items: {type: string}, description: "The user's roles; a role in an organization
+      has the form ROLE@ORGANIZATION"}, local_admin: {type: [string, 'null'], description: "The cluster's local_admin
+      setting"}, device_id: {type: [string, 'null']}, needs_code: {type: [boolean, 'null']},
+      can: {type: [array, 'null'], items: {type: string}, description: "The methods that the user may call"},
+      resources: {type: [array, 'null'], items: {type: object}, description: "The resources that the user may use"},
+      page: {type: [string, 'null'], description: "The URL of the answering node's web console; absent if it has none"},
+      pages: {type: [string, 'null'], description: "Through a web ingress, the domain of the web applications, such as
+      apps.example.com"}}}
+    login: {type: object, properties: {chain: {type: [string, 'null'], description: "The certificates, in PEM format"},
       cluster_id: {type: [string, 'null']}, cluster_name: {type: [string, 'null']}, root: {type: [string, 'null']},
       proof: {type: [string, 'null']}}}
     device: {type: object, properties: {login: {type: [string, 'null']}, name: {type: [string, 'null']},
@@ -947,17 +966,17 @@ components:
       id: {type: [string, 'null']}, cluster_id: {type: [string, 'null']}, user_id: {type: [string, 'null']},
       node_id: {type: [string, 'null']}, public_key: {type: [string, 'null']},
       revoked_at: {type: [string, 'null'], format: date-time}}}
-    providers: {type: object, properties: {page: {type: [string, 'null'], description: "the address of this
-      authority's page, where a provider sends people back to"},
-      providers: {type: [array, 'null'], items: {type: object}, description: "name, client_id, sign_in_url, and
-      sign_out_url where it has one, of each"}, unseen_names: {type: [array, 'null'], items: {type: string},
-      description: "of others, which most authorities have yet to see"}}}
+    providers: {type: object, properties: {page: {type: [string, 'null'], description: "The URL of this authority's
+      web console, which is the redirect URI"}, providers: {type: [array, 'null'], items: {type: object}, description:
+      "For each provider: name, client_id, sign_in_url and, if it has one, sign_out_url"},
+      unseen_names: {type: [array, 'null'], items: {type: string}, description: "The providers that a quorum of
+      authorities has not reached yet"}}}
     id_token: {type: object, properties: {id_token: {type: [string, 'null']}}}
     computer: {type: object, properties: {id: {type: [string, 'null']}, cluster_id: {type: [string, 'null'],
-      description: "what its token says besides the secret"}, root_fingerprint: {type: [string, 'null'], description:
-      "what its token says besides the secret"}, addresses: {type: [string, 'null'], description: "what its token says
-      besides the secret"}, authority_set_pin: {type: [string, 'null'], description: "what its token says besides the
-      secret"}}}
+      description: "A part of the join token other than the secret"}, root_fingerprint: {type: [string, 'null'],
+      description: "A part of the join token other than the secret"}, addresses: {type: [string, 'null'], description:
+      "A part of the join token other than the secret"}, authority_set_pin: {type: [string, 'null'], description: "A
+      part of the join token other than the secret"}}}
     factor: {type: object, properties: {kind: {type: [string, 'null']}, name: {type: [string, 'null']},
       site: {type: [string, 'null']}, has_totp: {type: [boolean, 'null']},
       created_at: {type: [string, 'null'], format: date-time}, id: {type: [string, 'null']},
@@ -966,14 +985,15 @@ components:
     grant: {type: object, properties: {subject_name: {type: [string, 'null']}, subject_kind: {type: [string, 'null']},
       resource_name: {type: [string, 'null']}, expires_at: {type: [string, 'null'], format: date-time},
       hours: {type: [string, 'null']}, approval: {type: [boolean, 'null']}, ssh_logins: {type: [string, 'null'],
-      description: "null: as who they are"}, id: {type: [string, 'null']}, cluster_id: {type: [string, 'null']},
-      subject_id: {type: [string, 'null']}, resource_id: {type: [string, 'null']}, protocol: {type: [string, 'null']},
-      organization_id: {type: [string, 'null']}, created_by_user_id: {type: [string, 'null']},
-      warnings: {type: [array, 'null'], items: {type: string}, description: "of a new grant of a network: what keeps
-      its hosts from the other one"}, record: {type: [string, 'null'], description: "try or must: terminals and
-      desktops in browsers are recorded; null: they are not"}, max_session_ms: {type: [integer, 'null']},
-      created_at: {type: [string, 'null'], format: date-time}, clipboard: {type: [string, 'null'], description: "of
-      desktops in browsers: in, out or none; null: both ways"}}}
+      description: "The Unix accounts for keyless SSH; null means the user's own name"}, id: {type: [string, 'null']},
+      cluster_id: {type: [string, 'null']}, subject_id: {type: [string, 'null']}, resource_id: {type: [string, 'null']},
+      protocol: {type: [string, 'null']}, organization_id: {type: [string, 'null']},
+      created_by_user_id: {type: [string, 'null']}, warnings: {type: [array, 'null'], items: {type: string},
+      description: "For a new site-to-site grant, the problems that keep the subnet's hosts from the other subnet"},
+      record: {type: [string, 'null'], description: "try or must if browser terminals and desktops are recorded,
+      otherwise null"}, max_session_ms: {type: [integer, 'null']},
+      created_at: {type: [string, 'null'], format: date-time}, clipboard: {type: [string, 'null'], description: "The
+      clipboard restriction of browser desktops: in, out or none; null allows both directions"}}}
     who: {type: object, properties: {login: {type: [string, 'null']}, team_name: {type: [string, 'null']},
       resource_name: {type: [string, 'null']}, ssh_logins: {type: [string, 'null']},
       expires_at: {type: [string, 'null'], format: date-time}, hours: {type: [string, 'null']},
@@ -988,8 +1008,9 @@ components:
       organization_id: {type: [string, 'null']}, service_class: {type: [string, 'null']},
       entry_node_id: {type: [string, 'null']}, grant_id: {type: [string, 'null']},
       approved_by_user_id: {type: [string, 'null']}, issued_at: {type: [string, 'null'], format: date-time},
-      stream_path: {type: [string, 'null'], description: "of a desktop's batches; else null"},
-      stream_media_type: {type: [string, 'null'], description: "of a desktop's batches; else null"}}}
+      stream_path: {type: [string, 'null'], description: "For a browser desktop, describes the stream of frame
+      batches; otherwise null"}, stream_media_type: {type: [string, 'null'], description: "For a browser desktop,
+      describes the stream of frame batches; otherwise null"}}}
     session: {type: object, properties: {login: {type: [string, 'null']}, resource_name: {type: [string, 'null']},
       entry_node_name: {type: [string, 'null']}, opened_at: {type: [string, 'null'], format: date-time},
       closed_at: {type: [string, 'null'], format: date-time}, reason: {type: [string, 'null']},
@@ -997,43 +1018,45 @@ components:
       device_name: {type: [string, 'null']}, resource_id: {type: [string, 'null']}, lease_id: {type: [string, 'null']},
       entry_node_id: {type: [string, 'null']}, egress_node_id: {type: [string, 'null']},
       egress_node_name: {type: [string, 'null']}, bytes_in: {type: [integer, 'null']},
-      bytes_out: {type: [integer, 'null']}, recording: {type: [string, 'null'], description: "of the terminal: `rap
-      session watch`; null: there is none"}}}
-    recording: {type: object, properties: {text: {type: [string, 'null'], description: "lines of an asciicast, version
-      2"}, next: {type: [integer, 'null'], description: "what follows begins there"}, more: {type: [boolean, 'null'],
-      description: "there is more already"}}}
-    workload: {type: object, properties: {name: {type: [string, 'null']}, state: {type: string, description: "the
-      worst of any node's"}, running_count: {type: [integer, 'null'], description: "nodes where it runs and is ready"},
-      nodes_count: {type: [integer, 'null'], description: "nodes that are to run it"},
-      restarts: {type: [integer, 'null']}, places: {type: [array, 'null'], items: {type: string}},
-      updated_at: {type: [string, 'null'], format: date-time}, id: {type: [string, 'null']},
-      cluster_id: {type: [string, 'null'], description: "JSON"}, manifest: {type: [string, 'null'], description: "JSON"},
+      bytes_out: {type: [integer, 'null']}, recording: {type: [string, 'null'], description: "The session recording,
+      which `rap session watch` plays; null if there is none"}}}
+    recording: {type: object, properties: {text: {type: [string, 'null'], description: "Lines in the asciicast format,
+      version 2"}, next: {type: [integer, 'null'], description: "The position at which the next part starts"},
+      more: {type: [boolean, 'null'], description: "Whether more data is already available"}}}
+    workload: {type: object, properties: {name: {type: [string, 'null']}, state: {type: string, description: "The
+      worst state on any node"}, running_count: {type: [integer, 'null'], description: "The number of nodes on which
+      the workload is running and ready"}, nodes_count: {type: [integer, 'null'], description: "The number of nodes
+      that should run the workload"}, restarts: {type: [integer, 'null']},
+      places: {type: [array, 'null'], items: {type: string}}, updated_at: {type: [string, 'null'], format: date-time},
+      id: {type: [string, 'null']}, cluster_id: {type: [string, 'null'], description: "The field manifest contains
+      JSON"}, manifest: {type: [string, 'null'], description: "The field manifest contains JSON"},
       desired: {type: [string, 'null'], description: "running or stopped"},
-      created_at: {type: [string, 'null'], format: date-time}, digest: {type: [string, 'null'], description: "of a
-      manifest with `privileges` or `user: root`, and of its places: what a second person approves"},
-      applied_by: {type: [string, 'null'], description: "who applied the manifest"},
-      approved_by: {type: [string, 'null'], description: "null: nobody yet"}, rollout: {type: [string, 'null'],
-      description: "how the last rollout of a manifest is; null: there was none"},
-      instances: {type: [array, 'null'], items: {type: object}, description: "one node each: how it is there; of one
-      workload only"}}}
+      created_at: {type: [string, 'null'], format: date-time}, digest: {type: [string, 'null'], description: "For a
+      manifest with `privileges` or `user: root`, the digest of the manifest and its placement, which a second user
+      approves"}, applied_by: {type: [string, 'null'], description: "The user who applied the manifest"},
+      approved_by: {type: [string, 'null'], description: "The user who approved the manifest; null if it is not
+      approved"}, rollout: {type: [string, 'null'], description: "The status of the last manifest rollout; null if
+      there was none"}, instances: {type: [array, 'null'], items: {type: object}, description: "For a single workload,
+      its state on each node"}}}
     workload_log: {type: object, properties: {text: {type: [string, 'null']}, node_name: {type: [string, 'null']},
-      cursor: {type: [string, 'null'], description: "what follows is there"}, skipped_bytes: {type: [integer, 'null'],
-      description: "that were written since the cursor, and are gone"}, more: {type: [boolean, 'null'], description: "there
-      is more already"}}}
+      cursor: {type: [string, 'null'], description: "The position at which the next part starts"},
+      skipped_bytes: {type: [integer, 'null'], description: "The number of bytes that were written after the cursor
+      and are no longer stored"}, more: {type: [boolean, 'null'], description: "Whether more data is already available"}}}
     workspace: {type: object, properties: {schema_version: {type: [string, 'null']},
-      sessions: {type: [array, 'null'], items: {type: object}, description: "each with its state, times, queue and
-      counters"}, active_count: {type: [integer, 'null']}, terminal_count: {type: [integer, 'null']},
-      adapter_runtime_readiness: {type: [object, 'null'], description: "what a worker is ready for, and why not"}}}
+      sessions: {type: [array, 'null'], items: {type: object}, description: "Each session with its state, times, queue
+      and counters"}, active_count: {type: [integer, 'null']}, terminal_count: {type: [integer, 'null']},
+      adapter_runtime_readiness: {type: [object, 'null'], description: "What the worker is ready for, and the reason
+      if it is not ready"}}}
     workspace_control: {type: object, properties: {schema_version: {type: [string, 'null']},
       adapter_session_id: {type: [string, 'null']}, action: {type: [string, 'null']},
       previous_state: {type: [string, 'null']}, session_state: {type: [string, 'null']}}}
     workspace_mailbox: {type: object, properties: {adapter_session_id: {type: [string, 'null']},
-      events: {type: [array, 'null'], items: {type: object}, description: "what became of each batch"},
+      events: {type: [array, 'null'], items: {type: object}, description: "The outcome of each batch"},
       returned_count: {type: [integer, 'null']}, skipped_count: {type: [integer, 'null']},
       mailbox_depth: {type: [integer, 'null']}, empty: {type: [boolean, 'null']}}}
     workspace_consumers: {type: object, properties: {adapter_session_id: {type: [string, 'null']},
-      consumers: {type: [array, 'null'], items: {type: object}, description: "readers of the mailbox, each with its
-      cursor"}, consumer_count: {type: [integer, 'null']}, consumer_capacity: {type: [integer, 'null']}}}
+      consumers: {type: [array, 'null'], items: {type: object}, description: "The consumers of the mailbox, each with
+      its cursor"}, consumer_count: {type: [integer, 'null']}, consumer_capacity: {type: [integer, 'null']}}}
     workspace_preflight: {type: object, properties: {diagnostic_state: {type: [string, 'null']},
       operator_status: {type: [string, 'null']}, operator_severity: {type: [string, 'null']},
       operator_summary: {type: [string, 'null']}, recommended_action: {type: [string, 'null']},
@@ -1049,1725 +1072,1766 @@ components:
       created_by: {type: [string, 'null']}, created_at: {type: [string, 'null'], format: date-time},
       evidence: {type: [string, 'null']}, digest: {type: string}, previous: {type: string},
       id: {type: [string, 'null']}, cluster_id: {type: [string, 'null']}, node_id: {type: [string, 'null']},
-      place: {type: [integer, 'null'], description: "in the chain of this node and kind"}}}
+      place: {type: [integer, 'null'], description: "The position in the chain of this node and protocol"}}}
     workspace_check: {type: object, properties: {node_name: {type: [string, 'null']}, kind: {type: [string, 'null']},
-      binary: {type: [boolean, 'null'], description: "whether it passes"}, supervisor: {type: [boolean, 'null'],
-      description: "whether it passes"}, health_probe: {type: [boolean, 'null'], description: "whether it passes"},
-      payload: {type: [boolean, 'null'], description: "whether it passes"}, sha256: {type: [string, 'null'],
-      description: "of the worker's program"}, detail: {type: [string, 'null'], description: "what keeps it from
-      passing"}, next_gate: {type: [string, 'null'], description: "that somebody has to pass; empty: desktops are open"}}}
+      binary: {type: [boolean, 'null'], description: "Whether the check passes"}, supervisor: {type: [boolean, 'null'],
+      description: "Whether the check passes"}, health_probe: {type: [boolean, 'null'], description: "Whether the
+      check passes"}, payload: {type: [boolean, 'null'], description: "Whether the check passes"},
+      sha256: {type: [string, 'null'], description: "The SHA-256 hash of the worker program"},
+      detail: {type: [string, 'null'], description: "The reason that a check fails"},
+      next_gate: {type: [string, 'null'], description: "The next gate to pass; empty if browser desktops are enabled"}}}
     workspace_report: {type: object, properties: {schema_version: {type: [string, 'null']},
       node_id: {type: [string, 'null']}, node_name: {type: [string, 'null']}, kind: {type: [string, 'null']},
-      mode: {type: [string, 'null'], description: "real_adapter, contract_probe"}, status: {type: [string, 'null'],
-      description: "ready, degraded"}, decision: {type: [string, 'null'], description: "enabled, blocked"},
+      mode: {type: [string, 'null'], description: "real_adapter or contract_probe"}, status: {type: [string, 'null'],
+      description: "ready or degraded"}, decision: {type: [string, 'null'], description: "enabled or blocked"},
       reason: {type: [string, 'null']}, next_gate: {type: [string, 'null']}, next_action: {type: [string, 'null']},
       payload_traffic: {type: [string, 'null']}, digest: {type: [string, 'null']}, previous: {type: [string, 'null']},
-      gates: {type: [array, 'null'], items: {type: object}, description: "in their order, each with its result:
+      gates: {type: [array, 'null'], items: {type: object}, description: "The gates in order, each with its result:
       passed, stopped or missing"}, missing_gates: {type: [array, 'null'], items: {type: string}},
       total_count: {type: [integer, 'null']}, passed_count: {type: [integer, 'null']},
-      blocking_count: {type: [integer, 'null']}, sessions: {type: [object, 'null'], description: "as `rap workspace
-      show` there; null: the node does not answer"}}}
+      blocking_count: {type: [integer, 'null']}, sessions: {type: [object, 'null'], description: "The output of `rap
+      workspace show` on the node; null if the node does not answer"}}}
     vpn: {type: object, properties: {name: {type: [string, 'null']}, network: {type: [string, 'null']},
-      state: {type: string, description: "running, waiting, blocked, disabled; unknown: its node is silent"},
-      owner_name: {type: [string, 'null'], description: "that leads there"},
+      state: {type: string, description: "running, waiting, blocked, disabled, or unknown if the active router is
+      unreachable"}, owner_name: {type: [string, 'null'], description: "The active router"},
       owned_at: {type: [string, 'null'], format: date-time}, node_names: {type: [array, 'null'], items: {type: string},
-      description: "who may lead there"}, detail: {type: [string, 'null']}, cause: {type: [string, 'null'],
-      description: "of the last change: created, moved, taken_over, fenced"}, address: {type: [string, 'null']},
-      real_network: {type: [string, 'null'], description: "what its hosts have, if people reach them by other
-      addresses"}, nat: {type: [string, 'null'], description: "on; off: its hosts see each person's own address within
-      the tunnel"}, route_count: {type: [integer, 'null'], description: "how many route policies it has"},
-      created_at: {type: [string, 'null'], format: date-time}, id: {type: [string, 'null']},
-      routes: {type: [array, 'null'], items: {type: object}, description: "of one network: its route policies in the
-      order in which they decide, each cidr, action, priority, qos_class"},
-      warnings: {type: [array, 'null'], items: {type: string}, description: "of one network: what keeps its hosts from
-      a network that it is joined to, or theirs from it"}, cluster_id: {type: [string, 'null']},
+      description: "The nodes that can route the subnet"}, detail: {type: [string, 'null']},
+      cause: {type: [string, 'null'], description: "The cause of the last change of router: created, moved, taken_over
+      or fenced"}, address: {type: [string, 'null']}, real_network: {type: [string, 'null'], description: "The real
+      address range, if users reach the subnet under a mapped range"}, nat: {type: [string, 'null'], description: "on,
+      or off if the subnet's hosts see each user's own tunnel address"}, route_count: {type: [integer, 'null'],
+      description: "The number of route policies"}, created_at: {type: [string, 'null'], format: date-time},
+      id: {type: [string, 'null']}, routes: {type: [array, 'null'], items: {type: object}, description: "For a single
+      subnet, its route policies in the order of evaluation, each with cidr, action, priority and qos_class"},
+      warnings: {type: [array, 'null'], items: {type: string}, description: "For a single subnet, the problems that
+      block traffic to or from a joined site"}, cluster_id: {type: [string, 'null']},
       owner_node_id: {type: [string, 'null']}, peer: {type: [string, 'null']}, credential_ref: {type: [string, 'null']},
-      desired_state: {type: [string, 'null'], description: "enabled, disabled"}, token: {type: [integer, 'null'],
-      description: "rises with each change of the node"}}}
+      desired_state: {type: [string, 'null'], description: "enabled or disabled"}, token: {type: [integer, 'null'],
+      description: "The fencing token, which increases with each change of the active router"}}}
     vpn_route: {type: object, properties: {name: {type: [string, 'null']}, cidr: {type: [string, 'null']},
-      action: {type: [string, 'null'], description: "reach, around, refuse"}, priority: {type: [integer, 'null']},
+      action: {type: [string, 'null'], description: "reach, around or refuse"}, priority: {type: [integer, 'null']},
       qos_class: {type: [string, 'null']}, created_at: {type: [string, 'null'], format: date-time},
       id: {type: [string, 'null']}, cluster_id: {type: [string, 'null']}, vpn_connection_id: {type: [string, 'null']}}}
     release: {type: object, properties: {version: {type: [string, 'null']}, channel: {type: [string, 'null'],
-      description: "current, candidate, stable: the one before"},
+      description: "current, candidate, or stable for the previous release"},
       systems: {type: [array, 'null'], items: {type: string}}, blocked: {type: [boolean, 'null']},
-      created_at: {type: [string, 'null'], format: date-time}, number: {type: [integer, 'null'], description: "rises
-      from release to release"}, id: {type: [string, 'null']}, cluster_id: {type: [string, 'null']},
-      floor: {type: [integer, 'null'], description: "who has run it goes back to none before that number"}}}
-    release_piece: {type: object, properties: {have: {type: [integer, 'null'], description: "bytes of the file that
-      are here"}}}
+      created_at: {type: [string, 'null'], format: date-time}, number: {type: [integer, 'null'], description: "The
+      release number, which increases with each release"}, id: {type: [string, 'null']},
+      cluster_id: {type: [string, 'null']}, floor: {type: [integer, 'null'], description: "A node that has run this
+      release never rolls back below this release number"}}}
+    release_piece: {type: object, properties: {have: {type: [integer, 'null'], description: "The number of bytes of
+      the file that this node has"}}}
     release_keys: {type: object, properties: {keys: {type: [array, 'null'], items: {type: string}},
-      need: {type: [integer, 'null'], description: "so many have to sign"}, cluster_id: {type: [string, 'null']},
-      seq: {type: [integer, 'null']}, named_at: {type: [string, 'null'], format: date-time}}}
-    rollout: {type: object, properties: {version: {type: [string, 'null'], description: "to which nodes are brought;
-      of a manifest, its workload"}, status: {type: string, description: "running, paused, halted, done, ended:
-      another one took its place"}, done_count: {type: [integer, 'null']}, failed_count: {type: [integer, 'null']},
-      detail: {type: [string, 'null']}, created_at: {type: [string, 'null'], format: date-time},
-      at_most: {type: [integer, 'null'], description: "nodes at once"}, id: {type: [string, 'null']},
+      need: {type: [integer, 'null'], description: "The number of signatures that a release needs"},
+      cluster_id: {type: [string, 'null']}, seq: {type: [integer, 'null']},
+      named_at: {type: [string, 'null'], format: date-time}}}
+    rollout: {type: object, properties: {version: {type: [string, 'null'], description: "The version that the nodes
+      receive, or the workload of a manifest rollout"}, status: {type: string, description: "running, paused, halted,
+      done, or ended if another rollout replaced it"}, done_count: {type: [integer, 'null']},
+      failed_count: {type: [integer, 'null']}, detail: {type: [string, 'null']},
+      created_at: {type: [string, 'null'], format: date-time}, at_most: {type: [integer, 'null'], description: "The
+      maximum number of nodes that are updated at once"}, id: {type: [string, 'null']},
       cluster_id: {type: [string, 'null']}, release_id: {type: [string, 'null']},
-      before_version: {type: [string, 'null']}, workload: {type: [string, 'null'], description: "whose manifest it
-      brings; null: a release"}, manifest: {type: [string, 'null'], description: "of a workload: as there"},
-      digest: {type: [string, 'null'], description: "of a workload: as there"},
-      ended_at: {type: [string, 'null'], format: date-time}, back: {type: [boolean, 'null']},
-      failures: {type: [integer, 'null'], description: "so many may fail"}, window_ms: {type: [integer, 'null']},
-      watch_ms: {type: [integer, 'null']}, canary: {type: [array, 'null'], items: {type: string}},
-      rings: {type: [array, 'null'], items: {type: string}}, nodes: {type: [array, 'null'], items: {type: object},
-      description: "each node: its version, and how far it is; of one rollout only"}}}
+      before_version: {type: [string, 'null']}, workload: {type: [string, 'null'], description: "The workload of a
+      manifest rollout; null for a release"}, manifest: {type: [string, 'null'], description: "For a manifest rollout,
+      the same field as in the workload"}, digest: {type: [string, 'null'], description: "For a manifest rollout, the
+      same field as in the workload"}, ended_at: {type: [string, 'null'], format: date-time},
+      back: {type: [boolean, 'null']}, failures: {type: [integer, 'null'], description: "The number of failed nodes
+      that the rollout tolerates"}, window_ms: {type: [integer, 'null']}, watch_ms: {type: [integer, 'null']},
+      canary: {type: [array, 'null'], items: {type: string}}, rings: {type: [array, 'null'], items: {type: string}},
+      nodes: {type: [array, 'null'], items: {type: object}, description: "For a single rollout, the version and
+      progress of each node"}}}
     rollout_pin: {type: object, properties: {node_id: {type: [string, 'null']}, node_name: {type: [string, 'null']},
       pinned: {type: [boolean, 'null']}}}
     leak: {type: object, properties: {what: {type: [string, 'null']}, name: {type: [string, 'null']},
-      why: {type: [string, 'null']}, fields: {type: [string, 'null'], description: "as the node holds it"}}}
+      why: {type: [string, 'null']}, fields: {type: [string, 'null'], description: "The complete entry, as the node
+      stores it"}}}
     config_copies: {type: object, properties: {copies: {type: [integer, 'null']}}}
 paths:
   /livez:
-    get: {operationId: live.show, tags: [live], x-right: self, summary: "the process serves requests",
+    get: {operationId: live.show, tags: [live], x-right: self, summary: "Check that the process serves requests",
       parameters: [{$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/live'}, default: {$ref: '#/components/responses/problem'}}}
   /readyz:
-    get: {operationId: ready.show, tags: [ready], x-right: self, summary: "this node is ready; 503 when it is not",
-      parameters: [{$ref: '#/components/parameters/timeout'}],
+    get: {operationId: ready.show, tags: [ready], x-right: self, summary: "Check that this node is ready; the status
+      is 503 if it is not", parameters: [{$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/ready'}, '503': {$ref: '#/components/responses/ready'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/status:
-    get: {operationId: status.show, tags: [status], x-right: auditor, summary: "this node: identity, roles, authority,
-      quorum", parameters: [{$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
-      responses: {'200': {$ref: '#/components/responses/status'}, default: {$ref: '#/components/responses/problem'}}}
+    get: {operationId: status.show, tags: [status], x-right: auditor, summary: "Show this node's identity, roles,
+      authority and quorum", parameters: [{$ref: '#/components/parameters/stale'},
+      {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/status'},
+      default: {$ref: '#/components/responses/problem'}}}
   /v1/metrics:
-    get: {operationId: status.metrics, tags: [status], x-right: auditor, summary: "numbers of this node in the text
-      exposition format of Prometheus", parameters: [{$ref: '#/components/parameters/timeout'}],
-      responses: {'200': {description: done, content: {text/plain: {schema: {type: string}}}}}}
+    get: {operationId: status.metrics, tags: [status], x-right: auditor, summary: "Get this node's metrics in the
+      Prometheus text format", parameters: [{$ref: '#/components/parameters/timeout'}],
+      responses: {'200': {description: Success, content: {text/plain: {schema: {type: string}}}}}}
   /v1/config:
-    get: {operationId: config.show, tags: [config], x-right: auditor, summary: "the signed configuration this node
-      holds", parameters: [{$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
+    get: {operationId: config.show, tags: [config], x-right: auditor, summary: "Show the signed configuration of this
+      node", parameters: [{$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/config'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/config/verify:
-    get: {operationId: config.verify, tags: [config], x-right: auditor, summary: "check its signature, chain, scope
-      and age", parameters: [{$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
-      responses: {'200': {$ref: '#/components/responses/verified_config'},
+    get: {operationId: config.verify, tags: [config], x-right: auditor, summary: "Verify the signature, chain, scope
+      and age of this node's configuration", parameters: [{$ref: '#/components/parameters/stale'},
+      {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/verified_config'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/fabric/sessions:
-    get: {operationId: fabric.sessions, tags: [fabric], x-right: auditor, summary: "this node's QUIC sessions",
-      parameters: [{$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
+    get: {operationId: fabric.sessions, tags: [fabric], x-right: auditor, summary: "List this node's QUIC sessions and
+      their paths", parameters: [{$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/fabric_page'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/cluster:
-    get: {operationId: cluster.show, tags: [cluster], x-right: auditor, summary: "the cluster: health, roles without a
-      holder, alarms", parameters: [{$ref: '#/components/parameters/stale'},
+    get: {operationId: cluster.show, tags: [cluster], x-right: auditor, summary: "Show the cluster's health, uncovered
+      roles and alarms", parameters: [{$ref: '#/components/parameters/stale'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/cluster'},
       default: {$ref: '#/components/responses/problem'}}}
-    patch: {operationId: cluster.update, tags: [cluster], x-right: cluster_admin, summary: "name, region, metadata,
-      sampling of heartbeats, MFA policy", parameters: [{$ref: '#/components/parameters/idempotency_key'},
+    patch: {operationId: cluster.update, tags: [cluster], x-right: cluster_admin, summary: "Change the cluster's
+      settings", parameters: [{$ref: '#/components/parameters/idempotency_key'},
       {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
       requestBody: {required: false, content: {application/json: {schema: {type: object, additionalProperties: false,
-      properties: {name: {type: string, description: "what it is called"}, region: {type: string, description: "where
-      it is"}, metadata: {type: string, description: "an object of yours"}, test_telemetry: {type: boolean,
-      description: "mark its telemetry as a test's"}, heartbeat_sample: {type: string, examples: [15m], description: "keep
-      an observation of each node this often (first 15m)"}, factors: {type: string, enum: ["optional", "privileged",
-      "required"], description: "who needs an MFA factor: no user, owners and platform administrators, or all
-      administrators; needs the role owner"}}}}}}, responses: {'200': {$ref: '#/components/responses/cluster'},
+      properties: {name: {type: string, description: "Name of the cluster"}, region: {type: string, description: "Region
+      of the cluster"}, metadata: {type: string, description: "Your own metadata, as a JSON object"}, test_telemetry: {type: boolean,
+      description: "Mark the cluster's telemetry as test data"}, heartbeat_sample: {type: string, examples: [15m],
+      description: "Interval at which a heartbeat of each node is stored (default: 15m)"}, factors: {type: string,
+      enum: ["optional", "privileged", "required"], description: "MFA policy: require a factor of no user, of owners
+      and platform administrators, or of all administrators; needs the role owner"}}}}}},
+      responses: {'200': {$ref: '#/components/responses/cluster'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/cluster/leftovers:
-    get: {operationId: cluster.leftovers, tags: [cluster], x-right: auditor, summary: "roles, grants and users that an
-      earlier version may have left behind", parameters: [{$ref: '#/components/parameters/limit'},
+    get: {operationId: cluster.leftovers, tags: [cluster], x-right: auditor, summary: "List roles, grants and users
+      left behind by an earlier version", parameters: [{$ref: '#/components/parameters/limit'},
       {$ref: '#/components/parameters/cursor'}, {$ref: '#/components/parameters/stale'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/leftover_page'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/cluster/local-admin:
-    patch: {operationId: cluster.local_admin, tags: [cluster], x-right: owner, summary: "whether root on an
-      authority's host administers, with the owner's signature",
-      parameters: [{$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
-      {$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
-      content: {application/json: {schema: {type: object, additionalProperties: false, required: [read_only, seq,
-      signature], properties: {read_only: {type: boolean, description: "only people who sign decide"}, seq: {type: integer,
-      minimum: 0, description: "one more than local_admin_seq of the cluster"}, signature: {type: string, description:
-      "of {cluster id, epoch, seq, read_only}, with the root key, in hex"}}}}}},
+    patch: {operationId: cluster.local_admin, tags: [cluster], x-right: owner, summary: "Make the local admin socket
+      read-only or writable (needs the root key)", parameters: [{$ref: '#/components/parameters/idempotency_key'},
+      {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
+      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
+      required: [read_only, seq, signature], properties: {read_only: {type: boolean, description: "Accept only changes
+      that a user has signed"}, seq: {type: integer, minimum: 0, description: "The cluster's local_admin_seq plus one"},
+      signature: {type: string, description: "The root key's signature of {cluster id, epoch, seq, read_only}, in hex"}}}}}},
       responses: {'200': {$ref: '#/components/responses/local_admin'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/cluster/capabilities:
-    post: {operationId: capability.policy, tags: [capability], x-right: cluster_admin, summary: "verify this
-      capability whoever reports it", parameters: [{$ref: '#/components/parameters/idempotency_key'},
+    post: {operationId: capability.policy, tags: [capability], x-right: cluster_admin, summary: "Verify a capability
+      automatically on all nodes that report it", parameters: [{$ref: '#/components/parameters/idempotency_key'},
       {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
       requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
-      required: [capability], properties: {capability: {type: string}, manual: {type: boolean, description: "not any
-      more: `rap node verify` each"}}}}}}, responses: {'200': {$ref: '#/components/responses/capability'},
+      required: [capability], properties: {capability: {type: string}, manual: {type: boolean, description: "Turn this
+      off, so that each node needs `rap node verify`"}}}}}},
+      responses: {'200': {$ref: '#/components/responses/capability'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/groups:
-    get: {operationId: group.list, tags: [group], x-right: auditor, summary: "folders of nodes: sites, regions,
-      owners, rings", parameters: [{$ref: '#/components/parameters/limit'}, {$ref: '#/components/parameters/cursor'},
+    get: {operationId: group.list, tags: [group], x-right: auditor, summary: "List node groups",
+      parameters: [{$ref: '#/components/parameters/limit'}, {$ref: '#/components/parameters/cursor'},
       {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/group_page'},
       default: {$ref: '#/components/responses/problem'}}}
-    post: {operationId: group.create, tags: [group], x-right: cluster_admin, summary: "make a group",
+    post: {operationId: group.create, tags: [group], x-right: cluster_admin, summary: "Create a node group",
       parameters: [{$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
       {$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
       content: {application/json: {schema: {type: object, additionalProperties: false, required: [name],
-      properties: {name: {type: string}, parent: {type: string, description: "inside this group"}, kind: {type: string,
-      description: "what it stands for: site, region, owner, ring ..."}}}}}},
+      properties: {name: {type: string}, parent: {type: string, description: "Create the group inside this group"},
+      kind: {type: string, description: "What the group represents, such as site, region, owner or ring"}}}}}},
       responses: {'201': {$ref: '#/components/responses/group'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/groups/{id}:
-    get: {operationId: group.show, tags: [group], x-right: auditor, summary: "one group, and who is in it",
+    get: {operationId: group.show, tags: [group], x-right: auditor, summary: "Show a node group and its members",
       parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/stale'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/group'},
       default: {$ref: '#/components/responses/problem'}}}
-    patch: {operationId: group.move, tags: [group], x-right: cluster_admin, summary: "rename a group, or put it
-      elsewhere", parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/idempotency_key'},
-      {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
-      requestBody: {required: false, content: {application/json: {schema: {type: object, additionalProperties: false,
-      properties: {name: {type: string, description: "its new name"}, parent: {type: string, description: "inside this
-      group; / is the top"}}}}}}, responses: {'200': {$ref: '#/components/responses/group'},
+    patch: {operationId: group.move, tags: [group], x-right: cluster_admin, summary: "Rename a node group, or move it
+      into another group", parameters: [{$ref: '#/components/parameters/id'},
+      {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
+      {$ref: '#/components/parameters/timeout'}], requestBody: {required: false,
+      content: {application/json: {schema: {type: object, additionalProperties: false, properties: {name: {type: string,
+      description: "New name of the group"}, parent: {type: string, description: "New parent group, or / for the top
+      level"}}}}}}, responses: {'200': {$ref: '#/components/responses/group'},
       default: {$ref: '#/components/responses/problem'}}}
-    delete: {operationId: group.delete, tags: [group], x-right: cluster_admin, summary: "delete an empty group",
+    delete: {operationId: group.delete, tags: [group], x-right: cluster_admin, summary: "Delete an empty node group",
       parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/idempotency_key'},
       {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/group'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/organizations:
-    get: {operationId: organization.list, tags: [organization], x-right: organization_admin, summary: "whose roles,
-      pools, intents and resources there are", parameters: [{$ref: '#/components/parameters/limit'},
+    get: {operationId: organization.list, tags: [organization], x-right: organization_admin, summary: "List
+      organizations (tenants)", parameters: [{$ref: '#/components/parameters/limit'},
       {$ref: '#/components/parameters/cursor'}, {$ref: '#/components/parameters/stale'},
       {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/organization_page'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/organizations/{id}:
-    get: {operationId: organization.show, tags: [organization], x-right: organization_admin, summary: "one
+    get: {operationId: organization.show, tags: [organization], x-right: organization_admin, summary: "Show an
       organization", parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/stale'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/organization'},
       default: {$ref: '#/components/responses/problem'}}}
-    patch: {operationId: organization.set, tags: [organization], x-right: platform_admin, summary: "name an
-      organization, mark its telemetry as a test's", parameters: [{$ref: '#/components/parameters/id'},
+    patch: {operationId: organization.set, tags: [organization], x-right: platform_admin, summary: "Create an
+      organization, or change its settings", parameters: [{$ref: '#/components/parameters/id'},
       {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
       {$ref: '#/components/parameters/timeout'}], requestBody: {required: false,
       content: {application/json: {schema: {type: object, additionalProperties: false, properties: {name: {type: string,
-      description: "what people call it"}, test_telemetry: {type: boolean, description: "mark its telemetry as a
-      test's"}}}}}}, responses: {'200': {$ref: '#/components/responses/organization'},
+      description: "Display name of the organization"}, test_telemetry: {type: boolean, description: "Mark the
+      organization's telemetry as test data"}}}}}}, responses: {'200': {$ref: '#/components/responses/organization'},
       default: {$ref: '#/components/responses/problem'}}}
-    delete: {operationId: organization.delete, tags: [organization], x-right: platform_admin, summary: "delete an
-      organization that has nothing", parameters: [{$ref: '#/components/parameters/id'},
+    delete: {operationId: organization.delete, tags: [organization], x-right: platform_admin, summary: "Delete an
+      empty organization", parameters: [{$ref: '#/components/parameters/id'},
       {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/organization'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/organizations/{id}/panel:
-    get: {operationId: organization.panel, tags: [organization], x-right: organization_user, summary: "an organization
-      as its own people see it", parameters: [{$ref: '#/components/parameters/id'},
+    get: {operationId: organization.panel, tags: [organization], x-right: organization_user, summary: "Show an
+      organization as its own members see it", parameters: [{$ref: '#/components/parameters/id'},
       {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/panel'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/memberships:
-    get: {operationId: membership.list, tags: [membership], x-right: auditor, summary: "memberships of nodes",
+    get: {operationId: membership.list, tags: [membership], x-right: auditor, summary: "List the memberships of nodes",
       parameters: [{$ref: '#/components/parameters/limit'}, {$ref: '#/components/parameters/cursor'},
       {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/membership_page'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/alerts:
-    get: {operationId: alert.list, tags: [alert], x-right: auditor, summary: "what wants somebody's attention, and
-      what did", parameters: [{$ref: '#/components/parameters/limit'}, {$ref: '#/components/parameters/cursor'},
-      {name: status, in: query, schema: {type: string, enum: ["open", "over"]}, description: "only those"},
-      {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
-      responses: {'200': {$ref: '#/components/responses/alert_page'},
+    get: {operationId: alert.list, tags: [alert], x-right: auditor, summary: "List active and resolved alerts",
+      parameters: [{$ref: '#/components/parameters/limit'}, {$ref: '#/components/parameters/cursor'},
+      {name: status, in: query, schema: {type: string, enum: ["open", "over"]}, description: "Show only active (open)
+      or resolved (over) alerts"}, {$ref: '#/components/parameters/stale'},
+      {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/alert_page'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/alerts/{id}:
-    get: {operationId: alert.show, tags: [alert], x-right: auditor, summary: "one alert",
+    get: {operationId: alert.show, tags: [alert], x-right: auditor, summary: "Show an alert",
       parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/stale'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/alert'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/alerts/{id}/mute:
-    post: {operationId: alert.mute, tags: [alert], x-right: cluster_admin, summary: "tell nobody of this for a while,
-      also when it comes again", parameters: [{$ref: '#/components/parameters/id'},
-      {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
-      {$ref: '#/components/parameters/timeout'}], requestBody: {required: false,
-      content: {application/json: {schema: {type: object, additionalProperties: false, properties: {for: {type: string,
-      examples: [15m], description: "default 8h, at most 90d; 1s ends it"}}}}}},
-      responses: {'200': {$ref: '#/components/responses/alert'}, default: {$ref: '#/components/responses/problem'}}}
+    post: {operationId: alert.mute, tags: [alert], x-right: cluster_admin, summary: "Silence an alert for a period",
+      parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/idempotency_key'},
+      {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
+      requestBody: {required: false, content: {application/json: {schema: {type: object, additionalProperties: false,
+      properties: {for: {type: string, examples: [15m], description: "Length of the silence, at most 90d; 1s ends a
+      silence (default: 8h)"}}}}}}, responses: {'200': {$ref: '#/components/responses/alert'},
+      default: {$ref: '#/components/responses/problem'}}}
   /v1/audit:
-    get: {operationId: audit.list, tags: [audit], x-right: auditor, summary: "what happened and who did it",
+    get: {operationId: audit.list, tags: [audit], x-right: auditor, summary: "List the events of the audit log",
       parameters: [{$ref: '#/components/parameters/limit'}, {$ref: '#/components/parameters/cursor'},
-      {name: q, in: query, schema: {type: string}, description: "words in it; -word: without"},
-      {name: actor, in: query, schema: {type: string}, description: "only what this person did"},
-      {name: event_type, in: query, schema: {type: string}, description: "400 when there is no such event"},
-      {name: subject_id, in: query, schema: {type: string}, description: "an id, or its end"},
-      {name: node, in: query, schema: {type: string}, description: "only of this node"},
-      {name: category, in: query, schema: {type: string, enum: ["membership", "roles", "certificates", "authority",
-      "health", "access", "faults", "security"]}, description: "membership, roles, certificates, authority, health,
-      access or security"}, {name: order, in: query, schema: {type: string, enum: ["oldest", "newest"]}, description:
-      "what comes first; next_cursor leads on in the same direction"}, {name: names, in: query, schema: {type: string},
-      description: "with actor_name, actor_host and subject_name, as they are called now"},
-      {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
+      {name: q, in: query, schema: {type: string}, description: "Show only entries that contain these words; -word
+      excludes a word"}, {name: actor, in: query, schema: {type: string}, description: "Show only events in which this
+      user is the actor"}, {name: event_type, in: query, schema: {type: string}, description: "Show only events of
+      this type; an unknown type gives status 400"}, {name: subject_id, in: query, schema: {type: string},
+      description: "Show only events about the object with this id or id suffix"}, {name: node, in: query, schema: {type: string},
+      description: "Show only events of this node"}, {name: category, in: query, schema: {type: string,
+      enum: ["membership", "roles", "certificates", "authority", "health", "access", "faults", "security"]},
+      description: "Show only events of this category"}, {name: order, in: query, schema: {type: string,
+      enum: ["oldest", "newest"]}, description: "Which events come first; next_cursor continues in the same direction"},
+      {name: names, in: query, schema: {type: string}, description: "Add actor_name, actor_host and subject_name, with
+      the current names"}, {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/audit_page'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/audit/verify:
-    get: {operationId: audit.verify, tags: [audit], x-right: auditor, summary: "recompute the hash chain",
+    get: {operationId: audit.verify, tags: [audit], x-right: auditor, summary: "Verify the hash chain of the audit log",
       parameters: [{$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/verified_audit'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/audit/segments/{id}:
-    get: {operationId: audit.segment, tags: [audit], x-right: auditor, summary: "a piece of a file with old events, as
-      backups keep it", parameters: [{$ref: '#/components/parameters/id'}, {name: offset, in: query, schema: {type: integer,
+    get: {operationId: audit.segment, tags: [audit], x-right: auditor, summary: "Read part of a file of archived audit
+      events, for a backup", parameters: [{$ref: '#/components/parameters/id'}, {name: offset, in: query, schema: {type: integer,
       minimum: 0}}, {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/segment'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/tokens:
-    get: {operationId: token.list, tags: [token], x-right: auditor, summary: "join tokens (never their secrets)",
+    get: {operationId: token.list, tags: [token], x-right: auditor, summary: "List join tokens, without their secrets",
       parameters: [{$ref: '#/components/parameters/limit'}, {$ref: '#/components/parameters/cursor'},
       {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/token_page'},
       default: {$ref: '#/components/responses/problem'}}}
-    post: {operationId: token.create, tags: [token], x-right: cluster_admin, summary: "make a join token; it is shown
-      once", parameters: [{$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
-      {$ref: '#/components/parameters/timeout'}], requestBody: {required: false,
-      content: {application/json: {schema: {type: object, additionalProperties: false, properties: {ttl: {type: string,
-      examples: [15m], description: "at most 30d"}, max_uses: {type: integer, minimum: 0}, roles: {type: array,
-      items: {type: string}, description: "roles a joiner may ask for"}, name: {type: string, description: "only a
-      node of this name may join; 'web-*' is a pattern, ? one character"}, sources: {type: array,
-      items: {type: string}, description: "only hosts at these addresses may join: 10.0.0.0/8, 2001:db8::/32 or one
-      address"}, auto_approve: {type: boolean, description: "the leader approves hosts that fit the limits"},
-      secret_hash: {type: string, description: "SHA-256 of a secret the caller made; without it the server makes one"}}}}}},
-      responses: {'201': {$ref: '#/components/responses/token'}, default: {$ref: '#/components/responses/problem'}}}
+    post: {operationId: token.create, tags: [token], x-right: cluster_admin, summary: "Create a join token, which is
+      shown only once", parameters: [{$ref: '#/components/parameters/idempotency_key'},
+      {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
+      requestBody: {required: false, content: {application/json: {schema: {type: object, additionalProperties: false,
+      properties: {ttl: {type: string, examples: [15m], description: "The lifetime of the token, at most 30d"},
+      max_uses: {type: integer, minimum: 0}, roles: {type: array, items: {type: string}, description: "The roles that
+      a joining host may request"}, name: {type: string, description: "Accept only nodes with this name or pattern, in
+      which * matches any characters and ? matches one"}, sources: {type: array, items: {type: string}, description: "Accept
+      only hosts from these ranges or addresses, such as 10.0.0.0/8 or 2001:db8::/32"}, auto_approve: {type: boolean,
+      description: "Approve hosts automatically if they meet the token's restrictions"}, secret_hash: {type: string,
+      description: "The SHA-256 hash of a secret that the caller generated; without it, the server generates the
+      secret"}}}}}}, responses: {'201': {$ref: '#/components/responses/token'},
+      default: {$ref: '#/components/responses/problem'}}}
   /v1/tokens/{id}:
-    get: {operationId: token.show, tags: [token], x-right: auditor, summary: "one token",
+    get: {operationId: token.show, tags: [token], x-right: auditor, summary: "Show a join token",
       parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/stale'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/token'},
       default: {$ref: '#/components/responses/problem'}}}
-    delete: {operationId: token.revoke, tags: [token], x-right: cluster_admin, summary: "make a join token useless",
+    delete: {operationId: token.revoke, tags: [token], x-right: cluster_admin, summary: "Revoke a join token",
       parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/idempotency_key'},
       {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/token'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/requests:
-    get: {operationId: request.list, tags: [request], x-right: auditor, summary: "hosts that asked to join",
+    get: {operationId: request.list, tags: [request], x-right: auditor, summary: "List the join requests of hosts",
       parameters: [{$ref: '#/components/parameters/limit'}, {$ref: '#/components/parameters/cursor'},
       {name: status, in: query, schema: {type: string, enum: ["pending", "approved", "rejected", "expired"]},
-      description: "pending, approved, rejected or expired"}, {$ref: '#/components/parameters/stale'},
+      description: "Show only requests with this status"}, {$ref: '#/components/parameters/stale'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/request_page'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/requests/{id}:
-    get: {operationId: request.show, tags: [request], x-right: auditor, summary: "one request: facts, capabilities,
-      source, fingerprint", parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/stale'},
-      {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/request'},
+    get: {operationId: request.show, tags: [request], x-right: auditor, summary: "Show a join request's host facts,
+      source and fingerprint", parameters: [{$ref: '#/components/parameters/id'},
+      {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
+      responses: {'200': {$ref: '#/components/responses/request'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/requests/{id}/approve:
-    post: {operationId: request.approve, tags: [request], x-right: cluster_admin, summary: "admit a host whose
-      fingerprint you compared", parameters: [{$ref: '#/components/parameters/id'},
+    post: {operationId: request.approve, tags: [request], x-right: cluster_admin, summary: "Approve a join request
+      after comparing its fingerprint", parameters: [{$ref: '#/components/parameters/id'},
       {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
       {$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
       content: {application/json: {schema: {type: object, additionalProperties: false, required: [fingerprint],
-      properties: {fingerprint: {type: string, description: "64 hex digits, or the first 16"}}}}}},
-      responses: {'200': {$ref: '#/components/responses/request'},
+      properties: {fingerprint: {type: string, description: "The fingerprint of the host's key: all 64 hex digits, or
+      the first 16"}}}}}}, responses: {'200': {$ref: '#/components/responses/request'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/requests/{id}/reject:
-    post: {operationId: request.reject, tags: [request], x-right: cluster_admin, summary: "turn a host away",
+    post: {operationId: request.reject, tags: [request], x-right: cluster_admin, summary: "Reject a join request",
       parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/idempotency_key'},
       {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
       requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
-      required: [reason], properties: {reason: {type: string, description: "why; kept in the audit"}}}}}},
+      required: [reason], properties: {reason: {type: string, description: "Reason to record in the audit log"}}}}}},
       responses: {'200': {$ref: '#/components/responses/request'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/nodes:
-    get: {operationId: node.list, tags: [node], x-right: auditor, summary: "nodes of the cluster",
+    get: {operationId: node.list, tags: [node], x-right: auditor, summary: "List nodes",
       parameters: [{$ref: '#/components/parameters/limit'}, {$ref: '#/components/parameters/cursor'},
-      {name: group, in: query, schema: {type: string}, description: "only those in this group, or in one inside it"},
-      {name: health, in: query, schema: {type: string}, description: "unwell, or healthy, degraded, unhealthy, stale"},
-      {name: role, in: query, schema: {type: string}, description: "only those that have it"},
-      {name: q, in: query, schema: {type: string}, description: "words of its name, address or roles; -word: without"},
-      {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
-      responses: {'200': {$ref: '#/components/responses/node_page'},
+      {name: group, in: query, schema: {type: string}, description: "Show only nodes in this group or its subgroups"},
+      {name: health, in: query, schema: {type: string}, description: "Select by health: healthy, degraded, unhealthy,
+      stale, or `unwell` for the last three"}, {name: role, in: query, schema: {type: string}, description: "Select
+      the nodes that have this role"}, {name: q, in: query, schema: {type: string}, description: "Select by words in
+      the name, address or roles; -word excludes a word"}, {$ref: '#/components/parameters/stale'},
+      {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/node_page'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/node-counts:
-    get: {operationId: node.count, tags: [node], x-right: auditor, summary: "how many nodes there are, and how many
-      are not well", parameters: [{name: group, in: query, schema: {type: string}, description: "only those in this
-      group, or in one inside it"}, {name: health, in: query, schema: {type: string}, description: "unwell, or
-      healthy, degraded, unhealthy, stale"}, {name: role, in: query, schema: {type: string}, description: "only those
-      that have it"}, {name: q, in: query, schema: {type: string}, description: "words of its name, address or roles;
-      -word: without"}, {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
-      responses: {'200': {$ref: '#/components/responses/node_count_page'},
+    get: {operationId: node.count, tags: [node], x-right: auditor, summary: "Count the nodes of each group by health",
+      parameters: [{name: group, in: query, schema: {type: string}, description: "Count only nodes in this group or
+      its subgroups"}, {name: health, in: query, schema: {type: string}, description: "Select by health: healthy,
+      degraded, unhealthy, stale, or `unwell` for the last three"}, {name: role, in: query, schema: {type: string},
+      description: "Select the nodes that have this role"}, {name: q, in: query, schema: {type: string}, description:
+      "Select by words in the name, address or roles; -word excludes a word"}, {$ref: '#/components/parameters/stale'},
+      {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/node_count_page'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/nodes/{id}:
-    get: {operationId: node.show, tags: [node], x-right: auditor, summary: "one node, by name, id, or the end of its
-      id", parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/stale'},
+    get: {operationId: node.show, tags: [node], x-right: auditor, summary: "Show a node",
+      parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/stale'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/node'},
       default: {$ref: '#/components/responses/problem'}}}
-    patch: {operationId: node.rename, tags: [node], x-right: cluster_admin, summary: "give a node another name",
+    patch: {operationId: node.rename, tags: [node], x-right: cluster_admin, summary: "Rename a node",
       parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/idempotency_key'},
       {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
       requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
       required: [name], properties: {name: {type: string}}}}}},
       responses: {'200': {$ref: '#/components/responses/node'}, default: {$ref: '#/components/responses/problem'}}}
-    delete: {operationId: node.remove, tags: [node], x-right: cluster_admin, summary: "take a revoked node out of the
-      lists", parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/idempotency_key'},
+    delete: {operationId: node.remove, tags: [node], x-right: cluster_admin, summary: "Remove a revoked node from the
+      node list", parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/idempotency_key'},
       {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/node'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/nodes/{id}/services:
-    get: {operationId: node.services, tags: [node], x-right: auditor, summary: "what a node does for the cluster, and
-      how that is", parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/stale'},
+    get: {operationId: node.services, tags: [node], x-right: auditor, summary: "List the services that a node runs,
+      with their states", parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/stale'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/service_page'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/nodes/{id}/revoke:
-    post: {operationId: node.revoke, tags: [node], x-right: cluster_admin, summary: "ban a node's key for ever and cut
-      its sessions", parameters: [{$ref: '#/components/parameters/id'},
+    post: {operationId: node.revoke, tags: [node], x-right: cluster_admin, summary: "Permanently ban a node's key and
+      close its sessions", parameters: [{$ref: '#/components/parameters/id'},
       {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
       {$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
       content: {application/json: {schema: {type: object, additionalProperties: false, required: [reason],
-      properties: {reason: {type: string, description: "why; kept in the audit"}, force: {type: boolean, description:
-      "even the seed of an open split"}}}}}}, responses: {'200': {$ref: '#/components/responses/node'},
-      default: {$ref: '#/components/responses/problem'}}}
+      properties: {reason: {type: string, description: "Reason to record in the audit log"}, force: {type: boolean,
+      description: "Proceed even if the node is the seed of an open split"}}}}}},
+      responses: {'200': {$ref: '#/components/responses/node'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/nodes/{id}/ping:
-    post: {operationId: node.ping, tags: [node], x-right: cluster_admin, summary: "test the way from this node to
-      another, and how long it takes", parameters: [{$ref: '#/components/parameters/id'},
-      {$ref: '#/components/parameters/timeout'}], requestBody: {required: false,
-      content: {application/json: {schema: {type: object, additionalProperties: false, properties: {via: {type: string,
-      description: "go through this relay, whatever other way there is"}, count: {type: integer, minimum: 0,
-      description: "pings (default 1, at most 1000)"}, size: {type: integer, minimum: 0, description: "bytes in each
-      (default 64, at most 65536)"}, bytes: {type: integer, minimum: 0, description: "then a transfer of N bytes (at
-      most 1 GiB)"}, pace: {type: string, examples: [15m], description: "60 kB of them each T, to see a stream live on"}}}}}},
+    post: {operationId: node.ping, tags: [node], x-right: cluster_admin, summary: "Measure the latency and throughput
+      to another node", parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/timeout'}],
+      requestBody: {required: false, content: {application/json: {schema: {type: object, additionalProperties: false,
+      properties: {via: {type: string, description: "Use this relay, even if another path exists"}, count: {type: integer,
+      minimum: 0, description: "Number of pings, at most 1000 (default: 1)"}, size: {type: integer, minimum: 0,
+      description: "Bytes per ping, at most 65536 (default: 64)"}, bytes: {type: integer, minimum: 0, description: "After
+      the pings, transfer this many bytes, at most 1 GiB"}, pace: {type: string, examples: [15m], description: "Send
+      the transfer as 60 kB per interval T, to test that a stream stays open"}}}}}},
       responses: {'200': {$ref: '#/components/responses/ping'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/nodes/{id}/disable:
-    post: {operationId: node.disable, tags: [node], x-right: cluster_admin, summary: "suspend a node's membership: it
-      authorizes nothing until enabled", parameters: [{$ref: '#/components/parameters/id'},
+    post: {operationId: node.disable, tags: [node], x-right: cluster_admin, summary: "Suspend a node until it is
+      enabled again", parameters: [{$ref: '#/components/parameters/id'},
       {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
       {$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
       content: {application/json: {schema: {type: object, additionalProperties: false, required: [reason],
-      properties: {reason: {type: string, description: "why; kept in the audit"}, force: {type: boolean, description:
-      "even the seed of an open split"}}}}}}, responses: {'200': {$ref: '#/components/responses/node'},
-      default: {$ref: '#/components/responses/problem'}}}
+      properties: {reason: {type: string, description: "Reason to record in the audit log"}, force: {type: boolean,
+      description: "Proceed even if the node is the seed of an open split"}}}}}},
+      responses: {'200': {$ref: '#/components/responses/node'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/nodes/{id}/enable:
-    post: {operationId: node.enable, tags: [node], x-right: cluster_admin, summary: "give a disabled node its
-      membership back", parameters: [{$ref: '#/components/parameters/id'},
-      {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
-      {$ref: '#/components/parameters/timeout'}], requestBody: {required: false,
-      content: {application/json: {schema: {type: object, additionalProperties: false, properties: {reason: {type: string,
-      description: "why; kept in the audit"}}}}}}, responses: {'200': {$ref: '#/components/responses/node'},
-      default: {$ref: '#/components/responses/problem'}}}
+    post: {operationId: node.enable, tags: [node], x-right: cluster_admin, summary: "Enable a disabled node",
+      parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/idempotency_key'},
+      {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
+      requestBody: {required: false, content: {application/json: {schema: {type: object, additionalProperties: false,
+      properties: {reason: {type: string, description: "Reason to record in the audit log"}}}}}},
+      responses: {'200': {$ref: '#/components/responses/node'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/nodes/{id}/telemetry:
-    post: {operationId: node.update, tags: [node], x-right: cluster_admin, summary: "mark a node's telemetry as a
-      test's", parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/idempotency_key'},
+    post: {operationId: node.update, tags: [node], x-right: cluster_admin, summary: "Mark a node's telemetry as test
+      data", parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/idempotency_key'},
       {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
       requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
       required: [test_telemetry], properties: {test_telemetry: {type: boolean}}}}}},
       responses: {'200': {$ref: '#/components/responses/node'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/nodes/{id}/group:
-    post: {operationId: node.group, tags: [node], x-right: cluster_admin, summary: "put a node into a group, or into
-      none", parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/idempotency_key'},
-      {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
-      requestBody: {required: false, content: {application/json: {schema: {type: object, additionalProperties: false,
-      properties: {group: {type: string, description: "absent: in none"}}}}}},
+    post: {operationId: node.group, tags: [node], x-right: cluster_admin, summary: "Move a node into a group, or out
+      of its group", parameters: [{$ref: '#/components/parameters/id'},
+      {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
+      {$ref: '#/components/parameters/timeout'}], requestBody: {required: false,
+      content: {application/json: {schema: {type: object, additionalProperties: false, properties: {group: {type: string,
+      description: "The new group; omit it to remove the node from its group"}}}}}},
       responses: {'200': {$ref: '#/components/responses/membership'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/nodes/{id}/verify:
-    post: {operationId: node.verify, tags: [node], x-right: cluster_admin, summary: "vouch for a capability that a
-      node reports", parameters: [{$ref: '#/components/parameters/id'},
-      {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
-      {$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
-      content: {application/json: {schema: {type: object, additionalProperties: false, required: [capability],
-      properties: {capability: {type: string}, withdraw: {type: boolean, description: "it is only reported again"}}}}}},
-      responses: {'200': {$ref: '#/components/responses/node'}, default: {$ref: '#/components/responses/problem'}}}
+    post: {operationId: node.verify, tags: [node], x-right: cluster_admin, summary: "Confirm a capability that a node
+      reports", parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/idempotency_key'},
+      {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
+      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
+      required: [capability], properties: {capability: {type: string}, withdraw: {type: boolean, description: "Withdraw
+      the confirmation"}}}}}}, responses: {'200': {$ref: '#/components/responses/node'},
+      default: {$ref: '#/components/responses/problem'}}}
   /v1/nodes/{id}/mesh:
-    post: {operationId: node.mesh, tags: [node], x-right: cluster_admin, summary: "what one node's overlay is like: on
-      or off, size, place, trust", parameters: [{$ref: '#/components/parameters/id'},
-      {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
-      {$ref: '#/components/parameters/timeout'}], requestBody: {required: false,
-      content: {application/json: {schema: {type: object, additionalProperties: false, properties: {overlay: {type: string,
-      enum: ["on", "off", "inherit"], description: "inherit: as the cluster"}, synthetic: {type: string, enum: ["on",
-      "off", "inherit"], description: "inherit: as the cluster"}, kind: {type: string, enum: ["auto", "thin", "normal",
-      "core"], description: "auto, thin, normal or core"}, region: {type: string, description: "where it is; none: not
-      known"}, bandwidth_mbps: {type: integer, minimum: 0, description: "of its line, in Mbit/s; 0: not known"},
-      trust: {type: integer, minimum: 0, description: "0 to 100 (first 100)"}}}}}},
-      responses: {'200': {$ref: '#/components/responses/node_mesh'},
+    post: {operationId: node.mesh, tags: [node], x-right: cluster_admin, summary: "Change the overlay settings of one
+      node", parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/idempotency_key'},
+      {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
+      requestBody: {required: false, content: {application/json: {schema: {type: object, additionalProperties: false,
+      properties: {overlay: {type: string, enum: ["on", "off", "inherit"], description: "Join the overlay; inherit
+      uses the cluster's setting"}, synthetic: {type: string, enum: ["on", "off", "inherit"], description: "Answer
+      test traffic; inherit uses the cluster's setting"}, kind: {type: string, enum: ["auto", "thin", "normal", "core"],
+      description: "Number of peers that the node keeps"}, region: {type: string, description: "Region of the node, or
+      none if unknown"}, bandwidth_mbps: {type: integer, minimum: 0, description: "Bandwidth of the node's link in
+      Mbit/s, or 0 if unknown"}, trust: {type: integer, minimum: 0, description: "Trust in the node as a relay, from 0
+      to 100 (default: 100)"}}}}}}, responses: {'200': {$ref: '#/components/responses/node_mesh'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/nodes/{id}/heartbeats:
-    get: {operationId: node.heartbeats, tags: [node], x-right: auditor, summary: "a node's last observations",
-      parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/stale'},
+    get: {operationId: node.heartbeats, tags: [node], x-right: auditor, summary: "List the most recent heartbeat
+      samples of a node", parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/stale'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/heartbeat_page'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/cluster/roles:
-    post: {operationId: role.require, tags: [role], x-right: cluster_admin, summary: "require a role: show a gap while
-      no node can do it", parameters: [{$ref: '#/components/parameters/idempotency_key'},
+    post: {operationId: role.require, tags: [role], x-right: cluster_admin, summary: "Report a gap whenever no node
+      can perform a role", parameters: [{$ref: '#/components/parameters/idempotency_key'},
       {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
       requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
-      required: [role], properties: {role: {type: string}, not: {type: boolean, description: "not any more"}}}}}},
+      required: [role], properties: {role: {type: string}, not: {type: boolean, description: "Stop requiring the role"}}}}}},
       responses: {'200': {$ref: '#/components/responses/requirement'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/role-kinds:
-    get: {operationId: role.kinds, tags: [role], x-right: auditor, summary: "the roles that there are, and who does
-      them", parameters: [{$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
+    get: {operationId: role.kinds, tags: [role], x-right: auditor, summary: "List the node roles and how many nodes
+      perform each", parameters: [{$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/role_kind_page'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/roles:
-    get: {operationId: role.list, tags: [role], x-right: auditor, summary: "role assignments",
+    get: {operationId: role.list, tags: [role], x-right: auditor, summary: "List the role assignments of nodes",
       parameters: [{$ref: '#/components/parameters/limit'}, {$ref: '#/components/parameters/cursor'},
-      {name: node, in: query, schema: {type: string}, description: "of one node"},
+      {name: node, in: query, schema: {type: string}, description: "Show only the roles of this node"},
       {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/role_page'},
       default: {$ref: '#/components/responses/problem'}}}
-    post: {operationId: role.assign, tags: [role], x-right: cluster_admin, summary: "let a node do something",
+    post: {operationId: role.assign, tags: [role], x-right: cluster_admin, summary: "Assign a role to a node",
       parameters: [{$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
       {$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
       content: {application/json: {schema: {type: object, additionalProperties: false, required: [node, role],
-      properties: {node: {type: string}, role: {type: string}, organization_id: {type: string, description: "only for
-      this organization"}}}}}}, responses: {'201': {$ref: '#/components/responses/role'},
+      properties: {node: {type: string}, role: {type: string}, organization_id: {type: string, description: "Assign
+      the role for this organization only"}}}}}}, responses: {'201': {$ref: '#/components/responses/role'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/roles/unassign:
-    post: {operationId: role.unassign, tags: [role], x-right: cluster_admin, summary: "take a role away",
+    post: {operationId: role.unassign, tags: [role], x-right: cluster_admin, summary: "Remove a role from a node",
       parameters: [{$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
       {$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
       content: {application/json: {schema: {type: object, additionalProperties: false, required: [node, role],
-      properties: {node: {type: string}, role: {type: string}, organization_id: {type: string, description: "only for
-      this organization"}}}}}}, responses: {'200': {$ref: '#/components/responses/role'},
+      properties: {node: {type: string}, role: {type: string}, organization_id: {type: string, description: "Remove
+      the assignment for this organization"}}}}}}, responses: {'200': {$ref: '#/components/responses/role'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/authorities:
-    get: {operationId: authority.list, tags: [authority], x-right: auditor, summary: "the nodes that decide",
-      parameters: [{$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
-      responses: {'200': {$ref: '#/components/responses/authority_page'},
+    get: {operationId: authority.list, tags: [authority], x-right: auditor, summary: "List the authorities (control
+      plane servers)", parameters: [{$ref: '#/components/parameters/stale'},
+      {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/authority_page'},
       default: {$ref: '#/components/responses/problem'}}}
-    post: {operationId: authority.add, tags: [authority], x-right: owner, summary: "make a node an authority; needs
-      the owner's root key", parameters: [{$ref: '#/components/parameters/idempotency_key'},
+    post: {operationId: authority.add, tags: [authority], x-right: owner, summary: "Make a node an authority (needs
+      the root key)", parameters: [{$ref: '#/components/parameters/idempotency_key'},
       {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
       requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
-      required: [node, issuer], properties: {node: {type: string}, issuer: {type: string, description: "the issuing CA
-      certificate as hex DER"}}}}}}, responses: {'202': {$ref: '#/components/responses/authority'},
+      required: [node, issuer], properties: {node: {type: string}, issuer: {type: string, description: "The
+      certificate of the issuing CA, as DER in hex"}}}}}},
+      responses: {'202': {$ref: '#/components/responses/authority'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/authorities/prepare:
-    post: {operationId: authority.prepare, tags: [authority], x-right: recovery_admin, summary: "ask a node for the
-      request of its issuing key", parameters: [{$ref: '#/components/parameters/timeout'}],
+    post: {operationId: authority.prepare, tags: [authority], x-right: recovery_admin, summary: "Get a certificate
+      request for a node's issuing CA key", parameters: [{$ref: '#/components/parameters/timeout'}],
       requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
       required: [node], properties: {node: {type: string}}}}}},
       responses: {'200': {$ref: '#/components/responses/prepared'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/authorities/{id}/renew:
-    post: {operationId: authority.renew, tags: [authority], x-right: owner, summary: "certify an authority's CA anew;
-      needs the owner's root key", parameters: [{$ref: '#/components/parameters/id'},
+    post: {operationId: authority.renew, tags: [authority], x-right: owner, summary: "Renew the issuing CA of an
+      authority (needs the root key)", parameters: [{$ref: '#/components/parameters/id'},
       {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
       {$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
       content: {application/json: {schema: {type: object, additionalProperties: false, required: [issuer],
-      properties: {issuer: {type: string, description: "the CA certificate, DER in hex"}}}}}},
+      properties: {issuer: {type: string, description: "The certificate of the issuing CA, as DER in hex"}}}}}},
       responses: {'200': {$ref: '#/components/responses/authority'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/authorities/{id}:
-    delete: {operationId: authority.remove, tags: [authority], x-right: recovery_admin, summary: "take an authority
-      out; it can neither vote nor read afterwards", parameters: [{$ref: '#/components/parameters/id'},
-      {name: reason, in: query, schema: {type: string}, description: "why; kept in the audit"},
-      {name: force, in: query, schema: {type: string}, description: "also when fewer losses are survived afterwards"},
-      {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
-      {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/authority'},
+    delete: {operationId: authority.remove, tags: [authority], x-right: recovery_admin, summary: "Remove an authority
+      from the control plane", parameters: [{$ref: '#/components/parameters/id'}, {name: reason, in: query, schema: {type: string},
+      description: "Reason to record in the audit log"}, {name: force, in: query, schema: {type: string}, description:
+      "Proceed even if this reduces fault tolerance"}, {$ref: '#/components/parameters/idempotency_key'},
+      {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
+      responses: {'200': {$ref: '#/components/responses/authority'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/authorities/{id}/promote:
-    post: {operationId: authority.promote, tags: [authority], x-right: recovery_admin, summary: "let a demoted
-      authority vote again, once it has caught up", parameters: [{$ref: '#/components/parameters/id'},
+    post: {operationId: authority.promote, tags: [authority], x-right: recovery_admin, summary: "Restore the vote of a
+      demoted authority once it has caught up", parameters: [{$ref: '#/components/parameters/id'},
       {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
       {$ref: '#/components/parameters/timeout'}], requestBody: {required: false,
       content: {application/json: {schema: {type: object, additionalProperties: false, properties: {reason: {type: string,
-      description: "why; kept in the audit"}}}}}}, responses: {'200': {$ref: '#/components/responses/authority'},
+      description: "Reason to record in the audit log"}}}}}},
+      responses: {'200': {$ref: '#/components/responses/authority'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/authorities/{id}/demote:
-    post: {operationId: authority.demote, tags: [authority], x-right: recovery_admin, summary: "keep an authority
-      without a vote", parameters: [{$ref: '#/components/parameters/id'},
+    post: {operationId: authority.demote, tags: [authority], x-right: recovery_admin, summary: "Make an authority a
+      non-voting standby", parameters: [{$ref: '#/components/parameters/id'},
       {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
       {$ref: '#/components/parameters/timeout'}], requestBody: {required: false,
       content: {application/json: {schema: {type: object, additionalProperties: false, properties: {reason: {type: string,
-      description: "why; kept in the audit"}, force: {type: string, description: "also when fewer losses are survived
-      afterwards"}}}}}}, responses: {'200': {$ref: '#/components/responses/authority'},
+      description: "Reason to record in the audit log"}, force: {type: string, description: "Proceed even if this
+      reduces fault tolerance"}}}}}}, responses: {'200': {$ref: '#/components/responses/authority'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/authorities/transfer:
-    post: {operationId: authority.transfer, tags: [authority], x-right: recovery_admin, summary: "hand leadership
-      over, to N or to whoever is fit", parameters: [{$ref: '#/components/parameters/timeout'}],
-      requestBody: {required: false, content: {application/json: {schema: {type: object, additionalProperties: false,
-      properties: {node: {type: string}}}}}}, responses: {'200': {$ref: '#/components/responses/leadership'},
+    post: {operationId: authority.transfer, tags: [authority], x-right: recovery_admin, summary: "Transfer leadership
+      to another authority", parameters: [{$ref: '#/components/parameters/timeout'}], requestBody: {required: false,
+      content: {application/json: {schema: {type: object, additionalProperties: false, properties: {node: {type: string}}}}}},
+      responses: {'200': {$ref: '#/components/responses/leadership'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/trust/authority-set:
-    post: {operationId: authority.anchor, tags: [authority], x-right: owner, summary: "vouch for the authorities as
-      they are; needs the owner's root key", parameters: [{$ref: '#/components/parameters/idempotency_key'},
+    post: {operationId: authority.anchor, tags: [authority], x-right: owner, summary: "Sign the current set of
+      authorities (needs the root key)", parameters: [{$ref: '#/components/parameters/idempotency_key'},
       {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
       requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
-      required: [authority_set], properties: {authority_set: {type: string, description: "the signed authority set,
-      msgpack in hex"}}}}}}, responses: {'200': {$ref: '#/components/responses/trust'},
+      required: [authority_set], properties: {authority_set: {type: string, description: "The signed authority set, as
+      MessagePack in hex"}}}}}}, responses: {'200': {$ref: '#/components/responses/trust'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/backups:
-    post: {operationId: backup.create, tags: [backup], x-right: recovery_admin, summary: "make a backup at a
-      linearizable index; it is read in pieces and kept for a minute",
+    post: {operationId: backup.create, tags: [backup], x-right: recovery_admin, summary: "Create a backup at a
+      linearizable index, which can be read in parts for one minute",
       parameters: [{$ref: '#/components/parameters/timeout'}],
       responses: {'201': {$ref: '#/components/responses/backup'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/backups/{id}:
-    get: {operationId: backup.read, tags: [backup], x-right: recovery_admin, summary: "a piece of it, at most 512 KiB",
+    get: {operationId: backup.read, tags: [backup], x-right: recovery_admin, summary: "Read up to 512 KiB of a backup",
       parameters: [{$ref: '#/components/parameters/id'}, {name: offset, in: query, required: true, schema: {type: integer,
       minimum: 0}}, {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/piece'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/terms:
-    get: {operationId: term.list, tags: [term], x-right: auditor, summary: "who led, when, in which epoch",
-      parameters: [{$ref: '#/components/parameters/limit'}, {$ref: '#/components/parameters/cursor'},
-      {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
-      responses: {'200': {$ref: '#/components/responses/term_page'},
+    get: {operationId: term.list, tags: [term], x-right: auditor, summary: "List the leader of each Raft term, with
+      its epoch and times", parameters: [{$ref: '#/components/parameters/limit'},
+      {$ref: '#/components/parameters/cursor'}, {$ref: '#/components/parameters/stale'},
+      {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/term_page'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/faults:
-    get: {operationId: fault.list, tags: [fault], x-right: auditor, summary: "faults that people injected",
+    get: {operationId: fault.list, tags: [fault], x-right: auditor, summary: "List injected faults",
       parameters: [{$ref: '#/components/parameters/limit'}, {$ref: '#/components/parameters/cursor'},
-      {name: status, in: query, schema: {type: string}, description: "\"on\": only those that are"},
+      {name: status, in: query, schema: {type: string}, description: "\"on\" shows only active faults"},
       {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/fault_page'},
       default: {$ref: '#/components/responses/problem'}}}
-    patch: {operationId: fault.allow, tags: [fault], x-right: cluster_admin, summary: "allow faults, with the owner's
-      signature, or forbid them, which ends what is on",
+    patch: {operationId: fault.allow, tags: [fault], x-right: cluster_admin, summary: "Allow fault injection (needs
+      the root key), or forbid it and clear all faults",
       parameters: [{$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
       {$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
       content: {application/json: {schema: {type: object, additionalProperties: false, required: [allowed],
-      properties: {allowed: {type: boolean}, seq: {type: integer, minimum: 0, description: "to allow: one more than
-      faults_seq of the cluster"}, signature: {type: string, description: "to allow: of {cluster id, seq}, with the
-      root key, in hex"}}}}}}, responses: {'200': {$ref: '#/components/responses/permit'},
+      properties: {allowed: {type: boolean}, seq: {type: integer, minimum: 0, description: "To allow faults, the
+      cluster's faults_seq plus one"}, signature: {type: string, description: "To allow faults, the root key's
+      signature of {cluster id, seq}, in hex"}}}}}}, responses: {'200': {$ref: '#/components/responses/permit'},
       default: {$ref: '#/components/responses/problem'}}}
-    post: {operationId: fault.inject, tags: [fault], x-right: cluster_admin, summary: "break something on purpose, for
-      a while; it begins about a second after the answer",
-      parameters: [{$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
-      {$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
-      content: {application/json: {schema: {type: object, additionalProperties: false, required: [kind, nodes, for],
-      properties: {kind: {type: string, description: "`rap help fault inject` lists them"}, nodes: {type: array,
-      items: {type: string}, description: "whom it befalls"}, from: {type: array, items: {type: string}, description:
-      "only what passes between them and these; none is all others"}, one_way: {type: boolean, description: "partition:
-      they still hear the others"}, amount: {type: string, description: "50ms or 10%"}, for: {type: string,
-      examples: [15m], description: "1s to 1h"}, reason: {type: string, description: "why; kept in the audit"},
-      force: {type: boolean, description: "even if no authority is left that could clear it"}}}}}},
-      responses: {'201': {$ref: '#/components/responses/fault'}, default: {$ref: '#/components/responses/problem'}}}
+    post: {operationId: fault.inject, tags: [fault], x-right: cluster_admin, summary: "Inject a temporary fault, which
+      starts about one second after the response", parameters: [{$ref: '#/components/parameters/idempotency_key'},
+      {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
+      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
+      required: [kind, nodes, for], properties: {kind: {type: string, description: "The type of fault; see `rap help
+      fault inject`"}, nodes: {type: array, items: {type: string}, description: "The target nodes"}, from: {type: array,
+      items: {type: string}, description: "Affect only the traffic between the targets and these nodes (default: all
+      other nodes)"}, one_way: {type: boolean, description: "For a partition, drop only the packets that the targets
+      send"}, amount: {type: string, description: "The size of the fault, such as 50ms or 10%"}, for: {type: string,
+      examples: [15m], description: "The duration, from 1s to 1h"}, reason: {type: string, description: "Reason to
+      record in the audit log"}, force: {type: boolean, description: "Proceed even if no authority would be left to
+      clear the fault"}}}}}}, responses: {'201': {$ref: '#/components/responses/fault'},
+      default: {$ref: '#/components/responses/problem'}}}
   /v1/faults/clear:
-    post: {operationId: fault.clear, tags: [fault], x-right: cluster_admin, summary: "end one fault, or all, on every
-      node in reach", parameters: [{$ref: '#/components/parameters/idempotency_key'},
+    post: {operationId: fault.clear, tags: [fault], x-right: cluster_admin, summary: "Clear one fault or all faults on
+      every reachable node", parameters: [{$ref: '#/components/parameters/idempotency_key'},
       {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
       requestBody: {required: false, content: {application/json: {schema: {type: object, additionalProperties: false,
-      properties: {id: {type: string, description: "none is all"}, reason: {type: string, description: "why; kept in
-      the audit"}}}}}}, responses: {'200': {$ref: '#/components/responses/cleared'},
+      properties: {id: {type: string, description: "The fault to clear (default: all)"}, reason: {type: string,
+      description: "Reason to record in the audit log"}}}}}},
+      responses: {'200': {$ref: '#/components/responses/cleared'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/faults/{id}:
-    get: {operationId: fault.show, tags: [fault], x-right: auditor, summary: "one fault",
+    get: {operationId: fault.show, tags: [fault], x-right: auditor, summary: "Show a fault",
       parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/stale'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/fault'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/partitions:
-    get: {operationId: partition.list, tags: [partition], x-right: auditor, summary: "authorities that lost contact,
-      now and before", parameters: [{$ref: '#/components/parameters/limit'}, {$ref: '#/components/parameters/cursor'},
-      {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
-      responses: {'200': {$ref: '#/components/responses/partition_page'},
+    get: {operationId: partition.list, tags: [partition], x-right: auditor, summary: "List current and past partitions
+      between authorities", parameters: [{$ref: '#/components/parameters/limit'},
+      {$ref: '#/components/parameters/cursor'}, {$ref: '#/components/parameters/stale'},
+      {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/partition_page'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/partitions/{id}:
-    get: {operationId: partition.show, tags: [partition], x-right: auditor, summary: "one partition: who was out,
-      since when, how it ended", parameters: [{$ref: '#/components/parameters/id'},
+    get: {operationId: partition.show, tags: [partition], x-right: auditor, summary: "Show a partition's authorities,
+      start and resolution", parameters: [{$ref: '#/components/parameters/id'},
       {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/partition'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/partitions/probe:
-    post: {operationId: partition.probe, tags: [partition], x-right: recovery_admin, summary: "ask every voter what it
-      sees; what a promotion of this side would do, and the statement to sign",
+    post: {operationId: partition.probe, tags: [partition], x-right: recovery_admin, summary: "Query every voter, and
+      return the effect of promoting this side and the statement to sign",
       parameters: [{$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/plan'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/partitions/promote:
-    post: {operationId: partition.promote, tags: [partition], x-right: owner, summary: "go on with this side of a
-      partition; needs the owner's root key", parameters: [{$ref: '#/components/parameters/timeout'}],
+    post: {operationId: partition.promote, tags: [partition], x-right: owner, summary: "Continue on this side of a
+      partition (needs the root key)", parameters: [{$ref: '#/components/parameters/timeout'}],
       requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
-      required: [statement], properties: {statement: {type: string, description: "signed with the root key, in hex"}}}}}},
-      responses: {'202': {$ref: '#/components/responses/partition'},
+      required: [statement], properties: {statement: {type: string, description: "The statement, signed with the root
+      key, in hex"}}}}}}, responses: {'202': {$ref: '#/components/responses/partition'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/partitions/merge:
-    post: {operationId: partition.merge, tags: [partition], x-right: owner, summary: "let fenced authority N give that
-      up and come back", parameters: [{$ref: '#/components/parameters/idempotency_key'},
+    post: {operationId: partition.merge, tags: [partition], x-right: owner, summary: "Readmit a fenced authority and
+      discard its divergent writes", parameters: [{$ref: '#/components/parameters/idempotency_key'},
       {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
       requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
       required: [node, epoch, rows, signature], properties: {node: {type: string}, epoch: {type: integer, minimum: 0},
-      rows: {type: integer, minimum: 0, description: "as many as the report has"}, signature: {type: string,
-      description: "of the consent with the root key, in hex"}}}}}},
+      rows: {type: integer, minimum: 0, description: "The number of rows in the divergence report"}, signature: {type: string,
+      description: "The root key's signature of the consent, in hex"}}}}}},
       responses: {'200': {$ref: '#/components/responses/authority'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/divergence:
-    get: {operationId: divergence.list, tags: [divergence], x-right: auditor, summary: "what fenced authorities handed
-      over", parameters: [{$ref: '#/components/parameters/limit'}, {$ref: '#/components/parameters/cursor'},
-      {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
-      responses: {'200': {$ref: '#/components/responses/report_page'},
+    get: {operationId: divergence.list, tags: [divergence], x-right: auditor, summary: "List the divergence reports of
+      fenced authorities", parameters: [{$ref: '#/components/parameters/limit'},
+      {$ref: '#/components/parameters/cursor'}, {$ref: '#/components/parameters/stale'},
+      {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/report_page'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/divergence/own:
-    get: {operationId: divergence.own, tags: [divergence], x-right: auditor, summary: "what this authority decided
-      apart, when it is fenced", parameters: [{$ref: '#/components/parameters/limit'},
+    get: {operationId: divergence.own, tags: [divergence], x-right: auditor, summary: "List the divergent writes of
+      this authority, if it is fenced", parameters: [{$ref: '#/components/parameters/limit'},
       {$ref: '#/components/parameters/cursor'}, {$ref: '#/components/parameters/stale'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/divergence_page'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/divergence/{id}:
-    get: {operationId: divergence.show, tags: [divergence], x-right: auditor, summary: "the commands of one report,
-      entry by entry", parameters: [{$ref: '#/components/parameters/limit'}, {$ref: '#/components/parameters/cursor'},
-      {$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/stale'},
-      {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/divergence_page'},
+    get: {operationId: divergence.show, tags: [divergence], x-right: auditor, summary: "List the log entries of a
+      divergence report", parameters: [{$ref: '#/components/parameters/limit'},
+      {$ref: '#/components/parameters/cursor'}, {$ref: '#/components/parameters/id'},
+      {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
+      responses: {'200': {$ref: '#/components/responses/divergence_page'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/splits:
-    get: {operationId: split.list, tags: [split], x-right: auditor, summary: "splits, open and ended",
+    get: {operationId: split.list, tags: [split], x-right: auditor, summary: "List open and completed cluster splits",
       parameters: [{$ref: '#/components/parameters/limit'}, {$ref: '#/components/parameters/cursor'},
       {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/split_page'},
       default: {$ref: '#/components/responses/problem'}}}
-    post: {operationId: split.begin, tags: [split], x-right: owner, summary: "nodes are to leave for a cluster of
-      their own; needs the owner's root key", parameters: [{$ref: '#/components/parameters/idempotency_key'},
+    post: {operationId: split.begin, tags: [split], x-right: owner, summary: "Start moving nodes into a new cluster
+      (needs the root key)", parameters: [{$ref: '#/components/parameters/idempotency_key'},
       {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
       requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
       required: [id, name, cluster_id, root_pin, seed, nodes, signature], properties: {id: {type: string, description:
-      "new, the caller's choice"}, name: {type: string, description: "of the new cluster"}, cluster_id: {type: string,
-      description: "of the new cluster"}, root_pin: {type: string, description: "SHA-256 fingerprint of its root's
-      key, in hex"}, seed: {type: string, description: "one of the nodes"}, nodes: {type: array, items: {type: string},
-      description: "ids in rising order; an element may hold several, separated by commas; at most 256"}, signature: {type: string,
-      description: "of the terms with the root key, in hex"}}}}}},
+      "A new id, chosen by the caller"}, name: {type: string, description: "The name of the new cluster"},
+      cluster_id: {type: string, description: "The id of the new cluster"}, root_pin: {type: string, description: "The
+      SHA-256 fingerprint of the new cluster's root key, in hex"}, seed: {type: string, description: "The leaving node
+      on whose host the new cluster was created"}, nodes: {type: array, items: {type: string}, description: "Up to 256
+      node ids in ascending order; an element may contain several, separated by commas"}, signature: {type: string,
+      description: "The root key's signature of the terms of the split, in hex"}}}}}},
       responses: {'201': {$ref: '#/components/responses/split'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/splits/{id}:
-    get: {operationId: split.show, tags: [split], x-right: auditor, summary: "one split and who is in it",
+    get: {operationId: split.show, tags: [split], x-right: auditor, summary: "Show a split and its nodes",
       parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/stale'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/split'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/splits/{id}/finish:
-    post: {operationId: split.finish, tags: [split], x-right: owner, summary: "the nodes leave; needs the owner's root
-      key", parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/idempotency_key'},
-      {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
-      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
-      required: [report, signature], properties: {report: {type: array, items: {type: string}, description: "the text
-      that `rap split report` writes, in pieces"}, signature: {type: string, description: "of the end with the root
-      key, in hex"}}}}}}, responses: {'200': {$ref: '#/components/responses/split'},
-      default: {$ref: '#/components/responses/problem'}}}
+    post: {operationId: split.finish, tags: [split], x-right: owner, summary: "Complete a split, so that its nodes
+      leave (needs the root key)", parameters: [{$ref: '#/components/parameters/id'},
+      {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
+      {$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
+      content: {application/json: {schema: {type: object, additionalProperties: false, required: [report, signature],
+      properties: {report: {type: array, items: {type: string}, description: "The output of `rap split report`, in
+      parts"}, signature: {type: string, description: "The root key's signature of the end of the split, in hex"}}}}}},
+      responses: {'200': {$ref: '#/components/responses/split'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/splits/{id}/cancel:
-    post: {operationId: split.cancel, tags: [split], x-right: owner, summary: "give a split up: its nodes stay; needs
-      the owner's root key", parameters: [{$ref: '#/components/parameters/id'},
+    post: {operationId: split.cancel, tags: [split], x-right: owner, summary: "Cancel a split and keep its nodes
+      (needs the root key)", parameters: [{$ref: '#/components/parameters/id'},
       {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
       {$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
       content: {application/json: {schema: {type: object, additionalProperties: false, required: [signature],
-      properties: {reason: {type: string, description: "why; kept in the audit"}, signature: {type: string,
-      description: "of the end with the root key, in hex"}}}}}},
+      properties: {reason: {type: string, description: "Reason to record in the audit log"}, signature: {type: string,
+      description: "The root key's signature of the end of the split, in hex"}}}}}},
       responses: {'200': {$ref: '#/components/responses/split'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/split-report:
-    get: {operationId: split.report, tags: [split], x-right: owner, summary: "in the new cluster: what it has, signed
-      with its root key", parameters: [{name: nodes, in: query, schema: {type: string}, description: "only these, by
-      name, separated by commas"}, {$ref: '#/components/parameters/stale'},
+    get: {operationId: split.report, tags: [split], x-right: owner, summary: "Create the new cluster's readiness
+      report (needs its root key)", parameters: [{name: nodes, in: query, schema: {type: string}, description: "Report
+      only on these nodes, as comma-separated names"}, {$ref: '#/components/parameters/stale'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/split_report'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/trust:
-    get: {operationId: trust.show, tags: [trust], x-right: auditor, summary: "roots, issuing CAs, what runs out, where
-      a rotation stands", parameters: [{$ref: '#/components/parameters/stale'},
+    get: {operationId: trust.show, tags: [trust], x-right: auditor, summary: "Show the root and issuing CAs, expiry
+      and rotation status", parameters: [{$ref: '#/components/parameters/stale'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/trust'},
       default: {$ref: '#/components/responses/problem'}}}
-    patch: {operationId: trust.policy, tags: [trust], x-right: platform_admin, summary: "how long node certificates
-      live", parameters: [{$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
-      {$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
-      content: {application/json: {schema: {type: object, additionalProperties: false, required: [leaf_lifetime],
-      properties: {leaf_lifetime: {type: string, examples: [15m], description: "from now on, 1m to 90d (first 30d)"}}}}}},
+    patch: {operationId: trust.policy, tags: [trust], x-right: platform_admin, summary: "Set the lifetime of node
+      certificates", parameters: [{$ref: '#/components/parameters/idempotency_key'},
+      {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
+      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
+      required: [leaf_lifetime], properties: {leaf_lifetime: {type: string, examples: [15m], description: "Lifetime of
+      new certificates, from 1m to 90d; a new cluster uses 30d"}}}}}},
       responses: {'200': {$ref: '#/components/responses/cluster'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/trust/rotate:
-    post: {operationId: trust.rotate, tags: [trust], x-right: owner, summary: "replace the root certificate; needs the
-      owner's root key", parameters: [{$ref: '#/components/parameters/idempotency_key'},
-      {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
-      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
-      required: [record], properties: {record: {type: string, description: "the record of roots the owner signed, in
-      hex"}, authority_set: {type: string, description: "the authority set signed by the root that becomes active, in
-      hex"}, issuers: {type: array, items: {type: string}, description: "CA certificates of all authorities under the
-      root that becomes active, DER in hex"}, force: {type: boolean, description: "leave behind nodes that are not
-      ready"}}}}}}, responses: {'200': {$ref: '#/components/responses/trust'},
+    post: {operationId: trust.rotate, tags: [trust], x-right: owner, summary: "Rotate the root CA (needs the root key)",
+      parameters: [{$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
+      {$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
+      content: {application/json: {schema: {type: object, additionalProperties: false, required: [record],
+      properties: {record: {type: string, description: "The record of trusted roots, signed by the owner, in hex"},
+      authority_set: {type: string, description: "The authority set, signed by the root that becomes active, in hex"},
+      issuers: {type: array, items: {type: string}, description: "The CA certificates of all authorities under the
+      root that becomes active, as DER in hex"}, force: {type: boolean, description: "Proceed without the nodes that
+      are not ready"}}}}}}, responses: {'200': {$ref: '#/components/responses/trust'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/mirror:
-    get: {operationId: mirror.status, tags: [mirror], x-right: auditor, summary: "state, lag, last error, speed",
-      parameters: [{$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
-      responses: {'200': {$ref: '#/components/responses/mirror'}, default: {$ref: '#/components/responses/problem'}}}
-    put: {operationId: mirror.enable, tags: [mirror], x-right: platform_admin, summary: "let PostgreSQL follow the
-      log, as the system of record", parameters: [{$ref: '#/components/parameters/idempotency_key'},
+    get: {operationId: mirror.status, tags: [mirror], x-right: auditor, summary: "Show the state, lag, last error and
+      speed of the mirror", parameters: [{$ref: '#/components/parameters/stale'},
+      {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/mirror'},
+      default: {$ref: '#/components/responses/problem'}}}
+    put: {operationId: mirror.enable, tags: [mirror], x-right: platform_admin, summary: "Start replicating the cluster
+      state to PostgreSQL", parameters: [{$ref: '#/components/parameters/idempotency_key'},
       {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
       requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
-      required: [dsn], properties: {dsn: {type: string, description: "connection string without secrets"}, mode: {type: string,
-      enum: ["async", "required"], description: "async (default) or required"}, max_lag: {type: string,
-      examples: [15m], description: "a duration from 1s to 1h"}, allow_insecure: {type: boolean, description: "another
-      host without sslmode=verify-full"}, force: {type: boolean, description: "do not try it from every authority
-      first"}}}}}}, responses: {'200': {$ref: '#/components/responses/mirror'},
-      default: {$ref: '#/components/responses/problem'}}}
-    delete: {operationId: mirror.disable, tags: [mirror], x-right: platform_admin, summary: "PostgreSQL no longer
-      follows", parameters: [{$ref: '#/components/parameters/idempotency_key'},
+      required: [dsn], properties: {dsn: {type: string, description: "The connection string, which must not contain
+      secrets"}, mode: {type: string, enum: ["async", "required"], description: "The replication mode (default: async)"},
+      max_lag: {type: string, examples: [15m], description: "The lag that the mode required tolerates, from 1s to 1h"},
+      allow_insecure: {type: boolean, description: "Allow a remote server without sslmode=verify-full"}, force: {type: boolean,
+      description: "Skip the connection test on each authority"}}}}}},
+      responses: {'200': {$ref: '#/components/responses/mirror'}, default: {$ref: '#/components/responses/problem'}}}
+    delete: {operationId: mirror.disable, tags: [mirror], x-right: platform_admin, summary: "Stop replicating the
+      cluster state to PostgreSQL", parameters: [{$ref: '#/components/parameters/idempotency_key'},
       {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/mirror'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/mirror/verify:
-    post: {operationId: mirror.verify, tags: [mirror], x-right: platform_admin, summary: "compare every row with the
-      state at one index", parameters: [{$ref: '#/components/parameters/timeout'}], requestBody: {required: false,
-      content: {application/json: {schema: {type: object, additionalProperties: false, properties: {preview: {type: boolean,
-      description: "raise no alarm; compare a mirror under alarm too"}}}}}},
+    post: {operationId: mirror.verify, tags: [mirror], x-right: platform_admin, summary: "Compare every row of the
+      mirror with the cluster state", parameters: [{$ref: '#/components/parameters/timeout'}],
+      requestBody: {required: false, content: {application/json: {schema: {type: object, additionalProperties: false,
+      properties: {preview: {type: boolean, description: "Raise no alarm, and compare even a mirror that has an alarm"}}}}}},
       responses: {'200': {$ref: '#/components/responses/comparison'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/mirror/rebuild:
-    post: {operationId: mirror.rebuild, tags: [mirror], x-right: platform_admin, summary: "write what PostgreSQL has
-      anew from the state; ends an alarm", parameters: [{$ref: '#/components/parameters/idempotency_key'},
+    post: {operationId: mirror.rebuild, tags: [mirror], x-right: platform_admin, summary: "Rewrite the mirror from the
+      cluster state and clear its alarm", parameters: [{$ref: '#/components/parameters/idempotency_key'},
       {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
       requestBody: {required: false, content: {application/json: {schema: {type: object, additionalProperties: false,
-      properties: {reason: {type: string, description: "why; kept in the audit"}}}}}},
+      properties: {reason: {type: string, description: "Reason to record in the audit log"}}}}}},
       responses: {'200': {$ref: '#/components/responses/mirror'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/mesh:
-    get: {operationId: mesh.show, tags: [mesh], x-right: auditor, summary: "whether the cluster's nodes have an
-      overlay", parameters: [{$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
+    get: {operationId: mesh.show, tags: [mesh], x-right: auditor, summary: "Show the overlay settings of the cluster",
+      parameters: [{$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/mesh'}, default: {$ref: '#/components/responses/problem'}}}
-    patch: {operationId: mesh.set, tags: [mesh], x-right: platform_admin, summary: "turn the overlay and its test
-      traffic on or off, for the whole cluster", parameters: [{$ref: '#/components/parameters/idempotency_key'},
+    patch: {operationId: mesh.set, tags: [mesh], x-right: platform_admin, summary: "Change the overlay settings of the
+      cluster", parameters: [{$ref: '#/components/parameters/idempotency_key'},
       {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
       requestBody: {required: false, content: {application/json: {schema: {type: object, additionalProperties: false,
-      properties: {overlay: {type: boolean, description: "probe links, keep routes and use relays"}, synthetic: {type: boolean,
-      description: "answer the test traffic of `rap node ping`"}, cut_off_after: {type: string, examples: [15m],
-      description: "how long services go on without the authority"}}}}}},
+      properties: {overlay: {type: boolean, description: "Probe links, maintain routes and use relays"}, synthetic: {type: boolean,
+      description: "Answer the test traffic of `rap node ping`"}, cut_off_after: {type: string, examples: [15m],
+      description: "How long nodes keep serving without contact with an authority"}}}}}},
       responses: {'200': {$ref: '#/components/responses/mesh'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/mesh/links:
-    get: {operationId: mesh.links, tags: [mesh], x-right: auditor, summary: "links of the overlay, as the nodes at
-      both ends report them", parameters: [{$ref: '#/components/parameters/limit'},
-      {$ref: '#/components/parameters/cursor'}, {name: node, in: query, schema: {type: string}, description: "from or
-      to this node"}, {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
-      responses: {'200': {$ref: '#/components/responses/link_page'},
+    get: {operationId: mesh.links, tags: [mesh], x-right: auditor, summary: "List the overlay links, as reported by
+      the nodes at both ends", parameters: [{$ref: '#/components/parameters/limit'},
+      {$ref: '#/components/parameters/cursor'}, {name: node, in: query, schema: {type: string}, description: "Show
+      only links from or to this node"}, {$ref: '#/components/parameters/stale'},
+      {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/link_page'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/mesh/routes:
-    get: {operationId: mesh.routes, tags: [mesh], x-right: auditor, summary: "where nodes send what is for others, as
-      they report it", parameters: [{$ref: '#/components/parameters/limit'}, {$ref: '#/components/parameters/cursor'},
-      {name: node, in: query, schema: {type: string}, description: "from or to this node"},
+    get: {operationId: mesh.routes, tags: [mesh], x-right: auditor, summary: "List the overlay routes that the nodes
+      report", parameters: [{$ref: '#/components/parameters/limit'}, {$ref: '#/components/parameters/cursor'},
+      {name: node, in: query, schema: {type: string}, description: "Show only routes from or to this node"},
       {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/way_page'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/route-intents:
-    get: {operationId: intent.list, tags: [intent], x-right: organization_admin, summary: "what the owner wants of
-      routes", parameters: [{$ref: '#/components/parameters/limit'}, {$ref: '#/components/parameters/cursor'},
-      {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
-      responses: {'200': {$ref: '#/components/responses/intent_page'},
+    get: {operationId: intent.list, tags: [intent], x-right: organization_admin, summary: "List the routing intents of
+      the overlay network", parameters: [{$ref: '#/components/parameters/limit'},
+      {$ref: '#/components/parameters/cursor'}, {$ref: '#/components/parameters/stale'},
+      {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/intent_page'},
       default: {$ref: '#/components/responses/problem'}}}
-    post: {operationId: intent.create, tags: [intent], x-right: cluster_admin, summary: "say which ways certain nodes
-      take to certain others", parameters: [{$ref: '#/components/parameters/idempotency_key'},
+    post: {operationId: intent.create, tags: [intent], x-right: cluster_admin, summary: "Create a routing intent (an
+      overlay routing policy)", parameters: [{$ref: '#/components/parameters/idempotency_key'},
       {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
       requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
       required: [name, policy], properties: {name: {type: string}, policy: {type: string, enum: ["prefer", "avoid",
-      "require", "deny", "direct"], description: "prefer, avoid, require, deny or direct"}, from: {type: string,
-      description: "any (default), node:N, role:R, region:R or org:O"}, to: {type: string, description: "any
-      (default), node:N, pool:P or resource:R"}, via: {type: string, description: "any (default), direct, node:N or
-      region:R"}, qos_class: {type: string, enum: ["interactive", "reliable", "bulk", "droppable"], description: "class
-      of the traffic: interactive, reliable, bulk, droppable"}, organization_id: {type: string, description: "of this
-      organization; that of a resource in --to by itself"}, service_class: {type: string, enum: ["synthetic",
-      "remote_workspace", "vpn_packet"], description: "synthetic, remote_workspace or vpn_packet"}}}}}},
+      "require", "deny", "direct"], description: "Effect of the intent on the matching paths"}, from: {type: string,
+      description: "Source nodes: any (default), node:N, role:R, region:R or org:O"}, to: {type: string, description:
+      "Destination: any (default), node:N, pool:P or resource:R"}, via: {type: string, description: "Paths to match:
+      any (default), direct, node:N or region:R"}, qos_class: {type: string, enum: ["interactive", "reliable", "bulk",
+      "droppable"], description: "QoS class of the matching traffic"}, organization_id: {type: string, description: "Organization
+      of the intent (default: that of the resource in --to)"}, service_class: {type: string, enum: ["synthetic",
+      "remote_workspace", "vpn_packet"], description: "Limit a deny intent to this service"}}}}}},
       responses: {'201': {$ref: '#/components/responses/intent'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/route-intents/{id}:
-    get: {operationId: intent.show, tags: [intent], x-right: organization_admin, summary: "one intent",
+    get: {operationId: intent.show, tags: [intent], x-right: organization_admin, summary: "Show a routing intent",
       parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/stale'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/intent'},
       default: {$ref: '#/components/responses/problem'}}}
-    delete: {operationId: intent.delete, tags: [intent], x-right: cluster_admin, summary: "delete an intent",
+    delete: {operationId: intent.delete, tags: [intent], x-right: cluster_admin, summary: "Delete a routing intent",
       parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/idempotency_key'},
       {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/intent'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/route-intents/{id}/enable:
-    post: {operationId: intent.enable, tags: [intent], x-right: cluster_admin, summary: "have an intent obeyed again",
+    post: {operationId: intent.enable, tags: [intent], x-right: cluster_admin, summary: "Enable a routing intent",
       parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/idempotency_key'},
       {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/intent'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/route-intents/{id}/disable:
-    post: {operationId: intent.disable, tags: [intent], x-right: cluster_admin, summary: "keep an intent, but have
-      nobody obey it", parameters: [{$ref: '#/components/parameters/id'},
+    post: {operationId: intent.disable, tags: [intent], x-right: cluster_admin, summary: "Disable a routing intent
+      without deleting it", parameters: [{$ref: '#/components/parameters/id'},
       {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/intent'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/qos:
-    get: {operationId: qos.list, tags: [qos], x-right: auditor, summary: "how relays treat each class of traffic",
-      parameters: [{$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
+    get: {operationId: qos.list, tags: [qos], x-right: auditor, summary: "List the QoS settings of each traffic class
+      on relays", parameters: [{$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/qos_page'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/qos/{id}:
-    patch: {operationId: qos.set, tags: [qos], x-right: platform_admin, summary: "change how relays treat a class",
-      parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/idempotency_key'},
+    patch: {operationId: qos.set, tags: [qos], x-right: platform_admin, summary: "Change the QoS settings of a traffic
+      class", parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/idempotency_key'},
       {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
       requestBody: {required: false, content: {application/json: {schema: {type: object, additionalProperties: false,
-      properties: {priority: {type: integer, minimum: 0, description: "0 to 9; smaller first"}, rate: {type: integer,
-      minimum: 0, description: "at most so much for each next hop; 0: as much as there is"}, droppable: {type: boolean,
-      description: "dropped early when it stands too long"}, floor_permille: {type: integer, minimum: 0, description:
-      "permille of what better classes get: so much comes first (0 to 500)"}, limit_kib: {type: integer, minimum: 0,
-      description: "waiting at once for each next hop (16 to 16384)"}, life: {type: string, examples: [15m],
-      description: "what waited longer is dropped (20ms to 10s)"}}}}}},
+      properties: {priority: {type: integer, minimum: 0, description: "Priority from 0 to 9; lower numbers are sent
+      first"}, rate: {type: integer, minimum: 0, description: "Rate limit per next hop in kbit/s, or 0 for no limit"},
+      droppable: {type: boolean, description: "Drop packets early when the queue delay stays high"}, floor_permille: {type: integer,
+      minimum: 0, description: "Guaranteed share, in thousandths of the traffic of higher-priority classes (0 to 500)"},
+      limit_kib: {type: integer, minimum: 0, description: "Queue size per next hop in KiB (16 to 16384)"}, life: {type: string,
+      examples: [15m], description: "Drop packets that have been queued for longer than this (20ms to 10s)"}}}}}},
       responses: {'200': {$ref: '#/components/responses/qos'}, default: {$ref: '#/components/responses/problem'}}}
-    delete: {operationId: qos.reset, tags: [qos], x-right: platform_admin, summary: "treat a class as the program does
-      by itself", parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/idempotency_key'},
-      {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
-      responses: {'200': {$ref: '#/components/responses/qos'}, default: {$ref: '#/components/responses/problem'}}}
+    delete: {operationId: qos.reset, tags: [qos], x-right: platform_admin, summary: "Reset a traffic class to the
+      default QoS settings", parameters: [{$ref: '#/components/parameters/id'},
+      {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
+      {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/qos'},
+      default: {$ref: '#/components/responses/problem'}}}
   /v1/egress-pools:
-    get: {operationId: pool.list, tags: [pool], x-right: organization_admin, summary: "egress pools: nodes of which
-      any will do", parameters: [{$ref: '#/components/parameters/limit'}, {$ref: '#/components/parameters/cursor'},
+    get: {operationId: pool.list, tags: [pool], x-right: organization_admin, summary: "List pools",
+      parameters: [{$ref: '#/components/parameters/limit'}, {$ref: '#/components/parameters/cursor'},
       {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/pool_page'},
       default: {$ref: '#/components/responses/problem'}}}
-    post: {operationId: pool.create, tags: [pool], x-right: cluster_admin, summary: "make an egress pool",
-      parameters: [{$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
-      {$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
-      content: {application/json: {schema: {type: object, additionalProperties: false, required: [name],
-      properties: {name: {type: string}, organization_id: {type: string, description: "only nodes that serve this
-      organization may use it"}}}}}}, responses: {'201': {$ref: '#/components/responses/pool'},
+    post: {operationId: pool.create, tags: [pool], x-right: cluster_admin, summary: "Create a pool of nodes, any of
+      which can serve a resource", parameters: [{$ref: '#/components/parameters/idempotency_key'},
+      {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
+      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
+      required: [name], properties: {name: {type: string}, organization_id: {type: string, description: "Restrict the
+      pool to the nodes that serve this organization"}}}}}}, responses: {'201': {$ref: '#/components/responses/pool'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/egress-pools/{id}:
-    get: {operationId: pool.show, tags: [pool], x-right: organization_admin, summary: "one pool",
+    get: {operationId: pool.show, tags: [pool], x-right: organization_admin, summary: "Show a pool",
       parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/stale'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/pool'},
       default: {$ref: '#/components/responses/problem'}}}
-    delete: {operationId: pool.delete, tags: [pool], x-right: cluster_admin, summary: "delete a pool",
+    delete: {operationId: pool.delete, tags: [pool], x-right: cluster_admin, summary: "Delete a pool",
       parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/idempotency_key'},
       {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/pool'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/egress-pools/{id}/members:
-    post: {operationId: pool.add, tags: [pool], x-right: cluster_admin, summary: "put a node into a pool",
-      parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/idempotency_key'},
+    post: {operationId: pool.add, tags: [pool], x-right: cluster_admin, summary: "Add a node to a pool, or a router to
+      a subnet", parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/idempotency_key'},
       {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
       requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
       required: [node], properties: {node: {type: string}}}}}},
       responses: {'200': {$ref: '#/components/responses/pool'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/egress-pools/{id}/members/remove:
-    post: {operationId: pool.remove, tags: [pool], x-right: cluster_admin, summary: "take a node out of a pool",
-      parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/idempotency_key'},
-      {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
-      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
-      required: [node], properties: {node: {type: string}}}}}},
-      responses: {'200': {$ref: '#/components/responses/pool'}, default: {$ref: '#/components/responses/problem'}}}
-  /v1/routes:
-    get: {operationId: route.list, tags: [route], x-right: auditor, summary: "where this node's overlay leads, and
-      over whom", parameters: [{$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
-      responses: {'200': {$ref: '#/components/responses/route_page'},
+    post: {operationId: pool.remove, tags: [pool], x-right: cluster_admin, summary: "Remove a node from a pool, or a
+      router from a subnet", parameters: [{$ref: '#/components/parameters/id'},
+      {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
+      {$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
+      content: {application/json: {schema: {type: object, additionalProperties: false, required: [node],
+      properties: {node: {type: string}}}}}}, responses: {'200': {$ref: '#/components/responses/pool'},
       default: {$ref: '#/components/responses/problem'}}}
-    post: {operationId: route.open, tags: [route], x-right: cluster_admin, summary: "a route to a node, a resource, or
-      whichever of an egress pool is best", parameters: [{$ref: '#/components/parameters/timeout'}],
+  /v1/routes:
+    get: {operationId: route.list, tags: [route], x-right: auditor, summary: "List this node's overlay routes and
+      their next hops", parameters: [{$ref: '#/components/parameters/stale'},
+      {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/route_page'},
+      default: {$ref: '#/components/responses/problem'}}}
+    post: {operationId: route.open, tags: [route], x-right: cluster_admin, summary: "Open a route to a node, a
+      resource or the best node of a pool", parameters: [{$ref: '#/components/parameters/timeout'}],
       requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
       required: [to], properties: {to: {type: string, description: "node:ID, pool:NAME, resource:NAME or
       resource:ORG/NAME"}}}}}}, responses: {'201': {$ref: '#/components/responses/route_id'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/routes/{id}/close:
-    post: {operationId: route.close, tags: [route], x-right: cluster_admin, summary: "give a route up",
+    post: {operationId: route.close, tags: [route], x-right: cluster_admin, summary: "Close a route",
       parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/route_id'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/routes/{dst}:
-    get: {operationId: route.explain, tags: [route], x-right: auditor, summary: "the paths to a node: their costs, the
-      one chosen, or why none", parameters: [{$ref: '#/components/parameters/dst'},
+    get: {operationId: route.explain, tags: [route], x-right: auditor, summary: "Show the paths to a node, their costs
+      and the selected path", parameters: [{$ref: '#/components/parameters/dst'},
       {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/route'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/resources:
-    get: {operationId: resource.list, tags: [resource], x-right: organization_admin, summary: "services that people
-      can be let use", parameters: [{$ref: '#/components/parameters/limit'}, {$ref: '#/components/parameters/cursor'},
-      {name: q, in: query, schema: {type: string}, description: "words in it; -word: without"},
-      {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
+    get: {operationId: resource.list, tags: [resource], x-right: organization_admin, summary: "List resources",
+      parameters: [{$ref: '#/components/parameters/limit'}, {$ref: '#/components/parameters/cursor'},
+      {name: q, in: query, schema: {type: string}, description: "Show only entries that contain these words; -word
+      excludes a word"}, {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/resource_page'},
       default: {$ref: '#/components/responses/problem'}}}
-    post: {operationId: resource.create, tags: [resource], x-right: cluster_admin, summary: "name a service and the
-      node, or pool of nodes, that leads to it", parameters: [{$ref: '#/components/parameters/idempotency_key'},
+    post: {operationId: resource.create, tags: [resource], x-right: cluster_admin, summary: "Publish a service through
+      a node or pool", parameters: [{$ref: '#/components/parameters/idempotency_key'},
       {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
       requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
-      required: [name, protocol], properties: {name: {type: string}, organization_id: {type: string, description: "whose
-      it is (default the platform's own)"}, protocol: {type: string, description: "such as ssh, postgres, http, rdp,
-      vnc"}, node: {type: string, description: "who leads there: this node, or"}, pool: {type: string, description: "any
-      node of this egress pool"}, target_ref: {type: string, description: "what that node dials"}, credential_ref: {type: string,
-      description: "file:NAME or exec:NAME: the node signs in with this secret"}, local_allowed: {type: boolean,
-      description: "the target may be that node itself"}, legacy_rdp_allowed: {type: boolean, description: "rdp:
-      browsers may log in without TLS, which can expose the password"}}}}}},
+      required: [name, protocol], properties: {name: {type: string}, organization_id: {type: string, description: "Organization
+      that owns the resource (default: none)"}, protocol: {type: string, description: "Protocol of the service, such
+      as ssh, postgres, http, rdp or vnc"}, node: {type: string, description: "Node that serves the resource"}, pool: {type: string,
+      description: "Pool whose nodes serve the resource, instead of --node"}, target_ref: {type: string, description:
+      "Address that the serving node connects to"}, credential_ref: {type: string, description: "Secret with which the
+      serving node logs in: file:NAME or exec:NAME"}, local_allowed: {type: boolean, description: "Allow a target on
+      the serving node itself"}, legacy_rdp_allowed: {type: boolean, description: "Allow browsers to log in to an RDP
+      server without TLS, which can expose the password"}}}}}},
       responses: {'201': {$ref: '#/components/responses/resource'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/resources/{id}:
-    get: {operationId: resource.show, tags: [resource], x-right: organization_admin, summary: "one resource",
+    get: {operationId: resource.show, tags: [resource], x-right: organization_admin, summary: "Show a resource",
       parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/stale'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/resource'},
       default: {$ref: '#/components/responses/problem'}}}
-    patch: {operationId: resource.set, tags: [resource], x-right: cluster_admin, summary: "change who leads there, or
-      where", parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/idempotency_key'},
-      {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
-      requestBody: {required: false, content: {application/json: {schema: {type: object, additionalProperties: false,
-      properties: {protocol: {type: string, description: "such as ssh, postgres, http, rdp, vnc"}, node: {type: string,
-      description: "who leads there: this node, or"}, pool: {type: string, description: "any node of this egress pool"},
-      target_ref: {type: string, description: "what that node dials"}, credential_ref: {type: string, description: "file:NAME
-      or exec:NAME: the node signs in with this secret; none"}, local_allowed: {type: boolean, description: "the
-      target may be that node itself"}, legacy_rdp_allowed: {type: boolean, description: "rdp: browsers may log in
-      without TLS, which can expose the password"}}}}}}, responses: {'200': {$ref: '#/components/responses/resource'},
+    patch: {operationId: resource.set, tags: [resource], x-right: cluster_admin, summary: "Change a resource's
+      protocol, serving node, target or secret", parameters: [{$ref: '#/components/parameters/id'},
+      {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
+      {$ref: '#/components/parameters/timeout'}], requestBody: {required: false,
+      content: {application/json: {schema: {type: object, additionalProperties: false, properties: {protocol: {type: string,
+      description: "Protocol of the service, such as ssh, postgres, http, rdp or vnc"}, node: {type: string,
+      description: "Node that serves the resource"}, pool: {type: string, description: "Pool whose nodes serve the
+      resource, instead of --node"}, target_ref: {type: string, description: "Address that the serving node connects
+      to"}, credential_ref: {type: string, description: "Secret with which the serving node logs in: file:NAME,
+      exec:NAME or none"}, local_allowed: {type: boolean, description: "Allow a target on the serving node itself"},
+      legacy_rdp_allowed: {type: boolean, description: "Allow browsers to log in to an RDP server without TLS, which
+      can expose the password"}}}}}}, responses: {'200': {$ref: '#/components/responses/resource'},
       default: {$ref: '#/components/responses/problem'}}}
-    delete: {operationId: resource.delete, tags: [resource], x-right: cluster_admin, summary: "delete a resource, and
-      the grants for it", parameters: [{$ref: '#/components/parameters/id'},
+    delete: {operationId: resource.delete, tags: [resource], x-right: cluster_admin, summary: "Delete a resource and
+      its grants", parameters: [{$ref: '#/components/parameters/id'},
       {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/resource'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/resources/{id}/purpose:
-    post: {operationId: resource.describe, tags: [resource], x-right: cluster_admin, summary: "say in a line what a
-      resource is for: people read it who look for a service", parameters: [{$ref: '#/components/parameters/id'},
+    post: {operationId: resource.describe, tags: [resource], x-right: cluster_admin, summary: "Set the one-line
+      description that users see for a resource", parameters: [{$ref: '#/components/parameters/id'},
       {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
       {$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
       content: {application/json: {schema: {type: object, additionalProperties: false, required: [purpose],
       properties: {purpose: {type: string}}}}}}, responses: {'200': {$ref: '#/components/responses/resource'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/users:
-    get: {operationId: user.list, tags: [user], x-right: organization_admin, summary: "people who may reach services",
+    get: {operationId: user.list, tags: [user], x-right: organization_admin, summary: "List users",
       parameters: [{$ref: '#/components/parameters/limit'}, {$ref: '#/components/parameters/cursor'},
-      {name: q, in: query, schema: {type: string}, description: "words in it; -word: without"},
-      {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
+      {name: q, in: query, schema: {type: string}, description: "Show only entries that contain these words; -word
+      excludes a word"}, {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/user_page'},
       default: {$ref: '#/components/responses/problem'}}}
-    post: {operationId: user.create, tags: [user], x-right: organization_admin, summary: "make a user, and a one-time
-      code to log in with", parameters: [{$ref: '#/components/parameters/idempotency_key'},
-      {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
-      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
-      required: [name, code_hash], properties: {name: {type: string}, code_hash: {type: string, description: "of the
-      one-time code: SHA-256 of \"rap-login-code\" and its 16 characters, in hex; where only people decide, of its key
-      (docs/reference/api.md)"}, ttl: {type: string, examples: [15m], description: "30m, 8h, 30d"}, role: {type: string,
-      description: "lets them administer"}, organization_id: {type: string, description: "where the role counts"},
-      robot: {type: boolean, description: "the code is a robot's key: it logs in as often as it is shown, each time
-      for at most 12h"}}}}}}, responses: {'201': {$ref: '#/components/responses/user'},
-      default: {$ref: '#/components/responses/problem'}}}
+    post: {operationId: user.create, tags: [user], x-right: organization_admin, summary: "Create a user and an invite
+      code", parameters: [{$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
+      {$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
+      content: {application/json: {schema: {type: object, additionalProperties: false, required: [name, code_hash],
+      properties: {name: {type: string}, code_hash: {type: string, description: "The SHA-256 hash of
+      \"rap-login-code\" and the 16 characters of the invite code, in hex. If the local admin socket is read-only, the
+      hash of the code's key (see docs/reference/api.md)"}, ttl: {type: string, examples: [15m], description: "The
+      lifetime of the code, such as 30m, 8h or 30d"}, role: {type: string, description: "An administrator role for the
+      user"}, organization_id: {type: string, description: "The organization in which the role applies"}, robot: {type: boolean,
+      description: "Make the code a service account key, which can log in repeatedly for up to 12 hours each time"}}}}}},
+      responses: {'201': {$ref: '#/components/responses/user'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/users/{id}:
-    get: {operationId: user.show, tags: [user], x-right: organization_admin, summary: "one user",
+    get: {operationId: user.show, tags: [user], x-right: organization_admin, summary: "Show a user",
       parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/stale'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/user'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/users/{id}/code:
-    post: {operationId: user.code, tags: [user], x-right: organization_admin, summary: "another one-time code, for
-      another device", parameters: [{$ref: '#/components/parameters/id'},
+    post: {operationId: user.code, tags: [user], x-right: organization_admin, summary: "Create an invite code for
+      another device of a user", parameters: [{$ref: '#/components/parameters/id'},
       {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
       {$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
       content: {application/json: {schema: {type: object, additionalProperties: false, required: [code_hash],
-      properties: {code_hash: {type: string, description: "as for a new user"}, ttl: {type: string, examples: [15m],
-      description: "30m, 8h, 30d"}, robot: {type: boolean, description: "as for a new user"}}}}}},
+      properties: {code_hash: {type: string, description: "The hash of the invite code, as in user.create"}, ttl: {type: string,
+      examples: [15m], description: "The lifetime of the code, such as 30m, 8h or 30d"}, robot: {type: boolean,
+      description: "Make the code a service account key, as in user.create"}}}}}},
       responses: {'200': {$ref: '#/components/responses/user'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/users/{id}/reset:
-    post: {operationId: user.reset, tags: [user], x-right: organization_admin, summary: "somebody lost what they log
-      in with: every factor, device, code and linked account goes, and there is one new code",
-      parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/idempotency_key'},
-      {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
-      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
-      required: [code_hash], properties: {code_hash: {type: string, description: "as for a new user"}, ttl: {type: string,
-      examples: [15m], description: "30m, 8h, 30d"}}}}}}, responses: {'200': {$ref: '#/components/responses/user'},
-      default: {$ref: '#/components/responses/problem'}}}
+    post: {operationId: user.reset, tags: [user], x-right: organization_admin, summary: "Revoke all credentials of a
+      user and create a new invite code", parameters: [{$ref: '#/components/parameters/id'},
+      {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
+      {$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
+      content: {application/json: {schema: {type: object, additionalProperties: false, required: [code_hash],
+      properties: {code_hash: {type: string, description: "The hash of the invite code, as in user.create"}, ttl: {type: string,
+      examples: [15m], description: "The lifetime of the code, such as 30m, 8h or 30d"}}}}}},
+      responses: {'200': {$ref: '#/components/responses/user'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/users/{id}/roles:
-    post: {operationId: user.role_add, tags: [user], x-right: organization_admin, summary: "let a user administer",
+    post: {operationId: user.role_add, tags: [user], x-right: organization_admin, summary: "Add a role to a user",
       parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/idempotency_key'},
       {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
       requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
       required: [role], properties: {role: {type: string, description: "owner, platform_admin, cluster_admin,
-      recovery_admin, auditor, recording_viewer; organization_admin or organization_user with an organization"},
-      organization_id: {type: string, description: "where the role counts"}}}}}},
+      recovery_admin, auditor or recording_viewer; with an organization, organization_admin or organization_user"},
+      organization_id: {type: string, description: "The organization in which the role applies"}}}}}},
       responses: {'200': {$ref: '#/components/responses/user'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/users/{id}/roles/remove:
-    post: {operationId: user.role_remove, tags: [user], x-right: organization_admin, summary: "take a role away from a
+    post: {operationId: user.role_remove, tags: [user], x-right: organization_admin, summary: "Remove a role from a
       user", parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/idempotency_key'},
       {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
       requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
-      required: [role], properties: {role: {type: string, description: "as it was given"}, organization_id: {type: string,
-      description: "where it counted"}}}}}}, responses: {'200': {$ref: '#/components/responses/user'},
-      default: {$ref: '#/components/responses/problem'}}}
+      required: [role], properties: {role: {type: string, description: "The role to remove"}, organization_id: {type: string,
+      description: "The organization in which the role applies"}}}}}},
+      responses: {'200': {$ref: '#/components/responses/user'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/users/{id}/disable:
-    post: {operationId: user.disable, tags: [user], x-right: organization_admin, summary: "end what a user has open,
-      and let them open nothing", parameters: [{$ref: '#/components/parameters/id'},
+    post: {operationId: user.disable, tags: [user], x-right: organization_admin, summary: "Suspend a user and close
+      their sessions", parameters: [{$ref: '#/components/parameters/id'},
       {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
       {$ref: '#/components/parameters/timeout'}], requestBody: {required: false,
       content: {application/json: {schema: {type: object, additionalProperties: false, properties: {reason: {type: string,
-      description: "why; kept in the audit"}}}}}}, responses: {'200': {$ref: '#/components/responses/user'},
-      default: {$ref: '#/components/responses/problem'}}}
+      description: "Reason to record in the audit log"}}}}}},
+      responses: {'200': {$ref: '#/components/responses/user'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/users/{id}/enable:
-    post: {operationId: user.enable, tags: [user], x-right: organization_admin, summary: "let a disabled user go on",
+    post: {operationId: user.enable, tags: [user], x-right: organization_admin, summary: "Enable a disabled user",
       parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/idempotency_key'},
       {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
       requestBody: {required: false, content: {application/json: {schema: {type: object, additionalProperties: false,
-      properties: {reason: {type: string, description: "why; kept in the audit"}}}}}},
+      properties: {reason: {type: string, description: "Reason to record in the audit log"}}}}}},
       responses: {'200': {$ref: '#/components/responses/user'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/users/{id}/remove:
-    post: {operationId: user.remove, tags: [user], x-right: organization_admin, summary: "remove a user with devices
-      and grants", parameters: [{$ref: '#/components/parameters/id'},
+    post: {operationId: user.remove, tags: [user], x-right: organization_admin, summary: "Delete a user with their
+      devices and grants", parameters: [{$ref: '#/components/parameters/id'},
       {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
       {$ref: '#/components/parameters/timeout'}], requestBody: {required: false,
       content: {application/json: {schema: {type: object, additionalProperties: false, properties: {reason: {type: string,
-      description: "why; kept in the audit"}}}}}}, responses: {'200': {$ref: '#/components/responses/user'},
-      default: {$ref: '#/components/responses/problem'}}}
+      description: "Reason to record in the audit log"}}}}}},
+      responses: {'200': {$ref: '#/components/responses/user'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/users/{id}/unlink:
-    post: {operationId: user.unlink, tags: [user], x-right: cluster_admin, summary: "remove the identity provider
-      accounts that are linked to a user", parameters: [{$ref: '#/components/parameters/id'},
+    post: {operationId: user.unlink, tags: [user], x-right: cluster_admin, summary: "Remove the SSO accounts that are
+      linked to a user", parameters: [{$ref: '#/components/parameters/id'},
       {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
       {$ref: '#/components/parameters/timeout'}], requestBody: {required: false,
       content: {application/json: {schema: {type: object, additionalProperties: false, properties: {provider: {type: string,
-      description: "only the accounts at this provider"}}}}}},
+      description: "Remove only the accounts at this identity provider"}}}}}},
       responses: {'200': {$ref: '#/components/responses/user'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/users/readmit:
-    post: {operationId: user.readmit, tags: [user], x-right: cluster_admin, summary: "somebody who was removed may
-      sign in by their company's provider again, as a new user",
-      parameters: [{$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
-      {$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
-      content: {application/json: {schema: {type: object, additionalProperties: false, required: [login],
-      properties: {login: {type: string, description: "as they were called"}}}}}},
+    post: {operationId: user.readmit, tags: [user], x-right: cluster_admin, summary: "Allow a removed user to log in
+      through SSO again, as a new user", parameters: [{$ref: '#/components/parameters/idempotency_key'},
+      {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
+      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
+      required: [login], properties: {login: {type: string, description: "The name that the user had"}}}}}},
       responses: {'200': {$ref: '#/components/responses/user'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/teams:
-    get: {operationId: team.list, tags: [team], x-right: auditor, summary: "people who are granted things together",
+    get: {operationId: team.list, tags: [team], x-right: auditor, summary: "List teams",
       parameters: [{$ref: '#/components/parameters/limit'}, {$ref: '#/components/parameters/cursor'},
       {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/team_page'},
       default: {$ref: '#/components/responses/problem'}}}
-    post: {operationId: team.create, tags: [team], x-right: cluster_admin, summary: "make a team",
-      parameters: [{$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
-      {$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
-      content: {application/json: {schema: {type: object, additionalProperties: false, required: [name],
-      properties: {name: {type: string}, idp: {type: string, description: "who is in it says this provider of a
-      company's sign-in"}, group: {type: string, description: "with --from: of that group there (default: everybody)"}}}}}},
+    post: {operationId: team.create, tags: [team], x-right: cluster_admin, summary: "Create a team of users who share
+      grants", parameters: [{$ref: '#/components/parameters/idempotency_key'},
+      {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
+      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
+      required: [name], properties: {name: {type: string}, idp: {type: string, description: "Synchronize the members
+      from this identity provider"}, group: {type: string, description: "With --from, the provider's group to
+      synchronize (default: every account of the provider)"}}}}}},
       responses: {'201': {$ref: '#/components/responses/team'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/teams/{id}:
-    get: {operationId: team.show, tags: [team], x-right: auditor, summary: "one team, and who is in it",
+    get: {operationId: team.show, tags: [team], x-right: auditor, summary: "Show a team and its members",
       parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/stale'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/team'},
       default: {$ref: '#/components/responses/problem'}}}
-    delete: {operationId: team.delete, tags: [team], x-right: cluster_admin, summary: "delete a team, and its grants",
+    delete: {operationId: team.delete, tags: [team], x-right: cluster_admin, summary: "Delete a team and its grants",
       parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/idempotency_key'},
       {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/team'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/teams/{id}/members:
-    post: {operationId: team.add, tags: [team], x-right: cluster_admin, summary: "put somebody into a team",
+    post: {operationId: team.add, tags: [team], x-right: cluster_admin, summary: "Add users to a team",
       parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/idempotency_key'},
       {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
       requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
       required: [user], properties: {user: {type: string}}}}}},
       responses: {'200': {$ref: '#/components/responses/team'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/teams/{id}/members/remove:
-    post: {operationId: team.remove, tags: [team], x-right: cluster_admin, summary: "take somebody out of a team; what
-      they have open by its grants alone ends", parameters: [{$ref: '#/components/parameters/id'},
-      {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
-      {$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
-      content: {application/json: {schema: {type: object, additionalProperties: false, required: [user],
-      properties: {user: {type: string}}}}}}, responses: {'200': {$ref: '#/components/responses/team'},
-      default: {$ref: '#/components/responses/problem'}}}
+    post: {operationId: team.remove, tags: [team], x-right: cluster_admin, summary: "Remove users from a team",
+      parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/idempotency_key'},
+      {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
+      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
+      required: [user], properties: {user: {type: string}}}}}},
+      responses: {'200': {$ref: '#/components/responses/team'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/idps:
-    get: {operationId: idp.list, tags: [idp], x-right: auditor, summary: "providers by which people of a company sign
-      in", parameters: [{$ref: '#/components/parameters/limit'}, {$ref: '#/components/parameters/cursor'},
+    get: {operationId: idp.list, tags: [idp], x-right: auditor, summary: "List the identity providers for single
+      sign-on", parameters: [{$ref: '#/components/parameters/limit'}, {$ref: '#/components/parameters/cursor'},
       {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/idp_page'},
       default: {$ref: '#/components/responses/problem'}}}
-    post: {operationId: idp.create, tags: [idp], x-right: platform_admin, summary: "let people of a company sign in by
-      its provider (OpenID Connect)", parameters: [{$ref: '#/components/parameters/idempotency_key'},
+    post: {operationId: idp.create, tags: [idp], x-right: platform_admin, summary: "Add an OIDC identity provider for
+      single sign-on (SSO)", parameters: [{$ref: '#/components/parameters/idempotency_key'},
       {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
       requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
-      required: [name, issuer, client_id], properties: {name: {type: string}, issuer: {type: string, description: "the
-      provider, as it writes itself"}, client_id: {type: string, description: "what the provider calls this cluster"},
-      ca: {type: string, description: "of the provider's certificate, where hosts trust another one (in the API its
-      PEM as Base64)"}, local_allowed: {type: boolean, description: "it may run on an authority itself"}}}}}},
-      responses: {'201': {$ref: '#/components/responses/idp'}, default: {$ref: '#/components/responses/problem'}}}
+      required: [name, issuer, client_id], properties: {name: {type: string}, issuer: {type: string, description: "OIDC
+      issuer URL, exactly as the provider reports it"}, client_id: {type: string, description: "Client id of this
+      cluster at the provider"}, ca: {type: string, description: "CA certificate of the provider, if the hosts do not
+      trust it (in the API, the PEM text in Base64)"}, local_allowed: {type: boolean, description: "Allow a provider
+      that runs on an authority's own host"}}}}}}, responses: {'201': {$ref: '#/components/responses/idp'},
+      default: {$ref: '#/components/responses/problem'}}}
   /v1/idps/{id}:
-    get: {operationId: idp.show, tags: [idp], x-right: auditor, summary: "one provider",
+    get: {operationId: idp.show, tags: [idp], x-right: auditor, summary: "Show an identity provider",
       parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/stale'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/idp'},
       default: {$ref: '#/components/responses/problem'}}}
-    post: {operationId: idp.set, tags: [idp], x-right: platform_admin, summary: "change the client id or CA of an
-      identity provider; its users and teams stay", parameters: [{$ref: '#/components/parameters/id'},
+    post: {operationId: idp.set, tags: [idp], x-right: platform_admin, summary: "Change the client id or CA of an
+      identity provider", parameters: [{$ref: '#/components/parameters/id'},
       {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
       {$ref: '#/components/parameters/timeout'}], requestBody: {required: false,
       content: {application/json: {schema: {type: object, additionalProperties: false, properties: {client_id: {type: string,
-      description: "the new client id"}, ca: {type: string, description: "the CA of the provider's certificate (in the
-      API its PEM as Base64); none: the CAs of the host"}, local_allowed: {type: boolean, description: "whether the
-      provider may run on an authority"}}}}}}, responses: {'200': {$ref: '#/components/responses/idp'},
-      default: {$ref: '#/components/responses/problem'}}}
-    delete: {operationId: idp.delete, tags: [idp], x-right: platform_admin, summary: "a provider vouches for nobody
-      any more; who signed in by it is signed out", parameters: [{$ref: '#/components/parameters/id'},
+      description: "New client id of this cluster at the provider"}, ca: {type: string, description: "CA certificate
+      of the provider (in the API, the PEM text in Base64), or none for the CAs of the host"}, local_allowed: {type: boolean,
+      description: "Allow a provider that runs on an authority's own host"}}}}}},
+      responses: {'200': {$ref: '#/components/responses/idp'}, default: {$ref: '#/components/responses/problem'}}}
+    delete: {operationId: idp.delete, tags: [idp], x-right: platform_admin, summary: "Delete an identity provider and
+      end the logins made through it", parameters: [{$ref: '#/components/parameters/id'},
       {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/idp'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/idps/{id}/keys:
-    get: {operationId: idp.keys, tags: [idp], x-right: auditor, summary: "keys a provider signs with, and which
-      authorities saw them", parameters: [{$ref: '#/components/parameters/id'},
+    get: {operationId: idp.keys, tags: [idp], x-right: auditor, summary: "List a provider's signing keys and the
+      authorities that saw them", parameters: [{$ref: '#/components/parameters/id'},
       {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/idp_key_page'},
       default: {$ref: '#/components/responses/problem'}}}
-    post: {operationId: idp.keys_confirm, tags: [idp], x-right: platform_admin, summary: "keys of a provider count by
-      your word, where most authorities cannot reach it", parameters: [{$ref: '#/components/parameters/id'},
+    post: {operationId: idp.keys_confirm, tags: [idp], x-right: platform_admin, summary: "Confirm the signing keys of
+      a provider that a quorum of authorities cannot reach", parameters: [{$ref: '#/components/parameters/id'},
       {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
       {$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
       content: {application/json: {schema: {type: object, additionalProperties: false, required: [sign_in_url, keys],
-      properties: {sign_in_url: {type: string, description: "where people sign in"}, keys: {type: array,
-      items: {type: string}, description: "KID, a blank and the key as DER, in hex, of each"}}}}}},
+      properties: {sign_in_url: {type: string, description: "The provider's login URL"}, keys: {type: array,
+      items: {type: string}, description: "For each key, its key id, a space, and the key as DER in hex"}}}}}},
       responses: {'200': {$ref: '#/components/responses/idp'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/person:
-    get: {operationId: person.show, tags: [person], x-right: self, summary: "who asks, their roles, and the methods
-      they may have", parameters: [{$ref: '#/components/parameters/stale'},
+    get: {operationId: person.show, tags: [person], x-right: self, summary: "Show the calling user, their roles and
+      the methods that they may call", parameters: [{$ref: '#/components/parameters/stale'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/person'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/person/terminal:
-    get: {operationId: person.terminal, tags: [person], x-right: self, summary: "a shell on a resource, for the page
-      of the authority that answers (HTTPS only)", parameters: [{$ref: '#/components/parameters/timeout'}],
-      responses: {'101': {description: a WebSocket}, default: {$ref: '#/components/responses/problem'}}}
+    get: {operationId: person.terminal, tags: [person], x-right: self, summary: "Open a shell on a resource for this
+      authority's web console (HTTPS only)", parameters: [{$ref: '#/components/parameters/timeout'}],
+      responses: {'101': {description: A WebSocket}, default: {$ref: '#/components/responses/problem'}}}
   /v1/login/chain:
-    get: {operationId: login.chain, tags: [login], x-right: self, summary: "the certificates of the authority that
-      answers over HTTPS, for any device", parameters: [{$ref: '#/components/parameters/stale'},
+    get: {operationId: login.chain, tags: [login], x-right: self, summary: "Get the certificate chain of the authority
+      that answers over HTTPS; any device may call this", parameters: [{$ref: '#/components/parameters/stale'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/login'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/login/root:
-    post: {operationId: login.root, tags: [login], x-right: self, summary: "the root of the cluster that made a
-      one-time code, with a proof (HTTPS only)", parameters: [{$ref: '#/components/parameters/timeout'}],
-      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
-      required: [code_id], properties: {code_id: {type: string, description: "HMAC-SHA-256 of \"rap-code-id\" by the
-      code's hash, in hex"}}}}}}, responses: {'200': {$ref: '#/components/responses/login'},
+    post: {operationId: login.root, tags: [login], x-right: self, summary: "Get the root certificate of the cluster
+      that created an invite code, with a proof (HTTPS only)",
+      parameters: [{$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
+      content: {application/json: {schema: {type: object, additionalProperties: false, required: [code_id],
+      properties: {code_id: {type: string, description: "The HMAC-SHA-256 of \"rap-code-id\", keyed with the hash of
+      the code, in hex"}}}}}}, responses: {'200': {$ref: '#/components/responses/login'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/login:
-    post: {operationId: login.device, tags: [login], x-right: self, summary: "bind the device that signs to the person
-      of a one-time code (HTTPS only)", parameters: [{$ref: '#/components/parameters/timeout'}],
+    post: {operationId: login.device, tags: [login], x-right: self, summary: "Log in on the signing device with an
+      invite code (HTTPS only)", parameters: [{$ref: '#/components/parameters/timeout'}],
       requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
-      required: [code_hash, signature], properties: {code_hash: {type: string, description: "as for a new user"},
-      signature: {type: string, description: "by the device's key, in hex"}, name: {type: string, description: "what
-      the device is called"}, code_key: {type: string, description: "where only people decide: of the code, in hex"},
-      code_signature: {type: string, description: "by that key, in hex"}, for: {type: string, examples: [15m],
-      description: "30d: the device is theirs for so long (default: without end)"}}}}}},
-      responses: {'200': {$ref: '#/components/responses/device'}, default: {$ref: '#/components/responses/problem'}}}
+      required: [code_hash, signature], properties: {code_hash: {type: string, description: "The hash of the invite
+      code, as in user.create"}, signature: {type: string, description: "The signature by the device key, in hex"},
+      name: {type: string, description: "The name of the device"}, code_key: {type: string, description: "If the local
+      admin socket is read-only, the public key of the code, in hex"}, code_signature: {type: string, description: "The
+      signature by code_key, in hex"}, for: {type: string, examples: [15m], description: "The lifetime of the login,
+      such as 30d (default: no expiry)"}}}}}}, responses: {'200': {$ref: '#/components/responses/device'},
+      default: {$ref: '#/components/responses/problem'}}}
   /v1/login/factor:
-    post: {operationId: login.factor, tags: [login], x-right: self, summary: "sign in on the device that signs: with a
-      passkey, a recovery code, or a password and a code of the authenticator app, in the headers Rap-Touch and
-      Rap-Totp (HTTPS only)", parameters: [{$ref: '#/components/parameters/timeout'}], requestBody: {required: false,
+    post: {operationId: login.factor, tags: [login], x-right: self, summary: "Log in on the signing device with a
+      passkey, a recovery code, or a password and a TOTP code, sent in the headers Rap-Touch and Rap-Totp (HTTPS only)",
+      parameters: [{$ref: '#/components/parameters/timeout'}], requestBody: {required: false,
       content: {application/json: {schema: {type: object, additionalProperties: false, properties: {name: {type: string,
-      description: "what the device is called"}, login: {type: string, description: "who; a passkey says it by itself"},
-      for: {type: string, examples: [15m], description: "12h, 30d: the device is theirs for so long (default 12h)"}}}}}},
-      responses: {'200': {$ref: '#/components/responses/device'}, default: {$ref: '#/components/responses/problem'}}}
+      description: "The name of the device"}, login: {type: string, description: "The user name, which a passkey does
+      not need"}, for: {type: string, examples: [15m], description: "The lifetime of the login, such as 30d (default:
+      12h)"}}}}}}, responses: {'200': {$ref: '#/components/responses/device'},
+      default: {$ref: '#/components/responses/problem'}}}
   /v1/login/providers:
-    get: {operationId: login.providers, tags: [login], x-right: self, summary: "providers by which people of a company
-      sign in, for any device", parameters: [{$ref: '#/components/parameters/stale'},
+    get: {operationId: login.providers, tags: [login], x-right: self, summary: "List the identity providers for single
+      sign-on; any device may call this", parameters: [{$ref: '#/components/parameters/stale'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/providers'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/login/provider:
-    post: {operationId: login.provider, tags: [login], x-right: self, summary: "sign in on the device that signs, by a
-      provider that was asked for it: its answer names the device's key (HTTPS only)",
+    post: {operationId: login.provider, tags: [login], x-right: self, summary: "Log in on the signing device through
+      an identity provider, whose ID token must name the device key (HTTPS only)",
       parameters: [{$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
       content: {application/json: {schema: {type: object, additionalProperties: false, required: [idp, code, verifier,
-      redirect], properties: {idp: {type: string, description: "the provider's name"}, code: {type: string,
-      description: "that it gave"}, verifier: {type: string, description: "of the code: RFC 7636"}, redirect: {type: string,
-      description: "the address that it sent the code to"}, name: {type: string, description: "what the device is
-      called"}}}}}}, responses: {'200': {$ref: '#/components/responses/device'},
-      default: {$ref: '#/components/responses/problem'}}}
+      redirect], properties: {idp: {type: string, description: "The name of the provider"}, code: {type: string,
+      description: "The authorization code from the provider"}, verifier: {type: string, description: "The PKCE code
+      verifier (RFC 7636)"}, redirect: {type: string, description: "The redirect URI to which the provider sent the
+      code"}, name: {type: string, description: "The name of the device"}}}}}},
+      responses: {'200': {$ref: '#/components/responses/device'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/login/token:
-    post: {operationId: login.token, tags: [login], x-right: self, summary: "what a provider says for a code, for
-      Rap-Touch: \"provider.\" before it confirms a request whose hash is the nonce (HTTPS only)",
-      parameters: [{$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
+    post: {operationId: login.token, tags: [login], x-right: self, summary: "Exchange an authorization code for an ID
+      token. With the prefix \"provider.\" in Rap-Touch, the token confirms the request whose hash is its nonce (HTTPS
+      only)", parameters: [{$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
       content: {application/json: {schema: {type: object, additionalProperties: false, required: [idp, code, verifier,
-      redirect], properties: {idp: {type: string, description: "the provider's name"}, code: {type: string,
-      description: "that it gave"}, verifier: {type: string, description: "of the code: RFC 7636"}, redirect: {type: string,
-      description: "the address that it sent the code to"}}}}}},
-      responses: {'200': {$ref: '#/components/responses/id_token'},
+      redirect], properties: {idp: {type: string, description: "The name of the provider"}, code: {type: string,
+      description: "The authorization code from the provider"}, verifier: {type: string, description: "The PKCE code
+      verifier (RFC 7636)"}, redirect: {type: string, description: "The redirect URI to which the provider sent the
+      code"}}}}}}, responses: {'200': {$ref: '#/components/responses/id_token'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/login/renew:
-    post: {operationId: login.renew, tags: [login], x-right: self, summary: "a device that a provider signed in is its
-      person's for longer, if the provider still knows them (HTTPS only)",
-      parameters: [{$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
-      content: {application/json: {schema: {type: object, additionalProperties: false, required: [refresh],
-      properties: {refresh: {type: string, description: "the answer to the sign-in had it; this one may have another"}}}}}},
-      responses: {'200': {$ref: '#/components/responses/device'}, default: {$ref: '#/components/responses/problem'}}}
+    post: {operationId: login.renew, tags: [login], x-right: self, summary: "Renew an SSO login, if the provider still
+      accepts the user (HTTPS only)", parameters: [{$ref: '#/components/parameters/timeout'}],
+      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
+      required: [refresh], properties: {refresh: {type: string, description: "The refresh token from the login; the
+      response may contain a new one"}}}}}}, responses: {'200': {$ref: '#/components/responses/device'},
+      default: {$ref: '#/components/responses/problem'}}}
   /v1/devices:
-    get: {operationId: device.list, tags: [device], x-right: organization_admin, summary: "keys that people have
-      logged in with", parameters: [{$ref: '#/components/parameters/limit'}, {$ref: '#/components/parameters/cursor'},
-      {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
-      responses: {'200': {$ref: '#/components/responses/device_page'},
+    get: {operationId: device.list, tags: [device], x-right: organization_admin, summary: "List the devices that users
+      have logged in on", parameters: [{$ref: '#/components/parameters/limit'},
+      {$ref: '#/components/parameters/cursor'}, {$ref: '#/components/parameters/stale'},
+      {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/device_page'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/devices/{id}:
-    get: {operationId: device.show, tags: [device], x-right: organization_admin, summary: "one device",
+    get: {operationId: device.show, tags: [device], x-right: organization_admin, summary: "Show a device",
       parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/stale'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/device'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/devices/{id}/revoke:
-    post: {operationId: device.revoke, tags: [device], x-right: organization_admin, summary: "a lost device: its key
-      opens nothing any more", parameters: [{$ref: '#/components/parameters/id'},
+    post: {operationId: device.revoke, tags: [device], x-right: organization_admin, summary: "Revoke a lost or stolen
+      device and close its sessions", parameters: [{$ref: '#/components/parameters/id'},
       {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
       {$ref: '#/components/parameters/timeout'}], requestBody: {required: false,
       content: {application/json: {schema: {type: object, additionalProperties: false, properties: {reason: {type: string,
-      description: "why; kept in the audit"}}}}}}, responses: {'200': {$ref: '#/components/responses/device'},
-      default: {$ref: '#/components/responses/problem'}}}
+      description: "Reason to record in the audit log"}}}}}},
+      responses: {'200': {$ref: '#/components/responses/device'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/devices/{id}/accredit:
-    post: {operationId: device.accredit, tags: [device], x-right: organization_admin, summary: "a device that is known
-      well: what it asks for needs no passkey or password any more", parameters: [{$ref: '#/components/parameters/id'},
+    post: {operationId: device.accredit, tags: [device], x-right: organization_admin, summary: "Mark a device as
+      trusted, which skips step-up authentication", parameters: [{$ref: '#/components/parameters/id'},
       {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/device'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/computers:
-    post: {operationId: computer.admit, tags: [computer], x-right: self, summary: "let the computer of the device that
-      signs join, as a node that reaches services and serves nobody",
+    post: {operationId: computer.admit, tags: [computer], x-right: self, summary: "Allow the signing device to join as
+      a client node, which uses resources and serves none",
       parameters: [{$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
       {$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
       content: {application/json: {schema: {type: object, additionalProperties: false, required: [secret_hash],
-      properties: {secret_hash: {type: string, description: "SHA-256 of the secret of the token that it joins with, in
-      hex"}, node_id: {type: string, description: "of the computer's node when it has one of the same person's: that
-      one stays"}}}}}}, responses: {'201': {$ref: '#/components/responses/computer'},
+      properties: {secret_hash: {type: string, description: "The SHA-256 hash of the secret of the client's join
+      token, in hex"}, node_id: {type: string, description: "The client's existing node, which is kept if it belongs
+      to the same user"}}}}}}, responses: {'201': {$ref: '#/components/responses/computer'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/factors:
-    get: {operationId: factor.list, tags: [factor], x-right: self, summary: "your passkeys, password and recovery
+    get: {operationId: factor.list, tags: [factor], x-right: self, summary: "List your passkeys, password and recovery
       codes", parameters: [{$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/factor_page'},
       default: {$ref: '#/components/responses/problem'}}}
-    post: {operationId: factor.add, tags: [factor], x-right: self, summary: "a passkey or password of yours: it
-      confirms what you ask for, and signs you in on new devices",
-      parameters: [{$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
-      {$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
-      content: {application/json: {schema: {type: object, additionalProperties: false, required: [kind, public_key],
-      properties: {kind: {type: string, description: "passkey, or password, which takes the place of the one before"},
-      name: {type: string, description: "what you call it"}, public_key: {type: string, description: "in hex: of a
-      passkey as DER, of a password 32 bytes"}, credential_id: {type: string, description: "of a passkey, in hex"},
-      site: {type: string, description: "of a passkey: whose page made it"}, sealed: {type: string, description: "with
-      a password: the secret of the authenticator app, sealed by it, in hex"}}}}}},
-      responses: {'201': {$ref: '#/components/responses/factor'}, default: {$ref: '#/components/responses/problem'}}}
-  /v1/factors/codes:
-    post: {operationId: factor.codes, tags: [factor], x-right: self, summary: "new recovery codes of yours, in place
-      of all there were", parameters: [{$ref: '#/components/parameters/idempotency_key'},
+    post: {operationId: factor.add, tags: [factor], x-right: self, summary: "Enrol a passkey or password, for step-up
+      authentication and for logins on new devices", parameters: [{$ref: '#/components/parameters/idempotency_key'},
       {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
       requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
-      required: [public_keys], properties: {public_keys: {type: array, items: {type: string}, description: "ten, in
-      hex"}}}}}}, responses: {'200': {$ref: '#/components/responses/codes'},
+      required: [kind, public_key], properties: {kind: {type: string, description: "passkey or password; a password
+      replaces the previous one"}, name: {type: string, description: "Your name for the factor"}, public_key: {type: string,
+      description: "The public key in hex: DER for a passkey, 32 bytes for a password"}, credential_id: {type: string,
+      description: "The credential id of a passkey, in hex"}, site: {type: string, description: "The site whose page
+      created the passkey"}, sealed: {type: string, description: "With a password, the TOTP secret encrypted with that
+      password, in hex"}}}}}}, responses: {'201': {$ref: '#/components/responses/factor'},
+      default: {$ref: '#/components/responses/problem'}}}
+  /v1/factors/codes:
+    post: {operationId: factor.codes, tags: [factor], x-right: self, summary: "Replace all of your recovery codes",
+      parameters: [{$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
+      {$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
+      content: {application/json: {schema: {type: object, additionalProperties: false, required: [public_keys],
+      properties: {public_keys: {type: array, items: {type: string}, description: "The public keys of the ten codes,
+      in hex"}}}}}}, responses: {'200': {$ref: '#/components/responses/codes'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/factors/{id}/remove:
-    post: {operationId: factor.remove, tags: [factor], x-right: self, summary: "a passkey, password or recovery code
-      of yours that counts no more", parameters: [{$ref: '#/components/parameters/id'},
+    post: {operationId: factor.remove, tags: [factor], x-right: self, summary: "Remove one of your passkeys, passwords
+      or recovery codes", parameters: [{$ref: '#/components/parameters/id'},
       {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/factor'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/grants:
-    get: {operationId: grant.list, tags: [grant], x-right: organization_admin, summary: "who may use what",
+    get: {operationId: grant.list, tags: [grant], x-right: organization_admin, summary: "List grants",
       parameters: [{$ref: '#/components/parameters/limit'}, {$ref: '#/components/parameters/cursor'},
-      {name: q, in: query, schema: {type: string}, description: "words in it; -word: without"},
-      {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
+      {name: q, in: query, schema: {type: string}, description: "Show only entries that contain these words; -word
+      excludes a word"}, {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/grant_page'},
       default: {$ref: '#/components/responses/problem'}}}
-    post: {operationId: grant.create, tags: [grant], x-right: organization_admin, summary: "let somebody use a
-      resource", parameters: [{$ref: '#/components/parameters/idempotency_key'},
-      {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
-      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
-      required: [resource], properties: {user: {type: string, description: "who: this user, or"}, team: {type: string,
-      description: "the people of this team, or"}, node: {type: string, description: "this host, or"}, group: {type: string,
-      description: "the hosts of this group, or"}, network: {type: string, description: "the hosts of this network, by
-      the nodes that lead there"}, resource: {type: string, description: "what; 'web-*': all that are called so, also
-      later"}, login: {type: string, description: "as whom the host lets them in by SSH: dev,root; none (default: as
-      who they are)"}, for: {type: string, examples: [15m], description: "the grant ends after this (default never)"},
-      max_session: {type: string, examples: [15m], description: "a session lasts at most so long (default: no limit)"},
-      clipboard: {type: string, description: "of desktops in browsers: in, out, none (default both)"}, hours: {type: string,
-      description: "such as \"mon-fri 08:00-18:00 +01:00\" (default always)"}, approval: {type: boolean, description:
-      "a second person approves each time: `rap lease approve`"}, record: {type: string, enum: ["off", "try", "must"],
-      description: "record terminals and desktops in browsers; must: nothing else opens it (default off)"}}}}}},
-      responses: {'201': {$ref: '#/components/responses/grant'}, default: {$ref: '#/components/responses/problem'}}}
+    post: {operationId: grant.create, tags: [grant], x-right: organization_admin, summary: "Grant access to a resource",
+      parameters: [{$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
+      {$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
+      content: {application/json: {schema: {type: object, additionalProperties: false, required: [resource],
+      properties: {user: {type: string, description: "Grant access to this user or service account"}, team: {type: string,
+      description: "Grant access to the members of this team"}, node: {type: string, description: "Grant access to
+      root on this node"}, group: {type: string, description: "Grant access to root on every node of this group"},
+      network: {type: string, description: "Grant access to the hosts of this subnet, through its subnet routers"},
+      resource: {type: string, description: "Resource name, or a wildcard such as 'web-*' that also matches resources
+      created later"}, login: {type: string, description: "Unix accounts for keyless SSH, such as dev,root, or none
+      (default: the user's own name)"}, for: {type: string, examples: [15m], description: "Lifetime of the grant
+      (default: no expiry)"}, max_session: {type: string, examples: [15m], description: "Maximum length of a session
+      (default: no limit)"}, clipboard: {type: string, description: "Restrict the clipboard of browser desktops to in,
+      out or none (default: both directions)"}, hours: {type: string, description: "Schedule, such as \"mon-fri
+      08:00-18:00 +01:00\" (default: always)"}, approval: {type: boolean, description: "Require an access request for
+      each use, which another user approves with `rap lease approve`"}, record: {type: string, enum: ["off", "try",
+      "must"], description: "Session recording of browser terminals and desktops; must also blocks native clients
+      (default: off)"}}}}}}, responses: {'201': {$ref: '#/components/responses/grant'},
+      default: {$ref: '#/components/responses/problem'}}}
   /v1/grants/{id}:
-    get: {operationId: grant.show, tags: [grant], x-right: organization_admin, summary: "one grant",
+    get: {operationId: grant.show, tags: [grant], x-right: organization_admin, summary: "Show a grant",
       parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/stale'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/grant'},
       default: {$ref: '#/components/responses/problem'}}}
-    delete: {operationId: grant.delete, tags: [grant], x-right: organization_admin, summary: "take a grant back;
-      sessions by it end", parameters: [{$ref: '#/components/parameters/id'},
+    delete: {operationId: grant.delete, tags: [grant], x-right: organization_admin, summary: "Delete a grant and close
+      the sessions that depend on it", parameters: [{$ref: '#/components/parameters/id'},
       {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/grant'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/resources/{id}/who:
-    get: {operationId: grant.who, tags: [grant], x-right: organization_admin, summary: "who may use a resource, and by
-      which grant", parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/limit'},
-      {$ref: '#/components/parameters/cursor'}, {$ref: '#/components/parameters/stale'},
-      {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/who_page'},
+    get: {operationId: grant.who, tags: [grant], x-right: organization_admin, summary: "List who can use a resource,
+      and through which grant", parameters: [{$ref: '#/components/parameters/id'},
+      {$ref: '#/components/parameters/limit'}, {$ref: '#/components/parameters/cursor'},
+      {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
+      responses: {'200': {$ref: '#/components/responses/who_page'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/leases:
-    get: {operationId: lease.list, tags: [lease], x-right: organization_admin, summary: "who may use what from where
-      right now, and what waits for approval", parameters: [{$ref: '#/components/parameters/limit'},
-      {$ref: '#/components/parameters/cursor'}, {name: q, in: query, schema: {type: string}, description: "words in
-      it; -word: without"}, {name: status, in: query, schema: {type: string}, description: "only those that wait for a
-      second person"}, {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
-      responses: {'200': {$ref: '#/components/responses/lease_page'},
+    get: {operationId: lease.list, tags: [lease], x-right: organization_admin, summary: "List active leases and
+      pending access requests", parameters: [{$ref: '#/components/parameters/limit'},
+      {$ref: '#/components/parameters/cursor'}, {name: q, in: query, schema: {type: string}, description: "Show only
+      entries that contain these words; -word excludes a word"}, {name: status, in: query, schema: {type: string},
+      description: "Show only the access requests that await approval"}, {$ref: '#/components/parameters/stale'},
+      {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/lease_page'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/leases/{id}:
-    get: {operationId: lease.show, tags: [lease], x-right: organization_admin, summary: "one lease",
-      parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/stale'},
+    get: {operationId: lease.show, tags: [lease], x-right: organization_admin, summary: "Show a lease or access
+      request", parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/stale'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/lease'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/leases/{id}/approve:
-    post: {operationId: lease.approve, tags: [lease], x-right: organization_admin, summary: "let somebody use what
-      asks for a second person", parameters: [{$ref: '#/components/parameters/id'},
+    post: {operationId: lease.approve, tags: [lease], x-right: organization_admin, summary: "Approve a pending access
+      request", parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/idempotency_key'},
+      {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
+      requestBody: {required: false, content: {application/json: {schema: {type: object, additionalProperties: false,
+      properties: {reason: {type: string, description: "Reason to record in the audit log"}}}}}},
+      responses: {'200': {$ref: '#/components/responses/lease'}, default: {$ref: '#/components/responses/problem'}}}
+  /v1/leases/{id}/revoke:
+    post: {operationId: lease.revoke, tags: [lease], x-right: organization_admin, summary: "Revoke a lease and close
+      its sessions, or deny an access request", parameters: [{$ref: '#/components/parameters/id'},
       {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
       {$ref: '#/components/parameters/timeout'}], requestBody: {required: false,
       content: {application/json: {schema: {type: object, additionalProperties: false, properties: {reason: {type: string,
-      description: "why; kept in the audit"}}}}}}, responses: {'200': {$ref: '#/components/responses/lease'},
-      default: {$ref: '#/components/responses/problem'}}}
-  /v1/leases/{id}/revoke:
-    post: {operationId: lease.revoke, tags: [lease], x-right: organization_admin, summary: "end what is open by a
-      lease", parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/idempotency_key'},
-      {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
-      requestBody: {required: false, content: {application/json: {schema: {type: object, additionalProperties: false,
-      properties: {reason: {type: string, description: "why; kept in the audit"}}}}}},
+      description: "Reason to record in the audit log"}}}}}},
       responses: {'200': {$ref: '#/components/responses/lease'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/sessions:
-    get: {operationId: session.list, tags: [session], x-right: organization_admin, summary: "what people have open",
+    get: {operationId: session.list, tags: [session], x-right: organization_admin, summary: "List sessions",
       parameters: [{$ref: '#/components/parameters/limit'}, {$ref: '#/components/parameters/cursor'},
-      {name: q, in: query, schema: {type: string}, description: "words in it; -word: without"},
-      {name: status, in: query, schema: {type: string}, description: "only those that have not ended"},
+      {name: q, in: query, schema: {type: string}, description: "Show only entries that contain these words; -word
+      excludes a word"}, {name: status, in: query, schema: {type: string}, description: "Show only open sessions"},
       {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/session_page'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/sessions/{id}:
-    get: {operationId: session.show, tags: [session], x-right: organization_admin, summary: "one session",
+    get: {operationId: session.show, tags: [session], x-right: organization_admin, summary: "Show a session",
       parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/stale'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/session'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/sessions/{id}/end:
-    post: {operationId: session.end, tags: [session], x-right: organization_admin, summary: "end a session, and the
-      lease it is open by", parameters: [{$ref: '#/components/parameters/id'},
+    post: {operationId: session.end, tags: [session], x-right: organization_admin, summary: "Close a session and
+      revoke its lease", parameters: [{$ref: '#/components/parameters/id'},
       {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
       {$ref: '#/components/parameters/timeout'}], requestBody: {required: false,
       content: {application/json: {schema: {type: object, additionalProperties: false, properties: {reason: {type: string,
-      description: "why; kept in the audit"}}}}}}, responses: {'200': {$ref: '#/components/responses/session'},
+      description: "Reason to record in the audit log"}}}}}},
+      responses: {'200': {$ref: '#/components/responses/session'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/sessions/{id}/watch:
-    post: {operationId: session.watch, tags: [session], x-right: recording_viewer, summary: "watch what somebody saw
-      in a terminal that was recorded", parameters: [{$ref: '#/components/parameters/id'},
+    post: {operationId: session.watch, tags: [session], x-right: recording_viewer, summary: "Start the playback of a
+      session recording", parameters: [{$ref: '#/components/parameters/id'},
       {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/session'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/sessions/{id}/recording:
-    get: {operationId: session.recording, tags: [session], x-right: recording_viewer, summary: "the recording of a
-      terminal, for who has said within the hour that they watch it",
+    get: {operationId: session.recording, tags: [session], x-right: recording_viewer, summary: "Read a terminal
+      recording; the caller must have called session.watch within the last hour",
       parameters: [{$ref: '#/components/parameters/id'}, {name: from, in: query, schema: {type: integer, minimum: 0},
-      description: "the answer before said so"}, {$ref: '#/components/parameters/stale'},
+      description: "The value of next in the previous response"}, {$ref: '#/components/parameters/stale'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/recording'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/workloads:
-    get: {operationId: workload.list, tags: [workload], x-right: auditor, summary: "programs that nodes run, and how
-      they are", parameters: [{$ref: '#/components/parameters/limit'}, {$ref: '#/components/parameters/cursor'},
+    get: {operationId: workload.list, tags: [workload], x-right: auditor, summary: "List workloads and their states",
+      parameters: [{$ref: '#/components/parameters/limit'}, {$ref: '#/components/parameters/cursor'},
       {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/workload_page'},
       default: {$ref: '#/components/responses/problem'}}}
-    post: {operationId: workload.apply, tags: [workload], x-right: platform_admin, summary: "run a program on nodes,
-      or change it", parameters: [{$ref: '#/components/parameters/idempotency_key'},
+    post: {operationId: workload.apply, tags: [workload], x-right: platform_admin, summary: "Create or update a
+      workload", parameters: [{$ref: '#/components/parameters/idempotency_key'},
       {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
       requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
-      required: [name, manifest, nodes], properties: {name: {type: string, description: "one of this name is changed"},
-      manifest: {type: string, description: "JSON: {\"run\": [\"/usr/bin/program\", \"argument\"]}; WORKLOADS has the
-      rest"}, nodes: {type: array, items: {type: string}, description: "where: names of nodes, \"role:R\", \"group:G\"
-      or \"all\""}, rollout: {type: boolean, description: "change it on a few nodes at a time, and go back where it
-      does not run (`rap rollout show NAME`)"}, canary: {type: array, items: {type: string}, description: "with
-      rollout: first here (default: any one node)"}, ring: {type: array, items: {type: string}, description: "then
-      here: a node, group:G or role:R; the rest comes last"}, at_most: {type: integer, minimum: 0, description: "nodes
-      at once (default 5)"}, window: {type: string, examples: [15m], description: "a node where it is not ready by
-      then goes back (default 5m)"}, watch: {type: string, examples: [15m], description: "how long canaries, and all
-      in the end, are watched before it goes on (default 2m)"}}}}}},
+      required: [name, manifest, nodes], properties: {name: {type: string, description: "The name of the workload; an
+      existing workload of this name is updated"}, manifest: {type: string, description: "The manifest as JSON, such
+      as {\"run\": [\"/usr/bin/program\", \"argument\"]}; see docs/workloads.md"}, nodes: {type: array,
+      items: {type: string}, description: "The placement: node names, \"role:R\", \"group:G\" or \"all\""}, rollout: {type: boolean,
+      description: "Update a few nodes at a time, and roll back where the workload fails; see `rap rollout show NAME`"},
+      canary: {type: array, items: {type: string}, description: "In a rollout, the node to update first (default: any
+      one node)"}, ring: {type: array, items: {type: string}, description: "In a rollout, a node, group:G or role:R to
+      update after the canaries and before the remaining nodes"}, at_most: {type: integer, minimum: 0, description: "Maximum
+      number of nodes to update at once (default: 5)"}, window: {type: string, examples: [15m], description: "Time
+      that the workload has to become ready before the node rolls back (default: 5m)"}, watch: {type: string,
+      examples: [15m], description: "Soak time after the canaries, and again after the last node (default: 2m)"}}}}}},
       responses: {'200': {$ref: '#/components/responses/workload'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/workloads/{id}:
-    get: {operationId: workload.show, tags: [workload], x-right: auditor, summary: "one workload: how it is on each
-      node, and why", parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/stale'},
-      {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/workload'},
+    get: {operationId: workload.show, tags: [workload], x-right: auditor, summary: "Show the state of a workload on
+      each node, with reasons", parameters: [{$ref: '#/components/parameters/id'},
+      {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
+      responses: {'200': {$ref: '#/components/responses/workload'},
       default: {$ref: '#/components/responses/problem'}}}
-    delete: {operationId: workload.delete, tags: [workload], x-right: cluster_admin, summary: "end a workload and
-      forget it, with what it wrote", parameters: [{$ref: '#/components/parameters/id'},
+    delete: {operationId: workload.delete, tags: [workload], x-right: cluster_admin, summary: "Stop a workload and
+      delete it with its data and logs", parameters: [{$ref: '#/components/parameters/id'},
       {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/workload'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/workloads/{id}/approve:
-    post: {operationId: workload.approve, tags: [workload], x-right: platform_admin, summary: "approve a workload that
+    post: {operationId: workload.approve, tags: [workload], x-right: platform_admin, summary: "Approve a workload that
       runs as root or with container privileges", parameters: [{$ref: '#/components/parameters/id'},
       {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
       {$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
       content: {application/json: {schema: {type: object, additionalProperties: false, required: [digest],
-      properties: {digest: {type: string, description: "of what you have looked at: `rap workload show W` has it"}}}}}},
-      responses: {'200': {$ref: '#/components/responses/workload'},
+      properties: {digest: {type: string, description: "Digest of the manifest that you reviewed, from `rap workload
+      show W`"}}}}}}, responses: {'200': {$ref: '#/components/responses/workload'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/workloads/{id}/start:
-    post: {operationId: workload.start, tags: [workload], x-right: cluster_admin, summary: "have a workload run again
-      that was stopped", parameters: [{$ref: '#/components/parameters/id'},
-      {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
-      {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/workload'},
+    post: {operationId: workload.start, tags: [workload], x-right: cluster_admin, summary: "Start a stopped workload",
+      parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/idempotency_key'},
+      {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
+      responses: {'200': {$ref: '#/components/responses/workload'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/workloads/{id}/stop:
-    post: {operationId: workload.stop, tags: [workload], x-right: cluster_admin, summary: "end a workload on all its
-      nodes, until it is started", parameters: [{$ref: '#/components/parameters/id'},
-      {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
-      {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/workload'},
+    post: {operationId: workload.stop, tags: [workload], x-right: cluster_admin, summary: "Stop a workload on all its
+      nodes", parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/idempotency_key'},
+      {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
+      responses: {'200': {$ref: '#/components/responses/workload'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/workloads/{id}/restart:
-    post: {operationId: workload.restart, tags: [workload], x-right: cluster_admin, summary: "end a workload and have
-      it begin anew, on all its nodes", parameters: [{$ref: '#/components/parameters/id'},
+    post: {operationId: workload.restart, tags: [workload], x-right: cluster_admin, summary: "Restart a workload on
+      all its nodes", parameters: [{$ref: '#/components/parameters/id'},
       {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/workload'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/workloads/{id}/logs:
-    get: {operationId: workload.logs, tags: [workload], x-right: cluster_admin, summary: "what a workload has written
+    get: {operationId: workload.logs, tags: [workload], x-right: cluster_admin, summary: "Read the logs of a workload
       on one node", parameters: [{$ref: '#/components/parameters/id'}, {name: node, in: query, schema: {type: string},
-      description: "on this node; needed when several run it"}, {name: lines, in: query, schema: {type: integer,
-      minimum: 0}, description: "without a cursor: the last so many (first 100)"},
+      description: "The node; required if several nodes run the workload"}, {name: lines, in: query, schema: {type: integer,
+      minimum: 0}, description: "Without a cursor, the number of most recent lines to return (default: 100)"},
       {$ref: '#/components/parameters/cursor'}, {name: wait, in: query, schema: {type: string, examples: [15m]},
-      description: "for something new, at most 2s"}, {$ref: '#/components/parameters/stale'},
+      description: "The time to wait for new output, at most 2s"}, {$ref: '#/components/parameters/stale'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/workload_log'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/remote-workspace/adapter-sessions:
-    get: {operationId: workspace.show, tags: [workspace], x-right: auditor, summary: "desktops behind this node that
-      browsers show", parameters: [{name: include_terminal, in: query, schema: {type: string, enum: ["true", "false"]},
-      description: "with those that are over"}, {$ref: '#/components/parameters/limit'},
+    get: {operationId: workspace.show, tags: [workspace], x-right: auditor, summary: "List the browser desktop
+      sessions that this node serves", parameters: [{name: include_terminal, in: query, schema: {type: string,
+      enum: ["true", "false"]}, description: "Include closed sessions"}, {$ref: '#/components/parameters/limit'},
       {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/workspace'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/remote-workspace/adapter-sessions/{id}/control:
-    post: {operationId: workspace.control, tags: [workspace], x-right: cluster_admin, summary: "end the session of a
-      desktop", parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/timeout'}],
-      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
-      required: [action], properties: {action: {type: string, enum: ["close", "expire", "reset"], description: "after
-      reset the next picture begins it anew"}, reason: {type: string, description: "why"}}}}}},
+    post: {operationId: workspace.control, tags: [workspace], x-right: cluster_admin, summary: "Close, expire or reset
+      a browser desktop session", parameters: [{$ref: '#/components/parameters/id'},
+      {$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
+      content: {application/json: {schema: {type: object, additionalProperties: false, required: [action],
+      properties: {action: {type: string, enum: ["close", "expire", "reset"], description: "The action; after reset,
+      the next frame restarts the session"}, reason: {type: string, description: "Reason for the action"}}}}}},
       responses: {'200': {$ref: '#/components/responses/workspace_control'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/remote-workspace/adapter-sessions/{id}/mailbox:
-    get: {operationId: workspace.mailbox, tags: [workspace], x-right: cluster_admin, summary: "what became of the last
-      batches of a desktop", parameters: [{$ref: '#/components/parameters/id'},
+    get: {operationId: workspace.mailbox, tags: [workspace], x-right: cluster_admin, summary: "Show the outcome of a
+      desktop session's most recent batches", parameters: [{$ref: '#/components/parameters/id'},
       {$ref: '#/components/parameters/limit'}, {name: drain, in: query, schema: {type: string, enum: ["true", "false"]},
-      description: "take them out"}, {name: consumer_id, in: query, schema: {type: string}, description: "who reads:
-      its cursor goes on"}, {name: ack_sequence, in: query, schema: {type: integer, minimum: 0}, description: "it has
-      dealt with those up to there"}, {name: reset_consumer, in: query, schema: {type: string, enum: ["true", "false"]},
-      description: "its cursor begins anew"}, {name: after_sequence, in: query, schema: {type: integer, minimum: 0},
-      description: "only newer ones"}, {name: resume_from, in: query, schema: {type: string, enum: ["ack",
-      "checkpoint"]}, description: "after its cursor"}, {name: wait, in: query, schema: {type: string, examples: [15m]},
-      description: "for something new, at most 10s"}, {name: wait_ms, in: query, schema: {type: integer, minimum: 0},
-      description: "the same, in milliseconds"}, {$ref: '#/components/parameters/timeout'}],
+      description: "Remove the events that are shown from the mailbox"}, {name: consumer_id, in: query, schema: {type: string},
+      description: "Name of the consumer, whose cursor advances"}, {name: ack_sequence, in: query, schema: {type: integer,
+      minimum: 0}, description: "Acknowledge the events up to this sequence number"},
+      {name: reset_consumer, in: query, schema: {type: string, enum: ["true", "false"]}, description: "Reset the
+      consumer's cursor"}, {name: after_sequence, in: query, schema: {type: integer, minimum: 0}, description: "Show
+      only events after this sequence number"}, {name: resume_from, in: query, schema: {type: string, enum: ["ack",
+      "checkpoint"]}, description: "Continue after the consumer's acknowledgement or checkpoint"},
+      {name: wait, in: query, schema: {type: string, examples: [15m]}, description: "Time to wait for new events, at
+      most 10s"}, {name: wait_ms, in: query, schema: {type: integer, minimum: 0}, description: "Time to wait for new
+      events, in milliseconds"}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/workspace_mailbox'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/remote-workspace/adapter-sessions/{id}/mailbox/consumers:
-    get: {operationId: workspace.consumers, tags: [workspace], x-right: auditor, summary: "who reads the mailbox of a
-      desktop", parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/stale'},
-      {$ref: '#/components/parameters/timeout'}],
+    get: {operationId: workspace.consumers, tags: [workspace], x-right: auditor, summary: "List the consumers of a
+      desktop session's mailbox", parameters: [{$ref: '#/components/parameters/id'},
+      {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/workspace_consumers'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/remote-workspace/adapter-sessions/{id}/mailbox/preflight:
-    get: {operationId: workspace.preflight, tags: [workspace], x-right: auditor, summary: "what a reader of the
-      mailbox would get next, and what to do when it came too late", parameters: [{$ref: '#/components/parameters/id'},
-      {name: consumer_id, in: query, schema: {type: string}, description: "who reads"},
-      {name: resume_from, in: query, schema: {type: string, enum: ["ack", "checkpoint"]}, description: "after its
-      cursor"}, {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
+    get: {operationId: workspace.preflight, tags: [workspace], x-right: auditor, summary: "Check whether a mailbox
+      consumer can resume", parameters: [{$ref: '#/components/parameters/id'}, {name: consumer_id, in: query, schema: {type: string},
+      description: "Name of the consumer"}, {name: resume_from, in: query, schema: {type: string, enum: ["ack",
+      "checkpoint"]}, description: "Continue after the consumer's acknowledgement or checkpoint"},
+      {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/workspace_preflight'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/remote-workspace/frame-batches:
-    post: {operationId: workspace.probe, tags: [workspace], x-right: cluster_admin, summary: "try the way of a
-      desktop's batches, under a lease of this node, with nothing in them",
-      parameters: [{$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
-      content: {application/json: {schema: {type: object, additionalProperties: false, required: [lease_id, channel],
-      properties: {lease_id: {type: string}, channel: {type: string, description: "display, input, control, cursor,
-      clipboard, audio, file"}, direction: {type: string, enum: ["to_page", "to_worker"], description: "(first: the
-      channel's own)"}, frames: {type: integer, minimum: 0, description: "in the batch (first 0: the way alone is
-      looked at)"}, sequence: {type: integer, minimum: 0, description: "of the batch"}, service_class: {type: string,
-      description: "(first remote_workspace)"}, channel_class: {type: string, description: "(first: the channel)"},
-      payload_encoding: {type: string, description: "(first none, and there is no other)"}, probe_only: {type: boolean,
-      description: "(first on, and nothing else is taken)"}}}}}},
+    post: {operationId: workspace.probe, tags: [workspace], x-right: cluster_admin, summary: "Test the desktop data
+      path with an empty batch", parameters: [{$ref: '#/components/parameters/timeout'}],
+      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
+      required: [lease_id, channel], properties: {lease_id: {type: string}, channel: {type: string, description: "display,
+      input, control, cursor, clipboard, audio or file"}, direction: {type: string, enum: ["to_page", "to_worker"],
+      description: "Direction of the batch (default: that of the channel)"}, frames: {type: integer, minimum: 0,
+      description: "Number of frames in the batch (default: 0, which tests only the path)"}, sequence: {type: integer,
+      minimum: 0, description: "Sequence number of the batch"}, service_class: {type: string, description: "Service
+      class (default: remote_workspace)"}, channel_class: {type: string, description: "Channel class (default: the
+      channel)"}, payload_encoding: {type: string, description: "Payload encoding; only the default, none, is
+      supported"}, probe_only: {type: boolean, description: "Send no real payload; only the default, on, is supported"}}}}}},
       responses: {'200': {$ref: '#/components/responses/workspace_receipt'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/remote-workspace/certificates/{id}:
-    delete: {operationId: workspace.forget, tags: [workspace], x-right: cluster_admin, summary: "take the certificate
-      that a desktop's server shows next, in the place of the one it had",
-      parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/timeout'}],
+    delete: {operationId: workspace.forget, tags: [workspace], x-right: cluster_admin, summary: "Forget the pinned
+      certificate of an RDP server", parameters: [{$ref: '#/components/parameters/id'},
+      {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/workspace_forgotten'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/workspace-gates:
-    get: {operationId: workspace.gates, tags: [workspace], x-right: auditor, summary: "what was decided about desktops
-      in browsers, a node and kind after the other", parameters: [{$ref: '#/components/parameters/limit'},
+    get: {operationId: workspace.gates, tags: [workspace], x-right: auditor, summary: "List the enablement checks
+      (gates) by node and protocol", parameters: [{$ref: '#/components/parameters/limit'},
       {$ref: '#/components/parameters/cursor'}, {$ref: '#/components/parameters/stale'},
       {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/workspace_gate_page'},
       default: {$ref: '#/components/responses/problem'}}}
-    post: {operationId: workspace.gate, tags: [workspace], x-right: cluster_admin, summary: "pass the next gate before
-      desktops of a node open in browsers, or stop there",
-      parameters: [{$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
-      {$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
-      content: {application/json: {schema: {type: object, additionalProperties: false, required: [node, kind, gate],
-      properties: {node: {type: string}, kind: {type: string, enum: ["vnc", "rdp"]}, gate: {type: string, description:
-      "operator_confirmation, binary, permission, supervisor, health_probe, payload, enablement"}, evidence: {type: string,
-      description: "why; kept for good"}, stop: {type: boolean, description: "it does not pass: a new chain may begin"},
-      enable: {type: boolean, description: "with enablement: desktops open from here on"}}}}}},
+    post: {operationId: workspace.gate, tags: [workspace], x-right: cluster_admin, summary: "Pass or fail a node's
+      next enablement check (gate)", parameters: [{$ref: '#/components/parameters/idempotency_key'},
+      {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
+      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
+      required: [node, kind, gate], properties: {node: {type: string}, kind: {type: string, enum: ["vnc", "rdp"]},
+      gate: {type: string, description: "operator_confirmation, binary, permission, supervisor, health_probe, payload
+      or enablement"}, evidence: {type: string, description: "Reason for the result, which is stored permanently"},
+      stop: {type: boolean, description: "Fail the gate, after which a new sequence can start"}, enable: {type: boolean,
+      description: "With the gate enablement, turn on browser desktops"}}}}}},
       responses: {'201': {$ref: '#/components/responses/workspace_gate'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/workspace-checks/{id}:
-    get: {operationId: workspace.check, tags: [workspace], x-right: cluster_admin, summary: "try a node's worker with
-      a built-in picture", parameters: [{$ref: '#/components/parameters/id'}, {name: kind, in: query, schema: {type: string,
-      enum: ["vnc", "rdp"]}, description: "(first vnc)"}, {$ref: '#/components/parameters/stale'},
-      {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/workspace_check'},
+    get: {operationId: workspace.check, tags: [workspace], x-right: cluster_admin, summary: "Test a node's desktop
+      worker with a built-in image", parameters: [{$ref: '#/components/parameters/id'},
+      {name: kind, in: query, schema: {type: string, enum: ["vnc", "rdp"]}, description: "Protocol of the worker
+      (default: vnc)"}, {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
+      responses: {'200': {$ref: '#/components/responses/workspace_check'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/workspace-reports/{id}:
-    get: {operationId: workspace.report, tags: [workspace], x-right: auditor, summary: "what keeps desktops of a node
-      from browsers, and what is open there", parameters: [{$ref: '#/components/parameters/id'},
-      {name: kind, in: query, schema: {type: string, enum: ["vnc", "rdp"]}, description: "(first vnc)"},
-      {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
+    get: {operationId: workspace.report, tags: [workspace], x-right: auditor, summary: "Show a node's browser desktop
+      readiness and open sessions", parameters: [{$ref: '#/components/parameters/id'},
+      {name: kind, in: query, schema: {type: string, enum: ["vnc", "rdp"]}, description: "Protocol to report on
+      (default: vnc)"}, {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/workspace_report'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/vpn-connections:
-    get: {operationId: vpn.list, tags: [vpn], x-right: auditor, summary: "networks behind nodes, and which node leads
-      there", parameters: [{$ref: '#/components/parameters/limit'}, {$ref: '#/components/parameters/cursor'},
+    get: {operationId: vpn.list, tags: [vpn], x-right: auditor, summary: "List subnets and exit nodes with their
+      active routers", parameters: [{$ref: '#/components/parameters/limit'}, {$ref: '#/components/parameters/cursor'},
       {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/vpn_page'},
       default: {$ref: '#/components/responses/problem'}}}
-    post: {operationId: vpn.create, tags: [vpn], x-right: cluster_admin, summary: "let people reach a whole network
-      behind nodes", parameters: [{$ref: '#/components/parameters/idempotency_key'},
-      {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
-      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
-      required: [name, network, nodes], properties: {name: {type: string}, network: {type: string, description: "such
-      as 10.20.0.0/16; internet: all public addresses"}, nodes: {type: array, items: {type: string}, description: "who
-      may lead there; the first one begins"}, address: {type: string, description: "of that network, free: it goes
-      where the network is led, and connections go on"}, real_network: {type: string, description: "what its hosts
-      have, if that is not `network`: of the same size, and mapped one to one"}, nat: {type: string, enum: ["on",
-      "off"], description: "off: its hosts see each person's own address, and its router needs a route to
-      198.18.0.0/15 by `address`"}, peer: {type: string, description: "it is behind this peer of WireGuard: a
-      configuration without secret keys"}, credential_ref: {type: string, description: "file:NAME or exec:NAME: its
-      private key, on the nodes"}}}}}}, responses: {'201': {$ref: '#/components/responses/vpn'},
-      default: {$ref: '#/components/responses/problem'}}}
+    post: {operationId: vpn.create, tags: [vpn], x-right: cluster_admin, summary: "Publish a subnet or an exit node",
+      parameters: [{$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
+      {$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
+      content: {application/json: {schema: {type: object, additionalProperties: false, required: [name, network, nodes],
+      properties: {name: {type: string}, network: {type: string, description: "The address range, such as
+      10.20.0.0/16, or internet for an exit node"}, nodes: {type: array, items: {type: string}, description: "The
+      subnet routers; the first one becomes active"}, address: {type: string, description: "An unused address in the
+      subnet that moves with the active router, so that connections survive a failover"}, real_network: {type: string,
+      description: "The real address range if it differs from `network`; both have the same size and are mapped one to
+      one"}, nat: {type: string, enum: ["on", "off"], description: "With off, the subnet's hosts see each user's own
+      address, and the site's IP router needs a route to 198.18.0.0/15 via `address`"}, peer: {type: string,
+      description: "The configuration of a WireGuard peer behind which the subnet lies, without secret keys"},
+      credential_ref: {type: string, description: "The WireGuard private key on the nodes: file:NAME or exec:NAME"}}}}}},
+      responses: {'201': {$ref: '#/components/responses/vpn'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/vpn-connections/{id}:
-    get: {operationId: vpn.show, tags: [vpn], x-right: auditor, summary: "one network, and how it is",
+    get: {operationId: vpn.show, tags: [vpn], x-right: auditor, summary: "Show a subnet and its state",
       parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/stale'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/vpn'},
       default: {$ref: '#/components/responses/problem'}}}
-    delete: {operationId: vpn.delete, tags: [vpn], x-right: cluster_admin, summary: "end a network for everybody, with
-      its resource and grants", parameters: [{$ref: '#/components/parameters/id'},
+    delete: {operationId: vpn.delete, tags: [vpn], x-right: cluster_admin, summary: "Delete a subnet with its resource
+      and grants", parameters: [{$ref: '#/components/parameters/id'},
       {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/vpn'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/vpn-connections/{id}/move:
-    post: {operationId: vpn.move, tags: [vpn], x-right: cluster_admin, summary: "have another of its nodes lead to a
-      network", parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/idempotency_key'},
+    post: {operationId: vpn.move, tags: [vpn], x-right: cluster_admin, summary: "Fail over a subnet to another of its
+      routers", parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/idempotency_key'},
       {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
       requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
       required: [node], properties: {node: {type: string}}}}}},
       responses: {'200': {$ref: '#/components/responses/vpn'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/vpn-connections/{id}/fence:
-    post: {operationId: vpn.fence, tags: [vpn], x-right: recovery_admin, summary: "take a node out of a network; if it
-      leads there, the next one does", parameters: [{$ref: '#/components/parameters/id'},
+    post: {operationId: vpn.fence, tags: [vpn], x-right: recovery_admin, summary: "Exclude a router from a subnet; if
+      it is active, a standby replaces it", parameters: [{$ref: '#/components/parameters/id'},
       {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
       {$ref: '#/components/parameters/timeout'}], requestBody: {required: false,
       content: {application/json: {schema: {type: object, additionalProperties: false, properties: {node: {type: string,
-      description: "without it, the one that leads there now"}}}}}},
+      description: "The router to exclude (default: the active router)"}}}}}},
       responses: {'200': {$ref: '#/components/responses/vpn'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/vpn-connections/{id}/disable:
-    post: {operationId: vpn.disable, tags: [vpn], x-right: cluster_admin, summary: "keep a network with its grants,
-      but have no node lead there", parameters: [{$ref: '#/components/parameters/id'},
+    post: {operationId: vpn.disable, tags: [vpn], x-right: cluster_admin, summary: "Stop routing a subnet, but keep
+      its grants and policies", parameters: [{$ref: '#/components/parameters/id'},
       {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/vpn'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/vpn-connections/{id}/enable:
-    post: {operationId: vpn.enable, tags: [vpn], x-right: cluster_admin, summary: "have a node lead to a network again",
+    post: {operationId: vpn.enable, tags: [vpn], x-right: cluster_admin, summary: "Resume routing a disabled subnet",
       parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/idempotency_key'},
       {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/vpn'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/vpn-connections/{id}/routes:
-    post: {operationId: vpn.route, tags: [vpn], x-right: cluster_admin, summary: "say what becomes of packets for a
-      part of a network", parameters: [{$ref: '#/components/parameters/id'},
+    post: {operationId: vpn.route, tags: [vpn], x-right: cluster_admin, summary: "Allow, reject or bypass the traffic
+      to part of a subnet", parameters: [{$ref: '#/components/parameters/id'},
       {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
       {$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
       content: {application/json: {schema: {type: object, additionalProperties: false, required: [cidr, action],
-      properties: {cidr: {type: string, description: "such as 10.20.7.0/24, or one address"}, action: {type: string,
-      enum: ["reach", "around", "refuse"], description: "reach: by the tunnel; around: the usual way of each host;
-      refuse: not at all"}, priority: {type: integer, minimum: 0, description: "1 to 65535; the lowest decides, then
-      the longest prefix (default 100)"}, qos_class: {type: string, enum: ["interactive", "reliable", "bulk",
-      "droppable"], description: "in the queues of relays, of what comes from there (default bulk)"}}}}}},
+      properties: {cidr: {type: string, description: "An address range such as 10.20.7.0/24, or a single address"},
+      action: {type: string, enum: ["reach", "around", "refuse"], description: "reach allows the traffic, refuse
+      rejects it, and around bypasses the tunnel (split tunnelling)"}, priority: {type: integer, minimum: 0,
+      description: "Priority from 1 to 65535; the lowest number wins, then the longest prefix (default: 100)"},
+      qos_class: {type: string, enum: ["interactive", "reliable", "bulk", "droppable"], description: "QoS class on
+      relays for the traffic from this range (default: bulk)"}}}}}},
       responses: {'200': {$ref: '#/components/responses/vpn_route'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/vpn-connections/{id}/routes/remove:
-    post: {operationId: vpn.unroute, tags: [vpn], x-right: cluster_admin, summary: "remove the policy for a part of a
-      network", parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/idempotency_key'},
+    post: {operationId: vpn.unroute, tags: [vpn], x-right: cluster_admin, summary: "Remove a route policy from a
+      subnet", parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/idempotency_key'},
       {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
       requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
-      required: [cidr], properties: {cidr: {type: string, description: "as `rap vpn show` lists it"}}}}}},
+      required: [cidr], properties: {cidr: {type: string, description: "The address range, as `rap vpn show` lists it"}}}}}},
       responses: {'200': {$ref: '#/components/responses/vpn_route'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/releases:
-    get: {operationId: release.list, tags: [release], x-right: auditor, summary: "versions that nodes may be brought
-      to", parameters: [{$ref: '#/components/parameters/limit'}, {$ref: '#/components/parameters/cursor'},
+    get: {operationId: release.list, tags: [release], x-right: auditor, summary: "List the releases that can be rolled
+      out to nodes", parameters: [{$ref: '#/components/parameters/limit'}, {$ref: '#/components/parameters/cursor'},
       {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/release_page'},
       default: {$ref: '#/components/responses/problem'}}}
-    post: {operationId: release.add, tags: [release], x-right: platform_admin, summary: "have the cluster know a
-      signed release", parameters: [{$ref: '#/components/parameters/idempotency_key'},
-      {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
-      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
-      required: [release], properties: {release: {type: string, description: "signed_release, in hex"}}}}}},
+    post: {operationId: release.add, tags: [release], x-right: platform_admin, summary: "Register a signed release",
+      parameters: [{$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
+      {$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
+      content: {application/json: {schema: {type: object, additionalProperties: false, required: [release],
+      properties: {release: {type: string, description: "The signed_release message, in hex"}}}}}},
       responses: {'201': {$ref: '#/components/responses/release'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/releases/files:
-    post: {operationId: release.put, tags: [release], x-right: platform_admin, summary: "a piece of a file of a
-      release, for this node to keep", parameters: [{$ref: '#/components/parameters/timeout'}],
-      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
-      required: [sha256], properties: {sha256: {type: string, description: "of the whole file, in hex"}, size: {type: integer,
-      minimum: 0, description: "of the whole file"}, offset: {type: integer, minimum: 0, description: "of this piece;
-      without one, how much is here already is all that is asked"}, bytes: {type: array, items: {type: string},
-      description: "in hex, in texts of at most 4095"}}}}}},
+    post: {operationId: release.put, tags: [release], x-right: platform_admin, summary: "Upload part of a release file
+      to this node", parameters: [{$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
+      content: {application/json: {schema: {type: object, additionalProperties: false, required: [sha256],
+      properties: {sha256: {type: string, description: "The SHA-256 hash of the whole file, in hex"}, size: {type: integer,
+      minimum: 0, description: "The size of the whole file"}, offset: {type: integer, minimum: 0, description: "The
+      offset of this part; omit it to query how much of the file the node has"}, bytes: {type: array,
+      items: {type: string}, description: "The data in hex, split into strings of at most 4095 characters"}}}}}},
       responses: {'200': {$ref: '#/components/responses/release_piece'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/release-keys:
-    get: {operationId: release.keys, tags: [release], x-right: auditor, summary: "who may sign releases",
+    get: {operationId: release.keys, tags: [release], x-right: auditor, summary: "List the release signing keys",
       parameters: [{$ref: '#/components/parameters/limit'}, {$ref: '#/components/parameters/cursor'},
       {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/release_keys_page'},
       default: {$ref: '#/components/responses/problem'}}}
-    post: {operationId: release.trust, tags: [release], x-right: cluster_admin, summary: "who may sign releases, with
-      the owner's signature", parameters: [{$ref: '#/components/parameters/idempotency_key'},
+    post: {operationId: release.trust, tags: [release], x-right: cluster_admin, summary: "Register the release signing
+      keys (needs the root key)", parameters: [{$ref: '#/components/parameters/idempotency_key'},
       {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
       requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
-      required: [keys], properties: {keys: {type: string, description: "signed_release_keys, in hex"}}}}}},
+      required: [keys], properties: {keys: {type: string, description: "The signed_release_keys message, in hex"}}}}}},
       responses: {'200': {$ref: '#/components/responses/release_keys'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/releases/{id}:
-    get: {operationId: release.show, tags: [release], x-right: auditor, summary: "one release",
+    get: {operationId: release.show, tags: [release], x-right: auditor, summary: "Show a release",
       parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/stale'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/release'},
       default: {$ref: '#/components/responses/problem'}}}
-    patch: {operationId: release.channel, tags: [release], x-right: platform_admin, summary: "say what a release is
-      for; rollouts say so by themselves", parameters: [{$ref: '#/components/parameters/id'},
-      {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
-      {$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
-      content: {application/json: {schema: {type: object, additionalProperties: false, required: [channel],
-      properties: {channel: {type: string, enum: ["stable", "current", "candidate", "none"]}}}}}},
+    patch: {operationId: release.channel, tags: [release], x-right: platform_admin, summary: "Set the channel of a
+      release", parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/idempotency_key'},
+      {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
+      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
+      required: [channel], properties: {channel: {type: string, enum: ["stable", "current", "candidate", "none"]}}}}}},
       responses: {'200': {$ref: '#/components/responses/release'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/releases/{id}/block:
-    post: {operationId: release.block, tags: [release], x-right: cluster_admin, summary: "bring a release to nobody
-      any more", parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/idempotency_key'},
+    post: {operationId: release.block, tags: [release], x-right: cluster_admin, summary: "Block a release from further
+      rollout", parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/idempotency_key'},
       {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
       requestBody: {required: false, content: {application/json: {schema: {type: object, additionalProperties: false,
-      properties: {reason: {type: string, description: "why; kept in the audit"}}}}}},
+      properties: {reason: {type: string, description: "Reason to record in the audit log"}}}}}},
       responses: {'200': {$ref: '#/components/responses/release'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/rollouts:
-    get: {operationId: rollout.list, tags: [rollout], x-right: auditor, summary: "releases on their way to the nodes,
-      the newest last", parameters: [{$ref: '#/components/parameters/limit'}, {$ref: '#/components/parameters/cursor'},
+    get: {operationId: rollout.list, tags: [rollout], x-right: auditor, summary: "List rollouts, oldest first",
+      parameters: [{$ref: '#/components/parameters/limit'}, {$ref: '#/components/parameters/cursor'},
       {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/rollout_page'},
       default: {$ref: '#/components/responses/problem'}}}
-    post: {operationId: rollout.start, tags: [rollout], x-right: platform_admin, summary: "bring nodes to a release",
-      parameters: [{$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
-      {$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
-      content: {application/json: {schema: {type: object, additionalProperties: false, required: [release],
-      properties: {release: {type: string}, canary: {type: array, items: {type: string}, description: "first, one by
-      one (default: any one node)"}, ring: {type: array, items: {type: string}, description: "then these: a node,
-      group:G or role:R; the rest comes last"}, at_most: {type: integer, minimum: 0, description: "nodes at once
-      (default 5)"}, failures: {type: integer, minimum: 0, description: "nodes that may fail before it halts (default
-      0)"}, window: {type: string, examples: [15m], description: "a node that is not well by then goes back (default
-      40s)"}, watch: {type: string, examples: [15m], description: "how long canaries, and all in the end, are watched
-      before it goes on (default 2m)"}}}}}}, responses: {'201': {$ref: '#/components/responses/rollout'},
+    post: {operationId: rollout.start, tags: [rollout], x-right: platform_admin, summary: "Start a staged rollout of a
+      release", parameters: [{$ref: '#/components/parameters/idempotency_key'},
+      {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
+      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
+      required: [release], properties: {release: {type: string}, canary: {type: array, items: {type: string},
+      description: "Node to upgrade first; canaries are upgraded one at a time (default: any one node)"}, ring: {type: array,
+      items: {type: string}, description: "Node, group:G or role:R to upgrade after the canaries and before the
+      remaining nodes"}, at_most: {type: integer, minimum: 0, description: "Maximum number of nodes to upgrade at once
+      (default: 5)"}, failures: {type: integer, minimum: 0, description: "Number of failed nodes to tolerate before
+      the rollout halts (default: 0)"}, window: {type: string, examples: [15m], description: "Time that a node has to
+      become healthy before it rolls back (default: 40s)"}, watch: {type: string, examples: [15m], description: "Soak
+      time after the canaries, and again after the last node (default: 2m)"}}}}}},
+      responses: {'201': {$ref: '#/components/responses/rollout'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/rollouts/{id}:
-    get: {operationId: rollout.show, tags: [rollout], x-right: auditor, summary: "a rollout, node by node; \"latest\"
-      is the last one of a release, and a workload's name that of its manifest",
+    get: {operationId: rollout.show, tags: [rollout], x-right: auditor, summary: "Show the progress of a rollout on
+      each node; the id can be \"latest\" for the last release rollout, or the name of a workload",
       parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/stale'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/rollout'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/rollouts/pause:
-    post: {operationId: rollout.pause, tags: [rollout], x-right: cluster_admin, summary: "tell no further node, until
-      it is resumed", parameters: [{$ref: '#/components/parameters/idempotency_key'},
-      {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
-      requestBody: {required: false, content: {application/json: {schema: {type: object, additionalProperties: false,
-      properties: {reason: {type: string, description: "why; kept in the audit"}, workload: {type: string,
-      description: "the one of this workload's manifest"}}}}}},
+    post: {operationId: rollout.pause, tags: [rollout], x-right: cluster_admin, summary: "Pause a rollout",
+      parameters: [{$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
+      {$ref: '#/components/parameters/timeout'}], requestBody: {required: false,
+      content: {application/json: {schema: {type: object, additionalProperties: false, properties: {reason: {type: string,
+      description: "Reason to record in the audit log"}, workload: {type: string, description: "Pause the rollout of
+      this workload instead of the release rollout"}}}}}},
       responses: {'200': {$ref: '#/components/responses/rollout'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/rollouts/resume:
-    post: {operationId: rollout.resume, tags: [rollout], x-right: cluster_admin, summary: "go on, also after failures,
-      which are forgiven", parameters: [{$ref: '#/components/parameters/idempotency_key'},
+    post: {operationId: rollout.resume, tags: [rollout], x-right: cluster_admin, summary: "Resume a rollout and reset
+      its failure count", parameters: [{$ref: '#/components/parameters/idempotency_key'},
       {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
       requestBody: {required: false, content: {application/json: {schema: {type: object, additionalProperties: false,
-      properties: {reason: {type: string, description: "why; kept in the audit"}, workload: {type: string,
-      description: "the one of this workload's manifest"}}}}}},
+      properties: {reason: {type: string, description: "Reason to record in the audit log"}, workload: {type: string,
+      description: "Resume the rollout of this workload instead of the release rollout"}}}}}},
       responses: {'200': {$ref: '#/components/responses/rollout'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/rollouts/back:
-    post: {operationId: rollout.back, tags: [rollout], x-right: platform_admin, summary: "bring all nodes back to what
-      there was before the last rollout", parameters: [{$ref: '#/components/parameters/idempotency_key'},
+    post: {operationId: rollout.back, tags: [rollout], x-right: platform_admin, summary: "Roll all nodes back to their
+      version before the last rollout", parameters: [{$ref: '#/components/parameters/idempotency_key'},
       {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
       requestBody: {required: false, content: {application/json: {schema: {type: object, additionalProperties: false,
-      properties: {at_most: {type: integer, minimum: 0, description: "nodes at once (default 5)"}, workload: {type: string,
-      description: "the one of this workload's manifest"}}}}}},
-      responses: {'201': {$ref: '#/components/responses/rollout'},
+      properties: {at_most: {type: integer, minimum: 0, description: "Maximum number of nodes to roll back at once
+      (default: 5)"}, workload: {type: string, description: "Roll back the manifest of this workload instead of the
+      release"}}}}}}, responses: {'201': {$ref: '#/components/responses/rollout'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/rollouts/pins/{id}:
-    post: {operationId: rollout.pin, tags: [rollout], x-right: cluster_admin, summary: "leave a node at what it runs",
-      parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/idempotency_key'},
-      {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
-      responses: {'200': {$ref: '#/components/responses/rollout_pin'},
+    post: {operationId: rollout.pin, tags: [rollout], x-right: cluster_admin, summary: "Exclude a node from rollouts,
+      so that it keeps its version", parameters: [{$ref: '#/components/parameters/id'},
+      {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
+      {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/rollout_pin'},
       default: {$ref: '#/components/responses/problem'}}}
-    delete: {operationId: rollout.unpin, tags: [rollout], x-right: cluster_admin, summary: "let a node follow rollouts
-      again", parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/idempotency_key'},
-      {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
-      responses: {'200': {$ref: '#/components/responses/rollout_pin'},
+    delete: {operationId: rollout.unpin, tags: [rollout], x-right: cluster_admin, summary: "Include a pinned node in
+      rollouts again", parameters: [{$ref: '#/components/parameters/id'},
+      {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
+      {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/rollout_pin'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/configs/{id}/leak:
-    get: {operationId: config.leak, tags: [config], x-right: auditor, summary: "what whoever takes a node's disk
-      learns of the cluster", parameters: [{$ref: '#/components/parameters/id'},
+    get: {operationId: config.leak, tags: [config], x-right: auditor, summary: "Show what a compromised node's
+      configuration would disclose", parameters: [{$ref: '#/components/parameters/id'},
       {$ref: '#/components/parameters/limit'}, {$ref: '#/components/parameters/cursor'},
       {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/leak_page'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/configs:
-    patch: {operationId: config.copies, tags: [config], x-right: cluster_admin, summary: "how many nodes keep each
-      node's configuration, for the time without an authority",
-      parameters: [{$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
-      {$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
-      content: {application/json: {schema: {type: object, additionalProperties: false, required: [copies],
-      properties: {copies: {type: integer, minimum: 0, description: "0 to 5 (first 2)"}}}}}},
-      responses: {'200': {$ref: '#/components/responses/config_copies'},
+    patch: {operationId: config.copies, tags: [config], x-right: cluster_admin, summary: "Set the number of cached
+      copies of each node's configuration", parameters: [{$ref: '#/components/parameters/idempotency_key'},
+      {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
+      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
+      required: [copies], properties: {copies: {type: integer, minimum: 0, description: "The number of copies, from 0
+      to 5 (default: 2)"}}}}}}, responses: {'200': {$ref: '#/components/responses/config_copies'},
       default: {$ref: '#/components/responses/problem'}}}

@@ -10,17 +10,17 @@
 #define TIME(name, word, ...) FIELD_(name, word, __VA_ARGS__, .type = METHOD_DURATION)
 #define FLAG(name, ...) FIELD_(name, NULL, __VA_ARGS__, .type = METHOD_BOOL)
 #define SWITCH(name, ...) FIELD_(name, "on|off", __VA_ARGS__, .type = METHOD_BOOL)
-#define REASON OPTION("reason", "TEXT", "why; kept in the audit")
+#define REASON OPTION("reason", "TEXT", "Reason to record in the audit log")
 /* An option of the command, and of the query. */
 #define FILTER(name, word, ...) FIELD_(name, word, __VA_ARGS__, .in = METHOD_QUERY)
 #define PAGE                                                    \
     {.name = "limit", .in = METHOD_QUERY, .type = METHOD_UINT}, \
     {.name = "cursor", .in = METHOD_QUERY}
-#define SEARCH FILTER("q", "TEXT", "words in it; -word: without", .option = "search")
-#define NODE_FILTERS                                                                         \
-    FILTER("health", "H", "unwell, or healthy, degraded, unhealthy, stale"),                  \
-        FILTER("role", "ROLE", "only those that have it"),                                    \
-        FILTER("q", "TEXT", "words of its name, address or roles; -word: without", .option = "search")
+#define SEARCH FILTER("q", "TEXT", "Show only entries that contain these words; -word excludes a word", .option = "search")
+#define NODE_FILTERS                                                                                         \
+    FILTER("health", "H", "Select by health: healthy, degraded, unhealthy, stale, or `unwell` for the last three"), \
+        FILTER("role", "ROLE", "Select the nodes that have this role"),                                      \
+        FILTER("q", "TEXT", "Select by words in the name, address or roles; -word excludes a word", .option = "search")
 /* An operand of the command. */
 #define WORD(name, word, ...) FIELD_(name, word, __VA_ARGS__, .required = true, .operand = true)
 #define PATH(name, word) FIELD_(name, word, "", .in = METHOD_PATH, .required = true, .operand = true)
@@ -49,9 +49,10 @@ static const struct {
      .path = path_, .status = status_, .summary = __VA_ARGS__},
 const struct method methods[] = {
     /* The edge answers these two: one where it arrives, one by the node's status. */
-    ROW_(live, show, LIVE, SELF, "GET", "/livez", 200, "the process serves requests", .bare = true)
+    ROW_(live, show, LIVE, SELF, "GET", "/livez", 200, "Check that the process serves requests",
+         .bare = true)
         ROW_(ready, show, READY, SELF, "GET", "/readyz", 200,
-             "this node is ready; 503 when it is not", .bare = true)
+             "Check that this node is ready; the status is 503 if it is not", .bare = true)
 #define QUERY(noun, verb, query, right, path, ...) \
     ROW_(noun, verb, READ, right, "GET", path, 200, __VA_ARGS__)
 #define CHANGE(noun, verb, command, ...) ROW_(noun, verb, CHANGE, __VA_ARGS__)

@@ -2,9 +2,9 @@
  * checks of what is sent, who answers, who may ask, docs/reference/openapi.yaml, and commands with their help and completion.
  *
  *     ANSWER(group, COL("NAME", "name", TEXT) KEYS(LIST, "member_names"))      what is told of a group
- *     QUERY(group, list, groups, AUDITOR, "/v1/groups", "folders of nodes", .many = true, .fields = {PAGE})
- *     CHANGE(group, create, GROUP_CREATE, CLUSTER_ADMIN, "POST", "/v1/groups", 201, "make a group",
- *             .fields = {WORD("name", "NAME", ""), OPTION("parent", "G", "inside this group")}, .done = "created")
+ *     QUERY(group, list, groups, AUDITOR, "/v1/groups", "List node groups", .many = true, .fields = {PAGE})
+ *     CHANGE(group, create, GROUP_CREATE, CLUSTER_ADMIN, "POST", "/v1/groups", 201, "Create a node group",
+ *             .fields = {WORD("name", "NAME", ""), OPTION("parent", "G", "Parent group")}, .done = "created")
  *
  * QUERY is answered from the replicated state, by what query_run calls "groups". CHANGE becomes CMD_GROUP_CREATE in
  * the log, which the leader makes as the command's own row says (authority/state/command.h). HERE is answered by the
@@ -13,7 +13,7 @@
  * say of the noun. The words for fields and columns are defined at the top of method.c.
  *
  * `rap group create NAME --parent G` follows from the third row. If a command does more than its method, its row and
- * function in admin/cli/cli_table.c count instead. */
+ * function in admin/cli/commands/ count instead. */
 #ifndef RAP_WIRE_METHOD_H
 #define RAP_WIRE_METHOD_H
 

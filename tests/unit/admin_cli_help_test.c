@@ -106,7 +106,11 @@ static void shows_command(const char *output, const struct cli_cmd *cmd)
     const struct cli_opt *opt;
     shows(output, "rap %s %s %s", cmd->noun, or_empty(cmd->verb), cmd->operands);
     shows(output, "%s", cmd->summary);
-    shows(output, "%s", or_empty(cmd->details));
+    for (const char *p = or_empty(cmd->details); *p != '\0'; p += strspn(p, "\n")) {
+        size_t len = strcspn(p, "\n");
+        shows(output, "%.*s", (int)len, p);
+        p += len;
+    }
     for (size_t i = 0; (opt = option(cmd, i)) != NULL; i++) {
         shows(output, "--%s %s %s", opt->name, or_empty(opt->value), opt->help);
     }
@@ -148,6 +152,13 @@ static void test_help_of_a_command_shows_all_its_text(void **state)
         shows_command(output, cmd);
         free(output);
     }
+}
+
+static void test_a_command_shows_the_details_of_its_method(void **state)
+{
+    (void)state;
+    assert_int_equal(rap("help grant create"), 0);
+    contains(o.out, "most permissive");
 }
 
 static void test_a_missing_subcommand_lists_all_subcommands(void **state)
@@ -260,6 +271,7 @@ int main(void)
         CLI_TEST(test_help_all_lists_every_command_in_full),
         CLI_TEST(test_help_of_a_group_lists_its_commands_in_full),
         CLI_TEST(test_help_of_a_command_shows_all_its_text),
+        CLI_TEST(test_a_command_shows_the_details_of_its_method),
         CLI_TEST(test_a_missing_subcommand_lists_all_subcommands),
         CLI_TEST(test_the_man_page_shows_all_text),
         CLI_TEST(test_fish_completions_describe_commands_and_options_in_full),

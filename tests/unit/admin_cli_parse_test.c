@@ -176,7 +176,7 @@ static void test_help_keeps_within_the_terminal(void **state)
 {
     (void)state;
     assert_int_equal(rap("help split begin"), 0);
-    const char *line = strstr(o.out, "Make the new cluster first");
+    const char *line = strstr(o.out, "Create the new cluster first");
     assert_non_null(line);
     while (*line != '\n') { /* to the end of the paragraph */
         size_t len = strcspn(line, "\n");

@@ -14,15 +14,17 @@
 #define DEFAULT_TIMEOUT_MS 60000u
 
 const struct cli_opt cli_common[] = {
-    {"data-dir", "D", "data directory (RAP_DATA_DIR; default /var/lib/rap)", false, false},
-    {"context", "NAME", "administer that cluster from here (RAP_CONTEXT; `rap context list`)",
+    {"data-dir", "D", "Data directory (default: RAP_DATA_DIR, or /var/lib/rap)", false, false},
+    {"context", "NAME",
+     "Context to use, from `rap context list` (default: RAP_CONTEXT, or the current context)",
      false, false},
-    {"output", "table|json", "-o; json is stable, tables are for people (RAP_OUTPUT)", false,
+    {"output", "table|json",
+     "Output format; only json is stable; short form: -o (default: RAP_OUTPUT, or table)", false,
      false},
-    {"timeout", "T", "how long to wait and try again (RAP_TIMEOUT; default 60s)", false, false},
-    {"yes", NULL, "do not ask", false, false},
-    {"no-input", NULL, "never ask: fail instead", false, false},
-    {"help", NULL, "-h; show help", false, false},
+    {"timeout", "T", "How long to wait and retry (default: RAP_TIMEOUT, or 60s)", false, false},
+    {"yes", NULL, "Do not ask for confirmation", false, false},
+    {"no-input", NULL, "Fail instead of prompting for input", false, false},
+    {"help", NULL, "Show help; short form: -h", false, false},
     {0},
 };
 
@@ -33,16 +35,19 @@ const struct cli_opt *cli_flag_opt(unsigned flags, size_t i)
         struct cli_opt opt;
     } list[] = {
         {CLI_READS,
-         {"stale", NULL, "answer from what this node knows, majority or not", false, false}},
+         {"stale", NULL, "Read this node's local state, even without a quorum", false, false}},
         {CLI_LISTS | CLI_TABLE | CLI_READS | CLI_MUTATES,
-         {"wide", NULL, "every column, and ids in full", false, false}},
-        {CLI_MUTATES, {"dry-run", NULL, "check and describe, change nothing", false, false}},
+         {"wide", NULL, "Show all columns and full ids", false, false}},
+        {CLI_MUTATES,
+         {"dry-run", NULL, "Validate and describe the change without making it", false, false}},
         {CLI_CONFIRMS,
-         {"password-file", "F|-", "your password, to confirm it from afar; asked for when needed",
-          false, false}},
-        {CLI_LISTS, {"limit", "N", "one page of at most N (1-500)", false, false}},
-        {CLI_LISTS, {"cursor", "C", "continue after an earlier page", false, false}},
-        {CLI_NO_WAIT, {"no-wait", NULL, "return at once", false, false}},
+         {"password-file", "F|-",
+          "Read your password for step-up authentication from this file (default: prompt)", false,
+          false}},
+        {CLI_LISTS,
+         {"limit", "N", "Return one page of at most N entries (1 to 500)", false, false}},
+        {CLI_LISTS, {"cursor", "C", "Continue after an earlier page", false, false}},
+        {CLI_NO_WAIT, {"no-wait", NULL, "Return without waiting for completion", false, false}},
     };
     flags |= (flags & (CLI_MUTATES | CLI_OFFLINE)) == CLI_MUTATES ? CLI_CONFIRMS : 0;
     for (size_t k = 0; k < ARRAY_SIZE(list); k++) {

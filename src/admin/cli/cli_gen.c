@@ -7,11 +7,19 @@ static const char exit_codes[] =
     "0 ok, 1 failed, 2 usage, 3 not found, 4 denied, 5 conflict, 6 no quorum or unreachable, "
     "7 wait timed out, 8 degraded";
 
+static const char *option_note(const struct cli_opt *o)
+{
+    if (o->required) {
+        return o->many ? " (required, repeatable)" : " (required)";
+    }
+    return o->many ? " (repeatable)" : "";
+}
+
 static void print_opt(FILE *out, const struct cli_opt *o)
 {
     char *left = xasprintf("--%s%s%s", o->name, o->value == NULL ? "" : " ",
                            o->value == NULL ? "" : o->value);
-    fprintf(out, "  %-26s %s%s\n", left, o->help, o->required ? " (required)" : "");
+    fprintf(out, "  %-26s %s%s\n", left, o->help, option_note(o));
     free(left);
 }
 
@@ -40,20 +48,21 @@ static void explain_roles(FILE *out, bool man)
     }
 }
 
-/* Text in lines of at most that many columns, broken at spaces. */
+/* Prints the text in lines of at most that many columns. It breaks lines at spaces and keeps the text's own breaks. */
 static void put_folded(FILE *out, const char *text, size_t columns)
 {
-    while (strlen(text) > columns) {
-        size_t n = columns;
-        while (n > 0 && text[n] != ' ') {
-            n--;
+    while (*text != '\0') {
+        size_t n = strcspn(text, "\n");
+        if (n > columns) {
+            n = columns;
+            while (n > 0 && text[n] != ' ') {
+                n--;
+            }
+            n = n == 0 ? strcspn(text, " \n") : n; /* a word longer than a line stays whole */
         }
-        n = n == 0 ? strcspn(text, " ") : n; /* a word longer than a line stays whole */
         fprintf(out, "%.*s\n", (int)n, text);
-        text += n;
-        text += strspn(text, " ");
+        text += n + (text[n] != '\0');
     }
-    fprintf(out, "%s\n", text);
 }
 
 void cli_help_command(FILE *out, const struct cli_cmd *cmd)
@@ -103,12 +112,11 @@ static bool begins_paragraph(const struct cli_cmd *cmd)
 
 void cli_help_all(FILE *out)
 {
-    fputs(
-        "rap: a secure access fabric\n\n"
-        "Start: rap init --cluster NAME --listen IP:PORT, then rap agent run, then rap token "
-        "create.\n"
-        "When something is wrong: rap doctor. One command: rap help COMMAND [VERB].\n\nCommands:\n",
-        out);
+    fputs("rap: secure access to private hosts and services\n\n"
+          "To create a cluster, run `rap init`, `rap agent run` and `rap token create`.\n"
+          "To diagnose a problem, run `rap doctor`. For details, run `rap help COMMAND [VERB]`.\n\n"
+          "Commands:\n",
+          out);
     for (const struct cli_cmd *cmd = cli_commands(); cmd->noun != NULL; cmd++) {
         if (begins_paragraph(cmd)) {
             fputc('\n', out);
@@ -118,7 +126,7 @@ void cli_help_all(FILE *out)
         fprintf(out, "  %-26s %s\n", name, cmd->summary);
         free(name);
     }
-    fputs("\nEvery command takes:\n", out);
+    fputs("\nGlobal options:\n", out);
     for (const struct cli_opt *o = cli_common; o->name != NULL; o++) {
         print_opt(out, o);
     }
@@ -127,17 +135,17 @@ void cli_help_all(FILE *out)
 
 void cli_help_short(FILE *out)
 {
-    fputs("rap: reach your hosts and services by name\n\n"
-          "Use       ssh NAME         a shell           connect NAME   a database\n"
-          "          proxy            web pages         whoami         what you may use\n"
-          "Look      status           this host         doctor         what is wrong here\n"
-          "          cluster show     the cluster       node list      hosts\n"
-          "People    user create NAME --grant SERVICE   user disable NAME\n"
-          "Hosts     token create     let hosts in      join           be let in\n"
-          "          node revoke NAME throw one out     request list   who waits\n"
-          "Services  resource create NAME --node N --protocol ssh|postgres|http\n\n"
+    fputs("rap: secure access to private hosts and services\n\n"
+          "Connect    ssh NAME         Open a shell       connect NAME   Forward a port\n"
+          "           proxy            Open web apps      whoami         List your resources\n"
+          "Inspect    status           Show this node     doctor         Diagnose this host\n"
+          "           cluster show     Show the cluster   node list      List nodes\n"
+          "Users      user create NAME --grant RESOURCE   user disable NAME\n"
+          "Nodes      token create     Invite a host      join           Join a cluster\n"
+          "           node revoke NAME Ban a node         request list   List join requests\n"
+          "Resources  resource create NAME --node N --protocol ssh|postgres|http\n\n"
           "First time: rap init --cluster NAME --listen IP:PORT\n"
-          "All commands: rap help all          One of them: rap help COMMAND\n",
+          "All commands: rap help all          One command: rap help COMMAND\n",
           out);
 }
 
@@ -390,6 +398,19 @@ static void roff(FILE *out, const char *s)
     }
 }
 
+static void roff_paragraphs(FILE *out, const char *text)
+{
+    for (; *text != '\0'; text += strspn(text, "\n")) {
+        size_t len = strcspn(text, "\n");
+        char *paragraph = xasprintf("%.*s", (int)len, text);
+        fputs(".PP\n", out);
+        roff(out, paragraph);
+        fputc('\n', out);
+        free(paragraph);
+        text += len;
+    }
+}
+
 static void roff_opt(FILE *out, const struct cli_opt *o)
 {
     fputs(".TP\n\\fB\\-\\-", out);
@@ -402,13 +423,13 @@ static void roff_opt(FILE *out, const struct cli_opt *o)
     }
     fputc('\n', out);
     roff(out, o->help);
-    fputs(o->required ? " (required)\n" : "\n", out);
+    fprintf(out, "%s\n", option_note(o));
 }
 
 static void generate_man(FILE *out)
 {
     fprintf(out, ".TH RAP 1 \"\" \"rap %s\" \"User Commands\"\n", build_version());
-    fputs(".SH NAME\nrap \\- a secure access fabric: cluster, nodes and overlay\n"
+    fputs(".SH NAME\nrap \\- secure access to private hosts and services\n"
           ".SH SYNOPSIS\n\\fBrap\\fR \\fINOUN\\fR [\\fIVERB\\fR] [\\fIOPERANDS\\fR] "
           "[\\fIOPTIONS\\fR]\n"
           ".SH COMMANDS\n",
@@ -421,9 +442,7 @@ static void generate_man(FILE *out)
         roff(out, cmd->summary);
         fputs(".\n", out);
         if (cmd->details != NULL) {
-            fputs(".PP\n", out);
-            roff(out, cmd->details);
-            fputc('\n', out);
+            roff_paragraphs(out, cmd->details);
         }
         if ((cmd->flags & CLI_ROLES) != 0) {
             fputs(".PP\nRoles:\n", out);
@@ -436,30 +455,31 @@ static void generate_man(FILE *out)
             roff_opt(out, cli_flag_opt(cmd->flags, i));
         }
     }
-    fputs(".SH OPTIONS OF EVERY COMMAND\n", out);
+    fputs(".SH GLOBAL OPTIONS\n", out);
     for (const struct cli_opt *o = cli_common; o->name != NULL; o++) {
         roff_opt(out, o);
     }
     fputs(".SH EXIT STATUS\n", out);
     roff(out, exit_codes);
-    fputs(
-        ".\n.SH ENVIRONMENT\nRAP_DATA_DIR, RAP_CONTEXT, RAP_OUTPUT, RAP_TIMEOUT: as the options, "
-        "which win.\n"
-        "RAP_OWNER_PASSPHRASE: passphrase of the root key.\nNO_COLOR: no colours.\n"
-        ".SH FILES\n.TP\n\\fI/var/lib/rap\\fR\ndata directory\n.TP\n\\fI/var/lib/rap/rap.sock\\fR\n"
-        "the local API\n.TP\n\\fI/etc/rap/rap.yaml\\fR\noptions of the service's node\n",
-        out);
+    fputs(".\n.SH ENVIRONMENT\nRAP_DATA_DIR, RAP_CONTEXT, RAP_OUTPUT and RAP_TIMEOUT set the "
+          "defaults of the "
+          "global options.\n"
+          "RAP_OWNER_PASSPHRASE is the passphrase of the root key.\nNO_COLOR disables colours.\n"
+          ".SH FILES\n.TP\n\\fI/var/lib/rap\\fR\nThe data directory\n"
+          ".TP\n\\fI/var/lib/rap/rap.sock\\fR\nThe local API socket\n"
+          ".TP\n\\fI/etc/rap/rap.yaml\\fR\nThe configuration file of the service\n",
+          out);
 }
 
 /* The configuration file as it is installed: every option, none of them set. */
 static void generate_config(FILE *out)
 {
     const struct cli_cmd *cmd = cli_find("agent", "run");
-    fputs("# Options of the node that the service runs: `rap help agent run`. Take the # away in "
-          "front of one to set "
-          "it.\n# `sudo systemctl reload rap` has the log, overlay and synthetic taken up; the "
-          "rest waits for a "
-          "restart.\n# `rap agent run --check` says whether this file is right.\n",
+    fputs("# Configuration of the rap service. Each key is an option of `rap agent run`.\n"
+          "# To set a key, remove the # in front of it. `rap agent run --check` validates this "
+          "file.\n"
+          "# `sudo systemctl reload rap` applies log-format, log-level, overlay and synthetic.\n"
+          "# The other keys need a restart.\n",
           out);
     for (size_t i = 0; i < CLI_OPTS_MAX && cmd->opts[i].name != NULL; i++) {
         const struct cli_opt *o = &cmd->opts[i];

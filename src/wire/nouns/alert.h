@@ -2,20 +2,26 @@
 #ifdef METHOD_ROWS /* wire/method.h says what a row is */
 /* clang-format off */
 
-ANSWER(alert, COL("WHAT", "title", TEXT) COL("SEVERITY", "severity", STATE, "bad, warn") COL("SINCE", "began_at", TIME)
-       COL("OVER", "ended_at", TIME) COL("NEXT", "next", TEXT, "the command that helps") COL("ID", "id", ID)
-       WIDE("MORE", "detail", TEXT) WIDE("MUTED UNTIL", "muted_until_at", TIME)
+ANSWER(alert, COL("WHAT", "title", TEXT) COL("SEVERITY", "severity", STATE, "bad (critical) or warn")
+       COL("SINCE", "began_at", TIME) COL("OVER", "ended_at", TIME) COL("NEXT", "next", TEXT, "The suggested command")
+       COL("ID", "id", ID) WIDE("MORE", "detail", TEXT) WIDE("MUTED UNTIL", "muted_until_at", TIME)
        KEYS(TEXT, "cluster_id kind subject_id subject_name") KEYS(TIME, "told_at")
-       KEYS(NUMBER, "told", "0: nobody, 2: that it began, 4: that it is over; 1 and 3: under way"))
+       KEYS(NUMBER, "told",
+            "The notification state. 0: none sent; 1: sending the firing notice; 2: firing notice sent; 3: sending the "
+            "resolved notice; 4: resolved notice sent"))
 
-QUERY(alert, list, alerts, AUDITOR, "/v1/alerts", "what wants somebody's attention, and what did", .many = true,
-    .fields = {PAGE, FILTER("status", "open|over", "only those")}, .empty = "nothing wants attention")
+QUERY(alert, list, alerts, AUDITOR, "/v1/alerts", "List active and resolved alerts",
+    .fields = {PAGE, FILTER("status", "open|over", "Show only active (open) or resolved (over) alerts")},
+    .many = true, .empty = "nothing wants attention")
 
-QUERY(alert, show, alerts, AUDITOR, "/v1/alerts/{id}", "one alert", .fields = {ID("ID")})
+QUERY(alert, show, alerts, AUDITOR, "/v1/alerts/{id}", "Show an alert", .fields = {ID("ID")})
 
-CHANGE(alert, mute, ALERT_MUTE, CLUSTER_ADMIN, "POST", "/v1/alerts/{id}/mute", 200,
-    "tell nobody of this for a while, also when it comes again", .fields = {ID("ID"),
-    TIME("for", "T", "default 8h, at most 90d; 1s ends it", .key = "for_ms")}, .done = "muted")
+CHANGE(alert, mute, ALERT_MUTE, CLUSTER_ADMIN, "POST", "/v1/alerts/{id}/mute", 200, "Silence an alert for a period",
+    .fields = {
+        ID("ID"),
+        TIME("for", "T", "Length of the silence, at most 90d; 1s ends a silence (default: 8h)", .key = "for_ms")},
+    .details = "No notification is sent during the period, even if the alert is resolved and fires again.",
+    .done = "muted")
 
 EVENTS("alert_muted")
 /* clang-format on */

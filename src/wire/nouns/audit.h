@@ -5,28 +5,33 @@
 ANSWER(audit, KEYS(NUMBER, "seq authority_term authority_index")
        KEYS(TEXT, "id cluster_id organization_id event_type actor_kind actor_id subject_type subject_id")
        KEYS(TEXT, "prev_hash hash") KEYS(FLAG, "high_risk") KEYS(DOC, "details") KEYS(TIME, "created_at")
-       KEYS(TEXT, "actor_name", "with names: of the node that did it")
-       KEYS(TEXT, "actor_host", "with names: the authority on whose host actor_id is a uid")
-       KEYS(TEXT, "subject_name", "with names"))
+       KEYS(TEXT, "actor_name", "With names=true, the name of the node that acted")
+       KEYS(TEXT, "actor_host", "With names=true, the authority on whose host actor_id is a uid")
+       KEYS(TEXT, "subject_name", "With names=true, the name of the subject"))
 ANSWER(verified_audit, KEYS(NUMBER, "rows") KEYS(TEXT, "head") KEYS(FLAG, "ok"))
 
-QUERY(audit, list, audit, AUDITOR, "/v1/audit", "what happened and who did it", .many = true, .fields = {PAGE,
-    SEARCH, FILTER("actor", "WHO", "only what this person did"),
-    FILTER("event_type", NULL, "400 when there is no such event"),
-    FILTER("subject_id", NULL, "an id, or its end"), FILTER("node", NULL, "only of this node"),
-    FILTER("category", "membership|roles|certificates|authority|health|access|faults|security", "membership, "
-    "roles, certificates, authority, health, access or security"),
-    FILTER("order", "oldest|newest", "what comes first; next_cursor leads on in the same direction"),
-    FILTER("names", "true", "with actor_name, actor_host and subject_name, as they are called now")})
+QUERY(audit, list, audit, AUDITOR, "/v1/audit", "List the events of the audit log",
+    .fields = {
+        PAGE,
+        SEARCH,
+        FILTER("actor", "WHO", "Show only events in which this user is the actor"),
+        FILTER("event_type", NULL, "Show only events of this type; an unknown type gives status 400"),
+        FILTER("subject_id", NULL, "Show only events about the object with this id or id suffix"),
+        FILTER("node", NULL, "Show only events of this node"),
+        FILTER("category", "membership|roles|certificates|authority|health|access|faults|security",
+               "Show only events of this category"),
+        FILTER("order", "oldest|newest", "Which events come first; next_cursor continues in the same direction"),
+        FILTER("names", "true", "Add actor_name, actor_host and subject_name, with the current names")},
+    .many = true)
 
-CALL(audit, verify, INDEX, READ, AUDITOR, "GET", "/v1/audit/verify", 200, "recompute the hash chain",
+CALL(audit, verify, INDEX, READ, AUDITOR, "GET", "/v1/audit/verify", 200, "Verify the hash chain of the audit log",
     .answer = "verified_audit")
 
-ANSWER(segment, KEYS(NUMBER, "offset size_bytes") KEYS(TEXT, "data", "in hex"))
+ANSWER(segment, KEYS(NUMBER, "offset size_bytes") KEYS(TEXT, "data", "The bytes, in hex"))
 
 CALL(audit, segment, LOCAL, READ, AUDITOR, "GET", "/v1/audit/segments/{id}", 200,
-    "a piece of a file with old events, as backups keep it", .bare = true, .answer = "segment", .fields = {ID("ID"),
-    FILTER("offset", NULL, "", .type = METHOD_UINT)})
+    "Read part of a file of archived audit events, for a backup",
+    .fields = {ID("ID"), FILTER("offset", NULL, "", .type = METHOD_UINT)}, .bare = true, .answer = "segment")
 
 EVENTS("command_refused", "forgery_reported", "handshake_refused", "join_denied", "refusals_unlisted",
        "service_refused")

@@ -4,49 +4,59 @@
 
 ANSWER(authority, COL("NAME", "name|node_id", TEXT) COL("STATUS", "status", STATE) COL("SIGNS", "signs", FLAG)
        COL("LEADER", "leader", FLAG)
-       COL("CONTACT", "in_contact", KNOWN, "whether it answers the leader; null: not known here, as for "
-       "half a second under a new leader") COL("ADDRESS", "address", TEXT) COL("ADDED", "added_at", TIME)
-       COL("ID", "node_id", ID) KEYS(TEXT, "cluster_id issuer_fingerprint") KEYS(TIME, "removed_at")
-       KEYS(NUMBER, "match_index", "what it has of the log; null: only the leader knows"))
+       COL("CONTACT", "in_contact", KNOWN,
+           "Whether the authority answers the leader; null if unknown here, as in the first half second of a new "
+           "leader")
+       COL("ADDRESS", "address", TEXT) COL("ADDED", "added_at", TIME) COL("ID", "node_id", ID)
+       KEYS(TEXT, "cluster_id issuer_fingerprint") KEYS(TIME, "removed_at")
+       KEYS(NUMBER, "match_index",
+            "The last log index that the authority has; null unless the leader answers the request"))
 ANSWER(leadership, KEYS(TEXT, "leader") KEYS(NUMBER, "term"))
 ANSWER(prepared, KEYS(TEXT, "node_id cluster_id name address") KEYS(NUMBER, "voters tolerates")
-       KEYS(TEXT, "csr", "PKCS#10 DER as hex"))
+       KEYS(TEXT, "csr", "The PKCS#10 request, as DER in hex"))
 
-QUERY(authority, list, authorities, AUDITOR, "/v1/authorities", "the nodes that decide", .many = true,
-    .details = "SIGNS: nodes believe what a majority of these signed. A voter that has no there for longer "
-    "than a moment waits for one that was lost: `rap doctor` says what to do.", .empty = "no authorities")
+QUERY(authority, list, authorities, AUDITOR, "/v1/authorities", "List the authorities (control plane servers)",
+    .details = "The column SIGNS shows whether nodes accept the authority's signature. Nodes trust a configuration "
+        "that a quorum of these authorities has signed. If SIGNS stays `no` for a voter, that voter is waiting for a "
+        "lost authority. Run `rap doctor` for advice.",
+    .many = true, .empty = "no authorities")
 
 CALL(authority, prepare, MEMBERS, ACTION, RECOVERY_ADMIN, "POST", "/v1/authorities/prepare", 200,
-    "ask a node for the request of its issuing key", .bare = true, .answer = "prepared",
-    .fields = {NEED("node", NULL, "", .key = "id")}, .neutral = true)
+    "Get a certificate request for a node's issuing CA key", .fields = {NEED("node", NULL, "", .key = "id")},
+    .bare = true, .answer = "prepared", .neutral = true)
 
 CALL(authority, add, MEMBERS, CHANGE, OWNER, "POST", "/v1/authorities", 202,
-    "make a node an authority; needs the owner's root key", .fields = {NEED("node", NULL, "", .key = "id"),
-    NEED("issuer", NULL, "the issuing CA certificate as hex DER")})
+    "Make a node an authority (needs the root key)",
+    .fields = {
+        NEED("node", NULL, "", .key = "id"),
+        NEED("issuer", NULL, "The certificate of the issuing CA, as DER in hex")})
 
 CALL(authority, renew, LEADER, CHANGE, OWNER, "POST", "/v1/authorities/{id}/renew", 200,
-    "certify an authority's CA anew; needs the owner's root key", .fields = {ID("ID"),
-    NEED("issuer", NULL, "the CA certificate, DER in hex")})
+    "Renew the issuing CA of an authority (needs the root key)",
+    .fields = {ID("ID"), NEED("issuer", NULL, "The certificate of the issuing CA, as DER in hex")})
 
 CALL(authority, remove, MEMBERS, CHANGE, RECOVERY_ADMIN, "DELETE", "/v1/authorities/{id}", 200,
-    "take an authority out; it can neither vote nor read afterwards", .fields = {ID("ID"),
-    FILTER("reason", NULL, "why; kept in the audit"),
-    FILTER("force", "true", "also when fewer losses are survived afterwards")})
+    "Remove an authority from the control plane",
+    .fields = {
+        ID("ID"),
+        FILTER("reason", NULL, "Reason to record in the audit log"),
+        FILTER("force", "true", "Proceed even if this reduces fault tolerance")})
 
 CHANGE(authority, promote, AUTHORITY_VOTE, RECOVERY_ADMIN, "POST", "/v1/authorities/{id}/promote", 200,
-    "let a demoted authority vote again, once it has caught up", .fields = {ID("ID"), REASON})
+    "Restore the vote of a demoted authority once it has caught up", .fields = {ID("ID"), REASON})
 
 CALL(authority, demote, MEMBERS, CHANGE, RECOVERY_ADMIN, "POST", "/v1/authorities/{id}/demote", 200,
-    "keep an authority without a vote", .fields = {ID("ID"), REASON,
-    OPTION("force", NULL, "also when fewer losses are survived afterwards")})
+    "Make an authority a non-voting standby",
+    .fields = {ID("ID"), REASON, OPTION("force", NULL, "Proceed even if this reduces fault tolerance")})
 
 CALL(authority, transfer, MEMBERS, ACTION, RECOVERY_ADMIN, "POST", "/v1/authorities/transfer", 200,
-    "hand leadership over, to N or to whoever is fit", .fields = {OPTION("node", NULL, "", .key = "id")},
+    "Transfer leadership to another authority", .fields = {OPTION("node", NULL, "", .key = "id")},
+    .details = "N is the new leader. Without N, any suitable voter takes over.",
     .answer = "leadership", .neutral = true)
 
 CALL(authority, anchor, LEADER, CHANGE, OWNER, "POST", "/v1/trust/authority-set", 200,
-    "vouch for the authorities as they are; needs the owner's root key", .answer = "trust",
-    .fields = {NEED("authority_set", NULL, "the signed authority set, msgpack in hex")})
+    "Sign the current set of authorities (needs the root key)",
+    .fields = {NEED("authority_set", NULL, "The signed authority set, as MessagePack in hex")}, .answer = "trust")
 
 EVENTS("authority_added", "authority_damaged", "authority_demoted", "authority_fenced",
        "authority_promoted", "authority_recovered", "authority_removed", "authority_restored",

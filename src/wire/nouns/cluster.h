@@ -3,49 +3,61 @@
 /* clang-format off */
 
 ANSWER(cluster, KEYS(TEXT, "id name slug status region root_id metadata") KEYS(TIME, "created_at updated_at")
-       KEYS(NUMBER, "config_version epoch term index nodes_count computers_count authorities_count pending_requests_count")
+       KEYS(NUMBER,
+            "config_version epoch term index nodes_count computers_count authorities_count pending_requests_count")
        KEYS(NUMBER, "role_gaps open_partitions certificate_alarms faults_on")
-       KEYS(FLAG, "test_telemetry faults_allowed") KEYS(NUMBER, "faults_seq", "of the last permit")
-       KEYS(TEXT, "local_admin", "full; read-only: root on an authority's host decides nothing, only people who sign")
-       KEYS(TEXT, "factors", "the MFA policy: optional, privileged or required")
-       KEYS(NUMBER, "local_admin_seq", "of the owner's last order about it")
+       KEYS(FLAG, "test_telemetry faults_allowed")
+       KEYS(NUMBER, "faults_seq", "The sequence number of the last permission to inject faults")
+       KEYS(TEXT, "local_admin",
+            "full, or read-only if root on an authority cannot make changes and users must sign them")
+       KEYS(TEXT, "factors", "The MFA policy: optional, privileged or required")
+       KEYS(NUMBER, "local_admin_seq", "The sequence number of the owner's last change of local_admin")
        KEYS(DOC, "nodes_by_health memberships") KEYS(DOCS, "role_coverage")
-       KEYS(DOC, "quorum", "authorities seen and needed, and since when there are too few")
-       KEYS(LIST, "ingress", "where people with a browser come in, NODE: open, or what is missing for that")
-       KEYS(TEXT, "health", "healthy, degraded, partitioned, no_quorum")
-       KEYS(LIST, "reasons", "why it is not healthy, a sentence each"))
+       KEYS(DOC, "quorum", "The number of authorities in contact, the number needed, and since when there are too few")
+       KEYS(LIST, "ingress", "One entry per web ingress node: \"NODE: open\", or what the node lacks to serve browsers")
+       KEYS(TEXT, "health", "healthy, degraded, partitioned or no_quorum")
+       KEYS(LIST, "reasons", "The reasons that the cluster is not healthy, one sentence each"))
 
-QUERY(cluster, show, cluster, AUDITOR, "/v1/cluster", "the cluster: health, roles without a holder, alarms")
+QUERY(cluster, show, cluster, AUDITOR, "/v1/cluster", "Show the cluster's health, uncovered roles and alarms")
 
 ANSWER(leftover, COL("KIND", "kind", TEXT) COL("DETAIL", "detail", TEXT) COL("FIX", "next", TEXT) KEYS(TEXT, "id"))
 
 QUERY(cluster, leftovers, leftovers, AUDITOR, "/v1/cluster/leftovers",
-    "roles, grants and users that an earlier version may have left behind", .many = true, .answer = "leftover",
-    .fields = {PAGE}, .empty = "no leftovers")
+    "List roles, grants and users left behind by an earlier version", .fields = {PAGE},
+    .many = true, .answer = "leftover", .empty = "no leftovers")
 
-CHANGE(cluster, update, CLUSTER_UPDATE, CLUSTER_ADMIN, "PATCH", "/v1/cluster", 200,
-    "name, region, metadata, sampling of heartbeats, MFA policy", .fields = {OPTION("name", "N", "what it is called"),
-    OPTION("region", "R", "where it is"), OPTION("metadata", "JSON", "an object of yours"),
-    SWITCH("test_telemetry", "mark its telemetry as a test's"),
-    TIME("heartbeat_sample", "T", "keep an observation of each node this often (first "
-    "15m)", .key = "heartbeat_sample_ms"),
-    OPTION("factors", "optional|privileged|required", "who needs an MFA factor: no user, owners and platform "
-    "administrators, or all administrators; needs the role owner")}, .some = true, .done = "updated")
+CHANGE(cluster, update, CLUSTER_UPDATE, CLUSTER_ADMIN, "PATCH", "/v1/cluster", 200, "Change the cluster's settings",
+    .fields = {
+        OPTION("name", "N", "Name of the cluster"),
+        OPTION("region", "R", "Region of the cluster"),
+        OPTION("metadata", "JSON", "Your own metadata, as a JSON object"),
+        SWITCH("test_telemetry", "Mark the cluster's telemetry as test data"),
+        TIME("heartbeat_sample", "T", "Interval at which a heartbeat of each node is stored (default: 15m)",
+             .key = "heartbeat_sample_ms"),
+        OPTION("factors", "optional|privileged|required",
+               "MFA policy: require a factor of no user, of owners and platform administrators, or of all "
+               "administrators; needs the role owner")},
+    .some = true, .done = "updated")
 
-ANSWER(local_admin, KEYS(TEXT, "local_admin") KEYS(NUMBER, "codes_ended", "one-time codes that nobody had used"))
+ANSWER(local_admin, KEYS(TEXT, "local_admin")
+       KEYS(NUMBER, "codes_ended", "The number of unused invite codes that became invalid"))
 
 CHANGE(cluster, local_admin, LOCAL_ADMIN, OWNER, "PATCH", "/v1/cluster/local-admin", 200,
-    "whether root on an authority's host administers, with the owner's signature", .bare = true,
-    .answer = "local_admin", .fields = {FLAG("read_only", "only people who sign decide", .required = true),
-    NUMBER("seq", NULL, "one more than local_admin_seq of the cluster", .required = true),
-    NEED("signature", NULL, "of {cluster id, epoch, seq, read_only}, with the root key, in hex")})
+    "Make the local admin socket read-only or writable (needs the root key)",
+    .fields = {
+        FLAG("read_only", "Accept only changes that a user has signed", .required = true),
+        NUMBER("seq", NULL, "The cluster's local_admin_seq plus one", .required = true),
+        NEED("signature", NULL, "The root key's signature of {cluster id, epoch, seq, read_only}, in hex")},
+    .bare = true, .answer = "local_admin")
 
 ANSWER(capability, KEYS(TEXT, "capability") KEYS(FLAG, "automatic"))
 
 CHANGE(capability, policy, CAPABILITY_POLICY, CLUSTER_ADMIN, "POST", "/v1/cluster/capabilities", 200,
-    "verify this capability whoever reports it", .command = "cluster auto-verify",
-    .fields = {WORD("capability", "CAPABILITY", ""), FLAG("manual", "not any more: `rap node verify` each")},
-    .done = "noted")
+    "Verify a capability automatically on all nodes that report it",
+    .fields = {
+        WORD("capability", "CAPABILITY", ""),
+        FLAG("manual", "Turn this off, so that each node needs `rap node verify`")},
+    .command = "cluster auto-verify", .done = "noted")
 
 EVENTS("certificate_issued", "clock_set_back", "cluster_admin_restored", "cluster_admin_restricted",
        "cluster_created", "cluster_updated", "level_raised", "mfa_policy_changed")

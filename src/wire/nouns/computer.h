@@ -2,13 +2,16 @@
 #ifdef METHOD_ROWS /* wire/method.h says what a row is */
 /* clang-format off */
 
-ANSWER(computer, KEYS(TEXT, "id") KEYS(TEXT, "cluster_id root_fingerprint addresses authority_set_pin",
-       "what its token says besides the secret"))
+ANSWER(computer, KEYS(TEXT, "id")
+       KEYS(TEXT, "cluster_id root_fingerprint addresses authority_set_pin",
+            "A part of the join token other than the secret"))
 
 CHANGE(computer, admit, COMPUTER_ADMIT, SELF, "POST", "/v1/computers", 201,
-    "let the computer of the device that signs join, as a node that reaches services and serves nobody",
-    .bare = true, .fields = {NEED("secret_hash", NULL, "SHA-256 of the secret of the token that it joins with, in hex"),
-    OPTION("node_id", NULL, "of the computer's node when it has one of the same person's: that one stays")})
+    "Allow the signing device to join as a client node, which uses resources and serves none",
+    .fields = {
+        NEED("secret_hash", NULL, "The SHA-256 hash of the secret of the client's join token, in hex"),
+        OPTION("node_id", NULL, "The client's existing node, which is kept if it belongs to the same user")},
+    .bare = true)
 /* clang-format on */
 
 #elif !defined(RAP_WIRE_NOUN_COMPUTER_H)

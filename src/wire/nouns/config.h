@@ -3,20 +3,24 @@
 /* clang-format off */
 
 ANSWER(leak, COL("WHAT", "what", TEXT) COL("WHICH", "name", TEXT) COL("SINCE THE NODE", "why", TEXT)
-       WIDE("ALL OF IT", "fields", TEXT, "as the node holds it"))
+       WIDE("ALL OF IT", "fields", TEXT, "The complete entry, as the node stores it"))
 
 CALL(config, leak, INDEX, READ, AUDITOR, "GET", "/v1/configs/{id}/leak", 200,
-    "what whoever takes a node's disk learns of the cluster", .many = true, .answer = "leak", .fields = {PATH("id", "N"), PAGE},
-    .details = "Every name, address, id and key in the configuration that the node is told now. Its own key and files, and what its "
-    "programs hold, come on top; `rap node revoke` makes the key worthless.", .empty = "nothing")
+    "Show what a compromised node's configuration would disclose", .fields = {PATH("id", "N"), PAGE},
+    .details = "Lists every name, address, id and key in the current configuration of node N. An attacker with the "
+        "node's disk also gets the node's own key, its files and the data of its programs. `rap node revoke` "
+        "invalidates the key.",
+    .many = true, .answer = "leak", .empty = "nothing")
 
 ANSWER(config_copies, KEYS(NUMBER, "copies"))
 
 CHANGE(config, copies, CONFIG_COPIES, CLUSTER_ADMIN, "PATCH", "/v1/configs", 200,
-    "how many nodes keep each node's configuration, for the time without an authority", .answer = "config_copies",
-    .fields = {WORD("copies", "N", "0 to 5 (first 2)", .type = METHOD_UINT)},
-    .details = "Nodes with the role config-storage keep them, sealed for the node that they are of, and in different groups if there are.",
-    .done = "noted; `rap role assign NODE config-storage` makes a node keep some")
+    "Set the number of cached copies of each node's configuration",
+    .fields = {WORD("copies", "N", "The number of copies, from 0 to 5 (default: 2)", .type = METHOD_UINT)},
+    .details = "N is from 0 to 5, and the default is 2. Nodes with the role config-storage hold the copies, which are "
+        "used while no authority is reachable. Each copy is encrypted for the node that it belongs to. The copies are "
+        "placed in different node groups if possible.",
+    .answer = "config_copies", .done = "noted; `rap role assign NODE config-storage` makes a node keep some")
 
 EVENTS("config_copies_set")
 /* clang-format on */

@@ -7,19 +7,18 @@ ANSWER(device, COL("USER", "login", TEXT) COL("DEVICE", "name", TEXT) COL("NODE"
        COL("ID", "id", ID)
        KEYS(TEXT, "cluster_id user_id node_id public_key") KEYS(TIME, "revoked_at"))
 
-QUERY(device, list, devices, ORGANIZATION_ADMIN, "/v1/devices", "keys that people have logged in with",
-    .many = true, .fields = {PAGE},
-    .empty = "nobody has logged in yet: `rap user create NAME` makes a code for it")
+QUERY(device, list, devices, ORGANIZATION_ADMIN, "/v1/devices", "List the devices that users have logged in on",
+    .fields = {PAGE}, .many = true, .empty = "nobody has logged in yet: `rap user create NAME` makes a code for it")
 
-QUERY(device, show, devices, ORGANIZATION_ADMIN, "/v1/devices/{id}", "one device", .fields = {ID("ID")})
+QUERY(device, show, devices, ORGANIZATION_ADMIN, "/v1/devices/{id}", "Show a device", .fields = {ID("ID")})
 
 CHANGE(device, revoke, DEVICE_REVOKE, ORGANIZATION_ADMIN, "POST", "/v1/devices/{id}/revoke", 200,
-    "a lost device: its key opens nothing any more", .fields = {ID("ID|USER/HOST"), REASON},
+    "Revoke a lost or stolen device and close its sessions", .fields = {ID("ID|USER/HOST"), REASON},
     .done = "revoked; sessions of that device end within seconds")
 
 CHANGE(device, accredit, DEVICE_ACCREDIT, ORGANIZATION_ADMIN, "POST", "/v1/devices/{id}/accredit", 200,
-    "a device that is known well: what it asks for needs no passkey or password any more",
-    .fields = {ID("ID|USER/HOST")}, .done = "accredited")
+    "Mark a device as trusted, which skips step-up authentication", .fields = {ID("ID|USER/HOST")},
+    .done = "accredited")
 
 EVENTS("device_accredited", "device_bound", "device_renewed", "device_revoked", "device_signed_in")
 /* clang-format on */

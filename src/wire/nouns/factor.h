@@ -7,23 +7,26 @@ ANSWER(factor, COL("KIND", "kind", TEXT) COL("NAME", "name", TEXT) COL("SITE", "
        KEYS(TEXT, "credential_id"))
 ANSWER(codes, KEYS(NUMBER, "count"))
 
-CALL(factor, list, INDEX, READ, SELF, "GET", "/v1/factors", 200,
-    "your passkeys, password and recovery codes", .many = true, .bare = true)
+CALL(factor, list, INDEX, READ, SELF, "GET", "/v1/factors", 200, "List your passkeys, password and recovery codes",
+    .many = true, .bare = true)
 
 CHANGE(factor, add, FACTOR_ADD, SELF, "POST", "/v1/factors", 201,
-    "a passkey or password of yours: it confirms what you ask for, and signs you in on new devices", .bare = true,
-    .fields = {NEED("kind", NULL, "passkey, or password, which takes the place of the one before"),
-    OPTION("name", NULL, "what you call it"),
-    NEED("public_key", NULL, "in hex: of a passkey as DER, of a password 32 bytes"),
-    OPTION("credential_id", NULL, "of a passkey, in hex"), OPTION("site", NULL, "of a passkey: whose page made it"),
-    OPTION("sealed", NULL, "with a password: the secret of the authenticator app, sealed by it, in hex")})
+    "Enrol a passkey or password, for step-up authentication and for logins on new devices",
+    .fields = {
+        NEED("kind", NULL, "passkey or password; a password replaces the previous one"),
+        OPTION("name", NULL, "Your name for the factor"),
+        NEED("public_key", NULL, "The public key in hex: DER for a passkey, 32 bytes for a password"),
+        OPTION("credential_id", NULL, "The credential id of a passkey, in hex"),
+        OPTION("site", NULL, "The site whose page created the passkey"),
+        OPTION("sealed", NULL, "With a password, the TOTP secret encrypted with that password, in hex")},
+    .bare = true)
 
-CHANGE(factor, codes, FACTOR_CODES, SELF, "POST", "/v1/factors/codes", 200,
-    "new recovery codes of yours, in place of all there were", .bare = true, .answer = "codes",
-    .fields = {NEED("public_keys", NULL, "ten, in hex", .type = METHOD_STRS)})
+CHANGE(factor, codes, FACTOR_CODES, SELF, "POST", "/v1/factors/codes", 200, "Replace all of your recovery codes",
+    .fields = {NEED("public_keys", NULL, "The public keys of the ten codes, in hex", .type = METHOD_STRS)},
+    .bare = true, .answer = "codes")
 
 CHANGE(factor, remove, FACTOR_REMOVE, SELF, "POST", "/v1/factors/{id}/remove", 200,
-    "a passkey, password or recovery code of yours that counts no more", .bare = true, .fields = {ID("ID")})
+    "Remove one of your passkeys, passwords or recovery codes", .fields = {ID("ID")}, .bare = true)
 
 EVENTS("factor_added", "factor_removed", "recovery_codes_made")
 /* clang-format on */

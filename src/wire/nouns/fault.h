@@ -3,37 +3,44 @@
 /* clang-format off */
 
 ANSWER(fault, COL("KIND", "kind", TEXT) COL("NODES", "node_names", LIST) COL("FROM", "from_names", LIST)
-       COL("STATE", "status", STATE, "on, over, cleared, failed")
-       COL("ENDS", "ends_at", TIME, "the nodes end it then, told or not") COL("WHY", "reason", TEXT)
-       COL("ID", "id", ID) WIDE("AMOUNT", "amount", NUMBER, "milliseconds, or permille")
-       WIDE("ONE WAY", "one_way", FLAG) WIDE("BY", "injected_by", TEXT) WIDE("BEGAN", "begins_at", TIME)
-       KEYS(TIME, "ended_at"))
-ANSWER(cleared, KEYS(NUMBER, "cleared") KEYS(TEXT, "not_reached", "nodes where it ends when its time is over"))
+       COL("STATE", "status", STATE, "on, over, cleared or failed")
+       COL("ENDS", "ends_at", TIME, "The time at which the nodes stop the fault, even if no authority is reachable")
+       COL("WHY", "reason", TEXT) COL("ID", "id", ID)
+       WIDE("AMOUNT", "amount", NUMBER, "Milliseconds, or parts per thousand") WIDE("ONE WAY", "one_way", FLAG)
+       WIDE("BY", "injected_by", TEXT) WIDE("BEGAN", "begins_at", TIME) KEYS(TIME, "ended_at"))
+ANSWER(cleared, KEYS(NUMBER, "cleared")
+       KEYS(TEXT, "not_reached", "The unreachable nodes, on which the fault continues until it expires"))
 ANSWER(permit, KEYS(FLAG, "allowed"))
 
-QUERY(fault, list, faults, AUDITOR, "/v1/faults", "faults that people injected", .many = true,
-    .fields = {PAGE, FILTER("status", NULL, "\"on\": only those that are")})
+QUERY(fault, list, faults, AUDITOR, "/v1/faults", "List injected faults",
+    .fields = {PAGE, FILTER("status", NULL, "\"on\" shows only active faults")}, .many = true)
 
 CHANGE(fault, allow, FAULTS_ALLOW, CLUSTER_ADMIN, "PATCH", "/v1/faults", 200,
-    "allow faults, with the owner's signature, or forbid them, which ends what is on", .bare = true,
-    .answer = "permit", .fields = {FLAG("allowed", "", .required = true),
-    NUMBER("seq", NULL, "to allow: one more than faults_seq of the cluster"),
-    OPTION("signature", NULL, "to allow: of {cluster id, seq}, with the root key, in hex")})
+    "Allow fault injection (needs the root key), or forbid it and clear all faults",
+    .fields = {
+        FLAG("allowed", "", .required = true),
+        NUMBER("seq", NULL, "To allow faults, the cluster's faults_seq plus one"),
+        OPTION("signature", NULL, "To allow faults, the root key's signature of {cluster id, seq}, in hex")},
+    .bare = true, .answer = "permit")
 
 CALL(fault, inject, LEADER, CHANGE, CLUSTER_ADMIN, "POST", "/v1/faults", 201,
-    "break something on purpose, for a while; it begins about a second after the answer",
-    .fields = {NEED("kind", NULL, "`rap help fault inject` lists them"),
-    NEED("nodes", NULL, "whom it befalls", .type = METHOD_STRS),
-    OPTION("from", NULL, "only what passes between them and these; none is all others", .type = METHOD_STRS),
-    FLAG("one_way", "partition: they still hear the others"), OPTION("amount", NULL, "50ms or 10%"),
-    TIME("for", NULL, "1s to 1h", .key = "for_ms", .required = true), REASON,
-    FLAG("force", "even if no authority is left that could clear it")})
+    "Inject a temporary fault, which starts about one second after the response",
+    .fields = {
+        NEED("kind", NULL, "The type of fault; see `rap help fault inject`"),
+        NEED("nodes", NULL, "The target nodes", .type = METHOD_STRS),
+        OPTION("from", NULL, "Affect only the traffic between the targets and these nodes (default: all other nodes)",
+               .type = METHOD_STRS),
+        FLAG("one_way", "For a partition, drop only the packets that the targets send"),
+        OPTION("amount", NULL, "The size of the fault, such as 50ms or 10%"),
+        TIME("for", NULL, "The duration, from 1s to 1h", .key = "for_ms", .required = true),
+        REASON,
+        FLAG("force", "Proceed even if no authority would be left to clear the fault")})
 
 CALL(fault, clear, LEADER, CHANGE, CLUSTER_ADMIN, "POST", "/v1/faults/clear", 200,
-    "end one fault, or all, on every node in reach", .answer = "cleared",
-    .fields = {OPTION("id", NULL, "none is all"), REASON})
+    "Clear one fault or all faults on every reachable node",
+    .fields = {OPTION("id", NULL, "The fault to clear (default: all)"), REASON}, .answer = "cleared")
 
-QUERY(fault, show, faults, AUDITOR, "/v1/faults/{id}", "one fault", .fields = {ID("ID")})
+QUERY(fault, show, faults, AUDITOR, "/v1/faults/{id}", "Show a fault", .fields = {ID("ID")})
 
 EVENTS("fault_ended", "fault_injected", "faults_allowed", "faults_forbidden")
 /* clang-format on */

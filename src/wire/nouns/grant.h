@@ -2,38 +2,47 @@
 #ifdef METHOD_ROWS /* wire/method.h says what a row is */
 /* clang-format off */
 
-ANSWER(grant, COL("WHO", "subject_name", TEXT) COL("KIND", "subject_kind", TEXT)
-       COL("RESOURCE", "resource_name", TEXT) COL("UNTIL", "expires_at", TIME) COL("HOURS", "hours", TEXT)
-       COL("APPROVAL", "approval", FLAG) WIDE("LOGINS", "ssh_logins", TEXT, "null: as who they are") COL("ID", "id", ID)
-       KEYS(TEXT, "cluster_id subject_id resource_id protocol organization_id created_by_user_id")
-       KEYS(LIST, "warnings", "of a new grant of a network: what keeps its hosts from the other one")
-       KEYS(TEXT, "record", "try or must: terminals and desktops in browsers are recorded; null: they are not")
+ANSWER(grant, COL("WHO", "subject_name", TEXT) COL("KIND", "subject_kind", TEXT) COL("RESOURCE", "resource_name", TEXT)
+       COL("UNTIL", "expires_at", TIME) COL("HOURS", "hours", TEXT) COL("APPROVAL", "approval", FLAG)
+       WIDE("LOGINS", "ssh_logins", TEXT, "The Unix accounts for keyless SSH; null means the user's own name")
+       COL("ID", "id", ID) KEYS(TEXT, "cluster_id subject_id resource_id protocol organization_id created_by_user_id")
+       KEYS(LIST, "warnings",
+            "For a new site-to-site grant, the problems that keep the subnet's hosts from the other subnet")
+       KEYS(TEXT, "record", "try or must if browser terminals and desktops are recorded, otherwise null")
        KEYS(NUMBER, "max_session_ms") KEYS(TIME, "created_at")
-       KEYS(TEXT, "clipboard", "of desktops in browsers: in, out or none; null: both ways"))
+       KEYS(TEXT, "clipboard",
+            "The clipboard restriction of browser desktops: in, out or none; null allows both directions"))
 
-QUERY(grant, list, grants, ORGANIZATION_ADMIN, "/v1/grants", "who may use what", .many = true,
-    .fields = {PAGE, SEARCH}, .empty = "no grants: `rap grant create --user NAME --resource R` gives one")
+QUERY(grant, list, grants, ORGANIZATION_ADMIN, "/v1/grants", "List grants", .fields = {PAGE, SEARCH},
+    .many = true, .empty = "no grants: `rap grant create --user NAME --resource R` gives one")
 
-CHANGE(grant, create, GRANT_CREATE, ORGANIZATION_ADMIN, "POST", "/v1/grants", 201,
-    "let somebody use a resource", .fields = {OPTION("user", "U", "who: this user, or"),
-    OPTION("team", "T", "the people of this team, or"), OPTION("node", "N", "this host, or"), OPTION("group", "G", "the hosts of this group, or"),
-    OPTION("network", "V", "the hosts of this network, by the nodes that lead there"),
-    NEED("resource", "R", "what; 'web-*': all that are called so, also later"),
-    OPTION("login", "L", "as whom the host lets them in by SSH: dev,root; none (default: as who they are)"),
-    TIME("for", "T", "the grant ends after this (default never)", .key = "for_ms"),
-    TIME("max_session", "T", "a session lasts at most so long (default: no limit)", .key = "max_session_ms"),
-    OPTION("clipboard", "WAY", "of desktops in browsers: in, out, none (default both)"),
-    OPTION("hours", "H", "such as \"mon-fri 08:00-18:00 +01:00\" (default always)"),
-    FLAG("approval", "a second person approves each time: `rap lease approve`"),
-    OPTION("record", "off|try|must", "record terminals and desktops in browsers; must: nothing else opens it (default off)")},
-    .details = "For a user or a team; or for whoever is root on a node, or on any node of a group. --login counts "
-    "on hosts where `rap ssh-server on` was said.",
+CHANGE(grant, create, GRANT_CREATE, ORGANIZATION_ADMIN, "POST", "/v1/grants", 201, "Grant access to a resource",
+    .fields = {
+        OPTION("user", "U", "Grant access to this user or service account"),
+        OPTION("team", "T", "Grant access to the members of this team"),
+        OPTION("node", "N", "Grant access to root on this node"),
+        OPTION("group", "G", "Grant access to root on every node of this group"),
+        OPTION("network", "V", "Grant access to the hosts of this subnet, through its subnet routers"),
+        NEED("resource", "R", "Resource name, or a wildcard such as 'web-*' that also matches resources created later"),
+        OPTION("login", "L", "Unix accounts for keyless SSH, such as dev,root, or none (default: the user's own name)"),
+        TIME("for", "T", "Lifetime of the grant (default: no expiry)", .key = "for_ms"),
+        TIME("max_session", "T", "Maximum length of a session (default: no limit)", .key = "max_session_ms"),
+        OPTION("clipboard", "WAY",
+               "Restrict the clipboard of browser desktops to in, out or none (default: both directions)"),
+        OPTION("hours", "H", "Schedule, such as \"mon-fri 08:00-18:00 +01:00\" (default: always)"),
+        FLAG("approval",
+             "Require an access request for each use, which another user approves with `rap lease approve`"),
+        OPTION("record", "off|try|must",
+               "Session recording of browser terminals and desktops; must also blocks native clients (default: off)")},
+    .details = "Specify exactly one of --user, --team, --node, --group and --network. The option --login applies to "
+        "hosts on which `rap ssh-server on` has enabled keyless SSH.\n\n"
+        "If several grants match the same user and resource, the most permissive one applies. See docs/access/grants.md.",
     .done = "granted; it counts from now on")
 
-QUERY(grant, show, grants, ORGANIZATION_ADMIN, "/v1/grants/{id}", "one grant", .fields = {ID("ID|USER/R")})
+QUERY(grant, show, grants, ORGANIZATION_ADMIN, "/v1/grants/{id}", "Show a grant", .fields = {ID("ID|USER/R")})
 
 CHANGE(grant, delete, GRANT_DELETE, ORGANIZATION_ADMIN, "DELETE", "/v1/grants/{id}", 200,
-    "take a grant back; sessions by it end", .fields = {ID("ID|USER/R")},
+    "Delete a grant and close the sessions that depend on it", .fields = {ID("ID|USER/R")},
     .done = "deleted; sessions by it end within seconds")
 
 ANSWER(who, COL("WHO", "login", TEXT) COL("TEAM", "team_name", TEXT) COL("RESOURCE", "resource_name", TEXT)
@@ -41,9 +50,9 @@ ANSWER(who, COL("WHO", "login", TEXT) COL("TEAM", "team_name", TEXT) COL("RESOUR
        COL("APPROVAL", "approval", FLAG) COL("GRANT", "grant_id", ID)
        KEYS(TEXT, "user_id resource_id subject_kind status") KEYS(NUMBER, "max_session_ms"))
 
-QUERY(grant, who, who, ORGANIZATION_ADMIN, "/v1/resources/{id}/who", "who may use a resource, and by which grant",
-    .many = true, .answer = "who", .fields = {ID("R"), PAGE},
-    .empty = "nobody: `rap grant create --user NAME --resource R` lets somebody use it")
+QUERY(grant, who, who, ORGANIZATION_ADMIN, "/v1/resources/{id}/who",
+    "List who can use a resource, and through which grant", .fields = {ID("R"), PAGE},
+    .many = true, .answer = "who", .empty = "nobody: `rap grant create --user NAME --resource R` lets somebody use it")
 
 EVENTS("grant_created", "grant_deleted")
 /* clang-format on */

@@ -6,21 +6,30 @@ ANSWER(group, COL("NAME", "name", TEXT) COL("IN", "parent_name", TEXT) COL("KIND
        COL("NODES", "nodes_count", NUMBER) COL("ID", "id", ID) KEYS(TEXT, "cluster_id parent_group_id")
        KEYS(TIME, "created_at") KEYS(LIST, "member_names group_names"))
 
-QUERY(group, list, groups, AUDITOR, "/v1/groups", "folders of nodes: sites, regions, owners, rings",
-    .many = true, .fields = {PAGE}, .empty = "no groups: make one with `rap group create NAME`")
+QUERY(group, list, groups, AUDITOR, "/v1/groups", "List node groups", .fields = {PAGE},
+    .many = true, .empty = "no groups: make one with `rap group create NAME`")
 
-CHANGE(group, create, GROUP_CREATE, CLUSTER_ADMIN, "POST", "/v1/groups", 201, "make a group",
-    .fields = {WORD("name", "NAME", ""), OPTION("parent", "G", "inside this group"),
-    OPTION("kind", "K", "what it stands for: site, region, owner, ring ...")},
-    .details = "Groups are for people: nothing that is decided looks at them.", .done = "created")
+CHANGE(group, create, GROUP_CREATE, CLUSTER_ADMIN, "POST", "/v1/groups", 201, "Create a node group",
+    .fields = {
+        WORD("name", "NAME", ""),
+        OPTION("parent", "G", "Create the group inside this group"),
+        OPTION("kind", "K", "What the group represents, such as site, region, owner or ring")},
+    .details = "A group organizes nodes. To group users, see `rap help team`.\n\n"
+        "Groups affect access and placement. A node that you add to a group gets the group's grants and runs the "
+        "group's workloads. Rollouts can use groups as rings.",
+    .done = "created")
 
-QUERY(group, show, groups, AUDITOR, "/v1/groups/{id}", "one group, and who is in it", .fields = {ID("G")})
+QUERY(group, show, groups, AUDITOR, "/v1/groups/{id}", "Show a node group and its members", .fields = {ID("G")})
 
 CHANGE(group, move, GROUP_MOVE, CLUSTER_ADMIN, "PATCH", "/v1/groups/{id}", 200,
-    "rename a group, or put it elsewhere", .fields = {ID("G"), OPTION("name", "N", "its new name"),
-    OPTION("parent", "G", "inside this group; / is the top")}, .some = true, .done = "moved")
+    "Rename a node group, or move it into another group",
+    .fields = {
+        ID("G"),
+        OPTION("name", "N", "New name of the group"),
+        OPTION("parent", "G", "New parent group, or / for the top level")},
+    .some = true, .done = "moved")
 
-CHANGE(group, delete, GROUP_DELETE, CLUSTER_ADMIN, "DELETE", "/v1/groups/{id}", 200, "delete an empty group",
+CHANGE(group, delete, GROUP_DELETE, CLUSTER_ADMIN, "DELETE", "/v1/groups/{id}", 200, "Delete an empty node group",
     .fields = {ID("G")}, .done = "deleted")
 
 EVENTS("group_created", "group_deleted", "group_moved", "node_grouped")

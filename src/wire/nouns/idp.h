@@ -3,44 +3,53 @@
 /* clang-format off */
 
 ANSWER(idp, COL("NAME", "name", TEXT) COL("ISSUER", "issuer", TEXT) COL("CLIENT", "client_id", TEXT)
-       COL("TEAMS", "group_names", LIST, "fed by it") COL("PEOPLE", "people_count", NUMBER)
-       COL("CREATED", "created_at", TIME) KEYS(TEXT, "id cluster_id created_by_user_id") KEYS(LIST, "removed_names", "who was removed, and stays out")
-       KEYS(FLAG, "own_ca local_allowed")
-       KEYS(TEXT, "sign_in_url", "where people sign in; null until most authorities have seen it"))
+       COL("TEAMS", "group_names", LIST, "The teams whose members come from this provider")
+       COL("PEOPLE", "people_count", NUMBER) COL("CREATED", "created_at", TIME)
+       KEYS(TEXT, "id cluster_id created_by_user_id")
+       KEYS(LIST, "removed_names", "The removed users, who cannot log in again") KEYS(FLAG, "own_ca local_allowed")
+       KEYS(TEXT, "sign_in_url", "The provider's login URL; null until a quorum of authorities has seen it"))
 ANSWER(idp_key, COL("KEY", "kid", TEXT) COL("SEEN BY", "node_names", LIST) COL("SINCE", "seen_at", TIME)
-       COL("STATE", "state", STATE) KEYS(TEXT, "public_key", "as DER, in hex"))
+       COL("STATE", "state", STATE) KEYS(TEXT, "public_key", "The key, as DER in hex"))
 
-QUERY(idp, list, idps, AUDITOR, "/v1/idps", "providers by which people of a company sign in", .many = true,
-    .fields = {PAGE}, .empty = "none: `rap idp create NAME --issuer URL --client-id ID`")
+QUERY(idp, list, idps, AUDITOR, "/v1/idps", "List the identity providers for single sign-on", .fields = {PAGE},
+    .many = true, .empty = "none: `rap idp create NAME --issuer URL --client-id ID`")
 
 CHANGE(idp, create, IDP_CREATE, PLATFORM_ADMIN, "POST", "/v1/idps", 201,
-    "let people of a company sign in by its provider (OpenID Connect)",
-    .fields = {WORD("name", "NAME", ""), NEED("issuer", "URL", "the provider, as it writes itself"),
-    NEED("client_id", "ID", "what the provider calls this cluster"),
-    OPTION("ca", "FILE", "of the provider's certificate, where hosts trust another one (in the API its PEM as Base64)"),
-    SWITCH("local_allowed", "it may run on an authority itself", .option = "allow-local")})
+    "Add an OIDC identity provider for single sign-on (SSO)",
+    .fields = {
+        WORD("name", "NAME", ""),
+        NEED("issuer", "URL", "OIDC issuer URL, exactly as the provider reports it"),
+        NEED("client_id", "ID", "Client id of this cluster at the provider"),
+        OPTION("ca", "FILE",
+               "CA certificate of the provider, if the hosts do not trust it (in the API, the PEM text in Base64)"),
+        SWITCH("local_allowed", "Allow a provider that runs on an authority's own host", .option = "allow-local")})
 
-QUERY(idp, show, idps, AUDITOR, "/v1/idps/{id}", "one provider", .fields = {ID("P")})
+QUERY(idp, show, idps, AUDITOR, "/v1/idps/{id}", "Show an identity provider", .fields = {ID("P")})
 
 CHANGE(idp, set, IDP_SET, PLATFORM_ADMIN, "POST", "/v1/idps/{id}", 200,
-    "change the client id or CA of an identity provider; its users and teams stay", .fields = {ID("P"),
-    OPTION("client_id", "ID", "the new client id"),
-    OPTION("ca", "FILE|none", "the CA of the provider's certificate (in the API its PEM as Base64); none: the CAs of the host"),
-    SWITCH("local_allowed", "whether the provider may run on an authority", .option = "allow-local")},
-    .done = "changed")
+    "Change the client id or CA of an identity provider",
+    .fields = {
+        ID("P"),
+        OPTION("client_id", "ID", "New client id of this cluster at the provider"),
+        OPTION("ca", "FILE|none",
+               "CA certificate of the provider (in the API, the PEM text in Base64), or none for the CAs of the host"),
+        SWITCH("local_allowed", "Allow a provider that runs on an authority's own host", .option = "allow-local")},
+    .details = "Users, teams and current logins are kept. The issuer cannot be changed.", .done = "changed")
 
-QUERY(idp, keys, idp_keys, AUDITOR, "/v1/idps/{id}/keys", "keys a provider signs with, and which authorities saw them",
-    .many = true, .fields = {ID("P")}, .answer = "idp_key",
-    .empty = "no authority has seen one yet: `rap idp ask` on an authority says why")
+QUERY(idp, keys, idp_keys, AUDITOR, "/v1/idps/{id}/keys",
+    "List a provider's signing keys and the authorities that saw them", .fields = {ID("P")},
+    .many = true, .answer = "idp_key", .empty = "no authority has seen one yet: `rap idp ask` on an authority says why")
 
 CHANGE(idp, keys_confirm, IDP_CONFIRM, PLATFORM_ADMIN, "POST", "/v1/idps/{id}/keys", 200,
-    "keys of a provider count by your word, where most authorities cannot reach it", .fields = {ID("P"),
-    NEED("sign_in_url", NULL, "where people sign in"),
-    NEED("keys", NULL, "KID, a blank and the key as DER, in hex, of each", .type = METHOD_STRS)},
+    "Confirm the signing keys of a provider that a quorum of authorities cannot reach",
+    .fields = {
+        ID("P"),
+        NEED("sign_in_url", NULL, "The provider's login URL"),
+        NEED("keys", NULL, "For each key, its key id, a space, and the key as DER in hex", .type = METHOD_STRS)},
     .bare = true)
 
 CHANGE(idp, delete, IDP_DELETE, PLATFORM_ADMIN, "DELETE", "/v1/idps/{id}", 200,
-    "a provider vouches for nobody any more; who signed in by it is signed out", .fields = {ID("P")},
+    "Delete an identity provider and end the logins made through it", .fields = {ID("P")},
     .done = "deleted; what people opened by it ends within seconds")
 
 EVENTS("idp_changed", "idp_created", "idp_deleted", "idp_joined", "idp_keys_confirmed", "idp_unlinked")

@@ -9,38 +9,41 @@ ANSWER(intent, COL("NAME", "name", TEXT) COL("POLICY", "policy", TEXT) COL("FROM
        KEYS(TEXT, "cluster_id source_kind source_ref destination_kind destination_ref via_kind via_ref")
        KEYS(TIME, "updated_at"))
 
-QUERY(intent, list, intents, ORGANIZATION_ADMIN, "/v1/route-intents", "what the owner wants of routes",
-    .many = true, .fields = {PAGE}, .empty = "no intents: routes follow cost alone (`rap intent create`)")
+QUERY(intent, list, intents, ORGANIZATION_ADMIN, "/v1/route-intents", "List the routing intents of the overlay network",
+    .fields = {PAGE}, .many = true, .empty = "no intents: routes follow cost alone (`rap intent create`)")
 
 CHANGE(intent, create, INTENT_CREATE, CLUSTER_ADMIN, "POST", "/v1/route-intents", 201,
-    "say which ways certain nodes take to certain others", .fields = {WORD("name", "NAME", ""),
-    NEED("policy", "prefer|avoid|require|deny|direct", "prefer, avoid, require, deny or direct"),
-    OPTION("from", "S", "any (default), node:N, role:R, region:R or org:O"),
-    OPTION("to", "S", "any (default), node:N, pool:P or resource:R"),
-    OPTION("via", "S", "any (default), direct, node:N or region:R"),
-    OPTION("qos_class", "interactive|reliable|bulk|droppable", "class of the traffic: interactive, "
-    "reliable, bulk, droppable", .option = "qos"),
-    OPTION("organization_id", "O", "of this organization; that of a resource in --to by "
-    "itself", .option = "org"),
-    OPTION("service_class", "synthetic|remote_workspace|vpn_packet", "synthetic, remote_workspace or "
-    "vpn_packet", .option = "service")},
-    .details = "Policies: prefer, avoid and require are about the ways that --via names; deny forbids them, "
-    "or the destination without --via; direct tells the nodes of --from the addresses of those of --to. A "
-    "way is known by its first relay. Authorities and relays are reached whatever intents say. With --org "
-    "only nodes that serve the organization obey; with --service a deny is about that service alone. `rap "
-    "route explain` names the intent that decided.",
+    "Create a routing intent (an overlay routing policy)",
+    .fields = {
+        WORD("name", "NAME", ""),
+        NEED("policy", "prefer|avoid|require|deny|direct", "Effect of the intent on the matching paths"),
+        OPTION("from", "S", "Source nodes: any (default), node:N, role:R, region:R or org:O"),
+        OPTION("to", "S", "Destination: any (default), node:N, pool:P or resource:R"),
+        OPTION("via", "S", "Paths to match: any (default), direct, node:N or region:R"),
+        OPTION("qos_class", "interactive|reliable|bulk|droppable", "QoS class of the matching traffic",
+               .option = "qos"),
+        OPTION("organization_id", "O", "Organization of the intent (default: that of the resource in --to)",
+               .option = "org"),
+        OPTION("service_class", "synthetic|remote_workspace|vpn_packet", "Limit a deny intent to this service",
+               .option = "service")},
+    .details = "The policies prefer, avoid and require apply to the paths that match --via. The policy deny forbids "
+        "those paths, or the destination itself if there is no --via. The policy direct gives the --from nodes the "
+        "addresses of the --to nodes.\n\n"
+        "The option --via matches the first relay of a path. Intents never block connections to authorities and "
+        "relays. With --org, the intent applies only to the nodes that serve that organization. `rap route explain` "
+        "shows which intent selected a path.",
     .done = "created; the nodes concerned obey with their next configuration")
 
-QUERY(intent, show, intents, ORGANIZATION_ADMIN, "/v1/route-intents/{id}", "one intent", .fields = {ID("I")})
+QUERY(intent, show, intents, ORGANIZATION_ADMIN, "/v1/route-intents/{id}", "Show a routing intent", .fields = {ID("I")})
 
-CHANGE(intent, delete, INTENT_DELETE, CLUSTER_ADMIN, "DELETE", "/v1/route-intents/{id}", 200,
-    "delete an intent", .fields = {ID("I")}, .done = "deleted")
+CHANGE(intent, delete, INTENT_DELETE, CLUSTER_ADMIN, "DELETE", "/v1/route-intents/{id}", 200, "Delete a routing intent",
+    .fields = {ID("I")}, .done = "deleted")
 
 CHANGE(intent, enable, INTENT_SET, CLUSTER_ADMIN, "POST", "/v1/route-intents/{id}/enable", 200,
-    "have an intent obeyed again", .fields = {ID("I")}, .done = "enabled")
+    "Enable a routing intent", .fields = {ID("I")}, .done = "enabled")
 
 CHANGE(intent, disable, INTENT_SET, CLUSTER_ADMIN, "POST", "/v1/route-intents/{id}/disable", 200,
-    "keep an intent, but have nobody obey it", .fields = {ID("I")}, .done = "disabled")
+    "Disable a routing intent without deleting it", .fields = {ID("I")}, .done = "disabled")
 
 EVENTS("route_intent_created", "route_intent_deleted", "route_intent_disabled", "route_intent_enabled",
        "route_intent_followed")

@@ -2,26 +2,27 @@
 #ifdef METHOD_ROWS /* wire/method.h says what a row is */
 /* clang-format off */
 
-ANSWER(lease, COL("WHO", "login", TEXT) COL("RESOURCE", "resource_name", TEXT)
-       COL("FROM", "entry_node_name", TEXT) COL("STATUS", "status", STATE) COL("ENDS", "expires_at", TIME)
-       COL("ID", "id", ID)
+ANSWER(lease, COL("WHO", "login", TEXT) COL("RESOURCE", "resource_name", TEXT) COL("FROM", "entry_node_name", TEXT)
+       COL("STATUS", "status", STATE) COL("ENDS", "expires_at", TIME) COL("ID", "id", ID)
        KEYS(TEXT, "cluster_id user_id device_id device_name resource_id organization_id service_class")
        KEYS(TEXT, "entry_node_id grant_id approved_by_user_id") KEYS(TIME, "issued_at")
-       KEYS(TEXT, "stream_path stream_media_type", "of a desktop's batches; else null"))
+       KEYS(TEXT, "stream_path stream_media_type",
+            "For a browser desktop, describes the stream of frame batches; otherwise null"))
 
-QUERY(lease, list, leases, ORGANIZATION_ADMIN, "/v1/leases",
-    "who may use what from where right now, and what waits for approval", .many = true, .fields = {PAGE, SEARCH,
-    FILTER("status", "pending", "only those that wait for a second person")},
-    .empty = "nobody uses anything now")
+QUERY(lease, list, leases, ORGANIZATION_ADMIN, "/v1/leases", "List active leases and pending access requests",
+    .fields = {PAGE, SEARCH, FILTER("status", "pending", "Show only the access requests that await approval")},
+    .details = "A lease authorizes one device, on one host, to use one resource for a limited time. A pending lease is "
+        "an access request.",
+    .many = true, .empty = "nobody uses anything now")
 
-QUERY(lease, show, leases, ORGANIZATION_ADMIN, "/v1/leases/{id}", "one lease", .fields = {ID("ID")})
+QUERY(lease, show, leases, ORGANIZATION_ADMIN, "/v1/leases/{id}", "Show a lease or access request",
+    .fields = {ID("ID")})
 
 CHANGE(lease, approve, LEASE_APPROVE, ORGANIZATION_ADMIN, "POST", "/v1/leases/{id}/approve", 200,
-    "let somebody use what asks for a second person", .fields = {ID("ID"), REASON},
-    .done = "approved; it may be used now")
+    "Approve a pending access request", .fields = {ID("ID"), REASON}, .done = "approved; it may be used now")
 
 CHANGE(lease, revoke, LEASE_REVOKE, ORGANIZATION_ADMIN, "POST", "/v1/leases/{id}/revoke", 200,
-    "end what is open by a lease", .fields = {ID("ID"), REASON},
+    "Revoke a lease and close its sessions, or deny an access request", .fields = {ID("ID"), REASON},
     .done = "revoked; sessions by it end within seconds")
 
 EVENTS("lease_approved", "lease_ended", "lease_extended", "lease_issued", "lease_requested")

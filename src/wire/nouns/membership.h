@@ -5,8 +5,8 @@
 ANSWER(membership, KEYS(TEXT, "cluster_id node_id node_name membership_status group_id")
        KEYS(TIME, "joined_at last_seen_at"))
 
-QUERY(membership, list, memberships, AUDITOR, "/v1/memberships", "memberships of nodes", .many = true,
-    .bare = true, .fields = {PAGE})
+QUERY(membership, list, memberships, AUDITOR, "/v1/memberships", "List the memberships of nodes", .fields = {PAGE},
+    .many = true, .bare = true)
 
 EVENTS("membership_disabled", "membership_enabled")
 /* clang-format on */

@@ -3,9 +3,9 @@
 /* clang-format off */
 
 ANSWER(mesh, KEYS(TEXT, "cluster_id") KEYS(FLAG, "overlay") KEYS(TIME, "updated_at")
-       KEYS(FLAG, "synthetic", "nodes answer test traffic")
-       KEYS(NUMBER, "cut_off_after_ms", "services end so long after the last contact with the authority; "
-       "null: never"))
+       KEYS(FLAG, "synthetic", "Whether nodes answer test traffic")
+       KEYS(NUMBER, "cut_off_after_ms",
+            "The time after its last contact with an authority at which a node stops serving; null means never"))
 ANSWER(link, COL("FROM", "from_node_name|from_node_id", TEXT) COL("TO", "to_node_name|to_node_id", TEXT)
        COL("STATUS", "status", STATE) COL("RTT_US", "rtt_us", NUMBER)
        COL("LOSS_PERMILLE", "loss_permille", NUMBER) COL("REPORTED", "reported_at", TIME)
@@ -15,30 +15,33 @@ ANSWER(way, COL("FROM", "from_node_name|from_node_id", TEXT) COL("TO", "to_node_
        COL("HOPS", "hops", NUMBER) COL("REPORTED", "reported_at", TIME) WIDE("PATH", "path_kind", TEXT)
        WIDE("METRIC_US", "metric_us", NUMBER) KEYS(TEXT, "intent_id"))
 
-QUERY(mesh, show, mesh, AUDITOR, "/v1/mesh", "whether the cluster's nodes have an overlay")
+QUERY(mesh, show, mesh, AUDITOR, "/v1/mesh", "Show the overlay settings of the cluster")
 
-CHANGE(mesh, set, MESH_SET, PLATFORM_ADMIN, "PATCH", "/v1/mesh", 200,
-    "turn the overlay and its test traffic on or off, for the whole cluster",
-    .fields = {SWITCH("overlay", "probe links, keep routes and use relays"),
-    SWITCH("synthetic", "answer the test traffic of `rap node ping`"),
-    TIME("cut_off_after", "T|never", "how long services go on without the "
-    "authority", .key = "cut_off_after_ms")},
-    .details = "Nodes obey with their next signed configuration. `rap node mesh` says otherwise for one "
-    "node. Which nodes forward is a matter of roles: relay-node, core-mesh. A node that no authority has "
-    "answered for --cut-off-after, or an authority without a majority for so long, serves nobody any more "
-    "until it is in contact again; it goes on to relay, for that is the way back.",
+CHANGE(mesh, set, MESH_SET, PLATFORM_ADMIN, "PATCH", "/v1/mesh", 200, "Change the overlay settings of the cluster",
+    .fields = {
+        SWITCH("overlay", "Probe links, maintain routes and use relays"),
+        SWITCH("synthetic", "Answer the test traffic of `rap node ping`"),
+        TIME("cut_off_after", "T|never", "How long nodes keep serving without contact with an authority",
+             .key = "cut_off_after_ms")},
+    .details = "Nodes apply the settings with their next signed configuration. `rap node mesh` overrides them for one "
+        "node. The node roles relay-node and core-mesh determine which nodes relay traffic.\n\n"
+        "A node that has had no answer from an authority for --cut-off-after stops serving until contact returns. The "
+        "same applies to an authority that has had no quorum for that long. Such a node keeps relaying, so that "
+        "contact can be restored.",
     .done = "noted; nodes obey with their next configuration")
 
 CALL(mesh, links, STALE, READ, AUDITOR, "GET", "/v1/mesh/links", 200,
-    "links of the overlay, as the nodes at both ends report them", .many = true, .answer = "link",
-    .fields = {PAGE, FILTER("node", "N", "from or to this node")},
-    .details = "Samples that come with heartbeats; the leader has them all. Needs an authority.",
+    "List the overlay links, as reported by the nodes at both ends",
+    .fields = {PAGE, FILTER("node", "N", "Show only links from or to this node")},
+    .details = "The nodes send these samples with their heartbeats, and the leader collects them. The command needs an "
+        "authority.",
+    .many = true, .answer = "link",
     .empty = "no links reported: nodes report those of their overlay with each heartbeat")
 
-CALL(mesh, routes, STALE, READ, AUDITOR, "GET", "/v1/mesh/routes", 200,
-    "where nodes send what is for others, as they report it", .many = true, .answer = "way", .fields = {PAGE,
-    FILTER("node", "N", "from or to this node")},
-    .details = "A relay reports its ways to other relays, an ordinary node what it has asked for.",
+CALL(mesh, routes, STALE, READ, AUDITOR, "GET", "/v1/mesh/routes", 200, "List the overlay routes that the nodes report",
+    .fields = {PAGE, FILTER("node", "N", "Show only routes from or to this node")},
+    .details = "A relay reports its routes to other relays. An ordinary node reports the routes that it has requested.",
+    .many = true, .answer = "way",
     .empty = "no routes reported: nodes report those of their overlay with each heartbeat")
 
 EVENTS("mesh_configured", "node_mesh_configured")

@@ -2,39 +2,42 @@
 #ifdef METHOD_ROWS /* wire/method.h says what a row is */
 /* clang-format off */
 
-ANSWER(mirror,
-       KEYS(NUMBER, "max_lag_ms applied_index mirror_index lag_ms rows_per_second rows transactions resyncs")
-       KEYS(NUMBER, "rebuilds verified_differences")
-       KEYS(TEXT, "server_version last_error alarm_detail leader_node_id")
-       KEYS(TIME, "last_error_at alarm_at verified_at") KEYS(TEXT, "mode", "disabled, async, required")
-       KEYS(TEXT, "state", "disabled, standby, waiting, connecting, checking, following, resyncing, "
-       "verifying, fenced, failed") KEYS(TEXT, "dsn", "without secrets")
-       KEYS(FLAG, "available", "whether high-risk requests are decided")
-       KEYS(NUMBER, "reserve_used", "requests that took rights away and were decided while PostgreSQL was "
-       "too far behind") KEYS(NUMBER, "lag_entries", "-1 while PostgreSQL's position is not known")
-       KEYS(TEXT, "alarm", "ahead, diverged, edited or unfit; empty: none"))
+ANSWER(mirror, KEYS(NUMBER, "max_lag_ms applied_index mirror_index lag_ms rows_per_second rows transactions resyncs")
+       KEYS(NUMBER, "rebuilds verified_differences") KEYS(TEXT, "server_version last_error alarm_detail leader_node_id")
+       KEYS(TIME, "last_error_at alarm_at verified_at") KEYS(TEXT, "mode", "disabled, async or required")
+       KEYS(TEXT, "state",
+            "disabled, standby, waiting, connecting, checking, following, resyncing, verifying, fenced or failed")
+       KEYS(TEXT, "dsn", "The connection string, which contains no secrets")
+       KEYS(FLAG, "available", "Whether the cluster accepts security-sensitive requests")
+       KEYS(NUMBER, "reserve_used",
+            "The number of requests that revoked access and were committed while PostgreSQL lagged too far")
+       KEYS(NUMBER, "lag_entries", "The lag in log entries; -1 while the position of PostgreSQL is unknown")
+       KEYS(TEXT, "alarm", "ahead, diverged, edited or unfit; empty if there is no alarm"))
 ANSWER(comparison, KEYS(NUMBER, "index mirror_index differences") KEYS(FLAG, "preview") KEYS(DOCS, "tables")
-       KEYS(DOCS, "rows", "at most 50"))
+       KEYS(DOCS, "rows", "Up to 50 rows that differ"))
 
-CALL(mirror, status, STALE, READ, AUDITOR, "GET", "/v1/mirror", 200, "state, lag, last error, speed")
+CALL(mirror, status, STALE, READ, AUDITOR, "GET", "/v1/mirror", 200,
+    "Show the state, lag, last error and speed of the mirror")
 
 CALL(mirror, enable, LEADER, CHANGE, PLATFORM_ADMIN, "PUT", "/v1/mirror", 200,
-    "let PostgreSQL follow the log, as the system of record",
-    .fields = {NEED("dsn", NULL, "connection string without secrets"),
-    OPTION("mode", "async|required", "async (default) or required"),
-    TIME("max_lag", NULL, "a duration from 1s to 1h", .key = "max_lag_ms"),
-    FLAG("allow_insecure", "another host without sslmode=verify-full"),
-    FLAG("force", "do not try it from every authority first")})
+    "Start replicating the cluster state to PostgreSQL",
+    .fields = {
+        NEED("dsn", NULL, "The connection string, which must not contain secrets"),
+        OPTION("mode", "async|required", "The replication mode (default: async)"),
+        TIME("max_lag", NULL, "The lag that the mode required tolerates, from 1s to 1h", .key = "max_lag_ms"),
+        FLAG("allow_insecure", "Allow a remote server without sslmode=verify-full"),
+        FLAG("force", "Skip the connection test on each authority")})
 
 CHANGE(mirror, disable, MIRROR_SET, PLATFORM_ADMIN, "DELETE", "/v1/mirror", 200,
-    "PostgreSQL no longer follows")
+    "Stop replicating the cluster state to PostgreSQL")
 
 CALL(mirror, verify, STALE, ACTION, PLATFORM_ADMIN, "POST", "/v1/mirror/verify", 200,
-    "compare every row with the state at one index", .answer = "comparison",
-    .fields = {FLAG("preview", "raise no alarm; compare a mirror under alarm too")}, .neutral = true)
+    "Compare every row of the mirror with the cluster state",
+    .fields = {FLAG("preview", "Raise no alarm, and compare even a mirror that has an alarm")},
+    .answer = "comparison", .neutral = true)
 
 CHANGE(mirror, rebuild, MIRROR_REBUILD, PLATFORM_ADMIN, "POST", "/v1/mirror/rebuild", 200,
-    "write what PostgreSQL has anew from the state; ends an alarm", .fields = {REASON})
+    "Rewrite the mirror from the cluster state and clear its alarm", .fields = {REASON})
 
 EVENTS("mirror_alarm", "mirror_disabled", "mirror_enabled", "mirror_rebuild", "mirror_rewound")
 /* clang-format on */

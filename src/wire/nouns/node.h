@@ -2,19 +2,21 @@
 #ifdef METHOD_ROWS /* wire/method.h says what a row is */
 /* clang-format off */
 
-ANSWER(node, COL("NAME", "name", TEXT) COL("MEMBER", "membership_status", STATE)
-       COL("HEALTH", "health_status", STATE) COL("ROLES", "roles", LIST) COL("ADDRESS", "address", TEXT)
-       COL("SEEN", "last_heartbeat_at", TIME, "when the leader last heard it; null: not since it leads, or "
-       "a stale read elsewhere") COL("ID", "id", ID) WIDE("GROUP", "group_name", TEXT)
-       WIDE("IDENTITY", "identity_state", STATE) WIDE("VERSION", "agent_version", TEXT)
-       KEYS(TEXT, "fingerprint enrollment_status certificate_serial group_id")
+ANSWER(node, COL("NAME", "name", TEXT) COL("MEMBER", "membership_status", STATE) COL("HEALTH", "health_status", STATE)
+       COL("ROLES", "roles", LIST) COL("ADDRESS", "address", TEXT)
+       COL("SEEN", "last_heartbeat_at", TIME,
+           "The time of the last heartbeat; null if the current leader has received none, or in a stale read on "
+           "another authority")
+       COL("ID", "id", ID) WIDE("GROUP", "group_name", TEXT) WIDE("IDENTITY", "identity_state", STATE)
+       WIDE("VERSION", "agent_version", TEXT) KEYS(TEXT, "fingerprint enrollment_status certificate_serial group_id")
        KEYS(LIST, "capabilities unverified_capabilities")
-       KEYS(TIME, "certificate_not_before certificate_not_after certificate_expires_at joined_at "
-       "last_seen_at") KEYS(DOC, "facts mesh") KEYS(FLAG, "authority test_telemetry")
-       KEYS(DOCS, "links", "of one node alone: its overlay's links as its last heartbeat told this leader; "
-       "never committed"))
-ANSWER(node_count, COL("GROUP", "group_name", TEXT, "null: in none") COL("NODES", "nodes", NUMBER)
-       COL("SILENT", "stale", NUMBER) COL("UNHEALTHY", "unhealthy", NUMBER) COL("DEGRADED", "degraded", NUMBER))
+       KEYS(TIME, "certificate_not_before certificate_not_after certificate_expires_at joined_at last_seen_at")
+       KEYS(DOC, "facts mesh") KEYS(FLAG, "authority test_telemetry")
+       KEYS(DOCS, "links",
+            "For a single node, its overlay links from its last heartbeat to this leader; this data is not replicated"))
+ANSWER(node_count, COL("GROUP", "group_name", TEXT, "null for the nodes that are in no group")
+       COL("NODES", "nodes", NUMBER) COL("SILENT", "stale", NUMBER) COL("UNHEALTHY", "unhealthy", NUMBER)
+       COL("DEGRADED", "degraded", NUMBER))
 ANSWER(heartbeat, COL("RECEIVED", "received_at", TIME) COL("HEALTH", "health", STATE)
        COL("VERSION", "version", TEXT) COL("CONFIG", "config_version", NUMBER)
        COL("SENT", "observed_at", TIME) KEYS(TEXT, "node_id"))
@@ -26,84 +28,105 @@ ANSWER(service, COL("SERVICE", "service_type", TEXT) COL("STATE", "reported_stat
 ANSWER(node_mesh, KEYS(TEXT, "node_id node_name overlay synthetic kind region")
        KEYS(NUMBER, "bandwidth_mbps trust") KEYS(TIME, "updated_at"))
 
-QUERY(node, list, nodes, AUDITOR, "/v1/nodes", "nodes of the cluster", .many = true, .fields = {PAGE,
-    FILTER("group", "G", "only those in this group, or in one inside it"), NODE_FILTERS},
-    .empty = "no nodes")
+QUERY(node, list, nodes, AUDITOR, "/v1/nodes", "List nodes",
+    .fields = {PAGE, FILTER("group", "G", "Show only nodes in this group or its subgroups"), NODE_FILTERS},
+    .many = true, .empty = "no nodes")
 
-QUERY(node, count, node_counts, AUDITOR, "/v1/node-counts", "how many nodes there are, and how many are not well",
-    .many = true, .answer = "node_count", .fields = {
-    FILTER("group", "G", "only those in this group, or in one inside it"), NODE_FILTERS}, .empty = "no nodes")
+QUERY(node, count, node_counts, AUDITOR, "/v1/node-counts", "Count the nodes of each group by health",
+    .fields = {FILTER("group", "G", "Count only nodes in this group or its subgroups"), NODE_FILTERS},
+    .many = true, .answer = "node_count", .empty = "no nodes")
 
-QUERY(node, show, nodes, AUDITOR, "/v1/nodes/{id}", "one node, by name, id, or the end of its id",
-    .fields = {ID("N")})
+QUERY(node, show, nodes, AUDITOR, "/v1/nodes/{id}", "Show a node", .fields = {ID("N")},
+    .details = "N is the node's name, its id, or the end of its id.")
 
 CALL(node, services, STALE, READ, AUDITOR, "GET", "/v1/nodes/{id}/services", 200,
-    "what a node does for the cluster, and how that is", .many = true, .answer = "service", .fields = {ID("N")})
+    "List the services that a node runs, with their states", .fields = {ID("N")}, .many = true, .answer = "service")
 
-CHANGE(node, rename, NODE_RENAME, CLUSTER_ADMIN, "PATCH", "/v1/nodes/{id}", 200, "give a node another name",
+CHANGE(node, rename, NODE_RENAME, CLUSTER_ADMIN, "PATCH", "/v1/nodes/{id}", 200, "Rename a node",
     .fields = {ID("N"), WORD("name", "NAME", "")}, .done = "renamed")
 
 CHANGE(node, revoke, NODE_REVOKE, CLUSTER_ADMIN, "POST", "/v1/nodes/{id}/revoke", 200,
-    "ban a node's key for ever and cut its sessions", .fields = {ID("N"),
-    NEED("reason", "TEXT", "why; kept in the audit"), FLAG("force", "even the seed of an open split")},
+    "Permanently ban a node's key and close its sessions",
+    .fields = {
+        ID("N"),
+        NEED("reason", "TEXT", "Reason to record in the audit log"),
+        FLAG("force", "Proceed even if the node is the seed of an open split")},
     .done = "revoked",
-    .effect = "its key is banned for ever, its sessions are cut within seconds, its roles stop counting; to "
-    "come back the host needs a new key and a new join")
+    .effect = "its key is banned for ever, its sessions are cut within seconds, its roles stop counting; to come back "
+    "the host needs a new key and a new join")
 
 CHANGE(node, remove, NODE_REMOVE, CLUSTER_ADMIN, "DELETE", "/v1/nodes/{id}", 200,
-    "take a revoked node out of the lists", .fields = {ID("N")}, .done = "removed",
-    .effect = "it leaves every list; its key stays banned and the audit keeps it")
+    "Remove a revoked node from the node list", .fields = {ID("N")},
+    .done = "removed", .effect = "it leaves every list; its key stays banned and the audit keeps it")
 
 HERE(node, ping, ACTION, CLUSTER_ADMIN, "POST", "/v1/nodes/{id}/ping", 200,
-    "test the way from this node to another, and how long it takes", .answer = "ping", .fields = {ID("N"),
-    OPTION("via", "RELAY", "go through this relay, whatever other way there is"),
-    NUMBER("count", "N", "pings (default 1, at most 1000)"),
-    NUMBER("size", "N", "bytes in each (default 64, at most 65536)"),
-    NUMBER("bytes", "N", "then a transfer of N bytes (at most 1 GiB)"),
-    TIME("pace", "T", "60 kB of them each T, to see a stream live on", .key = "pace_ms")},
-    .details = "N answers when test traffic is on (`rap mesh set --synthetic on`). Names are known to "
-    "authorities; elsewhere give the id, pool:NAME, resource:NAME, or route:ID of `rap route open`. --bytes "
-    "sends that much after the pings and tells the rate and the longest gap.", .neutral = true)
+    "Measure the latency and throughput to another node",
+    .fields = {
+        ID("N"),
+        OPTION("via", "RELAY", "Use this relay, even if another path exists"),
+        NUMBER("count", "N", "Number of pings, at most 1000 (default: 1)"),
+        NUMBER("size", "N", "Bytes per ping, at most 65536 (default: 64)"),
+        NUMBER("bytes", "N", "After the pings, transfer this many bytes, at most 1 GiB"),
+        TIME("pace", "T", "Send the transfer as 60 kB per interval T, to test that a stream stays open",
+             .key = "pace_ms")},
+    .details = "The target N answers only while test traffic is on: see `rap mesh set --synthetic on`. On an "
+        "authority, N can be a node name. On other nodes, use a node id, pool:NAME, resource:NAME, or route:ID from "
+        "`rap route open`. With --bytes, the command also reports the transfer rate and the longest gap.",
+    .answer = "ping", .neutral = true)
 
 CHANGE(node, disable, MEMBERSHIP_SET, CLUSTER_ADMIN, "POST", "/v1/nodes/{id}/disable", 200,
-    "suspend a node's membership: it authorizes nothing until enabled", .fields = {ID("N"),
-    NEED("reason", "TEXT", "why; kept in the audit"), FLAG("force", "even the seed of an open split")},
-    .details = "Its sessions are cut, its roles stop counting, its heartbeats are refused; its key stays "
-    "good. Authorities go on telling it that it is disabled.", .done = "disabled",
-    .effect = "its sessions are cut, its roles stop counting, its heartbeats are refused, until `rap node "
-    "enable`")
+    "Suspend a node until it is enabled again",
+    .fields = {
+        ID("N"),
+        NEED("reason", "TEXT", "Reason to record in the audit log"),
+        FLAG("force", "Proceed even if the node is the seed of an open split")},
+    .details = "The node's sessions close, its roles have no effect, and its heartbeats are refused. Its key stays "
+        "valid. The authorities keep informing the node that it is disabled.",
+    .done = "disabled",
+    .effect = "its sessions are cut, its roles stop counting, its heartbeats are refused, until `rap node enable`")
 
-CHANGE(node, enable, MEMBERSHIP_SET, CLUSTER_ADMIN, "POST", "/v1/nodes/{id}/enable", 200,
-    "give a disabled node its membership back", .fields = {ID("N"), REASON}, .done = "enabled")
+CHANGE(node, enable, MEMBERSHIP_SET, CLUSTER_ADMIN, "POST", "/v1/nodes/{id}/enable", 200, "Enable a disabled node",
+    .fields = {ID("N"), REASON}, .done = "enabled")
 
 CHANGE(node, update, NODE_UPDATE, CLUSTER_ADMIN, "POST", "/v1/nodes/{id}/telemetry", 200,
-    "mark a node's telemetry as a test's", .command = "node telemetry", .fields = {ID("N"),
-    SWITCH("test_telemetry", "", .required = true, .operand = true)}, .done = "noted")
+    "Mark a node's telemetry as test data",
+    .fields = {ID("N"), SWITCH("test_telemetry", "", .required = true, .operand = true)},
+    .command = "node telemetry", .done = "noted")
 
 CHANGE(node, group, GROUP_ASSIGN, CLUSTER_ADMIN, "POST", "/v1/nodes/{id}/group", 200,
-    "put a node into a group, or into none", .answer = "membership", .fields = {ID("N"),
-    OPTION("group", "GROUP", "absent: in none", .operand = true)}, .done = "moved")
+    "Move a node into a group, or out of its group",
+    .fields = {
+        ID("N"),
+        OPTION("group", "GROUP", "The new group; omit it to remove the node from its group", .operand = true)},
+    .details = "The node gets the grants and workloads of the new group. Without GROUP, the node leaves its group.",
+    .answer = "membership", .done = "moved")
 
 CHANGE(node, verify, CAPABILITY_VERIFY, CLUSTER_ADMIN, "POST", "/v1/nodes/{id}/verify", 200,
-    "vouch for a capability that a node reports", .fields = {ID("N"), WORD("capability", "CAPABILITY", ""),
-    FLAG("withdraw", "it is only reported again")},
-    .details = "What a node reports is the upper bound of what it may be asked to do; verifying says that "
-    "somebody checked.", .done = "noted")
+    "Confirm a capability that a node reports",
+    .fields = {ID("N"), WORD("capability", "CAPABILITY", ""), FLAG("withdraw", "Withdraw the confirmation")},
+    .details = "The capabilities that a node reports limit the roles that it can perform. Verification records that an "
+        "administrator has checked the capability.",
+    .done = "noted")
 
 CHANGE(node, mesh, NODE_MESH_SET, CLUSTER_ADMIN, "POST", "/v1/nodes/{id}/mesh", 200,
-    "what one node's overlay is like: on or off, size, place, trust", .answer = "node_mesh",
-    .fields = {ID("N"), OPTION("overlay", "on|off|inherit", "inherit: as the cluster"),
-    OPTION("synthetic", "on|off|inherit", "inherit: as the cluster"),
-    OPTION("kind", "auto|thin|normal|core", "auto, thin, normal or core"),
-    OPTION("region", "R", "where it is; none: not known"),
-    NUMBER("bandwidth_mbps", "MBPS", "of its line, in Mbit/s; 0: not known", .option = "bandwidth"),
-    NUMBER("trust", "N", "0 to 100 (first 100)")},
-    .details = "What is not given stays. Kinds: auto (by its roles), thin (1-3 peers, relays for nobody), "
-    "normal (3-5), core (8-20). Region, bandwidth and trust are inputs of the choice among relays.",
-    .some = true, .done = "noted")
+    "Change the overlay settings of one node",
+    .fields = {
+        ID("N"),
+        OPTION("overlay", "on|off|inherit", "Join the overlay; inherit uses the cluster's setting"),
+        OPTION("synthetic", "on|off|inherit", "Answer test traffic; inherit uses the cluster's setting"),
+        OPTION("kind", "auto|thin|normal|core", "Number of peers that the node keeps"),
+        OPTION("region", "R", "Region of the node, or none if unknown"),
+        NUMBER("bandwidth_mbps", "MBPS", "Bandwidth of the node's link in Mbit/s, or 0 if unknown",
+               .option = "bandwidth"),
+        NUMBER("trust", "N", "Trust in the node as a relay, from 0 to 100 (default: 100)")},
+    .details = "Omitted settings keep their values. A thin node keeps 1 to 3 peers and never relays, a normal node "
+        "keeps 3 to 5, and a core node keeps 8 to 20. With auto, the node's roles determine its kind. Region, "
+        "bandwidth and trust affect which relays other nodes choose.",
+    .answer = "node_mesh", .some = true, .done = "noted")
 
-QUERY(node, heartbeats, heartbeats, AUDITOR, "/v1/nodes/{id}/heartbeats", "a node's last observations",
-    .many = true, .answer = "heartbeat", .fields = {ID("N")}, .empty = "no observations yet")
+QUERY(node, heartbeats, heartbeats, AUDITOR, "/v1/nodes/{id}/heartbeats",
+    "List the most recent heartbeat samples of a node", .fields = {ID("N")},
+    .many = true, .answer = "heartbeat", .empty = "no observations yet")
 
 EVENTS("capability_policy_automatic", "capability_policy_manual", "capability_unverified",
        "capability_verified", "certificate_revoked", "health_changed", "node_removed", "node_renamed",

@@ -6,29 +6,34 @@ ANSWER(organization, COL("ID", "id", TEXT) COL("NAME", "name", TEXT)
        COL("TEST TELEMETRY", "test_telemetry", FLAG) COL("CREATED", "created_at", TIME)
        KEYS(TEXT, "cluster_id slug status"))
 
-QUERY(organization, list, organizations, ORGANIZATION_ADMIN, "/v1/organizations",
-    "whose roles, pools, intents and resources there are", .many = true, .fields = {PAGE},
-    .empty = "no organizations: the first --org makes one")
+QUERY(organization, list, organizations, ORGANIZATION_ADMIN, "/v1/organizations", "List organizations (tenants)",
+    .fields = {PAGE}, .many = true, .empty = "no organizations: the first --org makes one")
 
-QUERY(organization, show, organizations, ORGANIZATION_ADMIN, "/v1/organizations/{id}", "one organization",
+QUERY(organization, show, organizations, ORGANIZATION_ADMIN, "/v1/organizations/{id}", "Show an organization",
     .fields = {ID("O")})
 
-ANSWER(panel, KEYS(TEXT, "id name") KEYS(DOCS, "resources", "what it has, whether it works, and how often it is open")
-       KEYS(DOCS, "people", "who is in it") KEYS(DOCS, "grants", "who may use what") KEYS(DOCS, "sessions", "what is open")
-       KEYS(DOCS, "entries", "where people come in and services are reached: how many nodes, and how many are well")
-       KEYS(DOCS, "events", "what happened, the newest first"))
+ANSWER(panel, KEYS(TEXT, "id name")
+       KEYS(DOCS, "resources", "The organization's resources, with their health and number of open sessions")
+       KEYS(DOCS, "people", "The organization's users") KEYS(DOCS, "grants", "The organization's grants")
+       KEYS(DOCS, "sessions", "The open sessions")
+       KEYS(DOCS, "entries", "The number of entry and serving nodes, and how many of them are healthy")
+       KEYS(DOCS, "events", "The audit events, newest first"))
 
 QUERY(organization, panel, panels, ORGANIZATION_USER, "/v1/organizations/{id}/panel",
-    "an organization as its own people see it", .answer = "panel", .fields = {ID("O")})
+    "Show an organization as its own members see it", .fields = {ID("O")}, .answer = "panel")
 
 CHANGE(organization, set, ORGANIZATION_SET, PLATFORM_ADMIN, "PATCH", "/v1/organizations/{id}", 200,
-    "name an organization, mark its telemetry as a test's", .fields = {ID("O"),
-    OPTION("name", "N", "what people call it"), SWITCH("test_telemetry", "mark its telemetry as a test's")},
-    .details = "The first --org of another command makes an organization, and so does this. What is not "
-    "given stays.", .done = "noted")
+    "Create an organization, or change its settings",
+    .fields = {
+        ID("O"),
+        OPTION("name", "N", "Display name of the organization"),
+        SWITCH("test_telemetry", "Mark the organization's telemetry as test data")},
+    .details = "Omitted settings keep their values. An organization is also created when another command first refers "
+        "to it with --org.",
+    .done = "noted")
 
 CHANGE(organization, delete, ORGANIZATION_DELETE, PLATFORM_ADMIN, "DELETE", "/v1/organizations/{id}", 200,
-    "delete an organization that has nothing", .fields = {ID("O")}, .done = "deleted")
+    "Delete an empty organization", .fields = {ID("O")}, .done = "deleted")
 
 EVENTS("organization_changed", "organization_created", "organization_deleted")
 /* clang-format on */

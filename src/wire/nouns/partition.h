@@ -2,53 +2,59 @@
 #ifdef METHOD_ROWS /* wire/method.h says what a row is */
 /* clang-format off */
 
-ANSWER(partition, COL("OUT", "member_names", LIST, "their names; the id where there is none")
+ANSWER(partition,
+       COL("OUT", "member_names", LIST, "The names of the unreachable authorities, or their ids if they have no name")
        COL("STATUS", "status", STATE) COL("QUORUM", "has_quorum", FLAG) COL("DETECTED", "detected_at", TIME)
        COL("RESOLVED", "resolved_at", TIME) COL("ID", "id", ID) WIDE("RESOLUTION", "resolution", TEXT)
-       KEYS(LIST, "reachable") KEYS(TEXT, "resolved_by") KEYS(LIST, "members", "authorities out of contact"))
+       KEYS(LIST, "reachable") KEYS(TEXT, "resolved_by")
+       KEYS(LIST, "members", "The ids of the unreachable authorities"))
 ANSWER(plan, KEYS(TEXT, "cluster_id node_id kind") KEYS(NUMBER, "epoch new_epoch base_index base_term")
        KEYS(DOCS, "authorities") KEYS(LIST, "reachable")
-       KEYS(TEXT, "statement", "what the owner signs, in hex"))
+       KEYS(TEXT, "statement", "The statement that the owner signs, in hex"))
 
-QUERY(partition, list, partitions, AUDITOR, "/v1/partitions", "authorities that lost contact, now and before",
-    .many = true, .fields = {PAGE}, .empty = "no partition was ever seen")
+QUERY(partition, list, partitions, AUDITOR, "/v1/partitions", "List current and past partitions between authorities",
+    .fields = {PAGE}, .many = true, .empty = "no partition was ever seen")
 
 QUERY(partition, show, partitions, AUDITOR, "/v1/partitions/{id}",
-    "one partition: who was out, since when, how it ended", .fields = {ID("ID")})
+    "Show a partition's authorities, start and resolution", .fields = {ID("ID")})
 
 CALL(partition, probe, LOCAL, ACTION, RECOVERY_ADMIN, "POST", "/v1/partitions/probe", 200,
-    "ask every voter what it sees; what a promotion of this side would do, and the statement to sign",
+    "Query every voter, and return the effect of promoting this side and the statement to sign",
     .bare = true, .answer = "plan", .neutral = true)
 
 CALL(partition, promote, LOCAL, ACTION, OWNER, "POST", "/v1/partitions/promote", 202,
-    "go on with this side of a partition; needs the owner's root key",
-    .fields = {NEED("statement", NULL, "signed with the root key, in hex")})
+    "Continue on this side of a partition (needs the root key)",
+    .fields = {NEED("statement", NULL, "The statement, signed with the root key, in hex")})
 
 CHANGE(partition, merge, PARTITION_MERGE, OWNER, "POST", "/v1/partitions/merge", 200,
-    "let fenced authority N give that up and come back", .answer = "authority",
-    .fields = {NEED("node", NULL, "", .key = "id"), NUMBER("epoch", NULL, "", .required = true),
-    NUMBER("rows", NULL, "as many as the report has", .required = true),
-    NEED("signature", NULL, "of the consent with the root key, in hex")})
+    "Readmit a fenced authority and discard its divergent writes",
+    .fields = {
+        NEED("node", NULL, "", .key = "id"),
+        NUMBER("epoch", NULL, "", .required = true),
+        NUMBER("rows", NULL, "The number of rows in the divergence report", .required = true),
+        NEED("signature", NULL, "The root key's signature of the consent, in hex")},
+    .answer = "authority")
 
-ANSWER(report, COL("NODE", "node_name|node_id", TEXT) COL("STATUS", "status", STATE)
-       COL("EPOCH", "from_epoch", NUMBER) COL("FENCED BY", "epoch", NUMBER, "that fenced it")
-       COL("COMMANDS", "rows_total", NUMBER) COL("REPORTED", "reported_at", TIME)
-       WIDE("COMMON", "common_index", NUMBER, "last entry both histories share")
+ANSWER(report, COL("NODE", "node_name|node_id", TEXT) COL("STATUS", "status", STATE) COL("EPOCH", "from_epoch", NUMBER)
+       COL("FENCED BY", "epoch", NUMBER, "The epoch that fenced the authority") COL("COMMANDS", "rows_total", NUMBER)
+       COL("REPORTED", "reported_at", TIME)
+       WIDE("COMMON", "common_index", NUMBER, "The last log entry that both histories share")
        WIDE("LAST", "last_index", NUMBER) KEYS(NUMBER, "rows_stored"))
 ANSWER(divergence, COL("INDEX", "log_index", NUMBER) COL("COMMITTED", "committed", FLAG)
        COL("COMMAND", "kind", TEXT) COL("ACTOR", "actor_id", ID) COL("SUBJECT", "subject_id", ID)
        COL("WHEN", "created_at", TIME) WIDE("TERM", "log_term", NUMBER) WIDE("BY", "actor_kind", TEXT)
        WIDE("REQUEST", "request_id", ID))
 
-QUERY(divergence, list, reports, AUDITOR, "/v1/divergence", "what fenced authorities handed over",
-    .many = true, .answer = "report", .command = "partition reports", .fields = {PAGE},
+QUERY(divergence, list, reports, AUDITOR, "/v1/divergence", "List the divergence reports of fenced authorities",
+    .fields = {PAGE},
+    .many = true, .answer = "report", .command = "partition reports",
     .empty = "no authority of an older epoch came back")
 
 CALL(divergence, own, LOCAL, READ, AUDITOR, "GET", "/v1/divergence/own", 200,
-    "what this authority decided apart, when it is fenced", .many = true, .bare = true, .fields = {PAGE})
+    "List the divergent writes of this authority, if it is fenced", .fields = {PAGE}, .many = true, .bare = true)
 
-QUERY(divergence, show, divergence, AUDITOR, "/v1/divergence/{id}",
-    "the commands of one report, entry by entry", .many = true, .fields = {PAGE, ID("ID")})
+QUERY(divergence, show, divergence, AUDITOR, "/v1/divergence/{id}", "List the log entries of a divergence report",
+    .fields = {PAGE, ID("ID")}, .many = true)
 
 EVENTS("divergence_reported", "partition_changed", "partition_detected", "partition_merged",
        "partition_resolved")

@@ -2,68 +2,83 @@
 #ifdef METHOD_ROWS /* wire/method.h says what a row is */
 /* clang-format off */
 
-ANSWER(person, KEYS(TEXT, "login device") KEYS(LIST, "roles", "one in an organization is ROLE@ORGANIZATION")
-       KEYS(TEXT, "local_admin", "as the cluster says") KEYS(TEXT, "device_id") KEYS(FLAG, "needs_code")
-       KEYS(LIST, "can", "methods") KEYS(DOCS, "resources", "what they may use")
-       KEYS(TEXT, "page", "where browsers find the page of the node that answers; absent when it has none")
-       KEYS(TEXT, "pages", "by a web ingress: below which name it has internal pages, apps.example.com"))
+ANSWER(person, KEYS(TEXT, "login device")
+       KEYS(LIST, "roles", "The user's roles; a role in an organization has the form ROLE@ORGANIZATION")
+       KEYS(TEXT, "local_admin", "The cluster's local_admin setting") KEYS(TEXT, "device_id") KEYS(FLAG, "needs_code")
+       KEYS(LIST, "can", "The methods that the user may call")
+       KEYS(DOCS, "resources", "The resources that the user may use")
+       KEYS(TEXT, "page", "The URL of the answering node's web console; absent if it has none")
+       KEYS(TEXT, "pages", "Through a web ingress, the domain of the web applications, such as apps.example.com"))
 
-HERE(person, show, READ, SELF, "GET", "/v1/person", 200, "who asks, their roles, and the methods they may have",
-    .bare = true)
+HERE(person, show, READ, SELF, "GET", "/v1/person", 200,
+    "Show the calling user, their roles and the methods that they may call", .bare = true)
 
 HERE(person, terminal, SOCKET, SELF, "GET", "/v1/person/terminal", 101,
-    "a shell on a resource, for the page of the authority that answers (HTTPS only)", .bare = true)
+    "Open a shell on a resource for this authority's web console (HTTPS only)", .bare = true)
 
-ANSWER(login, KEYS(TEXT, "chain", "certificates, PEM") KEYS(TEXT, "cluster_id cluster_name root proof"))
+ANSWER(login, KEYS(TEXT, "chain", "The certificates, in PEM format") KEYS(TEXT, "cluster_id cluster_name root proof"))
 
 HERE(login, chain, READ, SELF, "GET", "/v1/login/chain", 200,
-    "the certificates of the authority that answers over HTTPS, for any device", .bare = true)
+    "Get the certificate chain of the authority that answers over HTTPS; any device may call this", .bare = true)
 
 HERE(login, root, ACTION, SELF, "POST", "/v1/login/root", 200,
-    "the root of the cluster that made a one-time code, with a proof (HTTPS only)", .bare = true,
-    .fields = {NEED("code_id", NULL, "HMAC-SHA-256 of \"rap-code-id\" by the code's hash, in hex")})
+    "Get the root certificate of the cluster that created an invite code, with a proof (HTTPS only)",
+    .fields = {NEED("code_id", NULL, "The HMAC-SHA-256 of \"rap-code-id\", keyed with the hash of the code, in hex")},
+    .bare = true)
 
 HERE(login, device, ACTION, SELF, "POST", "/v1/login", 200,
-    "bind the device that signs to the person of a one-time code (HTTPS only)", .bare = true, .answer = "device",
-    .fields = {NEED("code_hash", NULL, "as for a new user"),
-    NEED("signature", NULL, "by the device's key, in hex"), OPTION("name", NULL, "what the device is called"),
-    OPTION("code_key", NULL, "where only people decide: of the code, in hex"),
-    OPTION("code_signature", NULL, "by that key, in hex"),
-    TIME("for", NULL, "30d: the device is theirs for so long (default: without end)", .key = "for_ms")})
+    "Log in on the signing device with an invite code (HTTPS only)",
+    .fields = {
+        NEED("code_hash", NULL, "The hash of the invite code, as in user.create"),
+        NEED("signature", NULL, "The signature by the device key, in hex"),
+        OPTION("name", NULL, "The name of the device"),
+        OPTION("code_key", NULL, "If the local admin socket is read-only, the public key of the code, in hex"),
+        OPTION("code_signature", NULL, "The signature by code_key, in hex"),
+        TIME("for", NULL, "The lifetime of the login, such as 30d (default: no expiry)", .key = "for_ms")},
+    .bare = true, .answer = "device")
 
 HERE(login, factor, ACTION, SELF, "POST", "/v1/login/factor", 200,
-    "sign in on the device that signs: with a passkey, a recovery code, or a password and a code of the "
-    "authenticator app, in the headers Rap-Touch and Rap-Totp (HTTPS only)", .bare = true, .answer = "device",
-    .fields = {OPTION("name", NULL, "what the device is called"),
-    OPTION("login", NULL, "who; a passkey says it by itself"),
-    TIME("for", NULL, "12h, 30d: the device is theirs for so long (default 12h)", .key = "for_ms")})
+    "Log in on the signing device with a passkey, a recovery code, or a password and a TOTP code, sent in the headers "
+    "Rap-Touch and Rap-Totp (HTTPS only)",
+    .fields = {
+        OPTION("name", NULL, "The name of the device"),
+        OPTION("login", NULL, "The user name, which a passkey does not need"),
+        TIME("for", NULL, "The lifetime of the login, such as 30d (default: 12h)", .key = "for_ms")},
+    .bare = true, .answer = "device")
 
-ANSWER(providers, KEYS(TEXT, "page", "the address of this authority's page, where a provider sends people back to")
-       KEYS(DOCS, "providers", "name, client_id, sign_in_url, and sign_out_url where it has one, of each")
-       KEYS(LIST, "unseen_names", "of others, which most authorities have yet to see"))
+ANSWER(providers, KEYS(TEXT, "page", "The URL of this authority's web console, which is the redirect URI")
+       KEYS(DOCS, "providers", "For each provider: name, client_id, sign_in_url and, if it has one, sign_out_url")
+       KEYS(LIST, "unseen_names", "The providers that a quorum of authorities has not reached yet"))
 
 HERE(login, providers, READ, SELF, "GET", "/v1/login/providers", 200,
-    "providers by which people of a company sign in, for any device", .bare = true, .answer = "providers")
+    "List the identity providers for single sign-on; any device may call this", .bare = true, .answer = "providers")
 
 HERE(login, provider, ACTION, SELF, "POST", "/v1/login/provider", 200,
-    "sign in on the device that signs, by a provider that was asked for it: its answer names the device's key "
-    "(HTTPS only)", .bare = true, .answer = "device",
-    .fields = {NEED("idp", NULL, "the provider's name"), NEED("code", NULL, "that it gave"),
-    NEED("verifier", NULL, "of the code: RFC 7636"), NEED("redirect", NULL, "the address that it sent the code to"),
-    OPTION("name", NULL, "what the device is called")})
+    "Log in on the signing device through an identity provider, whose ID token must name the device key (HTTPS only)",
+    .fields = {
+        NEED("idp", NULL, "The name of the provider"),
+        NEED("code", NULL, "The authorization code from the provider"),
+        NEED("verifier", NULL, "The PKCE code verifier (RFC 7636)"),
+        NEED("redirect", NULL, "The redirect URI to which the provider sent the code"),
+        OPTION("name", NULL, "The name of the device")},
+    .bare = true, .answer = "device")
 
 ANSWER(id_token, KEYS(TEXT, "id_token"))
 
 HERE(login, token, ACTION, SELF, "POST", "/v1/login/token", 200,
-    "what a provider says for a code, for Rap-Touch: \"provider.\" before it confirms a request whose hash is the nonce (HTTPS only)",
-    .bare = true, .answer = "id_token",
-    .fields = {NEED("idp", NULL, "the provider's name"), NEED("code", NULL, "that it gave"),
-    NEED("verifier", NULL, "of the code: RFC 7636"), NEED("redirect", NULL, "the address that it sent the code to")})
+    "Exchange an authorization code for an ID token. With the prefix \"provider.\" in Rap-Touch, the token confirms "
+    "the request whose hash is its nonce (HTTPS only)",
+    .fields = {
+        NEED("idp", NULL, "The name of the provider"),
+        NEED("code", NULL, "The authorization code from the provider"),
+        NEED("verifier", NULL, "The PKCE code verifier (RFC 7636)"),
+        NEED("redirect", NULL, "The redirect URI to which the provider sent the code")},
+    .bare = true, .answer = "id_token")
 
 HERE(login, renew, ACTION, SELF, "POST", "/v1/login/renew", 200,
-    "a device that a provider signed in is its person's for longer, if the provider still knows them (HTTPS only)",
-    .bare = true, .answer = "device",
-    .fields = {NEED("refresh", NULL, "the answer to the sign-in had it; this one may have another")})
+    "Renew an SSO login, if the provider still accepts the user (HTTPS only)",
+    .fields = {NEED("refresh", NULL, "The refresh token from the login; the response may contain a new one")},
+    .bare = true, .answer = "device")
 /* clang-format on */
 
 #endif

@@ -2,29 +2,31 @@
 #ifdef METHOD_ROWS /* wire/method.h says what a row is */
 /* clang-format off */
 
-ANSWER(pool, COL("NAME", "name", TEXT) COL("NODES", "member_names", LIST)
-       COL("ORGANIZATION", "organization_id", TEXT) COL("CREATED", "created_at", TIME) COL("ID", "id", ID)
-       KEYS(TEXT, "cluster_id") KEYS(LIST, "members")
-       KEYS(LIST, "warnings", "after a change of a network's nodes: what keeps joined sites apart"))
+ANSWER(pool, COL("NAME", "name", TEXT) COL("NODES", "member_names", LIST) COL("ORGANIZATION", "organization_id", TEXT)
+       COL("CREATED", "created_at", TIME) COL("ID", "id", ID) KEYS(TEXT, "cluster_id") KEYS(LIST, "members")
+       KEYS(LIST, "warnings", "After a change of a subnet's routers, the problems that keep joined sites apart"))
 
-QUERY(pool, list, pools, ORGANIZATION_ADMIN, "/v1/egress-pools", "egress pools: nodes of which any will do",
-    .many = true, .fields = {PAGE}, .empty = "no pools: make one with `rap pool create NAME`")
+QUERY(pool, list, pools, ORGANIZATION_ADMIN, "/v1/egress-pools", "List pools", .fields = {PAGE},
+    .many = true, .empty = "no pools: make one with `rap pool create NAME`")
 
-CHANGE(pool, create, POOL_CREATE, CLUSTER_ADMIN, "POST", "/v1/egress-pools", 201, "make an egress pool",
-    .fields = {WORD("name", "NAME", ""),
-    OPTION("organization_id", "O", "only nodes that serve this organization may use it", .option = "org")},
+CHANGE(pool, create, POOL_CREATE, CLUSTER_ADMIN, "POST", "/v1/egress-pools", 201,
+    "Create a pool of nodes, any of which can serve a resource",
+    .fields = {
+        WORD("name", "NAME", ""),
+        OPTION("organization_id", "O", "Restrict the pool to the nodes that serve this organization", .option = "org")},
     .done = "created")
 
-QUERY(pool, show, pools, ORGANIZATION_ADMIN, "/v1/egress-pools/{id}", "one pool", .fields = {ID("P")})
+QUERY(pool, show, pools, ORGANIZATION_ADMIN, "/v1/egress-pools/{id}", "Show a pool", .fields = {ID("P")})
 
-CHANGE(pool, delete, POOL_DELETE, CLUSTER_ADMIN, "DELETE", "/v1/egress-pools/{id}", 200,
-    "delete a pool", .fields = {ID("P")}, .done = "deleted")
+CHANGE(pool, delete, POOL_DELETE, CLUSTER_ADMIN, "DELETE", "/v1/egress-pools/{id}", 200, "Delete a pool",
+    .fields = {ID("P")}, .done = "deleted")
 
 CHANGE(pool, add, POOL_MEMBER, CLUSTER_ADMIN, "POST", "/v1/egress-pools/{id}/members", 200,
-    "put a node into a pool", .fields = {ID("P"), WORD("node", "N", "")}, .done = "added")
+    "Add a node to a pool, or a router to a subnet", .fields = {ID("P"), WORD("node", "N", "")}, .done = "added")
 
 CHANGE(pool, remove, POOL_MEMBER, CLUSTER_ADMIN, "POST", "/v1/egress-pools/{id}/members/remove", 200,
-    "take a node out of a pool", .fields = {ID("P"), WORD("node", "N", "")}, .done = "removed")
+    "Remove a node from a pool, or a router from a subnet", .fields = {ID("P"), WORD("node", "N", "")},
+    .done = "removed")
 
 EVENTS("egress_pool_created", "egress_pool_deleted", "egress_pool_node_added", "egress_pool_node_removed")
 /* clang-format on */

@@ -4,26 +4,28 @@
 
 ANSWER(qos, COL("CLASS", "channel_class", TEXT) COL("PRIORITY", "priority", NUMBER)
        COL("FLOOR_PERMILLE", "floor_permille", NUMBER)
-       COL("RATE_KBPS", "rate", NUMBER, "kbit/s for each next hop") COL("LIMIT_KIB", "limit_kib", NUMBER)
-       COL("LIFE_MS", "life_ms", NUMBER) WIDE("DROPPABLE", "droppable", FLAG)
-       WIDE("CONFIGURED", "configured", FLAG))
+       COL("RATE_KBPS", "rate", NUMBER, "The rate limit in kbit/s per next hop") COL("LIMIT_KIB", "limit_kib", NUMBER)
+       COL("LIFE_MS", "life_ms", NUMBER) WIDE("DROPPABLE", "droppable", FLAG) WIDE("CONFIGURED", "configured", FLAG))
 
-QUERY(qos, list, qos, AUDITOR, "/v1/qos", "how relays treat each class of traffic", .many = true,
-    .empty = "no classes")
+QUERY(qos, list, qos, AUDITOR, "/v1/qos", "List the QoS settings of each traffic class on relays",
+    .many = true, .empty = "no classes")
 
-CHANGE(qos, set, QOS_SET, PLATFORM_ADMIN, "PATCH", "/v1/qos/{id}", 200, "change how relays treat a class",
-    .fields = {ID("CLASS"), NUMBER("priority", "N", "0 to 9; smaller first"),
-    NUMBER("rate", "KBPS", "at most so much for each next hop; 0: as much as there is", .key = "rate_kbps"),
-    SWITCH("droppable", "dropped early when it stands too long"),
-    NUMBER("floor_permille", "N", "permille of what better classes get: so much comes first (0 to "
-    "500)", .option = "floor"),
-    NUMBER("limit_kib", "KIB", "waiting at once for each next hop (16 to 16384)", .option = "limit"),
-    TIME("life", "T", "what waited longer is dropped (20ms to 10s)", .key = "life_ms")},
-    .details = "Classes: control, interactive, reliable, bulk, droppable. What is not given stays.",
+CHANGE(qos, set, QOS_SET, PLATFORM_ADMIN, "PATCH", "/v1/qos/{id}", 200, "Change the QoS settings of a traffic class",
+    .fields = {
+        ID("CLASS"),
+        NUMBER("priority", "N", "Priority from 0 to 9; lower numbers are sent first"),
+        NUMBER("rate", "KBPS", "Rate limit per next hop in kbit/s, or 0 for no limit", .key = "rate_kbps"),
+        SWITCH("droppable", "Drop packets early when the queue delay stays high"),
+        NUMBER("floor_permille", "N",
+               "Guaranteed share, in thousandths of the traffic of higher-priority classes (0 to 500)",
+               .option = "floor"),
+        NUMBER("limit_kib", "KIB", "Queue size per next hop in KiB (16 to 16384)", .option = "limit"),
+        TIME("life", "T", "Drop packets that have been queued for longer than this (20ms to 10s)", .key = "life_ms")},
+    .details = "CLASS is control, interactive, reliable, bulk or droppable. Omitted settings keep their values.",
     .some = true, .done = "noted")
 
 CHANGE(qos, reset, QOS_SET, PLATFORM_ADMIN, "DELETE", "/v1/qos/{id}", 200,
-    "treat a class as the program does by itself", .fields = {ID("CLASS")}, .done = "as the program has it")
+    "Reset a traffic class to the default QoS settings", .fields = {ID("CLASS")}, .done = "as the program has it")
 
 EVENTS("qos_policy_reset", "qos_policy_set")
 /* clang-format on */

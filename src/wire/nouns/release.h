@@ -2,42 +2,52 @@
 #ifdef METHOD_ROWS /* wire/method.h says what a row is */
 /* clang-format off */
 
-ANSWER(release, COL("VERSION", "version", TEXT) COL("CHANNEL", "channel", TEXT, "current, candidate, stable: the one before")
+ANSWER(release, COL("VERSION", "version", TEXT)
+       COL("CHANNEL", "channel", TEXT, "current, candidate, or stable for the previous release")
        COL("SYSTEMS", "systems", LIST) COL("BLOCKED", "blocked", FLAG) COL("ADDED", "created_at", TIME)
-       WIDE("NUMBER", "number", NUMBER, "rises from release to release") WIDE("ID", "id", ID)
-       KEYS(TEXT, "cluster_id") KEYS(NUMBER, "floor", "who has run it goes back to none before that number"))
-ANSWER(release_keys, COL("KEY", "keys", LIST) COL("NEEDED", "need", NUMBER, "so many have to sign")
-       KEYS(TEXT, "cluster_id") KEYS(NUMBER, "seq") KEYS(TIME, "named_at"))
-ANSWER(release_piece, KEYS(NUMBER, "have", "bytes of the file that are here"))
+       WIDE("NUMBER", "number", NUMBER, "The release number, which increases with each release") WIDE("ID", "id", ID)
+       KEYS(TEXT, "cluster_id")
+       KEYS(NUMBER, "floor", "A node that has run this release never rolls back below this release number"))
+ANSWER(release_keys, COL("KEY", "keys", LIST)
+       COL("NEEDED", "need", NUMBER, "The number of signatures that a release needs") KEYS(TEXT, "cluster_id")
+       KEYS(NUMBER, "seq") KEYS(TIME, "named_at"))
+ANSWER(release_piece, KEYS(NUMBER, "have", "The number of bytes of the file that this node has"))
 
-QUERY(release, list, releases, AUDITOR, "/v1/releases", "versions that nodes may be brought to", .many = true,
-    .fields = {PAGE}, .empty = "no releases: `rap help release add`")
+QUERY(release, list, releases, AUDITOR, "/v1/releases", "List the releases that can be rolled out to nodes",
+    .fields = {PAGE}, .many = true, .empty = "no releases: `rap help release add`")
 
-CHANGE(release, add, RELEASE_ADD, PLATFORM_ADMIN, "POST", "/v1/releases", 201, "have the cluster know a signed release",
-    .bare = true, .fields = {NEED("release", NULL, "signed_release, in hex")})
+CHANGE(release, add, RELEASE_ADD, PLATFORM_ADMIN, "POST", "/v1/releases", 201, "Register a signed release",
+    .fields = {NEED("release", NULL, "The signed_release message, in hex")}, .bare = true)
 
 HERE(release, put, ACTION, PLATFORM_ADMIN, "POST", "/v1/releases/files", 200,
-    "a piece of a file of a release, for this node to keep", .bare = true, .answer = "release_piece",
-    .fields = {NEED("sha256", NULL, "of the whole file, in hex"), NUMBER("size", NULL, "of the whole file"),
-    NUMBER("offset", NULL, "of this piece; without one, how much is here already is all that is asked"),
-    OPTION("bytes", NULL, "in hex, in texts of at most 4095", .type = METHOD_STRS)}, .neutral = true)
+    "Upload part of a release file to this node",
+    .fields = {
+        NEED("sha256", NULL, "The SHA-256 hash of the whole file, in hex"),
+        NUMBER("size", NULL, "The size of the whole file"),
+        NUMBER("offset", NULL, "The offset of this part; omit it to query how much of the file the node has"),
+        OPTION("bytes", NULL, "The data in hex, split into strings of at most 4095 characters", .type = METHOD_STRS)},
+    .bare = true, .answer = "release_piece", .neutral = true)
 
-QUERY(release, keys, release_keys, AUDITOR, "/v1/release-keys", "who may sign releases", .many = true,
-    .answer = "release_keys", .fields = {PAGE}, .empty = "nobody may sign releases: the owner names them")
+QUERY(release, keys, release_keys, AUDITOR, "/v1/release-keys", "List the release signing keys", .fields = {PAGE},
+    .many = true, .answer = "release_keys", .empty = "nobody may sign releases: the owner names them")
 
 CHANGE(release, trust, RELEASE_TRUST, CLUSTER_ADMIN, "POST", "/v1/release-keys", 200,
-    "who may sign releases, with the owner's signature", .bare = true, .answer = "release_keys",
-    .fields = {NEED("keys", NULL, "signed_release_keys, in hex")})
+    "Register the release signing keys (needs the root key)",
+    .fields = {NEED("keys", NULL, "The signed_release_keys message, in hex")}, .bare = true, .answer = "release_keys")
 
-QUERY(release, show, releases, AUDITOR, "/v1/releases/{id}", "one release", .fields = {ID("VERSION")})
+QUERY(release, show, releases, AUDITOR, "/v1/releases/{id}", "Show a release", .fields = {ID("VERSION")})
 
 CHANGE(release, channel, RELEASE_CHANNEL, PLATFORM_ADMIN, "PATCH", "/v1/releases/{id}", 200,
-    "say what a release is for; rollouts say so by themselves", .fields = {ID("VERSION"),
-    WORD("channel", "stable|current|candidate|none", "")}, .done = "noted")
+    "Set the channel of a release", .fields = {ID("VERSION"), WORD("channel", "stable|current|candidate|none", "")},
+    .details = "Rollouts set the channels automatically. A release is candidate during its rollout, and current when "
+        "all nodes have it. The previous release is then stable.",
+    .done = "noted")
 
 CHANGE(release, block, RELEASE_BLOCK, CLUSTER_ADMIN, "POST", "/v1/releases/{id}/block", 200,
-    "bring a release to nobody any more", .fields = {ID("VERSION"), REASON},
-    .details = "What brings it to nodes is halted. Nodes that run it go on: `rap rollout back`.", .done = "blocked")
+    "Block a release from further rollout", .fields = {ID("VERSION"), REASON},
+    .details = "A rollout of the release is halted. Nodes that already run the release keep it until you run `rap "
+        "rollout back`.",
+    .done = "blocked")
 
 EVENTS("release_added", "release_blocked", "release_channel_changed", "release_keys_named")
 /* clang-format on */

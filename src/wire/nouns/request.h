@@ -8,21 +8,23 @@ ANSWER(request, COL("NAME", "node_name", TEXT) COL("STATUS", "status", STATE)
        KEYS(TEXT, "cluster_id address join_token_id reviewed_by_user_id approved_node_id rejection_reason")
        KEYS(LIST, "reported_capabilities") KEYS(DOC, "reported_facts") KEYS(TIME, "expires_at reviewed_at"))
 
-QUERY(request, list, requests, AUDITOR, "/v1/requests", "hosts that asked to join", .many = true,
-    .fields = {PAGE,
-    FILTER("status", "pending|approved|rejected|expired", "pending, approved, rejected or expired")},
-    .empty = "no requests: a host asks with `rap join --token-file F --listen IP:PORT`")
+QUERY(request, list, requests, AUDITOR, "/v1/requests", "List the join requests of hosts",
+    .fields = {PAGE, FILTER("status", "pending|approved|rejected|expired", "Show only requests with this status")},
+    .details = "These are requests of hosts to join the cluster. For the access requests of users, see `rap lease "
+        "list`.",
+    .many = true, .empty = "no requests: a host asks with `rap join --token-file F --listen IP:PORT`")
 
-QUERY(request, show, requests, AUDITOR, "/v1/requests/{id}",
-    "one request: facts, capabilities, source, fingerprint", .fields = {ID("ID")})
+QUERY(request, show, requests, AUDITOR, "/v1/requests/{id}", "Show a join request's host facts, source and fingerprint",
+    .fields = {ID("ID")})
 
 CHANGE(request, approve, JOIN_APPROVE, CLUSTER_ADMIN, "POST", "/v1/requests/{id}/approve", 200,
-    "admit a host whose fingerprint you compared", .fields = {ID("ID"),
-    NEED("fingerprint", NULL, "64 hex digits, or the first 16")})
+    "Approve a join request after comparing its fingerprint",
+    .fields = {
+        ID("ID"),
+        NEED("fingerprint", NULL, "The fingerprint of the host's key: all 64 hex digits, or the first 16")})
 
-CHANGE(request, reject, JOIN_REJECT, CLUSTER_ADMIN, "POST", "/v1/requests/{id}/reject", 200,
-    "turn a host away", .fields = {ID("ID"), NEED("reason", "TEXT", "why; kept in the audit")},
-    .done = "rejected")
+CHANGE(request, reject, JOIN_REJECT, CLUSTER_ADMIN, "POST", "/v1/requests/{id}/reject", 200, "Reject a join request",
+    .fields = {ID("ID"), NEED("reason", "TEXT", "Reason to record in the audit log")}, .done = "rejected")
 
 EVENTS("join_approved", "join_expired", "join_rejected", "join_submitted")
 /* clang-format on */

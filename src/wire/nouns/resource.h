@@ -4,55 +4,61 @@
 
 ANSWER(resource, COL("NAME", "name", TEXT) COL("PROTOCOL", "protocol", TEXT) COL("NODE", "node_name", TEXT)
        COL("POOL", "egress_pool_name", TEXT) COL("TARGET", "target_ref", TEXT)
-       WIDE("ORGANIZATION", "organization_id", TEXT, "null: the platform's own")
-       WIDE("CREATED", "created_at", TIME) WIDE("ID", "id", ID)
-       KEYS(TEXT, "cluster_id egress_pool_id credential_ref") KEYS(FLAG, "local_allowed legacy_rdp_allowed")
-       KEYS(TIME, "updated_at") KEYS(TEXT, "node_id", "null with egress_pool_id null: nobody serves it now")
-       KEYS(TEXT, "purpose", "what it is for, in a line"))
+       WIDE("ORGANIZATION", "organization_id", TEXT, "null if the resource belongs to no organization")
+       WIDE("CREATED", "created_at", TIME) WIDE("ID", "id", ID) KEYS(TEXT, "cluster_id egress_pool_id credential_ref")
+       KEYS(FLAG, "local_allowed legacy_rdp_allowed") KEYS(TIME, "updated_at")
+       KEYS(TEXT, "node_id", "The serving node; if this and egress_pool_id are both null, no node serves the resource")
+       KEYS(TEXT, "purpose", "A one-line description"))
 
-QUERY(resource, list, resources, ORGANIZATION_ADMIN, "/v1/resources", "services that people can be let use",
-    .many = true, .fields = {PAGE, SEARCH},
-    .empty = "no resources: `rap resource create NAME --node N --protocol ssh` makes one")
+QUERY(resource, list, resources, ORGANIZATION_ADMIN, "/v1/resources", "List resources", .fields = {PAGE, SEARCH},
+    .many = true, .empty = "no resources: `rap resource create NAME --node N --protocol ssh` makes one")
 
 CHANGE(resource, create, RESOURCE_CREATE, CLUSTER_ADMIN, "POST", "/v1/resources", 201,
-    "name a service and the node, or pool of nodes, that leads to it", .fields = {WORD("name", "NAME", ""),
-    OPTION("organization_id", "O", "whose it is (default the platform's own)", .option = "org"),
-    NEED("protocol", "P", "such as ssh, postgres, http, rdp, vnc"),
-    OPTION("node", "N", "who leads there: this node, or"),
-    OPTION("pool", "P", "any node of this egress pool"),
-    OPTION("target_ref", "HOST:PORT", "what that node dials", .option = "target"),
-    OPTION("credential_ref", "REF", "file:NAME or exec:NAME: the node signs in with this secret",
-    .option = "credential"),
-    SWITCH("local_allowed", "the target may be that node itself", .option = "allow-local"),
-    SWITCH("legacy_rdp_allowed", "rdp: browsers may log in without TLS, which can expose the password",
-    .option = "allow-legacy-rdp")},
-    .details = "Without --target it is the node itself, at the protocol's port: `rap resource create web1 "
-    "--node n1 --protocol ssh`. A target is told to the nodes that dial it and to nobody else.",
+    "Publish a service through a node or pool",
+    .fields = {
+        WORD("name", "NAME", ""),
+        OPTION("organization_id", "O", "Organization that owns the resource (default: none)", .option = "org"),
+        NEED("protocol", "P", "Protocol of the service, such as ssh, postgres, http, rdp or vnc"),
+        OPTION("node", "N", "Node that serves the resource"),
+        OPTION("pool", "P", "Pool whose nodes serve the resource, instead of --node"),
+        OPTION("target_ref", "HOST:PORT", "Address that the serving node connects to", .option = "target"),
+        OPTION("credential_ref", "REF", "Secret with which the serving node logs in: file:NAME or exec:NAME",
+               .option = "credential"),
+        SWITCH("local_allowed", "Allow a target on the serving node itself", .option = "allow-local"),
+        SWITCH("legacy_rdp_allowed",
+               "Allow browsers to log in to an RDP server without TLS, which can expose the password",
+               .option = "allow-legacy-rdp")},
+    .details = "Without --target, the service is on the serving node itself, at the standard port of the protocol. "
+        "Only the serving nodes receive the target's address. Users need a grant for the resource: see "
+        "docs/access/grants.md.",
     .done = "created; `rap user create NAME --grant RESOURCE` lets somebody use it")
 
-QUERY(resource, show, resources, ORGANIZATION_ADMIN, "/v1/resources/{id}", "one resource",
-    .fields = {ID("R")})
+QUERY(resource, show, resources, ORGANIZATION_ADMIN, "/v1/resources/{id}", "Show a resource", .fields = {ID("R")})
 
 CHANGE(resource, set, RESOURCE_SET, CLUSTER_ADMIN, "PATCH", "/v1/resources/{id}", 200,
-    "change who leads there, or where", .fields = {ID("R"),
-    OPTION("protocol", "P", "such as ssh, postgres, http, rdp, vnc"),
-    OPTION("node", "N", "who leads there: this node, or"),
-    OPTION("pool", "P", "any node of this egress pool"),
-    OPTION("target_ref", "HOST:PORT", "what that node dials", .option = "target"),
-    OPTION("credential_ref", "REF", "file:NAME or exec:NAME: the node signs in with this secret; none",
-    .option = "credential"),
-    SWITCH("local_allowed", "the target may be that node itself", .option = "allow-local"),
-    SWITCH("legacy_rdp_allowed", "rdp: browsers may log in without TLS, which can expose the password",
-    .option = "allow-legacy-rdp")},
-    .details = "What is not given stays. --node ends --pool, and the other way round.", .some = true,
-    .done = "noted")
+    "Change a resource's protocol, serving node, target or secret",
+    .fields = {
+        ID("R"),
+        OPTION("protocol", "P", "Protocol of the service, such as ssh, postgres, http, rdp or vnc"),
+        OPTION("node", "N", "Node that serves the resource"),
+        OPTION("pool", "P", "Pool whose nodes serve the resource, instead of --node"),
+        OPTION("target_ref", "HOST:PORT", "Address that the serving node connects to", .option = "target"),
+        OPTION("credential_ref", "REF", "Secret with which the serving node logs in: file:NAME, exec:NAME or none",
+               .option = "credential"),
+        SWITCH("local_allowed", "Allow a target on the serving node itself", .option = "allow-local"),
+        SWITCH("legacy_rdp_allowed",
+               "Allow browsers to log in to an RDP server without TLS, which can expose the password",
+               .option = "allow-legacy-rdp")},
+    .details = "Omitted settings keep their values. The options --node and --pool replace each other. Changing the "
+        "target closes the open sessions.",
+    .some = true, .done = "noted")
 
 CHANGE(resource, describe, RESOURCE_DESCRIBE, CLUSTER_ADMIN, "POST", "/v1/resources/{id}/purpose", 200,
-    "say in a line what a resource is for: people read it who look for a service", .fields = {ID("R"),
-    WORD("purpose", "TEXT", "")}, .done = "noted")
+    "Set the one-line description that users see for a resource", .fields = {ID("R"), WORD("purpose", "TEXT", "")},
+    .done = "noted")
 
 CHANGE(resource, delete, RESOURCE_DELETE, CLUSTER_ADMIN, "DELETE", "/v1/resources/{id}", 200,
-    "delete a resource, and the grants for it", .fields = {ID("R")}, .done = "deleted")
+    "Delete a resource and its grants", .fields = {ID("R")}, .done = "deleted")
 
 EVENTS("resource_changed", "resource_created", "resource_deleted", "resource_described")
 /* clang-format on */

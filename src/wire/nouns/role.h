@@ -7,31 +7,38 @@ ANSWER(role, COL("NODE", "node_name|node_id", TEXT) COL("ROLE", "role", TEXT) CO
        COL("ASSIGNED", "assigned_at", TIME) WIDE("STATUS", "status", STATE) WIDE("NODE ID", "node_id", ID)
        KEYS(TEXT, "id cluster_id policy") KEYS(NUMBER, "authority_index"))
 ANSWER(role_kind, COL("ROLE", "role", TEXT) COL("NODES", "assigned", NUMBER)
-       COL("CAN NOW", "effective", NUMBER, "nodes that have it, are well and report what it takes")
+       COL("CAN NOW", "effective", NUMBER, "The number of healthy nodes that have the role and report its capability")
        COL("NEEDED", "required", FLAG) COL("A NODE WITH IT", "purpose", TEXT)
-       WIDE("BY", "runs", TEXT, "built in; or a workload that is for it, which runs best as a container, or native")
-       KEYS(TEXT, "capability", "what a node must report"))
+       WIDE("BY", "runs", TEXT, "built in, or the recommended form of a workload for the role: container or native")
+       KEYS(TEXT, "capability", "The capability that a node must report"))
 ANSWER(requirement, KEYS(TEXT, "role") KEYS(FLAG, "required"))
 
 CHANGE(role, require, ROLE_REQUIRE, CLUSTER_ADMIN, "POST", "/v1/cluster/roles", 200,
-    "require a role: show a gap while no node can do it", .answer = "requirement", .command = "cluster require",
-    .fields = {WORD("role", "ROLE", ""), FLAG("not", "not any more")},
-    .done = "noted; `rap cluster show` has gaps")
+    "Report a gap whenever no node can perform a role",
+    .fields = {WORD("role", "ROLE", ""), FLAG("not", "Stop requiring the role")},
+    .answer = "requirement", .command = "cluster require", .done = "noted; `rap cluster show` has gaps")
 
-QUERY(role, kinds, role_kinds, AUDITOR, "/v1/role-kinds", "the roles that there are, and who does them",
+QUERY(role, kinds, role_kinds, AUDITOR, "/v1/role-kinds", "List the node roles and how many nodes perform each",
     .many = true, .answer = "role_kind")
 
-QUERY(role, list, roles, AUDITOR, "/v1/roles", "role assignments", .many = true, .fields = {PAGE,
-    FILTER("node", "N", "of one node")}, .empty = "no roles: give one with `rap role assign N ROLE`")
+QUERY(role, list, roles, AUDITOR, "/v1/roles", "List the role assignments of nodes",
+    .fields = {PAGE, FILTER("node", "N", "Show only the roles of this node")},
+    .many = true, .empty = "no roles: give one with `rap role assign N ROLE`")
 
-CHANGE(role, assign, ROLE_ASSIGN, CLUSTER_ADMIN, "POST", "/v1/roles", 201, "let a node do something",
-    .fields = {WORD("node", "N", "", .key = "id"), WORD("role", "ROLE", ""),
-    OPTION("organization_id", "O", "only for this organization", .option = "org")},
+CHANGE(role, assign, ROLE_ASSIGN, CLUSTER_ADMIN, "POST", "/v1/roles", 201, "Assign a role to a node",
+    .fields = {
+        WORD("node", "N", "", .key = "id"),
+        WORD("role", "ROLE", ""),
+        OPTION("organization_id", "O", "Assign the role for this organization only", .option = "org")},
+    .details = "A node role enables a function on a node. For the roles of users, see `rap help user role`.",
     .done = "assigned; the node gets it with its next configuration")
 
-CHANGE(role, unassign, ROLE_UNASSIGN, CLUSTER_ADMIN, "POST", "/v1/roles/unassign", 200, "take a role away",
-    .fields = {WORD("node", "N", "", .key = "id"), WORD("role", "ROLE", ""),
-    OPTION("organization_id", "O", "only for this organization", .option = "org")}, .done = "unassigned")
+CHANGE(role, unassign, ROLE_UNASSIGN, CLUSTER_ADMIN, "POST", "/v1/roles/unassign", 200, "Remove a role from a node",
+    .fields = {
+        WORD("node", "N", "", .key = "id"),
+        WORD("role", "ROLE", ""),
+        OPTION("organization_id", "O", "Remove the assignment for this organization", .option = "org")},
+    .done = "unassigned")
 
 EVENTS("role_assigned", "role_removed")
 /* clang-format on */

@@ -2,47 +2,69 @@
 #ifdef METHOD_ROWS /* wire/method.h says what a row is */
 /* clang-format off */
 
-ANSWER(rollout, COL("VERSION", "version", TEXT, "to which nodes are brought; of a manifest, its workload") COL("STATE", "status", STATE,
-       "running, paused, halted, done, ended: another one took its place") COL("DONE", "done_count", NUMBER)
-       COL("FAILED", "failed_count", NUMBER) COL("WHY", "detail", TEXT) COL("BEGAN", "created_at", TIME)
-       WIDE("AT MOST", "at_most", NUMBER, "nodes at once") WIDE("ID", "id", ID)
-       KEYS(TEXT, "cluster_id release_id before_version") KEYS(TEXT, "workload", "whose manifest it brings; null: a release")
-       KEYS(TEXT, "manifest digest", "of a workload: as there") KEYS(TIME, "ended_at") KEYS(FLAG, "back")
-       KEYS(NUMBER, "failures", "so many may fail") KEYS(NUMBER, "window_ms watch_ms") KEYS(LIST, "canary rings")
-       KEYS(DOCS, "nodes", "each node: its version, and how far it is; of one rollout only"))
+ANSWER(rollout,
+       COL("VERSION", "version", TEXT, "The version that the nodes receive, or the workload of a manifest rollout")
+       COL("STATE", "status", STATE, "running, paused, halted, done, or ended if another rollout replaced it")
+       COL("DONE", "done_count", NUMBER) COL("FAILED", "failed_count", NUMBER) COL("WHY", "detail", TEXT)
+       COL("BEGAN", "created_at", TIME)
+       WIDE("AT MOST", "at_most", NUMBER, "The maximum number of nodes that are updated at once") WIDE("ID", "id", ID)
+       KEYS(TEXT, "cluster_id release_id before_version")
+       KEYS(TEXT, "workload", "The workload of a manifest rollout; null for a release")
+       KEYS(TEXT, "manifest digest", "For a manifest rollout, the same field as in the workload") KEYS(TIME, "ended_at")
+       KEYS(FLAG, "back") KEYS(NUMBER, "failures", "The number of failed nodes that the rollout tolerates")
+       KEYS(NUMBER, "window_ms watch_ms") KEYS(LIST, "canary rings")
+       KEYS(DOCS, "nodes", "For a single rollout, the version and progress of each node"))
 ANSWER(rollout_pin, KEYS(TEXT, "node_id node_name") KEYS(FLAG, "pinned"))
 
-QUERY(rollout, list, rollouts, AUDITOR, "/v1/rollouts", "releases on their way to the nodes, the newest last", .many = true,
-    .fields = {PAGE}, .empty = "no rollout yet: `rap rollout start VERSION`")
+QUERY(rollout, list, rollouts, AUDITOR, "/v1/rollouts", "List rollouts, oldest first", .fields = {PAGE},
+    .many = true, .empty = "no rollout yet: `rap rollout start VERSION`")
 
-CHANGE(rollout, start, ROLLOUT_START, PLATFORM_ADMIN, "POST", "/v1/rollouts", 201, "bring nodes to a release",
-    .fields = {WORD("release", "VERSION", ""),
-    OPTION("canary", "NODE", "first, one by one (default: any one node)", .type = METHOD_STRS),
-    OPTION("ring", "WHERE", "then these: a node, group:G or role:R; the rest comes last", .type = METHOD_STRS),
-    NUMBER("at_most", "N", "nodes at once (default 5)"), NUMBER("failures", "N", "nodes that may fail before it halts (default 0)"),
-    TIME("window", "T", "a node that is not well by then goes back (default 40s)", .key = "window_ms"),
-    TIME("watch", "T", "how long canaries, and all in the end, are watched before it goes on (default 2m)", .key = "watch_ms")},
-    .details = "Relays come after the other nodes, one a region; authorities last, one by one, the leader at the end. A node that "
-    "crashes, hangs or does not reach the cluster again goes back to what it ran by itself, until the rollout is done. Nodes that "
-    "are off follow when they are back.", .done = "begun; `rap rollout show` says how far it is")
+CHANGE(rollout, start, ROLLOUT_START, PLATFORM_ADMIN, "POST", "/v1/rollouts", 201,
+    "Start a staged rollout of a release",
+    .fields = {
+        WORD("release", "VERSION", ""),
+        OPTION("canary", "NODE", "Node to upgrade first; canaries are upgraded one at a time (default: any one node)",
+               .type = METHOD_STRS),
+        OPTION("ring", "WHERE", "Node, group:G or role:R to upgrade after the canaries and before the remaining nodes",
+               .type = METHOD_STRS),
+        NUMBER("at_most", "N", "Maximum number of nodes to upgrade at once (default: 5)"),
+        NUMBER("failures", "N", "Number of failed nodes to tolerate before the rollout halts (default: 0)"),
+        TIME("window", "T", "Time that a node has to become healthy before it rolls back (default: 40s)",
+             .key = "window_ms"),
+        TIME("watch", "T", "Soak time after the canaries, and again after the last node (default: 2m)",
+             .key = "watch_ms")},
+    .details = "Relays are upgraded after the ordinary nodes, one at a time in each region. Authorities are upgraded "
+        "last, one at a time, and the leader is the last of them.\n\n"
+        "Until the rollout is complete, a node rolls back automatically if it crashes, hangs or cannot reach the "
+        "cluster. Offline nodes upgrade when they return.",
+    .done = "begun; `rap rollout show` says how far it is")
 
 CALL(rollout, show, STALE, READ, AUDITOR, "GET", "/v1/rollouts/{id}", 200,
-    "a rollout, node by node; \"latest\" is the last one of a release, and a workload's name that of its manifest", .fields = {ID("ID")})
+    "Show the progress of a rollout on each node; the id can be \"latest\" for the last release rollout, or the name "
+    "of a workload", .fields = {ID("ID")})
 
-CHANGE(rollout, pause, ROLLOUT_SET, CLUSTER_ADMIN, "POST", "/v1/rollouts/pause", 200, "tell no further node, until it is resumed",
-    .fields = {REASON, OPTION("workload", "W", "the one of this workload's manifest")}, .done = "paused")
+CHANGE(rollout, pause, ROLLOUT_SET, CLUSTER_ADMIN, "POST", "/v1/rollouts/pause", 200, "Pause a rollout",
+    .fields = {REASON, OPTION("workload", "W", "Pause the rollout of this workload instead of the release rollout")},
+    .done = "paused")
 
-CHANGE(rollout, resume, ROLLOUT_SET, CLUSTER_ADMIN, "POST", "/v1/rollouts/resume", 200, "go on, also after failures, which are forgiven",
-    .fields = {REASON, OPTION("workload", "W", "the one of this workload's manifest")}, .done = "goes on")
+CHANGE(rollout, resume, ROLLOUT_SET, CLUSTER_ADMIN, "POST", "/v1/rollouts/resume", 200,
+    "Resume a rollout and reset its failure count",
+    .fields = {REASON, OPTION("workload", "W", "Resume the rollout of this workload instead of the release rollout")},
+    .done = "goes on")
 
-CHANGE(rollout, back, ROLLOUT_START, PLATFORM_ADMIN, "POST", "/v1/rollouts/back", 201, "bring all nodes back to what there was before the last rollout",
-    .fields = {NUMBER("at_most", "N", "nodes at once (default 5)"), OPTION("workload", "W", "the one of this workload's manifest")}, .done = "begun; `rap rollout show` says how far it is")
+CHANGE(rollout, back, ROLLOUT_START, PLATFORM_ADMIN, "POST", "/v1/rollouts/back", 201,
+    "Roll all nodes back to their version before the last rollout",
+    .fields = {
+        NUMBER("at_most", "N", "Maximum number of nodes to roll back at once (default: 5)"),
+        OPTION("workload", "W", "Roll back the manifest of this workload instead of the release")},
+    .done = "begun; `rap rollout show` says how far it is")
 
-CHANGE(rollout, pin, ROLLOUT_PIN, CLUSTER_ADMIN, "POST", "/v1/rollouts/pins/{id}", 200, "leave a node at what it runs",
-    .answer = "rollout_pin", .fields = {ID("N")}, .done = "pinned")
+CHANGE(rollout, pin, ROLLOUT_PIN, CLUSTER_ADMIN, "POST", "/v1/rollouts/pins/{id}", 200,
+    "Exclude a node from rollouts, so that it keeps its version", .fields = {ID("N")},
+    .answer = "rollout_pin", .done = "pinned")
 
-CHANGE(rollout, unpin, ROLLOUT_PIN, CLUSTER_ADMIN, "DELETE", "/v1/rollouts/pins/{id}", 200, "let a node follow rollouts again",
-    .answer = "rollout_pin", .fields = {ID("N")}, .done = "follows again")
+CHANGE(rollout, unpin, ROLLOUT_PIN, CLUSTER_ADMIN, "DELETE", "/v1/rollouts/pins/{id}", 200,
+    "Include a pinned node in rollouts again", .fields = {ID("N")}, .answer = "rollout_pin", .done = "follows again")
 
 EVENTS("node_manifest_failed", "node_pinned", "node_release_failed", "node_unpinned", "rollout_called_back", "rollout_done", "rollout_halted", "rollout_paused", "rollout_resumed",
        "rollout_started")

@@ -2,30 +2,31 @@
 #ifdef METHOD_ROWS /* wire/method.h says what a row is */
 /* clang-format off */
 
-ANSWER(session, COL("WHO", "login", TEXT) COL("RESOURCE", "resource_name", TEXT)
-       COL("FROM", "entry_node_name", TEXT) COL("OPENED", "opened_at", TIME) COL("CLOSED", "closed_at", TIME)
-       COL("WHY", "reason", TEXT) COL("ID", "id", ID)
+ANSWER(session, COL("WHO", "login", TEXT) COL("RESOURCE", "resource_name", TEXT) COL("FROM", "entry_node_name", TEXT)
+       COL("OPENED", "opened_at", TIME) COL("CLOSED", "closed_at", TIME) COL("WHY", "reason", TEXT) COL("ID", "id", ID)
        KEYS(TEXT, "cluster_id user_id device_name resource_id lease_id entry_node_id egress_node_id")
        KEYS(TEXT, "egress_node_name") KEYS(NUMBER, "bytes_in bytes_out")
-       KEYS(TEXT, "recording", "of the terminal: `rap session watch`; null: there is none"))
-ANSWER(recording, KEYS(TEXT, "text", "lines of an asciicast, version 2") KEYS(NUMBER, "next", "what follows begins there")
-       KEYS(FLAG, "more", "there is more already"))
+       KEYS(TEXT, "recording", "The session recording, which `rap session watch` plays; null if there is none"))
+ANSWER(recording, KEYS(TEXT, "text", "Lines in the asciicast format, version 2")
+       KEYS(NUMBER, "next", "The position at which the next part starts")
+       KEYS(FLAG, "more", "Whether more data is already available"))
 
-QUERY(session, list, sessions, ORGANIZATION_ADMIN, "/v1/sessions", "what people have open", .many = true,
-    .fields = {PAGE, SEARCH, FILTER("status", "open", "only those that have not ended")})
+QUERY(session, list, sessions, ORGANIZATION_ADMIN, "/v1/sessions", "List sessions",
+    .fields = {PAGE, SEARCH, FILTER("status", "open", "Show only open sessions")}, .many = true)
 
-QUERY(session, show, sessions, ORGANIZATION_ADMIN, "/v1/sessions/{id}", "one session", .fields = {ID("ID")})
+QUERY(session, show, sessions, ORGANIZATION_ADMIN, "/v1/sessions/{id}", "Show a session", .fields = {ID("ID")})
 
 CHANGE(session, end, LEASE_REVOKE, ORGANIZATION_ADMIN, "POST", "/v1/sessions/{id}/end", 200,
-    "end a session, and the lease it is open by", .fields = {ID("ID"), REASON},
+    "Close a session and revoke its lease", .fields = {ID("ID"), REASON},
     .done = "it ends within seconds, at both ends")
 
 CHANGE(session, watch, SESSION_WATCH, RECORDING_VIEWER, "POST", "/v1/sessions/{id}/watch", 200,
-    "watch what somebody saw in a terminal that was recorded", .fields = {ID("ID")})
+    "Start the playback of a session recording", .fields = {ID("ID")})
 
 CALL(session, recording, LEADER, READ, RECORDING_VIEWER, "GET", "/v1/sessions/{id}/recording", 200,
-    "the recording of a terminal, for who has said within the hour that they watch it", .bare = true, .answer = "recording",
-    .fields = {ID("ID"), FILTER("from", "N", "the answer before said so", .type = METHOD_UINT)})
+    "Read a terminal recording; the caller must have called session.watch within the last hour",
+    .fields = {ID("ID"), FILTER("from", "N", "The value of next in the previous response", .type = METHOD_UINT)},
+    .bare = true, .answer = "recording")
 
 EVENTS("access_closed", "access_opened", "access_refused", "recording_watched", "secret_refused", "secret_resolved")
 /* clang-format on */

@@ -2,46 +2,52 @@
 #ifdef METHOD_ROWS /* wire/method.h says what a row is */
 /* clang-format off */
 
-ANSWER(split, COL("NAME", "name", TEXT, "of the new cluster") COL("STATUS", "status", STATE)
-       COL("SEED", "seed_name", TEXT) COL("BEGUN", "begun_at", TIME) COL("ENDED", "ended_at", TIME)
-       COL("ID", "id", ID) WIDE("NEW CLUSTER", "new_cluster_id", ID)
-       KEYS(TEXT, "cluster_id seed_node_id reason") KEYS(TIME, "last_attempt_at")
-       KEYS(TEXT, "root_pin", "fingerprint of the new cluster's root")
-       KEYS(LIST, "members", "names of the nodes")
-       KEYS(LIST, "staying", "while it is open: names of those that have not left")
-       KEYS(TEXT, "last_attempt", "what this authority answered to the last finish of an open split, since "
-       "it started"))
+ANSWER(split, COL("NAME", "name", TEXT, "The name of the new cluster") COL("STATUS", "status", STATE)
+       COL("SEED", "seed_name", TEXT) COL("BEGUN", "begun_at", TIME) COL("ENDED", "ended_at", TIME) COL("ID", "id", ID)
+       WIDE("NEW CLUSTER", "new_cluster_id", ID) KEYS(TEXT, "cluster_id seed_node_id reason")
+       KEYS(TIME, "last_attempt_at") KEYS(TEXT, "root_pin", "The fingerprint of the new cluster's root")
+       KEYS(LIST, "members", "The names of the leaving nodes")
+       KEYS(LIST, "staying", "While the split is open, the names of the nodes that have not left yet")
+       KEYS(TEXT, "last_attempt",
+            "This authority's answer to the last attempt to finish the open split, if one was made since the authority "
+            "started"))
 ANSWER(split_report, KEYS(TEXT, "cluster_id cluster_name") KEYS(NUMBER, "epoch voters voters_in_contact")
        KEYS(DOCS, "nodes roles")
-       KEYS(NUMBER, "config_version", "of the configuration in force for every node")
-       KEYS(TEXT, "admin_name", "the authority whose API was asked"))
+       KEYS(NUMBER, "config_version", "The version of the configuration that is in force for every node")
+       KEYS(TEXT, "admin_name", "The authority that answered the request"))
 
-QUERY(split, list, splits, AUDITOR, "/v1/splits", "splits, open and ended", .many = true, .fields = {PAGE},
-    .empty = "nothing was ever split")
+QUERY(split, list, splits, AUDITOR, "/v1/splits", "List open and completed cluster splits", .fields = {PAGE},
+    .many = true, .empty = "nothing was ever split")
 
 CHANGE(split, begin, SPLIT_BEGIN, OWNER, "POST", "/v1/splits", 201,
-    "nodes are to leave for a cluster of their own; needs the owner's root key",
-    .fields = {NEED("id", NULL, "new, the caller's choice"), NEED("name", NULL, "of the new cluster"),
-    NEED("cluster_id", NULL, "of the new cluster", .key = "new_cluster_id"),
-    NEED("root_pin", NULL, "SHA-256 fingerprint of its root's key, in hex"),
-    NEED("seed", NULL, "one of the nodes"),
-    NEED("nodes", NULL, "ids in rising order; an element may hold several, separated by commas; at most "
-    "256", .type = METHOD_STRS), NEED("signature", NULL, "of the terms with the root key, in hex")})
+    "Start moving nodes into a new cluster (needs the root key)",
+    .fields = {
+        NEED("id", NULL, "A new id, chosen by the caller"),
+        NEED("name", NULL, "The name of the new cluster"),
+        NEED("cluster_id", NULL, "The id of the new cluster", .key = "new_cluster_id"),
+        NEED("root_pin", NULL, "The SHA-256 fingerprint of the new cluster's root key, in hex"),
+        NEED("seed", NULL, "The leaving node on whose host the new cluster was created"),
+        NEED("nodes", NULL,
+             "Up to 256 node ids in ascending order; an element may contain several, separated by commas",
+             .type = METHOD_STRS),
+        NEED("signature", NULL, "The root key's signature of the terms of the split, in hex")})
 
-QUERY(split, show, splits, AUDITOR, "/v1/splits/{id}", "one split and who is in it", .fields = {ID("NAME")})
+QUERY(split, show, splits, AUDITOR, "/v1/splits/{id}", "Show a split and its nodes", .fields = {ID("NAME")})
 
 CHANGE(split, finish, SPLIT_FINISH, OWNER, "POST", "/v1/splits/{id}/finish", 200,
-    "the nodes leave; needs the owner's root key", .fields = {ID("ID"),
-    NEED("report", NULL, "the text that `rap split report` writes, in pieces", .type = METHOD_STRS),
-    NEED("signature", NULL, "of the end with the root key, in hex")})
+    "Complete a split, so that its nodes leave (needs the root key)",
+    .fields = {
+        ID("ID"),
+        NEED("report", NULL, "The output of `rap split report`, in parts", .type = METHOD_STRS),
+        NEED("signature", NULL, "The root key's signature of the end of the split, in hex")})
 
 CHANGE(split, cancel, SPLIT_CANCEL, OWNER, "POST", "/v1/splits/{id}/cancel", 200,
-    "give a split up: its nodes stay; needs the owner's root key", .fields = {ID("ID"), REASON,
-    NEED("signature", NULL, "of the end with the root key, in hex")})
+    "Cancel a split and keep its nodes (needs the root key)",
+    .fields = {ID("ID"), REASON, NEED("signature", NULL, "The root key's signature of the end of the split, in hex")})
 
 CALL(split, report, MAJORITY, READ, OWNER, "GET", "/v1/split-report", 200,
-    "in the new cluster: what it has, signed with its root key", .answer = "split_report",
-    .fields = {FILTER("nodes", NULL, "only these, by name, separated by commas")})
+    "Create the new cluster's readiness report (needs its root key)",
+    .fields = {FILTER("nodes", NULL, "Report only on these nodes, as comma-separated names")}, .answer = "split_report")
 
 EVENTS("split_begun", "split_cancelled", "split_finished")
 /* clang-format on */

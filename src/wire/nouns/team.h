@@ -4,31 +4,33 @@
 
 ANSWER(team, COL("NAME", "name", TEXT) COL("PEOPLE", "members_count", NUMBER) COL("RESOURCES", "resources", LIST)
        COL("CREATED", "created_at", TIME) COL("ID", "id", ID)
-       COL("FED BY", "fed_by", TEXT, "PROVIDER:GROUP of a company's sign-in")
-       KEYS(TEXT, "cluster_id created_by_user_id") KEYS(LIST, "member_names", "of one team"))
+       COL("FED BY", "fed_by", TEXT, "The identity provider group that supplies the members, as PROVIDER:GROUP")
+       KEYS(TEXT, "cluster_id created_by_user_id")
+       KEYS(LIST, "member_names", "For a single team, the names of its members"))
 
-QUERY(team, list, teams, AUDITOR, "/v1/teams", "people who are granted things together", .many = true,
-    .fields = {PAGE}, .empty = "no teams: make one with `rap team create NAME`")
+QUERY(team, list, teams, AUDITOR, "/v1/teams", "List teams", .fields = {PAGE},
+    .many = true, .empty = "no teams: make one with `rap team create NAME`")
 
-CHANGE(team, create, TEAM_CREATE, CLUSTER_ADMIN, "POST", "/v1/teams", 201, "make a team",
-    .fields = {WORD("name", "NAME", ""),
-    OPTION("idp", "P", "who is in it says this provider of a company's sign-in", .option = "from"),
-    OPTION("group", "G", "with --from: of that group there (default: everybody)")},
+CHANGE(team, create, TEAM_CREATE, CLUSTER_ADMIN, "POST", "/v1/teams", 201, "Create a team of users who share grants",
+    .fields = {
+        WORD("name", "NAME", ""),
+        OPTION("idp", "P", "Synchronize the members from this identity provider", .option = "from"),
+        OPTION("group", "G",
+               "With --from, the provider's group to synchronize (default: every account of the provider)")},
     .done = "created; `rap team add NAME USER` puts somebody in, `rap grant create --team NAME` gives it something")
 
-QUERY(team, show, teams, AUDITOR, "/v1/teams/{id}", "one team, and who is in it", .fields = {ID("T")})
+QUERY(team, show, teams, AUDITOR, "/v1/teams/{id}", "Show a team and its members", .fields = {ID("T")})
 
-CHANGE(team, add, TEAM_MEMBER, CLUSTER_ADMIN, "POST", "/v1/teams/{id}/members", 200,
-    "put somebody into a team", .fields = {ID("T"), WORD("user", "U", "")},
-    .done = "in it; what the team was granted counts from now on")
+CHANGE(team, add, TEAM_MEMBER, CLUSTER_ADMIN, "POST", "/v1/teams/{id}/members", 200, "Add users to a team",
+    .fields = {ID("T"), WORD("user", "U", "")}, .done = "in it; what the team was granted counts from now on")
 
 CHANGE(team, remove, TEAM_MEMBER, CLUSTER_ADMIN, "POST", "/v1/teams/{id}/members/remove", 200,
-    "take somebody out of a team; what they have open by its grants alone ends", .fields = {ID("T"),
-    WORD("user", "U", "")}, .done = "out of it; what stood on it alone ends within seconds")
+    "Remove users from a team", .fields = {ID("T"), WORD("user", "U", "")},
+    .details = "Sessions that depend only on the team's grants close within seconds.",
+    .done = "out of it; what stood on it alone ends within seconds")
 
-CHANGE(team, delete, TEAM_DELETE, CLUSTER_ADMIN, "DELETE", "/v1/teams/{id}", 200,
-    "delete a team, and its grants", .fields = {ID("T")},
-    .done = "deleted, with its grants; what stood on them alone ends within seconds")
+CHANGE(team, delete, TEAM_DELETE, CLUSTER_ADMIN, "DELETE", "/v1/teams/{id}", 200, "Delete a team and its grants",
+    .fields = {ID("T")}, .done = "deleted, with its grants; what stood on them alone ends within seconds")
 
 EVENTS("team_created", "team_deleted", "team_joined", "team_left")
 /* clang-format on */

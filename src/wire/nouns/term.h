@@ -6,8 +6,8 @@ ANSWER(term, COL("EPOCH", "epoch", NUMBER) COL("TERM", "term", NUMBER) COL("LEAD
        COL("STARTED", "started_at", TIME) COL("ENDED", "ended_at", TIME)
        KEYS(TEXT, "cluster_id leader_node_id"))
 
-QUERY(term, list, terms, AUDITOR, "/v1/terms", "who led, when, in which epoch", .many = true,
-    .command = "authority terms", .fields = {PAGE}, .empty = "nobody has led yet")
+QUERY(term, list, terms, AUDITOR, "/v1/terms", "List the leader of each Raft term, with its epoch and times",
+    .fields = {PAGE}, .many = true, .command = "authority terms", .empty = "nobody has led yet")
 
 EVENTS("term_started")
 /* clang-format on */

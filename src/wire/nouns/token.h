@@ -6,27 +6,33 @@ ANSWER(token, COL("ID", "id", ID) COL("USED", "used_count", NUMBER) COL("MAX", "
        COL("EXPIRES", "expires_at", TIME) COL("REVOKED", "revoked_at", TIME) COL("ROLES", "scope_roles", LIST)
        COL("FOR", "scope_name", TEXT) COL("FROM", "scope_sources", LIST) COL("ADMITS", "auto_approve", FLAG)
        COL("CREATED", "created_at", TIME) KEYS(TEXT, "cluster_id created_by_user_id root_fingerprint")
-       KEYS(DOC, "scope") KEYS(TEXT, "token", "shown once, only when the caller sent no secret_hash")
-       KEYS(TEXT, "addresses", "host:port, comma-separated")
-       KEYS(TEXT, "authority_set_pin", "epoch.seq.hash of the authority set; a joining host believes this "
-       "one or a later one"))
+       KEYS(DOC, "scope")
+       KEYS(TEXT, "token", "The token, which is returned once, and only if the caller sent no secret_hash")
+       KEYS(TEXT, "addresses", "The authorities, as comma-separated host:port")
+       KEYS(TEXT, "authority_set_pin",
+            "The authority set as epoch.seq.hash; a joining host trusts this set or a later one"))
 
-QUERY(token, list, tokens, AUDITOR, "/v1/tokens", "join tokens (never their secrets)", .many = true,
-    .fields = {PAGE}, .empty = "no tokens yet: make one with `rap token create`")
+QUERY(token, list, tokens, AUDITOR, "/v1/tokens", "List join tokens, without their secrets", .fields = {PAGE},
+    .many = true, .empty = "no tokens yet: make one with `rap token create`")
 
 CHANGE(token, create, TOKEN_CREATE, CLUSTER_ADMIN, "POST", "/v1/tokens", 201,
-    "make a join token; it is shown once", .fields = {TIME("ttl", NULL, "at most 30d", .key = "ttl_ms"),
-    NUMBER("max_uses", NULL, "", .key = "uses"),
-    OPTION("roles", NULL, "roles a joiner may ask for", .type = METHOD_STRS),
-    OPTION("name", NULL, "only a node of this name may join; 'web-*' is a pattern, ? one character"),
-    OPTION("sources", NULL, "only hosts at these addresses may join: 10.0.0.0/8, 2001:db8::/32 or one "
-    "address", .type = METHOD_STRS), FLAG("auto_approve", "the leader approves hosts that fit the limits"),
-    OPTION("secret_hash", NULL, "SHA-256 of a secret the caller made; without it the server makes one")})
+    "Create a join token, which is shown only once",
+    .fields = {
+        TIME("ttl", NULL, "The lifetime of the token, at most 30d", .key = "ttl_ms"),
+        NUMBER("max_uses", NULL, "", .key = "uses"),
+        OPTION("roles", NULL, "The roles that a joining host may request", .type = METHOD_STRS),
+        OPTION("name", NULL,
+               "Accept only nodes with this name or pattern, in which * matches any characters and ? matches one"),
+        OPTION("sources", NULL, "Accept only hosts from these ranges or addresses, such as 10.0.0.0/8 or 2001:db8::/32",
+               .type = METHOD_STRS),
+        FLAG("auto_approve", "Approve hosts automatically if they meet the token's restrictions"),
+        OPTION("secret_hash", NULL,
+               "The SHA-256 hash of a secret that the caller generated; without it, the server generates the secret")})
 
-QUERY(token, show, tokens, AUDITOR, "/v1/tokens/{id}", "one token", .fields = {ID("ID")})
+QUERY(token, show, tokens, AUDITOR, "/v1/tokens/{id}", "Show a join token", .fields = {ID("ID")})
 
-CHANGE(token, revoke, TOKEN_REVOKE, CLUSTER_ADMIN, "DELETE", "/v1/tokens/{id}", 200,
-    "make a join token useless", .fields = {ID("ID")})
+CHANGE(token, revoke, TOKEN_REVOKE, CLUSTER_ADMIN, "DELETE", "/v1/tokens/{id}", 200, "Revoke a join token",
+    .fields = {ID("ID")})
 
 EVENTS("token_created", "token_revoked")
 /* clang-format on */

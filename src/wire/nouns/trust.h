@@ -6,20 +6,22 @@ ANSWER(trust, KEYS(TEXT, "cluster_id last_phase authority_set authority_set_pin 
        KEYS(NUMBER, "epoch seq leaf_life_ms nodes_not_under_active_root_count") KEYS(DOCS, "roots issuers")
        KEYS(LIST, "retired_issuers nodes_not_under_active_root alarms"))
 
-QUERY(trust, show, trust, AUDITOR, "/v1/trust", "roots, issuing CAs, what runs out, where a rotation stands")
+QUERY(trust, show, trust, AUDITOR, "/v1/trust", "Show the root and issuing CAs, expiry and rotation status")
 
-CHANGE(trust, policy, CERT_POLICY, PLATFORM_ADMIN, "PATCH", "/v1/trust", 200,
-    "how long node certificates live", .answer = "cluster",
-    .fields = {TIME("leaf_lifetime", "T", "from now on, 1m to 90d (first "
-    "30d)", .key = "leaf_life_ms", .required = true)},
-    .done = "changed; each node's next certificate is of this length")
+CHANGE(trust, policy, CERT_POLICY, PLATFORM_ADMIN, "PATCH", "/v1/trust", 200, "Set the lifetime of node certificates",
+    .fields = {
+        TIME("leaf_lifetime", "T", "Lifetime of new certificates, from 1m to 90d; a new cluster uses 30d",
+             .key = "leaf_life_ms", .required = true)},
+    .answer = "cluster", .done = "changed; each node's next certificate is of this length")
 
-CALL(trust, rotate, LEADER, CHANGE, OWNER, "POST", "/v1/trust/rotate", 200,
-    "replace the root certificate; needs the owner's root key",
-    .fields = {NEED("record", NULL, "the record of roots the owner signed, in hex"),
-    OPTION("authority_set", NULL, "the authority set signed by the root that becomes active, in hex"),
-    OPTION("issuers", NULL, "CA certificates of all authorities under the root that becomes active, DER in "
-    "hex", .type = METHOD_STRS), FLAG("force", "leave behind nodes that are not ready")})
+CALL(trust, rotate, LEADER, CHANGE, OWNER, "POST", "/v1/trust/rotate", 200, "Rotate the root CA (needs the root key)",
+    .fields = {
+        NEED("record", NULL, "The record of trusted roots, signed by the owner, in hex"),
+        OPTION("authority_set", NULL, "The authority set, signed by the root that becomes active, in hex"),
+        OPTION("issuers", NULL,
+               "The CA certificates of all authorities under the root that becomes active, as DER in hex",
+               .type = METHOD_STRS),
+        FLAG("force", "Proceed without the nodes that are not ready")})
 
 EVENTS("certificate_alarm_over", "certificate_expired", "certificate_expires_soon",
        "certificate_expiry_critical", "certificate_policy_changed", "certificate_rotated", "issuer_renewed",

@@ -3,62 +3,81 @@
 /* clang-format off */
 
 ANSWER(user, COL("NAME", "login", TEXT) COL("STATUS", "status", STATE) COL("ROLES", "roles", LIST)
-       COL("FACTOR", "factor", TEXT, "passkey, password, both with a comma, provider or service-account; null: none")
-       COL("DEVICES", "devices", LIST) COL("TEAMS", "team_names", LIST)
-       COL("RESOURCES", "resources", LIST) COL("CREATED", "created_at", TIME)
-       KEYS(TEXT, "id cluster_id created_by_user_id") KEYS(TIME, "updated_at")
-       KEYS(LIST, "linked_accounts", "identity provider accounts that also log in as this user, as PROVIDER:SUBJECT"))
+       COL("FACTOR", "factor", TEXT,
+           "passkey, password, both separated by a comma, provider or service-account; null if the user has none")
+       COL("DEVICES", "devices", LIST) COL("TEAMS", "team_names", LIST) COL("RESOURCES", "resources", LIST)
+       COL("CREATED", "created_at", TIME) KEYS(TEXT, "id cluster_id created_by_user_id") KEYS(TIME, "updated_at")
+       KEYS(LIST, "linked_accounts",
+            "The identity provider accounts that also log in as this user, as PROVIDER:SUBJECT"))
 
-QUERY(user, list, users, ORGANIZATION_ADMIN, "/v1/users", "people who may reach services", .many = true,
-    .fields = {PAGE, SEARCH}, .empty = "no users: make one with `rap user create NAME --grant RESOURCE`")
+QUERY(user, list, users, ORGANIZATION_ADMIN, "/v1/users", "List users", .fields = {PAGE, SEARCH},
+    .many = true, .empty = "no users: make one with `rap user create NAME --grant RESOURCE`")
 
-CHANGE(user, create, USER_CREATE, ORGANIZATION_ADMIN, "POST", "/v1/users", 201,
-    "make a user, and a one-time code to log in with", .fields = {NEED("name", NULL, "", .key = "login"),
-    NEED("code_hash", NULL, "of the one-time code: SHA-256 of \"rap-login-code\" and its 16 characters, in "
-    "hex; where only people decide, of its key (docs/reference/api.md)"), TIME("ttl", NULL, "30m, 8h, 30d", .key = "ttl_ms"),
-    OPTION("role", NULL, "lets them administer"), OPTION("organization_id", NULL, "where the role counts"),
-    FLAG("robot", "the code is a robot's key: it logs in as often as it is shown, each time for at most 12h")})
+CHANGE(user, create, USER_CREATE, ORGANIZATION_ADMIN, "POST", "/v1/users", 201, "Create a user and an invite code",
+    .fields = {
+        NEED("name", NULL, "", .key = "login"),
+        NEED("code_hash", NULL,
+             "The SHA-256 hash of \"rap-login-code\" and the 16 characters of the invite code, in hex. If the local "
+             "admin socket is read-only, the hash of the code's key (see docs/reference/api.md)"),
+        TIME("ttl", NULL, "The lifetime of the code, such as 30m, 8h or 30d", .key = "ttl_ms"),
+        OPTION("role", NULL, "An administrator role for the user"),
+        OPTION("organization_id", NULL, "The organization in which the role applies"),
+        FLAG("robot", "Make the code a service account key, which can log in repeatedly for up to 12 hours each time")})
 
-QUERY(user, show, users, ORGANIZATION_ADMIN, "/v1/users/{id}", "one user", .fields = {ID("U")})
+QUERY(user, show, users, ORGANIZATION_ADMIN, "/v1/users/{id}", "Show a user", .fields = {ID("U")})
 
 CHANGE(user, code, USER_CODE, ORGANIZATION_ADMIN, "POST", "/v1/users/{id}/code", 200,
-    "another one-time code, for another device", .fields = {ID("ID"),
-    NEED("code_hash", NULL, "as for a new user"), TIME("ttl", NULL, "30m, 8h, 30d", .key = "ttl_ms"),
-    FLAG("robot", "as for a new user")})
+    "Create an invite code for another device of a user",
+    .fields = {
+        ID("ID"),
+        NEED("code_hash", NULL, "The hash of the invite code, as in user.create"),
+        TIME("ttl", NULL, "The lifetime of the code, such as 30m, 8h or 30d", .key = "ttl_ms"),
+        FLAG("robot", "Make the code a service account key, as in user.create")})
 
 CHANGE(user, reset, USER_RESET, ORGANIZATION_ADMIN, "POST", "/v1/users/{id}/reset", 200,
-    "somebody lost what they log in with: every factor, device, code and linked account goes, and there is one new code",
-    .fields = {ID("ID"), NEED("code_hash", NULL, "as for a new user"),
-    TIME("ttl", NULL, "30m, 8h, 30d", .key = "ttl_ms")}, .bare = true)
+    "Revoke all credentials of a user and create a new invite code",
+    .fields = {
+        ID("ID"),
+        NEED("code_hash", NULL, "The hash of the invite code, as in user.create"),
+        TIME("ttl", NULL, "The lifetime of the code, such as 30m, 8h or 30d", .key = "ttl_ms")},
+    .bare = true)
 
-CHANGE(user, role_add, USER_ROLE, ORGANIZATION_ADMIN, "POST", "/v1/users/{id}/roles", 200,
-    "let a user administer", .fields = {ID("U"), NEED("role", NULL, "owner, platform_admin, cluster_admin, "
-    "recovery_admin, auditor, recording_viewer; organization_admin or organization_user with an organization"),
-    OPTION("organization_id", NULL, "where the role counts")}, .bare = true)
+CHANGE(user, role_add, USER_ROLE, ORGANIZATION_ADMIN, "POST", "/v1/users/{id}/roles", 200, "Add a role to a user",
+    .fields = {
+        ID("U"),
+        NEED("role", NULL,
+             "owner, platform_admin, cluster_admin, recovery_admin, auditor or recording_viewer; with an organization, "
+             "organization_admin or organization_user"),
+        OPTION("organization_id", NULL, "The organization in which the role applies")},
+    .bare = true)
 
 CHANGE(user, role_remove, USER_ROLE, ORGANIZATION_ADMIN, "POST", "/v1/users/{id}/roles/remove", 200,
-    "take a role away from a user", .fields = {ID("U"), NEED("role", NULL, "as it was given"),
-    OPTION("organization_id", NULL, "where it counted")}, .bare = true)
+    "Remove a role from a user",
+    .fields = {
+        ID("U"),
+        NEED("role", NULL, "The role to remove"),
+        OPTION("organization_id", NULL, "The organization in which the role applies")},
+    .bare = true)
 
 CHANGE(user, disable, USER_SET, ORGANIZATION_ADMIN, "POST", "/v1/users/{id}/disable", 200,
-    "end what a user has open, and let them open nothing", .fields = {ID("U"), REASON},
+    "Suspend a user and close their sessions", .fields = {ID("U"), REASON},
     .done = "disabled; sessions of theirs end within seconds")
 
-CHANGE(user, enable, USER_SET, ORGANIZATION_ADMIN, "POST", "/v1/users/{id}/enable", 200,
-    "let a disabled user go on", .fields = {ID("U"), REASON}, .done = "enabled")
+CHANGE(user, enable, USER_SET, ORGANIZATION_ADMIN, "POST", "/v1/users/{id}/enable", 200, "Enable a disabled user",
+    .fields = {ID("U"), REASON}, .done = "enabled")
 
 CHANGE(user, remove, USER_REMOVE, ORGANIZATION_ADMIN, "POST", "/v1/users/{id}/remove", 200,
-    "remove a user with devices and grants", .fields = {ID("U"), REASON},
+    "Delete a user with their devices and grants", .fields = {ID("U"), REASON},
     .done = "removed, with devices and grants; sessions of theirs end within seconds")
 
 CHANGE(user, unlink, USER_UNLINK, CLUSTER_ADMIN, "POST", "/v1/users/{id}/unlink", 200,
-    "remove the identity provider accounts that are linked to a user", .fields = {ID("U"),
-    OPTION("provider", "P", "only the accounts at this provider")},
+    "Remove the SSO accounts that are linked to a user",
+    .fields = {ID("U"), OPTION("provider", "P", "Remove only the accounts at this identity provider")},
     .done = "unlinked; the logins and team memberships from these accounts end within seconds")
 
 CHANGE(user, readmit, USER_READMIT, CLUSTER_ADMIN, "POST", "/v1/users/readmit", 200,
-    "somebody who was removed may sign in by their company's provider again, as a new user",
-    .fields = {WORD("login", "NAME", "as they were called")},
+    "Allow a removed user to log in through SSO again, as a new user",
+    .fields = {WORD("login", "NAME", "The name that the user had")},
     .done = "with their next sign-in they are back, with what their teams have")
 
 EVENTS("service_account_key_created",

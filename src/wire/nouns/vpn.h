@@ -3,74 +3,99 @@
 /* clang-format off */
 
 ANSWER(vpn, COL("NAME", "name", TEXT) COL("NETWORK", "network", TEXT)
-       COL("STATE", "state", STATE, "running, waiting, blocked, disabled; unknown: its node is silent")
-       COL("NODE", "owner_name", TEXT, "that leads there") COL("SINCE", "owned_at", TIME)
-       COL("NEXT", "node_names", LIST, "who may lead there") COL("WHY", "detail", TEXT)
-       WIDE("CAUSE", "cause", TEXT, "of the last change: created, moved, taken_over, fenced") WIDE("ADDRESS", "address", TEXT)
-       WIDE("REAL", "real_network", TEXT, "what its hosts have, if people reach them by other addresses")
-       WIDE("NAT", "nat", TEXT, "on; off: its hosts see each person's own address within the tunnel")
-       WIDE("POLICIES", "route_count", NUMBER, "how many route policies it has")
-       WIDE("CREATED", "created_at", TIME) WIDE("ID", "id", ID)
-       KEYS(DOCS, "routes", "of one network: its route policies in the order in which they decide, each cidr, action, priority, qos_class")
-       KEYS(LIST, "warnings", "of one network: what keeps its hosts from a network that it is joined to, or theirs from it")
-       KEYS(TEXT, "cluster_id owner_node_id peer credential_ref") KEYS(TEXT, "desired_state", "enabled, disabled")
-       KEYS(NUMBER, "token", "rises with each change of the node"))
+       COL("STATE", "state", STATE,
+           "running, waiting, blocked, disabled, or unknown if the active router is unreachable")
+       COL("NODE", "owner_name", TEXT, "The active router") COL("SINCE", "owned_at", TIME)
+       COL("NEXT", "node_names", LIST, "The nodes that can route the subnet") COL("WHY", "detail", TEXT)
+       WIDE("CAUSE", "cause", TEXT, "The cause of the last change of router: created, moved, taken_over or fenced")
+       WIDE("ADDRESS", "address", TEXT)
+       WIDE("REAL", "real_network", TEXT, "The real address range, if users reach the subnet under a mapped range")
+       WIDE("NAT", "nat", TEXT, "on, or off if the subnet's hosts see each user's own tunnel address")
+       WIDE("POLICIES", "route_count", NUMBER, "The number of route policies") WIDE("CREATED", "created_at", TIME)
+       WIDE("ID", "id", ID)
+       KEYS(DOCS, "routes",
+            "For a single subnet, its route policies in the order of evaluation, each with cidr, action, priority and "
+            "qos_class")
+       KEYS(LIST, "warnings", "For a single subnet, the problems that block traffic to or from a joined site")
+       KEYS(TEXT, "cluster_id owner_node_id peer credential_ref") KEYS(TEXT, "desired_state", "enabled or disabled")
+       KEYS(NUMBER, "token", "The fencing token, which increases with each change of the active router"))
 
-ANSWER(vpn_route, COL("NETWORK", "name", TEXT) COL("PART", "cidr", TEXT) COL("ACTION", "action", TEXT, "reach, around, refuse")
-       COL("PRIORITY", "priority", NUMBER) COL("CLASS", "qos_class", TEXT) WIDE("CREATED", "created_at", TIME) WIDE("ID", "id", ID)
+ANSWER(vpn_route, COL("NETWORK", "name", TEXT) COL("PART", "cidr", TEXT)
+       COL("ACTION", "action", TEXT, "reach, around or refuse") COL("PRIORITY", "priority", NUMBER)
+       COL("CLASS", "qos_class", TEXT) WIDE("CREATED", "created_at", TIME) WIDE("ID", "id", ID)
        KEYS(TEXT, "cluster_id vpn_connection_id"))
 
-CALL(vpn, list, STALE, READ, AUDITOR, "GET", "/v1/vpn-connections", 200, "networks behind nodes, and which node leads there",
-    .many = true, .fields = {PAGE},
-    .empty = "no networks: `rap vpn create NAME --network 10.20.0.0/16 --node N` makes one")
+CALL(vpn, list, STALE, READ, AUDITOR, "GET", "/v1/vpn-connections", 200,
+    "List subnets and exit nodes with their active routers", .fields = {PAGE},
+    .many = true, .empty = "no networks: `rap vpn create NAME --network 10.20.0.0/16 --node N` makes one")
 
-CALL(vpn, show, STALE, READ, AUDITOR, "GET", "/v1/vpn-connections/{id}", 200, "one network, and how it is",
+CALL(vpn, show, STALE, READ, AUDITOR, "GET", "/v1/vpn-connections/{id}", 200, "Show a subnet and its state",
     .fields = {ID("V")})
 
-CHANGE(vpn, create, VPN_CREATE, CLUSTER_ADMIN, "POST", "/v1/vpn-connections", 201,
-    "let people reach a whole network behind nodes", .fields = {WORD("name", "NAME", ""),
-    NEED("network", "CIDR", "such as 10.20.0.0/16; internet: all public addresses"),
-    NEED("nodes", NULL, "who may lead there; the first one begins", .type = METHOD_STRS),
-    OPTION("address", "IP", "of that network, free: it goes where the network is led, and connections go on"),
-    OPTION("real_network", "CIDR", "what its hosts have, if that is not `network`: of the same size, and mapped one to one"),
-    OPTION("nat", "on|off", "off: its hosts see each person's own address, and its router needs a route to 198.18.0.0/15 by `address`"),
-    OPTION("peer", "TEXT", "it is behind this peer of WireGuard: a configuration without secret keys"),
-    OPTION("credential_ref", "REF", "file:NAME or exec:NAME: its private key, on the nodes", .option = "credential")},
+CHANGE(vpn, create, VPN_CREATE, CLUSTER_ADMIN, "POST", "/v1/vpn-connections", 201, "Publish a subnet or an exit node",
+    .fields = {
+        WORD("name", "NAME", ""),
+        NEED("network", "CIDR", "The address range, such as 10.20.0.0/16, or internet for an exit node"),
+        NEED("nodes", NULL, "The subnet routers; the first one becomes active", .type = METHOD_STRS),
+        OPTION("address", "IP",
+               "An unused address in the subnet that moves with the active router, so that connections survive a "
+               "failover"),
+        OPTION("real_network", "CIDR",
+               "The real address range if it differs from `network`; both have the same size and are mapped one to "
+               "one"),
+        OPTION("nat", "on|off",
+               "With off, the subnet's hosts see each user's own address, and the site's IP router needs a route to "
+               "198.18.0.0/15 via `address`"),
+        OPTION("peer", "TEXT",
+               "The configuration of a WireGuard peer behind which the subnet lies, without secret keys"),
+        OPTION("credential_ref", "REF", "The WireGuard private key on the nodes: file:NAME or exec:NAME",
+               .option = "credential")},
     .done = "created; `rap grant create --user NAME --resource NETWORK` lets somebody use it")
 
 CHANGE(vpn, move, VPN_MOVE, CLUSTER_ADMIN, "POST", "/v1/vpn-connections/{id}/move", 200,
-    "have another of its nodes lead to a network", .fields = {ID("V"), WORD("node", "N", "")}, .done = "moved",
-    .details = "If the active gateway cannot reach an authority, switch it off first. It may otherwise continue to forward.")
+    "Fail over a subnet to another of its routers", .fields = {ID("V"), WORD("node", "N", "")},
+    .details = "If the active router cannot reach an authority, power it off first. It may otherwise continue to "
+        "forward traffic.",
+    .done = "moved")
 
 CHANGE(vpn, fence, VPN_FENCE, RECOVERY_ADMIN, "POST", "/v1/vpn-connections/{id}/fence", 200,
-    "take a node out of a network; if it leads there, the next one does",
-    .fields = {ID("V"), OPTION("node", "N", "without it, the one that leads there now")},
-    .details = "A gateway that cannot reach an authority may continue to forward. Make sure that it is switched off.")
+    "Exclude a router from a subnet; if it is active, a standby replaces it",
+    .fields = {ID("V"), OPTION("node", "N", "The router to exclude (default: the active router)")},
+    .details = "A router that cannot reach an authority may continue to forward traffic. Make sure that it is powered "
+        "off.")
 
 CHANGE(vpn, disable, VPN_SET, CLUSTER_ADMIN, "POST", "/v1/vpn-connections/{id}/disable", 200,
-    "keep a network with its grants, but have no node lead there", .fields = {ID("V")},
+    "Stop routing a subnet, but keep its grants and policies", .fields = {ID("V")},
     .done = "disabled; no node leads there until `rap vpn enable`")
 
 CHANGE(vpn, enable, VPN_SET, CLUSTER_ADMIN, "POST", "/v1/vpn-connections/{id}/enable", 200,
-    "have a node lead to a network again", .fields = {ID("V")}, .done = "enabled")
+    "Resume routing a disabled subnet", .fields = {ID("V")}, .done = "enabled")
 
 CHANGE(vpn, route, VPN_ROUTE, CLUSTER_ADMIN, "POST", "/v1/vpn-connections/{id}/routes", 200,
-    "say what becomes of packets for a part of a network", .answer = "vpn_route",
-    .fields = {ID("V"), WORD("cidr", "CIDR", "such as 10.20.7.0/24, or one address"),
-    NEED("action", "reach|around|refuse", "reach: by the tunnel; around: the usual way of each host; refuse: not at all"),
-    NUMBER("priority", "N", "1 to 65535; the lowest decides, then the longest prefix (default 100)"),
-    OPTION("qos_class", "interactive|reliable|bulk|droppable", "in the queues of relays, of what comes from there (default bulk)",
-    .option = "class")},
-    .details = "What no policy is about is reached. A part has one policy: saying another replaces it. Connections that are open "
-    "follow at once. While a network has a policy that is around or refuse, nodes of a version without policies do not lead there.",
+    "Allow, reject or bypass the traffic to part of a subnet",
+    .fields = {
+        ID("V"),
+        WORD("cidr", "CIDR", "An address range such as 10.20.7.0/24, or a single address"),
+        NEED("action", "reach|around|refuse",
+             "reach allows the traffic, refuse rejects it, and around bypasses the tunnel (split tunnelling)"),
+        NUMBER("priority", "N",
+               "Priority from 1 to 65535; the lowest number wins, then the longest prefix (default: 100)"),
+        OPTION("qos_class", "interactive|reliable|bulk|droppable",
+               "QoS class on relays for the traffic from this range (default: bulk)", .option = "class")},
+    .details = "Addresses that match no route policy are allowed. Each prefix has one policy, and a new policy for the "
+        "same prefix replaces it. Changes apply to open connections immediately.\n\n"
+        "While a subnet has an around or refuse policy, a node whose version lacks route policies cannot become its "
+        "active router.",
+    .answer = "vpn_route",
     .done = "set; `rap vpn show` lists the policies of a network in the order in which they decide")
 
 CHANGE(vpn, unroute, VPN_UNROUTE, CLUSTER_ADMIN, "POST", "/v1/vpn-connections/{id}/routes/remove", 200,
-    "remove the policy for a part of a network", .answer = "vpn_route",
-    .fields = {ID("V"), WORD("cidr", "CIDR", "as `rap vpn show` lists it")}, .done = "removed")
+    "Remove a route policy from a subnet",
+    .fields = {ID("V"), WORD("cidr", "CIDR", "The address range, as `rap vpn show` lists it")},
+    .answer = "vpn_route", .done = "removed")
 
 CHANGE(vpn, delete, VPN_DELETE, CLUSTER_ADMIN, "DELETE", "/v1/vpn-connections/{id}", 200,
-    "end a network for everybody, with its resource and grants", .fields = {ID("V")}, .done = "deleted")
+    "Delete a subnet with its resource and grants", .fields = {ID("V")}, .done = "deleted")
 
 EVENTS("vpn_created", "vpn_deleted", "vpn_disabled", "vpn_enabled", "vpn_fenced",
        "vpn_moved", "vpn_route_removed", "vpn_route_set", "vpn_taken_over")

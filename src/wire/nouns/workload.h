@@ -2,60 +2,76 @@
 #ifdef METHOD_ROWS /* wire/method.h says what a row is */
 /* clang-format off */
 
-ANSWER(workload, COL("NAME", "name", TEXT) COL("STATE", "state", STATE, "the worst of any node's")
-       COL("RUNNING", "running_count", NUMBER, "nodes where it runs and is ready")
-       COL("NODES", "nodes_count", NUMBER, "nodes that are to run it") COL("RESTARTS", "restarts", NUMBER)
-       COL("WHERE", "places", LIST) COL("CHANGED", "updated_at", TIME) WIDE("ID", "id", ID)
-       KEYS(TEXT, "cluster_id manifest", "JSON") KEYS(TEXT, "desired", "running or stopped") KEYS(TIME, "created_at")
-       KEYS(TEXT, "digest", "of a manifest with `privileges` or `user: root`, and of its places: what a second person approves")
-       KEYS(TEXT, "applied_by", "who applied the manifest") KEYS(TEXT, "approved_by", "null: nobody yet")
-       KEYS(TEXT, "rollout", "how the last rollout of a manifest is; null: there was none")
-       KEYS(DOCS, "instances", "one node each: how it is there; of one workload only"))
+ANSWER(workload, COL("NAME", "name", TEXT) COL("STATE", "state", STATE, "The worst state on any node")
+       COL("RUNNING", "running_count", NUMBER, "The number of nodes on which the workload is running and ready")
+       COL("NODES", "nodes_count", NUMBER, "The number of nodes that should run the workload")
+       COL("RESTARTS", "restarts", NUMBER) COL("WHERE", "places", LIST) COL("CHANGED", "updated_at", TIME)
+       WIDE("ID", "id", ID) KEYS(TEXT, "cluster_id manifest", "The field manifest contains JSON")
+       KEYS(TEXT, "desired", "running or stopped") KEYS(TIME, "created_at")
+       KEYS(TEXT, "digest",
+            "For a manifest with `privileges` or `user: root`, the digest of the manifest and its placement, which a "
+            "second user approves")
+       KEYS(TEXT, "applied_by", "The user who applied the manifest")
+       KEYS(TEXT, "approved_by", "The user who approved the manifest; null if it is not approved")
+       KEYS(TEXT, "rollout", "The status of the last manifest rollout; null if there was none")
+       KEYS(DOCS, "instances", "For a single workload, its state on each node"))
 
-ANSWER(workload_log, KEYS(TEXT, "text node_name") KEYS(TEXT, "cursor", "what follows is there")
-       KEYS(NUMBER, "skipped_bytes", "that were written since the cursor, and are gone")
-       KEYS(FLAG, "more", "there is more already"))
+ANSWER(workload_log, KEYS(TEXT, "text node_name") KEYS(TEXT, "cursor", "The position at which the next part starts")
+       KEYS(NUMBER, "skipped_bytes", "The number of bytes that were written after the cursor and are no longer stored")
+       KEYS(FLAG, "more", "Whether more data is already available"))
 
-CALL(workload, list, STALE, READ, AUDITOR, "GET", "/v1/workloads", 200, "programs that nodes run, and how they are",
-    .many = true, .fields = {PAGE},
-    .empty = "no workloads: `rap workload apply FILE` makes one (`rap help workload apply`)")
+CALL(workload, list, STALE, READ, AUDITOR, "GET", "/v1/workloads", 200, "List workloads and their states",
+    .fields = {PAGE},
+    .many = true, .empty = "no workloads: `rap workload apply FILE` makes one (`rap help workload apply`)")
 
 CALL(workload, show, STALE, READ, AUDITOR, "GET", "/v1/workloads/{id}", 200,
-    "one workload: how it is on each node, and why", .fields = {ID("W")})
+    "Show the state of a workload on each node, with reasons", .fields = {ID("W")})
 
-CHANGE(workload, apply, WORKLOAD_APPLY, PLATFORM_ADMIN, "POST", "/v1/workloads", 200,
-    "run a program on nodes, or change it", .fields = {NEED("name", NULL, "one of this name is changed"),
-    NEED("manifest", NULL, "JSON: {\"run\": [\"/usr/bin/program\", \"argument\"]}; WORKLOADS has the rest"),
-    NEED("nodes", NULL, "where: names of nodes, \"role:R\", \"group:G\" or \"all\"", .type = METHOD_STRS),
-    FLAG("rollout", "change it on a few nodes at a time, and go back where it does not run (`rap rollout show NAME`)"),
-    OPTION("canary", "NODE", "with rollout: first here (default: any one node)", .type = METHOD_STRS),
-    OPTION("ring", "WHERE", "then here: a node, group:G or role:R; the rest comes last", .type = METHOD_STRS),
-    NUMBER("at_most", "N", "nodes at once (default 5)"),
-    TIME("window", "T", "a node where it is not ready by then goes back (default 5m)", .key = "window_ms"),
-    TIME("watch", "T", "how long canaries, and all in the end, are watched before it goes on (default 2m)", .key = "watch_ms")})
+CHANGE(workload, apply, WORKLOAD_APPLY, PLATFORM_ADMIN, "POST", "/v1/workloads", 200, "Create or update a workload",
+    .fields = {
+        NEED("name", NULL, "The name of the workload; an existing workload of this name is updated"),
+        NEED("manifest", NULL,
+             "The manifest as JSON, such as {\"run\": [\"/usr/bin/program\", \"argument\"]}; see docs/workloads.md"),
+        NEED("nodes", NULL, "The placement: node names, \"role:R\", \"group:G\" or \"all\"", .type = METHOD_STRS),
+        FLAG("rollout",
+             "Update a few nodes at a time, and roll back where the workload fails; see `rap rollout show NAME`"),
+        OPTION("canary", "NODE", "In a rollout, the node to update first (default: any one node)", .type = METHOD_STRS),
+        OPTION("ring", "WHERE",
+               "In a rollout, a node, group:G or role:R to update after the canaries and before the remaining nodes",
+               .type = METHOD_STRS),
+        NUMBER("at_most", "N", "Maximum number of nodes to update at once (default: 5)"),
+        TIME("window", "T", "Time that the workload has to become ready before the node rolls back (default: 5m)",
+             .key = "window_ms"),
+        TIME("watch", "T", "Soak time after the canaries, and again after the last node (default: 2m)",
+             .key = "watch_ms")})
 
 CHANGE(workload, approve, WORKLOAD_APPROVE, PLATFORM_ADMIN, "POST", "/v1/workloads/{id}/approve", 200,
-    "approve a workload that runs as root or with container privileges", .fields = {ID("W"),
-    NEED("digest", "D", "of what you have looked at: `rap workload show W` has it")}, .done = "approved")
+    "Approve a workload that runs as root or with container privileges",
+    .fields = {ID("W"), NEED("digest", "D", "Digest of the manifest that you reviewed, from `rap workload show W`")},
+    .done = "approved")
 
 CHANGE(workload, start, WORKLOAD_SET, CLUSTER_ADMIN, "POST", "/v1/workloads/{id}/start", 200,
-    "have a workload run again that was stopped", .fields = {ID("W")}, .done = "started")
+    "Start a stopped workload", .fields = {ID("W")}, .done = "started")
 
 CHANGE(workload, stop, WORKLOAD_SET, CLUSTER_ADMIN, "POST", "/v1/workloads/{id}/stop", 200,
-    "end a workload on all its nodes, until it is started", .fields = {ID("W")}, .done = "stopped")
+    "Stop a workload on all its nodes", .fields = {ID("W")}, .done = "stopped")
 
 CHANGE(workload, restart, WORKLOAD_SET, CLUSTER_ADMIN, "POST", "/v1/workloads/{id}/restart", 200,
-    "end a workload and have it begin anew, on all its nodes", .fields = {ID("W")}, .done = "restarted")
+    "Restart a workload on all its nodes", .fields = {ID("W")}, .done = "restarted")
 
 CALL(workload, logs, STALE, READ, CLUSTER_ADMIN, "GET", "/v1/workloads/{id}/logs", 200,
-    "what a workload has written on one node", .answer = "workload_log", .fields = {ID("W"),
-    FILTER("node", "N", "on this node; needed when several run it"),
-    FILTER("lines", NULL, "without a cursor: the last so many (first 100)", .type = METHOD_UINT),
-    FILTER("cursor", NULL, "of an answer before"),
-    FILTER("wait", NULL, "for something new, at most 2s", .key = "wait_ms", .type = METHOD_DURATION)})
+    "Read the logs of a workload on one node",
+    .fields = {
+        ID("W"),
+        FILTER("node", "N", "The node; required if several nodes run the workload"),
+        FILTER("lines", NULL, "Without a cursor, the number of most recent lines to return (default: 100)",
+               .type = METHOD_UINT),
+        FILTER("cursor", NULL, "The cursor from the previous response"),
+        FILTER("wait", NULL, "The time to wait for new output, at most 2s", .key = "wait_ms", .type = METHOD_DURATION)},
+    .answer = "workload_log")
 
 CHANGE(workload, delete, WORKLOAD_DELETE, CLUSTER_ADMIN, "DELETE", "/v1/workloads/{id}", 200,
-    "end a workload and forget it, with what it wrote", .fields = {ID("W")}, .done = "deleted")
+    "Stop a workload and delete it with its data and logs", .fields = {ID("W")}, .done = "deleted")
 
 EVENTS("workload_approved", "workload_changed", "workload_created", "workload_deleted", "workload_restarted", "workload_started",
        "workload_stopped")

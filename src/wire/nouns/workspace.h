@@ -4,93 +4,134 @@
 
 #define ADAPTER_SESSIONS "/v1/remote-workspace/adapter-sessions"
 
-ANSWER(workspace, KEYS(TEXT, "schema_version") KEYS(DOCS, "sessions", "each with its state, times, queue and counters")
-       KEYS(NUMBER, "active_count terminal_count") KEYS(DOC, "adapter_runtime_readiness", "what a worker is ready for, and why not"))
+ANSWER(workspace, KEYS(TEXT, "schema_version")
+       KEYS(DOCS, "sessions", "Each session with its state, times, queue and counters")
+       KEYS(NUMBER, "active_count terminal_count")
+       KEYS(DOC, "adapter_runtime_readiness", "What the worker is ready for, and the reason if it is not ready"))
 ANSWER(workspace_control, KEYS(TEXT, "schema_version adapter_session_id action previous_state session_state"))
-ANSWER(workspace_mailbox, KEYS(TEXT, "adapter_session_id") KEYS(DOCS, "events", "what became of each batch")
+ANSWER(workspace_mailbox, KEYS(TEXT, "adapter_session_id") KEYS(DOCS, "events", "The outcome of each batch")
        KEYS(NUMBER, "returned_count skipped_count mailbox_depth") KEYS(FLAG, "empty"))
-ANSWER(workspace_consumers, KEYS(TEXT, "adapter_session_id") KEYS(DOCS, "consumers", "readers of the mailbox, each with its cursor")
+ANSWER(workspace_consumers, KEYS(TEXT, "adapter_session_id")
+       KEYS(DOCS, "consumers", "The consumers of the mailbox, each with its cursor")
        KEYS(NUMBER, "consumer_count consumer_capacity"))
 ANSWER(workspace_preflight, KEYS(TEXT, "diagnostic_state operator_status operator_severity operator_summary recommended_action")
        KEYS(NUMBER, "missing_dropped_count next_window_count"))
 ANSWER(workspace_receipt, KEYS(TEXT, "schema_version batch_schema_version adapter_session_id payload_flow payload_traffic")
        KEYS(NUMBER, "accepted_count dropped_count acked_count") KEYS(FLAG, "backpressure"))
 
-HERE(workspace, show, READ, AUDITOR, "GET", ADAPTER_SESSIONS, 200, "desktops behind this node that browsers show",
-    .fields = {FILTER("include_terminal", "true|false", "with those that are over", .option = "all"),
-    FILTER("limit", "N", "at most so many sessions (first 64)", .type = METHOD_UINT)})
+HERE(workspace, show, READ, AUDITOR, "GET", ADAPTER_SESSIONS, 200,
+    "List the browser desktop sessions that this node serves",
+    .fields = {
+        FILTER("include_terminal", "true|false", "Include closed sessions", .option = "all"),
+        FILTER("limit", "N", "Maximum number of sessions to show (default: 64)", .type = METHOD_UINT)})
 
-HERE(workspace, control, ACTION, CLUSTER_ADMIN, "POST", ADAPTER_SESSIONS "/{id}/control", 200, "end the session of a desktop",
-    .answer = "workspace_control", .fields = {ID("SESSION"),
-    WORD("action", "close|expire|reset", "after reset the next picture begins it anew"), OPTION("reason", "TEXT", "why")},
-    .neutral = true)
+HERE(workspace, control, ACTION, CLUSTER_ADMIN, "POST", ADAPTER_SESSIONS "/{id}/control", 200,
+    "Close, expire or reset a browser desktop session",
+    .fields = {
+        ID("SESSION"),
+        WORD("action", "close|expire|reset", "The action; after reset, the next frame restarts the session"),
+        OPTION("reason", "TEXT", "Reason for the action")},
+    .details = "After reset, the next frame restarts the session.", .answer = "workspace_control", .neutral = true)
 
 HERE(workspace, mailbox, ACTION, CLUSTER_ADMIN, "GET", ADAPTER_SESSIONS "/{id}/mailbox", 200,
-    "what became of the last batches of a desktop", .answer = "workspace_mailbox", .fields = {ID("SESSION"),
-    FILTER("limit", "N", "at most so many (first 64)", .type = METHOD_UINT),
-    FILTER("drain", "true|false", "take them out"),
-    FILTER("consumer_id", "NAME", "who reads: its cursor goes on", .option = "consumer"),
-    FILTER("ack_sequence", "N", "it has dealt with those up to there", .type = METHOD_UINT, .option = "ack"),
-    FILTER("reset_consumer", "true|false", "its cursor begins anew", .option = "reset"),
-    FILTER("after_sequence", "N", "only newer ones", .type = METHOD_UINT, .option = "after"),
-    FILTER("resume_from", "ack|checkpoint", "after its cursor", .option = "resume"),
-    FILTER("wait", NULL, "for something new, at most 10s", .key = "wait_ms", .type = METHOD_DURATION),
-    FILTER("wait_ms", "N", "the same, in milliseconds", .type = METHOD_UINT, .option = "wait-ms")}, .neutral = true)
+    "Show the outcome of a desktop session's most recent batches",
+    .fields = {
+        ID("SESSION"),
+        FILTER("limit", "N", "Maximum number of events to show (default: 64)", .type = METHOD_UINT),
+        FILTER("drain", "true|false", "Remove the events that are shown from the mailbox"),
+        FILTER("consumer_id", "NAME", "Name of the consumer, whose cursor advances", .option = "consumer"),
+        FILTER("ack_sequence", "N", "Acknowledge the events up to this sequence number", .type = METHOD_UINT,
+               .option = "ack"),
+        FILTER("reset_consumer", "true|false", "Reset the consumer's cursor", .option = "reset"),
+        FILTER("after_sequence", "N", "Show only events after this sequence number", .type = METHOD_UINT,
+               .option = "after"),
+        FILTER("resume_from", "ack|checkpoint", "Continue after the consumer's acknowledgement or checkpoint",
+               .option = "resume"),
+        FILTER("wait", NULL, "Time to wait for new events, at most 10s", .key = "wait_ms", .type = METHOD_DURATION),
+        FILTER("wait_ms", "N", "Time to wait for new events, in milliseconds", .type = METHOD_UINT,
+               .option = "wait-ms")},
+    .answer = "workspace_mailbox", .neutral = true)
 
-HERE(workspace, consumers, READ, AUDITOR, "GET", ADAPTER_SESSIONS "/{id}/mailbox/consumers", 200, "who reads the mailbox of a desktop",
-    .answer = "workspace_consumers", .fields = {ID("SESSION")})
+HERE(workspace, consumers, READ, AUDITOR, "GET", ADAPTER_SESSIONS "/{id}/mailbox/consumers", 200,
+    "List the consumers of a desktop session's mailbox", .fields = {ID("SESSION")}, .answer = "workspace_consumers")
 
 HERE(workspace, preflight, READ, AUDITOR, "GET", ADAPTER_SESSIONS "/{id}/mailbox/preflight", 200,
-    "what a reader of the mailbox would get next, and what to do when it came too late", .answer = "workspace_preflight",
-    .fields = {ID("SESSION"), FILTER("consumer_id", "NAME", "who reads", .option = "consumer"),
-    FILTER("resume_from", "ack|checkpoint", "after its cursor", .option = "resume")})
+    "Check whether a mailbox consumer can resume",
+    .fields = {
+        ID("SESSION"),
+        FILTER("consumer_id", "NAME", "Name of the consumer", .option = "consumer"),
+        FILTER("resume_from", "ack|checkpoint", "Continue after the consumer's acknowledgement or checkpoint",
+               .option = "resume")},
+    .details = "Shows the events that the consumer would receive next, and the recommended action if it has fallen too "
+        "far behind.",
+    .answer = "workspace_preflight")
 
 HERE(workspace, probe, ACTION, CLUSTER_ADMIN, "POST", "/v1/remote-workspace/frame-batches", 200,
-    "try the way of a desktop's batches, under a lease of this node, with nothing in them", .answer = "workspace_receipt",
-    .fields = {WORD("lease_id", "LEASE", ""), WORD("channel", "CHANNEL", "display, input, control, cursor, clipboard, audio, file"),
-    OPTION("direction", "to_page|to_worker", "(first: the channel's own)"),
-    NUMBER("frames", "N", "in the batch (first 0: the way alone is looked at)"), NUMBER("sequence", "N", "of the batch"),
-    OPTION("service_class", "CLASS", "(first remote_workspace)"), OPTION("channel_class", "CLASS", "(first: the channel)"),
-    OPTION("payload_encoding", "ENCODING", "(first none, and there is no other)"),
-    SWITCH("probe_only", "(first on, and nothing else is taken)", .option = "probe-only")}, .neutral = true)
+    "Test the desktop data path with an empty batch",
+    .fields = {
+        WORD("lease_id", "LEASE", ""),
+        WORD("channel", "CHANNEL", "display, input, control, cursor, clipboard, audio or file"),
+        OPTION("direction", "to_page|to_worker", "Direction of the batch (default: that of the channel)"),
+        NUMBER("frames", "N", "Number of frames in the batch (default: 0, which tests only the path)"),
+        NUMBER("sequence", "N", "Sequence number of the batch"),
+        OPTION("service_class", "CLASS", "Service class (default: remote_workspace)"),
+        OPTION("channel_class", "CLASS", "Channel class (default: the channel)"),
+        OPTION("payload_encoding", "ENCODING", "Payload encoding; only the default, none, is supported"),
+        SWITCH("probe_only", "Send no real payload; only the default, on, is supported", .option = "probe-only")},
+    .details = "LEASE is a lease of this node. CHANNEL is display, input, control, cursor, clipboard, audio or file.",
+    .answer = "workspace_receipt", .neutral = true)
 
 ANSWER(workspace_forgotten, KEYS(TEXT, "resource"))
 HERE(workspace, forget, ACTION, CLUSTER_ADMIN, "DELETE", "/v1/remote-workspace/certificates/{id}", 200,
-    "take the certificate that a desktop's server shows next, in the place of the one it had", .answer = "workspace_forgotten",
-    .fields = {ID("RESOURCE")})
+    "Forget the pinned certificate of an RDP server", .fields = {ID("RESOURCE")},
+    .details = "Run this command on the serving node. The node pins the next certificate that the server presents.",
+    .answer = "workspace_forgotten")
 
 ANSWER(workspace_gate, COL("NODE", "node_name", TEXT) COL("KIND", "kind", TEXT) COL("GATE", "gate", TEXT)
        COL("RESULT", "result", STATE, "passed or stopped") COL("BY", "created_by", TEXT) COL("AT", "created_at", TIME)
        COL("EVIDENCE", "evidence", TEXT) WIDE("DIGEST", "digest", SHORT) WIDE("PREVIOUS", "previous", SHORT)
-       KEYS(TEXT, "id cluster_id node_id") KEYS(NUMBER, "place", "in the chain of this node and kind"))
-ANSWER(workspace_check, KEYS(TEXT, "node_name kind") KEYS(FLAG, "binary supervisor health_probe payload", "whether it passes")
-       KEYS(TEXT, "sha256", "of the worker's program") KEYS(TEXT, "detail", "what keeps it from passing")
-       KEYS(TEXT, "next_gate", "that somebody has to pass; empty: desktops are open"))
+       KEYS(TEXT, "id cluster_id node_id") KEYS(NUMBER, "place", "The position in the chain of this node and protocol"))
+ANSWER(workspace_check, KEYS(TEXT, "node_name kind")
+       KEYS(FLAG, "binary supervisor health_probe payload", "Whether the check passes")
+       KEYS(TEXT, "sha256", "The SHA-256 hash of the worker program")
+       KEYS(TEXT, "detail", "The reason that a check fails")
+       KEYS(TEXT, "next_gate", "The next gate to pass; empty if browser desktops are enabled"))
 
 QUERY(workspace, gates, workspace_gates, AUDITOR, "/v1/workspace-gates",
-    "what was decided about desktops in browsers, a node and kind after the other", .many = true, .fields = {PAGE},
-    .answer = "workspace_gate", .empty = "nobody has opened desktops for browsers: `rap workspace open NODE vnc`")
+    "List the enablement checks (gates) by node and protocol", .fields = {PAGE},
+    .many = true, .answer = "workspace_gate",
+    .empty = "nobody has opened desktops for browsers: `rap workspace open NODE vnc`")
 
 CHANGE(workspace, gate, WORKSPACE_GATE, CLUSTER_ADMIN, "POST", "/v1/workspace-gates", 201,
-    "pass the next gate before desktops of a node open in browsers, or stop there", .answer = "workspace_gate",
-    .fields = {WORD("node", "NODE", ""), WORD("kind", "vnc|rdp", ""),
-    WORD("gate", "GATE", "operator_confirmation, binary, permission, supervisor, health_probe, payload, enablement"),
-    OPTION("evidence", "TEXT", "why; kept for good"), FLAG("stop", "it does not pass: a new chain may begin"),
-    FLAG("enable", "with enablement: desktops open from here on")})
+    "Pass or fail a node's next enablement check (gate)",
+    .fields = {
+        WORD("node", "NODE", ""),
+        WORD("kind", "vnc|rdp", ""),
+        WORD("gate", "GATE",
+             "operator_confirmation, binary, permission, supervisor, health_probe, payload or enablement"),
+        OPTION("evidence", "TEXT", "Reason for the result, which is stored permanently"),
+        FLAG("stop", "Fail the gate, after which a new sequence can start"),
+        FLAG("enable", "With the gate enablement, turn on browser desktops")},
+    .details = "A node serves browser desktops after it has passed these gates in order: operator_confirmation, "
+        "binary, permission, supervisor, health_probe, payload and enablement. `rap workspace open` runs all of them.",
+    .answer = "workspace_gate")
 
 CALL(workspace, check, STALE, READ, CLUSTER_ADMIN, "GET", "/v1/workspace-checks/{id}", 200,
-    "try a node's worker with a built-in picture", .answer = "workspace_check", .fields = {ID("NODE"),
-    FILTER("kind", "vnc|rdp", "(first vnc)")})
+    "Test a node's desktop worker with a built-in image",
+    .fields = {ID("NODE"), FILTER("kind", "vnc|rdp", "Protocol of the worker (default: vnc)")},
+    .answer = "workspace_check")
 
-ANSWER(workspace_report, KEYS(TEXT, "schema_version node_id node_name kind") KEYS(TEXT, "mode", "real_adapter, contract_probe")
-       KEYS(TEXT, "status", "ready, degraded")
-       KEYS(TEXT, "decision", "enabled, blocked") KEYS(TEXT, "reason next_gate next_action payload_traffic digest previous")
-       KEYS(DOCS, "gates", "in their order, each with its result: passed, stopped or missing")
+ANSWER(workspace_report, KEYS(TEXT, "schema_version node_id node_name kind")
+       KEYS(TEXT, "mode", "real_adapter or contract_probe") KEYS(TEXT, "status", "ready or degraded")
+       KEYS(TEXT, "decision", "enabled or blocked")
+       KEYS(TEXT, "reason next_gate next_action payload_traffic digest previous")
+       KEYS(DOCS, "gates", "The gates in order, each with its result: passed, stopped or missing")
        KEYS(LIST, "missing_gates") KEYS(NUMBER, "total_count passed_count blocking_count")
-       KEYS(DOC, "sessions", "as `rap workspace show` there; null: the node does not answer"))
+       KEYS(DOC, "sessions", "The output of `rap workspace show` on the node; null if the node does not answer"))
 CALL(workspace, report, STALE, READ, AUDITOR, "GET", "/v1/workspace-reports/{id}", 200,
-    "what keeps desktops of a node from browsers, and what is open there", .answer = "workspace_report", .fields = {ID("NODE"),
-    FILTER("kind", "vnc|rdp", "(first vnc)")})
+    "Show a node's browser desktop readiness and open sessions",
+    .fields = {ID("NODE"), FILTER("kind", "vnc|rdp", "Protocol to report on (default: vnc)")},
+    .answer = "workspace_report")
 
 EVENTS("workspace_gate_passed", "workspace_gate_stopped")
 /* clang-format on */

@@ -1,0 +1,278 @@
+/* The commands for logins, users, resources and subnets. */
+#include "admin/cli/commands/commands.h"
+#include "admin/cli/ssh/ssh_server.h"
+
+#define SSHD_CONFIG_OPTION \
+    {"config", "F", "Configuration file of sshd (default: " SSHD_CONFIG ")", false, false}
+
+/* clang-format off */
+const struct cli_cmd cli_access_commands[] = {
+    {"login", NULL, "[URL]", "Log in with an invite code, a password or single sign-on",
+     "Creates a device key in ~/.config/rap and binds it to your user. The key never leaves this device. The command "
+     "does not need root.\n\n"
+     "URL is the HTTPS address of an authority, as https://HOST:PORT. With a URL, you can log in from any host, and "
+     "later commands go to that cluster. The invite code identifies the cluster's root certificate, so you do not need "
+     "to install a CA certificate. The option --context sets the name of the new context. Without a URL, an invite "
+     "code logs you in through the node of this host, and the other methods use the current context.\n\n"
+     "With --user, you log in without an invite code, for a limited time. You need your password and a TOTP code, or a "
+     "recovery code: see docs/identity/mfa.md. With --provider, you log in through single sign-on, in a browser on any "
+     "computer: see docs/identity/sso.md.",
+     CLI_OFFLINE, cli_run_login,
+     {{"code", "CODE",
+       "Invite code from `rap user create` or `rap user code`, or `-` for standard input (default: prompt)",
+       false, false},
+      {"user", "NAME", "Log in as this user with a password and a TOTP code", false, false},
+      {"provider", "NAME", "Log in through this identity provider; see `rap idp list`", false, false},
+      {"join", NULL, "With --provider, link the SSO account to the user that you are logged in as", false, false},
+      {"recovery", NULL, "With --user, log in with a recovery code", false, false},
+      {"root", "FINGERPRINT",
+       "Fingerprint of the cluster's root, if this device does not know it; `rap factor list` prints it", false, false},
+      {"for", "T", "Lifetime of the login, at most 30d (default: 12h with --user, no expiry with an invite code)",
+       false, false},
+      {"password-file", "F|-", "With --user, read the password from this file", false, false},
+      {"totp", "CODE", "TOTP code from your authenticator app (default: prompt)", false, false}}},
+
+    {"logout", NULL, "", "Log out, revoke this device and close its sessions",
+     "The command deletes the device key and removes your persistent VPN connections. If no authority confirms the "
+     "logout, the key is still deleted and the command prints a warning.",
+     CLI_OFFLINE, cli_run_logout, {{0}}},
+
+    {"factor", "list", "", "List your MFA factors: passkeys, password and recovery codes",
+     "A factor confirms every command that widens access, so that a stolen device key alone cannot grant access. It "
+     "also logs you in on a new device. A user without a factor is not asked for one, unless the cluster requires MFA. "
+     "See docs/identity/mfa.md.",
+     CLI_READS | CLI_TABLE, cli_run_factor_list, {{0}}},
+    {"factor", "add", "password", "Set your password and enrol an authenticator app (TOTP)",
+     "The new password replaces the previous one. To enrol a passkey, use the web console.",
+     0, cli_run_factor_add,
+     {{"password-file", "F|-", "Read the new password from this file (default: prompt twice)", false, false},
+      {"no-authenticator", NULL,
+       "Enrol no app; the password then confirms operations, but cannot log in on a new device", false, false},
+      {"old-password-file", "F|-",
+       "Read the current password, which confirms the change, from this file (default: prompt)", false, false}}},
+    {"factor", "codes", "", "Create ten recovery codes",
+     "Each code works once in place of a password or passkey. The new codes replace all previous ones.",
+     CLI_CONFIRMS, cli_run_factor_codes, {{0}}},
+    {"factor", "remove", "ID", "Remove one of your passkeys, passwords or recovery codes", NULL, CLI_MUTATES,
+     cli_run_factor_remove, {{0}}},
+
+    {"whoami", NULL, "", "Show your user, your roles and the resources that you can use", NULL, CLI_OFFLINE,
+     cli_run_whoami,
+     {{"can", NULL, "List the API methods that you may call as an administrator", false, false}}},
+
+    {"ui", NULL, "", "Open an overview of your clusters in the browser",
+     "The page lists every cluster in `rap context list`, shows which ones need attention, and links to their web "
+     "consoles. Other users of this computer cannot open the page. With -o json, the command prints the same "
+     "information once and exits.",
+     CLI_OFFLINE, cli_run_ui, {{0}}},
+
+    {"context", "list", "", "List your contexts (logins to clusters)", NULL, CLI_OFFLINE | CLI_TABLE,
+     cli_run_context_list, {{0}}},
+    {"context", "use", "NAME", "Select the context for later commands",
+     "The name local selects the node of this host.",
+     CLI_OFFLINE, cli_run_context_use, {{0}}},
+    {"context", "remove", "NAME", "Log out of a cluster and remove its context", NULL, CLI_OFFLINE,
+     cli_run_context_remove, {{0}}},
+
+    {"ssh", NULL, "[USER@]R [...]", "Open a shell or run a command on an SSH resource",
+     "Runs the OpenSSH client, and accepts all of its options before or after the resource name. To use resource names "
+     "with plain ssh, scp, rsync, git and Ansible, see `rap ssh-config`.",
+     CLI_OFFLINE | CLI_REST, cli_run_ssh, {{0}}},
+
+    {"ssh-config", NULL, "", "Print an OpenSSH configuration for your resources", NULL, CLI_OFFLINE, cli_run_ssh_config,
+     {{"gateway", "HOST",
+       "For a computer without RAP, connect through this jump host, on which you are logged in; HOST,HOST lists "
+       "alternatives", false, false}}},
+
+    {"team", "add", "T U...", NULL, NULL, CLI_MUTATES | CLI_MORE, cli_run_team_member, {{0}}},
+    {"team", "remove", "T U...", NULL, NULL, CLI_MUTATES | CLI_MORE, cli_run_team_member, {{0}}},
+
+    {"resource", "create", "NAME", NULL, NULL, CLI_MUTATES | CLI_FIELDS, cli_run_resource_create, {{0}}},
+
+    {"grant", "create", "", NULL, NULL, CLI_MUTATES | CLI_FIELDS, cli_run_grant_create, {{0}}},
+    {"grant", "show", "ID|WHO/R", NULL, NULL, CLI_READS | CLI_FIELDS, cli_run_grant_named, {{0}}},
+    {"grant", "delete", "ID|WHO/R", NULL, NULL, CLI_MUTATES | CLI_FIELDS, cli_run_grant_named, {{0}}},
+
+    {"team", "create", "NAME", NULL, NULL, CLI_MUTATES | CLI_FIELDS, cli_run_team_create, {{0}}},
+    {"team", "show", "T", NULL, NULL, CLI_READS, cli_run_team_show, {{0}}},
+
+    {"resource", "apply", "[FILE|-]", "Create or update resources from a file",
+     "FILE is YAML or JSON, with one entry per resource, such as `db1: {protocol: postgres, node: gw1, target: "
+     "10.0.0.5:5432}`. The keys are the options of `rap resource create`. Existing resources are updated to match the "
+     "file. The command deletes nothing.",
+     CLI_MUTATES, cli_run_resource_apply,
+     {{"file", "F|-", "File to apply, as an alternative to FILE; short form: -f", false, false}}},
+
+    {"idp", "create", "NAME", NULL,
+     "First register RAP at the provider as a public client that uses the authorization code flow with PKCE. The "
+     "redirect URI is the address of the web console. For example, it is https://192.0.2.11:7443/ after `rap init "
+     "--api 192.0.2.11:7443`.\n\n"
+     "Afterwards, `rap idp test NAME` shows the provider's claims, and `rap team create dev --from NAME --group "
+     "developers` admits a group of users. They log in with `rap login --provider NAME` or in the web console. Invite "
+     "codes, passwords and passkeys keep working.",
+     CLI_MUTATES | CLI_FIELDS, cli_run_idp_create, {{0}}},
+    {"idp", "set", "P", NULL, NULL, CLI_MUTATES | CLI_FIELDS, cli_run_idp_set, {{0}}},
+    {"idp", "test", "P", "Test a login at an identity provider and show its claims",
+     "The test does not log you in to the cluster, and creates no user.",
+     0, cli_run_idp_test,
+     {{"secret-file", "F|-", "File with the client secret, if the provider issued one", false, false},
+      {"ca", "FILE", "CA certificate of the provider, if this host does not trust it", false, false}}},
+    {"idp", "keys", "[confirm] P", NULL,
+     "If a quorum of authorities cannot reach the provider, run `rap idp keys confirm P` on a host that can. The "
+     "command sends the provider's signing keys to the authorities.",
+     CLI_MUTATES, cli_run_idp_keys,
+     {{"ca", "FILE", "CA certificate of the provider, if this host does not trust it", false, false}}},
+    {"idp", "ask", "", "Fetch a provider's OIDC discovery document and keys from this host",
+     "The command makes the same requests as an authority. Authorities make them every hour and at each login, through "
+     "the proxy in their https_proxy variable.",
+     CLI_OFFLINE, cli_run_idp_ask,
+     {{"issuer", "URL", "OIDC issuer URL of the provider", false, false},
+      {"ca", "FILE", "CA certificate of the provider, if this host does not trust it", false, false}}},
+
+    {"ssh-server", "on", "", "Enable keyless SSH on this host",
+     "A user with a grant for a resource on this host can then log in to the Unix accounts that the grant lists, "
+     "without an SSH key. The authorization is valid only for the connection that RAP carries.\n\n"
+     "The command writes a file to sshd_config.d, tests the configuration and reloads sshd. Existing keys, passwords "
+     "and an existing AuthorizedKeysCommand keep working.",
+     CLI_OFFLINE, cli_run_ssh_server_on, {SSHD_CONFIG_OPTION}},
+    {"ssh-server", "off", "", "Disable keyless SSH on this host", NULL, CLI_OFFLINE, cli_run_ssh_server_off,
+     {SSHD_CONFIG_OPTION}},
+    {"ssh-server", "keys", "USER TYPE KEY", "Authorize a key for keyless SSH (called by sshd)",
+     "This is the AuthorizedKeysCommand of sshd. It checks whether the key belongs to a user whose connection this "
+     "node carries. The host's previous AuthorizedKeysCommand follows `--`.",
+     CLI_OFFLINE | CLI_CLIENT, cli_run_ssh_server_keys, {{0}}},
+
+    {"connect", NULL, "R", "Forward a local port to a resource, or connect to a subnet",
+     "By default, the command listens on a loopback port, which is the same each time and accepts only your own "
+     "programs. A session resumes after sleep, a network change or a restart of the node, if the interruption is "
+     "shorter than five minutes.\n\n"
+     "`rap connect R -- PROGRAM ...` runs a program with the forwarded address in PGHOST, PGPORT, MYSQL_HOST, "
+     "MYSQL_TCP_PORT, RAP_HOST and RAP_PORT. It also replaces {host} and {port} in the program's arguments.\n\n"
+     "If R is a subnet or an exit node, every program on this host can use it until you press Ctrl-C. With --keep, the "
+     "command returns once it is connected. systemd then reconnects after each interruption and at boot, until you run "
+     "`rap disconnect R` or `rap logout`.",
+     CLI_OFFLINE | CLI_CLIENT, cli_run_connect,
+     {{"port", "N", "Listen on this loopback port", false, false},
+      {"socket", "PATH", "Listen on this Unix socket", false, false},
+      {"stdio", NULL, "Carry one connection over standard input and output", false, false},
+      {"via", "ID", "Use this serving node, if the resource has several", false, false},
+      {"as", "USER", "With --stdio, the Unix account that ssh logs in to", false, false},
+      {"share", "CIDR", "For a subnet, also forward the traffic of the hosts in this local range", false, false},
+      {"keep", NULL, "For a subnet, create a persistent connection that needs no terminal and starts at boot",
+       false, false}}},
+
+    {"kept", NULL, "", "List persistent VPN connections and their status",
+     "Lists the connections that you or root created with `rap connect R --keep`. The state is connected, connecting, "
+     "waiting (with the cause) or stopped.\n\n"
+     "An unreachable subnet is retried at intervals of up to 15 seconds, and a refused connection at intervals of up "
+     "to five minutes. `rap connect R --keep` retries immediately.",
+     CLI_OFFLINE | CLI_TABLE, cli_run_kept, {{0}}},
+
+    {"disconnect", NULL, "[R]", "Remove a persistent VPN connection", NULL, CLI_OFFLINE, cli_run_disconnect,
+     {{"all", NULL, "Remove all of your persistent connections", false, false}}},
+
+    {"names", NULL, "", "List the local DNS names and addresses of your resources",
+     "Each resource that you can use answers on its own port at NAME.rap, as in `psql -h db1.rap`. The names work only "
+     "for your own programs, and you do not need to run a command first. For a program that cannot resolve the names, "
+     "use the listed address.",
+     CLI_OFFLINE | CLI_TABLE, cli_run_names, {{0}}},
+
+    {"desktop", NULL, "R", "Open a remote desktop over RDP or VNC",
+     "Starts an installed viewer: xfreerdp3, xfreerdp, vncviewer or remmina. The session closes when the viewer exits. "
+     "Arguments after `--` are passed to the viewer, as in `rap desktop win1 -- /u:ana /d:CORP /f`.",
+     CLI_OFFLINE | CLI_CLIENT, cli_run_desktop, {{0}}},
+
+    {"proxy", NULL, "", "Run a local HTTP proxy for your web applications",
+     "The proxy serves web applications under their own host names. It listens on a loopback port and accepts only "
+     "your own programs.\n\n"
+     "Set the browser's automatic proxy configuration URL to http://127.0.0.1:7480/proxy.pac. The browser then sends "
+     "the granted applications through RAP, and all other traffic directly. Other programs can use the proxy too, as "
+     "in `curl -x 127.0.0.1:7480 http://NAME/`.",
+     CLI_OFFLINE, cli_run_proxy,
+     {{"port", "N", "Port to listen on (default: 7480)", false, false}}},
+
+    {"user", "create", "NAME", NULL,
+     "The user logs in with `rap login URL --code CODE`, or with `rap login --code CODE` on a host that is a node. The "
+     "user needs at least one grant to connect to a resource.",
+     CLI_MUTATES, cli_run_user_create,
+     {{"grant", "R", "Resource to grant access to", false, true},
+      {"team", "T", "Team to add the user to", false, true},
+      {"role", "ROLE", "Administrator role; see `rap help user role`", false, false},
+      {"organization", "O", "Organization in which the role applies", false, false},
+      {"robot", NULL, "Create a service account key instead of an invite code; see `rap help robot run`", false, false},
+      {"ttl", "T", "Lifetime of the code (default: 1d, or 90d for a service account key)", false, false}}},
+    {"user", "role", "add|remove U ROLE", "Add or remove an administrator role of a user (RBAC)",
+     "The cluster-wide roles are owner (everything), platform_admin (everything except the operations of owner), "
+     "cluster_admin (nodes, node roles, networking, users, resources and grants), recovery_admin (authorities and "
+     "backups), auditor (read-only access) and recording_viewer (read-only access and playback of session "
+     "recordings).\n\n"
+     "With --organization, the roles are organization_admin (the organization's users, grants and sessions) and "
+     "organization_user (membership only). You cannot assign a role that exceeds your own permissions.",
+     CLI_MUTATES, cli_run_user_role,
+     {{"organization", "O", "Organization in which the role applies", false, false}}},
+
+    {"device", "revoke", "ID|USER/HOST", NULL,
+     "USER/HOST selects every login of that user on that host.",
+     CLI_MUTATES | CLI_FIELDS, cli_run_device_revoke, {{0}}},
+
+    {"user", "code", "U", NULL, NULL, CLI_MUTATES, cli_run_user_code,
+     {{"robot", NULL, "Create a service account key instead of an invite code; see `rap help robot run`", false, false},
+      {"ttl", "T", "Lifetime of the code (default: 1d, or 90d for a service account key)", false, false}}},
+
+    {"robot", "run", "COMMAND [...]", "Run a command as a service account, for example in a CI job",
+     "`rap user create ci --robot --grant web1` creates a service account and prints its key. Give the key to the job "
+     "in the variable RAP_KEY, or with --key-file.\n\n"
+     "`rap robot run rap ssh deploy@web1 ./deploy` logs in, runs the command and exits with the command's status. It "
+     "leaves nothing behind and needs no writable home directory. Up to 64 jobs can use one key at the same time.",
+     CLI_OFFLINE | CLI_REST, cli_run_robot_run,
+     {{"key-file", "F", "Read the service account key from this file", false, false},
+      {"for", "T", "Lifetime of the login, even if the job is still running; at most 12h (default: 1h)",
+       false, false}}},
+
+    {"user", "reset", "U", NULL,
+     "Revokes all of the user's devices, invite codes, MFA factors and linked SSO accounts. The user's sessions close "
+     "within seconds. Use this command for a user who has lost every device, password and passkey.",
+     CLI_MUTATES, cli_run_user_reset,
+     {{"ttl", "T", "Lifetime of the new invite code (default: 1d)", false, false}}},
+
+    {"session", "list", "", NULL, NULL, CLI_READS | CLI_LISTS, cli_run_session_list,
+     {{"all", NULL, "Include closed sessions", false, false}}},
+    {"session", "watch", "ID", "Play back the session recording of a browser terminal",
+     "The grant option --record determines whether browser terminals are recorded. The audit log records who plays a "
+     "recording. If you redirect the output to a file, the command writes an asciicast, which `asciinema play` can "
+     "read.",
+     CLI_MUTATES, cli_run_session_watch,
+     {{"speed", "N", "Play the recording N times as fast", false, false}}},
+
+    {"vpn", "show", "V", "Show a subnet, its state and its route policies", NULL, CLI_READS, cli_run_vpn_show, {{0}}},
+    {"vpn", "join", "A B", "Join two subnets with a site-to-site VPN",
+     "Creates one grant for each direction, as `rap grant create --network A --resource B` does. The hosts of each "
+     "site send traffic through their own subnet router. Each site's IP router needs one static route, which the "
+     "command prints. `rap grant delete` removes a direction.",
+     CLI_MUTATES, cli_run_vpn_join, {{0}}},
+    {"vpn", "fence", "NETWORK [NODE]", "Exclude a router from a subnet",
+     "Without NODE, the command excludes the router that is active now, which may have just taken over. A standby "
+     "replaces it immediately. To include the router again, run `rap pool add NETWORK NODE`.\n\n"
+     "A router that cannot reach an authority may continue to forward traffic. Make sure that it is powered off.",
+     CLI_MUTATES, cli_run_vpn_fence, {{0}}},
+    {"vpn", "create", "NAME", "Publish a subnet through subnet routers, or create an exit node",
+     "The option --network takes an address range that the nodes can reach, such as 10.20.0.0/16, or internet for an "
+     "exit node. Each node needs the role vpn-connector, or vpn-exit for an exit node. Users connect with `rap connect "
+     "NAME`.\n\n"
+     "The first node becomes the active router. If it fails, a standby usually replaces it within two seconds. With "
+     "--address, open connections survive the failover. See docs/network/subnets.md.",
+     CLI_MUTATES, cli_run_vpn_create,
+     {{"network", "CIDR", "Address range of the subnet, or internet for all public addresses", false, false},
+      {"wireguard", "FILE", "Reach the subnet through a third party's WireGuard peer, described by this wg-quick file",
+       false, false},
+      {"credential", "REF", "Secret on the nodes that holds the WireGuard private key (default: file:NAME)",
+       false, false},
+      {"node", "N", "Node that can route the subnet", true, true},
+      {"address", "IP", "Unused address in the subnet that moves with the active router", false, false},
+      {"nat", "on|off", "With off, the subnet's hosts see each user's own address; this needs --address (default: on)",
+       false, false},
+      {"as", "CIDR", "Publish the subnet under this range instead, if its real range overlaps another", false, false}}},
+
+    {0},
+};
+/* clang-format on */

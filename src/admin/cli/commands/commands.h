@@ -1,0 +1,19 @@
+/* The commands that do more than a row of wire/method.h declares. cli_table.c merges them with the commands that are
+ * derived from those rows. A command without a summary takes the summary of its method, and also the details if it has
+ * none. In details, an empty line separates paragraphs. */
+#ifndef RAP_ADMIN_CLI_COMMANDS_H
+#define RAP_ADMIN_CLI_COMMANDS_H
+
+#include "admin/cli/cli_priv.h"
+
+#define OWNER_DIR \
+    {"owner-dir", "DIR", "Directory with root.key and root.crt (default: DATA-DIR/owner/CLUSTER-ID)", false, false}
+#define PASSPHRASE \
+    {"passphrase-file", "F|-", "File with the passphrase of the root key (or set RAP_OWNER_PASSPHRASE)", false, false}
+
+/* Each list ends with a NULL noun. */
+extern const struct cli_cmd cli_cluster_commands[];
+extern const struct cli_cmd cli_access_commands[];
+extern const struct cli_cmd cli_deployment_commands[];
+
+#endif

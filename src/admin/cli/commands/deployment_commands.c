@@ -1,0 +1,129 @@
+/* The commands for workloads, releases, cluster settings and fault injection, and those about the program itself. */
+#include "admin/cli/commands/commands.h"
+
+/* clang-format off */
+const struct cli_cmd cli_deployment_commands[] = {
+    {"workload", "apply", "[FILE...]", "Create or update workloads from manifests",
+     "FILE is YAML or JSON, or `-` for standard input. Separate several manifests in one file with `---`. A complete "
+     "manifest needs three lines, such as `name: hello`, `run: [/usr/bin/python3, -m, http.server, \"8600\"]` and "
+     "`nodes: [n1]`. To select many nodes, use `nodes: all`, `role: R` or `group: G`.\n\n"
+     "Each selected node starts the program within seconds, keeps it running, and stops it when the node is no longer "
+     "selected. The exit status is 8 if a workload does not run.\n\n"
+     "Other keys include image (for a container), env, user, dir, restart (always, on-failure or never), stop, ready, "
+     "alive and limits. The manual describes them in docs/workloads.md.",
+     CLI_MUTATES | CLI_NO_WAIT | CLI_MORE | CLI_FIELDS, cli_run_workload_apply,
+     {{"file", "F|-", "File to apply, as an alternative to FILE; short form: -f", false, true}}},
+    {"workload", "show", "W", NULL, NULL, CLI_READS | CLI_TABLE, cli_run_workload_show, {{0}}},
+    {"workload", "start", "W", NULL,
+     "If the workload has exited on any node, it is restarted on all its nodes.",
+     CLI_MUTATES | CLI_FIELDS, cli_run_workload_start, {{0}}},
+    {"workload", "logs", "W", "Show the logs of a workload",
+     "If several nodes run the workload, the output shows the node of each line.",
+     CLI_READS, cli_run_workload_logs,
+     {{"follow", NULL, "Keep printing new output; short form: -f", false, false},
+      {"node", "N", "Show only the logs of this node", false, false},
+      {"lines", "N", "Number of most recent lines to start with; short form: -n (default: 100)", false, false}}},
+
+    {"workspace", "open", "NODE KIND", "Enable browser access to the desktops that a node serves",
+     "KIND is vnc or rdp. The node tests its worker from the package rap-workspace. The cluster records each "
+     "enablement check (gate) with its evidence, and `rap workspace gates` lists the records.",
+     CLI_MUTATES, cli_run_workspace_open,
+     {{"reason", "TEXT", "Reason for the change, which is stored permanently", false, false}}},
+    {"workspace", "close", "NODE KIND", "Disable browser access to the desktops that a node serves", NULL, CLI_MUTATES,
+     cli_run_workspace_close,
+     {{"reason", "TEXT", "Reason for the change, which is stored permanently", false, false}}},
+
+    {"release", "keys", "", "List, create or register release signing keys",
+     "A release is valid when --need of the registered keys have signed it. Rollouts are disabled until you register "
+     "keys, which needs the root key. The option --new creates a key. Keep that key on the computer that signs "
+     "releases, and pass its public key to --name.",
+     CLI_MUTATES, cli_run_release_keys,
+     {{"new", "F", "Create a key in this file and print its public key", false, false},
+      {"name", "KEY", "Public key to register; the given keys replace all previous ones", false, true},
+      {"need", "N", "Number of signatures that a release needs (default: 1)", false, false},
+      {"none", NULL, "Remove all keys, which disables rollouts", false, false},
+      OWNER_DIR, PASSPHRASE}},
+    {"release", "sign", "FILE [PROGRAM...]", "Create a signed release file, or add a signature to one",
+     "PROGRAM is a package (rap_*.deb) or its /usr/bin/rap. Give one for each operating system that the nodes use. The "
+     "command needs no cluster. The signers pass FILE on in turn, and each gives their own build as PROGRAM to verify "
+     "that it is identical.",
+     CLI_OFFLINE | CLI_MORE, cli_run_release_sign,
+     {{"key", "F", "Release signing key", true, false},
+      PASSPHRASE,
+      {"version", "V", "Version name of the release (default: the version of the program)", false, false},
+      {"floor", "N", "Prevent nodes that have run this release from rolling back below release number N",
+       false, false}}},
+    {"release", "add", "FILE [PROGRAM...]", "Upload a signed release and its programs to the cluster",
+     "The node that receives the upload stores the programs, and the authorities fetch them from it. An interrupted "
+     "upload resumes where it stopped.",
+     CLI_MUTATES | CLI_MORE, cli_run_release_add, {{0}}},
+
+    {"rollout", "show", "[ID]", "Show the progress of a rollout on each node",
+     "Without ID, the command shows the last rollout of a release. For the rollout of a manifest, give the name of the "
+     "workload.",
+     CLI_READS | CLI_TABLE, cli_run_rollout_show, {{0}}},
+
+    {"mesh", "map", "", "Draw the overlay's nodes, links and routes",
+     "The map groups the nodes by kind and region, and shows what they reported in their last heartbeats. The command "
+     "needs access to an authority. The option --svg writes a self-contained image.",
+     CLI_READS, cli_run_mesh_map,
+     {{"svg", "F|-", "Write the map to this SVG file", false, false}}},
+
+    {"cluster", "show", "", NULL, NULL, CLI_READS, cli_run_cluster_show, {{0}}},
+    {"cluster", "update", "", "Change the cluster's settings, such as its MFA policy",
+     "The option --faults allow needs the root key, and lets administrators inject faults: see `rap help fault "
+     "inject`.\n\n"
+     "With --local-admin read-only, root on an authority can only read the cluster state. Changes must then be signed "
+     "by users who have logged in with `rap login https://AUTHORITY`, and unused invite codes become invalid. Both "
+     "this setting and its reversal with --local-admin full need the root key.",
+     CLI_MUTATES | CLI_FIELDS, cli_run_cluster_update,
+     {{"faults", "allow|forbid", "Allow or forbid fault injection; a new cluster forbids it", false, false},
+      {"local-admin", "full|read-only", "Permissions of root on an authority; a new cluster uses full", false, false},
+      OWNER_DIR, PASSPHRASE}},
+
+    {"fault", "inject", "KIND", "Inject a temporary fault to test the cluster's resilience",
+     "KIND is partition, delay, loss, duplicate, reorder, pause, kill, clock, disk-full, disk-error or disk-slow. The "
+     "kinds delay, loss, duplicate and reorder affect incoming packets. These four and disk-slow take --amount, and so "
+     "does clock, as in 2m or -2m. With kill, the node stays offline until the fault expires.\n\n"
+     "Each node starts and stops the fault by itself, even if it is isolated. The owner must first allow fault "
+     "injection with `rap cluster update --faults allow`.",
+     CLI_MUTATES, cli_run_fault_inject,
+     {{"nodes", "N,N", "Target nodes", true, true},
+      {"from", "N,N", "Affect only the traffic between the targets and these nodes (default: all other nodes)",
+       false, true},
+      {"one-way", NULL, "For a partition, drop only the packets that the targets send", false, false},
+      {"amount", "50ms|10%", "Size of the fault, as a duration or a percentage", false, false},
+      {"for", "T", "Duration of the fault, from 1s to 1h", true, false},
+      {"why", "TEXT", "Reason to record in the audit log", false, false},
+      {"force", NULL, "Proceed even if no authority would be left to clear the fault", false, false}}},
+    {"fault", "list", "", "List active faults", NULL, CLI_READS | CLI_LISTS, cli_run_fault_list,
+     {{"all", NULL, "Include past faults", false, false}}},
+    {"fault", "clear", "[ID]", "Clear one fault, or all faults",
+     "The fault stops immediately on every reachable node. On the other nodes, it stops when it expires.",
+     CLI_MUTATES, cli_run_fault_clear,
+     {{"why", "TEXT", "Reason to record in the audit log", false, false}}},
+    {"fault", "run", "FILE", "Run a scenario of faults and check its expectations",
+     "Run this command on an authority. Example scenarios are in /usr/share/doc/rap/scenarios, and in docs/scenarios "
+     "in the source tree. The exit status is 1 if an expectation fails.",
+     CLI_OFFLINE, cli_run_fault_run,
+     {{"out", "F", "Save the history of client requests and responses for `rap fault check`", false, false}}},
+    {"fault", "check", "FILE", "Check a history of client operations for consistency",
+     "FILE has one JSON object per line, and `-` means standard input. The manual describes the format in "
+     "docs/operate/fault-injection.md.\n\n"
+     "The exit status is 1 if an acknowledged operation was lost or applied twice, or if a read was stale. It is 8 if "
+     "parts of the history are too complex to check.",
+     CLI_OFFLINE, cli_run_fault_check, {{0}}},
+
+    {"version", NULL, "", "Print the version of this program", NULL, CLI_OFFLINE, cli_run_version, {{0}}},
+
+    {"completion", NULL, "SHELL", "Print shell completions for bash, zsh or fish",
+     "To install them for bash, run `rap completion bash > /etc/bash_completion.d/rap`. The names of nodes, groups, "
+     "resources and other objects are completed while the cluster answers.",
+     CLI_OFFLINE, cli_run_completion, {{0}}},
+
+    {"help", NULL, "[COMMAND] [VERB]", "Show help; `rap help all` lists every command", NULL, CLI_OFFLINE, cli_run_help,
+     {{0}}},
+
+    {0},
+};
+/* clang-format on */
