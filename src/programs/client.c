@@ -59,6 +59,7 @@ void kind_add_ops(struct cli_ops *ops)
     ops->restore = restore;
     ops->read_mirror = read_mirror;
     ops->check_backup = check_backup;
+    ops->client_only = true;
 }
 
 /* --- a data directory of an authority, which somebody gave to this program --- */

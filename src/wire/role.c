@@ -2,31 +2,34 @@
 
 #include "base/text.h"
 
+/* The purpose of the roles that have no built-in function. */
+#define FOR_WORKLOADS "runs the workloads that select this role"
+
 const struct role_kind role_kinds[] = {
     {"entry-node", "can_accept_client_ingress", "relays the traffic of clients", ROLE_SCOPE_INGRESS,
      NULL},
     {"relay-node", "can_route_mesh", "forwards for nodes that cannot reach each other",
      ROLE_SCOPE_RELAY, NULL},
-    {"rdp-worker", "can_run_rdp_worker", NULL, ROLE_SCOPE_EGRESS, "container"},
-    {"vnc-worker", "can_run_vnc_worker", NULL, ROLE_SCOPE_EGRESS, "container"},
+    {"rdp-worker", "can_run_rdp_worker", FOR_WORKLOADS, ROLE_SCOPE_EGRESS, "container"},
+    {"vnc-worker", "can_run_vnc_worker", FOR_WORKLOADS, ROLE_SCOPE_EGRESS, "container"},
     {"vpn-exit", "can_run_vpn_exit", "acts as an exit node to the internet", ROLE_SCOPE_EGRESS,
      NULL},
     {"vpn-connector", "can_run_vpn_connector", "acts as a subnet router for a private network",
      ROLE_SCOPE_EGRESS, NULL},
-    {"file-storage-cache", "can_run_file_cache", NULL, ROLE_SCOPE_PLAIN, "container"},
+    {"file-storage-cache", "can_run_file_cache", FOR_WORKLOADS, ROLE_SCOPE_PLAIN, "container"},
     {"update-cache", "can_run_update_cache", "caches releases for the nodes of its site",
      ROLE_SCOPE_PLAIN, NULL},
-    {"video-relay", "can_run_video_relay", NULL, ROLE_SCOPE_RELAY, "container"},
+    {"video-relay", "can_run_video_relay", FOR_WORKLOADS, ROLE_SCOPE_RELAY, "container"},
     {"core-mesh", "can_route_mesh", "acts as a backbone relay with many links", ROLE_SCOPE_RELAY,
      NULL},
     {"web-ingress", "can_accept_client_ingress",
      "serves the web console and web applications to browsers", ROLE_SCOPE_INGRESS, NULL},
-    {"admin-runtime", "", NULL, ROLE_SCOPE_PLAIN, "native"},
+    {"admin-runtime", "", FOR_WORKLOADS, ROLE_SCOPE_PLAIN, "native"},
     {"config-storage", "can_run_file_cache",
      "caches other nodes' configurations for control plane outages", ROLE_SCOPE_STORAGE, NULL},
     {"version-storage", "can_run_update_cache", "stores releases, in addition to the authorities",
      ROLE_SCOPE_STORAGE, NULL},
-    {"audit-sink", "", NULL, ROLE_SCOPE_PLAIN, "native"},
+    {"audit-sink", "", FOR_WORKLOADS, ROLE_SCOPE_PLAIN, "native"},
     {"authority", "", "runs the control plane; only `rap authority add` assigns it",
      ROLE_SCOPE_AUTHORITY, NULL},
     {0},

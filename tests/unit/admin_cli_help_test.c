@@ -1,5 +1,8 @@
 /* Help, usage errors, the man page and completions show the full text of every command in the table. */
+#include "admin/cli/help/help.h"
+#include "base/file.h"
 #include "lib/cli_fixture.h"
+#include "wire/nouns/role.h"
 
 #include <ctype.h>
 #include <stdarg.h>
@@ -142,16 +145,27 @@ static void test_help_of_a_group_lists_its_commands_in_full(void **state)
     }
 }
 
+/* The page of a command refers to the topic `options` for the options that it shares with other commands. */
 static void test_help_of_a_command_shows_all_its_text(void **state)
 {
     (void)state;
+    assert_int_equal(rap("help options"), 0);
+    char *options = xstrdup(o.out);
     EACH_COMMAND(cmd)
     {
         assert_int_equal(run("help %s %s", cmd->noun, or_empty(cmd->verb)), 0);
-        char *output = single_spaced(o.out);
+        for (size_t i = 0; cli_flag_opt(cmd->flags, i) != NULL; i++) {
+            shows(o.out, "--%s", cli_flag_opt(cmd->flags, i)->name);
+        }
+        contains(o.out, "`rap help options`");
+        assert_null(strstr(o.out, "--no-input"));
+        char *both = xasprintf("%s %s", o.out, options);
+        char *output = single_spaced(both);
         shows_command(output, cmd);
         free(output);
+        free(both);
     }
+    free(options);
 }
 
 static void test_a_command_shows_the_details_of_its_method(void **state)
@@ -265,6 +279,139 @@ static void test_every_choice_of_an_operand_is_completed(void **state)
     assert_true(count > 0);
 }
 
+static void test_every_command_is_in_exactly_one_section(void **state)
+{
+    (void)state;
+    EACH_COMMAND(cmd)
+    {
+        size_t count = 0;
+        for (const struct help_section *s = help_sections; s->title != NULL; s++) {
+            for (const struct cli_cmd *listed = help_section_next(s, NULL); listed != NULL;
+                 listed = help_section_next(s, listed)) {
+                count += listed == cmd;
+            }
+        }
+        if (count != 1) {
+            fail_msg("`rap %s` is in %zu sections of help/sections.c", cmd->noun, count);
+        }
+    }
+}
+
+static void test_help_all_starts_with_everyday_commands(void **state)
+{
+    (void)state;
+    assert_int_equal(rap("help all"), 0);
+    const char *ssh = strstr(o.out, "\n  ssh "), *init = strstr(o.out, "\n  init ");
+    assert_true(ssh != NULL && init != NULL && ssh < init);
+}
+
+static void test_the_client_package_shows_user_commands_first(void **state)
+{
+    static const struct cli_ops client = {.client_only = true};
+    (void)state;
+    struct cli_outcome help = run_cli(&client, NULL, "help");
+    contains(help.out, "First time: rap login");
+    assert_null(strstr(help.out, "rap init"));
+    run_cli_free(&help);
+    assert_int_equal(rap("help"), 0);
+    contains(o.out, "First time: rap init");
+}
+
+static void test_every_topic_has_a_page(void **state)
+{
+    (void)state;
+    for (const struct help_topic *topic = help_topics; topic->name != NULL; topic++) {
+        assert_null(cli_find(topic->name, NULL));
+        assert_int_equal(run("help %s", topic->name), 0);
+        char *output = single_spaced(o.out);
+        shows(output, "%s %s", topic->title, topic->text);
+        shows(output, "%s", or_empty(topic->examples));
+        free(output);
+    }
+}
+
+static void test_help_lists_every_node_role(void **state)
+{
+    (void)state;
+    assert_int_equal(rap("help role assign"), 0);
+    char *output = single_spaced(o.out);
+    for (const struct role_kind *kind = role_kinds; kind->name != NULL; kind++) {
+        shows(output, "%s %s", kind->name, kind->purpose);
+    }
+    free(output);
+}
+
+static int accept_command(struct cli *c, const char *arg)
+{
+    (void)c;
+    (void)arg;
+    return CLI_OK;
+}
+
+/* Splits a command at spaces outside single quotes, up to a redirection, and parses it without running it. */
+static void assert_parses(const char *line, size_t len)
+{
+    char *copy = xasprintf("%.*s", (int)len, line), *argv[32] = {0};
+    int argc = 0;
+    for (char *p = copy; *p != '\0' && *p != '>'; p += strspn(p, " ")) {
+        const char *end = *p == '\'' ? "'" : " ";
+        p += *p == '\'';
+        assert_true(argc + 1 < (int)ARRAY_SIZE(argv));
+        argv[argc++] = p;
+        p += strcspn(p, end);
+        if (*p != '\0') {
+            *p++ = '\0';
+        }
+    }
+    int skipped = strncmp(line, "sudo ", 5) == 0;
+    if (strcmp(or_empty(argv[skipped]), "rap") != 0 ||
+        cli_as(argc - skipped, argv + skipped, NULL, accept_command, NULL) != CLI_OK) {
+        fail_msg("the example \"%.*s\" is not a valid command", (int)len, line);
+    }
+    free(copy);
+}
+
+static void assert_examples_parse(const char *lines)
+{
+    for (; *lines != '\0'; lines++) {
+        size_t len = strcspn(lines, "\n");
+        assert_int_equal(lines[len], '\n');
+        if (lines[0] != '#') {
+            assert_parses(lines, len);
+        }
+        lines += len;
+    }
+}
+
+static void test_every_example_is_shown_and_parses(void **state)
+{
+    (void)state;
+    for (const struct help_example *example = help_examples; example->command != NULL; example++) {
+        assert_int_equal(run("help %s", example->command), 0);
+        char *output = single_spaced(o.out);
+        shows(output, "Examples: %s", example->lines);
+        free(output);
+        assert_examples_parse(example->lines);
+    }
+    for (const struct help_topic *topic = help_topics; topic->name != NULL; topic++) {
+        assert_examples_parse(or_empty(topic->examples));
+    }
+}
+
+static void test_the_reference_in_the_manual_is_current(void **state)
+{
+    struct buf page;
+    struct errmsg em = ERRMSG_INIT;
+    (void)state;
+    buf_init(&page, 1u << 20);
+    assert_int_equal(file_read(RAP_SOURCE_DIR "/docs/reference/cli.md", &page, &em), 0);
+    assert_int_equal(rap("completion markdown"), 0);
+    if (strcmp(buf_cstr(&page), o.out) != 0) {
+        fail_msg("run `rap completion markdown > docs/reference/cli.md`");
+    }
+    buf_fini(&page);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -277,6 +424,13 @@ int main(void)
         CLI_TEST(test_fish_completions_describe_commands_and_options_in_full),
         CLI_TEST(test_every_choice_of_an_option_is_completed),
         CLI_TEST(test_every_choice_of_an_operand_is_completed),
+        CLI_TEST(test_every_command_is_in_exactly_one_section),
+        CLI_TEST(test_help_all_starts_with_everyday_commands),
+        CLI_TEST(test_the_client_package_shows_user_commands_first),
+        CLI_TEST(test_every_topic_has_a_page),
+        CLI_TEST(test_help_lists_every_node_role),
+        CLI_TEST(test_every_example_is_shown_and_parses),
+        CLI_TEST(test_the_reference_in_the_manual_is_current),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

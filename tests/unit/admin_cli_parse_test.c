@@ -201,7 +201,7 @@ static void test_no_arguments_shows_help_as_an_error(void **state)
     assert_in_range(lines, 10, 24); /* a terminal shows it whole */
     assert_string_equal(o.err, "");
     assert_int_equal(rap("help all"), 0);
-    contains(o.out, "Commands:");
+    contains(o.out, "Everyday commands:");
 }
 
 static void test_help_for_each_command(void **state)
@@ -220,7 +220,7 @@ static void test_help_for_each_command(void **state)
     contains(o.out, "rap node revoke");
     assert_int_equal(rap("help nodde"), CLI_USAGE);
     assert_int_equal(rap("help role assign"), 0);
-    contains(o.out, "relay-node           forwards for nodes that cannot reach each other\n");
+    contains(o.out, "relay-node                 forwards for nodes that cannot reach each other\n");
 }
 
 /* Options before the command, --name=value, "--", and environment below options. */

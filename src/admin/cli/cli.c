@@ -419,7 +419,7 @@ static int parse(struct cli *c, int argc, char **argv)
     bool only_operands = false;
     if (c->cmd == NULL) {
         if (cli_get(c, "help") == NULL) {
-            cli_help_short(c->err);
+            cli_help_short(c->err, c->ops);
             return CLI_USAGE;
         }
         c->cmd = cli_find("help", NULL);

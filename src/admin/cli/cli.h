@@ -175,6 +175,8 @@ struct cli_ops {
     int (*stop_service)(struct errmsg *em);
     /* Whether a backup holds a state, and the one that its head speaks of. */
     int (*check_backup)(const struct backup_file *f, struct errmsg *em);
+    /* This is the program of the client package, so `rap help` shows the commands for users first. */
+    bool client_only;
 };
 
 /* Returns the exit code: enum cli_exit of cli_priv.h. */

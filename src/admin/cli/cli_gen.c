@@ -1,185 +1,13 @@
-/* Help, completions and the man page, all from the command table. */
+/* The files that `rap completion` generates from the command table. */
 #include "admin/cli/cli_yaml.h"
-#include "package/build.h"
-#include "wire/cmd.h"
-
-static const char exit_codes[] =
-    "0 ok, 1 failed, 2 usage, 3 not found, 4 denied, 5 conflict, 6 no quorum or unreachable, "
-    "7 wait timed out, 8 degraded";
-
-static const char *option_note(const struct cli_opt *o)
-{
-    if (o->required) {
-        return o->many ? " (required, repeatable)" : " (required)";
-    }
-    return o->many ? " (repeatable)" : "";
-}
-
-static void print_opt(FILE *out, const struct cli_opt *o)
-{
-    char *left = xasprintf("--%s%s%s", o->name, o->value == NULL ? "" : " ",
-                           o->value == NULL ? "" : o->value);
-    fprintf(out, "  %-26s %s%s\n", left, o->help, option_note(o));
-    free(left);
-}
-
-static void print_name(FILE *out, const struct cli_cmd *cmd)
-{
-    fprintf(out, "rap %s%s%s%s%s", cmd->noun, cmd->verb == NULL ? "" : " ",
-            cmd->verb == NULL ? "" : cmd->verb, cmd->operands[0] == '\0' ? "" : " ", cmd->operands);
-}
+#include "admin/cli/help/help.h"
+#include "wire/nouns/role.h"
 
 static void print_roles(FILE *out, const char *lead, const char *between)
 {
     for (const struct role_kind *k = role_kinds; k->name != NULL; k++) {
-        if (k->purpose != NULL) {
-            fprintf(out, "%s%s", k == role_kinds ? lead : between, k->name);
-        }
+        fprintf(out, "%s%s", k == role_kinds ? lead : between, k->name);
     }
-}
-
-/* For help and the man page: what each is for. */
-static void explain_roles(FILE *out, bool man)
-{
-    for (const struct role_kind *k = role_kinds; k->name != NULL; k++) {
-        if (k->purpose != NULL) {
-            fprintf(out, man ? ".br\n%s: %s\n" : "  %-20s %s\n", k->name, k->purpose);
-        }
-    }
-}
-
-/* Prints the text in lines of at most that many columns. It breaks lines at spaces and keeps the text's own breaks. */
-static void put_folded(FILE *out, const char *text, size_t columns)
-{
-    while (*text != '\0') {
-        size_t n = strcspn(text, "\n");
-        if (n > columns) {
-            n = columns;
-            while (n > 0 && text[n] != ' ') {
-                n--;
-            }
-            n = n == 0 ? strcspn(text, " \n") : n; /* a word longer than a line stays whole */
-        }
-        fprintf(out, "%.*s\n", (int)n, text);
-        text += n + (text[n] != '\0');
-    }
-}
-
-void cli_help_command(FILE *out, const struct cli_cmd *cmd)
-{
-    print_name(out, cmd);
-    for (size_t i = 0; i < CLI_OPTS_MAX && cmd->opts[i].name != NULL; i++) {
-        if (cmd->opts[i].required) {
-            fprintf(out, " --%s %s", cmd->opts[i].name, cmd->opts[i].value);
-        }
-    }
-    fprintf(out, "\n\n  %s\n", cmd->summary);
-    if (cmd->details != NULL) {
-        fputc('\n', out);
-        put_folded(out, cmd->details, 96);
-    }
-    if ((cmd->flags & CLI_ROLES) != 0) {
-        fputs("\nRoles:\n", out);
-        explain_roles(out, false);
-    }
-    fputs("\nOptions:\n", out);
-    for (size_t i = 0; i < CLI_OPTS_MAX && cmd->opts[i].name != NULL; i++) {
-        print_opt(out, &cmd->opts[i]);
-    }
-    for (size_t i = 0; cli_flag_opt(cmd->flags, i) != NULL; i++) {
-        print_opt(out, cli_flag_opt(cmd->flags, i));
-    }
-    for (const struct cli_opt *o = cli_common; o->name != NULL; o++) {
-        print_opt(out, o);
-    }
-}
-
-static bool same_noun(const struct cli_cmd *a, const struct cli_cmd *b)
-{
-    return a->noun != NULL && b->noun != NULL && strcmp(a->noun, b->noun) == 0;
-}
-
-/* The verbs of a noun stand together; commands alone in their noun stand with their like. */
-static bool begins_paragraph(const struct cli_cmd *cmd)
-{
-    if (cmd == cli_commands()) {
-        return false;
-    }
-    bool many = same_noun(cmd, cmd + 1);
-    bool many_before = cmd - cli_commands() > 1 && same_noun(cmd - 1, cmd - 2);
-    return !same_noun(cmd, cmd - 1) && (many || many_before);
-}
-
-void cli_help_all(FILE *out)
-{
-    fputs("rap: secure access to private hosts and services\n\n"
-          "To create a cluster, run `rap init`, `rap agent run` and `rap token create`.\n"
-          "To diagnose a problem, run `rap doctor`. For details, run `rap help COMMAND [VERB]`.\n\n"
-          "Commands:\n",
-          out);
-    for (const struct cli_cmd *cmd = cli_commands(); cmd->noun != NULL; cmd++) {
-        if (begins_paragraph(cmd)) {
-            fputc('\n', out);
-        }
-        char *name = xasprintf("%s%s%s %s", cmd->noun, cmd->verb == NULL ? "" : " ",
-                               cmd->verb == NULL ? "" : cmd->verb, cmd->operands);
-        fprintf(out, "  %-26s %s\n", name, cmd->summary);
-        free(name);
-    }
-    fputs("\nGlobal options:\n", out);
-    for (const struct cli_opt *o = cli_common; o->name != NULL; o++) {
-        print_opt(out, o);
-    }
-    fprintf(out, "\nExit codes: %s.\n", exit_codes);
-}
-
-void cli_help_short(FILE *out)
-{
-    fputs("rap: secure access to private hosts and services\n\n"
-          "Connect    ssh NAME         Open a shell       connect NAME   Forward a port\n"
-          "           proxy            Open web apps      whoami         List your resources\n"
-          "Inspect    status           Show this node     doctor         Diagnose this host\n"
-          "           cluster show     Show the cluster   node list      List nodes\n"
-          "Users      user create NAME --grant RESOURCE   user disable NAME\n"
-          "Nodes      token create     Invite a host      join           Join a cluster\n"
-          "           node revoke NAME Ban a node         request list   List join requests\n"
-          "Resources  resource create NAME --node N --protocol ssh|postgres|http\n\n"
-          "First time: rap init --cluster NAME --listen IP:PORT\n"
-          "All commands: rap help all          One command: rap help COMMAND\n",
-          out);
-}
-
-static int help_noun(FILE *out, const char *noun)
-{
-    int found = 0;
-    for (const struct cli_cmd *cmd = cli_commands(); cmd->noun != NULL; cmd++) {
-        if (strcmp(cmd->noun, noun) == 0) {
-            char *name = xasprintf("%s %s", cmd->verb == NULL ? "" : cmd->verb, cmd->operands);
-            fprintf(out, "  rap %s %-20s %s\n", noun, name, cmd->summary);
-            free(name);
-            found++;
-        }
-    }
-    return found;
-}
-
-int cli_run_help(struct cli *c)
-{
-    const char *noun = c->operands[0], *verb = c->operands[1];
-    if (noun == NULL || (strcmp(noun, "all") == 0 && verb == NULL)) {
-        (noun == NULL ? cli_help_short : cli_help_all)(c->out);
-        return CLI_OK;
-    }
-    const struct cli_cmd *cmd = cli_find(noun, verb);
-    if (cmd != NULL) {
-        cli_help_command(c->out, cmd);
-        return CLI_OK;
-    }
-    if (verb != NULL || help_noun(c->out, noun) == 0) {
-        return cli_usage(c, "rap help", "there is no command \"%.64s%s%.64s\"", noun,
-                         verb == NULL ? "" : " ", verb == NULL ? "" : verb);
-    }
-    return CLI_OK;
 }
 
 /* --- every option of a command, for the generators --- */
@@ -385,92 +213,6 @@ static void generate_fish(FILE *out)
     }
 }
 
-/* roff text: a leading dot or quote would be a request, a bare '-' a hyphen. */
-static void roff(FILE *out, const char *s)
-{
-    fputs(*s == '.' || *s == '\'' ? "\\&" : "", out);
-    for (; *s != '\0'; s++) {
-        if (*s == '-' || *s == '\\') {
-            fputs(*s == '-' ? "\\-" : "\\e", out);
-        } else {
-            fputc(*s, out);
-        }
-    }
-}
-
-static void roff_paragraphs(FILE *out, const char *text)
-{
-    for (; *text != '\0'; text += strspn(text, "\n")) {
-        size_t len = strcspn(text, "\n");
-        char *paragraph = xasprintf("%.*s", (int)len, text);
-        fputs(".PP\n", out);
-        roff(out, paragraph);
-        fputc('\n', out);
-        free(paragraph);
-        text += len;
-    }
-}
-
-static void roff_opt(FILE *out, const struct cli_opt *o)
-{
-    fputs(".TP\n\\fB\\-\\-", out);
-    roff(out, o->name);
-    fputs("\\fR", out);
-    if (o->value != NULL) {
-        fputs(" \\fI", out);
-        roff(out, o->value);
-        fputs("\\fR", out);
-    }
-    fputc('\n', out);
-    roff(out, o->help);
-    fprintf(out, "%s\n", option_note(o));
-}
-
-static void generate_man(FILE *out)
-{
-    fprintf(out, ".TH RAP 1 \"\" \"rap %s\" \"User Commands\"\n", build_version());
-    fputs(".SH NAME\nrap \\- secure access to private hosts and services\n"
-          ".SH SYNOPSIS\n\\fBrap\\fR \\fINOUN\\fR [\\fIVERB\\fR] [\\fIOPERANDS\\fR] "
-          "[\\fIOPTIONS\\fR]\n"
-          ".SH COMMANDS\n",
-          out);
-    for (const struct cli_cmd *cmd = cli_commands(); cmd->noun != NULL; cmd++) {
-        fprintf(out, ".SS rap %s%s%s ", cmd->noun, cmd->verb == NULL ? "" : " ",
-                cmd->verb == NULL ? "" : cmd->verb);
-        roff(out, cmd->operands);
-        fputc('\n', out);
-        roff(out, cmd->summary);
-        fputs(".\n", out);
-        if (cmd->details != NULL) {
-            roff_paragraphs(out, cmd->details);
-        }
-        if ((cmd->flags & CLI_ROLES) != 0) {
-            fputs(".PP\nRoles:\n", out);
-            explain_roles(out, true);
-        }
-        for (size_t i = 0; i < CLI_OPTS_MAX && cmd->opts[i].name != NULL; i++) {
-            roff_opt(out, &cmd->opts[i]);
-        }
-        for (size_t i = 0; cli_flag_opt(cmd->flags, i) != NULL; i++) {
-            roff_opt(out, cli_flag_opt(cmd->flags, i));
-        }
-    }
-    fputs(".SH GLOBAL OPTIONS\n", out);
-    for (const struct cli_opt *o = cli_common; o->name != NULL; o++) {
-        roff_opt(out, o);
-    }
-    fputs(".SH EXIT STATUS\n", out);
-    roff(out, exit_codes);
-    fputs(".\n.SH ENVIRONMENT\nRAP_DATA_DIR, RAP_CONTEXT, RAP_OUTPUT and RAP_TIMEOUT set the "
-          "defaults of the "
-          "global options.\n"
-          "RAP_OWNER_PASSPHRASE is the passphrase of the root key.\nNO_COLOR disables colours.\n"
-          ".SH FILES\n.TP\n\\fI/var/lib/rap\\fR\nThe data directory\n"
-          ".TP\n\\fI/var/lib/rap/rap.sock\\fR\nThe local API socket\n"
-          ".TP\n\\fI/etc/rap/rap.yaml\\fR\nThe configuration file of the service\n",
-          out);
-}
-
 /* The configuration file as it is installed: every option, none of them set. */
 static void generate_config(FILE *out)
 {
@@ -499,7 +241,8 @@ bool cli_generate(const char *name, FILE *out)
     } list[] = {{"bash", generate_bash},
                 {"zsh", generate_zsh},
                 {"fish", generate_fish},
-                {"man", generate_man},
+                {"man", help_generate_man},
+                {"markdown", help_generate_markdown},
                 {"config", generate_config}};
     for (size_t i = 0; i < ARRAY_SIZE(list); i++) {
         if (strcmp(name, list[i].name) == 0) {

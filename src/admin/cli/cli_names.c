@@ -156,9 +156,7 @@ static void print_kind(struct cli *c, const char *kind)
         }
     } else if (strcmp(kind, "roles") == 0) {
         for (const struct role_kind *k = role_kinds; k->name != NULL; k++) {
-            if (k->purpose != NULL) {
-                fprintf(c->out, "%s\n", k->name);
-            }
+            fprintf(c->out, "%s\n", k->name);
         }
     } else if (strcmp(kind, "capabilities") == 0) {
         print_list(c, capability_names);

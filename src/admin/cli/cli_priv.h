@@ -282,10 +282,9 @@ int cli_run_version(struct cli *c);
 int cli_run_completion(struct cli *c);
 int cli_run_help(struct cli *c);
 
-/* Writes one of them to out. name: bash, zsh, fish, man, config; false: no such thing. */
+/* Writes one of them to out. name: bash, zsh, fish, man, markdown, config; false: no such thing. */
 bool cli_generate(const char *name, FILE *out);
-void cli_help_all(FILE *out);
-void cli_help_short(FILE *out);
+void cli_help_short(FILE *out, const struct cli_ops *ops);
 void cli_help_command(FILE *out, const struct cli_cmd *cmd);
 /* `rap completion values WORDS...`: cli_names.c. */
 int cli_complete(struct cli *c, int count, char **words);

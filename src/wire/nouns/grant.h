@@ -36,7 +36,7 @@ CHANGE(grant, create, GRANT_CREATE, ORGANIZATION_ADMIN, "POST", "/v1/grants", 20
                "Session recording of browser terminals and desktops; must also blocks native clients (default: off)")},
     .details = "Specify exactly one of --user, --team, --node, --group and --network. The option --login applies to "
         "hosts on which `rap ssh-server on` has enabled keyless SSH.\n\n"
-        "If several grants match the same user and resource, the most permissive one applies. See docs/access/grants.md.",
+        "If several grants match the same user and resource, the most permissive one applies. See `rap help grants`.",
     .done = "granted; it counts from now on")
 
 QUERY(grant, show, grants, ORGANIZATION_ADMIN, "/v1/grants/{id}", "Show a grant", .fields = {ID("ID|USER/R")})

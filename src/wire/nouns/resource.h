@@ -29,8 +29,8 @@ CHANGE(resource, create, RESOURCE_CREATE, CLUSTER_ADMIN, "POST", "/v1/resources"
                "Allow browsers to log in to an RDP server without TLS, which can expose the password",
                .option = "allow-legacy-rdp")},
     .details = "Without --target, the service is on the serving node itself, at the standard port of the protocol. "
-        "Only the serving nodes receive the target's address. Users need a grant for the resource: see "
-        "docs/access/grants.md.",
+        "Only the serving nodes receive the target's address. Users need a grant for the resource: see `rap help "
+        "grants`.",
     .done = "created; `rap user create NAME --grant RESOURCE` lets somebody use it")
 
 QUERY(resource, show, resources, ORGANIZATION_ADMIN, "/v1/resources/{id}", "Show a resource", .fields = {ID("R")})

@@ -80,8 +80,7 @@ enum role_scope {
 };
 struct role_kind {
     const char *name, *capability;
-    const char
-        *purpose; /* NULL: no code obeys it, only workloads may be for it; no help offers it */
+    const char *purpose;   /* completes the sentence "A node with this role ..." */
     enum role_scope scope; /* what a node with it is told (tests/golden/scope_*.txt) */
     const char *
         workload; /* as what its program runs best: "container", "native"; NULL: this program does it */

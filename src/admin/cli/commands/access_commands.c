@@ -15,8 +15,8 @@ const struct cli_cmd cli_access_commands[] = {
      "to install a CA certificate. The option --context sets the name of the new context. Without a URL, an invite "
      "code logs you in through the node of this host, and the other methods use the current context.\n\n"
      "With --user, you log in without an invite code, for a limited time. You need your password and a TOTP code, or a "
-     "recovery code: see docs/identity/mfa.md. With --provider, you log in through single sign-on, in a browser on any "
-     "computer: see docs/identity/sso.md.",
+     "recovery code: see `rap help mfa`. With --provider, you log in through single sign-on, in a browser on any "
+     "computer: see `rap help sso`.",
      CLI_OFFLINE, cli_run_login,
      {{"code", "CODE",
        "Invite code from `rap user create` or `rap user code`, or `-` for standard input (default: prompt)",
@@ -40,7 +40,7 @@ const struct cli_cmd cli_access_commands[] = {
     {"factor", "list", "", "List your MFA factors: passkeys, password and recovery codes",
      "A factor confirms every command that widens access, so that a stolen device key alone cannot grant access. It "
      "also logs you in on a new device. A user without a factor is not asked for one, unless the cluster requires MFA. "
-     "See docs/identity/mfa.md.",
+     "See `rap help mfa`.",
      CLI_READS | CLI_TABLE, cli_run_factor_list, {{0}}},
     {"factor", "add", "password", "Set your password and enrol an authenticator app (TOTP)",
      "The new password replaces the previous one. To enrol a passkey, use the web console.",
@@ -260,7 +260,7 @@ const struct cli_cmd cli_access_commands[] = {
      "exit node. Each node needs the role vpn-connector, or vpn-exit for an exit node. Users connect with `rap connect "
      "NAME`.\n\n"
      "The first node becomes the active router. If it fails, a standby usually replaces it within two seconds. With "
-     "--address, open connections survive the failover. See docs/network/subnets.md.",
+     "--address, open connections survive the failover. See `rap help networks`.",
      CLI_MUTATES, cli_run_vpn_create,
      {{"network", "CIDR", "Address range of the subnet, or internet for all public addresses", false, false},
       {"wireguard", "FILE", "Reach the subnet through a third party's WireGuard peer, described by this wg-quick file",

@@ -248,7 +248,7 @@ static int query_roles(struct db *db, const struct query_args *args, struct mp_w
 
 ROWS(roles, .query = {{.run = query_roles}});
 
-/* What a node can be asked to do, and what one was asked though only a workload can do it. */
+/* Lists every node role, including those that only select nodes for workloads. */
 static int query_role_kinds(struct db *db, const struct query_args *args, struct mp_writer *w,
                             struct errmsg *em)
 {
@@ -265,13 +265,9 @@ static int query_role_kinds(struct db *db, const struct query_args *args, struct
         struct db_stmt *st = db_prepare(db, "SELECT 1 FROM required_roles WHERE role = ?");
         db_bind_text(st, k->name);
         bool required = fsm_exists(st) == 1;
-        if (k->purpose == NULL && assigned == 0 && !required) {
-            continue;
-        }
         mp_doc_begin(w, &row);
         mp_doc_str(w, &row, "role", k->name);
-        mp_doc_str(w, &row, "purpose",
-                   k->purpose == NULL ? "runs the workloads that are for it" : k->purpose);
+        mp_doc_str(w, &row, "purpose", k->purpose);
         mp_doc_str(w, &row, "capability", k->capability);
         mp_doc_str(w, &row, "runs", k->workload == NULL ? "built in" : k->workload);
         mp_doc_bool(w, &row, "required", required);

@@ -1,0 +1,143 @@
+/* The examples in the help of common commands. admin_cli_help_test checks that each of them parses. */
+#include "admin/cli/help/help.h"
+
+/* clang-format off */
+const struct help_example help_examples[] = {
+    {"login",
+     "# Log in with an invite code.\n"
+     "rap login https://192.0.2.11:7443 --code CODE\n"
+     "# Log in again with single sign-on, or with a password and a TOTP code.\n"
+     "rap login --provider corp\n"
+     "rap login --user ana\n"},
+    {"ssh",
+     "# Open a shell, or run one command.\n"
+     "rap ssh deploy@web1\n"
+     "rap ssh deploy@web1 uptime\n"},
+    {"ssh-config",
+     "# Write a file to include from ~/.ssh/config.\n"
+     "rap ssh-config > ~/.ssh/rap.conf\n"},
+    {"connect",
+     "# Run a database client through RAP.\n"
+     "rap connect db1 -- psql -U app\n"
+     "# Forward a fixed local port.\n"
+     "rap connect db1 --port 5433\n"
+     "# Stay connected to a subnet, also after a reboot.\n"
+     "rap connect office --keep\n"},
+    {"desktop",
+     "rap desktop win1\n"},
+    {"init",
+     "sudo rap init --cluster demo --listen 192.0.2.11:7400 --api 192.0.2.11:7443\n"},
+    {"join",
+     "sudo rap join TOKEN\n"},
+    {"token create",
+     "# Create a token for one host.\n"
+     "rap token create\n"
+     "# Let up to 100 web servers join without approval for one week.\n"
+     "rap token create --auto-approve --uses 100 --ttl 7d --name 'web-*' --from 10.0.0.0/8\n"},
+    {"request approve",
+     "rap request approve ef5d118d --fingerprint 4ea0cdaf8183dc80\n"},
+    {"node list",
+     "rap node list --role relay-node\n"
+     "rap node list --health stale -o json\n"},
+    {"node revoke",
+     "rap node revoke web1 --reason decommissioned\n"},
+    {"role assign",
+     "rap role assign n1 relay-node\n"},
+    {"resource create",
+     "# Publish the SSH server of a node.\n"
+     "rap resource create web1 --node n1 --protocol ssh\n"
+     "# Publish a database and a web application that the node can reach.\n"
+     "rap resource create db1 --node n1 --protocol postgres --target 10.20.0.5:5432\n"
+     "rap resource create wiki --node n1 --protocol http --target 10.20.0.5:8080\n"},
+    {"resource set",
+     "rap resource set db1 --target 10.20.0.6:5432\n"},
+    {"resource apply",
+     "rap resource apply resources.yaml\n"},
+    {"grant create",
+     "# Allow keyless SSH as the account deploy.\n"
+     "rap grant create --user ana --resource web1 --login deploy\n"
+     "# Grant a team access to all web servers for 30 days.\n"
+     "rap grant create --team dev --resource 'web-*' --for 30d\n"
+     "# Require approval, and limit each session to two hours.\n"
+     "rap grant create --user ana --resource db1 --approval --max-session 2h\n"},
+    {"grant delete",
+     "rap grant delete ana/db1\n"},
+    {"lease approve",
+     "rap lease list --status pending\n"
+     "rap lease approve ID\n"},
+    {"lease revoke",
+     "# Deny an access request.\n"
+     "rap lease revoke ID --reason 'not on call'\n"},
+    {"session watch",
+     "rap session list --all\n"
+     "rap session watch ID --speed 2\n"},
+    {"user create",
+     "# Create a user who can connect to one resource.\n"
+     "rap user create ana --grant web1\n"
+     "# Create an administrator.\n"
+     "rap user create ben --role cluster_admin\n"
+     "# Create a service account.\n"
+     "rap user create ci --robot --grant web1\n"},
+    {"user role",
+     "rap user role add ben auditor\n"
+     "rap user role remove ben auditor\n"},
+    {"device revoke",
+     "rap device revoke ana/laptop --reason stolen\n"},
+    {"team create",
+     "rap team create ops\n"
+     "# Take the members from a group of the identity provider.\n"
+     "rap team create dev --from corp --group developers\n"},
+    {"team add",
+     "rap team add ops ana ben\n"},
+    {"idp create",
+     "rap idp create corp --issuer https://login.corp.example --client-id rap\n"},
+    {"vpn create",
+     "# Publish a subnet through two routers that share a floating address.\n"
+     "rap vpn create office --network 10.20.0.0/16 --node n1 --node n2 --address 10.20.0.4\n"
+     "# Create an exit node.\n"
+     "rap vpn create out --network internet --node n1\n"},
+    {"vpn route",
+     "# Reject a range, except for one host.\n"
+     "rap vpn route office 10.20.7.0/24 --action refuse\n"
+     "rap vpn route office 10.20.7.9 --action reach\n"},
+    {"vpn join",
+     "rap vpn join office lab\n"},
+    {"intent create",
+     "rap intent create no-lab --policy avoid --via node:lab-relay\n"},
+    {"cluster update",
+     "# Require MFA of all administrators.\n"
+     "rap cluster update --factors required\n"},
+    {"alert mute",
+     "rap alert mute ID --for 2h\n"},
+    {"audit list",
+     "rap audit list --category access --search ana\n"
+     "rap audit list --node web1\n"},
+    {"audit export",
+     "rap audit export > audit.jsonl\n"
+     "rap audit verify --file audit.jsonl\n"},
+    {"authority add",
+     "sudo rap authority add a2 --owner-dir /media/owner\n"},
+    {"authority remove",
+     "# Replace a failed authority with the node a4.\n"
+     "sudo rap authority remove a3\n"
+     "sudo rap authority add a4 --owner-dir /media/owner\n"},
+    {"authority backup",
+     "sudo rap authority backup demo.backup\n"},
+    {"authority restore",
+     "sudo rap authority restore demo.backup --listen 192.0.2.11:7400 --owner-dir DIR --as a1\n"},
+    {"workload apply",
+     "rap workload apply hello.yaml\n"
+     "# Update one canary node first.\n"
+     "rap workload apply hello.yaml --rollout\n"},
+    {"workload logs",
+     "rap workload logs hello -n 20 -f\n"},
+    {"rollout start",
+     "rap rollout start 1.4.0 --canary n1 --ring group:lab --at-most 10\n"},
+    {"workspace open",
+     "rap workspace open n1 vnc\n"},
+    {"fault inject",
+     "# Isolate a1 for 30 seconds.\n"
+     "rap fault inject partition --nodes a1 --for 30s --why drill\n"},
+    {0},
+};
+/* clang-format on */

@@ -1,0 +1,224 @@
+/* The help topics, which explain concepts and conventions instead of one command. */
+#include "admin/cli/help/help.h"
+
+/* clang-format off */
+static const struct help_term access_objects[] = {
+    {"resource", "A published service: a name, a protocol, a serving node and a target"},
+    {"grant", "A rule that allows a user, team, node, node group or subnet to use a resource"},
+    {"team", "A set of users who share grants"},
+    {"lease", "A time-limited authorization for one device to use one resource"},
+    {"session", "The open connections under a lease"},
+    {0},
+};
+
+static const struct help_term mfa_policies[] = {
+    {"optional", "No user needs a factor. This is the default."},
+    {"privileged", "Users with the role owner or platform_admin need a factor."},
+    {"required", "Users with any role except organization_user need a factor."},
+    {0},
+};
+
+static const struct help_term route_actions[] = {
+    {"reach", "Allow the traffic. This is the default for addresses that match no policy."},
+    {"refuse", "Reject the traffic."},
+    {"around", "Bypass the tunnel (split tunnelling)."},
+    {0},
+};
+
+static const struct help_term user_roles[] = {
+    {"owner", "Everything that the API offers"},
+    {"platform_admin", "Everything except the operations reserved for owner"},
+    {"cluster_admin", "Nodes, node roles, networking, users, resources and grants"},
+    {"recovery_admin", "Authorities, backups and partitions"},
+    {"auditor", "Read-only access"},
+    {"recording_viewer", "Read-only access, and playback of session recordings"},
+    {"organization_admin", "The users, grants, leases and sessions of one organization"},
+    {"organization_user", "Membership of one organization"},
+    {0},
+};
+
+static const struct help_term placeholders[] = {
+    {"N", "A node, or a number in options such as --limit"},
+    {"R", "A resource, unless the option names a role or a region"},
+    {"U", "A user"},
+    {"T", "A team in `rap team` and --team, and otherwise a duration such as 30s, 15m, 1h or 7d"},
+    {"G", "A group"},
+    {"V", "A subnet or exit node"},
+    {"W", "A workload"},
+    {"O", "An organization"},
+    {"P", "A pool, an identity provider or a protocol, depending on the command"},
+    {"I", "A routing intent"},
+    {"F", "A file. Where `F|-` is shown, `-` means standard input or output."},
+    {"ID", "The id of an object. A unique prefix or suffix of at least 4 characters is enough."},
+    {0},
+};
+
+static const struct help_term exit_codes[] = {
+    {"0", "Success"},
+    {"1", "The command failed"},
+    {"2", "Usage error"},
+    {"3", "Not found"},
+    {"4", "Permission denied"},
+    {"5", "Conflict"},
+    {"6", "No quorum, or unreachable"},
+    {"7", "The wait timed out"},
+    {"8", "Degraded"},
+    {0},
+};
+
+static const struct help_term variables[] = {
+    {"RAP_DATA_DIR", "The default of --data-dir"},
+    {"RAP_CONTEXT", "The default of --context"},
+    {"RAP_OUTPUT", "The default of --output"},
+    {"RAP_TIMEOUT", "The default of --timeout"},
+    {"RAP_OWNER_PASSPHRASE", "The passphrase of the root key"},
+    {"RAP_KEY", "The service account key for `rap robot run`"},
+    {"HTTPS_PROXY, ALL_PROXY", "The proxy for a client's logins, API requests and HTTPS tunnel"},
+    {"NO_PROXY", "The hosts to reach without that proxy"},
+    {"NO_COLOR", "Disables coloured output"},
+    {0},
+};
+
+const struct help_topic help_topics[] = {
+    {.name = "grants",
+     .title = "Grants and access requests",
+     .summary = "Grants, teams, access requests and session recording",
+     .text =
+         "A grant allows a user, a team or a host to use a resource. Without a grant, all access is denied. A grant "
+         "can expire, follow a schedule, require approval, or require session recording. To change a grant, delete "
+         "it and create it again.\n\n"
+         "When several grants match the same user and resource, the most permissive one applies. For example, an "
+         "unrestricted team grant overrides the approval that the user's own grant requires. Run `rap grant who` "
+         "after you add a restriction.\n\n"
+         "With --approval, each attempt to connect without an approved lease creates an access request, which "
+         "appears as a pending lease. An administrator other than the requester approves or denies it. The user "
+         "then connects again.\n\n"
+         "Deleting a grant closes the sessions that depend on it within five seconds.",
+     .terms_label = "Terms",
+     .terms = access_objects,
+     .examples =
+         "# Grant a team SSH access to all web servers.\n"
+         "rap grant create --team dev --resource 'web-*' --login deploy\n"
+         "# Require approval, then list and approve the access requests.\n"
+         "rap grant create --user ana --resource db1 --approval\n"
+         "rap lease list --status pending\n"
+         "rap lease approve ID\n"
+         "# Record all root sessions. This blocks native SSH clients.\n"
+         "rap grant create --user ana --resource web1-root --login root --record must\n",
+     .manual_page = "docs/access/grants.md"},
+
+    {.name = "sso",
+     .title = "Single sign-on (SSO)",
+     .summary = "Single sign-on with an OIDC identity provider",
+     .text =
+         "RAP authenticates users through an OpenID Connect (OIDC) identity provider, which the CLI calls an idp. It "
+         "creates each user at the first login, and maps the provider's groups to teams. Only members of a mapped "
+         "team can become users.\n\n"
+         "First register RAP at the provider as a public client that uses the authorization code flow with PKCE. The "
+         "redirect URI is the address of the web console. Then run the commands below.\n\n"
+         "An SSO login is valid for 12 hours, and the CLI renews it with a refresh token. A user who is deactivated "
+         "at the provider loses access within 12 hours. To revoke access immediately, run `rap user disable NAME`.",
+     .examples =
+         "# Add the provider and test a login.\n"
+         "rap idp create corp --issuer https://login.corp.example --client-id rap\n"
+         "rap idp test corp\n"
+         "# Map a group to a team, and grant access to the team.\n"
+         "rap team create dev --from corp --group developers\n"
+         "rap grant create --team dev --resource 'web-*' --login deploy\n"
+         "# Log in again as a user. `rap idp create` prints the command for the first login.\n"
+         "rap login --provider corp\n",
+     .manual_page = "docs/identity/sso.md"},
+
+    {.name = "mfa",
+     .title = "Multi-factor authentication (MFA)",
+     .summary = "Passkeys, passwords, TOTP and step-up authentication",
+     .text =
+         "The CLI calls an MFA method a factor. A factor is a passkey, a password with an optional authenticator app "
+         "(TOTP), or a recovery code. Enrol passkeys in the web console, and the others in the console or the CLI.\n\n"
+         "A user who has a factor must confirm every operation that widens access, and some removals. This is "
+         "step-up authentication. The CLI prompts for the password, and scripts pass --password-file. "
+         "`rap device accredit` exempts a trusted device.\n\n"
+         "A factor also lets a user log in on a new device without an invite code. The cluster's MFA policy "
+         "determines which administrators must have a factor.",
+     .terms_label = "MFA policies",
+     .terms = mfa_policies,
+     .examples =
+         "# Enrol a password with an authenticator app, and create recovery codes.\n"
+         "rap factor add password\n"
+         "rap factor codes\n"
+         "# Require MFA of all administrators.\n"
+         "rap cluster update --factors required\n"
+         "# Reset a user who has lost all factors.\n"
+         "rap user reset ana\n",
+     .manual_page = "docs/identity/mfa.md"},
+
+    {.name = "networks",
+     .title = "Subnet routers and VPN",
+     .summary = "Subnet routers, exit nodes and site-to-site VPN",
+     .text =
+         "A subnet router is a node that gives users VPN access to an IPv4 subnet. An exit node does the same for "
+         "the internet. `rap vpn` manages both. Each subnet is also a resource, so users need a grant for it.\n\n"
+         "If a subnet has several routers, one is active and the others are standbys. With --address, open "
+         "connections survive a failover. `rap vpn join` links two subnets as a site-to-site VPN, and "
+         "`rap vpn route` adds a route policy for part of a subnet.\n\n"
+         "To connect, a user must be root or a member of the group rap-net on the client. An exit node has no kill "
+         "switch: if the tunnel fails, traffic returns to the client's default route.",
+     .terms_label = "Route policy actions",
+     .terms = route_actions,
+     .examples =
+         "# Publish a subnet and grant access to it.\n"
+         "rap role assign n1 vpn-connector\n"
+         "rap vpn create office --network 10.20.0.0/16 --node n1\n"
+         "rap grant create --user ana --resource office\n"
+         "# Create an exit node.\n"
+         "rap role assign n1 vpn-exit\n"
+         "rap vpn create out --network internet --node n1\n"
+         "# Connect as a user.\n"
+         "rap connect office\n",
+     .manual_page = "docs/network/subnets.md"},
+
+    {.name = "roles",
+     .title = "User roles (RBAC) and node roles",
+     .summary = "Roles of users (RBAC) and roles of nodes",
+     .text =
+         "RAP has two unrelated kinds of role. A user role determines what a user may administer, and `rap user role` "
+         "manages it. Access to resources comes from grants, not from roles.\n\n"
+         "A node role enables a function on a node, and `rap role` manages it. A node needs no role to serve a "
+         "resource.",
+     .terms_label = "User roles",
+     .terms = user_roles,
+     .listing = HELP_LIST_NODE_ROLES,
+     .examples =
+         "rap user role add ben cluster_admin\n"
+         "rap role assign n1 relay-node\n",
+     .manual_page = "docs/identity/users-and-roles.md and docs/reference/node-roles.md"},
+
+    {.name = "options",
+     .title = "Options and placeholders",
+     .summary = "Global options, common options and placeholders",
+     .text =
+         "Every command accepts the global options, which may also precede the command. The help of a command names "
+         "the common options that it accepts. In usage lines, brackets mark optional operands, and | separates "
+         "alternatives.",
+     .terms_label = "Placeholders",
+     .terms = placeholders,
+     .listing = HELP_LIST_OPTIONS},
+
+    {.name = "exit-codes",
+     .title = "Exit status",
+     .summary = "Exit codes",
+     .text = "Scripts can rely on these codes. Commands that run another program, such as `rap ssh` and "
+             "`rap robot run`, can also exit with that program's status.",
+     .terms_label = "Exit codes",
+     .terms = exit_codes},
+
+    {.name = "environment",
+     .title = "Environment",
+     .summary = "Environment variables",
+     .text = "Command-line options override these variables.",
+     .terms_label = "Variables",
+     .terms = variables},
+
+    {0},
+};
+/* clang-format on */
