@@ -2,6 +2,7 @@
  * that a later option would make ambiguous, and cannot name the nearest option. */
 #include "admin/cli/cli_priv.h"
 
+#include "admin/cli/cli_alias.h"
 #include "admin/cli/remote.h"
 #include "admin/listen.h"
 #include "base/clock.h"
@@ -380,8 +381,9 @@ static int find_command(struct cli *c, int argc, char **argv, int *ret_next)
         *ret_next = argc;
         return CLI_OK;
     }
-    c->cmd = cli_find(words[0], words[1]);
+    c->cmd = cli_alias_find(words[0], words[1]);
     if (c->cmd == NULL) {
+        words[0] = cli_alias_noun(words[0]);
         if (noun_exists(words[0]) && words[1] == NULL && i + 1 < argc &&
             (strcmp(argv[i + 1], "--help") == 0 || strcmp(argv[i + 1], "-h") == 0)) {
             c->cmd = cli_find("help", NULL);
@@ -392,7 +394,7 @@ static int find_command(struct cli *c, int argc, char **argv, int *ret_next)
         (void)take_common(c); /* for the shape of the message */
         return unknown_command(c, words[0], words[1]);
     }
-    *ret_next = i + (c->cmd->verb == NULL ? 1 : 2);
+    *ret_next = i + (c->cmd->verb == NULL || words[1] == NULL ? 1 : 2);
     return CLI_OK;
 }
 

@@ -1,6 +1,8 @@
 /* `rap help` and `--help`. */
 #include "admin/cli/help/help.h"
 
+#include "admin/cli/cli_alias.h"
+
 #define COLUMNS 96
 #define MEANING_COLUMN 29
 
@@ -168,7 +170,8 @@ int cli_run_help(struct cli *c)
     if (verb == NULL && put_topic(c->out, noun)) {
         return CLI_OK;
     }
-    const struct cli_cmd *cmd = cli_find(noun, verb);
+    noun = cli_alias_noun(noun);
+    const struct cli_cmd *cmd = cli_alias_find(noun, verb);
     if (cmd != NULL) {
         cli_help_command(c->out, cmd);
         return CLI_OK;

@@ -53,6 +53,21 @@ static const struct help_term placeholders[] = {
     {0},
 };
 
+static const struct help_term aliases[] = {
+    {"rap ls", "`rap whoami`, which lists the resources that you can use"},
+    {"network, subnet", "The noun vpn"},
+    {"mfa", "The noun factor"},
+    {"sso", "The noun idp"},
+    {"ls", "The verb list"},
+    {"add", "The verb create, or assign in `rap role`"},
+    {"rm, remove, delete",
+     "The verb delete or remove, revoke in `rap token` and `rap device`, or unassign in `rap role`"},
+    {"update", "The verb set"},
+    {"status", "The verb show"},
+    {"revoke", "The verb delete in `rap grant`"},
+    {0},
+};
+
 static const struct help_term exit_codes[] = {
     {"0", "Success"},
     {"1", "The command failed"},
@@ -203,6 +218,21 @@ const struct help_topic help_topics[] = {
      .terms_label = "Placeholders",
      .terms = placeholders,
      .listing = HELP_LIST_OPTIONS},
+
+    {.name = "aliases",
+     .title = "Command aliases",
+     .summary = "Other names of commands, such as ls, rm and plural nouns",
+     .text =
+         "A noun that has subcommands also works in the plural. On its own, the plural runs the subcommand list, so "
+         "`rap nodes` is `rap node list`.\n\n"
+         "An alias applies only where no command has that name. Teams and pools have both remove, which removes a "
+         "member, and delete, which deletes the whole team or pool. They therefore do not accept rm.",
+     .terms_label = "Aliases",
+     .terms = aliases,
+     .examples =
+         "rap users ls\n"
+         "rap user add ana --grant web1\n"
+         "rap network rm office\n"},
 
     {.name = "exit-codes",
      .title = "Exit status",
