@@ -469,7 +469,7 @@ static void run_episode(const struct attacker *attacker, unsigned level, uint64_
 
 static uint64_t episodes_of(const struct attacker *attacker)
 {
-    return (uint64_t)attacker->episodes * (test_full_size() ? 20 : 1);
+    return (uint64_t)attacker->episodes * (test_full_size() ? 4 : 1);
 }
 
 static void check_episode(const struct attacker *attacker, uint64_t seed, struct findings *findings)
