@@ -84,9 +84,12 @@ class Host:
             if not children:
                 return False
             self.pid = children[0]
-            with open(f"/proc/{self.pid}/comm", encoding="ascii") as f:
-                if f.read().strip() != "systemd":
-                    return False
+            try:
+                with open(f"/proc/{self.pid}/comm", encoding="ascii") as f:
+                    if f.read().strip() != "systemd":
+                        return False
+            except (FileNotFoundError, ProcessLookupError):  # a command of the boot script, which has exited
+                return False
             return self.run("systemctl", "is-system-running", check=False).out.strip() in (
                 "starting", "running", "degraded")
         wait_until(up, f"{self.name} to boot")
