@@ -86,7 +86,7 @@ bool firewall_make(const char *commands, const char *table, const char *last, ch
             ret_why[n] = '\0';
             ret_why[strcspn(ret_why, "\n")] = '\0';
             if (n == 0) {
-                (void)snprintf(ret_why, size, "the program nft is missing: install nftables");
+                (void)snprintf(ret_why, size, "the nft program is missing: install nftables");
             }
             return false;
         }
@@ -95,7 +95,7 @@ bool firewall_make(const char *commands, const char *table, const char *last, ch
         }
         (void)nanosleep(&(struct timespec){.tv_nsec = 20000000}, NULL);
     }
-    (void)snprintf(ret_why, size, "nft does not answer");
+    (void)snprintf(ret_why, size, "nft did not respond");
     return false;
 }
 

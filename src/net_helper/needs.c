@@ -57,15 +57,16 @@ bool needs_lost(const char *device, const char *conf, char *ret_why, size_t size
     const struct {
         uint32_t address;
         const char *what;
-    } needs[] = {{needs_names(device), "this host asks it for names"},
-                 {links_router(ANYWHERE), "it is the router of this host"},
-                 {endpoint_of(conf), "the peer itself is there"}};
+    } needs[] = {{needs_names(device), "this host's DNS server"},
+                 {links_router(ANYWHERE), "this host's default gateway"},
+                 {endpoint_of(conf), "the WireGuard peer's endpoint"}};
     for (size_t i = 0; i < sizeof needs / sizeof needs[0]; i++) {
         const uint32_t a = needs[i].address;
         if (goes_by(a, device)) {
             (void)snprintf(ret_why, size,
-                           "it has %u.%u.%u.%u, and %s: choose a smaller one (--network)", a >> 24,
-                           a >> 16 & 255, a >> 8 & 255, a & 255, needs[i].what);
+                           "the subnet contains %u.%u.%u.%u, which is %s: choose a smaller subnet "
+                           "with --network",
+                           a >> 24, a >> 16 & 255, a >> 8 & 255, a & 255, needs[i].what);
             return true;
         }
     }

@@ -110,7 +110,7 @@ static void mend(void)
         (void)links_forward(tun, true);
     }
     if (parts_mend()) {
-        (void)fprintf(stderr, "%s: its way was gone, and is there again\n", tun);
+        (void)fprintf(stderr, "%s: restored a missing tunnel route\n", tun);
     }
     if (me.to.len == 0) {
         (void)links_internet(tun);

@@ -52,7 +52,7 @@
 #define PRIORITY_MAX 7
 #define TUNNEL_DNS 0xc6120001u /* 198.18.0.1 */
 #define WORDS_MAX 5
-#define NO_WAY "this host has no way into that network: "
+#define NO_WAY "this host has no route to the subnet: "
 
 static int client;
 static char tun[IF_NAMESIZE];
@@ -153,24 +153,23 @@ static void begin_person(char *words[4], int count)
     if (count < 3 || count > 4 || !needs_address(words[1], &p.address) ||
         !cidr_is_within((struct cidr){p.address, 32}, INNER) || p.address == TUNNEL_DNS ||
         !cidr_read(words[2], &p.to) || (count == 4 && !cidr_read(words[3], &p.from))) {
-        answer(-1, "rap-net was asked for something that it does not know");
+        answer(-1, "rap-net received an invalid or unsupported request");
         return;
     }
     if (leads || is_person) {
-        answer(-1, "this connection has its tunnel already");
+        answer(-1, "this connection to rap-net already has a tunnel");
         return;
     }
     if (!cidr_may_touch(p.to) || (p.from.len != 0 && !cidr_may_touch(p.from))) {
         answer(-1,
-               "no tunnel may lead there from this host: root decides, in %s; `rap connect` again "
-               "once that network is in it",
+               "tunnels to this subnet are not allowed on this host; ask root to add the subnet to "
+               "%s, then run `rap connect` again",
                ALLOWED);
         return;
     }
     if (p.to.len == 0 && state_claim(p.to) != 0) {
-        answer(-1,
-               "this host goes to the internet by another tunnel already; `rap connect` again once "
-               "the other one has ended");
+        answer(-1, "this host already uses an exit node through another tunnel; close that tunnel, "
+                   "then run `rap connect` again");
         return;
     }
     is_person = true;
@@ -178,10 +177,11 @@ static void begin_person(char *words[4], int count)
     fd = fd < 0 ? fd : person_begin(&p, name, why, sizeof why);
     int rc = fd < 0 || p.from.len == 0 ? 0 : share(name, p.from);
     if (fd == -EEXIST) {
-        answer(-1, "this host has a tunnel there already, and everybody who is logged in to it may "
-                   "use that; `rap connect` again only if the other one has ended");
+        answer(-1, "this host already has a tunnel to this subnet, which all local users can use; "
+                   "run `rap connect` again only after that tunnel has closed");
     } else if (fd < 0 || rc != 0) {
-        answer(-1, "a tunnel: %s", fd == PERSON_FIREWALL ? why : strerror(fd < 0 ? -fd : -rc));
+        answer(-1, "cannot create the tunnel: %s",
+               fd == PERSON_FIREWALL ? why : strerror(fd < 0 ? -fd : -rc));
     } else {
         answer(fd, "ok %s", name);
         if (p.from.len != 0) {
@@ -201,7 +201,7 @@ static void set_parts(char *text)
     if (rc == 0) {
         answer(-1, "ok parts");
     } else {
-        answer(-1, "the routes of the tunnel: %s", strerror(-rc));
+        answer(-1, "cannot set the tunnel's routes: %s", strerror(-rc));
     }
 }
 
@@ -209,7 +209,7 @@ static void lead(void)
 {
     char why[200];
     if (leads || is_person) {
-        answer(-1, "this connection has its tunnel already");
+        answer(-1, "this connection to rap-net already has a tunnel");
         return;
     }
     int fd = links_tun(tun);
@@ -218,10 +218,11 @@ static void lead(void)
     rc = rc != 0 ? rc : state_lead();
     rc = rc != 0 ? rc : links_forward(tun, true);
     if (rc != 0) {
-        answer(-1, "a tunnel: %s",
-               rc == -EEXIST ? "another node leads from this host" : strerror(-rc));
+        answer(-1, "cannot create the tunnel: %s",
+               rc == -EEXIST ? "another node on this host is already a subnet gateway"
+                             : strerror(-rc));
     } else if (!firewall_begin(tun, why, sizeof why)) {
-        answer(-1, "the firewall: %s", why);
+        answer(-1, "cannot set up the firewall: %s", why);
     } else {
         leads = true;
         others_begin(tun);
@@ -266,15 +267,16 @@ static struct led *begin(struct cidr n, uint32_t address, const char *peer)
 {
     struct led l = {.network = n, .address = address, .zone = another_zone(), .peer = peer != NULL};
     if (address != 0 && links_owns(address)) {
-        refuse(n, "the address is this host's own: give one that nobody has", 0);
+        refuse(n,
+               "the shared gateway address already belongs to this host: choose an unused address",
+               0);
         return NULL;
     }
     if (n.len == 0 && (l.names = needs_names(NULL)) == 0) {
-        refuse(
-            n,
-            "this host asks itself for names: `nameserver` in /etc/resolv.conf has to be one that "
-            "others may ask",
-            0);
+        refuse(n,
+               "this host has only a loopback DNS server: add a `nameserver` with a non-loopback "
+               "address to /etc/resolv.conf",
+               0);
         return NULL;
     }
     int rc = led_count == LED_MAX ? -ENOSPC : way_into(n, address, l.device, &l.near);
@@ -327,8 +329,8 @@ static bool look_at_device(struct led *l)
         }
     }
     if (down || bare) {
-        (void)snprintf(why, sizeof why, "%s, by which this host reaches the network, %s", l->device,
-                       down ? "is down" : "has no address");
+        (void)snprintf(why, sizeof why, "interface %s, which connects this host to the subnet, %s",
+                       l->device, down ? "is down" : "has no address");
         refuse(l->network, why, 0);
     } else if (none) {
         refuse(l->network, NO_WAY, -rc);
@@ -371,12 +373,15 @@ static void hold(char *words[5], int count)
         (strcmp(words[3], "-") != 0 && !by_peer &&
          (n.len == 0 || !needs_address(words[3] + (bare ? 4 : 0), &address) ||
           !cidr_is_within((struct cidr){address, 32}, n)))) {
-        answer(-1, "rap-net was asked for something that it does not know");
+        answer(-1, "rap-net received an invalid or unsupported request");
         return;
     }
     struct led *l = find(n);
     if (!cidr_may_touch(n)) {
-        refuse(n, "no tunnel may lead there from this host: root decides, in " ALLOWED, 0);
+        refuse(n,
+               "tunnels to this subnet are not allowed on this host: root must add the subnet "
+               "to " ALLOWED,
+               0);
         if (l != NULL) { /* root has removed it from the list */
             release_network(l, true);
         }
@@ -385,7 +390,7 @@ static void hold(char *words[5], int count)
     if (by_peer && (l == NULL || !l->peer)) {
         /* It ended while its node was frozen. What is for the partner must not leave by any other device. */
         if (ms > 0) {
-            refuse(n, "the tunnel to the peer has ended", 0);
+            refuse(n, "the tunnel to the WireGuard peer has closed", 0);
         }
         return;
     }
@@ -396,7 +401,7 @@ static void hold(char *words[5], int count)
     if (l != NULL && look_at_device(l) && ms > 0) {
         int rc = l->address == 0 ? 0 : links_address(l->device, l->address, 32, (ms + 999) / 1000);
         if (rc != 0) {
-            refuse(n, "the address: ", -rc);
+            refuse(n, "cannot assign the shared gateway address: ", -rc);
             return;
         }
         const long long now_ms = links_now_ms();
@@ -424,11 +429,14 @@ static void begin_peer(char *text)
     char *network = strtok_r(NULL, " ", &rest), *own = strtok_r(NULL, " /", &rest);
     if (!leads || conf == NULL || network == NULL || own == NULL || !cidr_read(network, &n) ||
         n.len == 0 || !needs_address(own, &address)) {
-        answer(-1, "rap-net was asked for something that it does not know");
+        answer(-1, "rap-net received an invalid or unsupported request");
         return;
     }
     if (!cidr_may_touch(n)) {
-        refuse(n, "no tunnel may lead there from this host: root decides, in " ALLOWED, 0);
+        refuse(n,
+               "tunnels to this subnet are not allowed on this host: root must add the subnet "
+               "to " ALLOWED,
+               0);
     } else if (!cidr_may_touch((struct cidr){address, 32})) {
         (void)snprintf(why, sizeof why,
                        "the WireGuard address %s is reserved, or is not listed in " ALLOWED, own);
@@ -515,7 +523,7 @@ static int look_at_guards(int wait)
         firewall_set(tun, led, led_count);
     }
     if (mended) {
-        (void)fprintf(stderr, "%s: its way was gone, and is there again\n", tun);
+        (void)fprintf(stderr, "%s: restored a missing tunnel route\n", tun);
     }
     return wait < 0 || wait > GUARD_MS ? GUARD_MS : wait;
 }
@@ -574,7 +582,7 @@ static void take(char *text)
     } else if (n > 0 && (strcmp(words[0], "release") == 0 || strcmp(words[0], "forget") == 0)) {
         release(words, n, words[0][0] == 'f');
     } else {
-        answer(-1, "rap-net was asked for something that it does not know");
+        answer(-1, "rap-net received an invalid or unsupported request");
     }
 }
 
@@ -594,7 +602,7 @@ static int serve(int fd)
         if (p[1].revents != 0) {
             ssize_t n = read(p[1].fd, text, sizeof text - 1);
             if (n == 0) { /* nft has ended, and the table with it */
-                answer(-1, "the firewall ended");
+                answer(-1, "the nft process exited, which removed the firewall rules");
                 break;
             }
             if (n > 0) {

@@ -62,7 +62,7 @@ static int configure(char *device, const char *conf, char *ret_why, size_t size)
     (void)close(out[0]);
     (void)waitpid(pid, &status, 0);
     if (WIFEXITED(status) && WEXITSTATUS(status) == 127) {
-        (void)snprintf(ret_why, size, "the program wg is missing: install wireguard-tools");
+        (void)snprintf(ret_why, size, "the wg program is missing: install wireguard-tools");
     }
     return status;
 }
@@ -107,10 +107,11 @@ bool wireguard_begin(const char *conf, uint32_t address, struct cidr network,
         rc = programs[number] != 0 ? -EEXIST : make(number, ret_device);
     }
     if (rc != 0) {
-        (void)snprintf(ret_why, size, "%s",
-                       rc == -EOPNOTSUPP
-                           ? "this kernel has no WireGuard, and the program wireguard-go is missing"
-                           : strerror(-rc));
+        (void)snprintf(
+            ret_why, size, "%s",
+            rc == -EOPNOTSUPP
+                ? "this kernel does not support WireGuard, and the wireguard-go program is missing"
+                : strerror(-rc));
         wireguard_end(ret_device);
         return false;
     }

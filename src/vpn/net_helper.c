@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #define WAIT_S 10
-#define ENDED "rap-net has ended: `journalctl -u 'rap-net@*'`"
+#define ENDED "rap-net exited: check `journalctl -u 'rap-net@*'`"
 
 const char *net_helper_path(void)
 {
@@ -20,13 +20,11 @@ const char *net_helper_path(void)
 
 static const char *why_not(int error)
 {
-    return error == EACCES
-               ? "this user may not make tunnels here: `sudo usermod -aG rap-net USER`, "
-                 "and log in to this host anew"
+    return error == EACCES ? "this user is not allowed to create tunnels: run `sudo usermod -aG "
+                             "rap-net USER`, then log in to this host again"
            : error == ENOENT
-               ? "rap-net, which makes tunnels on this host, is not installed: it is in "
-                 "the packages rap and rap-client"
-               : "rap-net does not answer: `systemctl status rap-net.socket`";
+               ? "the tunnel helper rap-net is not installed: install the package rap or rap-client"
+               : "rap-net did not respond: check `systemctl status rap-net.socket`";
 }
 
 static int dial(int flags, struct errmsg *em)
@@ -35,7 +33,7 @@ static int dial(int flags, struct errmsg *em)
     (void)snprintf(to.sun_path, sizeof to.sun_path, "%s", net_helper_path());
     int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | flags, 0);
     if (fd < 0) {
-        return errmsg_set(em, -ERR_IO, "a socket: %s", strerror(errno));
+        return errmsg_set(em, -ERR_IO, "cannot create a socket: %s", strerror(errno));
     }
     if (connect(fd, (const struct sockaddr *)&to, sizeof to) != 0) {
         int error = errno;

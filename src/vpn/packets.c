@@ -165,7 +165,7 @@ int tun_begin(int fd, struct errmsg *em)
     int flags = fcntl(fd, F_GETFL);
     if (flags < 0 || fcntl(fd, F_SETFL, flags | O_NONBLOCK) != 0 ||
         ioctl(fd, TUNSETOFFLOAD, TUN_F_CSUM | TUN_F_TSO4 | TUN_F_TSO6) != 0) {
-        return errmsg_set(em, -ERR_IO, "the TUN device: %s", strerror(errno));
+        return errmsg_set(em, -ERR_IO, "cannot configure the TUN device: %s", strerror(errno));
     }
     return 0;
 }

@@ -196,7 +196,7 @@ def test_a_terminal_is_signed_in_by_a_browser(env):
     for _ in range(7):
         there.begin(*words)
         tries.append(there.end("made-up\n")[1])
-    expect("gives nothing for this code" in tries[0] and "too many wrong tries" in tries[-1], "whoever tries codes waits", tries)
+    expect("rejected the authorization code" in tries[0] and "too many wrong tries" in tries[-1], "whoever tries codes waits", tries)
     battery = Clock(env, os.path.join(env.folder, "battery"))
     battery.ahead(-2 * HOUR)
     late = Terminal(env, ["env", *(f"{k}={v}" for k, v in battery.environment.items())], name="late").rap(*words)

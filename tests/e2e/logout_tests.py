@@ -110,7 +110,7 @@ def test_logout_without_a_quorum_deletes_the_key_and_warns(env):
     c.a1.stop()
     log_out(users[1])
     for session in sessions:
-        expect(session.wait(20) != OK and b"You logged out" in session.stderr.read(), "the client to stop waiting for its node")
+        expect(session.wait(20) != OK and b"you are logged out" in session.stderr.read(), "the client to stop waiting for its node")
 
 
 def test_logout_from_a_cluster_of_the_previous_release(env):

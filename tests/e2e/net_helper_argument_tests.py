@@ -10,7 +10,7 @@ from lib import expect, wait_until
 from net_helper_tests import Host
 from netns import ip
 
-UNKNOWN = "does not know"
+UNKNOWN = "invalid or unsupported request"
 
 
 def host_with_list(env, networks):
@@ -32,7 +32,7 @@ def refusals(node, request):
     """What a gateway's request was answered. A second `lead` marks the end, because success has no answer."""
     node.send(request if isinstance(request, bytes) else request.encode())
     node.send(b"lead")
-    return "".join(iter(lambda: node.recv(500).decode() or expect(False, "rap-net exited"), "this connection has its tunnel already"))
+    return "".join(iter(lambda: node.recv(500).decode() or expect(False, "rap-net exited"), "this connection to rap-net already has a tunnel"))
 
 
 def test_listing_the_internet_allows_no_private_network(env):

@@ -36,7 +36,7 @@ class Host:
             s.send(line.encode())
             if line.startswith("hold"):  # only a refusal is answered, and it comes before the answer to what follows
                 s.send(b"lead")
-                answer = "".join(iter(lambda: s.recv(500).decode() or expect(False, "rap-net ended"), "this connection has its tunnel already"))
+                answer = "".join(iter(lambda: s.recv(500).decode() or expect(False, "rap-net ended"), "this connection to rap-net already has a tunnel"))
                 continue
             told, tunnels, *_ = socket.recv_fds(s, 500, 1)
             answer = told.decode()
@@ -66,7 +66,7 @@ def test_tunnel_of_a_person_that_ends_takes_nothing_from_the_node_of_that_host(e
 
 def test_address_of_a_node_is_one_of_the_network_that_nobody_has(env):
     h = Host(env)
-    for address, why in (("10.77.1.1", "does not know"), ("10.20.0.15", "this host's own")):
+    for address, why in (("10.77.1.1", "invalid or unsupported request"), ("10.20.0.15", "already belongs to this host")):
         s, answer = h.ask("lead", f"hold 0 10.20.0.0/16 {address}")
         expect(why in answer, "why this address is refused", address, answer)
         rules = subprocess.run([*h.prefix, "nft", "list", "ruleset"], capture_output=True, text=True, check=True).stdout
@@ -142,7 +142,7 @@ def test_nobody_takes_what_goes_to_people_in_their_tunnels(env):
     h = Host(env)
     for network in ("198.18.0.0/16", "198.18.0.0/15", "198.0.0.0/8"):
         _, answer = h.ask(f"person 198.18.0.9 {network}")
-        expect("root decides" in answer, "a way into the tunnels of others", network, answer)
+        expect("are not allowed on this host" in answer, "a way into the tunnels of others", network, answer)
 
 
 def test_host_that_became_a_router_meanwhile_stays_one(env):
@@ -186,7 +186,7 @@ def test_comment_in_the_list_of_networks_allows_nothing(env):
     expect(h.ask("person 198.18.0.9 10.30.0.0/16")[1].startswith("ok "), "what is listed is allowed")
     expect(h.ask("person 198.18.0.9 10.40.0.0/16")[1].startswith("ok "), "and so is what an editor of Windows wrote")
     _, answer = h.ask("person 198.18.0.9 10.20.0.0/16")
-    expect("root decides" in answer, "a comment lets people there", answer)
+    expect("are not allowed on this host" in answer, "a comment lets people there", answer)
 
 
 def test_what_other_programs_take_away_of_a_tunnel_comes_back(env):
@@ -247,7 +247,7 @@ def test_parts_of_a_network_go_the_usual_way_and_what_the_host_knows_better_stay
     person, answer = h.ask("person 198.18.0.9 10.30.0.0/16", "parts +10.30.7.9/32 -10.30.7.0/24 +10.30.7.8/32", kept=tunnels)
     cut = ["eth0", "rap0", "rap0", "rap0"]
     expect(answer == "ok parts" and ways(*hosts) == cut, "the first part that has an address decides", answer, ways(*hosts))
-    expect("tunnel there already" in h.ask("person 198.18.0.8 10.30.0.0/16")[1], "a second tunnel takes what goes around the first")
+    expect("already has a tunnel to this subnet" in h.ask("person 198.18.0.8 10.30.0.0/16")[1], "a second tunnel takes what goes around the first")
     for bad in ("10.30.8.0/24", "-10.30.8.1/24", "-10.30.8.0/24 " * 65):
         expect("Invalid" in parts(person, bad) and ways(*hosts) == cut, "what makes no sense changes nothing", bad)
     ip("-n", h.space, "link", "set", "rap0", "down")
@@ -370,8 +370,8 @@ def test_peer_does_not_take_away_what_its_host_needs(env):
         node.send(f"peer {network} 10.50.0.2/32\n[Interface]\nPrivateKey = {key}\n[Peer]\nPublicKey = {key}\nEndpoint = {endpoint}:51820\n"
                   f"AllowedIPs = {network}\n".encode())
     node.settimeout(30)
-    for network, endpoint, why in (("10.60.0.0/16", "192.0.2.9", "10.60.0.53, and this host asks it for names"),
-                                   ("10.61.0.0/16", "10.61.0.1", "10.61.0.1, and the peer itself is there")):
+    for network, endpoint, why in (("10.60.0.0/16", "192.0.2.9", "10.60.0.53, which is this host's DNS server"),
+                                   ("10.61.0.0/16", "10.61.0.1", "10.61.0.1, which is the WireGuard peer's endpoint")):
         lead(network, endpoint)
         said = node.recv(500).decode()
         expect(said.startswith(f"no {network} ") and why in said, "why that is refused", said)
@@ -380,4 +380,4 @@ def test_peer_does_not_take_away_what_its_host_needs(env):
     ip("-n", h.space, "route", "replace", "default", "via", "10.20.0.1")
     lead("10.20.0.0/24")
     said = node.recv(500).decode()
-    expect("10.20.0.1, and it is the router of this host" in said, "why that is refused", said)
+    expect("10.20.0.1, which is this host's default gateway" in said, "why that is refused", said)

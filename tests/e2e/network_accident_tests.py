@@ -22,7 +22,7 @@ def node_loses_its_address_in_the_network(c):
     ip("-n", c.net.space_of("n5"), "address", "add", "169.254.7.7/16", "dev", "lan")
     ip("-n", c.net.space_of("n5"), "address", "delete", "10.20.0.15/16", "dev", "lan")
     wait_until(lambda: c.vpn()["owner_name"] == "n6" and reaches(c), "the next node to lead there", SOON)
-    expect("lan, by which this host reaches the network, has no address" in c.n5.log(), "n5 says why")
+    expect("lan, which connects this host to the subnet, has no address" in c.n5.log(), "n5 says why")
     ip("-n", c.net.space_of("n5"), "address", "add", "10.20.0.15/16", "dev", "lan")
 
 
@@ -101,7 +101,7 @@ def exit_loses_its_way_to_everywhere(c):
     ip("-n", c.net.space_of("n5"), "address", "flush", "dev", "wan")
     wait_until(lambda: asked_by(c, "203.0.113.9").startswith("10.77."), "n1 to go the usual way", SOON)
     out, = [v for v in items(c.a1.cli("vpn", "list")) if v["name"] == "out"]
-    expect(out["state"] == "blocked" and "no way" in out["detail"], "why nobody leads there", out)
+    expect(out["state"] == "blocked" and "no route to the subnet" in out["detail"], "why nobody leads there", out)
 
 
 def exit_and_networks(env):
@@ -204,5 +204,5 @@ def test_node_hears_of_a_route_that_says_there_is_no_way(env):
     expect(answer == "", "it may lead there", answer)
     node.settimeout(SOON)
     ip("-n", h.space, "route", "replace", "unreachable", "10.44.0.0/16")
-    expect("no way into that network" in (said := node.recv(500).decode()), "why it may not any more", said)
+    expect("no route to the subnet" in (said := node.recv(500).decode()), "why it may not any more", said)
     node.close()

@@ -29,7 +29,7 @@ def test_keep_refuses_with_the_cause_and_the_next_command(env):
     refused("connect office --keep", 1, "rap-net", "is not installed", RAP_NET_SOCKET=os.path.join(env.folder, "none"))
     dev.prefix = [*dev.prefix, "unshare", "--mount", "sh", "-c",
                   'for d in /run /etc/rap; do [ ! -d $d ] || mount -t tmpfs none $d || exit; done; exec "$0" "$@"']  # whatever this machine has
-    refused("connect office --keep", 1, "--keep needs systemd", "run `rap connect office`")
+    refused("connect office --keep", 1, "--keep requires systemd", "run `rap connect office`")
     refused("disconnect office", 3, "office is not kept", "rap kept")
     refused("disconnect ../office", 3, "is not kept")
     refused("disconnect", 2, "which network, or --all")

@@ -76,7 +76,7 @@ def test_hosts_of_a_network_without_nat_see_who_comes_and_reach_nobody(env):
         expect((line := flow.stdout.readline()) == "came\n", f"an open connection goes on by {then}", line)
     c.a1.ok("vpn", "delete", "office", "--yes")
     wait_until(lambda: c.looks("n6") == before, "n6 to be as it was")
-    wait_until(lambda: f'"address given back" address={own} ' in c.n6.log(), "the log to say until when", 10)
+    wait_until(lambda: f'"VPN client address released" address={own} ' in c.n6.log(), "the log to say until when", 10)
 
 
 def as_older(listener, path):
@@ -116,4 +116,4 @@ def test_older_rap_net_keeps_its_node_from_a_network_without_nat_and_from_no_oth
     lab = wait_until(lambda: (v := of("lab"))["state"] == "blocked" and v, "lab to be refused")
     expect("without NAT" in lab["detail"], "why", lab)
     always(0.5, lambda: of("office")["state"] == "running", "office is as it was")
-    expect("no tunnel here" not in c.n5.log(), "the node gave its tunnel up")
+    expect("VPN tunnel unavailable" not in c.n5.log(), "the node gave its tunnel up")

@@ -199,7 +199,7 @@ def test_node_without_its_wire_into_the_network_leaves_it_to_the_next(env):
     wait_until(lambda: reaches(c), "the network to be reached by n6")
     ip("-n", n6, "link", "set", "lan", "down")
     v = wait_until(lambda: (v := c.vpn())["state"] == "blocked" and v, "the state to be told")
-    expect("lan, by which this host reaches the network, is down" in v["detail"], "why nobody leads there", v)
+    expect("lan, which connects this host to the subnet, is down" in v["detail"], "why nobody leads there", v)
     c.wire("n5", "up")
     wait_until(lambda: reaches(c), "the network to be reached by n5 again")
 

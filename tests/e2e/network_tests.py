@@ -132,7 +132,7 @@ def test_network_is_reached_by_who_was_granted_it_and_hosts_are_as_before_afterw
     expect(reaches(c, 1472), "a packet of 1500 bytes is not carried in one piece")
     as_ssh = subprocess.run([*c.n1.prefix, env.rap, "connect", "--stdio", "office", "--data-dir", c.n1.dir], capture_output=True,
                             text=True, check=False, timeout=30, stdin=subprocess.DEVNULL, env=clean_env() | c.n1.environment)
-    expect("office is a whole network" in as_ssh.stderr and as_ssh.returncode != 0, "what `rap ssh office` is told", as_ssh)
+    expect("office is a subnet" in as_ssh.stderr and as_ssh.returncode != 0, "what `rap ssh office` is told", as_ssh)
     session = wait_until(lambda: [s for s in items(c.a1.cli("session", "list")) if s["resource_name"] == "office"],
                          "the session to be listed")
     expect(session[0]["login"] == "node:n1", "whose session it is", session)
@@ -229,7 +229,7 @@ def test_people_hear_why_a_network_is_not_reached(env):
         return text in said[0]
     second = subprocess.run([*c.n1.prefix, env.rap, "connect", "office", "--data-dir", c.n1.dir], capture_output=True, text=True,
                             check=False, timeout=30, env=clean_env() | c.n1.environment)
-    expect("everybody" in second.stderr and "cluster show" not in second.stderr, "the first tunnel serves all of the host", second)
+    expect("all local users can use" in second.stderr and "cluster show" not in second.stderr, "the first tunnel serves all of the host", second)
     ip("-n", space, "link", "add", "wlan0", "type", "veth", "peer", "name", "cafe")
     ip("-n", space, "address", "add", "10.20.3.4/16", "dev", "wlan0")
     for nic in ("cafe", "wlan0"):
@@ -490,7 +490,7 @@ def test_partner_is_reached_by_the_file_that_they_sent_and_by_one_node_at_a_time
     said = run_rap(env.rap, "vpn", "create", "partner", "--wireguard", f"{env.folder}/partner.conf", "--node", "n5", "--node", "n6",
                    "--data-dir", c.a1.dir)
     expect(said.rc == OK and "/etc/rap/secrets/partner" in said.err and key not in said.out + said.err, "where its key belongs", said)
-    v = wait_until(lambda: (v := c.vpn())["state"] == "blocked" and "not answered yet" not in v["detail"] and v, "the missing key to be told")
+    v = wait_until(lambda: (v := c.vpn())["state"] == "blocked" and "not responded yet" not in v["detail"] and v, "the missing key to be told")
     expect("partner" in v["detail"] and key not in json.dumps(v), "what is missing", v)
     with open(f"{secrets}/partner", "w", encoding="ascii", opener=lambda path, flags: os.open(path, flags, 0o600)) as f:
         f.write(key + "\n")

@@ -12,7 +12,8 @@
 #define HELPER_AGAIN_MS 2000
 #define HELPER_SLOW_MS 1000 /* then people are told */
 #define HELPER_WAIT_MS 30000
-#define SLOW "rap-net has not answered yet: `systemctl status rap-net.socket`"
+#define SLOW "rap-net has not responded yet: check `systemctl status rap-net.socket`"
+/* The answer of an older rap-net, which must match exactly. */
 #define UNKNOWN "rap-net was asked for something that it does not know"
 
 void vpn_host_hang_up(struct vpns *v)
@@ -32,7 +33,7 @@ static void helper_lost(struct vpns *v, const char *why)
     v->helper_ms = clock_mono_ms();
     (void)snprintf(v->why, sizeof v->why, "%s", why);
     vswitch_tun(v->sw, -1);
-    log_warn(LOG_AGENT, "no tunnel here", "why=\"%s\"", why);
+    log_warn(LOG_AGENT, "VPN tunnel unavailable", "why=\"%s\"", why);
 }
 
 static void helper_begin(struct vpns *v)
@@ -92,7 +93,8 @@ void vpn_host_prepare(const struct vpn *n)
 static void cannot(struct vpn *n, const char *why)
 {
     if (n->why[0] == '\0') {
-        log_warn(LOG_AGENT, "cannot lead to a network", "network=%s why=\"%s\"", n->name, why);
+        log_warn(LOG_AGENT, "cannot act as gateway for subnet", "network=%s why=\"%s\"", n->name,
+                 why);
     }
     text_copy(n->why, sizeof n->why, blob_str(why));
     n->trying = false;
@@ -122,8 +124,8 @@ static bool is_too_old(struct vpns *v, const char *text)
     LIST_FOREACH(n, &v->all, link)
     {
         if (n->bare && strcmp(text, UNKNOWN) == 0) {
-            cannot(n, "rap-net has a version that cannot lead there without NAT: upgrade it, then "
-                      "restart it and the node");
+            cannot(n, "this version of rap-net cannot route a subnet without NAT: upgrade rap-net, "
+                      "then restart rap-net and the node");
             found = true;
         }
     }
@@ -163,9 +165,9 @@ void vpn_host_look(struct vpns *v)
         rc = net_helper_heard(v->helper, text, sizeof text);
     }
     if (rc != 0) {
-        helper_lost(v, rc > 0 ? text : "rap-net ended");
+        helper_lost(v, rc > 0 ? text : "rap-net exited");
     } else if (v->helper >= 0 && !vswitch_has_tun(v->sw)) {
-        helper_lost(v, "the device of the tunnel was deleted, and is made anew");
+        helper_lost(v, "the tunnel device was deleted and is being recreated");
     }
 }
 
@@ -182,7 +184,7 @@ void vpn_host_hold(struct vpn *n, int64_t left_ms)
     (void)snprintf(text, sizeof text, "hold %lld %s %s%s %s", (long long)left_ms, n->real,
                    n->bare ? "via:" : "", by, n->text);
     if (net_helper_say(n->v->helper, text) != 0) {
-        helper_lost(n->v, "rap-net ended");
+        helper_lost(n->v, "rap-net exited");
     }
 }
 

@@ -89,7 +89,8 @@ int vpn_peer_compose(const char *peer, const char *network, struct blob keys, st
     char address[32] = "", head[128];
     if (!find_keys(keys, &k) || at == NULL || sscanf(at + 10, "%31[0-9./]", address) != 1) {
         return errmsg_set(em, -ERR_MALFORMED,
-                          "its secret is no private key of WireGuard, such as `wg genkey` makes");
+                          "the secret of the WireGuard peer is not a WireGuard private key: create "
+                          "a key with `wg genkey`");
     }
     (void)snprintf(head, sizeof head, "peer %s %s\n[Interface]\nPrivateKey = ", network, address);
     buf_add(ret, head, strlen(head));

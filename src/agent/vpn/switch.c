@@ -162,7 +162,7 @@ static void leave(struct guest *g)
         LIST_REMOVE(g, beside);
         if (g->address != 0) {
             LIST_REMOVE(g, same);
-            log_address(g, "address given back");
+            log_address(g, "VPN client address released");
         }
         packets_fini(&g->packets);
         uv_close((uv_handle_t *)&g->last, on_guest_closed);
@@ -199,7 +199,7 @@ static void on_said(void *data, struct blob message)
     if (!taken) {
         g->address = address;
         LIST_INSERT_HEAD(place_of(g->s, address), g, same);
-        log_address(g, "address in use");
+        log_address(g, "VPN client address assigned");
     }
     tell(g, taken);
 }

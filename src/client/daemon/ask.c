@@ -14,7 +14,7 @@ static int fail(struct errmsg *em, const char *path)
              : e == EACCES || e == EPERM     ? -ERR_DENIED
                                              : -ERR_UNREACHABLE;
     return errmsg_set(em, rc, "%s: %s", path,
-                      rc == -ERR_TIMEOUT ? "no answer in time" : strerror(e));
+                      rc == -ERR_TIMEOUT ? "timed out waiting for a response" : strerror(e));
 }
 
 static int dial(const char *data_dir, uint32_t timeout_ms, struct errmsg *em)
@@ -24,7 +24,7 @@ static int dial(const char *data_dir, uint32_t timeout_ms, struct errmsg *em)
     struct timeval limit = {.tv_sec = timeout_ms / 1000, .tv_usec = timeout_ms % 1000 * 1000};
     access_socket_path(data_dir, path);
     if (strlen(path) >= sizeof to.sun_path) {
-        return errmsg_set(em, -ERR_TOO_LARGE, "%s is too long for a socket", path);
+        return errmsg_set(em, -ERR_TOO_LARGE, "socket path %s is too long", path);
     }
     memcpy(to.sun_path, path, strlen(path) + 1);
     int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
@@ -73,13 +73,13 @@ int ask_node(const char *data_dir, const struct access_request *rq, uint32_t tim
     memcpy(out.data, &len, sizeof len);
     int rc = 0;
     if (!move(fd, out.data, out.len, true) || !move(fd, &len, sizeof len, false)) {
-        rc = fail(em, "the node of this host");
+        rc = fail(em, "cannot communicate with the local node");
     }
     uint8_t *in = rc == 0 ? buf_grow(raw, be32toh(len)) : NULL;
     if (rc == 0 && in == NULL) {
-        rc = errmsg_set(em, -ERR_TOO_LARGE, "the node's answer is too long");
+        rc = errmsg_set(em, -ERR_TOO_LARGE, "the response from the local node is too large");
     } else if (rc == 0 && !move(fd, in, be32toh(len), false)) {
-        rc = fail(em, "the node of this host");
+        rc = fail(em, "cannot communicate with the local node");
     }
     rc = rc != 0 ? rc : msg_decode(&access_answer_desc, MSG_LENIENT, buf_blob(raw), ret);
     buf_wipe(&out);

@@ -146,7 +146,8 @@ static int address_of(const struct background *b, struct sockaddr_un *ret, struc
 {
     *ret = (struct sockaddr_un){.sun_family = AF_UNIX};
     if (strlen(b->socket) >= sizeof ret->sun_path) {
-        return errmsg_set(em, -ERR_TOO_LARGE, "%s is too long for a socket: set XDG_DATA_HOME",
+        return errmsg_set(em, -ERR_TOO_LARGE,
+                          "socket path %s is too long: set XDG_DATA_HOME to a shorter directory",
                           b->socket);
     }
     memcpy(ret->sun_path, b->socket, strlen(b->socket) + 1);
@@ -203,9 +204,9 @@ static int spawn(const struct background *b, int lock, int listener, struct errm
     }
     while (child > 0 && waitpid(child, &status, 0) < 0 && errno == EINTR) {
     }
-    return child > 0 && status == 0 ? 0
-                                    : errmsg_set(em, -ERR_IO, "`rap %s` does not start: %s",
-                                                 b->command, strerror(errno));
+    return child > 0 && status == 0
+               ? 0
+               : errmsg_set(em, -ERR_IO, "cannot start `rap %s`: %s", b->command, strerror(errno));
 }
 
 void background_once(char *const args[])

@@ -71,8 +71,7 @@ static int not_connected(struct way *w, CURLcode code, const char *address, bool
     (void)curl_easy_getinfo(w->curl, CURLINFO_HTTP_CONNECTCODE, &status);
     if (by_proxy && status >= 300) {
         return errmsg_set(&w->c->why, -ERR_UNREACHABLE,
-                          "the proxy that HTTPS_PROXY names does not let this through: HTTP %ld",
-                          status);
+                          "the proxy in HTTPS_PROXY refused the connection: HTTP %ld", status);
     }
     bool shown = code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CONNECT_ERROR;
     return errmsg_set(&w->c->why, shown ? -ERR_BAD_CERT : -ERR_UNREACHABLE, "https://%s: %s",
@@ -187,11 +186,12 @@ static int upgrade(struct way *w, const char *host, struct buf *in, struct http1
     int rc = say(w, buf_blob(&text));
     rc = rc != 0 ? rc : hear(w, in, head);
     if (rc != 0) {
-        rc = errmsg_set(&w->c->why, rc, "https://%s gives no answer", host);
+        rc = errmsg_set(&w->c->why, rc, "no response from https://%s", host);
     } else if (head->status != 101 ||
                !blob_equal(http1_value(head, "Sec-WebSocket-Accept"), buf_blob(&want))) {
-        rc = errmsg_set(&w->c->why, -ERR_UNSUPPORTED, "https://%s carries no packets: HTTP %u",
-                        host, head->status);
+        rc = errmsg_set(&w->c->why, -ERR_UNSUPPORTED,
+                        "https://%s did not accept the HTTPS fallback connection: HTTP %u", host,
+                        head->status);
     }
     buf_fini(&key);
     buf_fini(&want);
@@ -355,7 +355,8 @@ static int try_one(struct way *w, const char *address, bool own)
     }
     if (rc == 0) {
         carry(w, blob_of(in.data + head.len, in.len - head.len));
-        (void)errmsg_set(&w->c->why, -ERR_CLOSED, "the connection to https://%s ended", address);
+        (void)errmsg_set(&w->c->why, -ERR_CLOSED, "the connection to https://%s was closed",
+                         address);
     }
     buf_fini(&in);
     return rc;
@@ -368,7 +369,8 @@ static void write_root(struct way *w)
     w->root_fd = memfd_create("root", MFD_CLOEXEC);
     if (w->root_fd < 0 || pki_pem_add(blob_of(w->c->at.root, w->c->at.root_len), &pem) != 0 ||
         write(w->root_fd, pem.data, pem.len) != (ssize_t)pem.len) {
-        log_warn(LOG_ADMIN, "no file for the root of the cluster", "why=\"%s\"", strerror(errno));
+        log_warn(LOG_ADMIN, "cannot create in-memory file for the cluster's root certificate",
+                 "why=\"%s\"", strerror(errno));
     }
     (void)snprintf(w->root_path, sizeof w->root_path, "/proc/self/fd/%d", w->root_fd);
     buf_fini(&pem);
@@ -398,7 +400,7 @@ static void *run(void *arg)
         p += *p == ',';
     }
     if (rc != 0) {
-        log_debug(LOG_ADMIN, "no way by HTTPS", "why=\"%s\"", c->why.text);
+        log_debug(LOG_ADMIN, "HTTPS fallback unavailable", "why=\"%s\"", c->why.text);
     }
     curl_easy_cleanup(w->curl);
     if (w->root_fd >= 0) {

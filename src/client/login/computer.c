@@ -30,7 +30,9 @@ int computer_dir(const char *context, char out[DEVICE_PATH_MAX], struct errmsg *
                            : 0;
     return n > 0 && n < DEVICE_PATH_MAX
                ? 0
-               : errmsg_set(em, -ERR_IO, "you have no home directory to keep a node in: set HOME");
+               : errmsg_set(
+                     em, -ERR_IO,
+                     "cannot find a home directory for the background node's data: set HOME");
 }
 
 static bool has(const char *data_dir, const char *name)

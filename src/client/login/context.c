@@ -203,7 +203,8 @@ static struct context *named(struct contexts *all, const char *name)
 
 static int none(const char *name, struct errmsg *em)
 {
-    return errmsg_set(em, -ERR_NOT_FOUND, "there is no context %.63s: see `rap context list`",
+    return errmsg_set(em, -ERR_NOT_FOUND,
+                      "context %.63s does not exist: run `rap context list` to list the contexts",
                       name);
 }
 
@@ -233,7 +234,9 @@ int context_of(const struct uuid *cluster_id, struct context *ret, struct errmsg
         *ret = *x;
     }
     contexts_fini(&all);
-    return rc != 0 || x != NULL ? rc : errmsg_set(em, -ERR_NOT_FOUND, "there is no context of it");
+    return rc != 0 || x != NULL
+               ? rc
+               : errmsg_set(em, -ERR_NOT_FOUND, "no login context exists for this cluster");
 }
 
 static int key_path(const char *name, bool make, char out[DEVICE_PATH_MAX], struct errmsg *em)
@@ -314,7 +317,8 @@ int context_keep(struct context *x, const struct pki_key *key, struct errmsg *em
     }
     struct context *at = named(&all, x->name);
     if (rc == 0 && at == NULL && all.count == CONTEXTS_MAX) {
-        rc = errmsg_set(em, -ERR_TOO_LARGE, "there are %d contexts: remove one first",
+        rc = errmsg_set(em, -ERR_TOO_LARGE,
+                        "the limit of %d contexts is reached: remove a context first",
                         CONTEXTS_MAX);
     }
     rc = rc != 0 ? rc : key_path(x->name, true, path, em);

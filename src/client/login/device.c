@@ -37,7 +37,7 @@ int device_dir_name(char out[DEVICE_PATH_MAX], struct errmsg *em)
     home = home != NULL && home[0] == '/' ? home : who != NULL ? who->pw_dir : NULL;
     if (home == NULL || strlen(home) > DEVICE_PATH_MAX - 128) {
         out[0] = '\0';
-        return errmsg_set(em, -ERR_IO, "you have no home directory to keep a key in: set HOME");
+        return errmsg_set(em, -ERR_IO, "cannot find a home directory for the device key: set HOME");
     }
     (void)snprintf(out, DEVICE_PATH_MAX, "%s/.config/rap", home);
     return 0;
@@ -119,7 +119,8 @@ int device_lent(struct device *ret, struct errmsg *em)
         memcpy(ret->public_key, key.data, key.len);
     }
     buf_fini(&key);
-    return there ? 0 : errmsg_set(em, -ERR_NOT_LOGGED_IN, "the browser has signed nothing");
+    return there ? 0
+                 : errmsg_set(em, -ERR_NOT_LOGGED_IN, "the browser did not provide its device key");
 }
 
 int device_load(const struct uuid *cluster_id, struct device *ret, struct errmsg *em)

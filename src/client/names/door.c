@@ -74,8 +74,8 @@ int door_open(struct door *d, uv_loop_t *loop, const struct door_wish *w,
     }
     if (rc != 0) {
         return errmsg_set(em, rc == EADDRINUSE ? -ERR_BUSY : -ERR_DENIED, "port %u %s", w->port,
-                          rc == EADDRINUSE ? "is taken on this computer"
-                          : rc == EACCES   ? "is for root here"
+                          rc == EADDRINUSE ? "is already in use on this device"
+                          : rc == EACCES   ? "requires root privileges on this device"
                                            : strerror(rc));
     }
     d->port = xcalloc(1, sizeof *d->port);

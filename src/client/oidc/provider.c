@@ -151,18 +151,22 @@ static int fetch(const struct provider *p, const char *url, const char *form, lo
     CURLcode code = curl_easy_perform(curl);
     (void)curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, ret_status);
     curl_easy_cleanup(curl);
-    int rc = code == CURLE_OK ? 0
-             : x.refused[0] != '\0'
-                 ? errmsg_set(em, -ERR_DENIED,
-                              "%s is at %s, which is this very host, or link-local: where the "
-                              "provider runs on an authority, make it with --allow-local on",
-                              url, x.refused)
-                 : errmsg_set(em, -ERR_UNREACHABLE, "%s: %s%s", url, curl_easy_strerror(code),
-                              code == CURLE_PEER_FAILED_VERIFICATION && ca < 0
-                                  ? " (a company's own CA is given with --ca FILE)"
-                                  : "");
+    int rc =
+        code == CURLE_OK ? 0
+        : x.refused[0] != '\0'
+            ? errmsg_set(em, -ERR_DENIED,
+                         "%s resolves to %s, which is a local or link-local address: if the "
+                         "identity provider runs on an authority's host, configure the provider "
+                         "with --allow-local on",
+                         url, x.refused)
+            : errmsg_set(
+                  em, -ERR_UNREACHABLE, "%s: %s%s", url, curl_easy_strerror(code),
+                  code == CURLE_PEER_FAILED_VERIFICATION && ca < 0
+                      ? " (if the identity provider uses a private CA, specify it with --ca FILE)"
+                      : "");
     if (rc == 0 && json_to_doc(buf_blob(&text), ret_doc, em) != 0) {
-        rc = errmsg_set(em, -ERR_MALFORMED, "%s answers %ld, and nothing that a provider says", url,
+        rc = errmsg_set(em, -ERR_MALFORMED,
+                        "%s returned HTTP %ld with a body that is not valid JSON", url,
                         *ret_status);
     }
     if (ca >= 0) {
@@ -185,10 +189,13 @@ static int discover(const struct provider *p, struct buf *ret, struct errmsg *em
     int rc = fetch(p, url, NULL, &status, ret, em);
     mp_find_str(buf_blob(ret), "issuer", said, sizeof said);
     if (rc == 0 && strcmp(said, issuer) != 0) {
-        rc = said[0] == '\0'
-                 ? errmsg_set(em, -ERR_NOT_FOUND, "%s answers %ld: no provider is there", url,
-                              status)
-                 : errmsg_set(em, -ERR_INVALID, "it calls itself %s, not %s", said, issuer);
+        rc = said[0] == '\0' ? errmsg_set(em, -ERR_NOT_FOUND,
+                                          "%s returned HTTP %ld without an OIDC discovery document",
+                                          url, status)
+                             : errmsg_set(em, -ERR_INVALID,
+                                          "the identity provider reports the issuer %s, but the "
+                                          "configured issuer is %s",
+                                          said, issuer);
     }
     free(url);
     return rc;
@@ -248,11 +255,10 @@ static int put_keys(struct blob jwks, struct mp_writer *w, struct mp_doc *d, str
         count += put_key(mp_skip(&r), w);
     }
     mp_list_end(w, at, count);
-    return count > 0
-               ? 0
-               : errmsg_set(
-                     em, -ERR_UNSUPPORTED,
-                     "it has no key for RS256, ES256 or EdDSA: set it to sign with one of these");
+    return count > 0 ? 0
+                     : errmsg_set(em, -ERR_UNSUPPORTED,
+                                  "the identity provider has no RS256, ES256 or EdDSA signing key: "
+                                  "configure it to sign with one of these algorithms");
 }
 
 int provider_look(const struct provider *p, struct buf *ret_doc, struct errmsg *em)
@@ -346,18 +352,18 @@ static int read_tokens(const struct provider_code *c, long status, struct blob a
     /* Its own trouble, or a secret of this client that has expired, says nothing about the person. */
     if (c->refresh != NULL && !wrong &&
         (status > HTTP_FORBIDDEN || strcmp(error, "invalid_client") == 0)) {
-        return errmsg_set(em, -ERR_UNREACHABLE, "the provider answers %ld: %s", status,
-                          why[0] != '\0' ? why : error);
+        return errmsg_set(em, -ERR_UNREACHABLE, "the identity provider returned HTTP %ld: %s",
+                          status, why[0] != '\0' ? why : error);
     }
     return errmsg_set(em, wrong ? -ERR_CODE_UNKNOWN : -ERR_DENIED, "%s: %s%s",
-                      c->refresh != NULL ? "the provider does not vouch for you any more"
-                                         : "the provider gives nothing for this code",
+                      c->refresh != NULL ? "the identity provider refused to renew your login"
+                                         : "the identity provider rejected the authorization code",
                       why[0] != '\0'     ? why
                       : error[0] != '\0' ? error
-                                         : "no ID token came",
+                                         : "the response has no ID token",
                       wrong && c->refresh == NULL
-                          ? ": sign in again, here or by the same `rap login`, for a code is good "
-                            "once, and only where it was asked for"
+                          ? ": sign in again, in this browser or with the same `rap login` command "
+                            "(a code works only once, and only for the login that requested it)"
                           : "");
 }
 

@@ -68,7 +68,7 @@ static void on_way(void *data, bool up)
 {
     struct session *s = data;
     s->p->cfg.say(s->p->cfg.data, s->site.name,
-                  up ? "it is back" : "the way there is gone: looking for another one");
+                  up ? "connection restored" : "connection lost: looking for another path");
 }
 
 static void on_refused(void *data, struct visit *visit, int rc, const char *detail)
@@ -134,10 +134,11 @@ static void answer_own(struct visitor *v)
         visit_say(v->visit);
         return;
     }
-    (void)snprintf(text, sizeof text,
-                   "This is the proxy of `rap proxy`. Tell your browser to configure itself from "
-                   "http://%s/proxy.pac, or a program to use http://%s as its proxy.",
-                   v->p->port.text, v->p->port.text);
+    (void)snprintf(
+        text, sizeof text,
+        "This is the local proxy started by `rap proxy`. Set your browser's automatic proxy "
+        "configuration URL to http://%s/proxy.pac, or set a program's HTTP proxy to http://%s.",
+        v->p->port.text, v->p->port.text);
     show(v, here && blob_equal(rq->path, blob_str("/")) ? 200 : 404, "rap proxy", text);
 }
 
@@ -145,13 +146,12 @@ static void refuse(struct visitor *v)
 {
     char text[WEB_HOST_MAX + 600];
     const struct web_request *rq = visit_request(v->visit);
-    (void)snprintf(
-        text, sizeof text,
-        "%s, port %u, is no web page that you may use through RAP.\n`rap whoami` lists what "
-        "there is; an administrator grants more.\nFor everything else let your browser configure "
-        "itself from "
-        "http://%s/proxy.pac: it goes there directly.",
-        rq->host, rq->port, v->p->port.text);
+    (void)snprintf(text, sizeof text,
+                   "%s, port %u, is not a web application that you can access through RAP.\n"
+                   "Run `rap whoami` to list your resources, or ask an administrator for a grant.\n"
+                   "To reach other sites directly, set your browser's automatic proxy "
+                   "configuration URL to http://%s/proxy.pac.",
+                   rq->host, rq->port, v->p->port.text);
     show(v, 403, rq->host, text);
 }
 

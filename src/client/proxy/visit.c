@@ -258,7 +258,8 @@ static void read_request(struct visit *v)
     if (rc == 0 && v->client_ended) {
         finish(v);
     } else if (rc < 0) {
-        web_put_page(400, "Bad request", "That was no request in HTTP that could be passed on.",
+        web_put_page(400, "Bad request",
+                     "The proxy cannot forward this request because it is not valid HTTP.",
                      &v->down.b);
         visit_say(v);
     } else if (rc > 0) {
@@ -323,7 +324,8 @@ static void no_answer(struct visit *v)
         return;
     }
     leave_way(v);
-    web_put_page(502, v->rq.host, "The site ended the connection, or did not answer in HTTP.",
+    web_put_page(502, v->rq.host,
+                 "The web application closed the connection or did not send a valid HTTP response.",
                  &v->down.b);
     visit_say(v);
 }

@@ -35,7 +35,8 @@ struct uuid recorder_ask(const char *path, bool must, struct errmsg *em)
     if (to < 0 || connect(to, (const struct sockaddr *)&at, sizeof at) != 0 ||
         send(to, word, strlen(word), MSG_NOSIGNAL) < 0 ||
         recorder_receive(to, answer, sizeof answer) <= 0) {
-        (void)snprintf(answer, sizeof answer, "the terminal does not answer");
+        (void)snprintf(answer, sizeof answer,
+                       "the web terminal did not respond to the recording request");
     }
     if (to >= 0) {
         close(to);

@@ -236,7 +236,7 @@ static void try_again(struct talk *k)
         k->lost_ms = now_ms;
         report_path(k->t);
     } else if (now_ms - k->lost_ms > ACCESS_WAIT_MS && !is_patient(k)) {
-        talk_end(k, -ERR_TIMEOUT, "there was no way to the service for five minutes");
+        talk_end(k, -ERR_TIMEOUT, "the service was unreachable for five minutes");
         return;
     }
     wait_longer(k, AGAIN_MIN_MS, AGAIN_MAX_MS);
@@ -329,7 +329,7 @@ static void begin_recording(struct talk *k, bool must)
     t->record_tried = true;
     t->recording = t->cfg.record(t->cfg.data, must, &em);
     if (must && uuid_is_nil(&t->recording)) {
-        (void)errmsg_wrap(&em, 0, "this has to be recorded, and cannot be");
+        (void)errmsg_wrap(&em, 0, "session recording is required but cannot be started");
         talk_end(k, -ERR_RECORDED, em.text);
     } else {
         k->at_once = true;
@@ -356,12 +356,13 @@ static void on_answer(struct talk *k, struct blob frame)
     }
     if (rc != 0) {
         talk_end(k, rc,
-                 "the node of this host speaks another language: is it of the same version?");
+                 "cannot decode the response from the local node: check that the node and this "
+                 "command have the same version");
         return;
     }
     if (is_stream(k) && !t->cfg.network && blob_equal(m.protocol, blob_str("network"))) {
         (void)snprintf(detail, sizeof detail,
-                       "%s is a whole network: `rap connect %s` lets every program reach it",
+                       "%s is a subnet: run `rap connect %s` to make it reachable for all programs",
                        t->cfg.resource, t->cfg.resource);
         talk_end(k, -ERR_INVALID, detail);
         return;
@@ -389,7 +390,8 @@ static void on_answer(struct talk *k, struct blob frame)
         duct_attach(&k->duct, k->s.in, k->s.out);
     }
     if (is_stream(k) && duct_link(&k->duct, m.received, m.speaks) != 0) {
-        talk_end(k, -ERR_MALFORMED, "the other end says it has what was never sent");
+        talk_end(k, -ERR_MALFORMED,
+                 "protocol error: the peer acknowledged data that was never sent");
     } else if (k->number == HOLD && first && t->cfg.opened != NULL) {
         const uint8_t *slash = m.resource.len == 0 ? NULL
                                                    : memchr(m.resource.data, '/', m.resource.len);
@@ -473,14 +475,15 @@ static void on_connected(uv_connect_t *rq, int status)
         return;
     }
     if (status == UV_ENOENT && computer_is_logged_out(k->t->data_dir)) {
-        talk_end(k, -ERR_NOT_LOGGED_IN, "You logged out. Run `rap login` to log in again");
+        talk_end(k, -ERR_NOT_LOGGED_IN, "you are logged out: run `rap login` to log in again");
     }
     /* UV_EAGAIN: many connect at once, and the node has not come to this one yet. */
     if (!k->over && !wake_node(k, status) && !k->was_open && k->number != RENEWAL &&
         status != UV_EAGAIN) {
         talk_end(k, status == UV_EACCES ? -ERR_DENIED : -ERR_UNREACHABLE,
-                 status == UV_EACCES ? "this user may not reach the node of this host"
-                                     : "no node runs on this host: start it, `rap agent run`");
+                 status == UV_EACCES
+                     ? "this user does not have permission to connect to the local node"
+                     : "no node is running on this host: start the node with `rap agent run`");
     }
     frame_pipe_close(&l->pipe);
 }

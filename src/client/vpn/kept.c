@@ -87,7 +87,7 @@ static int load(const char *path, struct buf *doc, struct errmsg *em)
     buf_init(doc, FILE_MAX);
     int rc = file_read(path, &text, em);
     if (rc == 0 && json_to_doc(buf_blob(&text), doc, NULL) != 0) {
-        rc = errmsg_set(em, -ERR_CORRUPT, "%s is damaged", path);
+        rc = errmsg_set(em, -ERR_CORRUPT, "file %s is corrupt", path);
     }
     buf_fini(&text);
     return rc;
@@ -99,7 +99,7 @@ static int store(const char *path, struct blob doc, int mode, struct errmsg *em)
     buf_init(&text, FILE_MAX);
     int rc = json_from_doc(doc, JSON_NICE, &text);
     buf_add_str(&text, "\n");
-    rc = rc != 0 ? errmsg_set(em, rc, "%s would be too large", path)
+    rc = rc != 0 ? errmsg_set(em, rc, "cannot write %s: the content is too large", path)
                  : file_write_atomic(path, buf_blob(&text), mode, em);
     buf_fini(&text);
     return rc;
@@ -191,7 +191,7 @@ static int read_wanted(const char *resource, bool enter, struct kept *ret, struc
     mp_find_str(buf_blob(&doc), "context", k.context, sizeof k.context);
     mp_find_str(buf_blob(&doc), "data_dir", k.data_dir, sizeof k.data_dir);
     if (rc == 0 && (uuid_parse(id, &k.cluster_id) != 0 || k.context[0] == '\0')) {
-        rc = errmsg_set(em, -ERR_CORRUPT, "%s is damaged", path);
+        rc = errmsg_set(em, -ERR_CORRUPT, "file %s is corrupt", path);
     }
     if (rc == 0 && enter) {
         take_variables(mp_find(buf_blob(&doc), "environment"));

@@ -27,7 +27,7 @@ int kept_unit_possible(struct errmsg *em)
     char path[96];
     if (!file_exists("/run/systemd/system")) {
         return errmsg_set(em, -ERR_UNSUPPORTED,
-                          "--keep needs systemd, which does not run this host");
+                          "--keep requires systemd, which is not running on this host");
     }
     for (size_t i = 0; i < ARRAY_SIZE(places); i++) {
         (void)snprintf(path, sizeof path, "%s/systemd/%s/" UNIT ".service", places[i],
@@ -37,8 +37,8 @@ int kept_unit_possible(struct errmsg *em)
         }
     }
     return errmsg_set(em, -ERR_UNSUPPORTED,
-                      "--keep needs the unit " UNIT ".service, which is in the packages rap and "
-                      "rap-client");
+                      "--keep requires the systemd unit " UNIT
+                      ".service: install the package rap or rap-client");
 }
 
 /* A manager that has ended may have left its socket. */
@@ -95,9 +95,9 @@ static int run(char *const argv[], struct errmsg *em)
     close(ends[0]);
     while (pid > 0 && waitpid(pid, &status, 0) < 0 && errno == EINTR) {
     }
-    return status == 0
-               ? 0
-               : errmsg_set(em, -ERR_IO, "%s fails: %.*s", argv[0], (int)strcspn(said, "\n"), said);
+    return status == 0 ? 0
+                       : errmsg_set(em, -ERR_IO, "%s failed: %.*s", argv[0],
+                                    (int)strcspn(said, "\n"), said);
 }
 
 static int control(char *verb, const char *resource, struct errmsg *em)

@@ -112,7 +112,8 @@ static void on_tun(uv_poll_t *h, int status, int events)
     (void)events;
     if (status < 0) {
         char text[sizeof n->device + 64];
-        (void)snprintf(text, sizeof text, "%s was deleted, and the tunnel with it", n->device);
+        (void)snprintf(text, sizeof text, "the tunnel closed because its device %s was deleted",
+                       n->device);
         end(n, -ERR_CLOSED, text);
         return;
     }
@@ -222,7 +223,7 @@ static void say_through(uv_timer_t *t)
     const bool led = clock_mono_ms() - n->by->heard_ms < SILENT_MS;
     say_led(n, led);
     if (led && !n->here && net_helper_say(n->helper, text) != 0) {
-        end(n, -ERR_CLOSED, "rap-net ended, and the tunnel with it");
+        end(n, -ERR_CLOSED, "the tunnel closed because rap-net exited");
     }
 }
 
@@ -236,7 +237,7 @@ static void on_helper(uv_poll_t *h, int status, int events)
     (void)events;
     if (rc != 0) {
         (void)uv_poll_stop(h);
-        end(n, -ERR_CLOSED, rc > 0 ? text : "rap-net ended, and the tunnel with it");
+        end(n, -ERR_CLOSED, rc > 0 ? text : "the tunnel closed because rap-net exited");
     }
 }
 

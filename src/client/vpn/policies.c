@@ -37,7 +37,7 @@ int policies_follow(int helper, const struct vpn_routes *before, const struct vp
            errno == EINTR) {
     }
     int rc = net_helper_answer(helper, NULL, answer, sizeof answer, em);
-    return rc == 0 ? errmsg_set(em, -ERR_TIMEOUT, "rap-net does not answer") : rc < 0 ? rc : 0;
+    return rc == 0 ? errmsg_set(em, -ERR_TIMEOUT, "rap-net did not respond") : rc < 0 ? rc : 0;
 }
 
 void policies_describe(const struct vpn_routes *r, struct buf *out)
