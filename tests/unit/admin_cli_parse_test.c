@@ -129,7 +129,7 @@ static void test_usage_errors_exit_2_and_say_what_next(void **state)
         {"statsu", "did you mean `rap status`?"},
         {"node lst", "did you mean `rap node list`?"},
         {"list nodes", "did you mean `rap node list`?"},
-        {"ping web-01", "did you mean `rap node ping`?"},
+        {"rename web-01", "did you mean `rap node rename`?"},
         {"auth list", "did you mean `rap authority`?"},
         {"node", "list, count, show, services, rename, revoke, remove, ping"},
         {"node frobnicate", "one of: list"},

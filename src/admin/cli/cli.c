@@ -3,7 +3,9 @@
 #include "admin/cli/cli_priv.h"
 
 #include "admin/cli/cli_alias.h"
+#include "admin/cli/cli_suggest.h"
 #include "admin/cli/remote.h"
+#include "admin/cli/ssh/cli_scp.h"
 #include "admin/listen.h"
 #include "base/clock.h"
 #include "base/file.h"
@@ -80,41 +82,16 @@ static bool noun_exists(const char *noun)
     return false;
 }
 
-/* What was typed first is a verb, as in "list nodes" or "ping web-01": the command it belongs to; NULL when there is
- * none. */
-static const struct cli_cmd *by_verb(const char *verb, const char *noun)
-{
-    const struct cli_cmd *first = NULL;
-    for (const struct cli_cmd *cmd = cli_commands(); cmd->noun != NULL; cmd++) {
-        if (cmd->verb != NULL && strcmp(cmd->verb, verb) == 0) {
-            if (noun != NULL && text_nearest(noun, NULL, cmd->noun) != NULL) {
-                return cmd;
-            }
-            first = first == NULL ? cmd : first;
-        }
-    }
-    return first;
-}
-
 static int unknown_noun(struct cli *c, const char *noun, const char *verb)
 {
-    char next[160] = "rap help";
-    const char *best = NULL;
-    const struct cli_cmd *turned = by_verb(noun, verb);
-    for (const struct cli_cmd *cmd = cli_commands(); cmd->noun != NULL; cmd++) {
-        best = text_nearest(noun, best, cmd->noun);
-    }
-    if (turned != NULL) {
-        (void)snprintf(next, sizeof next, "did you mean `rap %s %s`?", turned->noun, turned->verb);
-    } else if (best != NULL) {
-        (void)snprintf(next, sizeof next, "did you mean `rap %s`?", best);
-    }
-    return cli_usage(c, next, "there is no command \"%.64s\"", noun);
+    char *next = cli_suggest(noun, verb);
+    int rc = cli_usage(c, next != NULL ? next : "rap help", "there is no command \"%.64s\"", noun);
+    free(next);
+    return rc;
 }
 
 static int unknown_command(struct cli *c, const char *noun, const char *verb)
 {
-    const char *best = NULL;
     if (!noun_exists(noun)) {
         return unknown_noun(c, noun, verb);
     }
@@ -125,12 +102,11 @@ static int unknown_command(struct cli *c, const char *noun, const char *verb)
                                          : xasprintf("%s, %s", verbs, cmd->verb);
             free(verbs);
             verbs = longer;
-            best = verb == NULL ? NULL : text_nearest(verb, best, cmd->verb);
         }
     }
     CHECK(verbs != NULL);
-    char *next = best != NULL ? xasprintf("did you mean `rap %s %s`?", noun, best)
-                              : xasprintf("one of: %s", verbs);
+    char *next = cli_suggest(noun, verb);
+    next = next != NULL ? next : xasprintf("one of: %s", verbs);
     int rc = verb == NULL ? cli_usage(c, next, "rap %s: which one?", noun)
                           : cli_usage(c, next, "there is no command \"%.64s %.64s\"", noun, verb);
     free(next);
@@ -408,6 +384,31 @@ static int words_of(int argc, char **argv, int i)
     return argv[i][letter] != '\0' && argv[i][letter + 1] == '\0' && i + 1 < argc ? 2 : 1;
 }
 
+/* Takes RAP's own options out of argv[first...], and leaves all other words for scp in c->rest. */
+static int parse_scp(struct cli *c, int argc, char **argv, int first)
+{
+    int kept = first;
+    bool only_operands = false;
+    for (int i = first; i < argc; i++) {
+        only_operands = only_operands || strcmp(argv[i], "--") == 0;
+        const bool is_option = !only_operands && argv[i][0] == '-';
+        if (is_option && (argv[i][1] == '-' || strcmp(argv[i], "-h") == 0)) {
+            int rc = take_option(c, argc, argv, &i);
+            if (rc != CLI_OK) {
+                return rc;
+            }
+            continue;
+        }
+        if (is_option && scp_option_words(argv + i) == 2) {
+            argv[kept++] = argv[i++];
+        }
+        argv[kept++] = argv[i];
+    }
+    argv[kept] = NULL;
+    c->rest = argv + first;
+    return take_common(c);
+}
+
 static int parse(struct cli *c, int argc, char **argv)
 {
     int i = argc;
@@ -426,6 +427,9 @@ static int parse(struct cli *c, int argc, char **argv)
         }
         c->cmd = cli_find("help", NULL);
         return CLI_OK;
+    }
+    if (c->cmd->run == cli_run_scp) {
+        return parse_scp(c, argc, argv, i);
     }
     const int first = i;
     for (; i < argc; i++) {
@@ -540,7 +544,11 @@ int cli_main_on(int argc, char **argv, const struct cli_ops *ops, FILE *in, FILE
 
 int cli_main(int argc, char **argv, const struct cli_ops *ops)
 {
-    return cli_main_on(argc, argv, ops, stdin, stdout, stderr);
+    char **ssh_argv = scp_transport_argv(argc, argv);
+    int rc = ssh_argv != NULL ? cli_main_on(argc + 1, ssh_argv, ops, stdin, stdout, stderr)
+                              : cli_main_on(argc, argv, ops, stdin, stdout, stderr);
+    free(ssh_argv);
+    return rc;
 }
 
 int cli_as(int argc, char **argv, const struct cli_ops *ops,

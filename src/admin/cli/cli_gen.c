@@ -103,6 +103,11 @@ static void generate_bash(FILE *out)
     fputs("    if [[ \"$cur\" != -* ]]; then\n"
           "        verbs=\"$(\"${COMP_WORDS[0]}\" completion values "
           "\"${COMP_WORDS[@]:1:COMP_CWORD-1}\" 2>/dev/null)\"\n"
+          "        if [ \"$noun\" = scp ]; then\n"
+          "            compopt -o filenames -o nospace 2>/dev/null\n"
+          "            mapfile -t COMPREPLY < <(compgen -S : -W \"$verbs\" -- \"$cur\"; "
+          "compgen -f -- \"$cur\")\n"
+          "            return\n        fi\n"
           "        if [ -n \"$verbs\" ]; then\n"
           "            COMPREPLY=($(compgen -W \"$verbs\" -- \"$cur\")); return\n        fi\n"
           "    fi\n",
@@ -140,6 +145,7 @@ static void generate_zsh(FILE *out)
           "    if [[ \"$words[CURRENT]\" != -* ]]; then\n"
           "        verbs=(${(f)\"$($words[1] completion values ${words[2,CURRENT-1]} "
           "2>/dev/null)\"})\n"
+          "        if [[ \"$cmd\" == scp ]]; then compadd -S : -a verbs; _files; return; fi\n"
           "        if (( $#verbs )); then compadd -a verbs; return; fi\n"
           "    fi\n    case \"$cmd\" in\n",
           out);
@@ -179,6 +185,7 @@ static void generate_fish(FILE *out)
     static const char values[] =
         "-a '(rap completion values (commandline -opc)[2..-1] 2>/dev/null)'";
     fprintf(out, "complete -c rap -f\ncomplete -c rap %s\n", values);
+    fputs("complete -c rap -n '__fish_seen_subcommand_from scp' -F\n", out);
     for (const struct cli_cmd *cmd = cli_commands(); cmd->noun != NULL; cmd++) {
         if (first_of_noun(cmd)) {
             fprintf(out, "complete -c rap -n __fish_use_subcommand -a %s", cmd->noun);

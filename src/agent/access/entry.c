@@ -100,7 +100,7 @@ static void put_named_answer(const struct client *c, struct blob frame, struct b
     }
     m.resource = blob_str(c->resource);
     lease_correct_answer(&m, c->network, blob_str(c->leased_network));
-    msg_encode(&access_answer_desc, &m, out);
+    entry_encode_answer(c, &m, out);
 }
 
 /* Passes a frame of the serving node on to the client. -ERR_BUSY: a copy is in `keep`, unless that is NULL. */

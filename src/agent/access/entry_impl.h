@@ -1,4 +1,4 @@
-/* A client of the entry node, as entry.c and entry_quota.c see it. */
+/* A client of the entry node, as the files entry*.c see it. */
 #ifndef RAP_AGENT_ACCESS_ENTRY_IMPL_H
 #define RAP_AGENT_ACCESS_ENTRY_IMPL_H
 
@@ -39,5 +39,9 @@ int entry_check_host_quota(const struct client *c, struct errmsg *em);
 /* Returns -ERR_BUSY unless the RAP user of c may have another stream to that node. Connections and
  * control streams have separate quotas, so that a session does not take the place of a connection. */
 int entry_check_node_quota(const struct client *c, const struct uuid *egress, struct errmsg *em);
+/* Appends the serving node's answer for the client. The answer to a `look` gets the document {path}, which is direct,
+ * relayed or local. The document names no relay. */
+void entry_encode_answer(const struct client *c, const struct access_answer *answer,
+                         struct buf *out);
 
 #endif

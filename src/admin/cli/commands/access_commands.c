@@ -1,5 +1,7 @@
 /* The commands for logins, users, resources and subnets. */
 #include "admin/cli/commands/commands.h"
+#include "admin/cli/access/cli_ping.h"
+#include "admin/cli/ssh/cli_scp.h"
 #include "admin/cli/ssh/ssh_server.h"
 
 #define SSHD_CONFIG_OPTION \
@@ -78,6 +80,25 @@ const struct cli_cmd cli_access_commands[] = {
      "Runs the OpenSSH client, and accepts all of its options before or after the resource name. To use resource names "
      "with plain ssh, scp, rsync, git and Ansible, see `rap ssh-config`.",
      CLI_OFFLINE | CLI_REST, cli_run_ssh, {{0}}},
+
+    {"scp", NULL, "SOURCE... TARGET", "Copy files to or from an SSH resource",
+     "Runs OpenSSH's scp over the same connection as `rap ssh`, and exits with the status of scp. Write a remote path "
+     "as [USER@]RESOURCE:PATH. The command accepts the options of scp, such as -r, -p and -C, except -S.\n\n"
+     "If a local name contains a colon, start the name with ./ or /. The source of an upload does not need this "
+     "prefix.",
+     CLI_OFFLINE, cli_run_scp, {{0}}},
+
+    {"ping", NULL, "NAME", "Measure the round-trip time to a resource's serving node, or to a node",
+     "NAME is a resource that you can use. The command reports the time of each reply, and whether the path is direct, "
+     "relayed or local (this host is the serving node). It opens no session, and does not test the service itself. If "
+     "the grant requires approval, the command creates an access request, as a connection does.\n\n"
+     "For an administrator on a node, NAME can also be another node, which replies only while test traffic is on. See "
+     "`rap help node ping`.\n\n"
+     "The command sends one probe per second, and waits five seconds for each reply unless you set --timeout. It fails "
+     "if access is refused or no reply arrives.",
+     CLI_OFFLINE, cli_run_ping,
+     {{"count", "N", "Number of probes, at most 1000 (default: 3)", false, false},
+      {"json", NULL, "Print the result as JSON, as -o json does", false, false}}},
 
     {"ssh-config", NULL, "", "Print an OpenSSH configuration for your resources", NULL, CLI_OFFLINE, cli_run_ssh_config,
      {{"gateway", "HOST",

@@ -13,6 +13,15 @@ const struct help_example help_examples[] = {
      "# Open a shell, or run one command.\n"
      "rap ssh deploy@web1\n"
      "rap ssh deploy@web1 uptime\n"},
+    {"scp",
+     "# Upload a file, and download a directory.\n"
+     "rap scp notes.txt deploy@web1:/tmp/\n"
+     "rap scp -r -p deploy@web1:/var/log/app logs\n"},
+    {"ping",
+     "rap ping web1\n"
+     "rap ping db1 --count 10 --json\n"
+     "# As an administrator, ping a node.\n"
+     "sudo rap ping n1\n"},
     {"ssh-config",
      "# Write a file to include from ~/.ssh/config.\n"
      "rap ssh-config > ~/.ssh/rap.conf\n"},

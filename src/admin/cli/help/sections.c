@@ -3,8 +3,8 @@
 
 const struct help_section help_sections[] = {
     {"Everyday commands",
-     {"login", "logout", "whoami", "ssh", "ssh-config", "connect", "proxy", "desktop", "names",
-      "kept", "disconnect", "status", "doctor"}},
+     {"login", "logout", "whoami", "ssh", "scp", "ssh-config", "connect", "proxy", "desktop",
+      "names", "kept", "disconnect", "ping", "status", "doctor"}},
     {"Your account", {"factor", "context", "ui"}},
     {"Resources and access", {"resource", "grant", "lease", "session", "ssh-server"}},
     {"Users and identity", {"user", "team", "device", "idp", "robot", "organization"}},

@@ -2,6 +2,7 @@
 #include "admin/cli/help/help.h"
 
 #include "admin/cli/cli_alias.h"
+#include "admin/cli/cli_suggest.h"
 
 #define COLUMNS 96
 #define MEANING_COLUMN 29
@@ -104,6 +105,7 @@ static const char client_overview[] =
     "Connect    ssh NAME         Open a shell       connect NAME   Forward a port or use a VPN\n"
     "           proxy            Open web apps      desktop NAME   Open a remote desktop\n"
     "           ssh-config       Set up OpenSSH     names          List NAME.rap addresses\n"
+    "           scp FILE NAME:   Copy files         ping NAME      Test a connection\n"
     "Clusters   context list     List your logins   context use    Switch clusters\n"
     "Admin      cluster show     Show the cluster   node list      List nodes\n"
     "           user list        List users         grant list     List grants\n\n"
@@ -177,8 +179,12 @@ int cli_run_help(struct cli *c)
         return CLI_OK;
     }
     if (verb != NULL || !put_commands_of(c->out, noun)) {
-        return cli_usage(c, "rap help", "there is no command \"%.64s%s%.64s\"", noun,
-                         verb == NULL ? "" : " ", verb == NULL ? "" : verb);
+        char *next = cli_suggest(noun, verb);
+        int rc = cli_usage(c, next != NULL ? next : "rap help",
+                           "there is no command \"%.64s%s%.64s\"", noun, verb == NULL ? "" : " ",
+                           verb == NULL ? "" : verb);
+        free(next);
+        return rc;
     }
     return CLI_OK;
 }

@@ -1,0 +1,101 @@
+/* The vocabulary of tsh, tctl, tailscale, kubectl, netbird and wg. When the first command of a row has a verb, its noun
+ * also stands in for the typed word: `apps rm` suggests `rap resource delete`. */
+#include "admin/cli/cli_suggest.h"
+
+/* clang-format off */
+const struct cli_habit cli_habits[] = {
+    /* Logging in and connecting */
+    {"up", {"login", "connect", "join"}},
+    {"down", {"disconnect", "logout"}},
+    {"signin|sign-in|logon|authenticate|auth login", {"login"}},
+    {"signout|sign-out|logoff|deregister|auth logout", {"logout"}},
+    {"leave", {"logout", "node revoke"}},
+    {"me|id|whois|auth whoami|auth can-i|can-i", {"whoami"}},
+    {"switch|use|use-context|config use-context|profile select|profile use", {"context use"}},
+    {"profile|ctx|config get-contexts|config current-context", {"context list"}},
+    {"config delete-context", {"context remove"}},
+    {"exec|shell|sh|attach|console", {"ssh"}},
+    {"cp|copy|file|sftp|upload|download", {"scp"}},
+    {"rsync|ansible|config ssh", {"ssh-config"}},
+    {"port-forward|forward|tunnel|nc|vpn up|vpn connect|vpn select|route select", {"connect"}},
+    {"db connect|db login|database connect|psql|mysql", {"connect"}},
+    {"vpn down|vpn disconnect|vpn deselect|route deselect", {"disconnect"}},
+    {"app login|app open|socks", {"proxy"}},
+    {"rdp|vnc", {"desktop"}},
+    {"ip|dns|magicdns", {"names"}},
+    {"web|dashboard|gui", {"ui"}},
+
+    /* Diagnostics and monitoring */
+    {"netcheck|debug|diagnose|diag|bugreport|troubleshoot|check", {"doctor"}},
+    {"latency|rtt|fabric ping", {"ping"}},
+    {"traceroute|trace", {"route explain"}},
+    {"show|info|state|service status", {"status"}},
+    {"health|cluster-info|top|metrics", {"cluster show", "status"}},
+    {"showconf|config view", {"config show"}},
+    {"event|history|audit-log", {"audit list"}},
+    {"log|tail", {"audit list", "workload logs"}},
+    {"alarm|notification", {"alert list"}},
+    {"silence|alert ack", {"alert mute"}},
+    {"topology", {"mesh map"}},
+    {"relay|derp", {"mesh show", "role assign"}},
+
+    /* Resources and access */
+    {"get|list", {"ls", "node list", "resource list"}},
+    {"describe|inspect", {"node show", "resource show", "user show"}},
+    {"describe resource|describe app|describe db|describe service", {"resource show"}},
+    {"app|application|db|database|svc|service", {"resource list", "ls"}},
+    {"serve|funnel|expose|publish", {"resource create"}},
+    {"apply", {"resource apply", "workload apply"}},
+    {"acl|policy|policies|rule|permission|access", {"grant list", "grant create"}},
+    {"allow|share", {"grant create"}},
+    {"access-request|approval", {"lease list"}},
+    {"request create|request new|request access", {"connect", "lease list"}},
+    {"approve|review|request review", {"lease approve", "request approve"}},
+    {"deny|reject|request deny", {"lease revoke", "request reject"}},
+    {"play|replay|playback|recording play|recording export", {"session watch"}},
+    {"recording", {"session list", "session watch"}},
+    {"kill|kick", {"session end"}},
+
+    /* Users and identity */
+    {"invite", {"user create", "token create"}},
+    {"account|member", {"user list"}},
+    {"useradd|adduser", {"user create"}},
+    {"lock|ban|suspend", {"user disable", "node disable"}},
+    {"unlock|unban", {"user enable", "node enable"}},
+    {"rbac|admin|rolebinding|user update", {"user role"}},
+    {"bot|serviceaccount|service-account|machine-id|tbot", {"user create NAME --robot", "robot run"}},
+    {"robot add|robot create", {"user create NAME --robot"}},
+    {"robot ls|robot list|bot ls|bot list", {"user list"}},
+    {"2fa|totp|otp|passkey|webauthn", {"factor add", "factor list"}},
+    {"password|passwd", {"factor add password", "user reset"}},
+    {"oidc|saml|oauth|openid|connector|provider", {"idp list", "idp create"}},
+    {"org|tenant|namespace|ns", {"organization list"}},
+
+    /* Nodes and networks */
+    {"peer|machine|host|server|inventory", {"node list"}},
+    {"authkey|auth-key|setup-key|key", {"token create", "token list"}},
+    {"node add|node create|node invite|enrol|enroll|register", {"token create", "join"}},
+    {"node approve", {"request approve"}},
+    {"cordon|drain", {"node disable"}},
+    {"uncordon", {"node enable"}},
+    {"label|tag|node label|node tag", {"node group", "role assign"}},
+    {"exit-node|exitnode|exit", {"vpn list", "connect", "vpn create NAME --network internet"}},
+    {"advertise-routes|route add|route create|route advertise|wg|wireguard", {"vpn create"}},
+    {"site-to-site", {"vpn join"}},
+
+    /* Operations */
+    {"start|daemon|service start|service run", {"agent run"}},
+    {"bootstrap|setup|configure|cluster create|cluster init", {"init"}},
+    {"upgrade|update|cluster upgrade", {"rollout start", "release list"}},
+    {"rollback|downgrade", {"rollout back"}},
+    {"pod|deployment|deploy|container|job|ps", {"workload list", "workload apply"}},
+    {"backup|snapshot|cluster backup", {"authority backup"}},
+    {"restore|cluster restore", {"authority restore"}},
+    {"leader|quorum|raft|control-plane", {"authority list"}},
+    {"cert|certificate|ca", {"trust show"}},
+    {"auth rotate", {"trust rotate"}},
+    {"chaos", {"fault inject"}},
+    {"man|manual|docs|commands", {"help all"}},
+    {0},
+};
+/* clang-format on */

@@ -1,0 +1,266 @@
+/* The sources of a suggestion, in the order in which they are tried:
+ *
+ *   1. both words are a habit             `db connect`, `config use-context`
+ *   2. a noun and a verb, in any order    `apps rm`, `get nodes`, `user lock`
+ *   3. the first word is a habit or verb  `netcheck`, `rotate`
+ *   4. a spelling mistake                 `statsu`, `node lst`
+ *   5. a word of a command's summary      `fingerprint`, `node throughput` */
+#include "admin/cli/cli_suggest.h"
+
+#include "admin/cli/cli_alias.h"
+#include "base/text.h"
+
+#include <ctype.h>
+
+#define TYPED_MAX 64
+#define COMMAND_MAX 64
+#define SUMMARY_WORD_MIN 4 /* shorter words, such as "and", occur everywhere */
+
+struct suggestions {
+    char commands[CLI_SUGGESTIONS_MAX][COMMAND_MAX];
+    size_t count;
+};
+
+/* Verbs of other tools, and the verbs that may mean the same here. The first one that a noun has is suggested. */
+static const struct {
+    const char *typed;
+    const char *verbs[5];
+} verb_synonyms[] = {
+    {"get|ls|all|search|find", {"list", "show"}},
+    {"describe|inspect|info|view|status", {"show", "status"}},
+    {"new|add|create|make|invite|register|generate", {"create", "add"}},
+    {"edit|change|modify|configure|patch|set|update", {"set", "update"}},
+    {"rm|del|delete|remove|destroy|drop|revoke", {"delete", "remove", "revoke", "end"}},
+    {"kill|terminate|stop|close|cancel", {"end", "stop", "revoke", "cancel", "pause"}},
+    {"lock|ban|block|suspend|deactivate|cordon|drain|off", {"disable", "revoke", "off"}},
+    {"unlock|unban|unblock|activate|uncordon|on", {"enable", "on"}},
+    {"enable", {"on"}},
+    {"disable", {"off"}},
+    {"accept|allow|admit", {"approve"}},
+    {"deny|decline|reject", {"reject", "revoke"}},
+    {"play|replay", {"watch"}},
+    {"log|tail", {"logs", "list"}},
+    {"undo|rollback|revert", {"back"}},
+    {"switch|select", {"use"}},
+    {"silence|snooze", {"mute"}},
+    {"mv|rename", {"rename", "move"}},
+    {"deploy", {"apply"}},
+    {"history", {"list"}},
+};
+
+static void suggest_text(struct suggestions *s, const char *noun, const char *verb)
+{
+    if (s->count < CLI_SUGGESTIONS_MAX) {
+        (void)snprintf(s->commands[s->count++], COMMAND_MAX, "%s%s%s", noun,
+                       verb == NULL ? "" : " ", verb == NULL ? "" : verb);
+    }
+}
+
+static void suggest_habit(struct suggestions *s, const struct cli_habit *habit)
+{
+    for (size_t i = 0; habit != NULL && i < CLI_SUGGESTIONS_MAX && habit->commands[i] != NULL;
+         i++) {
+        suggest_text(s, habit->commands[i], NULL);
+    }
+}
+
+/* Whether `typed` is the `len` bytes at `word`, or their plural. */
+static bool is_word(const char *typed, const char *word, size_t len)
+{
+    return strncasecmp(typed, word, len) == 0 &&
+           (typed[len] == '\0' || strcmp(typed + len, "s") == 0);
+}
+
+/* Whether one of the alternatives is the word `first` or, unless `second` is NULL, the two words. */
+static bool is_among(const char *alternatives, const char *first, const char *second)
+{
+    for (const char *p = alternatives; *p != '\0'; p += strspn(p, "|")) {
+        const size_t len = strcspn(p, "|"), first_len = strcspn(p, "| ");
+        const bool two_words = first_len < len;
+        if (two_words == (second != NULL) && is_word(first, p, first_len) &&
+            (!two_words || is_word(second, p + first_len + 1, len - first_len - 1))) {
+            return true;
+        }
+        p += len;
+    }
+    return false;
+}
+
+static const struct cli_habit *find_habit(const char *first, const char *second)
+{
+    for (const struct cli_habit *habit = cli_habits; habit->typed != NULL; habit++) {
+        if (is_among(habit->typed, first, second)) {
+            return habit;
+        }
+    }
+    return NULL;
+}
+
+/* Returns the first command of a noun, or NULL. */
+static const struct cli_cmd *find_noun(const char *noun, size_t len)
+{
+    for (const struct cli_cmd *cmd = cli_commands(); cmd->noun != NULL; cmd++) {
+        if (strlen(cmd->noun) == len && strncmp(cmd->noun, noun, len) == 0) {
+            return cmd;
+        }
+    }
+    return NULL;
+}
+
+/* Returns the noun with verbs that a word stands for, or NULL. */
+static const char *noun_meant_by(const char *word)
+{
+    const char *noun = cli_alias_noun(word);
+    const struct cli_cmd *cmd = find_noun(noun, strlen(noun));
+    const struct cli_habit *habit = cmd == NULL ? find_habit(word, NULL) : NULL;
+    if (habit != NULL) {
+        cmd = find_noun(habit->commands[0], strcspn(habit->commands[0], " "));
+    }
+    return cmd != NULL && cmd->verb != NULL ? cmd->noun : NULL;
+}
+
+/* Suggests the command that `noun_word verb` stands for. Where a verb can mean both delete and remove, suggests both. */
+static void suggest_pair(struct suggestions *s, const char *noun_word, const char *verb)
+{
+    const char *noun = noun_meant_by(noun_word);
+    if (noun == NULL) {
+        return;
+    }
+    const struct cli_cmd *cmd = cli_alias_find(noun, verb);
+    for (size_t i = 0; cmd == NULL && i < ARRAY_SIZE(verb_synonyms); i++) {
+        const char *const *verbs = verb_synonyms[i].verbs;
+        if (!is_among(verb_synonyms[i].typed, verb, NULL)) {
+            continue;
+        }
+        for (size_t k = 0; cmd == NULL && k < ARRAY_SIZE(verb_synonyms[i].verbs); k++) {
+            cmd = verbs[k] == NULL ? NULL : cli_find(noun, verbs[k]);
+        }
+    }
+    if (cmd == NULL) {
+        return;
+    }
+    const struct cli_habit *habit = find_habit(noun_word, NULL);
+    char name[COMMAND_MAX];
+    int len = snprintf(name, sizeof name, "%s %s ", cmd->noun, cmd->verb);
+    if (habit != NULL && strncmp(habit->commands[0], name, (size_t)len) == 0) {
+        suggest_text(s, habit->commands[0], NULL); /* with its options, as for `bots add` */
+        return;
+    }
+    suggest_text(s, cmd->noun, cmd->verb);
+    if (strcmp(cmd->verb, "delete") == 0 && cli_find(noun, "remove") != NULL) {
+        suggest_text(s, noun, "remove");
+    }
+}
+
+static void suggest_by_verb(struct suggestions *s, const char *verb)
+{
+    for (const struct cli_cmd *cmd = cli_commands(); cmd->noun != NULL; cmd++) {
+        if (cmd->verb != NULL && strcmp(cmd->verb, verb) == 0) {
+            suggest_text(s, cmd->noun, cmd->verb);
+        }
+    }
+}
+
+/* noun NULL: `word` is a misspelled noun. Otherwise it is a misspelled verb of that noun. */
+static void suggest_by_spelling(struct suggestions *s, const char *noun, const char *word)
+{
+    const char *best = NULL;
+    for (const struct cli_cmd *cmd = cli_commands(); cmd->noun != NULL; cmd++) {
+        if (noun == NULL) {
+            best = text_nearest(word, best, cmd->noun);
+        } else if (cmd->verb != NULL && strcmp(cmd->noun, noun) == 0) {
+            best = text_nearest(word, best, cmd->verb);
+        }
+    }
+    if (best != NULL) {
+        suggest_text(s, noun == NULL ? best : noun, noun == NULL ? NULL : best);
+    }
+}
+
+/* Whether the summary contains the word, in the singular or the plural. */
+static bool summary_has(const char *summary, const char *word)
+{
+    size_t len = strlen(word);
+    if (len < SUMMARY_WORD_MIN) {
+        return false;
+    }
+    len -= word[len - 1] == 's';
+    for (const char *p = summary; *p != '\0'; p++) {
+        if ((p == summary || !isalnum((unsigned char)p[-1])) && strncasecmp(p, word, len) == 0 &&
+            !isalnum((unsigned char)p[len + (p[len] == 's')])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* noun NULL: searches all commands. */
+static void suggest_by_summary(struct suggestions *s, const char *noun, const char *word)
+{
+    for (const struct cli_cmd *cmd = cli_commands(); cmd->noun != NULL; cmd++) {
+        if ((noun == NULL || strcmp(cmd->noun, noun) == 0) && summary_has(cmd->summary, word)) {
+            suggest_text(s, cmd->noun, cmd->verb);
+        }
+    }
+}
+
+static void suggest_for_unknown_noun(struct suggestions *s, const char *first, const char *second)
+{
+    if (second != NULL) {
+        suggest_pair(s, second, first);
+    }
+    if (s->count == 0) {
+        suggest_habit(s, find_habit(first, NULL));
+    }
+    if (s->count == 0) {
+        suggest_by_verb(s, first);
+    }
+    if (s->count == 0) {
+        suggest_by_spelling(s, NULL, first);
+    }
+    if (s->count == 0) {
+        suggest_by_summary(s, NULL, first);
+    }
+}
+
+static void suggest_for_unknown_verb(struct suggestions *s, const char *noun, const char *verb)
+{
+    suggest_by_spelling(s, noun, verb);
+    if (s->count == 0) {
+        suggest_by_summary(s, noun, verb);
+    }
+}
+
+static char *format_question(const struct suggestions *s)
+{
+    char *text = xasprintf("did you mean `rap %s`", s->commands[0]);
+    for (size_t i = 1; i <= s->count; i++) {
+        char *longer = i == s->count ? xasprintf("%s?", text)
+                                     : xasprintf("%s%s `rap %s`", text,
+                                                 i + 1 == s->count ? " or" : ",", s->commands[i]);
+        free(text);
+        text = longer;
+    }
+    return text;
+}
+
+char *cli_suggest(const char *first, const char *second)
+{
+    struct suggestions s = {.count = 0};
+    if (strlen(first) > TYPED_MAX) {
+        return NULL;
+    }
+    first = cli_alias_noun(first);
+    if (second != NULL) {
+        suggest_habit(&s, find_habit(first, second));
+    }
+    if (s.count == 0 && second != NULL) {
+        suggest_pair(&s, first, second);
+    }
+    if (s.count == 0 && find_noun(first, strlen(first)) == NULL) {
+        suggest_for_unknown_noun(&s, first, second);
+    } else if (s.count == 0 && second != NULL) {
+        suggest_for_unknown_verb(&s, first, second);
+    }
+    return s.count == 0 ? NULL : format_question(&s);
+}

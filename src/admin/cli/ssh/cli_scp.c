@@ -1,0 +1,158 @@
+#include "admin/cli/ssh/cli_scp.h"
+
+#include "admin/cli/ssh/cli_ssh.h"
+
+#include <errno.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+/* scp passes no arguments of ours to its ssh program, so this variable marks the process. */
+#define TRANSPORT_VARIABLE "RAP_SCP_TRANSPORT"
+#define LETTERS_WITH_VALUE "cDFiJloPSX"
+
+/* In a cluster of options such as -rpi, the first letter that takes a value. Points to "" if there is none. */
+static const char *letter_with_value(const char *option)
+{
+    return option + strcspn(option, LETTERS_WITH_VALUE);
+}
+
+static bool needs_next_word(const char *option)
+{
+    return strlen(letter_with_value(option)) == 1;
+}
+
+int scp_option_words(char *const *words)
+{
+    return needs_next_word(words[0]) && words[1] != NULL ? 2 : 1;
+}
+
+char **scp_transport_argv(int argc, char **argv)
+{
+    static char command[] = "ssh";
+    if (argc < 1 || getenv(TRANSPORT_VARIABLE) == NULL) {
+        return NULL;
+    }
+    /* ssh starts this program again as its ProxyCommand. */
+    CHECK(unsetenv(TRANSPORT_VARIABLE) == 0);
+    char **words = xcalloc((size_t)argc + 2, sizeof *words);
+    words[0] = argv[0];
+    words[1] = command;
+    for (int i = 1; i < argc; i++) {
+        words[i + 1] = argv[i];
+    }
+    return words;
+}
+
+/* A list of words that owns them and ends with NULL. */
+struct word_list {
+    char **words;
+    size_t count;
+};
+
+static void word_list_init(struct word_list *list, size_t capacity)
+{
+    *list = (struct word_list){.words = xcalloc(capacity + 1, sizeof *list->words)};
+}
+
+static void word_list_add(struct word_list *list, const char *prefix, const char *word)
+{
+    list->words[list->count++] = xasprintf("%s%s", prefix, word);
+}
+
+static void word_list_fini(struct word_list *list)
+{
+    for (size_t i = 0; i < list->count; i++) {
+        free(list->words[i]);
+    }
+    free(list->words);
+}
+
+/* scp accepts options only before its operands. `rap scp` accepts them anywhere, as `rap ssh` does. */
+static int split_arguments(struct cli *c, struct word_list *options, struct word_list *operands)
+{
+    bool only_operands = false;
+    for (char **word = c->rest; *word != NULL; word++) {
+        if (only_operands || (*word)[0] != '-' || (*word)[1] == '\0') {
+            word_list_add(operands, "", *word);
+        } else if (strcmp(*word, "--") == 0) {
+            only_operands = true;
+        } else if (*letter_with_value(*word) == 'S') {
+            return cli_usage(c, "omit -S, or run `rap ssh-config` and use plain scp",
+                             "option -S is not available, because RAP provides the ssh program");
+        } else if (!needs_next_word(*word)) {
+            word_list_add(options, "", *word);
+        } else if (word[1] == NULL) {
+            return cli_usage(c, NULL, "option -%s needs a value", letter_with_value(*word));
+        } else {
+            word_list_add(options, "", *word++);
+            word_list_add(options, "", *word);
+        }
+    }
+    return operands->count >= 2 ? CLI_OK : cli_usage(c, NULL, "scp needs a source and a target");
+}
+
+/* scp takes an operand as remote if a colon follows its first character and precedes any slash. */
+static bool looks_remote(const char *operand)
+{
+    size_t host_len = strcspn(operand, ":/");
+    return host_len > 0 && operand[host_len] == ':';
+}
+
+/* In an upload, a source that exists locally is a file even if it looks remote, as 12:30.log from a wildcard does. */
+static void add_operands(const struct word_list *operands, struct word_list *command)
+{
+    const char *target = operands->words[operands->count - 1];
+    for (size_t i = 0; i + 1 < operands->count; i++) {
+        const char *source = operands->words[i];
+        struct stat st;
+        bool needs_prefix = looks_remote(target) && looks_remote(source) && lstat(source, &st) == 0;
+        word_list_add(command, needs_prefix ? "./" : "", source);
+    }
+    word_list_add(command, "", target);
+}
+
+/* The global options reach `rap ssh` through their environment variables. */
+static void export_options(const struct cli *c)
+{
+    static const struct {
+        const char *option, *variable;
+    } exported[] = {{"data-dir", "RAP_DATA_DIR"},
+                    {"context", "RAP_CONTEXT"},
+                    {"timeout", "RAP_TIMEOUT"},
+                    {"output", "RAP_OUTPUT"}};
+    for (size_t i = 0; i < ARRAY_SIZE(exported); i++) {
+        const char *value = cli_get(c, exported[i].option);
+        CHECK(value == NULL || setenv(exported[i].variable, value, 1) == 0);
+    }
+    CHECK(setenv(TRANSPORT_VARIABLE, "1", 1) == 0);
+}
+
+int cli_run_scp(struct cli *c)
+{
+    struct ssh_way way;
+    struct word_list command, operands;
+    size_t count = 0;
+    while (c->rest[count] != NULL) {
+        count++;
+    }
+    int rc = ssh_find_way(c, &way);
+    if (rc != CLI_OK) {
+        return rc;
+    }
+    word_list_init(&operands, count);
+    word_list_init(&command, count + 3);
+    word_list_add(&command, "", "scp");
+    word_list_add(&command, "-S", way.program);
+    rc = split_arguments(c, &command, &operands);
+    if (rc == CLI_OK) {
+        word_list_add(&command, "", "--");
+        add_operands(&operands, &command);
+        export_options(c);
+        execvp("scp", command.words);
+        rc = cli_fail(c, -ERR_IO, "install the OpenSSH client: `apt install openssh-client`",
+                      "cannot run scp: %s", strerror(errno));
+    }
+    word_list_fini(&command);
+    word_list_fini(&operands);
+    return rc;
+}

@@ -1,0 +1,50 @@
+/* Reports to `rap ping` which kind of path a request took to the serving node. */
+#include "agent/access/entry_impl.h"
+
+#define PATH_DOC_MAX 64
+
+struct path_search {
+    const struct uuid *node_id;
+    const char *path; /* NULL: the node has no data connection */
+};
+
+static void match_session(void *data, const struct fabric_session_info *info)
+{
+    struct path_search *search = data;
+    if (info->bulk && uuid_equal(&info->peer.identity.node_id, search->node_id)) {
+        search->path = info->relayed ? "relayed" : "direct";
+    }
+}
+
+static const char *path_of(const struct client *c)
+{
+    if (c->way != NULL) {
+        return "local";
+    }
+    struct path_search search = {.node_id = &c->egress};
+    fabric_sessions(c->a->cfg.fabric, match_session, &search);
+    return search.path;
+}
+
+void entry_encode_answer(const struct client *c, const struct access_answer *answer,
+                         struct buf *out)
+{
+    struct access_request request;
+    CHECK(msg_decode(&access_request_desc, MSG_LENIENT, buf_blob(&c->request), &request) == 0);
+    if (!request.look || answer->error != 0) {
+        msg_encode(&access_answer_desc, answer, out);
+        return;
+    }
+    struct buf doc;
+    struct mp_writer w;
+    struct mp_doc d;
+    buf_init(&doc, PATH_DOC_MAX);
+    mp_writer_init(&w, &doc);
+    mp_doc_begin(&w, &d);
+    mp_doc_str(&w, &d, "path", path_of(c));
+    mp_doc_end(&w, &d);
+    struct access_answer with_path = *answer;
+    with_path.doc = buf_blob(&doc);
+    msg_encode(&access_answer_desc, &with_path, out);
+    buf_fini(&doc);
+}
