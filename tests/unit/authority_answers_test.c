@@ -5,11 +5,14 @@
  * functions that produce such texts.
  *
  * tests/tools/pick_answers records the file of a release. RAP_GOLDEN_WRITE=1 rewrites the results and digests of
- * answers_unreleased.txt, and of no other file. */
+ * answers_unreleased.txt, and of no other file.
+ *
+ * Each story runs all migrations, which is slow under the sanitizers. The short form replays one story in three. */
 #include "authority/state/fsm_impl.h"
 #include "base/file.h"
 #include "base/text.h"
 #include "lib/record_answers.h"
+#include "lib/test_size.h"
 #include "wire/right.h"
 
 #include <setjmp.h>
@@ -22,6 +25,7 @@
 
 #define FILE_MAX_BYTES (8u << 20)
 #define GARBLED "garbled"
+#define SHORT_FORM_STRIDE 3
 
 /* --- garbled texts --- */
 
@@ -226,8 +230,14 @@ static void replay(struct reader *r)
     assert_int_equal(file_read(r->file, &all, NULL), 0);
     (void)buf_cstr(&all);
     char *at = (char *)all.data;
+    const unsigned stride = test_full_size() || r->rewritten != NULL ? 1 : SHORT_FORM_STRIDE;
+    unsigned story = 0;
     for (char *line; (line = strsep(&at, "\n")) != NULL && *line != '\0';) {
         r->line++;
+        story += strcmp(line, "story") == 0;
+        if (story % stride != 0) {
+            continue;
+        }
         if (strncmp(line, "sql ", 4) == 0) {
             write_rows(r, line + 4);
         } else if (strcmp(line, "story") == 0) {
@@ -273,7 +283,8 @@ static void test_a_cluster_of_c5a8116a_gets_the_same_answers(void **state)
     (void)state;
     memset(garbled_count, 0, sizeof garbled_count);
     check_release(GOLDEN("c5a8116a"));
-    for (int source = 0; source < SOURCES; source++) {
+    /* Some sources occur in a single story, which the short form may skip. */
+    for (int source = 0; test_full_size() && source < SOURCES; source++) {
         if (garbled_count[source] == 0) {
             fail_msg("no text of source %d was garbled: is its function still wrapped?", source);
         }
