@@ -89,7 +89,9 @@ def as_older(listener, path):
                 while text:
                     ready = select.select([node, helper], [], [])[0][0]
                     text, fds, _, _ = socket.recv_fds(ready, 4096, 1)
-                    socket.send_fds(helper if ready is node else node, [text.replace(b"via:", b"new:")], fds)
+                    older = text.replace(b"via:", b"new:").replace(b"rap-net received an invalid or unsupported request",
+                                                                   b"rap-net was asked for something that it does not know")
+                    socket.send_fds(helper if ready is node else node, [older], fds)
                     for fd in fds:
                         socket.close(fd)
 
