@@ -8,6 +8,7 @@
 
 #define ALLOWED "/etc/rap/networks"
 #define INNER ((struct cidr){0xc6120000u, 15}) /* 198.18.0.0/15 */
+#define TUNNEL_DNS 0xc6120001u /* 198.18.0.1 */
 
 /* The ranges that are not part of the internet. */
 #define CIDR_PRIVATE_COUNT 9

@@ -1,5 +1,5 @@
 /* The tables `inet rap` and `arp rap`: what comes through the tunnel is forwarded while the node says so, several times a second, and gets an
- * address that the network behind knows. A child `nft -i` owns them, so they end with this program; nobody else's `flush
+ * address that the network behind knows. This process owns them, so they end with it; nobody else's `flush
  * ruleset` touches it. */
 #ifndef RAP_NET_FIREWALL_H
 #define RAP_NET_FIREWALL_H
@@ -33,24 +33,16 @@ struct led {
     struct led_device more[LED_MORE_MAX];
 };
 
-/* Starts nft and has it make a table, whose chain `last` is the last thing that it makes. False, with a text, as below. */
-bool firewall_make(const char *commands, const char *table, const char *last, char *ret_why,
-                   size_t size);
-/* Has it run a line of commands, all of them or none. */
-void firewall_say(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
-
-/* False, with a text: there is no nft, or the kernel does not take its table. */
-bool firewall_begin(const char *tun, char *ret_why, size_t size);
+/* The functions that return int return the result of nft_commit (net_helper/nftables/ruleset.h). */
+int firewall_begin(const char *tun);
 /* The networks that are led to, or may be soon. */
-void firewall_set(const char *tun, const struct led *led, size_t count);
+int firewall_set(const char *tun, const struct led *led, size_t count);
 /* The tunnel forwards for tun_ms from now, and the address of a network (0: none) is here for ms. */
-void firewall_alive(const char *tun, unsigned tun_ms, uint32_t address, unsigned ms);
+int firewall_alive(const char *tun, unsigned tun_ms, uint32_t address, unsigned ms);
 /* Tells the hosts of the network that its address is here: a gratuitous ARP request (RFC 5227 section 2.3). Only a raw socket could
  * send one, which needs a second capability. So the kernel asks for a token address, and a rule makes the announcement of that. */
 void firewall_announce(const struct led *l);
 /* The address is not here any more. */
-void firewall_left(uint32_t address);
-/* What nft complained of is here to be read; -1: nothing yet. */
-int firewall_errors(void);
+int firewall_left(uint32_t address);
 
 #endif

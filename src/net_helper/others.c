@@ -1,21 +1,19 @@
 #include "net_helper/others.h"
 
 #include "net_helper/links.h"
+#include "net_helper/nftables/inspect.h"
+#include "net_helper/nftables/rule.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <linux/netfilter.h>
-#include <linux/netfilter/nf_tables.h>
 #include <linux/netfilter/nfnetlink.h>
 #include <linux/netlink.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
-#define RULES_MAX (1u << 20)
+#define THEIR_CHAIN ((struct nft_name){NFPROTO_IPV4, "filter", "FORWARD"})
+#define ATTEMPTS_MAX 5
 #define PAUSE_MS 200 /* a program that begins makes many rules */
 
 static char tunnel[IF_NAMESIZE];
@@ -28,82 +26,32 @@ int others_changes(void)
     return changes;
 }
 
-/* What it says, for the caller to free; NULL: it failed. */
-static char *run(const char *const *words)
+static void note_own_rule(const char *device, uint64_t handle, void *data)
 {
-    int out[2], status = 1;
-    size_t len = 0;
-    char *text = malloc(RULES_MAX);
-    if (text == NULL || pipe2(out, O_CLOEXEC) != 0) {
-        free(text);
-        return NULL;
-    }
-    pid_t pid = fork();
-    if (pid == 0) {
-        int null = open("/dev/null", O_RDWR);
-        if (null < 0) {
-            _exit(127);
-        }
-        (void)dup2(null, 0);
-        (void)dup2(out[1], 1);
-        (void)dup2(null, 2);
-        (void)execvp(words[0], (char *const *)(const void *)words);
-        _exit(127);
-    }
-    (void)close(out[1]);
-    for (ssize_t n = 1; n > 0 && len < RULES_MAX - 1; len += n > 0 ? (size_t)n : 0) {
-        n = read(out[0], text + len, RULES_MAX - 1 - len);
-    }
-    text[len] = '\0';
-    (void)close(out[0]);
-    (void)waitpid(pid, &status, 0);
-    if (status != 0) {
-        free(text);
-        return NULL;
-    }
-    return text;
+    bool *present = data;
+    (void)handle;
+    *present = *present || strcmp(device, tunnel) == 0;
 }
 
-static char *read_chain(void)
+/* False: the chain could not be read, as happens while another program changes the ruleset. */
+static bool let_through(void)
 {
-    static const char *const words[] = {"nft", "-a",     "list",    "chain",
-                                        "ip",  "filter", "FORWARD", NULL};
-    return run(words);
-}
-
-/* "iifname "rap0" counter packets 0 bytes 0 accept # handle 7": its handle; 0: it is no rule of ours. tun NULL: of any tunnel. */
-static unsigned handle_of(const char *line, const char *tun)
-{
-    char device[IF_NAMESIZE], end[8], handle[10];
-    line += strspn(line, " \t");
-    return sscanf(line,
-                  "%*1[io]ifname \"%15[^\"]\" counter packets %*[0-9] bytes %*[0-9] %7s # handle "
-                  "%9[0-9]",
-                  device, end, handle) == 3 &&
-                   strcmp(end, "accept") == 0 && strncmp(device, "rap", 3) == 0 &&
-                   (tun == NULL || strcmp(device, tun) == 0)
-               ? (unsigned)strtoul(handle, NULL, 10)
-               : 0;
-}
-
-static void let_through(void)
-{
-    char *rules = read_chain(), *rest = NULL;
-    bool drops = rules != NULL && strstr(rules, "policy drop") != NULL, has = false;
-    for (char *l = drops ? strtok_r(rules, "\n", &rest) : NULL; l != NULL;
-         l = strtok_r(NULL, "\n", &rest)) {
-        has = has || handle_of(l, tunnel) != 0;
+    bool present = false;
+    const int drops = nft_chain_drops(THEIR_CHAIN);
+    if (drops <= 0) {
+        return drops == 0;
     }
-    free(rules);
-    if (drops && !has) {
-        char text[256];
-        (void)snprintf(text, sizeof text,
-                       "add rule ip filter FORWARD iifname \"%s\" counter accept;"
-                       "add rule ip filter FORWARD oifname \"%s\" counter accept",
-                       tunnel, tunnel);
-        const char *const words[] = {"nft", text, NULL};
-        free(run(words));
+    if (nft_find_device_rules(THEIR_CHAIN, note_own_rule, &present) != 0) {
+        return false;
     }
+    if (!present) {
+        NFT_APPEND(THEIR_CHAIN, nft_device(FIELD_IIFNAME, tunnel), nft_counter(), nft_accept());
+        NFT_APPEND(THEIR_CHAIN, nft_device(FIELD_OIFNAME, tunnel), nft_counter(), nft_accept());
+    }
+    if (nft_commit() != 0) {
+        (void)fprintf(stderr, "%s: %s\n", tunnel, nft_error());
+    }
+    return true;
 }
 
 void others_begin(const char *tun)
@@ -157,26 +105,28 @@ int others_look(int wait)
     if (left > 0) {
         return wait < 0 || wait > left ? (int)left : wait;
     }
-    changed = false;
-    let_through();
+    changed = !let_through();
     looked_ms = links_now_ms();
     return wait;
 }
 
-static void take_back(const char *tun)
+/* data: the name of the tunnel; NULL: any tunnel. */
+static void delete_own_rule(const char *device, uint64_t handle, void *data)
 {
-    char *rules = read_chain(), *rest = NULL;
-    for (char *l = rules == NULL ? NULL : strtok_r(rules, "\n", &rest); l != NULL;
-         l = strtok_r(NULL, "\n", &rest)) {
-        char handle[16];
-        (void)snprintf(handle, sizeof handle, "%u", handle_of(l, tun));
-        const char *const words[] = {"nft",     "delete", "rule", "ip", "filter",
-                                     "FORWARD", "handle", handle, NULL};
-        if (strcmp(handle, "0") != 0) {
-            free(run(words));
+    if (data == NULL ? strncmp(device, "rap", 3) == 0 : strcmp(device, data) == 0) {
+        nft_delete_rule(THEIR_CHAIN, handle);
+    }
+}
+
+/* Another program may change the chain between the search and the deletion. */
+static void take_back(char *tun)
+{
+    for (int attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+        const int searched = nft_find_device_rules(THEIR_CHAIN, delete_own_rule, tun);
+        if (nft_commit() == 0 && searched == 0) {
+            return;
         }
     }
-    free(rules);
 }
 
 void others_end(void)

@@ -1,13 +1,18 @@
 #include "net_helper/person.h"
 
-#include "net_helper/firewall.h"
+#include "net_helper/cidr.h"
+#include "net_helper/nftables/rule.h"
 #include "net_helper/parts.h"
 
 #include <errno.h>
+#include <netinet/tcp.h>
 #include <stdio.h>
 #include <unistd.h>
 
 #define MEND_MS 1000
+#define DNS_PORT 53
+#define DNS_OVER_TLS_PORT 853
+#define CHAIN(name) ((struct nft_name){NFPROTO_INET, table, name})
 
 static struct person me;
 static char table[IF_NAMESIZE + 8], tun[IF_NAMESIZE];
@@ -15,30 +20,25 @@ static long long until_ms; /* 0: the usual way */
 static unsigned number;    /* of its device; 0: there is none */
 
 /* The hosts of that network reach the other one by this host, and are not reached from there: only answers go to them. */
-static bool make_table(char *ret_why, size_t size)
+static int make_table(void)
 {
-    char text[1536], base[16];
-    const uint32_t b = me.from.base;
+    const struct nft_step into_tunnel = nft_device(FIELD_OIFNAME, tun);
     (void)snprintf(table, sizeof table, "rap_%s", tun);
-    (void)snprintf(base, sizeof base, "%u.%u.%u.%u", b >> 24, b >> 16 & 255, b >> 8 & 255, b & 255);
-    (void)snprintf(
-        text, sizeof text,
-        "add table inet %s { flags owner; }\n"
-        "add chain inet %s forward { type filter hook forward priority -10; policy accept; }\n"
-        "add rule inet %s forward iifname \"%s\" ct state != { established, related } counter "
-        "drop\n"
-        "add rule inet %s forward oifname \"%s\" ip saddr != %s/%u counter drop\n"
-        "add chain inet %s names { type nat hook output priority -100; policy accept; }\n"
-        "add chain inet %s six { type filter hook output priority 0; policy accept; }\n"
-        "add chain inet %s nat { type nat hook postrouting priority 100; }\n"
-        "add rule inet %s nat oifname \"%s\" masquerade\n"
-        "add chain inet %s last\n",
-        table, table, table, tun, table, tun, me.from.len == 0 ? "198.18.0.0" : base,
-        me.from.len == 0 ? 15 : me.from.len, table, table, table, table, tun, table);
-    return firewall_make(text, table, "last", ret_why, size);
+    nft_add_owned_table(NFPROTO_INET, table);
+    nft_add_chain(CHAIN("forward"), &(struct nft_hook){"filter", NF_INET_FORWARD, -10});
+    nft_add_chain(CHAIN("names"), &(struct nft_hook){"nat", NF_INET_LOCAL_OUT, -100});
+    nft_add_chain(CHAIN("six"), &(struct nft_hook){"filter", NF_INET_LOCAL_OUT, 0});
+    nft_add_chain(CHAIN("nat"), &(struct nft_hook){"nat", NF_INET_POST_ROUTING, 100});
+    NFT_APPEND(CHAIN("forward"), nft_device(FIELD_IIFNAME, tun),
+               nft_not(nft_any_bit(FIELD_CT_STATE, CT_KNOWN)), nft_counter(), nft_drop());
+    NFT_APPEND(CHAIN("forward"), into_tunnel,
+               nft_not(nft_prefix(FIELD_IP_SADDR, me.from.len == 0 ? INNER : me.from)),
+               nft_counter(), nft_drop());
+    NFT_APPEND(CHAIN("nat"), into_tunnel, nft_masquerade());
+    return nft_commit();
 }
 
-int person_begin(const struct person *p, char ret_name[IF_NAMESIZE], char *ret_why, size_t size)
+int person_begin(const struct person *p, char ret_name[IF_NAMESIZE])
 {
     int fd = links_tun(ret_name);
     me = *p;
@@ -47,7 +47,7 @@ int person_begin(const struct person *p, char ret_name[IF_NAMESIZE], char *ret_w
     rc = rc != 0 ? rc : links_up(tun);
     rc = rc != 0 ? rc : parts_begin(tun, me.to);
     rc = rc != 0 || me.to.len != 0 ? rc : links_internet(tun);
-    if (rc == 0 && (me.to.len == 0 || me.from.len != 0) && !make_table(ret_why, size)) {
+    if (rc == 0 && (me.to.len == 0 || me.from.len != 0) && make_table() != 0) {
         rc = PERSON_FIREWALL;
     }
     if (rc != 0 && fd >= 0) {
@@ -60,37 +60,55 @@ int person_begin(const struct person *p, char ret_name[IF_NAMESIZE], char *ret_w
 /* Names are looked up there, whichever server this host asks: what is looked up at home shows where one goes, and routers at home
  * often are such a server by an address of the link. What is asked for by IPv6 is refused at once, or it would go the usual way; what is
  * told a refusal takes IPv4. A server that is reached by another tunnel is asked itself: it knows the names of that network. */
-bool person_through(unsigned mark)
+static int divert_dns_and_ipv6(unsigned mark)
+{
+    static const uint16_t dns_ports[] = {DNS_PORT, DNS_OVER_TLS_PORT};
+    const struct nft_step tcp = nft_equals(FIELD_L4PROTO, IPPROTO_TCP);
+    const struct nft_step udp = nft_equals(FIELD_L4PROTO, IPPROTO_UDP);
+    const struct nft_step ipv4 = nft_equals(FIELD_NFPROTO, NFPROTO_IPV4);
+    const struct nft_step ipv6 = nft_equals(FIELD_NFPROTO, NFPROTO_IPV6);
+    const struct nft_step leaves = nft_not(nft_device(FIELD_OIFNAME, "lo"));
+    const struct nft_step dns = nft_equals(FIELD_DPORT, DNS_PORT);
+    const struct nft_step global_ipv6 = nft_prefix6(FIELD_IP6_DADDR,
+                                                    (struct in6_addr){.s6_addr = {0x20}}, 3);
+
+    NFT_APPEND(CHAIN("names"), nft_device(FIELD_OIFNAME, "rap*"),
+               nft_not(nft_device(FIELD_OIFNAME, tun)), nft_accept());
+    NFT_APPEND(CHAIN("names"), leaves, ipv4, tcp, dns, nft_address(TUNNEL_DNS), nft_dnat());
+    NFT_APPEND(CHAIN("names"), leaves, ipv4, udp, dns, nft_address(TUNNEL_DNS), nft_dnat());
+
+    NFT_APPEND(CHAIN("six"), nft_equals(FIELD_PRIORITY, mark), nft_accept());
+    for (size_t i = 0; i < sizeof dns_ports / sizeof dns_ports[0]; i++) {
+        const struct nft_step port = nft_equals(FIELD_DPORT, dns_ports[i]);
+        NFT_APPEND(CHAIN("six"), leaves, ipv6, tcp, port, nft_reject_with_reset());
+        NFT_APPEND(CHAIN("six"), leaves, ipv6, udp, port, nft_reject());
+    }
+    NFT_APPEND(CHAIN("six"), leaves, global_ipv6, tcp,
+               nft_masked_equals(FIELD_TCP_FLAGS, TH_SYN | TH_ACK, TH_SYN),
+               nft_reject_with_reset());
+    NFT_APPEND(CHAIN("six"), leaves, global_ipv6, nft_not(tcp), nft_any_bit(FIELD_CT_STATE, CT_NEW),
+               nft_reject());
+    return nft_commit();
+}
+
+int person_through(unsigned mark)
 {
     if (tun[0] == '\0' || me.to.len != 0) {
-        return true;
+        return 0;
     }
     if (until_ms == 0) {
         links_rules_end(); /* those of a killed one */
-        if (links_rules(me.from) != 0) {
-            links_rules_end();
-            return false;
+        int rc = links_rules(me.from);
+        if (rc == 0 && divert_dns_and_ipv6(mark) != 0) {
+            rc = PERSON_FIREWALL;
         }
-        firewall_say(
-            "add rule inet %s names oifname \"rap*\" oifname != \"%s\" accept; "
-            "add rule inet %s names oifname != \"lo\" meta l4proto { tcp, udp } th dport 53 dnat "
-            "ip "
-            "to 198.18.0.1; add rule inet %s six meta priority 0:%x accept"
-            "; add rule inet %s six oifname != \"lo\" meta nfproto ipv6 tcp dport { 53, 853 } "
-            "reject "
-            "with tcp reset"
-            "; add rule inet %s six oifname != \"lo\" meta nfproto ipv6 udp dport { 53, 853 } "
-            "reject"
-            "; add rule inet %s six oifname != \"lo\" ip6 daddr 2000::/3 tcp flags & (syn | ack) "
-            "== "
-            "syn reject with tcp reset"
-            "; add rule inet %s six oifname != \"lo\" ip6 daddr 2000::/3 meta l4proto != tcp ct "
-            "state "
-            "new reject",
-            table, tun, table, table, mark, table, table, table, table);
+        if (rc != 0) {
+            links_rules_end();
+            return rc;
+        }
     }
     until_ms = links_now_ms() + PERSON_THROUGH_MS;
-    return true;
+    return 0;
 }
 
 static void usual(void)
@@ -98,7 +116,9 @@ static void usual(void)
     if (until_ms != 0) {
         until_ms = 0;
         links_rules_end();
-        firewall_say("flush chain inet %s names; flush chain inet %s six", table, table);
+        nft_flush_chain(CHAIN("names"));
+        nft_flush_chain(CHAIN("six"));
+        (void)nft_commit();
     }
 }
 

@@ -10,13 +10,13 @@ struct person {
     struct cidr from; /* whose hosts go there by this one, too; len 0: nobody's */
 };
 
-/* The descriptor of its device, or a negative errno; -1000: the firewall, and ret_why says it. */
-int person_begin(const struct person *p, char ret_name[IF_NAMESIZE], char *ret_why, size_t size);
+/* The descriptor of its device, or a negative errno; -1000: the firewall, and nft_error says why. */
+int person_begin(const struct person *p, char ret_name[IF_NAMESIZE]);
 #define PERSON_FIREWALL (-1000)
 /* Somebody leads to the internet: so this host goes there by the tunnel, for PERSON_THROUGH_MS from now. Then it goes the usual way
  * again, unless this is said anew: whoever carries packets may be frozen. mark: the priority of
- * sockets that carry the tunnel. False: the host does not take the way. */
-bool person_through(unsigned mark);
+ * sockets that carry the tunnel. Returns 0, or fails as person_begin does. */
+int person_through(unsigned mark);
 #define PERSON_THROUGH_MS 4000
 /* As parts_set (net_helper/parts.h). -ENODEV: there is no tunnel. */
 int person_parts(char *text);

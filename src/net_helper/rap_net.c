@@ -26,6 +26,7 @@
 #include "net_helper/links.h"
 #include "net_helper/more.h"
 #include "net_helper/needs.h"
+#include "net_helper/nftables/ruleset.h"
 #include "net_helper/others.h"
 #include "net_helper/person.h"
 #include "net_helper/request.h"
@@ -50,7 +51,6 @@
 #define GUARD_MS 1000
 #define ANNOUNCE_MS 2000 /* that an address is here, each time that it is held */
 #define PRIORITY_MAX 7
-#define TUNNEL_DNS 0xc6120001u /* 198.18.0.1 */
 #define WORDS_MAX 5
 #define NO_WAY "this host has no route to the subnet: "
 
@@ -88,6 +88,26 @@ static void answer(int fd, const char *fmt, ...)
         memcpy(CMSG_DATA(c), &fd, sizeof fd);
     }
     (void)sendmsg(client, &m, MSG_NOSIGNAL);
+}
+
+/* Ends the connection after a change that the kernel rejected, so that no tunnel runs with outdated rules. */
+static void check_firewall(int rc)
+{
+    if (rc != 0 && !open_way) {
+        (void)fprintf(stderr, "%s: %s\n", tun, nft_error());
+        answer(-1, "%s", nft_error());
+        open_way = true;
+    }
+}
+
+static void set_firewall(void)
+{
+    check_firewall(firewall_set(tun, led, led_count));
+}
+
+static const char *cause_of(int rc)
+{
+    return rc == PERSON_FIREWALL ? nft_error() : strerror(-rc);
 }
 
 /* A device that no network is behind any more has no rule that guards it, so it must not forward. */
@@ -149,7 +169,7 @@ static int share(const char *device, struct cidr from)
 static void begin_person(char *words[4], int count)
 {
     struct person p = {.from.len = 0};
-    char name[IF_NAMESIZE], why[200];
+    char name[IF_NAMESIZE];
     if (count < 3 || count > 4 || !needs_address(words[1], &p.address) ||
         !cidr_is_within((struct cidr){p.address, 32}, INNER) || p.address == TUNNEL_DNS ||
         !cidr_read(words[2], &p.to) || (count == 4 && !cidr_read(words[3], &p.from))) {
@@ -174,14 +194,13 @@ static void begin_person(char *words[4], int count)
     }
     is_person = true;
     int fd = p.to.len == 0 ? 0 : state_claim(p.to);
-    fd = fd < 0 ? fd : person_begin(&p, name, why, sizeof why);
+    fd = fd < 0 ? fd : person_begin(&p, name);
     int rc = fd < 0 || p.from.len == 0 ? 0 : share(name, p.from);
     if (fd == -EEXIST) {
         answer(-1, "this host already has a tunnel to this subnet, which all local users can use; "
                    "run `rap connect` again only after that tunnel has closed");
     } else if (fd < 0 || rc != 0) {
-        answer(-1, "cannot create the tunnel: %s",
-               fd == PERSON_FIREWALL ? why : strerror(fd < 0 ? -fd : -rc));
+        answer(-1, "cannot create the tunnel: %s", cause_of(fd < 0 ? fd : rc));
     } else {
         answer(fd, "ok %s", name);
         if (p.from.len != 0) {
@@ -205,9 +224,17 @@ static void set_parts(char *text)
     }
 }
 
+static void go_through(unsigned priority)
+{
+    const int rc = person_through(priority);
+    if (rc != 0) {
+        answer(-1, "cannot route traffic through the exit node: %s", cause_of(rc));
+        open_way = true;
+    }
+}
+
 static void lead(void)
 {
-    char why[200];
     if (leads || is_person) {
         answer(-1, "this connection to rap-net already has a tunnel");
         return;
@@ -221,8 +248,8 @@ static void lead(void)
         answer(-1, "cannot create the tunnel: %s",
                rc == -EEXIST ? "another node on this host is already a subnet gateway"
                              : strerror(-rc));
-    } else if (!firewall_begin(tun, why, sizeof why)) {
-        answer(-1, "cannot set up the firewall: %s", why);
+    } else if (firewall_begin(tun) != 0) {
+        answer(-1, "cannot set up the firewall: %s", nft_error());
     } else {
         leads = true;
         others_begin(tun);
@@ -293,7 +320,8 @@ static struct led *begin(struct cidr n, uint32_t address, const char *peer)
     l.guarded = peer != NULL || state_is_ours(l.device);
     more_look(&l);
     led[led_count] = l;
-    firewall_set(tun, led, ++led_count);
+    led_count++;
+    set_firewall();
     return &led[led_count - 1];
 }
 
@@ -324,7 +352,7 @@ static bool look_at_device(struct led *l)
             (void)snprintf(l->device, sizeof l->device, "%s", device);
             give_back(before.device);
             l->guarded = state_is_ours(device);
-            firewall_set(tun, led, led_count);
+            set_firewall();
             down = links_is_down(device);
         }
     }
@@ -355,7 +383,7 @@ static void map(struct led *l, struct cidr as, bool bare)
     if (base != l->as || bare != l->bare) {
         l->bare = bare;
         l->as = base;
-        firewall_set(tun, led, led_count);
+        set_firewall();
     }
 }
 
@@ -398,7 +426,7 @@ static void hold(char *words[5], int count)
     if (l != NULL) {
         map(l, count == 5 ? as : n, bare && l->address != 0);
     }
-    if (l != NULL && look_at_device(l) && ms > 0) {
+    if (l != NULL && look_at_device(l) && ms > 0 && !open_way) {
         int rc = l->address == 0 ? 0 : links_address(l->device, l->address, 32, (ms + 999) / 1000);
         if (rc != 0) {
             refuse(n, "cannot assign the shared gateway address: ", -rc);
@@ -408,7 +436,7 @@ static void hold(char *words[5], int count)
         l->since_ms = l->held && l->until_ms > now_ms ? l->since_ms : now_ms;
         l->held = true;
         l->until_ms = now_ms + (long long)ms;
-        firewall_alive(tun, longest_ms(), l->address, ms);
+        check_firewall(firewall_alive(tun, longest_ms(), l->address, ms));
         if (l->address != 0 && now_ms - l->since_ms < ANNOUNCE_MS) {
             firewall_announce(l);
         }
@@ -463,7 +491,7 @@ static void end(struct led *l)
     if (l->address != 0 && l->held) {
         (void)links_address_end(l->device, l->address, 32);
     }
-    firewall_left(l->address);
+    check_firewall(firewall_left(l->address));
     l->held = false;
     l->zone = another_zone();
 }
@@ -478,7 +506,7 @@ static int look_at_peers(void)
         if (led[i].peer && (left <= 0 || links_index(led[i].device) == 0)) {
             end(&led[i]);
             led[i] = led[--led_count];
-            firewall_set(tun, led, led_count);
+            set_firewall();
             continue;
         }
         wait = led[i].peer && (wait < 0 || left < wait) ? (int)left : wait;
@@ -520,7 +548,7 @@ static int look_at_guards(int wait)
         led[i].guarded = guarded;
     }
     if (changed) {
-        firewall_set(tun, led, led_count);
+        set_firewall();
     }
     if (mended) {
         (void)fprintf(stderr, "%s: restored a missing tunnel route\n", tun);
@@ -537,8 +565,8 @@ static void release_network(struct led *l, bool forget)
         give_back(before.device);
         give_back_more(&before);
     }
-    firewall_set(tun, led, led_count);
-    firewall_alive(tun, longest_ms(), 0, 0);
+    set_firewall();
+    check_firewall(firewall_alive(tun, longest_ms(), 0, 0));
 }
 
 static void release(char *words[4], int count, bool forget)
@@ -574,7 +602,7 @@ static void take(char *text)
         begin_person(words, n);
     } else if (n == 2 && strcmp(words[0], "through") == 0 &&
                request_number(words[1], PRIORITY_MAX, &priority)) {
-        open_way = !person_through(priority);
+        go_through(priority);
     } else if (n == 1 && strcmp(words[0], "lead") == 0) {
         lead();
     } else if (n > 0 && strcmp(words[0], "hold") == 0) {
@@ -592,25 +620,11 @@ static int serve(int fd)
     client = fd;
     int rc = links_open();
     while (rc == 0 && !open_way) { /* whoever asked believes it until this ends */
-        struct pollfd p[3] = {{.fd = client, .events = POLLIN},
-                              {.fd = firewall_errors(), .events = POLLIN},
+        struct pollfd p[2] = {{.fd = client, .events = POLLIN},
                               {.fd = others_changes(), .events = POLLIN}};
         int wait = others_look(leads ? look_at_guards(look_at_peers()) : person_look());
-        if (poll(p, 3, wait) < 0 && errno != EINTR) {
+        if (open_way || (poll(p, 2, wait) < 0 && errno != EINTR)) {
             break;
-        }
-        if (p[1].revents != 0) {
-            ssize_t n = read(p[1].fd, text, sizeof text - 1);
-            if (n == 0) { /* nft has ended, and the table with it */
-                answer(-1, "the nft process exited, which removed the firewall rules");
-                break;
-            }
-            if (n > 0) {
-                text[n] = '\0';
-                (void)fprintf(stderr, "nft: %s", text);
-                answer(-1, "nft: %s", text);
-                open_way = is_person;
-            }
         }
         if (p[0].revents != 0) {
             ssize_t n = recv(client, text, sizeof text - 1, MSG_TRUNC);
@@ -631,6 +645,7 @@ static int serve(int fd)
         end(&led[--led_count]);
     }
     state_tidy();
+    nft_close();
     return rc != 0;
 }
 

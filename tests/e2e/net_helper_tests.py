@@ -13,7 +13,8 @@ from netns import Net, ip
 class Host:
     """A host with a network of its own behind it, and rap-net."""
 
-    def __init__(self, env):
+    def __init__(self, env, rejected_expression=None):
+        """rejected_expression: the kernel rejects every firewall rule that has this nftables expression."""
         self.env, self.net = env, Net(env)
         self.space = self.net.host("h")
         ip("-n", self.space, "link", "add", "lan", "type", "veth", "peer", "name", "far")
@@ -23,7 +24,9 @@ class Host:
         self.prefix = ["ip", "netns", "exec", self.space]
         self.program = os.path.join(os.path.dirname(env.rap), "rap-net")
         self.path = os.path.join(env.folder, "net")
-        env.helpers.append(subprocess.Popen([*self.prefix, self.program, "--listen", self.path], preexec_fn=env.child_setup))
+        fault = [] if rejected_expression is None else [
+            "env", f"LD_PRELOAD={os.path.dirname(env.rap)}/tests/libnftfault.so", f"RAP_NFT_FAULT={rejected_expression}"]
+        env.helpers.append(subprocess.Popen([*self.prefix, *fault, self.program, "--listen", self.path], preexec_fn=env.child_setup))
         wait_until(lambda: os.path.exists(self.path), "rap-net to listen")
 
     def ask(self, *lines, kept=None):
@@ -330,20 +333,23 @@ def test_nothing_goes_by_ipv6_while_a_host_goes_to_the_internet_by_a_node(env):
 
 def test_tunnel_to_the_internet_ends_when_its_rules_are_not_taken(env):
     """The person would believe that all goes by the node."""
-    h = Host(env)
-    folder = f"{env.folder}/bin"
-    os.makedirs(folder)
-    with open(f"{folder}/nft", "w", encoding="ascii", opener=lambda path, flags: os.open(path, flags, 0o755)) as f:
-        f.write(f"#!/bin/sh\n[ \"$1\" = -i ] || exec {shutil.which('nft')} \"$@\"\nsed -u 's/dnat/nonsense/' | {shutil.which('nft')} -i\n")
-    h.path += "2"
-    env.helpers.append(subprocess.Popen([*h.prefix, h.program, "--listen", h.path], preexec_fn=env.child_setup,
-                                        env=os.environ | {"PATH": f"{folder}:{os.environ['PATH']}"}))
-    wait_until(lambda: os.path.exists(h.path), "rap-net to listen")
+    h = Host(env, rejected_expression="reject")
     person, answer = h.ask("person 198.18.0.9 0.0.0.0/0")
     expect(answer.startswith("ok "), "a tunnel", answer)
     person.settimeout(10)
     person.send(b"through 4")
-    expect(b"nft" in person.recv(500) and person.recv(500) == b"", "the tunnel ends")
+    expect(b"nftables rejected a rule in chain" in person.recv(500) and person.recv(500) == b"", "the tunnel ends")
+
+
+def test_gateway_stops_when_the_kernel_rejects_its_rules(env):
+    h = Host(env, rejected_expression="masq")
+    node, answer = h.ask("lead")
+    expect(answer.startswith("ok "), "a tunnel", answer)
+    node.send(b"hold 5000 10.20.0.0/16 -")
+    answer = node.recv(500)
+    expect(b"nftables rejected a rule in chain nat of table rap" in answer, "the error names the rule", answer)
+    expect(node.recv(500) == b"", "the connection closes")
+    expect(not h.forwards() and "table" not in ip("netns", "exec", h.space, "nft", "list", "ruleset"), "nothing is left")
 
 
 def test_peer_does_not_take_away_what_its_host_needs(env):

@@ -1,0 +1,114 @@
+/* Builds nftables rules. A rule is a list of steps, in the order in which nft(8) prints them:
+ *
+ *     NFT_APPEND(chain, nft_device(FIELD_IIFNAME, "rap0"), nft_not(nft_prefix(FIELD_IP_DADDR, net)), nft_drop());
+ *
+ * A match that fails ends the rule. Numbers and IPv4 addresses are in host byte order. A field of IPv4 or IPv6 implies
+ * a match on that protocol. A field of the transport header does not: match FIELD_L4PROTO first. */
+#ifndef RAP_NET_NFTABLES_RULE_H
+#define RAP_NET_NFTABLES_RULE_H
+
+#include "net_helper/links.h"
+#include "net_helper/nftables/ruleset.h"
+
+#include <linux/netfilter/nf_conntrack_common.h>
+#include <linux/netfilter/nf_tables.h>
+
+enum nft_source { FROM_META, FROM_PAYLOAD, FROM_CONNTRACK, FROM_ORIGINAL_TUPLE, FROM_FIB };
+
+struct nft_field {
+    enum nft_source source;
+    uint32_t key; /* the meta key, conntrack key, payload header or FIB flags */
+    uint32_t offset, size;
+    uint8_t protocol; /* the NFPROTO_* that has this field; 0: all */
+};
+
+#define NFT_FIELD(...) ((struct nft_field){__VA_ARGS__})
+#define FIELD_META(key, size) NFT_FIELD(FROM_META, key, 0, size, 0)
+#define FIELD_NETWORK(protocol, offset, size) \
+    NFT_FIELD(FROM_PAYLOAD, NFT_PAYLOAD_NETWORK_HEADER, offset, size, protocol)
+#define FIELD_TRANSPORT(offset, size) \
+    NFT_FIELD(FROM_PAYLOAD, NFT_PAYLOAD_TRANSPORT_HEADER, offset, size, 0)
+
+#define FIELD_IIFNAME FIELD_META(NFT_META_IIFNAME, IF_NAMESIZE)
+#define FIELD_OIFNAME FIELD_META(NFT_META_OIFNAME, IF_NAMESIZE)
+#define FIELD_NFPROTO FIELD_META(NFT_META_NFPROTO, 1)
+#define FIELD_L4PROTO FIELD_META(NFT_META_L4PROTO, 1)
+#define FIELD_PRIORITY FIELD_META(NFT_META_PRIORITY, 4)
+#define FIELD_IP_SADDR FIELD_NETWORK(NFPROTO_IPV4, 12, 4)
+#define FIELD_IP_DADDR FIELD_NETWORK(NFPROTO_IPV4, 16, 4)
+#define FIELD_IP6_DADDR FIELD_NETWORK(NFPROTO_IPV6, 24, 16)
+#define FIELD_ARP_SADDR FIELD_NETWORK(0, 14, 4)
+#define FIELD_ARP_DADDR FIELD_NETWORK(0, 24, 4)
+#define FIELD_ICMP_TYPE FIELD_TRANSPORT(0, 1)
+#define FIELD_DPORT FIELD_TRANSPORT(2, 2)
+#define FIELD_TCP_FLAGS FIELD_TRANSPORT(13, 1)
+#define FIELD_CT_STATE NFT_FIELD(FROM_CONNTRACK, NFT_CT_STATE, 0, 4, 0)
+#define FIELD_CT_ZONE NFT_FIELD(FROM_CONNTRACK, NFT_CT_ZONE, 0, 2, 0)
+#define FIELD_CT_ORIGINAL_IP_DADDR NFT_FIELD(FROM_ORIGINAL_TUPLE, NFT_CT_DST_IP, 0, 4, 0)
+#define FIELD_FIB_DADDR_TYPE NFT_FIELD(FROM_FIB, NFTA_FIB_F_DADDR, 0, 4, 0) /* RTN_* */
+
+#define CT_NEW NF_CT_STATE_BIT(IP_CT_NEW)
+#define CT_KNOWN (NF_CT_STATE_BIT(IP_CT_ESTABLISHED) | NF_CT_STATE_BIT(IP_CT_RELATED))
+#define CT_UNTRACKABLE (NF_CT_STATE_INVALID_BIT | NF_CT_STATE_UNTRACKED_BIT)
+
+#define NFT_VALUE_MAX 16
+
+struct nft_builder;
+
+/* Create steps only with the functions below. */
+struct nft_step {
+    void (*emit)(struct nft_builder *, const struct nft_step *); /* NULL ends a list */
+    struct nft_field field;
+    uint8_t value[NFT_VALUE_MAX], mask[NFT_VALUE_MAX];
+    bool masked, negated;
+    const char *text;
+    int32_t code;
+};
+
+/* --- matches --- */
+
+struct nft_step nft_not(struct nft_step step);
+struct nft_step nft_equals(struct nft_field field, uint32_t value);
+struct nft_step nft_masked_equals(struct nft_field field, uint32_t mask, uint32_t value);
+struct nft_step nft_any_bit(struct nft_field field, uint32_t bits);
+struct nft_step nft_prefix(struct nft_field field, struct cidr prefix);
+struct nft_step nft_prefix6(struct nft_field field, struct in6_addr address, unsigned bits);
+/* A final "*" matches any rest of the name. */
+struct nft_step nft_device(struct nft_field field, const char *name);
+struct nft_step nft_member(struct nft_field field, struct nft_name set);
+
+/* --- operands: each of these supplies the value for the statement after it --- */
+
+struct nft_step nft_address(uint32_t address);
+struct nft_step nft_load(struct nft_field field);
+/* (field & mask) ^ flip */
+struct nft_step nft_load_masked(struct nft_field field, uint32_t mask, uint32_t flip);
+
+struct nft_step nft_snat(void);
+struct nft_step nft_dnat(void);
+/* Adds the operand to a dynamic set, or renews its timeout. */
+struct nft_step nft_update(struct nft_name set);
+
+/* --- other statements --- */
+
+/* Does not correct any checksum. */
+struct nft_step nft_assign(struct nft_field field, uint32_t value);
+struct nft_step nft_masquerade(void);
+struct nft_step nft_notrack(void);
+struct nft_step nft_counter(void);
+struct nft_step nft_accept(void);
+struct nft_step nft_drop(void);
+struct nft_step nft_return(void);
+struct nft_step nft_jump(struct nft_name chain);
+/* Answers with ICMP "port unreachable". */
+struct nft_step nft_reject(void);
+struct nft_step nft_reject_with_reset(void);
+struct nft_step nft_comment(const char *text);
+
+/* Queues a rule at the end of the chain, or at its start. */
+void nft_add_rule(struct nft_name chain, bool append, const struct nft_step *steps);
+#define NFT_STEPS(...) ((const struct nft_step[]){__VA_ARGS__, {.emit = NULL}})
+#define NFT_APPEND(chain, ...) nft_add_rule(chain, true, NFT_STEPS(__VA_ARGS__))
+#define NFT_PREPEND(chain, ...) nft_add_rule(chain, false, NFT_STEPS(__VA_ARGS__))
+
+#endif
