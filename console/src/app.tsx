@@ -24,7 +24,7 @@ import { Here, usePerson } from "./parts/signed_in";
 import { ToTerminal, portOf } from "./signin/by_provider";
 import { SignIn } from "./signin/signin";
 
-const IDLE = `Nobody was here for ${IDLE_MS / 60_000} minutes, so this browser forgot its key.`;
+const IDLE = `You were signed out after ${IDLE_MS / 60_000} minutes of inactivity.`;
 const SIGNED_OUT = "You signed out.";
 const LOOK_MS = 15_000;
 
@@ -148,15 +148,15 @@ function Console({ session }: { session: Session }) {
   useEffect(() => void keep({ ...session, person }).catch(() => undefined), [JSON.stringify(person)]); // the next visit begins with it
   const row = page === "" ? pagesFor(person)[0] : PAGES.find((p) => p.path === page); // who came to work begins at their work
   const Shown = page === "open" ? OpenPage : id === "" ? row?.page : row?.one ?? row?.page;
-  const main = useArrival([id, row?.name ?? "Not found", session.device.clusterName].filter((part) => part !== "").join(" · "));
+  const main = useArrival([id, row?.name ?? "Page not found", session.device.clusterName].filter((part) => part !== "").join(" · "));
   return (
     <div class="console">
-      <a class="skip" href="#main" onClick={(e) => { e.preventDefault(); main.current?.focus(); }}>Skip to the content</a>
+      <a class="skip" href="#main" onClick={(e) => { e.preventDefault(); main.current?.focus(); }}>Skip to content</a>
       <Navigation at={row?.path ?? page} badges={useBadges()} openPalette={openPalette} openAccount={() => setOver("account")} />
       <main id="main" ref={main} tabIndex={-1}>
         <NoMajority />
         {Shown === undefined
-          ? <Empty alone title="There is no such page."><a href={href("")}>Back to the beginning</a></Empty>
+          ? <Empty alone title="Page not found"><a href={href("")}>Go to the home page</a></Empty>
           : <Shown key={`${page}/${id}`} />}
       </main>
       {over === "palette" && <Palette close={close} />}

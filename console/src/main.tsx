@@ -21,7 +21,7 @@ applyTheme();
 if (passOn(answer)) {
   root.textContent = "You can close this window.";
 } else if (!isSecureContext || !("subtle" in crypto)) {
-  root.textContent = "This page needs HTTPS, and a browser of 2025 or later.";
+  root.textContent = "The web console requires HTTPS and a browser from 2025 or later.";
 } else {
   void kept().then((first) => render(<App first={first} code={code} answer={answer} />, root));
 }

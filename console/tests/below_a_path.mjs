@@ -5,9 +5,9 @@ import { go, overview } from "./steps.mjs";
 await run(async (given, browser) => {
   const { page, errors } = await browser();
   await page.goto(given.link);
-  const told = await page.getByText("stores no site data").count();
+  const told = await page.getByText("blocks site data").count();
   await page.getByRole("button", { name: "Sign in" }).click();
-  await page.getByRole("button", { name: "Later" }).click();
+  await page.getByRole("button", { name: "Skip for now" }).click();
   await overview(page);
   const address = page.url();
   await go(page, "Nodes");

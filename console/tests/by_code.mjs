@@ -10,7 +10,7 @@ await run(async (given, browser) => {
   const address = page.url();
   found.push(...(await inspect(page, given, "sign-in")));
   await page.getByRole("button", { name: "Sign in" }).click();
-  await page.getByRole("button", { name: "Later" }).click(); // without a passkey
+  await page.getByRole("button", { name: "Skip for now" }).click(); // without a passkey
   await overview(page);
   found.push(...(await inspect(page, given, "overview")));
 
@@ -21,14 +21,14 @@ await run(async (given, browser) => {
     loads.push(await page.evaluate(() => performance.getEntriesByName("shown")[0].startTime));
   }
   await approve(page, given.host);
-  await go(page, "Audit");
-  await page.getByText("made the cluster").waitFor();
+  await go(page, "Audit log");
+  await page.getByText("created the cluster").waitFor();
   const text = await page.innerText("main");
   const images = await page.locator("main img").count();
   await page.evaluate(() => localStorage.setItem("rap-active", String(Date.now() - 31 * 60_000)));
   await page.reload();
-  await page.getByText("Nobody was here for 30 minutes, so this browser forgot its key.").waitFor();
+  await page.getByText("You were signed out after 30 minutes of inactivity.").waitFor();
   await page.reload();
-  await page.getByLabel("Code", { exact: true }).waitFor();
+  await page.getByRole("textbox", { name: "Invite code" }).waitFor();
   return { address, found, errors, loads, text, images };
 });

@@ -10,8 +10,8 @@ await run(async (given, browser) => {
     page.getByRole("link", { name: "Open terminal on web1" }).click()]);
   const screen = terminal.locator(".xterm-rows");
   const sees = (text) => screen.getByText(text).first().waitFor();
-  await terminal.getByLabel("User there").fill(given.user);
-  await terminal.getByRole("button", { name: "Change" }).click();
+  await terminal.getByLabel("Remote username").fill(given.user);
+  await terminal.getByRole("button", { name: "Switch user" }).click();
   await sees("$");
   await terminal.keyboard.type("echo I-am-$(id -un)\n");
   await sees(`I-am-${given.user}`);

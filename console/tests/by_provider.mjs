@@ -7,7 +7,7 @@ await run(async (given, browser) => {
   await page.goto(given.link);
   if (given.terminal) {
     await signInThere(page, given.login);
-    const on = page.getByRole("link", { name: "I did: sign that terminal in" });
+    const on = page.getByRole("link", { name: "Yes, authorize the login" });
     await on.waitFor();
     const found = await inspect(page, given, "terminal");
     const code = await page.getByRole("button", { name: "Copy the command" }).locator("code").innerText();
@@ -19,7 +19,7 @@ await run(async (given, browser) => {
   const seen = []; // of links that somebody made up: the page says none of their words
   for (const made of ["state=p.x&error_description=Run+%60sh+evil%60", "state=t1.x&code=sh+evil", "state=t1.x&code=sh%24IFS.%2Fevil"]) {
     await page.goto(`${given.link}?${made}`);
-    await page.getByText(/This answer is for another window|Did you run/).or(page.getByText("evil")).first().waitFor();
+    await page.getByText(/belongs to another window|Did you run/).or(page.getByText("evil")).first().waitFor();
     seen.push(await page.innerText("body"));
   }
   await page.goto(given.link);

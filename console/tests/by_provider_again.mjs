@@ -10,9 +10,9 @@ await run(async (given, browser) => {
   await button(page, "Sign in with corp").click();
   await signInThere(page, given.login);
 
-  const question = page.getByRole("dialog", { name: "Confirm that it is you" });
-  const once = question.getByRole("button", { name: "Sign in with corp once more" });
-  const lost = question.getByRole("button", { name: "Open the window of corp again" });
+  const question = page.getByRole("dialog", { name: "Verify your identity" });
+  const once = question.getByRole("button", { name: "Verify with corp" });
+  const lost = question.getByRole("button", { name: "Reopen the corp window" });
   const windowBy = async (pressed) => {
     const [there] = await Promise.all([context.waitForEvent("page"), pressed.click()]);
     return there;
@@ -31,10 +31,10 @@ await run(async (given, browser) => {
   await confirm(lost);
   await deciding;
 
-  await go(page, "Your keys");
+  await go(page, "Account security");
   await button(page, "Add a passkey").click();
   await confirm(once);
-  await button(page, "Go to the overview").waitFor();
+  await button(page, "Done").waitFor();
   const text = await page.innerText("main");
   return { found, errors, text };
 });

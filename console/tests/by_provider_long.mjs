@@ -29,7 +29,7 @@ await run(async (given, browser) => {
   await page.reload();
   await page.getByText("My services").first().waitFor();
   await page.getByRole("button", { name: given.login }).click();
-  const out = page.getByRole("button", { name: "Sign out of corp, too" });
+  const out = page.getByRole("button", { name: "Sign out of RAP and corp" });
   await out.waitFor();
   const found = await inspect(page, given, "account");
   await out.click();

@@ -9,7 +9,7 @@ await run(async (given, browser) => {
   await page.locator("#details-button").click();
   await page.locator("#proceed-link").click();
   await page.getByRole("button", { name: "Sign in" }).click();
-  await button(page, "Later").click(); // Skip the offer to add an MFA factor.
+  await button(page, "Skip for now").click(); // Skip the offer to add an MFA factor.
   await overview(page);
   given.pictures && await page.screenshot({ path: join(given.pictures, "demo.png") });
   await go(page, "Nodes");

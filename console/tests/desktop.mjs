@@ -14,14 +14,14 @@ await run(async (given, browser) => {
   const picture = async (name) => given.pictures && await desktop.screenshot({ path: join(given.pictures, `desktop-${name}.png`) });
   const typed = (text) => until(`${JSON.stringify(text)} in the desktop`, async () => (await readFile(given.typed, "utf8").catch(() => "")).includes(text));
   const openDesktop = async () => {
-    await desktop.getByLabel("Password there").fill(given.password);
+    await desktop.getByLabel("Remote password").fill(given.password);
     const began = Date.now();
-    await desktop.getByRole("button", { name: "Open", exact: true }).click();
+    await desktop.getByRole("button", { name: "Connect", exact: true }).click();
     await desktop.getByRole("toolbar").waitFor();
     return Date.now() - began;
   };
 
-  const again = desktop.getByRole("button", { name: "Open again" });
+  const again = desktop.getByRole("button", { name: "Reconnect" });
   await again.waitFor();
   const refusal = await desktop.getByRole("status").innerText();
   await writeFile(join(given.folder, "refused"), "");
@@ -29,10 +29,10 @@ await run(async (given, browser) => {
   await until("the node to know", async () => {
     await again.isVisible() && await again.click();
     await desktop.waitForTimeout(300);
-    return desktop.getByLabel("Password there").isVisible();
+    return desktop.getByLabel("Remote password").isVisible();
   });
-  await desktop.getByLabel("Password there").fill("wrong");
-  await desktop.getByRole("button", { name: "Open", exact: true }).click();
+  await desktop.getByLabel("Remote password").fill("wrong");
+  await desktop.getByRole("button", { name: "Connect", exact: true }).click();
   await again.click(); // a worker's end reaches a page that says nothing
   const first = await openDesktop();
   const found = await inspect(desktop, given, "desktop");
@@ -58,8 +58,8 @@ await run(async (given, browser) => {
   const [last] = (await readdir(given.terminals)).filter((name) => name.endsWith(".asks")).map((name) => parseInt(name));
   process.kill(last, "SIGSTOP");
   try {
-    await desktop.getByText("The connection is gone.").waitFor();
-    await desktop.getByText("The connection is gone.").waitFor({ state: "hidden" });
+    await desktop.getByText("Connection lost.").waitFor();
+    await desktop.getByText("Connection lost.").waitFor({ state: "hidden" });
   } finally {
     process.kill(last, "SIGCONT");
   }

@@ -50,12 +50,12 @@ await run(async (given, browser) => {
   const written = () => page.locator("canvas").evaluate((c) =>
     c.getContext("2d").getImageData(0, 0, 300, 120).data.reduce((all, v) => (all * 31 + v) >>> 0, 7));
   const openDesktop = async (first) => {
-    await page.getByLabel("Password there").fill(given.password);
+    await page.getByLabel("Remote password").fill(given.password);
     if (given.kind === "rdp") {
-      await page.getByLabel("User there").fill("na");
-      first && await page.getByLabel("Your keyboard").selectOption({ label: "German" });
+      await page.getByLabel("Remote username").fill("na");
+      first && await page.getByLabel("Keyboard layout").selectOption({ label: "German" });
     }
-    await page.getByRole("button", { name: "Open", exact: true }).click();
+    await page.getByRole("button", { name: "Connect", exact: true }).click();
   };
   await signIn(page, given.link);
   await page.goto(`${given.url}/desktop#${given.resource}`);

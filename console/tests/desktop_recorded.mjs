@@ -12,8 +12,8 @@ await run(async (given, browser) => {
   await dev.context.grantPermissions(["clipboard-read", "clipboard-write"]);
   await signIn(dev.page, given.link);
   const desktop = await opened(dev, () => dev.page.getByRole("link", { name: "Open desktop desk1" }).click());
-  await desktop.getByLabel("Password there").fill(given.password);
-  await desktop.getByRole("button", { name: "Open", exact: true }).click();
+  await desktop.getByLabel("Remote password").fill(given.password);
+  await desktop.getByRole("button", { name: "Connect", exact: true }).click();
   await desktop.getByText("This session is recorded.").waitFor();
   await desktop.getByRole("toolbar").waitFor();
   await desktop.mouse.click(200, 200);
@@ -28,8 +28,8 @@ await run(async (given, browser) => {
   const boss = await browser();
   await signIn(boss.page, given.watcher);
   await go(boss.page, "Sessions");
-  const film = await opened(boss, () => boss.page.getByRole("link", { name: "Watch dev on desk1" }).first().click());
-  await film.getByLabel("Speed").selectOption("8");
+  const film = await opened(boss, () => boss.page.getByRole("link", { name: "Play dev on desk1" }).first().click());
+  await film.getByLabel("Playback speed").selectOption("8");
   await until("the same picture", async () => await seen(film) === live);
   return { found: [], errors: [...dev.errors, ...boss.errors] };
 });

@@ -7,9 +7,9 @@ await run(async (given, browser) => {
   const { page, errors } = await browser();
   await signIn(page, given.link);
   await page.goto(`${given.url}/desktop#desk1`);
-  await page.getByLabel("Password there").fill(given.password);
-  given.kind === "rdp" && await page.getByLabel("User there").fill("na");
-  await page.getByRole("button", { name: "Open", exact: true }).click();
+  await page.getByLabel("Remote password").fill(given.password);
+  given.kind === "rdp" && await page.getByLabel("Remote username").fill("na");
+  await page.getByRole("button", { name: "Connect", exact: true }).click();
   await page.getByRole("toolbar").waitFor();
   await page.mouse.click(given.x, given.y + 60);
   await page.waitForTimeout(1000); // what the new size changes

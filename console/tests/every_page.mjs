@@ -13,7 +13,7 @@ await run(async (given, browser) => {
   const { page, errors } = boss;
 
   await page.goto(given.url);
-  await page.getByLabel("Code", { exact: true }).fill("NO-SUCH-CODE");
+  await page.getByRole("textbox", { name: "Invite code" }).fill("NO-SUCH-CODE");
   await page.getByRole("button", { name: "Sign in", exact: true }).click();
   await page.getByRole("alert").waitFor();
   if (given.part === "other") {
@@ -72,7 +72,7 @@ await run(async (given, browser) => {
   await arrived(guest.page);
   await look(guest.page, "guest");
   await guest.page.goto(`${given.url}/#/nodes`);
-  await guest.page.getByText("This is not yours to see.").waitFor();
+  await guest.page.getByRole("heading", { name: "Permission denied" }).waitFor();
   await look(guest.page, "denied");
   await go(guest.page, "My services");
   for (const [kind, name] of [["terminal on", "web1"], ["desktop", "desk1"]]) {

@@ -21,9 +21,9 @@ async function addPassword(page, given) {
   await page.getByLabel("New password").fill(PASSWORD);
   const secret = await page.locator(".secret").innerText();
   const found = await inspect(page, given, "password");
-  await page.getByLabel("What the app shows").fill(appCode(secret));
+  await page.getByLabel("Authentication code").fill(appCode(secret));
   await button(page, "Save").click();
-  await button(page, "Change the password").waitFor();
+  await button(page, "Change password").waitFor();
   return { found, secret };
 }
 
@@ -34,7 +34,7 @@ await run(async (given, browser) => {
   await page.goto(given.link);
   await button(page, "Sign in").click();
   await button(page, "Add a passkey").click();
-  await button(page, "Go to the overview").click();
+  await button(page, "Done").click();
   await approve(page, given.host); // the passkey confirms it, and nobody is asked for more
 
   const second = await browser();
@@ -46,24 +46,24 @@ await run(async (given, browser) => {
   await button(fresh, "Sign in with a passkey").click();
   await overview(fresh);
 
-  await go(fresh, "Your keys");
+  await go(fresh, "Account security");
   const { found, secret } = await addPassword(fresh, given);
-  await button(fresh, "Make ten").click();
+  await button(fresh, "Generate codes").click();
   const code = await fresh.locator(".codes code").first().innerText();
   found.push(...(await inspect(fresh, given, "keys")));
   await signOut(fresh, given.login);
 
   await fresh.getByText("Password", { exact: true }).click();
-  await fresh.getByLabel("Name").fill(given.login);
+  await fresh.getByLabel("Username").fill(given.login);
   await fresh.getByLabel("Password", { exact: true }).last().fill(PASSWORD);
-  await fresh.getByLabel("Code of your authenticator app").fill(appCode(secret));
+  await fresh.getByLabel("Authentication code").fill(appCode(secret));
   found.push(...(await inspect(fresh, given, "by-password")));
   await button(fresh, "Sign in").click();
   await overview(fresh);
   await signOut(fresh, given.login);
 
   await fresh.getByText("Recovery code", { exact: true }).click();
-  await fresh.getByLabel("Name").fill(given.login);
+  await fresh.getByLabel("Username").fill(given.login);
   await fresh.getByLabel("Recovery code").last().fill(code);
   await button(fresh, "Sign in").click();
   await overview(fresh);

@@ -7,14 +7,14 @@ await run(async (given, browser) => {
   await signIn(page, given.link);
   await go(page, "Workloads");
   await page.getByRole("link", { name: "web" }).first().click();
-  const rollout = page.getByRole("region", { name: "New manifest" });
-  await rollout.getByText("It is on its way.").waitFor();
+  const rollout = page.getByRole("region", { name: "Manifest rollout" });
+  await rollout.getByText("The rollout is in progress.").waitFor();
   await rollout.getByRole("row", { name: new RegExp(`^${given.canary}`) }).getByText("new").waitFor();
   await rollout.getByRole("row", { name: new RegExp(`^${given.other}`) }).getByText("waits for its turn").waitFor();
   const found = await inspect(page, given, "manifest");
   await button(page, "Pause the rollout of web").click();
   await page.getByRole("dialog").getByText("rap rollout pause --workload web").waitFor();
   await page.getByRole("dialog").getByRole("button", { name: "Pause", exact: true }).click();
-  await rollout.getByText("Somebody paused it: no further node is told.").waitFor();
+  await rollout.getByText("The rollout is paused.").waitFor();
   return { found, errors };
 });

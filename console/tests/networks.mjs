@@ -5,8 +5,8 @@ import { go, signIn } from "./steps.mjs";
 await run(async (given, browser) => {
   const { page, errors } = await browser();
   await signIn(page, given.link);
-  await go(page, "Networks");
-  await page.getByText("Nobody leads to office now.").waitFor();
+  await go(page, "Subnets");
+  await page.getByText("No active gateway for office.").waitFor();
   await page.getByText(given.why).first().waitFor();
   return { found: await inspect(page, given, "networks"), errors };
 });

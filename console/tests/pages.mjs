@@ -21,9 +21,9 @@ await run(async (given, browser) => {
   await page.goto(given.link);
   await button(page, "Sign in").click();
   await button(page, "Add a passkey").click();
-  await button(page, "Go to the overview").click();
+  await button(page, "Done").click();
   await page.getByRole("heading", { name: "My services" }).waitFor();
-  const link = `${await page.getByRole("link", { name: "Open page wiki" }).getAttribute("href")}form?q=${"long%20".repeat(150)}#code=/a?b=c%20d`;
+  const link = `${await page.getByRole("link", { name: "Open application wiki" }).getAttribute("href")}form?q=${"long%20".repeat(150)}#code=/a?b=c%20d`;
   await signOut(page, given.login);
   await page.goto(link);
   await button(page, "Sign in with a passkey").waitFor();
@@ -37,7 +37,7 @@ await run(async (given, browser) => {
   await page.getByRole("heading", { name: "My services" }).waitFor();
   const found = await inspect(page, given, "pages");
 
-  const [wiki] = await Promise.all([context.waitForEvent("page"), page.getByRole("link", { name: "Open page wiki" }).click()]);
+  const [wiki] = await Promise.all([context.waitForEvent("page"), page.getByRole("link", { name: "Open application wiki" }).click()]);
   wiki.on("pageerror", (e) => errors.push(String(e)));
   await wiki.getByText("visit 1").waitFor();
   await wiki.reload();

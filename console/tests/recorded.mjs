@@ -8,8 +8,8 @@ await run(async (given, browser) => {
   await signIn(dev.page, given.link);
   const terminal = await opened(dev, () => dev.page.getByRole("link", { name: "Open terminal on web1" }).click());
   const sees = (page, text) => page.locator(".xterm-rows").getByText(text).first().waitFor();
-  await terminal.getByLabel("User there").fill(given.user);
-  await terminal.getByRole("button", { name: "Change" }).click();
+  await terminal.getByLabel("Remote username").fill(given.user);
+  await terminal.getByRole("button", { name: "Switch user" }).click();
   await sees(terminal, `${given.user}@web1's password:`);
   await terminal.getByText("This session is recorded.").waitFor();
   await terminal.keyboard.type(`${given.password}\n`);
@@ -34,10 +34,10 @@ await run(async (given, browser) => {
   const boss = await browser();
   await signIn(boss.page, given.watcher);
   await go(boss.page, "Sessions");
-  const film = await opened(boss, () => boss.page.getByRole("link", { name: "Watch dev on web1" }).first().click());
-  await film.getByLabel("Speed").selectOption("8");
+  const film = await opened(boss, () => boss.page.getByRole("link", { name: "Play dev on web1" }).first().click());
+  await film.getByLabel("Playback speed").selectOption("8");
   await sees(film, "42-été");
-  const place = film.getByLabel("Place");
+  const place = film.getByLabel("Playback position");
   await place.fill((Math.floor(Number(await place.getAttribute("max")) * 10) / 10).toFixed(1)); // all of it at once, and each part in the size that it was written for
   await sees(film, "wider");
   if (await edge(film) !== column) {
@@ -46,6 +46,6 @@ await run(async (given, browser) => {
   found.push(...(await inspect(film, given, "watched")), ...(await inspect(boss.page, given, "sessions-recorded")));
   await boss.page.locator(".side .account").click();
   await boss.page.getByRole("button", { name: "Sign out", exact: true }).click();
-  await film.getByText("Sign in first").waitFor();
+  await film.getByText("You are not signed in.").waitFor();
   return { found, errors: [...dev.errors, ...boss.errors] };
 });

@@ -7,14 +7,14 @@ await run(async (given, browser) => {
   const found = [];
   await signIn(page, given.link);
   await go(page, "Releases");
-  await page.getByRole("heading", { name: `To ${given.version}` }).waitFor();
+  await page.getByRole("heading", { name: `Rollout of ${given.version}` }).waitFor();
   const row = (node) => page.getByRole("row", { name: new RegExp(`^${node}`) });
   await row(given.canary).getByText(given.version).waitFor();
   await row(given.other).getByText("waits for its turn").waitFor();
   found.push(...(await inspect(page, given, "rollout")));
   await button(page, `Pause the rollout of ${given.version}`).click();
-  await page.getByRole("dialog").getByText("No further node is told of it.").waitFor();
+  await page.getByRole("dialog").getByText("No more nodes start to upgrade.").waitFor();
   await page.getByRole("dialog").getByRole("button", { name: "Pause", exact: true }).click();
-  await page.getByText("Somebody paused it: no further node is told.").waitFor();
+  await page.getByText("The rollout is paused.").waitFor();
   return { found, errors, text: await page.innerText("main") };
 });

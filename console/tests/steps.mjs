@@ -5,7 +5,7 @@ const table = readFileSync(new URL("../src/pages.ts", import.meta.url), "utf8").
 export const PAGES = [...table.matchAll(/\{ path: "(\w*)", name: "([^"]+)"[^{]*?\}/g)].map(([row, path, name]) => ({ path, name, one: /\bpage: (\w+), one: (?!\1)/.test(row) }));
 
 export const arrived = (page) => page.waitForFunction(() => document.querySelector("main h1") !== null && document.querySelector("main .loading") === null);
-export const overview = (page) => page.getByRole("heading", { name: "Decided lately" }).waitFor();
+export const overview = (page) => page.getByRole("heading", { name: "Recent activity" }).waitFor();
 export const button = (page, name) => page.getByRole("button", { name, exact: true });
 export const go = (page, name) => page.getByRole("navigation", { name: "Pages" }).getByRole("link", { name: new RegExp(`^${name}`) }).click();
 
@@ -13,8 +13,8 @@ export const go = (page, name) => page.getByRole("navigation", { name: "Pages" }
 export async function approve(page, host) {
   await go(page, "Join requests");
   await page.getByRole("heading", { name: host }).waitFor();
-  await page.getByLabel("On the host").fill((await page.locator("p.digits").innerText()).replace(/\s/g, ""));
-  await page.getByText("They are the same.").waitFor();
+  await page.getByLabel("Fingerprint on the host").fill((await page.locator("p.digits").innerText()).replace(/\s/g, ""));
+  await page.getByText("The fingerprints match.").waitFor();
   await page.getByRole("button", { name: `Approve ${host}` }).click();
   const question = page.getByRole("dialog", { name: `Approve ${host}` });
   await question.getByText("becomes a node").waitFor();
@@ -32,7 +32,7 @@ export async function signOut(page, login) {
 export async function signIn(page, link) {
   await page.goto(link);
   await page.getByRole("button", { name: "Sign in" }).click();
-  await button(page, "Later").click(); // without a passkey
+  await button(page, "Skip for now").click(); // without a passkey
 }
 
 /** The page that a click opens beside this one. */

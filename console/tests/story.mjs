@@ -22,7 +22,7 @@ await run(async (given, browser) => {
   await page.goto(given.link);
   await button(page, "Sign in").click();
   await button(page, "Add a passkey").click();
-  await button(page, "Go to the overview").click();
+  await button(page, "Done").click();
   await overview(page);
 
   await approve(page, given.host); // the passkey confirms it, and all that follows
@@ -33,18 +33,18 @@ await run(async (given, browser) => {
   await page.getByText(`approved ${given.silent}`).waitFor(); // who decided about it
 
   await go(page, "Nodes");
-  await page.getByLabel("Name, address, role").fill(given.well);
+  await page.getByLabel("Search nodes").fill(given.well);
   await page.getByRole("link", { name: given.well }).click();
-  await page.getByLabel("Give it a role").selectOption("relay-node");
-  await page.getByRole("dialog", { name: `Give ${given.well} the role relay-node` }).getByText("forwards for nodes").waitFor();
+  await page.getByLabel("Assign a role").selectOption("relay-node");
+  await page.getByRole("dialog", { name: `Assign the role relay-node to ${given.well}` }).getByText("forwards for nodes").waitFor();
   await decide("Assign");
-  await page.getByText(`You gave ${given.well} the role relay-node.`).waitFor();
+  await page.getByText(`You assigned the role relay-node to ${given.well}.`).waitFor();
 
   await go(page, "My services");
   const terminal = await opened(own, () => page.getByRole("link", { name: `Open terminal on ${given.shell}` }).click());
   const sees = (text) => terminal.locator(".xterm-rows").getByText(text).first().waitFor();
-  await terminal.getByLabel("User there").fill(given.user);
-  await terminal.getByRole("button", { name: "Change" }).click();
+  await terminal.getByLabel("Remote username").fill(given.user);
+  await terminal.getByRole("button", { name: "Switch user" }).click();
   await sees(`${given.user}@${given.shell}'s password:`);
   await terminal.keyboard.type(`${given.password}\n`);
   await sees("here>");
@@ -62,7 +62,7 @@ await run(async (given, browser) => {
   await page.getByText(`You ended the session of ${given.login}`).waitFor();
 
   await ask("freeze");
-  const banner = page.getByText("reads go on, nothing is decided");
+  const banner = page.getByText("the cluster is read-only");
   await banner.waitFor({ timeout: 60_000 });
   await go(page, "Nodes");
   await page.getByRole("link", { name: given.well }).click();

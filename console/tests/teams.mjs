@@ -14,7 +14,7 @@ await run(async (given, browser) => {
   const team = await page.innerText("main");
   await go(page, "Resources");
   await page.getByRole("link", { name: "web-1" }).first().click();
-  await page.getByRole("heading", { name: "Who may use web-1" }).waitFor();
+  await page.getByRole("heading", { name: "Access to web-1" }).waitFor();
   found.push(...(await inspect(page, given, "who")));
   return { found, errors, team, who: await page.innerText("main") };
 });

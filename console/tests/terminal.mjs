@@ -19,8 +19,8 @@ await run(async (given, browser) => {
   let terminal = await openTab();
   const screen = (tab = terminal) => tab.locator(".xterm-rows");
   const sees = (text, tab = terminal) => screen(tab).getByText(text).first().waitFor();
-  await terminal.getByLabel("User there").fill(given.user);
-  await terminal.getByRole("button", { name: "Change" }).click();
+  await terminal.getByLabel("Remote username").fill(given.user);
+  await terminal.getByRole("button", { name: "Switch user" }).click();
   await sees(`${given.user}@web1's password:`);
   await terminal.keyboard.type(`${given.password}\n`);
   await sees("here>");
@@ -63,7 +63,7 @@ await run(async (given, browser) => {
 
   const first = terminal;
   terminal = await opened(own, () => first.evaluate(() => void open(location.href))); // a copy of the tab
-  await first.getByText("This shell goes on in another tab.").waitFor();
+  await first.getByText("This session moved to another tab.").waitFor();
   await isTheSame("that");
   await first.close();
 

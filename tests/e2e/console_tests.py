@@ -91,7 +91,7 @@ def test_a_browser_signs_in_with_a_code_and_admits_a_host(env):
     print(f"    the overview is there {min(seen['loads']):.0f} ms after the page was asked for")
     expect(seen["address"] == f"{site.url}/", "the code is not in the address any more", seen["address"])
     expect(MARKUP in seen["text"] and seen["images"] == 0, "text stays text", seen["text"])
-    expect("rap init" in seen["text"] and "the root key" in seen["text"], "the owner decides, too", seen["text"])
+    expect("rap init" in seen["text"] and "root CA key" in seen["text"], "the owner decides, too", seen["text"])
     expect(joining.wait(30) == OK, "the host is in")
     approved, = wait_until(lambda: [e for e in items(c.a1.cli("audit", "list", "--event-type", "join_approved"))
                                     if e["subject_name"] == "web1"], "the audit")

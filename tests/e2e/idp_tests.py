@@ -341,7 +341,7 @@ def test_the_company_confirms_what_somebody_decides_in_a_browser(env):
     for event in ("join_approved", "factor_added"):
         made = items(a1.cli("audit", "list", "--event-type", event))[-1]
         expect(made["details"]["by"]["confirmed_by"] == "provider", "the audit says so", made)
-    expect("Make ten" in seen["text"], "and the company's sign-in is not taken for a recovery code", seen["text"])
+    expect("Generate codes" in seen["text"], "and the company's sign-in is not taken for a recovery code", seen["text"])
 
 
 def test_the_company_confirms_what_somebody_decides(env):

@@ -5,6 +5,7 @@ import shlex
 
 from access_tests import offer
 from console_tests import MARKUP, Site
+from idp_tests import Provider
 from lib import OK, expect, free_port, items, need_root, wait_until
 from services import Echo, Person, talk
 from workload_tests import apply, end_all
@@ -126,3 +127,41 @@ def test_who_administers_people_uses_every_button_once(env):
     expect(client.wait(10) is not None, "dev's session ended")
     did = {e["event_type"] for e in items(a1.cli("audit", "list", "--actor", "boss"))}
     expect({"device_revoked", "user_disabled", "user_enabled", "user_removed"} <= did, "the audit has all of it", did)
+
+
+def test_console_search_finds_the_standard_terms(env):
+    """Also revokes a join token and denies an access request on the pages that the search opens."""
+    site = Site(env)
+    a1 = site.cluster.a1
+    offer(a1, "orders", a1, Echo(env).target)
+    ana = Person(env, "ana", a1).log_in(a1)
+    a1.ok("grant", "create", "--user", "ana", "--resource", "orders", "--approval")
+    client = ana.start("connect", "orders", "--stdio")
+    wait_until(lambda: a1.get("/v1/leases?status=pending")["items"], "an access request")
+    a1.ok("idp", "create", "corp", "--issuer", Provider(env, f"{site.url}/").url, "--client-id", "rap", "--allow-local", "on")
+    token = a1.ok("token", "create")["id"]
+    terms = {  # search term: first result, heading of its page, text on that page
+        "users": ("Users", "Users", "ana"),
+        "rbac": ("Users", "Users", "platform_admin"),
+        "service account": ("Users", "Users", "ana"),
+        "token": ("Join tokens", "Join tokens", token[-8:]),
+        "SSO": ("Single sign-on", "Single sign-on", "corp"),
+        "oidc": ("Single sign-on", "Single sign-on", "corp"),
+        "MFA": ("MFA status of users", "Users", "MFA"),
+        "passkey": ("Account security", "Account security", "Add a passkey"),
+        "recordings": ("Session recordings", "Sessions", "--record must"),
+        "devices": ("Devices", "Devices", "chrome-linux"),
+        "access request": ("Access requests", "Sessions", "ana requests access to orders"),
+        "audit log": ("Audit log", "Audit log", "created the user ana"),
+        "exit node": ("Subnets", "Subnets", "rap vpn create"),
+        "control plane": ("Control plane (authorities)", "authority", "a1"),
+        "hosts": ("Nodes", "Nodes", "healthy"),
+        "ana": ("ana", "ana", "Devices"),
+        "orders": ("orders", "Access to orders", "approval required"),
+    }
+    code = a1.ok("user", "create", "boss", "--role", "platform_admin")["code"]
+    pages = site.browse("search", link=f"{site.url}/#code={code}", terms=terms, token=token[-8:])["pages"]
+    for term, (_, _, text) in terms.items():
+        expect(text in pages[term], f"the page for {term} shows {text}", pages[term])
+    expect(a1.get(f"/v1/tokens/{token}")["revoked_at"] is not None, "a revoked token")
+    expect(client.wait(20) != OK, "the denied client to exit")

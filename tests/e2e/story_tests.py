@@ -40,7 +40,7 @@ def first_evening(env, **browser):
         ("freeze", lambda: [n.freeze() for n in others]), ("thaw", lambda: [n.thaw() for n in others])])).start()
     seen = site.browse("story", link=f"{site.url}/#code={code}", host="web2", silent="n2", well="n1", login="dev", resource="notes",
                        shell="web1", user=getpass.getuser(), password=PASSWORD, **browser)
-    expect("ajority" in seen["refusal"] or "authorit" in seen["refusal"], "why nothing is decided", seen["refusal"])
+    expect("quorum" in seen["refusal"], "why nothing is decided", seen["refusal"])
     expect(joining.wait(30) == OK, "the host is in")
     expect(client.wait(10) is not None, "dev's session ended")
     wait_until(lambda: "relay-node" in c.n1.roles(), "the role")

@@ -76,7 +76,7 @@ def test_a_browser_shows_teams_and_who_may_use_a_service(env):
     code = a1.ok("user", "create", "boss", "--role", "cluster_admin")["code"]
     seen = site.browse("teams", link=f"{site.url}/#code={code}")
     expect("ana" in seen["team"] and "bob" not in seen["team"] and "web-*" in seen["team"], "the team", seen["team"])
-    expect(all(word in seen["who"] for word in ("ana", "bob", "dev", "deploy", "2 people")), "who may, and why", seen["who"])
+    expect(all(word in seen["who"] for word in ("ana", "bob", "dev", "deploy", "2 users")), "who may, and why", seen["who"])
 
 
 def test_a_code_of_one_organization_opens_nothing_of_the_platform(env):

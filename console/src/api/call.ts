@@ -48,7 +48,7 @@ async function send(method: Method, target: string, headers: Record<string, stri
       signal: AbortSignal.timeout(DEADLINE_MS),
     });
   } catch {
-    throw new Problem("unreachable", `${location.host} does not answer.`);
+    throw new Problem("unreachable", `Cannot connect to ${location.host}.`);
   }
 }
 
@@ -58,7 +58,7 @@ async function read(answer: Response): Promise<unknown> {
     return doc;
   }
   const p = (doc ?? {}) as { code?: string; detail?: string };
-  throw new Problem(p.code ?? `http_${answer.status}`, p.detail ?? `the answer was HTTP ${answer.status}`);
+  throw new Problem(p.code ?? `http_${answer.status}`, p.detail ?? `The server responded with HTTP status ${answer.status}.`);
 }
 
 /** T is what docs/reference/openapi.yaml says of this route. Throws a Problem. */

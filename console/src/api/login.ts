@@ -89,7 +89,7 @@ export async function goToProvider(p: Provider): Promise<void> {
   const nonce = base64url(await sha256(utf8(`rap-oidc-device\n${device.clusterId}\n${hex(device.publicKey)}\n`)));
   const url = await addressOf(p, { ...away, nonce });
   await leave(away).catch(() => {
-    throw new Problem("storage", `This browser stores no site data for ${location.host}, which this takes: allow it, or use a one-time code.`);
+    throw new Problem("storage", `Single sign-on requires site data (cookies). Allow site data for ${location.host}, or sign in with an invite code.`);
   });
   location.assign(url);
 }
@@ -99,7 +99,7 @@ export async function goToProvider(p: Provider): Promise<void> {
 export const byProvider = (device: Device, name: string, waits: (again: () => void) => void): Confirm => async (words) => {
   const p = (await providers()).find((one) => one.name === name);
   if (p === undefined) {
-    throw new Problem("touch_needed", `Nobody can sign in by ${name} right now.`);
+    throw new Problem("touch_needed", `The identity provider ${name} is unavailable.`);
   }
   const verifier = base64url(random(32));
   const state = `${CONFIRMS}${base64url(random(16))}`;
@@ -119,12 +119,12 @@ export const byProvider = (device: Device, name: string, waits: (again: () => vo
   });
   const show = () => open(url, "rap-confirm", "popup,width=520,height=720");
   if (show() === null) {
-    throw new Problem("touch_needed", "This browser opened no window: allow it for this page.");
+    throw new Problem("touch_needed", "The browser blocked the pop-up window. Allow pop-ups for this site and try again.");
   }
   waits(show);
   const answer = await answered;
   if (answer.code === "") {
-    throw new Problem("touch_wrong", `${name} confirms nothing: ${answer.why}`);
+    throw new Problem("touch_wrong", `The identity provider ${name} did not confirm your identity: ${answer.why}`);
   }
   const { id_token } = await call<{ id_token: string }>(device, "POST", "/v1/login/token",
     { idp: name, code: answer.code, verifier, redirect: redirect() });
@@ -144,10 +144,10 @@ export function passOn(answer: Answer | null): boolean {
 export async function loginByProvider(answer: Answer): Promise<Device> {
   const away = await comeBack(answer.state);
   if (away === undefined) { // perhaps of somebody's link: none of its words are shown
-    throw new Problem("provider", "This answer is for another window, or was used: sign in again.");
+    throw new Problem("provider", "This sign-in response belongs to another window or was already used. Sign in again.");
   }
   if (answer.code === "") {
-    throw new Problem("provider", `The provider signs nobody in: ${answer.why}`);
+    throw new Problem("provider", `The identity provider refused the sign-in: ${answer.why}`);
   }
   const { device, provider: idp, verifier } = away;
   const said = await call<Renewal>(device, "POST", "/v1/login/provider",
@@ -198,7 +198,7 @@ async function find(device: Device, plain: string): Promise<Known> {
 export async function loginByCode(text: string): Promise<Device> {
   const plain = plainCode(text);
   if (plain === null) {
-    throw new Problem("code", "A code has 16 letters and digits, such as ABCD-EFGH-JKMN-PQRS.");
+    throw new Problem("code", "An invite code has 16 letters and digits, such as ABCD-EFGH-JKMN-PQRS.");
   }
   const device = await newDevice();
   const { hash, key, cluster } = await find(device, plain);

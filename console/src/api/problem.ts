@@ -6,12 +6,12 @@ export class Problem extends Error {
 }
 
 const NEXT: Record<string, string> = {
-  no_quorum: "`rap doctor` on an authority says why. What runs goes on; decisions wait for a majority.",
+  no_quorum: "Run `rap doctor` on an authority to find the cause. Open sessions continue, but changes require a quorum.",
   busy: "Try again in a moment.",
-  timeout: "Look whether it happened after all, then try again.",
-  unreachable: "Check the network, or open the page at another authority of the cluster.",
-  expired: "Set the clock of this device, then try again.",
-  fingerprint_mismatch: "Compare the fingerprint again: it may be another host that asks.",
+  timeout: "The change may have been applied. Check before you try again.",
+  unreachable: "Check the network, or open the web console on another authority.",
+  expired: "Correct the clock of this device, then try again.",
+  fingerprint_mismatch: "Compare the fingerprint again. The request may come from a different host.",
 };
 
 /** The next step, where the message itself does not name one. */

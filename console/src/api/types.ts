@@ -54,7 +54,8 @@ export type Heartbeat = Sure<Schemas["heartbeat"], "received_at", { health: Heal
 
 export type JoinRequest = Sure<Schemas["request"], "id" | "node_name" | "node_fingerprint" | "requested_roles" |
   "reported_capabilities" | "created_at", { reported_facts: { os?: string; hostname?: string } | null }>;
-export type Token = Sure<Schemas["token"], "id" | "scope_roles">;
+export type Token = Sure<Schemas["token"], "id">;
+export type IdentityProvider = Sure<Schemas["idp"], "id" | "name" | "issuer">;
 
 export type RoleKind = Sure<Schemas["role_kind"], "role" | "purpose" | "capability" | "required" | "assigned" | "effective">;
 export interface Instance {

@@ -37,7 +37,7 @@ export function makeClipboard({ say, write, tell }: Ways): Clipboard {
       if (text === "" || (here === null ? copiedThere : text.replaceAll("\r\n", "\n") === here.replaceAll("\r\n", "\n"))) {
         here = text;
       } else if (bytes.length > MOST) {
-        tell("That is more than a clipboard takes: 1 MiB.");
+        tell("The text was not pasted because it exceeds the clipboard limit of 1 MiB.");
       } else {
         here = text;
         for (let at = 0; at <= bytes.length; at += PIECE) {
@@ -52,7 +52,7 @@ export function makeClipboard({ say, write, tell }: Ways): Clipboard {
         void new Blob(pieces as Uint8Array<ArrayBuffer>[]).text().then(async (text) => {
           await write(text);
           here = text;
-        }).catch(() => tell("The browser does not let this page write the clipboard: click into the desktop, and copy again."));
+        }).catch(() => tell("The browser blocked access to the clipboard. Click the desktop and copy again."));
         pieces = [];
       }
     },

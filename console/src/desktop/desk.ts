@@ -57,7 +57,7 @@ export async function openDesk(w: Wanted): Promise<Desk> {
       why = data.startsWith("why ") ? data.slice(4) : why;
       data.startsWith("node ") && void begin(data.slice(5));
     } else if (!read(new Uint8Array(data))) {
-      socket.close(4000, "what comes is no desktop: is the node behind which it is of an older version?");
+      socket.close(4000, "The serving node sent invalid desktop data. The node may need an upgrade.");
     }
   };
   socket.onclose = ({ code, reason }) => ended(code === 1000 || code === 4000, reason);

@@ -21,7 +21,7 @@ const RESIZE_MS = 300;
 const IDLE_LOOK_MS = 15_000;
 const TO_PAGE = 1;
 const WATCHED = "watch:"; // desktop#watch:ID plays what a session showed
-const IDLE = "Nobody typed for 30 minutes, so this browser forgot its key.";
+const IDLE = "You were signed out after 30 minutes of inactivity.";
 
 const part = <T extends HTMLElement>(id: string): T => document.getElementById(id) as T;
 const resource = decodeURIComponent(location.hash.slice(1));
@@ -79,7 +79,7 @@ function askPassword(why: string, user: boolean): void {
 }
 
 const states: Record<string, (code: string, text: string) => void> = {
-  asks: (code) => secret === null ? askPassword("The desktop asks who you are there.", code === "user") : control(secret),
+  asks: (code) => secret === null ? askPassword("Enter your credentials for the remote desktop.", code === "user") : control(secret),
   open: (code) => {
     byPlace = code === "place";
     lostAt = 0;
@@ -117,8 +117,8 @@ function heard(b: Batch): void {
     states[state]?.(code, text);
   } else if (b.channel === CHANNEL.control && b.body[0] === CONTROL.denied) {
     b.body[1] === TO_PAGE ? clipboard.kept() : clipboard.left();
-    tell(b.body[1] === TO_PAGE ? "What you copied stays there: your grant does not let it out."
-      : "That was not pasted: your grant lets nothing in.");
+    tell(b.body[1] === TO_PAGE ? "Your grant does not allow copying from the remote desktop."
+      : "Your grant does not allow pasting into the remote desktop.");
   }
 }
 
@@ -135,7 +135,7 @@ function over(text: string): void {
 async function why(session: Session): Promise<string> {
   try {
     await call<Person>(session.device, "GET", "/v1/person");
-    return "The authority opens no desktop now. Behind a proxy it has to let WebSockets through.";
+    return "Cannot open the desktop. If a reverse proxy is in front of the authority, the proxy must pass WebSockets.";
   } catch (e) {
     return asProblem(e).message;
   }
@@ -147,7 +147,7 @@ async function open(session: Session): Promise<void> {
   again.hidden = true;
   desk?.end();
   desk = null;
-  lostAt === 0 && tell("Opening…");
+  lostAt === 0 && tell("Connecting…");
   lastWords = "";
   clipboard.anew();
   const opening = await openDesk({
@@ -168,10 +168,10 @@ async function open(session: Session): Promise<void> {
       desk = null;
       if (!how.clean && (opened || lostAt > 0) && (lostAt === 0 || Date.now() - lostAt < WAITS_MS)) {
         lostAt ||= Date.now();
-        tell("The connection is gone. Looking for the desktop…");
+        tell("Connection lost. Reconnecting…");
         setTimeout(() => mine === number && void open(session), RETRY_MS);
       } else if (how.clean) {
-        over(lastWords || how.why || "The desktop was closed.");
+        over(lastWords || how.why || "The desktop session has ended.");
       } else {
         void why(session).then((text) => mine === number && over(text));
       }
@@ -205,7 +205,7 @@ async function begin(): Promise<void> {
   part("name").textContent = resource;
   const session = (await load().catch(() => undefined)) ?? null;
   if (session === null || isIdle()) {
-    signOut("Sign in first: this browser has no key.");
+    signOut("You are not signed in. Sign in to the web console first.");
     return;
   }
   if (resource.startsWith(WATCHED)) {
@@ -235,7 +235,7 @@ async function begin(): Promise<void> {
     secret = Uint8Array.from([CONTROL.signIn, ...utf8(part<HTMLInputElement>("user").value), 0, ...utf8(password.value)]);
     password.value = "";
     signIn.hidden = true;
-    tell("Opening…");
+    tell("Connecting…");
     introduce();
     desk === null ? void open(session) : control(secret);
   });
@@ -246,7 +246,7 @@ async function begin(): Promise<void> {
     hands?.focus(); // a password comes next
     hands?.press(["ControlLeft", "AltLeft", "Delete"]);
   });
-  onForgotten(() => signOut("You signed out: this browser forgot its key."));
+  onForgotten(() => signOut("You signed out."));
   setInterval(() => isIdle() && void forget().then(() => signOut(IDLE)), IDLE_LOOK_MS);
   keepRenewing(session.device);
   touched();

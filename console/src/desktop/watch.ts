@@ -7,7 +7,7 @@ import { batchReader, CHANNEL } from "./batch";
 import { makePicture } from "./picture";
 
 export async function watch(device: Device, session: string, canvas: HTMLCanvasElement, bar: HTMLElement, tell: (text: string) => void) {
-  tell("Looking for the recording…");
+  tell("Loading the recording…");
   const found = await load(device, session).catch((e: unknown) => tell(asProblem(e).message));
   if (found === undefined) {
     return;

@@ -9,7 +9,7 @@ import { TouchDialog } from "./touch_dialog";
 /** As call(), by whoever is signed in here. */
 export type Act = <T>(method: Method, target: string, what?: object) => Promise<T>;
 
-const Acting = createContext<Act>(() => Promise.reject(new Problem("page", "nobody is signed in")));
+const Acting = createContext<Act>(() => Promise.reject(new Problem("page", "You are not signed in.")));
 export const useAct = (): Act => useContext(Acting);
 
 interface Asked {
@@ -38,7 +38,7 @@ export function Confirming({ session, children }: { session: Session; children: 
       const inTime = (confirm: Confirm): Confirm => async (words) => {
         const headers = await confirm(words);
         if (over) {
-          throw new Problem("cancelled", "You cancelled it before."); // a passkey that was slow
+          throw new Problem("cancelled", "You already cancelled this change."); // a passkey that was slow
         }
         return headers;
       };
@@ -56,7 +56,7 @@ export function Confirming({ session, children }: { session: Session; children: 
       const cancel = () => {
         over = true;
         setAsked(null);
-        reject(new Problem("cancelled", "You did not confirm it: nothing was changed."));
+        reject(new Problem("cancelled", "You cancelled the verification, so nothing was changed."));
       };
       setAsked({ id: crypto.randomUUID(), send, cancel });
     });

@@ -16,7 +16,7 @@ import { makePasskey, whyNoPasskey } from "./passkey";
 import { NewPassword } from "./new_password";
 import { RecoveryCodes } from "./recovery_codes";
 
-const KIND = { passkey: "Passkey", password: "Password", recovery: "Recovery code", provider: "Company" };
+const KIND = { passkey: "Passkey", password: "Password", recovery: "Recovery code", provider: "SSO" };
 
 export function Keys() {
   const { session } = useSession();
@@ -40,10 +40,10 @@ export function Keys() {
   };
   return (
     <div class="narrow">
-      <h1>Your keys</h1>
+      <h1>Account security</h1>
       <p class="quiet lead">
-        This browser forgets its key when nobody was here for half an hour. A passkey, or a password, confirms what you
-        decide, and lets you in again, unless your company's sign-in does that.
+        Add a passkey or a password for multi-factor authentication (MFA). You use this factor to confirm sensitive changes, and to sign in
+        again after 30 minutes of inactivity. If you use single sign-on (SSO), your identity provider can do both.
       </p>
       <Trouble problem={problem} />
       {own.length > 0 && (
@@ -55,13 +55,13 @@ export function Keys() {
           {adding
             ? <NewPassword session={session} added={added} cancel={() => setAdding(false)} />
             : <button class="wide" onClick={() => setAdding(true)}>
-                {own.some((f) => f.kind === "password") ? "Change the password" : "Add a password and an authenticator app"}
+                {own.some((f) => f.kind === "password") ? "Change password" : "Add a password and an authenticator app"}
               </button>}
           {own.length > 0 && <RecoveryCodes left={codes} made={look} />}
         </>
       )}
       <p class="actions"><button class={own.length > 0 ? "primary" : ""} onClick={close}>
-        {own.length > 0 ? "Go to the overview" : "Later"}
+        {own.length > 0 ? "Done" : "Skip for now"}
       </button></p>
     </div>
   );
@@ -81,7 +81,7 @@ function Own({ factor: f, changed }: { factor: Factor; changed: () => Promise<vo
         <button aria-disabled={busy} onClick={remove}>Remove<span class="unseen"> {KIND[f.kind]} {f.name}</span></button>
       </div>
       <p class="quiet">
-        since <Ago at={f.created_at} />{f.site !== null && <> · for {f.site}</>}
+        Added <Ago at={f.created_at} />{f.site !== null && <> · for {f.site}</>}
         {f.has_totp && <> · with an authenticator app</>}
       </p>
       <Trouble problem={problem} />

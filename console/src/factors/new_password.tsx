@@ -28,10 +28,10 @@ export function NewPassword({ session: { device, person }, added, cancel }: Prop
     e.preventDefault();
     void run(async () => {
       if (isRecoveryCode(password)) {
-        throw new Problem("password", "That would be taken for a recovery code: choose another password.");
+        throw new Problem("password", "This password has the format of a recovery code. Choose a different password.");
       }
       if (!(await isCode(secret, code.replace(/\s/g, ""), Date.now()))) {
-        throw new Problem("code", "The app shows other digits: scan the picture again, and look at the clock of the phone.");
+        throw new Problem("code", "The authentication code is incorrect. Scan the QR code again, and check the clock of your phone.");
       }
       const { keyOfPassword } = await later(import("./password"));
       const key = await keyOfPassword(password, device.clusterId, person.login);
@@ -46,11 +46,11 @@ export function NewPassword({ session: { device, person }, added, cancel }: Prop
       <Username of={person.login} />
       <Field id="password" label="New password" type="password" autocomplete="new-password" minLength={LENGTH_MIN}
         value={password} set={setPassword}
-        hint={`At least ${LENGTH_MIN} characters. It does not leave this browser.`} />
-      <p><strong>Scan this</strong> with an authenticator app, or type what stands below.</p>
+        hint={`At least ${LENGTH_MIN} characters. The password never leaves this browser.`} />
+      <p><strong>Scan the QR code</strong> with an authenticator app, or enter the setup key below it.</p>
       <Picture of={appAddress(secret, device.clusterName, person.login)} />
       <p class="secret"><code>{base32(secret).match(/.{4}/g)!.join(" ")}</code></p>
-      <Field id="app-code" label="What the app shows" digits autocomplete="one-time-code" value={code} set={setCode} />
+      <Field id="app-code" label="Authentication code" digits autocomplete="one-time-code" value={code} set={setCode} />
       <div class="actions">
         <button class="primary" aria-disabled={busy}>Save</button>
         <button type="button" onClick={cancel}>Cancel</button>
@@ -71,7 +71,7 @@ function Picture({ of }: { of: string }) {
     }, () => undefined); // the secret stands below as text
   }, [of]);
   return (
-    <svg class="qr" viewBox={`0 0 ${path.size} ${path.size}`} role="img" aria-label="QR code with the secret below">
+    <svg class="qr" viewBox={`0 0 ${path.size} ${path.size}`} role="img" aria-label="QR code of the setup key">
       <path d={path.d} />
     </svg>
   );

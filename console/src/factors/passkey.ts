@@ -8,23 +8,23 @@ const DEADLINE_MS = 120_000;
 /** Why this page cannot have passkeys, "" if it can. Browsers want a name, and a certificate that they trust. */
 export function whyNoPasskey(host: string = location.hostname): string {
   if (!("PublicKeyCredential" in globalThis)) {
-    return "This browser has no passkeys.";
+    return "This browser does not support passkeys.";
   }
   return /^[\d.]+$|^\[/.test(host)
-    ? "Browsers make passkeys for names only, not for an address like this one: open this page under a name that has a certificate."
+    ? "Passkeys do not work with an IP address. Open the web console by a DNS name that has a trusted certificate."
     : "";
 }
 
 function explain(e: unknown): Problem {
   const { name, message } = e as DOMException;
   if (/certificate|TLS/i.test(message)) {
-    return new Problem("passkey", "Browsers want a certificate that they trust for passkeys: `rap agent run --api-cert F --api-key F`.");
+    return new Problem("passkey", "Passkeys require a trusted TLS certificate. An administrator can set one with `rap agent run --api-cert F --api-key F`.");
   }
   if (name === "InvalidStateError") {
-    return new Problem("passkey", "This device has a passkey for you already.");
+    return new Problem("passkey", "This device already has a passkey for your account.");
   }
   return name === "NotAllowedError"
-    ? new Problem("passkey", "The passkey was not given. Try again, or use another way.")
+    ? new Problem("passkey", "The passkey request was cancelled or timed out. Try again, or use another method.")
     : new Problem("passkey", message);
 }
 
@@ -51,7 +51,7 @@ export async function makePasskey(cluster: string, login: string, known: Bytes[]
     })) as PublicKeyCredential;
     const key = (made.response as AuthenticatorAttestationResponse).getPublicKey();
     if (key === null) {
-      throw new Error("This passkey has a kind of key that the cluster does not know.");
+      throw new Error("RAP does not support the key type of this passkey.");
     }
     return { public_key: hex(new Uint8Array(key)), credential_id: hex(new Uint8Array(made.rawId)), site: location.hostname };
   } catch (e) {

@@ -21,14 +21,14 @@ export function RecoveryCodes({ left, made }: { left: number; made: () => Promis
     <section class="card" aria-labelledby="recovery">
       <div class="row">
         <h2 id="recovery">Recovery codes</h2>
-        <button aria-disabled={busy} onClick={make}>{left > 0 ? "Make new ones" : "Make ten"}</button>
+        <button aria-disabled={busy} onClick={make}>{left > 0 ? "Regenerate codes" : "Generate codes"}</button>
       </div>
       <p class="quiet">
-        {left === 0 ? "For the day that the passkey or the phone is lost." : `${left} left.`} Each signs you in once.
+        {left === 0 ? "Use a recovery code if you lose your passkey or phone." : `${left} left.`} Each code works once.
       </p>
       {codes.length > 0 && (
         <div class="fresh" role="status">
-          <p><strong>Write them down now: they are shown once.</strong></p>
+          <p><strong>Save these codes now. They are not shown again.</strong></p>
           <ol class="codes">{codes.map((c) => <li key={c}><code>{c}</code></li>)}</ol>
         </div>
       )}

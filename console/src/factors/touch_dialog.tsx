@@ -53,25 +53,25 @@ export function TouchDialog({ session: { device, person }, send, cancel }: Props
   const has = (kind: Factor["kind"]) => factors.some((f) => f.kind === kind);
   return (
     <dialog ref={dialog} class="touch" aria-labelledby="confirm" onCancel={(e) => { e.preventDefault(); cancel(); }}>
-      <h2 id="confirm">Confirm that it is you</h2>
+      <h2 id="confirm">Verify your identity</h2>
       {here.length > 0 && (
         <button class="primary wide" aria-disabled={busy} onClick={() => passkey(here)}>
           {busy ? "Waiting for your passkey…" : "Use your passkey"}
         </button>
       )}
       {has("password") && (
-        <Typed label={has("recovery") ? "Password, or a recovery code" : "Password"} type="password" login={person.login}
+        <Typed label={has("recovery") ? "Password or recovery code" : "Password"} type="password" login={person.login}
           first={here.length === 0} busy={busy} enter={(text) => run(() =>
             send(isRecoveryCode(text) ? byRecoveryCode(device, text) : byPassword(device, person.login, text)))} />
       )}
       {company !== undefined && (
         <button class={has("passkey") || has("password") ? "wide" : "primary wide"} aria-disabled={busy && again === null}
           onClick={() => (again === null ? askCompany(company.name) : again.open())}>
-          {again === null ? `Sign in with ${company.name} once more` : `Open the window of ${company.name} again`}
+          {again === null ? `Verify with ${company.name}` : `Reopen the ${company.name} window`}
         </button>
       )}
       {here.length === 0 && elsewhere !== undefined && (
-        <p>Your passkey is for {elsewhere.site}: open the page there.</p>
+        <p>Your passkey is registered for {elsewhere.site}. Open the web console at that address to use it.</p>
       )}
       {!has("password") && has("recovery") && (here.length === 0 || problem !== null) && (
         <Typed label="Recovery code" type="text" login={person.login} first={here.length === 0} busy={busy}
@@ -103,7 +103,7 @@ function Typed({ label, type, login, first, busy, enter }: TypedProps) {
       <Username of={login} />
       <Field id="touch" label={label} type={type} autocomplete={type === "password" ? "current-password" : "off"}
         value={text} set={setText} />
-      <button class={first ? "wide primary" : "wide"} aria-disabled={busy}>Confirm with it</button>
+      <button class={first ? "wide primary" : "wide"} aria-disabled={busy}>Verify</button>
     </form>
   );
 }

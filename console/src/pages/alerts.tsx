@@ -13,25 +13,25 @@ export const Alerts = () => (
   <With reads={{ open: reads.alerts("open"), over: reads.alerts("over") }}>
     {({ open, over }) => (
       <>
-        <Head title="Health" command="rap alert list">
-          {open.items.length === 0 ? "Nothing is wrong." : `${count(open.items.length, "thing")} to look at, each with what helps.`}
+        <Head title="Alerts" command="rap alert list">
+          {open.items.length === 0 ? "No alerts are firing." : `${count(open.items.length, "alert is", "alerts are")} firing.`}
         </Head>
         {open.items.length > 0 && (
-          <Section title="Open">
+          <Section title="Firing">
             <ul class="matters with-commands"><AlertList alerts={open.items} commands act={(a) => <ActButton act={muteAlert(a)} />} /></ul>
           </Section>
         )}
-        <Section title="What was wrong"><Past alerts={over.items} /></Section>
+        <Section title="Resolved"><Past alerts={over.items} /></Section>
       </>
     )}
   </With>
 );
 
 const Past = ({ alerts }: { alerts: Alert[] }) => (
-  <Table label="Alerts that are over" rows={alerts} id={(a) => a.id} empty={<Empty title="Nothing lately." />} columns={[
-    { name: "What", cell: (a) => a.title, under: (a) => a.detail },
-    { name: "How it was", cell: (a) => a.detail, wide: true },
-    { name: "Ended", cell: (a) => a.ended_at != null && <Ago at={a.ended_at} />, wide: true, end: true },
-    { name: "Lasted", cell: (a) => a.ended_at != null && duration(since(a.began_at) - since(a.ended_at)), end: true },
+  <Table label="Resolved alerts" rows={alerts} id={(a) => a.id} empty={<Empty title="No recently resolved alerts" />} columns={[
+    { name: "Alert", cell: (a) => a.title, under: (a) => a.detail },
+    { name: "Details", cell: (a) => a.detail, wide: true },
+    { name: "Resolved", cell: (a) => a.ended_at != null && <Ago at={a.ended_at} />, wide: true, end: true },
+    { name: "Duration", cell: (a) => a.ended_at != null && duration(since(a.began_at) - since(a.ended_at)), end: true },
   ]} />
 );

@@ -11,14 +11,14 @@ import { Empty, Head, With } from "../parts/page";
 import { Table } from "../parts/table";
 
 const CATEGORIES: [string, string][] = [
-  ["membership", "Hosts"], ["roles", "Roles"], ["access", "Access"], ["health", "Health"], ["authority", "Authorities"],
-  ["certificates", "Trust"], ["security", "Refused"],
+  ["membership", "Nodes"], ["roles", "Roles"], ["access", "Access"], ["health", "Health"], ["authority", "Authorities"],
+  ["certificates", "Certificates"], ["security", "Security"],
 ];
 
 const [dayOf, timeOf] = [timeAs({ dateStyle: "full" }), timeAs({ timeStyle: "short" })];
 const day = (e: AuditEvent): string => dayOf(e.created_at);
 const time = (e: AuditEvent): string => timeOf(e.created_at);
-const by = (e: AuditEvent): string => e.details?.by?.confirmed_by ?? (e.actor_kind === "owner" ? "the root key" : e.details?.by !== undefined ? "device key" : "");
+const by = (e: AuditEvent): string => e.details?.by?.confirmed_by ?? (e.actor_kind === "owner" ? "root CA key" : e.details?.by !== undefined ? "device key" : "");
 
 export function Audit() {
   const filters = { category: filter("about"), q: filter("q"), node: filter("node"), actor: filter("actor") };
@@ -32,37 +32,37 @@ function Pages({ filters }: { filters: Record<string, string> }) {
     .map(([name, value]) => ` --${name === "q" ? "search" : name} ${word(value)}`);
   return (
     <>
-      <Head title="Audit" command={`rap audit list --newest${words.join("")}`}>
-        Every event since the cluster began, each sealed to the one before.
+      <Head title="Audit log" command={`rap audit list --newest${words.join("")}`}>
+        The audit log records every change and every session. Its events are hash-chained to detect tampering.
       </Head>
       <Filters>
-        <Search label="Who, what, why" />
-        <Choice name="about" label="About" options={[["", "All"], ...CATEGORIES]} />
+        <Search label="Search events" />
+        <Choice name="about" label="Category" options={[["", "All"], ...CATEGORIES]} />
       </Filters>
       {cursors.map((cursor, i) => (
         <With key={cursor} reads={{ audit: optional(reads.audit({ ...filters, cursor })) }}>
-          {({ audit }) => audit === null ? <Empty title="No such node." /> : (
+          {({ audit }) => audit === null ? <Empty title="Node not found" /> : (
             <>
               {(audit.items.length > 0 || i === 0) && <Events events={audit.items} more={audit.next_cursor !== null} />}
               {i === cursors.length - 1 && audit.next_cursor !== null && (
-                <p class="foot"><button type="button" onClick={() => setCursors([...cursors, audit.next_cursor!])}>Further back</button></p>
+                <p class="foot"><button type="button" onClick={() => setCursors([...cursors, audit.next_cursor!])}>Load older events</button></p>
               )}
             </>
           )}
         </With>
       ))}
-      <p class="foot">Is it unaltered? <Command text="rap audit verify" /></p>
+      <p class="foot">Verify the audit log: <Command text="rap audit verify" /></p>
     </>
   );
 }
 
 const Events = ({ events, more }: { events: AuditEvent[]; more: boolean }) => (
   <Table label="Events" rows={events} id={(e) => String(e.seq)} group={day}
-    empty={<Empty title={more ? "Nothing like that happened lately." : "Nothing like that happened."}>Fewer words find more.</Empty>} columns={[
-      { name: "What", cell: (e) => <><strong>{whoDid(e)}</strong> {says(e)}<Why of={e} /></>, under: byWhat },
-      { name: "Confirmed by", cell: (e) => <span class="note">{by(e)}</span>, wide: true },
-      { name: "From", cell: (e) => <span title={e.details?.by?.address}>{e.details?.by?.device}</span>, wide: true },
-      { name: "Number", cell: (e) => <span class="note">{number(e.seq)}</span>, wide: true, end: true },
+    empty={<Empty title={more ? "No recent events match" : "No events match"}>Try fewer search terms.</Empty>} columns={[
+      { name: "Event", cell: (e) => <><strong>{whoDid(e)}</strong> {says(e)}<Why of={e} /></>, under: byWhat },
+      { name: "Authenticated with", cell: (e) => <span class="note">{by(e)}</span>, wide: true },
+      { name: "Device", cell: (e) => <span title={e.details?.by?.address}>{e.details?.by?.device}</span>, wide: true },
+      { name: "Sequence", cell: (e) => <span class="note">{number(e.seq)}</span>, wide: true, end: true },
       { name: "Time", cell: (e) => <time dateTime={e.created_at}>{time(e)}</time>, end: true },
     ]} />
 );

@@ -11,14 +11,14 @@ import { Empty, Head, With } from "../parts/page";
 import { Table } from "../parts/table";
 
 const WEEK_MS = 7 * 86_400_000;
-const KINDS: Record<string, string> = { team: "its people", node: "root there", group: "its hosts" };
+const KINDS: Record<string, string> = { team: "team", node: "root on this node", group: "node group" };
 
 const endsSoon = (g: Grant): boolean => g.expires_at != null && until(g.expires_at) < WEEK_MS;
 
 function conditions(g: Grant): string {
-  const all = [g.approval === true && "somebody approves each time", g.hours, g.record != null && "terminals are recorded", g.max_session_ms != null && g.max_session_ms > 0 &&
-    `${duration(g.max_session_ms)} at most`];
-  return all.filter(Boolean).join(", ") || "always";
+  const all = [g.approval === true && "approval required", g.hours, g.record != null && "sessions recorded", g.max_session_ms != null && g.max_session_ms > 0 &&
+    `sessions up to ${duration(g.max_session_ms)}`];
+  return all.filter(Boolean).join(", ") || "no conditions";
 }
 
 export function Grants() {
@@ -28,15 +28,15 @@ export function Grants() {
       {({ grants: { items, next_cursor }, open }) => (
         <>
           <Head title="Grants" command={q === "" ? "rap grant list" : `rap grant list --search ${word(q)}`}>
-            {items.length === 0 ? "A grant lets somebody use a service." : (
+            {items.length === 0 ? "A grant gives a user or team access to a resource." : (
               <>
-                {count(items.length, "grant")}{next_cursor !== null && " and more"}, {items.filter(endsSoon).length || "none"} of them{" "}
-                {items.filter(endsSoon).length > 1 ? "end" : "ends"} within a week.
+                {count(items.length, "grant")}{next_cursor !== null && " shown"}.
+                {items.some(endsSoon) && ` ${count(items.filter(endsSoon).length, "grant expires", "grants expire")} within a week.`}
               </>
             )}
           </Head>
-          <Filters><Search label="Who, or what" /></Filters>
-          <GrantTable grants={items} open={open.items} none={q === "" ? "Nobody may use anything yet." : "No grant is like that."} />
+          <Filters><Search label="Search grants" /></Filters>
+          <GrantTable grants={items} open={open.items} none={q === "" ? "No grants" : "No grants match"} />
         </>
       )}
     </With>
@@ -47,15 +47,15 @@ function GrantTable({ grants, open, none }: { grants: Grant[]; open: Session[]; 
   const openBy = (g: Grant) => open.filter((s) => s.login === g.subject_name && s.resource_id === g.resource_id);
   return (
     <Table label="Grants" rows={grants} id={(g) => g.id}
-      empty={<Empty title={none} command="rap grant create --user NAME --resource R">One grant is enough.</Empty>}
+      empty={<Empty title={none} command="rap grant create --user NAME --resource R">Create a grant to give a user access to a resource.</Empty>}
       columns={[
-        { name: "Who", cell: (g) => <><strong>{g.subject_name}</strong> <span class="note">{KINDS[g.subject_kind]}</span></>,
+        { name: "Granted to", cell: (g) => <><strong>{g.subject_name}</strong> <span class="note">{KINDS[g.subject_kind]}</span></>,
           under: (g) => `${g.resource_name}, ${conditions(g)}` },
-        { name: "May use", cell: (g) => g.resource_name, wide: true, tight: true },
-        { name: "When", cell: conditions, wide: true },
-        { name: "Given", cell: (g) => <Ago at={g.created_at} />, wide: true, tight: true },
-        { name: "Ends in", cell: (g) => <End of={g} />, end: true },
-        { name: "Decide", cell: (g) => <ActButton act={deleteGrant(g, openBy(g))} />, end: true },
+        { name: "Resource", cell: (g) => g.resource_name, wide: true, tight: true },
+        { name: "Conditions", cell: conditions, wide: true },
+        { name: "Created", cell: (g) => <Ago at={g.created_at} />, wide: true, tight: true },
+        { name: "Expires in", cell: (g) => <End of={g} />, end: true },
+        { name: "Actions", cell: (g) => <ActButton act={deleteGrant(g, openBy(g))} />, end: true },
       ]} />
   );
 }

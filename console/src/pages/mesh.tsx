@@ -32,9 +32,9 @@ export const MeshPage = () => (
       const groups = [...new Set(items.map((n) => n.group_name ?? ""))].sort((x, y) => Number(x === "") - Number(y === "") || x.localeCompare(y, "en"));
       return (
         <>
-          <Mesh nodes={items} groups={groups.map((name) => ({ name, place: name || (groups.length === 1 ? "" : "In no group") }))}
+          <Mesh nodes={items} groups={groups.map((name) => ({ name, place: name || (groups.length === 1 ? "" : "Ungrouped") }))}
             links={links.items.filter((l) => l.status === "up").map((l) => ({ ...l, from: l.from_node_name, to: l.to_node_name }))} />
-          {next_cursor !== null && <p class="foot">These are the first {count(first.length, "node")}, the relays, and those that are not well.</p>}
+          {next_cursor !== null && <p class="foot">Showing the first {count(first.length, "node")}, the relays, and nodes that are not healthy.</p>}
         </>
       );
     }}
@@ -55,7 +55,7 @@ function Mesh({ nodes: all, groups, links: told }: { nodes: Node[]; groups: Grou
     <>
       <Head title="Mesh" command="rap mesh map">{answer(nodes, links)}</Head>
       <Filters>
-        <Choice name="as" label="Shown as" options={[["", "Picture"], ["table", "Table"]]} />
+        <Choice name="as" label="View" options={[["", "Map"], ["table", "Table"]]} />
         <input class="search" type="search" list="names" aria-label="Find a node" placeholder="Find a node" value={kept}
           onFocus={() => search(true)} onInput={(e) => keep(e.currentTarget.value)} />
         <datalist id="names">{searches && nodes.map((n) => <option key={n.id} value={n.name} />)}</datalist>
@@ -76,18 +76,18 @@ function answer(nodes: Node[], links: Link[]): string {
   const cut = nodes.map((n) => n.name).filter((name) => !linked.has(name));
   const lossy = links.filter((l) => l.loss_permille > 0);
   if (links.length === 0) {
-    return "No node has told of links yet.";
+    return "No node has reported a link yet.";
   }
-  const reach = cut.length === 0 ? "Everybody reaches somebody."
+  const reach = cut.length === 0 ? "All nodes are connected."
     : cut.length > NAMED_MAX ? `${count(cut.length, "node has", "nodes have")} no link.` : `${list(cut)} ${cut.length === 1 ? "has" : "have"} no link.`;
-  return lossy.length === 0 ? reach : `${reach} ${count(lossy.length, "link loses", "links lose")} packets.`;
+  return lossy.length === 0 ? reach : `${reach} ${count(lossy.length, "link has", "links have")} packet loss.`;
 }
 
 const Legend = () => (
   <figcaption>
-    <span class="key"><i />host</span>
+    <span class="key"><i />node</span>
     <span class="key"><i class="authority-key" />authority</span>
-    <span class="key"><i class="relay-key" />relay, which forwards for others</span>
+    <span class="key"><i class="relay-key" />relay</span>
   </figcaption>
 );
 

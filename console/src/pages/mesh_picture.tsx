@@ -1,7 +1,7 @@
 /** The mesh as it is now. What is as it should be is drawn so quietly that the rest needs no search. */
 import type { Node } from "../api/types";
 import { millis } from "../base/format";
-import { isUnwell } from "../parts/state";
+import { healthName, isUnwell } from "../parts/state";
 import { linksOf, mainLinks, nearest, type Layout, type Link, type Spot } from "./mesh_layout";
 
 interface Props {
@@ -40,7 +40,7 @@ export function Picture({ layout, links, chosen, point, choose }: Props) {
   };
   return (
     <svg class={`mesh ${chosen === "" ? "" : "chosen"}`} viewBox={`0 0 ${layout.width} ${layout.height}`} role="img"
-      aria-label={`${spots.length} nodes. Not well: ${unwell.map((s) => s.node.name).join(", ") || "none"}. The table has the links.`}
+      aria-label={`Map of ${spots.length} nodes. Not healthy: ${unwell.map((s) => s.node.name).join(", ") || "none"}. The table view lists the links.`}
       onPointerMove={(e) => point(at(e))} onPointerLeave={() => point(null)} onClick={(e) => choose(at(e))}>
       <path class="links" d={lines(false)} />
       <path class="links lossy" d={lines(true)} />
@@ -76,14 +76,16 @@ function Host({ spot, lit }: { spot: Spot; lit: boolean }) {
 /** Names stand above all hosts, so that none hides a letter. One that would be cut off beside its host stands below, as far in as it must. */
 function Name({ spot, width, lit, link }: { spot: Spot; width: number; lit: boolean; link: Link | undefined }) {
   const away = sizeOf(spot) + 5;
-  const half = (spot.node.name.length * LETTER) / 2;
+  const { name, health_status: health } = spot.node;
+  const label = isUnwell(health) ? `${name} (${healthName(health)})` : name;
+  const half = (label.length * LETTER) / 2;
   const isCut = (spot.label === "start" && spot.x + away + 2 * half > width) || (spot.label === "end" && spot.x - away < 2 * half);
   const places = { start: [away, 4], end: [-away, 4], above: [0, -away], below: [0, away + 8] };
   const [x = 0, y = 0] = places[isCut ? "below" : spot.label];
   return (
     <text class={looks(spot, lit)} x={isCut ? Math.max(half, Math.min(width - half, spot.x)) : spot.x + x} y={spot.y + y}
       text-anchor={x === 0 ? "middle" : x > 0 ? "start" : "end"}>
-      {spot.node.name}{link !== undefined && <tspan class="time"> {millis(link.rtt_us)}</tspan>}
+      {label}{link !== undefined && <tspan class="time"> {millis(link.rtt_us)}</tspan>}
     </text>
   );
 }

@@ -38,12 +38,12 @@ const worstFirst = (a: Row, b: Row): number => b.loss_permille - a.loss_permille
 
 export const LinkTable = (props: Props) => (
   <Table label="Links" rows={rowsOf(props).sort(worstFirst)} id={(r) => `${r.from} ${r.to}`}
-    empty={<p class="none">Nobody reaches {props.one}.</p>} columns={[
+    empty={<p class="none">{props.one === "" ? "No links." : `${props.one} has no links.`}</p>} columns={[
       { name: "From", cell: (r) => r.from, under: (r) => `to ${r.to}` },
       { name: "To", cell: (r) => r.to, wide: true },
-      { name: "Hosts", cell: (r) => r.hosts, wide: true, end: true },
-      { name: "Lost", end: true,
+      { name: "Nodes", cell: (r) => r.hosts, wide: true, end: true },
+      { name: "Packet loss", end: true,
         cell: (r) => r.loss_permille === 0 ? <span class="note">none</span> : <span class="soon">{r.loss_permille / 10} %</span> },
-      { name: "There and back", cell: (r) => millis(r.rtt_us), end: true },
+      { name: "Round-trip time", cell: (r) => millis(r.rtt_us), end: true },
     ]} />
 );

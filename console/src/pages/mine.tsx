@@ -12,12 +12,12 @@ export const Mine = () => (
     {({ person: { login, pages, resources = [] } }) => (
       <>
         <Head title="My services" command="rap whoami">
-          {resources.length === 0 ? "Nothing was granted to you yet."
-            : "One click opens a shell, a desktop or a page. The command opens a service in a program of your own."}
+          {resources.length === 0 ? "You do not have access to any resources yet."
+            : "Open a terminal, desktop or web application in the browser, or copy the command to connect from your computer."}
         </Head>
         {resources.length === 0 ? (
-          <Empty title="An administrator lets you use a service." command={`rap grant create --user ${login} --resource R`}>
-            It is here at once, without a new sign-in.
+          <Empty title="Ask an administrator for access" command={`rap grant create --user ${login} --resource R`}>
+            A resource appears here as soon as you have a grant for it.
           </Empty>
         ) : (
           <ul class="services">{resources.map((s) => <Card key={s.id} service={s} page={pageOf(s, pages)} />)}</ul>
@@ -28,13 +28,13 @@ export const Mine = () => (
 );
 
 const limits = (s: Service): string => [
-  s.approval === true && "somebody approves each time", s.hours, s.max_session_ms != null && s.max_session_ms > 0 &&
-    `${duration(s.max_session_ms)} at most`, s.expires_at != null && `yours for ${duration(until(s.expires_at))}`,
+  s.approval === true && "approval required", s.hours, s.max_session_ms != null && s.max_session_ms > 0 &&
+    `sessions up to ${duration(s.max_session_ms)}`, s.expires_at != null && `access expires in ${duration(until(s.expires_at))}`,
 ].filter(Boolean).join(" · ");
 
 const Card = ({ service: s, page }: { service: Service; page: string | null }) => (
   <li>
-    <h2>{fullName(s)} {(s.open ?? 0) > 0 && <span class="badge live">open</span>}</h2>
+    <h2>{fullName(s)} {(s.open ?? 0) > 0 && <span class="badge live">connected</span>}</h2>
     <p>{s.purpose ?? s.protocol}</p>
     <p class="note">{limits(s)}</p>
     {hasTerminal(s) && keeps() && (
@@ -42,7 +42,7 @@ const Card = ({ service: s, page }: { service: Service; page: string | null }) =
         aria-label={`Open terminal on ${fullName(s)}`}>Open terminal</a>
     )}
     {page !== null && keeps() && (
-      <a class="button whole" href={page} target="_blank" rel="noopener" aria-label={`Open page ${fullName(s)}`}>Open page</a>
+      <a class="button whole" href={page} target="_blank" rel="noopener" aria-label={`Open application ${fullName(s)}`}>Open application</a>
     )}
     {hasDesktop(s) && keeps() && (
       <a class="button whole" href={`desktop#${encodeURIComponent(fullName(s))}`} target="_blank"

@@ -39,15 +39,15 @@ export function NodePage() {
             <WhatHelps alerts={(alerts?.items ?? []).filter((a) => a.subject_id === node.id)} />
             <div class="columns">
               <div>
-                <Section title="Is it well?"><ChecksOf node={node} audit={audit} /></Section>
-                <Section title="What does it do?"><Does node={node} kinds={kinds.items} resources={leadsTo} sessions={used} />
+                <Section title="Health"><ChecksOf node={node} audit={audit} /></Section>
+                <Section title="Roles and resources"><Does node={node} kinds={kinds.items} resources={leadsTo} sessions={used} />
                   {[...new Set(leadsTo.map((r) => r.protocol).filter(isDesktop))].map((kind) => <Desktops key={kind} node={node} kind={kind} />)}</Section>
               </div>
               <div>
-                <Section title="Who decided what?" note={<a href={href("audit", "", { node: node.name })}>All</a>}>
+                <Section title="Recent activity" note={<a href={href("audit", "", { node: node.name })}>Audit log</a>}>
                   <Timeline events={audit.items.filter((e) => e.event_type !== "health_changed").slice(0, EVENTS_SHOWN)} />
                 </Section>
-                <Section title="Facts"><Facts node={node} /></Section>
+                <Section title="Details"><Facts node={node} /></Section>
               </div>
             </div>
           </>
@@ -65,8 +65,8 @@ function ChecksOf({ node, audit }: { node: Node; audit: Page<AuditEvent> }) {
 }
 
 const NotFound = ({ name }: { name: string }) => (
-  <Empty alone title={`No node is called ${name}.`} command="rap node list">
-    It may have been renamed or removed. <a href={href("audit", "", { q: name })}>What the audit says</a>
+  <Empty alone title={`Node ${name} not found`} command="rap node list">
+    The node may have been renamed or removed. <a href={href("audit", "", { q: name })}>Search the audit log</a>
   </Empty>
 );
 
@@ -78,16 +78,16 @@ function actsOn(node: Node, resources: Resource[], sessions: Session[]): Act[] {
 
 function Sentence({ node }: { node: Node }) {
   if (node.membership_status !== "active") {
-    return <>It is {node.membership_status}: it authorizes nothing.{node.disabled_reason !== undefined && <> “{node.disabled_reason}”</>}</>;
+    return <>This node is {node.membership_status} and has no access to the cluster.{node.disabled_reason !== undefined && <> “{node.disabled_reason}”</>}</>;
   }
   if (!isUnwell(node.health_status)) {
-    return <><State of={node.health_status} />{node.health_status === "healthy" && ", and does what it was told."}</>;
+    return <State of={node.health_status} />;
   }
   const heard = node.last_heartbeat_at ?? node.last_seen_at;
   return (
     <>
       <State of={node.health_status} />{" "}
-      {node.health_status === "stale" ? heard != null && `for ${duration(since(heard))}` : <><code>rap doctor</code> on the host says why.</>}
+      {node.health_status === "stale" ? heard != null && `(last seen ${duration(since(heard))} ago)` : <>Run <code>rap doctor</code> on the host to find the cause.</>}
     </>
   );
 }
@@ -100,9 +100,9 @@ const Facts = ({ node }: { node: Node }) => (
   <dl class="facts">
     <div><dt>Address</dt><dd><code>{node.address}</code></dd></div>
     <div><dt>System</dt><dd>{[node.facts?.os, `rap ${node.agent_version}`].filter(Boolean).join(", ")}</dd></div>
-    <div><dt>Can</dt><dd>{node.capabilities.map((c) => c.replace("can_", "").replaceAll("_", " ")).join(", ")}</dd></div>
+    <div><dt>Capabilities</dt><dd>{node.capabilities.map((c) => c.replace("can_", "").replaceAll("_", " ")).join(", ")}</dd></div>
     {node.joined_at != null && <div><dt>Joined</dt><dd>{exact(node.joined_at)}</dd></div>}
-    <div><dt>Key</dt><dd><code>{blocks((node.fingerprint ?? "").slice(0, 16)).join(" ")}</code></dd></div>
-    <div><dt>Id</dt><dd><code>{node.id}</code></dd></div>
+    <div><dt>Fingerprint</dt><dd><code>{blocks((node.fingerprint ?? "").slice(0, 16)).join(" ")}</code></dd></div>
+    <div><dt>ID</dt><dd><code>{node.id}</code></dd></div>
   </dl>
 );

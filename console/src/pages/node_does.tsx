@@ -26,14 +26,14 @@ export function Does({ node, kinds, resources, sessions }: Props) {
         ))}
         {resources.map((r) => (
           <li key={r.id}>
-            <span>leads to <a href={href("resources", "", { q: r.name })}><strong>{r.name}</strong></a></span>
+            <span>Serves <a href={href("resources", "", { q: r.name })}><strong>{r.name}</strong></a></span>
             <span class="note">{r.protocol}</span>
           </li>
         ))}
-        {roles.length + resources.length === 0 && <li class="none">It has no role, and leads to no service.</li>}
+        {roles.length + resources.length === 0 && <li class="none">This node has no roles and serves no resources.</li>}
       </ul>
       <GiveRole node={node} kinds={kinds} />
-      {sessions.length > 0 && <><h3>Used now</h3><OpenSessions sessions={sessions} /></>}
+      {sessions.length > 0 && <><h3>Active sessions</h3><OpenSessions sessions={sessions} /></>}
     </>
   );
 }
@@ -49,11 +49,11 @@ function GiveRole({ node, kinds }: { node: Node; kinds: RoleKind[] }) {
     decide(assignRole(node, kind.role, kind.purpose));
   };
   return node.membership_status !== "active" ? null : (
-    <select class="give" aria-label="Give it a role" value="" onChange={choose}>
-      <option value="">Give it a role…</option>
+    <select class="give" aria-label="Assign a role" value="" onChange={choose}>
+      <option value="">Assign a role…</option>
       {free.map((r) => {
         const can = r.capability === "" || node.capabilities.includes(r.capability);
-        const says = can ? r.purpose : `the host does not report ${r.capability}`;
+        const says = can ? r.purpose : `requires the capability ${r.capability}`;
         return <option key={r.role} value={r.role} disabled={!can}>{r.role}: {says}</option>;
       })}
     </select>

@@ -8,11 +8,11 @@ import { Ago } from "../parts/ago";
 import { Command } from "../parts/command";
 import { Choice, Filters, Search, Select } from "../parts/filters";
 import { Empty, Head, With } from "../parts/page";
-import { State, worstFirst } from "../parts/state";
+import { healthSummary, State, worstFirst } from "../parts/state";
 import { Table } from "../parts/table";
 
 const SHOWN_MAX = 100;
-const NO_GROUP = "In no group";
+const NO_GROUP = "Ungrouped";
 
 const sum = (counts: NodeCount[], of: (c: NodeCount) => number): number => counts.reduce((n, c) => n + of(c), 0);
 const unwellOf = (c: NodeCount): number => c.stale + c.unhealthy + c.degraded;
@@ -41,19 +41,19 @@ export function Nodes() {
         return (
           <>
             <Head title="Nodes" command={command({ ...same, health })}>
-              {count(nodes, "node")}{groups.length > 1 && ` in ${count(groups.length, "group")}`}, {bad === 0 ? "all well" : `${number(bad)} not well`}.
+              {count(nodes, "node")}{groups.length > 1 && ` in ${count(groups.length, "group")}`}, {bad === 0 ? "all healthy" : healthSummary(all.items)}.
             </Head>
             <Filters>
-              <Search label="Name, address, role" />
+              <Search label="Search nodes" />
               <Choice name="health" label="Health" options={[["", "All", sum(counts.items, (c) => c.nodes)],
-                ["unwell", "Not well", sum(counts.items, unwellOf)]]} />
-              {groups.length > 0 && <Select name="group" label="Group" options={[["", "Every group"], ...groups.map((g) => [g, g] as const)]} />}
-              <Select name="role" label="Role" options={[["", "Every role"], ...kinds.items.filter((r) => r.assigned > 0 || r.role === same.role)
+                ["unwell", "Not healthy", sum(counts.items, unwellOf)]]} />
+              {groups.length > 0 && <Select name="group" label="Group" options={[["", "All groups"], ...groups.map((g) => [g, g] as const)]} />}
+              <Select name="role" label="Role" options={[["", "All roles"], ...kinds.items.filter((r) => r.assigned > 0 || r.role === same.role)
                 .map((r) => [r.role, r.role] as const)]} />
             </Filters>
             <NodeTable nodes={found} grouped={groups.length > 0} />
-            {like > found.length && <p class="foot">These are {found.length} of {number(like)}. A search finds the others.</p>}
-            {nodes === found.length && <p class="foot">Another host? <Command text="rap token create" /></p>}
+            {like > found.length && <p class="foot">Showing {found.length} of {number(like)} nodes. Use the search to find the others.</p>}
+            {nodes === found.length && <p class="foot">Add a node: <Command text="rap token create" /></p>}
           </>
         );
       }}
@@ -80,14 +80,14 @@ function NodeTable({ nodes, grouped }: { nodes: Node[]; grouped: boolean }) {
   return (
     <Table label="Nodes" rows={nodes} id={(n) => n.id} to={(n) => href("nodes", n.name)}
       {...(grouped ? { group: (n: Node) => n.group_name ?? NO_GROUP } : {})}
-      empty={<Empty title="No node is like that.">Fewer filters find more. <a href={href("nodes")}>Show all</a></Empty>}
+      empty={<Empty title="No nodes match"><a href={href("nodes")}>Clear the filters</a></Empty>}
       columns={[
         { name: "Name", cell: (n) => n.name, under: (n) => n.roles.join(", ") || n.address },
-        { name: "State", cell: (n) => n.membership_status === "active" ? <State of={n.health_status} quiet /> : n.membership_status },
-        { name: "Does", cell: (n) => n.roles.join(", "), wide: true },
+        { name: "Status", cell: (n) => n.membership_status === "active" ? <State of={n.health_status} /> : n.membership_status },
+        { name: "Roles", cell: (n) => n.roles.join(", "), wide: true },
         { name: "Address", cell: (n) => <code>{n.address}</code>, wide: true },
         { name: "Version", cell: (n) => <span class="note">{n.agent_version}</span>, wide: true },
-        { name: "Heard", cell: (n) => n.last_heartbeat_at == null ? <span class="note">not yet</span> : <Ago at={n.last_heartbeat_at} suffix="" />,
+        { name: "Last seen", cell: (n) => n.last_heartbeat_at == null ? <span class="note">unknown</span> : <Ago at={n.last_heartbeat_at} />,
           end: true },
       ]} />
   );

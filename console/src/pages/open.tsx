@@ -27,6 +27,6 @@ export function OpenPage() {
     }
   }, [page, node, of]);
   return page === null
-    ? <Empty alone title={`${id} is no page that you may use.`}><a href="#/mine">What there is</a></Empty>
+    ? <Empty alone title={`You have no access to a web application named ${id}`}><a href="#/mine">Go to My services</a></Empty>
     : <Empty alone title={`Opening ${id}…`}>{why}</Empty>;
 }

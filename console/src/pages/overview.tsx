@@ -1,7 +1,7 @@
 /** Is all well, and if not, what is it? */
 import { reads, optional } from "../api/reads";
 import { isDecision } from "../api/says";
-import type { Alert, Cluster, Health } from "../api/types";
+import type { Alert, Cluster } from "../api/types";
 import { href } from "../base/address";
 import { count } from "../base/format";
 import { Ago } from "../parts/ago";
@@ -18,17 +18,10 @@ const UNWELL_SHOWN = "100";
 /** Hosts that wait have a line of their own. */
 const isWrong = (a: Alert): boolean => a.kind !== "host_waits";
 
-function headline(cluster: Cluster, open: Alert[]): string {
-  const broken = open.filter((a) => a.severity === "bad").length;
-  return cluster.health === "no_quorum" ? "Decisions wait"
-    : broken > 0 ? `${count(broken, "thing is", "things are")} broken`
-    : open.length > 0 ? `Nothing is broken, ${count(open.length, "thing wants", "things want")} a look`
-    : cluster.health === "healthy" ? "All is well" : "Something wants a look";
+function headline({ health }: Cluster, firing: Alert[]): string {
+  const status = health === "no_quorum" ? "Cluster has no quorum" : `Cluster is ${health}`;
+  return firing.length === 0 ? status : `${status}, ${count(firing.length, "alert")} firing`;
 }
-
-/** As the headline has it: a cluster that decides may still have something broken. */
-const markFor = (cluster: Cluster, open: Alert[]): Health =>
-  open.some((a) => a.severity === "bad") ? "unhealthy" : open.length > 0 && cluster.health === "healthy" ? "degraded" : markOf(cluster.health);
 
 export const Overview = () => (
   <With reads={{
@@ -43,14 +36,14 @@ export const Overview = () => (
       const people = waiting?.items ?? [];
       return (
         <>
-          <Head command="rap cluster show" title={<span class="headline"><Mark of={markFor(cluster, wrong)} />{headline(cluster, wrong)}</span>}>
-            {count(cluster.nodes_count, "node")}, {count(authorities.items.length, "authority", "authorities")}, {leader?.name ?? "nobody"} leads.
-            {decisions[0] !== undefined && <> Last decision <Ago at={decisions[0].created_at} />.</>}
+          <Head command="rap cluster show" title={<span class="headline"><Mark of={markOf(cluster.health)} />{headline(cluster, wrong)}</span>}>
+            {count(cluster.nodes_count, "node")}, {count(authorities.items.length, "authority", "authorities")}. Leader: {leader?.name ?? "none"}.
+            {decisions[0] !== undefined && <> Last change: <Ago at={decisions[0].created_at} />.</>}
           </Head>
           <div class="columns">
             <div>
               {wrong.length + reasons.length + cluster.pending_requests_count + people.length > 0 && (
-                <Section title="Needs somebody">
+                <Section title="Needs attention">
                   <ul class="matters">
                     <Alerts alerts={wrong} />
                     <Reasons reasons={reasons} />
@@ -59,14 +52,14 @@ export const Overview = () => (
                   </ul>
                 </Section>
               )}
-              <Section title="Decided lately" note={<a href={href("audit")}>Audit</a>}>
+              <Section title="Recent activity" note={<a href={href("audit")}>Audit log</a>}>
                 <Timeline events={decisions.slice(0, DECISIONS_SHOWN)} />
               </Section>
             </div>
             <div>
               <Section title="Nodes" note={<a href={href("mesh")}>Mesh</a>}><Fleet counts={counts.items} unwell={unwell.items} /></Section>
               {open !== null && open.items.length > 0 && (
-                <Section title="Open now" note={<a href={href("sessions")}>Sessions</a>}><OpenSessions sessions={open.items} /></Section>
+                <Section title="Active sessions" note={<a href={href("sessions")}>All sessions</a>}><OpenSessions sessions={open.items} /></Section>
               )}
             </div>
           </div>

@@ -14,26 +14,26 @@ export const acts = (r: Rollout) =>
   : [resumeRollout(r), backRollout(r)];
 
 export const SAYS: Record<string, string> = {
-  running: "It is on its way.",
-  paused: "Somebody paused it: no further node is told.",
-  halted: "It is halted: nodes went back to what they ran.",
-  done: "All nodes that are there have it.",
+  running: "The rollout is in progress.",
+  paused: "The rollout is paused.",
+  halted: "The rollout halted because nodes failed and rolled back.",
+  done: "The rollout is complete on all nodes that are online.",
 };
 
 export const Releases = () => (
   <With reads={{ rollout: reads.rollout }}
-    missing={<Empty alone title="Nodes run what their packages have." command="rap rollout start VERSION">
-      A rollout brings them to a signed release, a few at a time.</Empty>}>
+    missing={<Empty alone title="No rollouts" command="rap rollout start VERSION">
+      Nodes run the version of their installed package. A rollout upgrades them to a signed release, a few at a time.</Empty>}>
     {({ rollout: r }) => (
       <>
-        <Head title={`To ${r.version}`} command="rap rollout show" acts={acts(r).map((act) => <ActButton key={act.verb} act={act} />)}>
-          {r.status === "halted" && r.failed_count === 0 ? `It is halted: ${r.detail}.` : SAYS[r.status] ?? r.status} {count(r.done_count, "node")} of {r.nodes.length}.
+        <Head title={`Rollout of ${r.version}`} command="rap rollout show" acts={acts(r).map((act) => <ActButton key={act.verb} act={act} />)}>
+          {r.status === "halted" && r.failed_count === 0 ? `The rollout halted: ${r.detail}.` : SAYS[r.status] ?? r.status} {r.done_count} of {count(r.nodes.length, "node")} upgraded.
         </Head>
         <Table label="Nodes" rows={r.nodes} id={(n) => n.node_id} to={(n) => href("nodes", n.node_name)} columns={[
           { name: "Node", cell: (n) => n.node_name, under: (n) => n.detail },
-          { name: "Runs", cell: (n) => n.version ?? "not heard yet" },
-          { name: "State", cell: (n) => n.state.replaceAll("_", " ") },
-          { name: "Why", cell: (n) => n.detail, wide: true },
+          { name: "Version", cell: (n) => n.version ?? "unknown" },
+          { name: "Status", cell: (n) => n.state.replaceAll("_", " ") },
+          { name: "Details", cell: (n) => n.detail, wide: true },
         ]} />
       </>
     )}

@@ -18,7 +18,7 @@ export const Requests = () => (
       return (
         <>
           <Head title="Join requests" command="rap request list --status pending">
-            {items.length === 0 ? "Nobody waits." : `${count(items.length, "host waits", "hosts wait")} for you to compare keys.`}
+            {items.length === 0 ? "A host that joins with a token appears here for approval." : `${count(items.length, "host is", "hosts are")} waiting for approval.`}
           </Head>
           {shown === undefined ? <NoRequest /> : (
             <div class="side-by-side">
@@ -33,8 +33,8 @@ export const Requests = () => (
 );
 
 const NoRequest = () => (
-  <Empty title="No host asks to join." command="rap token create">
-    A host asks with a token. This makes one, and prints the command for the new host.
+  <Empty title="No pending join requests" command="rap token create">
+    This command creates a join token and prints the command to run on the new host.
   </Empty>
 );
 
@@ -65,21 +65,22 @@ function findings(r: JoinRequest, near: Node[], alike: Node[], kinds: RoleKind[]
   const family = familyOf(r.node_name);
   const others = alike.filter((n) => family !== "" && familyOf(n.name) === family).length;
   return [
-    ...(from === "" ? [] : [neighbours === 0 ? { odd: true, says: `It comes from ${from}, where no node of yours is.` }
-      : { odd: false, says: `It comes from ${from}, as ${count(neighbours, "node")} of yours.` }]),
-    others === 0 ? { odd: true, says: "Its name is like no other." }
-      : { odd: false, says: `${count(others, "node is", "nodes are")} called ${family}, too.` },
+    ...(from === "" ? [] : [neighbours === 0 ? { odd: true, says: `The source address ${from} is not in the network of any existing node.` }
+      : { odd: false, says: `The source address ${from} is in the same network as ${count(neighbours, "existing node")}.` }]),
+    others === 0 ? { odd: true, says: "The hostname does not match the naming pattern of existing nodes." }
+      : { odd: false, says: `The hostname matches the naming pattern of ${count(others, "existing node")} (${family}).` },
     ...r.requested_roles.map((role) => asksFor(r, role, kinds.find((k) => k.role === role)?.capability ?? "", token)),
   ];
 }
 
 function asksFor(r: JoinRequest, role: string, capability: string, token: Token | null): Finding {
   const can = capability === "" || r.reported_capabilities.includes(capability);
-  const may = token === null || token.scope_roles.includes(role);
+  const allowed = token?.scope_roles ?? []; // A token without roles allows every role.
+  const may = allowed.length === 0 || allowed.includes(role);
   return {
     odd: !can || !may,
-    says: `It asks for ${role}. It ${can ? "can do that" : "does not say that it can"}.` +
-      (token === null ? "" : ` Its token ${may ? "allows" : "does not name"} it.`),
+    says: `The host requests the role ${role} and ${can ? "has" : "does not report"} the required capability.` +
+      (token === null ? "" : ` The join token ${may ? "allows" : "does not allow"} this role.`),
   };
 }
 
@@ -90,7 +91,7 @@ function Request({ request: r, kinds }: { request: JoinRequest; kinds: RoleKind[
   return (
     <article aria-label={r.node_name}>
       <h2>{r.node_name}</h2>
-      <p class="note">{r.reported_facts?.os !== undefined && `${r.reported_facts.os}. `}Asked <Ago at={r.created_at} />.</p>
+      <p class="note">{r.reported_facts?.os !== undefined && `${r.reported_facts.os}. `}Requested <Ago at={r.created_at} />.</p>
       <Compare received={r.node_fingerprint} typed={typed} seen={seen} type={type} see={see} />
       <With reads={{
         near: reads.nodes({ q: networkOf(r.source_address ?? "") }), alike: reads.nodes({ q: familyOf(r.node_name) }),
@@ -104,7 +105,7 @@ function Request({ request: r, kinds }: { request: JoinRequest; kinds: RoleKind[
                 {found.map((f) => <li key={f.says}><Mark of={f.odd ? "degraded" : "healthy"} />{f.says}</li>)}
               </ul>
               <div class="acts">
-                {compared ? <ActButton act={approveHost(r)} primary /> : <button type="button" disabled>Compare, then approve</button>}
+                {compared ? <ActButton act={approveHost(r)} primary /> : <button type="button" disabled>Verify the fingerprint to approve</button>}
                 <ActButton act={rejectHost(r)} />
                 {found.some((f) => f.odd) && r.join_token_id != null && <ActButton act={revokeToken(r, r.join_token_id)} />}
               </div>

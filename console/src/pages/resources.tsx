@@ -23,19 +23,19 @@ export function Resources() {
         return (
           <>
             <Head title="Resources" command={q === "" ? "rap resource list" : `rap resource list --search ${word(q)}`}>
-              {items.length === 0 ? "Services that people reach through a node."
-                : away.length === 0 ? `${count(items.length, "service")}${next_cursor === null ? "" : " and more"}, all can be reached.`
-                : `${named(away.map((r) => r.name), "service")} cannot be reached.`}
+              {items.length === 0 ? "A resource is a service that users reach through a node."
+                : away.length === 0 ? `${count(items.length, "resource")}${next_cursor === null ? "" : " shown"}, all reachable.`
+                : `Offline: ${named(away.map((r) => r.name), "resource")}.`}
             </Head>
-            <Filters><Search label="Name, purpose, node" /></Filters>
+            <Filters><Search label="Search resources" /></Filters>
             <Table label="Resources" rows={[...away, ...items.filter((r) => !away.includes(r))]}
               id={(r) => r.id} to={(r) => href("resources", fullName(r))} empty={<NoResource like={q} />} columns={[
-                { name: "Name", cell: fullName, under: (r) => `${r.protocol} through ${r.node_name ?? r.egress_pool_name}` },
-                { name: "What it is", cell: (r) => r.purpose, wide: true },
+                { name: "Name", cell: fullName, under: (r) => [r.protocol, r.node_name ?? r.egress_pool_name].filter(Boolean).join(" via ") },
+                { name: "Description", cell: (r) => r.purpose, wide: true },
                 { name: "Protocol", cell: (r) => r.protocol, wide: true },
-                { name: "Through", cell: (r) => r.node_name ?? r.egress_pool_name ?? "nobody", wide: true },
-                { name: "Reached", cell: (r) => isServed(r) ? <State of={away.includes(r) ? "stale" : "healthy"} quiet /> : <State of="unhealthy" /> },
-                { name: "Open", cell: (r) => openOn(r) || <span class="note">0</span>, end: true },
+                { name: "Serving node", cell: (r) => r.node_name ?? r.egress_pool_name ?? "none", wide: true },
+                { name: "Status", cell: (r) => <State of={away.includes(r) ? "stale" : "healthy"} /> },
+                { name: "Sessions", cell: (r) => openOn(r) || <span class="note">0</span>, end: true },
               ]} />
           </>
         );
@@ -45,7 +45,7 @@ export function Resources() {
 }
 
 const NoResource = ({ like }: { like: string }) => (
-  <Empty title={like === "" ? "There is no service yet." : "No service is like that."} command="rap resource create web1 --node N --protocol ssh">
-    A resource names a service, and the node that leads to it.
+  <Empty title={like === "" ? "No resources" : "No resources match"} command="rap resource create web1 --node N --protocol ssh">
+    Create a resource to publish a service through a node.
   </Empty>
 );

@@ -4,7 +4,7 @@ import type { RoleKind } from "../api/types";
 import { here, href } from "../base/address";
 import { list, number } from "../base/format";
 import { Empty, Head, With } from "../parts/page";
-import { Mark } from "../parts/state";
+import { State } from "../parts/state";
 import { Table } from "../parts/table";
 import { Words } from "../parts/words";
 import { RolePage } from "./role";
@@ -15,7 +15,7 @@ export const Roles = () => (
       const { id } = here();
       const shown = items.find((r) => r.role === id);
       return id === "" ? <RoleList kinds={items} />
-        : shown === undefined ? <Empty alone title={`There is no role ${id}.`}><a href={href("roles")}>See which there are</a></Empty>
+        : shown === undefined ? <Empty alone title={`Node role ${id} not found`}><a href={href("roles")}>View all node roles</a></Empty>
         : <RolePage kind={shown} />;
     }}
   </With>
@@ -30,15 +30,15 @@ function RoleList({ kinds }: { kinds: RoleKind[] }) {
   const free = kinds.filter((r) => !isGap(r) && r.assigned === 0);
   return (
     <>
-      <Head title="Roles" command="rap role kinds">
-        {gaps.length === 0 ? "Every role that the cluster needs is done."
-          : `Nobody can do ${list(gaps.map((r) => r.role))} now.`}
+      <Head title="Node roles" command="rap role kinds">
+        {gaps.length === 0 ? "Every required role has an available node."
+          : `No node is available for ${list(gaps.map((r) => r.role))}.`}
       </Head>
-      <Table label="Roles" rows={[...gaps, ...held, ...free]} id={(r) => r.role} to={(r) => href("roles", r.role)}
+      <Table label="Node roles" rows={[...gaps, ...held, ...free]} id={(r) => r.role} to={(r) => href("roles", r.role)}
         columns={[
-          { name: "Role", cell: (r) => <>{r.role}{isGap(r) && <Mark of="degraded" />}</>, under: (r) => <Words text={r.purpose} /> },
-          { name: "What a node with it does", cell: (r) => <Words text={r.purpose} />, wide: true },
-          { name: "Needed", cell: (r) => r.required || r.role === "authority" ? "yes" : <span class="note">no</span>, wide: true },
+          { name: "Role", cell: (r) => <>{r.role}{isGap(r) && <> <State of="degraded" label="unavailable" /></>}</>, under: (r) => <Words text={r.purpose} /> },
+          { name: "Description", cell: (r) => <Words text={r.purpose} />, wide: true },
+          { name: "Required", cell: (r) => r.required || r.role === "authority" ? "yes" : <span class="note">no</span>, wide: true },
           { name: "Nodes", cell: (r) => r.assigned === 0 ? <span class="note">0</span> : number(r.assigned), end: true },
         ]} />
     </>

@@ -6,7 +6,7 @@ import { filter } from "../base/address";
 import { bytes, count } from "../base/format";
 import { Ago } from "../parts/ago";
 import { ActButton } from "../parts/deciding";
-import { Filters, Search } from "../parts/filters";
+import { Choice, Filters, Search } from "../parts/filters";
 import { WaitingPeople } from "../parts/matters";
 import { Empty, Head, Section, With } from "../parts/page";
 import { Table, type Column } from "../parts/table";
@@ -16,49 +16,55 @@ const way = (s: Session): string =>
   [s.device_name, s.entry_node_name, s.egress_node_name].filter((name, i, all) => Boolean(name) && name !== all[i - 1]).join(" → ");
 
 const COLUMNS: Column<Session>[] = [
-  { name: "Who", cell: (s) => <><strong>{s.login}</strong> on {s.resource_name}</>, under: (s) => `from ${s.entry_node_name}` },
-  { name: "Way", cell: (s) => <span class="note">{way(s)}</span>, wide: true },
+  { name: "Session", cell: (s) => <><strong>{s.login}</strong> on {s.resource_name}</>, under: (s) => `from ${s.entry_node_name}` },
+  { name: "Path", cell: (s) => <span class="note">{way(s)}</span>, wide: true },
 ];
 const recorded = (s: Session) => <Recording of={s} />;
 const OPEN: Column<Session>[] = [...COLUMNS,
-  { name: "Recorded", cell: recorded, wide: true },
-  { name: "Open for", cell: (s) => <Ago at={s.opened_at} suffix="" />, end: true },
-  { name: "Decide", cell: (s) => <ActButton act={endSession(s)} />, end: true },
+  { name: "Recording", cell: recorded, wide: true },
+  { name: "Duration", cell: (s) => <Ago at={s.opened_at} suffix="" />, end: true },
+  { name: "Actions", cell: (s) => <ActButton act={endSession(s)} />, end: true },
 ];
 const OVER: Column<Session>[] = [...COLUMNS,
   { name: "Received", cell: (s) => bytes(s.bytes_out), wide: true, end: true },
   { name: "Sent", cell: (s) => bytes(s.bytes_in), wide: true, end: true },
-  { name: "Why", cell: (s) => s.reason, wide: true },
-  { name: "Recorded", cell: recorded },
+  { name: "Reason", cell: (s) => s.reason, wide: true },
+  { name: "Recording", cell: recorded },
   { name: "Ended", cell: (s) => <Ago at={s.closed_at!} />, end: true },
 ];
 
 /** Whoever may not watch sees that there is one. */
 function Recording({ of: s }: { of: Session }) {
   const may = usePerson().can.includes("session.watch");
-  return s.recording == null ? null : !may ? <span class="note">yes</span>
-    : <a href={`terminal#watch:${s.id}`} target="_blank" rel="noopener">Watch<span class="unseen"> {s.login} on {s.resource_name}</span></a>;
+  return s.recording == null ? null : !may ? <span class="note">recorded</span>
+    : <a href={`terminal#watch:${s.id}`} target="_blank" rel="noopener">Play<span class="unseen"> {s.login} on {s.resource_name}</span></a>;
 }
 
 export function Sessions() {
   const q = filter("q");
+  const recordedOnly = filter("view") === "recordings";
+  const isShown = (s: Session): boolean => !recordedOnly || s.recording != null;
   return (
     <With reads={{ open: reads.openLike(q), sessions: reads.sessions(q), waiting: reads.waiting }}>
       {({ open, sessions, waiting }) => {
-        const over = sessions.items.filter((s) => s.closed_at != null).sort((a, b) => b.closed_at!.localeCompare(a.closed_at!));
+        const over = sessions.items.filter((s) => s.closed_at != null && isShown(s)).sort((a, b) => b.closed_at!.localeCompare(a.closed_at!));
         return (
           <>
             <Head title="Sessions" command="rap session list">
-              {open.items.length === 0 ? "Nobody uses anything now." : `${count(open.items.length, "session is", "sessions are")} open.`}
-              {" "}What people type is sealed from end to end, but not in a browser: there the authority sees it.
+              {open.items.length === 0 ? "No sessions are active." : `${count(open.items.length, "session is", "sessions are")} active.`}
+              {" "}Sessions are encrypted end to end, except in a browser, where the authority can read them.
             </Head>
             {waiting.items.length > 0 && (
-              <Section title="Waits for somebody"><ul class="matters"><WaitingPeople leases={waiting.items} /></ul></Section>
+              <Section title="Access requests"><ul class="matters"><WaitingPeople leases={waiting.items} /></ul></Section>
             )}
-            <Filters><Search label="Who, what, which node" /></Filters>
-            <Table label="Open sessions" rows={open.items} id={(s) => s.id} columns={OPEN} empty={<NoSession />} />
+            <Filters>
+              <Search label="Search sessions" />
+              <Choice name="view" label="View" options={[["", "All"], ["recordings", "Recordings"]]} />
+            </Filters>
+            <Table label="Active sessions" rows={open.items.filter(isShown)} id={(s) => s.id} columns={OPEN}
+              empty={!recordedOnly ? <NoSession /> : over.length === 0 && <NoRecording />} />
             {over.length > 0 && (
-              <Section title="Ended"><Table label="Sessions that are over" rows={over} id={(s) => s.id} columns={OVER} /></Section>
+              <Section title="Ended sessions"><Table label="Ended sessions" rows={over} id={(s) => s.id} columns={OVER} /></Section>
             )}
           </>
         );
@@ -68,5 +74,11 @@ export function Sessions() {
 }
 
 const NoSession = () => (
-  <Empty title="No session is open." command="rap ssh R">One begins with a command, or with a click in <em>My services</em>.</Empty>
+  <Empty title="No active sessions" command="rap ssh R">Start a session with the CLI, or from <em>My services</em>.</Empty>
+);
+
+const NoRecording = () => (
+  <Empty title="No recent session recordings" command="rap grant create --user NAME --resource R --record must">
+    Browser terminals and desktops are recorded if their grant enables recording.
+  </Empty>
 );

@@ -9,13 +9,13 @@ export const Teams = () => (
   <With reads={{ teams: reads.teams }}>
     {({ teams: { items } }) => (
       <>
-        <Head title="Teams" command="rap team list">{items.length > 0 && `${count(items.length, "team")}. `}What a team was granted, each of its people may use.</Head>
+        <Head title="Teams" command="rap team list">{items.length > 0 && `${count(items.length, "team")}. `}A team's grants apply to all of its members.</Head>
         <Table label="Teams" rows={items} id={(t) => t.id} to={(t) => href("teams", t.name)}
-          empty={<Empty title="There is no team yet." command="rap team create NAME">One grant then counts for all of its people.</Empty>}
+          empty={<Empty title="No teams" command="rap team create NAME">Create a team to give several users access with one grant.</Empty>}
           columns={[
             { name: "Name", cell: (t) => t.name, under: (t) => t.resources.join(", ") },
-            { name: "May use", cell: (t) => t.resources.join(", "), wide: true },
-            { name: "People", cell: (t) => t.members_count, end: true },
+            { name: "Resources", cell: (t) => t.resources.join(", "), wide: true },
+            { name: "Members", cell: (t) => t.members_count, end: true },
           ]} />
       </>
     )}
@@ -28,12 +28,12 @@ export const TeamPage = () => (
       <>
         <p class="path"><a href={href("teams")}>Teams</a></p>
         <Head title={name} command={`rap team show ${name}`}>
-          {(fed_by ?? "") !== "" && `${fed_by} says who is in it. `}
-          {resources.length === 0 ? "It was granted nothing yet." : `Its people may use ${resources.join(", ")}.`}
+          {(fed_by ?? "") !== "" && `Members are synchronized from the identity provider ${fed_by}. `}
+          {resources.length === 0 ? "This team has no grants." : `Members have access to ${resources.join(", ")}.`}
         </Head>
-        <Table label={`People of ${name}`} rows={member_names ?? []} id={(login) => login}
-          empty={<Empty title="Nobody is in it." command={`rap team add ${name} USER`}>What it was granted counts for them at once.</Empty>}
-          columns={[{ name: "Who", cell: (login) => login }]} />
+        <Table label={`Members of ${name}`} rows={member_names ?? []} id={(login) => login}
+          empty={<Empty title="No members" command={`rap team add ${name} USER`}>The team's grants apply to a new member immediately.</Empty>}
+          columns={[{ name: "User", cell: (login) => login }]} />
       </>
     )}
   </With>

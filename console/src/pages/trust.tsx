@@ -4,7 +4,7 @@ import type { Certificate, Cluster } from "../api/types";
 import { count, duration, exact, until } from "../base/format";
 import { Command } from "../parts/command";
 import { Head, Section, With } from "../parts/page";
-import { Mark } from "../parts/state";
+import { State } from "../parts/state";
 import { Table } from "../parts/table";
 
 interface Row extends Certificate {
@@ -13,37 +13,38 @@ interface Row extends Certificate {
 }
 
 const endsSoon = (c: Certificate): boolean => c.severity !== "ok";
-const left = (c: Certificate): string => until(c.expires_at) < 0 ? "has ended" : duration(until(c.expires_at));
+const left = (c: Certificate): string => until(c.expires_at) < 0 ? "expired" : duration(until(c.expires_at));
 
-const answer = ([first]: Row[]): string => first === undefined ? "Nothing runs out soon."
-  : until(first.expires_at) < 0 ? `${first.called} has ended.` : `${first.called} ends in ${left(first)}. The owner renews it with the root key.`;
+const answer = ([first]: Row[]): string => first === undefined ? "No CA certificates expire soon."
+  : until(first.expires_at) < 0 ? `${first.called} has expired.` : `${first.called} expires in ${left(first)}. Renewal requires the root CA key.`;
 
 export const Trust = () => (
   <With reads={{ trust: reads.trust, cluster: reads.cluster }}>
     {({ trust, cluster }) => {
       const rows: Row[] = [
-        ...trust.roots.filter((r) => r.status !== "retired").map((r) => ({ ...r, called: `The owner's root${r.status === "active" ? "" : `, ${r.status}`}`,
+        ...trust.roots.filter((r) => r.status !== "retired").map((r) => ({ ...r, called: `Root CA${r.status === "active" ? "" : ` (${r.status})`}`,
           command: "rap trust rotate prepare --owner-dir DIR" })),
-        ...trust.issuers.map((i) => ({ ...i, called: `The CA of ${i.name}`, command: `rap authority renew ${i.name} --owner-dir DIR` })),
+        ...trust.issuers.map((i) => ({ ...i, called: `Issuing CA of ${i.name}`, command: `rap authority renew ${i.name} --owner-dir DIR` })),
       ].sort((a, b) => until(a.expires_at) - until(b.expires_at));
       return (
         <>
-          <Head title="Trust" command="rap trust show">{answer(rows.filter(endsSoon))}</Head>
+          <Head title="Certificates" command="rap trust show">{answer(rows.filter(endsSoon))}</Head>
           <Table label="Certificates" rows={rows} id={(c) => c.called + c.expires_at} columns={[
-            { name: "Certificate", cell: (c) => <>{c.called}{endsSoon(c) && <Mark of="degraded" />}</>, under: () => "by the owner, with the root key" },
-            { name: "Left of its life", cell: (c) => <Life of={c} />, wide: true },
-            { name: "Renewed", cell: (c) => <Command text={c.command} />, wide: true },
-            { name: "Ends in", cell: (c) => <span title={exact(c.expires_at)}>{left(c)}</span>, end: true },
+            { name: "Certificate", cell: (c) => <>{c.called}{endsSoon(c) && <> <State of="degraded" label={until(c.expires_at) < 0 ? "expired" : "expires soon"} /></>}</>,
+              under: () => "Renewal requires the root CA key" },
+            { name: "Remaining validity", cell: (c) => <Life of={c} />, wide: true },
+            { name: "Renewal command", cell: (c) => <Command text={c.command} />, wide: true },
+            { name: "Expires in", cell: (c) => <span title={exact(c.expires_at)}>{left(c)}</span>, end: true },
           ]} />
           {trust.alarms.length > 0 && (
-            <Section title="Running out">
+            <Section title="Expiring certificates">
               <ul class="lines">{trust.alarms.map((a) => (
                 <li key={String(a.subject_id)}><span><strong>{a.name ?? a.certificate_of}</strong> {a.certificate_of}</span>
-                  <span class="note">{until(a.expires_at) < 0 ? "has ended" : `in ${duration(until(a.expires_at))}`}</span></li>
+                  <span class="note">{until(a.expires_at) < 0 ? "expired" : `expires in ${duration(until(a.expires_at))}`}</span></li>
               ))}</ul>
             </Section>
           )}
-          <Section title="What it stands on"><Chain cluster={cluster} /></Section>
+          <Section title="Chain of trust"><Chain cluster={cluster} /></Section>
         </>
       );
     }}
@@ -58,9 +59,9 @@ function Life({ of: c }: { of: Certificate }) {
 
 const Chain = ({ cluster: { authorities_count, nodes_count } }: { cluster: Cluster }) => (
   <ol class="chain">
-    <li><strong>The owner's root key</strong> is in no running program. It makes authorities, and nothing else does.</li>
-    <li><strong>{count(authorities_count, "authority", "authorities")}</strong>: {authorities_count === 1 ? "what it signed counts."
-      : `what ${Math.floor(authorities_count / 2) + 1} of them signed counts.`}</li>
-    <li><strong>{count(nodes_count, "node")}</strong>: each holds a key that never left it, and renews its certificate by itself.</li>
+    <li><strong>Root CA key</strong>: no running service holds this key. Only this key can add an authority.</li>
+    <li><strong>{count(authorities_count, "authority", "authorities")}</strong>: {authorities_count === 1 ? "nodes trust a configuration that the authority signed."
+      : `nodes trust a configuration that ${Math.floor(authorities_count / 2) + 1} authorities signed.`}</li>
+    <li><strong>{count(nodes_count, "node")}</strong>: each node keeps its private key on its host and renews its certificate automatically.</li>
   </ol>
 );

@@ -9,8 +9,8 @@ import { Table } from "../parts/table";
 /** A person may be there by several grants. */
 const people = (all: Who[]): number => new Set(all.map((w) => w.login)).size;
 
-const conditions = (w: Who): string => [w.approval === true && "somebody approves each time", w.hours,
-  w.expires_at != null && `for ${duration(until(w.expires_at))}`].filter(Boolean).join(", ") || "always";
+const conditions = (w: Who): string => [w.approval === true && "approval required", w.hours,
+  w.expires_at != null && `expires in ${duration(until(w.expires_at))}`].filter(Boolean).join(", ") || "no conditions";
 
 export function WhoMay() {
   const { id } = here();
@@ -19,14 +19,14 @@ export function WhoMay() {
       {({ who: { items, next_cursor } }) => (
         <>
           <p class="path"><a href={href("resources")}>Resources</a></p>
-          <Head title={`Who may use ${id}`} command={`rap grant who ${id}`}>{count(people(items), "person", "people")}{next_cursor !== null && " and more"}.</Head>
-          <Table label={`Who may use ${id}`} rows={items} id={(w) => `${w.login} ${w.grant_id}`}
-            empty={<Empty title="Nobody." command={`rap grant create --user NAME --resource ${id}`}>One grant is enough.</Empty>} columns={[
-              { name: "Who", cell: (w) => <strong>{w.login}</strong>, under: (w) => `${w.team_name ?? "a grant of their own"}, ${conditions(w)}` },
-              { name: "By", wide: true, cell: (w) => w.team_name == null ? "a grant of their own" : <a href={href("teams", w.team_name)}>{w.team_name}</a> },
-              { name: "For", wide: true, cell: (w) => w.resource_name },
-              { name: "When", wide: true, cell: conditions },
-              { name: "As", end: true, cell: (w) => w.ssh_logins },
+          <Head title={`Access to ${id}`} command={`rap grant who ${id}`}>{count(people(items), "user")}{next_cursor !== null && " shown"}.</Head>
+          <Table label={`Access to ${id}`} rows={items} id={(w) => `${w.login} ${w.grant_id}`}
+            empty={<Empty title="No user has access" command={`rap grant create --user NAME --resource ${id}`}>Create a grant to give a user access.</Empty>} columns={[
+              { name: "User", cell: (w) => <strong>{w.login}</strong>, under: (w) => `${w.team_name ?? "direct grant"}, ${conditions(w)}` },
+              { name: "Granted through", wide: true, cell: (w) => w.team_name == null ? "direct grant" : <a href={href("teams", w.team_name)}>{w.team_name}</a> },
+              { name: "Resource", wide: true, cell: (w) => w.resource_name },
+              { name: "Conditions", wide: true, cell: conditions },
+              { name: "SSH accounts", end: true, cell: (w) => w.ssh_logins },
             ]} />
         </>
       )}

@@ -22,14 +22,14 @@ export const Workloads = () => (
       return (
         <>
           <Head title="Workloads" command="rap workload list">
-            {short.length === 0 ? "Everything runs that should." : `On fewer nodes than it should: ${named(short.map((w) => w.name), "workload")}.`}
+            {short.length === 0 ? "No workloads are degraded." : `Not running on all assigned nodes: ${named(short.map((w) => w.name), "workload")}.`}
           </Head>
           <Table label="Workloads" rows={[...short, ...items.filter((w) => !isShort(w))]} id={(w) => w.id}
             to={(w) => href("workloads", w.name)} empty={<NoWorkload />} columns={[
               { name: "Name", cell: (w) => w.name, under: (w) => w.places.join(", ") },
-              { name: "State", cell: (w) => <>{isShort(w) && <State of="unhealthy" />} <span class="note">{w.state}</span></> },
-              { name: "Where", cell: (w) => w.places.join(", "), wide: true },
-              { name: "Changed", cell: (w) => w.updated_at != null && <Ago at={w.updated_at} />, wide: true, tight: true },
+              { name: "Status", cell: (w) => <>{isShort(w) && <State of={w.running_count === 0 ? "stale" : "degraded"} />} <span class="note">{w.state}</span></> },
+              { name: "Placement", cell: (w) => w.places.join(", "), wide: true },
+              { name: "Updated", cell: (w) => w.updated_at != null && <Ago at={w.updated_at} />, wide: true, tight: true },
               { name: "Restarts", cell: (w) => w.restarts, wide: true, end: true },
               { name: "Running", cell: (w) => `${w.running_count} of ${w.nodes_count}`, end: true },
             ]} />
@@ -40,14 +40,14 @@ export const Workloads = () => (
 );
 
 const NoWorkload = () => (
-  <Empty title="Nothing runs here by RAP yet." command="rap workload apply -f FILE">A workload is a program that the cluster keeps running.</Empty>
+  <Empty title="No workloads" command="rap workload apply -f FILE">A workload is a program that the cluster keeps running.</Empty>
 );
 
 /** How it is on each node, and why. */
 export function WorkloadPage() {
   const { id } = here();
   return (
-    <With reads={{ workload: reads.workload(id) }} missing={<Empty alone title={`No workload is called ${id}.`} command="rap workload list" />}>
+    <With reads={{ workload: reads.workload(id) }} missing={<Empty alone title={`Workload ${id} not found`} command="rap workload list" />}>
       {({ workload: w }) => (
         <>
           <p class="path"><a href={href("workloads")}>Workloads</a></p>
@@ -55,12 +55,12 @@ export function WorkloadPage() {
             acts={(w.desired === "stopped" ? [startWorkload(w)] : w.digest != null && w.approved_by == null ? [approveWorkload(w), stopWorkload(w)]
               : [restartWorkload(w), stopWorkload(w)])
               .map((act) => <ActButton key={act.verb} act={act} />)}>
-            {w.desired === "stopped" ? "Somebody stopped it." : `It runs on ${w.running_count} of ${count(w.nodes_count, "node")}.`}
+            {w.desired === "stopped" ? "This workload is stopped." : `This workload is running on ${w.running_count} of ${count(w.nodes_count, "node")}.`}
           </Head>
           <Table label="Nodes" rows={w.instances ?? []} id={(i) => i.node_id} to={(i) => href("nodes", i.node_name ?? i.node_id)} columns={[
             { name: "Node", cell: (i: Instance) => i.node_name ?? i.node_id, under: (i) => <Words text={i.detail ?? ""} /> },
-            { name: "State", cell: (i) => i.state },
-            { name: "Why", cell: (i) => <Words text={i.detail ?? ""} />, wide: true },
+            { name: "Status", cell: (i) => i.state },
+            { name: "Details", cell: (i) => <Words text={i.detail ?? ""} />, wide: true },
             { name: "Restarts", cell: (i) => i.restarts, end: true },
           ]} />
           {w.rollout != null && w.rollout !== "ended" && <OnItsWay workload={w} />}
@@ -73,16 +73,16 @@ export function WorkloadPage() {
 
 /** A new manifest that goes to a few nodes at a time. */
 const OnItsWay = ({ workload: { name } }: { workload: Workload }) => (
-  <Section title="New manifest" note={`rap rollout show ${name}`}>
+  <Section title="Manifest rollout" note={`rap rollout show ${name}`}>
     <With reads={{ rollout: reads.manifestRollout(name) }}>
       {({ rollout: r }) => (
         <>
-          <p>{SAYS[r.status] ?? r.detail} {r.status !== "done" && `${count(r.done_count, "node")} of ${r.nodes.length}.`}</p>
+          <p>{SAYS[r.status] ?? r.detail} {r.status !== "done" && `${r.done_count} of ${count(r.nodes.length, "node")} updated.`}</p>
           {r.status !== "done" && <Table label="Manifests" rows={r.nodes} id={(n) => n.node_id} to={(n) => href("nodes", n.node_name)} columns={[
             { name: "Node", cell: (n) => n.node_name, under: (n) => n.detail },
             { name: "Manifest", cell: (n) => n.version },
-            { name: "State", cell: (n) => n.state },
-            { name: "Why", cell: (n) => n.detail, wide: true },
+            { name: "Status", cell: (n) => n.state },
+            { name: "Details", cell: (n) => n.detail, wide: true },
           ]} />}
           <div class="acts">{(r.status === "unapproved" ? [] : acts(r)).map((act) => <ActButton key={act.verb} act={act} />)}</div>
         </>
@@ -97,11 +97,11 @@ function Log({ workload: { id, name, instances } }: { workload: Workload }) {
   const [chosen] = useFilter("log");
   const node = nodes.includes(chosen) ? chosen : nodes[0];
   return node === undefined ? null : (
-    <Section title="Log" note={nodes.length > 1 ? <Select name="log" label="Of the node" options={nodes.map((n, i) => [i === 0 ? "" : n, n])} />
+    <Section title="Logs" note={nodes.length > 1 ? <Select name="log" label="Node" options={nodes.map((n, i) => [i === 0 ? "" : n, n])} />
       : `rap workload logs ${name} -f`}>
       <With reads={{ log: optional(reads.workloadLog(id, node)) }}>
-        {({ log }) => log === null ? <p class="note">Whoever administers the cluster reads it.</p>
-          : <pre class="log" tabIndex={0}>{log.text === "" ? "It has written nothing yet." : log.text}</pre>}
+        {({ log }) => log === null ? <p class="note">Only cluster administrators can read workload logs.</p>
+          : <pre class="log" tabIndex={0}>{log.text === "" ? "No log output yet." : log.text}</pre>}
       </With>
     </Section>
   );

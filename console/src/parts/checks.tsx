@@ -21,10 +21,10 @@ function Reached({ links }: { links: NodeLink[] }) {
   const up = links.filter((l) => l.state === "up").sort((a, b) => a.rtt_us - b.rtt_us);
   const link = up.find((l) => l.relay) ?? up[0];
   if (link === undefined) {
-    return <>by nobody</>;
+    return <>no link is up</>;
   }
   const name = link.peer_name ?? link.peer_id.slice(-8);
-  return <>{link.relay ? "over" : "by"} <a href={href("nodes", name)}>{name}</a> in {millis(link.rtt_us)}</>;
+  return <>{link.relay ? "through the relay" : "direct to"} <a href={href("nodes", name)}>{name}</a>, {millis(link.rtt_us)}</>;
 }
 
 function checksOf(node: Node): Check[] {
@@ -32,10 +32,10 @@ function checksOf(node: Node): Check[] {
   const ends = node.certificate_not_after;
   const left = ends == null ? 0 : until(ends);
   return [
-    { name: "Heard", bad: node.health_status === "stale",
-      says: node.last_heartbeat_at == null ? "not since the leader leads" : <Ago at={node.last_heartbeat_at} /> },
-    ...(links.length === 0 ? [] : [{ name: "Reached", says: <Reached links={links} />, bad: !links.some((l) => l.state === "up") }]),
-    ...(ends == null ? [] : [{ name: "Certificate", bad: left < SOON_MS, says: left < 0 ? "has ended" : `ends in ${duration(left)}, renews itself` }]),
+    { name: "Heartbeat", bad: node.health_status === "stale",
+      says: node.last_heartbeat_at == null ? "none since the last leader election" : <>last seen <Ago at={node.last_heartbeat_at} /></> },
+    ...(links.length === 0 ? [] : [{ name: "Connection", says: <Reached links={links} />, bad: !links.some((l) => l.state === "up") }]),
+    ...(ends == null ? [] : [{ name: "Certificate", bad: left < SOON_MS, says: left < 0 ? "expired" : `expires in ${duration(left)}, renews automatically` }]),
   ];
 }
 
@@ -45,7 +45,7 @@ export const Checks = ({ node, changes }: { node: Node; changes: AuditEvent[] })
     <dl class="checks">
       {checksOf(node).map(({ name, says, bad }) => (
         <div key={name} class={bad ? "bad" : ""}>
-          <dt><Mark of={bad ? "unhealthy" : "healthy"} />{name}<span class="unseen">{bad ? " (not well)" : " (well)"}</span></dt>
+          <dt><Mark of={bad ? "unhealthy" : "healthy"} />{name}{bad ? " (failing)" : <span class="unseen"> (passing)</span>}</dt>
           <dd>{says}</dd>
         </div>
       ))}
@@ -83,12 +83,13 @@ function dayOf(node: Node, changes: AuditEvent[]): Health[] {
 function Day({ node, changes }: { node: Node; changes: AuditEvent[] }) {
   const bars = dayOf(node, changes);
   const bad = bars.filter(isUnwell).length;
+  const summary = bad === 0 ? "no problems" : `problems in ${bad} of ${BARS} half-hour periods`;
   return (
     <figure class="day">
-      <div role="img" aria-label={`The last 24 hours: ${bad === 0 ? "always well" : `not well in ${bad} of ${BARS} half hours`}`}>
+      <div role="img" aria-label={`Health over the last 24 hours: ${summary}`}>
         {bars.map((h, i) => <i key={i} class={h} />)}
       </div>
-      <figcaption><span>24 hours ago</span><span>now</span></figcaption>
+      <figcaption><span>24 hours ago</span><span>{summary}</span><span>now</span></figcaption>
     </figure>
   );
 }

@@ -6,7 +6,7 @@ import type { Node } from "../api/types";
 import { Ago } from "./ago";
 import { Command } from "./command";
 
-const CALLED: Record<string, string> = { vnc: "VNC", rdp: "Windows" };
+const CALLED: Record<string, string> = { vnc: "VNC", rdp: "RDP" };
 export const isDesktop = (protocol: string): boolean => protocol in CALLED;
 
 export function Desktops({ node, kind }: { node: Node; kind: string }) {
@@ -19,14 +19,14 @@ export function Desktops({ node, kind }: { node: Node; kind: string }) {
     && !["closed", "expired", "reset"].includes(s.session_state));
   return (
     <>
-      <h3>{CALLED[kind]} desktops in browsers</h3>
-      {decision !== "enabled" && <p>They do not open: {reason}. <Command text={next_action} /></p>}
-      {decision === "enabled" && open.length === 0 && <p>{sessions === null ? "The node does not say which are open." : "None is open."}</p>}
+      <h3>{CALLED[kind]} desktops in the browser</h3>
+      {decision !== "enabled" && <p>Browser access is unavailable: {reason}. <Command text={next_action} /></p>}
+      {decision === "enabled" && open.length === 0 && <p>{sessions === null ? "The node did not report its desktop sessions." : "No active desktop sessions."}</p>}
       {open.length > 0 && (
         <ul class="lines">
           {open.map((s) => (
             <li key={s.adapter_session_id}>
-              <span><strong>{s.login}</strong> on {s.resource_name}, {s.session_state === "backpressure" ? "waits for its page" : `${s.delivery_total} batches`}</span>
+              <span><strong>{s.login}</strong> on {s.resource_name}, {s.session_state === "backpressure" ? "waiting for the browser" : `${s.delivery_total} updates sent`}</span>
               <span class="note"><Ago at={s.bound_at} suffix="" /></span>
             </li>
           ))}

@@ -29,5 +29,5 @@ export function Field({ id, label, value, set, type = "text", autocomplete = "of
 
 /** Password managers want to know whose password it is. */
 export const Username = ({ of }: { of: string }) => (
-  <input class="unseen" type="text" autocomplete="username" value={of} readOnly tabIndex={-1} aria-label="Name" />
+  <input class="unseen" type="text" autocomplete="username" value={of} readOnly tabIndex={-1} aria-label="Username" />
 );

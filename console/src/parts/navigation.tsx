@@ -6,7 +6,7 @@ import { href } from "../base/address";
 import { pagesFor, type PageRow } from "../pages";
 import { Icon } from "./icons";
 import { usePerson, useSession } from "./signed_in";
-import { Mark, markOf } from "./state";
+import { markOf, State } from "./state";
 
 export type Badges = Record<string, { count: number; bad: boolean }>;
 
@@ -17,7 +17,7 @@ interface Props {
   openAccount: () => void;
 }
 
-const SECTIONS = ["", "Cluster", "Services", "Watch"] as const;
+const SECTIONS = ["", "Cluster", "Access", "Monitoring", "Account"] as const;
 
 function Place({ row, at, badge }: { row: PageRow; at: string; badge: Badges[string] | undefined }) {
   return (
@@ -43,7 +43,7 @@ export function Navigation({ at, badges, openPalette, openAccount }: Props) {
       <nav class="side" aria-label="Pages">
         <ThisCluster />
         <button type="button" class="jump" onClick={openPalette}>
-          <Icon name="search" /> Go to… <kbd>Ctrl K</kbd>
+          <Icon name="search" /> Search <kbd>Ctrl K</kbd>
         </button>
         <div class="all-pages">
           {SECTIONS.map((section) => {
@@ -75,7 +75,7 @@ function ThisCluster() {
     <a class="cluster" href={href("")}>
       <Logo />
       <span><strong>{session.device.clusterName}</strong><span class="note">{known?.region}</span></span>
-      {known !== null && <Mark of={markOf(known.health)} />}
+      {known !== null && <State of={markOf(known.health)} label={known.health.replace("_", " ")} />}
     </a>
   );
 }

@@ -12,10 +12,10 @@ export function NoMajority() {
   const { quorum, authorities_count } = answers.cluster;
   return (
     <div class="no-majority" role="status">
-      <p><strong>No majority{quorum?.lost_at != null && <> for <Ago at={quorum.lost_at} suffix="" /></>}: reads go on, nothing is decided.</strong></p>
+      <p><strong>No quorum{quorum?.lost_at != null && <> for <Ago at={quorum.lost_at} suffix="" /></>}: the cluster is read-only.</strong></p>
       <p>
-        {quorum != null && <>{quorum.seen} of {authorities_count} authorities {quorum.seen === 1 ? "answers" : "answer"}, {quorum.needed} are needed. </>}
-        You see what this one knows. Open sessions go on, and nothing is queued.
+        {quorum != null && <>{quorum.seen} of {authorities_count} authorities {quorum.seen === 1 ? "is" : "are"} reachable, and {quorum.needed} are required. </>}
+        The data shown may be out of date. Open sessions continue. Changes are refused, not queued.
       </p>
     </div>
   );

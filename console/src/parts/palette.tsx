@@ -31,16 +31,16 @@ export function Palette({ close }: { close: () => void }) {
     }
   };
   return (
-    <Modal label="Go to, or do" look="palette" close={close}>
+    <Modal label="Search the console" look="palette" close={close}>
       <div class="typed">
         <Icon name="search" />
-        <input role="combobox" aria-expanded="true" aria-controls="found" aria-activedescendant={`found-${at}`} aria-label="Go to, or do"
-          placeholder="Page, node, service, or rap command" autocomplete="off" spellcheck={false} value={typed} onKeyDown={onKey}
+        <input role="combobox" aria-expanded="true" aria-controls="found" aria-activedescendant={`found-${at}`} aria-label="Search the console"
+          placeholder="Search pages, users, nodes, resources and commands" autocomplete="off" spellcheck={false} value={typed} onKeyDown={onKey}
           onInput={(e) => { setTyped(e.currentTarget.value); setAt(0); }} />
       </div>
-      <ul id="found" role="listbox" aria-label="Found">
+      <ul id="found" role="listbox" aria-label="Results">
         {found.map((e, i) => (
-          <li key={e.command} id={`found-${i}`} role="option" aria-selected={i === at} ref={i === at ? chosen : null}
+          <li key={`${e.label} ${e.to}`} id={`found-${i}`} role="option" aria-selected={i === at} ref={i === at ? chosen : null}
             onPointerMove={() => setAt(i)} onClick={() => run(e)}>
             <Icon name={e.icon} />
             <span class="label">{e.label}</span>
@@ -49,7 +49,7 @@ export function Palette({ close }: { close: () => void }) {
           </li>
         ))}
       </ul>
-      {found.length === 0 && <p class="none">Nothing is called so.</p>}
+      {found.length === 0 && <p class="none">No results.</p>}
     </Modal>
   );
 }

@@ -20,9 +20,9 @@ export function ByPassword({ done }: Pick<SignInProps, "done">) {
   };
   return (
     <form onSubmit={submit}>
-      <Field id="login" label="Name" autocomplete="username" value={login} set={setLogin} />
+      <Field id="login" label="Username" autocomplete="username" value={login} set={setLogin} />
       <Field id="password" label="Password" type="password" autocomplete="current-password" value={password} set={setPassword} />
-      <Field id="app-code" label="Code of your authenticator app" digits autocomplete="one-time-code" value={code} set={setCode} />
+      <Field id="app-code" label="Authentication code" digits autocomplete="one-time-code" value={code} set={setCode} />
       <button class="primary wide" aria-disabled={busy}>{busy ? "Signing in…" : "Sign in"}</button>
       <Trouble problem={problem} />
     </form>

@@ -42,13 +42,13 @@ export function ToTerminal({ answer }: { answer: Answer }) {
     state: answer.state, ...(answer.code === "" ? { error: answer.why } : { code: answer.code }) })}`;
   return (
     <section class="signin" aria-labelledby="signin">
-      <h1 id="signin">Sign in a terminal</h1>
+      <h1 id="signin">Authorize the CLI login</h1>
       <div class="card">
-        <p>Did you run <code>rap login</code> just now? If not, close this page: somebody else wants to be signed in as you.</p>
-        <div class="actions"><a class="button primary wide" href={back}>I did: sign that terminal in</a></div>
+        <p>Did you run <code>rap login</code> just now? If not, close this page. An attacker may be trying to log in as you.</p>
+        <div class="actions"><a class="button primary wide" href={back}>Yes, authorize the login</a></div>
         {CODE.test(answer.code) && (
           <>
-            <p class="hint">If it is on another computer, type this there:</p>
+            <p class="hint">If you ran the command on another computer, enter this code in that terminal:</p>
             <Command text={answer.code} wide />
           </>
         )}

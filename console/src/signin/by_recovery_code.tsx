@@ -16,8 +16,8 @@ export function ByRecoveryCode({ done }: Pick<SignInProps, "done">) {
   };
   return (
     <form onSubmit={submit}>
-      <Field id="login" label="Name" autocomplete="username" value={login} set={setLogin} />
-      <Field id="recovery-code" label="Recovery code" code value={text} set={setText} hint="It is used up by this." />
+      <Field id="login" label="Username" autocomplete="username" value={login} set={setLogin} />
+      <Field id="recovery-code" label="Recovery code" code value={text} set={setText} hint="Each recovery code works once." />
       <button class="primary wide" aria-disabled={busy}>{busy ? "Signing in…" : "Sign in"}</button>
       <Trouble problem={problem} />
     </form>

@@ -18,7 +18,7 @@ export interface SignInProps {
   stay: (() => void) | null; // somebody is signed in already
 }
 
-const WAYS = { code: "One-time code", password: "Password", recovery: "Recovery code" };
+const WAYS = { code: "Invite code", password: "Password", recovery: "Recovery code" };
 type Way = keyof typeof WAYS;
 
 /** What was used here before is what people see first. */
@@ -37,7 +37,7 @@ export function SignIn({ code, answer, why, done, stay }: SignInProps) {
       {why !== "" && <p class="banner" role="status"><Words text={why} /></p>}
       {!keeps() && (
         <p class="banner" role="status">
-          This browser stores no site data for this page, so you are signed in until you close or reload it. Allow site data (cookies) for{" "}
+          This browser blocks site data, so closing or reloading the page signs you out. Allow site data (cookies) for{" "}
           {location.host} to stay signed in.
         </p>
       )}
@@ -46,7 +46,7 @@ export function SignIn({ code, answer, why, done, stay }: SignInProps) {
       <div class="card">
         {code === "" && (
           <fieldset class="ways">
-            <legend class="unseen">How</legend>
+            <legend class="unseen">Sign-in method</legend>
             {Object.entries(WAYS).map(([name, text]) => (
               <label key={name}>
                 <input type="radio" name="way" checked={way === name} onChange={() => setWay(name as Way)} />

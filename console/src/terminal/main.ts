@@ -17,7 +17,7 @@ import "./terminal.css";
 
 const IDLE_LOOK_MS = 15_000;
 const WATCHED = "watch:"; // terminal#watch:ID plays what a session showed
-const IDLE = "Nobody typed for 30 minutes, so this browser forgot its key.";
+const IDLE = "You were signed out after 30 minutes of inactivity.";
 const USER = /^[\w.@+][\w.@+-]{0,63}$/;
 
 const part = <T extends HTMLElement>(id: string): T => document.getElementById(id) as T;
@@ -53,7 +53,7 @@ function ownKeys(e: KeyboardEvent): boolean {
 function tell(text: string, over: boolean): void {
   status.textContent = text;
   document.body.classList.toggle("over", over);
-  again.textContent = over ? "Open again" : "Change";
+  again.textContent = over ? "Reconnect" : "Switch user";
 }
 
 /** Whom their grant lets them be there. */
@@ -64,8 +64,8 @@ const granted = (p: Person): string | undefined =>
 async function why(session: Session): Promise<string> {
   try {
     const now = await call<Person>(session.device, "GET", "/v1/person");
-    return (now.resources ?? []).length === 0 ? "Nothing is granted to you any more."
-      : "The authority opens no terminal now. You may have 8 open at once, and a proxy in between has to let WebSockets through.";
+    return (now.resources ?? []).length === 0 ? "You no longer have access to any resource."
+      : "Cannot open the terminal. You can have at most 8 terminals open, and a reverse proxy must pass WebSockets.";
   } catch (e) {
     return asProblem(e).message;
   }
@@ -86,14 +86,14 @@ async function open(session: Session, resumes = false): Promise<void> {
   const mine = ++number; // what an earlier one still says is over
   resumes || shell?.end();
   if (!USER.test(user.value)) {
-    tell("Say who you are on that host: letters, digits and . _ - @ +", true);
+    tell("Enter your username on the remote host. Use only letters, digits and . _ - @ +", true);
     user.focus();
     return;
   }
   write(`rap-user ${resource}`, user.value);
   resumes || screen.reset();
   part("recorded").hidden = true;
-  tell(resumes ? "The connection is gone. Looking for the shell…" : "Opening…", false);
+  tell(resumes ? "Connection lost. Reconnecting…" : "Connecting…", false);
   const opening = await openShell({
     device: session.device,
     resource,
@@ -103,7 +103,7 @@ async function open(session: Session, resumes = false): Promise<void> {
       if (mine === number) {
         lostAt = 0;
         how === "resumed" && screen.reset();
-        tell(how === "instead" ? "The shell of before is gone: this is a new one." : "", false);
+        tell(how === "instead" ? "The previous shell has closed. This is a new shell." : "", false);
       }
     },
     recorded: () => {
@@ -118,19 +118,19 @@ async function open(session: Session, resumes = false): Promise<void> {
       shell = null;
       if (!how.clean && how.kept && (how.opened || lostAt > 0) && (lostAt === 0 || Date.now() - lostAt < WAITS_MS)) {
         lostAt ||= Date.now();
-        tell("The connection is gone. Looking for the shell…", false);
+        tell("Connection lost. Reconnecting…", false);
         setTimeout(() => mine === number && void open(session, true), RETRY_MS);
         return;
       }
       lostAt = 0;
       if (how.taken) {
-        tell("This shell goes on in another tab.", true);
+        tell("This session moved to another tab.", true);
       } else if (how.clean) {
         tell(how.why === "" ? "The session has ended." : `The session has ended: ${how.why}.`, true);
       } else if (how.opened) {
-        tell(how.why === "" ? "The connection to the authority is gone, and the session with it." : how.why, true);
+        tell(how.why === "" ? "The session closed because the connection to the authority was lost." : how.why, true);
       } else {
-        tell("There is no shell.", true);
+        tell("Cannot open the terminal.", true);
         void why(session).then((text) => mine === number && tell(text, true));
       }
       takeFocus(again);
@@ -157,7 +157,7 @@ async function begin(): Promise<void> {
   part("name").textContent = resource;
   const session = (await load().catch(() => undefined)) ?? null;
   if (session === null || isIdle()) {
-    signOut("Sign in first: this browser has no key.");
+    signOut("You are not signed in. Sign in to the web console first.");
     return;
   }
   dark.addEventListener("change", () => {
@@ -188,7 +188,7 @@ async function begin(): Promise<void> {
     user.blur();
     void open(session);
   });
-  onForgotten(() => signOut("You signed out: this browser forgot its key."));
+  onForgotten(() => signOut("You signed out."));
   setInterval(() => isIdle() && void forget().then(() => signOut(IDLE)), IDLE_LOOK_MS);
   keepRenewing(session.device);
   touched();

@@ -51,7 +51,7 @@ function control<K extends "input" | "button" | "select">(tag: K, label: string,
 }
 
 export async function watch(device: Device, session: string, screen: Terminal, bar: HTMLElement, tell: (text: string) => void) {
-  tell("Looking for the recording…");
+  tell("Loading the recording…");
   const found = await load(device, session).catch((e: unknown) => tell(asProblem(e).message));
   if (found?.head.desktop === true) {
     location.replace(`desktop#watch:${session}`);
@@ -86,13 +86,13 @@ export function play(found: Film, bar: HTMLElement, begin: () => void, show: (li
   endWithKey();
   const lines = shortened(found.lines);
   const length = lines.at(-1)?.[0] ?? 0;
-  const place = control("input", "Place", { type: "range", min: "0", max: String(length), step: "0.1", value: "0" });
+  const place = control("input", "Playback position", { type: "range", min: "0", max: String(length), step: "0.1", value: "0" });
   const pause = control("button", "Play or pause", { type: "button", textContent: "Pause" });
-  const speed = control("select", "Speed", {});
+  const speed = control("select", "Playback speed", {});
   speed.append(...SPEEDS.map((n) => new Option(`${n} ×`, String(n))));
   bar.replaceChildren(pause, place, speed);
   bar.hidden = false;
-  document.title = `${head.title}, recorded · RAP`;
+  document.title = `Recording of ${head.title} · RAP`;
   document.getElementById("name")!.textContent = `${head.title}, ${new Date(head.timestamp * 1000).toLocaleString()}`;
 
   let next = 0, at = 0, plays = true, last = performance.now();

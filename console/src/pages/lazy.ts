@@ -1,0 +1,8 @@
+/** The pages that are downloaded on first use, in one file (parts/lazy_page.tsx). */
+export { MeshPage } from "./mesh";
+export { Networks } from "./networks";
+export { Releases } from "./releases";
+export { SingleSignOn } from "./sso";
+export { Tokens } from "./tokens";
+export { Trust } from "./trust";
+export { WorkloadPage, Workloads } from "./workloads";

@@ -1,0 +1,17 @@
+/** Loads the pages of pages/lazy.ts on first use, which keeps the first download of the console small. */
+import type { ComponentType } from "preact";
+import { useEffect, useState } from "preact/hooks";
+import { asProblem, type Problem } from "../api/problem";
+import { later } from "./later";
+import { Loading, Refused } from "./page";
+
+type LazyPages = typeof import("../pages/lazy");
+let loaded: LazyPages | null = null;
+
+export const lazyPage = (name: keyof LazyPages): ComponentType => () => {
+  const [pages, setPages] = useState(loaded);
+  const [problem, setProblem] = useState<Problem | null>(null);
+  useEffect(() => void later(import("../pages/lazy")).then((all) => setPages((loaded = all)), (e: unknown) => setProblem(asProblem(e))), []);
+  const Page = pages?.[name];
+  return Page !== undefined ? <Page /> : problem !== null ? <Refused problem={problem} /> : <Loading />;
+};
