@@ -12,7 +12,7 @@ await run(async (given, browser) => {
     const found = await inspect(page, given, "terminal");
     const code = await page.getByRole("button", { name: "Copy the command" }).locator("code").innerText();
     await on.click();
-    await page.getByText("The terminal goes on").waitFor();
+    await page.getByText("return to the terminal").waitFor();
     return { found, errors, code: code.trim() };
   }
   const button = page.getByRole("button", { name: "Sign in with corp" });

@@ -31,7 +31,7 @@ static int clear_stale(int fd, const struct sockaddr_un *sa, struct errmsg *em)
         return errmsg_set(em, -ERR_EXISTS, "%s exists and is not a socket", sa->sun_path);
     }
     if (connect(fd, (const struct sockaddr *)sa, sizeof *sa) == 0 || errno != ECONNREFUSED) {
-        return errmsg_set(em, -ERR_BUSY, "%s is served by another process", sa->sun_path);
+        return errmsg_set(em, -ERR_BUSY, "%s is in use by another process", sa->sun_path);
     }
     return unlink(sa->sun_path) == 0 ? 0 : sys_error(em, "unlink", sa->sun_path);
 }
@@ -42,10 +42,9 @@ int listen_check_path(const char *path, struct errmsg *em)
     size_t len = strlen(path);
     return len <= most
                ? 0
-               : errmsg_set(
-                     em, -ERR_TOO_LARGE,
-                     "the path of the socket %s is %zu bytes longer than the %zu that Linux allows",
-                     path, len - most, most);
+               : errmsg_set(em, -ERR_TOO_LARGE,
+                            "socket path %s is %zu bytes longer than the limit of %zu bytes", path,
+                            len - most, most);
 }
 
 int listen_unix(const char *path, int *ret_fd, struct errmsg *em)
@@ -59,7 +58,7 @@ int listen_unix(const char *path, int *ret_fd, struct errmsg *em)
     int probe = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
     int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (probe < 0 || fd < 0) {
-        rc = sys_error(em, "socket for", path);
+        rc = sys_error(em, "create socket for", path);
         goto out;
     }
     rc = clear_stale(probe, &sa, em);
@@ -99,7 +98,8 @@ int listen_share(const char *path, const char *group, struct errmsg *em)
     struct stat st;
     bool has = stat(path, &st) == 0 && st.st_gid == g->gr_gid; /* a sandbox may know no chown */
     if (!has && chown(path, (uid_t)-1, g->gr_gid) != 0) {
-        return errmsg_set(em, -ERR_DENIED, "--socket-group %s: the daemon's user is not in it: %s",
+        return errmsg_set(em, -ERR_DENIED,
+                          "--socket-group %s: the daemon's user is not a member of this group: %s",
                           group, strerror(errno));
     }
     return chmod(path, 0660) == 0 ? 0 : sys_error(em, "chmod", path);
@@ -123,11 +123,10 @@ int listen_parse_loopback(const char *text, struct addr *ret, struct errmsg *em)
         return rc;
     }
     if (!is_loopback(&a)) {
-        return errmsg_set(
-            em, -ERR_INVALID,
-            "%s can be reached from other hosts, and metrics ask nobody who they are: "
-            "use 127.0.0.1:PORT, and carry them out by what authenticates",
-            text);
+        return errmsg_set(em, -ERR_INVALID,
+                          "%s is reachable from other hosts, but the metrics listener has no "
+                          "authentication: use 127.0.0.1:PORT behind an authenticating proxy",
+                          text);
     }
     *ret = a;
     return 0;
@@ -143,7 +142,7 @@ int listen_loopback(const char *text, int *ret_fd, struct errmsg *em)
     }
     int fd = socket(a.ss.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (fd < 0) {
-        return sys_error(em, "socket for", text);
+        return sys_error(em, "create socket for", text);
     }
     (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
     if (bind(fd, (const struct sockaddr *)&a.ss, a.len) != 0 || listen(fd, LISTEN_QUEUE) != 0) {

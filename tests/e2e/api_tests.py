@@ -178,7 +178,7 @@ def test_a_code_is_worth_nothing_to_another_cluster(env):
     with open(path, "w", encoding="utf-8") as f:
         f.write(text.replace(str(ports[0]), str(ports[1])))
     refused = laptop.rap("node", "list")
-    expect(refused.rc != OK and "not believed" in refused.err, "another server is not believed", refused)
+    expect(refused.rc != OK and "cannot verify https://" in refused.err, "another server is not believed", refused)
     laptop.ok("context", "remove", "demo")
     expect(laptop.ok("context", "list").get("contexts") == [], "it is forgotten")
 

@@ -133,7 +133,7 @@ def test_mistakes_on_the_way_are_answered(env):
         f.write(bytes(8 << 20))
     for _ in range(5):
         said = curl("-H", "Expect:", "--data-binary", f"@{big}", f"https://127.0.0.1:{port}/v1/users")
-        expect("\n413 " in said and "over 1 MiB" in said, "too large, and not a reset", said)
+        expect("\n413 " in said and "exceeds 1 MiB" in said, "too large, and not a reset", said)
 
 
 def test_idle_connections_keep_no_administrator_out(env):

@@ -45,7 +45,7 @@ def test_five_people_and_ten_services_take_ten_commands_and_a_form_at_the_provid
         there.home = desks[name].home
         typed.append(login[1].split())
         rc, out = there.sign_in(provider, name, login[1].split())
-        expect(rc == OK and f"you are {name}" in out, "they are in", name, rc, out)
+        expect(rc == OK and f"Logged in as {name}" in out, "they are in", name, rc, out)
     in_parallel(2, PEOPLE, sign_in)
     expect(len(typed) == 10, "ten commands", typed)
 
@@ -109,10 +109,10 @@ def test_services_are_what_their_file_says_however_often_it_is_applied(env):
     expect(targets == {"acme": "10.0.0.5:80", "": "10.0.0.6:80"} or targets == {"acme": "10.0.0.5:80", None: "10.0.0.6:80"}, "both are there", targets)
     for name in ("acme/wiki", "/wiki"):
         c.a1.ok("resource", "delete", name)
-    for text, why in ((web + "db2: {protocl: postgres}\n", "services.yaml:2: a service has no \"protocl\": did you mean protocol?"),
-                      (web + web, "services.yaml:2: web1 stands in line 1, too"), ("web1: ssh\n", "what service is it?"),
-                      ("", "there is no service in it"), (web + "db2: {node: n1", "services.yaml:")):
+    for text, why in ((web + "db2: {protocl: postgres}\n", "services.yaml:2: unknown resource field \"protocl\": did you mean protocol?"),
+                      (web + web, "services.yaml:2: web1 is already defined on line 1"), ("web1: ssh\n", "expected a resource definition"),
+                      ("", "the file defines no resources"), (web + "db2: {node: n1", "services.yaml:")):
         rc, out, err = apply(text)
         expect(rc == USAGE and why in err and "nothing was applied" in err, "what is wrong is said with its line", text, rc, err)
     rc, out, err = apply("new1: {protocol: ssh, node: n1}\nnew2: {protocol: ssh, node: n9}\nnew3: {protocol: ssh, node: n1}\n")
-    expect(rc != OK and "n9" in err and "new2 stands in" in err and set(there()) == {"web1", "db1", "new1"}, "where it stopped", rc, err)
+    expect(rc != OK and "n9" in err and "stopped at resource new2" in err and set(there()) == {"web1", "db1", "new1"}, "where it stopped", rc, err)

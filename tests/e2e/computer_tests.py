@@ -309,7 +309,7 @@ def test_doctor_and_logout_mean_the_computer_that_somebody_has(env):
     expect("checks pass: nothing is wrong here" in well.out, "its own node", well)
     ana.ok("logout")
     left = ana.rap("whoami")
-    expect("in no cluster yet" in left.err and "rap login https://" in left.err, "nothing is left, and the way back", left)
+    expect("has not joined a cluster" in left.err and "rap login https://" in left.err, "nothing is left, and the way back", left)
 
 
 def test_computers_go_by_nodes_that_take_them_in(env):

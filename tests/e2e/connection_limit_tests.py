@@ -147,4 +147,4 @@ def test_every_connection_limit_is_reached_exactly_and_refused_beyond(env):
     expect(sum(count_answered(s.sockets) for s in sessions) == PER_NODE, "every connection still works")
     sessions[0].sockets.pop().close()
     wait_until(late.open_one, "a closed connection to make room")
-    expect(not any("is gone" in s.stderr() for s in sessions), "no refusal is reported as a lost path")
+    expect(not any("lost the path" in s.stderr() for s in sessions), "no refusal is reported as a lost path")

@@ -191,7 +191,7 @@ def test_doctor_knows_what_a_host_waits_for(env):
     not decided, a node whose authorities have no majority."""
     fresh = env.new_cluster("fresh").add("a1")
     r = fresh.cli("status")
-    expect(r.rc == UNAVAILABLE and "holds no membership" in r.err and "rap init" in r.err, "what comes first", r)
+    expect(r.rc == UNAVAILABLE and "contains no node" in r.err and "rap init" in r.err, "what comes first", r)
     fresh.ok("init", "--cluster", "fresh", "--listen", fresh.address, "--name", "a1")
     failed, checks = doctor(fresh)
     expect(not failed and "no_config" in [k["code"] for k in checks], "to be started, not sick", checks)
@@ -209,7 +209,7 @@ def test_doctor_knows_what_a_host_waits_for(env):
     found = wait_until(lambda: fails(c.n1, "no_quorum"), "doctor to ask while n1 is with a1, and not on its way round the others")["no_quorum"]
     expect("no majority" in found["text"] and found["next"] == "rap doctor on an authority", "and to say so", found)
     r = c.a1.cli("token", "create")
-    expect(r.rc == UNAVAILABLE and "trying again for up to 3s" in r.err, "it says how long it waits", r)
+    expect(r.rc == UNAVAILABLE and "retrying for up to 3s" in r.err, "it says how long it waits", r)
 
 
 def test_an_authority_that_was_removed_says_so(env):

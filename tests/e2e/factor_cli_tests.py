@@ -78,7 +78,7 @@ class Typist(Laptop):
         def code(screen):
             seen.append(re.search(r"secret +([A-Z2-7]{32})\b", screen).group(1))
             return totp(seen[0])
-        done = self.type([("New password: $", PASSWORD), ("again: $", PASSWORD), ("digits it shows now.*: $", code)],
+        done = self.type([("New password: $", PASSWORD), ("Repeat the password: $", PASSWORD), ("Six-digit code.*: $", code)],
                          "factor", "add", "password")
         expect(done.rc == OK, "a password is set", done)
         return seen[0]
@@ -129,8 +129,8 @@ def test_a_stolen_laptop_lets_no_host_in(env):
     expect(refused.rc == DENIED and says(refused, "touch_wrong"), "a guess", refused)
     expect(c.request("n2") is not None, "the host waits still")
 
-    done = laptop.type([("Password of ana, to confirm this: $", "correct house"),
-                        ("Password of ana, to confirm this: $", PASSWORD)], *approve[1])
+    done = laptop.type([("Password for ana, to confirm this action: $", "correct house"),
+                        ("Password for ana, to confirm this action: $", PASSWORD)], *approve[1])
     expect(done.rc == OK and joining[1].wait(60) == OK, "mistyped, then typed: the host is in", done)
 
 
@@ -147,20 +147,20 @@ def test_a_password_and_an_authenticator_app_sign_a_new_machine_in(env):
     stranger = second.rap(*words[:-2], "--password-file", "-")
     expect(stranger.rc == USAGE and "--root" in stranger.err, "it has to know whom it talks to", stranger)
     other = second.rap(*words[:-1], "0" * 64, "--password-file", "-")
-    expect(other.rc == CONFLICT and "is not the cluster" in other.err, "another cluster", other)
+    expect(other.rc == CONFLICT and "does not have the root certificate" in other.err, "another cluster", other)
     code = totp(secret, 1)  # of the next half minute: not the one that the app was set up with
-    done = second.type([("Password of ana: $", PASSWORD), ("authenticator app: $", code)], *words)
+    done = second.type([("Password for ana: $", PASSWORD), ("TOTP code: $", code)], *words)
     expect(done.rc == OK, "signed in", done)
     expect(second.ok("whoami", "--can")["login"] == "ana", "who they are there")
-    again = third.type([("Password of ana: $", PASSWORD), ("authenticator app: $", code)], *words)
+    again = third.type([("Password for ana: $", PASSWORD), ("TOTP code: $", code)], *words)
     expect(again.rc == DENIED and says(again, "touch_wrong"), "the same code again", again)
 
-    codes = first.type([("Password of ana.*: $", PASSWORD)], "factor", "codes", "-o", "json").json["codes"]
+    codes = first.type([("Password for ana.*: $", PASSWORD)], "factor", "codes", "-o", "json").json["codes"]
     expect(len(codes) == 10, "ten codes", codes)
-    done = third.type([("Recovery code of ana: $", codes[0].lower())], *words, "--recovery")
+    done = third.type([("Recovery code for ana: $", codes[0].lower())], *words, "--recovery")
     expect(done.rc == OK, "by a recovery code", done)
     fourth = Typist(env, name="fourth")
-    again = fourth.type([("Recovery code of ana: $", codes[0])], *words, "--recovery")
+    again = fourth.type([("Recovery code for ana: $", codes[0])], *words, "--recovery")
     expect(again.rc == DENIED and says(again, "touch_wrong"), "it was good once", again)
     kinds = [f["kind"] for f in items(first.rap("factor", "list", "-o", "json"))]
     expect(sorted(set(kinds)) == ["password", "recovery"], "what is left", kinds)
@@ -171,13 +171,13 @@ def test_a_password_and_an_authenticator_app_sign_a_new_machine_in(env):
         f.write(PASSWORD + "\n")
     wrong = third.rap("login", "--user", "ana", "--password-file", file, "--totp", "000000")
     expect(wrong.rc == DENIED and says(wrong, "touch_wrong"), "another code", wrong)
-    done = third.type([("Recovery code of ana: $", codes[1])], "login", "--user", "ana", "--recovery", "--for", "1h")
+    done = third.type([("Recovery code for ana: $", codes[1])], "login", "--user", "ana", "--recovery", "--for", "1h")
     expect(done.rc == OK, "without a URL and a fingerprint", done)
 
     # Everything is lost: an administrator gives a code, and what there was counts no more.
     code = c.a1.ok("user", "reset", "ana", "--yes")["code"]
     expect(first.rap("whoami", "--can").rc == DENIED, "the devices of before")
-    lost = third.type([("Recovery code of ana: $", codes[2])], "login", "--user", "ana", "--recovery")
+    lost = third.type([("Recovery code for ana: $", codes[2])], "login", "--user", "ana", "--recovery")
     expect(lost.rc == DENIED, "the codes of before", lost)
     first.ok("login", f"https://127.0.0.1:{port}", "--code", code)
     expect(items(first.rap("factor", "list", "-o", "json")) == [], "a new beginning")
@@ -242,7 +242,7 @@ def test_who_stands_in_between_learns_nothing_to_sign_in_with(env):
     code = c.a1.ok("user", "code", "ana")["code"]
     for what in ((*words, "--password-file", file, "--totp", totp(secret, 1)), ("login", words[1], "--code", code)):
         refused = second.rap(*what)
-        expect(refused.rc == CONFLICT and "somebody stands in between" in refused.err, "it is named", refused)
+        expect(refused.rc == CONFLICT and "may be intercepted" in refused.err, "it is named", refused)
     seen = between.read.lower()
     expect(b"/v1/login/chain" in seen and b"/v1/login/root" in seen, "it was asked who it is", seen)
     for header in (b"rap-totp", b"rap-touch", b"code_hash", b"/v1/login/factor"):

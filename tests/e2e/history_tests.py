@@ -40,7 +40,7 @@ def test_history_with_a_stale_read_is_refused_and_the_line_named(env):
     r = judged(env, "stale", data, "-o", "json")
     expect(r.rc == FAILED and r.json["ok"] is False and r.json["violations"] == 1, "a violation", r)
     finding, = r.json["findings"]
-    expect(finding["line"] == 5 and finding["key"] == "k" and '"b" had taken its place' in finding["what"],
+    expect(finding["line"] == 5 and finding["key"] == "k" and '"b" had replaced it' in finding["what"],
            "it says where and what", finding)
     r = judged(env, "stale", data)
     expect(r.rc == FAILED and "line 5, register k:" in r.out, "for people too", r)

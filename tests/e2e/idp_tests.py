@@ -163,7 +163,7 @@ def test_people_of_a_company_sign_in_by_its_provider(env):
     again = [here.sign_in(provider, "eve", words)[1] for _ in range(7)]
     expect(all("No team accepts" in said for said in again), "whom nobody invited keeps none of their office waiting", again)
     removed = run_rap(env.rap, "team", "remove", "dev", "dev1", "--data-dir", a1.dir)
-    expect(removed.rc == OK and "corp:developers" in removed.err and "back in" in removed.err, "who takes them out by hand is warned", removed)
+    expect(removed.rc == OK and "corp:developers" in removed.err and "adds its members back" in removed.err, "who takes them out by hand is warned", removed)
     expect(here.sign_in(provider, "dev1", words)[0] == OK and a1.ok("team", "show", "dev")["member_names"] == ["dev1"], "for so it is")
     provider.has(dev1=["staff"])
     rc, said = here.sign_in(provider, "dev1", words)
@@ -182,13 +182,13 @@ def test_a_terminal_is_signed_in_by_a_browser(env):
     words, here, there = way_in(site), Terminal(env, name="here"), Terminal(env, name="there")
     shown = site.browse("by_provider", link=here.begin(*words), login="dev1", terminal=True)
     rc, said = here.end()
-    expect(rc == OK and "you are dev1" in said, "the browser brings them back", rc, said)
+    expect(rc == OK and "Logged in as dev1" in said, "the browser brings them back", rc, said)
     expect([r["name"] for r in here.ok("whoami")["resources"]] == ["db"], "with what is theirs")
     rc, said = there.sign_in(provider, "dev1", words)
-    expect(rc == OK and "you are dev1" in said, "a code is typed, too", rc, said)
+    expect(rc == OK and "Logged in as dev1" in said, "a code is typed, too", rc, said)
     pasted = provider.code(there.begin(*words), "dev1")
     rc, said = there.end(f"  '{pasted[:20]}\r\n  {pasted[20:]}' \n")
-    expect(rc == OK and "you are dev1" in said, "or pasted, however it was broken", rc, said)
+    expect(rc == OK and "Logged in as dev1" in said, "or pasted, however it was broken", rc, said)
     there.begin(*words)
     rc, said = there.end(f"{shown['code']}\n")
     expect(rc == DENIED and "next: sign in again" in said, "a code is good for the terminal that asked, once", rc, said)
@@ -200,7 +200,7 @@ def test_a_terminal_is_signed_in_by_a_browser(env):
     battery = Clock(env, os.path.join(env.folder, "battery"))
     battery.ahead(-2 * HOUR)
     late = Terminal(env, ["env", *(f"{k}={v}" for k, v in battery.environment.items())], name="late").rap(*words)
-    expect("next: the clock here says" in late.err, "whose clock is behind hears that", late)
+    expect("next: check this host's clock" in late.err, "whose clock is behind hears that", late)
     refused = here.rap("idp", "create", "mine", "--issuer", provider.url, "--client-id", "rap")
     expect(refused.rc == DENIED, "only who runs the platform lets a provider in", refused)
     unknown = there.rap(*words[:3], "other", *words[4:])
@@ -230,10 +230,10 @@ def test_people_who_come_too_early_wait_for_a_new_provider(env):
     here = Terminal(env, name="here")
     here.start(*way_in(site))
     said = here.process.stderr.readline()
-    expect("corp is new here: waiting" in said, "they hear why nothing happens", said)
+    expect("to fetch the keys of identity provider corp" in said, "they hear why nothing happens", said)
     provider.process.send_signal(signal.SIGCONT)
     rc, said = here.end(provider.code(here.read_address(), "dev1") + "\n")
-    expect(rc == OK and "you are dev1" in said, "and sign in a moment later", rc, said)
+    expect(rc == OK and "Logged in as dev1" in said, "and sign in a moment later", rc, said)
 
 
 def test_a_sign_in_lasts_as_long_as_the_company_knows_them(env):
@@ -241,7 +241,7 @@ def test_a_sign_in_lasts_as_long_as_the_company_knows_them(env):
     site, a1, provider = company(env, clock=clock)
     here = Terminal(env, prefix=["env", *(f"{k}={v}" for k, v in clock.environment.items())])
     rc, said = here.sign_in(provider, "dev1", way_in(site))
-    expect(rc == OK and "sign in again" not in said, "they are in", rc, said)
+    expect(rc == OK and "log in again" not in said, "they are in", rc, said)
     for hours in (7, 30, 100):  # in time, after a night, and after a long weekend
         clock.ahead(hours * HOUR)
         seen = here.rap("whoami")
@@ -363,14 +363,14 @@ def test_the_company_confirms_what_somebody_decides(env):
     rc, said = boss.sign_in(provider, "jane", ["login", "--provider", "corp", "--join"])
     expect(rc == OK and "as boss" in said, "the same person, by another way", rc, said)
     rc, said = Terminal(env, name="there").sign_in(provider, "jane", way_in(site))
-    expect(rc == OK and "you are boss" in said, "also on a new machine", rc, said)
+    expect(rc == OK and "Logged in as boss" in said, "also on a new machine", rc, said)
     a1.ok("user", "remove", "dev1")
     rc, said = here.sign_in(provider, "dev1", way_in(site))
     expect(rc == DENIED and "rap user readmit dev1" in said, "who was removed stays out", rc, said)
     expect(a1.ok("idp", "show", "corp")["removed_names"] == ["dev1"], "and is listed")
     a1.ok("user", "readmit", "dev1")
     rc, said = here.sign_in(provider, "dev1", way_in(site))
-    expect(rc == OK and "you are dev1" in said, "until an administrator says otherwise", rc, said)
+    expect(rc == OK and "Logged in as dev1" in said, "until an administrator says otherwise", rc, said)
 
 
 def test_people_come_in_while_the_company_changes_its_keys(env):
@@ -420,10 +420,10 @@ def test_a_provider_with_a_certificate_of_the_companys_own(env):
     a1.ok("grant", "create", "--team", "dev", "--resource", "web-*")
     here = Terminal(env, name="here")
     rc, said = here.sign_in(provider, "dev1", way_in(site))
-    expect(rc == OK and "you are dev1" in said, "people sign in", rc, said)
+    expect(rc == OK and "Logged in as dev1" in said, "people sign in", rc, said)
     made = run_rap(env.rap, "resource", "create", "web-1", "--node", "a1", "--protocol", "tcp", "--target", Echo(env).target,
                    "--allow-local", "on", "--data-dir", a1.dir)
-    expect(made.rc == OK and "who may use it now: dev1 (`rap grant who web-1`)" in made.err, "a new service says whose it is", made)
+    expect(made.rc == OK and "users with access: dev1 (`rap grant who web-1`)" in made.err, "a new service says whose it is", made)
     used = spawn(env, [env.rap, "connect", "web-1", "--stdio"], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                  env=clean_env() | {"HOME": here.home})
     used.stdin.write(b"x")

@@ -103,7 +103,7 @@ def test_node_that_is_fenced_is_out_at_once_until_somebody_lets_it_in(env):
     wait_until(lambda: c.vpn()["state"] != "running", "n6 to be missed")
     expect(c.a1.cli("vpn", "move", "office", "n5").rc != OK, "n5 leads there again, and nobody let it in")
     alone = run_rap(env.rap, "vpn", "fence", "office", "--data-dir", c.a1.dir)
-    expect(alone.rc == OK and "nobody does now" in alone.err + alone.out, "the last one", alone)
+    expect(alone.rc == OK and "active gateway: none" in alone.err + alone.out, "the last one", alone)
     expect("n6 is out of it" in c.vpn()["detail"], "why nobody leads there", c.vpn())
 
 
@@ -176,7 +176,7 @@ def test_node_that_is_added_while_no_other_answers_is_found_by_those_who_are_con
     c.n5.freeze()  # as without power: it says nothing of its end
     c.a1.ok("pool", "add", "office", "n6")
     os.set_blocking(p.stderr.fileno(), False)
-    wait_until(lambda: "the way to office is gone" in p.stderr.readline(), "the person to be told")
+    wait_until(lambda: "lost the path to office" in p.stderr.readline(), "the person to be told")
     wait_until(lambda: [s for s in items(c.a1.cli("session", "list")) if s["egress_node_name"] == "n6"], "the person to have a way to n6")
 
 

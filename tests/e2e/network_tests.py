@@ -172,13 +172,13 @@ def test_people_are_told_what_is_wrong_with_a_network(env):
     refused("keeps for itself", "office", "--network", "127.0.0.0/8", "--node", "n5")
     refused("no host \\\"n7\\\"", "office", "--network", "10.20.0.0/16", "--node", "n7")
     refused("is an IPv4 address and /8 to /30", "office", "--network", "10.20.0.0 /16", "--node", "n5")
-    for network, why in (("0.0.0.0/0", "--network internet"), ("10.20.0.9/32", "For single hosts"), ("10.20.0.0/24,10.21.0.0/24", "one for each")):
+    for network, why in (("0.0.0.0/0", "--network internet"), ("10.20.0.9/32", "For single hosts"), ("10.20.0.0/24,10.21.0.0/24", "a subnet for each range")):
         refused(why, "office", "--network", network, "--node", "n5")
-    refused("which network?", "office", "--node", "n5")
+    refused("missing option: --network", "office", "--node", "n5")
     refused("rap resource create", "office", "--network", "2001:db8:1234:5678::/64", "--node", "n5")
     sent = os.path.join(env.folder, "sent.conf")
-    for text, why in (("nonsense", "is no file of WireGuard"), ("[Interface]\nPrivateKey = k\nAddress = 10.50.0.2\n[Peer]\nPublicKey = p\n"
-                                                                "AllowedIPs = 10.50.0.0/16, 10.60.0.0/16", "leads to 2 networks")):
+    for text, why in (("nonsense", "is not a WireGuard configuration"), ("[Interface]\nPrivateKey = k\nAddress = 10.50.0.2\n[Peer]\nPublicKey = p\n"
+                                                                "AllowedIPs = 10.50.0.0/16, 10.60.0.0/16", "has 2 networks")):
         with open(sent, "w", encoding="ascii") as f:
             f.write(text)
         refused(why, "office", "--wireguard", sent, "--node", "n5")
@@ -234,14 +234,14 @@ def test_people_hear_why_a_network_is_not_reached(env):
     ip("-n", space, "address", "add", "10.20.3.4/16", "dev", "wlan0")
     for nic in ("cafe", "wlan0"):
         ip("-n", space, "link", "set", nic, "up")
-    wait_until(lambda: hears("10.20.0.0/16 stays what wlan0 leads to"), "the overlap to be told", 10)
+    wait_until(lambda: hears("10.20.0.0/16 stays routed through wlan0"), "the overlap to be told", 10)
     command = said[0].partition("`sudo ")[2].partition("`")[0].replace("ADDRESS", FAR)
     subprocess.run([*c.n1.prefix, *command.split()], check=True)
     expect(reaches(c), "a host is reached by what was said", said)
     ip("-n", space, "link", "delete", "wlan0")
-    wait_until(lambda: hears("all of office is reached"), "the end of it to be told", 10)
+    wait_until(lambda: hears("all of office is routed"), "the end of it to be told", 10)
     c.n1.stop()
-    wait_until(lambda: hears("the way to office is gone"), "why nothing comes back", 60)
+    wait_until(lambda: hears("lost the path to office"), "why nothing comes back", 60)
     c.n1.start()
     wait_until(lambda: hears("office is back") and reaches(c), "it to be back", 60)
 
@@ -445,11 +445,11 @@ def test_host_goes_to_the_internet_by_a_node_and_the_usual_way_when_anything_die
                               (c.n5.freeze, c.n5.thaw, True)):
         harm()
         wait_until(lambda: asked_by(c, "203.0.113.9") == usual, "n1 to go the usual way while that is frozen", 30)
-        expect(told("goes the usual way") or not tells, "the person believes that all goes by n5", said)
+        expect(told("uses the default route") or not tells, "the person believes that all goes by n5", said)
         mend()
         wait_until(through, "n1 to go there by n5 again", 60)
     p.kill()
-    expect(told("goes to the internet by out") and "stays" not in said[0], "what is said of it", said)
+    expect(told("routed through exit node out") and "stays" not in said[0], "what is said of it", said)
     wait_until(lambda: c.looks("n1") == before, "n1 to be as it was")
     expect(asked_by(c, "203.0.113.9") == usual, "n1 goes the usual way")
 

@@ -101,12 +101,12 @@ def test_who_is_nowhere_yet_is_told_the_way_on(env):
     for words in (("ssh", "web1"), ("connect", "db1"), ("whoami",), ("proxy",)):
         p = laptop.start(*words)
         out = p.communicate(timeout=60)[0]
-        expect(p.returncode == UNAVAILABLE and "in no cluster yet" in out and "rap login https://HOST:PORT --code CODE" in out, words, out)
+        expect(p.returncode == UNAVAILABLE and "has not joined a cluster" in out and "rap login https://HOST:PORT --code CODE" in out, words, out)
         expect("kex_exchange" not in out, "ssh adds no riddle", out)
     c = env.cluster(authorities=1, nodes=1)
     refused = Person(env, "root", c.n1).rap("connect", "web1", "--stdio", SUDO_USER="ana")
     if os.geteuid() == 0:
-        expect("you are root here, and not ana" in refused.err and "without sudo" in refused.err, "sudo", refused)
+        expect("ran as root, not as ana" in refused.err and "without sudo" in refused.err, "sudo", refused)
     r = c.a1.cli("authority", "verify", "/nowhere/backup")
     expect("another backup" not in r.err and "there is no file" in r.err, "a wrong name is no bad backup", r)
     r = c.a1.cli("resource", "create", "dns", "--node", "n1", "--protocol", "udp", "--target", "10.0.0.1:53")
@@ -185,7 +185,7 @@ def test_every_command_that_needs_a_login_explains_sudo(env):
 
     def expect_hint(*words, **environ):
         r = root.rap(*words, SUDO_USER="ana", **environ)
-        expect(r.rc != OK and "you are root here, and not ana" in r.err and "without sudo" in r.err, f"sudo rap {words}", r)
+        expect(r.rc != OK and "ran as root, not as ana" in r.err and "without sudo" in r.err, f"sudo rap {words}", r)
     for words in by_grant + by_login:
         expect_hint(*words)
         expect_hint(*words, RAP_DATA_DIR=os.path.join(root.home, "none"))

@@ -171,7 +171,7 @@ def test_a_terminal_goes_on_without_room_where_recording_is_only_tried(env):
 
 def test_nobody_sees_what_there_was_no_room_to_record(env):
     told, shown, kept = without_room_to_record(env, b"must")
-    expect(any(kind == 8 and b"no more room" in data for kind, data in told), "it ends, and says why", told[-3:])
+    expect(any(kind == 8 and b"no space is left" in data for kind, data in told), "it ends, and says why", told[-3:])
     lost = [line for line in re.findall(r"line-\d{4}", shown) if line not in kept]
     expect("line-0001" in shown and not lost, "what was shown is in the file", lost, kept[-200:])
 

@@ -129,7 +129,7 @@ def use_desktops(env, c, folder, screen):
         expect(read_all(s) == (b"", False), "a program hears that it is no connection")
     connect.terminate()
     said = connect.communicate()[1].decode()
-    expect("administrator" in said and "gone" not in said, "its person, why", said)
+    expect("administrator" in said and "lost the path" not in said, "its person, why", said)
     for name, why in (("lost", f"there is no file {folder}/gone"), ("changed", "does not take the password")):
         r = ops.rap("connect", name, "--stdio", stdin="")
         expect(r.rc == DENIED and "administrator" in r.err and "secrets" not in r.err and "gone" not in r.err,

@@ -107,7 +107,7 @@ def test_a_reset_by_the_service_is_not_reported_as_a_lost_path(env):
 
     def messages(process):
         process.terminate()
-        return [line for line in process.stderr.read().decode().splitlines() if "is gone" in line or "is back" in line]
+        return [line for line in process.stderr.read().decode().splitlines() if "lost the path" in line or "reconnected to" in line]
     for _ in range(100):
         expect(read_all(send(b"r")) == (b"", False), "the client sees the reset")
     expect((seen := messages(connect)) == [], "resets cause no message about the path", seen)
@@ -116,10 +116,10 @@ def test_a_reset_by_the_service_is_not_reported_as_a_lost_path(env):
     kept = [send(b"k") for _ in range(3)]
     expect(all(s.recv(1) == b"k" for s in kept), "three connections are open")
     c.n1.stop()
-    wait_until(lambda: b"is gone" in connect.stderr.readline(), "the loss to be reported")
+    wait_until(lambda: b"lost the path" in connect.stderr.readline(), "the loss to be reported")
     kept.pop().close()
     c.n1.start()
-    expect(b"is back" in (line := connect.stderr.readline()), "the next message is the recovery", line)
+    expect(b"reconnected to" in (line := connect.stderr.readline()), "the next message is the recovery", line)
     expect(send(b"k").recv(1) == b"k", "a new connection works")
     expect((seen := messages(connect)) == [], "nothing more is reported", seen)
 

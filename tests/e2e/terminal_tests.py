@@ -146,7 +146,7 @@ def test_what_somebody_signed_for_an_earlier_shell_opens_nothing(env):
     seen = b""
     while data := browser.recv(65536):
         seen += data
-    expect(b"this text is none of ours" in seen, "who signed nothing opens nothing", seen)
+    expect(b"invalid terminal control message" in seen, "who signed nothing opens nothing", seen)
 
 
 def test_ssh_reaches_no_host_whose_key_it_cannot_check(env):

@@ -428,18 +428,18 @@ def test_workload_manifest_is_read_as_people_save_it_and_refused_with_its_line(e
         expect(r.rc == OK, "it is taken", saved, r)
     for text, line, why in (("name: a\nrum: x\nnodes: n1\n", 2, "did you mean run?"),
                             ("name: a\nrun: cat x | wc\nnodes: n1\n", 2, "shell"),
-                            ("name: a\nrun: x\n", 1, "where does it run?"),
+                            ("name: a\nrun: x\n", 1, "has no placement"),
                             ("name: a\nnodes: n1\n", 1, "what does it run?"),
                             ("name: a\nrun: x\nnodes: n1\nready: http://192.0.2.1:80/\n", 4, "127.0.0.1"),
                             ("name: a\nrun: x\nnodes: n1\nlimits:\n  memory: lots\n", 5, "256M"),
-                            ("name: a\nrun: x\nnodes: n1\nrun: y\n", 4, "twice"),
+                            ("name: a\nrun: x\nnodes: n1\nrun: y\n", 4, "already set on line 2"),
                             ("name: a\nimage: x\nnodes: n1\nprivileged: true\n", 4, "no privileges"),
                             ("name: a\nimage: x\nnodes: n1\nnetwork: bridge\n", 4, "latency"),
-                            ("name: a\nrun: [x, {y: z}]\nnodes: n1\n", 2, "one text"),
+                            ("name: a\nrun: [x, {y: z}]\nnodes: n1\n", 2, "a single string"),
                             ("name: a\ncommand: x\nnodes: n1\n", 2, "`run: ["),
-                            ("```yaml\nname: a\nrun: x\nnodes: n1\n```\n", 1, "copied"),
+                            ("```yaml\nname: a\nrun: x\nnodes: n1\n```\n", 1, "Markdown code fence"),
                             ("name: a\nrun:\u00a0x\nnodes: n1\n", 2, "copied"),
-                            ("name: a\nrun: x\nnodes: n1\n---\nname: a\nrun: y\nnodes: n1\n", 5, "called a, too"),
+                            ("name: a\nrun: x\nnodes: n1\n---\nname: a\nrun: y\nnodes: n1\n", 5, "named a is already defined"),
                             ("name: a\nrun: x\nnodes: n1\n\tdir: /\n", 4, "tab")):
         r = c.a1.cli("workload", "apply", "-f", manifest(env, text))
         expect(r.rc == USAGE and f"manifest.yaml:{line}:" in r.err and why in r.err, f"refused: {why}", text, r)

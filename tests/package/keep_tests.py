@@ -86,9 +86,9 @@ def test_kept_network_of_a_host_stays_until_it_is_disconnected(t):
     expect(c.keeper() == first, "what the host was granted is of no login")
 
     c.n5.run("ip", "link", "set", "lan", "down")
-    c.wait_state(None, "the cause", state="waiting", why="no node leads there now")
+    c.wait_state(None, "the cause", state="waiting", why="the subnet has no active gateway")
     again = c.rap(None, "connect", "office", "--keep", check=False)
-    expect(again.rc == 6 and "stays kept" in again.err, "said again while nobody leads there", again)
+    expect(again.rc == 6 and "is unchanged" in again.err, "said again while nobody leads there", again)
     c.n5.run("ip", "link", "set", "lan", "up")
     c.wait_state(None, "a node to lead there again", state="connected")
 
@@ -124,7 +124,7 @@ def test_kept_network_of_a_host_stays_until_it_is_disconnected(t):
     wait_until(lambda: a1.rap("vpn", "show", "office").json["state"] == "blocked", "its only node to be blocked")
     with ThreadPoolExecutor(1) as pool:
         waiting = pool.submit(n1.run, "sh", "-c", "echo $$ >/tmp/pid; exec rap connect office --keep", check=False)
-        c.wait_state(None, "a tunnel that leads nowhere", state="waiting", why="no node leads there now", device="rap0")
+        c.wait_state(None, "a tunnel that leads nowhere", state="waiting", why="the subnet has no active gateway", device="rap0")
         n1.run("sh", "-c", "kill -INT $(cat /tmp/pid)", check=False)
     expect(waiting.result().rc == 6, "Ctrl-C, before it is reached", waiting.result())
     c.nothing_is_left("Ctrl-C")
@@ -155,14 +155,14 @@ def test_kept_network_of_a_laptop_stays_until_its_person_logs_out(t):
     laptop.run("systemctl", "start", f"user@{uid}")
     laptop.run("usermod", "-aG", "rap-net", "dev1")
     said = c.rap("dev1", "connect", "office", "--keep")
-    expect(c.reaches() and "after each boot" in said.err and "disable-linger" in said.err, "it is reached, without root", said)
+    expect(c.reaches() and "at every boot" in said.err and "disable-linger" in said.err, "it is reached, without root", said)
     expect("office is connected" in c.rap("dev1", "status").out, "rap status")
     laptop.run("kill", "-KILL", c.keeper(), laptop.run("pgrep", "-f", "^rap __computer").out.strip())
     c.goes_on("it and its node were killed")
     c.boot_before_the_authority("dev1")
 
     said = c.rap("dev1", "logout")
-    expect("office is disconnected" in said.err, "rap logout", said)
+    expect("disconnected from office" in said.err, "rap logout", said)
     c.nothing_is_left("rap logout")
     c.rap("dev1", "login", url, "--code", a1.rap("user", "code", "dev1").json["code"])
     c.rap("dev1", "connect", "office", "--keep")

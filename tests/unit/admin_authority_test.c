@@ -184,7 +184,7 @@ static void test_authority_add_needs_the_right_root(void **state)
     assert_int_equal(setenv("RAP_OWNER_PASSPHRASE", "\xef\xbb\xbf\"secret\"", 1), 0);
     assert_int_equal(rap(words), CLI_CONFLICT);
     contains(o.err, "root.crt is the root of another cluster");
-    contains(o.err, "keep that file as it is");
+    contains(o.err, "do not edit that file");
     unsetenv("RAP_OWNER_PASSPHRASE");
     pki_key_free(root);
     remove_owner();
@@ -213,7 +213,7 @@ static void test_authority_add_needs_a_matching_pair(void **state)
     rule_prepare(node);
     (void)snprintf(words, sizeof words, "authority add a2 --owner-dir %s --yes", owner);
     assert_int_equal(rap(words), CLI_FAILED);
-    contains(o.err, "not the certificate of root.key");
+    contains(o.err, "does not match root.key");
     assert_int_equal(fake_admin_calls(fake), 1);
     pki_key_free(root);
     pki_key_free(other);

@@ -84,19 +84,19 @@ static void test_a_register_is_read_as_it_was_written(void **state)
         {NULL,
          {"0 invoke write 1", "0 info write", "1 invoke read", "1 ok read null", "1 invoke read",
           "1 ok read 1"}},
-        {"5: 1 is read by what begins here, although 2 had taken its place by line 4",
+        {"5: stale read of 1: 2 had replaced it by line 4",
          {"0 invoke write 1", "0 ok write", "0 invoke write 2", "0 ok write", "1 invoke read",
           "1 ok read 1"}},
-        {"7: null is read by what begins here, although 1 had taken its place by line 4",
+        {"7: stale read of null: 1 had replaced it by line 4",
          {"0 invoke write 1", "0 info write", "1 invoke read", "1 ok read 1", "2 invoke read",
           "2 ok read 1", "2 invoke read", "2 ok read null"}},
-        {"7: 1 is read by what begins here, although 2 had taken its place by line 6",
+        {"7: stale read of 1: 2 had replaced it by line 6",
          {"0 invoke write 1", "1 invoke write 2", "2 invoke read", "2 ok read 1", "2 invoke read",
           "2 ok read 2", "2 invoke read", "2 ok read 1"}},
-        {"2: 3 is read, which nobody wrote", {"0 invoke read", "0 ok read 3"}},
-        {"2: 3 is read before it is written in line 3",
+        {"2: 3 was read but never written", {"0 invoke read", "0 ok read 3"}},
+        {"2: 3 was read before it was written on line 3",
          {"0 invoke read", "0 ok read 3", "1 invoke write 3", "1 ok write"}},
-        {"4: 3 is read, whose write in line 1 failed",
+        {"4: 3 was read, but its write on line 1 failed",
          {"0 invoke write 3", "0 fail write", "0 invoke read", "0 ok read 3"}},
     };
     (void)state;
@@ -112,10 +112,10 @@ static void test_compare_and_set_takes_the_place_of_what_it_names(void **state)
         {NULL,
          {"0 invoke write 1", "0 ok write", "0 invoke write 1", "0 ok write", "0 invoke read",
           "0 ok read 1"}},
-        {"6: writing 3 fits into no order of what was asked",
+        {"6: writing 3 is not linearizable",
          {"0 invoke write 1", "0 ok write", "0 invoke cas [1, 2]", "0 ok cas",
           "1 invoke cas [1, 3]", "1 ok cas"}},
-        {"6: reading 1 fits into no order of what was asked",
+        {"6: reading 1 is not linearizable",
          {"0 invoke write 1", "0 ok write", "0 invoke cas [1, 2]", "0 ok cas", "1 invoke read",
           "1 ok read 1"}},
     };
@@ -132,17 +132,17 @@ static void test_a_set_loses_nothing_and_invents_nothing(void **state)
         {NULL,
          {"0 invoke add \"a\"", "0 info add", "1 invoke list", "1 ok list []", "1 invoke list",
           "1 ok list [\"a\"]"}},
-        {"4: \"a\" is not listed, which was there by line 2",
+        {"4: \"a\" is missing from the list, but was present by line 2",
          {"0 invoke add \"a\"", "0 ok add", "1 invoke list", "1 ok list []"}},
-        {"6: \"a\" is not listed, which was there by line 4",
+        {"6: \"a\" is missing from the list, but was present by line 4",
          {"0 invoke add \"a\"", "0 info add", "1 invoke list", "1 ok list [\"a\"]", "2 invoke list",
           "2 ok list []"}},
-        {"2: \"a\" is listed, which nobody added", {"1 invoke list", "1 ok list [\"a\"]"}},
+        {"2: \"a\" is listed but was never added", {"1 invoke list", "1 ok list [\"a\"]"}},
         {"4: \"a\" is listed twice",
          {"0 invoke add \"a\"", "0 ok add", "1 invoke list", "1 ok list [\"a\", \"a\"]"}},
-        {"4: \"a\" is listed, though adding it in line 1 failed",
+        {"4: \"a\" is listed, but its add on line 1 failed",
          {"0 invoke add \"a\"", "0 fail add", "1 invoke list", "1 ok list [\"a\"]"}},
-        {"2: \"a\" is listed before it is added in line 3",
+        {"2: \"a\" is listed before it was added on line 3",
          {"1 invoke list", "1 ok list [\"a\"]", "0 invoke add \"a\"", "0 ok add"}},
     };
     (void)state;
@@ -158,15 +158,16 @@ static void test_no_more_are_taken_than_there_are_and_nobody_is_refused_before(v
         {NULL,
          {"0 invoke take 2", "0 info take", "1 invoke taken", "1 ok taken 0", "1 invoke taken",
           "1 ok taken 1"}},
-        {"4: 2 are taken, of 1 that there are",
+        {"4: 2 takes succeeded, but the limit is 1",
          {"0 invoke take 1", "1 invoke take 1", "0 ok take", "1 ok take"}},
-        {"4: it is refused for all 2 were taken, and only 1 can have been",
+        {"4: a take was refused at the limit of 2, but at most 1 can have been taken",
          {"0 invoke take 2", "0 ok take", "1 invoke take 2", "1 ok take false"}},
-        {"4: 0 are said to be taken, and there were 1 before line 3",
+        {"4: the counter reads 0, but it was already 1 before line 3",
          {"0 invoke take 2", "0 ok take", "1 invoke taken", "1 ok taken 0"}},
-        {"2: 1 are said to be taken, and only 0 can have been", {"1 invoke taken", "1 ok taken 1"}},
+        {"2: the counter reads 1, but at most 0 can have been taken",
+         {"1 invoke taken", "1 ok taken 1"}},
         /* The first read can only mean the use that was not over, so the second must count both. */
-        {"7: 1 are said to be taken, and there were 2 before line 6",
+        {"7: the counter reads 1, but it was already 2 before line 6",
          {"0 invoke take 9", "1 invoke taken", "1 ok taken 1", "2 invoke take 9", "2 ok take",
           "1 invoke taken", "1 ok taken 1"}},
     };
@@ -183,15 +184,15 @@ static void test_it_is_decided_once_and_everybody_is_told_the_same(void **state)
         {NULL,
          {"0 invoke decide \"yes\"", "0 info decide", "1 invoke decided", "1 ok decided null",
           "1 invoke decide \"no\"", "1 ok decide false"}},
-        {"4: it is decided a second time; the first was told so in line 3",
+        {"4: a second decision succeeded after the decision acknowledged on line 3",
          {"0 invoke decide \"yes\"", "1 invoke decide \"no\"", "0 ok decide", "1 ok decide"}},
-        {"4: it is said to be open, and was decided by line 2",
+        {"4: the request reads as pending, but it was decided by line 2",
          {"0 invoke decide \"yes\"", "0 ok decide", "1 invoke decided", "1 ok decided null"}},
-        {"4: it is said to be decided: \"no\", and nobody can have done so",
+        {"4: the request reads as decided: \"no\", but no operation can have made that decision",
          {"0 invoke decide \"yes\"", "0 ok decide", "1 invoke decided", "1 ok decided \"no\""}},
-        {"2: it is said to be decided, and nobody can have done so",
+        {"2: the request reads as decided, but no operation can have made that decision",
          {"0 invoke decide \"yes\"", "0 ok decide false"}},
-        {"6: it is said to be \"no\", and was \"yes\" in line 4",
+        {"6: the decision reads \"no\", but it read \"yes\" on line 4",
          {"0 invoke decide \"yes\"", "0 info decide", "1 invoke decided", "1 ok decided \"yes\"",
           "1 invoke decided", "1 ok decided \"no\""}},
     };
@@ -206,7 +207,7 @@ static void test_a_log_grows_without_gaps_and_is_one(void **state)
          {"0 invoke append \"x\"", "0 ok append", "1 invoke rows",
           "1 ok rows [[1, \"a\", \"\", null], [2, \"b\", \"a\", \"x\"]]", "1 invoke rows",
           "1 ok rows [[2, \"b\", \"a\", \"x\"], [3, \"c\", \"b\", null]]"}},
-        {"4: \"x\" has no row, and was acknowledged in line 2",
+        {"4: \"x\" has no row, but was acknowledged on line 2",
          {"0 invoke append \"x\"", "0 ok append", "1 invoke rows",
           "1 ok rows [[1, \"a\", \"\", null]]"}},
         {"4: \"x\" has two rows: 1 and 2",
@@ -214,12 +215,12 @@ static void test_a_log_grows_without_gaps_and_is_one(void **state)
           "1 ok rows [[1, \"a\", \"\", \"x\"], [2, \"b\", \"a\", \"x\"]]"}},
         {"2: row 2 is missing",
          {"1 invoke rows", "1 ok rows [[1, \"a\", \"\", null], [3, \"c\", \"b\", null]]"}},
-        {"2: row 2 does not follow row 1: it names another hash",
+        {"2: row 2 does not follow row 1: the previous hash does not match",
          {"1 invoke rows", "1 ok rows [[1, \"a\", \"\", null], [2, \"c\", \"b\", null]]"}},
-        {"4: row 1 is another one than in line 2",
+        {"4: row 1 differs from the same row on line 2",
          {"1 invoke rows", "1 ok rows [[1, \"a\", \"\", null]]", "1 invoke rows",
           "1 ok rows [[1, \"b\", \"\", null]]"}},
-        {"4: it ends with row 1, and there was row 2 by line 2",
+        {"4: the log ends at row 1, but row 2 existed by line 2",
          {"1 invoke rows", "1 ok rows [[1, \"a\", \"\", null], [2, \"b\", \"a\", null]]",
           "1 invoke rows", "1 ok rows [[1, \"a\", \"\", null]]"}},
     };
@@ -337,18 +338,19 @@ static void test_a_line_that_is_no_event_is_refused_with_the_reason(void **state
 {
     static const char *const list[][2] = {
         {"{\"t_ns\": 1, \"process\": 0, \"type\": \"ok\", \"f\": \"read\"}",
-         "its process has begun nothing that could end"},
+         "the process has no pending operation to complete"},
         {"{\"t_ns\": 1.5, \"process\": 0, \"type\": \"invoke\", \"f\": \"read\"}",
          "a number with a fraction or exponent"},
         {"{\"process\": 0, \"type\": \"invoke\", \"f\": \"read\"}",
-         "an event has t_ns (a whole number), process, type and f"},
+         "an event must have t_ns (an integer), process, type and f"},
         {"{\"t_ns\": 1, \"process\": 0, \"type\": \"done\", \"f\": \"read\"}",
-         "type is invoke, ok, fail or info"},
+         "type must be invoke, ok, fail or info"},
         {"{\"t_ns\": 1, \"process\": 0, \"type\": \"invoke\", \"f\": \"take\", \"value\": -1}",
-         "how many may be taken is a whole number"},
+         "the limit of take must be an integer"},
         {"{\"t_ns\": 1, \"process\": 0, \"type\": \"invoke\", \"f\": \"cas\", \"value\": [1]}",
-         "the value of cas is [expected, new]"},
-        {"{\"t_ns\": 1, \"process\": 0, \"type\": \"invoke\", \"f\": \"add\"}", "add has a value"},
+         "the value of cas must be [expected, new]"},
+        {"{\"t_ns\": 1, \"process\": 0, \"type\": \"invoke\", \"f\": \"add\"}",
+         "add requires a value"},
     };
     (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(list); i++) {
@@ -369,9 +371,10 @@ static void test_a_process_does_one_thing_after_the_other(void **state)
     op_history_init(&h);
     assert_int_equal(add(&h, "0 invoke read", &em), 0);
     assert_int_equal(add(&h, "0 invoke read", &em), -ERR_MALFORMED);
-    assert_string_equal(em.text, "its process has not ended what it began in line 1");
+    assert_string_equal(em.text,
+                        "the process has not completed the operation that it invoked on line 1");
     assert_int_equal(add(&h, "0 ok write", &em), -ERR_MALFORMED);
-    assert_string_equal(em.text, "its process began something else in line 1");
+    assert_string_equal(em.text, "the process invoked a different operation on line 1");
     assert_int_equal(op_history_add(&h, blob_str(""), &em), 0);
     assert_int_equal(add(&h, "faults info partition [\"a1\"]", &em), 0);
     assert_int_equal(h.notes, 1);

@@ -133,32 +133,32 @@ static void test_usage_errors_exit_2_and_say_what_next(void **state)
         {"auth list", "did you mean `rap authority`?"},
         {"node", "list, count, show, services, rename, revoke, remove, ping"},
         {"node frobnicate", "one of: list"},
-        {"node show", "missing: N"},
-        {"node show a b", "too many operands"},
+        {"node show", "missing argument: N"},
+        {"node show a b", "too many arguments"},
         {"connect db1 psql -U app", "rap connect db1 -- psql"},
-        {"node rename a", "missing: N NAME"},
-        {"node revoke a", "missing: --reason TEXT"},
+        {"node rename a", "missing argument: N NAME"},
+        {"node revoke a", "missing option: --reason TEXT"},
         {"node list --limt 3", "did you mean --limit?"},
         {"node list --frobnicate", "rap help node list"},
         {"node list -x", "unknown option -x"},
         {"node list --limit", "--limit needs a value"},
-        {"node list --limit 1 --limit 2", "--limit twice"},
+        {"node list --limit 1 --limit 2", "--limit is given more than once"},
         {"node list --stale=true", "--stale takes no value"},
         {"node list --dry-run", "unknown option --dry-run"},
         {"node rename a b --stale", "unknown option --stale"},
         {"node list -o yaml", "-o json"},
-        {"node list --timeout soon", "not a timeout"},
+        {"node list --timeout soon", "invalid timeout"},
         {"--stale node list", "unknown option --stale"},
-        {"token create --uses 0", "not a whole number"},
-        {"token create --uses 1x", "not a whole number"},
-        {"token create --ttl 1", "not a duration"},
+        {"token create --uses 0", "expected a positive integer"},
+        {"token create --uses 1x", "expected a positive integer"},
+        {"token create --ttl 1", "expected a duration"},
         {"token create --ttl 31d", "1s to 30d"},
-        {"init --cluster c", "missing: --listen"},
+        {"init --cluster c", "missing option: --listen"},
         {"agent run --log-level loud", "--log-level"},
         {"agent run --heartbeat 2h", "1ms to 1h"},
-        {"status extra", "takes no operands"},
+        {"status extra", "takes no arguments"},
         {"completion tcsh", "bash, zsh or fish"},
-        {"join --listen 1.2.3.4:5", "missing: TOKEN"},
+        {"join --listen 1.2.3.4:5", "missing argument: TOKEN"},
     };
     (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
@@ -321,8 +321,8 @@ static void test_a_passphrase_that_is_none_makes_no_unprotected_key(void **state
     close(mkstemp(path));
     seen[0] = '\0';
     assert_int_equal(init_with(path, blob_str("")), CLI_USAGE);
-    contains(o.err, "it is empty");
-    contains(o.err, "give neither --passphrase-file nor RAP_OWNER_PASSPHRASE");
+    contains(o.err, "the value is empty");
+    contains(o.err, "omit both --passphrase-file and RAP_OWNER_PASSPHRASE");
     assert_int_equal(init_with(path, blob_str("\"\"\n")), CLI_USAGE);
     assert_int_equal(init_with(path, blob_str("gr\xfc\xdf")), CLI_USAGE);
     contains(o.err, "line 1 is not UTF-8");
@@ -332,7 +332,7 @@ static void test_a_passphrase_that_is_none_makes_no_unprotected_key(void **state
     contains(o.err, "there is no file /tmp/rap-pass-");
     assert_int_equal(setenv("RAP_OWNER_PASSPHRASE", "", 1), 0);
     assert_int_equal(rap("init --cluster c --listen 1:2"), CLI_USAGE);
-    contains(o.err, "RAP_OWNER_PASSPHRASE cannot be used: it is empty");
+    contains(o.err, "RAP_OWNER_PASSPHRASE cannot be used: the value is empty");
     assert_string_equal(seen, ""); /* not even tried */
 }
 
@@ -346,7 +346,7 @@ static void test_a_data_directory_too_long_for_its_socket_is_refused_at_once(voi
         seen[0] = '\0';
         (void)snprintf(words, sizeof words, "%s --data-dir /%0100d", commands[i], 0);
         assert_int_equal(rap(words), CLI_USAGE);
-        contains(o.err, "is 3 bytes longer than the 107 that Linux allows");
+        contains(o.err, "is 3 bytes longer than the limit of 107 bytes");
         contains(o.err, "--data-dir .");
         assert_string_equal(seen, ""); /* nothing was made */
     }

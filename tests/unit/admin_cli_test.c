@@ -36,7 +36,7 @@ static void test_status_says_how_the_host_is(void **state)
     contains(o.out,
              "  \"roles\": [\n    \"core\",\n    \"relay\"\n  ],\n  \"raft_role\": \"leader\",\n");
     assert_int_equal(rap("--data-dir /nowhere status"), CLI_UNREACHABLE);
-    contains(o.err, "/nowhere holds no membership");
+    contains(o.err, "/nowhere contains no node");
     contains(o.err, "rap join");
 }
 
@@ -358,7 +358,7 @@ static void test_retry_uses_the_same_key(void **state)
         struct uuid again = fake_admin_request_id(fake, i);
         assert_true(uuid_equal(&first, &again));
     }
-    contains(o.err, "trying again");
+    contains(o.err, "retrying");
 }
 
 static void test_refusals_are_not_repeated(void **state)
@@ -477,7 +477,7 @@ static void test_merge_signs_nothing_for_a_cluster_it_does_not_know(void **state
                     0);
     fake_admin_rule(fake, "status.show", 0, "{\"cluster_id\":\"\"}", 0);
     assert_int_not_equal(rap("partition merge auth-2 --yes"), CLI_OK);
-    contains(o.err, "the status has no cluster");
+    contains(o.err, "status has no cluster id");
     assert_int_equal(fake_admin_calls(fake), 2); /* the two questions, no mutation */
 }
 
@@ -544,7 +544,7 @@ static void test_a_missing_file_is_told_from_a_missing_thing(void **state)
     for (size_t i = 0; i < ARRAY_SIZE(commands); i++) {
         assert_int_equal(rap(commands[i]), CLI_NOT_FOUND);
         contains(o.err, "there is no file /nowhere/");
-        contains(o.err, "correct its name");
+        contains(o.err, "check the file name");
         assert_null(strstr(o.err, "rap node list"));
     }
 }
@@ -583,7 +583,7 @@ static void test_a_crowd_at_the_socket_is_no_missing_daemon(void **state)
     (void)snprintf(words, sizeof words, "status --timeout 1s --data-dir %s", dir);
     struct cli_outcome r = run_cli(NULL, NULL, words);
     assert_int_equal(r.code, CLI_TIMED_OUT);
-    assert_non_null(strstr(r.err, "no answer from the daemon"));
+    assert_non_null(strstr(r.err, "the daemon did not respond"));
     run_cli_free(&r);
     while (n > 0) {
         close(waiting[--n]);

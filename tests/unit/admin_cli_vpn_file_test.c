@@ -32,12 +32,12 @@ static void test_networks_are_those_that_wg_would_lead_to(void **state)
         {"10.50.0.0/16\nAllowedIPs = 10.50.0.1", NULL, "10.50.0.0/16", "10.50.0.0/16"},
         {"10.50.0.9", NULL, "10.50.0.8/30", "10.50.0.9/32"},
         {"0.0.0.0/0, ::/0", "10.50.0.0/16", "10.50.0.0/16", "10.50.0.0/16"},
-        {"0.0.0.0/0, ::/0", NULL, "leads everywhere", NULL},
-        {"10.50.0.0/16, 10.60.0.0/16", NULL, "leads to 2 networks", NULL},
-        {"10.50.0.0/16", "10.60.0.0/16", "does not lead to 10.60.0.0/16", NULL},
-        {"10.50.0.0/16", "10.0.0.0/8", "does not lead to 10.0.0.0/8", NULL},
-        {"fd00::/8", NULL, "IPv6 networks only", NULL},
-        {"10.50.0.0/255.255.0.0", NULL, "is no network", NULL},
+        {"0.0.0.0/0, ::/0", NULL, "covers all addresses", NULL},
+        {"10.50.0.0/16, 10.60.0.0/16", NULL, "has 2 networks", NULL},
+        {"10.50.0.0/16", "10.60.0.0/16", "does not include 10.60.0.0/16", NULL},
+        {"10.50.0.0/16", "10.0.0.0/8", "does not include 10.0.0.0/8", NULL},
+        {"fd00::/8", NULL, "only IPv6 networks", NULL},
+        {"10.50.0.0/255.255.0.0", NULL, "an invalid network", NULL},
     };
     (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {

@@ -492,7 +492,7 @@ static void test_calls_that_wait_leave_room_for_the_status(void **state)
         (void)poll(NULL, 0, 1);
     }
     assert_int_equal(get(f, "GET", "/v1/nodes"), 503);
-    assert_true(said("\"busy\"") && said("too many calls are under way"));
+    assert_true(said("\"busy\"") && said("too many requests are in progress"));
     assert_int_equal(get(f, "GET", "/v1/status"), 200);
     fake_admin_release(f, 0, "{}");
     scatter(fds, SERVER_CALLS_MAX);

@@ -130,7 +130,7 @@ static void test_runbook_is_named_for_disks_and_damage_only(void **state)
     large[sizeof large - 1] = '\0';
     (void)errmsg_set(&em, -ERR_IO, "short");
     assert_int_equal(errmsg_runbook(&em, -ERR_IO, place), -ERR_IO);
-    assert_string_equal(em.text, "short; what to do: docs/security.md#a");
+    assert_string_equal(em.text, "short; see the runbook: docs/security.md#a");
     (void)errmsg_set(&em, -ERR_CORRUPT, "%s", large);
     (void)errmsg_runbook(&em, -ERR_CORRUPT, place);
     assert_int_equal(strlen(em.text), sizeof em.text - 1);

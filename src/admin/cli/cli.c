@@ -205,10 +205,10 @@ static int take_option(struct cli *c, int argc, char **argv, int *i)
         value = argv[++*i];
     }
     if (c->given_count == CLI_GIVEN_MAX) {
-        return cli_usage(c, NULL, "more than %d options", CLI_GIVEN_MAX);
+        return cli_usage(c, NULL, "too many options (the limit is %d)", CLI_GIVEN_MAX);
     }
     if (o->value != NULL && !o->many && cli_get(c, o->name) != NULL) {
-        return cli_usage(c, NULL, "--%s twice", o->name);
+        return cli_usage(c, NULL, "--%s is given more than once", o->name);
     }
     c->given[c->given_count].opt = o;
     c->given[c->given_count].value = value == NULL ? "" : value;
@@ -235,8 +235,9 @@ int cli_get_duration(struct cli *c, const char *name, int64_t *ret_ms)
 {
     const char *text = cli_get(c, name);
     if (text != NULL && clock_parse_duration(text, ret_ms) != 0) {
-        return cli_usage(c, NULL, "--%s %.32s: not a duration such as 250ms, 30s, 15m, 1h, 7d",
-                         name, text);
+        return cli_usage(c, NULL,
+                         "--%s %.32s: expected a duration such as 250ms, 30s, 15m, 1h or 7d", name,
+                         text);
     }
     return CLI_OK;
 }
@@ -249,7 +250,7 @@ int cli_get_count(struct cli *c, const char *name, int64_t *ret)
     }
     size_t len = strlen(text);
     if (len == 0 || len > 12 || strspn(text, "0123456789") != len || strtoll(text, NULL, 10) == 0) {
-        return cli_usage(c, NULL, "--%s %.32s: not a whole number from 1", name, text);
+        return cli_usage(c, NULL, "--%s %.32s: expected a positive integer", name, text);
     }
     *ret = strtoll(text, NULL, 10);
     return CLI_OK;
@@ -286,13 +287,14 @@ static int take_common(struct cli *c)
     data_dir = data_dir != NULL ? data_dir : getenv("RAP_DATA_DIR");
     timeout = timeout != NULL ? timeout : getenv("RAP_TIMEOUT");
     if (output != NULL && strcmp(output, "json") != 0 && strcmp(output, "table") != 0) {
-        return cli_usage(c, "-o table, -o json", "unknown output format \"%.32s\"", output);
+        return cli_usage(c, "use -o table or -o json", "unknown output format \"%.32s\"", output);
     }
     c->json = output != NULL && strcmp(output, "json") == 0;
     c->own_dir = data_dir == NULL || data_dir[0] == '\0';
     c->data_dir = c->own_dir ? CLI_DATA_DIR : data_dir;
     if (timeout != NULL && (clock_parse_duration(timeout, &ms) != 0 || ms < 1 || ms > INT32_MAX)) {
-        return cli_usage(c, "for example --timeout 30s", "\"%.32s\" is not a timeout", timeout);
+        return cli_usage(c, "specify a duration, such as --timeout 30s",
+                         "invalid timeout \"%.32s\"", timeout);
     }
     c->timeout_given = timeout != NULL;
     c->timeout_ms = (uint32_t)ms;
@@ -309,16 +311,17 @@ static int check_given(struct cli *c, size_t operand_count)
     size_t min, max;
     count_operands(c->cmd, &min, &max);
     if (operand_count < min) {
-        return cli_usage(c, NULL, "missing: %s", c->cmd->operands);
+        return cli_usage(c, NULL, "missing argument: %s", c->cmd->operands);
     }
     if (operand_count > max) {
         return cli_usage(c, NULL,
-                         max == 0 ? "this takes no operands" : "too many operands: takes %s",
+                         max == 0 ? "this command takes no arguments"
+                                  : "too many arguments: expected %s",
                          c->cmd->operands);
     }
     for (size_t i = 0; i < CLI_OPTS_MAX && c->cmd->opts[i].name != NULL; i++) {
         if (c->cmd->opts[i].required && cli_get(c, c->cmd->opts[i].name) == NULL) {
-            return cli_usage(c, NULL, "missing: --%s %s", c->cmd->opts[i].name,
+            return cli_usage(c, NULL, "missing option: --%s %s", c->cmd->opts[i].name,
                              c->cmd->opts[i].value);
         }
     }
@@ -331,7 +334,7 @@ static int program_without_mark(struct cli *c, const char *program)
     char next[256];
     (void)snprintf(next, sizeof next, "rap %s %.64s -- %.64s ...", c->cmd->noun, c->operands[0],
                    program);
-    return cli_usage(c, next, "a program to run stands after --");
+    return cli_usage(c, next, "the program to run must follow --");
 }
 
 /* Common options may stand before the command. Leaves the index of what follows the command. */
@@ -457,11 +460,11 @@ static int parse(struct cli *c, int argc, char **argv)
             return program_without_mark(c, arg);
         } else if ((c->cmd->flags & CLI_MORE) != 0 && is_more(c->cmd, operand_count)) {
             if (c->more_count == CLI_MORE_MAX) {
-                return cli_usage(c, NULL, "at most %d at once", CLI_MORE_MAX + 1);
+                return cli_usage(c, NULL, "too many arguments (the limit is %d)", CLI_MORE_MAX + 1);
             }
             c->more[c->more_count++] = arg;
         } else if (operand_count == CLI_OPERANDS_MAX) {
-            return cli_usage(c, NULL, "too many operands");
+            return cli_usage(c, NULL, "too many arguments");
         } else {
             c->operands[operand_count++] = arg;
             if ((c->cmd->flags & CLI_REST) != 0) {
@@ -508,9 +511,10 @@ static int check_data_dir(struct cli *c)
     free(path);
     return rc == 0
                ? CLI_OK
-               : cli_usage(c,
-                           "choose a shorter --data-dir, or change into it and give `--data-dir .`",
-                           "%s", em.text);
+               : cli_usage(
+                     c,
+                     "use a shorter --data-dir, or change to that directory and use `--data-dir .`",
+                     "%s", em.text);
 }
 
 int cli_main_on(int argc, char **argv, const struct cli_ops *ops, FILE *in, FILE *out, FILE *err)
@@ -535,8 +539,8 @@ int cli_main_on(int argc, char **argv, const struct cli_ops *ops, FILE *in, FILE
     buf_wipe(&c.passphrase);
     if (fflush(out) != 0 || ferror(out)) {
         rc = rc != CLI_OK ? rc
-                          : cli_fail(&c, -ERR_IO, "check where the output goes",
-                                     "the output cannot be written");
+                          : cli_fail(&c, -ERR_IO, "check the file or pipe that receives the output",
+                                     "cannot write to standard output");
     }
     fflush(err);
     return rc;

@@ -263,8 +263,8 @@ bool cli_generate(const char *name, FILE *out)
 int cli_run_completion(struct cli *c)
 {
     if (!cli_generate(c->operands[0], c->out)) {
-        return cli_usage(c, "rap completion bash, zsh or fish", "no completions for \"%.32s\"",
-                         c->operands[0]);
+        return cli_usage(c, "run `rap completion` with bash, zsh or fish",
+                         "unsupported shell \"%.32s\"", c->operands[0]);
     }
     return CLI_OK;
 }

@@ -94,7 +94,7 @@ static int put_switch(struct cli *c, struct util_body *b, const struct method_fi
 {
     bool on = f->word == NULL || strcmp(value, "on") == 0;
     if (!on && strcmp(value, "off") != 0) {
-        return cli_usage(c, NULL, "%s%s is on or off", f->operand ? "" : "--", what);
+        return cli_usage(c, NULL, "%s%s must be on or off", f->operand ? "" : "--", what);
     }
     mp_doc_bool(&b->w, &b->d, f->name, on);
     return CLI_OK;
@@ -108,7 +108,7 @@ static int put_duration(struct cli *c, struct util_body *b, const struct method_
     int64_t ms = 1;
     int rc = never ? CLI_OK : cli_get_duration(c, option, &ms);
     if (rc == CLI_OK && may_be_never && ms == 0) {
-        return cli_usage(c, NULL, "--%s is a duration, or never", option);
+        return cli_usage(c, NULL, "--%s must be a duration or \"never\"", option);
     }
     mp_doc_str(&b->w, &b->d, f->name, never ? "0s" : value);
     return rc;
@@ -118,7 +118,7 @@ static int read_number(struct cli *c, const struct method_field *f, const char *
 {
     size_t len = strlen(value);
     if (len == 0 || len > 12 || strspn(value, "0123456789") != len) {
-        return cli_usage(c, NULL, "%s is a whole number, not \"%.32s\"", f->word, value);
+        return cli_usage(c, NULL, "%s must be an integer, not \"%.32s\"", f->word, value);
     }
     *ret = strtoll(value, NULL, 10);
     return CLI_OK;
@@ -219,7 +219,7 @@ static int announce_node(struct cli *c, const char *effect, char ret_id[128])
                  fingerprint, buf_cstr(&roles));
         buf_fini(&roles);
         cli_note(c, "effect: %s", effect);
-        (void)snprintf(question, sizeof question, "%c%s it?", toupper(c->cmd->verb[0]),
+        (void)snprintf(question, sizeof question, "%c%s this node?", toupper(c->cmd->verb[0]),
                        c->cmd->verb + 1);
         rc = cli_confirm(c, question);
     }
@@ -327,7 +327,7 @@ int cli_run_method(struct cli *c)
     struct blob bytes = util_body_end(&body);
     bytes = has_body ? bytes : blob_of(NULL, 0);
     if (rc == CLI_OK && m->some && !any) {
-        rc = cli_usage(c, NULL, "say what to change");
+        rc = cli_usage(c, NULL, "no changes specified: give at least one option");
     } else if (rc == CLI_OK && m->many) {
         rc = show_list(c, m, &path);
     } else if (rc == CLI_OK && m->kind == METHOD_READ) {

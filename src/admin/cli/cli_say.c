@@ -16,31 +16,34 @@ static const struct {
     int error;
     const char *next;
 } advice_of[] = {
-    {ERR_NOT_AUTHORITY, "run it on an authority's host, with --data-dir of the authority there"},
-    {ERR_FAULTS_FORBIDDEN, "where the owner's key is: `rap cluster update --faults allow`"},
-    {ERR_NOT_LOGGED_IN, "`rap login --user NAME` with your password; or `rap login --code CODE` "
-                        "with a code from an administrator"},
-    {ERR_CODE_UNKNOWN, "copy it again, or log in with another one"},
-    {ERR_TOUCH_NEEDED, "run it on a terminal, or give --password-file F (- for standard input)"},
+    {ERR_NOT_AUTHORITY, "run the command on an authority's host, with that authority's --data-dir"},
+    {ERR_FAULTS_FORBIDDEN,
+     "run `rap cluster update --faults allow` on the host that has the owner directory"},
+    {ERR_NOT_LOGGED_IN, "run `rap login --user NAME` to log in with your password, or `rap login "
+                        "--code CODE` with an invite code from an administrator"},
+    {ERR_CODE_UNKNOWN, "check the invite code, or ask an administrator for a new code"},
+    {ERR_TOUCH_NEEDED,
+     "run the command in a terminal, or use --password-file F (- for standard input)"},
     {ERR_TOUCH_WRONG,
-     "try again; a code of the app is good once: wait for the next one, and see that "
-     "the phone's clock is right. Who has lost it: `rap user reset NAME`, by an "
-     "administrator"},
-    {ERR_SPLIT_NOT_READY, "do what each gap says; docs/operate/split.md has the order"},
-    {ERR_NO_WAY_BACK, "leave it out of --nodes; docs/operate/fault-injection.md says more"},
-    {ERR_ADDRESS_TAKEN, "choose another with --listen, or end that process: `ss -lunp` names it"},
-    {ERR_MIRROR_NOT_READY, "do what is missing, then repeat this; nothing was changed (--force "
-                           "enables it all the same). docs/operate/postgresql.md has all steps in "
-                           "order"},
-    {ERR_MIRROR_UNAVAILABLE, "`rap mirror status` tells what PostgreSQL lacks; nothing is queued "
-                             "for later"},
-    {ERR_NO_QUORUM, "`rap doctor` says why; bring back a majority of the authority (`rap config "
-                    "show` lists it), or, when it is lost for good, see `rap help authority "
-                    "recover`"},
-    {ERR_LEASE_ENDED, "run the command again: it says why, if you may not use this any more"},
-    {ERR_SUSPENDED, "an administrator ends that: `rap user enable NAME`, or `rap node enable N` "
-                    "for a host"},
-    {ERR_RATE_LIMITED, "wait for as long as it says, then try again"},
+     "try again. A TOTP code works only once, so wait for the next code and check your phone's "
+     "clock. If you lost your MFA factor, ask an administrator to run `rap user reset NAME`"},
+    {ERR_SPLIT_NOT_READY,
+     "fix each problem listed above, in the order given in docs/operate/split.md"},
+    {ERR_NO_WAY_BACK, "remove that node from --nodes (see docs/operate/fault-injection.md)"},
+    {ERR_ADDRESS_TAKEN,
+     "choose another address with --listen, or stop the process that `ss -lunp` shows"},
+    {ERR_MIRROR_NOT_READY,
+     "fix the problems listed above and try again, or use --force to enable the mirror anyway. "
+     "Nothing was changed. See docs/operate/postgresql.md for the setup steps"},
+    {ERR_MIRROR_UNAVAILABLE, "run `rap mirror status` to see why PostgreSQL is behind, then try "
+                             "again (the change was not queued)"},
+    {ERR_NO_QUORUM,
+     "run `rap doctor` to find the cause, and restore a quorum of the authorities that `rap config "
+     "show` lists. If they are permanently lost, see `rap help authority recover`"},
+    {ERR_LEASE_ENDED, "run the command again to request a new lease"},
+    {ERR_SUSPENDED,
+     "ask an administrator to run `rap user enable NAME`, or `rap node enable N` for a host"},
+    {ERR_RATE_LIMITED, "wait until the rate limit resets, then try again"},
 };
 
 #define ADVICE_MAX 512
@@ -59,28 +62,27 @@ static const char *advice(const struct cli *c, int rc, char buf[ADVICE_MAX])
     }
     switch (err_exit(rc)) {
         case CLI_USAGE:
-            (void)snprintf(buf, ADVICE_MAX,
-                           "correct the value; `rap help%s%s%s%s` shows what is possible",
+            (void)snprintf(buf, ADVICE_MAX, "correct the value (see `rap help%s%s%s%s`)",
                            noun[0] == '\0' ? "" : " ", noun, verb[0] == '\0' ? "" : " ", verb);
             return buf;
         case CLI_NOT_FOUND:
-            (void)snprintf(buf, ADVICE_MAX, "see what there is: `rap %s list`",
+            (void)snprintf(buf, ADVICE_MAX, "run `rap %s list` to see the available names",
                            listed ? noun : "node");
             return buf;
         case CLI_DENIED:
-            return c->remote != NULL ? "`rap whoami --can` shows what you may do"
-                                     : "`rap audit list` shows what was refused, and why";
+            return c->remote != NULL ? "run `rap whoami --can` to see your permissions"
+                                     : "run `rap audit list` to see why the request was denied";
         case CLI_CONFLICT:
-            (void)snprintf(buf, ADVICE_MAX, "look how it is now, then decide again: `rap %s%s`",
+            (void)snprintf(buf, ADVICE_MAX, "check the current state with `rap %s%s`",
                            listed ? noun : "cluster", listed ? " list" : " show");
             return buf;
         case CLI_TIMED_OUT:
-            return "look whether it happened after all (list or show), or try again with a longer "
-                   "--timeout";
+            return "check whether the change took effect (with list or show), or try again with a "
+                   "longer --timeout";
         case CLI_UNREACHABLE:
-            return "try again; `rap status` shows what this node can reach";
+            return "try again, or run `rap status` to check this node's connectivity";
         default:
-            return "look at the daemon's log, then try again";
+            return "check the daemon's log, then try again";
     }
 }
 
@@ -202,10 +204,10 @@ static bool is_of_home(const char *detail, char ret_next[ADVICE_MAX])
     if (geteuid() == 0 || device_dir_name(dir, NULL) != 0 || strstr(detail, dir) == NULL) {
         return false;
     }
-    (void)snprintf(
-        ret_next, ADVICE_MAX,
-        "it is root's, since `rap` ran with sudo; make it yours: sudo chown -R $(id -u) %.400s",
-        dir);
+    (void)snprintf(ret_next, ADVICE_MAX,
+                   "root owns the file because `rap` ran with sudo. Restore your ownership with: "
+                   "sudo chown -R $(id -u) %.400s",
+                   dir);
     return true;
 }
 
@@ -215,8 +217,8 @@ static bool is_of_clock(const char *detail, char ret_next[ADVICE_MAX])
     char now[CLOCK_TEXT_MAX];
     clock_format(clock_wall_ms(), now);
     (void)snprintf(ret_next, ADVICE_MAX,
-                   "the clock here says %s: if that is wrong, set it (`timedatectl set-ntp true`); "
-                   "if not, the authority's is wrong",
+                   "check this host's clock, which reads %s. If it is wrong, run `timedatectl "
+                   "set-ntp true`. Otherwise, correct the authority's clock",
                    now);
     return strstr(detail, "check the clocks") != NULL;
 }
@@ -235,8 +237,8 @@ static char *login_advice(int rc, const char *next)
     const char *user = sudo_user();
     char *text;
     if (user != NULL) {
-        text = xasprintf("you are root here, and not %.64s, and each Unix user has a separate "
-                         "login. To use yours, run the command without sudo. Otherwise: %s",
+        text = xasprintf("the command ran as root, not as %.64s, and each Unix user has a separate "
+                         "login. To use your login, run the command without sudo. Otherwise: %s",
                          user, next);
     } else if (rc == -ERR_NO_GRANT) {
         text = xasprintf("this Unix user is not logged in, so the request used the grants of the "
@@ -283,7 +285,7 @@ int cli_fail(struct cli *c, int rc, const char *next, const char *fmt, ...)
         next = owner;
     }
     if (rc == -ERR_NOT_FOUND && strstr(detail, FILE_ABSENT) != NULL) {
-        next = "correct its name: it is looked for from the folder you are in, or by a path from /";
+        next = "check the file name (a relative path starts at the current directory)";
     }
     char clock[ADVICE_MAX];
     if (is_of_clock(detail, clock)) {
@@ -304,8 +306,9 @@ int cli_fail_here(struct cli *c, int rc, const char *next, const char *what,
 {
     /* The lock of the data directory, not a busy server: waiting does not help. */
     if (rc == -ERR_BUSY) {
-        (void)cli_fail(c, rc, "stop the daemon that runs there, or name another --data-dir",
-                       "%s: %s", what, em->text);
+        (void)cli_fail(
+            c, rc, "stop the daemon that uses this data directory, or specify another --data-dir",
+            "%s: %s", what, em->text);
         return CLI_CONFLICT;
     }
     return cli_fail(c, rc, next, "%s: %s", what, em->text[0] == '\0' ? err_text(rc) : em->text);
@@ -355,61 +358,60 @@ static int no_node_here(struct cli *c)
     char *start = service_start_command(c->data_dir);
     bool is_member = file_exists(member), waits = !is_member && file_exists(asked);
     if (is_member) {
-        (void)snprintf(next, sizeof next, "start it with `%s`, or name the right --data-dir",
-                       start);
+        (void)snprintf(next, sizeof next,
+                       "start the daemon with `%s`, or specify the correct --data-dir", start);
     } else if (waits) {
-        (void)snprintf(
-            next, sizeof next,
-            "run the same `rap join` again; an administrator sees it in `rap request list`");
+        (void)snprintf(next, sizeof next,
+                       "run the same `rap join` command again, and ask an administrator to approve "
+                       "the request in `rap request list`");
     } else if (c->own_dir) {
-        (void)snprintf(
-            next, sizeof next,
-            "`rap join TOKEN` lets it into one (an administrator makes the token: `rap token "
-            "create`), `rap init` makes a new one, `rap login https://HOST:PORT` administers "
-            "one from here");
+        (void)snprintf(next, sizeof next,
+                       "run `rap join TOKEN` to join a cluster (an administrator gets the token "
+                       "from `rap token create`), `rap init` to create a cluster, or `rap login "
+                       "https://HOST:PORT` to log in as a user");
     } else {
-        (void)snprintf(
-            next, sizeof next,
-            "%s holds no membership: name the right --data-dir, or make one with `rap init` "
-            "or `rap join`",
-            c->data_dir);
+        (void)snprintf(next, sizeof next,
+                       "specify the correct --data-dir (%s contains no node), or create a node "
+                       "with `rap init` or `rap join`",
+                       c->data_dir);
     }
     free(start);
     free(asked);
     free(member);
     if (waits) {
-        return cli_fail(c, -ERR_UNREACHABLE, next, "this computer is not let into its cluster yet");
+        return cli_fail(c, -ERR_UNREACHABLE, next,
+                        "this host's join request has not been approved yet");
     }
     return is_member || !c->own_dir
-               ? cli_fail(c, -ERR_UNREACHABLE, next, "no daemon answers on %s/rap.sock",
+               ? cli_fail(c, -ERR_UNREACHABLE, next, "no daemon is listening on %s/rap.sock",
                           c->data_dir)
-               : cli_fail_no_login(c, -ERR_UNREACHABLE, next, "this computer is in no cluster yet");
+               : cli_fail_no_login(c, -ERR_UNREACHABLE, next, "this host has not joined a cluster");
 }
 
 static int no_daemon(struct cli *c, int rc)
 {
     if (c->remote != NULL) {
-        return cli_fail(
-            c, rc,
-            "is it right (`rap context list`), does an authority serve there (`rap agent "
-            "run --api`), and may you reach it?",
-            "https://%s: %s", c->remote->at.address, err_text(rc));
+        return cli_fail(c, rc,
+                        "check the address with `rap context list`, that the authority serves the "
+                        "API (`rap agent run --api`), and that no firewall blocks the connection",
+                        "https://%s: %s", c->remote->at.address, err_text(rc));
     }
     if (rc == -ERR_DENIED) {
         return cli_fail(
-            c, rc, c->own_dir ? "members of the group that administers (rap) need no sudo" : NULL,
-            "you may not use %s/rap.sock" FILE_DENIED, c->data_dir);
+            c, rc,
+            c->own_dir ? "use sudo, or join the rap group, whose members do not need sudo" : NULL,
+            "permission denied for %s/rap.sock" FILE_DENIED, c->data_dir);
     }
     if (rc == -ERR_TIMEOUT) {
         return cli_fail(c, rc,
-                        "`rap doctor` says whether it is stuck; what was asked may have happened "
-                        "after all: look before you repeat it",
-                        "no answer from the daemon within %us", c->timeout_ms / 1000);
+                        "run `rap doctor` to check the daemon. The change may have taken effect, "
+                        "so check before you repeat the command",
+                        "the daemon did not respond within %us", c->timeout_ms / 1000);
     }
     if (rc == -ERR_UNREACHABLE) {
         return no_node_here(c);
     }
-    return cli_fail(c, rc, NULL, "the exchange with the daemon failed: %s", err_text(rc));
+    return cli_fail(c, rc, NULL, "the request to the daemon failed: %s", err_text(rc));
 }
 
 int cli_problem(struct cli *c, int rc, struct blob doc)
@@ -432,8 +434,8 @@ int cli_problem(struct cli *c, int rc, struct blob doc)
     const bool needs_login = c->remote == NULL && strstr(detail, "`rap login") != NULL;
     const char *next = cut_way_on(detail);
     if (rc == -ERR_DENIED && c->remote != NULL && (c->cmd->flags & CLI_READS) != 0) {
-        next = "`rap whoami` shows what you may use; an administrator gives roles with `rap user "
-               "role add`";
+        next = "ask an administrator to assign a role with `rap user role add`, or run `rap "
+               "whoami` to see your access";
     }
     next = next == NULL ? advice(c, rc, other) : next;
     char *with_hint = needs_login ? login_advice(rc, next) : NULL;
@@ -456,7 +458,8 @@ int cli_confirm(struct cli *c, const char *question)
         return CLI_OK;
     }
     if (c->no_input || !isatty(fileno(c->in))) {
-        return cli_usage(c, "read the effect above, then add --yes", "this needs a yes");
+        return cli_usage(c, "review the effect above, then run the command again with --yes",
+                         "this command requires confirmation");
     }
     fprintf(c->err, "%s [y/N] ", question);
     fflush(c->err);

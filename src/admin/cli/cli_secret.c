@@ -18,9 +18,9 @@ int cli_read_value(struct cli *c, const char *path, size_t max, struct buf *ret)
 {
     struct errmsg em = ERRMSG_INIT;
     int rc = text_file_value(path, max, ret, &em);
-    return rc == 0 ? CLI_OK
-                   : cli_fail(c, rc, "name a file that this user can read, or - for stdin", "%s",
-                              em.text);
+    return rc == 0
+               ? CLI_OK
+               : cli_fail(c, rc, "specify a readable file, or - for standard input", "%s", em.text);
 }
 
 int cli_read_token(struct cli *c, struct join_token *ret)
@@ -31,7 +31,8 @@ int cli_read_token(struct cli *c, struct join_token *ret)
     struct buf text;
     int rc = 0;
     if (path != NULL && typed != NULL) {
-        return cli_usage(c, NULL, "one token: as an operand, or with --token-file");
+        return cli_usage(c, NULL,
+                         "specify the token either as an argument or with --token-file, not both");
     }
     if (typed != NULL) {
         buf_init(&text, TOKEN_FILE_MAX);
@@ -44,19 +45,19 @@ int cli_read_token(struct cli *c, struct join_token *ret)
         buf_init(&text, 1);
     }
     if (rc != 0) {
-        return cli_fail(c, rc, "name a file that this user can read, or - for stdin", "%s",
-                        em.text);
+        return cli_fail(c, rc, "specify a readable file, or - for standard input", "%s", em.text);
     }
     if (path == NULL && text.len == 0) {
         buf_fini(&text);
-        return cli_usage(c, "an administrator prints the whole command: `rap token create`",
-                         "missing: TOKEN");
+        return cli_usage(
+            c, "ask an administrator to run `rap token create`, which prints the full command",
+            "missing argument: TOKEN");
     }
     rc = token_find(buf_blob(&text), ret, &em);
     buf_wipe(&text);
     return rc == 0
                ? CLI_OK
-               : cli_fail(c, rc, "copy the token whole, as `rap token create` printed it", "%s: %s",
+               : cli_fail(c, rc, "copy the entire token as `rap token create` printed it", "%s: %s",
                           typed != NULL                            ? "the token"
                           : path == NULL || strcmp(path, "-") == 0 ? "standard input"
                                                                    : path,
@@ -141,7 +142,7 @@ static void read_text(struct passphrase *p)
         buf_add(&p->text, value.data, value.len);
     }
     if (p->why.text[0] == '\0' && p->text.len == 0) {
-        (void)errmsg_set(&p->why, -ERR_INVALID, "it is empty");
+        (void)errmsg_set(&p->why, -ERR_INVALID, "the value is empty");
     }
     buf_wipe(&whole);
 }
@@ -161,7 +162,7 @@ static int find_passphrase(struct cli *c, struct passphrase *p)
         int rc = text_file_bytes(file, PASSPHRASE_MAX, &c->passphrase, &em);
         if (rc != 0) {
             c->passphrase.max = 0;
-            return cli_fail(c, rc, "name a file that this user can read, or - for stdin", "%s",
+            return cli_fail(c, rc, "specify a readable file, or - for standard input", "%s",
                             em.text);
         }
     }
@@ -181,8 +182,8 @@ int cli_new_passphrase(struct cli *c, struct buf *ret)
     buf_init(ret, PASSPHRASE_MAX);
     if (rc == CLI_OK && p.from != NULL && p.text.len == 0) {
         rc = cli_usage(c,
-                       "write one into it; or give neither --passphrase-file nor "
-                       "RAP_OWNER_PASSPHRASE, for a key that is protected by its file mode alone",
+                       "provide a passphrase, or omit both --passphrase-file and "
+                       "RAP_OWNER_PASSPHRASE to protect the key with file permissions only",
                        "the passphrase in %s cannot be used: %s", p.from, p.why.text);
     } else if (rc == CLI_OK) {
         buf_add(ret, p.text.data, p.text.len);
@@ -194,8 +195,9 @@ int cli_new_passphrase(struct cli *c, struct buf *ret)
 static int ask_passphrase(struct cli *c, struct passphrase *p)
 {
     if (!cli_ask_hidden(c, "Passphrase of the owner key: ", &p->bytes)) {
-        return cli_usage(c, "give --passphrase-file F or RAP_OWNER_PASSPHRASE",
-                         "the owner key has a passphrase and there is no terminal to ask on");
+        return cli_usage(
+            c, "use --passphrase-file F or set RAP_OWNER_PASSPHRASE",
+            "the owner key requires a passphrase, and no terminal is available for the prompt");
     }
     buf_wipe(&p->text);
     read_text(p);
@@ -212,8 +214,8 @@ static int unlock(struct cli *c, const char *path, struct passphrase *p, struct 
         pki_key_load(path, buf_cstr(&p->bytes), ret, NULL) != 0) {
         return rc;
     }
-    cli_note(c, "this key was locked with the passphrase exactly as it was saved, with its quotes, "
-                "blanks or encoding: keep that file as it is");
+    cli_note(c, "this key's passphrase is the exact content of the passphrase file, including "
+                "quotes, white space and encoding, so do not edit that file");
     return 0;
 }
 
@@ -230,8 +232,9 @@ int cli_load_root_key(struct cli *c, const char *path, struct pki_key **ret)
     int err = file_look(path, &em);
     if (err != 0) {
         /* Not the name of a file is wrong here, but the folder. */
-        rc = cli_fail(c, err, "name the owner directory with --owner-dir, where `rap init` put it",
-                      err == -ERR_NOT_FOUND ? "there is no root key %s" : "root key: %s",
+        rc = cli_fail(c, err,
+                      "use --owner-dir to specify the owner directory that `rap init` created",
+                      err == -ERR_NOT_FOUND ? "root key %s does not exist" : "root key: %s",
                       err == -ERR_NOT_FOUND ? path : em.text);
         goto out;
     }
@@ -244,7 +247,7 @@ int cli_load_root_key(struct cli *c, const char *path, struct pki_key **ret)
         err = unlock(c, path, &p, ret, &em);
     }
     if (err == -ERR_DENIED && p.text.len == 0 && p.bytes.len > 0) {
-        rc = cli_fail(c, err, "write the passphrase into a text file, in UTF-8",
+        rc = cli_fail(c, err, "save the passphrase in a UTF-8 text file",
                       "root key: the passphrase in %s cannot be used: %s", p.from, p.why.text);
     } else if (err != 0) {
         rc = cli_fail(c, err, "check the passphrase, and that the key's mode is 0600",

@@ -137,7 +137,7 @@ int util_own_cluster(struct cli *c, struct uuid *ret)
     int rc = util_fetch(c, "/v1/status", NULL, &status);
     mp_find_str(buf_blob(&status), "cluster_id", text, sizeof text);
     if (rc == CLI_OK && uuid_parse(text, ret) != 0) {
-        rc = cli_fail(c, -ERR_MALFORMED, NULL, "the status has no cluster");
+        rc = cli_fail(c, -ERR_MALFORMED, NULL, "the daemon's status has no cluster id");
     }
     buf_fini(&status);
     return rc;
@@ -150,6 +150,6 @@ const char *util_node_name(struct cli *c, char buf[TEXT_NAME_MAX + 1])
         !text_is_host(given, strlen(given)) || !text_name_from_host(given, buf)) {
         return given;
     }
-    cli_note(c, "the node's name is %s, after the host name %s", buf, given);
+    cli_note(c, "using node name %s, derived from host name %s", buf, given);
     return buf;
 }

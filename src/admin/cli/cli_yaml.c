@@ -54,24 +54,23 @@ static int bad_syntax(struct reading *r)
     struct blob text = line_of(r, line);
     const uint8_t *colon = memchr(text.data, ':', text.len);
     if (p->error == YAML_READER_ERROR) {
-        return errmsg_set(r->em, -ERR_INVALID, "%s: a character that is no text: %s", r->name,
-                          p->problem);
+        return errmsg_set(r->em, -ERR_INVALID, "%s: invalid character: %s", r->name, p->problem);
     }
     if (quoted) {
-        return wrong(r, line, "a quote that begins here does not end");
+        return wrong(r, line, "unterminated quote");
     }
     if (colon == NULL || (key && colon + 1 < text.data + text.len && colon[1] != ' ')) {
-        return wrong(r, line, "not `option: value`, with a space after the colon");
+        return wrong(r, line, "expected `option: value`, with a space after the colon");
     }
     for (const uint8_t *v = colon + 1; v < text.data + text.len; v++) {
         if (*v != ' ' && *v != '\t') {
             if (strchr("[]{}&*!|>%@`\"'", *v) != NULL) {
-                return wrong(r, line, "a value that begins with %c stands between quotes", *v);
+                return wrong(r, line, "a value that begins with %c must be quoted", *v);
             }
             break;
         }
     }
-    return wrong(r, line, "%s", p->problem == NULL ? "not YAML" : p->problem);
+    return wrong(r, line, "%s", p->problem == NULL ? "invalid YAML" : p->problem);
 }
 
 static int next_event(struct reading *r, yaml_event_t *e)
@@ -97,7 +96,7 @@ int cli_yaml_refuse_tabs(const char *name, uint8_t *text, size_t len, struct err
             }
             if (k < len && text[k] != '\n' && text[k] != '#') {
                 return errmsg_set(em, -ERR_INVALID,
-                                  "%s:%zu: a tab at the beginning: YAML wants spaces, or none",
+                                  "%s:%zu: YAML does not allow tabs for indentation: use spaces",
                                   name, line);
             }
             memset(text + i, ' ', k - i);
@@ -151,9 +150,10 @@ static int find_option(struct reading *r, const char *key, size_t line, const st
         best = cli_yaml_takes(o) ? text_nearest(key, best, o->name) : best;
     }
     return best == NULL
-               ? wrong(r, line, "there is no option \"%.64s\": `rap help %s %s` lists them", key,
+               ? wrong(r, line,
+                       "unknown option \"%.64s\": run `rap help %s %s` to list the options", key,
                        r->cmd->noun, r->cmd->verb)
-               : wrong(r, line, "there is no option \"%.64s\": did you mean %s?", key, best);
+               : wrong(r, line, "unknown option \"%.64s\": did you mean %s?", key, best);
 }
 
 bool cli_yaml_flag(const char *text, bool *ret)
@@ -172,7 +172,7 @@ static int flag_value(struct reading *r, size_t line, const char *name, const ch
 {
     return cli_yaml_flag(text, ret)
                ? 0
-               : wrong(r, line, "%s is true or false, not \"%.64s\"", name, text);
+               : wrong(r, line, "%s must be true or false, not \"%.64s\"", name, text);
 }
 
 /* One value. unique: the option may stand there once. */
@@ -181,21 +181,21 @@ static int take_scalar(struct reading *r, const struct cli_opt *o, const yaml_ev
 {
     size_t line = e->start_mark.line + 1;
     if (e->type != YAML_SCALAR_EVENT) {
-        return wrong(r, line, "%s has one value, between quotes if it begins with [, { or *",
+        return wrong(r, line,
+                     "%s takes a single value, which must be quoted if it begins with [, { or *",
                      o->name);
     }
     const char *text = (const char *)e->data.scalar.value;
     if (strlen(text) != e->data.scalar.length) {
-        return wrong(r, line, "%s: a NUL in the value", o->name);
+        return wrong(r, line, "%s: the value contains a NUL character", o->name);
     }
     bool plain = e->data.scalar.style == YAML_PLAIN_SCALAR_STYLE;
     if (text[0] == '\0' || (plain && (strcmp(text, "~") == 0 || strcasecmp(text, "null") == 0))) {
-        return wrong(r, line, "%s has no value: give it one, or take the line out", o->name);
+        return wrong(r, line, "%s has no value: set a value or remove the line", o->name);
     }
     for (size_t i = 0; unique && i < r->out->count; i++) {
         if (r->out->given[i].opt == o) {
-            return wrong(r, line, "%s twice: it stands in line %u too", o->name,
-                         r->out->given[i].line);
+            return wrong(r, line, "%s is already set on line %u", o->name, r->out->given[i].line);
         }
     }
     if (r->out->count == ARRAY_SIZE(r->out->given)) {
@@ -250,7 +250,7 @@ static int take_options(struct reading *r)
         }
         bool end = e.type == YAML_MAPPING_END_EVENT;
         if (!end && e.type != YAML_SCALAR_EVENT) {
-            rc = wrong(r, e.start_mark.line + 1, "not `option: value`");
+            rc = wrong(r, e.start_mark.line + 1, "expected `option: value`");
         } else if (!end) {
             rc = find_option(r, (const char *)e.data.scalar.value, e.start_mark.line + 1, &o);
         }
@@ -286,14 +286,14 @@ static int take_document(struct reading *r)
             return 0;
         }
         if (type == YAML_DOCUMENT_START_EVENT && seen) {
-            return wrong(r, line, "a second document: everything stands in one");
+            return wrong(r, line, "the file must contain only one YAML document");
         }
         seen = seen || type == YAML_DOCUMENT_START_EVENT;
         if (type == YAML_MAPPING_START_EVENT) {
             rc = take_options(r);
         } else if (type == YAML_SEQUENCE_START_EVENT || type == YAML_ALIAS_EVENT ||
                    (type == YAML_SCALAR_EVENT && !nothing)) {
-            rc = wrong(r, line, "not `option: value`, with a space after the colon");
+            rc = wrong(r, line, "expected `option: value`, with a space after the colon");
         }
         if (rc != 0) {
             return rc;

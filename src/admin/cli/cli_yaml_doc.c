@@ -18,7 +18,7 @@ int yaml_load(struct yaml_doc *d, yaml_parser_t *parser)
         return 0;
     }
     return yaml_wrong(d, parser->problem_mark.line + 1, "%s%s%s",
-                      parser->problem == NULL ? "not YAML" : parser->problem,
+                      parser->problem == NULL ? "invalid YAML" : parser->problem,
                       parser->context == NULL ? "" : " ",
                       parser->context == NULL ? "" : parser->context);
 }

@@ -115,7 +115,7 @@ static int on_progress(void *data, curl_off_t down_total, curl_off_t down, curl_
     (void)down_total, (void)down, (void)up_total, (void)up;
     if (!x->waiting && (int64_t)clock_mono_ms() - x->began_ms > SILENT_MS) {
         x->waiting = true;
-        cli_note(x->c, "waiting for the daemon's answer");
+        cli_note(x->c, "waiting for the daemon to respond");
     }
     return x->c->gone != NULL && atomic_load(x->c->gone);
 }
@@ -264,14 +264,12 @@ static void note_proxy(struct exchange *x)
     const char *name = secret == NULL ? x->proxy : secret + 1;
     x->c->proxy_told = true;
     if (status >= 300) {
-        cli_note(x->c,
-                 "the proxy %s, which HTTPS_PROXY or ALL_PROXY names, does not let this "
-                 "through: HTTP %ld",
+        cli_note(x->c, "proxy %s (from HTTPS_PROXY or ALL_PROXY) refused the connection: HTTP %ld",
                  name, status);
     } else {
         cli_note(x->c,
-                 "this went to the proxy %s, which HTTPS_PROXY or ALL_PROXY names; unset "
-                 "that, or name the address in NO_PROXY, to go there directly",
+                 "the request used proxy %s (from HTTPS_PROXY or ALL_PROXY); to connect directly, "
+                 "unset the variable or add the address to NO_PROXY",
                  name);
     }
 }
@@ -399,8 +397,8 @@ static int meet(struct cli *c, uint32_t timeout_ms, struct errmsg *em)
     }
     return errmsg_set(
         em, -ERR_WRONG_NODE,
-        "who answers at https://%s shows an authority's certificates and does not have "
-        "its key: somebody stands in between. Nothing that counts was told",
+        "the server at https://%s presented an authority's certificates but does not have its "
+        "private key, so the connection may be intercepted. No usable credentials were sent",
         r->at.address);
 }
 
@@ -521,8 +519,8 @@ static int exchange_until(struct cli *c, const char *method, struct buf *path, s
             unsigned most = rc == -ERR_NO_QUORUM && c->timeout_ms > CLIENT_NO_QUORUM_MS
                                 ? CLIENT_NO_QUORUM_MS
                                 : c->timeout_ms;
-            cli_note(c, "waiting: %s; trying again for up to %us",
-                     why[0] == '\0' ? err_text(rc) : why, (most + 999) / 1000);
+            cli_note(c, "waiting: %s; retrying for up to %us", why[0] == '\0' ? err_text(rc) : why,
+                     (most + 999) / 1000);
         }
         contacted = contacted || rc != -ERR_UNREACHABLE || doc->len > 0;
         clock_pause_ms(wait_ms);

@@ -435,7 +435,7 @@ static void show_list(struct cli *c, const struct out_list *list, const struct b
     if (!c->json) {
         out_table(c, list->cols, list->cols_count, buf_blob(all), count, list->empty);
         if (cursor[0] != '\0') {
-            fprintf(c->out, "\nmore: add --cursor %s\n", cursor);
+            fprintf(c->out, "\nFor more results, add --cursor %s\n", cursor);
         }
         return;
     }
@@ -485,7 +485,7 @@ int out_list(struct cli *c, const struct out_list *list)
             goto out;
         }
         if (take_page(buf_blob(&doc), &all, &count, cursor, sizeof cursor) != 0) {
-            rc = cli_fail(c, -ERR_MALFORMED, NULL, "the daemon's list does not make sense");
+            rc = cli_fail(c, -ERR_MALFORMED, NULL, "the daemon returned a malformed list");
             goto out;
         }
         pages++;
@@ -517,7 +517,7 @@ int out_fetch(struct cli *c, const char *path_text, struct buf *rows, uint32_t *
         client_query(&path, "cursor", cursor[0] == '\0' ? NULL : cursor);
         rc = client_get(c, &path, &doc);
         if (rc == CLI_OK && take_page(buf_blob(&doc), rows, &count, cursor, sizeof cursor) != 0) {
-            rc = cli_fail(c, -ERR_MALFORMED, NULL, "the daemon's list does not make sense");
+            rc = cli_fail(c, -ERR_MALFORMED, NULL, "the daemon returned a malformed list");
         }
     } while (rc == CLI_OK && cursor[0] != '\0');
     buf_fini(&doc);

@@ -77,7 +77,7 @@ void out_brief(struct cli *c, const struct out_col *cols, size_t count, struct b
         }
     }
     if (c->columns > 0) {
-        fputs("\n  all values: --wide\n", c->out);
+        fputs("\n  Use --wide to show all fields.\n", c->out);
     }
     buf_fini(&cell);
 }

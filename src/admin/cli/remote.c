@@ -27,7 +27,8 @@ int remote_open(struct cli *c)
     rc = rc != 0 ? rc : context_key(&x, &r->key, &em);
     if (rc != 0) {
         free(r);
-        const char *next = "rap context list, or log in again: `rap login URL --code CODE`";
+        const char
+            *next = "check `rap context list`, or log in again with `rap login URL --code CODE`";
         return rc == -ERR_NOT_FOUND ? cli_fail_no_login(c, rc, next, em.text)
                                     : cli_fail(c, rc, next, "%s", em.text);
     }
@@ -99,7 +100,8 @@ int remote_believe(struct remote *r, struct blob pem, struct errmsg *em)
     }
     rc = rc != 0 ? rc : pki_chain_verify(trust, chain, count, clock_wall_ms(), &who, em);
     if (rc == 0 && !who.authority) {
-        rc = errmsg_set(em, -ERR_NOT_AUTHORITY, "it is a node, and not an authority");
+        rc = errmsg_set(em, -ERR_NOT_AUTHORITY,
+                        "the certificate belongs to a node that is not an authority");
     }
     if (rc == 0) {
         r->learned = context_add_server(&r->at, who.fingerprint, who.not_after_ms);
@@ -112,6 +114,6 @@ int remote_believe(struct remote *r, struct blob pem, struct errmsg *em)
     }
     pki_trust_free(trust);
     return rc == 0 ? 0
-                   : errmsg_wrap(em, rc, "https://%s is not believed to be an authority of %s",
+                   : errmsg_wrap(em, rc, "cannot verify https://%s as an authority of %s",
                                  r->at.address, r->at.cluster_name);
 }

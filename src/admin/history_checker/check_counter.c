@@ -52,7 +52,7 @@ static void check_answer(struct check *c, struct taking *t, uint32_t i)
 {
     const struct history_op *op = &t->ops[i];
     if (t->at_begin[i] > op->value) {
-        check_bad(c, op->end, "%u are said to be taken, and there were %u before line %u",
+        check_bad(c, op->end, "the counter reads %u, but it was already %u before line %u",
                   op->value, t->at_begin[i], op->begin);
         return;
     }
@@ -60,10 +60,11 @@ static void check_answer(struct check *c, struct taking *t, uint32_t i)
         take(t);
     }
     if (t->taken < op->value && op->f == HISTORY_TAKE) {
-        check_bad(c, op->end, "it is refused for all %u were taken, and only %u can have been",
+        check_bad(c, op->end,
+                  "a take was refused at the limit of %u, but at most %u can have been taken",
                   op->value, t->taken);
     } else if (t->taken < op->value) {
-        check_bad(c, op->end, "%u are said to be taken, and only %u can have been", op->value,
+        check_bad(c, op->end, "the counter reads %u, but at most %u can have been taken", op->value,
                   t->taken);
     }
 }
@@ -94,7 +95,8 @@ void check_counter(struct check *c, const struct history_op *ops, uint32_t count
                 take(&t);
             }
             if (t.taken > op->value) {
-                check_bad(c, op->end, "%u are taken, of %u that there are", t.taken, op->value);
+                check_bad(c, op->end, "%u takes succeeded, but the limit is %u", t.taken,
+                          op->value);
             }
         }
     }

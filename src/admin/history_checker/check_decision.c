@@ -27,7 +27,8 @@ static void look(struct check *c, struct verdict *v, const struct history_op *op
     v->known = v->known == NULL || op->end < v->known->end ? op : v->known;
     if (op->f == HISTORY_DECIDE && op->outcome == OUTCOME_OK) {
         if (v->by != NULL) {
-            check_bad(c, op->end, "it is decided a second time; the first was told so in line %u",
+            check_bad(c, op->end,
+                      "a second decision succeeded after the decision acknowledged on line %u",
                       v->by->end);
         } else {
             v->by = op;
@@ -35,7 +36,7 @@ static void look(struct check *c, struct verdict *v, const struct history_op *op
     } else if (op->f == HISTORY_DECIDED && v->reads == NULL) {
         v->reads = op;
     } else if (op->f == HISTORY_DECIDED && v->reads->value != op->value) {
-        check_bad(c, op->end, "it is said to be %s, and was %s in line %u",
+        check_bad(c, op->end, "the decision reads %s, but it read %s on line %u",
                   check_text(c, op->value).text, check_text(c, v->reads->value).text,
                   v->reads->end);
     }
@@ -61,7 +62,7 @@ void check_decision(struct check *c, const struct history_op *ops, uint32_t coun
         return;
     }
     if (v.open != NULL && v.open->begin > v.known->end) {
-        check_bad(c, v.open->end, "it is said to be open, and was decided by line %u",
+        check_bad(c, v.open->end, "the request reads as pending, but it was decided by line %u",
                   v.known->end);
         return;
     }
@@ -70,7 +71,8 @@ void check_decision(struct check *c, const struct history_op *ops, uint32_t coun
     }
     if (i == count) {
         const struct history_op *op = v.reads != NULL ? v.reads : v.known;
-        check_bad(c, op->end, "it is said to be decided%s%s, and nobody can have done so",
+        check_bad(c, op->end,
+                  "the request reads as decided%s%s, but no operation can have made that decision",
                   v.reads != NULL ? ": " : "",
                   v.reads != NULL ? check_text(c, v.reads->value).text : "");
     }

@@ -52,7 +52,7 @@ static struct row *all_rows(struct check *c, const struct history_op *ops, uint3
         if (last == NULL || last->item[ROW_SEQ] != r->item[ROW_SEQ]) {
             rows[kept++] = *r;
         } else if (memcmp(last->item, r->item, sizeof r->item) != 0) {
-            check_bad(c, r->line, "row %u is another one than in line %u", r->item[ROW_SEQ],
+            check_bad(c, r->line, "row %u differs from the same row on line %u", r->item[ROW_SEQ],
                       last->line);
         }
     }
@@ -102,7 +102,7 @@ static void check_reads(struct check *c, const struct history_op *ops, uint32_t 
         }
         uint32_t last = shows(c, op, rows);
         if (op->f == HISTORY_ROWS && last < mine->row) {
-            check_bad(c, op->end, "it ends with row %u, and there was row %u by line %u", last,
+            check_bad(c, op->end, "the log ends at row %u, but row %u existed by line %u", last,
                       mine->row, mine->line);
         }
         if (op->f == HISTORY_ROWS) {
@@ -122,7 +122,8 @@ static void check_chain(struct check *c, const struct row *rows, size_t n)
     for (size_t i = 1; i < n; i++) {
         if (rows[i].item[ROW_SEQ] == rows[i - 1].item[ROW_SEQ] + 1 &&
             rows[i].item[ROW_PREVIOUS] != rows[i - 1].item[ROW_HASH]) {
-            check_bad(c, rows[i].line, "row %u does not follow row %u: it names another hash",
+            check_bad(c, rows[i].line,
+                      "row %u does not follow row %u: the previous hash does not match",
                       rows[i].item[ROW_SEQ], rows[i - 1].item[ROW_SEQ]);
         }
     }
@@ -143,14 +144,14 @@ static void check_entries(struct check *c, const struct history_op *ops, uint32_
         }
         uint32_t at = c->slot[op->value];
         if (at != 0 && op->outcome == OUTCOME_FAILED) {
-            check_bad(c, rows[at - 1].line, "row %u is of %s, which failed in line %u",
+            check_bad(c, rows[at - 1].line, "row %u records %s, whose append on line %u failed",
                       rows[at - 1].item[ROW_SEQ], check_text(c, op->value).text, op->begin);
         } else if (at != 0 && rows[at - 1].line < op->begin) {
             check_bad(c, rows[at - 1].line,
-                      "row %u is of %s, which was not asked for before line %u",
+                      "row %u records %s, which was not appended until line %u",
                       rows[at - 1].item[ROW_SEQ], check_text(c, op->value).text, op->begin);
         } else if (at == 0 && op->outcome == OUTCOME_OK && op->end < last->begin) {
-            check_bad(c, last->end, "%s has no row, and was acknowledged in line %u",
+            check_bad(c, last->end, "%s has no row, but was acknowledged on line %u",
                       check_text(c, op->value).text, op->end);
         }
     }

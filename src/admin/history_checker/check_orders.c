@@ -130,17 +130,17 @@ void check_orders(struct check *c, const struct history_op *ops, uint32_t count)
         }
         uint32_t at = find_running(w, moments[i].ends ? op : NULL);
         if (at == RUNNING_MAX) {
-            check_unsure(c, "more than %d operations at the same time in line %u", RUNNING_MAX,
+            check_unsure(c, "more than %d concurrent operations on line %u", RUNNING_MAX,
                          op->begin);
             break;
         }
         if (!moments[i].ends) {
             w->running[at] = op;
         } else if (!end_one(w, at)) {
-            check_unsure(c, "too many orders are possible up to line %u", op->end);
+            check_unsure(c, "too many possible orderings up to line %u", op->end);
             break;
         } else if (w->count == 0) {
-            check_bad(c, op->end, "%s %s fits into no order of what was asked",
+            check_bad(c, op->end, "%s %s is not linearizable",
                       op->f == HISTORY_READ ? "reading" : "writing", check_text(c, op->value).text);
             break;
         }

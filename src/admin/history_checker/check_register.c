@@ -70,12 +70,12 @@ static void add_read(struct check *c, const struct history_op *op, struct stay *
 {
     struct stay *s = c->slot[op->value] == 0 ? NULL : &stays[c->slot[op->value] - 1];
     if (s == NULL) {
-        check_bad(c, op->end, "%s is read, which nobody wrote", check_text(c, op->value).text);
+        check_bad(c, op->end, "%s was read but never written", check_text(c, op->value).text);
     } else if (s->outcome == OUTCOME_FAILED) {
-        check_bad(c, op->end, "%s is read, whose write in line %u failed",
+        check_bad(c, op->end, "%s was read, but its write on line %u failed",
                   check_text(c, op->value).text, s->write_begin);
     } else if (op->end < s->write_begin) {
-        check_bad(c, op->end, "%s is read before it is written in line %u",
+        check_bad(c, op->end, "%s was read before it was written on line %u",
                   check_text(c, op->value).text, s->write_begin);
     } else {
         s->first_end = op->end < s->first_end ? op->end : s->first_end;
@@ -134,8 +134,7 @@ static void check_stays(struct check *c, struct stay *stays, uint32_t n)
     for (uint32_t i = 0; i < lasting; i++) {
         const struct stay *s = &stays[i];
         if (s->other != NULL) {
-            check_bad(c, s->last_begin,
-                      "%s is read by what begins here, although %s had taken its place by line %u",
+            check_bad(c, s->last_begin, "stale read of %s: %s had replaced it by line %u",
                       check_text(c, s->value).text, check_text(c, s->other->value).text,
                       s->other->first_end);
         }

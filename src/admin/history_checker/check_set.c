@@ -43,17 +43,17 @@ static uint32_t add_elements(struct check *c, const struct history_op *ops, uint
 static void see(struct check *c, const struct history_op *op, uint32_t value, struct element *list)
 {
     if (c->slot[value] == 0) {
-        check_bad(c, op->end, "%s is listed, which nobody added", check_text(c, value).text);
+        check_bad(c, op->end, "%s is listed but was never added", check_text(c, value).text);
         return;
     }
     struct element *e = &list[c->slot[value] - 1];
     if (e->listed == op->end) {
         check_bad(c, op->end, "%s is listed twice", check_text(c, value).text);
     } else if (e->failed) {
-        check_bad(c, op->end, "%s is listed, though adding it in line %u failed",
+        check_bad(c, op->end, "%s is listed, but its add on line %u failed",
                   check_text(c, value).text, e->added);
     } else if (op->end < e->added) {
-        check_bad(c, op->end, "%s is listed before it is added in line %u",
+        check_bad(c, op->end, "%s is listed before it was added on line %u",
                   check_text(c, value).text, e->added);
     }
     e->listed = op->end;
@@ -66,7 +66,7 @@ static void name_lost(struct check *c, const struct history_op *op, struct eleme
 {
     for (uint32_t i = 0; i < n; i++) {
         if (list[i].known < op->begin && list[i].listed != op->end && !list[i].lost) {
-            check_bad(c, op->end, "%s is not listed, which was there by line %u",
+            check_bad(c, op->end, "%s is missing from the list, but was present by line %u",
                       check_text(c, list[i].value).text, list[i].known);
             list[i].lost = true;
         }

@@ -74,11 +74,11 @@ static int read_event(struct blob doc, struct event *ret, struct errmsg *em)
         }
     }
     if (r.err != 0) {
-        return errmsg_set(em, -ERR_MALFORMED, "it cannot be read");
+        return errmsg_set(em, -ERR_MALFORMED, "cannot parse the event");
     }
     if (!e.has_time || e.process.len == 0 || e.type.len == 0 || e.f.len == 0) {
         return errmsg_set(em, -ERR_MALFORMED,
-                          "an event has t_ns (a whole number), process, type and f");
+                          "an event must have t_ns (an integer), process, type and f");
     }
     *ret = e;
     return 0;
@@ -88,8 +88,7 @@ static int read_event(struct blob doc, struct event *ret, struct errmsg *em)
 
 static int too_large(struct errmsg *em)
 {
-    return errmsg_set(em, -ERR_TOO_LARGE,
-                      "the history is too long to be judged at once: check a part of it");
+    return errmsg_set(em, -ERR_TOO_LARGE, "the history is too long: check it in smaller parts");
 }
 
 static int value_number(struct op_history *h, struct blob value, uint32_t *ret, struct errmsg *em)
@@ -109,7 +108,7 @@ static int whole_number(struct blob value, const char *what, uint32_t *ret, stru
     mp_reader_init(&r, value);
     uint64_t v = mp_peek(&r) == MP_UINT ? mp_get_u64(&r) : UINT64_MAX;
     if (v >= UINT32_MAX) {
-        return errmsg_set(em, -ERR_MALFORMED, "%s is a whole number", what);
+        return errmsg_set(em, -ERR_MALFORMED, "%s must be an integer", what);
     }
     *ret = (uint32_t)v;
     return 0;
@@ -133,10 +132,9 @@ static int add_row(struct op_history *h, struct mp_reader *r, struct errmsg *em)
     uint32_t item[ROW_ITEMS] = {0};
     uint32_t n = mp_peek(r) == MP_ARRAY ? mp_get_array(r, ROW_ITEMS) : 0;
     if (n != ROW_ITEMS) {
-        return errmsg_set(em, -ERR_MALFORMED,
-                          "a row is [number, its hash, the hash before, what it is about]");
+        return errmsg_set(em, -ERR_MALFORMED, "a row must be [number, hash, previous hash, entry]");
     }
-    int rc = whole_number(mp_skip(r), "the number of a row", &item[ROW_SEQ], em);
+    int rc = whole_number(mp_skip(r), "the row number", &item[ROW_SEQ], em);
     for (uint32_t i = ROW_HASH; i < ROW_ITEMS && rc == 0; i++) {
         rc = value_number(h, mp_skip(r), &item[i], em);
     }
@@ -153,7 +151,8 @@ static int add_items(struct op_history *h, struct history_op *op, struct blob va
     int rc = 0;
     mp_reader_init(&r, value);
     if (mp_peek(&r) != MP_ARRAY) {
-        return errmsg_set(em, -ERR_MALFORMED, "the answer to %s is a list", functions[op->f].text);
+        return errmsg_set(em, -ERR_MALFORMED, "the result of %s must be a list",
+                          functions[op->f].text);
     }
     op->first = h->items_count;
     op->count = mp_get_array(&r, UINT32_MAX);
@@ -178,11 +177,11 @@ static int set_asked(struct op_history *h, struct history_op *op, struct blob va
     int rc;
     switch ((enum history_f)op->f) {
         case HISTORY_TAKE:
-            return whole_number(value, "how many may be taken", &op->value, em);
+            return whole_number(value, "the limit of take", &op->value, em);
         case HISTORY_CAS:
             mp_reader_init(&r, value);
             if (mp_peek(&r) != MP_ARRAY || mp_get_array(&r, 2) != 2) {
-                return errmsg_set(em, -ERR_MALFORMED, "the value of cas is [expected, new]");
+                return errmsg_set(em, -ERR_MALFORMED, "the value of cas must be [expected, new]");
             }
             rc = value_number(h, mp_skip(&r), &op->expected, em);
             return rc != 0 ? rc : value_number(h, mp_skip(&r), &op->value, em);
@@ -191,7 +190,8 @@ static int set_asked(struct op_history *h, struct history_op *op, struct blob va
         case HISTORY_APPEND:
             rc = value_number(h, value, &op->value, em);
             return rc == 0 && op->value == HISTORY_NULL
-                       ? errmsg_set(em, -ERR_MALFORMED, "%s has a value", functions[op->f].text)
+                       ? errmsg_set(em, -ERR_MALFORMED, "%s requires a value",
+                                    functions[op->f].text)
                        : rc;
         case HISTORY_WRITE:
             return value_number(h, value, &op->value, em);
@@ -222,7 +222,7 @@ static int set_answer(struct op_history *h, struct history_op *op, struct blob v
         case HISTORY_DECIDED:
             return value_number(h, value, &op->value, em);
         case HISTORY_TAKEN:
-            return whole_number(value, "how many were taken", &op->value, em);
+            return whole_number(value, "the result of taken", &op->value, em);
         case HISTORY_LIST:
         case HISTORY_ROWS:
             return add_items(h, op, value, em);
@@ -261,7 +261,8 @@ static uint32_t key_number(struct op_history *h, const struct event *e, uint8_t 
 static int begin(struct op_history *h, const struct event *e, uint32_t process, struct errmsg *em)
 {
     if (h->open[process] != 0) {
-        return errmsg_set(em, -ERR_MALFORMED, "its process has not ended what it began in line %u",
+        return errmsg_set(em, -ERR_MALFORMED,
+                          "the process has not completed the operation that it invoked on line %u",
                           h->ops[h->open[process] - 1].begin);
     }
     if (h->ops_count == h->ops_cap) {
@@ -289,19 +290,20 @@ static int end(struct op_history *h, const struct event *e, uint32_t process, st
     bool ok = blob_equal(e->type, blob_str("ok"));
     bool failed = blob_equal(e->type, blob_str("fail"));
     if (!ok && !failed && !blob_equal(e->type, blob_str("info"))) {
-        return errmsg_set(em, -ERR_MALFORMED, "type is invoke, ok, fail or info");
+        return errmsg_set(em, -ERR_MALFORMED, "type must be invoke, ok, fail or info");
     }
     if (h->open[process] == 0) {
         if (ok || failed) {
-            return errmsg_set(em, -ERR_MALFORMED, "its process has begun nothing that could end");
+            return errmsg_set(em, -ERR_MALFORMED,
+                              "the process has no pending operation to complete");
         }
         h->notes++;
         return 0;
     }
     struct history_op *op = &h->ops[h->open[process] - 1];
     if (op->f != function_of(e->f)) {
-        return errmsg_set(em, -ERR_MALFORMED, "its process began something else in line %u",
-                          op->begin);
+        return errmsg_set(em, -ERR_MALFORMED,
+                          "the process invoked a different operation on line %u", op->begin);
     }
     struct history_op done = *op;
     done.outcome = ok ? OUTCOME_OK : failed ? OUTCOME_FAILED : OUTCOME_UNKNOWN;
@@ -349,7 +351,8 @@ int op_history_add(struct op_history *h, struct blob line, struct errmsg *em)
         return rc;
     }
     if (e.t_ns < h->last_ns) {
-        return errmsg_set(em, -ERR_MALFORMED, "it is earlier than the line before");
+        return errmsg_set(em, -ERR_MALFORMED,
+                          "the timestamp is earlier than that of the previous line");
     }
     h->first_ns = h->events == 0 ? e.t_ns : h->first_ns;
     h->last_ns = e.t_ns;

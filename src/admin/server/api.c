@@ -100,7 +100,7 @@ static int find_method(const char *verb, struct blob path, const struct method *
             continue;
         }
         if (fit == FITS_BADLY) {
-            return fault_set(f, -ERR_INVALID, 400, "", "the path is not properly encoded text");
+            return fault_set(f, -ERR_INVALID, 400, "", "the path has invalid encoding");
         }
         if (verb_is(m, verb)) {
             *ret = m;
@@ -112,10 +112,10 @@ static int find_method(const char *verb, struct blob path, const struct method *
                        strcmp(m->http, "GET") == 0 ? "GET, HEAD" : m->http);
     }
     if (!any) {
-        return fault_set(f, -ERR_NOT_FOUND, 404, "", "there is no such path");
+        return fault_set(f, -ERR_NOT_FOUND, 404, "", "unknown API path");
     }
-    (void)fault_set(f, -ERR_UNSUPPORTED, 405, "", "%.16s is not possible here; possible: %s", verb,
-                    f->allow);
+    (void)fault_set(f, -ERR_UNSUPPORTED, 405, "",
+                    "method %.16s is not allowed for this path (allowed: %s)", verb, f->allow);
     f->code = "method_not_allowed";
     return -ERR_UNSUPPORTED;
 }
@@ -176,28 +176,30 @@ static int put_text(struct parse *p, const struct method_field *field, const cha
             return 0;
         case METHOD_UINT:
             if (field->in != METHOD_QUERY || parse_uint(text, &number) != 0) {
-                return fault_set(p->fault, -ERR_INVALID, 400, pointer, "%s: not a whole number",
-                                 field->name);
+                return fault_set(p->fault, -ERR_INVALID, 400, pointer,
+                                 "%s must be a non-negative integer", field->name);
             }
             if (strcmp(field->name, "limit") == 0 && (number == 0 || number > PAGE_MAX)) {
-                return fault_set(p->fault, -ERR_INVALID, 400, pointer, "limit: 1 to %d", PAGE_MAX);
+                return fault_set(p->fault, -ERR_INVALID, 400, pointer,
+                                 "limit must be between 1 and %d", PAGE_MAX);
             }
             mp_doc_int(&p->w, &p->doc, method_key(field), (int64_t)number);
             return 0;
         case METHOD_DURATION:
             if (clock_parse_duration(text, &ms) != 0) {
                 return fault_set(p->fault, -ERR_INVALID, 400, pointer,
-                                 "%s: not a duration such as \"30s\", \"15m\", \"1h\"",
+                                 "%s must be a duration such as \"30s\", \"15m\" or \"1h\"",
                                  field->name);
             }
             mp_doc_int(&p->w, &p->doc, method_key(field), ms);
             return 0;
         case METHOD_STRS:
-            return fault_set(p->fault, -ERR_INVALID, 400, pointer, "%s: not a list", field->name);
+            return fault_set(p->fault, -ERR_INVALID, 400, pointer, "%s must be a list",
+                             field->name);
         case METHOD_BOOL:
             break;
     }
-    return fault_set(p->fault, -ERR_INVALID, 400, pointer, "%s: true or false", field->name);
+    return fault_set(p->fault, -ERR_INVALID, 400, pointer, "%s must be true or false", field->name);
 }
 
 /* Copies a text of the body; false when it is too long or has control characters. */
@@ -218,14 +220,14 @@ static int put_list(struct parse *p, const struct method_field *field, const cha
     char text[API_VALUE_MAX];
     uint32_t n = mp_get_array(r, 64);
     if (r->err != 0) {
-        return fault_set(p->fault, -ERR_INVALID, 400, pointer, "%s: not a list of at most 64",
-                         field->name);
+        return fault_set(p->fault, -ERR_INVALID, 400, pointer,
+                         "%s must be a list of at most 64 items", field->name);
     }
     mp_doc_key(&p->w, &p->doc, method_key(field));
     mp_put_array(&p->w, n);
     for (uint32_t i = 0; i < n; i++) {
         if (!body_text(r, text)) {
-            return fault_set(p->fault, -ERR_INVALID, 400, pointer, "%s: not a list of texts",
+            return fault_set(p->fault, -ERR_INVALID, 400, pointer, "%s must be a list of strings",
                              field->name);
         }
         mp_put_str(&p->w, text);
@@ -241,7 +243,7 @@ static int put_body_value(struct parse *p, const struct method_field *field, con
     if (type == MP_UINT && field->type == METHOD_UINT) {
         uint64_t number = mp_get_u64(r);
         if (number > INT32_MAX) {
-            return fault_set(p->fault, -ERR_INVALID, 400, pointer, "%s: too large", field->name);
+            return fault_set(p->fault, -ERR_INVALID, 400, pointer, "%s is too large", field->name);
         }
         mp_doc_int(&p->w, &p->doc, method_key(field), (int64_t)number);
         return 0;
@@ -254,12 +256,12 @@ static int put_body_value(struct parse *p, const struct method_field *field, con
         return put_list(p, field, pointer, r);
     }
     if (type != MP_STR) {
-        return fault_set(p->fault, -ERR_INVALID, 400, pointer, "%s: not of the right type",
+        return fault_set(p->fault, -ERR_INVALID, 400, pointer, "%s has the wrong type",
                          field->name);
     }
     if (!body_text(r, text)) {
         return fault_set(p->fault, -ERR_INVALID, 400, pointer,
-                         "%s: longer than %d bytes or with control characters", field->name,
+                         "%s must be at most %d bytes, without control characters", field->name,
                          API_VALUE_MAX - 1);
     }
     return put_text(p, field, pointer, text);
@@ -285,7 +287,8 @@ static int parse_body(struct parse *p, const struct api_input *in)
         pointer_to("/", name, pointer);
         const struct method_field *field = field_of(p->req->method, METHOD_BODY, name, &at);
         if (field == NULL) {
-            rc = fault_set(p->fault, -ERR_INVALID, 400, pointer, "the body has an unknown member");
+            rc = fault_set(p->fault, -ERR_INVALID, 400, pointer,
+                           "the request body has an unknown field");
             goto out;
         }
         if (mp_peek(&r) == MP_NIL) { /* null is the same as absent */
@@ -306,7 +309,8 @@ out:
 static int parse_flag(struct parse *p, const char *pointer, const char *text, bool *ret)
 {
     if (strcmp(text, "true") != 0 && strcmp(text, "false") != 0) {
-        return fault_set(p->fault, -ERR_INVALID, 400, pointer, "%s: true or false", pointer + 1);
+        return fault_set(p->fault, -ERR_INVALID, 400, pointer, "%s must be true or false",
+                         pointer + 1);
     }
     *ret = text[0] == 't';
     return 0;
@@ -325,7 +329,8 @@ static int query_value(struct parse *p, const char *name, const char *value, uin
             continue;
         }
         if ((*seen_common & 1u << i) != 0) {
-            return fault_set(p->fault, -ERR_INVALID, 400, pointer, "%s twice", name);
+            return fault_set(p->fault, -ERR_INVALID, 400, pointer, "%s is given more than once",
+                             name);
         }
         *seen_common |= 1u << i;
         if (i == 0 && kind == METHOD_READ) {
@@ -337,7 +342,8 @@ static int query_value(struct parse *p, const char *name, const char *value, uin
         if (i == 2) {
             if (clock_parse_duration(value, &ms) != 0 || ms < 1 || ms > API_TIMEOUT_MAX_MS) {
                 return fault_set(p->fault, -ERR_INVALID, 400, pointer,
-                                 "timeout: a duration up to %us", API_TIMEOUT_MAX_MS / 1000);
+                                 "timeout must be a duration of at most %us",
+                                 API_TIMEOUT_MAX_MS / 1000);
             }
             p->req->timeout_ms = (uint32_t)ms;
             return 0;
@@ -348,7 +354,8 @@ static int query_value(struct parse *p, const char *name, const char *value, uin
         return fault_set(p->fault, -ERR_INVALID, 400, pointer, "unknown query parameter");
     }
     if (p->seen[at]) {
-        return fault_set(p->fault, -ERR_INVALID, 400, pointer, "%s twice", field->name);
+        return fault_set(p->fault, -ERR_INVALID, 400, pointer, "%s is given more than once",
+                         field->name);
     }
     p->seen[at] = true;
     return put_text(p, field, pointer, value);
@@ -369,7 +376,7 @@ static int parse_query(struct parse *p, const char *query)
                 (eq != NULL &&
                  !unescape(blob_of(eq + 1, len - name_len - 1), true, value, sizeof value))) {
                 return fault_set(p->fault, -ERR_INVALID, 400, "?",
-                                 "the query is not properly encoded text");
+                                 "the query string has invalid encoding");
             }
             int rc = query_value(p, name, value, &seen_common);
             if (rc != 0) {
@@ -398,11 +405,12 @@ static int check_body(const struct api_input *in, const struct method *m, struct
         return 0;
     }
     if (in->body.len > API_BODY_MAX) {
-        return fault_set(f, -ERR_TOO_LARGE, 413, "", "the body is over %u bytes", API_BODY_MAX);
+        return fault_set(f, -ERR_TOO_LARGE, 413, "", "the request body exceeds %u bytes",
+                         API_BODY_MAX);
     }
     if (m->kind == METHOD_READ || m->kind == METHOD_LIVE || m->kind == METHOD_READY ||
         m->kind == METHOD_TEXT || m->kind == METHOD_SOCKET) {
-        return fault_set(f, -ERR_INVALID, 400, "", "a read has no body");
+        return fault_set(f, -ERR_INVALID, 400, "", "a read request must not have a body");
     }
     if (!is_json(in->content_type)) {
         (void)fault_set(f, -ERR_UNSUPPORTED, 415, "", "the body must be application/json");
@@ -466,7 +474,7 @@ int api_parse(const struct api_input *in, struct api_request *ret, struct api_fa
     }
     mp_doc_end(&p.w, &p.doc);
     if (rc == 0 && ret->args.err != 0) {
-        rc = fault_set(fault, -ERR_TOO_LARGE, 413, "", "the arguments are over %u bytes",
+        rc = fault_set(fault, -ERR_TOO_LARGE, 413, "", "the arguments exceed %u bytes",
                        API_ARGS_MAX);
     }
 out:

@@ -108,7 +108,7 @@ static void set_answer(struct request *r, int rc, struct blob doc)
     } else if (doc.len == 0) {
         buf_add_str(&r->out, "{}");
     } else if (json_from_doc(doc, JSON_HIDE, &r->out) != 0) {
-        set_error(r, -ERR_CORRUPT, "the answer does not read as a document: this is a bug of rap");
+        set_error(r, -ERR_CORRUPT, "cannot encode the response as JSON (this is a bug in rap)");
     }
     set_state(r, REQUEST_ANSWERED);
 }
@@ -168,7 +168,7 @@ static void on_deadline(uv_timer_t *t)
     struct request *r = c->request;
     if (r != NULL && r->state == REQUEST_WAITING) {
         forget_call(r);
-        set_error(r, -ERR_TIMEOUT, "no answer in time; whether it was carried out is not known");
+        set_error(r, -ERR_TIMEOUT, "the request timed out, and its outcome is unknown");
         resume(r);
     } else {
         crowd_cut_off(&c->door->crowd, &c->guest);
@@ -194,14 +194,14 @@ static void dispatch(struct request *r)
         return;
     }
     if (!r->conn->known && !d->metrics && !d->remote) {
-        set_error(r, -ERR_DENIED, "cannot tell which user is connected");
+        set_error(r, -ERR_DENIED, "cannot identify the connected Unix user");
         return;
     }
     const char *name = m->kind == METHOD_READY ? "status.show" : m->name;
     /* How this node is is answered at once, whatever the others wait for. */
     size_t calls_max = d->crowd.calls_max * (strcmp(name, "status.show") == 0 ? 2 : 1);
     if (d->crowd.calls_count >= calls_max) {
-        set_error(r, -ERR_BUSY, "too many calls are under way");
+        set_error(r, -ERR_BUSY, "too many requests are in progress");
         return;
     }
     struct call *c = xcalloc(1, sizeof *c);
@@ -272,7 +272,7 @@ static void finish_request(struct request *r, const char *method)
 {
     struct api_fault fault;
     if (r->body.err != 0) {
-        set_error(r, -ERR_TOO_LARGE, "the body is over 1 MiB");
+        set_error(r, -ERR_TOO_LARGE, "the request body exceeds 1 MiB");
         return;
     }
     if (r->conn->door->remote && page_is_asked(method, r->target)) {

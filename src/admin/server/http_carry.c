@@ -21,7 +21,7 @@ int http_carry_refuse(const struct request *r, const char **ret_why)
     struct addr from;
     asker(r, &from);
     if (!http_asks_websocket(r->mhd)) {
-        *ret_why = "this is for computers whose packets go by HTTPS: a WebSocket of version 13";
+        *ret_why = "the HTTPS fallback endpoint requires a WebSocket (version 13)";
         return -ERR_INVALID;
     }
     if (r->http->stopping) {
@@ -29,8 +29,7 @@ int http_carry_refuse(const struct request *r, const char **ret_why)
         return -ERR_CANCELED;
     }
     if (!carry_has_room(r->http->carry, &from)) {
-        *ret_why =
-            "too many computers send their packets this way: another authority may have room";
+        *ret_why = "this authority has too many HTTPS fallback connections: try another authority";
         return -ERR_BUSY;
     }
     return 0;

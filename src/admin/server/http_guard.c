@@ -40,10 +40,10 @@ static const char *ambiguous(struct MHD_Connection *mhd)
     (void)MHD_get_connection_values(mhd, MHD_HEADER_KIND, count_header, &n);
     if (n.length > 1 || n.encoding > 1 || n.host > 1 || n.key > 1 || n.type > 1 || n.touch > 1 ||
         n.totp > 1) {
-        return "a header that may be there once is there twice";
+        return "the request repeats a header that may appear only once";
     }
     if (n.encoding == 1 && (n.length == 1 || !n.chunked)) {
-        return "Transfer-Encoding other than chunked, or together with Content-Length";
+        return "Transfer-Encoding must be chunked and cannot be combined with Content-Length";
     }
     return NULL;
 }
@@ -65,7 +65,8 @@ static const char *not_metrics(struct MHD_Connection *mhd, const char *method, c
                            health_check_path(blob_str(method), blob_str(target)) != NULL)) {
         return NULL;
     }
-    return "only /metrics, /livez and /readyz are served here: the API is on the local socket";
+    return "this listener serves only /metrics, /livez and /readyz: use the local socket for the "
+           "API";
 }
 
 int http_refuse(struct MHD_Connection *mhd, const char *method, const char *target, bool metrics,
@@ -79,10 +80,10 @@ int http_refuse(struct MHD_Connection *mhd, const char *method, const char *targ
         rc = -ERR_TOO_LARGE;
     } else if (rc == 0 && length != NULL &&
                (strlen(length) > 7 || strtoul(length, NULL, 10) > API_BODY_MAX)) {
-        why = "the body is over 1 MiB";
+        why = "the request body exceeds 1 MiB";
         rc = -ERR_TOO_LARGE;
     } else if (rc == 0 && strlen(method) >= 16) {
-        why = "no such method";
+        why = "unknown HTTP method";
         rc = -ERR_MALFORMED;
     } else if (rc == 0 && metrics) {
         why = not_metrics(mhd, method, target);

@@ -207,7 +207,7 @@ static int open_door(struct http *h, struct door *d, int fd, struct errmsg *em)
         if (fd >= 0) {
             (void)close(fd);
         }
-        return errmsg_set(em, -ERR_IO, "the HTTP library does not start");
+        return errmsg_set(em, -ERR_IO, "cannot start the HTTP server");
     }
     d->http = h;
     int epoll_fd = MHD_get_daemon_info(d->daemon, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd;
@@ -260,9 +260,9 @@ static bool try_door(struct http *h, struct admin_door *d,
     }
     bool is_open = open(h, &em) == 0;
     if (is_open) {
-        log_info(LOG_ADMIN, "door open", "door=%s at=%s", d->name, d->at);
+        log_info(LOG_ADMIN, "listener started", "door=%s at=%s", d->name, d->at);
     } else if (strcmp(em.text, d->why.text) != 0) {
-        log_warn(LOG_ADMIN, "door closed, to be tried again", "door=%s why=\"%s\"", d->name,
+        log_warn(LOG_ADMIN, "listener failed to start, will retry", "door=%s why=\"%s\"", d->name,
                  em.text);
     }
     CHECK(pthread_mutex_lock(&h->lock) == 0);

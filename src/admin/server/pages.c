@@ -14,10 +14,9 @@
 /* An asset's name changes with its text. */
 #define FOR_EVER "public, max-age=31536000, immutable"
 
-static const char none[] =
-    "This build of rap has no page for browsers: `rap login https://HOST:PORT --code CODE` "
-    "administers from here.\n";
-static const char not_found[] = "There is no such file: load the page again.\n";
+static const char none[] = "This build of rap does not include the web console. Use the CLI "
+                           "instead: `rap login https://HOST:PORT --code CODE`.\n";
+static const char not_found[] = "File not found. Reload the page.\n";
 
 static bool is_asset(const char *target)
 {

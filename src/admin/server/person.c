@@ -29,17 +29,19 @@ int person_read(const struct person_headers *h, const char *http, const char *ta
         !read_time(h->time, &c.time_ms) || uuid_parse(h->request_id, &c.request_id) != 0 ||
         uuid_is_nil(&c.request_id)) {
         return errmsg_set(em, -ERR_DENIED,
-                          "requests from other hosts are signed by a device: `rap login URL --code "
-                          "CODE`");
+                          "remote requests must be signed by a logged-in device: run `rap login "
+                          "URL --code CODE`");
     }
     if (c.touch.len > PERSON_TOUCH_MAX || !text_is_clean((const char *)c.touch.data, c.touch.len)) {
-        return errmsg_set(em, -ERR_MALFORMED, PERSON_TOUCH " has at most %d letters and digits",
+        return errmsg_set(em, -ERR_MALFORMED,
+                          PERSON_TOUCH " must be at most %d printable characters",
                           PERSON_TOUCH_MAX);
     }
     if (c.target.len > PERSON_TARGET_MAX || body.len > CMD_BODY_MAX) {
-        return errmsg_set(em, -ERR_TOO_LARGE,
-                          "from other hosts a target has at most %d bytes and a body %d",
-                          PERSON_TARGET_MAX, CMD_BODY_MAX);
+        return errmsg_set(
+            em, -ERR_TOO_LARGE,
+            "a remote request is limited to a target of %d bytes and a body of %d bytes",
+            PERSON_TARGET_MAX, CMD_BODY_MAX);
     }
     addr_format(from, address);
     char *port = strrchr(address, ':');

@@ -107,7 +107,8 @@ static int join(struct cli *c, const char *dir, struct errmsg *em)
         carrier_close(&way.carrier);
         if ((rc == -ERR_UNREACHABLE || rc == -ERR_TIMEOUT) && way.carrier.why.text[0] != '\0') {
             struct errmsg udp = *em;
-            rc = errmsg_set(em, rc, "%s; and by HTTPS: %s", udp.text, way.carrier.why.text);
+            rc = errmsg_set(em, rc, "%s; the HTTPS fallback also failed: %s", udp.text,
+                            way.carrier.why.text);
         }
         buf_wipe(&token);
     }
@@ -130,7 +131,7 @@ int computer_join(struct cli *c)
     return rc == 0 ? CLI_OK
            : rc == -ERR_CANCELED
                ? CLI_FAILED
-               : cli_fail(c, rc, NULL, "this computer reaches no services yet: %s", em.text);
+               : cli_fail(c, rc, NULL, "this device cannot access resources yet: %s", em.text);
 }
 
 static bool has_expired(const char *dir)

@@ -38,8 +38,8 @@ struct connection {
 static void tell_keeper(const struct connection *n)
 {
     if (n->keeper != NULL && n->device[0] != '\0') {
-        keeper_stalled(n->keeper, n->unled  ? "no node leads there now"
-                                  : n->lost ? "the way there is gone, and looked for"
+        keeper_stalled(n->keeper, n->unled  ? "the subnet has no active gateway"
+                                  : n->lost ? "the path to the gateway was lost; reconnecting"
                                             : NULL);
     }
 }
@@ -53,8 +53,7 @@ static void on_way(void *data, bool up)
     n->lost = !up;
     tell_keeper(n);
     cli_note(n->c,
-             up ? "%s is back: it goes on where it was"
-                : "the way to %s is gone: waiting for another one",
+             up ? "reconnected to %s; the session continues" : "lost the path to %s; reconnecting",
              n->resource);
 }
 
@@ -104,13 +103,13 @@ static void on_nearer(void *data, const struct route_line *way)
     const struct connection *n = data;
     char text[ROUTE_TEXT_MAX];
     if (way == NULL) {
-        cli_note(n->c, "all of %s is reached by %s again", n->resource, n->device);
+        cli_note(n->c, "all of %s is routed through %s again", n->resource, n->device);
         return;
     }
     route_format(way, text);
     cli_note(n->c,
-             "%s stays what %s leads to: this host knows that as its own. To reach one host of %s "
-             "there all the same: `sudo ip route add ADDRESS dev %s`",
+             "%s stays routed through %s because this host has a local route for it. To reach a "
+             "host of %s in that range, run `sudo ip route add ADDRESS dev %s`",
              text, way->device, n->resource, n->device);
 }
 
@@ -138,12 +137,11 @@ static void on_network(void *data, const char *device, const char *network)
         tell_keeper(n);
     }
     if (n->internet) {
-        cli_note(n->c, "this host goes to the internet by %s (%s) until you end this with %s",
+        cli_note(n->c, "internet traffic is routed through exit node %s (%s); disconnect with %s",
                  n->resource, device, by);
         return;
     }
-    cli_note(n->c, "%s is reached from this host, by %s, until you end this with %s", network,
-             device, by);
+    cli_note(n->c, "subnet %s is routed through %s; disconnect with %s", network, device, by);
     nearer_open(&(struct nearer_config){
         .loop = &n->loop, .device = n->device, .network = network, .data = n, .found = on_nearer});
 }
@@ -157,26 +155,28 @@ static void on_led(void *data, bool led)
         n->was_led = true;
         return;
     }
-    cli_note(n->c,
-             led           ? "%s is back"
-             : n->internet ? "no node leads to %s now: this host goes the usual way until one does"
-                           : "no node leads to %s now: waiting for one",
-             n->resource);
+    cli_note(
+        n->c,
+        led ? "%s is reachable again"
+        : n->internet
+            ? "%s has no active exit node; traffic uses the default route until one is available"
+            : "%s has no active gateway; waiting for failover",
+        n->resource);
 }
 
 static void on_policies(void *data, const char *described, const char *unheeded)
 {
     const struct connection *n = data;
     if (described[0] == '\0') {
-        cli_note(n->c, "no policy keeps this host from a part of %s any more", n->resource);
+        cli_note(n->c, "route policies no longer restrict %s", n->resource);
     } else {
-        cli_note(n->c, "%s has policies, of which the first that fits decides: %s", n->resource,
+        cli_note(n->c, "route policies of %s (the first match applies): %s", n->resource,
                  described);
     }
     if (unheeded[0] != '\0') {
         cli_note(n->c,
-                 "what is to go around the tunnel is refused instead, until this host has a newer "
-                 "package: %s",
+                 "routes that should bypass the tunnel are rejected until this host's package is "
+                 "upgraded: %s",
                  unheeded);
     }
 }
@@ -187,8 +187,8 @@ static void on_network_ended(void *data, int rc, const char *detail)
     struct connection *n = data;
     if (rc == -ERR_CONFLICT && n->keeper == NULL && n->device[0] == '\0' &&
         keep_has_tunnel(n->resource)) {
-        exit(cli_fail(n->c, rc, "`rap kept` shows how it is, and `rap disconnect` ends it",
-                      "%s is kept on this host, and has its tunnel already", n->resource));
+        exit(cli_fail(n->c, rc, "run `rap kept` to see its status, or `rap disconnect` to close it",
+                      "%s already has a persistent connection on this host", n->resource));
     }
     exit(use_failed(n->c, rc, detail));
 }
@@ -230,14 +230,13 @@ static int no_network(const struct connection *n)
     } else if (strcmp(protocol, "rdp") == 0 || strcmp(protocol, "vnc") == 0) {
         (void)snprintf(next, sizeof next, "rap desktop %s", n->resource);
     } else {
-        (void)snprintf(
-            next, sizeof next,
-            "`rap connect %s` opens a port until Ctrl-C; `rap names` shows the name under "
-            "which it is always there",
-            n->resource);
+        (void)snprintf(next, sizeof next,
+                       "run `rap connect %s` to open a local port, or `rap names` to see its "
+                       "permanent local name",
+                       n->resource);
     }
     return cli_fail(n->c, -ERR_INVALID, next,
-                    "--keep is for whole networks, and %s is a single service", n->resource);
+                    "--keep applies only to subnets, and %s is a single service", n->resource);
 }
 
 static void on_opened(void *data, int rc, const char *detail, const struct uuid *lease_id)
@@ -268,7 +267,7 @@ static void on_opened(void *data, int rc, const char *detail, const struct uuid 
         fprintf(n->c->out, "%s\n", n->port.text);
     }
     fflush(n->c->out);
-    cli_note(n->c, "%s is at %s for programs of yours, until you end this with Ctrl-C", n->resource,
+    cli_note(n->c, "forwarding %s at %s for your Unix user only; press Ctrl-C to stop", n->resource,
              n->port.text);
 }
 
@@ -277,7 +276,7 @@ static void on_refused(void *data, uid_t uid)
 {
     struct connection *n = data;
     const struct passwd *who = getpwuid(uid);
-    cli_note(n->c, "a program of %s%s was turned away from %s, which is for yours alone",
+    cli_note(n->c, "refused a connection from %s%s to %s, which only your Unix user may use",
              who == NULL ? "another user" : "user ", who == NULL ? "" : who->pw_name, n->port.text);
 }
 
@@ -291,7 +290,7 @@ static int listen_for_clients(struct connection *n)
         return rc;
     }
     if (port > 65535) {
-        return cli_usage(n->c, NULL, "--port is at most 65535");
+        return cli_usage(n->c, NULL, "--port must be at most 65535");
     }
     const struct port_wish wish = {.port = (uint16_t)port, .person = n->use.device.public_key};
     if (path != NULL) {
@@ -302,9 +301,9 @@ static int listen_for_clients(struct connection *n)
         rc = port_listen_near(&n->port, &n->loop, &wish, on_client, n, &em);
     }
     n->port.refused = on_refused;
-    return rc == 0
-               ? CLI_OK
-               : cli_fail(n->c, rc, "name another one: --port N, or --socket PATH", "%s", em.text);
+    return rc == 0 ? CLI_OK
+                   : cli_fail(n->c, rc, "choose another address with --port N or --socket PATH",
+                              "%s", em.text);
 }
 
 static int open_local(struct connection *n, bool stdio)
@@ -373,13 +372,14 @@ static int check_keep(const struct connection *n)
     (void)snprintf(next, sizeof next, "rap connect %.*s --keep", RESOURCE_TEXT_MAX, n->resource);
     for (size_t i = 0; i < ARRAY_SIZE(others); i++) {
         if (cli_get(n->c, others[i]) != NULL) {
-            return cli_usage(n->c, next, "--keep is for a whole network, and goes without --%s",
+            return cli_usage(n->c, next,
+                             "--keep applies only to subnets and cannot be combined with --%s",
                              others[i]);
         }
     }
     return n->c->rest == NULL
                ? CLI_OK
-               : cli_usage(n->c, next, "--keep is for a whole network, and runs no program");
+               : cli_usage(n->c, next, "--keep applies only to subnets and cannot run a program");
 }
 
 int cli_run_connect(struct cli *c)
@@ -402,17 +402,20 @@ int connect_for(struct cli *c, struct keeper *keeper)
     const char *via = cli_get(c, "via");
     struct uuid egress = UUID_NIL;
     if (via != NULL && uuid_parse(via, &egress) != 0) {
-        return cli_usage(c, NULL, "--via is the id of a node: `rap node list`");
+        return cli_usage(c, NULL, "--via must be a node id from `rap node list`");
     }
     if (stdio && (cli_get(c, "port") != NULL || cli_get(c, "socket") != NULL)) {
-        return cli_usage(c, NULL, "--stdio, --port and --socket are three ways to say where");
+        return cli_usage(c, NULL, "--stdio cannot be combined with --port or --socket");
     }
     if (c->rest != NULL && c->rest[0] == NULL) {
-        return cli_usage(c, NULL, "which program? such as `rap connect %s -- psql`", n.resource);
+        return cli_usage(c, NULL, "missing program after --, as in `rap connect %s -- psql`",
+                         n.resource);
     }
     if (c->rest != NULL) {
         return stdio || cli_get(c, "port") != NULL || cli_get(c, "socket") != NULL
-                   ? cli_usage(c, NULL, "a program after -- gets a port of its own")
+                   ? cli_usage(
+                         c, NULL,
+                         "a program after -- cannot be combined with --stdio, --port or --socket")
                    : run_program(c, n.resource);
     }
     int rc = use_hello(c, &n.use);
@@ -479,8 +482,9 @@ int connect_for(struct cli *c, struct keeper *keeper)
         host_key_note(NULL);
     }
     if (n.keep && n.rc == CLI_OK) {
-        n.rc = n.may_keep ? keep_begin(c, &n.use, n.resource)
-                          : cli_fail(c, -ERR_CANCELED, "run it again", "nothing was changed");
+        n.rc = n.may_keep
+                   ? keep_begin(c, &n.use, n.resource)
+                   : cli_fail(c, -ERR_CANCELED, "run the command again", "nothing was changed");
     }
     if (n.keep && n.rc != CLI_OK) {
         keep_failed(c, n.resource);

@@ -63,14 +63,14 @@ static int choose(struct cli *c, const char *resource, const char *protocol,
         char next[RESOURCE_TEXT_MAX + 64];
         (void)snprintf(next, sizeof next, "rap %s %s",
                        strcmp(protocol, "ssh") == 0 ? "ssh" : "connect", resource);
-        return cli_fail(c, -ERR_INVALID, next, "%s is no desktop: its protocol is %s", resource,
-                        protocol);
+        return cli_fail(c, -ERR_INVALID, next, "%s is not a remote desktop: its protocol is %s",
+                        resource, protocol);
     }
     return cli_fail(
         c, -ERR_NOT_FOUND,
         strcmp(protocol, "rdp") == 0
-            ? "install one: apt install freerdp3-x11 (Debian 12: freerdp2-x11) or remmina"
-            : "install one: apt install tigervnc-viewer or remmina",
+            ? "install an RDP client: apt install freerdp3-x11 (Debian 12: freerdp2-x11) or remmina"
+            : "install a VNC client: apt install tigervnc-viewer or remmina",
         "no client for %s is installed", protocol);
 }
 
@@ -84,9 +84,8 @@ static int on_exit_of_client(struct cli *c, const void *data, int status, bool c
     }
     return cli_fail(
         c, -ERR_IO,
-        connected ? NULL : "it says why above; a desktop needs a display (DISPLAY) to show it on",
-        "%s ended with exit code %d%s", p->program, status,
-        connected ? "" : " before it connected");
+        connected ? NULL : "check the client's output above, and that a display is set (DISPLAY)",
+        "%s exited with code %d%s", p->program, status, connected ? "" : " before it connected");
 }
 
 /* What the person gave behind -- follows the arguments that are always there. */
@@ -107,8 +106,8 @@ static int run(struct cli *c, const struct use *u, const char *resource,
     for (size_t i = 0; i < more; i++) {
         argv[n++] = c->rest[i];
     }
-    (void)snprintf(note, sizeof note, "%s shows %s; the session ends with it", p->program,
-                   resource);
+    (void)snprintf(note, sizeof note, "started %s for %s; the session closes when the client exits",
+                   p->program, resource);
     int rc = use_with_port(c, u,
                            &(struct with_port){.resource = resource,
                                                .argv = (char *const *)(uintptr_t)argv,
@@ -158,9 +157,10 @@ int cli_run_desktop(struct cli *c)
     rc = use_whoami(c, &u, &raw, &doc);
     if (rc == CLI_OK) {
         find_protocol(doc, resource, protocol);
-        rc = protocol[0] != '\0' ? choose(c, resource, protocol, &program)
-                                 : cli_fail(c, -ERR_NO_GRANT, "`rap whoami` lists what there is",
-                                            "you have no grant for \"%s\"", resource);
+        rc = protocol[0] != '\0'
+                 ? choose(c, resource, protocol, &program)
+                 : cli_fail(c, -ERR_NO_GRANT, "run `rap whoami` to list your resources",
+                            "you have no grant for \"%s\"", resource);
     }
     rc = rc != CLI_OK ? rc : run(c, &u, resource, program);
     use_fini(&u);

@@ -163,7 +163,7 @@ static int ask(const char *dir, struct buf *out, struct errmsg *em)
     if (fd >= 0) {
         close(fd);
     }
-    return n == 0 ? 0 : errmsg_set(em, -ERR_TIMEOUT, "nobody says what the names are");
+    return n == 0 ? 0 : errmsg_set(em, -ERR_TIMEOUT, "the local name service did not respond");
 }
 
 /* Whether programs hear it from the C library. */
@@ -205,7 +205,7 @@ static void show(struct cli *c, char *lines)
     static const struct out_col cols[] = {{"NAME", "name", OUT_TEXT},
                                           {"ADDRESS", "address", OUT_TEXT},
                                           {"PROTOCOL", "protocol", OUT_TEXT},
-                                          {"NO ADDRESS, FOR", "why", OUT_TEXT}};
+                                          {"ERROR", "why", OUT_TEXT}};
     struct util_body b;
     struct mp_reader r;
     uint32_t count = 0;
@@ -226,11 +226,11 @@ static void show(struct cli *c, char *lines)
         mp_reader_init(&r, mp_find(doc, "names"));
         uint32_t n = mp_get_array(&r, UINT32_MAX);
         out_table(c, cols, ARRAY_SIZE(cols) - all_open, blob_of(r.p, (size_t)(r.end - r.p)), n,
-                  "nothing was granted yet: an administrator runs `rap grant create`");
+                  "You have no grants. Ask an administrator to run `rap grant create`.");
         if (!hears) {
-            cli_note(c,
-                     "programs here hear no such names, for /etc/nsswitch.conf has no `rap` in its "
-                     "line \"hosts:\": give them the addresses, or `rap connect NAME -- PROGRAM`");
+            cli_note(c, "programs on this host cannot resolve these names because the \"hosts:\" "
+                        "line of /etc/nsswitch.conf lacks `rap`; use the addresses, or run `rap "
+                        "connect NAME -- PROGRAM`");
         }
     }
     util_body_fini(&b);
@@ -249,7 +249,7 @@ int cli_run_names(struct cli *c)
     bool known = u.device.key != NULL;
     use_fini(&u);
     if (!known) {
-        return cli_fail(c, -ERR_NOT_LOGGED_IN, NULL, "nobody is logged in here");
+        return cli_fail(c, -ERR_NOT_LOGGED_IN, NULL, "you are not logged in on this host");
     }
     buf_init(&list, LIST_MAX);
     rc = device_dir(dir, &em);

@@ -47,8 +47,8 @@ static void say_where(struct cli *c, const char *address, const struct web_sites
         cli_note(c, "%s://%s/%s%s", s->tls ? "https" : "http", s->name,
                  s->alias_port != 0 ? ", also known as " : "", s->alias_port != 0 ? s->alias : "");
     }
-    cli_note(c, "let your browser configure itself from that address (\"automatic proxy "
-                "configuration\"), until you end this with Ctrl-C");
+    cli_note(c, "set this URL as your browser's automatic proxy configuration; press Ctrl-C to "
+                "stop the proxy");
 }
 
 static int run(struct cli *c, const struct use *u, const struct web_sites *sites, uint16_t port)
@@ -72,7 +72,7 @@ static int run(struct cli *c, const struct use *u, const struct web_sites *sites
         ending_open(&r.ending, &loop, on_end, &r);
         say_where(c, proxy_address(r.proxy), sites);
     } else {
-        rc = cli_fail(c, rc, "name another one: --port N", "%s", em.text);
+        rc = cli_fail(c, rc, "choose another port with --port N", "%s", em.text);
         proxy_close(r.proxy);
     }
     (void)uv_run(&loop, UV_RUN_DEFAULT);
@@ -90,7 +90,7 @@ int cli_run_proxy(struct cli *c)
     int64_t port = PROXY_PORT;
     int rc = cli_get_count(c, "port", &port);
     if (rc != CLI_OK || port > 65535) {
-        return rc != CLI_OK ? rc : cli_usage(c, NULL, "--port is at most 65535");
+        return rc != CLI_OK ? rc : cli_usage(c, NULL, "--port must be at most 65535");
     }
     rc = use_hello(c, &u);
     if (rc != CLI_OK) {

@@ -130,8 +130,8 @@ static void tell_size(struct cli *c, struct screen *s)
         (w.ws_col < s->columns || w.ws_row < s->rows)) {
         s->told = true;
         cli_note(c,
-                 "that terminal had %u columns and %u lines, and this one has %u and %u: make it "
-                 "larger, and run the command again, if it looks out of place",
+                 "the recorded terminal had %u columns and %u lines, but this terminal has %u and "
+                 "%u; if the output looks wrong, enlarge the window and run the command again",
                  s->columns, s->rows, w.ws_col, w.ws_row);
     }
 }
@@ -256,8 +256,9 @@ int cli_run_session_watch(struct cli *c)
                         "8\x1b[4l\x1b(B\x0f\x1b[?5l\x1b[?6l\x1b[?7h\x1b[0m\x1b[?25h\r\n");
         tell_size(c, &screen);
     } else if (c->columns != 0 && rc == CLI_OK && !c->dry_run) {
-        cli_note(c, screen.desktop ? "that was a desktop: the console shows it, under Sessions"
-                                   : "nothing was shown there");
+        cli_note(c, screen.desktop
+                        ? "this is a desktop recording: play it in the web console, under Sessions"
+                        : "the recording has no output");
     }
     return rc;
 }

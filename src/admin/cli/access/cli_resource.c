@@ -48,7 +48,8 @@ static int take_field(struct reading *r, struct service *s, const yaml_node_pair
     const char *key = text_of(k), *value = text_of(v);
     bool on;
     if (key == NULL || value == NULL) {
-        return yaml_wrong(&r->in, yaml_line(k), "a service has names and texts, as in `node: n1`");
+        return yaml_wrong(&r->in, yaml_line(k),
+                          "a resource must consist of `key: value` pairs, such as `node: n1`");
     }
     const size_t at = find_field(r->m, key);
     if (at == FIELDS_MAX) {
@@ -56,15 +57,15 @@ static int take_field(struct reading *r, struct service *s, const yaml_node_pair
                                             "pool",        "target",           "credential",
                                             "allow-local", "allow-legacy-rdp", NULL};
         const char *near = text_nearest_of(known, blob_str(key));
-        return yaml_wrong(&r->in, yaml_line(k), "a service has no \"%.40s\"%s%s%s", key,
+        return yaml_wrong(&r->in, yaml_line(k), "unknown resource field \"%.40s\"%s%s%s", key,
                           near == NULL ? "" : ": did you mean ", near == NULL ? "" : near,
                           near == NULL ? "" : "?");
     }
     if (r->m->fields[at].type == METHOD_BOOL && !cli_yaml_flag(value, &on)) {
-        return yaml_wrong(&r->in, yaml_line(v), "%s is on or off", key);
+        return yaml_wrong(&r->in, yaml_line(v), "%s must be on or off", key);
     }
     if (s->said[at] != NULL) {
-        return yaml_wrong(&r->in, yaml_line(k), "%s is said twice", key);
+        return yaml_wrong(&r->in, yaml_line(k), "%s is set more than once", key);
     }
     s->said[at] = r->m->fields[at].type == METHOD_BOOL ? xstrdup(on ? "on" : "off")
                                                        : xstrdup(value);
@@ -76,7 +77,9 @@ static int take_service(struct reading *r, const char *name, size_t line, const 
 {
     int rc = 0;
     if (map->type != YAML_MAPPING_NODE) {
-        return yaml_wrong(&r->in, line, "what service is it? `web1: {protocol: ssh, node: n1}`");
+        return yaml_wrong(
+            &r->in, line,
+            "expected a resource definition, such as `web1: {protocol: ssh, node: n1}`");
     }
     r->all = xrealloc(r->all, (r->count + 1) * sizeof *r->all);
     struct service *s = &r->all[r->count++];
@@ -89,14 +92,16 @@ static int take_service(struct reading *r, const char *name, size_t line, const 
     }
     const char *org = s->said[find_field(r->m, "org")];
     if (rc == 0 && (s->said[at] == NULL || s->said[at][0] == '\0')) {
-        return yaml_wrong(&r->in, line, "what is it called? `name: web1`");
+        return yaml_wrong(&r->in, line,
+                          "the resource has no name: add a line such as `name: web1`");
     }
     (void)snprintf(s->name, sizeof s->name, "%s%s%s", org == NULL ? "" : org,
                    org == NULL ? "" : "/", rc == 0 ? s->said[at] : "");
     for (size_t i = 0; rc == 0 && i + 1 < r->count; i++) {
         rc = strcmp(r->all[i].name, s->name) != 0
                  ? 0
-                 : yaml_wrong(&r->in, line, "%s stands in line %zu, too", s->name, r->all[i].line);
+                 : yaml_wrong(&r->in, line, "%s is already defined on line %zu", s->name,
+                              r->all[i].line);
     }
     return rc;
 }
@@ -153,7 +158,7 @@ static int read_all(struct reading *r, struct buf *text)
         yaml_document_delete(&r->in.doc);
     }
     yaml_parser_delete(&parser);
-    return rc == 0 && r->count == 0 ? yaml_wrong(&r->in, 1, "there is no service in it") : rc;
+    return rc == 0 && r->count == 0 ? yaml_wrong(&r->in, 1, "the file defines no resources") : rc;
 }
 
 /* --- what is to be done --- */
@@ -257,27 +262,27 @@ int cli_run_resource_apply(struct cli *c)
     struct buf text;
     bool made = false;
     if (file == NULL || (option != NULL && c->operands[0] != NULL)) {
-        return cli_usage(c, "`rap help resource apply` has an example", "%s",
-                         file == NULL ? "which file? `rap resource apply services.yaml`"
-                                      : "one file at a time");
+        return cli_usage(c, "see `rap help resource apply` for an example", "%s",
+                         file == NULL ? "missing file, as in `rap resource apply services.yaml`"
+                                      : "specify only one file");
     }
     r.in.file = strcmp(file, "-") == 0 ? "stdin" : file;
     int rc = text_file_read(file, FILE_MAX, &text, &em);
     rc = rc != 0 ? rc : read_all(&r, &text);
     rc = rc == 0 ? CLI_OK
-                 : cli_fail_here(c, rc, "`rap help resource apply` has an example",
+                 : cli_fail_here(c, rc, "see `rap help resource apply` for an example",
                                  "nothing was applied", &em);
     for (size_t i = 0; rc == CLI_OK && i < r.count; i++) {
         mean_local(r.m, &r.all[i]);
         rc = apply(c, r.m, &r.all[i], &made);
         if (rc != CLI_OK) {
-            cli_note(c, "%s stands in %s:%zu; those before it are done", r.all[i].name, r.in.file,
-                     r.all[i].line);
+            cli_note(c, "stopped at resource %s (%s:%zu); the resources before it were applied",
+                     r.all[i].name, r.in.file, r.all[i].line);
         }
     }
     if (rc == CLI_OK && made && !c->json && !c->dry_run) {
-        cli_note(c, "`rap grant who NAME` says who may use one, `rap grant create --team T "
-                    "--resource '*'` lets a team use all");
+        cli_note(c, "run `rap grant who NAME` to see the users of a resource, or `rap grant create "
+                    "--team T --resource '*'` to give a team access to all resources");
     }
     for (size_t i = 0; i < r.count; i++) {
         for (size_t k = 0; k < FIELDS_MAX; k++) {

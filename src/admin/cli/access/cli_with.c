@@ -51,8 +51,8 @@ static void on_signal(void *data)
 static void on_nobody_came(uv_timer_t *timer)
 {
     struct run *r = timer->data;
-    r->rc = cli_fail(r->c, -ERR_TIMEOUT, "try again; or leave its other windows first",
-                     "%s opened no connection to %s", r->with->argv[0], r->with->resource);
+    r->rc = cli_fail(r->c, -ERR_TIMEOUT, "close the client's other windows, then try again",
+                     "%s did not connect to %s", r->with->argv[0], r->with->resource);
     close_all(r);
 }
 
@@ -174,8 +174,8 @@ static void on_opened(void *data, int rc, const char *detail, const struct uuid 
     if (rv != 0) {
         uv_close((uv_handle_t *)&r->process, NULL);
         r->rc = cli_fail(r->c, rv == UV_ENOENT ? -ERR_NOT_FOUND : -ERR_IO,
-                         rv == UV_ENOENT ? "install it, or say where it is" : NULL, "%s: %s",
-                         argv[0], uv_strerror(rv));
+                         rv == UV_ENOENT ? "install the program, or specify its full path" : NULL,
+                         "%s: %s", argv[0], uv_strerror(rv));
         close_all(r);
     } else if (r->with->note != NULL) {
         cli_note(r->c, "%s", r->with->note);

@@ -30,12 +30,13 @@ static int pass(struct cli *c, const char *gate, const char *evidence, bool stop
 static void put_evidence(struct cli *c, const char *gate, struct blob checked,
                          char out[WORKSPACE_EVIDENCE_MAX])
 {
-    const char *const said[][2] = {{"permission", "asked for by who administers the cluster"},
-                                   {"supervisor", "the worker starts, and is shut in"},
-                                   {"health_probe", strcmp(c->operands[1], "rdp") == 0
-                                                        ? "it asks there who signs in"
-                                                        : "it decodes the built-in picture there"},
-                                   {"payload", "a batch comes through"}};
+    const char *const said[][2] = {
+        {"permission", "requested by a cluster administrator"},
+        {"supervisor", "the worker starts in its sandbox"},
+        {"health_probe", strcmp(c->operands[1], "rdp") == 0
+                             ? "the worker shows the login prompt"
+                             : "the worker decodes the built-in test image"},
+        {"payload", "a frame update was received"}};
     const char *reason = cli_get(c, "reason");
     char sha256[80];
     mp_find_str(checked, "sha256", sha256, sizeof sha256);
@@ -75,7 +76,8 @@ int cli_run_workspace_open(struct cli *c)
     }
     if (rc == CLI_OK && next[0] == '\0') {
         i = ARRAY_SIZE(gates);
-        cli_note(c, "browsers show its %s desktops already", c->operands[1]);
+        cli_note(c, "browser access to %s desktops is already enabled on this node",
+                 c->operands[1]);
     }
     for (; rc == CLI_OK && i < ARRAY_SIZE(gates); i++) {
         put_evidence(c, gates[i], buf_blob(&checked), evidence);

@@ -24,7 +24,7 @@ static int take_text(const struct reading *r, const char *key, const yaml_node_t
 {
     out[0] = '\0';
     if (v->type != YAML_SCALAR_NODE) {
-        return yaml_wrong(&r->in, yaml_line(v), "%s is one text here", key);
+        return yaml_wrong(&r->in, yaml_line(v), "%s must be a single string", key);
     }
     if (v->data.scalar.length >= VALUE_MAX ||
         strlen((const char *)v->data.scalar.value) != v->data.scalar.length) {
@@ -49,8 +49,7 @@ static int begin_member(struct reading *r, const char *key, size_t line)
 {
     for (size_t i = 0; i < r->keys_count; i++) {
         if (strcmp(r->keys[i].key, key) == 0) {
-            return yaml_wrong(&r->in, line, "this is said twice: in line %zu, too",
-                              r->keys[i].line);
+            return yaml_wrong(&r->in, line, "this key is already set on line %zu", r->keys[i].line);
         }
     }
     CHECK(r->keys_count < KEYS_MAX);
@@ -88,7 +87,7 @@ static int put_words(struct reading *r, size_t line, const char *text)
     buf_add_str(&r->out->spec, "[");
     for (const char *c = text;; c++) {
         if (quote != '\0' && *c == '\0') {
-            return yaml_wrong(&r->in, line, "a quote that begins here does not end");
+            return yaml_wrong(&r->in, line, "unterminated quote");
         }
         if (quote == '\0' && (*c == '\0' || *c == ' ' || *c == '\t' || *c == '\n')) {
             if (any) {
@@ -107,11 +106,10 @@ static int put_words(struct reading *r, size_t line, const char *text)
             quote = *c;
             any = true;
         } else if (quote == '\0' && strchr("|&;<>`$*", *c) != NULL) {
-            return yaml_wrong(
-                &r->in, line,
-                "%c means something to a shell, and none runs this: `run: [/bin/sh, -c, "
-                "\"...\"]`, or between quotes",
-                *c);
+            return yaml_wrong(&r->in, line,
+                              "%c is a shell metacharacter, but the command does not run in a "
+                              "shell: quote it, or use `run: [/bin/sh, -c, \"...\"]`",
+                              *c);
         } else {
             if (*c == '\\' && quote != '\'' && c[1] != '\0') {
                 c++;
@@ -132,7 +130,7 @@ static int put_variables(struct reading *r, const yaml_node_t *map)
     for (const yaml_node_pair_t *p = map->data.mapping.pairs.start;
          rc == 0 && p < map->data.mapping.pairs.top; p++) {
         char name[VALUE_MAX], value[VALUE_MAX];
-        rc = take_text(r, "a name in env", yaml_at(&r->in, p->key), name);
+        rc = take_text(r, "a variable name in env", yaml_at(&r->in, p->key), name);
         rc = rc != 0 ? rc : take_text(r, name, yaml_at(&r->in, p->value), value);
         if (rc == 0) {
             char *both = xasprintf("%s=%s", name, value);
@@ -187,22 +185,22 @@ static const char *elsewhere(const char *key)
     static const struct {
         const char *key, *here;
     } known[] = {
-        {"command", "`run: [/usr/bin/program, argument]`"},
-        {"cmd", "`run: [/usr/bin/program, argument]`"},
-        {"exec", "`run: [/usr/bin/program, argument]`"},
-        {"args", "`run: [/usr/bin/program, argument]`"},
-        {"entrypoint", "`run: [/usr/bin/program, argument]`"},
-        {"environment", "`env: {NAME: value}`"},
-        {"healthcheck", "`alive: http://127.0.0.1:PORT/PATH`"},
-        {"working_dir", "`dir: /srv/www`"},
-        {"hosts", "`nodes: [n1]`"},
-        {"replicas", "`nodes: [n1, n2]`"},
-        {"volumes", "a container has a directory of its own, /data"},
-        {"services", "each service is a workload with a `name`, `---` between them"},
-        {"version",
-         "`name`, `run` or `image`, and `nodes`; this looks like a file of docker-compose"},
-        {"apiVersion",
-         "`name`, `run` or `image`, and `nodes`; this looks like a file of Kubernetes"},
+        {"command", "use `run: [/usr/bin/program, argument]`"},
+        {"cmd", "use `run: [/usr/bin/program, argument]`"},
+        {"exec", "use `run: [/usr/bin/program, argument]`"},
+        {"args", "use `run: [/usr/bin/program, argument]`"},
+        {"entrypoint", "use `run: [/usr/bin/program, argument]`"},
+        {"environment", "use `env: {NAME: value}`"},
+        {"healthcheck", "use `alive: http://127.0.0.1:PORT/PATH`"},
+        {"working_dir", "use `dir: /srv/www`"},
+        {"hosts", "use `nodes: [n1]`"},
+        {"replicas", "use `nodes: [n1, n2]`"},
+        {"volumes", "each container has its own data directory, /data"},
+        {"services", "define each service as a workload with a `name`, separated by `---`"},
+        {"version", "this looks like a docker-compose file, but a manifest needs `name`, `run` or "
+                    "`image`, and `nodes`"},
+        {"apiVersion", "this looks like a Kubernetes file, but a manifest needs `name`, `run` or "
+                       "`image`, and `nodes`"},
     };
     for (size_t i = 0; i < ARRAY_SIZE(known); i++) {
         if (strcmp(known[i].key, key) == 0) {
@@ -232,7 +230,7 @@ static int take_part(struct reading *r, const char *key, size_t line, const yaml
         return is_nothing(v)
                    ? 0
                    : yaml_wrong(&r->in, line,
-                                "%s has names and values, as in `limits: {memory: 256M}`", key);
+                                "%s must be a mapping, such as `limits: {memory: 256M}`", key);
     }
     for (const yaml_node_pair_t *p = group ? v->data.mapping.pairs.start : NULL;
          rc == 0 && group && p < v->data.mapping.pairs.top; p++) {
@@ -240,18 +238,18 @@ static int take_part(struct reading *r, const char *key, size_t line, const yaml
         (void)snprintf(name, sizeof name, "%.24s_%.32s", key,
                        k->type == YAML_SCALAR_NODE ? (const char *)k->data.scalar.value : "");
         rc = is_field(name) ? take_member(r, name, yaml_line(k), yaml_at(&r->in, p->value))
-                            : yaml_wrong(&r->in, yaml_line(k), "%s has no \"%s\"", key,
+                            : yaml_wrong(&r->in, yaml_line(k), "%s has no field \"%s\"", key,
                                          name + strlen(key) + 1);
     }
     if (!group && workload_never(key) != NULL) {
         return yaml_wrong(&r->in, line, "%s", workload_never(key));
     }
     if (!group && elsewhere(key) != NULL) {
-        return yaml_wrong(&r->in, line, "a workload has no \"%s\": %s", key, elsewhere(key));
+        return yaml_wrong(&r->in, line, "unknown workload field \"%s\": %s", key, elsewhere(key));
     }
     if (!group) {
         const char *near = text_nearest_of(words, blob_str(key));
-        return yaml_wrong(&r->in, line, "a workload has no \"%.40s\"%s%s%s", key,
+        return yaml_wrong(&r->in, line, "unknown workload field \"%.40s\"%s%s%s", key,
                           near == NULL ? "" : ": did you mean ", near == NULL ? "" : near,
                           near == NULL ? "" : "?");
     }
@@ -263,11 +261,13 @@ static int take_part(struct reading *r, const char *key, size_t line, const yaml
 static int add_place(struct reading *r, size_t line, const char *prefix, const char *text)
 {
     if (r->places == WORKLOAD_PLACES_MAX) {
-        return yaml_wrong(&r->in, line, "at most %d places: a role or a group names many",
-                          WORKLOAD_PLACES_MAX);
+        return yaml_wrong(
+            &r->in, line,
+            "too many placements (the limit is %d): use a role or group to select many nodes",
+            WORKLOAD_PLACES_MAX);
     }
     if (text[0] == '\0') {
-        return yaml_wrong(&r->in, line, "a place without a name");
+        return yaml_wrong(&r->in, line, "a node, role or group name is empty");
     }
     r->out->places[r->places++] = xasprintf("%s%s", prefix, text);
     return 0;
@@ -300,7 +300,7 @@ static int take_pair(struct reading *r, const yaml_node_pair_t *p)
     const yaml_node_t *v = yaml_at(&r->in, p->value);
     size_t line = yaml_line(yaml_at(&r->in, p->key));
     char key[VALUE_MAX], text[VALUE_MAX];
-    int rc = take_text(r, "a name", yaml_at(&r->in, p->key), key);
+    int rc = take_text(r, "a key", yaml_at(&r->in, p->key), key);
     if (rc != 0) {
         return rc;
     }
@@ -309,7 +309,8 @@ static int take_pair(struct reading *r, const yaml_node_pair_t *p)
         if (rc == 0 && !text_is_name(text, strlen(text))) {
             rc = yaml_wrong(
                 &r->in, line,
-                "a name is 1 to 63 of a-z, 0-9 and -, no - at either end, not \"%.70s\"", text);
+                "invalid name \"%.70s\": use 1 to 63 of a-z, 0-9 and -, with no - at either end",
+                text);
         }
         if (rc == 0) {
             (void)snprintf(r->out->name, sizeof r->out->name, "%.63s", text);
@@ -328,16 +329,17 @@ static int check(struct reading *r, size_t line)
     struct errmsg em = ERRMSG_INIT;
     const char *field;
     if (r->out->name[0] == '\0') {
-        return yaml_wrong(&r->in, line, "what is it called? `name: hello`");
+        return yaml_wrong(&r->in, line,
+                          "the workload has no name: add a line such as `name: hello`");
     }
     if (r->places == 0) {
-        return yaml_wrong(
-            &r->in, line,
-            "where does it run? `nodes: [n1]`, `nodes: all`, `role: R` or `group: G`");
+        return yaml_wrong(&r->in, line,
+                          "the workload has no placement: add `nodes: [n1]`, `nodes: all`, `role: "
+                          "R` or `group: G`");
     }
     if (r->out->spec.err != 0) {
         return yaml_wrong(&r->in, line,
-                          "a manifest has at most %d bytes: put what is long into a file",
+                          "the manifest exceeds %d bytes: move long values into a file",
                           WORKLOAD_MANIFEST_MAX);
     }
     if (workload_spec_parse(buf_blob(&r->out->spec), &spec, &field, &em) == 0) {
@@ -365,7 +367,7 @@ static int check_name(struct reading *r, size_t line, const struct manifests *al
 {
     for (const struct manifest *m = all->all; m < r->out; m++) {
         if (strcmp(m->name, r->out->name) == 0 && !is_same(m, r->out)) {
-            return yaml_wrong(&r->in, line, "another workload before this one is called %s, too",
+            return yaml_wrong(&r->in, line, "a different workload named %s is already defined",
                               m->name);
         }
     }
@@ -377,10 +379,11 @@ static int take_document(struct reading *r, const yaml_node_t *root, struct mani
     int rc = 0;
     if (root->type != YAML_MAPPING_NODE) {
         return yaml_wrong(&r->in, yaml_line(root),
-                          "not `name: value`, with a space after the colon");
+                          "expected `name: value`, with a space after the colon");
     }
     if (all->count == MANIFESTS_MAX) {
-        return yaml_wrong(&r->in, yaml_line(root), "at most %d workloads at once", MANIFESTS_MAX);
+        return yaml_wrong(&r->in, yaml_line(root),
+                          "too many workloads (the limit is %d per command)", MANIFESTS_MAX);
     }
     r->out = &all->all[all->count++];
     r->places = r->keys_count = 0;
@@ -410,7 +413,7 @@ static int take_all(struct reading *r, yaml_parser_t *parser, struct manifests *
             return rc;
         }
         if (root == NULL) {
-            return ret->count > before ? 0 : yaml_wrong(&r->in, 1, "there is no workload in it");
+            return ret->count > before ? 0 : yaml_wrong(&r->in, 1, "the file defines no workloads");
         }
     }
 }
@@ -440,14 +443,13 @@ static int refuse_pasted(const char *file, struct blob text, struct errmsg *em)
         size_t left = text.len - i;
         if (left >= 3 && memcmp(c, "```", 3) == 0 && (i == 0 || c[-1] == '\n')) {
             return errmsg_set(em, -ERR_INVALID,
-                              "%s:%zu: ``` is of the page that this was copied from: take that "
-                              "line out",
-                              file, line);
+                              "%s:%zu: remove the ``` line, which is a Markdown code fence", file,
+                              line);
         }
         if (left >= 2 && memcmp(c, "\xc2\xa0", 2) == 0 && i > 0 && strchr(":- \n", c[-1]) != NULL) {
             return errmsg_set(em, -ERR_INVALID,
-                              "%s:%zu: a space there is no plain one, as on the page that this was "
-                              "copied from: type it anew",
+                              "%s:%zu: the line contains a non-breaking space, probably copied "
+                              "from a web page: replace it with a normal space",
                               file, line);
         }
         line += *c == '\n';

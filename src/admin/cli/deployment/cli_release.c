@@ -37,7 +37,7 @@ static int new_key(struct cli *c, const char *path)
     uint8_t public[PKI_KEY_BYTES];
     char hex[2 * PKI_KEY_BYTES + 1];
     if (file_exists(path)) {
-        return cli_usage(c, NULL, "%s is there already: a key is never overwritten", path);
+        return cli_usage(c, NULL, "%s already exists, and a key file is never overwritten", path);
     }
     int rc = cli_new_passphrase(c, &passphrase);
     if (rc != CLI_OK) {
@@ -50,7 +50,7 @@ static int new_key(struct cli *c, const char *path)
     pki_key_public(key, public);
     pki_key_free(key);
     if (rc != 0) {
-        return cli_fail_here(c, rc, NULL, "the key was not kept", &em);
+        return cli_fail_here(c, rc, NULL, "cannot save the key", &em);
     }
     hex_encode(public, sizeof public, hex);
     if (c->json) {
@@ -62,7 +62,8 @@ static int new_key(struct cli *c, const char *path)
         return CLI_OK;
     }
     fprintf(c->out, "%s\n", hex);
-    cli_note(c, "that is its public half: the owner names it with `rap release keys --name`");
+    cli_note(
+        c, "this is the public key; the cluster owner registers it with `rap release keys --name`");
     return CLI_OK;
 }
 
@@ -74,15 +75,16 @@ static int put_names(struct cli *c, struct release_keys *k, struct buf *raw)
     for (size_t i = 0; (name = cli_get_nth(c, "name", i)) != NULL; i++) {
         uint8_t key[PKI_KEY_BYTES];
         if (hex_decode(name, key, sizeof key) != 0) {
-            return cli_usage(c, "`rap release keys --new FILE` makes one, and prints it",
-                             "--name %.70s: not the public half of a release key", name);
+            return cli_usage(
+                c, "run `rap release keys --new FILE` to create a key and print its public key",
+                "--name %.70s: not a release public key", name);
         }
         mp_put_bin(&w, blob_of(key, sizeof key));
         k->keys.count++;
     }
     k->keys.raw = buf_blob(raw);
     return k->keys.count > RELEASE_KEYS_MAX
-               ? cli_usage(c, NULL, "%d keys at most", RELEASE_KEYS_MAX)
+               ? cli_usage(c, NULL, "too many keys (the limit is %d)", RELEASE_KEYS_MAX)
                : CLI_OK;
 }
 
@@ -108,7 +110,8 @@ static int name_keys(struct cli *c)
     rc = rc != CLI_OK || cli_get(c, "none") != NULL ? rc : put_names(c, &k, &raw);
     k.need = k.keys.count == 0 ? 0 : need == 0 ? 1 : (uint64_t)need;
     if (rc == CLI_OK && k.need > k.keys.count) {
-        rc = cli_usage(c, NULL, "--need %lld: there are %u keys", (long long)need, k.keys.count);
+        rc = cli_usage(c, NULL, "--need %lld exceeds the number of keys (%u)", (long long)need,
+                       k.keys.count);
     }
     rc = rc != CLI_OK ? rc : util_own_cluster(c, &k.cluster_id);
     rc = rc != CLI_OK ? rc : owner_open(c, &k.cluster_id, NULL, &owner);
@@ -140,7 +143,7 @@ int cli_run_release_keys(struct cli *c)
     }
     size_t n = cli_method_cols(METHOD(release, keys), cols);
     struct out_list list = {"/v1/release-keys", cols, n, false,
-                            "nobody may sign releases: `rap help release keys`"};
+                            "No release signing keys. See `rap help release keys`."};
     return out_list(c, &list);
 }
 
@@ -197,8 +200,8 @@ static int read_program(struct cli *c, const char *path, struct buf *out, struct
     if (rc != 0 || !build_find(buf_blob(out), ret)) {
         return cli_fail(
             c, rc != 0 ? rc : -ERR_MALFORMED,
-            "`./dev package` makes packages; their program, /usr/bin/rap, will do as well", "%s",
-            em.text[0] != '\0' ? em.text : "this is no program that can be released");
+            "specify a package built by `./dev package`, or the /usr/bin/rap binary from one", "%s",
+            em.text[0] != '\0' ? em.text : "the file is not a releasable rap binary");
     }
     return CLI_OK;
 }
@@ -232,8 +235,7 @@ static void tell_migrations(struct cli *c, const struct release_manifest *m)
         }
     }
     if (text.len > 0) {
-        cli_note(c, "once everybody has it, what nodes keep takes these forms: %s",
-                 buf_cstr(&text));
+        cli_note(c, "Schema versions after this release: %s.", buf_cstr(&text));
     }
     buf_fini(&text);
 }
@@ -251,9 +253,10 @@ static int describe(struct cli *c, struct buf *files, struct buf *migrations, st
         uint8_t hash[PKI_HASH_BYTES];
         rc = read_program(c, program(c, i), &bytes, &b);
         if (rc == CLI_OK && m.number != 0 && m.number != b.number) {
-            rc = cli_usage(c, "build all of them from the same commit",
-                           "%s is release %llu, and the one before %llu", program(c, i),
-                           (unsigned long long)b.number, (unsigned long long)m.number);
+            rc = cli_usage(c, "build all binaries from the same commit",
+                           "%s is release %llu, but the previous binary is release %llu",
+                           program(c, i), (unsigned long long)b.number,
+                           (unsigned long long)m.number);
         }
         if (rc == CLI_OK) {
             m.number = b.number;
@@ -280,7 +283,8 @@ static int describe(struct cli *c, struct buf *files, struct buf *migrations, st
     msg_encode(&release_manifest_desc, &m, manifest);
     return manifest->err == 0 && m.version.len <= NAME_MAX_BYTES
                ? CLI_OK
-               : cli_usage(c, NULL, "too many programs for one release, or too long a version");
+               : cli_usage(c, NULL,
+                           "the release has too many binaries, or its version is too long");
 }
 
 /* Whoever signs sees what, and that it is what they built themselves, where they name it. */
@@ -302,9 +306,11 @@ static int compare(struct cli *c, struct blob release)
             pki_sha256(buf_blob(&bytes), hash);
             if (release_file_for(&m, b.system, &f) != 0 ||
                 !blob_equal(f.sha256, blob_of(hash, sizeof hash))) {
-                rc = cli_fail(
-                    c, -ERR_CONFLICT, "sign only what you have built, or trust who built it",
-                    "%s is not the program that this release has for %s", program(c, i), b.system);
+                rc = cli_fail(c, -ERR_CONFLICT,
+                              "use the binaries from which the release file was created, and sign "
+                              "only builds that you trust",
+                              "%s does not match this release's binary for %s", program(c, i),
+                              b.system);
             }
         }
         buf_fini(&bytes);
@@ -323,9 +329,10 @@ static int compare_options(struct cli *c, const char *path, const struct release
     int rc = util_get_number(c, "floor", &floor);
     if (rc == CLI_OK && ((version != NULL && !blob_equal(m->version, blob_str(version))) ||
                          (cli_get(c, "floor") != NULL && (uint64_t)floor != m->floor))) {
-        rc = cli_fail(c, -ERR_CONFLICT, "another release needs another file",
-                      "%s describes %.*s with floor %llu already", path, (int)m->version.len,
-                      (const char *)m->version.data, (unsigned long long)m->floor);
+        rc = cli_fail(c, -ERR_CONFLICT, "use a new file for a different release",
+                      "%s already describes version %.*s with floor %llu", path,
+                      (int)m->version.len, (const char *)m->version.data,
+                      (unsigned long long)m->floor);
     }
     return rc;
 }
@@ -347,30 +354,33 @@ int cli_run_release_sign(struct cli *c)
     int rc = CLI_OK;
     if (there) {
         int e = file_read(path, &before, &em);
-        rc = e != 0 ? cli_fail_here(c, e, NULL, "not signed", &em) : compare(c, buf_blob(&before));
+        rc = e != 0 ? cli_fail_here(c, e, NULL, "cannot sign the release", &em)
+                    : compare(c, buf_blob(&before));
         rc = rc != CLI_OK                                            ? rc
              : release_read(buf_blob(&before), &whole, &m, &em) == 0 ? compare_options(c, path, &m)
                                                                      : CLI_FAILED;
     } else if (programs_count(c) == 0) {
         rc = cli_usage(c, "rap release sign next.release --key K rap_*.deb",
-                       "there is no %s yet: name the programs of the release", path);
+                       "%s does not exist: specify the binaries to create the release from", path);
     } else {
         rc = describe(c, &files, &migrations, &manifest);
         whole.manifest = buf_blob(&manifest);
     }
     if (rc == CLI_OK && access(cli_get(c, "key"), F_OK) != 0 && errno == ENOENT) {
-        rc = cli_fail(c, -ERR_NOT_FOUND, "`rap release keys --new FILE` makes one",
-                      "there is no release key %s", cli_get(c, "key"));
+        rc = cli_fail(c, -ERR_NOT_FOUND, "create a key with `rap release keys --new FILE`",
+                      "release key %s does not exist", cli_get(c, "key"));
     }
     rc = rc != CLI_OK ? rc : cli_load_root_key(c, cli_get(c, "key"), &key);
     if (rc == CLI_OK) {
         int e = release_sign(key, &whole, &out, &em);
         e = e != 0 ? e : file_write_atomic(path, buf_blob(&out), 0644, &em);
-        rc = e != 0 ? cli_fail_here(c, e, NULL, "not signed", &em) : CLI_OK;
+        rc = e != 0 ? cli_fail_here(c, e, NULL, "cannot sign the release", &em) : CLI_OK;
     }
     if (rc == CLI_OK && release_read(buf_blob(&out), &whole, &m, &em) == 0) {
         tell_migrations(c, &m);
-        cli_tell(c, "%.*s: signed by %u; `rap release add %s PROGRAM...` when that is enough",
+        cli_tell(c,
+                 "Signed release %.*s (signatures: %u). When it has enough signatures, run `rap "
+                 "release add %s PROGRAM...`.",
                  (int)m.version.len, (const char *)m.version.data, whole.signatures.count, path);
     }
     pki_key_free(key);
@@ -436,7 +446,7 @@ static int send_program(struct cli *c, const char *name)
         uint64_t before = have;
         rc = send_piece(c, hex, buf_blob(&bytes), have, &have);
         if (rc == CLI_OK && have <= before) {
-            rc = cli_fail(c, -ERR_IO, NULL, "the node does not take %s", name);
+            rc = cli_fail(c, -ERR_IO, NULL, "the node did not accept the upload of %s", name);
         }
         unsigned percent = (unsigned)(have * 100 / bytes.len);
         if (rc == CLI_OK && c->columns > 0 && percent / 10 != told / 10) {
@@ -445,7 +455,7 @@ static int send_program(struct cli *c, const char *name)
         }
     }
     if (rc == CLI_OK && missing) { /* also of a release that the cluster knows already */
-        cli_note(c, "%s: the node has it now", name);
+        cli_note(c, "uploaded %s", name);
     }
     buf_fini(&bytes);
     return rc;
@@ -461,7 +471,8 @@ int cli_run_release_add(struct cli *c)
     util_path(&path, "/v1/releases", NULL, "");
     util_body_begin(&body);
     int e = file_read(c->operands[0], &release, &em);
-    int rc = e != 0 ? cli_fail_here(c, e, NULL, "not added", &em) : compare(c, buf_blob(&release));
+    int rc = e != 0 ? cli_fail_here(c, e, NULL, "cannot add the release", &em)
+                    : compare(c, buf_blob(&release));
     for (size_t i = 0; rc == CLI_OK && !c->dry_run && i < programs_count(c); i++) {
         rc = send_program(c, program(c, i));
     }

@@ -4,9 +4,9 @@
 int cli_run_rollout_show(struct cli *c)
 {
     static const struct out_col cols[] = {{"NODE", "node_name", OUT_TEXT},
-                                          {"RUNS", "version", OUT_TEXT},
+                                          {"VERSION", "version", OUT_TEXT},
                                           {"STATE", "state", OUT_STATE},
-                                          {"WHY", "detail", OUT_TEXT}};
+                                          {"DETAIL", "detail", OUT_TEXT}};
     static const char *const then[] = {"back", "resume"};
     char workload[NAME_MAX_BYTES + 1], manifest[WORKLOAD_MANIFEST_MAX + 1];
     struct buf doc, rows;
@@ -28,7 +28,7 @@ int cli_run_rollout_show(struct cli *c)
             fprintf(c->out, "%s`rap rollout %s%s%s`", i == 0 ? "; " : " or ", then[i],
                     workload[0] == '\0' ? "" : " --workload ", workload);
         }
-        fprintf(c->out, workload[0] == '\0' ? " (before: %s)\n\n" : "\n\n", before);
+        fprintf(c->out, workload[0] == '\0' ? " (previous version: %s)\n\n" : "\n\n", before);
         if (strcmp(status, "unapproved") == 0) { /* who approves it reads it here */
             mp_find_str(buf_blob(&doc), "manifest", manifest, sizeof manifest);
             fprintf(c->out, "%s\n\n", manifest);
@@ -41,7 +41,7 @@ int cli_run_rollout_show(struct cli *c)
             struct blob one = mp_skip(&r);
             buf_add(&rows, one.data, one.len);
         }
-        out_table(c, cols, ARRAY_SIZE(cols), buf_blob(&rows), n, "there are no nodes");
+        out_table(c, cols, ARRAY_SIZE(cols), buf_blob(&rows), n, "No nodes.");
         buf_fini(&rows);
     }
     buf_fini(&doc);

@@ -162,17 +162,17 @@ static int wait_for(struct cli *c, const char *name, uint64_t sent_ms)
         settled = rc == CLI_OK && read_settled(mp_find(buf_blob(&doc), "instances"), &s);
     }
     if (rc == CLI_OK) {
-        fprintf(c->out, "%s: %s%s\n%s", name, s.well.len > 0 ? "runs on " : "runs nowhere yet",
-                buf_cstr(&s.well), buf_cstr(&s.ill));
+        fprintf(c->out, "%s: %s%s\n%s", name,
+                s.well.len > 0 ? "runs on " : "not running on any node yet", buf_cstr(&s.well),
+                buf_cstr(&s.ill));
         rc = s.ill.len > 0 ? CLI_DEGRADED : CLI_OK;
         if (rc != CLI_OK && s.wrote[0] != '\0') {
             print_last_line(c, name, s.wrote);
-            cli_note(c, "`rap workload logs %s` has what it wrote", name);
+            cli_note(c, "run `rap workload logs %s` to see its output", name);
         }
         if (rc != CLI_OK && s.done) {
-            cli_note(c, "it ended by itself and begins again and again; for one that is to run "
-                        "once, its manifest has "
-                        "`restart: never`, or `on-failure`");
+            cli_note(c, "the program exits successfully and is restarted each time; to run it "
+                        "once, set `restart: never` or `restart: on-failure` in the manifest");
         }
     }
     buf_fini(&doc);
@@ -192,12 +192,14 @@ static int read_file(struct cli *c, const char *file, struct manifests *all)
              ? rc
              : manifests_parse(strcmp(file, "-") == 0 ? "stdin" : file, buf_blob(&text), all, &em);
     buf_fini(&text);
-    return rc == 0 ? CLI_OK
-                   : cli_fail_here(c, rc,
-                                   rc == -ERR_INVALID ? "`rap help workload apply` has an example"
-                                   : rc == -ERR_IO ? "name files: `rap workload apply DIR/*.yaml`"
-                                                   : NULL,
-                                   "nothing was applied", &em);
+    return rc == 0
+               ? CLI_OK
+               : cli_fail_here(c, rc,
+                               rc == -ERR_INVALID ? "see `rap help workload apply` for an example"
+                               : rc == -ERR_IO
+                                   ? "specify files, as in `rap workload apply DIR/*.yaml`"
+                                   : NULL,
+                               "nothing was applied", &em);
 }
 
 /* Of `-f F`, which may stand there several times, and of operands: all or nothing. */
@@ -213,8 +215,8 @@ static int read_files(struct cli *c, struct manifests *all)
         }
     }
     if (!any) {
-        return cli_usage(c, "`rap help workload apply` has an example", "%s",
-                         "which file? `rap workload apply hello.yaml`");
+        return cli_usage(c, "see `rap help workload apply` for an example", "%s",
+                         "missing file, as in `rap workload apply hello.yaml`");
     }
     if (rc == CLI_OK && c->operands[0] != NULL) {
         rc = read_file(c, c->operands[0], all);
@@ -287,11 +289,11 @@ int cli_run_workload_show(struct cli *c)
                                           {"STATE", "state", OUT_STATE},
                                           {"SINCE", "since", OUT_AGE},
                                           {"RESTARTS", "restarts", OUT_TEXT},
-                                          {"LAST END", "ended", OUT_TEXT},
-                                          {"NEXT TRY", "next_try_at", OUT_AGE},
-                                          {"WHY", "detail", OUT_TEXT},
+                                          {"LAST EXIT", "ended", OUT_TEXT},
+                                          {"NEXT RETRY", "next_try_at", OUT_AGE},
+                                          {"DETAIL", "detail", OUT_TEXT},
                                           {"PID", "pid", OUT_TEXT | OUT_WIDE},
-                                          {"KEPT APART BY", "layers", OUT_TEXT | OUT_WIDE}};
+                                          {"ISOLATION", "layers", OUT_TEXT | OUT_WIDE}};
     struct buf doc, rows;
     char name[64], state[32], manifest[WORKLOAD_MANIFEST_MAX + 1];
     int rc = fetch_known(c, &doc);
@@ -307,10 +309,9 @@ int cli_run_workload_show(struct cli *c)
         out_cell(mp_find(buf_blob(&doc), "places"), OUT_TEXT, 0, &places);
         fprintf(c->out, "%s: %s, on %s\n%s\n\n", name, state, buf_cstr(&places), manifest);
         uint32_t n = put_rows(mp_find(buf_blob(&doc), "instances"), &rows);
-        out_table(
-            c, cols, ARRAY_SIZE(cols), buf_blob(&rows), n,
-            "no node is to run it: it is on none that is a member. A host that joined again is "
-            "another one: `rap workload apply` the manifest again");
+        out_table(c, cols, ARRAY_SIZE(cols), buf_blob(&rows), n,
+                  "The workload's placement matches no current node. A host that rejoined is a new "
+                  "node, so run `rap workload apply` with the manifest again.");
         buf_fini(&places);
         buf_fini(&rows);
     }
@@ -446,7 +447,7 @@ static int fetch(struct cli *c, struct source *s, bool named, bool follow, bool 
     } else if (came) {
         int64_t skipped = mp_find_int(buf_blob(&doc), "skipped_bytes");
         if (skipped > 0) {
-            cli_note(c, "%s: %lld bytes went by unread", s->node, (long long)skipped);
+            cli_note(c, "%s: skipped %lld bytes of output", s->node, (long long)skipped);
         }
         mp_reader_init(&r, mp_find(buf_blob(&doc), "text"));
         struct blob text = mp_get_str(&r, SIZE_MAX);
@@ -491,9 +492,9 @@ static int find_sources(struct cli *c, struct source **ret, size_t *ret_count)
     buf_fini(&doc);
     return rc != CLI_OK || *ret_count > 0
                ? rc
-               : cli_fail(c, -ERR_NOT_FOUND, "`rap workload show` says where it runs",
-                          "%s does not run %s%s", c->operands[0],
-                          wanted == NULL ? "anywhere" : "on ", wanted == NULL ? "" : wanted);
+               : cli_fail(c, -ERR_NOT_FOUND, "run `rap workload show` to see the workload's nodes",
+                          "workload %s is not running %s%s", c->operands[0],
+                          wanted == NULL ? "on any node" : "on ", wanted == NULL ? "" : wanted);
 }
 
 int cli_run_workload_logs(struct cli *c)

@@ -35,7 +35,7 @@ int cli_fault_allow(struct cli *c, const char *word)
     struct util_body body;
     bool allow = strcmp(word, "allow") == 0;
     if (!allow && strcmp(word, "forbid") != 0) {
-        return cli_usage(c, NULL, "--faults is allow or forbid");
+        return cli_usage(c, NULL, "--faults must be allow or forbid");
     }
     util_path(&path, "/v1/faults", NULL, "");
     util_body_begin(&body);
@@ -111,7 +111,7 @@ int cli_run_fault_list(struct cli *c)
     bool all = cli_get(c, "all") != NULL;
     c->stale = true; /* asked in the middle of a fault, when there may be no majority */
     struct out_list list = {all ? "/v1/faults" : "/v1/faults?status=on", cols, n, false,
-                            "no fault is on"};
+                            "No active faults."};
     return out_list(c, &list);
 }
 
@@ -129,9 +129,8 @@ int cli_run_fault_clear(struct cli *c)
     }
     int rc = util_mutate(c, "POST", &path, util_body_end(&body), NULL);
     if (rc == CLI_UNREACHABLE || rc == CLI_TIMED_OUT) {
-        cli_note(c, "this node and all in reach have ended it; on the others it ends when its time "
-                    "is over, or by "
-                    "`rap fault clear` there");
+        cli_note(c, "the faults are cleared on this node and all reachable nodes; on other nodes, "
+                    "wait for the faults to expire or run `rap fault clear` locally");
     }
     util_body_fini(&body);
     buf_fini(&path);

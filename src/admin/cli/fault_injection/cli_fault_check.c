@@ -54,16 +54,15 @@ static int read_history(struct cli *c, const char *path, struct op_history *h)
     }
     text_lines_close(in);
     if (rc == -ERR_NOT_FOUND && h->ops_count == 0) {
-        rc = errmsg_set(&em, -ERR_MALFORMED, "%s holds no operations", path);
+        rc = errmsg_set(&em, -ERR_MALFORMED, "%s contains no operations", path);
     }
     /* 1 is for a history that was read, and is wrong. */
     return rc == -ERR_NOT_FOUND
                ? CLI_OK
-               : cli_fail(
-                     c, rc == -ERR_MALFORMED ? -ERR_INVALID : rc,
-                     "a history has one JSON object a line, such as {\"t_ns\": 1, \"process\": 0, "
-                     "\"type\": \"invoke\", \"f\": \"read\", \"key\": \"x\"}",
-                     "%s", em.text);
+               : cli_fail(c, rc == -ERR_MALFORMED ? -ERR_INVALID : rc,
+                          "use one JSON object per line, such as {\"t_ns\": 1, \"process\": 0, "
+                          "\"type\": \"invoke\", \"f\": \"read\", \"key\": \"x\"}",
+                          "%s", em.text);
 }
 
 static uint32_t put_models(struct mp_writer *w, const struct check_sum *sum)
@@ -122,7 +121,7 @@ static void show_tables(struct cli *c, const struct check_sum *sum, const struct
     static const struct out_col models[] = {
         {"MODEL", "model", OUT_TEXT},           {"OBJECTS", "objects", OUT_TEXT},
         {"OPERATIONS", "operations", OUT_TEXT}, {"VIOLATIONS", "violations", OUT_TEXT},
-        {"UNSURE", "unsure", OUT_TEXT},
+        {"INCONCLUSIVE", "unsure", OUT_TEXT},
     };
     struct buf rows;
     struct mp_writer w;
@@ -130,7 +129,7 @@ static void show_tables(struct cli *c, const struct check_sum *sum, const struct
     buf_init(&rows, SIZE_MAX);
     mp_writer_init(&w, &rows);
     uint32_t n = put_models(&w, sum);
-    out_table(c, models, ARRAY_SIZE(models), buf_blob(&rows), n, "no operation that can be judged");
+    out_table(c, models, ARRAY_SIZE(models), buf_blob(&rows), n, "No operations to check.");
     buf_fini(&rows);
     mp_reader_init(&r, buf_blob(&t->list));
     for (uint32_t i = 0; i < t->count; i++) {
@@ -147,17 +146,17 @@ static void show_tables(struct cli *c, const struct check_sum *sum, const struct
 static int verdict(struct cli *c, const struct op_history *h, const struct check_sum *sum)
 {
     if (sum->violations > 0) {
-        return cli_fail(c, -ERR_CORRUPT,
-                        "keep the history, and the data directories of the authorities",
-                        "%u contradictions in %u operations", sum->violations, h->ops_count);
+        return cli_fail(
+            c, -ERR_CORRUPT,
+            "preserve the history file and the authorities' data directories for analysis",
+            "%u consistency violations in %u operations", sum->violations, h->ops_count);
     }
     if (sum->unsure > 0) {
-        (void)cli_fail(c, -ERR_TOO_LARGE,
-                       "write values that are all different, or check a shorter history",
-                       "%u objects could not be judged", sum->unsure);
+        (void)cli_fail(c, -ERR_TOO_LARGE, "write unique values, or check a shorter history",
+                       "the check was inconclusive for %u objects", sum->unsure);
         return CLI_DEGRADED;
     }
-    cli_note(c, "%u operations fit together: %u acknowledged, %u refused, %u failed, %u unknown",
+    cli_note(c, "%u operations are consistent: %u acknowledged, %u refused, %u failed, %u unknown",
              h->ops_count, sum->ok, sum->refused, sum->failed, sum->unknown);
     return CLI_OK;
 }
@@ -178,7 +177,7 @@ int cli_run_fault_check(struct cli *c)
             show_tables(c, &sum, &t);
         }
         if (t.left_out > 0) {
-            cli_note(c, "%u more are not shown", t.left_out);
+            cli_note(c, "%u more findings are not shown", t.left_out);
         }
         rc = verdict(c, &h, &sum);
     }

@@ -97,7 +97,7 @@ static int look_around(struct cli *c, struct voters *ret)
     }
     buf_fini(&doc);
     if (rc == CLI_OK && !here) {
-        return cli_fail(c, -ERR_NOT_AUTHORITY, NULL, "scenarios run on the host of an authority");
+        return cli_fail(c, -ERR_NOT_AUTHORITY, NULL, "a scenario must run on an authority's host");
     }
     (void)snprintf(ret->names[ret->count++], sizeof ret->names[0], "%s", ret->here);
     return rc;
@@ -189,7 +189,7 @@ static int inject(struct run *r, const struct scenario_step *s)
         r->broken = true;
         wait_ms(FAULT_LEAD_MS);
         fault_load_note(r->load, s->word, buf_cstr(&nodes));
-        say(r, "", "%s of %s for %s", s->word, buf_cstr(&nodes), s->lasts);
+        say(r, "", "injected %s on %s for %s", s->word, buf_cstr(&nodes), s->lasts);
     }
     buf_fini(&nodes);
     buf_fini(&from);
@@ -205,7 +205,7 @@ static int clear(struct run *r)
     if (rc == CLI_OK) {
         r->broken = false;
         fault_load_note(r->load, "clear", "all");
-        say(r, "", "all faults are cleared");
+        say(r, "", "cleared all faults");
     }
     return rc;
 }
@@ -219,8 +219,9 @@ static int lead(struct run *r, const char *where)
     while ((rc = look_around(r->c, &v)) == CLI_OK && v.leads != (strcmp(where, "here") == 0)) {
         struct util_body body;
         if (clock_mono_ms() > end_ms || interrupted || v.count < 2) {
-            return cli_fail(r->c, -ERR_TIMEOUT, "`rap authority list` shows who is in contact",
-                            "leadership did not move");
+            return cli_fail(r->c, -ERR_TIMEOUT,
+                            "run `rap authority list` to see which authorities are reachable",
+                            "the leadership transfer did not complete");
         }
         util_body_begin(&body);
         mp_doc_str(&body.w, &body.d, "node", v.leads ? v.names[0] : v.here);
@@ -249,10 +250,10 @@ static bool is_kept(struct run *r, const struct scenario_step *s)
     fault_load_seen(r->load, &seen);
     int rc = fault_load_read(r->load, (uint32_t)s->ms, &value);
     if (rc != 0) {
-        say(r, "FAIL", "nobody answers: what was acknowledged cannot be read");
+        say(r, "FAIL", "cannot read back the acknowledged writes: no authority responds");
     } else if (value < seen.acked) {
-        say(r, "FAIL", "v%llu was acknowledged, and v%llu is there", (unsigned long long)seen.acked,
-            (unsigned long long)value);
+        say(r, "FAIL", "v%llu was acknowledged, but the stored value is v%llu",
+            (unsigned long long)seen.acked, (unsigned long long)value);
     }
     return rc == 0 && value >= seen.acked;
 }
@@ -268,7 +269,7 @@ static int open_stream(struct run *r, const struct scenario_step *s)
         resolve(&v, s->word, &to);
         CHECK(clock_parse_duration(s->lasts, &ms) == 0); /* looked at by scenario_parse */
         fault_load_stream(r->load, buf_cstr(&to), ms);
-        say(r, "", "a stream to %s for %s", buf_cstr(&to), s->lasts);
+        say(r, "", "opened a stream to %s for %s", buf_cstr(&to), s->lasts);
         buf_fini(&to);
     }
     return rc;
@@ -277,14 +278,14 @@ static int open_stream(struct run *r, const struct scenario_step *s)
 static bool stream_survives(struct run *r, const struct scenario_step *s)
 {
     uint64_t end_ms = clock_mono_ms() + (uint64_t)s->ms;
-    char why[200] = "it has not come to its end";
+    char why[200] = "the transfer did not finish in time";
     int rc = -ERR_TIMEOUT;
     while (!fault_load_stream_ended(r->load, &rc, why, sizeof why) && !interrupted &&
            clock_mono_ms() < end_ms) {
         wait_ms(LOOK_MS);
     }
     if (rc != 0) {
-        say(r, "FAIL", "the stream: %s", why);
+        say(r, "FAIL", "the stream failed: %s", why);
     }
     return rc == 0;
 }
@@ -354,7 +355,7 @@ static void put_verdict(struct run *r, const struct fault_seen *seen, const char
     mp_doc_end(&w, &d);
     out_doc(r->c, buf_blob(&doc));
     if (!bit) {
-        cli_note(r->c, "no client noticed anything: this run says little about the faults in it");
+        cli_note(r->c, "no client was affected, so this run says little about the injected faults");
     }
     buf_fini(&doc);
 }
@@ -364,7 +365,7 @@ static int play(struct run *r, const char *history)
     struct fault_seen seen;
     int rc = CLI_OK;
     r->began_ms = clock_mono_ms();
-    say(r, "", "%s: %zu steps, with clients in the background", r->s->name, r->s->count);
+    say(r, "", "scenario %s: %zu steps, with background clients", r->s->name, r->s->count);
     for (size_t i = 0; rc == CLI_OK && !interrupted && i < r->s->count; i++) {
         rc = do_step(r, &r->s->steps[i]);
     }
@@ -390,15 +391,17 @@ int cli_run_fault_run(struct cli *c)
     int err = text_file_read(c->operands[0], SCENARIO_MAX_BYTES, &text, &em);
     err = err != 0 ? err : scenario_parse(c->operands[0], buf_blob(&text), s, &em);
     buf_fini(&text);
-    int rc = err != 0 ? cli_fail(c, err,
-                                 err == -ERR_NOT_FOUND
-                                     ? NULL
-                                     : "docs/operate/fault-injection.md describes scenarios",
-                                 "%s", em.text)
-                      : look_around(c, &v);
+    int rc = err != 0
+                 ? cli_fail(c, err,
+                            err == -ERR_NOT_FOUND
+                                ? NULL
+                                : "see docs/operate/fault-injection.md for the scenario format",
+                            "%s", em.text)
+                 : look_around(c, &v);
     FILE *out = rc != CLI_OK ? NULL : fopen(path == NULL ? "/dev/null" : path, "we");
     if (rc == CLI_OK && out == NULL) {
-        rc = cli_fail(c, -ERR_IO, "name another file with --out", "%s: %s", path, strerror(errno));
+        rc = cli_fail(c, -ERR_IO, "specify another file with --out", "%s: %s", path,
+                      strerror(errno));
     }
     if (rc == CLI_OK) {
         struct run r = {.c = c, .s = s, .load = fault_load_start(c, out)};

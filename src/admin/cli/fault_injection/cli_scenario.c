@@ -17,8 +17,8 @@ static int take_text(const struct reading *r, const char *key, const yaml_node_t
     if (v->type != YAML_SCALAR_NODE || v->data.scalar.length == 0 ||
         v->data.scalar.length >= size ||
         strlen((const char *)v->data.scalar.value) != v->data.scalar.length) {
-        return yaml_wrong(&r->in, yaml_line(v), "%s has one value of at most %zu characters", key,
-                          size - 1);
+        return yaml_wrong(&r->in, yaml_line(v),
+                          "%s must be a single value of at most %zu characters", key, size - 1);
     }
     (void)snprintf(out, size, "%s", (const char *)v->data.scalar.value);
     return 0;
@@ -30,7 +30,7 @@ static int take_flag(const struct reading *r, const char *key, const yaml_node_t
     int rc = take_text(r, key, v, text, sizeof text);
     return rc != 0 || cli_yaml_flag(text, ret)
                ? rc
-               : yaml_wrong(&r->in, yaml_line(v), "%s is true or false", key);
+               : yaml_wrong(&r->in, yaml_line(v), "%s must be true or false", key);
 }
 
 /* "leader within 10s" */
@@ -56,7 +56,8 @@ static int take_expectation(const struct reading *r, const yaml_node_t *v, struc
     if (within != NULL) {
         *within = '\0';
         if (clock_parse_duration(within + strlen(" within "), &ms) != 0 || ms == 0) {
-            return yaml_wrong(&r->in, yaml_line(v), "within what? a time like 10s");
+            return yaml_wrong(&r->in, yaml_line(v),
+                              "\"within\" must be followed by a duration such as 10s");
         }
     }
     const char *best = NULL;
@@ -69,11 +70,10 @@ static int take_expectation(const struct reading *r, const yaml_node_t *v, struc
         }
         best = text_nearest(text, best, known[i].text);
     }
-    return yaml_wrong(
-        &r->in, yaml_line(v),
-        "nothing can expect \"%.80s\": leader within T, refused in the minority, nothing "
-        "acknowledged is lost, or streams survive%s%s",
-        text, best == NULL ? "" : "; did you mean ", best == NULL ? "" : best);
+    return yaml_wrong(&r->in, yaml_line(v),
+                      "unknown expectation \"%.80s\": use \"leader within T\", \"refused in the "
+                      "minority\", \"nothing acknowledged is lost\" or \"streams survive\"%s%s",
+                      text, best == NULL ? "" : "; did you mean ", best == NULL ? "" : best);
 }
 
 static int take_wait(const struct reading *r, const yaml_node_t *v, struct scenario_step *s)
@@ -82,7 +82,7 @@ static int take_wait(const struct reading *r, const yaml_node_t *v, struct scena
     int rc = take_text(r, "wait", v, text, sizeof text);
     return rc != 0 || clock_parse_duration(text, &s->ms) == 0
                ? rc
-               : yaml_wrong(&r->in, yaml_line(v), "wait: a time like 5s");
+               : yaml_wrong(&r->in, yaml_line(v), "wait must be a duration such as 5s");
 }
 
 static int take_pair(const struct reading *r, const char *key, const yaml_node_t *v,
@@ -115,26 +115,27 @@ static int take_pair(const struct reading *r, const char *key, const yaml_node_t
                                             : take_text(r, key, v, s->word, sizeof s->word);
         }
     }
-    return yaml_wrong(&r->in, yaml_line(v), "a step has no \"%.64s\"", key);
+    return yaml_wrong(&r->in, yaml_line(v), "unknown step field \"%.64s\"", key);
 }
 
 static int check_step(const struct reading *r, const struct scenario_step *s, unsigned acts)
 {
     if (acts != 1) {
-        return yaml_wrong(&r->in, s->line,
-                          "a step is one of inject, clear, wait, leader, stream and expect");
+        return yaml_wrong(
+            &r->in, s->line,
+            "a step must have exactly one of inject, clear, wait, leader, stream and expect");
     }
     if (s->kind == STEP_INJECT && (s->nodes[0] == '\0' || s->lasts[0] == '\0')) {
-        return yaml_wrong(&r->in, s->line, "inject: whom, and how long? nodes and for");
+        return yaml_wrong(&r->in, s->line, "an inject step requires `nodes` and `for`");
     }
     int64_t ms;
     if (s->kind == STEP_STREAM &&
         (clock_parse_duration(s->lasts, &ms) != 0 || ms < 1000 || ms > STREAM_MS_MAX)) {
-        return yaml_wrong(&r->in, s->line, "stream: for how long? for: 1s to 90s");
+        return yaml_wrong(&r->in, s->line, "a stream step requires `for`, between 1s and 90s");
     }
     if (s->kind == STEP_LEADER && strcmp(s->word, "here") != 0 &&
         strcmp(s->word, "elsewhere") != 0) {
-        return yaml_wrong(&r->in, s->line, "leader: here or elsewhere");
+        return yaml_wrong(&r->in, s->line, "leader must be \"here\" or \"elsewhere\"");
     }
     return 0;
 }
@@ -148,10 +149,11 @@ static int check_stream(const struct reading *r, const struct scenario *all,
         open = open || b->kind == STEP_STREAM;
     }
     if (s->kind == STEP_STREAM && open) {
-        return yaml_wrong(&r->in, s->line, "stream: a scenario has one, and it is open already");
+        return yaml_wrong(&r->in, s->line, "a scenario can have only one stream step");
     }
     return s->kind == STEP_EXPECT && s->expect == EXPECT_STREAM && !open
-               ? yaml_wrong(&r->in, s->line, "streams survive: open one before, `- stream: NODE`")
+               ? yaml_wrong(&r->in, s->line,
+                            "\"streams survive\" requires an earlier `- stream: NODE` step")
                : 0;
 }
 
@@ -161,7 +163,7 @@ static int take_step(struct reading *r, const yaml_node_t *n, struct scenario *o
     int rc = 0;
     if (n->type != YAML_MAPPING_NODE || out->count == SCENARIO_STEPS_MAX) {
         return yaml_wrong(&r->in, yaml_line(n),
-                          "steps are at most %d, each like `- inject: partition`",
+                          "expected at most %d steps, each a mapping such as `- inject: partition`",
                           SCENARIO_STEPS_MAX);
     }
     struct scenario_step *s = &out->steps[out->count++];
@@ -180,7 +182,7 @@ static int take_all(struct reading *r, struct scenario *out)
 {
     const yaml_node_t *root = yaml_document_get_root_node(&r->in.doc);
     if (root == NULL || root->type != YAML_MAPPING_NODE) {
-        return yaml_wrong(&r->in, 1, "a scenario has a name and steps");
+        return yaml_wrong(&r->in, 1, "a scenario must have a name and steps");
     }
     for (const yaml_node_pair_t *p = root->data.mapping.pairs.start;
          p < root->data.mapping.pairs.top; p++) {
@@ -195,14 +197,15 @@ static int take_all(struct reading *r, struct scenario *out)
                 rc = take_step(r, yaml_at(&r->in, *i), out);
             }
         } else if (rc == 0) {
-            rc = yaml_wrong(&r->in, yaml_line(v),
-                            "a scenario has a name and a list of steps, not \"%.40s\"", key);
+            rc = yaml_wrong(
+                &r->in, yaml_line(v),
+                "unexpected \"%.40s\": a scenario consists of a name and a list of steps", key);
         }
         if (rc != 0) {
             return rc;
         }
     }
-    return out->count > 0 ? 0 : yaml_wrong(&r->in, 1, "there are no steps");
+    return out->count > 0 ? 0 : yaml_wrong(&r->in, 1, "the scenario has no steps");
 }
 
 int scenario_parse(const char *file, struct blob text, struct scenario *ret, struct errmsg *em)

@@ -42,7 +42,7 @@ static int read_url(struct cli *c, const char *url, char ret[HOSTPORT_MAX + 1])
     buf_fini(&list);
     return good ? CLI_OK
                 : cli_usage(c, "rap login https://192.0.2.11:7443 --code CODE",
-                            "%.128s: not https://HOST:PORT", url);
+                            "invalid URL %.128s: expected https://HOST:PORT", url);
 }
 
 int context_post(struct cli *c, const char *path, struct util_body *body, struct buf *doc)
@@ -82,10 +82,8 @@ static int learn_root(struct cli *c, struct remote *r, const uint8_t code[PKI_HA
             pki_cert_parse(der, &root, NULL) != 0) {
             rc = cli_fail(
                 c, -ERR_BAD_SIGNATURE,
-                "nothing was told to it that it could use; check the address, and the way "
-                "to it",
-                "who answers at https://%s does not know this code: it is not the "
-                "cluster that made it",
+                "check the address and the network path to it (no usable credentials were sent)",
+                "the server at https://%s is not the cluster that issued this invite code",
                 r->at.address);
         } else {
             r->at.cluster_id = root.cluster_id;
@@ -159,8 +157,9 @@ static int check_name(struct cli *c, const char *name)
 {
     return text_is_name(name, strlen(name)) && strcmp(name, CONTEXT_LOCAL) != 0
                ? CLI_OK
-               : cli_usage(c, "choose another one: --context NAME",
-                           "context \"%.64s\": a name is 1 to 63 of a-z, 0-9 and -, and not local",
+               : cli_usage(c, "choose another name with --context NAME",
+                           "invalid context name \"%.64s\": use 1 to 63 of a-z, 0-9 and -, other "
+                           "than \"local\"",
                            name);
 }
 
@@ -196,11 +195,12 @@ int context_name(struct cli *c)
         return cli_fail(c, err, NULL, "%s", em.text);
     }
     if (given != NULL && strcmp(given, free_name) != 0) {
-        return cli_usage(c, "choose another name, or forget that one first: `rap context remove`",
-                         "context %s is another cluster's", given);
+        return cli_usage(
+            c, "choose another name, or remove the existing context with `rap context remove`",
+            "context %s belongs to another cluster", given);
     }
     if (strcmp(name, free_name) != 0) {
-        cli_note(c, "another cluster is called %s here already: this one is context %s", name,
+        cli_note(c, "context %s belongs to another cluster, so the new context is named %s", name,
                  free_name);
     }
     (void)snprintf(at->name, sizeof at->name, "%s", free_name);
@@ -223,15 +223,14 @@ int context_logged_in(struct cli *c, struct blob answer, const char *again)
         out_doc(c, answer);
     }
     const bool own = c->own_dir && !computer_host_is_node(c); /* no node of the host competes */
-    cli_tell(c, "you are %s in cluster %s%s; `rap whoami` shows what you may do and use",
+    cli_tell(c, "Logged in as %s to cluster %s.%s Run `rap whoami` to see your access.",
              r->at.login, r->at.cluster_name,
-             own ? "" : ": commands go there from now on (`rap context use local` ends that)");
+             own ? "" : " Commands now use this context (`rap context use local` switches back).");
     if (strcmp(name, r->at.name) != 0) {
-        cli_note(
-            c,
-            "context %s is somebody else's, who stays logged in: this one is %s (`rap context use` "
-            "changes between them)",
-            name, r->at.name);
+        cli_note(c,
+                 "another user is still logged in to context %s, so the new context is named %s "
+                 "(switch with `rap context use`)",
+                 name, r->at.name);
     }
     if (own) {
         (void)computer_logged_in(c); /* or with the first use */
@@ -264,7 +263,7 @@ int context_login(struct cli *c, const char *url, const struct shown_code *code)
     rc = rc != CLI_OK ? rc : bind_device(c, c->remote, code, hash, &doc);
     rc = rc != CLI_OK ? rc
                       : context_logged_in(c, buf_blob(&doc),
-                                          "make that possible, then log in with another code");
+                                          "fix the error, then log in with a new invite code");
     buf_fini(&doc);
     return rc;
 }
@@ -274,7 +273,7 @@ int cli_run_context_list(struct cli *c)
     static const struct out_col cols[] = {
         {"NAME", "name", OUT_TEXT},
         {"CLUSTER", "cluster_name", OUT_TEXT},
-        {"WHO", "login", OUT_TEXT},
+        {"USER", "login", OUT_TEXT},
         {"ADDRESS", "address", OUT_TEXT},
         {"CLUSTER ID", "cluster_id", OUT_ID | OUT_WIDE},
     };
@@ -292,29 +291,24 @@ int cli_run_context_list(struct cli *c)
         mp_reader_init(&r, mp_find(buf_blob(&doc), "contexts"));
         uint32_t n = doc.len == 0 ? 0 : mp_get_array(&r, UINT32_MAX);
         out_table(c, cols, ARRAY_SIZE(cols), blob_of(r.p, (size_t)(r.end - r.p)), n,
-                  "none: `rap login https://HOST:PORT --code CODE` makes one");
+                  "No contexts. Log in with `rap login https://HOST:PORT --code CODE`.");
         mp_find_str(buf_blob(&doc), "current", current, sizeof current);
-        cli_note(c, "in use: %s",
-                 current[0] == '\0' ? CONTEXT_LOCAL ", the node of this host" : current);
+        cli_note(c, "current context: %s",
+                 current[0] == '\0' ? CONTEXT_LOCAL " (this host's node)" : current);
     }
     buf_fini(&doc);
     return rc;
 }
 
-static int change(struct cli *c, int (*by)(const char *name, struct errmsg *em), const char *done)
+int cli_run_context_use(struct cli *c)
 {
     struct errmsg em = ERRMSG_INIT;
-    int rc = by(c->operands[0], &em);
+    int rc = context_use(c->operands[0], &em);
     if (rc != 0) {
         return cli_fail(c, rc, "rap context list", "%s", em.text);
     }
-    cli_note(c, "%s", done);
+    cli_note(c, "switched to context %s", c->operands[0]);
     return CLI_OK;
-}
-
-int cli_run_context_use(struct cli *c)
-{
-    return change(c, context_use, "commands go there from now on");
 }
 
 /* What an administrator is to the cluster, and may do there. */

@@ -17,14 +17,12 @@
 /* Factors are a person's, and root on a node is none. Exit code. */
 static int need_person(struct cli *c)
 {
-    return c->remote != NULL
-               ? CLI_OK
-               : cli_fail(
-                     c, -ERR_NOT_LOGGED_IN,
-                     "log in as yourself: `rap login https://HOST:PORT --code CODE`, with a code "
-                     "from `rap user code NAME`",
-                     "passwords and codes belong to people, and here you are the node's "
-                     "administrator");
+    return c->remote != NULL ? CLI_OK
+                             : cli_fail(c, -ERR_NOT_LOGGED_IN,
+                                        "log in as a user with `rap login https://HOST:PORT --code "
+                                        "CODE`, using an invite code from `rap user code NAME`",
+                                        "MFA factors belong to users, but this command runs as the "
+                                        "node's local administrator");
 }
 
 /* The words to keep: without the root's fingerprint a new machine could not tell who answers. */
@@ -37,7 +35,7 @@ static void say_how_to_sign_in(struct cli *c, const char *more)
         return;
     }
     hex_encode(root.fingerprint, PKI_HASH_BYTES, hex);
-    cli_note(c, "to sign in on a new machine:\n  rap login https://%s --user %s --root %s%s",
+    cli_note(c, "to log in on a new device, run:\n  rap login https://%s --user %s --root %s%s",
              at->address, at->login, hex, more);
 }
 
@@ -64,11 +62,11 @@ static void show_factors(struct cli *c, struct blob items)
         }
     }
     out_table(c, cols, n, buf_blob(&other), others,
-              "no password and no passkey: `rap factor add password` sets one");
+              "You have no password or passkey. Set a password with `rap factor add password`.");
     if (count > others) {
-        cli_note(c, "recovery codes that are left: %u", count - others);
+        cli_note(c, "unused recovery codes: %u", count - others);
     } else if (others > 0) {
-        cli_note(c, "no recovery codes: `rap factor codes` makes ten");
+        cli_note(c, "you have no recovery codes: run `rap factor codes` to generate ten");
     }
     if (app || count > others) {
         say_how_to_sign_in(c, app ? "" : " --recovery");
@@ -115,17 +113,19 @@ static int read_new(struct cli *c, struct buf *ret)
     if (file != NULL) {
         rc = cli_read_value(c, file, FACTOR_PASSWORD_MAX, ret);
     } else if (!cli_ask_hidden(c, "New password: ", ret)) {
-        rc = cli_usage(c, "run it on a terminal, or give --password-file F (- for standard input)",
-                       "which password?");
+        rc = cli_usage(
+            c, "run the command in a terminal, or use --password-file F (- for standard input)",
+            "no password was provided");
     }
     if (rc == CLI_OK && factor_password_check(buf_blob(ret), true, &em) != 0) {
-        rc = cli_usage(c, "a few words that do not belong together are easy to keep", "%s",
+        rc = cli_usage(c, "choose a longer password, such as several unrelated words", "%s",
                        em.text);
     }
     if (rc == CLI_OK && file == NULL &&
-        (!cli_ask_hidden(c, "The same again: ", &again) ||
+        (!cli_ask_hidden(c, "Repeat the password: ", &again) ||
          !blob_equal(buf_blob(ret), buf_blob(&again)))) {
-        rc = cli_usage(c, "nothing was changed: begin again", "these were two different passwords");
+        rc = cli_usage(c, "run the command again (nothing was changed)",
+                       "the passwords do not match");
     }
     buf_wipe(&again);
     return rc;
@@ -137,15 +137,14 @@ static int try_app(struct cli *c, const uint8_t secret[TOTP_SECRET_BYTES], bool 
     char text[TOTP_SECRET_TEXT_MAX], line[64] = "";
     const struct context *at = &c->remote->at;
     totp_secret_text(secret, text);
-    fprintf(
-        c->err,
-        "\nWith a code of an authenticator app the password also signs you in on new machines. Add "
-        "this to the app:\n\n  secret   %s\n  address  "
-        "otpauth://totp/RAP%%20%s:%s?secret=%s&issuer=RAP%%20%s\n\n",
-        text, at->cluster_name, at->login, text, at->cluster_name);
+    fprintf(c->err,
+            "\nWith a TOTP code, the password also lets you log in on new devices. Add this secret "
+            "to your authenticator app:\n\n  secret   %s\n  address  "
+            "otpauth://totp/RAP%%20%s:%s?secret=%s&issuer=RAP%%20%s\n\n",
+            text, at->cluster_name, at->login, text, at->cluster_name);
     pki_wipe(text, sizeof text);
     for (unsigned i = 0; i < TRIES; i++) {
-        fputs("The six digits it shows now (Enter: without an app): ", c->err);
+        fputs("Six-digit code from the app (press Enter to skip): ", c->err);
         fflush(c->err);
         if (fgets(line, sizeof line, c->in) == NULL || line[0] == '\n') {
             *ret_app = false;
@@ -156,11 +155,11 @@ static int try_app(struct cli *c, const uint8_t secret[TOTP_SECRET_BYTES], bool 
         if (*ret_app) {
             return CLI_OK;
         }
-        cli_note(c, "that is not what it has to show now");
+        cli_note(c, "incorrect TOTP code");
     }
-    return cli_usage(c,
-                     "nothing was changed. Is the clock of this machine, or of the phone, wrong?",
-                     "the app and this machine do not agree");
+    return cli_usage(
+        c, "check the clocks of this computer and your phone, then try again (nothing was changed)",
+        "the TOTP code was incorrect too many times");
 }
 
 static int offer_app(struct cli *c, const uint8_t wrap[FACTOR_WRAP_BYTES], struct util_body *body,
@@ -177,8 +176,8 @@ static int offer_app(struct cli *c, const uint8_t wrap[FACTOR_WRAP_BYTES], struc
         totp_seal(secret, wrap, sealed);
         mp_doc_hex(&body->w, &body->d, "sealed", blob_of(sealed, sizeof sealed));
     } else if (rc == CLI_OK) {
-        cli_note(c, "without an authenticator app this password confirms what you ask for, and "
-                    "signs you in nowhere new");
+        cli_note(c, "without an authenticator app, this password works for step-up authentication "
+                    "but cannot log you in on a new device");
     }
     pki_wipe(secret, sizeof secret);
     *ret_app = app;
@@ -222,10 +221,9 @@ int cli_run_factor_add(struct cli *c)
     struct buf password;
     int rc = need_person(c);
     if (rc == CLI_OK && strcmp(c->operands[0], "password") != 0) {
-        rc = cli_usage(c,
-                       "rap factor add password; browsers make passkeys, at the address of "
-                       "`rap agent run --api`",
-                       "%.32s: what can be set here is a password", c->operands[0]);
+        rc = cli_usage(c, "run `rap factor add password`, or add a passkey in the web console",
+                       "unsupported factor type %.32s: the CLI can add only a password",
+                       c->operands[0]);
     }
     buf_init(&password, FACTOR_PASSWORD_MAX);
     rc = rc != CLI_OK ? rc : read_new(c, &password);
@@ -282,9 +280,9 @@ int cli_run_factor_codes(struct cli *c)
     if (rc == CLI_OK) {
         wait_until_known(c);
         show_codes(c, codes);
-        cli_note(c, "shown once, and the codes of before are worth nothing now. Each is good once, "
-                    "where your password or passkey is not at hand: to sign in on a new machine, "
-                    "or to confirm. Keep them on paper, away from this one");
+        cli_note(c, "these recovery codes are shown only once and replace any previous codes. Each "
+                    "code works once, in place of your password or passkey, for a login or step-up "
+                    "authentication. Store them on paper, away from this device");
         say_how_to_sign_in(c, " --recovery");
     }
     pki_wipe(codes, sizeof codes);

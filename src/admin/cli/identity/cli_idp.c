@@ -107,8 +107,8 @@ static bool take(struct blob target, const char *name, char *out, size_t size)
 static int hear_browser(const struct waiting *w, struct idp_code *ret)
 {
     static const char good[] =
-        "HTTP/1.1 200 OK\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\n"
-        "The terminal goes on: you can close this page.\n";
+        "HTTP/1.1 200 OK\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: "
+        "close\r\n\r\nYou can close this page and return to the terminal.\n";
     static const char other[] =
         "HTTP/1.1 404 Not Found\r\nConnection: close\r\nContent-Length: 0\r\n\r\n";
     char request[REQUEST_MAX] = "", state[64];
@@ -177,7 +177,8 @@ static int wait_for_code(struct cli *c, struct waiting *w, struct idp_code *ret)
         const uint64_t now = clock_mono_ms();
         int n = now >= until ? 0 : poll(fds, ARRAY_SIZE(fds), (int)(until - now));
         if (n == 0 || (n < 0 && errno != EINTR)) {
-            return cli_fail(c, -ERR_TIMEOUT, "run it again", "nobody signed in");
+            return cli_fail(c, -ERR_TIMEOUT, "run the command again",
+                            "timed out waiting for the SSO login");
         }
         if (n > 0 && fds[0].revents != 0) {
             found = hear_browser(w, ret);
@@ -185,9 +186,9 @@ static int wait_for_code(struct cli *c, struct waiting *w, struct idp_code *ret)
             found = hear_terminal(c, w, ret);
         }
     }
-    return found > 0
-               ? CLI_OK
-               : cli_fail(c, -ERR_DENIED, NULL, "the provider signs nobody in: %s", ret->code);
+    return found > 0 ? CLI_OK
+                     : cli_fail(c, -ERR_DENIED, NULL, "the identity provider refused the login: %s",
+                                ret->code);
 }
 
 int idp_sign_in(struct cli *c, const struct idp_way *way, struct idp_code *ret)
@@ -198,7 +199,7 @@ int idp_sign_in(struct cli *c, const struct idp_way *way, struct idp_code *ret)
     const unsigned port = listen_here(&w);
     if (port == 0) {
         (void)close(w.listener);
-        return cli_fail(c, -ERR_IO, NULL, "no port of loopback: %s", strerror(errno));
+        return cli_fail(c, -ERR_IO, NULL, "cannot listen on a loopback port: %s", strerror(errno));
     }
     random_text(16, secret, sizeof secret);
     random_text(32, ret->verifier, sizeof ret->verifier);
@@ -210,8 +211,11 @@ int idp_sign_in(struct cli *c, const struct idp_way *way, struct idp_code *ret)
     }
     buf_init(&url, CLI_PATH_MAX);
     write_url(way, ret, w.state, &url);
-    fprintf(c->err, "Sign in here, in a browser on any machine:\n\n  %s\n\n%s", buf_cstr(&url),
-            w.typed ? "It brings you back by itself, or shows a code to type here.\n" : "");
+    fprintf(c->err, "To log in, open this URL in a browser on any device:\n\n  %s\n\n%s",
+            buf_cstr(&url),
+            w.typed
+                ? "The login completes automatically. If the browser shows a code, enter it here.\n"
+                : "");
     fflush(c->err);
     open_browser(c, buf_cstr(&url));
     int rc = wait_for_code(c, &w, ret);
@@ -263,7 +267,7 @@ static int read_ca(struct cli *c, struct buf *text, const char **ret)
     buf_init(&pem, IDP_CA_MAX);
     int rc = text_file_read(file, IDP_CA_MAX, &pem, &em);
     if (rc == 0 && !provider_ca_read(buf_cstr(&pem), text)) {
-        rc = errmsg_set(&em, -ERR_INVALID, "%s: no certificates as PEM", file);
+        rc = errmsg_set(&em, -ERR_INVALID, "%s contains no PEM certificates", file);
     }
     buf_fini(&pem);
     *ret = buf_cstr(text);
@@ -284,8 +288,8 @@ static int look(struct cli *c, const struct provider *p, struct buf *said)
     int rc = provider_look(p, said, &em);
     return rc == 0 ? CLI_OK
                    : cli_fail(c, rc,
-                              "give --issuer as the provider writes it; this host has to reach it, "
-                              "as authorities do",
+                              "check that --issuer exactly matches the provider's issuer URL, and "
+                              "that this host and the authorities can reach it",
                               "%s", em.text);
 }
 
@@ -301,7 +305,7 @@ static void say_way_in(struct cli *c, const char *name, const char *page)
     mp_find_str(buf_blob(&cluster), "root_id", root, sizeof root);
     buf_fini(&cluster);
     if (rc == CLI_OK && page[0] != '\0') {
-        cli_note(c, "its people sign in at %s, or with\n  rap login %.*s --provider %s --root %s",
+        cli_note(c, "users can log in at %s, or with\n  rap login %.*s --provider %s --root %s",
                  page, (int)strlen(page) - 1, page, name, root);
     }
 }
@@ -322,11 +326,11 @@ static void wait_until_seen(struct cli *c, const char *name, const char *page)
     if (address[0] != '\0') {
         say_way_in(c, name, page);
     } else if (rc == CLI_OK) {
-        cli_note(
-            c,
-            "nobody signs in by it before most authorities have seen it: `rap idp keys %s` says "
-            "which have, `rap idp ask --issuer URL` on one why not",
-            name);
+        cli_note(c,
+                 "SSO is unavailable until a quorum of authorities has fetched the provider's "
+                 "keys. Check the progress with `rap idp keys %s`, and diagnose an authority with "
+                 "`rap idp ask --issuer URL`",
+                 name);
     }
 }
 
@@ -353,13 +357,13 @@ static int create(struct cli *c, const struct provider *p)
                   "created; `rap team create NAME --from P` says who of it may come in");
     }
     if (rc == CLI_OK && !c->dry_run && find_page(c, page) == CLI_OK) {
-        cli_note(
-            c,
-            page[0] == '\0'
-                ? "this node has no page: give an authority one (`rap agent run --api`), and enter "
-                  "its address there as a redirect address%s"
-                : "enter this redirect address there, and that of each other authority's page: %s",
-            page);
+        cli_note(c,
+                 page[0] == '\0'
+                     ? "this node serves no web console: enable it on an authority (`rap agent run "
+                       "--api`), and register its URL as a redirect URI at the identity provider%s"
+                     : "register this redirect URI, and the web console URL of every other "
+                       "authority, at the identity provider: %s",
+                 page);
     }
     if (rc == CLI_OK && !c->dry_run) {
         wait_until_seen(c, c->operands[0], page);
@@ -393,7 +397,7 @@ int cli_run_idp_set(struct cli *c)
     struct util_body body;
     struct buf path, certificates;
     if (local != NULL && strcmp(local, "on") != 0 && strcmp(local, "off") != 0) {
-        return cli_usage(c, NULL, "--allow-local is on or off");
+        return cli_usage(c, NULL, "--allow-local must be on or off");
     }
     buf_init(&certificates, IDP_CA_MAX);
     int rc = ca == NULL || strcmp(ca, "none") == 0 ? CLI_OK : read_ca(c, &certificates, &ca);
@@ -502,8 +506,9 @@ int cli_run_idp_test(struct cli *c)
     buf_fini(&doc);
     rc = rc != CLI_OK ? rc : find_page(c, page);
     if (rc == CLI_OK && address[0] == '\0') {
-        rc = cli_fail(c, -ERR_NOT_FOUND, "`rap idp ask --issuer URL` on an authority says why",
-                      "most authorities have not seen %s yet", issuer);
+        rc = cli_fail(c, -ERR_NOT_FOUND,
+                      "run `rap idp ask --issuer URL` on an authority to find the cause",
+                      "a quorum of authorities has not fetched the keys of %s yet", issuer);
     }
     random_text(32, nonce, sizeof nonce); /* no device's: it signs nobody in */
     rc = rc != CLI_OK
@@ -619,7 +624,8 @@ int cli_run_idp_ask(struct cli *c)
         mp_doc_str(&w, &d, "ca", ca == NULL ? "" : ca);
         mp_doc_end(&w, &d);
     } else if (isatty(fileno(c->in))) {
-        return cli_usage(c, "rap idp ask --issuer https://login.corp.example", "which provider?");
+        return cli_usage(c, "rap idp ask --issuer https://login.corp.example",
+                         "missing option: --issuer URL");
     } else {
         rc = text_file_read("-", QUESTION_MAX, &json, &em);
         rc = rc != 0 ? rc : json_to_doc(buf_blob(&json), &doc, &em);

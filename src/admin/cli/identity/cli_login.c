@@ -17,8 +17,8 @@
 static int no_node(struct cli *c, int rc, const struct errmsg *em)
 {
     static const char way[] =
-        "ask an administrator for a code (`rap user code NAME`), then: rap login "
-        "https://HOST:PORT --code CODE; for a host of its own: sudo rap join TOKEN";
+        "ask an administrator for an invite code (`rap user code NAME`), then run `rap login "
+        "https://HOST:PORT --code CODE`. To enroll a server, run `sudo rap join TOKEN`";
     struct context x;
     char *member = path_join(c->data_dir, "member/node.crt");
     bool may_look = access(c->data_dir, X_OK) == 0 || errno == ENOENT;
@@ -30,30 +30,31 @@ static int no_node(struct cli *c, int rc, const struct errmsg *em)
     if (is_member) {
         char *start = service_start_command(c->data_dir);
         int exit_code = cli_fail(c, -ERR_UNREACHABLE, start,
-                                 "the node of this computer does not run");
+                                 "the node on this host is not running");
         free(start);
         return exit_code;
     }
     if (c->cmd->run == cli_run_login) {
-        return cli_fail(
-            c, -ERR_UNREACHABLE,
-            "say which cluster: `rap login https://HOST:PORT --code CODE`; or make this "
-            "computer a node of it: `rap join`",
-            "this computer is in no cluster%s", may_look ? " yet" : ", or its node does not run");
+        return cli_fail(c, -ERR_UNREACHABLE,
+                        "specify the cluster with `rap login https://HOST:PORT --code CODE`, or "
+                        "enroll this host with `rap join`",
+                        "this host has not joined a cluster%s",
+                        may_look ? " yet" : ", or its node is not running");
     }
     if (context_find(NULL, &x, NULL) == 0) {
-        return cli_fail(
-            c, -ERR_UNREACHABLE,
-            c->cmd->run == cli_run_logout ? "forget that cluster with `rap context remove NAME`"
-                                          : way,
-            "you are %s in %s, and this computer only administers it: no node runs here", x.login,
-            x.cluster_name);
+        return cli_fail(c, -ERR_UNREACHABLE,
+                        c->cmd->run == cli_run_logout
+                            ? "remove the context with `rap context remove NAME`"
+                            : way,
+                        "you are logged in as %s to %s for administration only: no node is running "
+                        "on this host",
+                        x.login, x.cluster_name);
     }
-    return cli_fail_no_login(
-        c, -ERR_UNREACHABLE, way,
-        may_look ? "this computer is in no cluster yet, so it reaches no service"
-                 : "this computer is in no cluster, or its node does not run, so it reaches no "
-                   "service");
+    return cli_fail_no_login(c, -ERR_UNREACHABLE, way,
+                             may_look
+                                 ? "cannot access resources: this host has not joined a cluster yet"
+                                 : "cannot access resources: this host has not joined a cluster, "
+                                   "or its node is not running");
 }
 
 int use_hello(struct cli *c, struct use *u)
@@ -118,20 +119,19 @@ int use_refused(struct cli *c, const struct access_answer *a)
 
 int use_failed(struct cli *c, int rc, const char *detail)
 {
-    return cli_fail(
-        c, rc,
-        rc == -ERR_TARGET_UNREACHABLE
-            ? "see whether the service runs there; where it is: `rap resource set --target`, by an "
-              "administrator"
-            : NULL,
-        "%s", detail[0] == '\0' ? err_text(rc) : detail);
+    return cli_fail(c, rc,
+                    rc == -ERR_TARGET_UNREACHABLE
+                        ? "check that the service is running, or ask an administrator to correct "
+                          "its address with `rap resource set --target`"
+                        : NULL,
+                    "%s", detail[0] == '\0' ? err_text(rc) : detail);
 }
 
 void use_connection_ended(struct cli *c, const char *resource, int rc, const char *detail)
 {
     bool usual = rc == 0 || rc == -ERR_CLOSED || rc == -ERR_CANCELED || rc == -ERR_LEASE_ENDED;
     if (!usual && detail[0] != '\0') {
-        cli_note(c, "a connection to %s ended: %s", resource, detail);
+        cli_note(c, "a connection to %s closed: %s", resource, detail);
     }
 }
 
@@ -157,8 +157,8 @@ int use_whoami(struct cli *c, struct use *u, struct buf *raw, struct blob *ret_d
     struct access_answer a;
     if (u->device.key == NULL) {
         return cli_fail(c, -ERR_NOT_LOGGED_IN,
-                        "rap login --code CODE, with a code from an administrator",
-                        "nobody is logged in to %s on this host", u->cluster_name);
+                        "run `rap login --code CODE` with an invite code from an administrator",
+                        "you are not logged in to %s on this host", u->cluster_name);
     }
     int rc = ask_as_person(c, u, ACCESS_WHOAMI, raw, &a);
     *ret_doc = a.doc;
@@ -183,15 +183,15 @@ void use_show_resources(struct cli *c, struct blob doc)
 {
     static const struct out_col cols[] = {
         {"RESOURCE", "name", OUT_TEXT},     {"PROTOCOL", "protocol", OUT_TEXT},
-        {"ALSO", "alias", OUT_TEXT},        {"ORGANIZATION", "organization_id", OUT_TEXT},
-        {"UNTIL", "expires_at", OUT_AGE},   {"HOURS", "hours", OUT_TEXT},
+        {"ALIAS", "alias", OUT_TEXT},       {"ORGANIZATION", "organization_id", OUT_TEXT},
+        {"EXPIRES", "expires_at", OUT_AGE}, {"HOURS", "hours", OUT_TEXT},
         {"APPROVAL", "approval", OUT_TEXT},
     };
     struct mp_reader r;
     mp_reader_init(&r, mp_find(doc, "resources"));
     uint32_t n = mp_get_array(&r, UINT32_MAX);
     out_table(c, cols, ARRAY_SIZE(cols), blob_of(r.p, (size_t)(r.end - r.p)), n,
-              "nothing was granted yet: an administrator runs `rap grant create`");
+              "You have no grants. Ask an administrator to run `rap grant create`.");
 }
 
 int cli_run_whoami(struct cli *c)
@@ -245,11 +245,11 @@ static int read_code(struct cli *c, const char *linked, struct shown_code *ret)
     if (code == NULL || strcmp(code, "-") == 0) {
         if (code == NULL && (c->no_input || !isatty(fileno(c->in)))) {
             return cli_usage(c, "rap login --code CODE",
-                             "which code? an administrator makes one with "
-                             "`rap user create NAME` or `rap user code NAME`");
+                             "missing invite code: an administrator creates one with `rap user "
+                             "create NAME` or `rap user code NAME`");
         }
         if (code == NULL) {
-            fprintf(c->err, "one-time code: ");
+            fprintf(c->err, "Invite code: ");
             fflush(c->err);
         }
         code = fgets(line, sizeof line, c->in) == NULL ? "" : line;
@@ -261,10 +261,11 @@ static int read_code(struct cli *c, const char *linked, struct shown_code *ret)
         pki_key_public(ret->key, ret->public_key);
         code_key_hash(ret->public_key, ret->key_hash);
     }
-    return rc == 0 ? CLI_OK
-                   : cli_usage(c, "copy it again, or ask for another: `rap user code NAME`",
-                               "that is no code: it has 16 letters and digits, like "
-                               "7F3K-9M2Q-XT4B-C6WP");
+    return rc == 0
+               ? CLI_OK
+               : cli_usage(c, "check the code, or ask an administrator to run `rap user code NAME`",
+                           "invalid invite code: expected 16 letters and digits, such as "
+                           "7F3K-9M2Q-XT4B-C6WP");
 }
 
 static int bind_device(struct cli *c, struct use *u, const struct shown_code *code,
@@ -311,7 +312,7 @@ static int log_in_here(struct cli *c, const struct shown_code *code)
     device_make(&u.cluster_id, &d);
     rc = bind_device(c, &u, code, &d, &raw, &a);
     if (rc == CLI_OK && device_keep(&d, &em) != 0) {
-        rc = cli_fail(c, -ERR_IO, "make that possible, then log in with another code", "%s",
+        rc = cli_fail(c, -ERR_IO, "fix the error, then log in with a new invite code", "%s",
                       em.text);
     }
     if (rc == CLI_OK) {
@@ -320,7 +321,8 @@ static int log_in_here(struct cli *c, const struct shown_code *code)
         if (c->json) {
             out_doc(c, a.doc);
         }
-        cli_tell(c, "you are %s in cluster %s on this host: `rap whoami` shows what you may use",
+        cli_tell(c,
+                 "Logged in as %s to cluster %s on this host. Run `rap whoami` to see your access.",
                  login, u.cluster_name);
         keep_logged_in(&u.cluster_id);
     }
@@ -337,28 +339,26 @@ int cli_run_login(struct cli *c)
     if (cli_get(c, "provider") != NULL) {
         return cli_get(c, "code") == NULL && cli_get(c, "user") == NULL
                    ? (cli_get(c, "join") != NULL ? join_provider : sign_in_by_provider)(c)
-                   : cli_usage(c, NULL, "--provider knows who it is, without --code and --user");
+                   : cli_usage(c, NULL, "--provider cannot be combined with --code or --user");
     }
     if (cli_get(c, "user") != NULL) {
         return cli_get(c, "code") == NULL
                    ? sign_in(c)
-                   : cli_usage(c, NULL, "--code knows who it is for, without --user");
+                   : cli_usage(c, NULL, "--code cannot be combined with --user");
     }
     for (size_t i = 0; i < ARRAY_SIZE(with_user); i++) {
         if (cli_get(c, with_user[i]) != NULL) {
-            return cli_usage(c, "say who you are: --user NAME", "--%s goes with --user",
-                             with_user[i]);
+            return cli_usage(c, "add --user NAME", "--%s requires --user", with_user[i]);
         }
     }
     struct errmsg em = ERRMSG_INIT;
     char *url = c->operands[0] == NULL ? NULL : xstrdup(c->operands[0]);
     int rc = read_code(c, take_code(url), &code);
     if (rc == CLI_OK && device_can_keep(&em) != 0) { /* before the code is used up */
-        rc = cli_fail(
-            c, -ERR_IO,
-            "set XDG_CONFIG_HOME to a folder that can be written, then run it again: the code is "
-            "still good",
-            "a login cannot be kept: %s", em.text);
+        rc = cli_fail(c, -ERR_IO,
+                      "set XDG_CONFIG_HOME to a writable directory, then run the command again "
+                      "(the invite code is still valid)",
+                      "cannot save the login: %s", em.text);
     }
     if (rc == CLI_OK) {
         rc = url != NULL ? context_login(c, url, &code) : log_in_here(c, &code);

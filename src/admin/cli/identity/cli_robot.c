@@ -38,8 +38,11 @@ static int read_key(struct cli *c, char ret[KEY_MAX])
     }
     return strncmp(ret, "https://", 8) == 0 && strstr(ret, "#code=") != NULL
                ? CLI_OK
-               : cli_usage(c, "`rap user create NAME --robot --grant R` makes one",
-                           "which key? RAP_KEY or --key-file has https://HOST:PORT/#code=CODE");
+               : cli_usage(c,
+                           "create a service account and its key with `rap user create NAME "
+                           "--robot --grant R`",
+                           "missing or invalid service account key: RAP_KEY or --key-file must "
+                           "contain https://HOST:PORT/#code=CODE");
 }
 
 static int remove_one(const char *path, const struct stat *st, int kind, struct FTW *at)
@@ -123,7 +126,7 @@ int cli_run_robot_run(struct cli *c)
     }
     char *dir = xasprintf("%s/rap-XXXXXX", base == NULL || base[0] != '/' ? "/tmp" : base);
     if (mkdtemp(dir) == NULL) {
-        rc = cli_fail(c, -ERR_IO, "set TMPDIR to a folder that can be written", "%s: %s", dir,
+        rc = cli_fail(c, -ERR_IO, "set TMPDIR to a writable directory", "%s: %s", dir,
                       strerror(errno));
         free(dir);
         return rc;

@@ -25,8 +25,9 @@ static int read_root(struct blob pem, struct pki_cert *ret, struct buf *ret_der,
     if (rc == 0) {
         struct blob last = buf_blob(&der[count - 1]);
         rc = pki_cert_parse(last, ret, em);
-        rc = rc == 0 && ret->kind != PKI_ROOT ? errmsg_set(em, -ERR_BAD_CERT, "there is no root")
-                                              : rc;
+        rc = rc == 0 && ret->kind != PKI_ROOT
+                 ? errmsg_set(em, -ERR_BAD_CERT, "the certificate chain has no root certificate")
+                 : rc;
         buf_add(ret_der, last.data, last.len);
     }
     for (size_t i = 0; i < CHAIN_MAX; i++) {
@@ -44,20 +45,23 @@ static int trust_root(struct cli *c, const struct pki_cert *root, struct blob de
     const char *given = cli_get(c, "root");
     if (given != NULL &&
         (strlen(given) != 2 * sizeof pin || hex_decode(given, pin, sizeof pin) != 0)) {
-        return cli_usage(c, "`rap factor list` on a machine that is logged in prints the command",
-                         "--root is a fingerprint: 64 hexadecimal digits");
+        return cli_usage(c, "run `rap factor list` on a logged-in device to print the full command",
+                         "--root must be a fingerprint of 64 hexadecimal digits");
     }
     if (given != NULL && memcmp(pin, root->fingerprint, sizeof pin) != 0) {
         return cli_fail(
             c, -ERR_WRONG_CLUSTER,
-            "nothing was told to it that it could use; check the address, and the way to it",
-            "who answers at https://%s is not the cluster with that root", at->address);
+            "check the address and the network path to it (no usable credentials were sent)",
+            "the server at https://%s does not have the root certificate given with --root",
+            at->address);
     }
     if (given == NULL && context_of(&root->cluster_id, &known, NULL) != 0) {
-        return cli_usage(c,
-                         "add --root FINGERPRINT: `rap factor list` on a machine that is logged in "
-                         "prints the whole command, `rap trust show -o json` has it as root_id",
-                         "this machine does not know that cluster yet, and could talk to anybody");
+        return cli_usage(
+            c,
+            "add --root FINGERPRINT. On a logged-in device, `rap factor list` prints the full "
+            "command, and `rap trust show -o json` shows the fingerprint as root_id",
+            "cannot verify the server: this device does not trust the cluster's root certificate "
+            "yet");
     }
     at->cluster_id = root->cluster_id;
     at->root_len = given != NULL ? der.len : known.root_len;
@@ -86,8 +90,9 @@ static int meet(struct cli *c)
         mp_find_str(buf_blob(&doc), "cluster_name", r->at.cluster_name, sizeof r->at.cluster_name);
         r->unknown = false;
         int err = remote_believe(r, blob_str(pem), &em);
-        rc = err == 0 ? CLI_OK
-                      : cli_fail(c, err, "check the address, and the way to it", "%s", em.text);
+        rc = err == 0
+                 ? CLI_OK
+                 : cli_fail(c, err, "check the address and the network path to it", "%s", em.text);
     }
     buf_fini(&path);
     buf_fini(&der);
@@ -103,16 +108,16 @@ static int read_totp(struct cli *c, const uint8_t wrap[FACTOR_WRAP_BYTES], char 
     struct buf text;
     const char *code = cli_get(c, "totp");
     if (code == NULL && (c->no_input || !isatty(fileno(c->in)))) {
-        return cli_usage(c, "give it with --totp CODE, or run it on a terminal",
-                         "which code does the authenticator app show?");
+        return cli_usage(c, "use --totp CODE, or run the command in a terminal",
+                         "a TOTP code from your authenticator app is required");
     }
     if (code == NULL) {
-        fputs("Code of the authenticator app: ", c->err);
+        fputs("TOTP code: ", c->err);
         fflush(c->err);
         code = fgets(line, sizeof line, c->in) == NULL ? "" : line;
     }
     if (strspn(code, "0123456789") != 6 || code[6 + strspn(code + 6, " \n")] != '\0') {
-        return cli_usage(c, NULL, "a code of the authenticator app has six digits");
+        return cli_usage(c, NULL, "a TOTP code must have six digits");
     }
     buf_init(&text, TOTP_TEXT_MAX);
     buf_addf(&text, "%.6s.", code);
@@ -154,7 +159,7 @@ static int begin(struct cli *c)
                              cli_get(c, "provider") != NULL
                                  ? "rap login https://HOST:PORT --provider NAME"
                                  : "rap login https://HOST:PORT --user NAME",
-                             "which cluster?");
+                             "missing cluster URL");
         }
         (void)snprintf(c->remote->at.address, sizeof c->remote->at.address, "%s", known.address);
         (void)snprintf(c->remote->at.name, sizeof c->remote->at.name, "%s", known.name);
@@ -171,7 +176,7 @@ int sign_in(struct cli *c)
     const bool recovery = cli_get(c, "recovery") != NULL;
     int rc = text_is_login(login, strlen(login))
                  ? begin(c)
-                 : cli_usage(c, NULL, "--user %.64s: nobody can be called so", login);
+                 : cli_usage(c, NULL, "--user %.64s: invalid user name", login);
     rc = rc != CLI_OK ? rc : meet(c);
     rc = rc != CLI_OK ? rc : context_name(c);
     if (rc != CLI_OK) {
@@ -180,7 +185,7 @@ int sign_in(struct cli *c)
     struct remote *r = c->remote;
     buf_init(&doc, CLIENT_DOC_MAX);
     text_lower_copy(r->at.login, blob_str(login));
-    (void)snprintf(prompt, sizeof prompt, "%s of %s", recovery ? "Recovery code" : "Password",
+    (void)snprintf(prompt, sizeof prompt, "%s for %s", recovery ? "Recovery code" : "Password",
                    login);
     rc = touch_take(c, &(struct touch_ask){cli_get(c, "password-file"), prompt, recovery}, wrap);
     if (rc == CLI_OK && r->factor_kind == FACTOR_PASSWORD) {
@@ -192,7 +197,7 @@ int sign_in(struct cli *c)
     pki_wipe(wrap, sizeof wrap);
     pki_wipe(totp, sizeof totp);
     if (rc == CLI_OK) {
-        rc = context_logged_in(c, buf_blob(&doc), "make that possible, then log in again");
+        rc = context_logged_in(c, buf_blob(&doc), "fix the error, then log in again");
     }
     buf_fini(&doc);
     return rc;
@@ -231,12 +236,14 @@ static int fetch_providers(struct cli *c, const char *name, struct buf *doc)
             break;
         }
         if (clock_mono_ms() >= until) {
-            rc = cli_fail(c, -ERR_BUSY, "an administrator finds out why: `rap idp keys NAME`",
-                          "most authorities have not seen %s yet", name);
+            rc = cli_fail(c, -ERR_BUSY, "ask an administrator to check `rap idp keys NAME`",
+                          "a quorum of authorities has not fetched the keys of %s yet", name);
             break;
         }
         if (!waits) {
-            cli_note(c, "%s is new here: waiting until most authorities have seen it", name);
+            cli_note(
+                c, "waiting for a quorum of authorities to fetch the keys of identity provider %s",
+                name);
         }
         (void)usleep(SEEN_AGAIN_MS * 1000);
     }
@@ -268,10 +275,11 @@ static int find_provider(struct cli *c, const char *name, char address[IDP_URL_M
     buf_fini(&doc);
     return rc != CLI_OK || address[0] != '\0' ? rc
            : other[0] != '\0'
-               ? cli_fail(c, -ERR_NOT_FOUND, "say it with --provider",
-                          "there is no provider %s here: is it %s?", name, other)
-               : cli_fail(c, -ERR_NOT_FOUND, "an administrator makes one: `rap idp create`",
-                          "nobody signs in here by a provider yet");
+               ? cli_fail(c, -ERR_NOT_FOUND, "specify the correct name with --provider",
+                          "unknown identity provider %s: did you mean %s?", name, other)
+               : cli_fail(c, -ERR_NOT_FOUND,
+                          "ask an administrator to add an identity provider with `rap idp create`",
+                          "this cluster has no identity provider");
 }
 
 static int bring_code(struct cli *c, const char *path, const char *provider,
@@ -298,7 +306,8 @@ static void keep_renewal(struct cli *c, const char *provider, struct blob answer
     (void)snprintf(r.provider, sizeof r.provider, "%s", provider);
     renewal_take(&r, answer);
     if (renewal_keep(c->remote->at.name, &r, NULL) != 0 || r.refresh[0] == '\0') {
-        cli_note(c, "%s gives no refresh token, so you sign in again every 12 hours", provider);
+        cli_note(c, "%s issued no refresh token, so you must log in again every 12 hours",
+                 provider);
     }
     pki_wipe(&r, sizeof r);
 }
@@ -350,7 +359,7 @@ static void provider_touch_once(struct cli *c, const uint8_t hash[PKI_HASH_BYTES
     buf_init(&doc, CLIENT_DOC_MAX);
     buf_init(&nonce, 64);
     b64url_encode(blob_of(hash, PKI_HASH_BYTES), &nonce);
-    cli_note(c, "this is confirmed at %s", name);
+    cli_note(c, "step-up authentication is required: log in at %s", name);
     c->remote = r;
     int rc = ask_provider(c, name, buf_cstr(&nonce), CONFIRMS, &doc);
     mp_reader_init(&token, mp_find(buf_blob(&doc), "id_token"));
@@ -358,8 +367,8 @@ static void provider_touch_once(struct cli *c, const uint8_t hash[PKI_HASH_BYTES
     const size_t room = REMOTE_TOUCH_MAX - sizeof "provider.";
     if (said.len > room) {
         cli_note(c,
-                 "%s says more than fits into a request: a password of yours confirms, too (`rap "
-                 "factor add password`)",
+                 "the ID token from %s is too large for step-up authentication: use a password "
+                 "instead (`rap factor add password`)",
                  name);
     } else if (said.len > 0) {
         (void)snprintf(ret, REMOTE_TOUCH_MAX, "provider.%.*s", (int)said.len,
@@ -414,9 +423,8 @@ int sign_in_by_provider(struct cli *c)
     c->remote->at.login[0] = '\0'; /* the provider says who it is */
     buf_init(&doc, CLIENT_DOC_MAX);
     rc = sign_in_device(c, name, &doc);
-    rc = rc != CLI_OK
-             ? rc
-             : context_logged_in(c, buf_blob(&doc), "make that possible, then log in again");
+    rc = rc != CLI_OK ? rc
+                      : context_logged_in(c, buf_blob(&doc), "fix the error, then log in again");
     if (rc == CLI_OK) {
         keep_renewal(c, name, buf_blob(&doc));
     }
@@ -430,15 +438,17 @@ int join_provider(struct cli *c)
     struct buf doc;
     int rc = remote_open(c);
     if (rc == CLI_OK && c->remote == NULL) {
-        return cli_usage(c, "log in first, as you do today: `rap login https://HOST --code CODE`",
-                         "who are you here? --join is for who is logged in already");
+        return cli_usage(
+            c, "log in first, for example with `rap login https://HOST --code CODE`",
+            "--join links an SSO identity to an existing login, and you are not logged in");
     }
     buf_init(&doc, CLIENT_DOC_MAX);
     rc = rc != CLI_OK ? rc : sign_in_device(c, name, &doc);
     if (rc == CLI_OK) {
-        cli_tell(c, "%s signs you in as %s from now on, beside what you have", name,
-                 c->remote->at.login);
-        cli_note(c, "The teams of your groups apply after `rap login --provider %s`", name);
+        cli_tell(c, "Linked your %s identity to user %s. Your other login methods still work.",
+                 name, c->remote->at.login);
+        cli_note(c, "team memberships from your groups apply after `rap login --provider %s`",
+                 name);
     }
     buf_wipe(&doc);
     return rc;
@@ -465,7 +475,7 @@ static void ask_renewal(struct cli *c, struct renewal *r, char why[WHY_MAX])
         renewal_failed(r, rc, buf_blob(&doc));
         mp_find_str(buf_blob(&doc), "detail", why, WHY_MAX);
         if (why[0] == '\0' || !text_is_clean(why, strlen(why))) {
-            (void)snprintf(why, WHY_MAX, "the cluster: %s", err_text(rc));
+            (void)snprintf(why, WHY_MAX, "request to the cluster failed: %s", err_text(rc));
         }
     }
     buf_wipe(&doc);
@@ -474,10 +484,10 @@ static void ask_renewal(struct cli *c, struct renewal *r, char why[WHY_MAX])
 static int say_over(struct cli *c, const struct renewal *r, const char *why)
 {
     const bool passes = r->refresh[0] != '\0';
-    char *next = xasprintf("%srap login --provider %s --context %s", passes ? "try again, or " : "",
-                           r->provider, c->remote->at.name);
-    int rc = cli_fail(c, -ERR_NOT_LOGGED_IN, next, "your sign-in by %s is over%s%s", r->provider,
-                      why[0] != '\0' ? ", and was not prolonged: " : "", why);
+    char *next = xasprintf("%srun `rap login --provider %s --context %s`",
+                           passes ? "try again, or " : "", r->provider, c->remote->at.name);
+    int rc = cli_fail(c, -ERR_NOT_LOGGED_IN, next, "your SSO login with %s has expired%s%s",
+                      r->provider, why[0] != '\0' ? " and could not be renewed: " : "", why);
     free(next);
     return rc;
 }

@@ -38,8 +38,8 @@ int cli_run_team_member(struct cli *c)
     mp_find_str(buf_blob(&doc), "fed_by", fed_by, sizeof fed_by);
     if (fed_by[0] != '\0' && m == METHOD(team, remove) && !c->json) {
         cli_note(c,
-                 "who is in %s is back in the team within hours: take them out there, too, or `rap "
-                 "user disable NAME`",
+                 "this team is synced from %s, which adds its members back within hours; also "
+                 "remove the user at the identity provider, or run `rap user disable NAME`",
                  fed_by);
     }
     buf_fini(&doc);
@@ -70,7 +70,7 @@ int cli_run_team_show(struct cli *c)
     struct buf doc;
     size_t n = cli_method_cols(METHOD(team, show), cols);
     CHECK(n < OUT_COLS_MAX);
-    cols[n++] = (struct out_col){"WHO", "member_names", OUT_TEXT};
+    cols[n++] = (struct out_col){"MEMBERS", "member_names", OUT_TEXT};
     int rc = util_fetch(c, "/v1/teams/", c->operands[0], &doc);
     if (rc == CLI_OK) {
         out_brief(c, cols, n, buf_blob(&doc));
@@ -84,10 +84,7 @@ int cli_run_grant_create(struct cli *c)
     const char *login = cli_get(c, "login");
     int rc = cli_run_method(c);
     if (rc == CLI_OK && login != NULL && strcmp(login, "none") != 0 && !c->json && !c->dry_run) {
-        cli_note(
-            c,
-            "they come in without a key or password where `sudo rap ssh-server on` was said, once "
-            "on each host");
+        cli_note(c, "Keyless SSH login requires `sudo rap ssh-server on` on each target host.");
     }
     return rc;
 }
@@ -146,9 +143,10 @@ static void say_who(struct cli *c, const char *name)
         (void)snprintf(last, sizeof last, "%s", login);
     }
     if (rc == 0 && people == 0) {
-        cli_note(c, "nobody may use it yet: `rap grant create --user NAME --resource %s`", name);
+        cli_note(c, "no user has access yet: run `rap grant create --user NAME --resource %s`",
+                 name);
     } else if (rc == 0) {
-        cli_note(c, "who may use it now: %s%s (`rap grant who %s`)", buf_cstr(&text),
+        cli_note(c, "users with access: %s%s (`rap grant who %s`)", buf_cstr(&text),
                  people > SHOWN ? " and others" : "", name);
     }
     buf_fini(&text);

@@ -14,15 +14,15 @@ static int take(struct cli *c, const struct touch_ask *ask, struct buf *typed,
     uint8_t wrap[FACTOR_WRAP_BYTES];
     bool code = ask->recovery || factor_is_code(buf_blob(typed));
     if (!code && factor_password_check(buf_blob(typed), false, &em) != 0) {
-        return cli_usage(c, "type it again", "%s", em.text);
+        return cli_usage(c, "enter the password again", "%s", em.text);
     }
     struct pki_key *key = code ? factor_from_code(buf_cstr(typed))
                                : factor_from_password(buf_blob(typed), &r->at.cluster_id,
                                                       r->at.login, wrap);
     if (key == NULL) {
-        return cli_usage(c, "copy it again, or take the next one",
-                         "that is no recovery code: it has 16 letters and digits, like "
-                         "7F3K-9M2Q-XT4B-C6WP");
+        return cli_usage(
+            c, "check the code, or use another recovery code",
+            "invalid recovery code: expected 16 letters and digits, such as 7F3K-9M2Q-XT4B-C6WP");
     }
     if (ret_wrap != NULL && !code) {
         memcpy(ret_wrap, wrap, sizeof wrap);
@@ -45,7 +45,8 @@ int touch_take(struct cli *c, const struct touch_ask *ask, uint8_t ret_wrap[FACT
         rc = cli_read_value(c, ask->file, FACTOR_PASSWORD_MAX, &typed);
     } else if (!cli_ask_hidden(c, prompt, &typed)) {
         rc = cli_fail(c, -ERR_TOUCH_NEEDED, NULL,
-                      "this needs your password or a recovery code, and nobody is here to type it");
+                      "your password or a recovery code is required, and no terminal is available "
+                      "for the prompt");
     }
     rc = rc != CLI_OK ? rc : take(c, ask, &typed, ret_wrap);
     buf_wipe(&typed);
@@ -101,13 +102,13 @@ int touch_for(struct cli *c, int rc, struct blob problem)
         return cli_problem(c, rc, problem);
     }
     if (rc == -ERR_TOUCH_WRONG) {
-        cli_note(c, "that is not it");
+        cli_note(c, "incorrect password or recovery code");
     }
     r->provider[0] = '\0';
     unsigned kinds = kinds_of(c, r->provider);
     if (r->provider[0] != '\0' && c->no_input) {
-        return cli_fail(c, -ERR_TOUCH_NEEDED, "run it without --no-input",
-                        "this is confirmed by a sign-in at %s", r->provider);
+        return cli_fail(c, -ERR_TOUCH_NEEDED, "run the command without --no-input",
+                        "step-up authentication requires an SSO login at %s", r->provider);
     }
     if (r->provider[0] != '\0') {
         char reason[ERR_REASON_MAX];
@@ -121,12 +122,12 @@ int touch_for(struct cli *c, int rc, struct blob problem)
     if ((kinds & (1u << FACTOR_PASSWORD | 1u << FACTOR_RECOVERY)) == 0) {
         return cli_fail(
             c, -ERR_TOUCH_NEEDED,
-            "do it in a browser, at the address where you made it; or set a password there, "
-            "which confirms it here",
-            "this needs your passkey, and the command line cannot ask for one");
+            "use the web console where you registered the passkey, or set a password there for use "
+            "with the CLI",
+            "step-up authentication requires your passkey, which the CLI does not support");
     }
     bool recovery = (kinds & 1u << FACTOR_PASSWORD) == 0;
-    (void)snprintf(prompt, sizeof prompt, "%s of %s%s, to confirm this",
+    (void)snprintf(prompt, sizeof prompt, "%s for %s%s, to confirm this action",
                    recovery ? "Recovery code" : "Password", r->at.login,
                    !recovery && (kinds & 1u << FACTOR_RECOVERY) != 0 ? " (or a recovery code)"
                                                                      : "");

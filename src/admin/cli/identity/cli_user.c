@@ -109,9 +109,10 @@ static void show_with_code(struct cli *c, struct blob answer, const char *code)
         out_name(doc, name);
         const char *ttl = code_life(c);
         fprintf(c->out,
-                cli_get(c, "robot") != NULL ? "This is the key of %s, for %s. `rap robot run` in a "
-                                              "job takes it from RAP_KEY:\n\n"
-                                            : "%s logs in with this code, once, within %s:\n\n",
+                cli_get(c, "robot") != NULL
+                    ? "Created a key for service account %s, valid for %s. `rap robot run` reads "
+                      "it from RAP_KEY:\n\n"
+                    : "User %s can log in once with this invite code, which expires in %s:\n\n",
                 name, ttl == NULL ? "1d" : ttl);
     }
     buf_wipe(&b.bytes);
@@ -130,7 +131,7 @@ static int send_for_code(struct cli *c, const char *prefix, const char *value, c
     rc = rc != CLI_OK ? rc : client_send(c, "POST", &path, util_body_end(body), &answer);
     if (rc == CLI_OK && c->dry_run) {
         out_doc(c, buf_blob(&answer));
-        cli_note(c, "dry run: no code was made");
+        cli_note(c, "dry run: no invite code was created");
     } else if (rc == CLI_OK) {
         show_with_code(c, buf_blob(&answer), code);
     }
@@ -189,7 +190,8 @@ int cli_run_user_role(struct cli *c)
     struct util_body body;
     bool add = strcmp(c->operands[0], "add") == 0;
     if (!add && strcmp(c->operands[0], "remove") != 0) {
-        return cli_usage(c, "rap user role add NAME ROLE", "add or remove a role?");
+        return cli_usage(c, "rap user role add NAME ROLE",
+                         "the first argument must be add or remove");
     }
     util_path(&path, "/v1/users/", c->operands[1], add ? "/roles" : "/roles/remove");
     util_body_begin(&body);
@@ -235,11 +237,10 @@ int cli_run_user_create(struct cli *c)
     }
     if (rc == CLI_OK && !c->json && !c->dry_run && cli_get(c, "grant") == NULL &&
         cli_get(c, "role") == NULL && cli_get(c, "team") == NULL) {
-        fprintf(
-            c->out,
-            "\nThey may use nothing yet: rap grant create --user %s --resource NAME, or rap team "
-            "add TEAM %s\n",
-            c->operands[0], c->operands[0]);
+        fprintf(c->out,
+                "\nThe user has no access yet. Run `rap grant create --user %s --resource NAME` or "
+                "`rap team add TEAM %s`.\n",
+                c->operands[0], c->operands[0]);
     }
     return rc;
 }
@@ -257,9 +258,9 @@ int cli_run_user_reset(struct cli *c)
 {
     struct util_body body;
     char question[NAME_MAX_BYTES + 32];
-    cli_note(c, "effect: every password, passkey, recovery code and device of %s counts no more",
+    cli_note(c, "effect: all passwords, passkeys, recovery codes and devices of %s are revoked",
              c->operands[0]);
-    (void)snprintf(question, sizeof question, "Reset %.63s?", c->operands[0]);
+    (void)snprintf(question, sizeof question, "Reset user %.63s?", c->operands[0]);
     int rc = cli_confirm(c, question);
     if (rc == CLI_OK) {
         util_body_begin(&body);
@@ -312,7 +313,7 @@ int cli_run_session_list(struct cli *c)
         client_query(&path, "status", "open");
     }
     struct out_list list = {buf_cstr(&path), cols, n, false,
-                            "no session is open; --all shows those that ended"};
+                            "No open sessions. Use --all to include closed sessions."};
     int rc = out_list(c, &list);
     buf_fini(&path);
     return rc;

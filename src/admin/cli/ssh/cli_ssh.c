@@ -19,7 +19,7 @@ static int check_known_hosts(struct cli *c, const char *dir)
     char *next = xasprintf("sudo chown %u %s", geteuid(), path);
     bool hidden = file_exists(path) && access(path, R_OK) != 0;
     int rc = hidden ? cli_fail(c, -ERR_IO, next,
-                               "%s has the keys of hosts, and you may not read it", path)
+                               "cannot read the known hosts file %s: permission denied", path)
                     : CLI_OK;
     free(next);
     free(path);
@@ -124,7 +124,7 @@ static bool look_there(struct cli *c, const struct use *u, const char *resource,
               shared && !unresolved ? a.resource : blob_str(resource));
     if (unresolved && (rc != 0 || a.error == 0)) {
         (void)use_failed(c, rc != 0 ? rc : -ERR_UNSUPPORTED,
-                         rc != 0 ? em.text : "The node did not identify the resource");
+                         rc != 0 ? em.text : "the node did not identify the resource");
     } else if (refused || unresolved) {
         (void)use_refused(c, &a);
     } else if (rc == 0 && a.error == 0) {
@@ -300,8 +300,8 @@ int cli_run_ssh(struct cli *c)
         return rc;
     }
     if (resource[0] == '-' || resource[0] == '\0') {
-        return cli_usage(c, "rap ssh [USER@]RESOURCE [what ssh takes after a host]",
-                         "the first word is the resource");
+        return cli_usage(c, "rap ssh [USER@]RESOURCE [SSH OPTIONS] [COMMAND]",
+                         "the first argument must be the resource");
     }
     struct use u;
     rc = use_hello(c, &u);
@@ -357,7 +357,7 @@ int cli_run_ssh(struct cli *c)
         argv[n++] = c->rest[i];
     }
     (void)execvp("ssh", (char *const *)argv);
-    rc = cli_fail(c, -ERR_IO, "install OpenSSH's client: apt install openssh-client", "ssh: %s",
+    rc = cli_fail(c, -ERR_IO, "install the OpenSSH client: apt install openssh-client", "ssh: %s",
                   strerror(errno));
     free(argv);
     buf_fini(&proxy);

@@ -84,9 +84,8 @@ static unsigned put_list(const struct ssh_way *w, const struct device *device, s
         ssh_put_path(&key, file);
     }
     struct list l = {.w = w, .key = buf_cstr(&key), .out = out};
-    buf_add_str(out,
-                "# What you may reach by SSH. `rap` keeps this file: what you change is lost.\n"
-                "IgnoreUnknown KnownHostsCommand\n\n");
+    buf_add_str(out, "# Your SSH resources. `rap` generates this file and overwrites any "
+                     "changes.\nIgnoreUnknown KnownHostsCommand\n\n");
     unsigned count = for_each_host(doc, add_host, &l);
     /* What was granted since the list was made. */
     buf_add_str(out, "Host *.rap\n    ProxyCommand ");
@@ -162,7 +161,8 @@ static int show_for_others(struct cli *c, struct blob doc, const char *gateways)
     struct buf names;
     const char *between = "";
     if (gateways[0] == '-' || strspn(gateways, letters) != strlen(gateways)) {
-        return cli_usage(c, NULL, "--gateway is the name of a host for ssh, or several: HOST,HOST");
+        return cli_usage(c, NULL,
+                         "--gateway must be an SSH host name, or a list such as HOST,HOST");
     }
     buf_init(&names, CONFIG_MAX);
     if (for_each_host(doc, add_name, &names) > 0) {
@@ -177,11 +177,10 @@ static int show_for_others(struct cli *c, struct blob doc, const char *gateways)
         }
         fprintf(c->out, "%s\n", several ? "\"" : "");
     }
-    cli_note(
-        c,
-        "add this to ~/.ssh/config of a computer that has OpenSSH and no `rap`; its ssh has to "
-        "reach %s without a password",
-        gateways);
+    cli_note(c,
+             "add this output to ~/.ssh/config on a computer that has OpenSSH but not `rap`; that "
+             "computer must be able to log in to %s without a password",
+             gateways);
     buf_fini(&names);
     return CLI_OK;
 }
@@ -203,15 +202,13 @@ static int show_list(struct cli *c, const struct use *u, struct blob doc)
     char *path = path_of_list();
     buf_init(&quoted, (size_t)2 * DEVICE_PATH_MAX);
     ssh_put_path(&quoted, path);
-    fprintf(c->out,
-            "# What you may reach by SSH in cluster %s (`rap ssh-config`).\nInclude \"%s\"\n",
+    fprintf(c->out, "# Your SSH resources in cluster %s (`rap ssh-config`).\nInclude \"%s\"\n",
             u->cluster_name, buf_cstr(&quoted));
-    cli_note(
-        c,
-        "%sput it into a file that ~/.ssh/config includes: `rap ssh-config > ~/.ssh/rap.conf`, and "
-        "as the first line of ~/.ssh/config `Include rap.conf`; then ssh, scp, rsync, git and "
-        "Ansible take the names, and those of later grants",
-        count == 0 ? "nothing of what you may use is reached by SSH yet; " : "");
+    cli_note(c,
+             "%ssave this output with `rap ssh-config > ~/.ssh/rap.conf`, and add `Include "
+             "rap.conf` as the first line of ~/.ssh/config. Then ssh, scp, rsync, git and Ansible "
+             "accept resource names, including resources granted later",
+             count == 0 ? "you have no SSH resources yet; " : "");
     buf_fini(&quoted);
     free(path);
     return CLI_OK;

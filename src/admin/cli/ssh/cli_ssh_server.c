@@ -58,8 +58,8 @@ static int failed(struct errmsg *em, int status, struct buf *said)
 {
     const char *text = buf_cstr(said);
     return status == 127 || status < 0
-               ? errmsg_set(em, -ERR_NOT_FOUND, "%s does not run: is OpenSSH's server installed?",
-                            SSHD)
+               ? errmsg_set(em, -ERR_NOT_FOUND,
+                            "cannot run %s: check that the OpenSSH server is installed", SSHD)
                : errmsg_set(em, -ERR_IO, "sshd: %.*s", (int)strcspn(text, "\r\n"), text);
 }
 
@@ -128,13 +128,14 @@ static int check_program(const char *path, struct errmsg *em)
         if (stat(at, &st) != 0 || st.st_uid != 0 || (st.st_mode & 022) != 0) {
             return errmsg_set(
                 em, -ERR_DENIED,
-                "sshd runs no program that others than root can change, and %s is one", at);
+                "sshd only runs programs that root alone can modify, but other users can modify %s",
+                at);
         }
         char *slash = strrchr(at, '/');
         more = at[1] != '\0';
         slash[slash == at] = '\0';
     }
-    return path[0] == '/' ? 0 : errmsg_set(em, -ERR_INVALID, "%s is no whole path", path);
+    return path[0] == '/' ? 0 : errmsg_set(em, -ERR_INVALID, "%s is not an absolute path", path);
 }
 
 struct server {
@@ -146,7 +147,8 @@ static int find_server(struct cli *c, bool on, struct server *ret)
     const char *config = cli_get(c, "config");
     char dir[PATH_MAX];
     if (geteuid() != 0) {
-        return cli_fail(c, -ERR_DENIED, "run it with sudo", "sshd is root's to configure");
+        return cli_fail(c, -ERR_DENIED, "run the command with sudo",
+                        "only root can configure sshd");
     }
     if (realpath(config == NULL ? SSHD_CONFIG : config, ret->config) == NULL) {
         return cli_fail(c, -ERR_NOT_FOUND, "apt install openssh-server", "%s: %s",
@@ -154,8 +156,8 @@ static int find_server(struct cli *c, bool on, struct server *ret)
     }
     bool node = realpath(c->data_dir, dir) != NULL;
     if (!node && on) {
-        return cli_fail(c, -ERR_NOT_FOUND, "`rap join TOKEN` makes it one",
-                        "this host is no node: %s: %s", c->data_dir, strerror(errno));
+        return cli_fail(c, -ERR_NOT_FOUND, "run `rap join TOKEN` to join a cluster",
+                        "this host is not a node: %s: %s", c->data_dir, strerror(errno));
     }
     if (!node) { /* there was one */
         (void)snprintf(dir, sizeof dir, "%s", c->data_dir);
@@ -213,17 +215,16 @@ static int put_file(const struct cli *c, const struct server *s, struct buf *out
 {
     struct sshd_says all;
     int rc = sshd_ask(s->config, "127.0.0.1", "nobody", &all, em);
-    buf_add_str(out, "# Made by `rap ssh-server on`, removed by `rap ssh-server off`.\n"
-                     "# Connections that this host's node makes: the node says who may be whom, by "
-                     "their grants.\n");
+    buf_add_str(out, "# Created by `rap ssh-server on`, removed by `rap ssh-server off`.\n# For "
+                     "connections from this host's node, grants determine the allowed logins.\n");
     rc = rc != 0 ? rc : put_users(c, s, &all, out, em);
     if (rc == 0) {
         put_match(c, s, "", &all, out);
     }
-    return rc != 0 ? rc
-           : out->err != 0
-               ? errmsg_set(em, -ERR_TOO_LARGE, "too many users here have a command of their own")
-               : 0;
+    return rc != 0         ? rc
+           : out->err != 0 ? errmsg_set(em, -ERR_TOO_LARGE,
+                                        "too many users have their own AuthorizedKeysCommand")
+                           : 0;
 }
 
 static void forget(const struct server *s)
@@ -250,13 +251,13 @@ static int write_file(struct cli *c, const struct server *s, struct sshd_says *r
     buf_fini(&text);
     rc = rc != 0 ? rc : sshd_ask(s->config, "127.64.0.1", "nobody", ret, em);
     if (rc == 0 && strncmp(ret->command, s->program, strlen(s->program)) != 0) {
-        rc = errmsg_set(
-            em, -ERR_CONFLICT,
-            "%s does not come to it: it includes no %s.d/*.conf, or has a Match with an "
-            "AuthorizedKeysCommand before that",
-            s->config, s->config);
+        rc = errmsg_set(em, -ERR_CONFLICT,
+                        "%s does not apply RAP's settings: it does not include %s.d/*.conf, or an "
+                        "earlier Match block sets AuthorizedKeysCommand",
+                        s->config, s->config);
     } else if (rc == 0 && !ret->keys) {
-        rc = errmsg_set(em, -ERR_CONFLICT, "%s says PubkeyAuthentication no: sshd would not ask",
+        rc = errmsg_set(em, -ERR_CONFLICT,
+                        "%s sets PubkeyAuthentication no, which keyless SSH does not support",
                         s->config);
     }
     return rc;
@@ -288,19 +289,16 @@ static int say(struct cli *c, const struct server *s, bool on, bool reloaded)
         util_body_fini(&b);
         return CLI_OK;
     }
-    fprintf(c->out, "%s: %s%s\n", s->file, on ? "written" : "removed",
-            reloaded ? ", and sshd has read its configuration again" : "");
+    fprintf(c->out, "%s %s%s.\n", on ? "Wrote" : "Removed", s->file,
+            reloaded ? " and reloaded sshd" : "");
     if (!reloaded) {
-        cli_note(
-            c,
-            "sshd does not run now, or begins anew for each connection: should it run, `systemctl "
-            "reload ssh`");
+        cli_note(c, "sshd was not reloaded because it is stopped or socket-activated; if it is "
+                    "running, run `systemctl reload ssh`");
     }
-    cli_note(
-        c,
-        on ? "who has a grant for a resource here gets in as the users that it names (`rap grant "
-             "create --login`), without a key; all other ways in are as they were"
-           : "people need keys or passwords of this host again; what is open goes on");
+    cli_note(c, on ? "keyless SSH is enabled: users can log in to the accounts that their grants "
+                     "allow (`rap grant create --login`). Other login methods are unchanged"
+                   : "keyless SSH is disabled: users need a key or password for this host. Open "
+                     "sessions continue");
     return CLI_OK;
 }
 
@@ -340,7 +338,8 @@ int cli_run_ssh_server_off(struct cli *c)
         return rc;
     }
     if (!file_exists(s.file)) {
-        return cli_fail(c, -ERR_NOT_FOUND, NULL, "it is off: there is no %s", s.file);
+        return cli_fail(c, -ERR_NOT_FOUND, NULL,
+                        "keyless SSH is already disabled: %s does not exist", s.file);
     }
     forget(&s);
     rc = sshd_ask(s.config, "127.0.0.1", "nobody", &now, &em);
@@ -365,19 +364,18 @@ int sshd_check(const struct cli *c, struct cli_check *ret)
     int rc = there ? sshd_ask(file, "127.64.0.1", "nobody", &now, &em) : 0;
     *ret = (struct cli_check){.check = "ssh_server", .code = "ok", .result = CLI_CHECK_PASS};
     if (there && rc == 0 && now.keys && strstr(now.command, " ssh-server keys") != NULL) {
-        (void)snprintf(ret->text, sizeof ret->text, "sshd lets people in by their grants");
+        (void)snprintf(ret->text, sizeof ret->text, "keyless SSH is enabled in sshd");
         return 1;
     }
     ret->code = "ssh_server_silent";
     ret->result = CLI_CHECK_WARN;
-    (void)snprintf(
-        ret->text, sizeof ret->text,
-        "sshd does not ask this node whom it may let in, though `rap ssh-server on` was said: %s",
-        !there      ? "its file is gone"
-        : rc != 0   ? em.text
-        : !now.keys ? "PubkeyAuthentication is off"
-                    : "an earlier Match has an AuthorizedKeysCommand of its own");
-    (void)snprintf(ret->next, sizeof ret->next, "look at %.400s, then `sudo rap ssh-server on`",
+    (void)snprintf(ret->text, sizeof ret->text,
+                   "keyless SSH was enabled with `rap ssh-server on`, but sshd does not use it: %s",
+                   !there      ? "the configuration file is missing"
+                   : rc != 0   ? em.text
+                   : !now.keys ? "PubkeyAuthentication is off"
+                               : "an earlier Match block sets AuthorizedKeysCommand");
+    (void)snprintf(ret->next, sizeof ret->next, "check %.400s, then run `sudo rap ssh-server on`",
                    file);
     return 1;
 }

@@ -41,8 +41,8 @@ int owner_check_root(struct cli *c, const struct backup_file *f, struct errmsg *
     buf_init(&der, CERT_DER_MAX);
     int rc = pki_pem_load(path, &der, 1, em);
     if (rc == 0 && !blob_equal(buf_blob(&der), f->root_der)) {
-        rc = errmsg_set(em, -ERR_WRONG_CLUSTER, "it is signed under a different root than %s",
-                        path);
+        rc = errmsg_set(em, -ERR_WRONG_CLUSTER,
+                        "the certificate is signed by a different root than %s", path);
     }
     buf_fini(&der);
     free(path);
@@ -60,7 +60,7 @@ static int check_cert(const struct owner_root *r, const struct uuid *cluster_id,
     if (!pki_equal(blob_of(public_key, sizeof public_key),
                    blob_of(r->cert.public_key, sizeof r->cert.public_key))) {
         return errmsg_set(em, -ERR_BAD_CERT,
-                          "%s/root.crt is not the certificate of root.key beside it", r->dir);
+                          "%s/root.crt does not match root.key in the same directory", r->dir);
     }
     if (!uuid_equal(&r->cert.cluster_id, cluster_id)) {
         return errmsg_set(em, -ERR_WRONG_CLUSTER, "%s/root.crt is the root of another cluster",
@@ -105,7 +105,7 @@ int owner_open(struct cli *c, const struct uuid *cluster_id, const char *fingerp
         int err = owner_read_cert(cert_path, &ret->der, &ret->cert, &em);
         err = err != 0 ? err : check_cert(ret, cluster_id, fingerprint, &em);
         rc = err == 0 ? CLI_OK
-                      : cli_fail(c, err, "name this cluster's owner directory with --owner-dir",
+                      : cli_fail(c, err, "specify this cluster's owner directory with --owner-dir",
                                  "%s", em.text);
     }
     if (rc != CLI_OK) {
@@ -223,7 +223,7 @@ int owner_create(struct cli *c, const struct uuid *cluster_id, struct owner_root
     free(cert_path);
     free(dir);
     return rc == 0 ? CLI_OK
-                   : cli_fail(c, rc, "name this cluster's owner directory with --owner-dir",
+                   : cli_fail(c, rc, "specify this cluster's owner directory with --owner-dir",
                               "new root: %s", em.text);
 }
 
@@ -237,8 +237,8 @@ int owner_set_active(struct cli *c, const struct owner_root *root)
     free(dir);
     return rc == 0 ? CLI_OK
                    : cli_fail(c, rc,
-                              "the cluster has changed over; copy root.key and root.crt of the "
-                              "active root there yourself",
+                              "copy root.key and root.crt of the active root into the owner "
+                              "directory manually (the cluster already uses that root)",
                               "owner directory: %s", em.text);
 }
 
@@ -252,7 +252,7 @@ int owner_certify(struct cli *c, const struct owner_root *root, struct pki_cert 
         return rc;
     }
     if (life_ms < LEAF_LIFE_MIN_MS || life_ms > PKI_ROOT_LIFE_MS) {
-        return cli_usage(c, NULL, "--ca-lifetime: 1m to 3652d");
+        return cli_usage(c, NULL, "--ca-lifetime must be between 1m and 3652d");
     }
     int64_t now_s = clock_wall_ms() / 1000;
     spec->kind = PKI_ISSUER;
@@ -263,7 +263,9 @@ int owner_certify(struct cli *c, const struct owner_root *root, struct pki_cert 
     }
     pki_serial_new(spec->serial);
     int err = pki_cert_issue(spec, root->key, buf_blob(&root->der), out, &em);
-    return err == 0 ? CLI_OK : cli_fail(c, err, NULL, "certifying the authority: %s", em.text);
+    return err == 0
+               ? CLI_OK
+               : cli_fail(c, err, NULL, "cannot issue the authority's CA certificate: %s", em.text);
 }
 
 /* --- trust documents --- */
@@ -286,7 +288,7 @@ int owner_read_trust(struct cli *c, struct blob trust, struct uuid *ret_cluster_
             return CLI_OK;
         }
     }
-    return cli_fail(c, -ERR_MALFORMED, NULL, "the answer names no active root");
+    return cli_fail(c, -ERR_MALFORMED, NULL, "the response contains no active root");
 }
 
 int owner_parse_hex(struct blob hex, struct pki_cert *ret)
@@ -319,10 +321,11 @@ int owner_find_issuer(struct cli *c, struct blob trust, const char *authority, s
     }
     if (matches != 1) {
         return cli_fail(c, matches == 0 ? -ERR_NOT_FOUND : -ERR_AMBIGUOUS,
-                        "`rap authority list` shows them", "%s authority is called \"%.64s\"",
-                        matches == 0 ? "no" : "more than one", authority);
+                        "run `rap authority list` to see the authorities",
+                        "%s authority is named \"%.64s\"", matches == 0 ? "no" : "more than one",
+                        authority);
     }
     int err = owner_parse_hex(found, ret);
     return err == 0 ? CLI_OK
-                    : cli_fail(c, err, NULL, "the authority's CA certificate does not read");
+                    : cli_fail(c, err, NULL, "cannot parse the authority's CA certificate");
 }

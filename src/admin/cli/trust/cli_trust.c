@@ -47,21 +47,21 @@ int cli_run_trust_show(struct cli *c)
         out_json(c, d);
     } else if (rc == CLI_OK) {
         char phase[16];
-        table(c, d, "roots", roots, ARRAY_SIZE(roots), "no roots");
+        table(c, d, "roots", roots, ARRAY_SIZE(roots), "No root certificates.");
         fputc('\n', c->out);
-        table(c, d, "issuers", issuers, ARRAY_SIZE(issuers), "no issuing CAs");
+        table(c, d, "issuers", issuers, ARRAY_SIZE(issuers), "No issuing CAs.");
         fputc('\n', c->out);
-        table(c, d, "retired_issuers", retired, ARRAY_SIZE(retired), "no retired CAs");
+        table(c, d, "retired_issuers", retired, ARRAY_SIZE(retired), "No retired CAs.");
         fputc('\n', c->out);
-        table(c, d, "alarms", alarms, ARRAY_SIZE(alarms), "nothing is about to run out");
+        table(c, d, "alarms", alarms, ARRAY_SIZE(alarms), "No certificates expire soon.");
         mp_find_str(d, "last_phase", phase, sizeof phase);
         int64_t waiting = mp_find_int(d, "nodes_not_under_active_root_count");
         if (waiting > 0) {
-            cli_note(c, "%lld active nodes hold no certificate under the active root",
+            cli_note(c, "%lld active nodes have no certificate under the active root",
                      (long long)waiting);
         }
         if (strcmp(phase, "none") != 0) {
-            cli_note(c, "last step of a rotation: %s", phase);
+            cli_note(c, "last root rotation step: %s", phase);
         }
     }
     buf_fini(&doc);
@@ -112,18 +112,21 @@ static int add_root(struct cli *c, struct rotation *ro, const char *fingerprint,
 
 static int wrong_phase(struct cli *c, const char *next)
 {
-    return cli_fail(c, -ERR_CONFLICT, next, "the rotation is not where this step begins");
+    return cli_fail(c, -ERR_CONFLICT, next,
+                    "this step does not apply to the current phase of the root rotation");
 }
 
 static int plan_prepare(struct cli *c, struct rotation *ro)
 {
     if (ro->other[0] != '\0') {
-        return wrong_phase(c, ro->retiring ? "finish the one under way: `rap trust rotate retire`"
-                                           : "go on with `rap trust rotate activate`");
+        return wrong_phase(c, ro->retiring
+                                  ? "finish the current rotation with `rap trust rotate retire`"
+                                  : "continue with `rap trust rotate activate`");
     }
     char *dir = owner_dir(c, &ro->cluster_id);
     cli_note(c,
-             "effect: a new root key in %s; every node trusts both roots; no certificate changes",
+             "effect: a new root key is created in %s, and every node trusts both roots. No "
+             "certificates change",
              dir);
     free(dir);
     int rc = add_root(c, ro, ro->active, TRUST_ROOT_ACTIVE);
@@ -138,8 +141,8 @@ static int plan_prepare(struct cli *c, struct rotation *ro)
 static int plan_switch(struct cli *c, struct rotation *ro, enum trust_root_status old_status)
 {
     cli_note(c,
-             "effect: every authority's CA is certified under root %.16s, and every node gets a "
-             "certificate under it over its live session; both roots stay trusted",
+             "effect: every authority's CA is reissued under root %.16s, and every node receives a "
+             "new certificate without reconnecting. Both roots stay trusted",
              ro->other);
     ro->issue_under = 0;
     int rc = add_root(c, ro, ro->other, TRUST_ROOT_ACTIVE);
@@ -149,8 +152,8 @@ static int plan_switch(struct cli *c, struct rotation *ro, enum trust_root_statu
 static int plan_activate(struct cli *c, struct rotation *ro)
 {
     if (ro->other[0] == '\0' || ro->retiring) {
-        return wrong_phase(c, ro->retiring ? "go on with `rap trust rotate retire`"
-                                           : "begin with `rap trust rotate prepare`");
+        return wrong_phase(c, ro->retiring ? "continue with `rap trust rotate retire`"
+                                           : "start with `rap trust rotate prepare`");
     }
     return plan_switch(c, ro, TRUST_ROOT_RETIRING);
 }
@@ -158,11 +161,11 @@ static int plan_activate(struct cli *c, struct rotation *ro)
 static int plan_retire(struct cli *c, struct rotation *ro)
 {
     if (!ro->retiring) {
-        return wrong_phase(c, "see `rap trust show`: nothing is retiring");
+        return wrong_phase(c, "check the phase with `rap trust show` (no root is retiring)");
     }
     cli_note(c,
-             "effect: root %.16s counts no more, nor does what stands under it; there is no way "
-             "back",
+             "effect: root %.16s and all certificates under it are no longer trusted. This cannot "
+             "be undone",
              ro->other);
     return add_root(c, ro, ro->active, TRUST_ROOT_ACTIVE);
 }
@@ -170,12 +173,12 @@ static int plan_retire(struct cli *c, struct rotation *ro)
 static int plan_rollback(struct cli *c, struct rotation *ro)
 {
     if (ro->other[0] == '\0') {
-        return wrong_phase(c, "no rotation is under way");
+        return wrong_phase(c, "check the phase with `rap trust show` (no rotation is in progress)");
     }
     if (ro->retiring) {
         return plan_switch(c, ro, TRUST_ROOT_PREPARED);
     }
-    cli_note(c, "effect: root %.16s is withdrawn, for good", ro->other);
+    cli_note(c, "effect: root %.16s is permanently withdrawn", ro->other);
     return add_root(c, ro, ro->active, TRUST_ROOT_ACTIVE);
 }
 
@@ -199,7 +202,7 @@ static int sign(struct cli *c, struct rotation *ro)
     record.roots = (struct mp_list){.raw = buf_blob(&list), .count = count};
     int err = pki_trust_record_sign(&record, keys, ro->count, &ro->record, &em);
     buf_fini(&list);
-    return err == 0 ? CLI_OK : cli_fail(c, err, NULL, "signing: %s", em.text);
+    return err == 0 ? CLI_OK : cli_fail(c, err, NULL, "cannot sign the trust record: %s", em.text);
 }
 
 /* Every authority's CA, certified by the root that becomes the active one. */
@@ -215,7 +218,7 @@ static int put_issuers(struct cli *c, struct rotation *ro, struct util_body *bod
         struct buf der;
         char hex[2 * CERT_DER_MAX + 1];
         if (owner_parse_hex(mp_find(mp_skip(&r), "certificate"), &spec) != 0) {
-            return cli_fail(c, -ERR_BAD_CERT, NULL, "an authority's CA certificate does not read");
+            return cli_fail(c, -ERR_BAD_CERT, NULL, "cannot parse an authority's CA certificate");
         }
         buf_init(&der, CERT_DER_MAX);
         int rc = owner_certify(c, &ro->roots[ro->issue_under], &spec, &der);
@@ -246,7 +249,7 @@ static int put_set(struct cli *c, struct rotation *ro, struct util_body *body)
         return CLI_OK; /* the cluster is older than authority sets */
     }
     if (hex_decode(hex, bytes, n) != 0 || witness_set_read(blob_of(bytes, n), &held, NULL) != 0) {
-        return cli_fail(c, -ERR_BAD_SET, NULL, "the authority set does not read");
+        return cli_fail(c, -ERR_BAD_SET, NULL, "cannot parse the authority set");
     }
     buf_init(&statement, AUTHORITY_SET_MAX);
     buf_init(&signed_set, SIGNED_SET_MAX);
@@ -288,8 +291,8 @@ static int show_set(struct cli *c, struct blob trust, struct blob statement)
         return cli_fail(c, -ERR_UNSUPPORTED, NULL,
                         "the cluster proposes no authority set: upgrade all authorities first");
     }
-    cli_note(c, "effect: nodes ask for the signatures of a majority of these %zu authorities:",
-             set.count);
+    cli_note(c,
+             "effect: nodes require signatures from a quorum of these %zu authorities:", set.count);
     for (size_t i = 0; i < set.count; i++) {
         char hex[2 * PKI_HASH_BYTES + 1];
         struct blob name = name_of(trust, &set.members[i].node_id);
@@ -328,7 +331,7 @@ int cli_run_authority_anchor(struct cli *c)
         rc = owner_open(c, &cluster_id, active, &root);
     }
     if (rc == CLI_OK) {
-        rc = cli_confirm(c, "Vouch for them?");
+        rc = cli_confirm(c, "Sign this authority set?");
     }
     if (rc == CLI_OK) {
         witness_set_sign_root(root.key, statement, &signed_set);
@@ -391,7 +394,7 @@ int cli_run_trust_rotate(struct cli *c)
         p++;
     }
     if (p == ARRAY_SIZE(phases)) {
-        return cli_usage(c, NULL, "a phase is prepare, activate, retire or rollback");
+        return cli_usage(c, NULL, "the phase must be prepare, activate, retire or rollback");
     }
     buf_init(&ro.record, TRUST_SIGNED_MAX);
     int rc = util_fetch(c, "/v1/trust", NULL, &ro.trust);
@@ -401,7 +404,7 @@ int cli_run_trust_rotate(struct cli *c)
         cli_note(c, "dry run: nothing was changed");
         goto out;
     }
-    rc = rc != CLI_OK ? rc : cli_confirm(c, "Go on?");
+    rc = rc != CLI_OK ? rc : cli_confirm(c, "Continue?");
     rc = rc != CLI_OK ? rc : sign(c, &ro);
     rc = rc != CLI_OK ? rc : submit(c, &ro, phases[p].done);
 out:

@@ -52,8 +52,8 @@ static void log_command(uid_t uid, const char *resource, char out[NEXT_MAX])
 {
     char unit[KEPT_UNIT_MAX];
     kept_unit_name(resource, unit);
-    (void)snprintf(out, NEXT_MAX, "`journalctl %s %s` has its log", uid == 0 ? "-u" : "--user-unit",
-                   unit);
+    (void)snprintf(out, NEXT_MAX, "check the log with `journalctl %s %s`",
+                   uid == 0 ? "-u" : "--user-unit", unit);
 }
 
 static void put_text(struct mp_writer *w, struct mp_doc *d, const char *key, const char *text)
@@ -76,9 +76,10 @@ static void put_row(uid_t uid, const char *resource, struct buf *rows)
     kept_unit_name(resource, unit);
     const bool stopped = !runs(&s) && clock_wall_ms() > s.next_try_ms - s.pause_ms + RESTART_MS;
     if (stopped) {
-        s = (struct kept_state){.code = "stopped", .why = "its unit does not run"};
+        s = (struct kept_state){.code = "stopped", .why = "its systemd unit is not running"};
         log_command(uid, resource, log);
-        (void)snprintf(s.next, sizeof s.next, "`%srap connect %.128s --keep` starts it; %.256s",
+        (void)snprintf(s.next, sizeof s.next,
+                       "start the unit with `%srap connect %.128s --keep`, or %.256s",
                        uid == geteuid() ? "" : "sudo ", resource, log);
     }
     mp_writer_init(&w, rows);
@@ -126,7 +127,7 @@ void keep_describe(struct blob row, char *out, size_t size)
         mp_find_str(row, keys[i], of[i], sizeof of[i]);
     }
     if (strcmp(of[STATE], "connected") == 0) {
-        (void)snprintf(out, size, "%s is connected: %s by %s", of[RESOURCE], of[NETWORK],
+        (void)snprintf(out, size, "%s is connected: %s via %s", of[RESOURCE], of[NETWORK],
                        of[DEVICE]);
     } else {
         (void)snprintf(out, size, "%s is not connected%s%s", of[RESOURCE],
@@ -147,10 +148,10 @@ static void say_why(struct cli *c, struct blob row)
 int cli_run_kept(struct cli *c)
 {
     static const struct out_col cols[] = {
-        {"RESOURCE", "resource", OUT_TEXT},   {"STATE", "state", OUT_STATE},
-        {"SINCE", "since_at", OUT_AGE},       {"NETWORK", "network", OUT_TEXT},
-        {"DEVICE", "device", OUT_TEXT},       {"USER", "user", OUT_TEXT},
-        {"NEXT TRY", "next_try_at", OUT_AGE}, {"UNIT", "unit", OUT_TEXT | OUT_WIDE},
+        {"RESOURCE", "resource", OUT_TEXT},     {"STATE", "state", OUT_STATE},
+        {"SINCE", "since_at", OUT_AGE},         {"NETWORK", "network", OUT_TEXT},
+        {"DEVICE", "device", OUT_TEXT},         {"USER", "user", OUT_TEXT},
+        {"NEXT RETRY", "next_try_at", OUT_AGE}, {"UNIT", "unit", OUT_TEXT | OUT_WIDE},
     };
     struct buf rows;
     struct mp_reader r;
@@ -166,8 +167,10 @@ int cli_run_kept(struct cli *c)
         util_body_fini(&b);
     } else {
         out_table(c, cols, ARRAY_SIZE(cols), buf_blob(&rows), count,
-                  is_sudo() ? "root keeps none: for what you keep yourself, run it without sudo"
-                            : "none: `rap connect NETWORK --keep` keeps one");
+                  is_sudo()
+                      ? "No persistent connections for root. To list your own, run the command "
+                        "without sudo."
+                      : "No persistent connections. Create one with `rap connect NETWORK --keep`.");
         mp_reader_init(&r, buf_blob(&rows));
         for (uint32_t i = 0; i < count; i++) {
             say_why(c, mp_skip(&r));
@@ -196,9 +199,12 @@ static int disconnect(struct cli *c, const char *resource)
     char next[NEXT_MAX];
     int rc = end(resource, &em);
     (void)snprintf(next, sizeof next,
-                   "see to that, then run `rap disconnect %s`: or it is back after the next boot",
+                   "fix the error, then run `rap disconnect %s` again, or the connection returns "
+                   "at the next boot",
                    resource);
-    return rc == 0 ? CLI_OK : cli_fail(c, rc, next, "%s is still kept: %s", resource, em.text);
+    return rc == 0 ? CLI_OK
+                   : cli_fail(c, rc, next, "cannot remove the persistent connection to %s: %s",
+                              resource, em.text);
 }
 
 static int not_kept(struct cli *c, const char *resource)
@@ -206,13 +212,15 @@ static int not_kept(struct cli *c, const char *resource)
     char next[NEXT_MAX];
     if (kept_is_name(resource) && kept_exists(0, resource)) {
         (void)snprintf(next, sizeof next, "sudo rap disconnect %s", resource);
-        return cli_fail(c, -ERR_DENIED, next, "it is root who keeps %s", resource);
+        return cli_fail(c, -ERR_DENIED, next, "the persistent connection to %s belongs to root",
+                        resource);
     }
     return cli_fail(c, -ERR_NOT_FOUND,
-                    is_sudo()
-                        ? "for what you keep yourself, run it without sudo"
-                        : "`rap kept` lists what is; a `rap connect` without --keep ends by Ctrl-C",
-                    "%.128s is not kept by %s", resource, user_name(geteuid()));
+                    is_sudo() ? "run the command without sudo to manage your own connections"
+                              : "run `rap kept` to list persistent connections, or press Ctrl-C to "
+                                "stop a `rap connect` that runs without --keep",
+                    "%.128s is not a persistent connection of user %s", resource,
+                    user_name(geteuid()));
 }
 
 int cli_run_disconnect(struct cli *c)
@@ -223,7 +231,8 @@ int cli_run_disconnect(struct cli *c)
     uint32_t ended = 0;
     int rc = CLI_OK;
     if ((c->operands[0] == NULL) == (cli_get(c, "all") == NULL)) {
-        return cli_usage(c, "`rap kept` lists them", "say which network, or --all");
+        return cli_usage(c, "run `rap kept` to list persistent connections",
+                         "specify either a subnet or --all");
     }
     if (c->operands[0] == NULL) {
         kept_list(geteuid(), &names);
@@ -240,7 +249,7 @@ int cli_run_disconnect(struct cli *c)
     for (size_t i = 0; i < names.count; i++) {
         const int one = disconnect(c, names.of[i]);
         if (one == CLI_OK) {
-            cli_tell(c, "%s is disconnected, and kept no more", names.of[i]);
+            cli_tell(c, "Disconnected from %s and removed the persistent connection.", names.of[i]);
             mp_put_str(&b.w, names.of[i]);
             ended++;
         }
@@ -250,7 +259,7 @@ int cli_run_disconnect(struct cli *c)
     if (c->json) {
         out_doc(c, util_body_end(&b));
     } else if (names.count == 0) {
-        cli_note(c, "%s keeps no network", user_name(geteuid()));
+        cli_note(c, "user %s has no persistent connections", user_name(geteuid()));
     }
     util_body_fini(&b);
     return rc;
@@ -272,7 +281,7 @@ void keep_logged_out(struct cli *c, const char *context, const struct uuid *clus
     for (size_t i = 0; i < names.count; i++) {
         if (is_of_login(names.of[i], cluster_id, &k) && strcmp(k.context, context) == 0 &&
             disconnect(c, k.resource) == CLI_OK) {
-            cli_note(c, "%s is disconnected, and kept no more", k.resource);
+            cli_note(c, "disconnected from %s and removed the persistent connection", k.resource);
         }
     }
 }
@@ -308,8 +317,8 @@ static int describe_wish(struct cli *c, const struct use *u, const char *resourc
     const bool computer = c->own_dir && slash != NULL && computer_is(c->data_dir);
     char *dir = c->own_dir ? xstrdup("") : realpath(c->data_dir, NULL);
     if (dir == NULL) {
-        return cli_fail(c, -ERR_IO, "name it by a path from /", "%s: %s", c->data_dir,
-                        strerror(errno));
+        return cli_fail(c, -ERR_IO, "specify the data directory as an absolute path", "%s: %s",
+                        c->data_dir, strerror(errno));
     }
     *ret = (struct kept){.cluster_id = u->cluster_id, .as_host = u->device.key == NULL};
     text_copy(ret->resource, sizeof ret->resource, blob_str(resource));
@@ -343,42 +352,49 @@ static int check(struct cli *c, const struct use *u, const char *resource)
     struct errmsg em = ERRMSG_INIT;
     struct kept_names names;
     char next[NEXT_MAX];
-    (void)snprintf(next, sizeof next,
-                   "have what starts programs here run `rap connect %s`, and again when it ends",
-                   resource);
+    (void)snprintf(
+        next, sizeof next,
+        "configure your service manager to run `rap connect %s` and to restart it when it exits",
+        resource);
     if (!kept_is_name(resource)) {
-        return cli_fail(c, -ERR_BAD_NAME, next, "no unit of systemd can be called %s", resource);
+        return cli_fail(c, -ERR_BAD_NAME, next, "%s cannot be used in a systemd unit name",
+                        resource);
     }
     if (getenv(DEVICE_HOME) != NULL || u->device.asks != NULL) {
-        return cli_fail(c, -ERR_INVALID, "leave out --keep, or `rap login` on this host first",
-                        "this login ends with its job or its browser, and so would the network");
+        return cli_fail(c, -ERR_INVALID, "omit --keep, or run `rap login` on this host first",
+                        "--keep requires a permanent login, but this login ends with its job or "
+                        "browser session");
     }
     uid_t owner = 0;
     if (is_login_borrowed(u, &owner)) {
         (void)snprintf(next, sizeof next,
-                       "run it without sudo, as a member of rap-net: `sudo usermod -aG rap-net %s`",
+                       "add the user to rap-net with `sudo usermod -aG rap-net %s`, then run the "
+                       "command without sudo",
                        user_name(owner));
-        return cli_fail(c, -ERR_DENIED, next, "root keeps no network by the login of %s",
+        return cli_fail(c, -ERR_DENIED, next,
+                        "root cannot create a persistent connection with the login of %s",
                         user_name(owner));
     }
     const int helper = keeper_lacks_group() ? -ERR_CANCELED : net_helper_open(&em);
     if (helper >= 0) {
         close(helper);
     } else if (helper != -ERR_CANCELED) {
-        return cli_fail(c, helper, "see to that, then run this again", "%s", em.text);
+        return cli_fail(c, helper, "fix the error, then run the command again", "%s", em.text);
     }
     if (kept_unit_possible(&em) != 0) {
         return cli_fail(c, -ERR_UNSUPPORTED, next, "%s", em.text);
     }
     if (geteuid() != 0 && kept_exists(0, resource)) {
-        return cli_fail(c, -ERR_EXISTS, "`rap kept` shows how it is",
-                        "root keeps %s already, for everybody on this host", resource);
+        return cli_fail(
+            c, -ERR_EXISTS, "run `rap kept` to see its status",
+            "root already has a persistent connection to %s, which serves all users of this host",
+            resource);
     }
     kept_list(geteuid(), &names);
     return names.count < KEPT_MAX || kept_exists(geteuid(), resource)
                ? CLI_OK
-               : cli_fail(c, -ERR_TOO_LARGE, "end one: `rap disconnect NETWORK`",
-                          "at most %d networks are kept", KEPT_MAX);
+               : cli_fail(c, -ERR_TOO_LARGE, "remove a connection with `rap disconnect NETWORK`",
+                          "too many persistent connections (the limit is %d)", KEPT_MAX);
 }
 
 /* anew false: it has its tunnel, and what is open there goes on. */
@@ -389,9 +405,9 @@ static int start(struct cli *c, const struct kept *k, bool anew)
     if (!kept_unit_has_manager()) {
         (void)snprintf(
             next, sizeof next,
-            "`sudo loginctl enable-linger %s`, on a host with the package libpam-systemd",
+            "install libpam-systemd if it is missing, then run `sudo loginctl enable-linger %s`",
             user_name(geteuid()));
-        return cli_fail(c, -ERR_UNSUPPORTED, next, "systemd runs no services for %s",
+        return cli_fail(c, -ERR_UNSUPPORTED, next, "no systemd user manager is running for %s",
                         user_name(geteuid()));
     }
     log_command(geteuid(), k->resource, next);
@@ -399,7 +415,9 @@ static int start(struct cli *c, const struct kept *k, bool anew)
     if (rc == 0) {
         rc = anew ? start_anew(k->resource, &em) : kept_unit_enable(k->resource, &em);
     }
-    return rc == 0 ? CLI_OK : cli_fail(c, rc, next, "%s cannot be kept: %s", k->resource, em.text);
+    return rc == 0 ? CLI_OK
+                   : cli_fail(c, rc, next, "cannot create a persistent connection to %s: %s",
+                              k->resource, em.text);
 }
 
 /* A tunnel by which nothing goes may be between two nodes. */
@@ -442,13 +460,13 @@ static int wait_reached(struct cli *c, const char *resource)
         kept_state_read(geteuid(), resource, &s);
     }
     if (interrupted && !s.connected) {
-        return cli_fail(c, -ERR_CANCELED, "run it again", "interrupted before %s was reached",
-                        resource);
+        return cli_fail(c, -ERR_CANCELED, "run the command again",
+                        "interrupted while connecting to %s", resource);
     }
     log_command(geteuid(), resource, log);
     return s.connected        ? CLI_OK
            : s.why[0] != '\0' ? cli_fail(c, err_from_slug(s.code), s.next, "%s", s.why)
-                              : cli_fail(c, -ERR_TIMEOUT, log, "%s is not reached after %us",
+                              : cli_fail(c, -ERR_TIMEOUT, log, "could not connect to %s within %us",
                                          resource, c->timeout_ms / 1000);
 }
 
@@ -465,16 +483,18 @@ static void say_kept(struct cli *c, const char *resource, bool lingered)
     }
     cli_tell(c, "%s", text);
     fflush(c->out);
-    cli_note(c, "it is kept %s: `rap kept` shows how it is, `rap disconnect %s` ends it",
-             lingers ? "from now on, and after each boot" : "whenever you are logged in here",
-             resource);
+    cli_note(c,
+             "the connection is persistent and starts %s. Check it with `rap kept`, or remove it "
+             "with `rap disconnect %s`",
+             lingers ? "at every boot" : "whenever you log in to this host", resource);
     if (!lingers) {
-        cli_note(c, "to keep it at all times: `sudo loginctl enable-linger %s`",
+        cli_note(c,
+                 "to stay connected while you are logged out, run `sudo loginctl enable-linger %s`",
                  user_name(geteuid()));
     } else if (!lingered) {
         cli_note(c,
-                 "for that, systemd now runs your services while you are not logged in here: "
-                 "`loginctl disable-linger %s` takes that back",
+                 "enabled lingering, so systemd runs your services while you are logged out (undo "
+                 "with `loginctl disable-linger %s`)",
                  user_name(geteuid()));
     }
     buf_fini(&row);
@@ -492,9 +512,11 @@ static int begin(struct cli *c, const struct use *u, const char *resource)
     }
     const bool was_kept = kept_read(resource, &before, NULL) == 0;
     if (was_kept && !is_same(&before, &wish)) {
-        (void)snprintf(next, sizeof next, "end that first: rap disconnect %s", resource);
+        (void)snprintf(next, sizeof next, "remove the existing connection with `rap disconnect %s`",
+                       resource);
         return cli_fail(c, -ERR_EXISTS, next,
-                        "%s is kept already, in another cluster or in another name", resource);
+                        "%s already has a persistent connection for another cluster or login",
+                        resource);
     }
     catch_interrupts();
     const bool lingered = kept_unit_lingers();
@@ -524,6 +546,9 @@ int keep_begin(struct cli *c, const struct use *u, const char *resource)
 void keep_failed(struct cli *c, const char *resource)
 {
     if (!c->json && kept_is_name(resource) && kept_exists(geteuid(), resource)) {
-        cli_note(c, "%s stays kept as it was, until `rap disconnect %s`", resource, resource);
+        cli_note(c,
+                 "the existing persistent connection to %s is unchanged (remove it with `rap "
+                 "disconnect %s`)",
+                 resource, resource);
     }
 }

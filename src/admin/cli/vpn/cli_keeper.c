@@ -61,7 +61,7 @@ void keeper_stalled(struct keeper *k, const char *why)
         set_state(&k->state, "", "", "");
     } else {
         set_state(&k->state, err_slug(-ERR_UNREACHABLE), why,
-                  "`rap doctor` here, and an administrator's `rap vpn list`, look for the cause");
+                  "run `rap doctor` on this host, or ask an administrator to check `rap vpn list`");
     }
     note(k);
 }
@@ -72,7 +72,10 @@ static void on_failed(void *data, const char *code, const char *detail, const ch
     struct kept_state *s = &k->state;
     const int rc = err_from_slug(code);
     const bool lasted = k->reached_ms != 0 && clock_mono_ms() - k->reached_ms >= LASTED_MS;
-    set_state(s, code, detail, rc == -ERR_LEASE_ENDED ? "it asks for a new one by itself" : next);
+    set_state(s, code, detail,
+              rc == -ERR_LEASE_ENDED
+                  ? "wait for the connection to request a new lease automatically"
+                  : next);
     s->device[0] = s->network[0] = '\0';
     s->pause_ms = lasted ? 0 : kept_pause_ms(k->paused_ms, rc);
     s->next_try_ms = clock_wall_ms() + s->pause_ms;
@@ -81,16 +84,18 @@ static void on_failed(void *data, const char *code, const char *detail, const ch
 
 static int logged_out(const struct keeper *k, struct cli *c)
 {
-    return cli_fail(c, -ERR_NOT_LOGGED_IN, NULL, "the login for which %s was kept is gone",
+    return cli_fail(c, -ERR_NOT_LOGGED_IN, NULL,
+                    "the login for the persistent connection to %s no longer exists",
                     k->kept.resource);
 }
 
 int keeper_check(struct keeper *k, struct cli *c, struct use *u)
 {
     if (!uuid_equal(&u->cluster_id, &k->kept.cluster_id)) {
-        return cli_fail(c, -ERR_WRONG_CLUSTER, "end it with `rap disconnect`, and keep it anew",
-                        "%s was kept in another cluster than %s", k->kept.resource,
-                        u->cluster_name);
+        return cli_fail(c, -ERR_WRONG_CLUSTER,
+                        "run `rap disconnect`, then connect again with --keep",
+                        "the persistent connection to %s belongs to a cluster other than %s",
+                        k->kept.resource, u->cluster_name);
     }
     if (k->kept.as_host) {
         device_fini(&u->device);
@@ -159,7 +164,7 @@ static int try_once(struct cli *c, const char *resource)
     struct errmsg em = ERRMSG_INIT;
     struct context at;
     if (kept_enter(resource, &k.kept, &em) != 0) {
-        cli_note(c, "%s: `rap connect %s --keep` makes it", em.text, resource);
+        cli_note(c, "%s: create the connection with `rap connect %s --keep`", em.text, resource);
         return EX_CONFIG; /* the unit does not begin again */
     }
     (void)setenv("RAP_CONTEXT", k.kept.context, 1);
@@ -179,7 +184,7 @@ int cli_keeper_main(const char *instance, const struct cli_ops *ops)
 {
     char resource[RESOURCE_TEXT_MAX + 1];
     if (!kept_resource(blob_str(instance), resource)) {
-        fprintf(stderr, "rap: no network is called %.64s\n", instance);
+        fprintf(stderr, "rap: invalid subnet name %.64s\n", instance);
         return EX_CONFIG;
     }
     take_group(instance);

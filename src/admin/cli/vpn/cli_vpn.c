@@ -22,10 +22,9 @@ static int check_four(struct cli *c, const char *text)
     return text == NULL || strchr(text, ':') == NULL
                ? CLI_OK
                : cli_usage(c, NULL,
-                           "%s is IPv6, and whole networks are reached by IPv4 only. A service "
-                           "there can be "
-                           "reached: `rap resource create NAME --node N --protocol tcp --target "
-                           "[ADDRESS]:PORT`",
+                           "%s is IPv6, but subnet routes support only IPv4. To publish a single "
+                           "IPv6 service, run `rap resource create NAME --node N --protocol tcp "
+                           "--target [ADDRESS]:PORT`",
                            text);
 }
 
@@ -35,17 +34,17 @@ static int check_habits(struct cli *c, const char *network)
     const char *len = strchr(network, '/');
     if (strchr(network, ',') != NULL) {
         return cli_usage(c, NULL,
-                         "a name stands for one network: make one for each, or a wider one of "
-                         "which `rap vpn route` refuses the rest");
+                         "--network takes one range: create a subnet for each range, or create a "
+                         "wider subnet and restrict it with `rap vpn route`");
     }
     if (strcmp(network, "0.0.0.0/0") == 0) {
-        return cli_usage(c, NULL, "an exit node is made by --network internet");
+        return cli_usage(c, NULL, "to create an exit node, use --network internet");
     }
     if (len != NULL && (strcmp(len, "/32") == 0 || strcmp(len, "/31") == 0)) {
-        return cli_usage(
-            c, NULL,
-            "a network is /8 to /30. For single hosts make the network that they are in, and "
-            "let `rap vpn route` refuse the rest; for one service: `rap resource create`");
+        return cli_usage(c, NULL,
+                         "the prefix length must be /8 to /30. For single hosts, create the "
+                         "enclosing subnet and restrict it with `rap vpn route`. For a single "
+                         "service, use `rap resource create`");
     }
     return CLI_OK;
 }
@@ -74,7 +73,9 @@ static int put_place(struct cli *c, struct util_body *b)
     }
     if (file == NULL) {
         if (network == NULL) {
-            return cli_usage(c, NULL, "which network? --network 10.20.0.0/16, or --wireguard FILE");
+            return cli_usage(
+                c, NULL,
+                "missing option: --network CIDR (such as 10.20.0.0/16) or --wireguard FILE");
         }
         put_network(c, b, network);
         return CLI_OK;
@@ -89,7 +90,8 @@ static int put_place(struct cli *c, struct util_body *b)
     mp_doc_str(&b->w, &b->d, "credential_ref",
                cli_get(c, "credential") != NULL ? cli_get(c, "credential") : text);
     if (f.is_name) {
-        cli_note(c, "%s is %s now, and stays that for this network", f.host, f.address);
+        cli_note(c, "resolved %s to %s; the subnet keeps this address even if DNS changes", f.host,
+                 f.address);
     }
     return CLI_OK;
 }
@@ -101,8 +103,8 @@ static void note_way_back(struct cli *c, struct blob doc)
     mp_find_str(doc, "address", address, sizeof address);
     if (strcmp(nat, "off") == 0) {
         cli_note(c,
-                 "answers to people need one route on its router: ip route add " VPN_INNER_TEXT
-                 " via %s",
+                 "add a return route for client traffic on the subnet's router: ip route "
+                 "add " VPN_INNER_TEXT " via %s",
                  address);
     }
 }
@@ -126,9 +128,9 @@ int cli_run_vpn_create(struct cli *c)
     rc = rc != CLI_OK ? rc : client_send(c, "POST", &path, util_body_end(&body), &doc);
     if (rc == CLI_OK && cli_get(c, "wireguard") != NULL) {
         cli_note(c,
-                 "no node has its private key yet: put the PrivateKey of %s, and below it the "
-                 "PresharedKey if it has one, into "
-                 "/etc/rap/secrets/%s on each of its nodes, a file that only the user rap reads",
+                 "the private key was not uploaded: copy the PrivateKey from %s, and any "
+                 "PresharedKey on the next line, to /etc/rap/secrets/%s on each gateway node, "
+                 "readable only by user rap",
                  cli_get(c, "wireguard"), c->operands[0]);
     }
     if (rc == CLI_OK) {
@@ -150,7 +152,7 @@ int cli_run_vpn_create(struct cli *c)
 
 static void show_routes(struct cli *c, struct blob routes)
 {
-    static const struct out_col cols[] = {{"PART", "cidr", OUT_TEXT},
+    static const struct out_col cols[] = {{"CIDR", "cidr", OUT_TEXT},
                                           {"ACTION", "action", OUT_TEXT},
                                           {"PRIORITY", "priority", OUT_TEXT},
                                           {"CLASS", "qos_class", OUT_TEXT}};
@@ -235,8 +237,8 @@ static int check_apart(struct cli *c, const struct joined *from, const struct jo
         return CLI_OK;
     }
     return cli_fail(c, -ERR_CONFLICT, NULL,
-                    "%s is at %s, which the hosts of %s have themselves: `rap vpn create` it anew "
-                    "with another --as",
+                    "%s uses %s, which overlaps the local addresses of %s: run `rap vpn create` "
+                    "for it again with a different --as",
                     to->name, to->network, from->name);
 }
 
@@ -256,7 +258,7 @@ static int let(struct cli *c, const struct joined *from, const struct joined *to
     buf_init(&doc, CLIENT_DOC_MAX);
     int rc = client_send(c, "POST", &path, util_body_end(&body), &doc);
     if (rc == CLI_OK) {
-        (void)snprintf(by, sizeof by, from->address[0] != '\0' ? "%s" : "the address of %s there",
+        (void)snprintf(by, sizeof by, from->address[0] != '\0' ? "%s" : "the LAN address of %s",
                        from->address[0] != '\0' ? from->address : from->owner);
         (void)snprintf(done, sizeof done, "on the router of %.63s: ip route add %s via %s",
                        from->name, strcmp(to->network, "internet") == 0 ? "default" : to->network,
@@ -332,9 +334,11 @@ int cli_run_vpn_fence(struct cli *c)
     rc = rc != CLI_OK ? rc : fence(c, &v, node);
     rc = rc != CLI_OK ? rc : look_up(c, v.name, &now);
     if (rc == CLI_OK) {
-        cli_note(c, "%s leads to %s no more, until `rap pool add %s %s`; %s does now", node, v.name,
-                 v.name, node,
-                 now.owner_is_in && strcmp(now.state, "disabled") != 0 ? now.owner : "nobody");
+        cli_note(
+            c,
+            "excluded node %s from subnet %s (undo with `rap pool add %s %s`); active gateway: %s",
+            node, v.name, v.name, node,
+            now.owner_is_in && strcmp(now.state, "disabled") != 0 ? now.owner : "none");
         if (strcasecmp(node, v.owner) == 0) {
             cli_note(c,
                      "If %s cannot reach an authority, it may still be forwarding. Make sure that "

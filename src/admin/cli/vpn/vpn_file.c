@@ -24,7 +24,7 @@ static int put(struct reading *r, const char *key, const char *value)
     size_t at = strlen(r->f->peer);
     int n = snprintf(r->f->peer + at, sizeof r->f->peer - at, "%s = %s; ", key, value);
     return n < 0 || (size_t)n >= sizeof r->f->peer - at
-               ? errmsg_set(r->em, -ERR_TOO_LARGE, "the file says more than a network can have")
+               ? errmsg_set(r->em, -ERR_TOO_LARGE, "the WireGuard settings are too long")
                : 0;
 }
 
@@ -38,14 +38,16 @@ static int put_endpoint(struct reading *r, const char *value)
     char text[96];
     const char *colon = strrchr(value, ':');
     if (colon == NULL || value[0] == '[') {
-        return errmsg_set(r->em, -ERR_INVALID, "Endpoint is HOST:PORT, by IPv4: \"%s\"", value);
+        return errmsg_set(r->em, -ERR_INVALID, "Endpoint must be an IPv4 HOST:PORT, not \"%s\"",
+                          value);
     }
     (void)snprintf(f->host, sizeof f->host, "%.*s", (int)(colon - value), value);
     f->is_name = inet_pton(AF_INET, f->host, &four) != 1;
     if (f->is_name) {
         int rv = getaddrinfo(f->host, NULL, &hints, &found);
         if (rv != 0) {
-            return errmsg_set(r->em, -ERR_NOT_FOUND, "Endpoint %s: %s", f->host, gai_strerror(rv));
+            return errmsg_set(r->em, -ERR_NOT_FOUND, "cannot resolve Endpoint %s: %s", f->host,
+                              gai_strerror(rv));
         }
         struct sockaddr_in in;
         memcpy(&in, found->ai_addr, sizeof in);
@@ -94,7 +96,7 @@ static int take_networks(struct reading *r, char *value)
             continue;
         }
         if (!read_network(one, &n)) {
-            return errmsg_set(r->em, -ERR_INVALID, "AllowedIPs has \"%s\", which is no network",
+            return errmsg_set(r->em, -ERR_INVALID, "AllowedIPs contains an invalid network: \"%s\"",
                               one);
         }
         if (r->wanted != NULL) {
@@ -122,21 +124,22 @@ static int choose(struct reading *r, const char *path)
     const struct vpn_network smallest = {r->found.base & ~3u, ~3u};
     char allowed[VPN_NETWORK_MAX_BYTES + 1];
     if (r->networks != 1 && r->wanted != NULL) {
-        return errmsg_set(r->em, -ERR_INVALID, "%s does not lead to %s (AllowedIPs)", path,
+        return errmsg_set(r->em, -ERR_INVALID, "AllowedIPs in %s does not include %s", path,
                           r->wanted);
     }
     if (r->networks == 0 && r->has_six) {
-        return errmsg_set(r->em, -ERR_INVALID,
-                          "%s leads to IPv6 networks only (AllowedIPs), and whole networks are "
-                          "reached by IPv4: ask for one of those",
-                          path);
+        return errmsg_set(
+            r->em, -ERR_INVALID,
+            "AllowedIPs in %s has only IPv6 networks, but subnet routes support only IPv4", path);
     }
     if (r->networks != 1 || (r->wanted == NULL && r->found.mask == 0)) {
         return r->networks == 1
-                   ? errmsg_set(r->em, -ERR_INVALID,
-                                "%s leads everywhere: say to which network with --network", path)
+                   ? errmsg_set(
+                         r->em, -ERR_INVALID,
+                         "AllowedIPs in %s covers all addresses: select a subnet with --network",
+                         path)
                    : errmsg_set(r->em, -ERR_INVALID,
-                                "%s leads to %u networks: say which with --network", path,
+                                "AllowedIPs in %s has %u networks: select one with --network", path,
                                 r->networks);
     }
     if (r->wanted != NULL) {
@@ -166,7 +169,8 @@ static int put_mtu(struct reading *r, const char *value)
     char *end = NULL;
     const unsigned long mtu = strtoul(value, &end, 10);
     if (end == value || *end != '\0' || (mtu != 0 && mtu < 576) || mtu > 65535) {
-        return errmsg_set(r->em, -ERR_INVALID, "MTU is a number from 576 to 65535: \"%s\"", value);
+        return errmsg_set(r->em, -ERR_INVALID, "MTU must be a number from 576 to 65535, not \"%s\"",
+                          value);
     }
     return mtu == 0 ? 0 : put(r, "# MTU", value);
 }
@@ -238,7 +242,8 @@ int vpn_file_read(const char *path, const char *network, struct vpn_file *ret, s
     }
     if (rc == 0 && (r.peers != 1 || !r.has_key || !r.has_address)) {
         rc = errmsg_set(em, -ERR_INVALID,
-                        "%s is no file of WireGuard with a PrivateKey, an Address and one [Peer]",
+                        "%s is not a WireGuard configuration with a PrivateKey, an Address and "
+                        "exactly one [Peer]",
                         path);
     }
     rc = rc != 0 ? rc : choose(&r, path);

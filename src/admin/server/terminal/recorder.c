@@ -237,17 +237,17 @@ static const char *create(struct recorder *r, const char *dir, const struct reco
     r->most = s->desktop ? RECORDING_DESKTOP_MAX : RECORDING_BYTES_MAX;
     r->head_len = r->left = 0;
     if (recordings_prune(dir, now_ms) + r->most > RECORDINGS_BYTES_MAX) {
-        return "the recordings on this authority have all the space that they may have";
+        return "this authority has reached its storage limit for recordings";
     }
     if (statvfs(dir, &disk) != 0 || (uint64_t)disk.f_bavail * disk.f_frsize < r->most) {
-        return "the disk of this authority has no room for it";
+        return "this authority has too little disk space for the recording";
     }
     *ret = uuid_new();
     char *path = path_of(dir, ret);
     r->fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_APPEND | O_CLOEXEC, 0600);
     free(path);
     if (r->fd < 0) {
-        return "this authority cannot write it";
+        return "this authority cannot create the recording file";
     }
     r->began_ms = clock_mono_ms();
     r->dir = xstrdup(dir);
@@ -264,7 +264,7 @@ static const char *create(struct recorder *r, const char *dir, const struct reco
                                   : "\", \"env\": {\"TERM\": \"xterm-256color\"}}\n");
     (void)write_all(r, buf_blob(&line));
     buf_fini(&line);
-    return r->fd >= 0 ? NULL : "the disk of this authority is full";
+    return r->fd >= 0 ? NULL : "this authority's disk is full";
 }
 
 /* --- the door --- */
@@ -287,7 +287,7 @@ int recorder_listen(const char *path)
 bool recorder_begin(struct recorder *r, int door, const char *dir, const struct recorder_screen *s)
 {
     char asked[8], answer[UUID_TEXT_MAX];
-    const char *why = "this terminal is recorded already";
+    const char *why = "this terminal is already being recorded";
     struct uuid id = UUID_NIL;
     int who = accept4(door, NULL, NULL, SOCK_CLOEXEC);
     if (who < 0) {

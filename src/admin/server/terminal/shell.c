@@ -150,7 +150,7 @@ static void open_terminal(struct shell *s, const struct winsize *size, const cha
     }
     if (s->pid < 0) {
         s->pty = -1;
-        finish(s, 1011, "this authority has no terminal to give");
+        finish(s, 1011, "this authority cannot allocate a terminal");
         return;
     }
     CHECK(fcntl(s->pty, F_SETFL, O_NONBLOCK) == 0 && fcntl(s->pty, F_SETFD, FD_CLOEXEC) == 0);
@@ -183,13 +183,13 @@ static void open_desk(struct shell *s, const char *resource)
 {
     int batches[2], errors[2];
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, batches) != 0) {
-        finish(s, 1011, "this authority has no files left");
+        finish(s, 1011, "this authority has run out of file descriptors");
         return;
     }
     if (pipe2(errors, O_CLOEXEC | O_NONBLOCK) != 0) {
         close(batches[0]);
         close(batches[1]);
-        finish(s, 1011, "this authority has no files left");
+        finish(s, 1011, "this authority has run out of file descriptors");
         return;
     }
     text_copy(s->title, sizeof s->title, blob_str(resource));
@@ -234,7 +234,7 @@ static void finish_with_program(struct shell *s)
 static bool record(struct shell *s, bool goes_on)
 {
     if (!goes_on) {
-        finish(s, 1000, "it has to be recorded, and there is no more room for that");
+        finish(s, 1000, "session recording is required, and no space is left for the recording");
     }
     return goes_on;
 }
@@ -263,10 +263,10 @@ static void keep_signed(struct shell *s, const char *line)
         (void)snprintf(s->key, sizeof s->key, "%.*s", (int)key, line);
     }
     if (key != strlen(s->key) || memcmp(line, s->key, key) != 0) {
-        finish(s, 1008, "another device has opened this shell");
+        finish(s, 1008, "this terminal was opened by another device");
     } else if (strspn(line, "0123456789abcdef ") != strlen(line) ||
                file_write_atomic(s->asks, blob_str(line), 0600, &em) != 0) {
-        finish(s, 1011, "what the browser signed cannot be kept");
+        finish(s, 1011, "cannot save the browser's signed access request");
     }
 }
 
@@ -297,7 +297,7 @@ static void obey(struct shell *s, struct blob text)
     char *word[WORDS + 1] = {NULL};
     int count = 0;
     if (text.len >= sizeof line || !text_is_clean((const char *)text.data, text.len)) {
-        finish(s, 1008, "this text is none of ours");
+        finish(s, 1008, "invalid terminal control message");
         return;
     }
     text_copy(line, sizeof line, text);
@@ -342,7 +342,7 @@ static void obey(struct shell *s, struct blob text)
                word[RESOURCE][0] != '\0') {
         open_terminal(s, &size, word[USER], word[RESOURCE]);
     } else {
-        finish(s, 1008, "this text is none of ours");
+        finish(s, 1008, "invalid terminal control message");
     }
 }
 
@@ -390,7 +390,7 @@ static bool hear(struct shell *s)
         }
     }
     if (rc < 0) {
-        finish(s, 1002, "this is no WebSocket");
+        finish(s, 1002, "WebSocket protocol error");
     }
     return !s->away;
 }

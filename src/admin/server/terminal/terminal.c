@@ -48,20 +48,21 @@ int terminal_refuse(const struct request *r, const char *url, const char **ret_w
 {
     *ret_why = NULL;
     if (!r->conn->door->remote) {
-        *ret_why = "this is for browsers, over HTTPS: here there is `rap ssh`";
+        *ret_why = "the web terminal is available only over HTTPS: use `rap ssh` on this host";
         return -ERR_UNSUPPORTED;
     }
     if (!http_asks_websocket(r->mhd)) {
-        *ret_why = "this is a WebSocket: a proxy in between has to pass Upgrade and Connection on";
+        *ret_why = "this endpoint requires a WebSocket: any reverse proxy must forward the Upgrade "
+                   "and Connection headers";
         return -ERR_INVALID;
     }
     if (!http1_lists(blob_str(header(r, "Sec-WebSocket-Protocol")), TERMINAL_PROTOCOL)) {
-        *ret_why = "the protocol of this WebSocket is " TERMINAL_PROTOCOL;
+        *ret_why = "the WebSocket subprotocol must be " TERMINAL_PROTOCOL;
         return -ERR_INVALID;
     }
     if (!is_own_page(header(r, "Origin"), header(r, "Host"), url)) {
-        *ret_why =
-            "Origin is not this authority's page: behind a proxy, api-url says where that is";
+        *ret_why = "the Origin header does not match this authority's web console: behind a "
+                   "reverse proxy, set api-url to the public URL";
         return -ERR_DENIED;
     }
     return 0;
@@ -87,9 +88,9 @@ int terminal_room(const struct http *h, struct blob doc, const char **ret_why)
             own += strcmp(other, login) == 0;
         }
     }
-    *ret_why = own >= TERMINALS_OF_ONE_MAX
-                   ? "you have 8 terminals open at this authority: close one"
-               : all >= TERMINALS_MAX ? "as many terminals are open as this authority serves"
+    *ret_why = own >= TERMINALS_OF_ONE_MAX ? "you have reached the limit of 8 open terminals on "
+                                             "this authority: close a terminal first"
+               : all >= TERMINALS_MAX ? "this authority has reached its limit of open terminals"
                                       : NULL;
     return *ret_why == NULL ? 0 : -ERR_BUSY;
 }
@@ -192,7 +193,7 @@ static void serve(const struct request *r, int fd)
     int rv = start(t, buf_blob(&r->out), fd);
     DL_APPEND(t->http->terminals, t);
     if (rv != 0) {
-        log_warn(LOG_ADMIN, "no shell for a browser", "login=%s why=\"%s\"", t->login,
+        log_warn(LOG_ADMIN, "cannot start web terminal", "login=%s why=\"%s\"", t->login,
                  uv_strerror(rv));
         forget(t);
     }

@@ -310,7 +310,7 @@ static void ask_to_sign_in(struct caller *c, const char *resource)
     struct uuid id;
     struct buf *out = visit_out(c->visit);
     if (!is_visit(rq) || c->console[0] == '\0') {
-        show(c, 401, rq->host, "You are not signed in here any more: load the page again.");
+        show(c, 401, rq->host, "Your session has expired. Reload the page to log in again.");
         return;
     }
     rng_bytes(secret, sizeof secret);
@@ -387,8 +387,8 @@ static void show_begun_elsewhere(struct caller *c, const char *host, bool has_co
     struct buf page, *out = visit_out(c->visit);
     buf_init(&page, HTTP1_HEAD_MAX);
     web_put_page(403, host,
-                 "This sign-in was begun in another browser, or before another one: open the page "
-                 "again.",
+                 "This login was started in another browser or replaced by a newer login. Open the "
+                 "application again.",
                  &page);
     const size_t line = strcspn(buf_cstr(&page), "\n") + 1;
     buf_add(out, page.data, line);
@@ -449,7 +449,8 @@ static void sign_in(struct caller *c, const struct uuid *session, bool has_cooki
         evict_over_quota(g);
     }
     if (p == NULL && g->pages_count >= GATE_SESSIONS_MAX) {
-        show(c, 403, rq->host, "As many pages are open as this authority serves: try again later.");
+        show(c, 403, rq->host,
+             "This authority has reached its limit of web application sessions. Try again later.");
         return;
     }
     p = p != NULL ? p : open_page(g, said, session, resource, &em);
@@ -497,11 +498,12 @@ static void on_lost(void *data, struct visit *v)
     struct caller *c = data;
     const char *host = visit_request(v)->host;
     if (c->at == NULL) {
-        show(c, 401, host, "You are not signed in here any more: load the page again.");
+        show(c, 401, host, "Your session has expired. Reload the page to log in again.");
         return;
     }
     if (c->again) {
-        show(c, 502, host, "The service ended the connection, or did not answer in HTTP.");
+        show(c, 502, host,
+             "The web application closed the connection or sent an invalid HTTP response.");
         return;
     }
     c->again = true;
@@ -516,7 +518,7 @@ static void on_request(void *data, struct visit *v)
     char resource[RESOURCE_TEXT_MAX + 1];
     struct uuid session;
     if (rq->connect || !rq->own) {
-        show(c, 400, "Not here", "This is no proxy.");
+        show(c, 400, "Bad request", "This server is not a forward proxy.");
         return;
     }
     read_resource(rq->host, resource);
@@ -536,7 +538,7 @@ static void on_request(void *data, struct visit *v)
     } else if (p == NULL || !p->open) {
         ask_to_sign_in(c, resource);
     } else if (is_of_another_page(rq)) {
-        show(c, 403, rq->host, "Another page asked for this, and may not.");
+        show(c, 403, rq->host, "This cross-origin request was blocked.");
     } else {
         pass(c);
     }

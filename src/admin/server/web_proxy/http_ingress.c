@@ -60,8 +60,7 @@ static int serve(struct http *h, const struct admin_guest *g, struct errmsg *em)
             }
             return rc;
     }
-    return errmsg_set(em, -ERR_UNSUPPORTED,
-                      "nobody here knows what this is for"); /* of a newer ingress */
+    return errmsg_set(em, -ERR_UNSUPPORTED, "unsupported connection type"); /* of a newer ingress */
 }
 
 void ingress_take_guests(struct http *h)
@@ -76,7 +75,7 @@ void ingress_take_guests(struct http *h)
         struct errmsg em = ERRMSG_INIT;
         if (h->stopping || h->stopped || serve(h, &at->is, &em) != 0) {
             if (em.text[0] != '\0') {
-                log_warn(LOG_ADMIN, "somebody from a web ingress is not served", "why=\"%s\"",
+                log_warn(LOG_ADMIN, "cannot serve connection from web ingress", "why=\"%s\"",
                          em.text);
             }
             (void)close(at->is.fd);
