@@ -19,7 +19,8 @@ struct nft_builder {
 /* Writes a number as the kernel stores the field. */
 static void encode(struct nft_field field, uint32_t number, uint8_t out[NFT_VALUE_MAX])
 {
-    const bool from_packet = field.source == FROM_PAYLOAD || field.source == FROM_ORIGINAL_TUPLE;
+    const bool from_packet = field.source == FROM_PAYLOAD ||
+                             (field.source == FROM_ORIGINAL_TUPLE && field.key != NFT_CT_ZONE);
     if (field.size == 1) {
         out[0] = (uint8_t)number;
     } else if (field.size == 2) {
@@ -149,6 +150,17 @@ struct nft_step nft_masked_equals(struct nft_field field, uint32_t mask, uint32_
     return s;
 }
 
+struct nft_step nft_masked_bytes(struct nft_field field, const uint8_t *mask, const uint8_t *value)
+{
+    struct nft_step s = match(field);
+    for (uint32_t i = 0; i < field.size; i++) {
+        s.mask[i] = mask[i];
+        s.value[i] = value[i] & mask[i];
+    }
+    s.masked = true;
+    return s;
+}
+
 struct nft_step nft_any_bit(struct nft_field field, uint32_t bits)
 {
     return nft_not(nft_masked_equals(field, bits, 0));
@@ -250,6 +262,41 @@ struct nft_step nft_snat(void)
 struct nft_step nft_dnat(void)
 {
     return (struct nft_step){.emit = emit_nat, .code = NFT_NAT_DNAT};
+}
+
+/* The port has a register of its own, because a translation can need an address too. */
+static void add_port(struct nft_builder *b, const struct nft_step *s)
+{
+    struct nftnl_expr *e = add(b, "immediate");
+    nftnl_expr_set_u32(e, NFTNL_EXPR_IMM_DREG, NFT_REG_2);
+    nftnl_expr_set_u16(e, NFTNL_EXPR_IMM_DATA, htons((uint16_t)s->code));
+}
+
+static void emit_redirect(struct nft_builder *b, const struct nft_step *s)
+{
+    add_port(b, s);
+    nftnl_expr_set_u32(add(b, "redir"), NFTNL_EXPR_REDIR_REG_PROTO_MIN, NFT_REG_2);
+}
+
+struct nft_step nft_redirect(uint16_t port)
+{
+    return (struct nft_step){.emit = emit_redirect, .code = port};
+}
+
+static void emit_dnat_to_ipv6_source(struct nft_builder *b, const struct nft_step *s)
+{
+    add_load(b, FIELD_IP6_SADDR);
+    add_port(b, s);
+    struct nftnl_expr *e = add(b, "nat");
+    nftnl_expr_set_u32(e, NFTNL_EXPR_NAT_TYPE, NFT_NAT_DNAT);
+    nftnl_expr_set_u32(e, NFTNL_EXPR_NAT_FAMILY, NFPROTO_IPV6);
+    nftnl_expr_set_u32(e, NFTNL_EXPR_NAT_REG_ADDR_MIN, REGISTER);
+    nftnl_expr_set_u32(e, NFTNL_EXPR_NAT_REG_PROTO_MIN, NFT_REG_2);
+}
+
+struct nft_step nft_dnat_to_ipv6_source(uint16_t port)
+{
+    return (struct nft_step){.emit = emit_dnat_to_ipv6_source, .code = port};
 }
 
 static void emit_update(struct nft_builder *b, const struct nft_step *s)

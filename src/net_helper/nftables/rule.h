@@ -34,8 +34,10 @@ struct nft_field {
 #define FIELD_NFPROTO FIELD_META(NFT_META_NFPROTO, 1)
 #define FIELD_L4PROTO FIELD_META(NFT_META_L4PROTO, 1)
 #define FIELD_PRIORITY FIELD_META(NFT_META_PRIORITY, 4)
+#define FIELD_SKUID FIELD_META(NFT_META_SKUID, 4)
 #define FIELD_IP_SADDR FIELD_NETWORK(NFPROTO_IPV4, 12, 4)
 #define FIELD_IP_DADDR FIELD_NETWORK(NFPROTO_IPV4, 16, 4)
+#define FIELD_IP6_SADDR FIELD_NETWORK(NFPROTO_IPV6, 8, 16)
 #define FIELD_IP6_DADDR FIELD_NETWORK(NFPROTO_IPV6, 24, 16)
 #define FIELD_ARP_SADDR FIELD_NETWORK(0, 14, 4)
 #define FIELD_ARP_DADDR FIELD_NETWORK(0, 24, 4)
@@ -44,6 +46,8 @@ struct nft_field {
 #define FIELD_TCP_FLAGS FIELD_TRANSPORT(13, 1)
 #define FIELD_CT_STATE NFT_FIELD(FROM_CONNTRACK, NFT_CT_STATE, 0, 4, 0)
 #define FIELD_CT_ZONE NFT_FIELD(FROM_CONNTRACK, NFT_CT_ZONE, 0, 2, 0)
+#define FIELD_CT_STATUS NFT_FIELD(FROM_CONNTRACK, NFT_CT_STATUS, 0, 4, 0) /* IPS_* */
+#define FIELD_CT_ORIGINAL_ZONE NFT_FIELD(FROM_ORIGINAL_TUPLE, NFT_CT_ZONE, 0, 2, 0)
 #define FIELD_CT_ORIGINAL_IP_DADDR NFT_FIELD(FROM_ORIGINAL_TUPLE, NFT_CT_DST_IP, 0, 4, 0)
 #define FIELD_FIB_DADDR_TYPE NFT_FIELD(FROM_FIB, NFTA_FIB_F_DADDR, 0, 4, 0) /* RTN_* */
 
@@ -70,6 +74,8 @@ struct nft_step {
 struct nft_step nft_not(struct nft_step step);
 struct nft_step nft_equals(struct nft_field field, uint32_t value);
 struct nft_step nft_masked_equals(struct nft_field field, uint32_t mask, uint32_t value);
+/* The mask and the value have the size of the field, which is at most NFT_VALUE_MAX. */
+struct nft_step nft_masked_bytes(struct nft_field field, const uint8_t *mask, const uint8_t *value);
 struct nft_step nft_any_bit(struct nft_field field, uint32_t bits);
 struct nft_step nft_prefix(struct nft_field field, struct cidr prefix);
 struct nft_step nft_prefix6(struct nft_field field, struct in6_addr address, unsigned bits);
@@ -94,6 +100,9 @@ struct nft_step nft_update(struct nft_name set);
 /* Does not correct any checksum. */
 struct nft_step nft_assign(struct nft_field field, uint32_t value);
 struct nft_step nft_masquerade(void);
+/* Both send a TCP or UDP packet of this host to a local port: on the loopback address, or on the source address. */
+struct nft_step nft_redirect(uint16_t port);
+struct nft_step nft_dnat_to_ipv6_source(uint16_t port);
 struct nft_step nft_notrack(void);
 struct nft_step nft_counter(void);
 struct nft_step nft_accept(void);

@@ -1,0 +1,98 @@
+/* Parsing DNS queries and building their responses. */
+#include "wire/dns.h"
+
+#include "base/base.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+
+#include <cmocka.h>
+
+#define QUESTION "\3Db1\3RAP\0\0\1\0\1"
+#define BYTES(text) (const uint8_t *)(text), sizeof(text) - 1
+
+static const char plain[] = "\x12\x34\1\0\0\1\0\0\0\0\0\0" QUESTION;
+
+static void assert_response(const uint8_t *message, size_t size, enum dns_rcode rcode,
+                            const uint8_t *expected, size_t expected_size)
+{
+    struct dns_query query;
+    uint8_t response[DNS_MESSAGE_MAX];
+    assert_true(dns_parse_query(message, size, &query));
+    assert_int_equal(dns_build_response(message, &query, rcode, 0x7f810203, response),
+                     expected_size);
+    assert_memory_equal(response, expected, expected_size);
+}
+
+static void test_responses_repeat_the_question_and_cannot_be_cached(void **state)
+{
+    (void)state;
+    assert_response(BYTES(plain), DNS_NOERROR,
+                    BYTES("\x12\x34\x85\x80\0\1\0\1\0\0\0\0" QUESTION
+                          "\xc0\x0c\0\1\0\1\0\0\0\0\0\4\x7f\x81\2\3"));
+    assert_response(BYTES(plain), DNS_NXDOMAIN, BYTES("\x12\x34\x85\x83\0\1\0\0\0\0\0\0" QUESTION));
+    assert_response(BYTES(plain), DNS_SERVFAIL, BYTES("\x12\x34\x85\x82\0\1\0\0\0\0\0\0" QUESTION));
+}
+
+static void test_an_aaaa_query_with_edns_gets_an_empty_response_with_edns(void **state)
+{
+    (void)state;
+    assert_response(BYTES("\0\1\0\0\0\1\0\0\0\0\0\1\3rap\0\0\x1c\0\1"
+                          "\0\0\x29\x10\0\0\0\x80\0\0\0"),
+                    DNS_NOERROR,
+                    BYTES("\0\1\x84\x80\0\1\0\0\0\0\0\1\3rap\0\0\x1c\0\1"
+                          "\0\0\x29\x04\xd0\0\0\x80\0\0\0"));
+}
+
+static void test_truncated_and_compressed_queries_are_rejected(void **state)
+{
+    struct dns_query query;
+    (void)state;
+    for (size_t size = 0; size < sizeof plain - 1; size++) {
+        assert_false(dns_parse_query((const uint8_t *)plain, size, &query));
+    }
+    assert_false(dns_parse_query(BYTES("\0\1\1\0\0\1\0\0\0\0\0\0\xc0\x0c\0\1\0\1"), &query));
+    assert_false(dns_parse_query(BYTES("\0\1\1\0\0\2\0\0\0\0\0\0" QUESTION QUESTION), &query));
+}
+
+static void test_a_suffix_matches_whole_labels_in_any_case(void **state)
+{
+    struct dns_query query;
+    (void)state;
+    assert_true(dns_parse_query(BYTES(plain), &query));
+    assert_string_equal(query.name, "db1.rap");
+    assert_true(dns_name_has_suffix(query.name, "Rap"));
+    assert_true(dns_name_has_suffix("rap", "rap"));
+    assert_false(dns_name_has_suffix("scrap", "rap"));
+    assert_false(dns_name_has_suffix("rap.example", "rap"));
+    assert_true(dns_parse_query(BYTES("\0\1\1\0\0\1\0\0\0\0\0\0\5a.rap\0\0\1\0\1"), &query));
+    assert_false(dns_name_has_suffix(query.name, "rap"));
+}
+
+static void test_names_are_limited_to_253_characters(void **state)
+{
+    char name[256] = "";
+    uint8_t message[DNS_MESSAGE_MAX];
+    struct dns_query query;
+    (void)state;
+    memset(name, 'a', 253);
+    name[63] = name[127] = name[191] = '.';
+    assert_true(dns_parse_query(message, dns_build_query(1, name, message), &query));
+    assert_string_equal(query.name, name);
+    name[253] = 'a';
+    assert_int_equal(dns_build_query(1, name, message), 0);
+    assert_int_equal(dns_build_query(1, "a..rap", message), 0);
+    assert_int_equal(dns_build_query(1, "", message), 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_responses_repeat_the_question_and_cannot_be_cached),
+        cmocka_unit_test(test_an_aaaa_query_with_edns_gets_an_empty_response_with_edns),
+        cmocka_unit_test(test_truncated_and_compressed_queries_are_rejected),
+        cmocka_unit_test(test_a_suffix_matches_whole_labels_in_any_case),
+        cmocka_unit_test(test_names_are_limited_to_253_characters),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
