@@ -1,6 +1,6 @@
 <?xml version="1.0" encoding="utf-8"?>
 <policy target="ACCEPT">
-  <short>From tunnels of RAP</short>
+  <short>Traffic from RAP tunnels</short>
   <ingress-zone name="rap"/>
   <egress-zone name="ANY"/>
 </policy>

@@ -1,6 +1,6 @@
 <?xml version="1.0" encoding="utf-8"?>
 <policy target="ACCEPT">
-  <short>Into tunnels of RAP</short>
+  <short>Traffic to RAP tunnels</short>
   <ingress-zone name="ANY"/>
   <egress-zone name="rap"/>
 </policy>

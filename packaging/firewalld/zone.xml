@@ -1,6 +1,6 @@
 <?xml version="1.0" encoding="utf-8"?>
 <zone>
   <short>RAP</short>
-  <description>Tunnels of RAP. What may pass from one network to the other is decided there.</description>
+  <description>RAP tunnel interfaces. RAP's own firewall rules control which traffic is forwarded through them.</description>
   <interface name="rap+"/>
 </zone>
