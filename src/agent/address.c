@@ -23,8 +23,9 @@ static int refuse(const char *address, const struct addr *toward, const char *wh
     if (port != 0 && addr_own(toward, port, &own) == 0 && !addr_is_loopback(&own)) {
         addr_format(&own, text);
     }
-    return errmsg_set(em, -ERR_INVALID, "%s: say where others reach this host, with %s %s", why,
-                      option, text);
+    return errmsg_set(em, -ERR_INVALID,
+                      "%s: specify the address at which other nodes can reach this host with %s %s",
+                      why, option, text);
 }
 
 int address_check(const char *advertise, struct errmsg *em)
@@ -36,7 +37,8 @@ int address_check(const char *advertise, struct errmsg *em)
     struct errmsg why = ERRMSG_INIT;
     int rc = addr_judge(advertise, &use, &why);
     if (rc == 0 && use == ADDR_USE_LISTEN) {
-        rc = errmsg_set(&why, -ERR_INVALID, "\"%s\" is every address of a host, and none to dial",
+        rc = errmsg_set(&why, -ERR_INVALID,
+                        "\"%s\" is a wildcard address, which other nodes cannot connect to",
                         advertise);
     }
     return rc == 0 ? 0 : refuse(advertise, NULL, why.text, "--advertise", em);
@@ -61,7 +63,7 @@ int address_of(const char *advertise, const struct addr *toward, char ret[ADDRES
         return 0;
     }
     if (addr_own(toward, port_of(advertise), &own) != 0) {
-        (void)refuse(advertise, toward, "this host has no address that others could dial",
+        (void)refuse(advertise, toward, "this host has no address that other nodes can connect to",
                      "--advertise", em);
         return -ERR_UNREACHABLE;
     }
@@ -98,7 +100,7 @@ int address_find_for(struct member *m, const char *authorities, struct errmsg *e
     if (rc == 0 && known && address_misleads(m, &to)) {
         char why[2 * HOSTPORT_MAX + 80];
         (void)snprintf(why, sizeof why,
-                       "%s leads nowhere but to this host, and the authority at %s is on another",
+                       "%s is a loopback address, but the authority at %s is on another host",
                        m->address, one);
         /* A socket on loopback reaches nobody elsewhere either. */
         struct addr listen;

@@ -81,7 +81,7 @@ static int read_chain(struct agent *a, struct buf chain[3], struct pki_cert ret[
     }
     pki_key_public(a->key, public_key);
     if (rc == 0 && memcmp(ret[0].public_key, public_key, PKI_KEY_BYTES) != 0) {
-        rc = errmsg_set(em, -ERR_CORRUPT, "node.crt is for another key than node.key");
+        rc = errmsg_set(em, -ERR_CORRUPT, "node.crt does not match the key in node.key");
     }
     return rc;
 }
@@ -99,7 +99,9 @@ int agent_load_identity(struct agent *a, struct errmsg *em)
                     !uuid_equal(&certs[0].cluster_id, &a->member->cluster_id))) {
         rc = errmsg_runbook(
             em,
-            errmsg_set(em, -ERR_CORRUPT, "node.db and node.crt are of two nodes: one is damaged"),
+            errmsg_set(
+                em, -ERR_CORRUPT,
+                "node.db and node.crt belong to different nodes: one of the files is corrupt"),
             MEMBER_RUNBOOK);
     }
     if (rc == 0) {
@@ -142,9 +144,9 @@ void agent_bar(struct agent *a, const char *why)
     }
     set_revoked(a, true);
     log_error(LOG_AGENT, "identity revoked",
-              "why=\"%s\" next=\"this key is never accepted again: ask an administrator; to enrol "
-              "this host anew, stop rap, remove the member directory and run rap join with a new "
-              "token\"",
+              "why=\"%s\" next=\"this key is permanently revoked: contact an administrator; to "
+              "enrol this host again, stop rap, remove the member directory and run rap join with "
+              "a new token\"",
               why);
 }
 
@@ -172,7 +174,7 @@ void agent_held(const struct agent *a, uint64_t *ret_audit_seq, uint64_t *ret_se
 
 int agent_offer_config(struct agent *a, struct blob signed_config, struct errmsg *em)
 {
-    return a->closing ? errmsg_set(em, -ERR_CANCELED, "the agent is closing")
+    return a->closing ? errmsg_set(em, -ERR_CANCELED, "the node is shutting down")
                       : apply_config(a, signed_config, em);
 }
 
@@ -184,7 +186,7 @@ static void log_refused(const struct agent *a, int rc, const char *why, const ch
     if (log_allow(&limit, 5)) {
         char id[UUID_TEXT_MAX];
         uuid_format(&a->stream_to, id);
-        log_warn(LOG_AGENT, "snapshot refused", "from=%s error=%s why=\"%s\" next=\"%s\"", id,
+        log_warn(LOG_AGENT, "configuration rejected", "from=%s error=%s why=\"%s\" next=\"%s\"", id,
                  err_slug(rc), why, next);
     }
 }
@@ -202,9 +204,10 @@ static void on_frame(struct fabric_stream *s, void *data, struct blob frame)
         a->refused_rc = 0;
     } else if (rc == -ERR_ROLLBACK) {
         /* An authority that lags behind, or one that repeats itself: no reason to leave it. */
-        log_debug(LOG_AGENT, "snapshot not newer", "why=\"%s\"", em.text);
+        log_debug(LOG_AGENT, "configuration is not newer than the current version", "why=\"%s\"",
+                  em.text);
     } else {
-        log_refused(a, rc, em.text, "keeping the one in force; rap doctor");
+        log_refused(a, rc, em.text, "keeping the current configuration; run rap doctor");
         a->refused_rc = rc;
         a->refused_by = a->stream_to;
         const struct fabric_peer *peer = fabric_stream_peer(s);
@@ -224,9 +227,9 @@ static void on_closed(struct fabric_stream *s, void *data, int rc)
     if (a->closing) {
         return;
     }
-    log_debug(LOG_AGENT, "subscription ended", "error=%s", err_slug(rc));
+    log_debug(LOG_AGENT, "configuration subscription ended", "error=%s", err_slug(rc));
     if (rc == -ERR_REVOKED || rc == -ERR_KEY_REVOKED) {
-        agent_bar(a, "an authority closed our session as revoked");
+        agent_bar(a, "an authority closed the session because this node is revoked");
     }
     agent_uplink_event(a, UPLINK_EV_CLOSED, rc, 0);
 }
@@ -365,12 +368,13 @@ static void log_health(struct agent *a)
     if (s.degraded != a->was_degraded) {
         a->was_degraded = s.degraded;
         if (s.degraded) {
-            log_warn(LOG_AGENT, "degraded", "why=\"%s\"",
-                     refusing(a) != 0
-                         ? "what the authority decides is not believed here: rap doctor"
-                     : uplink_is_cut_off(&a->uplink, agent_mono_ms())
-                         ? "no authority answers"
-                         : "no configuration that is still valid");
+            log_warn(
+                LOG_AGENT, "degraded", "why=\"%s\"",
+                refusing(a) != 0
+                    ? "this node rejects the configuration that the authority sends: run rap doctor"
+                : uplink_is_cut_off(&a->uplink, agent_mono_ms())
+                    ? "no authority is reachable"
+                    : "this node has no unexpired configuration");
         } else {
             log_info(LOG_AGENT, "healthy again", "%s", "");
         }

@@ -56,14 +56,14 @@ static struct config *put_in_force(struct agent *a, struct config *cfg,
     set_authorities(a);
     renew_if_outdated(a);
     if (config_revokes(cfg, a->leaf.fingerprint)) {
-        agent_bar(a, "the signed configuration revokes our key");
+        agent_bar(a, "the signed configuration revokes this node's key");
         agent_uplink_event(a, UPLINK_EV_BARRED, 0, 0);
     }
     if (config_is_disabled(cfg) != a->disabled) {
         a->disabled = config_is_disabled(cfg);
         if (a->disabled) {
             log_warn(LOG_AGENT, "membership disabled",
-                     "next=\"doing nothing until an administrator enables this node\"%s", "");
+                     "next=\"this node stays idle until an administrator enables it\"%s", "");
         } else {
             log_info(LOG_AGENT, "membership enabled", "%s", "");
         }
@@ -153,8 +153,8 @@ static void store_or_warn(struct agent *a, const struct config *before)
         return;
     }
     log_warn(LOG_AGENT, "configuration not stored",
-             "why=\"%s\" next=\"make room: it is in force, and after a restart the one before is "
-             "until an authority answers\"",
+             "why=\"%s\" next=\"free disk space: the new configuration is active, but after a "
+             "restart the node uses the previous configuration until it reaches an authority\"",
              why.text);
     if (several || behind_takes_away(before, a->in_force, clock_wall_ms())) {
         behind_mark(a->member->dir, true);
@@ -253,7 +253,7 @@ int apply_stored(struct agent *a, struct errmsg *em)
     }
     if (rc != 0) {
         buf_fini(&bytes);
-        return errmsg_set(em, rc, "stored snapshot: %s", err_text(rc));
+        return errmsg_set(em, rc, "cannot load the stored configuration: %s", err_text(rc));
     }
     a->stored_epoch = a->held_epoch;
     a->stored_version = a->held_version;
@@ -272,15 +272,17 @@ int apply_stored(struct agent *a, struct errmsg *em)
         load_seen(a);
         a->behind = behind_is_marked(a->member->dir);
         if (a->behind) {
-            log_warn(LOG_AGENT, "stored configuration is not the last one",
-                     "next=\"services here are closed until an authority answers\"%s", "");
+            log_warn(LOG_AGENT, "stored configuration is out of date",
+                     "next=\"this node refuses access to its resources until it reaches an "
+                     "authority\"%s",
+                     "");
         } else {
             behind_mark(a->member->dir, false); /* its file is there before the disk is full */
         }
     } else {
         log_error(LOG_AGENT, "stored configuration not usable",
-                  "error=%s why=\"%s\" next=\"waiting for one from an authority\"", err_slug(rc),
-                  why.text);
+                  "error=%s why=\"%s\" next=\"waiting for a new configuration from an authority\"",
+                  err_slug(rc), why.text);
     }
     buf_fini(&bytes);
     return 0;

@@ -163,8 +163,10 @@ static int decode_body(struct blob bytes, struct config_body *ret, struct errmsg
     struct config_schema schema;
     int rc = msg_decode(&config_schema_desc, MSG_LENIENT, bytes, &schema);
     if (rc == 0 && schema.schema != CONFIG_SCHEMA_VERSION) {
-        return errmsg_set(em, -ERR_SCHEMA, "snapshot has schema %llu, this binary knows %d",
-                          (unsigned long long)schema.schema, CONFIG_SCHEMA_VERSION);
+        return errmsg_set(
+            em, -ERR_SCHEMA,
+            "configuration has schema version %llu, but this binary supports version %d",
+            (unsigned long long)schema.schema, CONFIG_SCHEMA_VERSION);
     }
     if (rc == 0) {
         rc = msg_decode(&config_body_desc, MSG_LENIENT, bytes, ret);
@@ -177,7 +179,7 @@ static int decode_body(struct blob bytes, struct config_body *ret, struct errmsg
                     ret->issued_at_ms < 0 || ret->expires_at_ms <= ret->issued_at_ms)) {
         rc = -ERR_MALFORMED;
     }
-    return rc == 0 ? 0 : errmsg_set(em, -ERR_MALFORMED, "snapshot body does not decode");
+    return rc == 0 ? 0 : errmsg_set(em, -ERR_MALFORMED, "cannot decode the configuration body");
 }
 
 static int check_signer(const struct config_body *body, const struct pki_identity *signer,
@@ -185,17 +187,18 @@ static int check_signer(const struct config_body *body, const struct pki_identit
 {
     struct config_authority listed;
     if (!signer->authority) {
-        return errmsg_set(em, -ERR_NOT_AUTHORITY, "snapshot is signed by an ordinary node");
+        return errmsg_set(em, -ERR_NOT_AUTHORITY,
+                          "configuration is signed by a node that is not an authority");
     }
     if (!find_authority(body, &signer->node_id, &listed) ||
         memcmp(listed.issuer_fingerprint.data, signer->issuer_fingerprint, PKI_HASH_BYTES) != 0) {
         return errmsg_set(em, -ERR_NOT_AUTHORITY,
-                          "snapshot is signed by an authority that it does not list");
+                          "configuration is signed by an authority that it does not list");
     }
     if (lists_fingerprint(body->revocations, signer->fingerprint) ||
         lists_fingerprint(body->revocations, signer->issuer_fingerprint) ||
         lists_fingerprint(body->retired_issuers, signer->issuer_fingerprint)) {
-        return errmsg_set(em, -ERR_REVOKED, "snapshot revokes its own signer");
+        return errmsg_set(em, -ERR_REVOKED, "configuration revokes its own signer");
     }
     return 0;
 }
@@ -206,7 +209,7 @@ static int check_signature(struct blob encoded, struct blob body_bytes,
 {
     struct config_signature s;
     if (msg_decode(&config_signature_desc, MSG_LENIENT, encoded, &s) != 0) {
-        return errmsg_set(em, -ERR_MALFORMED, "snapshot signature does not decode");
+        return errmsg_set(em, -ERR_MALFORMED, "cannot decode the configuration signature");
     }
     struct pki_identity signer;
     const struct blob chain[] = {s.leaf, s.issuer};
@@ -223,11 +226,11 @@ static int check_signature(struct blob encoded, struct blob body_bytes,
         rc = -ERR_BAD_CERT; /* of the chain, not of the configuration */
     }
     if (rc != 0) {
-        return errmsg_wrap(em, rc, "snapshot signer");
+        return errmsg_wrap(em, rc, "configuration signer");
     }
     rc = pki_verify(signer.public_key, CONFIG_SIGN_DOMAIN, body_bytes, s.signature);
     if (rc != 0) {
-        return errmsg_set(em, rc, "snapshot signature does not verify");
+        return errmsg_set(em, rc, "configuration signature is invalid");
     }
     rc = check_signer(body, &signer, em);
     if (rc == 0) {
@@ -260,8 +263,8 @@ static int check_signatures(const struct signed_config *msg, const struct config
     if (first != 0) {
         return errmsg_set(em, first, "%s", first_why.text);
     }
-    return more < 0 ? errmsg_set(em, -ERR_MALFORMED, "snapshot signatures do not decode")
-                    : errmsg_set(em, -ERR_BAD_SIGNATURE, "snapshot is not signed");
+    return more < 0 ? errmsg_set(em, -ERR_MALFORMED, "cannot decode the configuration signatures")
+                    : errmsg_set(em, -ERR_BAD_SIGNATURE, "configuration is not signed");
 }
 
 /* A configuration is refreshed before its life is over. Nothing but the times may differ. */
@@ -286,7 +289,8 @@ static int check_version(const struct config_body *body, const struct config_exp
         return 0;
     }
     return errmsg_set(em, -ERR_ROLLBACK,
-                      "snapshot (%llu, %llu) is not newer than the one held (%llu, %llu)",
+                      "configuration (epoch %llu, version %llu) is not newer than the current one "
+                      "(epoch %llu, version %llu)",
                       (unsigned long long)body->epoch, (unsigned long long)body->config_version,
                       (unsigned long long)e->epoch, (unsigned long long)e->version);
 }
@@ -302,13 +306,15 @@ static int check_epoch(const struct config_body *body, const struct config_expec
         return 0;
     }
     if (body->recovery.len == 0 || !pki_trust_root_key(e->trust, root)) {
-        return errmsg_set(em, -ERR_BAD_SIGNATURE,
-                          "snapshot of epoch %llu without the owner's statement",
-                          (unsigned long long)body->epoch);
+        return errmsg_set(
+            em, -ERR_BAD_SIGNATURE,
+            "configuration of epoch %llu lacks a recovery statement signed with the root key",
+            (unsigned long long)body->epoch);
     }
     int rc = statement_verify(body->recovery, root, &e->cluster_id, &s, em);
     if (rc == 0 && s.epoch != body->epoch) {
-        rc = errmsg_set(em, -ERR_BAD_SIGNATURE, "snapshot and statement are of different epochs");
+        rc = errmsg_set(em, -ERR_BAD_SIGNATURE,
+                        "configuration and its recovery statement have different epochs");
     }
     return rc;
 }
@@ -326,28 +332,28 @@ static int check_scopes(const struct config_body *body, struct errmsg *em)
                             find_authority(body, &body->node_id, &self);
         if (r.err != 0 || (!is_node && !is_authority && !has_role(body, scope))) {
             return errmsg_set(em, -ERR_SCOPE,
-                              "snapshot has a scope that this node has no claim to");
+                              "configuration has a scope that this node is not entitled to");
         }
         node = node || is_node;
     }
-    return node ? 0 : errmsg_set(em, -ERR_SCOPE, "snapshot is not of scope \"node\"");
+    return node ? 0 : errmsg_set(em, -ERR_SCOPE, "configuration lacks the scope \"node\"");
 }
 
 static int check_body(const struct config_body *body, const struct config_expect *e,
                       struct errmsg *em)
 {
     if (!uuid_equal(&body->cluster_id, &e->cluster_id)) {
-        return errmsg_set(em, -ERR_WRONG_CLUSTER, "snapshot belongs to another cluster");
+        return errmsg_set(em, -ERR_WRONG_CLUSTER, "configuration belongs to another cluster");
     }
     if (!uuid_equal(&body->node_id, &e->node_id)) {
-        return errmsg_set(em, -ERR_WRONG_NODE, "snapshot belongs to another node");
+        return errmsg_set(em, -ERR_WRONG_NODE, "configuration belongs to another node");
     }
     int rc = check_version(body, e, em);
     if (rc == 0) {
         rc = check_epoch(body, e, em);
     }
     if (rc == 0 && !e->allow_expired && e->now_ms >= body->expires_at_ms) {
-        rc = errmsg_set(em, -ERR_EXPIRED, "snapshot has expired");
+        rc = errmsg_set(em, -ERR_EXPIRED, "configuration has expired");
     }
     return rc != 0 ? rc : check_scopes(body, em);
 }
@@ -356,7 +362,7 @@ int config_verify(struct blob signed_config, const struct config_expect *expect,
                   struct config **ret, struct errmsg *em)
 {
     if (signed_config.len > CONFIG_SIGNED_MAX) {
-        return errmsg_set(em, -ERR_TOO_LARGE, "snapshot is larger than %d bytes",
+        return errmsg_set(em, -ERR_TOO_LARGE, "configuration is larger than %d bytes",
                           (int)CONFIG_SIGNED_MAX);
     }
     struct config *c = xcalloc(1, sizeof *c);
@@ -366,7 +372,7 @@ int config_verify(struct blob signed_config, const struct config_expect *expect,
     struct signed_config msg;
     int rc = msg_decode(&signed_config_desc, MSG_LENIENT, buf_blob(&c->bytes), &msg);
     if (rc != 0) {
-        rc = errmsg_set(em, -ERR_MALFORMED, "signed snapshot does not decode");
+        rc = errmsg_set(em, -ERR_MALFORMED, "cannot decode the signed configuration");
         goto out;
     }
     rc = decode_body(msg.body, &c->body, em);

@@ -17,7 +17,7 @@ static int check_pin(const struct witness_set *set, const struct set_pin *pin, s
         return 0;
     }
     return errmsg_set(em, -ERR_BAD_SET,
-                      "authority set %llu is older than %llu, which the token names",
+                      "authority set %llu is older than set %llu, which the join token specifies",
                       (unsigned long long)set->seq, (unsigned long long)pin->seq);
 }
 
@@ -27,13 +27,14 @@ static int advance_set(const struct config_witness *w, const struct config_expec
     uint8_t root_key[PKI_KEY_BYTES];
     struct mp_reader r;
     if (w->links.count > 0 && !pki_trust_root_key(e->trust, root_key)) {
-        return errmsg_set(em, -ERR_BAD_SET, "no root is known to check an authority set with");
+        return errmsg_set(em, -ERR_BAD_SET,
+                          "cannot verify the authority set: no root certificate is known");
     }
     mp_reader_init(&r, w->links.raw);
     for (uint32_t i = 0; i < w->links.count; i++) {
         struct blob link = mp_get_bin(&r, SIGNED_SET_MAX);
         uint64_t before = c->set.seq;
-        int rc = r.err != 0 ? errmsg_set(em, -ERR_MALFORMED, "authority sets do not decode")
+        int rc = r.err != 0 ? errmsg_set(em, -ERR_MALFORMED, "cannot decode the authority sets")
                             : witness_set_advance(&c->set, &e->cluster_id, root_key, link, em);
         if (rc != 0) {
             return rc;
@@ -42,9 +43,10 @@ static int advance_set(const struct config_witness *w, const struct config_expec
             c->set_statement = witness_link_statement(link);
         }
         if (is_fork(&c->set, e->pin)) {
-            return errmsg_set(em, -ERR_BAD_SET,
-                              "authority set %llu is not the one that the token names",
-                              (unsigned long long)c->set.seq);
+            return errmsg_set(
+                em, -ERR_BAD_SET,
+                "authority set %llu differs from the set that the join token specifies",
+                (unsigned long long)c->set.seq);
         }
     }
     return check_pin(&c->set, e->pin, em);
@@ -55,12 +57,13 @@ static int check_position(const struct config_body *b, const struct witness *w, 
     const struct witness_statement *s = &w->statement;
     if (s->epoch != b->epoch || s->index != b->config_version || s->audit_seq != b->audit_seq ||
         !blob_equal(s->audit_head, b->audit_head)) {
-        return errmsg_set(em, -ERR_BAD_PROOF, "snapshot is not of the index that was signed");
+        return errmsg_set(em, -ERR_BAD_PROOF,
+                          "configuration does not match the log index that the authorities signed");
     }
     if (b->expires_at_ms > w->signed_at_ms && /* a signature from the far future counts for now */
         b->expires_at_ms - w->signed_at_ms > CONFIG_LIFE_MS) {
         return errmsg_set(em, -ERR_NOT_WITNESSED,
-                          "snapshot would outlive the signatures of the authorities");
+                          "configuration expires later than the authorities' signatures allow");
     }
     return 0;
 }
@@ -74,12 +77,13 @@ static int check_items(struct blob body, const struct config_witness *w, const s
     const struct blob root = c->witness.statement.root;
     if (witness_part_hash(body, WITNESS_CLUSTER_PART, value) != 0 ||
         witness_part_hash(body, WITNESS_NODE_PART, config) != 0) {
-        return errmsg_set(em, -ERR_MALFORMED, "snapshot body does not decode");
+        return errmsg_set(em, -ERR_MALFORMED, "cannot decode the configuration body");
     }
     witness_cluster_key(key);
     if (witness_item_check(root, key, value, w->cluster_path) != 0) {
-        return errmsg_set(em, -ERR_BAD_PROOF,
-                          "what the snapshot says of the cluster is not what was signed");
+        return errmsg_set(
+            em, -ERR_BAD_PROOF,
+            "the cluster section of the configuration differs from what the authorities signed");
     }
     witness_node_key(&c->body.node_id, key);
     witness_node_value(
@@ -91,8 +95,9 @@ static int check_items(struct blob body, const struct config_witness *w, const s
         },
         value);
     if (witness_item_check(root, key, value, w->node_path) != 0) {
-        return errmsg_set(em, -ERR_BAD_PROOF,
-                          "what the snapshot says of this node is not what was signed");
+        return errmsg_set(
+            em, -ERR_BAD_PROOF,
+            "the node section of the configuration differs from what the authorities signed");
     }
     return 0;
 }
@@ -108,7 +113,8 @@ static int check_history(const struct config_witness *w, const struct config_exp
         return 0;
     }
     if (s->audit_seq < e->audit_seq) {
-        return errmsg_set(em, -ERR_HISTORY, "the audit has %llu events, %llu were seen here before",
+        return errmsg_set(em, -ERR_HISTORY,
+                          "the audit log has %llu events, but this node has already seen %llu",
                           (unsigned long long)s->audit_seq, (unsigned long long)e->audit_seq);
     }
     if (s->audit_seq != e->audit_seq && e->copy) {
@@ -116,14 +122,15 @@ static int check_history(const struct config_witness *w, const struct config_exp
     }
     if (s->audit_seq != e->audit_seq && w->history_from != e->audit_seq) {
         return errmsg_set(em, -ERR_ROLLBACK,
-                          "the proof is for a node that saw %llu events, not %llu",
+                          "the audit log proof starts at %llu events, but this node has seen %llu",
                           (unsigned long long)w->history_from, (unsigned long long)e->audit_seq);
     }
     if (history_check(e->audit_seq, e->history, s->audit_seq, s->history.data, w->history_proof) !=
         0) {
-        return errmsg_set(em, -ERR_HISTORY,
-                          "the audit does not go on from the %llu events seen here before",
-                          (unsigned long long)e->audit_seq);
+        return errmsg_set(
+            em, -ERR_HISTORY,
+            "the audit log does not extend the %llu events that this node has already seen",
+            (unsigned long long)e->audit_seq);
     }
     return 0;
 }
@@ -145,10 +152,11 @@ int config_witness_check(const struct signed_config *msg, const struct config_ex
         return !c->set.known && e->pin == NULL
                    ? 0
                    : errmsg_set(em, -ERR_NOT_WITNESSED,
-                                "no other authority has signed this snapshot");
+                                "no other authority has co-signed this configuration");
     }
     if (msg_decode(&config_witness_desc, MSG_LENIENT, msg->witness, &w) != 0) {
-        return errmsg_set(em, -ERR_MALFORMED, "witness does not decode");
+        return errmsg_set(em, -ERR_MALFORMED,
+                          "cannot decode the configuration's witness signatures");
     }
     int rc = advance_set(&w, e, c, em);
     if (rc == 0) {

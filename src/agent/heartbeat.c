@@ -35,7 +35,8 @@ static void compare_clocks(struct agent *a, int64_t received_at_ms)
     static struct log_limit limit;
     if (llabs(a->clock_ahead_ms) >= CLOCK_AHEAD_WARN_MS && log_allow(&limit, 1)) {
         log_warn(LOG_AGENT, "clock differs from the authority's",
-                 "ahead_s=%lld next=\"set the clocks; docs/operate/troubleshooting.md#clock_skew\"",
+                 "ahead_s=%lld next=\"synchronize the clocks; see "
+                 "docs/operate/troubleshooting.md#clock_skew\"",
                  (long long)(a->clock_ahead_ms / 1000));
     }
 }
@@ -48,8 +49,8 @@ static void note_twin(struct agent *a, struct blob address)
                    address.len > 0 ? (const char *)address.data : "");
     if (new) {
         log_error(LOG_AGENT, "another host uses the identity of this node",
-                  "other=%s next=\"one is a copy: there, stop rap, remove the member directory and "
-                  "join anew\"",
+                  "other=%s next=\"one host is a clone: on the clone, stop rap, remove the member "
+                  "directory and join again\"",
                   a->twin);
     }
 }
@@ -83,12 +84,14 @@ static void on_answer(struct agent *a, int rc, struct blob body)
         return;
     }
     if (rc == -ERR_REVOKED || rc == -ERR_KEY_REVOKED) {
-        agent_bar(a, "an authority refuses our heartbeat");
+        agent_bar(a, "an authority rejected the heartbeat because this node is revoked");
     }
     static struct log_limit limit;
     if (rc == -ERR_DENIED && log_allow(&limit, 2)) {
         log_warn(LOG_AGENT, "authority does not know this node",
-                 "next=\"asking the others; if none does, the node was removed or revoked\"%s", "");
+                 "next=\"trying the other authorities; if none knows this node, it was removed or "
+                 "revoked\"%s",
+                 "");
     }
     log_debug(LOG_AGENT, "heartbeat failed", "error=%s", err_slug(rc));
     agent_uplink_event(a, UPLINK_EV_FAILED, rc, 0);
@@ -105,12 +108,14 @@ static void find_address(struct agent *a, const struct uuid *to)
     }
     int rc = address_find(a->member, &there, &em);
     if (rc == 0 && address_misleads(a->member, &there)) {
-        (void)errmsg_set(&em, -ERR_INVALID, "others are told %s, which leads each to himself",
-                         a->member->address);
+        (void)errmsg_set(
+            &em, -ERR_INVALID,
+            "this node advertises the loopback address %s, which other hosts cannot reach",
+            a->member->address);
     }
     if (em.text[0] != '\0' && log_allow(&limit, 1)) {
-        log_warn(LOG_AGENT, "nobody can dial this node",
-                 "why=\"%s\" next=\"rap agent run --advertise HOST:PORT, once\"", em.text);
+        log_warn(LOG_AGENT, "other nodes cannot connect to this node",
+                 "why=\"%s\" next=\"run rap agent run --advertise HOST:PORT once\"", em.text);
     }
 }
 

@@ -79,7 +79,8 @@ static int verify_own(const struct member *m, const struct pki_trust *t, const s
     struct pki_identity id;
     int rc = pki_chain_verify(t, chain, 3, now_ms, &id, em);
     if (rc == 0 && (!id.authority || !uuid_equal(&id.node_id, &m->node_id))) {
-        rc = errmsg_set(em, -ERR_BAD_CERT, "certificate does not make this node an authority");
+        rc = errmsg_set(em, -ERR_BAD_CERT,
+                        "the certificate does not identify this node as an authority");
     }
     return rc;
 }
@@ -94,7 +95,7 @@ static int check_issuer(const struct member *m, struct blob der, const struct pk
     }
     pki_key_public(key, public_key);
     if (ret->kind != PKI_ISSUER) {
-        return errmsg_set(em, -ERR_BAD_CERT, "not the certificate of an issuing CA");
+        return errmsg_set(em, -ERR_BAD_CERT, "the certificate is not an issuing CA certificate");
     }
     if (!uuid_equal(&ret->cluster_id, &m->cluster_id)) {
         return errmsg_set(em, -ERR_WRONG_CLUSTER, "CA certificate belongs to another cluster");
@@ -103,7 +104,8 @@ static int check_issuer(const struct member *m, struct blob der, const struct pk
         return errmsg_set(em, -ERR_WRONG_NODE, "CA certificate belongs to another node");
     }
     if (memcmp(ret->public_key, public_key, PKI_KEY_BYTES) != 0) {
-        return errmsg_set(em, -ERR_BAD_CERT, "CA certificate is for another key than ours");
+        return errmsg_set(em, -ERR_BAD_CERT,
+                          "CA certificate does not match this node's issuer key");
     }
     return 0;
 }
@@ -138,7 +140,7 @@ static int install(struct member *m, const struct pki_trust *t, const struct pki
     const struct blob chain[3] = {buf_blob(ret_leaf), issuer_der,
                                   pki_trust_root_above(t, issuer_der)};
     if (chain[2].len == 0) {
-        return errmsg_set(em, -ERR_BAD_CERT, "CA certificate is under a root that is not trusted");
+        return errmsg_set(em, -ERR_BAD_CERT, "CA certificate is signed by an untrusted root");
     }
     rc = verify_own(m, t, chain, time->now_ms, em);
     if (rc == 0) {

@@ -122,12 +122,13 @@ static void round_over(struct join *j)
     uint64_t waited_ms = at > j->started_ms ? at - j->started_ms : 0;
     int verdict = join_verdict(j->race.last_rc, j->race.count, j->acked, waited_ms);
     if (verdict == -ERR_UNREACHABLE) {
-        end(j, errmsg_set(j->em, verdict, "no authority of the token answers (%s)",
+        end(j, errmsg_set(j->em, verdict, "no authority in the join token is reachable (%s)",
                           j->token.addresses));
     } else if (verdict != 0) {
         struct errmsg why = *j->em;
-        end(j, errmsg_set(j->em, verdict, "no authority of the token's cluster at %s: %s",
-                          j->token.addresses, why.text[0] != '\0' ? why.text : err_text(verdict)));
+        end(j,
+            errmsg_set(j->em, verdict, "found no authority of the join token's cluster at %s: %s",
+                       j->token.addresses, why.text[0] != '\0' ? why.text : err_text(verdict)));
     } else if (!j->pausing) {
         uint64_t delay_ms = backoff_delay_ms(j->rounds++, RETRY_MIN_MS, RETRY_MAX_MS, rng_u64());
         if (j->not_before_ms > at + delay_ms) {
@@ -202,10 +203,13 @@ static void on_approved(struct attempt *t, const struct enroll_status *st)
     struct errmsg why = ERRMSG_INIT;
     int rc = join_accept(j->member, &j->token, st, clock_wall_ms(), &why);
     if (rc == -ERR_IO || rc == -ERR_CORRUPT) { /* our disk, not their answer */
-        end(j, errmsg_set(j->em, rc, "approved, but not stored: %s", why.text));
+        end(j, errmsg_set(j->em, rc,
+                          "the join request was approved, but the membership cannot be stored: %s",
+                          why.text));
     } else if (rc != 0) {
         rc = join_is_stranger(rc) ? rc : -ERR_MALFORMED;
-        attempt_failed(t, errmsg_set(j->em, rc, "approval refused: %s", why.text));
+        attempt_failed(
+            t, errmsg_set(j->em, rc, "cannot accept the authority's approval: %s", why.text));
     } else {
         fabric_stream_close(t->stream);
         t->stream = NULL;
@@ -234,9 +238,8 @@ static void on_refused(struct attempt *t, const struct enroll_status *st)
         (void)join_mark_lost(j->member);
         struct errmsg why = *j->em;
         end(j, errmsg_set(j->em, rc,
-                          "%s; this authority does not know the request that waits. The key is "
-                          "kept: ask again, "
-                          "or join with another token",
+                          "%s; this authority does not know the pending join request. The node key "
+                          "is kept: run the command again, or join with another token",
                           why.text));
     }
 }
@@ -251,7 +254,8 @@ static void on_frame(struct fabric_stream *s, void *data, struct blob frame)
     }
     int rc = msg_decode(&enroll_status_desc, MSG_LENIENT, frame, &st);
     if (rc != 0) {
-        attempt_failed(t, errmsg_set(j->em, -ERR_MALFORMED, "the answer does not decode"));
+        attempt_failed(t,
+                       errmsg_set(j->em, -ERR_MALFORMED, "cannot decode the authority's response"));
     } else if (st.state == ENROLL_PENDING) {
         on_pending(t, &st);
     } else if (st.state == ENROLL_APPROVED) {
@@ -259,7 +263,8 @@ static void on_frame(struct fabric_stream *s, void *data, struct blob frame)
     } else if (st.state == ENROLL_REFUSED) {
         on_refused(t, &st);
     } else {
-        attempt_failed(t, errmsg_set(j->em, -ERR_MALFORMED, "the answer has an unknown state"));
+        attempt_failed(t, errmsg_set(j->em, -ERR_MALFORMED,
+                                     "the authority's response has an unknown request state"));
     }
 }
 
@@ -370,10 +375,10 @@ static void on_deadline(uv_timer_t *timer)
 {
     struct join *j = container_of(timer, struct join, deadline);
     if (!j->over) {
-        end(j,
-            errmsg_set(j->em, -ERR_TIMEOUT,
-                       j->acked ? "not decided yet: the request stays pending, run rap join again"
-                                : "no authority answered in time"));
+        end(j, errmsg_set(j->em, -ERR_TIMEOUT,
+                          j->acked ? "the join request is not approved yet and stays pending: run "
+                                     "rap join again to keep waiting"
+                                   : "timed out waiting for an authority to respond"));
     }
 }
 
@@ -460,7 +465,9 @@ static int split_addresses(struct join *j)
         }
     }
     join_race_init(&j->race, j->count);
-    return j->count > 0 ? 0 : errmsg_set(j->em, -ERR_MALFORMED, "the token has no address");
+    return j->count > 0
+               ? 0
+               : errmsg_set(j->em, -ERR_MALFORMED, "the join token contains no authority address");
 }
 
 static int show_fingerprint(struct join *j)

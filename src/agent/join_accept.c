@@ -11,10 +11,9 @@ static int check_root(const struct join_token *token, struct blob der, struct er
     if (rc == 0 && (root.kind != PKI_ROOT ||
                     !pki_equal(blob_of(root.fingerprint, sizeof root.fingerprint),
                                blob_of(token->root_fingerprint, sizeof token->root_fingerprint)))) {
-        rc = errmsg_set(
-            em, -ERR_BAD_CERT,
-            "the root is not the one the token names: the owner may have rotated it since; "
-            "ask for a new token");
+        rc = errmsg_set(em, -ERR_BAD_CERT,
+                        "the cluster's root CA differs from the root in the join token, possibly "
+                        "because it was rotated: ask for a new token");
     }
     return rc;
 }
@@ -31,13 +30,16 @@ static int check_leaf(const struct member *m, const struct enroll_status *st,
     pki_key_public(key, public_key);
     pki_key_free(key);
     if (memcmp(id->public_key, public_key, PKI_KEY_BYTES) != 0) {
-        return errmsg_set(em, -ERR_BAD_CERT, "the certificate is for another key than ours");
+        return errmsg_set(em, -ERR_BAD_CERT,
+                          "the issued certificate does not match this node's key");
     }
     if (!uuid_equal(&id->node_id, &st->node_id)) {
-        return errmsg_set(em, -ERR_WRONG_NODE, "the certificate names another node");
+        return errmsg_set(em, -ERR_WRONG_NODE, "the issued certificate is for another node");
     }
     if (id->authority) {
-        return errmsg_set(em, -ERR_BAD_CERT, "a new node's certificate must not name an authority");
+        return errmsg_set(em, -ERR_BAD_CERT,
+                          "the issued certificate is an authority certificate, which a new node "
+                          "must not receive");
     }
     return 0;
 }

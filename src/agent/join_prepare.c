@@ -35,7 +35,7 @@ static int save_token(const struct member *m, const struct join_token *token, st
     char *path = member_path(m, "join.token");
     buf_init(&text, TOKEN_TEXT_MAX);
     token_format(token, &text);
-    int rc = text.err != 0 ? errmsg_set(em, text.err, "the token has too many addresses")
+    int rc = text.err != 0 ? errmsg_set(em, text.err, "the join token has too many addresses")
                            : file_write_atomic(path, buf_blob(&text), 0600, em);
     buf_wipe(&text);
     free(path);
@@ -120,7 +120,7 @@ static int resume(const struct join_options *o, struct member *m, const struct j
     if (found == FOUND_OTHER) {
         if (join_is_acked(m) && !join_is_lost(m)) {
             rc = errmsg_set(em, -ERR_CONFLICT,
-                            "a join with another token is pending: finish it, or remove %s",
+                            "a join with another token is pending: finish that join, or remove %s",
                             m->dir);
             member_free(m);
             return rc;
@@ -144,7 +144,7 @@ static int resume_without_token(const struct join_options *o, struct member *m,
                                 struct join_token *ret_token, struct errmsg *em)
 {
     int rc = load_token(m, ret_token, em);
-    return rc == 0 ? update(o, m, em) : errmsg_wrap(em, rc, "no join to resume");
+    return rc == 0 ? update(o, m, em) : errmsg_wrap(em, rc, "no pending join to resume");
 }
 
 /* The lock is held: by the daemon of a member, or by another join? */
@@ -186,7 +186,7 @@ int join_prepare(const struct join_options *o, struct member **ret, struct join_
         rc = member_open(o->data_dir, &m, em);
     }
     if (rc == -ERR_NOT_FOUND && o->token != NULL) {
-        rc = o->listen == NULL ? errmsg_set(em, -ERR_INVALID, "an address to listen on is needed")
+        rc = o->listen == NULL ? errmsg_set(em, -ERR_INVALID, "a listen address is required")
                                : create(o, &token, ret, em);
     } else if (rc == 0 && !member_is_pending(m) && o->again && o->token != NULL) {
         rc = member_leave(m, em);
@@ -194,7 +194,8 @@ int join_prepare(const struct join_options *o, struct member **ret, struct join_
     } else if ((rc == 0 && !member_is_pending(m)) ||
                (rc == -ERR_BUSY && !o->again && looks_complete(o->data_dir))) {
         member_free(m);
-        rc = errmsg_set(em, -ERR_EXISTS, "%s is a member of a cluster already", o->data_dir);
+        rc = errmsg_set(em, -ERR_EXISTS, "the node in %s is already a member of a cluster",
+                        o->data_dir);
     } else if (rc == 0 && o->token == NULL) {
         rc = resume_without_token(o, m, &token, em);
         if (rc == 0) {

@@ -91,7 +91,7 @@ static int migrate_db(struct member *m, const char *path, struct errmsg *em)
     text_copy(m->form_waits, sizeof m->form_waits, blob_str(why.text));
     return db_version(m->db, &have) == 0 && have >= MEMBER_FORM_LEAST
                ? db_migrate_to(m->db, migrations_node, have, em)
-               : errmsg_set(em, rc, "it needs a new form, and a copy of the old one first: %s",
+               : errmsg_set(em, rc, "cannot back up the database before migrating its schema: %s",
                             why.text);
 }
 
@@ -153,11 +153,10 @@ static int get_text(struct member *m, const char *key, char *out, size_t size)
 
 static int no_membership(const struct member *m, struct errmsg *em)
 {
-    return errmsg_set(
-        em, -ERR_NOT_FOUND,
-        "%s holds no membership: run `rap init` for a new cluster or `rap join` with a "
-        "token",
-        m->data_dir);
+    return errmsg_set(em, -ERR_NOT_FOUND,
+                      "%s contains no cluster membership: run `rap init` to create a cluster, or "
+                      "`rap join` with a join token",
+                      m->data_dir);
 }
 
 static int load_settings(struct member *m, struct errmsg *em)
@@ -200,8 +199,8 @@ static int load_settings(struct member *m, struct errmsg *em)
 static int refuse_orphan(const struct member *m, struct errmsg *em)
 {
     return errmsg_set(em, -ERR_CORRUPT,
-                      "%s/node.db is missing or empty, but node.crt beside it says that this host "
-                      "is a member",
+                      "%s/node.db is missing or empty, although node.crt shows that this host is a "
+                      "cluster member",
                       m->dir);
 }
 
@@ -219,17 +218,20 @@ static int check_node_name(const char *name, struct errmsg *em)
 {
     return text_is_name(name, strlen(name))
                ? 0
-               : errmsg_set(em, -ERR_INVALID,
-                            "node name \"%.64s\" must be 1-63 of a-z, 0-9 and inner dashes", name);
+               : errmsg_set(
+                     em, -ERR_INVALID,
+                     "node name \"%.64s\" must be 1-63 characters of a-z, 0-9 and inner dashes",
+                     name);
 }
 
 static int check_cluster_name(const char *name, struct errmsg *em)
 {
     return name[0] == '\0' || text_is_name(name, strlen(name))
                ? 0
-               : errmsg_set(em, -ERR_INVALID,
-                            "cluster name \"%.64s\" must be 1-63 of a-z, 0-9 and inner dashes",
-                            name);
+               : errmsg_set(
+                     em, -ERR_INVALID,
+                     "cluster name \"%.64s\" must be 1-63 characters of a-z, 0-9 and inner dashes",
+                     name);
 }
 
 static int check_settings(const struct member_settings *s, struct errmsg *em)
@@ -301,7 +303,7 @@ int member_create(const char *data_dir, const struct member_settings *s, struct 
     if (rc == 0) {
         rc = member_lock(m, em);
         if (rc == -ERR_BUSY && member_has(m, "node.crt")) { /* a running member's */
-            rc = errmsg_set(em, -ERR_EXISTS, "%s already holds a membership", data_dir);
+            rc = errmsg_set(em, -ERR_EXISTS, "%s already contains a cluster membership", data_dir);
         }
     }
     if (rc != 0) {
@@ -319,7 +321,7 @@ int member_create(const char *data_dir, const struct member_settings *s, struct 
         }
         rc = get_fixed(m, "cluster_id", held.b, sizeof held.b);
         if (rc != -ERR_NOT_FOUND) {
-            rc = errmsg_set(em, -ERR_EXISTS, "%s already holds a membership", data_dir);
+            rc = errmsg_set(em, -ERR_EXISTS, "%s already contains a cluster membership", data_dir);
             goto out;
         }
         if (member_has(m, "node.crt")) {
@@ -422,8 +424,7 @@ int member_discard(struct member *m, struct errmsg *em)
                                         "node.key"};
     int rc = 0;
     if (!member_is_pending(m)) {
-        rc = errmsg_set(em, -ERR_CONFLICT, "the membership in %s is not a pending one",
-                        m->data_dir);
+        rc = errmsg_set(em, -ERR_CONFLICT, "the membership in %s is not pending", m->data_dir);
         goto out;
     }
     /* First: without a store it would say that there is a membership. A pending one has none, or one of no use. */
@@ -460,7 +461,7 @@ int member_leave(struct member *m, struct errmsg *em)
     int rc = 0;
     if (member_has(m, "issuer.key") || member_has(m, "raft.db")) {
         rc = errmsg_set(em, -ERR_CONFLICT,
-                        "this host is an authority, or was one: see `rap help authority remove`");
+                        "this host is or was an authority: see `rap help authority remove`");
     } else {
         db_close(m->db);
         m->db = NULL;

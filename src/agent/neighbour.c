@@ -26,14 +26,16 @@ static void on_answer(struct agent *a, int rc, struct blob body)
     rc = rc != 0 ? rc : msg_decode(&copy_answer_desc, MSG_LENIENT, body, &answer);
     if (rc == 0 && answer.sealed.len > 0 && a->uplink.state != UPLINK_UP) {
         rc = sealed_open(a->key, answer.sealed, &plain);
-        rc = rc != 0 ? errmsg_set(&em, rc, "it is sealed for another key, or damaged")
+        rc = rc != 0 ? errmsg_set(
+                           &em, rc,
+                           "the cached configuration is encrypted for another key, or is corrupt")
                      : apply_copy(a, buf_blob(&plain), &em);
         if (rc == 0) {
-            log_info(LOG_AGENT, "configuration from a neighbour", "version=%llu",
+            log_info(LOG_AGENT, "applied configuration from a neighbour", "version=%llu",
                      (unsigned long long)a->held_version);
         } else if (rc != -ERR_ROLLBACK && log_allow(&limit, 2)) {
-            log_warn(LOG_AGENT, "configuration from a neighbour refused",
-                     "error=%s why=\"%s\" next=\"keeping the one in force\"", err_slug(rc),
+            log_warn(LOG_AGENT, "configuration from a neighbour rejected",
+                     "error=%s why=\"%s\" next=\"keeping the current configuration\"", err_slug(rc),
                      em.text);
         }
     }

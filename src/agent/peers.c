@@ -84,9 +84,10 @@ void peers_follow(struct agent *a, const struct config *cfg)
     forget_banned(a);
     if (cfg->witnessed && leaf_proof_links(buf_blob(&cfg->bytes), &a->links, &a->links_raw) &&
         member_put(a->member, MEMBER_SET_LINKS, buf_blob(&a->links_raw), &em) != 0) {
-        log_warn(LOG_AGENT, "authority sets not stored",
-                 "error=\"%s\" next=\"peers that are behind are refused after a restart\"",
-                 em.text);
+        log_warn(
+            LOG_AGENT, "authority sets not stored",
+            "error=\"%s\" next=\"after a restart, peers with an older authority set are refused\"",
+            em.text);
     }
 }
 
@@ -101,7 +102,7 @@ static void report_signer(struct agent *a, const struct pki_identity *who, int r
     signer.node_id = who->issuer_id;
     memcpy(signer.fingerprint, who->issuer_fingerprint, sizeof signer.fingerprint);
     uuid_format(&who->node_id, id);
-    (void)snprintf(why, sizeof why, "a certificate for %s: %.150s", id, text);
+    (void)snprintf(why, sizeof why, "certificate for node %s: %.150s", id, text);
     report_forgery(a, "certificate", rc, why, &signer, blob_of(who->public_key, PKI_KEY_BYTES));
 }
 
@@ -134,11 +135,12 @@ static int admit_authority(struct agent *a, const struct pki_identity *who, stru
     bool restored = listed && !same_ca && who->authority;
     if (m != NULL && !restored && memcmp(m->fingerprint, who->fingerprint, PKI_HASH_BYTES) != 0) {
         return errmsg_set(em, -ERR_NOT_WITNESSED,
-                          "its key is not the one that the authority set has for this authority");
+                          "the peer's key differs from this authority's key in the authority set");
     }
     if (m == NULL && a->set.known && listed && !same_ca) {
         /* One that is still joining: any CA can write its id into an ordinary certificate. */
-        return errmsg_set(em, -ERR_NOT_WITNESSED, "its certificate is not under its own CA");
+        return errmsg_set(em, -ERR_NOT_WITNESSED,
+                          "the peer's certificate was not issued by that authority's own CA");
     }
     return 0;
 }
@@ -171,7 +173,8 @@ int agent_admit(struct agent *a, const struct pki_identity *who, struct errmsg *
             return FABRIC_ADMIT_PROVE;
         }
         if (memcmp(p->fingerprint, who->fingerprint, PKI_HASH_BYTES) != 0) {
-            rc = errmsg_set(em, -ERR_NOT_WITNESSED, "that node has proved another key");
+            rc = errmsg_set(em, -ERR_NOT_WITNESSED,
+                            "that node has already proved that it has a different key");
         }
     }
     if (rc != 0) {
@@ -201,12 +204,13 @@ int agent_prove(struct agent *a, const struct pki_identity *who, int rc, struct 
     };
     memcpy(e.fingerprint, who->fingerprint, sizeof e.fingerprint);
     if (rc == -ERR_CLOSED || rc == -ERR_CANCELED) {
-        return errmsg_set(em, rc, "the session ended before it proved its key");
+        return errmsg_set(em, rc, "the session closed before the peer proved its key");
     }
     if (rc != 0) {
-        rc = errmsg_set(em, -ERR_NOT_WITNESSED,
-                        "it showed no proof that its key is that of the node it names (%s)",
-                        err_text(rc));
+        rc = errmsg_set(
+            em, -ERR_NOT_WITNESSED,
+            "the peer did not prove that its key belongs to the node in its certificate (%s)",
+            err_text(rc));
     } else {
         rc = leaf_proof_check(proof, &e, em);
     }

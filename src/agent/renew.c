@@ -94,11 +94,11 @@ static int check(struct agent *a, const struct blob chain[3], struct errmsg *em)
         return errmsg_set(em, -ERR_WRONG_NODE, "certificate is for another node");
     }
     if (memcmp(id.public_key, a->leaf.public_key, PKI_KEY_BYTES) != 0) {
-        return errmsg_set(em, -ERR_BAD_CERT, "certificate is for another key");
+        return errmsg_set(em, -ERR_BAD_CERT, "certificate does not match this node's key");
     }
     /* It may end before the one held: the cluster's policy may have changed. */
     if (leaf.not_before_ms < a->leaf.not_before_ms) {
-        return errmsg_set(em, -ERR_BAD_CERT, "certificate is older than the one held");
+        return errmsg_set(em, -ERR_BAD_CERT, "certificate is older than the current certificate");
     }
     return 0;
 }
@@ -110,7 +110,7 @@ static void on_answer(struct agent *a, int rc, struct blob body)
     if (rc == 0) {
         rc = msg_decode(&renew_answer_desc, MSG_LENIENT, body, &answer);
     } else if (rc == -ERR_REVOKED || rc == -ERR_KEY_REVOKED) {
-        agent_bar(a, "an authority refuses to renew our certificate");
+        agent_bar(a, "an authority refused to renew the certificate because this node is revoked");
         agent_uplink_event(a, UPLINK_EV_BARRED, rc, 0);
     } else if (rc == -ERR_REUSED_ID) {
         (void)member_drop(a->member, RENEW_ID_KEY, NULL);

@@ -180,7 +180,7 @@ void report_forgery(struct agent *a, const char *kind, int rc, const char *why,
 
 void agent_report_routes(struct agent *a, const struct pki_identity *offender)
 {
-    note(a, "routes", -ERR_DENIED, "it advertises routes to others without a role that relays",
+    note(a, "routes", -ERR_DENIED, "the peer advertises routes to other nodes without a relay role",
          offender, blob_of(NULL, 0));
 }
 
@@ -199,8 +199,8 @@ static void on_answer(struct agent *a, int rc, struct blob body)
         save(a);
         log_info(LOG_AGENT, "forgery reported", "kind=%s error=%s", f->kind, err_slug(f->rc));
     } else {
-        log_warn(LOG_AGENT, "forgery not reported", "error=%s next=\"with the next heartbeat\"",
-                 err_slug(rc));
+        log_warn(LOG_AGENT, "forgery not reported",
+                 "error=%s next=\"retrying with the next heartbeat\"", err_slug(rc));
     }
 }
 

@@ -90,7 +90,7 @@ static void on_opened(struct fabric_stream *s, void *data)
     fabric_stream_close(s);
     uuid_format(&who, id);
     addr_format(&a->seek.at, at);
-    log_debug(LOG_AGENT, "authority met", "authority=%s address=%s", id, at);
+    log_debug(LOG_AGENT, "found an authority", "authority=%s address=%s", id, at);
     note(a, &who);
     finish(a);
 }
@@ -104,9 +104,10 @@ static void on_closed(struct fabric_stream *s, void *data, int rc)
     if (log_allow(&limit, 2)) {
         char at[ADDR_TEXT_MAX];
         addr_format(&a->seek.at, at);
-        log_warn(LOG_AGENT, "no authority at the address given",
-                 "address=%s error=%s next=\"rap doctor; rap agent run --authority HOST:PORT\"", at,
-                 err_slug(rc));
+        log_warn(LOG_AGENT, "no authority found at the configured address",
+                 "address=%s error=%s next=\"run rap doctor, or correct the address with rap agent "
+                 "run --authority HOST:PORT\"",
+                 at, err_slug(rc));
     }
     finish(a);
 }

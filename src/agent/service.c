@@ -34,7 +34,7 @@ static int handle(struct agent *a, struct blob body, struct buf *out, struct err
     struct buf made;
     int rc = msg_decode(&issuer_request_desc, MSG_LENIENT, body, &rq);
     if (rc != 0) {
-        return errmsg_set(em, rc, "issuer request does not decode");
+        return errmsg_set(em, rc, "cannot decode the issuer request");
     }
     buf_init(&made, CERT_DER_MAX);
     if (rq.step == ISSUER_PREPARE) {

@@ -18,9 +18,9 @@ void agent_restore_trust(struct member *m, struct pki_trust *trust)
         rc = pki_trust_adopt(trust, buf_blob(&record), &em);
     }
     if (rc != 0 && rc != -ERR_NOT_FOUND) {
-        log_error(LOG_AGENT, "stored record of roots not usable",
-                  "error=%s why=\"%s\" next=\"if the root was rotated while this node was away, "
-                  "enrol it anew with a new token\"",
+        log_error(LOG_AGENT, "stored root CA record not usable",
+                  "error=%s why=\"%s\" next=\"if the root CA was rotated while this node was "
+                  "offline, enrol the node again with a new token\"",
                   err_slug(rc), em.text);
     }
     buf_fini(&record);
@@ -64,13 +64,14 @@ int agent_adopt_roots(struct agent *a, struct blob record, struct errmsg *em)
     if (rc != 0) {
         return errmsg_wrap(em, rc, "roots");
     }
-    log_info(LOG_AGENT, "roots changed", "record=%llu roots=%zu", (unsigned long long)view.seq,
-             view.count);
+    log_info(LOG_AGENT, "trusted root CAs changed", "record=%llu roots=%zu",
+             (unsigned long long)view.seq, view.count);
     /* What is signed under the new root counts at once; the disk may take its time. */
     buf_clear(&a->unstored_roots);
     buf_add(&a->unstored_roots, record.data, record.len);
     if (trust_store(a, &why) != 0) {
-        log_warn(LOG_AGENT, "roots not stored", "why=\"%s\" next=\"make room\"", why.text);
+        log_warn(LOG_AGENT, "trusted root CAs not stored", "why=\"%s\" next=\"free disk space\"",
+                 why.text);
     }
     (void)fabric_recheck(a->fabric);
     uplink_report_by(&a->uplink, agent_mono_ms() + rng_u64() % REPORT_WITHIN_MS);

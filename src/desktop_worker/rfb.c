@@ -29,7 +29,7 @@ void rfb_get(struct rfb *r, void *to, size_t len)
             r->at = 0;
             r->len = r->cfg.read(r->cfg.data, r->room, sizeof r->room);
             if (r->len == 0) {
-                rfb_fail(r, "closed", "the desktop's server ended the connection");
+                rfb_fail(r, "closed", "the VNC server closed the connection");
                 break;
             }
         }
@@ -98,7 +98,7 @@ static bool give_password(struct rfb *r)
     char password[256] = "";
     rfb_get(r, challenge, sizeof challenge);
     if (r->error == NULL && !r->cfg.password(r->cfg.data, password)) {
-        rfb_fail(r, "closed", "nobody said the password");
+        rfb_fail(r, "closed", "no VNC password was entered");
     }
     if (r->error == NULL) {
         password_vnc(blob_str(password), challenge, answer);
@@ -122,8 +122,8 @@ static unsigned choose_type(struct rfb *r, unsigned minor)
     }
     if (count > 0 && chosen == 0) {
         rfb_fail(r, "security_type",
-                 "this server takes neither the VNC password nor none: allow the security type "
-                 "VncAuth there");
+                 "the VNC server offers no supported security type: enable VncAuth (password "
+                 "authentication) on the server");
     } else if (chosen != 0) {
         say(r, &chosen, 1);
     }
@@ -137,11 +137,12 @@ static bool sign_in(struct rfb *r, unsigned minor)
         return false;
     }
     if (type == 0) {
-        read_reason(r, "refused", "the desktop's server lets nobody in");
+        read_reason(r, "refused", "the VNC server refused the connection");
         return false;
     }
     if (type != TYPE_NONE && type != TYPE_PASSWORD) {
-        rfb_fail(r, "security_type", "this server takes neither the VNC password nor none");
+        rfb_fail(r, "security_type",
+                 "the VNC server offers no supported security type (VncAuth or None)");
         return false;
     }
     if (type == TYPE_PASSWORD && !give_password(r)) {
@@ -149,9 +150,9 @@ static bool sign_in(struct rfb *r, unsigned minor)
     }
     if ((type == TYPE_PASSWORD || minor == 8) && rfb_number(r, 4) != 0) {
         if (minor == 8) {
-            read_reason(r, "password", "the desktop's server does not take the password");
+            read_reason(r, "password", "the VNC server rejected the password");
         }
-        rfb_fail(r, "password", "the desktop's server does not take the password");
+        rfb_fail(r, "password", "the VNC server rejected the password");
     }
     return r->error == NULL;
 }
@@ -194,7 +195,7 @@ bool rfb_open(struct rfb *r)
     char answer[VERSION_BYTES + 1];
     unsigned minor = read_version(r);
     if (minor == 0) {
-        rfb_fail(r, "not_vnc", "what answers there is no VNC server");
+        rfb_fail(r, "not_vnc", "the target is not a VNC server");
         return false;
     }
     (void)snprintf(answer, sizeof answer, "RFB 003.00%c\n", (char)('0' + minor));
@@ -207,7 +208,7 @@ bool rfb_open(struct rfb *r)
     rfb_skip(r, 16);
     uint32_t name = rfb_number(r, 4);
     if (name > NAME_MAX_LEN) {
-        rfb_fail(r, "protocol", "the desktop has a name without an end");
+        rfb_fail(r, "protocol", "the VNC server sent a desktop name that is too long");
     }
     rfb_skip(r, name);
     if (r->error != NULL || !rfb_resize(r, w, h)) {
@@ -240,7 +241,7 @@ bool rfb_hear(struct rfb *r)
             rfb_server_cut(r);
             break;
         default:
-            rfb_fail(r, "protocol", "the desktop's server says what no VNC server says");
+            rfb_fail(r, "protocol", "the VNC server sent an invalid message");
     }
     return r->error == NULL;
 }

@@ -19,7 +19,7 @@ enum encoding {
 bool rfb_resize(struct rfb *r, int w, int h)
 {
     if (w <= 0 || h <= 0 || w > SCREEN_SIDE_MAX || h > SCREEN_SIDE_MAX) {
-        rfb_fail(r, "protocol", "the desktop has a size that none has");
+        rfb_fail(r, "protocol", "the VNC server sent an invalid screen size");
         return false;
     }
     if (r->pixels == NULL || w != r->w || h != r->h) {
@@ -46,7 +46,7 @@ static void read_copy(struct rfb *r, const struct rfb_rect *a)
 {
     int x = (int)rfb_number(r, 2), y = (int)rfb_number(r, 2);
     if (x + a->w > r->w || y + a->h > r->h) {
-        rfb_fail(r, "protocol", "the desktop copies from outside of itself");
+        rfb_fail(r, "protocol", "the VNC server sent a copy from outside the screen");
         return;
     }
     /* What was asked for again counts as exact, but has not come yet. */
@@ -171,7 +171,7 @@ size_t rfb_unpack(struct rfb *r, struct rfb_stream *s, uint32_t len, uint8_t *ou
         z->avail_in = (uInt)n;
         int rc = s->begun ? inflate(z, Z_SYNC_FLUSH) : Z_MEM_ERROR;
         if ((rc != Z_OK && rc != Z_BUF_ERROR) || z->avail_in > 0) {
-            rfb_fail(r, "protocol", "a picture of the desktop does not unpack");
+            rfb_fail(r, "protocol", "cannot decompress an image from the VNC server");
         }
     }
     return room - z->avail_out;
@@ -184,7 +184,7 @@ static void read_zrle(struct rfb *r, const struct rfb_rect *a)
     /* The longest that makes sense: each pixel for itself, with a run of one. */
     size_t room = (size_t)a->w * (size_t)a->h * 4 + tiles * (1 + 127 * 3);
     if (len > PACKED_MAX) {
-        rfb_fail(r, "protocol", "a picture of the desktop has no end");
+        rfb_fail(r, "protocol", "the VNC server sent an image that is too large");
         return;
     }
     uint8_t *codes = xmalloc(room);
@@ -199,7 +199,7 @@ static void read_zrle(struct rfb *r, const struct rfb_rect *a)
     }
     free(codes);
     if (c.over) {
-        rfb_fail(r, "protocol", "a picture of the desktop ends too early");
+        rfb_fail(r, "protocol", "the VNC server sent a truncated image");
     }
 }
 
@@ -209,7 +209,7 @@ static void read_cursor(struct rfb *r, const struct rfb_rect *a)
 {
     size_t row = ((size_t)a->w + 7) / 8;
     if (a->w > CURSOR_MAX || a->h > CURSOR_MAX) {
-        rfb_fail(r, "protocol", "the mouse has a picture that none has");
+        rfb_fail(r, "protocol", "the VNC server sent a cursor image that is too large");
         return;
     }
     const size_t pixels = (size_t)a->w * (size_t)a->h;
@@ -270,7 +270,7 @@ void rfb_update(struct rfb *r)
             read_screens(r, &a);
             sized = sized || w != r->w || h != r->h;
         } else if (a.x + a.w > r->w || a.y + a.h > r->h) {
-            rfb_fail(r, "protocol", "the desktop paints outside of itself");
+            rfb_fail(r, "protocol", "the VNC server sent an update outside the screen");
         } else if (how == RAW || how == COPY || how == ZRLE || how == TIGHT) {
             (how == RAW    ? read_raw
              : how == COPY ? read_copy
@@ -281,7 +281,7 @@ void rfb_update(struct rfb *r)
                 r->cfg.painted(r->cfg.data, a.x, a.y, a.w, a.h);
             }
         } else {
-            rfb_fail(r, "protocol", "the desktop paints in a way that was not asked for");
+            rfb_fail(r, "protocol", "the VNC server used an unsupported encoding");
         }
     }
     r->asked = r->paints = false;

@@ -49,7 +49,8 @@ static void read_jpeg(struct rfb *r, const struct rfb_rect *a)
          h != a->h || w == 0 || h == 0 ||
          tjDecompress2(r->jpeg, jpeg, len, rfb_pixel(r, a->x, a->y), w, r->w * 4, h, TJPF_RGBX,
                        TJFLAG_FASTDCT | TJFLAG_FASTUPSAMPLE | TJFLAG_LIMITSCANS) != 0)) {
-        rfb_fail(r, "protocol", "a picture of the desktop is no JPEG of its size");
+        rfb_fail(r, "protocol",
+                 "the VNC server sent a JPEG image that is invalid or has the wrong size");
     }
     free(jpeg);
     rfb_roughen(r, a);
@@ -76,7 +77,7 @@ static void read_pixels(struct rfb *r, const struct rfb_rect *a, unsigned how)
     const unsigned filter = (how & HAS_FILTER) != 0 ? rfb_number(r, 1) : FILTER_COPY;
     const unsigned colours = filter == FILTER_PALETTE ? rfb_number(r, 1) + 1 : 0;
     if (filter > FILTER_GRADIENT) {
-        rfb_fail(r, "protocol", "the desktop paints in a way that was not asked for");
+        rfb_fail(r, "protocol", "the VNC server used an unsupported encoding");
         return;
     }
     for (unsigned i = 0; i < colours; i++) {
@@ -89,7 +90,7 @@ static void read_pixels(struct rfb *r, const struct rfb_rect *a, unsigned how)
     if (all < PACKED_FROM) {
         rfb_get(r, codes, all);
     } else if (rfb_unpack(r, &r->streams[1 + (how & 3)], read_length(r), codes, all + 1) != all) {
-        rfb_fail(r, "protocol", "a picture of the desktop has not the size that it says");
+        rfb_fail(r, "protocol", "the VNC server sent an image whose data does not match its size");
     }
     for (int y = 0; y < a->h && r->error == NULL; y++) {
         const uint8_t *from = codes + row * (size_t)y;
@@ -124,6 +125,6 @@ void rfb_tight(struct rfb *r, const struct rfb_rect *a)
     } else if (how < FILL) {
         read_pixels(r, a, how);
     } else {
-        rfb_fail(r, "protocol", "the desktop paints in a way that was not asked for");
+        rfb_fail(r, "protocol", "the VNC server used an unsupported encoding");
     }
 }

@@ -97,7 +97,8 @@ void worker_say_clipboard(struct worker *k, struct blob text)
 {
     if (text.len > CLIPBOARD_MAX) { /* or people paste what they copied before, and wonder */
         worker_say_state(k, "long", "clipboard",
-                         "What you copied there stays there: a clipboard takes 1 MiB.");
+                         "The text was not copied from the remote desktop because it exceeds the "
+                         "clipboard limit of 1 MiB.");
         return;
     }
     for (size_t at = 0; at <= text.len; at += CLIPBOARD_PIECE) {
@@ -156,7 +157,7 @@ bool worker_check_certificate(struct worker *k, const uint8_t sha256[32])
         return true;
     }
     (void)snprintf(text, sizeof text,
-                   "The desktop's server has another certificate than before. If that is right: %s",
+                   "The desktop server's certificate has changed. If you expected this change, %s",
                    k->advice);
     worker_say_state(k, "closed", "certificate", text);
     return false;

@@ -58,7 +58,7 @@ static void end_line(struct fabric *f, const char *why)
         return;
     }
     if (c->up && tells(f)) {
-        log_info(LOG_FABRIC, "packets go by UDP", "why=\"%s\"", why);
+        log_info(LOG_FABRIC, "switched from HTTPS fallback to UDP", "why=\"%s\"", why);
     }
     uv_close((uv_handle_t *)&c->line->poll, on_line_closed);
     c->line = NULL;
@@ -96,7 +96,7 @@ static void on_up(struct fabric *f, struct blob id)
     c->probe_ns = f->now_ns + (soon ? c->probe_pause_ns : 0);
     uuid_format(&c->node, text);
     if (tells(f)) {
-        log_info(LOG_FABRIC, "UDP is not answered: packets go by HTTPS", "authority=%s", text);
+        log_info(LOG_FABRIC, "no response over UDP, using HTTPS fallback", "authority=%s", text);
     }
     dial_again(f);
 }
@@ -124,7 +124,7 @@ static void on_readable(uv_poll_t *h, int status, int events)
             break;
         }
         if (n <= 0) {
-            end_line(f, "the connection by HTTPS has ended");
+            end_line(f, "the HTTPS connection closed");
             break;
         }
         f->carried.heard_ns = f->now_ns;
@@ -249,7 +249,7 @@ bool carried_is_answer(struct fabric *f, struct blob packet)
             packet_size_doubt(ss);
         }
     }
-    end_line(f, "it is answered");
+    end_line(f, "UDP works again");
     return true;
 }
 
@@ -284,7 +284,7 @@ static void look(struct timer *t)
     timer_set(f, t, f->now_ns + (c->soon ? LOOK_SOON_NS : LOOK_NS));
     if (c->up) {
         if (f->now_ns - c->heard_ns - fabric_slept_since(f, c->heard_ns) > SILENT_NS) {
-            end_line(f, "the connection by HTTPS is silent");
+            end_line(f, "the HTTPS connection timed out");
         } else if (f->now_ns >= c->probe_ns) {
             probe(f);
         }
@@ -323,5 +323,5 @@ void fabric_carry_soon(struct fabric *f)
 
 void carried_close(struct fabric *f)
 {
-    end_line(f, "the node stops");
+    end_line(f, "the node is shutting down");
 }

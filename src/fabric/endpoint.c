@@ -60,11 +60,12 @@ static int bind_refused(const struct addr *want, int os_error, struct errmsg *em
     addr_format(want, text);
     if (os_error == EADDRINUSE) {
         return errmsg_set(em, -ERR_ADDRESS_TAKEN,
-                          "UDP %s is in use by another process of this host", text);
+                          "UDP address %s is in use by another process on this host", text);
     }
     if (os_error == EADDRNOTAVAIL) {
-        return errmsg_set(em, -ERR_INVALID,
-                          "%s is no address of this host: `ip address` lists them", text);
+        return errmsg_set(
+            em, -ERR_INVALID,
+            "%s is not an address of this host: run `ip address` to list the addresses", text);
     }
     return errmsg_set(em, -ERR_IO, "bind %s: %s", text, strerror(os_error));
 }

@@ -28,7 +28,8 @@ void fabric_tick(struct fabric *f)
 
 void fabric_note_pause(struct fabric *f, uint64_t slept_ns)
 {
-    log_debug(LOG_FABRIC, "ran late", "ms=%llu", (unsigned long long)(slept_ns / NS_PER_MS));
+    log_debug(LOG_FABRIC, "event loop was delayed", "ms=%llu",
+              (unsigned long long)(slept_ns / NS_PER_MS));
     f->woke_ns = f->now_ns;
     f->grace_until_ns = f->now_ns + fabric_idle_keepalive_ms(f) * 2 * NS_PER_MS;
     f->pauses[f->pause_count++ % OWN_PAUSES] = (struct own_pause){.woke_ns = f->now_ns,

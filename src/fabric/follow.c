@@ -104,12 +104,12 @@ static void move_to(struct fabric *f, const struct addr *to)
     addr_format(to, now);
     if (!f->ep.wildcard && endpoint_rebind(f, to, &em) != 0) {
         if (log_allow(&limit, 2)) {
-            log_warn(LOG_FABRIC, "cannot follow the host to another address",
+            log_warn(LOG_FABRIC, "cannot listen on the host's new address",
                      "listen=%s now=%s error=\"%s\"", before, now, em.text);
         }
         return;
     }
-    log_warn(LOG_FABRIC, "this host has another address", "was=%s now=%s", before, now);
+    log_warn(LOG_FABRIC, "host address changed", "was=%s now=%s", before, now);
     f->follow.here = *to;
     move_sessions(f);
     if (f->cfg.moved != NULL && addr_equal(&f->cfg.advertise, &f->follow.home)) {

@@ -78,7 +78,7 @@ static void log_lost(const struct session *ss, size_t size)
 {
     char id[UUID_TEXT_MAX];
     uuid_format(&ss->who.identity.node_id, id);
-    log_info(LOG_FABRIC, "packets of this size do not arrive",
+    log_info(LOG_FABRIC, "packets of this size are dropped on the path",
              "peer=%s relayed=%d bytes=%zu next_probe_ms=%llu", id, (int)ss->path.relayed, size,
              (unsigned long long)(ss->size.pause_ns / NS_PER_MS));
 }
@@ -136,7 +136,7 @@ static void fall(struct session *ss)
     z->fell_ns = ss->f->now_ns;
     z->lost = 0;
     probe_later(ss);
-    path_log(ss, "nothing arrives: smaller packets");
+    path_log(ss, "no packets arrive, reducing the packet size");
     session_dirty(ss);
 }
 

@@ -440,7 +440,7 @@ static void follow_routes(struct session *ss)
     } else if (ss->f->now_ns >= follow_at(ss)) {
         p->routes_ns = 0;
         bool moved = relay_way_to(ss->peer, class_of(ss), &hop) == 0 && move_to_relay(ss);
-        path_log(ss, moved ? "session migrates with the routes" : "session cannot migrate");
+        path_log(ss, moved ? "session migrating after a route change" : "session cannot migrate");
     }
 }
 
@@ -460,13 +460,13 @@ void path_tick(struct session *ss)
     }
     p->retreat_at_ns = f->now_ns + RETREAT_AGAIN_NS;
     if (relay_way_to(ss->peer, class_of(ss), &hop) != 0) {
-        path_log(ss, "session is suspect and has no other way");
+        path_log(ss, "session is unresponsive and has no alternative path");
         return;
     }
     bool was_direct = !p->relayed;
     bool moved = move_to_relay(ss);
-    path_log(ss,
-             moved ? "session is suspect and migrates" : "session is suspect and cannot migrate");
+    path_log(ss, moved ? "session is unresponsive, migrating to a relay"
+                       : "session is unresponsive and cannot migrate");
     if (moved && was_direct) {
         /* A way that has just failed is not tried again at once, and one that fails often is tried rarely. */
         p->shortcut_failures++;
@@ -572,7 +572,7 @@ void path_came(struct session *ss, const struct relay_arrival *now)
 
 void path_validated(struct session *ss, const ngtcp2_path *path, bool ok)
 {
-    path_log(ss, ok ? "path is valid" : "path is not valid");
+    path_log(ss, ok ? "path validated" : "path validation failed");
     if (ss->dialled && ok && !path_is_virtual(path->remote.addr)) {
         ss->path.since_ns = ss->f->now_ns;
     }

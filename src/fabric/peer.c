@@ -262,7 +262,7 @@ static void note_second(struct peer *p, struct session *ss)
     bool bulk = ss->kind == KIND_BULK;
     struct session *before = p->second[bulk];
     p->second[bulk] = ss;
-    log_session(ss, "second session up", "-");
+    log_session(ss, "secondary session up", "-");
     if (before != NULL) {
         session_close(before, FABRIC_CLOSE_REPLACED, -ERR_CLOSED);
     }

@@ -447,7 +447,7 @@ void session_failed(struct session *ss, int rv)
         uint8_t alert = ngtcp2_conn_get_tls_alert(ss->conn);
         ngtcp2_ccerr_set_tls_alert(&e, alert, NULL, 0);
         rc = tls_rc_for_alert(alert);
-        tls_log_refusal(ss, rc, "the TLS library ended it");
+        tls_log_refusal(ss, rc, "the TLS library aborted the handshake");
     } else {
         ngtcp2_ccerr_set_liberr(&e, rv, NULL, 0);
     }

@@ -90,7 +90,7 @@ static int verify(struct session *ss, gnutls_session_t tls, struct errmsg *em)
     const gnutls_datum_t *certs = gnutls_certificate_get_peers(tls, &count);
     if (certs == NULL || count == 0 || count > CHAIN_MAX ||
         gnutls_certificate_type_get2(tls, GNUTLS_CTYPE_PEERS) != GNUTLS_CRT_X509) {
-        return errmsg_set(em, -ERR_BAD_CERT, "no certificate chain");
+        return errmsg_set(em, -ERR_BAD_CERT, "the peer sent no valid certificate chain");
     }
     struct blob chain[CHAIN_MAX];
     for (unsigned i = 0; i < count; i++) {
@@ -112,15 +112,16 @@ static int verify(struct session *ss, gnutls_session_t tls, struct errmsg *em)
     }
     if (ss->kind == KIND_ENROLL) {
         if (!id.authority) {
-            return errmsg_set(em, -ERR_NOT_AUTHORITY, "not an authority");
+            return errmsg_set(em, -ERR_NOT_AUTHORITY, "the peer is not an authority");
         }
     } else if (ss->dialled && !uuid_equal(&id.node_id, &ss->peer->id)) {
-        return errmsg_set(em, -ERR_WRONG_NODE, "another node answers there");
+        return errmsg_set(em, -ERR_WRONG_NODE, "a different node answered at this address");
     } else if (ss->f->has_identity && uuid_equal(&id.node_id, &ss->f->node_id)) {
         note_refused(ss, &id, -ERR_WRONG_NODE);
-        return errmsg_set(em, -ERR_WRONG_NODE, "it says it is this node");
+        return errmsg_set(em, -ERR_WRONG_NODE, "the peer claims this node's identity");
     } else if (ss->path.relayed && !uuid_equal(&id.node_id, &ss->path.remote)) {
-        return errmsg_set(em, -ERR_WRONG_NODE, "its packets name another node as their source");
+        return errmsg_set(em, -ERR_WRONG_NODE,
+                          "the peer's packets have another node as their source");
     }
     if (ss->kind != KIND_ENROLL && ss->f->cfg.admit != NULL) {
         rc = ss->f->cfg.admit(ss->f->cfg.data, &id, em);
@@ -294,15 +295,16 @@ int tls_set_identity(struct fabric *f, const struct blob *chain, size_t count,
                      const struct pki_key *key, struct errmsg *em)
 {
     if (count == 0 || count > CHAIN_MAX) {
-        return errmsg_set(em, -ERR_INVALID, "a chain has 1 to %d certificates", CHAIN_MAX);
+        return errmsg_set(em, -ERR_INVALID, "a certificate chain must have 1 to %d certificates",
+                          CHAIN_MAX);
     }
     struct pki_cert leaf;
     int rc = pki_cert_parse(chain[0], &leaf, em);
     if (rc != 0) {
-        return errmsg_wrap(em, rc, "own certificate");
+        return errmsg_wrap(em, rc, "node certificate");
     }
     if (leaf.kind != PKI_LEAF) {
-        return errmsg_set(em, -ERR_BAD_CERT, "own certificate is not a node's");
+        return errmsg_set(em, -ERR_BAD_CERT, "this node's certificate is not a node certificate");
     }
     gnutls_x509_crt_t crt[CHAIN_MAX] = {NULL};
     gnutls_x509_privkey_t priv = NULL;
@@ -342,7 +344,8 @@ int tls_set_identity(struct fabric *f, const struct blob *chain, size_t count,
     }
     if (rv < 0) {
         tls_gen_unref(g);
-        return errmsg_set(em, -ERR_CRYPTO, "own identity: %s", gnutls_strerror(rv));
+        return errmsg_set(em, -ERR_CRYPTO, "cannot load the node's certificate and key: %s",
+                          gnutls_strerror(rv));
     }
     tls_gen_unref(f->gen);
     f->gen = g;

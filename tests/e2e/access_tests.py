@@ -365,7 +365,7 @@ def test_other_users_of_a_host_have_no_part_in_what_one_opened(env):
     total = service.total
     expect(other.run(*send).out == "" and service.total == total, "and nobody else's")
     refused = other.rap("connect", "db1", "--stdio", stdin="x")
-    expect(refused.rc != OK and "nobody is logged in" in refused.err and service.total == total,
+    expect(refused.rc != OK and "you are not logged in" in refused.err and service.total == total,
            "nor is the lease", refused)
 
 
@@ -562,7 +562,7 @@ def test_nobody_is_back_because_a_disk_was_full_when_they_were_thrown_out(env):
     c.a1.stop()
     c.n1.kill9()
     c.n1.start(wait=False)
-    wait_until(lambda: "not the last one" in c.n1.log(), "it to run with the one before")
+    wait_until(lambda: "stored configuration is out of date" in c.n1.log(), "it to run with the one before")
     expect(not works(ops), "who was thrown out stays out")
     c.a1.start()
     wait_until(lambda: works(ann), "the others to work on once an authority answers", 60)

@@ -127,7 +127,7 @@ def test_mistakes_on_the_way_are_answered(env):
         return subprocess.run(["curl", "-sSk", "-m", "30", "-w", "\n%{http_code} %{redirect_url}", *args], capture_output=True,
                               text=True, check=False).stdout
     said = curl(f"http://127.0.0.1:{port}/a?b")
-    expect(said.endswith(f"\n307 https://127.0.0.1:{port}/a?b") and "speaks HTTPS" in said, "the way", said)
+    expect(said.endswith(f"\n307 https://127.0.0.1:{port}/a?b") and "requires HTTPS" in said, "the way", said)
     big = os.path.join(env.folder, "big")
     with open(big, "wb") as f:
         f.write(bytes(8 << 20))

@@ -63,7 +63,7 @@ class Office(NetCluster):
             return f.read()
 
     def goes_by(self, way, times):
-        phrase = {"https": "packets go by HTTPS", "udp": "packets go by UDP"}[way]
+        phrase = {"https": "using HTTPS fallback", "udp": "from HTTPS fallback to UDP"}[way]
         wait_until(lambda: self.says().count(phrase) == times, f"packets to go by {way}")
 
 

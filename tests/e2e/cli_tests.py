@@ -152,7 +152,7 @@ def test_exit_codes_tell_what_happened(env):
     # Somebody has the address.
     host = c.add("h0")
     token, _ = c.token("--uses", "1")
-    for address, rc, slug in ((c.n1.address, CONFLICT, "address_taken"), ("192.0.2.1:7", USAGE, "no address of")):
+    for address, rc, slug in ((c.n1.address, CONFLICT, "address_taken"), ("192.0.2.1:7", USAGE, "not an address of")):
         r = host.cli("join", "--token-file", token, "--listen", address, "--name", "h0", "--no-wait")
         expect(r.rc == rc and slug in r.err and address in r.err, "which address is wrong", r)
     # Nobody is there.

@@ -76,7 +76,7 @@ def test_an_authority_decides_whatever_becomes_of_its_doors(env):
     breaks("page", "encrypted", lambda: write(key, good))
     other = make_certificate(env.folder, "other")[1]
     write(key, read(other))
-    breaks("page", "do not belong together", lambda: write(key, good))
+    breaks("page", "does not match private key", lambda: write(key, good))
     for door, port in (("metrics", metrics), ("api", api)):
         c.a1.stop()
         with socket.create_server(("127.0.0.1", port)):

@@ -560,7 +560,7 @@ def test_only_authority_put_back_from_a_snapshot_is_told_by_its_nodes(env):
     for i in range(20):  # later it has decided more than was lost
         c.a1.ok("group", "create", f"h{i}")
     c.a1.ok("role", "assign", "n1", "version-storage")
-    wait_until(lambda: "snapshot refused" in c.n1.log(), "n1 to be sent something newer")
+    wait_until(lambda: "configuration rejected" in c.n1.log(), "n1 to be sent something newer")
     expect("history_rewritten" in doctor(c.n1)[0], "it is no better for that")
     c.a1.stop()
     recover(c.a1, c.owner_dir())

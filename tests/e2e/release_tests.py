@@ -172,7 +172,7 @@ def test_release_a_thief_of_keys_or_of_an_authority_brings_nothing(env):
         f.seek(4096)
         f.write(b"another program")
     c.a1.ok("rollout", "start", "next", "--canary", "n1")
-    wait_until(lambda: "not what was signed" in c.n1.log(), "n1 to refuse it", 60)
+    wait_until(lambda: "does not match its signed checksum" in c.n1.log(), "n1 to refuse it", 60)
     expect("trying a release" not in c.n1.log(), "it is never run")
 
 
@@ -230,7 +230,7 @@ def test_release_one_that_fills_the_disk_leaves_room_for_the_old_one(env):
     c.a1.ok("rollout", "start", "next", "--canary", "a1", "--window", "8s", *SOON)
     now = wait_rollout(c.a1, "done")
     n1 = next(n for n in now["nodes"] if n["node_name"] == "n1")
-    expect(runs(c.a1) == number and "no room" in n1["detail"], "one without room says so", n1)
+    expect(runs(c.a1) == number and "not enough disk space" in n1["detail"], "one without room says so", n1)
     expect(c.n1.is_ready() and runs(c.n1) == number_of(env.rap), "and goes on with what it has")
     os.unlink(os.path.join(c.n1.dir, "filled"))
     subprocess.run(["mount", "-o", "remount,size=96m", c.n1.dir], check=True)
@@ -443,7 +443,7 @@ def test_release_that_cannot_read_what_a_node_keeps_is_refused_before_it_runs(en
         signers.release(program, store)
         c.a1.ok("rollout", "start", store, "--canary", node.name)
         its = next(n for n in wait_rollout(c.a1, "halted")["nodes"] if n["node_name"] == node.name)
-        expect(f"cannot read what this node keeps: `{store}` has form {forms[i]}" in its["detail"], "it says why", its)
+        expect(f"cannot read this node's data: `{store}` has format {forms[i]}" in its["detail"], "it says why", its)
         expect("trying a release" not in node.log(), "it never ran")
 
 

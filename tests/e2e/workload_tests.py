@@ -242,8 +242,8 @@ nodes: n1
     expect(wait_state(c.a1, "failing", "failed")["last_exit"]["code"] == 3, "it is not tried again")
     seen = wait_state(c.a1, "absent", "waiting")
     expect("No such file" in seen["detail"] and "/no/such/program" in seen["detail"], "why it does not start", seen)
-    for name, why in (("windows", "end as on Windows"), ("plain", "chmod +x"), ("nowhere", "directory /no/such/place"),
-                      ("uninstalled", "no /no/such/shell")):
+    for name, why in (("windows", "Windows line endings"), ("plain", "chmod +x"), ("nowhere", "directory /no/such/place"),
+                      ("uninstalled", "interpreter /no/such/shell")):
         seen = wait_state(c.a1, name, "waiting")
         expect(why in seen["detail"], "the cause is named, and not what stands beside it", name, seen)
     deaf = wait_state(c.a1, "deaf", "running")["pid"]
@@ -254,7 +254,7 @@ nodes: n1
     expect(on(c.a1, "unready")["state"] == "starting", "it is never ready", on(c.a1, "unready"))
     # A daemon is kept by what it left running, and ends with the workload.
     seen = wait_state(c.a1, "daemon", "running")
-    expect("what it started goes on" in (seen["detail"] or ""), "it went to the background", seen)
+    expect("child processes are still running" in (seen["detail"] or ""), "it went to the background", seen)
 
     def in_background():
         return [int(p) for p in os.listdir("/proc") if p.isdigit() and is_running(p, b"sleep\x001001\x00") and
@@ -285,7 +285,7 @@ def test_workload_is_asked_where_it_listens_and_has_as_many_files_as_its_host_al
     resource.prlimit(c.n1.process.pid, resource.RLIMIT_NOFILE, (1024, most))
     apply(env, c.a1, "name: many\nrun: [/bin/sh, -c, 'ulimit -n; exec sleep 1000']\nlimits: {files: 100000}\nnodes: n1\n")
     said = wait_until(lambda: c.a1.get("/v1/workloads/many/logs")["text"], "its line")
-    expect(said == f"{most}\n" and f"{most} files" in wait_state(c.a1, "many", "running")["detail"], "all there are, and that is told", said)
+    expect(said == f"{most}\n" and f"{most} open files" in wait_state(c.a1, "many", "running")["detail"], "all there are, and that is told", said)
     with socket.socket(socket.AF_INET6) as listener:
         try:
             listener.bind(("::1", 0))
@@ -353,7 +353,7 @@ def test_workload_writes_where_its_manifest_says(env):
     script = f"for d in . {allowed} {other} /tmp; do echo x >$d/$$ && echo wrote $d; done; mktemp; echo x >/dev/null && [ $HOME = $PWD ] && exit 9"
     apply(env, c.a1, f"name: scribe\nrestart: never\nrun: [/bin/sh, -c, '{script}']\nwrites: [{allowed}]\nnodes: n1\n")
     seen = wait_state(c.a1, "scribe", "failed")
-    expect(seen["last_exit"]["code"] == 9 and "writes where it may" in seen["layers"], "it ran, and is at home there", seen)
+    expect(seen["last_exit"]["code"] == 9 and "restricted writes" in seen["layers"], "it ran, and is at home there", seen)
     log = c.a1.cli("workload", "logs", "scribe").json["text"]
     expect(f"wrote .\nwrote {allowed}\n" in log and "wrote " + other not in log and "wrote /tmp\n" not in log, "only there", log)
     expect(len(os.listdir(allowed)) == 1 and not os.listdir(other), "and nothing else is there")

@@ -324,7 +324,7 @@ def test_a_worker_that_hangs_is_ended_and_one_that_waits_is_not(env):
         except BaseException:
             os.kill(int(pid), signal.SIGKILL)
             raise
-        expect(b"open it again" in hung.until(b"\x10closed worker"), "the person is told")
+        expect(b"Open the desktop again" in hung.until(b"\x10closed worker"), "the person is told")
         going = sorted(s["resource_name"] for node in (c.a1, c.n1) for s in node.ok("workspace", "show")["sessions"])
         expect(workers_of(c.n1) == others and going == ["desk1", "desk1", "photo", "rdp", "vnc"], "the others go on", going, workers_of(c.n1), others)
         wait_until(lambda: c.n1.ok("workspace", "show")["session_reset_total"] == 1, "the node to count it")
@@ -594,9 +594,9 @@ def test_a_worker_that_fails_at_a_start_is_reported_and_used_once_it_is_mended(e
         c.n1.stop()
         os.chmod(worker, 0o777)
         c.n1.start()
-        wait_until(lambda: "others may write" in refusal(), "the person to hear why")
+        wait_until(lambda: "writable by other users" in refusal(), "the person to hear why")
         r = report()
-        expect((r["status"], r["decision"]) == ("degraded", "blocked") and "binary: others may write" in r["reason"], "the report says why", r)
+        expect((r["status"], r["decision"]) == ("degraded", "blocked") and "binary: the desktop worker's executable is writable" in r["reason"], "the report says why", r)
         os.chmod(worker, 0o755)
         mend()
         expect(report()["decision"] == "enabled", "without another start")

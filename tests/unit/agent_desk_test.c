@@ -202,7 +202,7 @@ static void test_a_page_hears_of_a_worker_that_ended_without_a_word(void **state
     say(e.worker, CHANNEL_control, "\020open ");
     close(e.worker);
     assert_string_equal(hear(e.page), "\020open ");
-    assert_non_null(strstr(hear(e.page), "\020closed worker\nThe program"));
+    assert_non_null(strstr(hear(e.page), "\020closed worker\nThe desktop"));
     assert_string_equal(hear(e.page), "");
     assert_int_equal(all.n.session_reset_total, 1);
     close(e.page);

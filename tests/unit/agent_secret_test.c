@@ -98,7 +98,7 @@ static void test_a_file_that_others_could_read_or_choose_is_refused(void **state
     expect_refused(p, "empty", -ERR_INVALID, "empty");
     expect_refused(p, "big", -ERR_TOO_LARGE, "big");
     expect_refused(p, "huge", -ERR_TOO_LARGE, "huge");
-    expect_refused(p, ".", -ERR_INVALID, "no ordinary file");
+    expect_refused(p, ".", -ERR_INVALID, "not a regular file");
     struct buf got;
     struct errmsg em = ERRMSG_INIT;
     assert_int_equal(secret_from_file(p->dir, "group", &got, &em), 0);
@@ -161,7 +161,7 @@ static void test_a_program_is_asked_and_its_answer_taken(void **state)
          0, "p\xc3\xa4ss\n"},
         {"echo '{\"ttl\":\"1h\",\"secret\":\"s\"}'; echo it says s >&2", 0, "s"}, /* does not ask */
         {"echo '{\"error\": \"no such desk\"}'", -ERR_NOT_FOUND, "no such desk"},
-        {"echo '{\"secret\": \"s\"}'; exit 3", -ERR_IO, "exit code 3"},
+        {"echo '{\"secret\": \"s\"}'; exit 3", -ERR_IO, "exited with code 3"},
         {"head -c 200000 /dev/zero >&2 && echo '{\"secret\": \"s\"}'", 0, "s"}, /* talks much */
         {"printf '{\"error\": \"%0300d\"}' 7", -ERR_NOT_FOUND, "00007"},
         {"echo s", -ERR_MALFORMED, "JSON"},

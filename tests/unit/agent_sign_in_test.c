@@ -116,28 +116,28 @@ static void test_what_a_service_says_against_a_secret_is_told(void **state)
         {{SAYS(SERVICE, V8, V8), SAYS(SERVICE, "\x01\x02", "\x02"),
           SAYS(SERVICE, CHALLENGE, RESPONSE), SAYS(SERVICE, "\0\0\0\x01\0\0\0\x05wrong", "")},
          -ERR_SECRET,
-         "does not take the password: 'wrong'"},
+         "rejected the password: 'wrong'"},
         {{SAYS(SERVICE, V3, V3), SAYS(SERVICE, "\0\0\0\x02" CHALLENGE, RESPONSE),
           SAYS(SERVICE, "\0\0\0\x01", "")},
          -ERR_SECRET,
-         "does not take the password"},
+         "rejected the password"},
         {{SAYS(SERVICE, V8, V8), SAYS(SERVICE,
                                       "\0\0\0\0\x04"
                                       "\"no\"",
                                       "")},
          -ERR_SECRET,
-         "lets nobody in: '?no?'"},
+         "refused the connection: '?no?'"},
         {{SAYS(SERVICE, V8, V8), SAYS(SERVICE, "\0\xff\xff\xff\xff", "")},
          -ERR_SECRET,
-         "lets nobody in"},
+         "refused the connection"},
         {{SAYS(SERVICE, V8, V8), SAYS(SERVICE, "\x02\x10\x13", "")},
          -ERR_SECRET,
          "security type 2"},
-        {{SAYS(SERVICE, "SSH-2.0-Open", "")}, -ERR_MALFORMED, "no VNC server"},
+        {{SAYS(SERVICE, "SSH-2.0-Open", "")}, -ERR_MALFORMED, "not a VNC server"},
         {{SAYS(SERVICE, V7, V7), SAYS(SERVICE, "\x01\x01", "\x01"),
           SAYS(CLIENT, "GET / HTTP/1", V8)},
          -ERR_MALFORMED,
-         "no VNC viewer"},
+         "not a VNC viewer"},
     };
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct sign_in s;
@@ -331,7 +331,7 @@ static void test_a_program_finds_postgresql_open_and_the_node_proves_the_passwor
         sign_in_end(&s);
     }
     assert_int_equal(play("postgres", "app:pencil", forged, &s, &em), -ERR_SECRET);
-    assert_non_null(strstr(em.text, "does not know the password itself"));
+    assert_non_null(strstr(em.text, "failed to prove that it knows the password"));
     assert_true(s.to_client.len > 5 && s.to_client.data[0] == 'E');
     sign_in_end(&s);
     assert_true(sign_in_begin(&s, blob_str("postgres"), blob_str("pencil")));

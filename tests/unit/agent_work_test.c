@@ -202,7 +202,7 @@ static void test_who_was_killed_for_want_of_memory_is_told_so(void **state)
         assert_int_equal(r.now.state, WORKLOAD_FAILED);
         assert_int_equal(r.now.exit_reason,
                          short_of_it ? WORKLOAD_EXIT_MEMORY : WORKLOAD_EXIT_SIGNAL);
-        assert_int_equal(strstr(r.detail, "more memory than it may have") != NULL, short_of_it);
+        assert_int_equal(strstr(r.detail, "exceeded its memory limit") != NULL, short_of_it);
     }
     char *events = path_join(dir, "memory.events");
     assert_int_equal(unlink(events), 0);

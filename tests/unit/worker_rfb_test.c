@@ -263,19 +263,21 @@ static void test_what_cannot_be_ends_the_connection(void **state)
     static const struct {
         struct blob said;
         const char *why;
-    } all[] = {{BYTES("\xa0"), "not asked for"},
-               {BYTES("\x40\3"), "not asked for"},
-               {BYTES("\0\4junk"), "does not unpack"},
-               {BYTES("\0\0"), "not the size"},
-               {BYTES("\0\xff\xff\xff"), "ended the connection"},
-               {BYTES("\x40\1\xff\1\2\3"), "ended the connection"},
-               {BYTES("\x90\0"), "no JPEG"},
-               {BYTES("\x90\4junk"), "no JPEG"},
-               {BYTES("\x90\xff\xff\xff"), "ended the connection"}};
+    } all[] = {{BYTES("\xa0"), "unsupported encoding"},
+               {BYTES("\x40\3"), "unsupported encoding"},
+               {BYTES("\0\4junk"), "cannot decompress"},
+               {BYTES("\0\0"), "does not match its size"},
+               {BYTES("\0\xff\xff\xff"), "closed the connection"},
+               {BYTES("\x40\1\xff\1\2\3"), "closed the connection"},
+               {BYTES("\x90\0"), "JPEG image that is invalid"},
+               {BYTES("\x90\4junk"), "JPEG image that is invalid"},
+               {BYTES("\x90\xff\xff\xff"), "closed the connection"}};
     static const struct {
         size_t len;
         const char *why;
-    } lengths[] = {{47, "not the size"}, {49, "not the size"}, {sizeof black, "a picture"}};
+    } lengths[] = {{47, "does not match its size"},
+                   {49, "does not match its size"},
+                   {sizeof black, "an image"}};
     (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(all); i++) {
         say_update(corner, 7);
@@ -288,13 +290,13 @@ static void test_what_cannot_be_ends_the_connection(void **state)
         assert_ends(lengths[i].why);
     }
     say_jpeg(corner, 32, 4);
-    assert_ends("no JPEG of its size");
+    assert_ends("invalid or has the wrong size");
     say_jpeg(corner, 4, 32);
-    assert_ends("no JPEG of its size");
+    assert_ends("invalid or has the wrong size");
     say_jpeg((struct rfb_rect){W, H, 0, 0}, 4, 4);
-    assert_ends("no JPEG of its size");
+    assert_ends("invalid or has the wrong size");
     say_tight((struct rfb_rect){W - 3, 0, 4, 4}, FILL);
-    assert_ends("outside of itself");
+    assert_ends("outside the screen");
 }
 
 static void assert_wants(bool film, uint32_t now_ms, const char *words)

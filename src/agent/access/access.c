@@ -143,19 +143,19 @@ int access_no_egress(const struct access *a, const struct config_lease *l,
 {
     struct uuid denied;
     if (nth == 0 && choose(a, l, wanted, 0, true, &denied)) {
-        *ret_why = "an intent keeps this host from the node behind which the service is: `rap "
-                   "route explain` names it";
+        *ret_why = "a routing intent blocks the path from this host to the serving node: run `rap "
+                   "route explain` to identify the intent";
         return -ERR_DENIED;
     }
     if (nth == 0 &&
         wanted != NULL) { /* it is not among those who serve it: the connection is not kept */
-        *ret_why = "the node behind which the service is was revoked, or serves it no more: run "
-                   "the command again";
+        *ret_why =
+            "the serving node was revoked or no longer serves this resource: run the command again";
         return -ERR_LEASE_ENDED;
     }
-    *ret_why = l->egress.count == 0 ? "nobody serves this resource now: an administrator names a "
-                                      "node with `rap resource set`"
-                                    : "the node behind which the service is cannot be reached from "
-                                      "here: `rap doctor` looks at the ways there are";
+    *ret_why = l->egress.count == 0 ? "this resource has no serving node: ask an administrator to "
+                                      "assign a node with `rap resource set`"
+                                    : "the serving node is unreachable from this host: run `rap "
+                                      "doctor` to check connectivity";
     return -ERR_UNREACHABLE;
 }

@@ -62,8 +62,8 @@ static void say_pin(int worker, const struct shown *v)
     char *advice = (char *)out + BATCH_HEAD + 1 + PKI_HASH_BYTES;
     const struct member *m = v->a->cfg.member;
     if (desk_pin_find(m->db, &v->pin, out + BATCH_HEAD + 1)) {
-        const int len = snprintf(advice, 200, "`rap workspace forget %s`, on %s.", v->pin.name,
-                                 m->node_name);
+        const int len = snprintf(advice, 200, "run `rap workspace forget %s` on node %s.",
+                                 v->pin.name, m->node_name);
         const uint32_t all = 1 + PKI_HASH_BYTES + (uint32_t)(len < 200 ? len : 199);
         batch_put(&(struct batch){.channel = CHANNEL_control, .frames = 1, .length = all}, out);
         out[BATCH_HEAD] = CONTROL_PIN;
@@ -86,7 +86,7 @@ static void on_shown(void *data, const uint8_t sha256[PKI_HASH_BYTES])
 {
     const struct shown *v = data;
     if (desk_pin_keep(v->a->cfg.member->db, &v->pin, sha256) != 0) {
-        log_warn(LOG_AGENT, "a desktop's certificate is not remembered", "resource=%s",
+        log_warn(LOG_AGENT, "cannot store the desktop's certificate fingerprint", "resource=%s",
                  v->pin.name);
     }
 }
@@ -108,7 +108,7 @@ int egress_desk(struct stream *st, struct blob secret, struct errmsg *em)
     int worker = -1, page = -1;
     st->tcp = NULL;
     int target = take_fd(a, tcp);
-    int rc = target < 0 ? errmsg_set(em, -ERR_IO, "no files are left")
+    int rc = target < 0 ? errmsg_set(em, -ERR_IO, "out of file descriptors")
                         : a->cfg.desk(a->cfg.data, st->desk, em);
     if (rc == 0 &&
         lease_find(a->cfg.config(a->cfg.data), &(struct lease_wanted){.id = &s->lease_id},

@@ -85,8 +85,8 @@ static void on_connected(uv_connect_t *rq, int status)
         return;
     }
     if (status != 0 && d->stream != NULL) {
-        d->rc = errmsg_set(&d->em, -ERR_TARGET_UNREACHABLE, "port %s of %s does not answer: %s",
-                           d->target.port, d->target.own ? "that host" : d->target.host,
+        d->rc = errmsg_set(&d->em, -ERR_TARGET_UNREACHABLE, "cannot connect to port %s of %s: %s",
+                           d->target.port, d->target.own ? "the serving node" : d->target.host,
                            uv_strerror(status));
     }
     if (!uv_is_closing((uv_handle_t *)d->tcp)) {
@@ -159,8 +159,8 @@ static void try_next(struct dial *d)
         return;
     }
     finish(d, d->rc != 0 ? d->rc
-                         : errmsg_set(&d->em, -ERR_TARGET_UNREACHABLE, "%s has no address",
-                                      d->target.host));
+                         : errmsg_set(&d->em, -ERR_TARGET_UNREACHABLE,
+                                      "target host %s has no IP address", d->target.host));
 }
 
 static void on_looked_up(uv_getaddrinfo_t *rq, int status, struct addrinfo *list)
@@ -169,7 +169,7 @@ static void on_looked_up(uv_getaddrinfo_t *rq, int status, struct addrinfo *list
     d->list = d->next = list;
     if (status != 0) {
         d->rc = errmsg_set(&d->em, -ERR_TARGET_UNREACHABLE,
-                           "the node that dials it does not find %s: %s", d->target.host,
+                           "the serving node cannot resolve %s: %s", d->target.host,
                            uv_strerror(status));
     }
     try_next(d);
@@ -180,8 +180,9 @@ static void enter_network(struct stream *st, const struct config_lease *l)
     const struct access *a = st->session->a;
     struct errmsg em = ERRMSG_INIT;
     st->session->network = true;
-    int rc = a->cfg.network == NULL ? errmsg_set(&em, -ERR_TARGET_REFUSED, "no networks here")
-                                    : a->cfg.network(a->cfg.data, l, &st->plug, &em);
+    int rc = a->cfg.network == NULL
+                 ? errmsg_set(&em, -ERR_TARGET_REFUSED, "this node cannot act as a subnet gateway")
+                 : a->cfg.network(a->cfg.data, l, &st->plug, &em);
     egress_dialled(st, rc, em.text);
 }
 
@@ -210,7 +211,7 @@ void egress_dial(struct stream *st, const struct config_lease *l)
     int rv = uv_getaddrinfo(a->cfg.loop, &d->look_up, on_looked_up, d->target.host, d->target.port,
                             &hints);
     if (rv != 0) {
-        finish(d, errmsg_set(&d->em, -ERR_TARGET_REFUSED, "%.60s... is no name of a host: %s",
+        finish(d, errmsg_set(&d->em, -ERR_TARGET_REFUSED, "%.60s... is not a valid host name: %s",
                              d->target.host, uv_strerror(rv)));
     }
 }
@@ -234,7 +235,7 @@ void egress_dial_tick(struct stream *st, uint64_t now_ms)
     struct dial *d = st->dial;
     if (d != NULL && d->tcp != NULL && now_ms - d->attempt_ms > ATTEMPT_MS &&
         !uv_is_closing((uv_handle_t *)d->tcp)) {
-        d->rc = errmsg_set(&d->em, -ERR_TARGET_UNREACHABLE, "%s port %s does not answer",
+        d->rc = errmsg_set(&d->em, -ERR_TARGET_UNREACHABLE, "connection to %s port %s timed out",
                            d->target.host, d->target.port);
         uv_close((uv_handle_t *)d->tcp, on_failed);
     }

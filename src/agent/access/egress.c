@@ -354,7 +354,7 @@ static void resume_stream(struct way *w, struct session *s, const struct access_
 {
     struct stream *st = s == NULL ? NULL : find_stream(s, rq->stream);
     if (st == NULL) {
-        refuse(w, -ERR_CLOSED, "that stream has ended");
+        refuse(w, -ERR_CLOSED, "cannot resume the connection: it is already closed");
         return;
     }
     if (st->way != NULL) { /* its client has given the old one up before we did */
@@ -371,7 +371,8 @@ static void resume_stream(struct way *w, struct session *s, const struct access_
     }
     put_open_answer(w, s, st->duct.received, blob_of(NULL, 0));
     if (duct_link(&st->duct, rq->received, w->speaks) != 0) {
-        duct_end(&st->duct, -ERR_MALFORMED, "the other end says it has what was never sent");
+        duct_end(&st->duct, -ERR_MALFORMED,
+                 "protocol error: the peer acknowledged data that was never sent");
     }
 }
 
@@ -398,25 +399,25 @@ static int check(const struct way *w, const struct access_request *rq, struct ac
     int rc = msg_decode(&access_ask_desc, MSG_LENIENT, rq->ask, ask);
     if (rc != 0 || rq->signature.len == 0 ||
         pki_verify(l->device_key.data, ACCESS_ASK_DOMAIN, rq->ask, rq->signature) != 0) {
-        return errmsg_set(
-            em, -ERR_BAD_SIGNATURE,
-            "another device has the lease, or what it signed was changed: `rap whoami` "
-            "says who is logged in here");
+        return errmsg_set(em, -ERR_BAD_SIGNATURE,
+                          "the lease belongs to another device, or the signed request was "
+                          "modified: run `rap whoami` to see which user is logged in");
     }
     if (!uuid_equal(&ask->cluster_id, &m->cluster_id)) {
-        return errmsg_set(
-            em, -ERR_WRONG_CLUSTER,
-            "this was signed for another cluster: `rap status` names that of this host");
+        return errmsg_set(em, -ERR_WRONG_CLUSTER,
+                          "the request was signed for another cluster: run `rap status` to see "
+                          "this host's cluster");
     }
     if (!uuid_equal(&ask->entry_node_id, &w->entry) || !uuid_equal(&l->entry_node_id, &w->entry)) {
-        return errmsg_set(
-            em, -ERR_WRONG_NODE,
-            "the lease is for another host: `rap whoami` lists what may be used from here");
+        return errmsg_set(em, -ERR_WRONG_NODE,
+                          "the lease was issued for another host: run `rap whoami` to list the "
+                          "resources available on this host");
     }
     return l->serves && lease_is_for(l, ask->resource)
                ? 0
                : errmsg_set(em, -ERR_NO_GRANT,
-                            "the lease is for another resource: `rap whoami` lists what there is");
+                            "the lease was issued for another resource: run `rap whoami` to list "
+                            "your resources");
 }
 
 /* Of what goes through to a viewer of the person's own, nobody here knows what is a clipboard. */
@@ -426,8 +427,8 @@ static int check_clipboard(const struct access_request *rq, const struct config_
     return l->clipboard_shut == 0 || rq->desk || rq->resume || !launch_knows(l->protocol)
                ? 0
                : errmsg_set(em, -ERR_DENIED,
-                            "the grant limits the clipboard, so this desktop opens in a browser "
-                            "only: My services, on the page of an authority");
+                            "the grant restricts the clipboard, so this desktop is available only "
+                            "in a browser: open it in the web console");
 }
 
 /* 0 decided, the way may be gone; -ERR_NOT_FOUND, -ERR_EXPIRED: the lease is not here yet, or over. */
@@ -444,10 +445,9 @@ static int decide(struct way *w)
         return 0;
     }
     if (a->cfg.cut_off(a->cfg.data)) {
-        refuse(
-            w, -ERR_DENIED,
-            "the node behind which the service is is cut off from the authority, for longer than "
-            "services may go on: `rap doctor` there looks for the cause");
+        refuse(w, -ERR_DENIED,
+               "the serving node has been disconnected from the authorities for too long to allow "
+               "access: run `rap doctor` on that node to find the cause");
         return 0;
     }
     rc = lease_find(a->cfg.config(a->cfg.data), &(struct lease_wanted){.id = &rq.lease_id},
@@ -509,9 +509,9 @@ static void give_up(struct way *w, int rc)
 {
     w->a->counts.refused++;
     refuse(w, -ERR_LEASE_ENDED,
-           rc == -ERR_EXPIRED
-               ? "the lease is over: run the command again for a new one"
-               : "the lease was revoked, or the resource moved: run the command again");
+           rc == -ERR_EXPIRED ? "the lease has expired: run the command again to get a new lease"
+                              : "the lease was revoked, or the resource moved to another node: run "
+                                "the command again");
 }
 
 struct way *way_open(struct access *a, const struct uuid *entry, struct blob request,
@@ -536,7 +536,7 @@ void way_frame(struct way *w, struct blob frame)
 {
     struct stream *st = w->stream;
     if (st != NULL && egress_is_opening(st)) {
-        stream_end(st, -ERR_MALFORMED, "nobody speaks before it is open");
+        stream_end(st, -ERR_MALFORMED, "data was sent before the connection was open");
     } else if (st != NULL && duct_frame(&st->duct, frame) != 0) {
         duct_end(&st->duct, -ERR_MALFORMED, "malformed frame");
     } else if (st != NULL) {
@@ -613,7 +613,7 @@ static void end_lost_logins(struct session *s, const struct lease_line *l, int64
     for (st = LIST_FIRST(&s->streams); st != NULL; st = next) {
         next = LIST_NEXT(st, entry_);
         if (!ssh_server_stands(st, logins)) {
-            stream_end(st, -ERR_LEASE_ENDED, "the grant for this user of the host is over");
+            stream_end(st, -ERR_LEASE_ENDED, "the grant no longer allows this SSH account");
         }
     }
 }
@@ -633,14 +633,15 @@ void egress_recheck(struct access *a)
         if (rc == 0 && l->max_session_ms != 0 && now_ms - s->opened_at_ms >= l->max_session_ms) {
             /* Whoever has a network by several nodes is to know that none of them is left. */
             session_end(s, s->network ? -ERR_EXPIRED : -ERR_LEASE_ENDED, "lease_expired",
-                        "the grant ends each session after this time: run the command again");
+                        "the session reached the maximum duration that the grant allows: run the "
+                        "command again");
         } else if (rc == 0 && l->serves && !cut_off) {
             s->expires_at_ms = l->expires_at_ms;
             end_lost_logins(s, l, now_ms);
         } else {
             session_end(s, -ERR_LEASE_ENDED, rc == -ERR_EXPIRED ? "lease_expired" : "lease_ended",
-                        cut_off              ? "services end while the authority is out of reach"
-                        : rc == -ERR_EXPIRED ? "the lease is over"
+                        cut_off              ? "the serving node cannot reach an authority"
+                        : rc == -ERR_EXPIRED ? "the lease has expired"
                                              : "the lease was revoked");
         }
     }
@@ -670,11 +671,12 @@ void egress_tick(struct access *a, uint64_t now_ms)
             if (st->way == NULL && st->lost_ms != 0 &&
                 !egress_still_waits(s, now_ms - st->lost_ms)) {
                 set_reason(s, "network_lost");
-                stream_end(st, -ERR_TIMEOUT, "no way to the client for five minutes");
+                stream_end(st, -ERR_TIMEOUT, "the client was unreachable for five minutes");
             }
         }
         if (s->held && s->hold == NULL && now_ms - s->hold_lost_ms > ACCESS_WAIT_MS) {
-            session_end(s, -ERR_TIMEOUT, "network_lost", "no way to the client for five minutes");
+            session_end(s, -ERR_TIMEOUT, "network_lost",
+                        "the client was unreachable for five minutes");
         }
     }
 }
@@ -688,7 +690,7 @@ void egress_close(struct access *a)
     struct session *next;
     for (s = LIST_FIRST(&a->sessions); s != NULL; s = next) {
         next = LIST_NEXT(s, entry_);
-        session_end(s, -ERR_CANCELED, "node_stopped", "the node behind which the service is stops");
+        session_end(s, -ERR_CANCELED, "node_stopped", "the serving node is shutting down");
     }
     for (w = LIST_FIRST(&a->waiting); w != NULL; w = next_way) {
         next_way = LIST_NEXT(w, entry_);

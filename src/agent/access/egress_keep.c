@@ -128,7 +128,8 @@ void egress_leave(struct access *a)
     }
     if (rc != 0) {
         struct stream *st;
-        log_warn(LOG_AGENT, "open sessions end with this process", "why=\"%s\"", em.text);
+        log_warn(LOG_AGENT, "cannot preserve open sessions across the restart", "why=\"%s\"",
+                 em.text);
         LIST_FOREACH(s, &a->sessions, entry_)
         {
             s->left = false;
@@ -220,7 +221,7 @@ void egress_take(struct access *a)
         while (mp_peek(&r) == MP_BIN) {
             take_session(a, mp_get_bin(&r, SIZE_MAX), fds, &at, count);
         }
-        log_info(LOG_AGENT, "sessions of the process before go on", "connections=%zu", at);
+        log_info(LOG_AGENT, "resumed the sessions of the previous process", "connections=%zu", at);
     }
     for (; at < count; at++) {
         close(fds[at]);

@@ -300,7 +300,7 @@ static void open_next(struct client *c)
     if (find_lease(c, &l) == 0) {
         open_with(c, &l);
     } else if (!ask_anew(c)) {
-        refuse(c, -ERR_LEASE_ENDED, "the lease was revoked or is over");
+        refuse(c, -ERR_LEASE_ENDED, "the lease was revoked or has expired");
     }
 }
 
@@ -315,7 +315,8 @@ static void on_lease(struct client *c, const struct access_answer *m)
         char detail[160];
         (void)snprintf(
             detail, sizeof detail,
-            "a second person has to approve: an administrator runs `rap lease approve %s`", text);
+            "the access request needs approval: ask an approver to run `rap lease approve %s`",
+            text);
         refuse(c, -ERR_APPROVAL, detail);
         return;
     }
@@ -327,14 +328,14 @@ static void on_lease(struct client *c, const struct access_answer *m)
 /* Why the authorities have decided nothing. */
 static const char *why_unasked(int rc)
 {
-    return rc == -ERR_SUSPENDED
-               ? "this computer is disabled, or its person: an administrator can say why"
-           : rc == -ERR_NO_SERVICE ? "this cluster's authorities know no logins yet: upgrade them"
+    return rc == -ERR_SUSPENDED    ? "this device or its user is disabled: contact an administrator"
+           : rc == -ERR_NO_SERVICE ? "the authorities of this cluster do not support user logins: "
+                                     "upgrade the authorities"
            : rc == -ERR_REVOKED || rc == -ERR_KEY_REVOKED
-               ? "this computer was revoked: an administrator gives its person a code for `rap "
-                 "login` (`rap user code NAME`), or its host a token for `rap join --again`"
-               : "no authority answers, and this host holds no lease for it yet: `rap doctor` "
-                 "looks for the cause";
+               ? "this device or host was revoked: ask an administrator for an invite code (`rap "
+                 "user code NAME`) for `rap login`, or for a join token for `rap join --again`"
+               : "no authority is reachable, and this host has no lease for the resource yet: run "
+                 "`rap doctor` to find the cause";
 }
 
 /* Silence is silence, whether a way to them is still being tried or there is none. */
@@ -374,7 +375,7 @@ static bool may_ask(struct client *c)
 static void ask(struct client *c, struct blob request)
 {
     if (!may_ask(c)) {
-        refuse(c, -ERR_BUSY, "you ask for too much from this host: try again in a minute");
+        refuse(c, -ERR_BUSY, "too many access requests from this host: try again in a minute");
         return;
     }
     c->state = CL_ASKING;
@@ -395,8 +396,8 @@ static int sign_as_node(const struct client *c, struct access_request *rq,
 {
     if (c->uid != 0 && c->uid != geteuid()) {
         return errmsg_set(em, -ERR_NOT_LOGGED_IN,
-                          "nobody is logged in: `rap login --code CODE`, with a code from an "
-                          "administrator; only root may use what the host itself was granted");
+                          "you are not logged in, and only root may use the host's own grants: run "
+                          "`rap login --code CODE` with an invite code from an administrator");
     }
     pki_key_public(c->a->cfg.key, key);
     pki_sign(c->a->cfg.key, ACCESS_ASK_DOMAIN, rq->ask, signature);
@@ -446,8 +447,9 @@ static void on_ask(struct client *c, const struct access_request *given, bool re
     int rc = msg_decode(&access_ask_desc, MSG_LENIENT, rq->ask, &what);
     if (rc == 0 && (!uuid_equal(&what.cluster_id, &m->cluster_id) ||
                     !uuid_equal(&what.entry_node_id, &m->node_id))) {
-        rc = errmsg_set(&em, -ERR_WRONG_NODE,
-                        "this was signed for another host: `rap status` names this one");
+        rc = errmsg_set(
+            &em, -ERR_WRONG_NODE,
+            "the request was signed for another host: run `rap status` to see this host's node");
     }
     if (rc == 0 && rq->as_node) {
         rc = sign_as_node(c, rq, key, signature, &em);
@@ -473,7 +475,7 @@ static void on_ask(struct client *c, const struct access_request *given, bool re
     if (rc == 0) {
         open_with(c, &l);
     } else if (rq->resume) {
-        refuse(c, -ERR_LEASE_ENDED, "the lease was revoked or is over");
+        refuse(c, -ERR_LEASE_ENDED, "the lease was revoked or has expired");
     } else {
         get_lease(c, rq);
     }
@@ -533,7 +535,7 @@ static void on_request(struct client *c, struct blob frame)
             on_ssh_keys(c, &rq);
             return;
         default:
-            refuse(c, -ERR_UNSUPPORTED, "this node knows no such request");
+            refuse(c, -ERR_UNSUPPORTED, "the local node does not support this request type");
     }
 }
 
@@ -550,7 +552,8 @@ static void on_frame(void *data, struct blob frame)
             frame_pipe_pause(&c->pipe, true);
         }
     } else if (c->state != CL_ENDED) {
-        refuse(c, -ERR_MALFORMED, "wait for the answer first");
+        refuse(c, -ERR_MALFORMED,
+               "protocol error: the client sent data before the node answered its request");
     }
 }
 
@@ -643,7 +646,8 @@ void entry_recheck(struct access *a)
         } else if (c->state == CL_RELAYING &&
                    lease_look(&a->leases, &c->lease_id, now_ms, &line) != 0) {
             uint8_t bye[DUCT_BYE_MAX];
-            size_t len = duct_put_bye(-ERR_LEASE_ENDED, "the lease was revoked or is over", bye);
+            size_t len = duct_put_bye(-ERR_LEASE_ENDED, "the lease was revoked or has expired",
+                                      bye);
             (void)frame_pipe_send(&c->pipe, blob_of(bye, len));
             end(c);
         }
@@ -672,15 +676,14 @@ void entry_tick(struct access *a, uint64_t now_ms)
             continue;
         }
         if (c->state == CL_NEW) {
-            refuse(c, -ERR_TIMEOUT, "no request came");
+            refuse(c, -ERR_TIMEOUT, "timed out waiting for the client's request");
         } else if (c->state == CL_WAITING) {
             refuse(c, -ERR_TIMEOUT,
-                   "the lease was issued, but its configuration does not come: `rap doctor`");
+                   "the lease was issued, but this node has not received the configuration that "
+                   "contains it: run `rap doctor` to find the cause");
         } else if (c->state == CL_OPENING) {
-            refuse(
-                c, -ERR_UNREACHABLE,
-                "the node behind which the service is does not answer: `rap doctor` looks at the "
-                "ways there are");
+            refuse(c, -ERR_UNREACHABLE,
+                   "the serving node did not respond: run `rap doctor` to check connectivity");
         }
     }
 }

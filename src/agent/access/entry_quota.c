@@ -8,7 +8,7 @@ int entry_check_host_quota(const struct client *c, struct errmsg *em)
     const struct client *o;
     struct quota q = {.limit = c->connection ? HOST_CONNECTIONS_MAX : CLIENTS_MAX,
                       .what = c->connection ? "connections from this host"
-                                            : "sockets to the node of this host"};
+                                            : "client connections to the local node"};
     LIST_FOREACH(o, &c->a->clients, entry_)
     {
         const bool counts = o != c && (!c->connection || (o->connection && o->state != CL_ENDED));

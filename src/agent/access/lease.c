@@ -29,8 +29,8 @@ const char *lease_record(const struct config_lease *l, struct access_request *rq
     return asks ? (l->record == RECORD_MUST ? "must" : "try")
            : !uuid_is_nil(&rq->recording_id)
                ? NULL
-               : "who uses this is recorded, and only what a browser shows is: open it in the "
-                 "console";
+               : "this resource requires session recording, which works only in a browser: open it "
+                 "in the web console";
 }
 
 static int by_id(const void *a, const void *b)

@@ -57,9 +57,10 @@ int person_check_share(struct access *a, const struct session *s, struct blob lo
 {
     const struct person *p = find_person(a, login);
     if (s != NULL && s->streams_now >= SESSION_STREAMS_MAX) {
-        return errmsg_set(em, -ERR_BUSY,
-                          "the limit of %d connections per session is reached: close some",
-                          SESSION_STREAMS_MAX);
+        return errmsg_set(
+            em, -ERR_BUSY,
+            "the limit of %d connections per session is reached: close some connections",
+            SESSION_STREAMS_MAX);
     }
     return quota_check(&(struct quota){.what = "connections through the serving node",
                                        .limit = STREAMS_MAX,

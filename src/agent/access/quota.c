@@ -15,6 +15,6 @@ int quota_check(const struct quota *q, struct errmsg *em)
     }
     return errmsg_set(em, -ERR_BUSY,
                       "you have %" PRIu64 " of at most %" PRIu64
-                      " %s, and the rest is reserved for other users: close some",
+                      " %s, and the rest is reserved for other users: close some of yours",
                       q->mine, q->limit, q->what);
 }

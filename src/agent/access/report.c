@@ -166,7 +166,7 @@ static void missing(const char *why)
 {
     static struct log_limit limit;
     if (log_allow(&limit, 5)) {
-        log_error(LOG_AGENT, "a session is missing in the audit", "why=\"%s\"", why);
+        log_error(LOG_AGENT, "session not recorded in the audit log", "why=\"%s\"", why);
     }
 }
 
@@ -183,7 +183,7 @@ static bool keep_in_memory(struct reports *r, const struct session_report *repor
 {
     static struct log_limit limit;
     if (r->unwritten_count == UNWRITTEN_MAX) {
-        missing("node.db takes no reports, and no authority answers");
+        missing("cannot write session reports to node.db, and no authority is reachable");
         return false;
     }
     struct unwritten *u = xcalloc(1, sizeof *u);
@@ -192,8 +192,9 @@ static bool keep_in_memory(struct reports *r, const struct session_report *repor
     STAILQ_INSERT_TAIL(&r->unwritten, u, entry_);
     r->unwritten_count++;
     if (log_allow(&limit, 5)) {
-        log_warn(LOG_AGENT, "reports of sessions not stored",
-                 "next=\"make room: those that no authority hears are lost with this process\"");
+        log_warn(LOG_AGENT, "session reports not stored",
+                 "next=\"free disk space: reports that have not reached an authority are lost when "
+                 "this process exits\"");
     }
     return true;
 }
@@ -282,7 +283,7 @@ void reports_close(struct access *a)
     struct reports *r = &a->reports;
     try_the_disk(a, UINT64_MAX);
     while (!STAILQ_EMPTY(&r->unwritten)) {
-        missing("node.db took no reports until this process ended");
+        missing("could not write session reports to node.db before the process exited");
         forget_first(r);
     }
     while (!LIST_EMPTY(&r->telling)) {
@@ -364,8 +365,7 @@ static void on_answer(void *data, int rc, struct blob body)
     if (rc != 0 && !again) {
         static struct log_limit limit;
         if (log_allow(&limit, 5)) {
-            log_warn(LOG_AGENT, "the authority refuses the report of a session", "error=%s",
-                     err_slug(rc));
+            log_warn(LOG_AGENT, "authority rejected a session report", "error=%s", err_slug(rc));
         }
     }
     a->reports.under_way--;

@@ -19,8 +19,7 @@
 #define UNWRITTEN_MAX ((size_t)1 << 20) /* that the service did not take yet: the program waits then */
 #define ASKS_MAX 64     /* at once: each is a thread, and may be a process */
 #define NO_DETAILS                                                                              \
-    "the node behind which it is cannot sign in there: an administrator finds the reason in the " \
-    "log of that node"
+    "the serving node cannot log in to the service: ask an administrator to check that node's log"
 
 struct writing;
 struct signing {
@@ -144,14 +143,14 @@ static void fail(struct signing *g, int rc, const struct errmsg *em)
     static struct log_limit limit;
     struct stream *st = g->stream;
     if (log_allow(&limit, 20)) {
-        log_warn(LOG_AGENT, "cannot sign in at a service",
+        log_warn(LOG_AGENT, "credential injection failed",
                  "resource=%s credential=%s login=%s error=%s why=\"%s\"",
                  st->session->resource_name, g->credential, st->session->person->login,
                  err_slug(rc), em->text);
     }
     if (g->open) {
         duct_end(&st->duct, rc,
-                 rc == -ERR_MALFORMED ? em->text : "the service did not let the node in");
+                 rc == -ERR_MALFORMED ? em->text : "the service rejected the serving node's login");
     } else {
         egress_opened(st, -ERR_SECRET, NO_DETAILS);
     }
@@ -261,7 +260,8 @@ static void go_on(struct signing *g)
     int rc = sign_in_step(&g->talk, &em);
     /* What the client did not confirm yet is in the duct, which has to hold all that follows too. */
     if (rc == 0 && st->duct.kept.len + g->talk.to_client.len > SIGN_IN_TALK_MAX) {
-        rc = errmsg_set(&em, -ERR_TOO_LARGE, "more is said than the person's program listens to");
+        rc = errmsg_set(&em, -ERR_TOO_LARGE,
+                        "the service sent more data than the client is reading");
     }
     send_service(g, &g->talk.to_service);
     send_client(g, &g->talk.to_client);
@@ -298,7 +298,7 @@ static void go_by_tls(struct signing *g)
     int plain;
     CHECK(uv_fileno((uv_handle_t *)g->tcp, &fd) == 0);
     int service = fcntl(fd, F_DUPFD_CLOEXEC, 0);
-    int rc = service < 0 ? errmsg_set(&em, -ERR_IO, "no files are left")
+    int rc = service < 0 ? errmsg_set(&em, -ERR_IO, "out of file descriptors")
                          : tls_out_open(g->a->cfg.loop, service, &plain, &em);
     if (rc != 0) {
         fail(g, rc, &em);
@@ -336,7 +336,8 @@ static void hear_about_tls(struct signing *g, const char *said, size_t len)
         go_on(g);
     } else {
         (void)uv_read_stop((uv_stream_t *)g->tcp);
-        fail(g, errmsg_set(&em, -ERR_SECRET, "the service is no %s server", g->protocol), &em);
+        fail(g, errmsg_set(&em, -ERR_SECRET, "the service is not a valid %s server", g->protocol),
+             &em);
     }
 }
 
@@ -364,7 +365,8 @@ static void on_read(uv_stream_t *s, ssize_t n, const uv_buf_t *buf)
     }
     bool idle = !g->asked && g->open; /* nobody wanted anything for too long */
     if (n < 0 && (idle || g->talk.passing)) {
-        duct_end(&g->stream->duct, -ERR_CLOSED, idle ? "" : "the service ended without an answer");
+        duct_end(&g->stream->duct, -ERR_CLOSED,
+                 idle ? "" : "the service closed the connection without responding");
     } else if (n < 0 || g->talk.from_service.err != 0) {
         (void)uv_read_stop(s);
         fail(g, sign_in_broken(&g->talk, &em), &em);
@@ -413,7 +415,7 @@ static int remember_target(const struct signing *g, struct errmsg *em)
     db_bind_text(st, g->credential);
     db_bind_text(st, g->target);
     int rc = db_run(st);
-    return rc == 0 ? 0 : errmsg_set(em, rc, "node.db does not take where the secret goes");
+    return rc == 0 ? 0 : errmsg_set(em, rc, "cannot record the secret's target in node.db");
 }
 
 /* Who shows a desktop speaks its protocol, and signs in there. */
@@ -474,8 +476,7 @@ void egress_sign_in(struct stream *st)
     st->tcp = NULL;
     duct_reset_on_close((uv_stream_t *)g->tcp, false); /* a refusal may be on its way there */
     if (g->a->asks >= ASKS_MAX) {
-        egress_opened(st, -ERR_BUSY,
-                      "the node behind which it is signs in for many now: try again");
+        egress_opened(st, -ERR_BUSY, "the serving node is handling too many logins: try again");
         return;
     }
     g->a->asks++;

@@ -15,7 +15,7 @@ int target_parse(const struct config_lease *l, struct target *ret, struct errmsg
         char *end = strchr(text, ']');
         if (end == NULL) {
             return errmsg_set(em, -ERR_TARGET_REFUSED,
-                              "the target \"%s\" has no ] after its address", text);
+                              "the target \"%s\" is missing ] after its IPv6 address", text);
         }
         *end = '\0';
         host = text + 1;
@@ -33,7 +33,7 @@ int target_parse(const struct config_lease *l, struct target *ret, struct errmsg
     if (ret->port[0] == '\0' || strspn(ret->port, "0123456789") != strlen(ret->port) ||
         strtoul(ret->port, NULL, 10) == 0 || strtoul(ret->port, NULL, 10) > 65535) {
         return errmsg_set(em, -ERR_TARGET_REFUSED,
-                          "no port goes without saying with %.*s: an administrator names it, `rap "
+                          "protocol %.*s has no default port: ask an administrator to run `rap "
                           "resource set %.*s --target HOST:PORT`",
                           (int)l->protocol.len, (const char *)l->protocol.data,
                           (int)l->resource_name.len, (const char *)l->resource_name.data);
@@ -48,15 +48,16 @@ int target_admits(const struct target *t, const struct addr *a, const struct add
     const enum place place = place_of(a, own, own_count);
     addr_format(a, text);
     if (place == PLACE_FORBIDDEN) {
-        return errmsg_set(em, -ERR_TARGET_REFUSED,
-                          "%s leads to %s, which is link-local, a metadata service or nobody's",
-                          t->host, text);
+        return errmsg_set(
+            em, -ERR_TARGET_REFUSED,
+            "target %s resolves to %s, which is a link-local, metadata service or reserved address",
+            t->host, text);
     }
     return place == PLACE_ELSEWHERE || t->allowed
                ? 0
                : errmsg_set(
                      em, -ERR_TARGET_REFUSED,
-                     "%s is the node that would dial it: an administrator may allow that with "
-                     "`rap resource set RESOURCE --allow-local on`",
+                     "target address %s belongs to the serving node itself: to allow it, ask an "
+                     "administrator to run `rap resource set RESOURCE --allow-local on`",
                      text);
 }

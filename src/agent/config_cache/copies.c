@@ -105,8 +105,9 @@ static void on_frame(struct fabric_stream *s, void *data, struct blob frame)
     rc = rc != 0 ? rc : uuid_is_nil(&m.node_id) ? store_held(c, &m) : store(c, &m);
     if (rc != 0) {
         if (log_allow(&limit, 1)) {
-            log_warn(LOG_AGENT, "configurations of others not kept",
-                     "error=%s next=\"make room; it is tried again\"", err_slug(rc));
+            log_warn(LOG_AGENT, "cannot cache the configurations of other nodes",
+                     "error=%s next=\"free disk space; the node retries automatically\"",
+                     err_slug(rc));
         }
         c->stream = NULL;
         fabric_stream_reset(s, rc);

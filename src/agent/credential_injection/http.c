@@ -116,21 +116,21 @@ static const char *refusal_of(const struct sign_in *s, const struct http1_head *
     *ret_status = "403 Forbidden";
     if (http1_is(h->method, "TRACE") || http1_is(h->method, "CONNECT")) {
         *ret_status = "405 Method Not Allowed";
-        return "Where the node signs in, a request is not sent back to whoever asks, nor passed "
-               "on.";
+        return "TRACE and CONNECT requests are not allowed for a resource that uses credential "
+               "injection.";
     }
     if (count(h, "Host") > 1 || count(h, "Origin") > 1 ||
         (h->target.data[0] != '/' && !http1_is(h->target, "*"))) {
         *ret_status = "400 Bad Request";
-        return "The request names its site twice.";
+        return "The request has a duplicate Host or Origin header, or its target is not a path.";
     }
     if (count(h, "Host") == 1 &&
         (!read_host(http1_value(h, "Host"), &host) || !is_ours(s, host.name))) {
-        return "This is no name of the page: use that of the resource, of its target, or "
-               "localhost.";
+        return "The Host header does not match this web application. Use the resource name, the "
+               "target's host name, or localhost.";
     }
-    return is_from_elsewhere(h, &host) ? "A page of another site sent this, which may not act as "
-                                         "somebody who is signed in here."
+    return is_from_elsewhere(h, &host) ? "This cross-site request was blocked because the resource "
+                                         "uses credential injection."
                                        : NULL;
 }
 
@@ -211,7 +211,7 @@ static int passes(struct sign_in *s, struct errmsg *em)
     while (taken > 0) {
         struct blob rest = blob_of(s->from_client.data + at, s->from_client.len - at);
         if (http1_body_take(&s->asks, rest, &piece, &taken) != 0) {
-            return errmsg_set(em, -ERR_MALFORMED, "the body of the request does not read");
+            return errmsg_set(em, -ERR_MALFORMED, "the HTTP request body is malformed");
         }
         buf_add(&s->to_service, rest.data, taken);
         at += taken;
@@ -235,7 +235,8 @@ static int client_head(struct sign_in *s, struct errmsg *em)
     if (rc <= 0) {
         return rc == 0 ? 0
                        : errmsg_set(em, -ERR_MALFORMED,
-                                    "this is no request of HTTP/1.1, which the service speaks");
+                                    "the client did not send a valid HTTP/1.1 request, which this "
+                                    "resource requires");
     }
     const char *why = refusal_of(s, &h, &status);
     if (why != NULL) {
@@ -257,7 +258,7 @@ int http_begin(struct sign_in *s, struct errmsg *em)
 {
     if (!text_is_clean((const char *)s->secret.data, s->secret.len)) {
         return errmsg_set(em, -ERR_SECRET,
-                          "a secret for HTTP is one line: USER:PASSWORD or a token");
+                          "an HTTP secret must be a single line with USER:PASSWORD or a token");
     }
     s->state = SIGN_IN_CLIENT;
     return sign_in_next(s, client_head);

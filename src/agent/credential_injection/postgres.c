@@ -205,9 +205,8 @@ static bool scram_end(struct sign_in *s, struct blob said)
 /* The person's program hears of it in its own language. */
 static int refused(struct sign_in *s, struct errmsg *em, const char *why, struct blob quote)
 {
-    static const char text[] =
-        "SFATAL\0C28000\0Mthe node behind which the service is cannot sign in "
-        "there: an administrator finds the reason in the log of that node\0";
+    static const char text[] = "SFATAL\0C28000\0Mthe serving node cannot log in to the service: "
+                               "ask an administrator to check that node's log\0";
     char quoted[104];
     uint8_t head[5] = {'E'};
     write_u32(head + 1, 4 + sizeof text);
@@ -268,11 +267,12 @@ static int answer(struct sign_in *s, uint32_t kind, struct blob body, struct err
     } else if (kind == AUTH_SASL_OVER) {
         good = scram_end(s, body);
     } else {
-        return refused(s, em, "the service wants another way of signing in than a password",
+        return refused(s, em, "the PostgreSQL server requires an unsupported authentication method",
                        blob_of(NULL, 0));
     }
     return good ? 0
-                : refused(s, em, "the service does not know the password itself", blob_of(NULL, 0));
+                : refused(s, em, "the PostgreSQL server failed to prove that it knows the password",
+                          blob_of(NULL, 0));
 }
 
 /* The first message in b; *ret_used 0: it is heard again, when there is more of it or its work is done. */
@@ -284,13 +284,13 @@ static int service_says(struct sign_in *s, struct blob b, size_t *ret_used, stru
     *ret_used = 0;
     if (len < 4 || len > (p[0] == 'E' ? 30000 : MESSAGE_MAX) || (p[0] == 'R' && len < 8) ||
         strchr("ERv", p[0]) == NULL || p[0] == '\0') {
-        return refused(s, em, "the service is no PostgreSQL server", blob_of(NULL, 0));
+        return refused(s, em, "the service is not a PostgreSQL server", blob_of(NULL, 0));
     }
     if (b.len < 1 + (size_t)len) {
         return 0;
     }
     if (p[0] == 'E') {
-        return refused(s, em, "the service does not let the node in",
+        return refused(s, em, "the PostgreSQL server rejected the login",
                        message_of(blob_of(p + 5, len - 4)));
     }
     if (p[0] == 'R' && read_u32(p + 5) == AUTH_OK && !s->proving) {
@@ -390,7 +390,7 @@ static int client_begins(struct sign_in *s, struct errmsg *em)
         }
         if (len < 9 || len > STARTUP_MAX || code >> 16 != 3) {
             return errmsg_set(em, -ERR_MALFORMED,
-                              "the program does not speak PostgreSQL's protocol 3");
+                              "the client does not use version 3 of the PostgreSQL protocol");
         }
         if (s->from_client.len < len) {
             return 0;
@@ -398,7 +398,7 @@ static int client_begins(struct sign_in *s, struct errmsg *em)
         if (!put_startup(s, blob_of(p, len))) {
             buf_clear(&s->to_service);
             return errmsg_set(em, -ERR_MALFORMED,
-                              "the program does not speak PostgreSQL's protocol 3");
+                              "the client does not use version 3 of the PostgreSQL protocol");
         }
         sign_in_drop(&s->from_client, len);
         return sign_in_next(s, service_asks);
@@ -411,7 +411,7 @@ int postgres_begin(struct sign_in *s, struct errmsg *em)
     const uint8_t *colon = memchr(s->secret.data, ':', s->secret.len);
     if (colon == NULL || colon == s->secret.data ||
         memchr(s->secret.data, 0, s->secret.len) != NULL) {
-        return errmsg_set(em, -ERR_SECRET, "a secret for PostgreSQL is USER:PASSWORD");
+        return errmsg_set(em, -ERR_SECRET, "a PostgreSQL secret must have the form USER:PASSWORD");
     }
     s->state = SIGN_IN_CLIENT;
     return sign_in_next(s, client_begins);

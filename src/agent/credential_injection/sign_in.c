@@ -61,7 +61,7 @@ int sign_in_step(struct sign_in *s, struct errmsg *em)
         rc = s->step(s, em);
     }
     if (rc == 0 && (s->to_service.err != 0 || s->to_client.err != 0)) {
-        rc = errmsg_set(em, -ERR_TOO_LARGE, "too much is said at once");
+        rc = errmsg_set(em, -ERR_TOO_LARGE, "too much data was sent during the login");
     }
     return rc;
 }
@@ -69,7 +69,8 @@ int sign_in_step(struct sign_in *s, struct errmsg *em)
 int sign_in_broken(const struct sign_in *s, struct errmsg *em)
 {
     return errmsg_set(em, -ERR_SECRET, "%s",
-                      s->refusal != NULL ? s->refusal : "the service says nothing more");
+                      s->refusal != NULL ? s->refusal
+                                         : "the service stopped responding during the login");
 }
 
 int sign_in_next(struct sign_in *s, sign_in_fn step)

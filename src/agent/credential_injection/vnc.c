@@ -48,8 +48,9 @@ static int client_type(struct sign_in *s, struct errmsg *em)
         return 0;
     }
     if (s->from_client.data[0] != TYPE_NONE) {
-        return errmsg_set(em, -ERR_MALFORMED,
-                          "the viewer wants to sign in, which the node does for it");
+        return errmsg_set(
+            em, -ERR_MALFORMED,
+            "the VNC viewer requested authentication, but the serving node logs in on its behalf");
     }
     sign_in_drop(&s->from_client, 1);
     if (s->version == 8) {
@@ -67,7 +68,7 @@ static int client_version(struct sign_in *s, struct errmsg *em)
     }
     s->version = read_version(buf_blob(&s->from_client));
     if (s->version == 0) {
-        return errmsg_set(em, -ERR_MALFORMED, "the person's program is no VNC viewer");
+        return errmsg_set(em, -ERR_MALFORMED, "the client is not a VNC viewer");
     }
     sign_in_drop(&s->from_client, VERSION_BYTES);
     if (s->version == 3) {
@@ -111,7 +112,7 @@ static int service_result(struct sign_in *s, struct errmsg *em)
     if (result == 0) {
         return let_in(s);
     }
-    s->refusal = "the service does not take the password";
+    s->refusal = "the VNC server rejected the password";
     return s->version == 8 ? sign_in_next(s, service_reason)
                            : errmsg_set(em, -ERR_SECRET, "%s", s->refusal);
 }
@@ -133,15 +134,16 @@ static int service_challenge(struct sign_in *s, struct errmsg *em)
 static int go_on_with(struct sign_in *s, uint32_t type, struct errmsg *em)
 {
     if (type == TYPE_INVALID) {
-        s->refusal = "the service lets nobody in";
+        s->refusal = "the VNC server refused the connection";
         return sign_in_next(s, service_reason);
     }
     if (type == TYPE_PASSWORD) {
         return sign_in_next(s, service_challenge);
     }
     if (type != TYPE_NONE) {
-        return errmsg_set(em, -ERR_SECRET,
-                          "the service does not take VNC passwords (security type 2)");
+        return errmsg_set(
+            em, -ERR_SECRET,
+            "the VNC server does not support password authentication (security type 2)");
     }
     return s->version == 8 ? sign_in_next(s, service_result) : let_in(s);
 }
@@ -186,7 +188,7 @@ static int service_version(struct sign_in *s, struct errmsg *em)
     }
     s->version = read_version(buf_blob(&s->from_service));
     if (s->version == 0) {
-        return errmsg_set(em, -ERR_MALFORMED, "the service is no VNC server");
+        return errmsg_set(em, -ERR_MALFORMED, "the service is not a VNC server");
     }
     sign_in_drop(&s->from_service, VERSION_BYTES);
     (void)snprintf(answer, sizeof answer, "RFB 003.00%u\n", s->version);

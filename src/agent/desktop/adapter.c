@@ -246,12 +246,15 @@ static int find(const struct adapters *all, const char *id, struct adapter_sessi
                 struct errmsg *em)
 {
     if (strlen(id) != 32 || strspn(id, "0123456789abcdef") != 32) {
-        return errmsg_set(em, -ERR_INVALID, "adapter_session_id is 32 digits of 0-9 and a-f");
+        return errmsg_set(em, -ERR_INVALID,
+                          "adapter_session_id must be 32 lowercase hexadecimal digits");
     }
     *ret = adapter_find(all, id);
     return *ret != NULL ? 0
                         : errmsg_set(em, -ERR_NOT_FOUND,
-                                     "there is no session %s here: `rap workspace show`", id);
+                                     "desktop session %s does not exist on this node: run `rap "
+                                     "workspace show` to list the sessions",
+                                     id);
 }
 
 int adapter_control(struct adapters *all, const char *id, const char *action, const char *reason,
@@ -261,10 +264,11 @@ int adapter_control(struct adapters *all, const char *id, const char *action, co
     struct adapter_session *s;
     int rc = find(all, id, &s, em);
     if (rc == 0 && !read_action(action, &how)) {
-        rc = errmsg_set(em, -ERR_INVALID, "action is close, expire or reset");
+        rc = errmsg_set(em, -ERR_INVALID, "action must be close, expire or reset");
     }
     if (rc == 0 && strlen(reason) > ADAPTER_REASON_MAX) {
-        rc = errmsg_set(em, -ERR_INVALID, "reason has %d bytes at most", ADAPTER_REASON_MAX);
+        rc = errmsg_set(em, -ERR_INVALID, "reason must be at most %d bytes long",
+                        ADAPTER_REASON_MAX);
     }
     if (rc != 0) {
         return rc;
@@ -326,19 +330,19 @@ static struct adapter_consumer *have_consumer(struct adapters *all, struct adapt
 static int check_query(const struct adapter_query *q, struct errmsg *em)
 {
     const bool resumes = q->resume[0] != '\0', named = q->consumer[0] != '\0';
-    const char *why = q->limit == 0 || q->limit > ADAPTER_EVENTS ? "limit is 1 to 64"
-                      : strlen(q->consumer) > ADAPTER_NAME_MAX ? "consumer_id has 64 bytes at most"
-                      : resumes && strcmp(q->resume, "ack") != 0 &&
-                              strcmp(q->resume, "checkpoint") != 0
-                          ? "resume_from is ack or checkpoint"
-                      : resumes && !named ? "resume_from goes with a consumer_id"
-                      : resumes && (q->has_after || q->drain || q->reset)
-                          ? "resume_from goes without after_sequence, drain and reset_consumer"
-                      : q->has_after && q->drain ? "after_sequence goes without drain"
-                      : (q->reset || q->ack != 0) && !named
-                          ? "reset_consumer and ack_sequence go with a consumer_id"
-                      : q->dry && !resumes ? "a preflight has consumer_id and resume_from"
-                                           : NULL;
+    const char *why =
+        q->limit == 0 || q->limit > ADAPTER_EVENTS ? "limit must be between 1 and 64"
+        : strlen(q->consumer) > ADAPTER_NAME_MAX   ? "consumer_id must be at most 64 bytes long"
+        : resumes && strcmp(q->resume, "ack") != 0 && strcmp(q->resume, "checkpoint") != 0
+            ? "resume_from must be ack or checkpoint"
+        : resumes && !named ? "resume_from requires consumer_id"
+        : resumes && (q->has_after || q->drain || q->reset)
+            ? "resume_from cannot be combined with after_sequence, drain or reset_consumer"
+        : q->has_after && q->drain ? "after_sequence cannot be combined with drain"
+        : (q->reset || q->ack != 0) && !named
+            ? "reset_consumer and ack_sequence require consumer_id"
+        : q->dry && !resumes ? "a preflight request requires consumer_id and resume_from"
+                             : NULL;
     return why == NULL ? 0 : errmsg_set(em, -ERR_INVALID, "%s", why);
 }
 
@@ -469,7 +473,8 @@ static int find_open(const struct adapters *all, const char *id, struct adapter_
     int rc = find(all, id, ret, em);
     return rc != 0 ? rc
            : adapter_is_over((*ret)->state)
-               ? errmsg_set(em, -ERR_NOT_FOUND, "session %s is %s, and has no mailbox", id,
+               ? errmsg_set(em, -ERR_NOT_FOUND,
+                            "desktop session %s is %s and no longer has an event mailbox", id,
                             adapter_state_name((*ret)->state))
                : 0;
 }
@@ -483,7 +488,8 @@ int adapter_read(struct adapters *all, const char *id, const struct adapter_quer
     int rc = find_open(all, id, &s, em);
     rc = rc != 0 ? rc : check_query(q, em);
     if (rc == 0 && q->ack > s->sequence) {
-        rc = errmsg_set(em, -ERR_INVALID, "ack_sequence is of an event that was not there yet");
+        rc = errmsg_set(em, -ERR_INVALID,
+                        "ack_sequence is greater than the sequence number of the latest event");
     }
     if (rc != 0) {
         return rc;

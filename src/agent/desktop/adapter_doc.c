@@ -16,15 +16,21 @@ static const struct diagnosis diagnoses[] = {
      "info",
      "resume",
      "newer_events_retained",
-     "newer events are there: read on",
+     "newer events are available: continue reading",
      {NULL}},
-    {"caught_up", "caught_up", "info", "none", "no_newer_events", "there is nothing newer", {NULL}},
+    {"caught_up",
+     "caught_up",
+     "info",
+     "none",
+     "no_newer_events",
+     "no newer events are available",
+     {NULL}},
     {"stale_cursor",
      "stale",
      "warning",
      "reset_consumer_and_resync",
      "events_dropped_before_read",
-     "events were lost before they were read: begin anew",
+     "events were dropped before they were read: reset the consumer and resynchronize",
      {"reset_cursor", "full_adapter_resync", "resume_from_checkpoint"}}};
 
 /* What a preflight tells; programs ask by name. */
@@ -307,7 +313,7 @@ int adapters_put(const struct adapters *all, bool terminal, uint64_t limit, stru
 {
     uint32_t active = 0, over = 0;
     if (limit == 0 || limit > ADAPTER_SESSIONS_MAX) {
-        return errmsg_set(em, -ERR_INVALID, "limit is 1 to %d", ADAPTER_SESSIONS_MAX);
+        return errmsg_set(em, -ERR_INVALID, "limit must be between 1 and %d", ADAPTER_SESSIONS_MAX);
     }
     mp_doc_str(w, d, "schema_version", SNAPSHOT_SCHEMA);
     mp_doc_key(w, d, "sessions");

@@ -70,11 +70,11 @@ static const char *hash_program(const char *kind, char ret[65])
     struct stat st;
     struct buf all;
     if (!launch_program(kind, path)) {
-        return "the node has no such program: `apt install rap-workspace`";
+        return "the desktop worker is not installed on this node: run `apt install rap-workspace`";
     }
     if (stat(path, &st) != 0 || (st.st_uid != 0 && st.st_uid != geteuid()) ||
         (st.st_mode & (S_IWGRP | S_IWOTH)) != 0) {
-        return "others may write its program";
+        return "the desktop worker's executable is writable by other users";
     }
     buf_init(&all, PROGRAM_MAX);
     int rc = file_read(path, &all, NULL);
@@ -83,7 +83,7 @@ static const char *hash_program(const char *kind, char ret[65])
         hex_encode(digest, sizeof digest, ret);
     }
     buf_fini(&all);
-    return rc == 0 ? NULL : "its program cannot be read";
+    return rc == 0 ? NULL : "cannot read the desktop worker's executable";
 }
 
 /* "STATE CODE\nTEXT" */
@@ -97,11 +97,11 @@ static void hear_state(struct check *c, struct blob said)
         c->r.supervisor = layers == LAYERS_ALL;
         if (!c->r.supervisor) {
             finish(c, "supervisor",
-                   (layers & 1) == 0   ? "the worker is no user of its own"
-                   : (layers & 2) == 0 ? "the worker has a network"
-                   : (layers & 4) == 0
-                       ? "the worker sees files: Landlock is missing, in Linux 5.13 and later"
-                       : "the worker may make any system call");
+                   (layers & 1) == 0   ? "the desktop worker does not run as a dedicated user"
+                   : (layers & 2) == 0 ? "the desktop worker has network access"
+                   : (layers & 4) == 0 ? "the desktop worker has file system access: Landlock "
+                                         "(Linux 5.13 or later) is unavailable"
+                                       : "the desktop worker has no system call filter");
         }
     } else if (strncmp(text, "open", 4) == 0) {
         c->r.health_probe = true;
@@ -109,7 +109,7 @@ static void hear_state(struct check *c, struct blob said)
         c->r.health_probe = c->r.payload = true;
         finish(c, "", NULL);
     } else {
-        finish(c, "health_probe", "the worker does not decode the picture that is built in");
+        finish(c, "health_probe", "the desktop worker failed to decode the built-in test image");
     }
 }
 
@@ -120,7 +120,7 @@ static void hear(struct check *c)
     while (!c->over && c->said.len - at >= BATCH_HEAD) {
         batch_get(c->said.data + at, &b);
         if (batch_refusal(&b, BATCH_TO_PAGE) != NULL) {
-            finish(c, "payload", "the worker says what no worker says");
+            finish(c, "payload", "the desktop worker sent an invalid message");
         } else if (c->said.len - at - BATCH_HEAD < b.length) {
             break;
         } else if (b.channel == CHANNEL_control && b.length > 0) {
@@ -148,13 +148,13 @@ static void on_ready(uv_poll_t *p, int status, int events)
         buf_add(&c->said, room, (size_t)n);
         hear(c);
     } else if (n == 0 || (errno != EAGAIN && errno != EINTR)) {
-        finish(c, "supervisor", "the worker ended");
+        finish(c, "supervisor", "the desktop worker exited");
     }
 }
 
 static void on_limit(uv_timer_t *t)
 {
-    finish(t->data, "health_probe", "the worker does not answer within 10 s");
+    finish(t->data, "health_probe", "the desktop worker did not respond within 10 s");
 }
 
 static void on_failed(uv_timer_t *t)
@@ -192,7 +192,7 @@ static const char *start(struct check *c, const char *kind, struct errmsg *em)
 
 void check_stop(struct check *c)
 {
-    finish(c, "supervisor", "the node stops");
+    finish(c, "supervisor", "the node is shutting down");
 }
 
 struct check *check_worker(uv_loop_t *loop, const char *kind,
@@ -207,7 +207,7 @@ struct check *check_worker(uv_loop_t *loop, const char *kind,
     c->timer.data = c;
     if (failed != NULL) {
         (void)snprintf(c->r.detail, sizeof c->r.detail, "%s: %.130s", failed,
-                       em.text[0] != '\0' ? em.text : "no files are left");
+                       em.text[0] != '\0' ? em.text : "out of file descriptors");
         CHECK(uv_timer_start(&c->timer, on_failed, 0, 0) == 0);
         return c;
     }

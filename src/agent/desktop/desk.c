@@ -147,8 +147,9 @@ static void read_words(struct desk *d, struct blob part)
 static void tell_died(struct desk *d)
 {
     static const char text[] = CLOSED
-        "worker\nThe program that shows this desktop hung or broke, and was "
-        "ended. What runs on the desktop goes on: open it again.";
+        "worker\n"
+        "The desktop worker process hung or crashed and was stopped. Programs on the remote "
+        "desktop are still running. Open the desktop again.";
     uint8_t head[BATCH_HEAD];
     if (!d->to_page.ended || d->said_why || d->died) {
         return;
@@ -319,9 +320,9 @@ static void go_on(struct desk *d)
         if (s != NULL) { /* a page that comes back has another one */
             adapter_end(d->cfg.adapters, s,
                         good && (left || !d->died) ? ADAPTER_CLOSED : ADAPTER_RESET,
-                        left      ? "page left"
-                        : d->died ? "worker died"
-                                  : "worker ended",
+                        left      ? "browser disconnected"
+                        : d->died ? "worker crashed"
+                                  : "worker exited",
                         clock_wall_ms());
         }
         if (good && !left) {
@@ -366,7 +367,7 @@ static void on_tick(uv_timer_t *t)
         return;
     }
     if (s != NULL) {
-        adapter_end(d->cfg.adapters, s, ADAPTER_CLOSED, "page left", clock_wall_ms());
+        adapter_end(d->cfg.adapters, s, ADAPTER_CLOSED, "browser disconnected", clock_wall_ms());
     }
     end(d);
 }
@@ -378,10 +379,9 @@ int desk_open(const struct desk_config *cfg, int *ret_fd, struct errmsg *em)
     if (s == NULL ||
         socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, pair) != 0) {
         close(cfg->worker);
-        return s == NULL
-                   ? errmsg_set(em, -ERR_BUSY,
-                                "the node behind which it is shows as many desktops as it can")
-                   : errmsg_set(em, -ERR_IO, "no files are left");
+        return s == NULL ? errmsg_set(em, -ERR_BUSY,
+                                      "the serving node has reached its limit of desktop sessions")
+                         : errmsg_set(em, -ERR_IO, "out of file descriptors");
     }
     struct desk *d = xcalloc(1, sizeof *d);
     *d = (struct desk){.cfg = *cfg,

@@ -120,16 +120,16 @@ int launch_worker(struct blob protocol, int target, int *ret_fd, struct errmsg *
     if (busy) {
         return errmsg_set(
             em, -ERR_BUSY,
-            "the node behind which it is opens other desktops: try again in a moment");
+            "the serving node is busy starting other desktop sessions: try again in a moment");
     }
     if (!given) {
         if (fd >= 0) {
             close(fd);
         }
-        return errmsg_set(
-            em, -ERR_UNSUPPORTED,
-            "the node behind which it is shows no %s desktops: `apt install rap-workspace` there",
-            kind);
+        return errmsg_set(em, -ERR_UNSUPPORTED,
+                          "the serving node has no worker for %s desktops: run `apt install "
+                          "rap-workspace` on that node",
+                          kind);
     }
     (void)fcntl(fd, F_SETFL, O_NONBLOCK);
     *ret_fd = fd;

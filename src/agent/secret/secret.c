@@ -50,20 +50,20 @@ static int fetch(struct secret_ask *a)
     if (a->kind == CREDENTIAL_FILE) {
         return a->from.dir == NULL
                    ? errmsg_set(&a->em, -ERR_NOT_FOUND,
-                                "this node has no folder of secrets: --secrets-dir names one")
+                                "this node has no secrets directory: set one with --secrets-dir")
                    : fetch_file(a);
     }
     if (a->kind == CREDENTIAL_EXEC) {
         return a->from.program == NULL
                    ? errmsg_set(&a->em, -ERR_NOT_FOUND,
-                                "this node has no program for secrets: --secrets-program names one")
+                                "this node has no secrets program: set one with --secrets-program")
                    : secret_from_program(&(struct secret_run){.program = a->from.program,
                                                               .question = buf_blob(&a->question),
                                                               .timeout_ms = SECRET_PROGRAM_MS,
                                                               .cancelled = &a->cancelled},
                                          &a->secret, &a->em);
     }
-    return errmsg_set(&a->em, -ERR_NOT_FOUND, "%s names no secret", a->name);
+    return errmsg_set(&a->em, -ERR_NOT_FOUND, "%s is not a valid secret reference", a->name);
 }
 
 static void *thread_main(void *arg)

@@ -109,7 +109,7 @@ static int start(struct run *r, struct errmsg *em)
         close_one(&theirs[i]);
     }
     return rv == 0 ? 0
-                   : errmsg_set(em, rv == ENOENT ? -ERR_NOT_FOUND : -ERR_IO, "run %s: %s",
+                   : errmsg_set(em, rv == ENOENT ? -ERR_NOT_FOUND : -ERR_IO, "cannot run %s: %s",
                                 r->of->program, strerror(rv));
 }
 
@@ -163,8 +163,8 @@ static bool has_ended(const struct run *r)
 
 static int too_much(const struct run *r, struct errmsg *em)
 {
-    return errmsg_set(em, -ERR_TOO_LARGE, "%s says more than %zu bytes", r->of->program,
-                      ANSWER_MAX);
+    return errmsg_set(em, -ERR_TOO_LARGE, "secrets program %s printed more than %zu bytes",
+                      r->of->program, ANSWER_MAX);
 }
 
 /* Until it has ended, and all it said is here. */
@@ -173,7 +173,8 @@ static int follow(struct run *r, struct errmsg *em)
     const char *program = r->of->program;
     while (!has_ended(r)) {
         if (r->of->cancelled != NULL && atomic_load(r->of->cancelled)) {
-            return errmsg_set(em, -ERR_CANCELED, "nobody waits for %s any more", program);
+            return errmsg_set(em, -ERR_CANCELED, "the request to secrets program %s was cancelled",
+                              program);
         }
         if (clock_mono_ms() > r->until_ms) {
             return errmsg_set(em, -ERR_TIMEOUT, "%s did not answer within %u ms", program,
@@ -205,12 +206,12 @@ static int read_answer(struct run *r, int rc, struct buf *ret, struct errmsg *em
     int bad = secret_read_answer(buf_blob(&r->answer), ret, &why);
     if (rc != 0) { /* em says it */
     } else if (!WIFEXITED(r->status) || WEXITSTATUS(r->status) != 0) {
-        rc = errmsg_set(em, -ERR_IO, "%s ended with %s %d", program,
-                        WIFEXITED(r->status) ? "exit code" : "signal",
+        rc = errmsg_set(em, -ERR_IO, "%s exited with %s %d", program,
+                        WIFEXITED(r->status) ? "code" : "signal",
                         WIFEXITED(r->status) ? WEXITSTATUS(r->status) : WTERMSIG(r->status));
     } else if (bad != 0) {
         rc = errmsg_set(em, -ERR_MALFORMED,
-                        "%s did not answer with a JSON object that has secret or error", program);
+                        "%s did not print a JSON object with the field secret or error", program);
     } else if (ret->len == 0) {
         rc = errmsg_set(em, -ERR_NOT_FOUND, "%s: %s", program, buf_cstr(&why));
     }
@@ -246,7 +247,7 @@ static void log_said(struct run *r, struct blob secret)
         for (char *c = line; *c != '\0'; c++) {
             *c = (unsigned char)(*c - ' ') > '~' - ' ' || *c == '"' ? ' ' : *c;
         }
-        log_info(LOG_AGENT, "the program for secrets says", "line=\"%s\"", line);
+        log_info(LOG_AGENT, "secrets program output", "line=\"%s\"", line);
         if (next == NULL) {
             return;
         }

@@ -11,19 +11,21 @@
 
 static int cannot_read(const char *path, struct errmsg *em)
 {
-    return errno == EACCES ? errmsg_set(em, -ERR_DENIED,
-                                        "%s: the user that this node runs as may not read it", path)
-                           : file_errno("read", path, em);
+    return errno == EACCES
+               ? errmsg_set(em, -ERR_DENIED,
+                            "%s is not readable by the user that this node runs as", path)
+               : file_errno("read", path, em);
 }
 
 /* Whoever may write there chooses what this node tells a service, and whoever may read there needs no grant. */
 static int judge(const char *path, const struct stat *st, mode_t others, struct errmsg *em)
 {
     if (st->st_uid != 0 && st->st_uid != geteuid()) {
-        return errmsg_set(em, -ERR_DENIED, "%s belongs to another user: chown it to root", path);
+        return errmsg_set(em, -ERR_DENIED, "%s is owned by another user: change its owner to root",
+                          path);
     }
     if ((st->st_mode & others) != 0) {
-        return errmsg_set(em, -ERR_DENIED, "%s is open to others: chmod %s %s", path,
+        return errmsg_set(em, -ERR_DENIED, "%s is accessible to other users: run chmod %s %s", path,
                           S_ISDIR(st->st_mode) ? "go-w" : "g-w,o=", path);
     }
     return 0;
@@ -49,7 +51,7 @@ static int read_all(int fd, const char *path, struct buf *out, struct errmsg *em
 {
     struct stat st;
     int rc = fstat(fd, &st) != 0    ? cannot_read(path, em)
-             : !S_ISREG(st.st_mode) ? errmsg_set(em, -ERR_INVALID, "%s is no ordinary file", path)
+             : !S_ISREG(st.st_mode) ? errmsg_set(em, -ERR_INVALID, "%s is not a regular file", path)
                                     : judge(path, &st, S_IWGRP | S_IRWXO, em);
     uint8_t *to = rc == 0 ? buf_grow(out, FILE_MAX) : NULL;
     size_t len = 0;
@@ -62,9 +64,9 @@ static int read_all(int fd, const char *path, struct buf *out, struct errmsg *em
         }
     }
     out->len = len;
-    return rc == 0 && len == FILE_MAX
-               ? errmsg_set(em, -ERR_TOO_LARGE, "%s has more than %d bytes", path, SECRET_MAX_BYTES)
-               : rc;
+    return rc == 0 && len == FILE_MAX ? errmsg_set(em, -ERR_TOO_LARGE, "%s is larger than %d bytes",
+                                                   path, SECRET_MAX_BYTES)
+                                      : rc;
 }
 
 int secret_from_file(const char *dir, const char *name, struct buf *ret, struct errmsg *em)
@@ -80,7 +82,8 @@ int secret_from_file(const char *dir, const char *name, struct buf *ret, struct 
         fd = openat(at, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
         rc = fd >= 0 ? read_all(fd, path, &bytes, em)
              : errno == ELOOP
-                 ? errmsg_set(em, -ERR_DENIED, "%s is a link: put the file there", path)
+                 ? errmsg_set(em, -ERR_DENIED,
+                              "%s is a symbolic link: replace it with a regular file", path)
                  : cannot_read(path, em);
     }
     if (rc == 0) {
@@ -132,8 +135,8 @@ int secret_file_is_for(const char *dir, const char *name, const struct secret_qu
                         dir, name, IDP_SECRET_PREFIX, of);
     } else if ((rc == 0 && !listed) || (rc == -ERR_NOT_FOUND && q->elsewhere)) {
         rc = errmsg_set(em, -ERR_DENIED,
-                        "%s/%s is for another target than \"%.*s\": if it may go there, too, add "
-                        "that line to %s/%s",
+                        "secret %s/%s is pinned to a target other than \"%.*s\": to allow this "
+                        "target, add it as a line to %s/%s",
                         dir, name, (int)q->target.len, (const char *)q->target.data, dir, of);
     } else if (rc == -ERR_NOT_FOUND) {
         *em = ERRMSG_INIT;

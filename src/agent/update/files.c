@@ -70,7 +70,9 @@ int files_add(const char *dir, const uint8_t sha256[PKI_HASH_BYTES], uint64_t of
     if (fd < 0 || fstat(fd, &st) != 0) {
         rc = file_errno("create", part, em);
     } else if ((uint64_t)st.st_size != offset) {
-        rc = errmsg_set(em, -ERR_CONFLICT, "%lld bytes of it are here", (long long)st.st_size);
+        rc = errmsg_set(em, -ERR_CONFLICT,
+                        "wrong upload offset: this node has %lld bytes of the release file",
+                        (long long)st.st_size);
     } else if (pwrite(fd, piece.data, piece.len, (off_t)offset) != (ssize_t)piece.len) {
         errno = errno == 0 ? ENOSPC : errno;
         rc = file_errno("write", part, em);
@@ -99,7 +101,8 @@ static int try_to_start(const char *path, struct errmsg *em)
     int e = posix_spawn(&pid, path, &quiet, NULL, argv, environ);
     (void)posix_spawn_file_actions_destroy(&quiet);
     if (e != 0) {
-        return errmsg_set(em, -ERR_UNSUPPORTED, "it does not start on this host: %s", strerror(e));
+        return errmsg_set(em, -ERR_UNSUPPORTED, "the release does not start on this host: %s",
+                          strerror(e));
     }
     while (waitpid(pid, &status, WNOHANG) == 0) {
         if (clock_mono_ms() > until_ms) {
@@ -111,7 +114,7 @@ static int try_to_start(const char *path, struct errmsg *em)
     }
     return status == 0 ? 0
                        : errmsg_set(em, -ERR_UNSUPPORTED,
-                                    "it does not start on this host: `--version` fails");
+                                    "the release does not start on this host: `--version` failed");
 }
 
 static char *copy_of(const char *path)
@@ -139,7 +142,8 @@ int files_finish(const char *dir, const uint8_t sha256[PKI_HASH_BYTES], struct e
     int fd = open(part, O_RDONLY | O_CLOEXEC);
     int rc = fd < 0 ? file_errno("read", part, em) : 0;
     if (rc == 0 && files_check(fd, sha256) != 0) {
-        rc = errmsg_set(em, -ERR_CORRUPT, "what came is not what was signed");
+        rc = errmsg_set(em, -ERR_CORRUPT,
+                        "the received release file does not match its signed checksum");
     }
     if (rc == 0 && fd >= 0 && (fchmod(fd, 0700) != 0 || fsync(fd) != 0)) {
         rc = file_errno("write", part, em);
@@ -184,7 +188,7 @@ int files_verify(const char *dir, const uint8_t sha256[PKI_HASH_BYTES], struct e
 {
     int fd = files_open(dir, sha256);
     if (fd < 0) {
-        return errmsg_set(em, -ERR_CORRUPT, "its file was damaged on this host");
+        return errmsg_set(em, -ERR_CORRUPT, "the release file is corrupt on this host");
     }
     (void)close(fd);
     return 0;
@@ -232,9 +236,11 @@ int files_room(const char *dir, uint64_t bytes, struct errmsg *em)
     uint64_t left = (uint64_t)v.f_bavail * v.f_frsize;
     return left >= bytes + FILES_LEFT_BYTES
                ? 0
-               : errmsg_set(em, -ERR_IO, "no room: %llu MiB are left, and it needs %llu",
-                            (unsigned long long)(left >> 20),
-                            (unsigned long long)((bytes + FILES_LEFT_BYTES) >> 20) + 1);
+               : errmsg_set(
+                     em, -ERR_IO,
+                     "not enough disk space: %llu MiB are free, but the release needs %llu MiB",
+                     (unsigned long long)(left >> 20),
+                     (unsigned long long)((bytes + FILES_LEFT_BYTES) >> 20) + 1);
 }
 
 void files_sweep(const char *dir, bool (*wanted)(void *data, const uint8_t sha256[PKI_HASH_BYTES]),

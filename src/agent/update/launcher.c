@@ -184,12 +184,13 @@ static void watch(const char *dir, pid_t pid, uint32_t window_ms, const sigset_t
     }
     if (WIFSIGNALED(status)) {
         ret->code = 128 + WTERMSIG(status);
-        (void)snprintf(ret->how, sizeof ret->how, "it was ended by signal %d", WTERMSIG(status));
+        (void)snprintf(ret->how, sizeof ret->how, "the release was killed by signal %d",
+                       WTERMSIG(status));
     } else {
         ret->code = WEXITSTATUS(status);
         (void)snprintf(ret->how, sizeof ret->how,
-                       ret->code == NOT_STARTED ? "it does not start on this host"
-                                                : "it ended with exit code %d",
+                       ret->code == NOT_STARTED ? "the release does not start on this host"
+                                                : "the release exited with code %d",
                        ret->code);
     }
 }
@@ -202,7 +203,8 @@ static void run(const char *dir, const struct slots *slots, const struct slot *s
     int fd = s->packaged ? open("/proc/self/exe", O_RDONLY | O_CLOEXEC)
                          : files_open(dir, s->sha256);
     if (fd < 0) {
-        *ret = (struct ended){.code = NOT_STARTED, .damaged = true, .how = "its file is damaged"};
+        *ret = (struct ended){
+            .code = NOT_STARTED, .damaged = true, .how = "the release file is corrupt"};
         return;
     }
     (void)sigemptyset(&heard);
@@ -217,7 +219,7 @@ static void run(const char *dir, const struct slots *slots, const struct slot *s
     }
     (void)close(fd);
     if (pid < 0) {
-        *ret = (struct ended){.code = NOT_STARTED, .how = "no process can be started"};
+        *ret = (struct ended){.code = NOT_STARTED, .how = "cannot start a process for the release"};
     } else {
         watch(dir, pid, slots_watched(slots) ? slots->window_ms : 0, &heard, ret);
     }
@@ -229,14 +231,15 @@ static int save(const char *dir, const struct slots *s)
     struct errmsg em = ERRMSG_INIT;
     int rc = slots_write(dir, s, &em);
     if (rc != 0) {
-        log_error(LOG_BASE, "what is to run is not noted", "why=\"%s\"", em.text);
+        log_error(LOG_BASE, "cannot record which release to run", "why=\"%s\"", em.text);
     }
     return rc;
 }
 
 static void say_back(const char *why)
 {
-    log_error(LOG_BASE, "the new release did not do, the one before is back", "why=\"%s\"", why);
+    log_error(LOG_BASE, "new release failed, rolled back to the previous release", "why=\"%s\"",
+              why);
 }
 
 /* What was watched ended. */
@@ -250,8 +253,8 @@ static void judge(const char *dir, const struct ended *e)
         slots_lose(&s);
     } else if (watched && e->late) {
         (void)snprintf(why, sizeof why,
-                       s.trial.is && !s.waits ? "it was not well within %u s"
-                                              : "it hung, and was looked at every %u s",
+                       s.trial.is && !s.waits ? "the release did not become healthy within %u s"
+                                              : "the release hung (checked every %u s)",
                        s.window_ms / 1000);
         slots_fail(&s, why);
         say_back(why);
@@ -331,7 +334,7 @@ static int run_slots(const char *dir)
                 return e.code;
             }
             /* the package's program is always there */
-            log_error(LOG_BASE, "the release cannot be run, the program of the package is",
+            log_error(LOG_BASE, "cannot run the release, running the packaged version instead",
                       "why=\"%s\"", e.how);
             return -1;
         }

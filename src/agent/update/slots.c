@@ -367,8 +367,8 @@ enum slots_run slots_next(struct slots *s, const struct build *own, const char *
 {
     const bool cut = strcmp(s->boot, boot) != 0;
     const char *why = ended[0] != '\0' ? ended
-                      : cut            ? "the host went down each time that it ran"
-                                       : "it ended each time";
+                      : cut            ? "the host went down each time the release ran"
+                                       : "the release exited each time it was started";
     if (s->trial.is && !may_run(&s->trial, own)) {
         end_trial(s);
     }

@@ -8,12 +8,11 @@ static int check_form(enum build_store store, uint64_t have, uint64_t from, uint
 {
     return have == 0 || (have >= from && have <= to)
                ? 0
-               : errmsg_set(
-                     em, -ERR_SCHEMA,
-                     "it cannot read what this node keeps: `%s` has form %llu, and it reads %llu "
-                     "to %llu",
-                     build_store_word(store), (unsigned long long)have, (unsigned long long)from,
-                     (unsigned long long)to);
+               : errmsg_set(em, -ERR_SCHEMA,
+                            "the release cannot read this node's data: `%s` has format %llu, but "
+                            "the release supports %llu to %llu",
+                            build_store_word(store), (unsigned long long)have,
+                            (unsigned long long)from, (unsigned long long)to);
 }
 
 static int check_migrations(const struct release_manifest *m, const struct wanted_by *by,
@@ -42,11 +41,12 @@ int wanted_release(const struct config_release *c, const struct wanted_by *by, s
     struct release_manifest m;
     struct release_file f;
     if (by->root == NULL) {
-        return errmsg_set(em, -ERR_BAD_CERT, "the owner's root is not known here");
+        return errmsg_set(em, -ERR_BAD_CERT, "this node does not know the cluster's root CA");
     }
     int rc = release_keys_verify(c->keys, by->root, &by->cluster_id, &keys, em);
     if (rc == 0 && keys.seq < slots->keys_seq) {
-        rc = errmsg_set(em, -ERR_ROLLBACK, "the owner has named other keys since");
+        rc = errmsg_set(em, -ERR_ROLLBACK,
+                        "the release signing keys have been replaced by newer keys");
     }
     if (rc == 0) { /* also where the release is not signed by them: earlier keys are out */
         slots->keys_seq = keys.seq;
@@ -56,11 +56,13 @@ int wanted_release(const struct config_release *c, const struct wanted_by *by, s
         return rc;
     }
     if (m.number < slots->floor) {
-        return errmsg_set(em, -ERR_ROLLBACK, "it is older than what this node may go back to");
+        return errmsg_set(
+            em, -ERR_ROLLBACK,
+            "the release is older than the oldest version that this node may roll back to");
     }
     if (!blob_equal(m.component, blob_str(RELEASE_OF_NODE)) ||
         release_file_for(&m, by->own->system, &f) != 0) {
-        return errmsg_set(em, -ERR_NOT_FOUND, "it has no file for %s", by->own->system);
+        return errmsg_set(em, -ERR_NOT_FOUND, "the release has no file for %s", by->own->system);
     }
     rc = check_migrations(&m, by, em);
     if (rc != 0) {
@@ -78,7 +80,8 @@ int wanted_package(const struct build *package, const struct wanted_by *by,
 {
     int rc = package->number < slots->floor
                  ? errmsg_set(em, -ERR_ROLLBACK,
-                              "its package is older than what this node may go back to")
+                              "the installed package is older than the oldest version that this "
+                              "node may roll back to")
                  : 0;
     for (unsigned k = 0; rc == 0 && k < BUILD_STORES; k++) {
         rc = package->forms[k] == 0 ? 0 : check_form(k, by->forms[k], 1, package->forms[k], em);

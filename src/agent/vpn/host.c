@@ -13,7 +13,6 @@
 #define HELPER_SLOW_MS 1000 /* then people are told */
 #define HELPER_WAIT_MS 30000
 #define SLOW "rap-net has not responded yet: check `systemctl status rap-net.socket`"
-/* The answer of an older rap-net, which must match exactly. */
 /* The answer of rap-net up to version 0.1.0 to a request that it does not support. */
 #define UNKNOWN "rap-net was asked for something that it does not know"
 

@@ -32,7 +32,7 @@ const char *child_to_be_root(void)
 {
     const struct passwd *pw = getpwuid(geteuid());
     return pw != NULL && strcmp(pw->pw_name, WORKLOAD_USER) == 0
-               ? "; `systemctl cat rap-workload@.service` says how to allow that"
+               ? "; see `systemctl cat rap-workload@.service` for how to allow this"
                : "";
 }
 
@@ -46,7 +46,9 @@ static int find_user(const char *name, struct who *ret, struct errmsg *em)
     *ret = (struct who){.uid = geteuid(), .gid = getegid(), .home = "/"};
     (void)snprintf(ret->name, sizeof ret->name, "%d", (int)ret->uid);
     if (pw == NULL) {
-        return name == NULL ? 0 : errmsg_set(em, -ERR_NOT_FOUND, "this host has no user %s", name);
+        return name == NULL
+                   ? 0
+                   : errmsg_set(em, -ERR_NOT_FOUND, "user %s does not exist on this host", name);
     }
     ret->uid = pw->pw_uid;
     ret->gid = pw->pw_gid;
@@ -54,10 +56,10 @@ static int find_user(const char *name, struct who *ret, struct errmsg *em)
     (void)snprintf(ret->home, sizeof ret->home, "%s", pw->pw_dir);
     ret->change = change && ret->uid != geteuid();
     if (ret->change && geteuid() != 0) {
-        return errmsg_set(em, -ERR_DENIED,
-                          "it cannot become the user %s: workloads run as another one on this "
-                          "host%s",
-                          name, child_to_be_root());
+        return errmsg_set(
+            em, -ERR_DENIED,
+            "cannot switch to user %s: workloads run as an unprivileged user on this host%s", name,
+            child_to_be_root());
     }
     return 0;
 }
@@ -97,19 +99,21 @@ __attribute__((noreturn)) static void tell_of_script(int to, const char *name)
     line[n < 0 ? 0 : n] = '\0';
     line[strcspn(line, "\n")] = '\0';
     if (n < 0) {
-        tell(to, ENOENT, "cannot run %s: what it needs to run is not here", name);
+        tell(to, ENOENT, "cannot run %s: its interpreter or loader is missing on this host", name);
     }
     if (strncmp(line, "#!", 2) != 0) {
         tell(to, ENOENT,
-             "cannot run %s: it was built for another system, whose libraries are not here", name);
+             "cannot run %s: it was built for another system, and this host lacks that system's "
+             "libraries",
+             name);
     }
     if (strchr(line, '\r') != NULL) {
         tell(to, ENOENT,
-             "cannot run %s: its lines end as on Windows; `sed -i 's/\\r$//' %s` mends that", name,
-             name);
+             "cannot run %s: it has Windows line endings; fix them with `sed -i 's/\\r$//' %s`",
+             name, name);
     }
-    tell(to, ENOENT, "cannot run %s: this host has no %s, which its first line names", name,
-         line + 2 + strspn(line + 2, " \t"));
+    tell(to, ENOENT, "cannot run %s: the interpreter %s in its #! line does not exist on this host",
+         name, line + 2 + strspn(line + 2, " \t"));
 }
 
 __attribute__((noreturn)) static void tell_not_run(int to, const char *name, const char *dir,
@@ -122,17 +126,17 @@ __attribute__((noreturn)) static void tell_not_run(int to, const char *name, con
         tell_of_script(to, name);
     }
     if (error == ENOENT && name[0] != '/' && strchr(name, '/') != NULL) {
-        tell(to, error, "cannot run it: %s: No such file or directory in %s, where it starts", name,
-             dir);
+        tell(to, error, "cannot run %s: No such file or directory in the working directory %s",
+             name, dir);
     }
     if (error == EACCES && there && S_ISREG(st.st_mode) && (st.st_mode & 0111) == 0) {
-        tell(to, error, "cannot run %s: it is not marked as a program: `chmod +x %s`", name, name);
+        tell(to, error, "cannot run %s: it is not executable; run `chmod +x %s`", name, name);
     }
     if (error == EACCES && there && S_ISDIR(st.st_mode)) {
         tell(to, error, "cannot run %s: it is a directory", name);
     }
-    tell(to, error, "cannot run it: %s: %s%s%s", name, strerror(error),
-         error == EACCES ? " for the user " : "", error == EACCES ? user : "");
+    tell(to, error, "cannot run %s: %s%s%s", name, strerror(error),
+         error == EACCES ? " for user " : "", error == EACCES ? user : "");
 }
 
 static void limit(int what, uint64_t value)
@@ -189,15 +193,15 @@ __attribute__((noreturn)) static void become(const struct child_start *c, const 
     limit(RLIMIT_NOFILE, engine ? 0 : child_files(s));
     limit(RLIMIT_DATA, engine || c->group->memory ? 0 : s->memory_bytes);
     if (fchdir(c->own) != 0) { /* another user may not come this way */
-        fail(to, "cannot enter its directory");
+        fail(to, "cannot enter the workload's data directory");
     }
     if (who->change &&
         (initgroups(who->name, who->gid) != 0 || setgid(who->gid) != 0 || setuid(who->uid) != 0)) {
-        fail(to, "cannot become its user");
+        fail(to, "cannot switch to the workload's user");
     }
     if (s->dir != NULL && !engine && chdir(s->dir) != 0) {
         int error = errno;
-        tell(to, error, "cannot enter its directory %s: %s", s->dir, strerror(error));
+        tell(to, error, "cannot enter the working directory %s: %s", s->dir, strerror(error));
     }
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL); /* another user has none */
     if (!engine && prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0) {
@@ -272,14 +276,14 @@ static void tell_layers(const struct child_start *c, const struct who *who, stru
     const struct workload_spec *s = c->spec;
     const struct work_group *g = c->group;
     buf_addf(out, "user %s, no new privileges%s%s", who->name,
-             who->uid != 0 && confine_can_calls() ? ", system calls" : "",
+             who->uid != 0 && confine_can_calls() ? ", system call filter" : "",
              g->path != NULL ? ", control group" : "");
-    buf_addf(out, "%s%s%s%s", s->writes != NULL && confine_can() ? ", writes where it may" : "",
+    buf_addf(out, "%s%s%s%s", s->writes != NULL && confine_can() ? ", restricted writes" : "",
              s->memory_bytes == 0 ? ""
-             : g->memory          ? ", memory"
-                                  : ", memory of each process",
-             s->cpu_percent != 0 && g->cpu ? ", cpu" : "",
-             s->processes != 0 && g->pids ? ", processes" : "");
+             : g->memory          ? ", memory limit"
+                                  : ", per-process memory limit",
+             s->cpu_percent != 0 && g->cpu ? ", CPU limit" : "",
+             s->processes != 0 && g->pids ? ", process limit" : "");
 }
 
 /* argv and env: the caller's. */
@@ -326,7 +330,7 @@ static int start_container(const struct child_start *c, pid_t *ret, struct buf *
     one.spec = c->spec;
     rc = start(&one, &who, env, ret, em);
     if (rc == 0 && layers != NULL) {
-        buf_addf(layers, "container of %s, no new privileges", argv[3]);
+        buf_addf(layers, "container run by %s, no new privileges", argv[3]);
         for (char **p = c->spec->privileges; p != NULL && *p != NULL; p++) {
             buf_addf(layers, "%s%s", p == c->spec->privileges ? ", approved: " : " ", *p);
         }
@@ -348,8 +352,8 @@ int child_start(const struct child_start *c, pid_t *ret, struct buf *layers, str
     }
     if (who.uid == 0 && c->spec->user != NULL && c->root_denied) {
         return errmsg_set(em, -ERR_DENIED,
-                          "User %s has uid 0 on this host. Write `user: root`, which a second "
-                          "administrator approves",
+                          "user %s has uid 0 on this host: specify `user: root`, which requires "
+                          "approval by a second administrator",
                           c->spec->user);
     }
     if (who.change) {

@@ -147,9 +147,10 @@ int container_argv(const struct child_start *c, char ***ret, struct errmsg *em)
         return errmsg_set(em, -ERR_UNSUPPORTED, "this host has neither podman nor docker");
     }
     if (geteuid() != 0) {
-        return errmsg_set(em, -ERR_UNSUPPORTED,
-                          "containers need root, and workloads run as another user on this host%s",
-                          child_to_be_root());
+        return errmsg_set(
+            em, -ERR_UNSUPPORTED,
+            "containers require root, but workloads run as an unprivileged user on this host%s",
+            child_to_be_root());
     }
     put_name(c, name);
     if (!probe) {

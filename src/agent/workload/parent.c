@@ -210,15 +210,17 @@ static void go_on(struct parent *p)
         return;
     }
     if (ends && !p->wanted.gone && !p->workload.stopped && has_run_once(p)) {
-        run_is(&p->run, WORKLOAD_FAILED, "its node was cut off or disabled, and it is to run once");
+        run_is(&p->run, WORKLOAD_FAILED,
+               "the node was disconnected or disabled, and a run-once workload is not restarted");
         p->over = true;
     } else if (ends) {
         run_is(&p->run, WORKLOAD_STOPPED, "%s",
-               p->wanted.paused ? "this node is cut off, and serves nobody" : "");
+               p->wanted.paused ? "paused because this node is disconnected from the authorities"
+                                : "");
         p->over = true;
     } else if (p->run.why == RUN_HOST) {
         run_is(&p->run, has_run_once(p) ? WORKLOAD_FAILED : WORKLOAD_WAITING,
-               "its host stopped it");
+               "the workload was stopped by its host");
         p->over = true;
     } else if (p->has_spec && (p->run.why == RUN_ANEW || p->run.now.state == 0)) {
         if (p->spec.restart == RESTART_NEVER) {
@@ -243,7 +245,7 @@ static int open_notify(struct parent *p, struct errmsg *em)
         return 0;
     }
     if (strlen(p->notify_path) >= sizeof at.sun_path) {
-        return errmsg_set(em, -ERR_TOO_LARGE, "%s is too long a path for `ready: notify`",
+        return errmsg_set(em, -ERR_TOO_LARGE, "socket path %s is too long for `ready: notify`",
                           p->notify_path);
     }
     memcpy(at.sun_path, p->notify_path, strlen(p->notify_path) + 1);
@@ -267,7 +269,8 @@ static void read_spec(struct parent *p)
     p->run.spec = &p->spec;
     p->run.start.root_denied = p->workload.root_denied;
     if (!p->has_spec) {
-        run_is(&p->run, WORKLOAD_DEGRADED, "this node cannot read its manifest: %s", em.text);
+        run_is(&p->run, WORKLOAD_DEGRADED, "this node cannot parse the workload's manifest: %s",
+               em.text);
         p->over = true;
     } else if (open_notify(p, &em) != 0) {
         run_is(&p->run, WORKLOAD_DEGRADED, "%s", em.text);
@@ -448,7 +451,7 @@ static int first_order(struct parent *p, struct errmsg *em)
     if (n <= 0 || getsockopt(0, SOL_SOCKET, SO_PEERCRED, &who, &len) != 0 ||
         msg_decode(&parent_order_desc, MSG_LENIENT, blob_of(bytes, (size_t)n), &o) != 0 ||
         msg_decode(&config_workload_desc, MSG_LENIENT, o.workload, &p->workload) != 0) {
-        return errmsg_set(em, -ERR_MALFORMED, "nobody said what to run");
+        return errmsg_set(em, -ERR_MALFORMED, "the supervisor did not receive a workload to run");
     }
     p->agent = who.uid;
     buf_add(&p->order, bytes, (size_t)n);

@@ -13,7 +13,7 @@
 
 #define KILL_AGAIN_MS 20
 #define CLEAR_UP_MS 5000 /* has what watches a container */
-#define RUN_IN_BACKGROUND "its first process ended, and what it started goes on"
+#define RUN_IN_BACKGROUND "the main process exited, but its child processes are still running"
 #define READY_EVERY_MS 250   /* until it is, for the first time */
 #define READY_PATIENCE_MS 60000 /* then `alive` counts all the same */
 
@@ -105,15 +105,17 @@ void run_start(struct run *r, uint64_t now_ms)
     }
     r->phase = RUN_UP;
     r->now.pid = (uint64_t)r->pid;
-    run_is(r,
-           r->spec->ready.kind == PROBE_NONE && !r->detached ? WORKLOAD_RUNNING : WORKLOAD_STARTING,
-           "%s",
-           !limited ? "not all limits hold: this host lets nobody set them"
-           : r->spec->writes != NULL && !confine_can()
-               ? "it may write elsewhere, too: this kernel has no Landlock"
-               : "");
+    run_is(
+        r, r->spec->ready.kind == PROBE_NONE && !r->detached ? WORKLOAD_RUNNING : WORKLOAD_STARTING,
+        "%s",
+        !limited
+            ? "some resource limits are not enforced because this host does not allow setting them"
+        : r->spec->writes != NULL && !confine_can()
+            ? "write restrictions are not enforced because this kernel has no Landlock"
+            : "");
     if (r->detail[0] == '\0' && r->spec->image == NULL && child_files(r->spec) < r->spec->files) {
-        run_is(r, (enum workload_state)r->now.state, "this host lets it open %llu files at most",
+        run_is(r, (enum workload_state)r->now.state,
+               "this host limits the workload to %llu open files",
                (unsigned long long)child_files(r->spec));
     }
 }
@@ -241,7 +243,7 @@ static void is_over(struct run *r, uint64_t now_ms)
     r->now.pid = 0;
     r->next_ms = 0;
     if (reason == WORKLOAD_EXIT_MEMORY) {
-        (void)snprintf(r->detail, sizeof r->detail, "it needed more memory than it may have");
+        (void)snprintf(r->detail, sizeof r->detail, "the workload exceeded its memory limit");
     } else if (r->why != RUN_PROBE) {
         r->detail[0] = '\0';
     }
@@ -336,7 +338,7 @@ static uint64_t look_ready(struct run *r, uint64_t now_ms)
     if (r->now.state == WORKLOAD_STARTING && r->ready.passed && r->ready.failed == 0) {
         run_is(r, WORKLOAD_RUNNING, "%s", "");
     } else if (r->now.state == WORKLOAD_RUNNING && r->ready.failed >= r->spec->probe_failures) {
-        run_is(r, WORKLOAD_STARTING, "it was ready, and does not answer `ready` any more");
+        run_is(r, WORKLOAD_STARTING, "the workload was ready, but now fails its `ready` probe");
     }
     if (r->spec->ready.kind == PROBE_NOTIFY) {
         return UINT64_MAX;
@@ -360,7 +362,7 @@ static uint64_t look_alive(struct run *r, uint64_t now_ms)
     }
     if (r->alive.failed >= r->spec->probe_failures) {
         run_end(r, RUN_PROBE, now_ms);
-        run_is(r, WORKLOAD_STOPPING, "it did not answer `alive` %llu times",
+        run_is(r, WORKLOAD_STOPPING, "the workload failed its `alive` probe %llu times",
                (unsigned long long)r->alive.failed);
         return r->next_ms;
     }

@@ -114,7 +114,8 @@ static void note_cut_short(struct item *it)
         s.pid = 0;
         s.exit_reason = WORKLOAD_EXIT_LOST;
         s.exited_ms = clock_wall_ms();
-        s.detail = blob_str("it was cut short, as by a loss of power, and is to run once");
+        s.detail = blob_str("the run was interrupted, for example by a power loss, and a run-once "
+                            "workload is not restarted");
         msg_encode(&workload_sample_desc, &s, &sample);
         t.sample = buf_blob(&sample);
         msg_encode(&parent_told_desc, &t, &told);
@@ -281,8 +282,8 @@ static void begin(struct item *it, uint64_t now_ms)
     text_copy(it->why, sizeof it->why, blob_str(em.text));
     it->work->cfg.changed(it->work->cfg.data);
     if (log_allow(&limit, 1)) {
-        log_warn(LOG_AGENT, "a workload has no parent", "why=\"%s\" next=\"trying again\"",
-                 em.text);
+        log_warn(LOG_AGENT, "cannot start the supervisor of a workload",
+                 "why=\"%s\" next=\"trying again\"", em.text);
     }
 }
 

@@ -358,17 +358,18 @@ static void say_why(rdpContext *c)
         const char *code, *text;
     } all[] = {
         {FREERDP_ERROR_CONNECT_LOGON_FAILURE, "password",
-         "the desktop does not take that name and password"},
-        {FREERDP_ERROR_CONNECT_WRONG_PASSWORD, "password",
-         "the desktop does not take that password"},
+         "the RDP server rejected the user name or password"},
+        {FREERDP_ERROR_CONNECT_WRONG_PASSWORD, "password", "the RDP server rejected the password"},
         {FREERDP_ERROR_AUTHENTICATION_FAILED, "password",
-         "the desktop does not take that name and password"},
-        {FREERDP_ERROR_CONNECT_ACCOUNT_LOCKED_OUT, "password", "that account is locked there"},
-        {FREERDP_ERROR_CONNECT_PASSWORD_EXPIRED, "password", "that password has expired there"},
+         "the RDP server rejected the user name or password"},
+        {FREERDP_ERROR_CONNECT_ACCOUNT_LOCKED_OUT, "password",
+         "the account is locked on the remote desktop"},
+        {FREERDP_ERROR_CONNECT_PASSWORD_EXPIRED, "password",
+         "the account's password has expired on the remote desktop"},
         {FREERDP_ERROR_TLS_CONNECT_FAILED, "certificate",
-         "the desktop's server speaks no TLS that is safe"},
+         "cannot establish a secure TLS connection to the RDP server"},
         {FREERDP_ERROR_SECURITY_NEGO_CONNECT_FAILED, "nla",
-         "the desktop's server and this one agree on no way to sign in"}};
+         "the RDP server and the serving node have no authentication method in common"}};
     const UINT32 error = freerdp_get_last_error(c);
     /* The node has connected already, so "connect failed" means that FreeRDP tried to reconnect after the negotiation failed. */
     if (!met && !worker.legacy_rdp_allowed && !worker.pinned &&
@@ -389,11 +390,13 @@ static void say_why(rdpContext *c)
     /* Some say no more than that. A page that tried the same again would have the account locked. */
     if (met && worker.screen.w == 0) {
         worker_say_state(&worker, "closed", "password",
-                         "the desktop hung up while you signed in: name or password may be wrong");
+                         "the RDP server closed the connection during login: the user name or "
+                         "password may be wrong");
         return;
     }
     worker_say_state(&worker, "closed", "closed",
-                     error == 0 ? "the desktop was left" : freerdp_get_last_error_string(error));
+                     error == 0 ? "the remote desktop session ended"
+                                : freerdp_get_last_error_string(error));
 }
 
 static void show(freerdp *i)
@@ -421,7 +424,7 @@ static void show(freerdp *i)
             /* FreeRDP notes a server that hangs up or takes its leave, but not one that it cannot read. */
             if (!rdp_is_over(i) && freerdp_get_last_error(c) == 0) {
                 worker_say_state(&worker, "closed", "protocol",
-                                 "the desktop's server says what no RDP server says");
+                                 "the RDP server sent an invalid message");
                 told = true;
             }
             break;

@@ -220,7 +220,8 @@ static void shake(struct client *c)
     } else if (gnutls_error_is_fatal(rv) != 0) {
         char from[ADDR_TEXT_MAX];
         addr_format(&c->from, from);
-        log_debug(LOG_FABRIC, "api: no handshake", "from=%s why=\"%s\"", from, gnutls_strerror(rv));
+        log_debug(LOG_FABRIC, "API TLS handshake failed", "from=%s why=\"%s\"", from,
+                  gnutls_strerror(rv));
         (void)gnutls_alert_send_appropriate(c->p.tls, rv);
         client_close(c);
     } else {

@@ -123,7 +123,7 @@ int https_identity_set(struct https_identity *id, const struct blob *chain, size
     buf_wipe(&der);
     if (rv < 0) {
         https_creds_put(c);
-        return errmsg_set(em, -ERR_CRYPTO, "own certificate: %s", gnutls_strerror(rv));
+        return errmsg_set(em, -ERR_CRYPTO, "node certificate: %s", gnutls_strerror(rv));
     }
     replace(id, &id->own, c);
     return 0;
@@ -200,20 +200,20 @@ static int read_pair(const char *const path[2], struct blob cert, struct blob ke
                                           0);
     if (rv < 0) {
         ret->count = 0;
-        return errmsg_set(em, -ERR_INVALID, "%s is no certificate in PEM: %s", path[0],
+        return errmsg_set(em, -ERR_INVALID, "%s is not a PEM certificate: %s", path[0],
                           gnutls_strerror(rv));
     }
     if (key.len > 0 && memmem(key.data, key.len, "ENCRYPTED", 9) != NULL) {
         return errmsg_set(
             em, -ERR_INVALID,
-            "%s is encrypted, and nobody types its password here: write it plain, for "
-            "the service's user alone: openssl pkey -in F -out F2",
+            "private key %s is encrypted, which is not supported: decrypt it with openssl pkey -in "
+            "FILE -out NEW_FILE, and make the result readable only by the service's user",
             path[1]);
     }
     CHECK(gnutls_x509_privkey_init(&ret->key) == 0);
     rv = gnutls_x509_privkey_import2(ret->key, &key_text, GNUTLS_X509_FMT_PEM, NULL, 0);
     return rv >= 0 ? 0
-                   : errmsg_set(em, -ERR_INVALID, "%s is no private key in PEM: %s", path[1],
+                   : errmsg_set(em, -ERR_INVALID, "%s is not a PEM private key: %s", path[1],
                                 gnutls_strerror(rv));
 }
 
@@ -222,11 +222,10 @@ static int read_file(const char *path, struct buf *ret, struct errmsg *em)
     int rc = file_read(path, ret, em);
     return rc != -ERR_DENIED
                ? rc
-               : errmsg_set(
-                     em, rc,
-                     "the node's user may not read %s: have what renews it install a copy for "
-                     "that user (install -o rap -m 600)",
-                     path);
+               : errmsg_set(em, rc,
+                            "the node's user may not read %s: make the certificate renewal hook "
+                            "install a copy for that user (install -o rap -m 600)",
+                            path);
 }
 
 /* Loads the files into *at. ret_ends_ms: when the certificate ends. */
@@ -244,7 +243,8 @@ static int load_pair(struct https_identity *id, const char *cert_path, const cha
     rc = rc != 0 ? rc : read_pair(path, buf_blob(&cert), buf_blob(&key), &p, em);
     unsigned count = rc == 0 ? sort(&p) : 0;
     if (rc == 0 && count == 0) {
-        rc = errmsg_set(em, -ERR_INVALID, "%s and %s do not belong together", cert_path, key_path);
+        rc = errmsg_set(em, -ERR_INVALID, "certificate %s does not match private key %s", cert_path,
+                        key_path);
     }
     if (rc == 0) {
         struct https_creds *c = creds_new(id);
@@ -385,11 +385,11 @@ static void look_again(struct https_identity *id)
     }
     memcpy(id->seen, now, sizeof now);
     if (load(id, &em) == 0) {
-        log_info(LOG_FABRIC, "certificate of the api read again", "file=%s", id->cert);
+        log_info(LOG_FABRIC, "API certificate reloaded", "file=%s", id->cert);
     } else {
         /* A program that replaces both files may be between the two; then the other file changes soon, too. */
-        log_warn(LOG_FABRIC, "certificate of the api not taken, the one before stays", "why=\"%s\"",
-                 em.text);
+        log_warn(LOG_FABRIC, "cannot reload the API certificate, keeping the previous certificate",
+                 "why=\"%s\"", em.text);
     }
 }
 

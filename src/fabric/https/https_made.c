@@ -19,7 +19,7 @@
 
 static int name_it(gnutls_x509_crt_t crt, const char *listen)
 {
-    static const char cn[] = "RAP, made by this node";
+    static const char cn[] = "RAP self-signed certificate";
     char host[256] = "";
     struct addr at;
     int rv = gnutls_x509_crt_set_dn_by_oid(crt, GNUTLS_OID_X520_COMMON_NAME, 0, cn, sizeof cn - 1);
@@ -72,7 +72,8 @@ static int make(const char *path, const char *listen, struct errmsg *em)
     rv = rv < 0 ? rv : gnutls_x509_crt_export2(crt, GNUTLS_X509_FMT_PEM, &crt_pem);
     rv = rv < 0 ? rv : gnutls_x509_privkey_export2(key, GNUTLS_X509_FMT_PEM, &key_pem);
     if (rv < 0) {
-        rc = errmsg_set(em, -ERR_CRYPTO, "a certificate for browsers: %s", gnutls_strerror(rv));
+        rc = errmsg_set(em, -ERR_CRYPTO, "cannot create a self-signed HTTPS certificate: %s",
+                        gnutls_strerror(rv));
     } else {
         buf_add(&both, crt_pem.data, crt_pem.size);
         buf_add(&both, key_pem.data, key_pem.size);

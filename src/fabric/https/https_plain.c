@@ -94,8 +94,10 @@ void https_plain_answer(int fd, struct blob request, const char *challenges)
                             (int)h.target.len, (const char *)h.target.data);
         }
     }
-    char *text = url == NULL ? xstrdup("This port speaks HTTPS: begin the address with https://\n")
-                             : xasprintf("This port speaks HTTPS: %s\n", url);
+    char *text = url == NULL
+                     ? xstrdup(
+                           "This port requires HTTPS. Use an address that starts with https://\n")
+                     : xasprintf("This port requires HTTPS: %s\n", url);
     buf_init(&out, 4 * HTTPS_PLAIN_MAX);
     buf_addf(&out, "HTTP/1.1 %s\r\n", url == NULL ? "400 Bad Request" : "307 Temporary Redirect");
     if (url != NULL) {

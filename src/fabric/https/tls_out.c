@@ -82,7 +82,8 @@ static void shake(struct tls_out *t)
         CHECK(uv_timer_stop(&t->deadline) == 0);
         move(t);
     } else if (gnutls_error_is_fatal(rv) != 0) {
-        log_info(LOG_FABRIC, "no handshake with a service", "why=\"%s\"", gnutls_strerror(rv));
+        log_info(LOG_FABRIC, "TLS handshake with a service failed", "why=\"%s\"",
+                 gnutls_strerror(rv));
         end(t);
     } else {
         watch(&t->service_poll,

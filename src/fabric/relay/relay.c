@@ -289,7 +289,7 @@ bool relay_needs_another(struct session *ss)
     p->anew_pause_ns = p->anew_pause_ns == 0 ? ANEW_PAUSE_NS : 2 * p->anew_pause_ns;
     p->anew_pause_ns = p->anew_pause_ns < ANEW_PAUSE_MAX_NS ? p->anew_pause_ns : ANEW_PAUSE_MAX_NS;
     p->anew_ns = now_ns + p->anew_pause_ns;
-    path_log(ss, "too small for what is relayed: another connection");
+    path_log(ss, "packet size too small for relayed traffic, opening a new connection");
     return true;
 }
 
@@ -428,7 +428,7 @@ void relay_send(struct fabric *f, struct session *ss, const struct addr *to, str
     CHECK(flow != NULL); /* our own sequence only rises */
     if (ss != NULL && !answer && !uuid_equal(&ss->path.via, &hop)) {
         ss->path.via = hop;
-        path_log(ss, "session goes another way");
+        path_log(ss, "session moved to another relay");
     }
     if (enqueue(f, &hop, queue_class(f, &p, flow), &p)) {
         r->counters.sent++;
