@@ -243,7 +243,7 @@ def test_people_hear_why_a_network_is_not_reached(env):
     c.n1.stop()
     wait_until(lambda: hears("lost the path to office"), "why nothing comes back", 60)
     c.n1.start()
-    wait_until(lambda: hears("office is back") and reaches(c), "it to be back", 60)
+    wait_until(lambda: hears("reconnected to office") and reaches(c), "it to be back", 60)
 
 
 def test_person_has_the_network_as_long_as_the_grant(env):
