@@ -1,6 +1,6 @@
 import { useCallback, useEffect, useRef, useState } from "preact/hooks";
 import { call } from "./api/call";
-import { revokeOwnDevice } from "./api/logout";
+import { retireKey, revokeDevices } from "./api/logout";
 import { Problem } from "./api/problem";
 import { lookAgain, readFor, useReads } from "./api/read";
 import { optional, reads } from "./api/reads";
@@ -22,6 +22,7 @@ import { Palette } from "./parts/palette";
 import { useShortcuts } from "./parts/shortcuts";
 import { Here, usePerson } from "./parts/signed_in";
 import { ToTerminal, portOf } from "./signin/by_provider";
+import { EarlierSessions } from "./signin/earlier_sessions";
 import { SignIn } from "./signin/signin";
 
 const IDLE = `You were signed out after ${IDLE_MS / 60_000} minutes of inactivity.`;
@@ -69,7 +70,11 @@ export function App({ first, code: firstCode, answer: firstAnswer }: { first: Ke
     readFor(null, () => undefined);
     return forget();
   }, []);
-  const idle = useCallback(() => signOut(IDLE), [signOut]);
+  const idle = useCallback(() => {
+    setSession(null);
+    readFor(null, () => undefined);
+    void retireKey().then(() => setWhy(IDLE));
+  }, []);
   useIdle(session, idle);
   useEffect(() => (session === null ? undefined : keepRenewing(session.device)), [session]);
   useEffect(() => onForgotten(() => signOut(SIGNED_OUT)), [signOut]);
@@ -80,12 +85,11 @@ export function App({ first, code: firstCode, answer: firstAnswer }: { first: Ke
   }, []);
   const enter = async (device: Device) => {
     const entered = { device, person: await call<Person>(device, "GET", "/v1/person") };
-    await keep(entered).catch(() => undefined); // some private windows keep nothing: then it ends with them
+    const replaced = await load().catch(() => undefined); // Another tab may have signed in.
     touched();
-    if (session !== null && session.person.login !== entered.person.login) {
-      readFor(null, () => undefined);
-      await revokeOwnDevice(session); // The new user must not inherit the web application sessions.
-    }
+    await keep(entered).catch(() => undefined); // some private windows keep nothing: then it ends with them
+    readFor(null, () => undefined);
+    await revokeDevices([session, replaced], entered.person.login); // A revocation that fails is repeated at the next sign-out.
     const to = opening() ?? ((await hasNoFactor(device)) ? href("keys") : null);
     to !== null && go(to);
     stay();
@@ -104,6 +108,7 @@ export function App({ first, code: firstCode, answer: firstAnswer }: { first: Ke
           {leaving ? <p role="status">Signing out…</p> : answer !== null && portOf(answer) !== ""
             ? <ToTerminal answer={answer} />
             : <SignIn key={code} code={code} answer={answer} why={why} done={enter} stay={session === null ? null : stay} />}
+          {!leaving && session === null && <EarlierSessions why={why} report={(warning) => setWhy(warning || SIGNED_OUT)} />}
         </main>
       </div>
     );
@@ -112,7 +117,8 @@ export function App({ first, code: firstCode, answer: firstAnswer }: { first: Ke
   const leave = async (next = "") => {
     go(href("")); // the next one begins at the beginning
     setLeaving(true);
-    const [warning] = await Promise.all([revokeOwnDevice(session), signOut(SIGNED_OUT)]);
+    const stored = await load().catch(() => undefined); // Another tab may have signed in again.
+    const [warning] = await Promise.all([revokeDevices([session, stored]), signOut(SIGNED_OUT)]);
     setLeaving(false);
     if (warning !== "") {
       setWhy(next === "" ? warning : `You are still signed in at your identity provider. ${warning}`);
@@ -204,7 +210,7 @@ interface Kept {
 export async function kept(): Promise<Kept> {
   const session = (await load().catch(() => undefined)) ?? null;
   if (session !== null && isIdle()) {
-    await forget();
+    await retireKey();
     return { session: null, why: IDLE };
   }
   return { session, why: "" };

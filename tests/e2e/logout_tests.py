@@ -142,8 +142,8 @@ def test_logout_of_a_service_account_job_keeps_the_key_valid(env):
         expect(device_states(c.a1, "ci") == ["revoked"] * jobs, "the job's device to be revoked")
 
 
-def test_console_sign_out_closes_web_applications_on_every_authority(env):
-    site = Ingress(env)
+def serve_wiki(env, site):
+    """Publishes a web application for each authority behind the ingress node. Returns {resource: id of the authority}."""
     c = site.cluster
     wiki = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Wiki)
     wiki.handle_error = lambda *_args: None  # connections end with the session
@@ -154,10 +154,30 @@ def test_console_sign_out_closes_web_applications_on_every_authority(env):
     apps = {f"wiki-{a.name}": a.id for a in c.authorities()}
     for name in apps:
         offer(c.a1, name, c.n2, f"127.0.0.1:{wiki.server_port}", "http")
+    wait_until(lambda: site.state() == ["n1: open"], "the ingress node")
+    return apps
+
+
+def test_console_sign_out_closes_web_applications_of_earlier_sign_ins(env):
+    site = Ingress(env, authorities=1)
+    a1 = site.cluster.a1
+    app, = serve_wiki(env, site)
+    codes = {login: [a1.ok("user", "create", login, "--grant", app)["code"]] for login in ("ana", "ben")}
+    codes["ana"] += [a1.ok("user", "code", "ana")["code"] for _ in range(5)]
+    seen = site.browse("logout_earlier", app=f"https://{app}.{APPS}:{site.port}/",
+                       links={login: [f"{site.url}/#code={code}" for code in own] for login, own in codes.items()})
+    expect(seen["afterTimeout"] == seen["afterFailure"] == 200, "an open application until its device is revoked", seen)
+    states = device_states(a1, "ana") + device_states(a1, "ben")
+    expect(states == ["revoked"] * 7, "every device of the browser to be revoked", states)
+
+
+def test_console_sign_out_closes_web_applications_on_every_authority(env):
+    site = Ingress(env)
+    c = site.cluster
+    apps = serve_wiki(env, site)
     codes = [c.a1.ok("user", "create", "ana", *(word for name in apps for word in ("--grant", name)))["code"],
              c.a1.ok("user", "create", "eve", *(word for name in apps for word in ("--grant", name)))["code"]]
     other = c.a1.ok("user", "create", "ben")["code"]
-    wait_until(lambda: site.state() == ["n1: open"], "the ingress node")
     seen = site.browse("logout", links=[f"{site.url}/#code={code}" for code in codes], otherUser=f"{site.url}/#code={other}",
                        apps=[{"url": f"https://{name}.{APPS}:{site.port}/", "authority": at} for name, at in apps.items()])
     expect(seen["before"] == [200] * 3, "open applications", seen["before"])

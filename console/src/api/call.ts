@@ -17,9 +17,8 @@ export async function said(cluster: string, request: string, timeMs: number, met
 /** Another key of the person signs the same words: its headers. */
 export type Confirm = (words: Bytes) => Promise<Record<string, string>>;
 
-async function sign(device: Device, method: Method, target: string, body: string, confirm?: Confirm) {
+async function sign(device: Device, method: Method, target: string, body: string, confirm?: Confirm, time = Date.now()) {
   const request = crypto.randomUUID();
-  const time = Date.now();
   const words = await said(device.clusterId, request, time, method, target, body);
   return {
     "Rap-Device": deviceId(device),
@@ -60,6 +59,16 @@ async function read(answer: Response): Promise<unknown> {
   const p = (doc ?? {}) as { code?: string; detail?: string };
   throw new Problem(p.code ?? `http_${answer.status}`, p.detail ?? `The server responded with HTTP status ${answer.status}.`);
 }
+
+/** A request that can be sent without the device's key, within ten minutes of the time that it was signed for. */
+export type Presigned = Parameters<typeof send>;
+
+export async function presign(device: Device, method: Method, target: string, what: object, timeMs: number): Promise<Presigned> {
+  const body = JSON.stringify(what);
+  return [method, target, await sign(device, method, target, body, undefined, timeMs), body];
+}
+
+export const sendPresigned = async (request: Presigned): Promise<unknown> => read(await send(...request));
 
 /** T is what docs/reference/openapi.yaml says of this route. Throws a Problem. */
 export async function call<T>(device: Device, method: Method, target: string, what?: object, confirm?: Confirm): Promise<T> {

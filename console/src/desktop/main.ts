@@ -1,10 +1,11 @@
 /** A document of its own, loaded by whoever opens a desktop. */
 import { call } from "../api/call";
+import { retireKey } from "../api/logout";
 import { asProblem } from "../api/problem";
 import { keepRenewing } from "../api/renewal";
 import type { Person } from "../api/types";
 import { utf8 } from "../base/bytes";
-import { forget, isIdle, load, onForgotten, touched, type Session } from "../keys/keep";
+import { isIdle, load, onForgotten, touched, type Session } from "../keys/keep";
 import { CHANNEL, CONTROL, type Batch } from "./batch";
 import { makeClipboard } from "./clipboard";
 import { openDesk, type Desk } from "./desk";
@@ -247,7 +248,7 @@ async function begin(): Promise<void> {
     hands?.press(["ControlLeft", "AltLeft", "Delete"]);
   });
   onForgotten(() => signOut("You signed out."));
-  setInterval(() => isIdle() && void forget().then(() => signOut(IDLE)), IDLE_LOOK_MS);
+  setInterval(() => isIdle() && void retireKey().then(() => signOut(IDLE)), IDLE_LOOK_MS);
   keepRenewing(session.device);
   touched();
   await open(session);

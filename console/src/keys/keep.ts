@@ -1,4 +1,5 @@
 /** Where the browser keeps its key: IndexedDB holds it without letting anybody read it. */
+import type { Presigned } from "../api/call";
 import type { Person } from "../api/types";
 import { drop, read, write } from "../base/stored";
 import type { Device } from "./device";
@@ -71,6 +72,21 @@ export async function forget(): Promise<void> {
   await ask("readwrite", (s) => (s.delete("vouched"), s.delete("own"))).catch(() => undefined); // where nothing is kept
   drop(ACTIVE);
 }
+
+/** The signed requests that revoke an earlier device of this browser, whose key was deleted (api/logout.ts). */
+export interface Revocation {
+  reference: string; // The device, as `rap device revoke` accepts it.
+  login: string;
+  signedAtMs: number;
+  requests: Presigned[];
+}
+
+const REVOCATION = "revocation ";
+
+export const loadRevocations = (): Promise<Revocation[]> =>
+  ask("readonly", (s) => s.getAll(IDBKeyRange.bound(REVOCATION, `${REVOCATION}\uffff`)));
+export const keepRevocation = (r: Revocation): Promise<unknown> => ask("readwrite", (s) => s.put(r, REVOCATION + r.reference));
+export const dropRevocation = (r: Revocation): Promise<unknown> => ask("readwrite", (s) => s.delete(REVOCATION + r.reference));
 
 /** Somebody went to a provider, which answers for this very key. */
 export interface Away {

@@ -1,9 +1,10 @@
 /** Plays what a terminal showed: an asciicast, version 2, line by line from the API. The audit knows first who watches. */
 import type { Terminal } from "@xterm/xterm";
 import { call } from "../api/call";
+import { retireKey } from "../api/logout";
 import { asProblem } from "../api/problem";
 import type { Device } from "../keys/device";
-import { forget, isIdle, onForgotten, touched } from "../keys/keep";
+import { isIdle, onForgotten, touched } from "../keys/keep";
 import { shownSize } from "./size";
 
 const IDLE_LOOK_MS = 15_000;
@@ -76,7 +77,7 @@ export async function watch(device: Device, session: string, screen: Terminal, b
 /** Who signs out, or went away, leaves nothing of it on the screen. */
 function endWithKey(): void {
   onForgotten(() => location.reload());
-  setInterval(() => isIdle() && void forget().then(() => location.reload()), IDLE_LOOK_MS);
+  setInterval(() => isIdle() && void retireKey().then(() => location.reload()), IDLE_LOOK_MS);
   (["pointerdown", "keydown"] as const).forEach((e) => addEventListener(e, touched, true));
 }
 
