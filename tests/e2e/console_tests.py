@@ -77,7 +77,7 @@ def test_a_browser_signs_in_with_a_code_and_admits_a_host(env):
     site = Site(env)
     c = site.cluster
     host = c.add("web1")
-    joining = host.join_start(c.token("--uses", "1")[0])
+    joining = host.join_start(c.token("--uses", "1")[0], "--role", "relay-node")  # a token without roles allows every role
     c.pending("web1")
     laptop = Laptop(env).log_in(c.a1, f"127.0.0.1:{site.port}", "boss", "--role", "cluster_admin")
     c.a1.ok("cluster", "update", "--local-admin", "read-only")

@@ -75,8 +75,8 @@ export function PersonPage() {
             <ActButton act={removeUser(user)} />
           </>}>
             {isDisabled(user) ? "This user is disabled and has no access." : user.roles.length + user.resources.length === 0 ? "This user has no roles or grants." : `Access: ${may(user)}.`}
+            {" "}MFA factor: {factor(user)}.
           </Head>
-          <p>MFA factor: {factor(user)}.</p>
           <Devices of={user} all={(devices?.items ?? []).filter((d) => d.user_id === user.id)} />
           {(user.linked_accounts ?? []).length > 0 && (
             <p class="foot">Linked accounts that also log in as this user: {user.linked_accounts?.join(", ")}. <Command text={`rap user unlink ${user.login}`} /></p>
