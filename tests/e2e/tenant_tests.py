@@ -1,7 +1,7 @@
 """Tenants see nothing of each other or of the platform's hosts.
 
 Two organizations and the platform each own one of everything, named with a unique marker. The method list comes from
-the API description, so a new method is covered automatically. The web console renders only API answers, so no browser is started."""
+the API description, so a new method is covered automatically. One test also reads every view of the web console in Chromium."""
 
 import json
 import os
@@ -13,6 +13,7 @@ from urllib.parse import unquote
 from access_tests import offer
 from browser import Browser, QuickKey
 from computer_tests import Computer
+from console_tests import Site
 from lib import expect, free_port, items, wait_until
 from rights_tests import MORE, NOT_THERE, OF_CLUSTER, all_methods
 from services import Echo, Person, Sshd, talk
@@ -57,9 +58,9 @@ class Tenant(Browser):
 class World:
     """A cluster whose objects are in `ids` and `names`: {noun of the API path: {owner: value}}."""
 
-    def __init__(self, env):
-        self.port = free_port()
-        self.cluster = env.cluster(authorities=1, nodes=0, run_args=("--api", f"127.0.0.1:{self.port}"))
+    def __init__(self, env, site=None):
+        self.port = site.port if site else free_port()
+        self.cluster = site.cluster if site else env.cluster(authorities=1, nodes=0, run_args=("--api", f"127.0.0.1:{self.port}"))
         self.admin, self.echo = self.cluster.a1, Echo(env)
         self.host, self.relay = self.cluster.enroll(f"{PLATFORM}-host"), self.cluster.enroll(f"{RIVAL}-relay")
         self.ids, self.names = {}, {}
@@ -228,6 +229,28 @@ def test_no_api_answer_or_error_discloses_anything_outside_the_organization(env)
 
     problems = boss.leaks(world.markers()) + member.leaks(world.markers()) + problems
     expect(not problems, f"{len(problems)} answers disclose something", *problems[:40])
+
+
+def test_no_console_page_discloses_anything_outside_the_organization(env):
+    site = Site(env)
+    world = World(env, site)
+    links = [f"{site.url}/#code={world.admin.ok('user', 'create', *words)['code']}" for words in (
+        ("boss", "--role", "organization_admin", "--organization", OWN, "--grant", f"{OWN}-db"), ("ops", "--role", "platform_admin"))]
+    prefix = os.path.commonprefix([RIVAL, PLATFORM])  # matches every foreign name, but is no marker
+    more = ["#/people?view=devices", "#/sessions?view=recordings", *(f"#/{page}?q={prefix}" for page in ("people", "resources", "grants", "sessions"))]
+    seen = site.browse("tenant", link=links[0], platformLink=links[1], more=more, terms=[prefix, "db", "user", "host"])
+    views = seen["views"]
+
+    expect(all(marker in view for view in seen["control"].values() for marker in (RIVAL, PLATFORM)), "a platform administrator sees the markers")
+    expect(not set(seen["menu"]) & set(seen["refused"]), "every page of the tenant's menu opens", seen["menu"], seen["refused"])
+    own = {f"{OWN}-db": ("#/mine", "#/organization", "#/resources", "#/grants", "#/sessions", "search db"),
+           f"{OWN}-user": ("#/people", f"#/people/{OWN}-user", "#/people?view=devices", f"#/resources/{OWN}%2F{OWN}-db", "search user",
+                           f"dialog Disable {OWN}-user")}
+    missing = [name for text, names in own.items() for name in names if text not in views.get(name, "")]
+    expect(not missing, "the views show the tenant's own objects", missing, list(views))
+    problems = [f"{name} discloses {what}: {view[max(0, view.index(marker) - 150):][:300]}"
+                for name, view in views.items() for marker, what in world.markers().items() if marker in view]
+    expect(not problems, f"{len(problems)} views disclose something", *problems[:40])
 
 
 def files_below(folder):
