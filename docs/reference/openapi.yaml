@@ -674,7 +674,7 @@ components:
       group_id: {type: [string, 'null']}, joined_at: {type: [string, 'null'], format: date-time},
       last_seen_at: {type: [string, 'null'], format: date-time}}}
     alert: {type: object, properties: {title: {type: [string, 'null']}, severity: {type: string, description: "bad
-      (critical) or warn"}, began_at: {type: [string, 'null'], format: date-time},
+      (critical) or warn (warning)"}, began_at: {type: [string, 'null'], format: date-time},
       ended_at: {type: [string, 'null'], format: date-time}, next: {type: [string, 'null'], description: "The
       suggested command"}, id: {type: [string, 'null']}, detail: {type: [string, 'null']},
       muted_until_at: {type: [string, 'null'], format: date-time}, cluster_id: {type: [string, 'null']},
@@ -1289,9 +1289,9 @@ paths:
       responses: {'200': {$ref: '#/components/responses/membership_page'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/alerts:
-    get: {operationId: alert.list, tags: [alert], x-right: auditor, summary: "List active and resolved alerts",
+    get: {operationId: alert.list, tags: [alert], x-right: auditor, summary: "List firing and resolved alerts",
       parameters: [{$ref: '#/components/parameters/limit'}, {$ref: '#/components/parameters/cursor'},
-      {name: status, in: query, schema: {type: string, enum: ["open", "over"]}, description: "Show only active (open)
+      {name: status, in: query, schema: {type: string, enum: ["open", "over"]}, description: "Show only firing (open)
       or resolved (over) alerts"}, {$ref: '#/components/parameters/stale'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/alert_page'},
       default: {$ref: '#/components/responses/problem'}}}
@@ -1397,19 +1397,19 @@ paths:
     get: {operationId: node.list, tags: [node], x-right: auditor, summary: "List nodes",
       parameters: [{$ref: '#/components/parameters/limit'}, {$ref: '#/components/parameters/cursor'},
       {name: group, in: query, schema: {type: string}, description: "Show only nodes in this group or its subgroups"},
-      {name: health, in: query, schema: {type: string}, description: "Select by health: healthy, degraded, unhealthy,
-      stale, or `unwell` for the last three"}, {name: role, in: query, schema: {type: string}, description: "Select
-      the nodes that have this role"}, {name: q, in: query, schema: {type: string}, description: "Select by words in
-      the name, address or roles; -word excludes a word"}, {$ref: '#/components/parameters/stale'},
+      {name: health, in: query, schema: {type: string}, description: "Select by health: healthy, degraded, unhealthy
+      or stale (offline)"}, {name: role, in: query, schema: {type: string}, description: "Select the nodes that have
+      this role"}, {name: q, in: query, schema: {type: string}, description: "Select by words in the name, address or
+      roles; -word excludes a word"}, {$ref: '#/components/parameters/stale'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/node_page'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/node-counts:
     get: {operationId: node.count, tags: [node], x-right: auditor, summary: "Count the nodes of each group by health",
       parameters: [{name: group, in: query, schema: {type: string}, description: "Count only nodes in this group or
       its subgroups"}, {name: health, in: query, schema: {type: string}, description: "Select by health: healthy,
-      degraded, unhealthy, stale, or `unwell` for the last three"}, {name: role, in: query, schema: {type: string},
-      description: "Select the nodes that have this role"}, {name: q, in: query, schema: {type: string}, description:
-      "Select by words in the name, address or roles; -word excludes a word"}, {$ref: '#/components/parameters/stale'},
+      degraded, unhealthy or stale (offline)"}, {name: role, in: query, schema: {type: string}, description: "Select
+      the nodes that have this role"}, {name: q, in: query, schema: {type: string}, description: "Select by words in
+      the name, address or roles; -word excludes a word"}, {$ref: '#/components/parameters/stale'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/node_count_page'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/nodes/{id}:

@@ -52,12 +52,12 @@ bool credential_fits(struct blob protocol)
 /* What people do instead, where the node cannot do it for them. */
 static const char *instead(struct blob protocol)
 {
-    return blob_equal(protocol, blob_str("ssh"))   ? "put people's own keys into authorized_keys"
-           : blob_equal(protocol, blob_str("rdp")) ? "people sign in at the desktop itself"
+    return blob_equal(protocol, blob_str("ssh"))   ? "add the users' own keys to authorized_keys"
+           : blob_equal(protocol, blob_str("rdp")) ? "users log in at the remote desktop"
            : blob_equal(protocol, blob_str("https"))
-               ? "TLS ends at the service: people sign in on the page, or the service has an http "
-                 "port for the node"
-               : "people sign in at the service itself";
+               ? "TLS terminates at the service, so users log in to the web application; to inject "
+                 "a credential, publish an http port of the service"
+               : "users log in to the service directly";
 }
 
 int credential_judge(struct blob protocol, struct blob ref, struct errmsg *em)
@@ -68,16 +68,14 @@ int credential_judge(struct blob protocol, struct blob ref, struct errmsg *em)
     }
     if (!credential_fits(protocol)) {
         return errmsg_set(em, -ERR_INVALID,
-                          "a node cannot sign in by %.*s in a person's place, only by vnc, http "
-                          "and postgres: leave the "
-                          "credential out; %s",
+                          "credential injection supports vnc, http and postgres, but not %.*s: "
+                          "omit the credential; %s",
                           (int)protocol.len, (const char *)protocol.data, instead(protocol));
     }
     if (credential_kind(ref, &name) == CREDENTIAL_NONE) {
         return errmsg_set(em, -ERR_INVALID,
-                          "a credential is file:NAME, a file in the folder that --secrets-dir of "
-                          "the node names, or "
-                          "exec:NAME, what its --secrets-program is asked for");
+                          "a credential must be file:NAME (a file in the node's --secrets-dir) or "
+                          "exec:NAME (a secret from the node's --secrets-program)");
     }
     return 0;
 }

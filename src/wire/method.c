@@ -18,7 +18,7 @@
     {.name = "cursor", .in = METHOD_QUERY}
 #define SEARCH FILTER("q", "TEXT", "Show only entries that contain these words; -word excludes a word", .option = "search")
 #define NODE_FILTERS                                                                                         \
-    FILTER("health", "H", "Select by health: healthy, degraded, unhealthy, stale, or `unwell` for the last three"), \
+    FILTER("health", "H", "Select by health: healthy, degraded, unhealthy or stale (offline)"),              \
         FILTER("role", "ROLE", "Select the nodes that have this role"),                                      \
         FILTER("q", "TEXT", "Select by words in the name, address or roles; -word excludes a word", .option = "search")
 /* An operand of the command. */

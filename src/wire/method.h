@@ -4,7 +4,8 @@
  *     ANSWER(group, COL("NAME", "name", TEXT) KEYS(LIST, "member_names"))      what is told of a group
  *     QUERY(group, list, groups, AUDITOR, "/v1/groups", "List node groups", .many = true, .fields = {PAGE})
  *     CHANGE(group, create, GROUP_CREATE, CLUSTER_ADMIN, "POST", "/v1/groups", 201, "Create a node group",
- *             .fields = {WORD("name", "NAME", ""), OPTION("parent", "G", "Parent group")}, .done = "created")
+ *             .fields = {WORD("name", "NAME", ""), OPTION("parent", "G", "Parent group")},
+ *             .done = "Created node group {name}[ in group {parent}].")
  *
  * QUERY is answered from the replicated state, by what query_run calls "groups". CHANGE becomes CMD_GROUP_CREATE in
  * the log, which the leader makes as the command's own row says (authority/state/command.h). HERE is answered by the
@@ -113,7 +114,7 @@ struct method {
     const char *answer;                            /* whose ANSWER it is; NULL: the noun's */
     const char *details;                           /* more for help; NULL ok */
     const char *command; /* "cluster require", when it is not called as the method */
-    const char *done;    /* said when the change is made */
+    const char *done;    /* the success message, a template: see admin/cli/out_message.h */
     const char *empty;   /* said when the list is empty */
     const char *effect; /* what cannot be taken back easily: the command tells it, and asks first */
 };

@@ -49,15 +49,15 @@ int protocol_judge(struct blob protocol, struct errmsg *em)
                                             "tftp", "dhcp", "rtp",   "mosh", "wireguard", "icmp"};
     if (blob_equal(protocol, blob_str("network"))) {
         return errmsg_set(em, -ERR_INVALID,
-                          "a whole network has a command of its own: `rap vpn create`");
+                          "a subnet cannot be created as a resource: use `rap vpn create`");
     }
     if (!is_one_of(protocol, datagrams, ARRAY_SIZE(datagrams))) {
         return 0;
     }
     return errmsg_set(
         em, -ERR_INVALID,
-        "%.*s is made of datagrams, and a resource is reached by connections (TCP): "
-        "ssh, postgres, http and others, or a name of your own with --target HOST:PORT",
+        "protocol %.*s uses datagrams, but resources support only TCP: use ssh, postgres, http or "
+        "another TCP protocol, or a custom protocol name with --target HOST:PORT",
         (int)protocol.len, (const char *)protocol.data);
 }
 
@@ -71,14 +71,16 @@ int protocol_judge_target(struct blob target, struct errmsg *em)
     char *person = strrchr(host, '@');
     host = person == NULL ? host : person + 1;
     if (target.len > 0 && strspn(text, "0123456789") == target.len) {
-        return errmsg_set(em, -ERR_INVALID, "a target is HOST:PORT: --target localhost:%s", text);
+        return errmsg_set(em, -ERR_INVALID,
+                          "the target must be HOST:PORT: use --target localhost:%s", text);
     }
     if (strlen(text) == target.len && host == text) {
         return 0;
     }
-    return errmsg_set(em, -ERR_INVALID,
-                      "a target is HOST:PORT, and nothing before or after it: --target %s",
-                      host[0] == '\0' ? "localhost:8080" : host);
+    return errmsg_set(
+        em, -ERR_INVALID,
+        "the target must be HOST:PORT, without a scheme, user or path: use --target %s",
+        host[0] == '\0' ? "localhost:8080" : host);
 }
 
 /* "HOST" or "HOST:PORT"; 0: no port, or none that could be. */

@@ -75,7 +75,8 @@ int role_check(struct blob role, struct errmsg *em)
     return role_is_known(role)
                ? 0
                : errmsg_set(em, -ERR_ROLE_UNKNOWN,
-                            "there is no role \"%.*s\"%s%s%s: `rap help role assign` lists them",
+                            "unknown node role \"%.*s\"%s%s%s: run `rap help role assign` to list "
+                            "the roles",
                             (int)(role.len > 64 ? 64 : role.len), (const char *)role.data,
                             near == NULL ? "" : " (did you mean ", near == NULL ? "" : near,
                             near == NULL ? "" : "?)");

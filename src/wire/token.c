@@ -83,7 +83,7 @@ int token_parse(const char *text, size_t len, struct join_token *ret, struct err
     }
     size_t prefix = strlen(TOKEN_PREFIX);
     if (len < prefix || memcmp(text, TOKEN_PREFIX, prefix) != 0) {
-        return errmsg_set(em, -ERR_MALFORMED, "a join token begins with " TOKEN_PREFIX);
+        return errmsg_set(em, -ERR_MALFORMED, "the join token must begin with " TOKEN_PREFIX);
     }
     struct buf raw;
     buf_init(&raw, RAW_MAX);
@@ -94,7 +94,7 @@ int token_parse(const char *text, size_t len, struct join_token *ret, struct err
     }
     if (tail.len == 0 || tail.len > sizeof ret->addresses - 1 ||
         !text_is_clean((const char *)tail.data, tail.len)) {
-        rc = errmsg_set(em, -ERR_MALFORMED, "join token is damaged: copy it whole");
+        rc = errmsg_set(em, -ERR_MALFORMED, "the join token is damaged: copy the complete token");
         goto out;
     }
     memcpy(ret->cluster_id.b, raw.data, 16);
@@ -103,7 +103,7 @@ int token_parse(const char *text, size_t len, struct join_token *ret, struct err
     memcpy(ret->addresses, tail.data, tail.len);
     ret->addresses[tail.len] = '\0';
     if (split_pin(ret) != 0 || strlen(ret->addresses) > TOKEN_ADDRESSES_MAX) {
-        rc = errmsg_set(em, -ERR_MALFORMED, "join token is damaged: copy it whole");
+        rc = errmsg_set(em, -ERR_MALFORMED, "the join token is damaged: copy the complete token");
     }
 out:
     buf_wipe(&raw);
@@ -164,12 +164,14 @@ int token_find(struct blob text, struct join_token *ret, struct errmsg *em)
         *ret = t[0];
         rc = 0;
     } else if (count > 1) {
-        rc = errmsg_set(em, -ERR_MALFORMED, "there are several join tokens: leave the one to use");
+        rc = errmsg_set(em, -ERR_MALFORMED,
+                        "the input contains several join tokens: provide only one token");
     } else if (damaged) {
-        rc = errmsg_set(em, -ERR_MALFORMED, "a part of the join token is missing or changed");
+        rc = errmsg_set(em, -ERR_MALFORMED,
+                        "the join token is damaged: a part is missing or changed");
     } else {
         rc = errmsg_set(em, -ERR_MALFORMED,
-                        "there is no join token: one begins with " TOKEN_PREFIX);
+                        "the input contains no join token: a token begins with " TOKEN_PREFIX);
     }
     buf_wipe(&coded);
     explicit_bzero(t, sizeof t);

@@ -60,26 +60,25 @@ int vpn_part_parse(struct blob text, const struct vpn_network *in, struct vpn_ne
     char said[VPN_NETWORK_MAX_BYTES + 1], other[VPN_NETWORK_MAX_BYTES + 1];
     struct vpn_network p;
     if (!vpn_part_read(text, &p)) {
-        return errmsg_set_old(
-            em, -ERR_INVALID, OLD_TEXT(vpn_part_parse_1),
-            "a part of a network is an IPv4 address, alone or with /8 to /32, such "
-            "as 10.20.7.0/24; all of the internet is 0.0.0.0/0");
+        return errmsg_set_old(em, -ERR_INVALID, OLD_TEXT(vpn_part_parse_1),
+                              "the range must be an IPv4 address or a CIDR from /8 to /32, such as "
+                              "10.20.7.0/24, or 0.0.0.0/0 for the whole internet");
     }
     vpn_part_format(&p, said);
     if ((p.base & ~p.mask) != 0) {
         vpn_part_format(&(struct vpn_network){p.base & p.mask, p.mask}, other);
         return errmsg_set_old(em, -ERR_INVALID, OLD_TEXT(vpn_part_parse_2, said, other),
-                              "%s is an address in a network: that is %s", said, other);
+                              "%s has host bits set: use %s", said, other);
     }
     if (p.mask < in->mask || (p.base & in->mask) != in->base) {
         vpn_part_format(in, other);
         return errmsg_set_old(em, -ERR_INVALID, OLD_TEXT(vpn_part_parse_3, said, other),
-                              "%s is no part of that network, which is %s", said, other);
+                              "%s is outside the subnet %s", said, other);
     }
     if (in->mask == 0 && vpn_is_private(&p)) {
-        return errmsg_set_old(em, -ERR_INVALID, OLD_TEXT(vpn_part_parse_4, said),
-                              "%s is private, and no part of the internet: it goes the usual way",
-                              said);
+        return errmsg_set_old(
+            em, -ERR_INVALID, OLD_TEXT(vpn_part_parse_4, said),
+            "%s is a private range, and private addresses always bypass an exit node", said);
     }
     *ret = p;
     return 0;

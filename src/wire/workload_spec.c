@@ -25,7 +25,7 @@ struct reading {
 static int take_user(struct reading *r, const char *text, void *out)
 {
     if (text[0] == '\0' || text[0] == '-' || strlen(text) > 32 || strpbrk(text, ":/ \n") != NULL) {
-        return wrong(r, "user is the name of a user of the host, not \"%.40s\"", text);
+        return wrong(r, "user must be the name of a Unix account on the host, not \"%.40s\"", text);
     }
     *(char **)out = xstrdup(text);
     return 0;
@@ -34,7 +34,8 @@ static int take_user(struct reading *r, const char *text, void *out)
 static int take_image(struct reading *r, const char *text, void *out)
 {
     if (text[0] == '\0' || text[0] == '-' || strpbrk(text, " \t\r\n") != NULL) {
-        return wrong(r, "image is a name such as registry.example/nginx:1.27, not \"%.60s\"", text);
+        return wrong(r, "image must be a name such as registry.example/nginx:1.27, not \"%.60s\"",
+                     text);
     }
     *(char **)out = xstrdup(text);
     return 0;
@@ -43,7 +44,7 @@ static int take_image(struct reading *r, const char *text, void *out)
 static int take_dir(struct reading *r, const char *text, void *out)
 {
     if (text[0] != '/') {
-        return wrong(r, "dir is a whole path, such as /srv/www, not \"%.60s\"", text);
+        return wrong(r, "dir must be an absolute path, such as /srv/www, not \"%.60s\"", text);
     }
     *(char **)out = xstrdup(text);
     return 0;
@@ -58,7 +59,7 @@ static int take_restart(struct reading *r, const char *text, void *out)
             return 0;
         }
     }
-    return wrong(r, "restart is always, on-failure or never, not \"%.40s\"", text);
+    return wrong(r, "restart must be always, on-failure or never, not \"%.40s\"", text);
 }
 
 static int take_signal(struct reading *r, const char *text, void *out)
@@ -75,18 +76,17 @@ static int take_signal(struct reading *r, const char *text, void *out)
             return 0;
         }
     }
-    return wrong(r,
-                 "a signal to stop with is TERM, INT, HUP, QUIT, USR1, USR2, WINCH or KILL, not "
-                 "\"%.40s\"",
-                 text);
+    return wrong(
+        r, "the stop signal must be TERM, INT, HUP, QUIT, USR1, USR2, WINCH or KILL, not \"%.40s\"",
+        text);
 }
 
 static int take_time(struct reading *r, const char *text, int64_t min, int64_t max, void *out)
 {
     int64_t ms;
     if (clock_parse_duration(text, &ms) != 0 || ms < min || ms > max) {
-        return wrong(r, "a time here is between %lldms and %llds, such as 5s, not \"%.40s\"",
-                     (long long)min, (long long)max / 1000, text);
+        return wrong(r, "%s must be a duration from %lldms to %llds, such as 5s, not \"%.40s\"",
+                     r->field, (long long)min, (long long)max / 1000, text);
     }
     *(int64_t *)out = ms;
     return 0;
@@ -119,7 +119,7 @@ static int take_count(struct reading *r, const char *text, void *out)
     const char *end;
     uint64_t v;
     if (!number(text, 1000000, &end, &v) || *end != '\0' || v == 0) {
-        return wrong(r, "%s is a number from 1 on, not \"%.40s\"", r->field, text);
+        return wrong(r, "%s must be a number from 1 to 1000000, not \"%.40s\"", r->field, text);
     }
     *(uint64_t *)out = v;
     return 0;
@@ -131,8 +131,9 @@ static int take_percent(struct reading *r, const char *text, void *out)
     const char *end;
     uint64_t v;
     if (!number(text, 100000, &end, &v) || strcmp(end, "%") != 0 || v == 0) {
-        return wrong(r, "cpu is a part of one processor, such as 50%% or 200%%, not \"%.40s\"",
-                     text);
+        return wrong(
+            r, "cpu must be a percentage of one processor, such as 50%% or 200%%, not \"%.40s\"",
+            text);
     }
     *(uint64_t *)out = v;
     return 0;
@@ -154,7 +155,8 @@ static int take_size(struct reading *r, const char *text, void *out)
         end += *end == 'B';
     }
     if (!good || *end != '\0' || v < 1u << 20) {
-        return wrong(r, "memory is a size of 1M or more, such as 256M or 2G, not \"%.40s\"", text);
+        return wrong(r, "memory must be a size of at least 1M, such as 256M or 2G, not \"%.40s\"",
+                     text);
     }
     *(uint64_t *)out = v;
     return 0;
@@ -188,11 +190,10 @@ static int take_probe(struct reading *r, const char *text, void *out)
     if (rest == NULL || i == ARRAY_SIZE(hosts) ||
         !number(rest + strlen(hosts[i]), 65535, &end, &port) || port == 0 ||
         (*end != '\0' && (*end != '/' || p->kind == PROBE_TCP)) || strpbrk(end, " \r\n") != NULL) {
-        return wrong(
-            r,
-            "%s is http://127.0.0.1:PORT/PATH, tcp://127.0.0.1:PORT, %sor a command as a list, "
-            "not \"%.60s\"",
-            r->field, strcmp(r->field, "ready") == 0 ? "notify (the program says so) " : "", text);
+        return wrong(r,
+                     "%s must be http://127.0.0.1:PORT/PATH, tcp://127.0.0.1:PORT, %sor a command "
+                     "as a list, not \"%.60s\"",
+                     r->field, strcmp(r->field, "ready") == 0 ? "notify (sd_notify) " : "", text);
     }
     p->host = (enum workload_probe_host)i;
     p->port = (uint16_t)port;
@@ -225,12 +226,13 @@ static int take_list(struct reading *r, struct blob raw, char ***out)
         buf_fini(&text);
         if (!good) {
             free_list(list);
-            return wrong(r, "%s has at most %d texts", r->field, WORKLOAD_WORDS_MAX);
+            return wrong(r, "%s must have at most %d valid strings", r->field, WORKLOAD_WORDS_MAX);
         }
     }
     if (more < 0 || list[0] == NULL) {
         free_list(list);
-        return wrong(r, more < 0 ? "%s is a list of texts" : "%s is empty", r->field);
+        return wrong(r, more < 0 ? "%s must be a list of strings" : "%s must not be empty",
+                     r->field);
     }
     *out = list;
     return 0;
@@ -243,7 +245,7 @@ static int take_run(struct reading *r, struct blob raw, void *out)
     if (rc == 0 && (*list)[0][0] == '\0') {
         free_list(*list);
         *list = NULL;
-        rc = wrong(r, "%s begins with a program", r->field);
+        rc = wrong(r, "%s must begin with a program", r->field);
     }
     return rc;
 }
@@ -259,7 +261,8 @@ static int take_dirs(struct reading *r, struct blob raw, void *out)
     }
     for (size_t i = 0; rc == 0 && (*list)[i] != NULL; i++) {
         if ((*list)[i][0] != '/') {
-            rc = wrong(r, "writes has whole paths of directories, not \"%.60s\"", (*list)[i]);
+            rc = wrong(r, "writes must list absolute paths of directories, not \"%.60s\"",
+                       (*list)[i]);
         }
     }
     return rc;
@@ -278,7 +281,7 @@ static int take_privileges(struct reading *r, struct blob raw, void *out)
         if (strcmp(one, "all") != 0 && !device &&
             (one[0] == '\0' || one[strspn(one, capital)] != '\0')) {
             rc = wrong(r,
-                       "privileges are capabilities such as NET_ADMIN, devices such as "
+                       "privileges must be capabilities such as NET_ADMIN, devices such as "
                        "/dev/net/tun, or all, not \"%.60s\"",
                        one);
         }
@@ -297,7 +300,8 @@ static int take_env(struct reading *r, struct blob raw, void *out)
     for (size_t i = 0; rc == 0 && (*list)[i] != NULL; i++) {
         const char *is = strchr((*list)[i], '=');
         if (is == NULL || is == (*list)[i]) {
-            rc = wrong(r, "env: NAME: value, not \"%.60s\"", (*list)[i]);
+            rc = wrong(r, "each entry of env must have a name and a value, not \"%.60s\"",
+                       (*list)[i]);
         }
     }
     if (rc != 0 && *list != NULL) {
@@ -392,22 +396,23 @@ static int take_member(struct reading *r, struct blob manifest, const struct mem
         case SAID_ABSENT:
             return 0;
         case SAID_LIST:
-            return m->list != NULL ? m->list(r, raw, out) : wrong(r, "%s is one text", m->name);
+            return m->list != NULL ? m->list(r, raw, out)
+                                   : wrong(r, "%s must be a single string, not a list", m->name);
         case SAID_STRING:
             buf_init(&text, WORKLOAD_MANIFEST_MAX);
-            rc = m->text == NULL            ? wrong(r, "%s is a list of texts", m->name)
-                 : !said_string(raw, &text) ? wrong(r, "%s is no text", m->name)
+            rc = m->text == NULL            ? wrong(r, "%s must be a list of strings", m->name)
+                 : !said_string(raw, &text) ? wrong(r, "%s is not a valid string", m->name)
                                             : m->text(r, buf_cstr(&text), out);
             buf_fini(&text);
             return rc;
         case SAID_UNCLEAR:
-            return wrong(r, "%s is there twice, or is no text", m->name);
+            return wrong(r, "%s appears twice or is not a valid string", m->name);
         case SAID_NUMBER:
         case SAID_TRUE:
         case SAID_FALSE:
             break;
     }
-    return wrong(r, "%s is a text, between quotes", m->name);
+    return wrong(r, "%s must be a quoted string", m->name);
 }
 
 const char *workload_never(const char *field)
@@ -415,12 +420,12 @@ const char *workload_never(const char *field)
     static const char *const privileges[] = {"privileged", "capabilities", "cap_add", "devices"};
     for (size_t i = 0; i < ARRAY_SIZE(privileges); i++) {
         if (strcmp(field, privileges[i]) == 0) {
-            return "a container gets no privileges but those of `privileges: [NET_ADMIN, "
-                   "/dev/net/tun]`, which a second person approves";
+            return "container privileges must be listed as in `privileges: [NET_ADMIN, "
+                   "/dev/net/tun]`, and a second user must approve them";
         }
     }
     return strcmp(field, "network") == 0 || strcmp(field, "ports") == 0
-               ? "a container has the network of its host, for a bridge costs latency: leave it out"
+               ? "containers always use the host's network: remove the fields network and ports"
                : NULL;
 }
 
@@ -439,7 +444,7 @@ static int check_names(struct reading *r, struct blob manifest)
         if (find(text) == NULL) {
             const char *near = text_nearest_of(workload_fields, name);
             r->field = "";
-            return wrong(r, "a manifest has no \"%s\"%s%s%s", text,
+            return wrong(r, "unknown manifest field \"%s\"%s%s%s", text,
                          near == NULL ? "" : ": did you mean ", near == NULL ? "" : near,
                          near == NULL ? "" : "?");
         }
@@ -481,30 +486,31 @@ int workload_spec_parse(struct blob manifest, struct workload_spec *ret, const c
     struct reading r = {.spec = &s, .field = "", .em = em};
     struct blob any;
     int rc = said_member(manifest, "", &any) == SAID_UNCLEAR
-                 ? wrong(&r, "the manifest is no JSON object that is clear to everybody")
+                 ? wrong(&r, "the manifest is not a valid, unambiguous JSON object")
                  : check_names(&r, manifest);
     for (size_t i = 0; rc == 0 && i < ARRAY_SIZE(members); i++) {
         rc = take_member(&r, manifest, &members[i]);
     }
     if (rc == 0 && s.run == NULL && s.image == NULL) {
         r.field = "";
-        rc = wrong(&r, "what does it run? `run: [/usr/bin/program, argument]`");
+        rc = wrong(&r,
+                   "the manifest needs run or image, as in `run: [/usr/bin/program, argument]`");
     }
     if (rc == 0 && s.image == NULL && s.privileges != NULL) {
         r.field = "privileges";
-        rc = wrong(&r, "privileges are for containers: a program of the host has what its `user` "
-                       "has");
+        rc = wrong(&r, "privileges apply only to containers: a native program has the permissions "
+                       "of its `user`");
     }
     if (rc == 0 && s.image != NULL && s.writes != NULL) {
         r.field = "writes";
-        rc = wrong(
-            &r,
-            "writes is for programs of the host: a container writes into itself, and into /data");
+        rc = wrong(&r, "writes applies only to native programs: a container can write to its own "
+                       "file system and to /data");
     }
     if (rc == 0 && s.image != NULL && s.ready.kind == PROBE_NOTIFY) {
         r.field = "ready";
         rc = wrong(
-            &r, "notify is for programs of the host: a container is asked by a port or a command");
+            &r,
+            "notify applies only to native programs: probe a container with a port or a command");
     }
     if (ret_field != NULL) {
         *ret_field = r.field;

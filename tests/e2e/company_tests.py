@@ -72,7 +72,7 @@ def test_teams_and_their_grants_go_by_the_names_that_commands_print(env):
     expect("ana" in rap("team", "show", "dev"), "who is in it")
     expect(items(c.a1.cli("user", "list"))[0]["team_names"] == ["dev"] and "dev" in rap("user", "list"), "and the other way round", rap("user", "list"), c.a1.cli("user", "list").out)
     said = rap("grant", "create", "--team", "dev", "--resource", "web-*", "--login", "deploy")
-    expect("dev/web-*: granted" in said and "ssh-server on" in said, "its name, and what else it takes", said)
+    expect("Granted team dev access to web-* (grant dev/web-*)." in said and "ssh-server on" in said, "its name, and what else it takes", said)
     expect("deploy" in rap("grant", "show", "dev/web-*"), "shown by it")
     rap("grant", "delete", "dev/web-*")
     expect(items(c.a1.cli("grant", "list")) == [], "and taken back")
@@ -96,15 +96,15 @@ def test_services_are_what_their_file_says_however_often_it_is_applied(env):
     rc, out, err = apply(web + db, "--dry-run")
     expect(rc == OK and there() == {}, "a dry run", rc, out, err)
     rc, out, err = apply(web + db)
-    expect((rc, out) == (OK, "web1: created\ndb1: created\n"), "each is made", rc, out, err)
+    expect((rc, out) == (OK, "Created resource web1.\nCreated resource db1.\n"), "each is made", rc, out, err)
     expect(there() == {"web1": ("ssh", "n1", None), "db1": ("postgres", "n1", "localhost:5433")}, "as it says", there())
     rc, out, err = apply("- name: web1\n  protocol: ssh\n  node: n1\n- {name: db1, target: 'localhost:5432'}\n")
-    expect((rc, out) == (OK, "web1: as it was\ndb1: changed\n"), "a list is as good, and what differs is changed", rc, out, err)
+    expect((rc, out) == (OK, "Resource web1 is unchanged.\nUpdated resource db1.\n"), "a list is as good, and what differs is changed", rc, out, err)
     expect(there()["db1"] == ("postgres", "n1", "localhost:5432"), "what it leaves out stays", there())
     c.a1.ok("resource", "create", "wiki", "--protocol", "http", "--node", "n1", "--target", "10.0.0.5:80", "--org", "acme")
-    for said in ("created", "as it was"):
+    for said in ("Created resource wiki.", "Resource wiki is unchanged."):
         rc, out, err = apply("wiki: {protocol: http, node: n1, target: '10.0.0.6:80'}\n")
-        expect((rc, out) == (OK, f"wiki: {said}\n"), "what an organization calls so is another one", rc, out, err)
+        expect((rc, out) == (OK, f"{said}\n"), "what an organization calls so is another one", rc, out, err)
     targets = {r["organization_id"]: r["target_ref"] for r in items(c.a1.cli("resource", "list")) if r["name"] == "wiki"}
     expect(targets == {"acme": "10.0.0.5:80", "": "10.0.0.6:80"} or targets == {"acme": "10.0.0.5:80", None: "10.0.0.6:80"}, "both are there", targets)
     for name in ("acme/wiki", "/wiki"):

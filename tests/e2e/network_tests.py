@@ -168,10 +168,10 @@ def test_people_are_told_what_is_wrong_with_a_network(env):
         expect(r.rc != OK and text in r.err + r.out, f"it says \"{text}\"", args, r.out, r.err)
     refused("rap role assign n5 vpn-connector", "office", "--network", "10.20.0.0/16", "--node", "n5")
     c.a1.ok("role", "assign", "n5", "vpn-connector", "--yes")
-    refused("that is 10.20.0.0/16", "office", "--network", "10.20.7.0/16", "--node", "n5")
-    refused("keeps for itself", "office", "--network", "127.0.0.0/8", "--node", "n5")
+    refused("host bits set: use 10.20.0.0/16", "office", "--network", "10.20.7.0/16", "--node", "n5")
+    refused("reserved address range", "office", "--network", "127.0.0.0/8", "--node", "n5")
     refused("no host \\\"n7\\\"", "office", "--network", "10.20.0.0/16", "--node", "n7")
-    refused("is an IPv4 address and /8 to /30", "office", "--network", "10.20.0.0 /16", "--node", "n5")
+    refused("must be an IPv4 CIDR from /8 to /30", "office", "--network", "10.20.0.0 /16", "--node", "n5")
     for network, why in (("0.0.0.0/0", "--network internet"), ("10.20.0.9/32", "For single hosts"), ("10.20.0.0/24,10.21.0.0/24", "a subnet for each range")):
         refused(why, "office", "--network", network, "--node", "n5")
     refused("missing option: --network", "office", "--node", "n5")

@@ -88,9 +88,9 @@ static void test_list_renders_a_table(void **state)
         "\"next_cursor\":null}",
         0);
     assert_int_equal(rap("role list --node n"), 0);
-    assert_string_equal(o.out, "NODE  ROLE        STATE  ORGANIZATION  BY     ASSIGNED\n"
-                               "a     relay-node  -      -             uid:0  -\n"
-                               "bbbb  x?[31m      -      o             uid:0  -\n");
+    assert_string_equal(o.out, "NODE  ROLE        STATE  ORGANIZATION  ASSIGNED BY  ASSIGNED\n"
+                               "a     relay-node  -      -             uid:0        -\n"
+                               "bbbb  x?[31m      -      o             uid:0        -\n");
     call_is(0, "role.list {\"node\":\"n\",\"limit\":500}");
 }
 
@@ -103,8 +103,8 @@ static void test_tables_begin_with_names_and_end_with_short_ids(void **state)
                     "\"kind\":\"site\",\"nodes_count\":3}],\"next_cursor\":null}",
                     0);
     assert_int_equal(rap("group list"), 0);
-    assert_string_equal(o.out, "NAME    IN  KIND  NODES  ID\n"
-                               "berlin  -   site  3      0000000a\n");
+    assert_string_equal(o.out, "NAME    PARENT  KIND  NODES  ID\n"
+                               "berlin  -       site  3      0000000a\n");
     assert_int_equal(rap("group list --wide"), 0);
     contains(o.out, NODE_ID);
 }

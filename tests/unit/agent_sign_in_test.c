@@ -349,7 +349,7 @@ static void test_a_credential_is_taken_where_a_node_can_use_it(void **state)
         {"vnc", "exec:kv/desks/desk 1", NULL},
         {"ssh", "", NULL},
         {"ssh", "file:desk1", "authorized_keys"},
-        {"https", "file:desk1", "TLS ends at the service"},
+        {"https", "file:desk1", "TLS terminates at the service"},
         {"vnc", "vault:desk1", "file:NAME"},
         {"vnc", "file:", "file:NAME"},
         {"vnc", "file:../shadow", "file:NAME"},

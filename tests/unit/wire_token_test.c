@@ -225,7 +225,7 @@ static void test_no_token_half_a_token_and_two_are_told_apart(void **state)
     struct buf text;
     buf_init(&text, 3 * TOKEN_TEXT_MAX);
     assert_int_equal(token_find(blob_str(""), &got, &em), -ERR_MALFORMED);
-    assert_non_null(strstr(em.text, "there is no join token"));
+    assert_non_null(strstr(em.text, "contains no join token"));
     token_format(&t, &text);
     assert_int_equal(token_find(blob_of(text.data, 90), &got, &em), -ERR_MALFORMED);
     assert_non_null(strstr(em.text, "missing or changed"));

@@ -1,6 +1,7 @@
 /* Commands that follow from a row of wire/method.h: what they take, what they send, and what they show. */
 #include "admin/cli/cli_util.h"
 
+#include "admin/cli/out_message.h"
 #include "wire/method.h"
 #include "wire/right.h"
 
@@ -9,7 +10,7 @@
 
 /* --- the row as a command --- */
 
-static char *option_name(const struct method_field *f)
+char *cli_option_name(const struct method_field *f)
 {
     char *name = xstrdup(f->option != NULL ? f->option : f->name);
     for (char *c = name; *c != '\0'; c++) {
@@ -29,7 +30,7 @@ size_t cli_method_opts(const struct method *m, struct cli_opt ret[CLI_OPTS_MAX])
     for (size_t i = 0; i < METHOD_FIELDS_MAX && m->fields[i].name != NULL; i++) {
         const struct method_field *f = &m->fields[i];
         if (is_option(f)) {
-            ret[n++] = (struct cli_opt){option_name(f), f->word, f->help, f->required,
+            ret[n++] = (struct cli_opt){cli_option_name(f), f->word, f->help, f->required,
                                         f->type == METHOD_STRS};
         }
     }
@@ -163,6 +164,25 @@ static void put_path(struct buf *path, const char *template, const char *id)
     }
 }
 
+/* A filter also accepts the name under which tables and alerts show a state. */
+static const char *filter_value(const struct method *m, const struct method_field *f,
+                                const char *typed)
+{
+    static const struct {
+        const char *method, *field, *typed, *sent;
+    } aliases[] = {{"node.list", "health", "offline", "stale"},
+                   {"node.count", "health", "offline", "stale"},
+                   {"alert.list", "status", "firing", "open"},
+                   {"alert.list", "status", "resolved", "over"}};
+    for (size_t i = 0; i < ARRAY_SIZE(aliases); i++) {
+        if (strcmp(aliases[i].method, m->name) == 0 && strcmp(aliases[i].field, f->name) == 0 &&
+            strcmp(aliases[i].typed, typed) == 0) {
+            return aliases[i].sent;
+        }
+    }
+    return typed;
+}
+
 /* ret_any: whether there is something besides operands. */
 static int put_fields(struct cli *c, const struct method *m, struct util_body *body,
                       struct buf *path, bool *ret_any)
@@ -172,13 +192,13 @@ static int put_fields(struct cli *c, const struct method *m, struct util_body *b
     *ret_any = false;
     for (size_t i = 0; rc == CLI_OK && i < METHOD_FIELDS_MAX && m->fields[i].name != NULL; i++) {
         const struct method_field *f = &m->fields[i];
-        char *option = option_name(f);
+        char *option = cli_option_name(f);
         const char *value = f->operand     ? c->operands[operand++]
                             : is_option(f) ? cli_get(c, option)
                                            : NULL;
         *ret_any = *ret_any || (value != NULL && !f->operand);
         if (value != NULL && f->in == METHOD_QUERY) {
-            client_query(path, f->name, value);
+            client_query(path, f->name, filter_value(m, f, value));
         } else if (value != NULL && f->in == METHOD_BODY) {
             rc = put_field(c, body, f, option, value);
         }
@@ -275,8 +295,24 @@ static int act(struct cli *c, const struct method *m, struct buf *path, struct b
     if (rc == CLI_OK) {
         out_doc(c, buf_blob(&doc));
         if (m->done != NULL && !c->json) {
-            cli_note(c, "%s", m->done);
+            struct buf message;
+            buf_init(&message, OUT_MESSAGE_MAX);
+            out_message(c, m, c->operands, buf_blob(&doc), &message);
+            out_line(c, buf_cstr(&message));
+            buf_fini(&message);
         }
+    }
+    buf_fini(&doc);
+    return rc;
+}
+
+static int change(struct cli *c, const struct method *m, struct buf *path, struct blob body)
+{
+    struct buf doc;
+    buf_init(&doc, CLIENT_DOC_MAX);
+    int rc = client_send(c, m->http, path, body, &doc);
+    if (rc == CLI_OK) {
+        util_method_done(c, m, c->operands, buf_blob(&doc));
     }
     buf_fini(&doc);
     return rc;
@@ -333,8 +369,7 @@ int cli_run_method(struct cli *c)
     } else if (rc == CLI_OK && m->kind == METHOD_READ) {
         rc = show_one(c, m, &path);
     } else if (rc == CLI_OK) {
-        rc = m->kind == METHOD_CHANGE ? util_mutate(c, m->http, &path, bytes, m->done)
-                                      : act(c, m, &path, bytes);
+        rc = m->kind == METHOD_CHANGE ? change(c, m, &path, bytes) : act(c, m, &path, bytes);
     }
     util_body_fini(&body);
     buf_fini(&path);

@@ -27,6 +27,7 @@ enum cli_exit {
 struct cli;
 struct join_token;
 struct method;
+struct method_field;
 struct remote;
 struct pki_cert;
 struct pki_key;
@@ -72,6 +73,8 @@ struct cli_cmd {
 const struct cli_cmd *cli_commands(void);
 /* The command that follows from a method (cli_method.c). */
 void cli_from_method(const struct method *m, struct cli_cmd *ret);
+/* The name of a field's option, without the leading dashes. The caller frees it. */
+char *cli_option_name(const struct method_field *f);
 /* The options among its fields: how many. */
 size_t cli_method_opts(const struct method *m, struct cli_opt ret[CLI_OPTS_MAX]);
 /* Whether a command is for this method: a noun that is a whole command stands for all its methods. */

@@ -1,7 +1,10 @@
 #include "admin/cli/cli_util.h"
 
+#include "admin/cli/out_message.h"
 #include "base/text.h"
 #include "wire/limits.h"
+
+#include <stdarg.h>
 
 void util_body_begin(struct util_body *b)
 {
@@ -91,30 +94,52 @@ void util_warnings(struct cli *c, struct blob doc)
     }
 }
 
-void util_done(struct cli *c, struct blob doc, const char *done)
+static void print_done(struct cli *c, struct blob doc, const char *message)
 {
-    char name[OUT_NAME_MAX];
     if (c->json || c->wide || c->dry_run) {
         out_doc(c, doc);
     }
     if (c->dry_run) {
         cli_note(c, "dry run: nothing was changed");
     } else if (!c->json) {
-        out_name(doc, name);
-        fprintf(c->out, "%s%s%s\n", name, name[0] == '\0' ? "" : ": ",
-                done == NULL ? "done" : done);
+        out_line(c, message);
     }
     util_warnings(c, doc);
 }
 
+void util_done(struct cli *c, struct blob doc, const char *fmt, ...)
+{
+    char message[OUT_MESSAGE_MAX];
+    va_list ap;
+    va_start(ap, fmt);
+    (void)vsnprintf(message, sizeof message, fmt, ap);
+    va_end(ap);
+    print_done(c, doc, message);
+}
+
+void util_method_done(struct cli *c, const struct method *m, const char *const *operands,
+                      struct blob doc)
+{
+    struct buf message;
+    buf_init(&message, OUT_MESSAGE_MAX);
+    out_message(c, m, operands, doc, &message);
+    print_done(c, doc, buf_cstr(&message));
+    buf_fini(&message);
+}
+
 int util_mutate(struct cli *c, const char *method, struct buf *path, struct blob body,
-                const char *done)
+                const char *fmt, ...)
 {
     struct buf doc;
     buf_init(&doc, CLIENT_DOC_MAX);
     int rc = client_send(c, method, path, body, &doc);
     if (rc == CLI_OK) {
-        util_done(c, buf_blob(&doc), done);
+        char message[OUT_MESSAGE_MAX];
+        va_list ap;
+        va_start(ap, fmt);
+        (void)vsnprintf(message, sizeof message, fmt, ap);
+        va_end(ap);
+        print_done(c, buf_blob(&doc), message);
     }
     buf_fini(&doc);
     return rc;

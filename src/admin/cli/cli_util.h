@@ -37,13 +37,17 @@ bool cli_is_loopback(const char *target);
 /* What the options of this command say, as the method has them in its body. Exit code. */
 int util_put_options(struct cli *c, const struct method *m, struct util_body *body);
 
-/* What a change came to: "db: deleted"; done may be NULL. All of the answer with --wide and in JSON. */
-void util_done(struct cli *c, struct blob doc, const char *done);
+/* Prints the success message of a change, a sentence that names the operands: "Deleted resource db." --wide also
+ * prints the answer. With JSON output or --dry-run, the answer replaces the message. */
+void util_done(struct cli *c, struct blob doc, const char *fmt, ...) PRINTF_LIKE(3, 4);
+/* As util_done, with the method's `.done` template. operands: in the order of the method's operand fields. */
+void util_method_done(struct cli *c, const struct method *m, const char *const *operands,
+                      struct blob doc);
 /* Says the "warnings" of an answer on standard error; util_done does, too. */
 void util_warnings(struct cli *c, struct blob doc);
-/* Sends a mutation, and says what it came to. */
+/* Sends a mutation, and reports success as util_done does. */
 int util_mutate(struct cli *c, const char *method, struct buf *path, struct blob body,
-                const char *done);
+                const char *fmt, ...) PRINTF_LIKE(5, 6);
 /* GET into doc (initialised here, ended by the caller, on errors too). */
 int util_fetch(struct cli *c, const char *prefix, const char *value, struct buf *doc);
 /* The cluster of the daemon that answers. */

@@ -28,6 +28,15 @@ static void add_clean(struct buf *out, struct blob s)
     }
 }
 
+void out_line(struct cli *c, const char *text)
+{
+    struct buf line;
+    buf_init(&line, strlen(text) + 1);
+    add_clean(&line, blob_str(text));
+    fprintf(c->out, "%s\n", buf_cstr(&line));
+    buf_fini(&line);
+}
+
 static void add_age(struct buf *out, int64_t ms)
 {
     static const struct {
@@ -147,11 +156,34 @@ static size_t width(const struct buf *b)
     return n;
 }
 
+/* JSON values are stable, so a state whose value is not the standard term is renamed for display. */
+static void rename_state(const char *key, struct buf *cell)
+{
+    static const struct {
+        const char *key, *value, *shown;
+    } states[] = {
+        {"health", "stale", "offline"},  {"health_status", "stale", "offline"},
+        {"state", "away", "offline"},    {"state", "waits for its turn", "queued"},
+        {"state", "told", "notified"},   {"severity", "bad", "critical"},
+        {"severity", "warn", "warning"}, {"status", "on", "active"},
+        {"status", "over", "expired"},
+    };
+    for (size_t i = 0; i < ARRAY_SIZE(states); i++) {
+        if (strcmp(states[i].key, key) == 0 &&
+            blob_equal(buf_blob(cell), blob_str(states[i].value))) {
+            buf_clear(cell);
+            buf_add_str(cell, states[i].shown);
+            return;
+        }
+    }
+}
+
 static const char *state_colour(const char *state)
 {
     static const char *const good[] = {"healthy", "active", "voter", "approved", "ready", "yes"};
-    static const char *const bad[] = {"revoked", "unhealthy", "rejected", "expired", "no"};
-    static const char *const wait[] = {"pending", "joining", "standby", "degraded", "stale"};
+    static const char *const bad[] = {"revoked", "unhealthy", "rejected", "expired",
+                                      "no",      "offline",   "critical"};
+    static const char *const wait[] = {"pending", "joining", "standby", "degraded", "warning"};
     for (size_t i = 0; i < ARRAY_SIZE(good); i++) {
         if (strcmp(state, good[i]) == 0) {
             return "\033[32m";
@@ -206,6 +238,9 @@ void out_col_cell(struct cli *c, const struct out_col *col, struct blob doc, int
     }
     buf_clear(ret);
     out_cell(value, format == OUT_ID && c->wide ? OUT_TEXT : format, now, ret);
+    if (format == OUT_STATE) {
+        rename_state(key, ret);
+    }
 }
 
 /* Texts give way, the longest first, and the name in the first column last of all; ids and what says how things are
@@ -350,6 +385,7 @@ static void field_row(struct fields *f, const char *name, struct blob value)
     fprintf(f->c->out, "%-*s  ", (int)f->widest, name);
     buf_clear(&f->cell);
     out_cell(value, OUT_TEXT, f->now, &f->cell);
+    rename_state(name, &f->cell);
     print_cell(f->c, &f->cell, OUT_STATE, 0);
     if (len > 3 && strcmp(name + len - 3, "_at") == 0 && f->cell.len > 1) {
         buf_clear(&f->cell);

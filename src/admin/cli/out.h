@@ -7,7 +7,7 @@
 enum out_format {
     OUT_TEXT,
     OUT_AGE,   /* RFC 3339 as "5m ago", "in 2h" */
-    OUT_STATE, /* coloured on a terminal */
+    OUT_STATE, /* shown under its standard name, and coloured on a terminal */
     OUT_KNOWN, /* null is "unknown" */
     OUT_SHORT, /* first 16 characters: fingerprints as people compare them */
     OUT_ID, /* the end of an id, which is as good as the whole wherever one is typed; --wide: the whole */
@@ -29,6 +29,8 @@ void out_table(struct cli *c, const struct out_col *cols, size_t cols_count, str
                uint32_t rows_count, const char *empty);
 /* Every key of one document below the other; times also relative. */
 void out_fields(struct cli *c, struct blob doc);
+/* Prints one line on stdout, with control characters replaced. */
+void out_line(struct cli *c, const char *text);
 /* The document, indented. */
 void out_json(struct cli *c, struct blob doc);
 #define OUT_NAME_MAX 256

@@ -39,21 +39,24 @@ static int check_amount(const struct fault *f, enum fault_kind kind, struct errm
     bool fits = f->amount > 0 && f->amount <= most;
     switch (kinds[kind].unit) {
         case FAULT_NO_AMOUNT:
-            return f->amount == 0 ? 0 : errmsg_set(em, -ERR_INVALID, "%s has no --amount", name);
+            return f->amount == 0
+                       ? 0
+                       : errmsg_set(em, -ERR_INVALID, "fault %s does not take --amount", name);
         case FAULT_MS:
             return fits ? 0
-                        : errmsg_set(em, -ERR_INVALID, "%s: --amount is a time of 1ms to %llds",
-                                     name, (long long)most / 1000);
+                        : errmsg_set(em, -ERR_INVALID,
+                                     "fault %s needs an --amount from 1ms to %llds", name,
+                                     (long long)most / 1000);
         case FAULT_SHIFT_MS:
             return fits || (f->amount < 0 && f->amount >= -most)
                        ? 0
                        : errmsg_set(em, -ERR_INVALID,
-                                    "%s: --amount is a time up to %llds, or -%llds", name,
+                                    "fault %s needs a non-zero --amount from -%llds to %llds", name,
                                     (long long)most / 1000, (long long)most / 1000);
         case FAULT_PERMILLE:
             return fits ? 0
-                        : errmsg_set(em, -ERR_INVALID, "%s: --amount is a share of 0.1%% to 100%%",
-                                     name);
+                        : errmsg_set(em, -ERR_INVALID,
+                                     "fault %s needs an --amount from 0.1%% to 100%%", name);
     }
     return 0;
 }
@@ -76,7 +79,7 @@ static int check_nodes(const struct fault *f, struct errmsg *em)
     const struct mp_list *lists[] = {&f->nodes, &f->from};
     struct mp_reader r;
     if (f->nodes.count == 0) {
-        return errmsg_set(em, -ERR_INVALID, "whom does it befall? give --nodes");
+        return errmsg_set(em, -ERR_INVALID, "the fault has no target nodes: specify --nodes");
     }
     for (size_t k = 0; k < ARRAY_SIZE(lists); k++) {
         mp_reader_init(&r, lists[k]->raw);
@@ -85,10 +88,11 @@ static int check_nodes(const struct fault *f, struct errmsg *em)
             struct mp_list rest = {.raw = blob_of(r.p, (size_t)(r.end - r.p)),
                                    .count = lists[k]->count - i - 1};
             if (r.err != 0 || uuid_is_nil(&id)) {
-                return errmsg_set(em, -ERR_INVALID, "an id of a node does not decode");
+                return errmsg_set(em, -ERR_INVALID, "the fault contains an invalid node id");
             }
             if (fault_names(&rest, &id) || (k == 1 && fault_names(&f->nodes, &id))) {
-                return errmsg_set(em, -ERR_INVALID, "a node is named twice");
+                return errmsg_set(em, -ERR_INVALID,
+                                  "a node appears more than once in --nodes and --from");
             }
         }
     }
@@ -99,15 +103,18 @@ int fault_check(const struct fault *f, enum fault_kind *ret_kind, struct errmsg 
 {
     uint64_t number = word_number(fault_kind_names, f->kind);
     if (number == 0) {
-        return errmsg_set(em, -ERR_INVALID, "there is no fault \"%.*s\": `rap help fault inject`",
-                          (int)f->kind.len, (const char *)f->kind.data);
+        return errmsg_set(
+            em, -ERR_INVALID,
+            "unknown fault type \"%.*s\": run `rap help fault inject` to list the types",
+            (int)f->kind.len, (const char *)f->kind.data);
     }
     if (f->for_ms < FAULT_LIFE_MIN_MS || f->for_ms > FAULT_LIFE_MAX_MS) {
-        return errmsg_set(em, -ERR_INVALID, "a fault lasts for 1s to 1h: --for");
+        return errmsg_set(em, -ERR_INVALID,
+                          "the duration of a fault (--for) must be from 1s to 1h");
     }
     enum fault_kind kind = (enum fault_kind)(number - 1);
     if (f->one_way && kind != FAULT_PARTITION) {
-        return errmsg_set(em, -ERR_INVALID, "only a partition is --one-way");
+        return errmsg_set(em, -ERR_INVALID, "--one-way applies only to a partition fault");
     }
     int rc = check_amount(f, kind, em);
     rc = rc != 0 ? rc : check_nodes(f, em);

@@ -14,17 +14,17 @@ enum fault_unit { FAULT_NO_AMOUNT, FAULT_MS, FAULT_SHIFT_MS /* either way */, FA
 
 /*   X(NAME, "name", unit, most, "what it does") */
 #define FAULT_KINDS(X)                                                                             \
-    X(PARTITION, "partition", FAULT_NO_AMOUNT, 0, "no packet passes between them and the others")  \
-    X(DELAY, "delay", FAULT_MS, 10000, "what they are sent comes so much later")                   \
-    X(LOSS, "loss", FAULT_PERMILLE, 1000, "so much of what they are sent is lost")                 \
-    X(DUPLICATE, "duplicate", FAULT_PERMILLE, 1000, "so much of what they are sent comes twice")   \
-    X(REORDER, "reorder", FAULT_PERMILLE, 1000, "so much of what they are sent is overtaken")      \
-    X(PAUSE, "pause", FAULT_NO_AMOUNT, 0, "the node does nothing at all")                          \
-    X(KILL, "kill", FAULT_NO_AMOUNT, 0, "the node is gone, as by kill -9")                         \
-    X(CLOCK, "clock", FAULT_SHIFT_MS, 300000, "its clock is wrong by so much")                     \
-    X(DISK_FULL, "disk-full", FAULT_NO_AMOUNT, 0, "it cannot write: no space")                     \
-    X(DISK_ERROR, "disk-error", FAULT_NO_AMOUNT, 0, "it cannot write: the disk fails")             \
-    X(DISK_SLOW, "disk-slow", FAULT_MS, 10000, "each write takes so much longer")
+    X(PARTITION, "partition", FAULT_NO_AMOUNT, 0, "drops all packets to and from other nodes")     \
+    X(DELAY, "delay", FAULT_MS, 10000, "delays incoming packets")                                  \
+    X(LOSS, "loss", FAULT_PERMILLE, 1000, "drops a share of incoming packets")                     \
+    X(DUPLICATE, "duplicate", FAULT_PERMILLE, 1000, "duplicates a share of incoming packets")      \
+    X(REORDER, "reorder", FAULT_PERMILLE, 1000, "reorders a share of incoming packets")            \
+    X(PAUSE, "pause", FAULT_NO_AMOUNT, 0, "freezes the node")                                      \
+    X(KILL, "kill", FAULT_NO_AMOUNT, 0, "kills the node, as kill -9 does")                         \
+    X(CLOCK, "clock", FAULT_SHIFT_MS, 300000, "shifts the node's clock")                           \
+    X(DISK_FULL, "disk-full", FAULT_NO_AMOUNT, 0, "fails writes with a full disk")                 \
+    X(DISK_ERROR, "disk-error", FAULT_NO_AMOUNT, 0, "fails writes with an I/O error")              \
+    X(DISK_SLOW, "disk-slow", FAULT_MS, 10000, "delays each write")
 
 enum fault_kind {
 #define FAULT_ENUM_(NAME, ...) FAULT_##NAME,

@@ -70,23 +70,23 @@ int vpn_subnet_parse(struct blob text, struct vpn_network *ret, struct errmsg *e
     }
     if (slash == NULL || slash[1] < '0' || slash[1] > '9' || *end != '\0' || len < 8 || len > 30 ||
         !read_ipv4(copy, &base)) {
-        return errmsg_set_old(em, -ERR_INVALID, OLD_TEXT(vpn_subnet_parse_1),
-                              "a network is an IPv4 address and /8 to /30, such as 10.20.0.0/16");
+        return errmsg_set_old(
+            em, -ERR_INVALID, OLD_TEXT(vpn_subnet_parse_1),
+            "the subnet must be an IPv4 CIDR from /8 to /30, such as 10.20.0.0/16");
     }
     uint32_t mask = 0xffffffffu << (32 - len);
     if ((base & ~mask) != 0) {
         uint32_t fixed = htonl(base & mask);
         char begins[INET_ADDRSTRLEN];
         (void)inet_ntop(AF_INET, &fixed, begins, sizeof begins);
-        return errmsg_set_old(
-            em, -ERR_INVALID, OLD_TEXT(vpn_subnet_parse_2, copy, len, begins, len),
-            "%s/%lu is an address in a network: that is %s/%lu", copy, len, begins, len);
+        return errmsg_set_old(em, -ERR_INVALID,
+                              OLD_TEXT(vpn_subnet_parse_2, copy, len, begins, len),
+                              "%s/%lu has host bits set: use %s/%lu", copy, len, begins, len);
     }
     for (size_t i = 0; i < ARRAY_SIZE(never); i++) {
         if (overlaps(base, mask, never[i].base, never[i].mask)) {
             return errmsg_set_old(em, -ERR_INVALID, OLD_TEXT(vpn_subnet_parse_3, copy, len),
-                                  "%s/%lu has addresses that every host keeps for itself", copy,
-                                  len);
+                                  "%s/%lu overlaps a reserved address range", copy, len);
         }
     }
     *ret = (struct vpn_network){base, mask};
@@ -119,7 +119,7 @@ int vpn_address_parse(struct blob text, const struct vpn_network *in, uint32_t *
     if (in->mask == 0 || !read_ipv4(copy, &a) || (a & in->mask) != in->base || a == in->base ||
         a == (in->base | ~in->mask)) {
         return errmsg_set_old(em, -ERR_INVALID, OLD_TEXT(vpn_address_parse_1, copy),
-                              "\"%s\" is no address of a host in that network", copy);
+                              "address \"%s\" is not a host address in the subnet", copy);
     }
     *ret = a;
     return 0;

@@ -2,17 +2,18 @@
 #ifdef METHOD_ROWS /* wire/method.h says what a row is */
 /* clang-format off */
 
-ANSWER(alert, COL("WHAT", "title", TEXT) COL("SEVERITY", "severity", STATE, "bad (critical) or warn")
-       COL("SINCE", "began_at", TIME) COL("OVER", "ended_at", TIME) COL("NEXT", "next", TEXT, "The suggested command")
-       COL("ID", "id", ID) WIDE("MORE", "detail", TEXT) WIDE("MUTED UNTIL", "muted_until_at", TIME)
+ANSWER(alert, COL("ALERT", "title", TEXT) COL("SEVERITY", "severity", STATE, "bad (critical) or warn (warning)")
+       COL("FIRED", "began_at", TIME) COL("RESOLVED", "ended_at", TIME)
+       COL("NEXT STEP", "next", TEXT, "The suggested command")
+       COL("ID", "id", ID) WIDE("DETAIL", "detail", TEXT) WIDE("MUTED UNTIL", "muted_until_at", TIME)
        KEYS(TEXT, "cluster_id kind subject_id subject_name") KEYS(TIME, "told_at")
        KEYS(NUMBER, "told",
             "The notification state. 0: none sent; 1: sending the firing notice; 2: firing notice sent; 3: sending the "
             "resolved notice; 4: resolved notice sent"))
 
-QUERY(alert, list, alerts, AUDITOR, "/v1/alerts", "List active and resolved alerts",
-    .fields = {PAGE, FILTER("status", "open|over", "Show only active (open) or resolved (over) alerts")},
-    .many = true, .empty = "nothing wants attention")
+QUERY(alert, list, alerts, AUDITOR, "/v1/alerts", "List firing and resolved alerts",
+    .fields = {PAGE, FILTER("status", "open|over", "Show only firing (open) or resolved (over) alerts")},
+    .many = true, .empty = "No alerts found.")
 
 QUERY(alert, show, alerts, AUDITOR, "/v1/alerts/{id}", "Show an alert", .fields = {ID("ID")})
 
@@ -21,7 +22,7 @@ CHANGE(alert, mute, ALERT_MUTE, CLUSTER_ADMIN, "POST", "/v1/alerts/{id}/mute", 2
         ID("ID"),
         TIME("for", "T", "Length of the silence, at most 90d; 1s ends a silence (default: 8h)", .key = "for_ms")},
     .details = "No notification is sent during the period, even if the alert is resolved and fires again.",
-    .done = "muted")
+    .done = "Silenced alert {id} for [{for}|8h].")
 
 EVENTS("alert_muted")
 /* clang-format on */

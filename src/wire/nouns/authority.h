@@ -19,7 +19,7 @@ QUERY(authority, list, authorities, AUDITOR, "/v1/authorities", "List the author
     .details = "The column SIGNS shows whether nodes accept the authority's signature. Nodes trust a configuration "
         "that a quorum of these authorities has signed. If SIGNS stays `no` for a voter, that voter is waiting for a "
         "lost authority. Run `rap doctor` for advice.",
-    .many = true, .empty = "no authorities")
+    .many = true, .empty = "No authorities found.")
 
 CALL(authority, prepare, MEMBERS, ACTION, RECOVERY_ADMIN, "POST", "/v1/authorities/prepare", 200,
     "Get a certificate request for a node's issuing CA key", .fields = {NEED("node", NULL, "", .key = "id")},

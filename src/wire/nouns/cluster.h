@@ -24,7 +24,7 @@ ANSWER(leftover, COL("KIND", "kind", TEXT) COL("DETAIL", "detail", TEXT) COL("FI
 
 QUERY(cluster, leftovers, leftovers, AUDITOR, "/v1/cluster/leftovers",
     "List roles, grants and users left behind by an earlier version", .fields = {PAGE},
-    .many = true, .answer = "leftover", .empty = "no leftovers")
+    .many = true, .answer = "leftover", .empty = "No roles, grants or users are left over from an earlier version.")
 
 CHANGE(cluster, update, CLUSTER_UPDATE, CLUSTER_ADMIN, "PATCH", "/v1/cluster", 200, "Change the cluster's settings",
     .fields = {
@@ -37,7 +37,7 @@ CHANGE(cluster, update, CLUSTER_UPDATE, CLUSTER_ADMIN, "PATCH", "/v1/cluster", 2
         OPTION("factors", "optional|privileged|required",
                "MFA policy: require a factor of no user, of owners and platform administrators, or of all "
                "administrators; needs the role owner")},
-    .some = true, .done = "updated")
+    .some = true, .done = "Updated the settings of cluster {answer.name}.")
 
 ANSWER(local_admin, KEYS(TEXT, "local_admin")
        KEYS(NUMBER, "codes_ended", "The number of unused invite codes that became invalid"))
@@ -57,7 +57,8 @@ CHANGE(capability, policy, CAPABILITY_POLICY, CLUSTER_ADMIN, "POST", "/v1/cluste
     .fields = {
         WORD("capability", "CAPABILITY", ""),
         FLAG("manual", "Turn this off, so that each node needs `rap node verify`")},
-    .command = "cluster auto-verify", .done = "noted")
+    .command = "cluster auto-verify",
+    .done = "[{manual}Disabled|Enabled] automatic verification of capability {capability}.")
 
 EVENTS("certificate_issued", "clock_set_back", "cluster_admin_restored", "cluster_admin_restricted",
        "cluster_created", "cluster_updated", "level_raised", "mfa_policy_changed")

@@ -2,15 +2,15 @@
 #ifdef METHOD_ROWS /* wire/method.h says what a row is */
 /* clang-format off */
 
-ANSWER(leak, COL("WHAT", "what", TEXT) COL("WHICH", "name", TEXT) COL("SINCE THE NODE", "why", TEXT)
-       WIDE("ALL OF IT", "fields", TEXT, "The complete entry, as the node stores it"))
+ANSWER(leak, COL("KIND", "what", TEXT) COL("NAME", "name", TEXT) COL("REASON", "why", TEXT)
+       WIDE("FULL ENTRY", "fields", TEXT, "The complete entry, as the node stores it"))
 
 CALL(config, leak, INDEX, READ, AUDITOR, "GET", "/v1/configs/{id}/leak", 200,
     "Show what a compromised node's configuration would disclose", .fields = {PATH("id", "N"), PAGE},
     .details = "Lists every name, address, id and key in the current configuration of node N. An attacker with the "
         "node's disk also gets the node's own key, its files and the data of its programs. `rap node revoke` "
         "invalidates the key.",
-    .many = true, .answer = "leak", .empty = "nothing")
+    .many = true, .answer = "leak", .empty = "The node's configuration discloses no entries.")
 
 ANSWER(config_copies, KEYS(NUMBER, "copies"))
 
@@ -20,7 +20,9 @@ CHANGE(config, copies, CONFIG_COPIES, CLUSTER_ADMIN, "PATCH", "/v1/configs", 200
     .details = "N is from 0 to 5, and the default is 2. Nodes with the role config-storage hold the copies, which are "
         "used while no authority is reachable. Each copy is encrypted for the node that it belongs to. The copies are "
         "placed in different node groups if possible.",
-    .answer = "config_copies", .done = "noted; `rap role assign NODE config-storage` makes a node keep some")
+    .answer = "config_copies",
+    .done = "Set the number of cached copies of each node's configuration to {copies}. Nodes with the role "
+        "config-storage hold the copies.")
 
 EVENTS("config_copies_set")
 /* clang-format on */

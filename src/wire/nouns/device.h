@@ -3,22 +3,22 @@
 /* clang-format off */
 
 ANSWER(device, COL("USER", "login", TEXT) COL("DEVICE", "name", TEXT) COL("NODE", "node_name", TEXT)
-       COL("STATE", "trust_state", STATE) COL("BOUND", "created_at", TIME) COL("ENDS", "expires_at", TIME)
+       COL("STATE", "trust_state", STATE) COL("CREATED", "created_at", TIME) COL("EXPIRES", "expires_at", TIME)
        COL("ID", "id", ID)
        KEYS(TEXT, "cluster_id user_id node_id public_key") KEYS(TIME, "revoked_at"))
 
 QUERY(device, list, devices, ORGANIZATION_ADMIN, "/v1/devices", "List the devices that users have logged in on",
-    .fields = {PAGE}, .many = true, .empty = "nobody has logged in yet: `rap user create NAME` makes a code for it")
+    .fields = {PAGE}, .many = true, .empty = "No devices found. Run `rap user create NAME` to invite a user.")
 
 QUERY(device, show, devices, ORGANIZATION_ADMIN, "/v1/devices/{id}", "Show a device", .fields = {ID("ID")})
 
 CHANGE(device, revoke, DEVICE_REVOKE, ORGANIZATION_ADMIN, "POST", "/v1/devices/{id}/revoke", 200,
     "Revoke a lost or stolen device and close its sessions", .fields = {ID("ID|USER/HOST"), REASON},
-    .done = "revoked; sessions of that device end within seconds")
+    .done = "Revoked device [{answer.login}/{answer.name}|{id}]. The device's sessions close within seconds.")
 
 CHANGE(device, accredit, DEVICE_ACCREDIT, ORGANIZATION_ADMIN, "POST", "/v1/devices/{id}/accredit", 200,
     "Mark a device as trusted, which skips step-up authentication", .fields = {ID("ID|USER/HOST")},
-    .done = "accredited")
+    .done = "Marked device [{answer.login}/{answer.name}|{id}] as trusted.")
 
 EVENTS("device_accredited", "device_bound", "device_renewed", "device_revoked", "device_signed_in")
 /* clang-format on */

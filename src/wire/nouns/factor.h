@@ -3,7 +3,7 @@
 /* clang-format off */
 
 ANSWER(factor, COL("KIND", "kind", TEXT) COL("NAME", "name", TEXT) COL("SITE", "site", TEXT)
-       COL("APP", "has_totp", FLAG) COL("SINCE", "created_at", TIME) COL("ID", "id", ID)
+       COL("TOTP", "has_totp", FLAG) COL("CREATED", "created_at", TIME) COL("ID", "id", ID)
        KEYS(TEXT, "credential_id"))
 ANSWER(codes, KEYS(NUMBER, "count"))
 

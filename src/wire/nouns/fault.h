@@ -2,12 +2,12 @@
 #ifdef METHOD_ROWS /* wire/method.h says what a row is */
 /* clang-format off */
 
-ANSWER(fault, COL("KIND", "kind", TEXT) COL("NODES", "node_names", LIST) COL("FROM", "from_names", LIST)
+ANSWER(fault, COL("KIND", "kind", TEXT) COL("NODES", "node_names", LIST) COL("PEERS", "from_names", LIST)
        COL("STATE", "status", STATE, "on, over, cleared or failed")
-       COL("ENDS", "ends_at", TIME, "The time at which the nodes stop the fault, even if no authority is reachable")
-       COL("WHY", "reason", TEXT) COL("ID", "id", ID)
+       COL("EXPIRES", "ends_at", TIME, "The time at which the nodes stop the fault, even if no authority is reachable")
+       COL("REASON", "reason", TEXT) COL("ID", "id", ID)
        WIDE("AMOUNT", "amount", NUMBER, "Milliseconds, or parts per thousand") WIDE("ONE WAY", "one_way", FLAG)
-       WIDE("BY", "injected_by", TEXT) WIDE("BEGAN", "begins_at", TIME) KEYS(TIME, "ended_at"))
+       WIDE("INJECTED BY", "injected_by", TEXT) WIDE("STARTED", "begins_at", TIME) KEYS(TIME, "ended_at"))
 ANSWER(cleared, KEYS(NUMBER, "cleared")
        KEYS(TEXT, "not_reached", "The unreachable nodes, on which the fault continues until it expires"))
 ANSWER(permit, KEYS(FLAG, "allowed"))

@@ -2,8 +2,9 @@
 #ifdef METHOD_ROWS /* wire/method.h says what a row is */
 /* clang-format off */
 
-ANSWER(grant, COL("WHO", "subject_name", TEXT) COL("KIND", "subject_kind", TEXT) COL("RESOURCE", "resource_name", TEXT)
-       COL("UNTIL", "expires_at", TIME) COL("HOURS", "hours", TEXT) COL("APPROVAL", "approval", FLAG)
+ANSWER(grant, COL("SUBJECT", "subject_name", TEXT) COL("KIND", "subject_kind", TEXT)
+       COL("RESOURCE", "resource_name", TEXT)
+       COL("EXPIRES", "expires_at", TIME) COL("SCHEDULE", "hours", TEXT) COL("APPROVAL", "approval", FLAG)
        WIDE("LOGINS", "ssh_logins", TEXT, "The Unix accounts for keyless SSH; null means the user's own name")
        COL("ID", "id", ID) KEYS(TEXT, "cluster_id subject_id resource_id protocol organization_id created_by_user_id")
        KEYS(LIST, "warnings",
@@ -14,7 +15,7 @@ ANSWER(grant, COL("WHO", "subject_name", TEXT) COL("KIND", "subject_kind", TEXT)
             "The clipboard restriction of browser desktops: in, out or none; null allows both directions"))
 
 QUERY(grant, list, grants, ORGANIZATION_ADMIN, "/v1/grants", "List grants", .fields = {PAGE, SEARCH},
-    .many = true, .empty = "no grants: `rap grant create --user NAME --resource R` gives one")
+    .many = true, .empty = "No grants found. Run `rap grant create --user NAME --resource R` to create a grant.")
 
 CHANGE(grant, create, GRANT_CREATE, ORGANIZATION_ADMIN, "POST", "/v1/grants", 201, "Grant access to a resource",
     .fields = {
@@ -37,22 +38,25 @@ CHANGE(grant, create, GRANT_CREATE, ORGANIZATION_ADMIN, "POST", "/v1/grants", 20
     .details = "Specify exactly one of --user, --team, --node, --group and --network. The option --login applies to "
         "hosts on which `rap ssh-server on` has enabled keyless SSH.\n\n"
         "If several grants match the same user and resource, the most permissive one applies. See `rap help grants`.",
-    .done = "granted; it counts from now on")
+    .done = "Granted [user {user}|team {team}|node {node}|group {group}|subnet {network}] access to {resource}"
+        "[ for {for}][ (grant {answer.subject_name}/{answer.resource_name})].")
 
 QUERY(grant, show, grants, ORGANIZATION_ADMIN, "/v1/grants/{id}", "Show a grant", .fields = {ID("ID|USER/R")})
 
 CHANGE(grant, delete, GRANT_DELETE, ORGANIZATION_ADMIN, "DELETE", "/v1/grants/{id}", 200,
     "Delete a grant and close the sessions that depend on it", .fields = {ID("ID|USER/R")},
-    .done = "deleted; sessions by it end within seconds")
+    .done = "Deleted grant [{answer.subject_name}/{answer.resource_name}|{id}]. Sessions that depend on the grant "
+        "close within seconds.")
 
-ANSWER(who, COL("WHO", "login", TEXT) COL("TEAM", "team_name", TEXT) COL("RESOURCE", "resource_name", TEXT)
-       COL("LOGINS", "ssh_logins", TEXT) COL("UNTIL", "expires_at", TIME) COL("HOURS", "hours", TEXT)
+ANSWER(who, COL("USER", "login", TEXT) COL("TEAM", "team_name", TEXT) COL("RESOURCE", "resource_name", TEXT)
+       COL("LOGINS", "ssh_logins", TEXT) COL("EXPIRES", "expires_at", TIME) COL("SCHEDULE", "hours", TEXT)
        COL("APPROVAL", "approval", FLAG) COL("GRANT", "grant_id", ID)
        KEYS(TEXT, "user_id resource_id subject_kind status") KEYS(NUMBER, "max_session_ms"))
 
 QUERY(grant, who, who, ORGANIZATION_ADMIN, "/v1/resources/{id}/who",
     "List who can use a resource, and through which grant", .fields = {ID("R"), PAGE},
-    .many = true, .answer = "who", .empty = "nobody: `rap grant create --user NAME --resource R` lets somebody use it")
+    .many = true, .answer = "who",
+    .empty = "No user has access to this resource. Run `rap grant create --user NAME --resource R` to grant access.")
 
 EVENTS("grant_created", "grant_deleted")
 /* clang-format on */

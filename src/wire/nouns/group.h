@@ -2,12 +2,12 @@
 #ifdef METHOD_ROWS /* wire/method.h says what a row is */
 /* clang-format off */
 
-ANSWER(group, COL("NAME", "name", TEXT) COL("IN", "parent_name", TEXT) COL("KIND", "kind", TEXT)
+ANSWER(group, COL("NAME", "name", TEXT) COL("PARENT", "parent_name", TEXT) COL("KIND", "kind", TEXT)
        COL("NODES", "nodes_count", NUMBER) COL("ID", "id", ID) KEYS(TEXT, "cluster_id parent_group_id")
        KEYS(TIME, "created_at") KEYS(LIST, "member_names group_names"))
 
 QUERY(group, list, groups, AUDITOR, "/v1/groups", "List node groups", .fields = {PAGE},
-    .many = true, .empty = "no groups: make one with `rap group create NAME`")
+    .many = true, .empty = "No node groups found. Run `rap group create NAME` to create a group.")
 
 CHANGE(group, create, GROUP_CREATE, CLUSTER_ADMIN, "POST", "/v1/groups", 201, "Create a node group",
     .fields = {
@@ -17,7 +17,7 @@ CHANGE(group, create, GROUP_CREATE, CLUSTER_ADMIN, "POST", "/v1/groups", 201, "C
     .details = "A group organizes nodes. To group users, see `rap help team`.\n\n"
         "Groups affect access and placement. A node that you add to a group gets the group's grants and runs the "
         "group's workloads. Rollouts can use groups as rings.",
-    .done = "created")
+    .done = "Created node group {name}[ in group {parent}].")
 
 QUERY(group, show, groups, AUDITOR, "/v1/groups/{id}", "Show a node group and its members", .fields = {ID("G")})
 
@@ -27,10 +27,12 @@ CHANGE(group, move, GROUP_MOVE, CLUSTER_ADMIN, "PATCH", "/v1/groups/{id}", 200,
         ID("G"),
         OPTION("name", "N", "New name of the group"),
         OPTION("parent", "G", "New parent group, or / for the top level")},
-    .some = true, .done = "moved")
+    .some = true,
+    .done = "[Renamed node group {id} to {name} and moved the group to {parent}|Renamed node group {id} to {name}|"
+        "Moved node group {id} to {parent}|Updated node group {id}].")
 
 CHANGE(group, delete, GROUP_DELETE, CLUSTER_ADMIN, "DELETE", "/v1/groups/{id}", 200, "Delete an empty node group",
-    .fields = {ID("G")}, .done = "deleted")
+    .fields = {ID("G")}, .done = "Deleted node group {id}.")
 
 EVENTS("group_created", "group_deleted", "group_moved", "node_grouped")
 /* clang-format on */

@@ -2,17 +2,18 @@
 #ifdef METHOD_ROWS /* wire/method.h says what a row is */
 /* clang-format off */
 
-ANSWER(idp, COL("NAME", "name", TEXT) COL("ISSUER", "issuer", TEXT) COL("CLIENT", "client_id", TEXT)
+ANSWER(idp, COL("NAME", "name", TEXT) COL("ISSUER", "issuer", TEXT) COL("CLIENT ID", "client_id", TEXT)
        COL("TEAMS", "group_names", LIST, "The teams whose members come from this provider")
-       COL("PEOPLE", "people_count", NUMBER) COL("CREATED", "created_at", TIME)
+       COL("USERS", "people_count", NUMBER) COL("CREATED", "created_at", TIME)
        KEYS(TEXT, "id cluster_id created_by_user_id")
        KEYS(LIST, "removed_names", "The removed users, who cannot log in again") KEYS(FLAG, "own_ca local_allowed")
        KEYS(TEXT, "sign_in_url", "The provider's login URL; null until a quorum of authorities has seen it"))
-ANSWER(idp_key, COL("KEY", "kid", TEXT) COL("SEEN BY", "node_names", LIST) COL("SINCE", "seen_at", TIME)
+ANSWER(idp_key, COL("KEY", "kid", TEXT) COL("SEEN BY", "node_names", LIST) COL("SEEN", "seen_at", TIME)
        COL("STATE", "state", STATE) KEYS(TEXT, "public_key", "The key, as DER in hex"))
 
 QUERY(idp, list, idps, AUDITOR, "/v1/idps", "List the identity providers for single sign-on", .fields = {PAGE},
-    .many = true, .empty = "none: `rap idp create NAME --issuer URL --client-id ID`")
+    .many = true,
+    .empty = "No identity providers found. Run `rap idp create NAME --issuer URL --client-id ID` to add a provider.")
 
 CHANGE(idp, create, IDP_CREATE, PLATFORM_ADMIN, "POST", "/v1/idps", 201,
     "Add an OIDC identity provider for single sign-on (SSO)",
@@ -34,11 +35,13 @@ CHANGE(idp, set, IDP_SET, PLATFORM_ADMIN, "POST", "/v1/idps/{id}", 200,
         OPTION("ca", "FILE|none",
                "CA certificate of the provider (in the API, the PEM text in Base64), or none for the CAs of the host"),
         SWITCH("local_allowed", "Allow a provider that runs on an authority's own host", .option = "allow-local")},
-    .details = "Users, teams and current logins are kept. The issuer cannot be changed.", .done = "changed")
+    .details = "Users, teams and current logins are kept. The issuer cannot be changed.")
 
 QUERY(idp, keys, idp_keys, AUDITOR, "/v1/idps/{id}/keys",
     "List a provider's signing keys and the authorities that saw them", .fields = {ID("P")},
-    .many = true, .answer = "idp_key", .empty = "no authority has seen one yet: `rap idp ask` on an authority says why")
+    .many = true, .answer = "idp_key",
+    .empty = "No authority has fetched the provider's signing keys yet. Run `rap idp ask` on an authority to see the "
+        "cause.")
 
 CHANGE(idp, keys_confirm, IDP_CONFIRM, PLATFORM_ADMIN, "POST", "/v1/idps/{id}/keys", 200,
     "Confirm the signing keys of a provider that a quorum of authorities cannot reach",
@@ -50,7 +53,7 @@ CHANGE(idp, keys_confirm, IDP_CONFIRM, PLATFORM_ADMIN, "POST", "/v1/idps/{id}/ke
 
 CHANGE(idp, delete, IDP_DELETE, PLATFORM_ADMIN, "DELETE", "/v1/idps/{id}", 200,
     "Delete an identity provider and end the logins made through it", .fields = {ID("P")},
-    .done = "deleted; what people opened by it ends within seconds")
+    .done = "Deleted identity provider {id}. Logins through this provider end within seconds.")
 
 EVENTS("idp_changed", "idp_created", "idp_deleted", "idp_joined", "idp_keys_confirmed", "idp_unlinked")
 /* clang-format on */

@@ -10,7 +10,8 @@ ANSWER(intent, COL("NAME", "name", TEXT) COL("POLICY", "policy", TEXT) COL("FROM
        KEYS(TIME, "updated_at"))
 
 QUERY(intent, list, intents, ORGANIZATION_ADMIN, "/v1/route-intents", "List the routing intents of the overlay network",
-    .fields = {PAGE}, .many = true, .empty = "no intents: routes follow cost alone (`rap intent create`)")
+    .fields = {PAGE}, .many = true,
+    .empty = "No routing intents found, so routes are selected by cost. Run `rap intent create` to create an intent.")
 
 CHANGE(intent, create, INTENT_CREATE, CLUSTER_ADMIN, "POST", "/v1/route-intents", 201,
     "Create a routing intent (an overlay routing policy)",
@@ -32,18 +33,18 @@ CHANGE(intent, create, INTENT_CREATE, CLUSTER_ADMIN, "POST", "/v1/route-intents"
         "The option --via matches the first relay of a path. Intents never block connections to authorities and "
         "relays. With --org, the intent applies only to the nodes that serve that organization. `rap route explain` "
         "shows which intent selected a path.",
-    .done = "created; the nodes concerned obey with their next configuration")
+    .done = "Created routing intent {name}. Nodes apply the intent with their next configuration.")
 
 QUERY(intent, show, intents, ORGANIZATION_ADMIN, "/v1/route-intents/{id}", "Show a routing intent", .fields = {ID("I")})
 
 CHANGE(intent, delete, INTENT_DELETE, CLUSTER_ADMIN, "DELETE", "/v1/route-intents/{id}", 200, "Delete a routing intent",
-    .fields = {ID("I")}, .done = "deleted")
+    .fields = {ID("I")}, .done = "Deleted routing intent {id}.")
 
 CHANGE(intent, enable, INTENT_SET, CLUSTER_ADMIN, "POST", "/v1/route-intents/{id}/enable", 200,
-    "Enable a routing intent", .fields = {ID("I")}, .done = "enabled")
+    "Enable a routing intent", .fields = {ID("I")}, .done = "Enabled routing intent {id}.")
 
 CHANGE(intent, disable, INTENT_SET, CLUSTER_ADMIN, "POST", "/v1/route-intents/{id}/disable", 200,
-    "Disable a routing intent without deleting it", .fields = {ID("I")}, .done = "disabled")
+    "Disable a routing intent without deleting it", .fields = {ID("I")}, .done = "Disabled routing intent {id}.")
 
 EVENTS("route_intent_created", "route_intent_deleted", "route_intent_disabled", "route_intent_enabled",
        "route_intent_followed")

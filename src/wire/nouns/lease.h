@@ -2,8 +2,8 @@
 #ifdef METHOD_ROWS /* wire/method.h says what a row is */
 /* clang-format off */
 
-ANSWER(lease, COL("WHO", "login", TEXT) COL("RESOURCE", "resource_name", TEXT) COL("FROM", "entry_node_name", TEXT)
-       COL("STATUS", "status", STATE) COL("ENDS", "expires_at", TIME) COL("ID", "id", ID)
+ANSWER(lease, COL("USER", "login", TEXT) COL("RESOURCE", "resource_name", TEXT) COL("FROM", "entry_node_name", TEXT)
+       COL("STATUS", "status", STATE) COL("EXPIRES", "expires_at", TIME) COL("ID", "id", ID)
        KEYS(TEXT, "cluster_id user_id device_id device_name resource_id organization_id service_class")
        KEYS(TEXT, "entry_node_id grant_id approved_by_user_id") KEYS(TIME, "issued_at")
        KEYS(TEXT, "stream_path stream_media_type",
@@ -13,17 +13,19 @@ QUERY(lease, list, leases, ORGANIZATION_ADMIN, "/v1/leases", "List active leases
     .fields = {PAGE, SEARCH, FILTER("status", "pending", "Show only the access requests that await approval")},
     .details = "A lease authorizes one device, on one host, to use one resource for a limited time. A pending lease is "
         "an access request.",
-    .many = true, .empty = "nobody uses anything now")
+    .many = true, .empty = "No leases or access requests found.")
 
 QUERY(lease, show, leases, ORGANIZATION_ADMIN, "/v1/leases/{id}", "Show a lease or access request",
     .fields = {ID("ID")})
 
 CHANGE(lease, approve, LEASE_APPROVE, ORGANIZATION_ADMIN, "POST", "/v1/leases/{id}/approve", 200,
-    "Approve a pending access request", .fields = {ID("ID"), REASON}, .done = "approved; it may be used now")
+    "Approve a pending access request", .fields = {ID("ID"), REASON},
+    .done = "Approved access request {id}[ of {answer.login} for {answer.resource_name}].")
 
 CHANGE(lease, revoke, LEASE_REVOKE, ORGANIZATION_ADMIN, "POST", "/v1/leases/{id}/revoke", 200,
     "Revoke a lease and close its sessions, or deny an access request", .fields = {ID("ID"), REASON},
-    .done = "revoked; sessions by it end within seconds")
+    .done = "Revoked lease {id}[ of {answer.login} for {answer.resource_name}]. The lease's sessions close within "
+        "seconds.")
 
 EVENTS("lease_approved", "lease_ended", "lease_extended", "lease_issued", "lease_requested")
 /* clang-format on */

@@ -28,21 +28,19 @@ CHANGE(mesh, set, MESH_SET, PLATFORM_ADMIN, "PATCH", "/v1/mesh", 200, "Change th
         "A node that has had no answer from an authority for --cut-off-after stops serving until contact returns. The "
         "same applies to an authority that has had no quorum for that long. Such a node keeps relaying, so that "
         "contact can be restored.",
-    .done = "noted; nodes obey with their next configuration")
+    .done = "Updated the overlay settings. Nodes apply the settings with their next configuration.")
 
 CALL(mesh, links, STALE, READ, AUDITOR, "GET", "/v1/mesh/links", 200,
     "List the overlay links, as reported by the nodes at both ends",
     .fields = {PAGE, FILTER("node", "N", "Show only links from or to this node")},
     .details = "The nodes send these samples with their heartbeats, and the leader collects them. The command needs an "
         "authority.",
-    .many = true, .answer = "link",
-    .empty = "no links reported: nodes report those of their overlay with each heartbeat")
+    .many = true, .answer = "link", .empty = "No overlay links found. Nodes report their links with each heartbeat.")
 
 CALL(mesh, routes, STALE, READ, AUDITOR, "GET", "/v1/mesh/routes", 200, "List the overlay routes that the nodes report",
     .fields = {PAGE, FILTER("node", "N", "Show only routes from or to this node")},
     .details = "A relay reports its routes to other relays. An ordinary node reports the routes that it has requested.",
-    .many = true, .answer = "way",
-    .empty = "no routes reported: nodes report those of their overlay with each heartbeat")
+    .many = true, .answer = "way", .empty = "No overlay routes found. Nodes report their routes with each heartbeat.")
 
 EVENTS("mesh_configured", "node_mesh_configured")
 /* clang-format on */

@@ -4,7 +4,7 @@
 
 ANSWER(node, COL("NAME", "name", TEXT) COL("MEMBER", "membership_status", STATE) COL("HEALTH", "health_status", STATE)
        COL("ROLES", "roles", LIST) COL("ADDRESS", "address", TEXT)
-       COL("SEEN", "last_heartbeat_at", TIME,
+       COL("LAST SEEN", "last_heartbeat_at", TIME,
            "The time of the last heartbeat; null if the current leader has received none, or in a stale read on "
            "another authority")
        COL("ID", "id", ID) WIDE("GROUP", "group_name", TEXT) WIDE("IDENTITY", "identity_state", STATE)
@@ -15,7 +15,7 @@ ANSWER(node, COL("NAME", "name", TEXT) COL("MEMBER", "membership_status", STATE)
        KEYS(DOCS, "links",
             "For a single node, its overlay links from its last heartbeat to this leader; this data is not replicated"))
 ANSWER(node_count, COL("GROUP", "group_name", TEXT, "null for the nodes that are in no group")
-       COL("NODES", "nodes", NUMBER) COL("SILENT", "stale", NUMBER) COL("UNHEALTHY", "unhealthy", NUMBER)
+       COL("NODES", "nodes", NUMBER) COL("OFFLINE", "stale", NUMBER) COL("UNHEALTHY", "unhealthy", NUMBER)
        COL("DEGRADED", "degraded", NUMBER))
 ANSWER(heartbeat, COL("RECEIVED", "received_at", TIME) COL("HEALTH", "health", STATE)
        COL("VERSION", "version", TEXT) COL("CONFIG", "config_version", NUMBER)
@@ -24,17 +24,17 @@ ANSWER(ping, KEYS(TEXT, "node_id path via")
        KEYS(NUMBER, "sent received rtt_min_us rtt_median_us rtt_p99_us rtt_max_us bytes bytes_per_second")
        KEYS(NUMBER, "longest_gap_ms"))
 ANSWER(service, COL("SERVICE", "service_type", TEXT) COL("STATE", "reported_state", STATE)
-       COL("RUNS", "runtime_mode", TEXT, "built in, native or container") COL("WHY", "detail", TEXT))
+       COL("RUNTIME", "runtime_mode", TEXT, "built in, native or container") COL("DETAIL", "detail", TEXT))
 ANSWER(node_mesh, KEYS(TEXT, "node_id node_name overlay synthetic kind region")
        KEYS(NUMBER, "bandwidth_mbps trust") KEYS(TIME, "updated_at"))
 
 QUERY(node, list, nodes, AUDITOR, "/v1/nodes", "List nodes",
     .fields = {PAGE, FILTER("group", "G", "Show only nodes in this group or its subgroups"), NODE_FILTERS},
-    .many = true, .empty = "no nodes")
+    .many = true, .empty = "No nodes found.")
 
 QUERY(node, count, node_counts, AUDITOR, "/v1/node-counts", "Count the nodes of each group by health",
     .fields = {FILTER("group", "G", "Count only nodes in this group or its subgroups"), NODE_FILTERS},
-    .many = true, .answer = "node_count", .empty = "no nodes")
+    .many = true, .answer = "node_count", .empty = "No nodes found.")
 
 QUERY(node, show, nodes, AUDITOR, "/v1/nodes/{id}", "Show a node", .fields = {ID("N")},
     .details = "N is the node's name, its id, or the end of its id.")
@@ -43,21 +43,21 @@ CALL(node, services, STALE, READ, AUDITOR, "GET", "/v1/nodes/{id}/services", 200
     "List the services that a node runs, with their states", .fields = {ID("N")}, .many = true, .answer = "service")
 
 CHANGE(node, rename, NODE_RENAME, CLUSTER_ADMIN, "PATCH", "/v1/nodes/{id}", 200, "Rename a node",
-    .fields = {ID("N"), WORD("name", "NAME", "")}, .done = "renamed")
+    .fields = {ID("N"), WORD("name", "NAME", "")}, .done = "Renamed node {id} to {name}.")
 
 CHANGE(node, revoke, NODE_REVOKE, CLUSTER_ADMIN, "POST", "/v1/nodes/{id}/revoke", 200,
     "Permanently ban a node's key and close its sessions",
     .fields = {
         ID("N"),
         NEED("reason", "TEXT", "Reason to record in the audit log"),
-        FLAG("force", "Proceed even if the node is the seed of an open split")},
-    .done = "revoked",
-    .effect = "its key is banned for ever, its sessions are cut within seconds, its roles stop counting; to come back "
-    "the host needs a new key and a new join")
+        FLAG("force", "Proceed even if the node is the seed of an open split")}, .done = "Revoked node {id}.",
+    .effect = "the node's key is banned permanently, its sessions close within seconds, and its roles have no "
+        "effect; to rejoin, the host needs a new key and a new join request")
 
 CHANGE(node, remove, NODE_REMOVE, CLUSTER_ADMIN, "DELETE", "/v1/nodes/{id}", 200,
     "Remove a revoked node from the node list", .fields = {ID("N")},
-    .done = "removed", .effect = "it leaves every list; its key stays banned and the audit keeps it")
+    .done = "Removed node {id}.",
+    .effect = "the node is removed from all lists; its key stays banned, and the audit log keeps its events")
 
 HERE(node, ping, ACTION, CLUSTER_ADMIN, "POST", "/v1/nodes/{id}/ping", 200,
     "Measure the latency and throughput to another node",
@@ -81,17 +81,17 @@ CHANGE(node, disable, MEMBERSHIP_SET, CLUSTER_ADMIN, "POST", "/v1/nodes/{id}/dis
         NEED("reason", "TEXT", "Reason to record in the audit log"),
         FLAG("force", "Proceed even if the node is the seed of an open split")},
     .details = "The node's sessions close, its roles have no effect, and its heartbeats are refused. Its key stays "
-        "valid. The authorities keep informing the node that it is disabled.",
-    .done = "disabled",
-    .effect = "its sessions are cut, its roles stop counting, its heartbeats are refused, until `rap node enable`")
+        "valid. The authorities keep informing the node that it is disabled.", .done = "Disabled node {id}.",
+    .effect = "the node's sessions close, its roles have no effect, and its heartbeats are refused until you run "
+        "`rap node enable`")
 
 CHANGE(node, enable, MEMBERSHIP_SET, CLUSTER_ADMIN, "POST", "/v1/nodes/{id}/enable", 200, "Enable a disabled node",
-    .fields = {ID("N"), REASON}, .done = "enabled")
+    .fields = {ID("N"), REASON}, .done = "Enabled node {id}.")
 
 CHANGE(node, update, NODE_UPDATE, CLUSTER_ADMIN, "POST", "/v1/nodes/{id}/telemetry", 200,
     "Mark a node's telemetry as test data",
     .fields = {ID("N"), SWITCH("test_telemetry", "", .required = true, .operand = true)},
-    .command = "node telemetry", .done = "noted")
+    .command = "node telemetry", .done = "Turned test telemetry {test_telemetry} for node {id}.")
 
 CHANGE(node, group, GROUP_ASSIGN, CLUSTER_ADMIN, "POST", "/v1/nodes/{id}/group", 200,
     "Move a node into a group, or out of its group",
@@ -99,14 +99,14 @@ CHANGE(node, group, GROUP_ASSIGN, CLUSTER_ADMIN, "POST", "/v1/nodes/{id}/group",
         ID("N"),
         OPTION("group", "GROUP", "The new group; omit it to remove the node from its group", .operand = true)},
     .details = "The node gets the grants and workloads of the new group. Without GROUP, the node leaves its group.",
-    .answer = "membership", .done = "moved")
+    .answer = "membership", .done = "[Moved node {id} to group {group}|Removed node {id} from its group].")
 
 CHANGE(node, verify, CAPABILITY_VERIFY, CLUSTER_ADMIN, "POST", "/v1/nodes/{id}/verify", 200,
     "Confirm a capability that a node reports",
     .fields = {ID("N"), WORD("capability", "CAPABILITY", ""), FLAG("withdraw", "Withdraw the confirmation")},
     .details = "The capabilities that a node reports limit the roles that it can perform. Verification records that an "
         "administrator has checked the capability.",
-    .done = "noted")
+    .done = "[{withdraw}Withdrew the verification of|Verified] capability {capability} on node {id}.")
 
 CHANGE(node, mesh, NODE_MESH_SET, CLUSTER_ADMIN, "POST", "/v1/nodes/{id}/mesh", 200,
     "Change the overlay settings of one node",
@@ -122,11 +122,11 @@ CHANGE(node, mesh, NODE_MESH_SET, CLUSTER_ADMIN, "POST", "/v1/nodes/{id}/mesh", 
     .details = "Omitted settings keep their values. A thin node keeps 1 to 3 peers and never relays, a normal node "
         "keeps 3 to 5, and a core node keeps 8 to 20. With auto, the node's roles determine its kind. Region, "
         "bandwidth and trust affect which relays other nodes choose.",
-    .answer = "node_mesh", .some = true, .done = "noted")
+    .answer = "node_mesh", .some = true, .done = "Updated the overlay settings of node {id}.")
 
 QUERY(node, heartbeats, heartbeats, AUDITOR, "/v1/nodes/{id}/heartbeats",
     "List the most recent heartbeat samples of a node", .fields = {ID("N")},
-    .many = true, .answer = "heartbeat", .empty = "no observations yet")
+    .many = true, .answer = "heartbeat", .empty = "No heartbeat samples are stored for this node yet.")
 
 EVENTS("capability_policy_automatic", "capability_policy_manual", "capability_unverified",
        "capability_verified", "certificate_revoked", "health_changed", "node_removed", "node_renamed",

@@ -7,7 +7,8 @@ ANSWER(organization, COL("ID", "id", TEXT) COL("NAME", "name", TEXT)
        KEYS(TEXT, "cluster_id slug status"))
 
 QUERY(organization, list, organizations, ORGANIZATION_ADMIN, "/v1/organizations", "List organizations (tenants)",
-    .fields = {PAGE}, .many = true, .empty = "no organizations: the first --org makes one")
+    .fields = {PAGE}, .many = true,
+    .empty = "No organizations found. Run `rap organization set NAME` to create an organization.")
 
 QUERY(organization, show, organizations, ORGANIZATION_ADMIN, "/v1/organizations/{id}", "Show an organization",
     .fields = {ID("O")})
@@ -29,11 +30,10 @@ CHANGE(organization, set, ORGANIZATION_SET, PLATFORM_ADMIN, "PATCH", "/v1/organi
         OPTION("name", "N", "Display name of the organization"),
         SWITCH("test_telemetry", "Mark the organization's telemetry as test data")},
     .details = "Omitted settings keep their values. An organization is also created when another command first refers "
-        "to it with --org.",
-    .done = "noted")
+        "to it with --org.", .done = "Saved organization {id}.")
 
 CHANGE(organization, delete, ORGANIZATION_DELETE, PLATFORM_ADMIN, "DELETE", "/v1/organizations/{id}", 200,
-    "Delete an empty organization", .fields = {ID("O")}, .done = "deleted")
+    "Delete an empty organization", .fields = {ID("O")}, .done = "Deleted organization {id}.")
 
 EVENTS("organization_changed", "organization_created", "organization_deleted")
 /* clang-format on */

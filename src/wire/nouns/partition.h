@@ -3,7 +3,7 @@
 /* clang-format off */
 
 ANSWER(partition,
-       COL("OUT", "member_names", LIST, "The names of the unreachable authorities, or their ids if they have no name")
+       COL("UNREACHABLE", "member_names", LIST, "The names of the unreachable authorities, or their ids if they have no name")
        COL("STATUS", "status", STATE) COL("QUORUM", "has_quorum", FLAG) COL("DETECTED", "detected_at", TIME)
        COL("RESOLVED", "resolved_at", TIME) COL("ID", "id", ID) WIDE("RESOLUTION", "resolution", TEXT)
        KEYS(LIST, "reachable") KEYS(TEXT, "resolved_by")
@@ -13,7 +13,7 @@ ANSWER(plan, KEYS(TEXT, "cluster_id node_id kind") KEYS(NUMBER, "epoch new_epoch
        KEYS(TEXT, "statement", "The statement that the owner signs, in hex"))
 
 QUERY(partition, list, partitions, AUDITOR, "/v1/partitions", "List current and past partitions between authorities",
-    .fields = {PAGE}, .many = true, .empty = "no partition was ever seen")
+    .fields = {PAGE}, .many = true, .empty = "No partitions have been detected.")
 
 QUERY(partition, show, partitions, AUDITOR, "/v1/partitions/{id}",
     "Show a partition's authorities, start and resolution", .fields = {ID("ID")})
@@ -38,17 +38,16 @@ CHANGE(partition, merge, PARTITION_MERGE, OWNER, "POST", "/v1/partitions/merge",
 ANSWER(report, COL("NODE", "node_name|node_id", TEXT) COL("STATUS", "status", STATE) COL("EPOCH", "from_epoch", NUMBER)
        COL("FENCED BY", "epoch", NUMBER, "The epoch that fenced the authority") COL("COMMANDS", "rows_total", NUMBER)
        COL("REPORTED", "reported_at", TIME)
-       WIDE("COMMON", "common_index", NUMBER, "The last log entry that both histories share")
-       WIDE("LAST", "last_index", NUMBER) KEYS(NUMBER, "rows_stored"))
+       WIDE("COMMON INDEX", "common_index", NUMBER, "The last log entry that both histories share")
+       WIDE("LAST INDEX", "last_index", NUMBER) KEYS(NUMBER, "rows_stored"))
 ANSWER(divergence, COL("INDEX", "log_index", NUMBER) COL("COMMITTED", "committed", FLAG)
        COL("COMMAND", "kind", TEXT) COL("ACTOR", "actor_id", ID) COL("SUBJECT", "subject_id", ID)
-       COL("WHEN", "created_at", TIME) WIDE("TERM", "log_term", NUMBER) WIDE("BY", "actor_kind", TEXT)
+       COL("TIME", "created_at", TIME) WIDE("TERM", "log_term", NUMBER) WIDE("ACTOR KIND", "actor_kind", TEXT)
        WIDE("REQUEST", "request_id", ID))
 
 QUERY(divergence, list, reports, AUDITOR, "/v1/divergence", "List the divergence reports of fenced authorities",
     .fields = {PAGE},
-    .many = true, .answer = "report", .command = "partition reports",
-    .empty = "no authority of an older epoch came back")
+    .many = true, .answer = "report", .command = "partition reports", .empty = "No divergence reports found.")
 
 CALL(divergence, own, LOCAL, READ, AUDITOR, "GET", "/v1/divergence/own", 200,
     "List the divergent writes of this authority, if it is fenced", .fields = {PAGE}, .many = true, .bare = true)

@@ -7,26 +7,27 @@ ANSWER(pool, COL("NAME", "name", TEXT) COL("NODES", "member_names", LIST) COL("O
        KEYS(LIST, "warnings", "After a change of a subnet's routers, the problems that keep joined sites apart"))
 
 QUERY(pool, list, pools, ORGANIZATION_ADMIN, "/v1/egress-pools", "List pools", .fields = {PAGE},
-    .many = true, .empty = "no pools: make one with `rap pool create NAME`")
+    .many = true, .empty = "No pools found. Run `rap pool create NAME` to create a pool.")
 
 CHANGE(pool, create, POOL_CREATE, CLUSTER_ADMIN, "POST", "/v1/egress-pools", 201,
     "Create a pool of nodes, any of which can serve a resource",
     .fields = {
         WORD("name", "NAME", ""),
         OPTION("organization_id", "O", "Restrict the pool to the nodes that serve this organization", .option = "org")},
-    .done = "created")
+    .done = "Created pool {name}[ in organization {organization_id}].")
 
 QUERY(pool, show, pools, ORGANIZATION_ADMIN, "/v1/egress-pools/{id}", "Show a pool", .fields = {ID("P")})
 
 CHANGE(pool, delete, POOL_DELETE, CLUSTER_ADMIN, "DELETE", "/v1/egress-pools/{id}", 200, "Delete a pool",
-    .fields = {ID("P")}, .done = "deleted")
+    .fields = {ID("P")}, .done = "Deleted pool {id}.")
 
 CHANGE(pool, add, POOL_MEMBER, CLUSTER_ADMIN, "POST", "/v1/egress-pools/{id}/members", 200,
-    "Add a node to a pool, or a router to a subnet", .fields = {ID("P"), WORD("node", "N", "")}, .done = "added")
+    "Add a node to a pool, or a router to a subnet", .fields = {ID("P"), WORD("node", "N", "")},
+    .done = "Added node {node} to pool {id}.")
 
 CHANGE(pool, remove, POOL_MEMBER, CLUSTER_ADMIN, "POST", "/v1/egress-pools/{id}/members/remove", 200,
     "Remove a node from a pool, or a router from a subnet", .fields = {ID("P"), WORD("node", "N", "")},
-    .done = "removed")
+    .done = "Removed node {node} from pool {id}.")
 
 EVENTS("egress_pool_created", "egress_pool_deleted", "egress_pool_node_added", "egress_pool_node_removed")
 /* clang-format on */

@@ -5,10 +5,10 @@
 ANSWER(qos, COL("CLASS", "channel_class", TEXT) COL("PRIORITY", "priority", NUMBER)
        COL("FLOOR_PERMILLE", "floor_permille", NUMBER)
        COL("RATE_KBPS", "rate", NUMBER, "The rate limit in kbit/s per next hop") COL("LIMIT_KIB", "limit_kib", NUMBER)
-       COL("LIFE_MS", "life_ms", NUMBER) WIDE("DROPPABLE", "droppable", FLAG) WIDE("CONFIGURED", "configured", FLAG))
+       COL("MAX_AGE_MS", "life_ms", NUMBER) WIDE("DROPPABLE", "droppable", FLAG) WIDE("CONFIGURED", "configured", FLAG))
 
 QUERY(qos, list, qos, AUDITOR, "/v1/qos", "List the QoS settings of each traffic class on relays",
-    .many = true, .empty = "no classes")
+    .many = true, .empty = "No traffic classes found.")
 
 CHANGE(qos, set, QOS_SET, PLATFORM_ADMIN, "PATCH", "/v1/qos/{id}", 200, "Change the QoS settings of a traffic class",
     .fields = {
@@ -22,10 +22,11 @@ CHANGE(qos, set, QOS_SET, PLATFORM_ADMIN, "PATCH", "/v1/qos/{id}", 200, "Change 
         NUMBER("limit_kib", "KIB", "Queue size per next hop in KiB (16 to 16384)", .option = "limit"),
         TIME("life", "T", "Drop packets that have been queued for longer than this (20ms to 10s)", .key = "life_ms")},
     .details = "CLASS is control, interactive, reliable, bulk or droppable. Omitted settings keep their values.",
-    .some = true, .done = "noted")
+    .some = true, .done = "Updated the QoS settings of traffic class {id}.")
 
 CHANGE(qos, reset, QOS_SET, PLATFORM_ADMIN, "DELETE", "/v1/qos/{id}", 200,
-    "Reset a traffic class to the default QoS settings", .fields = {ID("CLASS")}, .done = "as the program has it")
+    "Reset a traffic class to the default QoS settings", .fields = {ID("CLASS")},
+    .done = "Reset traffic class {id} to the default QoS settings.")
 
 EVENTS("qos_policy_reset", "qos_policy_set")
 /* clang-format on */

@@ -9,15 +9,18 @@ ANSWER(release, COL("VERSION", "version", TEXT)
        KEYS(TEXT, "cluster_id")
        KEYS(NUMBER, "floor", "A node that has run this release never rolls back below this release number"))
 ANSWER(release_keys, COL("KEY", "keys", LIST)
-       COL("NEEDED", "need", NUMBER, "The number of signatures that a release needs") KEYS(TEXT, "cluster_id")
+       COL("SIGNATURES NEEDED", "need", NUMBER, "The number of signatures that a release needs")
+       KEYS(TEXT, "cluster_id")
        KEYS(NUMBER, "seq") KEYS(TIME, "named_at"))
 ANSWER(release_piece, KEYS(NUMBER, "have", "The number of bytes of the file that this node has"))
 
 QUERY(release, list, releases, AUDITOR, "/v1/releases", "List the releases that can be rolled out to nodes",
-    .fields = {PAGE}, .many = true, .empty = "no releases: `rap help release add`")
+    .fields = {PAGE}, .many = true,
+    .empty = "No releases found. Run `rap help release add` to see how to add a release.")
 
 CHANGE(release, add, RELEASE_ADD, PLATFORM_ADMIN, "POST", "/v1/releases", 201, "Register a signed release",
-    .fields = {NEED("release", NULL, "The signed_release message, in hex")}, .bare = true)
+    .fields = {NEED("release", NULL, "The signed_release message, in hex")}, .bare = true,
+    .done = "Added release {answer.version}. Run `rap rollout start {answer.version}` to roll it out.")
 
 HERE(release, put, ACTION, PLATFORM_ADMIN, "POST", "/v1/releases/files", 200,
     "Upload part of a release file to this node",
@@ -29,7 +32,8 @@ HERE(release, put, ACTION, PLATFORM_ADMIN, "POST", "/v1/releases/files", 200,
     .bare = true, .answer = "release_piece", .neutral = true)
 
 QUERY(release, keys, release_keys, AUDITOR, "/v1/release-keys", "List the release signing keys", .fields = {PAGE},
-    .many = true, .answer = "release_keys", .empty = "nobody may sign releases: the owner names them")
+    .many = true, .answer = "release_keys",
+    .empty = "No release signing keys are registered. Run `rap help release keys` to see how to register a key.")
 
 CHANGE(release, trust, RELEASE_TRUST, CLUSTER_ADMIN, "POST", "/v1/release-keys", 200,
     "Register the release signing keys (needs the root key)",
@@ -41,13 +45,12 @@ CHANGE(release, channel, RELEASE_CHANNEL, PLATFORM_ADMIN, "PATCH", "/v1/releases
     "Set the channel of a release", .fields = {ID("VERSION"), WORD("channel", "stable|current|candidate|none", "")},
     .details = "Rollouts set the channels automatically. A release is candidate during its rollout, and current when "
         "all nodes have it. The previous release is then stable.",
-    .done = "noted")
+    .done = "Set the channel of release {id} to {channel}.")
 
 CHANGE(release, block, RELEASE_BLOCK, CLUSTER_ADMIN, "POST", "/v1/releases/{id}/block", 200,
     "Block a release from further rollout", .fields = {ID("VERSION"), REASON},
     .details = "A rollout of the release is halted. Nodes that already run the release keep it until you run `rap "
-        "rollout back`.",
-    .done = "blocked")
+        "rollout back`.", .done = "Blocked release {id} from further rollout.")
 
 EVENTS("release_added", "release_blocked", "release_channel_changed", "release_keys_named")
 /* clang-format on */

@@ -4,7 +4,7 @@
 
 ANSWER(request, COL("NAME", "node_name", TEXT) COL("STATUS", "status", STATE)
        COL("FINGERPRINT", "node_fingerprint", SHORT) COL("SOURCE", "source_address", TEXT)
-       COL("CREATED", "created_at", TIME) COL("ID", "id", ID) WIDE("ROLES ASKED", "requested_roles", LIST)
+       COL("CREATED", "created_at", TIME) COL("ID", "id", ID) WIDE("REQUESTED ROLES", "requested_roles", LIST)
        KEYS(TEXT, "cluster_id address join_token_id reviewed_by_user_id approved_node_id rejection_reason")
        KEYS(LIST, "reported_capabilities") KEYS(DOC, "reported_facts") KEYS(TIME, "expires_at reviewed_at"))
 
@@ -12,7 +12,8 @@ QUERY(request, list, requests, AUDITOR, "/v1/requests", "List the join requests 
     .fields = {PAGE, FILTER("status", "pending|approved|rejected|expired", "Show only requests with this status")},
     .details = "These are requests of hosts to join the cluster. For the access requests of users, see `rap lease "
         "list`.",
-    .many = true, .empty = "no requests: a host asks with `rap join --token-file F --listen IP:PORT`")
+    .many = true,
+    .empty = "No join requests found. Run `rap join --token-file F --listen IP:PORT` on a host to submit a request.")
 
 QUERY(request, show, requests, AUDITOR, "/v1/requests/{id}", "Show a join request's host facts, source and fingerprint",
     .fields = {ID("ID")})
@@ -24,7 +25,8 @@ CHANGE(request, approve, JOIN_APPROVE, CLUSTER_ADMIN, "POST", "/v1/requests/{id}
         NEED("fingerprint", NULL, "The fingerprint of the host's key: all 64 hex digits, or the first 16")})
 
 CHANGE(request, reject, JOIN_REJECT, CLUSTER_ADMIN, "POST", "/v1/requests/{id}/reject", 200, "Reject a join request",
-    .fields = {ID("ID"), NEED("reason", "TEXT", "Reason to record in the audit log")}, .done = "rejected")
+    .fields = {ID("ID"), NEED("reason", "TEXT", "Reason to record in the audit log")},
+    .done = "Rejected join request {id}[ of host {answer.node_name}].")
 
 EVENTS("join_approved", "join_expired", "join_rejected", "join_submitted")
 /* clang-format on */

@@ -11,7 +11,8 @@ ANSWER(resource, COL("NAME", "name", TEXT) COL("PROTOCOL", "protocol", TEXT) COL
        KEYS(TEXT, "purpose", "A one-line description"))
 
 QUERY(resource, list, resources, ORGANIZATION_ADMIN, "/v1/resources", "List resources", .fields = {PAGE, SEARCH},
-    .many = true, .empty = "no resources: `rap resource create NAME --node N --protocol ssh` makes one")
+    .many = true,
+    .empty = "No resources found. Run `rap resource create NAME --node N --protocol ssh` to create a resource.")
 
 CHANGE(resource, create, RESOURCE_CREATE, CLUSTER_ADMIN, "POST", "/v1/resources", 201,
     "Publish a service through a node or pool",
@@ -31,7 +32,8 @@ CHANGE(resource, create, RESOURCE_CREATE, CLUSTER_ADMIN, "POST", "/v1/resources"
     .details = "Without --target, the service is on the serving node itself, at the standard port of the protocol. "
         "Only the serving nodes receive the target's address. Users need a grant for the resource: see `rap help "
         "grants`.",
-    .done = "created; `rap user create NAME --grant RESOURCE` lets somebody use it")
+    .done = "Created resource {name}[ in organization {organization_id}][, served by node {node}|, served by pool "
+        "{pool}].")
 
 QUERY(resource, show, resources, ORGANIZATION_ADMIN, "/v1/resources/{id}", "Show a resource", .fields = {ID("R")})
 
@@ -51,14 +53,14 @@ CHANGE(resource, set, RESOURCE_SET, CLUSTER_ADMIN, "PATCH", "/v1/resources/{id}"
                .option = "allow-legacy-rdp")},
     .details = "Omitted settings keep their values. The options --node and --pool replace each other. Changing the "
         "target closes the open sessions.",
-    .some = true, .done = "noted")
+    .some = true, .done = "Updated resource {id}.")
 
 CHANGE(resource, describe, RESOURCE_DESCRIBE, CLUSTER_ADMIN, "POST", "/v1/resources/{id}/purpose", 200,
     "Set the one-line description that users see for a resource", .fields = {ID("R"), WORD("purpose", "TEXT", "")},
-    .done = "noted")
+    .done = "Updated the description of resource {id}.")
 
 CHANGE(resource, delete, RESOURCE_DELETE, CLUSTER_ADMIN, "DELETE", "/v1/resources/{id}", 200,
-    "Delete a resource and its grants", .fields = {ID("R")}, .done = "deleted")
+    "Delete a resource and its grants", .fields = {ID("R")}, .done = "Deleted resource {id} and its grants.")
 
 EVENTS("resource_changed", "resource_created", "resource_deleted", "resource_described")
 /* clang-format on */

@@ -3,27 +3,29 @@
 /* clang-format off */
 
 ANSWER(role, COL("NODE", "node_name|node_id", TEXT) COL("ROLE", "role", TEXT) COL("STATE", "state", STATE)
-       COL("ORGANIZATION", "organization_id", TEXT) COL("BY", "assigned_by_user_id", TEXT)
+       COL("ORGANIZATION", "organization_id", TEXT) COL("ASSIGNED BY", "assigned_by_user_id", TEXT)
        COL("ASSIGNED", "assigned_at", TIME) WIDE("STATUS", "status", STATE) WIDE("NODE ID", "node_id", ID)
        KEYS(TEXT, "id cluster_id policy") KEYS(NUMBER, "authority_index"))
 ANSWER(role_kind, COL("ROLE", "role", TEXT) COL("NODES", "assigned", NUMBER)
-       COL("CAN NOW", "effective", NUMBER, "The number of healthy nodes that have the role and report its capability")
-       COL("NEEDED", "required", FLAG) COL("A NODE WITH IT", "purpose", TEXT)
-       WIDE("BY", "runs", TEXT, "built in, or the recommended form of a workload for the role: container or native")
+       COL("READY", "effective", NUMBER, "The number of healthy nodes that have the role and report its capability")
+       COL("REQUIRED", "required", FLAG) COL("PURPOSE", "purpose", TEXT)
+       WIDE("RUNTIME", "runs", TEXT, "built in, or the recommended form of a workload for the role: container or native")
        KEYS(TEXT, "capability", "The capability that a node must report"))
 ANSWER(requirement, KEYS(TEXT, "role") KEYS(FLAG, "required"))
 
 CHANGE(role, require, ROLE_REQUIRE, CLUSTER_ADMIN, "POST", "/v1/cluster/roles", 200,
     "Report a gap whenever no node can perform a role",
     .fields = {WORD("role", "ROLE", ""), FLAG("not", "Stop requiring the role")},
-    .answer = "requirement", .command = "cluster require", .done = "noted; `rap cluster show` has gaps")
+    .answer = "requirement", .command = "cluster require",
+    .done = "The cluster [{not}no longer|now] requires a node with role {role}. Run `rap cluster show` to see "
+        "uncovered roles.")
 
 QUERY(role, kinds, role_kinds, AUDITOR, "/v1/role-kinds", "List the node roles and how many nodes perform each",
     .many = true, .answer = "role_kind")
 
 QUERY(role, list, roles, AUDITOR, "/v1/roles", "List the role assignments of nodes",
     .fields = {PAGE, FILTER("node", "N", "Show only the roles of this node")},
-    .many = true, .empty = "no roles: give one with `rap role assign N ROLE`")
+    .many = true, .empty = "No role assignments found. Run `rap role assign N ROLE` to assign a role.")
 
 CHANGE(role, assign, ROLE_ASSIGN, CLUSTER_ADMIN, "POST", "/v1/roles", 201, "Assign a role to a node",
     .fields = {
@@ -31,14 +33,15 @@ CHANGE(role, assign, ROLE_ASSIGN, CLUSTER_ADMIN, "POST", "/v1/roles", 201, "Assi
         WORD("role", "ROLE", ""),
         OPTION("organization_id", "O", "Assign the role for this organization only", .option = "org")},
     .details = "A node role enables a function on a node. For the roles of users, see `rap help user role`.",
-    .done = "assigned; the node gets it with its next configuration")
+    .done = "Assigned role {role} to node {node}[ for organization {organization_id}]. The node applies the role "
+        "with its next configuration.")
 
 CHANGE(role, unassign, ROLE_UNASSIGN, CLUSTER_ADMIN, "POST", "/v1/roles/unassign", 200, "Remove a role from a node",
     .fields = {
         WORD("node", "N", "", .key = "id"),
         WORD("role", "ROLE", ""),
         OPTION("organization_id", "O", "Remove the assignment for this organization", .option = "org")},
-    .done = "unassigned")
+    .done = "Removed role {role} from node {node}[ for organization {organization_id}].")
 
 EVENTS("role_assigned", "role_removed")
 /* clang-format on */

@@ -5,9 +5,10 @@
 ANSWER(rollout,
        COL("VERSION", "version", TEXT, "The version that the nodes receive, or the workload of a manifest rollout")
        COL("STATE", "status", STATE, "running, paused, halted, done, or ended if another rollout replaced it")
-       COL("DONE", "done_count", NUMBER) COL("FAILED", "failed_count", NUMBER) COL("WHY", "detail", TEXT)
-       COL("BEGAN", "created_at", TIME)
-       WIDE("AT MOST", "at_most", NUMBER, "The maximum number of nodes that are updated at once") WIDE("ID", "id", ID)
+       COL("DONE", "done_count", NUMBER) COL("FAILED", "failed_count", NUMBER) COL("DETAIL", "detail", TEXT)
+       COL("STARTED", "created_at", TIME)
+       WIDE("MAX PARALLEL", "at_most", NUMBER, "The maximum number of nodes that are updated at once")
+       WIDE("ID", "id", ID)
        KEYS(TEXT, "cluster_id release_id before_version")
        KEYS(TEXT, "workload", "The workload of a manifest rollout; null for a release")
        KEYS(TEXT, "manifest digest", "For a manifest rollout, the same field as in the workload") KEYS(TIME, "ended_at")
@@ -17,7 +18,7 @@ ANSWER(rollout,
 ANSWER(rollout_pin, KEYS(TEXT, "node_id node_name") KEYS(FLAG, "pinned"))
 
 QUERY(rollout, list, rollouts, AUDITOR, "/v1/rollouts", "List rollouts, oldest first", .fields = {PAGE},
-    .many = true, .empty = "no rollout yet: `rap rollout start VERSION`")
+    .many = true, .empty = "No rollouts found. Run `rap rollout start VERSION` to start a rollout.")
 
 CHANGE(rollout, start, ROLLOUT_START, PLATFORM_ADMIN, "POST", "/v1/rollouts", 201,
     "Start a staged rollout of a release",
@@ -37,7 +38,7 @@ CHANGE(rollout, start, ROLLOUT_START, PLATFORM_ADMIN, "POST", "/v1/rollouts", 20
         "last, one at a time, and the leader is the last of them.\n\n"
         "Until the rollout is complete, a node rolls back automatically if it crashes, hangs or cannot reach the "
         "cluster. Offline nodes upgrade when they return.",
-    .done = "begun; `rap rollout show` says how far it is")
+    .done = "Started the rollout of release {release}. Run `rap rollout show` to see the progress.")
 
 CALL(rollout, show, STALE, READ, AUDITOR, "GET", "/v1/rollouts/{id}", 200,
     "Show the progress of a rollout on each node; the id can be \"latest\" for the last release rollout, or the name "
@@ -45,26 +46,28 @@ CALL(rollout, show, STALE, READ, AUDITOR, "GET", "/v1/rollouts/{id}", 200,
 
 CHANGE(rollout, pause, ROLLOUT_SET, CLUSTER_ADMIN, "POST", "/v1/rollouts/pause", 200, "Pause a rollout",
     .fields = {REASON, OPTION("workload", "W", "Pause the rollout of this workload instead of the release rollout")},
-    .done = "paused")
+    .done = "Paused the rollout[ of workload {workload}| of release {answer.version}].")
 
 CHANGE(rollout, resume, ROLLOUT_SET, CLUSTER_ADMIN, "POST", "/v1/rollouts/resume", 200,
     "Resume a rollout and reset its failure count",
     .fields = {REASON, OPTION("workload", "W", "Resume the rollout of this workload instead of the release rollout")},
-    .done = "goes on")
+    .done = "Resumed the rollout[ of workload {workload}| of release {answer.version}].")
 
 CHANGE(rollout, back, ROLLOUT_START, PLATFORM_ADMIN, "POST", "/v1/rollouts/back", 201,
     "Roll all nodes back to their version before the last rollout",
     .fields = {
         NUMBER("at_most", "N", "Maximum number of nodes to roll back at once (default: 5)"),
         OPTION("workload", "W", "Roll back the manifest of this workload instead of the release")},
-    .done = "begun; `rap rollout show` says how far it is")
+    .done = "Started the rollback[ of workload {workload}| to release {answer.version}]. Run `rap rollout show[ "
+        "{workload}]` to see the progress.")
 
 CHANGE(rollout, pin, ROLLOUT_PIN, CLUSTER_ADMIN, "POST", "/v1/rollouts/pins/{id}", 200,
     "Exclude a node from rollouts, so that it keeps its version", .fields = {ID("N")},
-    .answer = "rollout_pin", .done = "pinned")
+    .answer = "rollout_pin", .done = "Pinned node {id} to its current version.")
 
 CHANGE(rollout, unpin, ROLLOUT_PIN, CLUSTER_ADMIN, "DELETE", "/v1/rollouts/pins/{id}", 200,
-    "Include a pinned node in rollouts again", .fields = {ID("N")}, .answer = "rollout_pin", .done = "follows again")
+    "Include a pinned node in rollouts again", .fields = {ID("N")}, .answer = "rollout_pin",
+    .done = "Unpinned node {id}. Rollouts include the node again.")
 
 EVENTS("node_manifest_failed", "node_pinned", "node_release_failed", "node_unpinned", "rollout_called_back", "rollout_done", "rollout_halted", "rollout_paused", "rollout_resumed",
        "rollout_started")

@@ -13,7 +13,7 @@ ANSWER(route_id, KEYS(TEXT, "route_id")
        KEYS(TIME, "expires_at", "The time at which the route expires unless it is used"))
 
 HERE(route, list, READ, AUDITOR, "GET", "/v1/routes", 200, "List this node's overlay routes and their next hops",
-    .many = true, .empty = "no routes")
+    .many = true, .empty = "This node has no overlay routes.")
 
 HERE(route, open, ACTION, CLUSTER_ADMIN, "POST", "/v1/routes", 201,
     "Open a route to a node, a resource or the best node of a pool",
@@ -25,7 +25,7 @@ HERE(route, open, ACTION, CLUSTER_ADMIN, "POST", "/v1/routes", 201,
     .answer = "route_id", .neutral = true)
 
 HERE(route, close, ACTION, CLUSTER_ADMIN, "POST", "/v1/routes/{id}/close", 200, "Close a route", .fields = {ID("ID")},
-    .answer = "route_id", .done = "closed", .neutral = true)
+    .answer = "route_id", .done = "Closed route {id}.", .neutral = true)
 
 HERE(route, explain, READ, AUDITOR, "GET", "/v1/routes/{dst}", 200,
     "Show the paths to a node, their costs and the selected path", .fields = {PATH("dst", "DST")},

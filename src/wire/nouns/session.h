@@ -2,8 +2,9 @@
 #ifdef METHOD_ROWS /* wire/method.h says what a row is */
 /* clang-format off */
 
-ANSWER(session, COL("WHO", "login", TEXT) COL("RESOURCE", "resource_name", TEXT) COL("FROM", "entry_node_name", TEXT)
-       COL("OPENED", "opened_at", TIME) COL("CLOSED", "closed_at", TIME) COL("WHY", "reason", TEXT) COL("ID", "id", ID)
+ANSWER(session, COL("USER", "login", TEXT) COL("RESOURCE", "resource_name", TEXT) COL("FROM", "entry_node_name", TEXT)
+       COL("OPENED", "opened_at", TIME) COL("CLOSED", "closed_at", TIME) COL("REASON", "reason", TEXT)
+       COL("ID", "id", ID)
        KEYS(TEXT, "cluster_id user_id device_name resource_id lease_id entry_node_id egress_node_id")
        KEYS(TEXT, "egress_node_name") KEYS(NUMBER, "bytes_in bytes_out")
        KEYS(TEXT, "recording", "The session recording, which `rap session watch` plays; null if there is none"))
@@ -18,7 +19,7 @@ QUERY(session, show, sessions, ORGANIZATION_ADMIN, "/v1/sessions/{id}", "Show a 
 
 CHANGE(session, end, LEASE_REVOKE, ORGANIZATION_ADMIN, "POST", "/v1/sessions/{id}/end", 200,
     "Close a session and revoke its lease", .fields = {ID("ID"), REASON},
-    .done = "it ends within seconds, at both ends")
+    .done = "Revoked the lease of session {id}. The session closes within seconds.")
 
 CHANGE(session, watch, SESSION_WATCH, RECORDING_VIEWER, "POST", "/v1/sessions/{id}/watch", 200,
     "Start the playback of a session recording", .fields = {ID("ID")})

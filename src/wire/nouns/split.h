@@ -3,7 +3,8 @@
 /* clang-format off */
 
 ANSWER(split, COL("NAME", "name", TEXT, "The name of the new cluster") COL("STATUS", "status", STATE)
-       COL("SEED", "seed_name", TEXT) COL("BEGUN", "begun_at", TIME) COL("ENDED", "ended_at", TIME) COL("ID", "id", ID)
+       COL("SEED", "seed_name", TEXT) COL("STARTED", "begun_at", TIME) COL("ENDED", "ended_at", TIME)
+       COL("ID", "id", ID)
        WIDE("NEW CLUSTER", "new_cluster_id", ID) KEYS(TEXT, "cluster_id seed_node_id reason")
        KEYS(TIME, "last_attempt_at") KEYS(TEXT, "root_pin", "The fingerprint of the new cluster's root")
        KEYS(LIST, "members", "The names of the leaving nodes")
@@ -17,7 +18,7 @@ ANSWER(split_report, KEYS(TEXT, "cluster_id cluster_name") KEYS(NUMBER, "epoch v
        KEYS(TEXT, "admin_name", "The authority that answered the request"))
 
 QUERY(split, list, splits, AUDITOR, "/v1/splits", "List open and completed cluster splits", .fields = {PAGE},
-    .many = true, .empty = "nothing was ever split")
+    .many = true, .empty = "No cluster splits found.")
 
 CHANGE(split, begin, SPLIT_BEGIN, OWNER, "POST", "/v1/splits", 201,
     "Start moving nodes into a new cluster (needs the root key)",

@@ -52,8 +52,8 @@ HERE(config, verify, READ, AUDITOR, "GET", "/v1/config/verify", 200,
 
 ANSWER(fabric, COL("NODE", "node_id", ID) COL("PATH", "path", TEXT, "direct, or via followed by the id of the next hop")
        COL("ADDRESS", "address", TEXT) COL("AUTHORITY", "authority", FLAG) COL("RTT_US", "rtt_us", NUMBER)
-       COL("LOST", "packets_lost", NUMBER) COL("UP", "up_since_at", TIME) WIDE("DIALLED", "dialled", FLAG)
-       WIDE("IN", "bytes_in", NUMBER) WIDE("OUT", "bytes_out", NUMBER) KEYS(FLAG, "authenticated bulk"))
+       COL("LOST", "packets_lost", NUMBER) COL("UP", "up_since_at", TIME) WIDE("OUTBOUND", "dialled", FLAG)
+       WIDE("BYTES IN", "bytes_in", NUMBER) WIDE("BYTES OUT", "bytes_out", NUMBER) KEYS(FLAG, "authenticated bulk"))
 
 HERE(fabric, sessions, READ, AUDITOR, "GET", "/v1/fabric/sessions", 200,
     "List this node's QUIC sessions and their paths", .many = true)

@@ -2,14 +2,14 @@
 #ifdef METHOD_ROWS /* wire/method.h says what a row is */
 /* clang-format off */
 
-ANSWER(team, COL("NAME", "name", TEXT) COL("PEOPLE", "members_count", NUMBER) COL("RESOURCES", "resources", LIST)
+ANSWER(team, COL("NAME", "name", TEXT) COL("MEMBERS", "members_count", NUMBER) COL("RESOURCES", "resources", LIST)
        COL("CREATED", "created_at", TIME) COL("ID", "id", ID)
-       COL("FED BY", "fed_by", TEXT, "The identity provider group that supplies the members, as PROVIDER:GROUP")
+       COL("SYNCED FROM", "fed_by", TEXT, "The identity provider group that supplies the members, as PROVIDER:GROUP")
        KEYS(TEXT, "cluster_id created_by_user_id")
        KEYS(LIST, "member_names", "For a single team, the names of its members"))
 
 QUERY(team, list, teams, AUDITOR, "/v1/teams", "List teams", .fields = {PAGE},
-    .many = true, .empty = "no teams: make one with `rap team create NAME`")
+    .many = true, .empty = "No teams found. Run `rap team create NAME` to create a team.")
 
 CHANGE(team, create, TEAM_CREATE, CLUSTER_ADMIN, "POST", "/v1/teams", 201, "Create a team of users who share grants",
     .fields = {
@@ -17,20 +17,22 @@ CHANGE(team, create, TEAM_CREATE, CLUSTER_ADMIN, "POST", "/v1/teams", 201, "Crea
         OPTION("idp", "P", "Synchronize the members from this identity provider", .option = "from"),
         OPTION("group", "G",
                "With --from, the provider's group to synchronize (default: every account of the provider)")},
-    .done = "created; `rap team add NAME USER` puts somebody in, `rap grant create --team NAME` gives it something")
+    .done = "Created team {name}[, whose members come from identity provider {idp}]. Run `rap grant create --team "
+        "{name} --resource R` to grant the team access.")
 
 QUERY(team, show, teams, AUDITOR, "/v1/teams/{id}", "Show a team and its members", .fields = {ID("T")})
 
 CHANGE(team, add, TEAM_MEMBER, CLUSTER_ADMIN, "POST", "/v1/teams/{id}/members", 200, "Add users to a team",
-    .fields = {ID("T"), WORD("user", "U", "")}, .done = "in it; what the team was granted counts from now on")
+    .fields = {ID("T"), WORD("user", "U", "")}, .done = "Added {user} to team {id}.")
 
 CHANGE(team, remove, TEAM_MEMBER, CLUSTER_ADMIN, "POST", "/v1/teams/{id}/members/remove", 200,
     "Remove users from a team", .fields = {ID("T"), WORD("user", "U", "")},
     .details = "Sessions that depend only on the team's grants close within seconds.",
-    .done = "out of it; what stood on it alone ends within seconds")
+    .done = "Removed {user} from team {id}. Sessions that depend only on the team's grants close within seconds.")
 
 CHANGE(team, delete, TEAM_DELETE, CLUSTER_ADMIN, "DELETE", "/v1/teams/{id}", 200, "Delete a team and its grants",
-    .fields = {ID("T")}, .done = "deleted, with its grants; what stood on them alone ends within seconds")
+    .fields = {ID("T")},
+    .done = "Deleted team {id} and its grants. Sessions that depend only on these grants close within seconds.")
 
 EVENTS("team_created", "team_deleted", "team_joined", "team_left")
 /* clang-format on */

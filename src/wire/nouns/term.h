@@ -7,7 +7,7 @@ ANSWER(term, COL("EPOCH", "epoch", NUMBER) COL("TERM", "term", NUMBER) COL("LEAD
        KEYS(TEXT, "cluster_id leader_node_id"))
 
 QUERY(term, list, terms, AUDITOR, "/v1/terms", "List the leader of each Raft term, with its epoch and times",
-    .fields = {PAGE}, .many = true, .command = "authority terms", .empty = "nobody has led yet")
+    .fields = {PAGE}, .many = true, .command = "authority terms", .empty = "No leader has been elected yet.")
 
 EVENTS("term_started")
 /* clang-format on */

@@ -4,7 +4,8 @@
 
 ANSWER(token, COL("ID", "id", ID) COL("USED", "used_count", NUMBER) COL("MAX", "max_uses", NUMBER)
        COL("EXPIRES", "expires_at", TIME) COL("REVOKED", "revoked_at", TIME) COL("ROLES", "scope_roles", LIST)
-       COL("FOR", "scope_name", TEXT) COL("FROM", "scope_sources", LIST) COL("ADMITS", "auto_approve", FLAG)
+       COL("NODE NAME", "scope_name", TEXT) COL("SOURCES", "scope_sources", LIST)
+       COL("AUTO-APPROVE", "auto_approve", FLAG)
        COL("CREATED", "created_at", TIME) KEYS(TEXT, "cluster_id created_by_user_id root_fingerprint")
        KEYS(DOC, "scope")
        KEYS(TEXT, "token", "The token, which is returned once, and only if the caller sent no secret_hash")
@@ -13,7 +14,7 @@ ANSWER(token, COL("ID", "id", ID) COL("USED", "used_count", NUMBER) COL("MAX", "
             "The authority set as epoch.seq.hash; a joining host trusts this set or a later one"))
 
 QUERY(token, list, tokens, AUDITOR, "/v1/tokens", "List join tokens, without their secrets", .fields = {PAGE},
-    .many = true, .empty = "no tokens yet: make one with `rap token create`")
+    .many = true, .empty = "No join tokens found. Run `rap token create` to create a token.")
 
 CHANGE(token, create, TOKEN_CREATE, CLUSTER_ADMIN, "POST", "/v1/tokens", 201,
     "Create a join token, which is shown only once",

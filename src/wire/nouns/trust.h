@@ -12,7 +12,7 @@ CHANGE(trust, policy, CERT_POLICY, PLATFORM_ADMIN, "PATCH", "/v1/trust", 200, "S
     .fields = {
         TIME("leaf_lifetime", "T", "Lifetime of new certificates, from 1m to 90d; a new cluster uses 30d",
              .key = "leaf_life_ms", .required = true)},
-    .answer = "cluster", .done = "changed; each node's next certificate is of this length")
+    .answer = "cluster", .done = "Set the lifetime of new node certificates to {leaf_lifetime}.")
 
 CALL(trust, rotate, LEADER, CHANGE, OWNER, "POST", "/v1/trust/rotate", 200, "Rotate the root CA (needs the root key)",
     .fields = {

@@ -11,7 +11,7 @@ ANSWER(user, COL("NAME", "login", TEXT) COL("STATUS", "status", STATE) COL("ROLE
             "The identity provider accounts that also log in as this user, as PROVIDER:SUBJECT"))
 
 QUERY(user, list, users, ORGANIZATION_ADMIN, "/v1/users", "List users", .fields = {PAGE, SEARCH},
-    .many = true, .empty = "no users: make one with `rap user create NAME --grant RESOURCE`")
+    .many = true, .empty = "No users found. Run `rap user create NAME --grant RESOURCE` to create a user.")
 
 CHANGE(user, create, USER_CREATE, ORGANIZATION_ADMIN, "POST", "/v1/users", 201, "Create a user and an invite code",
     .fields = {
@@ -61,24 +61,25 @@ CHANGE(user, role_remove, USER_ROLE, ORGANIZATION_ADMIN, "POST", "/v1/users/{id}
 
 CHANGE(user, disable, USER_SET, ORGANIZATION_ADMIN, "POST", "/v1/users/{id}/disable", 200,
     "Suspend a user and close their sessions", .fields = {ID("U"), REASON},
-    .done = "disabled; sessions of theirs end within seconds")
+    .done = "Disabled user {id}. The user's sessions close within seconds.")
 
 CHANGE(user, enable, USER_SET, ORGANIZATION_ADMIN, "POST", "/v1/users/{id}/enable", 200, "Enable a disabled user",
-    .fields = {ID("U"), REASON}, .done = "enabled")
+    .fields = {ID("U"), REASON}, .done = "Enabled user {id}.")
 
 CHANGE(user, remove, USER_REMOVE, ORGANIZATION_ADMIN, "POST", "/v1/users/{id}/remove", 200,
     "Delete a user with their devices and grants", .fields = {ID("U"), REASON},
-    .done = "removed, with devices and grants; sessions of theirs end within seconds")
+    .done = "Removed user {id} with their devices and grants. The user's sessions close within seconds.")
 
 CHANGE(user, unlink, USER_UNLINK, CLUSTER_ADMIN, "POST", "/v1/users/{id}/unlink", 200,
     "Remove the SSO accounts that are linked to a user",
     .fields = {ID("U"), OPTION("provider", "P", "Remove only the accounts at this identity provider")},
-    .done = "unlinked; the logins and team memberships from these accounts end within seconds")
+    .done = "Unlinked the SSO accounts of user {id}[ at identity provider {provider}]. The logins and team "
+        "memberships from these accounts end within seconds.")
 
 CHANGE(user, readmit, USER_READMIT, CLUSTER_ADMIN, "POST", "/v1/users/readmit", 200,
     "Allow a removed user to log in through SSO again, as a new user",
     .fields = {WORD("login", "NAME", "The name that the user had")},
-    .done = "with their next sign-in they are back, with what their teams have")
+    .done = "Readmitted {login}. The next SSO login creates the user again, with the grants of their teams.")
 
 EVENTS("service_account_key_created",
        "user_code_created", "user_created", "user_disabled", "user_enabled", "user_readmitted", "user_removed", "user_reset",

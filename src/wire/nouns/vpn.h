@@ -5,11 +5,11 @@
 ANSWER(vpn, COL("NAME", "name", TEXT) COL("NETWORK", "network", TEXT)
        COL("STATE", "state", STATE,
            "running, waiting, blocked, disabled, or unknown if the active router is unreachable")
-       COL("NODE", "owner_name", TEXT, "The active router") COL("SINCE", "owned_at", TIME)
-       COL("NEXT", "node_names", LIST, "The nodes that can route the subnet") COL("WHY", "detail", TEXT)
+       COL("ACTIVE", "owner_name", TEXT, "The active router") COL("SINCE", "owned_at", TIME)
+       COL("ROUTERS", "node_names", LIST, "The nodes that can route the subnet") COL("DETAIL", "detail", TEXT)
        WIDE("CAUSE", "cause", TEXT, "The cause of the last change of router: created, moved, taken_over or fenced")
        WIDE("ADDRESS", "address", TEXT)
-       WIDE("REAL", "real_network", TEXT, "The real address range, if users reach the subnet under a mapped range")
+       WIDE("REAL NETWORK", "real_network", TEXT, "The real address range, if users reach the subnet under a mapped range")
        WIDE("NAT", "nat", TEXT, "on, or off if the subnet's hosts see each user's own tunnel address")
        WIDE("POLICIES", "route_count", NUMBER, "The number of route policies") WIDE("CREATED", "created_at", TIME)
        WIDE("ID", "id", ID)
@@ -20,14 +20,16 @@ ANSWER(vpn, COL("NAME", "name", TEXT) COL("NETWORK", "network", TEXT)
        KEYS(TEXT, "cluster_id owner_node_id peer credential_ref") KEYS(TEXT, "desired_state", "enabled or disabled")
        KEYS(NUMBER, "token", "The fencing token, which increases with each change of the active router"))
 
-ANSWER(vpn_route, COL("NETWORK", "name", TEXT) COL("PART", "cidr", TEXT)
+ANSWER(vpn_route, COL("SUBNET", "name", TEXT) COL("CIDR", "cidr", TEXT)
        COL("ACTION", "action", TEXT, "reach, around or refuse") COL("PRIORITY", "priority", NUMBER)
        COL("CLASS", "qos_class", TEXT) WIDE("CREATED", "created_at", TIME) WIDE("ID", "id", ID)
        KEYS(TEXT, "cluster_id vpn_connection_id"))
 
 CALL(vpn, list, STALE, READ, AUDITOR, "GET", "/v1/vpn-connections", 200,
     "List subnets and exit nodes with their active routers", .fields = {PAGE},
-    .many = true, .empty = "no networks: `rap vpn create NAME --network 10.20.0.0/16 --node N` makes one")
+    .many = true,
+    .empty = "No subnets or exit nodes found. Run `rap vpn create NAME --network 10.20.0.0/16 --node N` to publish a "
+        "subnet.")
 
 CALL(vpn, show, STALE, READ, AUDITOR, "GET", "/v1/vpn-connections/{id}", 200, "Show a subnet and its state",
     .fields = {ID("V")})
@@ -50,13 +52,12 @@ CHANGE(vpn, create, VPN_CREATE, CLUSTER_ADMIN, "POST", "/v1/vpn-connections", 20
                "The configuration of a WireGuard peer behind which the subnet lies, without secret keys"),
         OPTION("credential_ref", "REF", "The WireGuard private key on the nodes: file:NAME or exec:NAME",
                .option = "credential")},
-    .done = "created; `rap grant create --user NAME --resource NETWORK` lets somebody use it")
+    .done = "Published {answer.network} as {name}. Run `rap grant create --user NAME --resource {name}` to grant access.")
 
 CHANGE(vpn, move, VPN_MOVE, CLUSTER_ADMIN, "POST", "/v1/vpn-connections/{id}/move", 200,
     "Fail over a subnet to another of its routers", .fields = {ID("V"), WORD("node", "N", "")},
     .details = "If the active router cannot reach an authority, power it off first. It may otherwise continue to "
-        "forward traffic.",
-    .done = "moved")
+        "forward traffic.", .done = "Made node {node} the active router of subnet {id}.")
 
 CHANGE(vpn, fence, VPN_FENCE, RECOVERY_ADMIN, "POST", "/v1/vpn-connections/{id}/fence", 200,
     "Exclude a router from a subnet; if it is active, a standby replaces it",
@@ -66,10 +67,10 @@ CHANGE(vpn, fence, VPN_FENCE, RECOVERY_ADMIN, "POST", "/v1/vpn-connections/{id}/
 
 CHANGE(vpn, disable, VPN_SET, CLUSTER_ADMIN, "POST", "/v1/vpn-connections/{id}/disable", 200,
     "Stop routing a subnet, but keep its grants and policies", .fields = {ID("V")},
-    .done = "disabled; no node leads there until `rap vpn enable`")
+    .done = "Disabled subnet {id}. Run `rap vpn enable {id}` to resume routing.")
 
 CHANGE(vpn, enable, VPN_SET, CLUSTER_ADMIN, "POST", "/v1/vpn-connections/{id}/enable", 200,
-    "Resume routing a disabled subnet", .fields = {ID("V")}, .done = "enabled")
+    "Resume routing a disabled subnet", .fields = {ID("V")}, .done = "Enabled subnet {id}.")
 
 CHANGE(vpn, route, VPN_ROUTE, CLUSTER_ADMIN, "POST", "/v1/vpn-connections/{id}/routes", 200,
     "Allow, reject or bypass the traffic to part of a subnet",
@@ -87,15 +88,17 @@ CHANGE(vpn, route, VPN_ROUTE, CLUSTER_ADMIN, "POST", "/v1/vpn-connections/{id}/r
         "While a subnet has an around or refuse policy, a node whose version lacks route policies cannot become its "
         "active router.",
     .answer = "vpn_route",
-    .done = "set; `rap vpn show` lists the policies of a network in the order in which they decide")
+    .done = "Set the route policy for {cidr} in subnet {id} to {action}. Run `rap vpn show {id}` to list the "
+        "policies in the order of evaluation.")
 
 CHANGE(vpn, unroute, VPN_UNROUTE, CLUSTER_ADMIN, "POST", "/v1/vpn-connections/{id}/routes/remove", 200,
     "Remove a route policy from a subnet",
     .fields = {ID("V"), WORD("cidr", "CIDR", "The address range, as `rap vpn show` lists it")},
-    .answer = "vpn_route", .done = "removed")
+    .answer = "vpn_route", .done = "Removed the route policy for {cidr} from subnet {id}.")
 
 CHANGE(vpn, delete, VPN_DELETE, CLUSTER_ADMIN, "DELETE", "/v1/vpn-connections/{id}", 200,
-    "Delete a subnet with its resource and grants", .fields = {ID("V")}, .done = "deleted")
+    "Delete a subnet with its resource and grants", .fields = {ID("V")},
+    .done = "Deleted subnet {id} with its resource and grants.")
 
 EVENTS("vpn_created", "vpn_deleted", "vpn_disabled", "vpn_enabled", "vpn_fenced",
        "vpn_moved", "vpn_route_removed", "vpn_route_set", "vpn_taken_over")

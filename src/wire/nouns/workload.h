@@ -5,7 +5,7 @@
 ANSWER(workload, COL("NAME", "name", TEXT) COL("STATE", "state", STATE, "The worst state on any node")
        COL("RUNNING", "running_count", NUMBER, "The number of nodes on which the workload is running and ready")
        COL("NODES", "nodes_count", NUMBER, "The number of nodes that should run the workload")
-       COL("RESTARTS", "restarts", NUMBER) COL("WHERE", "places", LIST) COL("CHANGED", "updated_at", TIME)
+       COL("RESTARTS", "restarts", NUMBER) COL("PLACEMENT", "places", LIST) COL("UPDATED", "updated_at", TIME)
        WIDE("ID", "id", ID) KEYS(TEXT, "cluster_id manifest", "The field manifest contains JSON")
        KEYS(TEXT, "desired", "running or stopped") KEYS(TIME, "created_at")
        KEYS(TEXT, "digest",
@@ -22,7 +22,7 @@ ANSWER(workload_log, KEYS(TEXT, "text node_name") KEYS(TEXT, "cursor", "The posi
 
 CALL(workload, list, STALE, READ, AUDITOR, "GET", "/v1/workloads", 200, "List workloads and their states",
     .fields = {PAGE},
-    .many = true, .empty = "no workloads: `rap workload apply FILE` makes one (`rap help workload apply`)")
+    .many = true, .empty = "No workloads found. Run `rap workload apply FILE` to create a workload.")
 
 CALL(workload, show, STALE, READ, AUDITOR, "GET", "/v1/workloads/{id}", 200,
     "Show the state of a workload on each node, with reasons", .fields = {ID("W")})
@@ -48,16 +48,16 @@ CHANGE(workload, apply, WORKLOAD_APPLY, PLATFORM_ADMIN, "POST", "/v1/workloads",
 CHANGE(workload, approve, WORKLOAD_APPROVE, PLATFORM_ADMIN, "POST", "/v1/workloads/{id}/approve", 200,
     "Approve a workload that runs as root or with container privileges",
     .fields = {ID("W"), NEED("digest", "D", "Digest of the manifest that you reviewed, from `rap workload show W`")},
-    .done = "approved")
+    .done = "Approved workload {id}.")
 
 CHANGE(workload, start, WORKLOAD_SET, CLUSTER_ADMIN, "POST", "/v1/workloads/{id}/start", 200,
-    "Start a stopped workload", .fields = {ID("W")}, .done = "started")
+    "Start a stopped workload", .fields = {ID("W")}, .done = "Started workload {id}.")
 
 CHANGE(workload, stop, WORKLOAD_SET, CLUSTER_ADMIN, "POST", "/v1/workloads/{id}/stop", 200,
-    "Stop a workload on all its nodes", .fields = {ID("W")}, .done = "stopped")
+    "Stop a workload on all its nodes", .fields = {ID("W")}, .done = "Stopped workload {id}.")
 
 CHANGE(workload, restart, WORKLOAD_SET, CLUSTER_ADMIN, "POST", "/v1/workloads/{id}/restart", 200,
-    "Restart a workload on all its nodes", .fields = {ID("W")}, .done = "restarted")
+    "Restart a workload on all its nodes", .fields = {ID("W")}, .done = "Restarted workload {id}.")
 
 CALL(workload, logs, STALE, READ, CLUSTER_ADMIN, "GET", "/v1/workloads/{id}/logs", 200,
     "Read the logs of a workload on one node",
@@ -71,7 +71,7 @@ CALL(workload, logs, STALE, READ, CLUSTER_ADMIN, "GET", "/v1/workloads/{id}/logs
     .answer = "workload_log")
 
 CHANGE(workload, delete, WORKLOAD_DELETE, CLUSTER_ADMIN, "DELETE", "/v1/workloads/{id}", 200,
-    "Stop a workload and delete it with its data and logs", .fields = {ID("W")}, .done = "deleted")
+    "Stop a workload and delete it with its data and logs", .fields = {ID("W")}, .done = "Deleted workload {id}.")
 
 EVENTS("workload_approved", "workload_changed", "workload_created", "workload_deleted", "workload_restarted", "workload_started",
        "workload_stopped")

@@ -85,10 +85,11 @@ ANSWER(workspace_forgotten, KEYS(TEXT, "resource"))
 HERE(workspace, forget, ACTION, CLUSTER_ADMIN, "DELETE", "/v1/remote-workspace/certificates/{id}", 200,
     "Forget the pinned certificate of an RDP server", .fields = {ID("RESOURCE")},
     .details = "Run this command on the serving node. The node pins the next certificate that the server presents.",
-    .answer = "workspace_forgotten")
+    .answer = "workspace_forgotten", .done = "Removed the pinned RDP server certificate of resource {id}.")
 
 ANSWER(workspace_gate, COL("NODE", "node_name", TEXT) COL("KIND", "kind", TEXT) COL("GATE", "gate", TEXT)
-       COL("RESULT", "result", STATE, "passed or stopped") COL("BY", "created_by", TEXT) COL("AT", "created_at", TIME)
+       COL("RESULT", "result", STATE, "passed or stopped") COL("ACTOR", "created_by", TEXT)
+       COL("TIME", "created_at", TIME)
        COL("EVIDENCE", "evidence", TEXT) WIDE("DIGEST", "digest", SHORT) WIDE("PREVIOUS", "previous", SHORT)
        KEYS(TEXT, "id cluster_id node_id") KEYS(NUMBER, "place", "The position in the chain of this node and protocol"))
 ANSWER(workspace_check, KEYS(TEXT, "node_name kind")
@@ -100,7 +101,7 @@ ANSWER(workspace_check, KEYS(TEXT, "node_name kind")
 QUERY(workspace, gates, workspace_gates, AUDITOR, "/v1/workspace-gates",
     "List the enablement checks (gates) by node and protocol", .fields = {PAGE},
     .many = true, .answer = "workspace_gate",
-    .empty = "nobody has opened desktops for browsers: `rap workspace open NODE vnc`")
+    .empty = "Browser desktops are not enabled on any node. Run `rap workspace open NODE vnc` to enable them.")
 
 CHANGE(workspace, gate, WORKSPACE_GATE, CLUSTER_ADMIN, "POST", "/v1/workspace-gates", 201,
     "Pass or fail a node's next enablement check (gate)",
@@ -114,7 +115,8 @@ CHANGE(workspace, gate, WORKSPACE_GATE, CLUSTER_ADMIN, "POST", "/v1/workspace-ga
         FLAG("enable", "With the gate enablement, turn on browser desktops")},
     .details = "A node serves browser desktops after it has passed these gates in order: operator_confirmation, "
         "binary, permission, supervisor, health_probe, payload and enablement. `rap workspace open` runs all of them.",
-    .answer = "workspace_gate")
+    .answer = "workspace_gate",
+    .done = "Recorded gate {gate} as [{stop}failed|passed] for {kind} desktops on node {node}.")
 
 CALL(workspace, check, STALE, READ, CLUSTER_ADMIN, "GET", "/v1/workspace-checks/{id}", 200,
     "Test a node's desktop worker with a built-in image",

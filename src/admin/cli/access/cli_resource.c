@@ -230,12 +230,12 @@ static int apply(struct cli *c, const struct method *m, const struct service *s,
     if (rc == CLI_OK && !there) {
         buf_fini(&path);
         util_path(&path, "/v1/resources", NULL, "");
-        rc = util_mutate(c, "POST", &path, bytes, "created");
+        rc = util_mutate(c, "POST", &path, bytes, "Created resource %s.", s->name);
         *ret_made = true;
     } else if (rc == CLI_OK && changes > 0) {
-        rc = util_mutate(c, "PATCH", &path, bytes, "changed");
+        rc = util_mutate(c, "PATCH", &path, bytes, "Updated resource %s.", s->name);
     } else if (rc == CLI_OK) {
-        util_done(c, buf_blob(&now), "as it was");
+        util_done(c, buf_blob(&now), "Resource %s is unchanged.", s->name);
     }
     util_body_fini(&body);
     buf_fini(&path);

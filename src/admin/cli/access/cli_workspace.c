@@ -84,7 +84,8 @@ int cli_run_workspace_open(struct cli *c)
         rc = pass(c, gates[i], evidence, false, &doc);
     }
     if (rc == CLI_OK && doc.len > 0) {
-        util_done(c, buf_blob(&doc), "opened: people find such desktops in My services");
+        util_done(c, buf_blob(&doc), "Enabled browser access to %s desktops on node %s.",
+                  c->operands[1], c->operands[0]);
     }
     buf_fini(&doc);
     buf_fini(&checked);
@@ -99,7 +100,8 @@ int cli_run_workspace_close(struct cli *c)
     buf_init(&doc, CLIENT_DOC_MAX);
     int rc = pass(c, "enablement", reason == NULL ? "" : reason, true, &doc);
     if (rc == CLI_OK) {
-        util_done(c, buf_blob(&doc), "closed");
+        util_done(c, buf_blob(&doc), "Disabled browser access to %s desktops on node %s.",
+                  c->operands[1], c->operands[0]);
     }
     buf_fini(&doc);
     return rc;

@@ -120,8 +120,8 @@ static int name_keys(struct cli *c)
         hex_of(buf_blob(&whole), &hex);
         mp_doc_str(&body.w, &body.d, "keys", buf_cstr(&hex));
         rc = util_mutate(c, "POST", &path, util_body_end(&body),
-                         k.keys.count == 0 ? "nobody may sign releases any more"
-                                           : "named; what they sign can be brought to nodes");
+                         k.keys.count == 0 ? "Removed all release signing keys."
+                                           : "Updated the release signing keys.");
     }
     owner_close(&owner);
     util_body_fini(&body);
@@ -479,8 +479,13 @@ int cli_run_release_add(struct cli *c)
     if (rc == CLI_OK) {
         hex_of(buf_blob(&release), &hex);
         mp_doc_str(&body.w, &body.d, "release", buf_cstr(&hex));
-        rc = util_mutate(c, "POST", &path, util_body_end(&body),
-                         "added; `rap rollout start VERSION` brings it to nodes");
+        struct buf doc;
+        buf_init(&doc, CLIENT_DOC_MAX);
+        rc = client_send(c, "POST", &path, util_body_end(&body), &doc);
+        if (rc == CLI_OK) {
+            util_method_done(c, METHOD(release, add), c->operands, buf_blob(&doc));
+        }
+        buf_fini(&doc);
     }
     buf_fini(&release);
     buf_fini(&hex);

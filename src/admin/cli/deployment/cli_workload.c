@@ -62,8 +62,10 @@ static int send_one(struct cli *c, const struct manifest *m)
     if (rc == CLI_OK && !waits_for(c)) {
         util_done(c, buf_blob(&doc),
                   cli_get(c, "rollout") == NULL
-                      ? "applied; `rap workload list` says how it is"
-                      : "begun; `rap rollout show NAME` says how far it is");
+                      ? "Applied workload %s. Run `rap workload show %s` to see its state."
+                      : "Started the rollout of workload %s. Run `rap rollout show %s` to see the "
+                        "progress.",
+                  m->name, m->name);
     }
     buf_fini(&doc);
     util_body_fini(&body);
@@ -345,7 +347,9 @@ int cli_run_workload_start(struct cli *c)
     struct buf doc;
     int rc = fetch_known(c, &doc);
     if (rc == CLI_OK && runs_already(buf_blob(&doc))) {
-        util_done(c, buf_blob(&doc), "runs already; `rap workload restart` has it begin anew");
+        util_done(c, buf_blob(&doc),
+                  "Workload %s is already running. Run `rap workload restart %s` to restart it.",
+                  c->operands[0], c->operands[0]);
     } else if (rc == CLI_OK) {
         rc = cli_run_method(c);
     }

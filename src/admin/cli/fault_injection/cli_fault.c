@@ -42,9 +42,10 @@ int cli_fault_allow(struct cli *c, const char *word)
     mp_doc_bool(&body.w, &body.d, "allowed", allow);
     int rc = allow ? put_permit(c, &body) : CLI_OK;
     if (rc == CLI_OK) {
-        rc = util_mutate(c, "PATCH", &path, util_body_end(&body),
-                         allow ? "allowed; whoever administers can `rap fault inject` from now on"
-                               : "forbidden; what was on ends");
+        rc = util_mutate(
+            c, "PATCH", &path, util_body_end(&body),
+            allow ? "Allowed fault injection. Administrators can now run `rap fault inject`."
+                  : "Forbade fault injection and cleared all active faults.");
     }
     util_body_fini(&body);
     buf_fini(&path);
@@ -96,9 +97,16 @@ int cli_run_fault_inject(struct cli *c)
         mp_doc_bool(&body.w, &body.d, "one_way", true);
     }
     util_put_force(c, &body);
-    rc = util_mutate(
-        c, "POST", &path, util_body_end(&body),
-        "it begins within a second, and ends by itself; `rap fault clear` ends it now");
+    struct buf nodes;
+    buf_init(&nodes, CLI_PATH_MAX);
+    for (size_t i = 0; cli_get_nth(c, "nodes", i) != NULL; i++) {
+        buf_addf(&nodes, "%s%s", i == 0 ? "" : ",", cli_get_nth(c, "nodes", i));
+    }
+    rc = util_mutate(c, "POST", &path, util_body_end(&body),
+                     "Injected a %s fault on %s for %s. The fault starts within a second. Run `rap "
+                     "fault clear` to end it early.",
+                     c->operands[0], buf_cstr(&nodes), cli_get(c, "for"));
+    buf_fini(&nodes);
     util_body_fini(&body);
     buf_fini(&path);
     return rc;
@@ -127,7 +135,9 @@ int cli_run_fault_clear(struct cli *c)
     if (cli_get(c, "why") != NULL) {
         mp_doc_str(&body.w, &body.d, "reason", cli_get(c, "why"));
     }
-    int rc = util_mutate(c, "POST", &path, util_body_end(&body), NULL);
+    const char *id = c->operands[0];
+    int rc = util_mutate(c, "POST", &path, util_body_end(&body), "Cleared %s%s.",
+                         id == NULL ? "all faults" : "fault ", id == NULL ? "" : id);
     if (rc == CLI_UNREACHABLE || rc == CLI_TIMED_OUT) {
         cli_note(c, "the faults are cleared on this node and all reachable nodes; on other nodes, "
                     "wait for the faults to expire or run `rap fault clear` locally");

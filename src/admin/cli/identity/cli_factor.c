@@ -200,11 +200,10 @@ static int send_password(struct cli *c, struct blob password)
     mp_doc_hex(&body.w, &body.d, "public_key", blob_of(public_key, sizeof public_key));
     int rc = offer_app(c, wrap, &body, &app);
     pki_wipe(wrap, sizeof wrap);
-    rc = rc != CLI_OK
-             ? rc
-             : util_mutate(c, "POST", &path, util_body_end(&body),
-                           "set; letting a host in, revoking one and the like ask for it from "
-                           "now on. `rap factor codes` makes codes for the day it is not at hand");
+    rc = rc != CLI_OK ? rc
+                      : util_mutate(c, "POST", &path, util_body_end(&body),
+                                    "Set your password. Sensitive operations now ask for it. Run "
+                                    "`rap factor codes` to create recovery codes.");
     if (rc == CLI_OK) {
         wait_until_known(c);
     }
@@ -299,7 +298,8 @@ int cli_run_factor_remove(struct cli *c)
     int rc = need_person(c);
     if (rc == CLI_OK) {
         util_path(&path, "/v1/factors/", c->operands[0], "/remove");
-        rc = util_mutate(c, "POST", &path, blob_of(NULL, 0), "removed; it counts no more");
+        rc = util_mutate(c, "POST", &path, blob_of(NULL, 0), "Removed MFA factor %s.",
+                         c->operands[0]);
         buf_fini(&path);
     }
     return rc;

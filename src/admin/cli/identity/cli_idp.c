@@ -354,7 +354,9 @@ static int create(struct cli *c, const struct provider *p)
     int rc = client_send(c, "POST", &path, util_body_end(&body), &doc);
     if (rc == CLI_OK) {
         util_done(c, buf_blob(&doc),
-                  "created; `rap team create NAME --from P` says who of it may come in");
+                  "Created identity provider %s. Run `rap team create NAME --from %s` to allow its "
+                  "users to log in.",
+                  c->operands[0], c->operands[0]);
     }
     if (rc == CLI_OK && !c->dry_run && find_page(c, page) == CLI_OK) {
         cli_note(c,
@@ -413,7 +415,8 @@ int cli_run_idp_set(struct cli *c)
         mp_doc_bool(&body.w, &body.d, "local_allowed", strcmp(local, "on") == 0);
     }
     if (rc == CLI_OK) {
-        rc = util_mutate(c, "POST", &path, util_body_end(&body), "changed");
+        rc = util_mutate(c, "POST", &path, util_body_end(&body), "Updated identity provider %s.",
+                         c->operands[0]);
     }
     util_body_fini(&body);
     buf_fini(&path);
@@ -455,9 +458,12 @@ static int confirm_keys(struct cli *c, const char *name)
     }
     mp_list_end(&body.w, at, n);
     util_path(&path, "/v1/idps/", name, suffix);
-    rc = rc != CLI_OK ? rc
-                      : util_mutate(c, "POST", &path, util_body_end(&body),
-                                    "its keys of now count until most authorities see some");
+    rc = rc != CLI_OK
+             ? rc
+             : util_mutate(c, "POST", &path, util_body_end(&body),
+                           "Confirmed the current signing keys of identity provider %s. They are "
+                           "trusted until a quorum of authorities can fetch the keys.",
+                           name);
     util_body_fini(&body);
     buf_fini(&path);
     buf_fini(&said);

@@ -184,7 +184,7 @@ void use_show_resources(struct cli *c, struct blob doc)
     static const struct out_col cols[] = {
         {"RESOURCE", "name", OUT_TEXT},     {"PROTOCOL", "protocol", OUT_TEXT},
         {"ALIAS", "alias", OUT_TEXT},       {"ORGANIZATION", "organization_id", OUT_TEXT},
-        {"EXPIRES", "expires_at", OUT_AGE}, {"HOURS", "hours", OUT_TEXT},
+        {"EXPIRES", "expires_at", OUT_AGE}, {"SCHEDULE", "hours", OUT_TEXT},
         {"APPROVAL", "approval", OUT_TEXT},
     };
     struct mp_reader r;

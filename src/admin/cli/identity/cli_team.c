@@ -2,15 +2,17 @@
  * what their teams were granted before; and grants by the names that `rap grant create` gives them. */
 #include "admin/cli/cli_util.h"
 
+#include "admin/cli/out_message.h"
 #include "wire/method.h"
 
 int cli_run_team_member(struct cli *c)
 {
     const struct method *m = cli_method_of(c->cmd);
     char fed_by[NAME_MAX_BYTES + IDP_GROUP_MAX + 2];
-    struct buf doc;
+    struct buf doc, changed;
     int worst = CLI_OK;
-    size_t count = 1 + c->more_count, done = 0;
+    size_t count = 1 + c->more_count;
+    buf_init(&changed, OUT_MESSAGE_MAX);
     buf_init(&doc, CLIENT_DOC_MAX);
     for (size_t i = 0; i < count; i++) {
         const char *user = i == 0 ? c->operands[1] : c->more[i - 1];
@@ -24,7 +26,7 @@ int cli_run_team_member(struct cli *c)
         if (rc == CLI_OK) {
             buf_fini(&doc);
             doc = answer;
-            done++;
+            buf_addf(&changed, "%s%s", changed.len == 0 ? "" : ", ", user);
         } else {
             buf_fini(&answer);
             worst = worst == CLI_OK ? rc : worst;
@@ -32,9 +34,11 @@ int cli_run_team_member(struct cli *c)
         util_body_fini(&body);
         buf_fini(&path);
     }
-    if (done > 0) {
-        util_done(c, buf_blob(&doc), m->done);
+    if (changed.len > 0) {
+        const char *const operands[] = {c->operands[0], buf_cstr(&changed)};
+        util_method_done(c, m, operands, buf_blob(&doc));
     }
+    buf_fini(&changed);
     mp_find_str(buf_blob(&doc), "fed_by", fed_by, sizeof fed_by);
     if (fed_by[0] != '\0' && m == METHOD(team, remove) && !c->json) {
         cli_note(c,

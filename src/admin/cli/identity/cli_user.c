@@ -196,8 +196,12 @@ int cli_run_user_role(struct cli *c)
     util_path(&path, "/v1/users/", c->operands[1], add ? "/roles" : "/roles/remove");
     util_body_begin(&body);
     put_role(&body, c->operands[2], cli_get(c, "organization"));
+    const char *organization = cli_get(c, "organization");
     int rc = util_mutate(c, "POST", &path, util_body_end(&body),
-                         add ? "given; it counts from now on" : "taken away");
+                         add ? "Granted role %s to %s%s%s." : "Revoked role %s from %s%s%s.",
+                         c->operands[2], c->operands[1],
+                         organization == NULL ? "" : " in organization ",
+                         organization == NULL ? "" : organization);
     util_body_fini(&body);
     buf_fini(&path);
     return rc;

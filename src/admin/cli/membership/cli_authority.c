@@ -130,7 +130,8 @@ int cli_run_authority_renew(struct cli *c)
         buf_fini(&path);
         util_path(&path, "/v1/authorities/", node_id, "/renew");
         mp_doc_hex(&body.w, &body.d, "issuer", buf_blob(&issuer));
-        rc = util_mutate(c, "POST", &path, util_body_end(&body), "renewed");
+        rc = util_mutate(c, "POST", &path, util_body_end(&body),
+                         "Renewed the issuing CA of authority %s.", c->operands[0]);
     }
     owner_close(&root);
     buf_fini(&trust);
@@ -285,7 +286,7 @@ int cli_run_authority_remove(struct cli *c)
     util_path(&path, "/v1/authorities/", c->operands[0], "");
     client_query(&path, "reason", cli_get(c, "reason"));
     client_query(&path, "force", cli_get(c, "force") == NULL ? NULL : "true");
-    rc = util_mutate(c, "DELETE", &path, blob_of(NULL, 0), "removed");
+    rc = util_mutate(c, "DELETE", &path, blob_of(NULL, 0), "Removed authority %s.", c->operands[0]);
     buf_fini(&path);
     return rc;
 }

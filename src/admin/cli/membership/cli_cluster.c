@@ -48,11 +48,12 @@ static int set_local_admin(struct cli *c, const char *word)
     util_body_begin(&body);
     int rc = put_order(c, read_only, &body);
     if (rc == CLI_OK) {
-        rc = util_mutate(c, "PATCH", &path, util_body_end(&body),
-                         read_only
-                             ? "read-only; people who `rap login https://AUTHORITY` decide from "
-                               "now on; codes that nobody had used are void"
-                             : "full: root on an authority's host administers again");
+        rc = util_mutate(
+            c, "PATCH", &path, util_body_end(&body),
+            read_only ? "Made the local admin socket read-only and invalidated all unused invite "
+                        "codes. To make changes, log in with `rap login https://AUTHORITY`."
+                      : "Made the local admin socket writable. Root on an authority can make "
+                        "changes again.");
     }
     util_body_fini(&body);
     buf_fini(&path);

@@ -32,6 +32,8 @@ int cli_run_request_approve(struct cli *c)
     int rc = util_fetch(c, "/v1/requests/", c->operands[0], &doc);
     mp_find_str(buf_blob(&doc), "node_fingerprint", known, sizeof known);
     mp_find_str(buf_blob(&doc), "id", id, sizeof id);
+    char name[OUT_NAME_MAX];
+    mp_find_str(buf_blob(&doc), "node_name", name, sizeof name);
     buf_fini(&doc);
     if (rc != CLI_OK) {
         return rc;
@@ -46,7 +48,9 @@ int cli_run_request_approve(struct cli *c)
     util_body_begin(&body);
     mp_doc_str(&body.w, &body.d, "fingerprint", known);
     rc = util_mutate(c, "POST", &path, util_body_end(&body),
-                     "approved; it has no roles yet: `rap role assign N ROLE`");
+                     "Approved the join request of host %s. The node has no roles yet. Run `rap "
+                     "role assign %s ROLE` to assign a role.",
+                     name, name);
     util_body_fini(&body);
     buf_fini(&path);
     return rc;

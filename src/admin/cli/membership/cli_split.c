@@ -180,8 +180,9 @@ static int post_begin(struct cli *c, const struct terms *x, const uint8_t sig[PK
     }
     mp_doc_hex(&body.w, &body.d, "signature", blob_of(sig, PKI_SIG_BYTES));
     int rc = util_mutate(c, "POST", &path, util_body_end(&body),
-                         "begun; let the nodes join the new cluster; `rap split show` says how far "
-                         "it is and what is next");
+                         "Started split %s. Join the leaving nodes to the new cluster, and run "
+                         "`rap split show %s` to see the progress and the next step.",
+                         cli_get(c, "name"), cli_get(c, "name"));
     util_body_fini(&body);
     buf_fini(&path);
     return rc;
@@ -439,7 +440,7 @@ static int read_report(struct cli *c, struct buf *ret_text, struct buf *ret_repo
 }
 
 static int post_end(struct cli *c, struct blob split, const char *verb, struct blob report_text,
-                    const uint8_t sig[PKI_SIG_BYTES], const char *done)
+                    const uint8_t sig[PKI_SIG_BYTES], const char *outcome, const char *advice)
 {
     struct buf path;
     struct util_body body;
@@ -461,7 +462,8 @@ static int post_end(struct cli *c, struct blob split, const char *verb, struct b
         mp_doc_str(&body.w, &body.d, "reason", cli_get(c, "reason"));
     }
     mp_doc_hex(&body.w, &body.d, "signature", blob_of(sig, PKI_SIG_BYTES));
-    int rc = util_mutate(c, "POST", &path, util_body_end(&body), done);
+    int rc = util_mutate(c, "POST", &path, util_body_end(&body), "%s split %s.%s", outcome,
+                         c->operands[0], advice);
     util_body_fini(&body);
     buf_fini(&path);
     return rc;
@@ -488,11 +490,10 @@ int cli_run_split_finish(struct cli *c)
         pki_sha256(buf_blob(&report), hash);
         rc = sign_end(c, buf_blob(&split), &e, "Let them leave?", sig);
     }
-    rc = rc != CLI_OK
-             ? rc
-             : post_end(c, buf_blob(&split), "/finish", buf_blob(&text), sig,
-                        "they have left; end their old agents, and `rap node revoke N` when "
-                        "no node is to come back");
+    rc = rc != CLI_OK ? rc
+                      : post_end(c, buf_blob(&split), "/finish", buf_blob(&text), sig, "Finished",
+                                 " Stop the old agents of the nodes that left. Run `rap node "
+                                 "revoke N` for each node that will not return.");
     buf_fini(&split);
     buf_fini(&text);
     buf_fini(&report);
@@ -512,7 +513,7 @@ int cli_run_split_cancel(struct cli *c)
     }
     rc = rc != CLI_OK
              ? rc
-             : post_end(c, buf_blob(&split), "/cancel", blob_of(NULL, 0), sig, "cancelled");
+             : post_end(c, buf_blob(&split), "/cancel", blob_of(NULL, 0), sig, "Cancelled", "");
     buf_fini(&split);
     return rc;
 }

@@ -104,8 +104,8 @@ int cli_run_token_revoke(struct cli *c)
         return revoke_all(c);
     }
     util_path(&path, "/v1/tokens/", c->operands[0], "");
-    int rc = util_mutate(c, "DELETE", &path, blob_of(NULL, 0),
-                         "revoked; it lets nobody in any more");
+    int rc = util_mutate(c, "DELETE", &path, blob_of(NULL, 0), "Revoked join token %s.",
+                         c->operands[0]);
     buf_fini(&path);
     return rc;
 }

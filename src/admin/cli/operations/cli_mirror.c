@@ -172,7 +172,7 @@ int cli_run_mirror_disable(struct cli *c)
     }
     util_path(&path, PATH, NULL, "");
     rc = util_mutate(c, "DELETE", &path, blob_of(NULL, 0),
-                     "disabled; what PostgreSQL has stays there");
+                     "Disabled the mirror. The data in PostgreSQL is kept.");
     buf_fini(&path);
     return rc;
 }

@@ -382,7 +382,8 @@ int cli_run_partition_merge(struct cli *c)
         mp_doc_int(&body.w, &body.d, "epoch", mp_find_int(report, "epoch"));
         mp_doc_int(&body.w, &body.d, "rows", mp_find_int(report, "rows_total"));
         mp_doc_hex(&body.w, &body.d, "signature", blob_of(sig, sizeof sig));
-        rc = util_mutate(c, "POST", &path, util_body_end(&body), "it comes back by itself");
+        rc = util_mutate(c, "POST", &path, util_body_end(&body),
+                         "Readmitted authority %s, which rejoins automatically.", name);
         util_body_fini(&body);
         buf_fini(&path);
     }

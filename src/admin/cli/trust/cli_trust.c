@@ -336,7 +336,8 @@ int cli_run_authority_anchor(struct cli *c)
     if (rc == CLI_OK) {
         witness_set_sign_root(root.key, statement, &signed_set);
         mp_doc_hex(&body.w, &body.d, "authority_set", buf_blob(&signed_set));
-        rc = util_mutate(c, "POST", &path, util_body_end(&body), "vouched");
+        rc = util_mutate(c, "POST", &path, util_body_end(&body),
+                         "Signed the current authority set with the root key.");
     }
     owner_close(&root);
     buf_fini(&trust);
@@ -361,7 +362,7 @@ static int submit(struct cli *c, struct rotation *ro, const char *done)
         rc = put_set(c, ro, &body);
     }
     if (rc == CLI_OK) {
-        rc = util_mutate(c, "POST", &path, util_body_end(&body), done);
+        rc = util_mutate(c, "POST", &path, util_body_end(&body), "%s", done);
     }
     if (rc == CLI_OK && ro->issue_under != SIZE_MAX && !c->dry_run) {
         rc = owner_set_active(c, &ro->roots[ro->issue_under]);
@@ -378,16 +379,17 @@ int cli_run_trust_rotate(struct cli *c)
         int (*plan)(struct cli *c, struct rotation *ro);
         const char *done;
     } phases[] = {{"prepare", plan_prepare,
-                   "nodes learn of the new root; next: `rap trust rotate activate`, which names "
-                   "those that have not yet"},
+                   "Prepared the new root CA. Next, run `rap trust rotate activate`, which lists "
+                   "the nodes that have not received the new root yet."},
                   {"activate", plan_activate,
-                   "nodes get new certificates; next: `rap trust rotate retire`, when `rap trust "
-                   "show` has no node under "
-                   "the old root"},
+                   "Activated the new root CA, and nodes are getting new certificates. When `rap "
+                   "trust show` lists no node under the old root, run `rap trust rotate retire`."},
                   {"retire", plan_retire,
-                   "the rotation is over; next: `rap authority backup FILE`, for a backup under "
-                   "the new root"},
-                  {"rollback", plan_rollback, "one step back: see `rap trust show`"}};
+                   "Retired the old root CA, which completes the rotation. Run `rap authority "
+                   "backup FILE` to create a backup under the new root."},
+                  {"rollback", plan_rollback,
+                   "Rolled back the root CA rotation by one phase. Run `rap trust show` to see the "
+                   "current phase."}};
     struct rotation ro = {.issue_under = SIZE_MAX};
     size_t p = 0;
     while (p < ARRAY_SIZE(phases) && strcmp(phases[p].phase, c->operands[0]) != 0) {

@@ -134,12 +134,7 @@ int cli_run_vpn_create(struct cli *c)
                  cli_get(c, "wireguard"), c->operands[0]);
     }
     if (rc == CLI_OK) {
-        char done[NAME_MAX_BYTES + 96];
-        (void)snprintf(
-            done, sizeof done,
-            "created; `rap grant create --user NAME --resource %.63s` lets somebody use it",
-            c->operands[0]);
-        util_done(c, buf_blob(&doc), done);
+        util_method_done(c, METHOD(vpn, create), c->operands, buf_blob(&doc));
         note_way_back(c, buf_blob(&doc));
     }
     buf_fini(&doc);
@@ -247,7 +242,7 @@ static int let(struct cli *c, const struct joined *from, const struct joined *to
 {
     struct util_body body;
     struct buf path, doc;
-    char done[512], by[64 + NAME_MAX_BYTES];
+    char by[64 + NAME_MAX_BYTES];
     if (strcmp(from->network, "internet") == 0) {
         return CLI_OK;
     }
@@ -260,10 +255,11 @@ static int let(struct cli *c, const struct joined *from, const struct joined *to
     if (rc == CLI_OK) {
         (void)snprintf(by, sizeof by, from->address[0] != '\0' ? "%s" : "the LAN address of %s",
                        from->address[0] != '\0' ? from->address : from->owner);
-        (void)snprintf(done, sizeof done, "on the router of %.63s: ip route add %s via %s",
-                       from->name, strcmp(to->network, "internet") == 0 ? "default" : to->network,
-                       by);
-        util_done(c, buf_blob(&doc), done);
+        util_done(
+            c, buf_blob(&doc),
+            "Granted subnet %s access to %s. On the IP router of %s, run: ip route add %s via %s",
+            from->name, to->name, from->name,
+            strcmp(to->network, "internet") == 0 ? "default" : to->network, by);
     }
     buf_fini(&doc);
     util_body_fini(&body);
