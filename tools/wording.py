@@ -58,6 +58,8 @@ TS_TOKEN = re.compile(rf"{COMMENT}|(?P<text>{STRING}|`(?:[^`\\]|\\.)*`)", re.S)
 JSX_TEXT = re.compile(r"(?<=[>}])[^<>{}=]+(?=[<{])")
 # These macros build the text of an earlier release, which replicas must reproduce byte for byte.
 FROZEN = re.compile(rf"\b(?:OLD_TEXT|WHY|WHY_VARIANT)\((?:{STRING}|[^()\"]|\([^()]*\))*\)")
+# This comment precedes a C literal that cannot be reworded, because it holds API names or text that the state stores.
+VERBATIM = re.compile(rf"/\* verbatim \*/(?:[\s\\]*{STRING})+")
 
 
 def blank(match: re.Match[str]) -> str:
@@ -93,7 +95,7 @@ def page_faults(path: str, page: str) -> Iterator[str]:
 def literals(path: str, source: str) -> Iterator[tuple[int, str]]:
     """Yields the line and text of each string literal, and of the text between JSX tags."""
     is_c = path.endswith((".c", ".h"))
-    source = FROZEN.sub(blank, source)
+    source = VERBATIM.sub(blank, FROZEN.sub(blank, source))
     for token in (C_TOKEN if is_c else TS_TOKEN).finditer(source):
         if token["text"]:
             parts = re.sub(r'(?<!\\)"([\s\\]*)"', lambda gap: "\n" * gap[1].count("\n"), token["text"][1:-1])

@@ -28,7 +28,7 @@ await run(async (given, browser) => {
   await approve(page, given.host); // the passkey confirms it, and all that follows
 
   await go(page, "Overview");
-  await page.getByRole("link", { name: `${given.silent} is silent` }).click();
+  await page.getByRole("link", { name: `Node ${given.silent} is offline` }).click();
   await page.getByRole("heading", { name: given.silent }).waitFor();
   await page.getByText(`approved ${given.silent}`).waitFor(); // who decided about it
 

@@ -120,9 +120,9 @@ static void env_role_changed(void *data)
         log_info(LOG_AUTHORITY, "leader", "term=%llu", (unsigned long long)s.term);
         health_became_leader(a);
         if (fsm_level(a->fsm) >= LEVEL_WITNESS && !fsm_authority_set(a->fsm)->known) {
-            log_warn(LOG_AUTHORITY, "nodes believe one authority's signature", "%s",
-                     "why=\"this cluster is older than authority sets\""
-                     " next=\"rap authority anchor, with the owner's key\"");
+            log_warn(LOG_AUTHORITY, "nodes trust the signature of a single authority", "%s",
+                     "why=\"this cluster predates authority sets\" next=\"run rap authority anchor "
+                     "with the root key\"");
         }
     } else if (s.role != CORE_LEADER && a->leader_since_ms != 0) {
         a->leader_since_ms = 0;
@@ -578,7 +578,8 @@ static void close_now(void *arg)
 static void on_handed_over(void *data, int rc)
 {
     struct authority *a = data;
-    log_info(LOG_AUTHORITY, "handed leadership over", "error=%s", rc == 0 ? "none" : err_slug(rc));
+    log_info(LOG_AUTHORITY, "leadership transfer before shutdown", "error=%s",
+             rc == 0 ? "none" : err_slug(rc));
     if (!a->closing) {
         a->io_env.defer(a->io_env.data, close_now, a);
     }

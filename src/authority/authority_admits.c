@@ -119,9 +119,8 @@ int peer_check_reach(const struct authority *a, const char *address, struct errm
     (void)addr_judge(own, &here, NULL);
     return there == ADDR_USE_DIAL || there == here
                ? 0
-               : errmsg_set(
-                     em, -ERR_INVALID,
-                     "others cannot dial this node at \"%s\": on its host, start it once with "
-                     "`rap agent run --advertise HOST:PORT`",
-                     address);
+               : errmsg_set(em, -ERR_INVALID,
+                            "other nodes cannot connect to this node at \"%s\"; start the node "
+                            "once with `rap agent run --advertise HOST:PORT`",
+                            address);
 }

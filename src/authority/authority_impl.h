@@ -159,8 +159,7 @@ static inline bool state_is_known(const struct authority *a)
 /* Looks whether the state is known by now. */
 void state_look(struct authority *a);
 #define STATE_UNKNOWN_TEXT                                                                         \
-    "the state is not known here yet: since its start this authority has seen no majority, which "  \
-    "says what of its log counts"
+    "the cluster state is not known yet, because this authority has not reached a quorum since it started"
 
 /* authority_base.c */
 struct pending_call;

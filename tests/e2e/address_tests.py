@@ -136,7 +136,7 @@ def test_a_copied_machine_is_named(env):
     rows = [e for e in all_items(c.a1, "audit") if "two hosts" in json.dumps(e)]
     expect(rows and rows[0]["subject_id"] == c.n1.id, "audited", rows)
     r = run_rap(env.rap, "audit", "list", "--data-dir", c.a1.dir)
-    expect("n1: two hosts use this node's identity" in r.out and "has to join anew" in r.out, "in words", r.out, r.err)
+    expect("n1: two hosts use this node's identity" in r.out and "must join again" in r.out, "in words", r.out, r.err)
     copy.stop()
     wait_until(lambda: not doctor(c.n1)[0], "n1 to be well without the copy")
 

@@ -174,7 +174,7 @@ def test_mail_and_webhook_have_each_trouble_within_30_seconds(env):
         hear(post, f"over: The clock of {lost.name} is 300 s ahead", limit=100)
         expect(sum("The clock of" in s for s in post.subjects()) == 2, "nobody else is blamed", post.subjects())
     aging, = c.others(lost, full)
-    troubles = [f"Authority {lost.name} is silent", f"The disk of {full.name} is nearly full", f"The CA of {aging.name} ends soon"]
+    troubles = [f"Authority {lost.name} is offline", f"The disk of {full.name} is nearly full", f"The issuing CA of {aging.name} expires soon"]
 
     def both_have(texts):
         began, took = time.monotonic(), {}
@@ -216,7 +216,7 @@ def test_a_trial_reaches_people_through_a_mail_server_as_hosts_have_it(env):
 def test_people_are_told_of_a_closed_door_and_a_certificate_for_browsers_that_ends(env):
     post, _, c = told(env, authorities=1, nodes=0)
     port, files = free_port(), make_certificate(env.folder, "page", days=2)
-    troubles = ("A door of a1 is closed", "The certificate that a1 shows to browsers ends soon")
+    troubles = ("A listener on a1 is down", "The HTTPS certificate of a1 expires soon")
     with socket.create_server(("127.0.0.1", port)):
         c.a1.stop()
         c.a1.start(args=("--api", f"127.0.0.1:{port}", "--api-cert", files[0], "--api-key", files[1]))
@@ -241,7 +241,7 @@ def test_each_trouble_is_one_message_through_ten_leaders_whatever_becomes_of_the
     lost = c.wait_leader()
     aging, = c.others(lost, full)
     left = (full, aging)
-    troubles = [f"Authority {lost.name} is silent", f"The disk of {full.name} is nearly full", f"The CA of {aging.name} ends soon"]
+    troubles = [f"Authority {lost.name} is offline", f"The disk of {full.name} is nearly full", f"The issuing CA of {aging.name} expires soon"]
     full.ok("authority", "renew", aging.name, "--owner-dir", c.owner_dir(), "--ca-lifetime", "90s", "--yes")
     hook.come("hangs")
     lost.kill9()
@@ -288,17 +288,17 @@ def test_people_are_told_of_a_host_that_waits_a_wrong_clock_a_fault_and_a_mirror
     host = c.add("web1")
     joining = host.join_start(c.token("--uses", "1")[0])
     request = c.pending("web1")
-    for trouble in ("A fault is on: clock", "web1 waits to join"):
+    for trouble in ("An injected fault is active: clock", "Host web1 is waiting to join"):
         hear(post, trouble)
         hear(hook, trouble)
     clock = wait_until(lambda: [s for s in post.subjects() if s.startswith("demo: The clock of n1 is")], "a mail about the clock", limit=100)
     expect(re.search(r"is \d{3} s behind$", clock[0]), "how far it is off", clock)
-    hear(post, "PostgreSQL is behind", limit=100)  # after a minute
+    hear(post, "The PostgreSQL mirror is behind", limit=100)  # after a minute
     c.approve(request)
     expect(joining.wait(30) == OK, "the host is in")
     c.a1.ok("fault", "clear")
     pg.start()
-    for trouble in ("A fault is on: clock", "web1 waits to join", "PostgreSQL is behind", clock[0].removeprefix("demo: ")):
+    for trouble in ("An injected fault is active: clock", "Host web1 is waiting to join", "The PostgreSQL mirror is behind", clock[0].removeprefix("demo: ")):
         hear(post, f"over: {trouble}", limit=100)
         hear(hook, f"over: {trouble}")
     expect(sorted(post.subjects()) == sorted(hook.subjects()) and len(set(post.subjects())) == len(post.subjects()) == 8, "one each", post.subjects())
@@ -315,7 +315,7 @@ def test_nobody_is_told_again_of_what_is_muted(env):
     disk.fill(99)
     wait_until(lambda: [a for a in items(c.a1.cli("alert", "list", "--status", "open")) if a["kind"] == "disk"], "it is full again")
     c.n2.kill9()
-    hear(post, "n2 is silent")
+    hear(post, "Node n2 is offline")
     expect(count(post, "The disk of n1 is full") == 1, "not again", post.subjects())
 
 
@@ -331,7 +331,7 @@ def test_people_are_told_when_no_majority_is_left(env):
     c.a3.kill9()
     wait_until(lambda: not c.a1.status()["quorum"], "a1 to be alone")
     clock.ahead(-3600)
-    begun = "No majority of the authorities"
+    begun = "The cluster has no quorum"
     hear(post, begun, limit=60)
     c.a2.start()
     hear(post, f"over: {begun}")
@@ -351,4 +351,4 @@ def test_a_program_that_hangs_keeps_nobody_from_hearing_of_the_next_alert(env):
     def heard():
         with open(told_of, encoding="utf-8") as f:
             return f.read()
-    wait_until(lambda: "n2 is silent" in heard() and "n1 is silent" in heard(), "both alerts", limit=100)
+    wait_until(lambda: "Node n2 is offline" in heard() and "Node n1 is offline" in heard(), "both alerts", limit=100)

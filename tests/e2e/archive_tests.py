@@ -110,7 +110,7 @@ def test_missing_and_damaged_events_come_from_the_others(env):
         f.seek(200)
         f.write(b"other bytes")
     r = other.cli("audit", "verify")
-    expect(r.rc != OK and "events 1 to 1024 of the audit are damaged" in r.err, "it is named", r)
+    expect(r.rc != OK and "audit log events 1 to 1024 are damaged" in r.err, "it is named", r)
     wait_until(lambda: other.cli("audit", "verify").rc == OK, "the others to give it")
     other.stop()
     os.unlink(file)
@@ -178,7 +178,7 @@ def test_nodes_follow_a_restored_authority_that_lacks_old_events(env):
     c.a1.kill9()
     new = restore(c, "a9", file, owner, "--as", "a1", port=port)
     r = new.cli("audit", "verify")
-    expect(r.rc != OK and "events 1 to 1024 of the audit are not on this authority" in r.err, "it says so", r)
+    expect(r.rc != OK and "audit log events 1 to 1024 are not on this authority" in r.err, "it says so", r)
     c.n1.start()
     wait_until(lambda: c.n1.get("/v1/config")["epoch"] > 1, "n1 to believe the new epoch")
 

@@ -59,7 +59,7 @@ def test_node_that_does_not_run_is_named_by_whichever_authority_is_asked_to_add_
     c.n1.stop()
     for via in (leader, c.others(leader)[0]):
         r = via.cli("authority", "add", "n1", "--owner-dir", c.owner_dir(), "--yes", "--timeout", "20s")
-        expect(r.rc != OK and "the node did not answer" in r.err, f"{via.name} says what is wrong", r)
+        expect(r.rc != OK and "the node did not respond" in r.err, f"{via.name} says what is wrong", r)
 
 
 def events(node, kind):

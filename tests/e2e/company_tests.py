@@ -57,7 +57,7 @@ def test_five_people_and_ten_services_take_ten_commands_and_a_form_at_the_provid
             expect(talk(p) == b"hello\n", "and works", name, service)
             p.stdin.close()
     rc, out = Terminal(env, name="guest").sign_in(provider, "guest", login[1].split())
-    expect(rc != OK and "No team accepts" in out, "nobody else is let in", rc, out)
+    expect(rc != OK and "no team accepts" in out, "nobody else is let in", rc, out)
 
 
 def test_teams_and_their_grants_go_by_the_names_that_commands_print(env):

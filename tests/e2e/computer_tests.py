@@ -118,7 +118,7 @@ def test_one_login_on_a_computer_of_ones_own_opens_a_shell(env):
     expect({n["name"] for n in c.a1.ok("node", "list")["items"]} == {"a1", "n1"}, "no host")
     name, = [n for n in (f"ana-{d['name']}" for d in c.a1.ok("device", "list")["items"])]
     refused = c.a1.cli("role", "assign", name, "relay-node", "--yes")
-    expect(refused.rc != OK and "computer of ana" in refused.err, "it serves nobody", refused)
+    expect(refused.rc != OK and "client device of user ana" in refused.err, "it serves nobody", refused)
     wait_until(lambda: not ana.nodes(), "its node to end when nobody needs it")
     expect(ana.ok("ssh", f"{getpass.getuser()}@web1", "-i", sshd.key, "echo again").out == "again\n", "and to start anew")
     expect(c.a1.ok("cluster", "show")["health"] == "healthy", "closing it alarms nobody")

@@ -150,7 +150,7 @@ def test_workload_with_privileges_runs_once_a_second_person_has_approved_just_th
     ana, ben = (Laptop(env, name=name).log_in(c.a1, f"127.0.0.1:{port}", name, "--role", "platform_admin") for name in ("ana", "ben"))
     text = "name: box\nimage: rap-tiny:1\nprivileges: [NET_ADMIN]\nrun: [/bin/sh, -c, '%s; exec sleep 1000']\nnodes: a1\nstop: 1s\n"
     told = ana.rap("workload", "apply", manifest(env, text % "cat /proc/self/status"))
-    command = re.search(r"ana asked for privileges, .*`rap (workload approve box --digest ([0-9a-f]{32}))`", told.out)
+    command = re.search(r"ana requested privileges, .*`rap (workload approve box --digest ([0-9a-f]{32}))`", told.out)
     expect(told.rc == DEGRADED and command, "who waits for whom, and what comes next", told)
     expect(command[0] in ben.rap("workload", "show", "box").out, "the second person sees the same")
     refused = ana.rap(*command[1].split(), "-o", "json")

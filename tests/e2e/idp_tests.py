@@ -158,10 +158,10 @@ def test_people_of_a_company_sign_in_by_its_provider(env):
 
     words, here = way_in(site), Terminal(env, name="here")
     rc, said = here.sign_in(provider, "eve", words)
-    expect(rc == DENIED and "No team accepts" in said, "nobody else becomes a user", rc, said)
+    expect(rc == DENIED and "no team accepts" in said, "nobody else becomes a user", rc, said)
     expect([u["login"] for u in items(a1.cli("user", "list"))] == ["dev1"], "not even a little")
     again = [here.sign_in(provider, "eve", words)[1] for _ in range(7)]
-    expect(all("No team accepts" in said for said in again), "whom nobody invited keeps none of their office waiting", again)
+    expect(all("no team accepts" in said for said in again), "whom nobody invited keeps none of their office waiting", again)
     removed = run_rap(env.rap, "team", "remove", "dev", "dev1", "--data-dir", a1.dir)
     expect(removed.rc == OK and "corp:developers" in removed.err and "adds its members back" in removed.err, "who takes them out by hand is warned", removed)
     expect(here.sign_in(provider, "dev1", words)[0] == OK and a1.ok("team", "show", "dev")["member_names"] == ["dev1"], "for so it is")
@@ -196,7 +196,7 @@ def test_a_terminal_is_signed_in_by_a_browser(env):
     for _ in range(7):
         there.begin(*words)
         tries.append(there.end("made-up\n")[1])
-    expect("rejected the authorization code" in tries[0] and "too many wrong tries" in tries[-1], "whoever tries codes waits", tries)
+    expect("rejected the authorization code" in tries[0] and "too many failed attempts" in tries[-1], "whoever tries codes waits", tries)
     battery = Clock(env, os.path.join(env.folder, "battery"))
     battery.ahead(-2 * HOUR)
     late = Terminal(env, ["env", *(f"{k}={v}" for k, v in battery.environment.items())], name="late").rap(*words)
@@ -352,7 +352,7 @@ def test_the_company_confirms_what_somebody_decides(env):
     refused = here.rap("user", "create", "new", "--no-input")
     expect(refused.rc != OK and "new" not in str(a1.ok("user", "list")), "a laptop alone decides nothing", refused)
     rc, said = here.sign_in(provider, "eve", ["user", "create", "new"])
-    expect(rc == DENIED and "somebody else" in said, "nor does a colleague", rc, said)
+    expect(rc == DENIED and "a different user" in said, "nor does a colleague", rc, said)
     rc, said = here.sign_in(provider, "dev1", ["user", "create", "new"])
     expect(rc == OK and "rap login" in said, "they sign in there once more", rc, said)
     made = items(a1.cli("audit", "list", "--event-type", "user_created"))[-1]

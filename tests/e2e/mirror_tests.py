@@ -150,7 +150,7 @@ def test_mirror_role_cannot_change_the_schema_or_the_past(env):
     r = pg.psql("UPDATE rap.nodes SET name = 'x'", check=False)
     expect("written by the mirror only" in r.stderr, "no edit by accident", r.stderr)
     r = c.a1.cli("mirror", "migrate", "--dsn", pg.dsn(user=ADMIN), "--role", ADMIN)
-    expect(r.rc == DENIED and "role of their own" in r.err, "an administrator is no role for it", r)
+    expect(r.rc == DENIED and "a separate role" in r.err, "an administrator is no role for it", r)
     expect(pg.position(cluster)[1] >= s["mirror_index"], "and nothing moved")
     verified(c.a1)
 
@@ -203,7 +203,7 @@ def test_mirror_says_what_to_do_about_a_schema(env):
     pg.psql("ALTER TABLE rap.nodes RENAME COLUMN nom TO name")
     caught_up(c.a1)
     pg.psql("INSERT INTO rap.schema_migrations VALUES (99, 'x', 99)")
-    says_error("newer versions")
+    says_error("but this version supports only")
     r = c.a1.cli("mirror", "migrate", "--dsn", pg.dsn(user=ADMIN))
     expect(r.rc == FAILED and says(r, "schema"), "migrate refuses it too", r)
     # Newer, but of a kind that older writers can live with.

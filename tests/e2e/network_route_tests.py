@@ -59,7 +59,7 @@ def test_policies_decide_what_of_a_network_is_reached_also_for_open_connections(
 
     for why, *args in (("route_policy_range_invalid", "10.30.0.0/24", "--action", "refuse"),
                        ("route_policy_action_invalid", OTHER, "--action", "deny"),
-                       ("1 to 65535", OTHER, "--action", "refuse", "--priority", "0")):
+                       ("between 1 and 65535", OTHER, "--action", "refuse", "--priority", "0")):
         r = c.a1.cli("vpn", "route", "office", *args)
         expect(r.rc != OK and why in r.err + r.out, f"it says \"{why}\"", args, r.out, r.err)
 
@@ -274,6 +274,6 @@ def test_partner_that_is_joined_to_a_network_of_its_own_nodes_stays_reached(env)
     c.a1.ok("grant", "create", "--node", "n1", "--resource", "partner")
     c.connect("partner", "10.50.0.0/16")
     wait_until(lambda: reaches_from(c.net.space_of("n1"), "10.50.0.1"), "the partner to be reached", 15)
-    expect("is a node of both" in said.err and "office has no --address" in said.err, "what the printed route does not do", said)
+    expect("is a gateway for both" in said.err and "office has no --address" in said.err, "what the printed route does not do", said)
     shown = run_rap(env.rap, "vpn", "show", "partner", "--data-dir", c.a1.dir)
-    expect("n5 is a node of both" in shown.err and "`rap pool remove " in shown.err, "who looks later hears of it, too", shown)
+    expect("n5 is a gateway for both" in shown.err and "`rap pool remove " in shown.err, "who looks later hears of it, too", shown)

@@ -104,7 +104,7 @@ def test_node_that_is_fenced_is_out_at_once_until_somebody_lets_it_in(env):
     expect(c.a1.cli("vpn", "move", "office", "n5").rc != OK, "n5 leads there again, and nobody let it in")
     alone = run_rap(env.rap, "vpn", "fence", "office", "--data-dir", c.a1.dir)
     expect(alone.rc == OK and "active gateway: none" in alone.err + alone.out, "the last one", alone)
-    expect("n6 is out of it" in c.vpn()["detail"], "why nobody leads there", c.vpn())
+    expect("n6 is fenced" in c.vpn()["detail"], "why nobody leads there", c.vpn())
 
 
 def test_tunnel_outlives_the_authority_and_nobody_takes_over_without_one(env):

@@ -170,7 +170,7 @@ def test_people_are_told_what_is_wrong_with_a_network(env):
     c.a1.ok("role", "assign", "n5", "vpn-connector", "--yes")
     refused("host bits set: use 10.20.0.0/16", "office", "--network", "10.20.7.0/16", "--node", "n5")
     refused("reserved address range", "office", "--network", "127.0.0.0/8", "--node", "n5")
-    refused("no host \\\"n7\\\"", "office", "--network", "10.20.0.0/16", "--node", "n7")
+    refused("no node \\\"n7\\\"", "office", "--network", "10.20.0.0/16", "--node", "n7")
     refused("must be an IPv4 CIDR from /8 to /30", "office", "--network", "10.20.0.0 /16", "--node", "n5")
     for network, why in (("0.0.0.0/0", "--network internet"), ("10.20.0.9/32", "For single hosts"), ("10.20.0.0/24,10.21.0.0/24", "a subnet for each range")):
         refused(why, "office", "--network", network, "--node", "n5")
@@ -183,7 +183,7 @@ def test_people_are_told_what_is_wrong_with_a_network(env):
             f.write(text)
         refused(why, "office", "--wireguard", sent, "--node", "n5")
     c.a1.ok("vpn", "create", "office", "--network", "10.20.0.0/16", "--node", "N5")
-    refused("office is at 10.20.0.0/16 already", "lab", "--network", "10.20.7.0/24", "--node", "n5")
+    refused("office already uses the addresses 10.20.0.0/16", "lab", "--network", "10.20.7.0/24", "--node", "n5")
     r = c.a1.cli("resource", "create", "lab", "--node", "n5", "--protocol", "network", "--target", "10.30.0.0/16")
     expect(r.rc != OK and "rap vpn create" in r.err + r.out, "the command for it", r.out, r.err)
     c.n5.helper.kill()

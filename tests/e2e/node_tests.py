@@ -82,7 +82,7 @@ def test_health_membership_and_identity_are_three_things(env):
            ("enrolled", "active", "active", ["relay-node"]), "nothing else is another", row)
     cluster = c.a1.ok("cluster", "show")
     expect(cluster["nodes_by_health"].get("stale") == 1, "the cluster counts it", cluster)
-    expect(any("node n1 is stale: last heard 2" in why for why in cluster["reasons"]), "and names it", cluster)
+    expect(any("node n1 is offline (last seen at about 2" in why for why in cluster["reasons"]), "and names it", cluster)
     c.n1.thaw()
     wait_until(lambda: show(c, "n1")["health_status"] == "healthy", "it to be well again")
     changes = [(e["details"]["from"], e["details"]["to"]) for e in all_items(c.a1, "audit", "--subject", c.n1.id)
@@ -152,7 +152,7 @@ def test_nobody_makes_up_when_a_node_was_seen_or_how_it_is(env):
     expect(row["health_status"] == "unknown", "nobody listens to it", row)
     c.n1.kill9()  # the answer needs none of its own
     r = c.a1.refused(DENIED, "revoked", "authority", "add", "n1", "--owner-dir", c.owner_dir(), "--yes")
-    expect("join its host anew" in r.err, "what to do", r)
+    expect("join its host again" in r.err, "what to do", r)
     for n in c.others(leader):
         n.stop()
     wait_until(lambda: leader.ok("cluster", "show", "--stale")["health"] == "no_quorum", "the cluster to be called unwell")

@@ -51,7 +51,7 @@ def furnish(env, c):
     c.add("web2").join_start(c.token("--uses", "1", "--role", "relay-node")[0])
     c.pending("web2")
     n2.kill9()
-    wait_until(lambda: f"and {MANY - 3} more through it" in a1.cli("alert", "list").out, "an alert that says what n2 leads to")
+    wait_until(lambda: f"and {MANY - 3} more are unreachable through this node" in a1.cli("alert", "list").out, "an alert that says what n2 leads to")
 
 
 def inspect_furnished_console(env, part):

@@ -32,7 +32,7 @@ def test_what_has_to_be_recorded_opens_in_the_browser_alone_and_the_audit_says_w
     dev = Person(env, "dev", n1).log_in(a1)
     a1.ok("grant", "create", "--user", "dev", "--resource", "web1", "--record", "must")
     refused = dev.rap("ssh", "somebody@web1", "-o", "BatchMode=yes", "true")
-    expect("recorded" in refused.err and "console" in refused.err, "who has a command is told where it opens", refused)
+    expect("requires session recording" in refused.err and "console" in refused.err, "who has a command is told where it opens", refused)
 
     link = f"{site.url}/#code={a1.ok('user', 'code', 'dev')['code']}"
     watcher = f"{site.url}/#code={a1.ok('user', 'create', 'boss', '--role', 'recording_viewer')['code']}"
@@ -68,7 +68,7 @@ def test_a_desktop_that_was_recorded_is_seen_again_by_the_same_page(env):
         dev = Person(env, "dev", a1).log_in(a1)
         a1.ok("grant", "create", "--user", "dev", "--resource", "desk1", "--record", "must")
         refused = dev.rap("connect", "desk1", "--stdio")
-        expect("recorded" in refused.err and "console" in refused.err, "no other way is open", refused)
+        expect("requires session recording" in refused.err and "console" in refused.err, "no other way is open", refused)
         watcher = f"{site.url}/#code={a1.ok('user', 'create', 'boss', '--role', 'recording_viewer')['code']}"
         site.browse("desktop_recorded", link=f"{site.url}/#code={a1.ok('user', 'code', 'dev')['code']}", watcher=watcher, password=VNC_PASSWORD, typed=typed)
     file, = recordings(a1)

@@ -391,7 +391,7 @@ def test_removal_that_survives_less_is_refused_without_force(env):
     one, two = c.others(leader)
     wait_until(lambda: leader.status()["seen"] == 3, "all three to be heard")
     r = leader.refused(CONFLICT, "quorum_at_risk", "authority", "remove", one.name, "--yes")
-    expect("--force" in r.err and "0 more may be lost instead of 1" in r.err, "what is lost", r.err)
+    expect("--force" in r.err and "tolerate 0 failures instead of 1" in r.err, "what is lost", r.err)
     # Through a follower as well, and also when the leader itself is to go.
     one.refused(CONFLICT, "quorum_at_risk", "authority", "remove", leader.name, "--yes")
     two.kill9()
@@ -402,7 +402,7 @@ def test_removal_that_survives_less_is_refused_without_force(env):
     wait_until(lambda: leader.status()["voters"] == 2, "two voters")
     # Of two, one cannot shrink the authority set that nodes believe (decision 0008).
     r = leader.refused(CONFLICT, "quorum_at_risk", "authority", "remove", one.name, "--yes", "--force")
-    expect("add another first" in r.err, "the way out", r.err)
+    expect("add a third authority first" in r.err, "the way out", r.err)
     leader.refused(CONFLICT, "quorum_at_risk", "authority", "remove", leader.name, "--yes", "--force")
 
 
@@ -418,7 +418,7 @@ def test_removals_follow_each_other_without_a_pause(env):
     if code != 200:
         leader.ok("authority", "remove", three.name, "--yes", "--force")
     r = leader.refused(CONFLICT, "quorum_at_risk", "authority", "remove", last.name, "--yes", "--force")
-    expect("add another first" in r.err, "the way out, at once", r.err)
+    expect("add a third authority first" in r.err, "the way out, at once", r.err)
     wait_until(lambda: {a["name"] for a in all_items(leader, "authority") if a["signs"]} == {leader.name, last.name},
                "the set to follow")
     leader.ok("token", "create")

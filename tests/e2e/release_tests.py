@@ -137,7 +137,7 @@ def test_release_canaries_are_those_whom_people_named(env):
 
     def n2():
         return next(n for n in rollout(c.a1)["nodes"] if n["node_name"] == "n2")
-    wait_until(lambda: "others wait" in (n2()["detail"] or ""), "them to wait for n2")
+    wait_until(lambda: "other nodes are waiting" in (n2()["detail"] or ""), "them to wait for n2")
     c.n2.start()
     wait_until(lambda: n2()["state"] == "done", "n2 to have it", 60)
     expect("trying a release" not in c.n1.log() + c.a1.log(), "nobody tried it in its place", rollout(c.a1))
@@ -204,7 +204,7 @@ def test_release_authorities_go_one_by_one_and_approvals_do_not_wait(env):
     wait_until(lambda: [runs(n) for n in c.nodes.values()] == [number] * (3 + nodes), "all to run it", 60)
     expect(worst < WAITS, "nobody waits long", worst)
     before = [a.log().partition("trying a release")[0].rpartition("state=ready")[2] for a in c.authorities()]
-    expect(any("handed leadership over" in text for text in before), "who leads hands that over first", before)
+    expect(any("leadership transfer before shutdown" in text for text in before), "who leads hands that over first", before)
 
 
 def test_release_one_that_fills_the_disk_leaves_room_for_the_old_one(env):
@@ -300,7 +300,7 @@ def test_release_a_canary_that_falls_silent_after_its_trial_keeps_others_from_it
     while time.monotonic() - seen < 4 + 8 + 4:
         expect("trying a release" not in c.n2.log() + c.a1.log(), "nobody else gets it", rollout(c.a1))
         time.sleep(0.5)
-    expect("others wait" in (n1()["detail"] or ""), "it says why", n1())
+    expect("other nodes are waiting" in (n1()["detail"] or ""), "it says why", n1())
     os.kill(child, signal.SIGCONT)
     wait_rollout(c.a1, "done")
     expect(runs(c.n2) == number, "all have it")
@@ -482,8 +482,8 @@ def test_release_rollouts_say_whom_they_wait_for(env):
     off = c.others(via)[0]
     off.stop()
     via.ok("rollout", "start", "next", "--canary", "n1", "--window", "5s")
-    wait_until(lambda: "; others wait" in (row_of(via, "n1")["detail"] or ""), "the canary to be named")
-    wait_until(lambda: "other authorities wait" in (row_of(via, off.name)["detail"] or ""), "the authority to be named")
+    wait_until(lambda: "; other nodes are waiting" in (row_of(via, "n1")["detail"] or ""), "the canary to be named")
+    wait_until(lambda: "other authorities are waiting" in (row_of(via, off.name)["detail"] or ""), "the authority to be named")
 
 
 def test_release_that_failed_cuts_no_way_to_the_next_nor_to_itself(env):

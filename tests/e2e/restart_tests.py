@@ -91,7 +91,7 @@ def test_state_is_no_answer_before_a_majority_was_seen(env):
     reads = (("node", "list"), ("authority", "list"), ("token", "list"), ("cluster", "show"), ("audit", "list"),
              ("mirror", "status"), ("mesh", "links"))
     for r in in_parallel(len(reads), reads, lambda what: c.a1.cli(*what, "--stale", "--timeout", "1s")):
-        expect(r.rc == UNAVAILABLE and says(r, "no_quorum") and "not known here yet" in r.out + r.err, "why", r)
+        expect(r.rc == UNAVAILABLE and says(r, "no_quorum") and "the cluster state is not known yet" in r.out + r.err, "why", r)
     s = c.a1.status()
     expect(s["authority_state"] == "no_quorum" and not s["ready"] and not s["state_known"] and
            "state_digest" not in s, "its own status says so", s)

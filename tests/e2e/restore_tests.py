@@ -117,7 +117,7 @@ def test_edited_mirror_is_refused_and_the_table_named(env):
     expect(r.rc != OK and "rap" in r.err, "no such database", r)
     pg.prepare(c.a1)
     r = from_postgres(host, pg, owner, "--as", "a1", "--yes")
-    expect(r.rc == NOT_FOUND and "no cluster is mirrored" in r.err, "an empty mirror", r)
+    expect(r.rc == NOT_FOUND and "contains no mirrored cluster" in r.err, "an empty mirror", r)
     c.a1.refused(USAGE, "either FILE or --from-postgres", "authority", "restore", "--listen",
                  host.address)
     enable(c, pg)

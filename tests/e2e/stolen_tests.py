@@ -35,7 +35,7 @@ def test_a_leader_that_does_nothing_is_left_and_removed(env):
     # Within the time of one command: the others find that it does nothing, and elect one of themselves.
     c.a1.ok("role", "assign", "n1", "relay-node")
     leader = c.wait_leader([c.a1, c.a2])
-    expect("not heard for a while" in c.a1.log() and "not heard for a while" in c.a2.log(), "why", c.a1.log()[-2000:])
+    expect("temporarily ignoring an authority" in c.a1.log() and "temporarily ignoring an authority" in c.a2.log(), "why", c.a1.log()[-2000:])
     other = c.a1 if leader is c.a2 else c.a2
     other.ok("authority", "remove", "a3", "--force", "--reason", "stolen", "--yes")
     wait_until(lambda: "relay-node" in c.n1.roles(), "n1 to hear of its role")
@@ -58,7 +58,7 @@ def test_a_state_that_a_stolen_leader_made_up_is_refused(env):
     c.a2.stop()
     flip_entry(c.a2)
     c.a2.start(wait=False)
-    wait_until(lambda: "the leader's state is not that of the others" in c.a2.log(), "the image to be refused")
+    wait_until(lambda: "the leader's snapshot differs from the state of the other authorities" in c.a2.log(), "the image to be refused")
     lead(c, c.a3)
     wait_until(lambda: c.authority_status(c.a2, c.a3) == "voter", "it to be back", limit=90)
     expect(uses(c.a2, "--stale") == {1}, "with what is true", uses(c.a2, "--stale"))

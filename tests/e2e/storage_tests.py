@@ -257,7 +257,7 @@ def refused_on_a_majority(c, damage, found):
     for n in c.authorities():
         n.start(wait=False)
     for n in damaged:
-        ended(n, found, "a majority is lost", "docs/operate/troubleshooting.md#an-authority")
+        ended(n, found, "the quorum is lost", "docs/operate/troubleshooting.md#an-authority")
     expect([read_bytes(file_of(n, "raft.db")) for n in damaged] == before, "nothing was changed")
 
 
@@ -455,7 +455,7 @@ def test_no_vote_is_taken_while_a_damaged_one_is_to_come(env):
     victim.kill9()
     wait_until(lambda: leader.status()["seen"] == 2, f"{victim.name} to be missed")
     r = leader.refused(CONFLICT, "quorum_at_risk", "authority", "demote", other.name, "--yes", "--force")
-    expect("only 1 of the 2" in r.err, "what would be left", r.err)
+    expect("only 1 of the 2 remaining voters" in r.err, "what would be left", r.err)
     for _ in range(5):
         flip_entry(victim)
         victim.start(wait=False)
@@ -465,7 +465,7 @@ def test_no_vote_is_taken_while_a_damaged_one_is_to_come(env):
             break  # else it was faster
     wait_until(lambda: leader.status()["voters"] == 2, "two voters")
     r = leader.refused(CONFLICT, "quorum_at_risk", "authority", "demote", other.name, "--yes")
-    expect("does not come, only 1 of 2" in r.err and "rap authority list" in r.err, "what to wait for", r.err)
+    expect("only 1 of 2 voters might remain" in r.err and "rap authority list" in r.err, "what to wait for", r.err)
     victim.start()
     c.settle()
     wait_until(lambda: voters(leader) == {n.name for n in c.authorities()}, "three voters")

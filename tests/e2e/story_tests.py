@@ -33,7 +33,7 @@ def first_evening(env, **browser):
     joining = host.join_start(c.token("--uses", "1")[0])
     c.pending("web2")
     c.n2.kill9()
-    wait_until(lambda: "n2 is silent" in c.a1.cli("alert", "list").out, "an alert")
+    wait_until(lambda: "Node n2 is offline" in c.a1.cli("alert", "list").out, "an alert")
     code = c.a1.ok("user", "create", "ops", "--role", "cluster_admin", "--grant", "web1")["code"]
 
     threading.Thread(target=obey, daemon=True, args=(env, [

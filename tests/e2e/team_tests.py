@@ -94,7 +94,7 @@ def test_a_code_of_one_organization_opens_nothing_of_the_platform(env):
     expect(ana.rap("login", "--code", by_boss).rc == OK, "they log in")
     opens(ana, "wiki").kill()
     refused = ana.rap("connect", "db", "--stdio", stdin="hello")
-    expect(refused.rc != OK and "good for that organization alone" in refused.err, "what the platform gave ana is not the boss's", refused)
+    expect(refused.rc != OK and "is valid only for organization" in refused.err, "what the platform gave ana is not the boss's", refused)
     expect([r["name"] for r in ana.rap("whoami", "-o", "json").json["resources"]] == ["wiki"], "and they see as much")
     ana.rap("logout")
     expect(ana.rap("login", "--code", c.a1.ok("user", "code", "ana")["code"]).rc == OK, "a code of the cluster's")

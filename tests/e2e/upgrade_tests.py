@@ -246,8 +246,8 @@ def test_upgrade_holds_new_features_back_until_the_last_authority(env):
     c = old_cluster(env, "abb2254", authorities=3, nodes=2)
     for n in (c.a1, c.a2, c.n1, c.n2):
         upgrade(n)
-    for leader, why in ((c.a1, r"level 25, team.create needs \d+: it moves there by itself once every authority runs"),
-                        (c.a3, "the leader runs an older version, which has no team.create: upgrade every authority")):
+    for leader, why in ((c.a1, r"level 25, but team.create requires level \d+; upgrade every authority"),
+                        (c.a3, "the leader runs an older version that does not support team.create; upgrade every authority")):
         make_leader(c, leader)
         for asked in (c.a1, c.a2):
             r = asked.refused(FAILED, "unsupported", "team", "create", "dev")
@@ -257,7 +257,7 @@ def test_upgrade_holds_new_features_back_until_the_last_authority(env):
             expect("every authority" in r.err, "other methods are refused likewise", r)
     r = c.a1.cli("vpn", "create", "lab", "--network", "10.30.0.0/16", "--node", "a1", "--address", "10.30.0.4",
                  "--nat", "off")
-    expect(r.rc == FAILED and "has no vpn.create: upgrade every authority" in r.err, "a subnet waits for the upgrade", r)
+    expect(r.rc == FAILED and "does not support vpn.create; upgrade every authority" in r.err, "a subnet waits for the upgrade", r)
     upgrade(c.a3)
     wait_for_the_level(c.a1)
     c.a1.ok("team", "create", "dev")

@@ -84,7 +84,7 @@ restart: never
 nodes: [n1]
 """)
     seen = wait_state(c.a1, "once", "finished")
-    expect("its disk was full" in (seen["detail"] or "") and seen["log_lost_bytes"] > 0, "what it wrote is lost, and that is told", seen)
+    expect("the disk was full" in (seen["detail"] or "") and seen["log_lost_bytes"] > 0, "what it wrote is lost, and that is told", seen)
     wait_until(lambda: not parents(env), "its parent to end")
     c.n1.kill9()
     c.n1.start()

@@ -623,6 +623,7 @@ def test_workload_a_new_manifest_reaches_one_node_first_and_a_bad_one_no_other(e
     expect(runs() == ["5002", "5002", "5004", "5002"], "the canary alone has it", runs())
     c.a1.ok("rollout", "back", "--workload", "web")
     ends("ended")
+    expect(rollout()["detail"] == "rolled back", "the stored text is shown in the current wording", rollout())
     wait_until(lambda: runs() == ["5002"] * 4, "the canary to be back", 60)
     begin(text % 5006)
     ends("done")
@@ -634,6 +635,7 @@ def test_workload_a_new_manifest_reaches_one_node_first_and_a_bad_one_no_other(e
     expect(rollout()["status"] == "unapproved" and runs() == ["5002"] * 4, "it waits", rollout())
     shown = run_rap(c.a1.rap, "rollout", "show", "web", "--data-dir", c.a1.dir).out
     expect('"NET_ADMIN"' in shown, "who approves it reads it", shown)
+    expect("another administrator must approve" in shown, "the stored text is shown in the current wording", shown)
     c.a1.ok("workload", "approve", "web", "--digest", shown.split("--digest ")[1].split("`")[0])
     expect(rollout()["status"] == "running", "it has begun", rollout())
     # Whoever wants one for all at once has it.

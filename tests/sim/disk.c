@@ -323,7 +323,7 @@ int disk_restart(void *data, const struct raft_log_restart *r, struct errmsg *em
     struct raft_configuration conf;
     struct buf entry;
     if (r->epoch <= d->epoch || r->first_term <= d->term) {
-        return errmsg_set(em, -ERR_INVALID, "the new log does not follow what is there");
+        return errmsg_set(em, -ERR_INVALID, "the new log does not continue the existing log");
     }
     struct snap *s = xcalloc(1, sizeof *s);
     *s = (struct snap){.refs = 1, .index = r->index, .term = r->term, .conf_index = r->index};

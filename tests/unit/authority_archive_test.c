@@ -110,10 +110,10 @@ static void test_damaged_and_missing_files_are_named(void **state)
     char *path = xasprintf("%s/" AUDIT_FILE_NAME, k.dir, 2ULL);
     assert_int_equal(file_write_atomic(path, buf_blob(&packed), 0600, &em), 0);
     assert_int_equal(archive_load(k.dir, &k.segment[1], NULL, NULL, &em), -ERR_CORRUPT);
-    assert_string_equal(em.text, "events 1025 to 2048 of the audit are damaged on this authority");
+    assert_string_equal(em.text, "audit log events 1025 to 2048 are damaged on this authority");
     assert_false(archive_has(k.dir, 2)); /* so that it is asked of others */
     assert_int_equal(archive_load(k.dir, &k.segment[1], NULL, NULL, &em), -ERR_NOT_FOUND);
-    assert_string_equal(em.text, "events 1025 to 2048 of the audit are not on this authority");
+    assert_string_equal(em.text, "audit log events 1025 to 2048 are not on this authority");
     free(path);
     buf_fini(&packed);
     end(w, &k);

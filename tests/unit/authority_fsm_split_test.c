@@ -466,7 +466,7 @@ static void test_names_that_no_report_has_room_for(void **state)
     pin_of(&l.new, pin);
     struct split_terms t = terms_of(&l, &ids, pin);
     assert_int_equal(split_names_fit(fsm_db(l.w.fsm), &t, &em), -ERR_TOO_LARGE);
-    assert_non_null(strstr(em.text, "split in steps"));
+    assert_non_null(strstr(em.text, "use several splits"));
     buf_fini(&ids);
     lab_fini(&l);
 }

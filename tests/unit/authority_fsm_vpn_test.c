@@ -331,10 +331,11 @@ static void test_who_gives_two_joined_networks_the_same_node_is_warned(void **st
     assert_int_equal(join(w, 1, 2), 0);
     assert_false(warns(w, ""));
     assert_int_equal(add(w, n2), 0);
-    assert_true(warns(w, "n2 is a node of both") && warns(w, "`rap pool remove office n2`"));
+    assert_true(warns(w, "n2 is a gateway for both") && warns(w, "`rap pool remove office n2`"));
     assert_true(warns(w, "office has no --address"));
     assert_int_equal(join(w, 2, 1), 0);
-    assert_true(warns(w, "no host of lab to office") && warns(w, "`rap pool remove office n2`"));
+    assert_true(warns(w, "cannot route hosts of lab to office") &&
+                warns(w, "`rap pool remove office n2`"));
 }
 
 static void test_network_that_a_pattern_joins_is_made_with_a_warning(void **state)
@@ -345,7 +346,7 @@ static void test_network_that_a_pattern_joins_is_made_with_a_warning(void **stat
     assert_int_equal(join(w, 1, 0), 0);
     assert_false(warns(w, ""));
     create_lab(w, "n1");
-    assert_true(warns(w, "n1 is a node of both"));
+    assert_true(warns(w, "n1 is a gateway for both"));
 }
 
 static void test_level_29_stores_warnings_and_level_30_only_answers_with_them(void **state)
@@ -384,7 +385,7 @@ static void test_no_grant_leads_hosts_to_addresses_that_they_have_themselves(voi
     assert_int_equal(fsm_count(w, "SELECT count(*) FROM access_grants"), 0);
     assert_int_equal(join(w, 1, 2), 0);
     assert_int_equal(join(w, 2, 0), 0);
-    assert_true(warns(w, "which the hosts of lab have themselves"));
+    assert_true(warns(w, "which overlaps the local addresses of lab"));
 }
 
 static void test_network_without_nat_has_a_way_back_and_no_node_that_would_translate(void **state)
@@ -392,7 +393,7 @@ static void test_network_without_nat_has_a_way_back_and_no_node_that_would_trans
     static const struct {
         const char *network, *address, *peer, *nat, *why;
     } cases[] = {{"10.20.0.0/16", "10.20.0.4", "", "none", "on or off"},
-                 {"10.20.0.0/16", "", "", "off", "needs --address"},
+                 {"10.20.0.0/16", "", "", "off", "requires --address"},
                  {"internet", "", "", "off", "the internet"},
                  {"10.20.0.0/16", "10.20.0.4", "[Peer]", "off", "WireGuard"},
                  {"10.20.0.0/16", "10.20.0.4", "", "off", NULL}};

@@ -371,7 +371,7 @@ static void test_image_of_a_newer_version_is_refused_with_what_to_do(void **stat
     buf_init(&image, IMAGE_MAX_BYTES);
     assert_int_equal(fsm_image(new.fsm, &image), 0);
     assert_int_equal(fsm_restore(old.fsm, buf_blob(&image), &em), -ERR_SCHEMA);
-    assert_non_null(strstr(em.text, "install the version that wrote it"));
+    assert_non_null(strstr(em.text, "install the version that wrote the state"));
     buf_fini(&image);
     fsm_world_fini(&old);
     fsm_world_fini(&new);

@@ -421,7 +421,7 @@ static void test_connection_strings(void **state)
          "2 ports for 3 hosts"},
         {"host=localhost port=1,2 dbname=rap user=r", false, -ERR_INVALID, "2 ports for 1 hosts"},
         {"host=localhost hostaddr=127.0.0.1,::1 dbname=rap user=r", false, -ERR_INVALID,
-         "1 names for 2 addresses"},
+         "1 host names but 2 addresses"},
         {"host=127.0.0.1,,,,,,,,,,,,,,,, dbname=rap user=r", false, -ERR_INVALID, "at most 16"},
         {"host=127.0.0.1 port=123456789 dbname=rap user=r", false, -ERR_INVALID, "too long"},
         {"nonsense", false, -ERR_INVALID, "connection string"},
@@ -457,7 +457,7 @@ static void test_parameters_of_a_newer_library_are_told_from_mistakes(void **sta
         if (PQlibVersion() < 160000) {
             assert_int_equal(rc, -ERR_INVALID);
             assert_non_null(strstr(em.text, words[i]));
-            assert_non_null(strstr(em.text, "from libpq 16 on"));
+            assert_non_null(strstr(em.text, "requires libpq 16 or later"));
         } else {
             assert_int_equal(rc, 0);
             assert_true(pg_dsn_has_new_words(buf_cstr(&out)));

@@ -571,8 +571,10 @@ static void test_cluster_that_is_not_well_says_who_and_why(void **state)
     mp_doc_end(&m, &d);
     assert_string_equal(text(buf_blob(&out), "health"), "degraded");
     struct blob reasons = mp_find(buf_blob(&out), "reasons");
-    assert_non_null(memmem(reasons.data, reasons.len, "node n7 is stale: last heard 20", 31));
-    assert_non_null(memmem(reasons.data, reasons.len, "the role relay-node can do it now", 33));
+    assert_non_null(
+        memmem(reasons.data, reasons.len, "node n7 is offline (last seen at about 20", 31));
+    assert_non_null(
+        memmem(reasons.data, reasons.len, "no healthy node has the role relay-node", 33));
     assert_non_null(memmem(reasons.data, reasons.len, "authority n7 is 7200 s behind", 29));
     buf_fini(&out);
     fsm_world_fini(&w);
@@ -640,7 +642,7 @@ static void test_every_method_that_reads_has_its_query(void **state)
     fsm_world_init(&w);
     for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
         struct answer a = ask(&w, kinds[i], (struct query_args){.limit = 1});
-        assert_null(strstr(a.em.text, "there is nothing called"));
+        assert_null(strstr(a.em.text, "unknown object type"));
         buf_fini(&a.doc);
     }
     fsm_world_fini(&w);

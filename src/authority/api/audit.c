@@ -111,7 +111,8 @@ static void say_lack(struct archive_walk *w)
     const struct errmsg why = w->em;
     w->rc = w->rc == -ERR_NOT_FOUND ? -ERR_BUSY : w->rc;
     (void)errmsg_set(&w->em, w->rc,
-                     "%s; it asks the others for them: try again, or ask another authority",
+                     "%s; they are being fetched from the other authorities, so try again or query "
+                     "another authority",
                      why.text);
     archiving_look(w->a);
 }
@@ -325,12 +326,13 @@ void call_audit_segment(struct pending_call *pc)
     buf_init(&packed, ARCHIVE_PACKED_MAX);
     buf_init(&doc, CALL_DOC_MAX);
     int rc = query_number(number, &n);
-    rc = rc != 0 ? errmsg_set(&em, rc, "segments of the audit have numbers, from 1")
+    rc = rc != 0 ? errmsg_set(&em, rc, "audit log segment numbers start at 1")
                  : archive_read(pc->a->archive->dir, (uint64_t)n, &packed, &em);
     if (rc == -ERR_NOT_FOUND) {
-        (void)errmsg_set(&em, rc, "this authority has no segment %lld of the audit", (long long)n);
+        (void)errmsg_set(&em, rc, "this authority does not have audit log segment %lld",
+                         (long long)n);
     } else if (rc == 0 && (offset < 0 || (uint64_t)offset >= packed.len)) {
-        rc = errmsg_set(&em, -ERR_INVALID, "offset is beyond the end");
+        rc = errmsg_set(&em, -ERR_INVALID, "the offset is beyond the end of the data");
     }
     if (rc == 0) {
         size_t left = packed.len - (size_t)offset;

@@ -15,7 +15,7 @@
 
 /* --- authority.prepare: the node makes its issuing key and asks for a CA certificate --- */
 
-#define IS_REVOKED "the node is revoked, for ever: join its host anew, with an empty data directory"
+#define IS_REVOKED "the node is permanently revoked; join its host again with an empty data directory"
 
 static void node_doc(struct authority *a, const struct uuid *id, const char *key, char *out,
                      size_t size)
@@ -47,8 +47,10 @@ static void prepared(struct fabric_call *call, int rc, struct blob body)
     if (rc == -ERR_REVOKED || rc == -ERR_KEY_REVOKED) {
         (void)errmsg_set(&em, rc, IS_REVOKED);
     } else if (rc != 0) {
-        (void)errmsg_set(&em, rc, "the node did not answer: is `rap agent run` running there? (%s)",
-                         err_text(rc));
+        (void)errmsg_set(
+            &em, rc,
+            "the node did not respond (%s); check that `rap agent run` is running on its host",
+            err_text(rc));
     }
     if (rc != 0) {
         call_answer_text(pc, rc, &em);
@@ -100,7 +102,7 @@ static void question_free(struct question *q)
 static int put_question(struct question *q, struct errmsg *em)
 {
     int rc = call_rpc(q->pc, &q->pc->node_id, "issuer", buf_blob(&q->body), q->cb);
-    return rc == 0 ? 0 : errmsg_set(em, rc, "cannot ask the node: %s", err_text(rc));
+    return rc == 0 ? 0 : errmsg_set(em, rc, "cannot contact the node: %s", err_text(rc));
 }
 
 static void on_looked_up(uv_getaddrinfo_t *req, int status, struct addrinfo *list)
@@ -140,7 +142,8 @@ static int look_up(struct question *q, const char *address, struct errmsg *em)
     *port++ = '\0';
     int rv = uv_getaddrinfo(q->pc->a->cfg.loop, &q->req, on_looked_up, host, port, &hints);
     if (rv != 0) {
-        return errmsg_set(em, -ERR_UNREACHABLE, "the node's address: %s", uv_strerror(rv));
+        return errmsg_set(em, -ERR_UNREACHABLE, "cannot resolve the node's address: %s",
+                          uv_strerror(rv));
     }
     q->pc->outstanding = true;
     return 0;
@@ -196,7 +199,8 @@ static int check_chain(struct authority *a, const struct uuid *node_id, struct b
     struct pki_identity id;
     int rc = pki_chain_verify(a->cfg.trust, chain, 2, authority_now_ms(a), &id, em);
     if (rc == 0 && (!id.authority || !uuid_equal(&id.node_id, node_id))) {
-        rc = errmsg_set(em, -ERR_BAD_CERT, "the certificate does not make this node an authority");
+        rc = errmsg_set(em, -ERR_BAD_CERT,
+                        "the certificate is not an authority certificate for this node");
     }
     if (rc == 0) {
         rc = pki_cert_parse(leaf, ret_leaf, em);
@@ -314,7 +318,7 @@ static void transferred(void *data, int rc)
         log_warn(LOG_AUTHORITY, "leadership transfer failed", "error=%s", err_slug(rc));
     } else {
         log_info(LOG_AUTHORITY, "leadership transferred",
-                 "why=\"this authority is to vote no more\"");
+                 "why=\"this authority is being removed or demoted\"");
     }
 }
 
@@ -345,36 +349,33 @@ static int check_quorum(const struct pending_call *pc, struct errmsg *em)
     enum quorum_verdict verdict = members_judge(pc->a, core_raft_id(&pc->node_id), &q);
     if (q.after.voters == 0) {
         return errmsg_set(em, -ERR_LAST_VOTER,
-                          "this is the last voter: add another authority first");
+                          "cannot remove or demote the last voter; add another authority first");
     }
     if (verdict == QUORUM_SAFE || (verdict == QUORUM_LESS && strcmp(force, "true") == 0)) {
         return 0;
     }
     if (is_settling(pc->a, &q)) {
-        return errmsg_set(
-            em, -ERR_BUSY,
-            "the authority that was removed or demoted before has not left the vote yet");
+        return errmsg_set(em, -ERR_BUSY,
+                          "the previous removal or demotion of an authority is still in progress");
     }
     if (verdict == QUORUM_LOST) {
         return errmsg_set(em, -ERR_LAST_VOTER,
-                          "only %u of the %u voters that would be left can be reached: bring one "
-                          "back first",
+                          "only %u of the %u remaining voters are reachable; bring an offline "
+                          "authority back online first",
                           q.after.live, q.after.voters);
     }
     if (q.after.slack < q.now.slack) {
-        return errmsg_set(
-            em, -ERR_LAST_VOTER,
-            "%u authorities would be left, of which %d more may be lost instead of %d: add "
-            "another one first, or give --force",
-            q.after.voters, q.after.slack, q.now.slack);
+        return errmsg_set(em, -ERR_LAST_VOTER,
+                          "%u authorities would remain, and the cluster would tolerate %d failures "
+                          "instead of %d; add another authority first, or use --force",
+                          q.after.voters, q.after.slack, q.now.slack);
     }
-    return errmsg_set(
-        em, -ERR_LAST_VOTER,
-        "%u more %s to vote and %s not there yet (joining, healing or promoted): if it "
-        "does not come, only %u of %u would be left: wait until `rap authority list` "
-        "shows all of them as voters, or give --force",
-        q.coming, q.coming == 1 ? "authority is" : "authorities are", q.coming == 1 ? "is" : "are",
-        q.expected_after.live, q.expected_after.voters);
+    return errmsg_set(em, -ERR_LAST_VOTER,
+                      "%u more %s not voting yet (joining, recovering or being promoted), so only "
+                      "%u of %u voters might remain; wait until `rap authority list` shows all of "
+                      "them as voters, or use --force",
+                      q.coming, q.coming == 1 ? "authority is" : "authorities are",
+                      q.expected_after.live, q.expected_after.voters);
 }
 
 /* The authority set follows the voters by the signatures of more than half of it, which whoever is removed does
@@ -400,15 +401,16 @@ static int check_set(const struct pending_call *pc, struct errmsg *em)
     db_done(st);
     if (votes && voters == 2) {
         return errmsg_set(em, -ERR_LAST_VOTER,
-                          "two authorities vouch for each other and one of them cannot shrink the "
-                          "set: add another first, then remove this one; if its host is lost, use "
-                          "`rap authority recover`");
+                          "an authority set of two members cannot be reduced, because both must "
+                          "sign the change; add a third authority first, or run `rap authority "
+                          "recover` if the host is permanently lost");
     }
     return (votes && voters == 1) || sign >= witness_majority(set)
                ? 0
-               : errmsg_set(em, -ERR_BUSY,
-                            "the authority set has not followed the change before yet (SIGNS in "
-                            "`rap authority list`)");
+               : errmsg_set(
+                     em, -ERR_BUSY,
+                     "the authority set does not reflect the previous membership change yet; wait "
+                     "until the SIGNS column of `rap authority list` is up to date");
 }
 
 /* The group keeps a leader throughout: this one hands over, and the next one gets the call. */
@@ -416,7 +418,7 @@ static int hand_over_first(struct pending_call *pc, struct errmsg *em)
 {
     int rc = core_transfer(pc->a->core, 0, transferred, NULL);
     if (rc != 0 && rc != -ERR_BUSY && rc != -ERR_NOT_LEADER) {
-        return errmsg_set(em, rc, "leadership was not handed over: %s", err_text(rc));
+        return errmsg_set(em, rc, "leadership transfer failed: %s", err_text(rc));
     }
     call_wait_leader(pc);
     return 0;
@@ -488,7 +490,7 @@ static void transfer_done(void *data, int rc)
             pc); /* another one may have won the election: it is asked to hand over, too */
     } else if (rc != -ERR_TIMEOUT || !call_later(pc)) {
         /* libraft gives up after one election timeout; a slow disk needs longer to write a vote. */
-        (void)errmsg_set(&em, rc, "leadership was not handed over: %s", err_text(rc));
+        (void)errmsg_set(&em, rc, "leadership transfer failed: %s", err_text(rc));
         call_answer_text(pc, rc, &em);
     }
 }
@@ -513,14 +515,16 @@ static int begin_transfer(struct pending_call *pc, struct errmsg *em)
         return 0;
     }
     if (is_silent(pc->a, to)) { /* an attempt would hold up every command, for nothing */
-        return call_later(pc) ? 0 : errmsg_set(em, -ERR_TIMEOUT, "it does not answer");
+        return call_later(pc)
+                   ? 0
+                   : errmsg_set(em, -ERR_TIMEOUT, "the target authority is not responding");
     }
     pc->state = CALL_ASK_NODE;
     pc->outstanding = true;
     int rc = core_transfer(pc->a->core, to, transfer_done, pc);
     if (rc != 0) {
         pc->outstanding = false;
-        return errmsg_set(em, rc, "cannot hand leadership over: %s", err_text(rc));
+        return errmsg_set(em, rc, "cannot transfer leadership: %s", err_text(rc));
     }
     return 0;
 }
@@ -539,10 +543,10 @@ static int refuse_leaving(struct authority *a, const struct uuid *node_id, struc
         return rc;
     }
     (void)fsm_node_name(state_db(a), id, name);
-    return errmsg_set(
-        em, -ERR_CONFLICT,
-        "node %s is to leave for %s: choose another, or give that up with `rap split cancel %s`",
-        name, s.name, s.name);
+    return errmsg_set(em, -ERR_CONFLICT,
+                      "node %s is moving to cluster %s in an open split; choose another node, or "
+                      "run `rap split cancel %s`",
+                      name, s.name, s.name);
 }
 
 /* Before the node makes a key and the owner signs it. */
@@ -554,7 +558,7 @@ static int refuse_present(struct authority *a, const struct uuid *node_id, struc
         return 0;
     }
     (void)fsm_node_name(state_db(a), id, name);
-    return errmsg_set(em, -ERR_EXISTS, "node %s is an authority already", name);
+    return errmsg_set(em, -ERR_EXISTS, "node %s is already an authority", name);
 }
 
 /* What every one of these asks of the node that is to decide here. */

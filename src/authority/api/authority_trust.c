@@ -44,7 +44,7 @@ void trust_follow(struct authority *a)
             log_info(LOG_AUTHORITY, "issuing CA renewed", "%s", "");
         } else {
             log_error(LOG_AUTHORITY, "renewed issuing CA not installed",
-                      "error=%s why=\"%s\" next=\"tried again with the next change\"", err_slug(rc),
+                      "error=%s why=\"%s\" next=\"will retry at the next change\"", err_slug(rc),
                       em.text);
         }
     }
@@ -65,7 +65,7 @@ static int arg_hex(const struct pending_call *pc, const char *key, size_t max, s
     text[hex.len] = '\0';
     int rc = to != NULL && hex_decode(text, to, hex.len / 2) == 0
                  ? 0
-                 : errmsg_set(em, -ERR_INVALID, "%s is not hex, or too long", key);
+                 : errmsg_set(em, -ERR_INVALID, "%s is not hexadecimal or is too long", key);
     free(text);
     return rc;
 }
@@ -134,7 +134,7 @@ static int read_issuers(struct authority *a, struct pending_call *pc, struct rot
         struct blob text = mp_get_str(&r, sizeof hex - 1);
         (void)snprintf(hex, sizeof hex, "%.*s", (int)text.len, (const char *)text.data);
         if (text.len == 0 || hex_decode(hex, der, text.len / 2) != 0) {
-            rc = errmsg_set(em, -ERR_INVALID, "issuers is a list of certificates in hex");
+            rc = errmsg_set(em, -ERR_INVALID, "issuers must be a list of hex-encoded certificates");
             break;
         }
         struct blob view = blob_of(der, text.len / 2);
@@ -183,13 +183,12 @@ static int everybody_confirmed(struct authority *a, struct errmsg *em)
         }
     }
     db_done(st);
-    return waiting == 0
-               ? 0
-               : errmsg_set(em, -ERR_CONFLICT,
-                            "%u active nodes have not confirmed yet that they trust the new root "
-                            "(%s%s): wait, or revoke or disable them; with --force they must join "
-                            "again",
-                            waiting, names, waiting > 5 ? ", ..." : "");
+    return waiting == 0 ? 0
+                        : errmsg_set(em, -ERR_CONFLICT,
+                                     "%u active nodes have not yet confirmed that they trust the "
+                                     "new root (%s%s): wait, revoke or disable them, or use "
+                                     "--force, after which they must join again",
+                                     waiting, names, waiting > 5 ? ", ..." : "");
 }
 
 static int check_rotation(struct authority *a, struct pending_call *pc, struct rotation *ro,
@@ -202,7 +201,8 @@ static int check_rotation(struct authority *a, struct pending_call *pc, struct r
     struct fsm_position pos;
     fsm_position(a->fsm, &pos);
     if (rc == 0 && ro->view.epoch != pos.epoch) {
-        rc = errmsg_set(em, -ERR_CONFLICT, "the cluster has gone to another epoch: run it again");
+        rc = errmsg_set(em, -ERR_CONFLICT,
+                        "the cluster has moved to another epoch; run the command again");
     }
     if (rc != 0) {
         return rc;
@@ -264,7 +264,7 @@ static int anchor(struct authority *a, struct pending_call *pc, struct errmsg *e
     buf_init(&link, SIGNED_SET_MAX);
     int rc = arg_hex(pc, "authority_set", SIGNED_SET_MAX, &link, em);
     if (rc == 0 && !witness_link_is_of_root(buf_blob(&link))) {
-        rc = errmsg_set(em, -ERR_BAD_SET, "the root has not signed this authority set");
+        rc = errmsg_set(em, -ERR_BAD_SET, "the authority set is not signed with the root key");
     }
     if (rc == 0) {
         commit(pc, CMD_AUTHORITY_SET_NEXT,

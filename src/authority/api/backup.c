@@ -150,7 +150,7 @@ static void created(void *data, int rc, const struct backup_header *h, struct bu
         return;
     }
     if (rc != 0) {
-        (void)errmsg_set(&em, rc, "the state cannot be packed: %s", err_text(rc));
+        (void)errmsg_set(&em, rc, "cannot serialize the cluster state: %s", err_text(rc));
         call_answer_text(pc, rc, &em);
         return;
     }
@@ -167,7 +167,8 @@ void call_backup_create(struct pending_call *pc)
     struct errmsg em = ERRMSG_INIT;
     int rc = backup_make(pc->a, created, pc);
     if (rc != 0) {
-        (void)errmsg_set(&em, rc, "another image of the state is being made: try again");
+        (void)errmsg_set(&em, rc,
+                         "another snapshot of the cluster state is in progress; try again");
         call_answer_text(pc, rc, &em);
         return;
     }
@@ -186,12 +187,12 @@ void call_backup_read(struct pending_call *pc)
     if (uuid_parse(text, &id) != 0 || !uuid_equal(&id, &a->calling->backup.id) ||
         a->calling->backup.file.len == 0) {
         (void)errmsg_set(&em, -ERR_NOT_FOUND,
-                         "this authority does not hold that backup (any more)");
+                         "the backup does not exist on this authority or has expired");
         call_answer_text(pc, -ERR_NOT_FOUND, &em);
         return;
     }
     if (offset < 0 || (uint64_t)offset > a->calling->backup.file.len) {
-        (void)errmsg_set(&em, -ERR_INVALID, "offset is beyond the end");
+        (void)errmsg_set(&em, -ERR_INVALID, "the offset is beyond the end of the data");
         call_answer_text(pc, -ERR_INVALID, &em);
         return;
     }

@@ -170,11 +170,10 @@ static void forwarded(struct fabric_call *call, int rc, struct blob body)
     }
     if (is_unknown_to_leader(rc, body)) {
         struct errmsg em = ERRMSG_INIT;
-        (void)errmsg_set(
-            &em, -ERR_UNSUPPORTED,
-            "the leader runs an older version, which has no %s: upgrade every authority, "
-            "then try again",
-            pc->method);
+        (void)errmsg_set(&em, -ERR_UNSUPPORTED,
+                         "the leader runs an older version that does not support %s; upgrade every "
+                         "authority, then try again",
+                         pc->method);
         call_answer_text(pc, -ERR_UNSUPPORTED, &em);
         return;
     }
@@ -379,7 +378,7 @@ bool call_answer_again(struct pending_call *pc)
                  fsm_find_result(pc->a->fsm, &pc->request_id,
                                  blob_of(pc->request_hash, sizeof pc->request_hash), &rc, &first);
     if (found && rc == -ERR_REUSED_ID) {
-        call_note_refused(pc, rc, "the request id was used for another request");
+        call_note_refused(pc, rc, "the request ID was already used for another request");
     }
     if (found) {
         call_answer(pc, rc, buf_blob(&first));
@@ -445,7 +444,8 @@ static void propose_prepared(struct pending_call *pc, const char *method)
     int rc = cmd_body_check(pc->prep.kind, buf_blob(&pc->prep.body));
     if (rc != 0) {
         struct errmsg em = ERRMSG_INIT;
-        rc = errmsg_set(&em, -ERR_INVALID, "a value that %s needs is missing, or one is malformed",
+        rc = errmsg_set(&em, -ERR_INVALID,
+                        "a required parameter of %s is missing, or a parameter is malformed",
                         method);
         call_refuse(pc, rc, &em);
         return;

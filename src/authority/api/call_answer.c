@@ -166,10 +166,10 @@ void call_answer_fenced(struct pending_call *pc)
     mp_doc_str(&w, &d, "outcome", pc->maybe_done ? "unknown" : "none");
     mp_doc_str(
         &w, &d, "detail",
-        "this authority is fenced: the owner let the cluster go on in a higher epoch "
-        "without it. Ask another authority; `rap partition divergence` shows what this one "
-        "decided apart. When no authority of that epoch is left, `rap authority restore` of a "
-        "backup, without --epoch, goes on above it");
+        "this authority is fenced, because the cluster was recovered in a newer epoch without it. "
+        "Use another authority. If no authority of the newer epoch is left, restore a backup "
+        "without --epoch to start a later epoch; run `rap partition divergence` to list the "
+        "changes that this authority committed separately, or `rap authority restore` to restore");
     mp_doc_end(&w, &d);
     call_answer(pc, -ERR_FENCED, buf_blob(&doc));
     buf_fini(&doc);
@@ -192,24 +192,23 @@ static void answer_undecided(struct pending_call *pc, int rc, const char *detail
 
 void call_answer_no_quorum(struct pending_call *pc)
 {
-    answer_undecided(pc, -ERR_NO_QUORUM,
-                     pc->maybe_done
-                         ? "the majority was lost while this was being decided: repeat with the "
-                           "same idempotency key to learn the outcome"
-                     : state_is_known(pc->a)
-                         ? "no majority of the authority can be reached: nothing was decided and "
-                           "nothing is queued; reads still work with --stale"
-                         : STATE_UNKNOWN_TEXT);
+    answer_undecided(
+        pc, -ERR_NO_QUORUM,
+        pc->maybe_done ? "the quorum was lost while the change was being committed; repeat the "
+                         "request with the same idempotency key to learn the outcome"
+        : state_is_known(pc->a) ? "the cluster has no quorum, so the request was neither committed "
+                                  "nor queued; reads still work with --stale"
+                                : STATE_UNKNOWN_TEXT);
 }
 
 void call_answer_timeout(struct pending_call *pc)
 {
     answer_undecided(pc, -ERR_TIMEOUT,
                      pc->maybe_done
-                         ? "there is a majority, but its decision did not come within the time "
-                           "given: repeat with the same idempotency key to learn the outcome"
-                         : "there is a majority, but it did not answer within the time given: "
-                           "nothing was decided and nothing is queued");
+                         ? "the cluster has a quorum, but the commit timed out; repeat the request "
+                           "with the same idempotency key to learn the outcome"
+                         : "the cluster has a quorum, but the request timed out and was neither "
+                           "committed nor queued");
 }
 
 void call_answer_dry_run(struct pending_call *pc, const char *method)

@@ -88,14 +88,15 @@ static void put_ingress(struct authority *a, struct mp_writer *w)
             (void)fsm_node_name(state_db(a), id, name);
             (void)snprintf(text, sizeof text, "%s: %s", name,
                            strcmp(n->committed, "stale") == 0
-                               ? "health: the node is silent: `rap doctor` there"
+                               ? "health: the node is offline; run `rap doctor` on its host"
                                : n->ingress);
             mp_put_str(w, text);
             count++;
         }
     }
     if (count == 0) {
-        mp_put_str(w, "role: no node that was heard has it: `rap role assign NODE web-ingress`");
+        mp_put_str(w, "role: no online node has the web-ingress role; run `rap role assign NODE "
+                      "web-ingress`");
         count++;
     }
     mp_list_end(w, at, count);
@@ -232,11 +233,11 @@ int call_read_args(struct authority *a, struct blob args, struct call_texts *t,
 {
     int64_t limit = mp_find_int(args, "limit");
     if (limit < 0 || limit > PAGE_MAX) {
-        return errmsg_set(em, -ERR_TOO_LARGE, "limit is between 1 and %d", PAGE_MAX);
+        return errmsg_set(em, -ERR_TOO_LARGE, "limit must be between 1 and %d", PAGE_MAX);
     }
     const char *order = text_arg(args, "order", t->order, sizeof t->order);
     if (order != NULL && strcmp(order, "newest") != 0 && strcmp(order, "oldest") != 0) {
-        return errmsg_set(em, -ERR_INVALID, "order is newest or oldest (first)");
+        return errmsg_set(em, -ERR_INVALID, "order must be newest or oldest (the default)");
     }
     *ret = (struct query_args){
         .id = text_arg(args, "id", t->id, sizeof t->id),
@@ -388,7 +389,7 @@ void call_answer_read(struct pending_call *pc)
     int rc = run_read_in_view(pc, kind, &body, &em);
     if (rc == -ERR_NOT_FOUND && pc->who.scoped) { /* whether or not others have it */
         const int noun = (int)strcspn(pc->method, ".");
-        (void)errmsg_set(&em, rc, "there is no such %.*s, or it is not yours: see `rap %.*s list`",
+        (void)errmsg_set(&em, rc, "the %.*s does not exist or is not yours; run `rap %.*s list`",
                          noun, pc->method, noun, pc->method);
     }
     call_answer_state(pc, rc, buf_blob(&body), &em);
@@ -406,8 +407,8 @@ void call_factor_list(struct pending_call *pc)
     const struct query_args mine = {.subject_id = pc->who.user, .limit = PAGE_MAX};
     int rc = pc->who.user[0] == '\0'
                  ? errmsg_set(&em, -ERR_DENIED,
-                              "each person has passkeys, a password and recovery codes for "
-                              "themself: ask from a device that is logged in (`rap login`)")
+                              "MFA factors belong to a user and can be managed only from a "
+                              "logged-in device; run `rap login` first")
                  : query_rows(pc->a->fsm, &rows_factors, &mine, &w, &em);
     call_answer_state(pc, rc, buf_blob(&body), &em);
     buf_fini(&body);

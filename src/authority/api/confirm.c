@@ -79,7 +79,7 @@ static int wait(struct authority *a, struct blob who, struct blob from, struct e
     uint32_t ms = guesses_wait_ms(person_guesses(a), who, from, authority_mono_ms());
     return ms == 0 ? 0
                    : errmsg_set(em, -ERR_RATE_LIMITED,
-                                "too many wrong tries from this address: try again in %u s",
+                                "too many failed attempts from this address; try again in %u s",
                                 ms / 1000 + 1);
 }
 
@@ -103,7 +103,9 @@ int person_confirmed(struct authority *a, const struct person_call *c,
                                       who->user, c->touch, touch, em);
     }
     if (c->touch.len == 0) {
-        return errmsg_set(em, -ERR_TOUCH_NEEDED, "confirm it with your passkey or password");
+        return errmsg_set(em, -ERR_TOUCH_NEEDED,
+                          "step-up authentication is required; confirm the request with your "
+                          "passkey or password");
     }
     rc = wants->arrived ? wait(a, login, c->address, em) : 0;
     rc = rc != 0 ? rc : touch_parse(c->touch, fsm_level(a->fsm), &t, em);
@@ -116,14 +118,14 @@ int person_confirmed(struct authority *a, const struct person_call *c,
     }
     return right ? 0
                  : errmsg_set(em, -ERR_TOUCH_WRONG,
-                              "no passkey, password or recovery code of yours confirms this");
+                              "step-up authentication failed: the passkey, password or recovery "
+                              "code is incorrect");
 }
 
 /* --- signing in --- */
 
 #define WRONG_TEXT                                                                                \
-    "that signs nobody in: a passkey does, a recovery code, or a password together with a code of " \
-    "the authenticator app"
+    "login failed: a valid passkey, recovery code, or password with a TOTP code is required"
 
 /* Header Rap-Totp: six digits, a dot, the key that opens the secret. The step that the code is of; 0: it is wrong. */
 static uint64_t totp_step(const struct touch_by *by, const char *totp, int64_t now_ms)
@@ -223,13 +225,14 @@ int authority_sign_in(struct authority *a, const struct authority_call *call, co
     }
     if (fsm_level(a->fsm) < LEVEL_FACTORS) {
         return errmsg_set(em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(a->fsm),
-                          "signing in without a one-time code", LEVEL_FACTORS);
+                          "logging in without a one-time code", LEVEL_FACTORS);
     }
     mp_find_str(call->args, "login", login, sizeof login);
     int rc = msg_decode(&person_call_desc, MSG_LENIENT, call->person, &c);
     rc = rc != 0 ? rc : person_check(&a->cfg.cluster_id, authority_now_ms(a), &c, s.said, em);
     if (rc == 0 && c.touch.len == 0) {
-        rc = errmsg_set(em, -ERR_TOUCH_NEEDED, "sign in with a passkey, a password or a code");
+        rc = errmsg_set(em, -ERR_TOUCH_NEEDED,
+                        "log in with a passkey, a password or a recovery code");
     } else if (rc == 0 && touch_parse(c.touch, fsm_level(a->fsm), &s.touch, NULL) != 0) {
         rc = errmsg_set(em, -ERR_TOUCH_WRONG, WRONG_TEXT);
     }
@@ -243,7 +246,7 @@ int authority_sign_in(struct authority *a, const struct authority_call *call, co
     guesses_note(person_guesses(a), who, c.address, right, authority_mono_ms());
     rc = right ? check_active(a, user, em) : errmsg_set(em, -ERR_TOUCH_WRONG, WRONG_TEXT);
     if (rc == 0 && !authority_has_budget(a, CMD_DEVICE_SIGN_IN, blob_str(user), &sign_ins)) {
-        rc = errmsg_set(em, -ERR_RATE_LIMITED, "you sign in too often: try again in a minute");
+        rc = errmsg_set(em, -ERR_RATE_LIMITED, "too many logins; try again in a minute");
     }
     if (rc == 0) {
         propose(a, call, &c, step);

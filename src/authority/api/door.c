@@ -69,7 +69,7 @@ bool call_enters(struct pending_call *pc)
     int rc = call_would(pc, &em);
     if (rc == 0 && !has_budget(pc, &rates[i].rate)) {
         rc = errmsg_set(&em, rates[i].people ? -ERR_RATE_LIMITED : -ERR_BUSY,
-                        "too much was asked for from there: try again in a minute");
+                        "too many requests from this client; try again in a minute");
     }
     if (rc != 0) {
         call_refuse(pc, rc, &em);

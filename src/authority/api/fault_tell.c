@@ -92,11 +92,14 @@ const struct fault_told *fault_tell_refusal(const struct fault_round *r, struct 
         if (t->detail[0] != '\0') {
             (void)errmsg_set(em, t->rc, "%s: %s", name, t->detail);
         } else if (t->rc == -ERR_NO_SERVICE) {
-            (void)errmsg_set(em, t->rc, "%s runs a version that knows no faults: upgrade it", name);
+            (void)errmsg_set(
+                em, t->rc,
+                "node %s runs a version that does not support fault injection; upgrade the node",
+                name);
         } else {
             (void)errmsg_set(em, t->rc,
-                             "%s does not answer (%s), and only a node itself makes a fault and "
-                             "ends it: is `rap agent run` running there?",
+                             "node %s is not responding (%s), so it cannot start or clear a fault; "
+                             "check that `rap agent run` is running on its host",
                              name, err_text(t->rc));
         }
         return t;

@@ -85,7 +85,7 @@ static int wait(struct authority *a, const struct person_call *c, struct errmsg 
                                   authority_mono_ms());
     return ms == 0 ? 0
                    : errmsg_set(em, -ERR_RATE_LIMITED,
-                                "too many wrong tries from this address: try again in %u s",
+                                "too many failed attempts from this address; try again in %u s",
                                 ms / 1000 + 1);
 }
 
@@ -99,12 +99,14 @@ static int check_joining(struct authority *a, const struct person_call *c,
     if (!device_owner(a->fsm, c->device_key, &o) || touch_is_possible(state_db(a), o.user) != 1) {
         return 0;
     }
-    return c->touch.len == 0
-               ? errmsg_set(em, -ERR_TOUCH_NEEDED, "confirm it with your passkey or password")
+    return c->touch.len == 0 ? errmsg_set(em, -ERR_TOUCH_NEEDED,
+                                          "step-up authentication is required; confirm the request "
+                                          "with your passkey or password")
            : touch_parse(c->touch, fsm_level(a->fsm), &t, em) != 0 ||
                    touch_verify(state_db(a), o.user, &t, touch, &by) != 1
                ? errmsg_set(em, -ERR_TOUCH_WRONG,
-                            "no passkey, password or recovery code of yours confirms this")
+                            "step-up authentication failed: the passkey, password or recovery code "
+                            "is incorrect")
                : 0;
 }
 
@@ -120,8 +122,7 @@ int authority_idp_asked(struct authority *a, struct blob person, char idp[NAME_M
     }
     if (fsm_level(a->fsm) < LEVEL_29) {
         return errmsg_set(em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(a->fsm),
-                          renews ? "staying signed in by a provider" : "signing in by a provider",
-                          LEVEL_29);
+                          renews ? "renewing an SSO login" : "logging in with SSO", LEVEL_29);
     }
     int rc = msg_decode(&person_call_desc, MSG_LENIENT, person, &c);
     rc = rc != 0 ? rc : person_check(&a->cfg.cluster_id, authority_now_ms(a), &c, touch, em);
@@ -140,9 +141,8 @@ int authority_idp_asked(struct authority *a, struct blob person, char idp[NAME_M
     db_done(st);
     return rc == 1 ? 0
            : renews
-               ? errmsg_set(em, -ERR_NOT_LOGGED_IN,
-                            "nobody signed in by a provider on this device: sign in again")
-               : errmsg_set(em, -ERR_NOT_FOUND, "nobody signs in here by a provider %.63s", idp);
+               ? errmsg_set(em, -ERR_NOT_LOGGED_IN, "this device has no SSO login; log in again")
+               : errmsg_set(em, -ERR_NOT_FOUND, "identity provider %.63s does not exist", idp);
 }
 
 void authority_idp_guessed(struct authority *a, struct blob person)
@@ -233,7 +233,7 @@ int authority_vouch(struct authority *a, const struct authority_call *call, stru
         guesses_note(person_guesses(a), blob_str("idp"), c.address, true, authority_mono_ms());
     }
     if (rc == 0 && !authority_has_budget(a, CMD_DEVICE_VOUCH, blob_str(v.subject), &sign_ins)) {
-        rc = errmsg_set(em, -ERR_RATE_LIMITED, "you sign in too often: try again in a minute");
+        rc = errmsg_set(em, -ERR_RATE_LIMITED, "too many logins; try again in a minute");
     }
     if (rc == 0) {
         propose(a, call, &c, token);
@@ -295,8 +295,8 @@ static void told(void *data, int rc, struct blob doc)
     char why[256];
     if (rc != 0 && rc != -ERR_CANCELED) {
         mp_find_str(doc, "detail", why, sizeof why);
-        log_warn(LOG_AUTHORITY, "what a provider signs with is not recorded", "error=%s why=\"%s\"",
-                 err_slug(rc), why);
+        log_warn(LOG_AUTHORITY, "identity provider signing keys not recorded",
+                 "error=%s why=\"%s\"", err_slug(rc), why);
     }
 }
 

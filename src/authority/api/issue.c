@@ -19,7 +19,7 @@ int issue_leaf(struct authority *a, const struct uuid *node_id,
     struct pki_cert issuer;
     int rc = pki_cert_parse(buf_blob(&a->issuer_der), &issuer, em);
     if (rc != 0) {
-        return errmsg_wrap(em, rc, "own issuing CA");
+        return errmsg_wrap(em, rc, "issuing CA of this authority");
     }
     struct pki_cert spec = {
         .kind = PKI_LEAF,
@@ -34,8 +34,8 @@ int issue_leaf(struct authority *a, const struct uuid *node_id,
     }
     if (spec.not_after_ms <= now_ms) {
         return errmsg_set(em, -ERR_CERT_EXPIRED,
-                          "the issuing CA of this authority has expired: the owner renews it with "
-                          "`rap authority renew`");
+                          "the issuing CA of this authority has expired; ask the owner to run `rap "
+                          "authority renew`");
     }
     memcpy(spec.public_key, public_key, PKI_KEY_BYTES);
     pki_serial_new(spec.serial);

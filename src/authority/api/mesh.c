@@ -110,7 +110,8 @@ static int cursor_arg(struct blob args, struct mesh_cursor *ret, struct errmsg *
     }
     return dot != NULL && uuid_parse(text, &ret->from) == 0 && uuid_parse(dot + 1, &ret->to) == 0
                ? 0
-               : errmsg_set(em, -ERR_INVALID, "the cursor is not one that a list returned");
+               : errmsg_set(em, -ERR_INVALID,
+                            "the cursor is invalid; use a cursor that a previous page returned");
 }
 
 struct mesh_page {
@@ -207,7 +208,7 @@ static int answer(struct pending_call *pc, struct buf *out, struct errmsg *em)
     int64_t limit = mp_find_int(args, "limit");
     struct mesh_page p = {.a = pc->a, .w = &w, .routes = strcmp(pc->method, "mesh.routes") == 0};
     if (limit < 0 || limit > PAGE_MAX) {
-        return errmsg_set(em, -ERR_TOO_LARGE, "limit is between 1 and %d", PAGE_MAX);
+        return errmsg_set(em, -ERR_TOO_LARGE, "limit must be between 1 and %d", PAGE_MAX);
     }
     p.limit = limit == 0 ? PAGE_DEFAULT : (uint32_t)limit;
     int rc = cursor_arg(args, &p.after, em);

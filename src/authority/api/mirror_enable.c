@@ -52,8 +52,9 @@ static void attempt(uv_work_t *req)
                              .data = t};
     t->rc = pg_try(&o, &t->em);
     if (t->rc == -ERR_CANCELED && !atomic_load(&t->over)) {
-        t->rc = errmsg_set(&t->em, -ERR_MIRROR_NOT_READY,
-                           "PostgreSQL does not answer: host down, frozen, or a firewall");
+        t->rc = errmsg_set(
+            &t->em, -ERR_MIRROR_NOT_READY,
+            "PostgreSQL is not responding: the host is down, hung or blocked by a firewall");
     }
 }
 
@@ -196,20 +197,20 @@ static int judge(const struct asking *k, const char *silent, struct errmsg *em)
         if (k->members[i].rc == -ERR_MIRROR_NOT_READY) {
             char name[NAME_MAX_BYTES + 1];
             name_of(k->pc->a, &k->members[i].node_id, name);
-            return errmsg_set(em, -ERR_MIRROR_NOT_READY, "tried from %s: %s", name,
+            return errmsg_set(em, -ERR_MIRROR_NOT_READY, "connection test from %s: %s", name,
                               k->members[i].detail);
         }
     }
     for (size_t i = 0; i < k->count; i++) {
         if (k->members[i].rc == -ERR_BUSY) {
-            return errmsg_set(em, -ERR_BUSY, "another connection string is being tried");
+            return errmsg_set(em, -ERR_BUSY, "another connection string is being tested");
         }
     }
     if (k->new_words && silent[0] != '\0') {
         return errmsg_set(em, -ERR_MIRROR_NOT_READY,
                           PG_NEW_WORDS
-                          " are known from libpq 16 on, and %s did not say what it has: "
-                          "bring it back, or leave them out",
+                          " require libpq 16 or later, and authority %s did not report its "
+                          "version; bring the authority online, or omit these options",
                           silent);
     }
     return 0;
@@ -300,7 +301,7 @@ static void ask_all(struct pending_call *pc, const char *dsn)
     int rc = begin_attempt(pc->a, dsn, limit_ms, tried_here, here);
     if (rc != 0) {
         free(k);
-        (void)errmsg_set(&em, rc, "another connection string is being tried");
+        (void)errmsg_set(&em, rc, "another connection string is being tested");
         call_answer_text(pc, rc, &em);
         return;
     }

@@ -27,7 +27,7 @@ static void put(struct listing *l, const char *type, const char *runs, const cha
     mp_doc_str(l->w, &d, "service_type", type);
     mp_doc_str(l->w, &d, "reported_state", l->heard ? state : "unknown");
     mp_doc_str(l->w, &d, "runtime_mode", runs);
-    mp_doc_str(l->w, &d, "detail", l->heard ? why : "the node is silent");
+    mp_doc_str(l->w, &d, "detail", l->heard ? why : "the node is offline");
     mp_doc_end(l->w, &d);
     l->count++;
 }
@@ -38,11 +38,11 @@ static void put_own(struct listing *l)
     bool echo = mesh_synthetic_is_on(state_db(l->a), l->id);
     node_address(state_db(l->a), &l->node, address);
     put(l, "core-mesh", "built in", l->overlay ? "running" : "stopped",
-        l->overlay ? NULL : "the overlay is off: `rap mesh set --overlay on`");
+        l->overlay ? NULL : "the overlay is off; run `rap mesh set --overlay on`");
     put(l, "mesh-listener", "built in", address[0] != '\0' ? "running" : "degraded",
-        address[0] != '\0' ? address : "others do not know where to dial it");
+        address[0] != '\0' ? address : "the node has no advertised address");
     put(l, "synthetic.echo", "built in", echo ? "running" : "stopped",
-        echo ? NULL : "test traffic is off: `rap mesh set --synthetic on`");
+        echo ? NULL : "test traffic is off; run `rap mesh set --synthetic on`");
 }
 
 /* What runs there because of the role. */
@@ -68,9 +68,10 @@ static void put_workloads(struct listing *l, const struct role_kind *k)
     db_done(st);
     if (l->count == before) {
         char why[160];
-        (void)snprintf(why, sizeof why,
-                       "nothing does it: apply a workload with `role: %s`, best %s", k->name,
-                       strcmp(k->workload, "container") == 0 ? "as a container" : "on the host");
+        (void)snprintf(
+            why, sizeof why,
+            "no workload implements this role; apply a workload with `role: %s`, preferably %s",
+            k->name, strcmp(k->workload, "container") == 0 ? "as a container" : "on the host");
         put(l, k->name, k->workload, "degraded", why);
     }
 }
@@ -87,7 +88,7 @@ static void put_roles(struct listing *l)
             put_workloads(l, k);
         } else {
             put(l, k->name, "built in", lame ? "degraded" : "running",
-                lame ? "the overlay is off: `rap mesh set --overlay on`" : NULL);
+                lame ? "the overlay is off; run `rap mesh set --overlay on`" : NULL);
         }
     }
 }

@@ -31,7 +31,7 @@ int op_arg_hex(struct prepare *p, const char *key, uint8_t *out, size_t len)
     mp_find_str(p->args, key, text, sizeof text);
     return hex_decode(text, out, len) == 0
                ? 0
-               : errmsg_set(p->em, -ERR_INVALID, "%s is not %zu bytes in hex", key, len);
+               : errmsg_set(p->em, -ERR_INVALID, "%s must be %zu hex-encoded bytes", key, len);
 }
 
 void op_load_addresses(struct authority *a)
@@ -226,7 +226,7 @@ int op_admits(const struct op_input *in, const struct uuid *via, struct errmsg *
     bool ok = false;
     if (via == NULL) { /* our own socket, our own services and this authority itself */
         ok = by == 0 || by == OP_BY_PERSON || !person;
-        return ok ? 0 : errmsg_set(em, -ERR_DENIED, "%s is not for callers", in->method);
+        return ok ? 0 : errmsg_set(em, -ERR_DENIED, "%s is an internal method", in->method);
     }
     if (by == 0 && !call_is_read(in->method) && call_way(in->method) != WAY_LOCAL) {
         return errmsg_set(em, -ERR_NOT_FOUND, NO_METHOD_TEXT "%s", in->method);
@@ -251,7 +251,7 @@ int op_admits(const struct op_input *in, const struct uuid *via, struct errmsg *
             break;
     }
     return ok ? 0
-              : errmsg_set(em, -ERR_DENIED, "an authority may not pass on %s as %s", in->method,
+              : errmsg_set(em, -ERR_DENIED, "an authority may not forward %s as %s", in->method,
                            in->actor_kind);
 }
 

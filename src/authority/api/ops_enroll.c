@@ -44,11 +44,11 @@ static int check_limits(struct prepare *p, bool pattern, struct blob name,
     if (pattern && !match_name_valid(name)) {
         return errmsg_set(
             p->em, -ERR_BAD_NAME,
-            "a node name is 1-63 of a-z, 0-9 and -, no - at either end; in a pattern * is "
-            "any text and ? one character");
+            "a node name must be 1 to 63 characters of a-z, 0-9 and -, with no - at either end; in "
+            "a pattern, * matches any text and ? matches one character");
     }
     if (sources->count > TOKEN_SOURCES_MAX) {
-        return errmsg_set(p->em, -ERR_TOO_LARGE, "at most %d ranges of addresses",
+        return errmsg_set(p->em, -ERR_TOO_LARGE, "a token can have at most %d address ranges",
                           TOKEN_SOURCES_MAX);
     }
     mp_reader_init(&r, sources->raw);
@@ -57,15 +57,14 @@ static int check_limits(struct prepare *p, bool pattern, struct blob name,
         if (!match_range_valid(range)) {
             return errmsg_set(
                 p->em, -ERR_INVALID,
-                "\"%.*s\" is no range of addresses, such as 10.0.0.0/8, 2001:db8::/32 or "
-                "one address",
+                "\"%.*s\" is not an IP address or a CIDR range such as 10.0.0.0/8 or 2001:db8::/32",
                 (int)(range.len < 64 ? range.len : 64), (const char *)range.data);
         }
     }
     return fsm_level(p->a->fsm) >= LEVEL_AUTO_APPROVE
                ? 0
                : errmsg_set(p->em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(p->a->fsm),
-                            "a limit or approval by token", LEVEL_AUTO_APPROVE);
+                            "a token with restrictions or automatic approval", LEVEL_AUTO_APPROVE);
 }
 
 /* What a caller needs to write the token down; the secret only when we made it, and then it is in this one answer and
@@ -104,10 +103,9 @@ static int check_addresses(struct prepare *p)
 {
     return p->a->voter_addresses.len > 0
                ? 0
-               : errmsg_set(
-                     p->em, -ERR_CONFLICT,
-                     "no authority has an address that a new host could dial: start one once "
-                     "with `rap agent run --advertise HOST:PORT`");
+               : errmsg_set(p->em, -ERR_CONFLICT,
+                            "no authority has an address that a new host can connect to; start an "
+                            "authority once with `rap agent run --advertise HOST:PORT`");
 }
 
 int op_token_create(struct prepare *p)
@@ -117,16 +115,17 @@ int op_token_create(struct prepare *p)
     ttl_ms = ttl_ms == 0 ? DEFAULT_TTL_MS : ttl_ms;
     uses = uses == 0 ? 1 : uses;
     if (ttl_ms < 1000 || ttl_ms > TOKEN_TTL_MAX_MS) {
-        return errmsg_set(p->em, -ERR_INVALID, "a token lives between 1s and 30d");
+        return errmsg_set(p->em, -ERR_INVALID, "the token lifetime must be between 1s and 30d");
     }
     if (uses < 1 || uses > TOKEN_USES_MAX) {
-        return errmsg_set(p->em, -ERR_INVALID, "a token has between 1 and %d uses", TOKEN_USES_MAX);
+        return errmsg_set(p->em, -ERR_INVALID, "the number of token uses must be between 1 and %d",
+                          TOKEN_USES_MAX);
     }
     struct mp_list roles = arg_list(p, "roles");
     struct mp_reader r;
     mp_reader_init(&r, roles.raw);
     if (roles.count > ROLES_MAX) {
-        return errmsg_set(p->em, -ERR_TOO_LARGE, "at most %d roles", ROLES_MAX);
+        return errmsg_set(p->em, -ERR_TOO_LARGE, "a token can have at most %d roles", ROLES_MAX);
     }
     for (uint32_t i = 0; i < roles.count; i++) {
         int rc = role_check(mp_get_str(&r, ROLE_MAX_BYTES), p->em);
@@ -159,7 +158,7 @@ int op_token_create(struct prepare *p)
             memcpy(hash, secret, sizeof hash);
         }
     } else if (hex_decode(hash_hex, hash, sizeof hash) != 0) {
-        return errmsg_set(p->em, -ERR_INVALID, "secret_hash is not a SHA-256 in hex");
+        return errmsg_set(p->em, -ERR_INVALID, "secret_hash must be a hex-encoded SHA-256 hash");
     }
     rc = check_addresses(p);
     if (rc != 0) {
@@ -190,7 +189,7 @@ int op_computer_admit(struct prepare *p)
     int rc = op_arg_hex(p, "secret_hash", hash, sizeof hash);
     mp_find_str(p->args, "node_id", node, sizeof node);
     if (rc == 0 && node[0] != '\0' && uuid_parse(node, &node_id) != 0) {
-        rc = errmsg_set(p->em, -ERR_INVALID, "node_id is no id");
+        rc = errmsg_set(p->em, -ERR_INVALID, "node_id is not a valid ID");
     }
     rc = rc != 0 ? rc : check_addresses(p);
     if (rc == 0) {

@@ -22,7 +22,7 @@ static int arg_nodes(struct prepare *p, const char *key, struct buf *out, struct
             struct uuid id;
             int rc = query_resolve(p->fsm, &rows_nodes, word, &id, p->em);
             if (rc == 0 && ret->count == FAULT_NODES_MAX) {
-                rc = errmsg_set(p->em, -ERR_TOO_LARGE, "a fault names at most %d nodes",
+                rc = errmsg_set(p->em, -ERR_TOO_LARGE, "a fault can target at most %d nodes",
                                 FAULT_NODES_MAX);
             }
             if (rc != 0) {
@@ -56,8 +56,9 @@ static int arg_amount(struct prepare *p, int64_t *ret)
         *ret = strcmp(end, "%") == 0 && share <= 100 ? (int64_t)(share * 10 + 0.5) : 0;
     }
     return *ret != 0 ? 0
-                     : errmsg_set(p->em, -ERR_INVALID,
-                                  "--amount is a time like 50ms or a share like 10%%");
+                     : errmsg_set(
+                           p->em, -ERR_INVALID,
+                           "--amount must be a duration such as 50ms or a percentage such as 10%%");
 }
 
 /* Its unit has to be the kind's. */
@@ -73,8 +74,9 @@ static int check_unit(struct prepare *p, const struct fault *f)
     bool share = strchr(text, '%') != NULL;
     return share == (fault_unit_of(kind) == FAULT_PERMILLE)
                ? 0
-               : errmsg_set(p->em, -ERR_INVALID, "%s: --amount is a %s", fault_kind_names[kind],
-                            share ? "time like 50ms" : "share like 10%");
+               : errmsg_set(p->em, -ERR_INVALID, "%s: --amount must be a %s",
+                            fault_kind_names[kind],
+                            share ? "duration such as 50ms" : "percentage such as 10%");
 }
 
 int op_fault_inject(struct prepare *p)
@@ -93,7 +95,7 @@ int op_fault_inject(struct prepare *p)
     buf_init(&from, FAULT_BYTES_MAX);
     buf_init(&bytes, FAULT_BYTES_MAX);
     int rc = body.reason.len > REASON_MAX_BYTES
-                 ? errmsg_set(p->em, -ERR_TOO_LARGE, "a reason has at most %d bytes",
+                 ? errmsg_set(p->em, -ERR_TOO_LARGE, "the reason must be at most %d bytes long",
                               REASON_MAX_BYTES)
                  : arg_nodes(p, "nodes", &nodes, &f.nodes);
     rc = rc != 0 ? rc : arg_nodes(p, "from", &from, &f.from);
@@ -120,7 +122,8 @@ int op_fault_clear(struct prepare *p)
     mp_find_str(p->args, "id", text, sizeof text);
     int rc = text[0] == '\0' ? 0 : query_resolve(p->fsm, &rows_faults, text, &body.fault_id, p->em);
     if (rc == 0 && body.reason.len > REASON_MAX_BYTES) {
-        rc = errmsg_set(p->em, -ERR_TOO_LARGE, "a reason has at most %d bytes", REASON_MAX_BYTES);
+        rc = errmsg_set(p->em, -ERR_TOO_LARGE, "the reason must be at most %d bytes long",
+                        REASON_MAX_BYTES);
     }
     if (rc != 0) {
         return rc;

@@ -33,8 +33,8 @@ int op_mirror_enable(struct prepare *p)
     mp_find_str(p->args, "dsn", given, sizeof given);
     mp_find_str(p->args, "mode", mode, sizeof mode);
     if (strlen(given) == MIRROR_DSN_MAX) {
-        return errmsg_set(p->em, -ERR_TOO_LARGE, "a connection string has less than %d bytes",
-                          MIRROR_DSN_MAX);
+        return errmsg_set(p->em, -ERR_TOO_LARGE,
+                          "the connection string must be shorter than %d bytes", MIRROR_DSN_MAX);
     }
     int64_t lag_ms = mp_find_int(p->args, "max_lag_ms");
     struct mirror_set body = {
@@ -43,10 +43,10 @@ int op_mirror_enable(struct prepare *p)
     };
     if (strcmp((const char *)body.mode.data, "async") != 0 &&
         strcmp((const char *)body.mode.data, "required") != 0) {
-        return errmsg_set(p->em, -ERR_INVALID, "--mode is async or required");
+        return errmsg_set(p->em, -ERR_INVALID, "--mode must be async or required");
     }
     if (body.max_lag_ms < MIRROR_LAG_MS_MIN || body.max_lag_ms > MIRROR_LAG_MS_MAX) {
-        return errmsg_set(p->em, -ERR_INVALID, "--max-lag is between 1s and 1h");
+        return errmsg_set(p->em, -ERR_INVALID, "--max-lag must be between 1s and 1h");
     }
     buf_init(&dsn, 2 * MIRROR_DSN_MAX);
     int rc = pg_dsn_check(given, mp_find_int(p->args, "allow_insecure") != 0, &dsn, p->em);

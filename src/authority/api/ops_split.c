@@ -10,7 +10,9 @@ static int arg_uuid(struct prepare *p, const char *key, struct uuid *ret)
 {
     char text[UUID_TEXT_MAX];
     mp_find_str(p->args, key, text, sizeof text);
-    return uuid_parse(text, ret) == 0 ? 0 : errmsg_set(p->em, -ERR_INVALID, "%s is not an id", key);
+    return uuid_parse(text, ret) == 0
+               ? 0
+               : errmsg_set(p->em, -ERR_INVALID, "%s is not a valid ID", key);
 }
 
 /* The elements of a list of text, one after the other. */
@@ -47,7 +49,8 @@ static int arg_ids(struct prepare *p, const char *key, struct buf *out, uint32_t
             const char *stop = comma == NULL ? end : comma;
             (void)snprintf(text, sizeof text, "%.*s", (int)(stop - at), at);
             if (stop - at != UUID_TEXT_MAX - 1 || uuid_parse(text, &id) != 0) {
-                return errmsg_set(p->em, -ERR_INVALID, "%s: \"%.40s\" is not an id", key, text);
+                return errmsg_set(p->em, -ERR_INVALID, "%s: \"%.40s\" is not a valid ID", key,
+                                  text);
             }
             mp_put_uuid(&w, &id);
             count++;
@@ -72,9 +75,10 @@ static int read_terms(struct prepare *p, struct split_terms *t, struct buf *node
     rc = rc != 0 ? rc : arg_ids(p, "nodes", nodes, &count);
     t->nodes = (struct mp_list){.raw = buf_blob(nodes), .count = count};
     if (rc == 0 && count > SPLIT_NODES_MAX) {
-        rc = errmsg_set(p->em, -ERR_TOO_LARGE,
-                        "at most %d nodes leave at once: split in steps, with a seed each",
-                        SPLIT_NODES_MAX);
+        rc = errmsg_set(
+            p->em, -ERR_TOO_LARGE,
+            "a split can move at most %d nodes; use several splits, each with its own seed node",
+            SPLIT_NODES_MAX);
     }
     return rc;
 }
@@ -94,11 +98,10 @@ int op_split_begin(struct prepare *p)
     if (rc == 0) {
         msg_encode(&split_terms_desc, &t, &bytes);
         rc = bytes.err != 0 ? bytes.err : split_terms_decode(buf_blob(&bytes), &t);
-        rc = rc == 0
-                 ? 0
-                 : errmsg_set(p->em, -ERR_INVALID,
-                              "a split has a name, another cluster's id, and a list of nodes in "
-                              "the order of their ids with the seed among them");
+        rc = rc == 0 ? 0
+                     : errmsg_set(p->em, -ERR_INVALID,
+                                  "a split requires a name, the ID of another cluster, and a list "
+                                  "of nodes that is sorted by ID and includes the seed node");
     }
     if (rc == 0) {
         char cluster_id[UUID_TEXT_MAX];
@@ -128,8 +131,9 @@ static int refuse_gaps(struct prepare *p, const struct split *s, const struct sp
     mp_put_array(&w, g->count);
     buf_add(w.out, g->items.data, g->items.len);
     mp_doc_end(&w, &d);
-    return errmsg_set(p->em, -ERR_SPLIT_NOT_READY, "the nodes cannot leave for %s yet, %u %s: %s",
-                      s->name, g->count, g->count == 1 ? "gap" : "gaps", g->brief);
+    return errmsg_set(
+        p->em, -ERR_SPLIT_NOT_READY, "the nodes cannot move to %s yet, because %u %s: %s", s->name,
+        g->count, g->count == 1 ? "readiness check failed" : "readiness checks failed", g->brief);
 }
 
 static int check_gaps(struct prepare *p, const struct uuid *id, struct blob report)
@@ -163,11 +167,10 @@ int op_split_finish(struct prepare *p)
     rc = rc != 0 ? rc : join_texts(p, "report", &text);
     if (rc == 0) {
         rc = split_report_parse(buf_blob(&text), &report);
-        rc = rc == 0
-                 ? 0
-                 : errmsg_set(p->em, rc,
-                              "this is no report of a new cluster: `rap split report` makes one "
-                              "there");
+        rc = rc == 0 ? 0
+                     : errmsg_set(p->em, rc,
+                                  "the file is not a split report; run `rap split report` in the "
+                                  "new cluster to create one");
     }
     rc = rc != 0 ? rc : check_gaps(p, &body.split_id, buf_blob(&report));
     if (rc == 0) {

@@ -54,14 +54,13 @@ static int take_once(struct authority *a, const struct person_call *c, struct er
             return 0;
         case SIGNATURE_SEEN:
             return errmsg_set(em, -ERR_DENIED,
-                              "this very request came before, or this device sent many that were "
-                              "signed later: sign a new one");
+                              "the request is a replay, or is older than too many other requests "
+                              "from this device; sign a new request");
         case SIGNATURE_AHEAD:
-            return errmsg_set(
-                em, -ERR_RATE_LIMITED,
-                "the clock of this device is %lld s ahead, and many requests came from "
-                "it: set its clock",
-                (long long)((c->time_ms - now_ms) / 1000));
+            return errmsg_set(em, -ERR_RATE_LIMITED,
+                              "too many requests from a device whose clock is %lld s ahead; "
+                              "correct the clock of the device",
+                              (long long)((c->time_ms - now_ms) / 1000));
     }
     return -ERR_DENIED;
 }
@@ -78,14 +77,13 @@ int person_check(const struct uuid *cluster_id, int64_t now_ms, const struct per
     pki_sha256(c->body, said.body_hash);
     if (person_verify(c->device_key.data, &said, c->signature) != 0) {
         return errmsg_set(em, -ERR_BAD_SIGNATURE,
-                          "the signature is not one of this request, by this device, for this "
-                          "cluster");
+                          "the signature does not match this request, device and cluster");
     }
     person_touch_hash(c->device_key.data, &said, ret_touch);
     return off > ASK_AGE_MAX_MS || off < -ASK_AGE_MAX_MS
                ? errmsg_set(em, -ERR_EXPIRED,
-                            "the clocks of your device and of the authority are %lld s apart: "
-                            "`rap doctor` says which is wrong",
+                            "the clocks of your device and of the authority differ by %lld s; run "
+                            "`rap doctor` to find out which is wrong",
                             (long long)((off < 0 ? -off : off) / 1000))
                : 0;
 }
@@ -101,16 +99,15 @@ static int find_device(struct authority *a, const struct person_call *c, struct 
     (void)snprintf(ret->device, sizeof ret->device, "%s", o.device);
     (void)snprintf(ret->reach, sizeof ret->reach, "%s", o.reach);
     return ret->user[0] == '\0' ? errmsg_set(em, -ERR_NOT_LOGGED_IN,
-                                             "no person of this cluster has this device: `rap "
-                                             "login URL --code CODE`")
+                                             "this device is not registered to a user of this "
+                                             "cluster; run `rap login URL --code CODE`")
            : o.revoked          ? errmsg_set(em, -ERR_REVOKED,
-                                             "this device was revoked: an administrator gives %s a "
-                                                      "code for a new one (`rap user code %s`)",
+                                             "this device was revoked, so user %s needs a new invite code; "
+                                                      "ask an administrator to run `rap user code %s`",
                                              ret->login, ret->login)
            : o.disabled         ? errmsg_set(em, -ERR_SUSPENDED, "user %s is disabled", ret->login)
            : over               ? errmsg_set(em, -ERR_NOT_LOGGED_IN,
-                                             "%s signed in on this device for a time, and that is "
-                                                           "over: sign in again",
+                                             "the login of user %s on this device has expired; log in again",
                                              ret->login)
                                 : 0;
 }
@@ -150,8 +147,8 @@ static int check_right(struct authority *a, const struct person_call *c,
     }
     right_givers(needed, enough, sizeof enough);
     return errmsg_set(em, -ERR_DENIED,
-                      "%s may not do that (%s): it needs one of the roles %s. Somebody who has it "
-                      "gives it: `rap user role add %s ROLE`",
+                      "permission denied: user %s cannot call %s, which requires one of the roles "
+                      "%s; ask an administrator to run `rap user role add %s ROLE`",
                       ret->login, method, enough, ret->login);
 }
 
@@ -165,7 +162,7 @@ int person_admit(struct authority *a, const struct person_call *c, const struct 
     }
     if (fsm_level(a->fsm) < LEVEL_RIGHTS) {
         return errmsg_set(em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(a->fsm),
-                          "administering from other hosts", LEVEL_RIGHTS);
+                          "remote administration", LEVEL_RIGHTS);
     }
     int rc = person_check(&a->cfg.cluster_id, authority_now_ms(a), c, touch, em);
     rc = rc != 0 ? rc : find_device(a, c, &who, em);
@@ -264,7 +261,7 @@ int authority_code_root(struct authority *a, struct blob person, struct blob cod
     }
     int rc = msg_decode(&person_call_desc, MSG_LENIENT, person, &c);
     if (rc == 0 && !guesses_may_look(person_guesses(a), c.address, authority_mono_ms())) {
-        return errmsg_set(em, -ERR_RATE_LIMITED, "many people log in from this address at once");
+        return errmsg_set(em, -ERR_RATE_LIMITED, "too many concurrent logins from this address");
     }
     rc = rc != 0 ? rc : person_check(&nobody, authority_now_ms(a), &c, touch, em);
     if (rc != 0) {
@@ -272,9 +269,8 @@ int authority_code_root(struct authority *a, struct blob person, struct blob cod
     }
     if (level < LEVEL_RIGHTS || !user_code_find(a->fsm, code_id, authority_now_ms(a), hash)) {
         return errmsg_set(em, -ERR_CODE_UNKNOWN,
-                          "there is no such code, or it was used, has expired or its user was "
-                          "disabled: ask for another, an administrator makes one with `rap user "
-                          "code NAME`");
+                          "the invite code is unknown, used or expired, or its user is disabled; "
+                          "ask an administrator to create a new code with `rap user code NAME`");
     }
     struct blob root = pki_trust_root_above(a->cfg.trust, buf_blob(&a->issuer_der));
     (void)fsm_cluster_name(state_db(a), cluster);

@@ -48,7 +48,8 @@ static int check_probe(const struct probe *p, struct errmsg *em)
     char name[NAME_MAX_BYTES + 1];
     core_status(a->core, &s);
     if (s.quorum) {
-        return errmsg_set(em, -ERR_CONFLICT, "this authority has a majority: nothing to promote");
+        return errmsg_set(em, -ERR_CONFLICT,
+                          "this authority has a quorum, so promotion is not needed");
     }
     for (size_t i = 0; i < p->count; i++) {
         const struct probed *one = &p->peers[i];
@@ -59,22 +60,25 @@ static int check_probe(const struct probe *p, struct errmsg *em)
         reachable++;
         if (one->quorum) {
             return errmsg_set(em, -ERR_CONFLICT,
-                              "%s sees a majority of the authority: nothing to promote", name);
+                              "authority %s has a quorum, so promotion is not needed", name);
         }
         if (one->epoch > authority_epoch(a)) {
-            return errmsg_set(em, -ERR_FENCED, "%s is in epoch %llu already", name,
+            return errmsg_set(em, -ERR_FENCED, "authority %s is already in epoch %llu", name,
                               (unsigned long long)one->epoch);
         }
         if (one->last_term > s.last_term ||
             (one->last_term == s.last_term && one->last_index > s.last_index)) {
             return errmsg_set(em, -ERR_CONFLICT,
-                              "%s holds entries that this authority lacks: promote there", name);
+                              "authority %s has log entries that this authority lacks; promote "
+                              "that authority instead",
+                              name);
         }
     }
     if (reachable >= s.needed) {
-        return errmsg_set(em, -ERR_CONFLICT,
-                          "%u of %u authorities can be reached: they elect a leader by themselves",
-                          reachable, s.voters);
+        return errmsg_set(
+            em, -ERR_CONFLICT,
+            "%u of %u authorities are reachable, so they will elect a leader without promotion",
+            reachable, s.voters);
     }
     return 0;
 }
@@ -132,7 +136,8 @@ static int arg_statement(const struct pending_call *pc, struct buf *out, struct 
     size_t n = strlen(hex) / 2;
     uint8_t *p = buf_grow(out, n);
     if (n == 0 || p == NULL || hex_decode(hex, p, n) != 0) {
-        return errmsg_set(em, -ERR_INVALID, "statement is not a signed recovery statement in hex");
+        return errmsg_set(em, -ERR_INVALID,
+                          "statement must be a hex-encoded signed recovery statement");
     }
     return 0;
 }
@@ -263,7 +268,7 @@ void call_partition_probe(struct pending_call *pc)
         return;
     }
     (void)errmsg_set(&em, -ERR_FENCED,
-                     "this authority is fenced by epoch %llu: promote a side of that epoch",
+                     "this authority is fenced by epoch %llu; promote an authority of that epoch",
                      (unsigned long long)pc->a->fence.epoch);
     call_answer_text(pc, -ERR_FENCED, &em);
 }

@@ -38,10 +38,12 @@ static void answer(struct asking *q, int rc, struct blob body)
         buf_fini(&doc);
     } else {
         rc = rc == -ERR_NOT_FOUND
-                 ? errmsg_set(&em, rc, "%s has this recording no more: they are kept for 90 days",
-                              q->node)
+                 ? errmsg_set(
+                       &em, rc,
+                       "node %s no longer has this recording; recordings are kept for 90 days",
+                       q->node)
                  : errmsg_set(&em, -ERR_UNREACHABLE,
-                              "%s, which has the recording, does not answer: %s", q->node,
+                              "node %s, which stores the recording, is not responding: %s", q->node,
                               err_text(rc));
         call_answer_text(q->pc, rc, &em);
     }
@@ -69,7 +71,7 @@ static int find_recording(struct pending_call *pc, struct asking *q, struct errm
     struct recording_ask ask = {.from = q->from};
     if (fsm_level(pc->a->fsm) < LEVEL_29) {
         return errmsg_set(em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(pc->a->fsm),
-                          "recording terminals", LEVEL_29);
+                          "session recording", LEVEL_29);
     }
     mp_find_str(buf_blob(&pc->args), "id", name, sizeof name);
     int rc = query_resolve(pc->a->fsm, &rows_sessions, name, &session, em);
@@ -79,15 +81,15 @@ static int find_recording(struct pending_call *pc, struct asking *q, struct errm
     uuid_format(&session, id);
     if (!session_is_watched(state_db(pc->a), id, pc->actor_id,
                             authority_now_ms(pc->a) - WATCH_MS)) {
-        return errmsg_set(em, -ERR_CONFLICT,
-                          "the audit has to know first who watches: POST /v1/sessions/%s/watch",
-                          id);
+        return errmsg_set(
+            em, -ERR_CONFLICT,
+            "playback must be recorded in the audit log first: POST /v1/sessions/%s/watch", id);
     }
     struct db_stmt *st = session_row(state_db(pc->a), id);
     rc = db_step(st) == 1 && uuid_parse(db_col_text(st, "entry_node_id"), &q->reach.node_id) == 0 &&
                  uuid_parse(db_col_text(st, "recording"), &ask.recording_id) == 0
              ? 0
-             : errmsg_set(em, -ERR_NOT_FOUND, "nothing of this session was recorded");
+             : errmsg_set(em, -ERR_NOT_FOUND, "this session was not recorded");
     (void)snprintf(q->node, sizeof q->node, "%s", db_col_text(st, "entry_node_name"));
     db_done(st);
     msg_encode(&recording_ask_desc, &ask, &q->ask);

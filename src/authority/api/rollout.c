@@ -29,15 +29,16 @@ static const char *why_others_wait(struct authority *a, struct blob row, struct 
     const bool stuck = strcmp(status, release_state_word(RELEASE_WAITING)) == 0;
     mp_find_str(row, "status", running, sizeof running);
     if (!heard && holds(a, row, st, id, status)) {
-        return "others wait, for it is to try this first: bring it back, or `rap rollout pin` it";
+        return "other nodes are waiting for this canary node; bring it online, or run `rap rollout "
+               "pin` to skip it";
     }
     if (stuck && holds(a, row, st, id, "")) {
-        return "others wait, for it is to try this first";
+        return "other nodes are waiting for this canary node";
     }
     return !heard && db_col_int(st, "authority") != 0 && strcmp(running, "running") == 0 &&
                    strcmp(status, "trying") != 0
-               ? "other authorities wait, for a majority has to stay: bring it back, or `rap"
-                 " authority remove` it"
+               ? "other authorities are waiting, to preserve the quorum; bring this authority "
+                 "online, or run `rap authority remove`"
                : NULL;
 }
 
@@ -132,6 +133,46 @@ static bool put_manifest_nodes(struct authority *a, const char *rollout, struct 
     return true;
 }
 
+/* The state stores these texts, so they are frozen. Returns the wording for users, to be freed, or NULL if the stored
+ * text needs no change. */
+static char *reword_detail(struct blob stored)
+{
+    static const struct {
+        const char *stored_prefix, *shown;
+    } texts[] = {{"called back", "rolled back"},
+                 {/* verbatim */ "a second person approves its privileges: ",
+                  "another administrator must approve the workload's privileges: run "}};
+    for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {
+        const size_t len = strlen(texts[i].stored_prefix);
+        if (stored.len >= len && memcmp(stored.data, texts[i].stored_prefix, len) == 0) {
+            return xasprintf("%s%.*s", texts[i].shown, (int)(stored.len - len),
+                             (const char *)stored.data + len);
+        }
+    }
+    return NULL;
+}
+
+static void copy_rollout_row(struct blob row, struct mp_writer *w, struct mp_doc *d)
+{
+    char detail[REASON_MAX_BYTES + 1];
+    struct mp_reader r;
+    mp_find_str(row, "detail", detail, sizeof detail);
+    char *shown = reword_detail(blob_str(detail));
+    mp_reader_init(&r, row);
+    for (uint32_t n = mp_get_map(&r, UINT32_MAX); n > 0 && r.err == 0; n--) {
+        const struct blob key = mp_get_str(&r, SIZE_MAX);
+        const struct blob value = mp_skip(&r);
+        if (shown != NULL && blob_equal(key, blob_str("detail"))) {
+            mp_doc_str(w, d, "detail", shown);
+        } else if (r.err == 0) {
+            d->count++;
+            mp_put_strn(w, (const char *)key.data, key.len);
+            mp_put_raw(w, value);
+        }
+    }
+    free(shown);
+}
+
 static void put_rollout(struct authority *a, struct blob row, bool alone, struct mp_writer *w)
 {
     char id[UUID_TEXT_MAX];
@@ -139,7 +180,7 @@ static void put_rollout(struct authority *a, struct blob row, bool alone, struct
     uint32_t count = 0;
     mp_find_str(row, "id", id, sizeof id);
     mp_doc_begin(w, &d);
-    mp_doc_copy(w, &d, row);
+    copy_rollout_row(row, w, &d);
     if (alone) {
         mp_doc_key(w, &d, "nodes");
         size_t at = mp_list_begin(w);

@@ -74,8 +74,8 @@ static int put_nodes(struct report *r, const char *wanted, struct errmsg *em)
         }
         if (count == SPLIT_NODES_MAX) {
             rc = errmsg_set(em, -ERR_TOO_LARGE,
-                            "a report has at most %d nodes: name those that came, and this "
-                            "cluster's authorities, with --node",
+                            "a split report can list at most %d nodes; use --node to select the "
+                            "moved nodes and this cluster's authorities",
                             SPLIT_NODES_MAX);
             break;
         }

@@ -39,7 +39,7 @@ void split_try_note(struct pending_call *pc, int rc, struct blob doc)
     one->at_ms = authority_now_ms(pc->a);
     mp_find_str(doc, "detail", one->text, sizeof one->text);
     if (ready) {
-        (void)snprintf(one->text, sizeof one->text, "no gap was left");
+        (void)snprintf(one->text, sizeof one->text, "all readiness checks passed");
     }
 }
 

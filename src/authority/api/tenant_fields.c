@@ -10,7 +10,7 @@ static const struct {
     const char *fields;
 } listed[] = {
     {"organization", " id cluster_id name slug status test_telemetry created_at "},
-    {"panel", " id name resources people grants sessions entries events "},
+    {"panel", /* verbatim */ " id name resources people grants sessions entries events "},
     {"panel.resources", " name protocol purpose works open "},
     {"panel.people", " login status administers "},
     {"panel.grants", " name team resource_name expires_at hours approval record "},

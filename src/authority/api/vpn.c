@@ -46,7 +46,7 @@ static const char *state_of(struct authority *a, const struct uuid *vpn, struct 
     }
     if (owner_is_out(row, owner)) {
         (void)snprintf(ret_detail, VPN_DETAIL_MAX + 1,
-                       "%s is out of it: `rap vpn move` names the next node, if none takes over",
+                       "gateway %s is fenced; run `rap vpn move` if no other gateway takes over",
                        owner);
         return "waiting";
     }
@@ -72,13 +72,15 @@ static void put_vpn(struct authority *a, struct blob row, bool alone, struct mp_
     if (detail[0] == '\0') {
         mp_put_nil(w);
     } else if (strcmp(nat, "off") == 0 && strcmp(detail, VPN_NO_SENSE) == 0) {
-        mp_put_str(w,
-                   "its node has a version that cannot lead there without NAT: upgrade that node");
+        mp_put_str(w, "the gateway runs a version that does not support routing without NAT; "
+                      "upgrade the node");
     } else if (vpn_routes_restrict(&routes) && strcmp(detail, VPN_NO_SENSE) == 0) {
-        mp_put_str(
-            w, "its node has a version that cannot obey these route policies: upgrade that node");
+        mp_put_str(w, "the gateway runs a version that does not support these route policies; "
+                      "upgrade the node");
     } else if (real[0] != '\0' && strcmp(detail, VPN_NO_SENSE) == 0) {
-        mp_put_str(w, "its node has a version that cannot map addresses: upgrade that node");
+        mp_put_str(
+            w,
+            "the gateway runs a version that does not support address mapping; upgrade the node");
     } else {
         mp_put_str(w, detail);
     }

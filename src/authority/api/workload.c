@@ -67,8 +67,8 @@ static void read_wanted(struct blob row, struct sum *ret)
                               ? by + sizeof ACTOR_USER - 1
                               : "root";
         (void)snprintf(ret->waits, sizeof ret->waits,
-                       "%s asked for privileges, and a second person approves them: `rap workload "
-                       "approve %s --digest %.*s`",
+                       "%s requested privileges, which another administrator must approve: run "
+                       "`rap workload approve %s --digest %.*s`",
                        who, name, WORKLOAD_DIGEST_SEEN, digest);
     }
 }
@@ -108,7 +108,8 @@ static void take_node(struct authority *a, const struct uuid *workload, struct d
     }
     char lost[96];
     if (s.log_lost_bytes > 0 && s.detail.len == 0) {
-        (void)snprintf(lost, sizeof lost, "its disk was full: %llu bytes that it wrote are lost",
+        (void)snprintf(lost, sizeof lost,
+                       "the disk was full, and %llu bytes of log output were lost",
                        (unsigned long long)s.log_lost_bytes);
         s.detail = blob_str(lost);
     }
@@ -123,9 +124,9 @@ static void take_node(struct authority *a, const struct uuid *workload, struct d
     put_exit(&s, w, &d);
     put_text(w, &d, "detail",
              known   ? s.detail
-             : heard ? blob_str("the node has not said anything of it yet")
-                     : blob_str("no report of the node: a new leader has them in a moment, else "
-                                "see `rap node list`"));
+             : heard ? blob_str("the node has not reported on this workload yet")
+                     : blob_str("no report from the node (normal just after a leader election); "
+                                "check `rap node list`"));
     put_text(w, &d, "layers", s.layers);
     mp_doc_int(w, &d, "pid", (int64_t)s.pid);
     mp_doc_int(w, &d, "log_lost_bytes", (int64_t)s.log_lost_bytes);

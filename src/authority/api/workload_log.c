@@ -65,18 +65,20 @@ static void answered(void *data, int rc, struct blob body)
             put_log(q, &l, &doc);
             call_answer(q->pc, doc.err, buf_blob(&doc));
         } else if (rc == -ERR_NO_SERVICE) {
-            call_answer_text(q->pc, -ERR_UNSUPPORTED,
-                             (errmsg_set(&em, rc,
-                                         "%s runs a version that knows no workloads: "
-                                         "upgrade it",
-                                         q->node_name),
-                              &em));
+            call_answer_text(
+                q->pc, -ERR_UNSUPPORTED,
+                (errmsg_set(
+                     &em, rc,
+                     "node %s runs a version that does not support workloads; upgrade the node",
+                     q->node_name),
+                 &em));
         } else if (rc == -ERR_NOT_FOUND) {
-            call_answer_text(q->pc, rc,
-                             (errmsg_set(&em, rc, "it has not run on %s", q->node_name), &em));
+            call_answer_text(
+                q->pc, rc,
+                (errmsg_set(&em, rc, "the workload has not run on node %s", q->node_name), &em));
         } else {
             (void)errmsg_set(&em, -ERR_UNREACHABLE,
-                             "%s, which has what it wrote, does not answer: %s", q->node_name,
+                             "node %s, which stores the logs, is not responding: %s", q->node_name,
                              err_text(rc));
             call_answer_text(q->pc, -ERR_UNREACHABLE, &em);
         }
@@ -117,9 +119,11 @@ static int find_node(struct pending_call *pc, const char *workload, struct askin
     }
     db_done(st);
     return count == 1  ? 0
-           : count > 1 ? errmsg_set(em, -ERR_AMBIGUOUS, "%u nodes run it: which one? node", count)
-           : id[0] == '\0' ? errmsg_set(em, -ERR_NOT_FOUND, "no node is to run it")
-                           : errmsg_set(em, -ERR_NOT_FOUND, "%s is not to run it", wanted);
+           : count > 1 ? errmsg_set(em, -ERR_AMBIGUOUS,
+                                    "the workload runs on %u nodes; specify a node", count)
+           : id[0] == '\0'
+               ? errmsg_set(em, -ERR_NOT_FOUND, "the workload is not placed on any node")
+               : errmsg_set(em, -ERR_NOT_FOUND, "the workload is not placed on node %s", wanted);
 }
 
 static int read_cursor(struct blob args, struct workload_log_ask *ask, struct errmsg *em)
@@ -130,7 +134,8 @@ static int read_cursor(struct blob args, struct workload_log_ask *ask, struct er
     mp_find_str(args, "cursor", text, sizeof text);
     if (text[0] != '\0' && (sscanf(text, "%20llu.%20llu%n", &file, &offset, &len) != 2 ||
                             text[len] != '\0' || file == 0)) {
-        return errmsg_set(em, -ERR_INVALID, "the cursor is not one that an answer had");
+        return errmsg_set(em, -ERR_INVALID,
+                          "the cursor is invalid; use a cursor that a previous response returned");
     }
     ask->file = file;
     ask->offset = offset;
@@ -153,7 +158,7 @@ void call_workload_logs(struct pending_call *pc)
     rc = rc != 0 ? rc : find_node(pc, id, q, &em);
     rc = rc != 0 ? rc : read_cursor(args, &ask, &em);
     if (rc == 0 && (wait_ms < 0 || wait_ms > WAIT_MAX_MS)) {
-        rc = errmsg_set(&em, -ERR_INVALID, "wait is 2s at most");
+        rc = errmsg_set(&em, -ERR_INVALID, "wait must be at most 2s");
     }
     if (rc == 0) {
         ask.lines = lines <= 0 ? LINES : (uint64_t)lines;
@@ -175,7 +180,7 @@ void call_workload_logs(struct pending_call *pc)
             return;
         }
         pc->outstanding = false;
-        (void)errmsg_set(&em, rc, "%s does not answer: %s", q->node_name, err_text(rc));
+        (void)errmsg_set(&em, rc, "node %s is not responding: %s", q->node_name, err_text(rc));
     }
     call_answer_text(pc, rc, &em);
     buf_fini(&q->ask);

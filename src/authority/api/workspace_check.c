@@ -71,9 +71,10 @@ static void answered(void *data, int rc, struct blob body)
             mp_doc_end(&w, &d);
             call_answer(q->pc, doc.err, buf_blob(&doc));
         } else {
-            rc = rc == -ERR_INVALID ? errmsg_set(&em, rc, "the kind of a desktop is vnc or rdp")
-                                    : errmsg_set(&em, -ERR_UNREACHABLE, "%s does not answer: %s",
-                                                 q->node, err_text(rc));
+            rc = rc == -ERR_INVALID
+                     ? errmsg_set(&em, rc, "the desktop protocol must be vnc or rdp")
+                     : errmsg_set(&em, -ERR_UNREACHABLE, "node %s is not responding: %s", q->node,
+                                  err_text(rc));
             call_answer_text(q->pc, rc, &em);
         }
     }
@@ -121,7 +122,7 @@ static void ask(struct pending_call *pc, bool report)
             return;
         }
         pc->outstanding = false;
-        (void)errmsg_set(&em, rc, "%s does not answer: %s", q->node, err_text(rc));
+        (void)errmsg_set(&em, rc, "node %s is not responding: %s", q->node, err_text(rc));
     }
     call_answer_text(pc, rc, &em);
     free(q);

@@ -32,7 +32,7 @@ int archive_pack(struct blob rows, struct buf *ret_packed)
 
 static int bad(const struct fsm_segment *s, int rc, const char *what, struct errmsg *em)
 {
-    return errmsg_set(em, rc, "events %llu to %llu of the audit %s",
+    return errmsg_set(em, rc, "audit log events %llu to %llu %s",
                       (unsigned long long)((s->number - 1) * HISTORY_PART + 1),
                       (unsigned long long)(s->number * HISTORY_PART), what);
 }
@@ -51,7 +51,7 @@ int archive_keep(const char *dir, const struct fsm_segment *s, struct blob packe
     rc = rc != 0 ? rc : fsm_segment_follow(s, buf_blob(&rows), NULL);
     buf_fini(&rows);
     if (rc != 0) {
-        return bad(s, rc, "came damaged", em);
+        return bad(s, rc, "were damaged when received", em);
     }
     char *path = path_of(dir, s->number);
     rc = file_mkdirs(dir, em);
@@ -93,7 +93,7 @@ static void put_aside(const char *dir, uint64_t number)
     char *path = path_of(dir, number);
     char *aside = xasprintf("%s.damaged", path);
     if (rename(path, aside) == 0) {
-        log_warn(LOG_AUTHORITY, "damaged file of the audit put aside", "file=%s", aside);
+        log_warn(LOG_AUTHORITY, "damaged audit log file moved aside", "file=%s", aside);
     }
     free(path);
     free(aside);

@@ -79,9 +79,10 @@ static void written(uv_work_t *req, int status)
     const bool done = status == 0 && w->rc == 0;
     a->archive->writings--;
     if (!done && log_allow(&limit, 60)) {
-        log_warn(LOG_AUTHORITY, "old events of the audit not written",
+        log_warn(LOG_AUTHORITY, "audit log segment not archived",
                  "segment=%llu why=\"%s\" next=\"%s\"", (unsigned long long)w->s.number, w->em.text,
-                 w->first ? "they stay in memory" : "another authority is asked for them");
+                 w->first ? "the events stay in memory"
+                          : "will fetch the events from another authority");
     }
     if (w->first && done && !a->closing) {
         a->archive->written = w->s.number;
@@ -159,12 +160,12 @@ static void ended(struct fetch *f, const char *from)
     struct authority *a = f->a;
     a->archive->fetching = false;
     if (from != NULL) {
-        log_info(LOG_AUTHORITY, "missing events of the audit are back", "segment=%llu from=%s",
+        log_info(LOG_AUTHORITY, "missing audit log events restored", "segment=%llu from=%s",
                  (unsigned long long)f->s.number, from);
     } else if (!a->closing) {
         if (log_allow(&limit, 60)) {
-            log_warn(LOG_AUTHORITY, "events of the audit are missing",
-                     "segment=%llu next=\"nobody in reach has them; asked again\"",
+            log_warn(LOG_AUTHORITY, "audit log events are missing",
+                     "segment=%llu next=\"no reachable source has the events; will retry\"",
                      (unsigned long long)f->s.number);
         }
         a->archive->looked = f->s.number; /* those behind it may be had */

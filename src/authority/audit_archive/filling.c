@@ -39,7 +39,7 @@ static int load(void *data, uint64_t number, struct buf *rows, struct buf *hashe
     const struct filling *f = data;
     const uint64_t first = f->segment[0].number;
     if (number < first || number - first >= f->count) {
-        return errmsg_set(em, -ERR_BUSY, "PostgreSQL has fewer than before");
+        return errmsg_set(em, -ERR_BUSY, "PostgreSQL has fewer audit log segments than before");
     }
     const struct fsm_segment *s = &f->segment[number - first];
     memcpy(prev, s->prev, sizeof s->prev);
@@ -66,9 +66,9 @@ static void filled(uv_work_t *req, int status)
             archiving_look(a); /* the others are asked for it */
         }
         if (!over && log_allow(&limit, 60)) {
-            log_warn(LOG_AUTHORITY, "old events of the audit are not in PostgreSQL yet",
-                     "segment=%llu why=\"%s\" next=\"tried again\"",
-                     (unsigned long long)f->done + 1, f->em.text);
+            log_warn(LOG_AUTHORITY, "archived audit log events are not in PostgreSQL yet",
+                     "segment=%llu why=\"%s\" next=\"will retry\"", (unsigned long long)f->done + 1,
+                     f->em.text);
         }
     }
     free(f);

@@ -62,9 +62,9 @@ static void tell_unread(const struct applying *a, uint64_t term, const char *why
 {
     static struct log_limit limit;
     if (log_allow(&limit, 10)) {
-        log_error(LOG_AUTHORITY, "a leader proposed what cannot be read",
-                  "index=%llu term=%llu commands=%zu error=\"%s\" next=\"it was refused here as "
-                  "everywhere: look after the authority that led in that term\"",
+        log_error(LOG_AUTHORITY, "a leader proposed an unreadable entry",
+                  "index=%llu term=%llu commands=%zu error=\"%s\" next=\"every authority rejected "
+                  "the entry; investigate the leader of that term\"",
                   (unsigned long long)a->index, (unsigned long long)term, a->unread, why);
     }
 }
@@ -422,7 +422,7 @@ void core_fence(struct core *c)
 
 void core_leave(struct core *c, raft_id leader)
 {
-    raft_io_leave(c->config.io, leader, "it leads, and leaves undone what it is asked for");
+    raft_io_leave(c->config.io, leader, "the leader does not commit forwarded requests");
 }
 
 const struct core_stats *core_stats(const struct core *c)

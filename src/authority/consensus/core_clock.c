@@ -223,8 +223,9 @@ bool core_vouches(void *data, uint64_t index, struct blob padded)
     }
     static struct log_limit limit;
     if (!timely && log_allow(&limit, 1)) {
-        log_warn(LOG_AUTHORITY, "entry of another time is not stored", "%s",
-                 "next=\"a clock is wrong, this one or the leader's: rap cluster show\"");
+        log_warn(
+            LOG_AUTHORITY, "log entry with an implausible timestamp rejected", "%s",
+            "next=\"run rap cluster show to see whether this clock or the leader's is wrong\"");
     }
     return timely;
 }

@@ -85,11 +85,10 @@ static void out(void *data, struct raft_digest *ret)
 
 static void stop(struct core *c, uint64_t index)
 {
-    core_fail(
-        c,
-        "THIS REPLICA DIFFERS from the majority at index %llu: its state is not to be trusted. "
-        "Remove this authority and add it again.",
-        (unsigned long long)index);
+    core_fail(c,
+              "THIS REPLICA DIFFERS from the quorum at index %llu, so its state cannot be trusted; "
+              "remove this authority and add it again",
+              (unsigned long long)index);
 }
 
 static void count_against(struct core *c, uint64_t index)
@@ -173,8 +172,10 @@ static void publish(struct core *c)
     }
     unsigned needed = voters / 2 + 1;
     if (voters > 0 && against >= needed) {
-        core_fail(c, "THIS LEADER'S STATE DIFFERS from that of %u of %u voters: it stops", against,
-                  voters);
+        core_fail(c,
+                  "THIS LEADER'S STATE DIFFERS from that of %u of %u voters, so this authority is "
+                  "stopping",
+                  against, voters);
         return;
     }
     if (voters == 0 || at[needed - 1] <= c->agreed_index) {

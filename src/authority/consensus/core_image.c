@@ -363,9 +363,10 @@ static void refuse(struct core *c)
     struct core_images *im = &c->images;
     static struct log_limit limit;
     if (log_allow(&limit, 2)) {
-        log_error(LOG_AUTHORITY, "the leader's state is not that of the others",
-                  "leader=%llu index=%llu next=\"it is not taken: one of them lies or is damaged, "
-                  "see docs/operate/backup-and-recovery.md#compromised-authority\"",
+        log_error(LOG_AUTHORITY,
+                  "the leader's snapshot differs from the state of the other authorities",
+                  "leader=%llu index=%llu next=\"snapshot rejected; an authority is compromised or "
+                  "damaged, see docs/operate/backup-and-recovery.md#compromised-authority\"",
                   im->from, (unsigned long long)im->given.index);
     }
     forget(c, DEAF_MS);
@@ -379,7 +380,7 @@ enum raft_io_image core_image_judge(void *data, raft_id from, const struct raft_
     int rc = core_prepare_image(c, blob_of(s->data.base, s->data.len), &em);
     rc = rc == 0 ? fsm_prepared_sum(c->prepared, &im->given) : rc;
     if (rc != 0) {
-        log_error(LOG_AUTHORITY, "the leader's state refused", "error=%s why=\"%s\"", err_slug(rc),
+        log_error(LOG_AUTHORITY, "leader's snapshot rejected", "error=%s why=\"%s\"", err_slug(rc),
                   em.text);
         return RAFT_IO_REFUSE;
     }
@@ -390,8 +391,10 @@ enum raft_io_image core_image_judge(void *data, raft_id from, const struct raft_
     if (c->env->votes_fit != NULL && fsm_level(state) >= LEVEL_29 &&
         at.epoch == raft_io_epoch(c->config.io) &&
         !c->env->votes_fit(c->env->data, state, &s->conf)) {
-        log_error(LOG_AUTHORITY, "the leader's state refused",
-                  "error=conflict why=\"others vote in it than by its own rows\"%s", "");
+        log_error(LOG_AUTHORITY, "leader's snapshot rejected",
+                  "error=conflict why=\"its Raft configuration does not match the voters in its "
+                  "state\"%s",
+                  "");
         return RAFT_IO_REFUSE;
     }
     if (!is_within(c, im->said_ms, PATIENCE_MS)) {

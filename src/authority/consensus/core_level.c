@@ -91,7 +91,7 @@ void core_level_tick(struct core *c)
         l->left_ms = l->since_ms = now_ms(c);
         l->times += l->times < LATE_DOUBLINGS;
         raft_io_leave(c->config.io, leader,
-                      "it leads, and does not raise the schema level, though "
-                      "each authority knows a higher one");
+                      "the leader does not raise the schema level, although every authority "
+                      "supports a higher level");
     }
 }

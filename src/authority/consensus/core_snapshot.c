@@ -69,9 +69,9 @@ int core_take_snapshot(struct raft_fsm *rf, struct raft_buffer *bufs[], unsigned
     c->growth.log_bytes = 0;
     if (rc != 0) {
         c->no_snapshot_before = c->raft.last_applied + c->growth.threshold;
-        log_error(LOG_AUTHORITY, "no snapshot",
-                  "why=\"%s\" next=\"the log grows, tried again %u entries later\"", err_text(rc),
-                  c->growth.threshold);
+        log_error(LOG_AUTHORITY, "snapshot not created",
+                  "why=\"%s\" next=\"the log keeps growing; will retry after %u entries\"",
+                  err_text(rc), c->growth.threshold);
         return RAFT_NOMEM;
     }
     c->growth.image_bytes = db_image_bytes(image);
@@ -119,7 +119,7 @@ int core_prepare_image(struct core *c, struct blob packed, struct errmsg *em)
     buf_init(&image, IMAGE_MAX_BYTES);
     int rc = raft_image_unpack(packed, &image);
     rc = rc == 0 ? fsm_prepare(fsm_schema(c->fsm), buf_blob(&image), &state, em)
-                 : errmsg_set(em, rc, "image does not unpack");
+                 : errmsg_set(em, rc, "cannot decompress the snapshot");
     buf_fini(&image);
     if (rc == 0) {
         buf_init(&of, IMAGE_PACKED_MAX);
@@ -148,7 +148,7 @@ int core_restore(struct raft_fsm *rf, struct raft_buffer *buf)
     if (rc != 0) {
         /* At start libraft reports it and core_start fails; later there is no way back. */
         if (c->started) {
-            core_fail(c, "snapshot of the leader does not load: %s: %s", err_text(rc), em.text);
+            core_fail(c, "cannot load the leader's snapshot: %s: %s", err_text(rc), em.text);
         }
         return RAFT_CORRUPT;
     }

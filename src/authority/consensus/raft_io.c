@@ -117,7 +117,7 @@ static int io_load(struct raft_io *io, raft_term *term, raft_id *voted_for,
     if (rc == 0 && l.has_snapshot) {
         rc = make_snapshot(&l, &snap);
         if (rc != 0) {
-            (void)errmsg_set(&em, rc, "snapshot does not decode");
+            (void)errmsg_set(&em, rc, "cannot decode the snapshot");
         }
     }
     if (rc == 0) {

@@ -68,9 +68,9 @@ static void leave(struct raft_io_impl *im, struct raft_io_peer *p, const char *w
     p->silent_until_ms = now + ms;
     p->terms_cost = 0;
     im->led_ms = now;
-    log_error(LOG_AUTHORITY, "an authority is not heard for a while",
-              "raft_id=%llu seconds=%llu why=\"%s\" next=\"look after it: it is overloaded, or see "
-              "docs/operate/backup-and-recovery.md#compromised-authority\"",
+    log_error(LOG_AUTHORITY, "temporarily ignoring an authority",
+              "raft_id=%llu seconds=%llu why=\"%s\" next=\"check whether the authority is "
+              "overloaded, or see docs/operate/backup-and-recovery.md#compromised-authority\"",
               p->id, (unsigned long long)(ms / 1000), why);
 }
 
@@ -112,7 +112,7 @@ static void count_term(struct raft_io_impl *im, struct raft_io_peer *p,
     p->terms_cost += !answers && !is_handed_over && is_led_without(im, p->id) ? COST_OF_A_LEADER
                                                                               : 1;
     if (p->terms_cost > COUNTED_MOST) {
-        leave(im, p, "it ends who leads, again and again");
+        leave(im, p, "the authority repeatedly forces the leader to step down");
     }
 }
 

@@ -381,7 +381,7 @@ static void *image_main(void *arg)
         j->rc = raft_log_put_init(&j->u.put.put, s, packed);
     }
     if (j->rc != 0) {
-        errmsg_set(&j->em, j->rc, "image: %s", err_text(j->rc));
+        errmsg_set(&j->em, j->rc, "snapshot: %s", err_text(j->rc));
     }
     enqueue(j->log, j);
     return NULL;

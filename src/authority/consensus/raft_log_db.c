@@ -419,7 +419,7 @@ static int read_snapshot_row(struct raft_log_db *d, struct db_stmt *st,
         return corrupt(em, "snapshots", index, "checksum does not match");
     }
     if (raft_image_size(buf_blob(packed), &size) != 0 || size != image_size) {
-        return corrupt(em, "snapshots", index, "is no image");
+        return corrupt(em, "snapshots", index, "is not a valid snapshot");
     }
     keep(&ret->snapshot_conf, conf);
     ret->has_snapshot = true;
@@ -605,7 +605,7 @@ int raft_log_db_load(struct raft_log_db *d, struct raft_store_loaded *ret, struc
     if (rc == 0) {
         uint64_t base = ret->snapshot_index; /* 0 without one */
         if (d->state.first > base + 1 || d->state.last < base) {
-            rc = corrupt(em, "snapshots", base, "snapshot and log do not meet");
+            rc = corrupt(em, "snapshots", base, "gap between the snapshot and the log");
         }
     }
     if (rc == 0) {
@@ -636,7 +636,7 @@ static int migrate(struct raft_log_db *d, const char *path, struct errmsg *em)
     char *copy = xasprintf("%s" DB_BEFORE, path);
     int rc = db_copy_before(d->db, migrations_raft, copy, em);
     free(copy);
-    return rc != 0 ? errmsg_wrap(em, rc, "it needs a new form, and a copy of the old one first")
+    return rc != 0 ? errmsg_wrap(em, rc, "cannot back up the database before its format upgrade")
                    : db_migrate(d->db, migrations_raft, em);
 }
 

@@ -17,7 +17,8 @@ int raft_log_read(const char *path, struct raft_store_loaded *ret, struct errmsg
     struct raft_log_db d = {0};
     *ret = (struct raft_store_loaded){0};
     if (!file_exists(path)) {
-        return errmsg_set(em, -ERR_NOT_FOUND, "there is no %s: this host is no authority", path);
+        return errmsg_set(em, -ERR_NOT_FOUND, "%s does not exist, so this host is not an authority",
+                          path);
     }
     int rc = raft_log_db_open(&d, path, em);
     if (rc == 0) {
@@ -102,7 +103,7 @@ static int check_restart(const struct raft_log_db *d, const struct raft_store_lo
 {
     if (r->epoch <= have->epoch || r->first_term <= d->state.term || r->first_term <= r->term ||
         r->index == 0 || r->term == 0) {
-        return errmsg_set(em, -ERR_INVALID, "the new log does not follow what is there");
+        return errmsg_set(em, -ERR_INVALID, "the new log does not continue the existing log");
     }
     return 0;
 }

@@ -106,9 +106,10 @@ static int check_frames(struct wal *w, struct errmsg *em)
             continue; /* left from before the log was last started anew */
         }
         if (commit_seen) {
-            rc = errmsg_set(em, -ERR_CORRUPT,
-                            "write-ahead log: frame %llu is damaged and frame %llu came after it",
-                            (unsigned long long)broken_at, (unsigned long long)number);
+            rc = errmsg_set(
+                em, -ERR_CORRUPT,
+                "write-ahead log: frame %llu is damaged and is followed by valid frame %llu",
+                (unsigned long long)broken_at, (unsigned long long)number);
             break;
         }
         commit_seen = big_endian(frame + 4) != 0; /* size of the database: only in commits */

@@ -58,9 +58,9 @@ static void find_authorities(struct authority *a, struct findings *f)
         struct finding *one = add(f, "authority_silent", id, name,
                                   m->contact == CORE_CONTACT_UNKNOWN ? NULL : "bad");
         one->hold_ms = 5000;
-        say(one->title, "Authority %s is silent", name);
-        say(one->detail, "%u of %u authorities answer, and decisions take %u.", s.seen, s.voters,
-            s.needed);
+        say(one->title, "Authority %s is offline", name);
+        say(one->detail, "%u of %u authorities are reachable. A quorum requires %u.", s.seen,
+            s.voters, s.needed);
         say(one->next, "rap authority list");
     }
 }
@@ -69,8 +69,8 @@ static void find_authorities(struct authority *a, struct findings *f)
 
 static const struct {
     const char *health, *kind, *is;
-} unwell[] = {{"stale", "node_silent", "silent"},
-              {"unhealthy", "node_unwell", "unwell"},
+} unwell[] = {{"stale", "node_silent", "offline"},
+              {"unhealthy", "node_unwell", "unhealthy"},
               {"degraded", "node_degraded", "degraded"}};
 
 /* health: in the state; kind: of the alert. Many at once have one reason, and are told of once. */
@@ -85,7 +85,7 @@ static void find_nodes(struct authority *a, struct findings *f, const char *heal
     if (count > FINDINGS_NAMED_MAX) {
         struct finding *all = add(f, kind, "", "", silent ? "bad" : "warn");
         say(all->title, "%lld nodes are %s", (long long)count, is);
-        say(all->detail, "They may have a network or a relay in common.");
+        say(all->detail, "Check whether these nodes share a network or a relay.");
         say(all->next, "rap node list --health %s", health);
         return;
     }
@@ -93,14 +93,14 @@ static void find_nodes(struct authority *a, struct findings *f, const char *heal
     while (db_step(st) == 1) {
         const char *name = db_col_text(st, "name");
         struct finding *one = add(f, kind, db_col_text(st, "id"), name, silent ? "bad" : "warn");
-        say(one->title, "%s is %s", name, is);
+        say(one->title, "Node %s is %s", name, is);
         if (db_col_int(st, "more") > 0 && silent) {
-            say(one->detail, "Nobody reaches %s and %lld more through it.",
+            say(one->detail, "%s and %lld more are unreachable through this node.",
                 db_col_text(st, "leads"), (long long)db_col_int(st, "more"));
         } else if (!db_col_is_null(st, "leads") && silent) {
-            say(one->detail, "Nobody reaches %s through it.", db_col_text(st, "leads"));
+            say(one->detail, "%s is unreachable through this node.", db_col_text(st, "leads"));
         } else if (!silent) {
-            say(one->detail, "`rap doctor` on that host says why.");
+            say(one->detail, "Run `rap doctor` on the node's host to find the cause.");
         }
         say(one->next, "rap node show %s", name);
     }
@@ -140,7 +140,7 @@ static void say_disk(const struct hearing *h, const struct live_node *n, struct 
     (void)h;
     one->severity = full ? "bad" : "warn";
     say(one->title, "The disk of %s is %s", one->subject_name, full ? "full" : "nearly full");
-    say(one->detail, "%llu MiB are left where it keeps its data.",
+    say(one->detail, "%llu MiB are free on the file system of the data directory.",
         (unsigned long long)n->disk_left_mib);
 }
 
@@ -162,7 +162,7 @@ static void say_clock(const struct hearing *h, const struct live_node *n, struct
     const int64_t ahead_ms = clock_ahead_ms(h, n);
     say(one->title, "The clock of %s is %lld s %s", one->subject_name,
         (llabs(ahead_ms) + 500) / 1000, ahead_ms > 0 ? "ahead" : "behind");
-    say(one->detail, "Certificates may be refused there, or count for too long.");
+    say(one->detail, "The node may reject valid certificates or accept expired ones.");
 }
 
 static bool is_door_closed(const struct hearing *h, const struct live_node *n)
@@ -175,7 +175,7 @@ static void say_door(const struct hearing *h, const struct live_node *n, struct 
 {
     (void)h;
     one->severity = "bad";
-    say(one->title, "A door of %s is closed", one->subject_name);
+    say(one->title, "A listener on %s is down", one->subject_name);
     say(one->detail, "%s", n->door);
 }
 
@@ -191,10 +191,11 @@ static void say_page(const struct hearing *h, const struct live_node *n, struct 
     const bool over = n->page_ends_ms <= h->now_ms;
     clock_format(n->page_ends_ms, when);
     one->severity = over ? "bad" : "warn";
-    say(one->title, "The certificate that %s shows to browsers %s", one->subject_name,
-        over ? "has ended" : "ends soon");
-    say(one->detail, "%s %s. Renew the file of api-cert there, which is read again by itself.",
-        over ? "It ended at" : "It ends at", when);
+    say(one->title, "The HTTPS certificate of %s %s", one->subject_name,
+        over ? "has expired" : "expires soon");
+    say(one->detail,
+        "%s %s. Replace the api-cert file on the node. The node reloads the file automatically.",
+        over ? "The certificate expired at" : "The certificate expires at", when);
 }
 
 static const struct trouble {
@@ -205,11 +206,11 @@ static const struct trouble {
     uint32_t hold_ms;
     bool twice; /* a second heartbeat has to say so, too */
 } troubles[] = {
-    {"disk", is_disk_low, say_disk, "a disk that is nearly full", "du -xh /var/lib/rap", 0, false},
-    {"clock", is_clock_wrong, say_clock, "a wrong clock", "timedatectl", 30000, false},
-    {"door", is_door_closed, say_door, "a closed door", "rap doctor", 3000, true},
-    {"page_certificate", is_page_ending, say_page, "a certificate for browsers that runs out",
-     "rap doctor", 0, false}};
+    {"disk", is_disk_low, say_disk, "a nearly full disk", "du -xh /var/lib/rap", 0, false},
+    {"clock", is_clock_wrong, say_clock, "an incorrect clock", "timedatectl", 30000, false},
+    {"door", is_door_closed, say_door, "a listener that is down", "rap doctor", 3000, true},
+    {"page_certificate", is_page_ending, say_page, "an expiring HTTPS certificate", "rap doctor", 0,
+     false}};
 
 static struct finding *add_trouble(const struct hearing *h, struct findings *f,
                                    const struct trouble *t, const struct live_node *n)
@@ -243,7 +244,7 @@ static void find_by_heartbeats(const struct hearing *h, struct findings *f, cons
         uuid_format(&first->node_id, id);
         (void)fsm_node_name(state_db(h->a), id, name);
         say(all->title, "%zu nodes have %s", count, t->many_have);
-        say(all->detail, "%s is one of them.", name);
+        say(all->detail, "The affected nodes include %s.", name);
     } else if (count + awaited > FINDINGS_NAMED_MAX &&
                alert_is_open_for_many(state_db(h->a), t->kind)) {
         (void)add(f, t->kind, "", "", NULL); /* a new leader has not heard all of them yet */
@@ -263,8 +264,8 @@ static void find_certificates(struct authority *a, struct findings *f)
     const int64_t of_nodes = trust_alarms_of_nodes(state_db(a));
     if (of_nodes > FINDINGS_NAMED_MAX) {
         struct finding *all = add(f, "certificate", "", "", "bad");
-        say(all->title, "The certificates of %lld nodes run out", (long long)of_nodes);
-        say(all->detail, "Nodes renew theirs by themselves: these could not.");
+        say(all->title, "The certificates of %lld nodes are expiring", (long long)of_nodes);
+        say(all->detail, "Automatic certificate renewal failed on these nodes.");
         say(all->next, "rap trust show");
     }
     struct db_stmt *st = trust_alarms_first(state_db(a), of_nodes <= FINDINGS_NAMED_MAX);
@@ -279,20 +280,22 @@ static void find_certificates(struct authority *a, struct findings *f)
                                   strcmp(severity, "warning") == 0 ? "warn" : "bad");
         clock_format(db_col_int(st, "not_after"), when);
         if (strcmp(of, "root") == 0) {
-            say(one->title, "The owner's root certificate %s", over ? "has ended" : "ends soon");
+            say(one->title, "The root CA certificate %s", over ? "has expired" : "expires soon");
             say(one->next, "rap trust rotate prepare --owner-dir DIR");
         } else if (strcmp(of, "issuer") == 0) {
-            say(one->title, "The CA of %s %s", name, over ? "has ended" : "ends soon");
+            say(one->title, "The issuing CA of %s %s", name, over ? "has expired" : "expires soon");
             say(one->next, "rap authority renew %s --owner-dir DIR", name);
         } else {
-            say(one->title, "The certificate of %s %s", name, over ? "has ended" : "ends soon");
+            say(one->title, "The certificate of %s %s", name,
+                over ? "has expired" : "expires soon");
             say(one->next, over ? "rap node revoke %s --reason again" : "rap node show %s", name);
         }
-        say(one->detail, "%s %s.%s", over ? "It ended at" : "It ends at", when,
+        say(one->detail, "%s %s.%s",
+            over ? "The certificate expired at" : "The certificate expires at", when,
             strcmp(of, "node") != 0 ? ""
-            : over ? " This node could not renew it. To have it back under its name revoke and "
-                     "remove it here; then, on that host: `rap join TOKEN --again`."
-                   : " Nodes renew theirs by themselves: this one could not.");
+            : over ? " Automatic renewal failed. To restore the node under the same name, revoke "
+                     "and remove it, then run `rap join TOKEN --again` on its host."
+                   : " Automatic renewal failed on this node.");
     }
     db_done(st);
 }
@@ -303,8 +306,8 @@ static void find_waiting(struct authority *a, struct findings *f)
     if (count > FINDINGS_NAMED_MAX) {
         struct finding *all = add(f, "host_waits", "", "", "warn");
         all->hold_ms = 5000;
-        say(all->title, "%lld hosts wait to join", (long long)count);
-        say(all->detail, "Compare their keys, and decide.");
+        say(all->title, "%lld hosts are waiting to join", (long long)count);
+        say(all->detail, "Verify their fingerprints, then approve or reject the join requests.");
         say(all->next, "rap request list --status pending");
         return;
     }
@@ -313,8 +316,10 @@ static void find_waiting(struct authority *a, struct findings *f)
         const char *name = db_col_text(st, "node_name"), *from = db_col_text(st, "source_address");
         struct finding *one = add(f, "host_waits", db_col_text(st, "id"), name, "warn");
         one->hold_ms = 5000; /* a token may admit it at once */
-        say(one->title, "%s waits to join", name);
-        say(one->detail, "It asks%s%s. Compare its key, and decide.",
+        say(one->title, "Host %s is waiting to join", name);
+        say(one->detail,
+            "A join request%s%s is pending. Verify the fingerprint, then approve or reject the "
+            "request.",
             from[0] == '\0' ? "" : " from ", from);
         say(one->next, "rap request list --status pending");
     }
@@ -327,8 +332,9 @@ static void find_faults(struct authority *a, struct findings *f)
     while (db_step(st) == 1) {
         struct finding *one = add(f, "fault", db_col_text(st, "id"), db_col_text(st, "kind"),
                                   "warn");
-        say(one->title, "A fault is on: %s", db_col_text(st, "kind"));
-        say(one->detail, "Somebody injected it on purpose. It ends by itself.");
+        say(one->title, "An injected fault is active: %s", db_col_text(st, "kind"));
+        say(one->detail,
+            "An administrator injected this fault for testing. The fault expires automatically.");
         say(one->next, "rap fault clear %s", db_col_text(st, "id"));
     }
     db_done(st);
@@ -345,7 +351,8 @@ static void find_rollouts(struct authority *a, struct findings *f)
         const bool release = workload[0] == '\0';
         struct finding *one = add(f, "rollout", db_col_text(st, "id"), workload, "warn");
         say(one->title, "The rollout of %s is halted", release ? "a release" : workload);
-        say(one->detail, "No more nodes get it until somebody resumes it or takes it back.");
+        say(one->detail, "No more nodes are updated until an administrator resumes the rollout or "
+                         "rolls it back.");
         say(one->next, "rap rollout show%s%s", release ? "" : " ", workload);
     }
     db_done(st);
@@ -366,10 +373,11 @@ static void find_gaps(struct authority *a, struct findings *f)
         if (effective == 0) {
             struct finding *one = add(f, "role_gap", roles[i], roles[i], "warn");
             one->hold_ms = 5000;
-            say(one->title, "Nobody can do %s", roles[i]);
-            say(one->detail, assigned == 0 ? "The cluster needs it, and no node has the role."
-                                           : "The nodes that have the role are not well.");
-            say(one->next, assigned == 0 ? "rap role assign N %s" : "rap node list --role %s",
+            say(one->title, "No healthy node has the role %s", roles[i]);
+            say(one->detail, assigned == 0
+                                 ? "The role is required, but is not assigned to any node."
+                                 : "All nodes that have the role are unhealthy or offline.");
+            say(one->next, assigned == 0 ? "rap role assign NODE %s" : "rap node list --role %s",
                 roles[i]);
         }
     }
@@ -391,10 +399,11 @@ static void find_mirror(struct authority *a, struct findings *f)
         return;
     }
     struct finding *one = add(f, "mirror", "", "", begins ? NULL : stops ? "bad" : "warn");
-    say(one->title,
-        m.alarmed ? "PostgreSQL has something else than the cluster" : "PostgreSQL is behind");
-    say(one->detail, m.required && !m.available ? "Decisions of high risk wait for it."
-                                                : "Decisions go on without it.");
+    say(one->title, m.alarmed ? "The PostgreSQL mirror differs from the cluster state"
+                              : "The PostgreSQL mirror is behind");
+    say(one->detail, m.required && !m.available
+                         ? "Security-sensitive changes are refused until the mirror is up to date."
+                         : "The cluster continues to commit changes without the mirror.");
     say(one->next, "rap mirror status");
 }
 

@@ -34,11 +34,11 @@ static void tell(struct authority *a, const struct core_status *s, bool over)
     struct buf doc;
     struct mp_writer w;
     struct mp_doc d;
-    (void)snprintf(
-        detail, sizeof detail,
-        over ? "%u of %u authorities are in contact."
-             : "%u of %u authorities are in contact. Nothing can be decided; what runs goes on.",
-        s->seen, s->voters);
+    (void)snprintf(detail, sizeof detail,
+                   over ? "%u of %u authorities are reachable."
+                        : "%u of %u authorities are reachable. No changes can be committed. "
+                          "Existing sessions and workloads continue.",
+                   s->seen, s->voters);
     buf_init(&doc, 4096);
     mp_writer_init(&w, &doc);
     mp_doc_begin(&w, &d);
@@ -46,7 +46,7 @@ static void tell(struct authority *a, const struct core_status *s, bool over)
     mp_doc_uuid(&w, &d, "cluster_id", &a->cfg.cluster_id);
     mp_doc_str(&w, &d, "kind", ALERT_ALONE);
     mp_doc_str(&w, &d, "severity", "bad");
-    mp_doc_str(&w, &d, "title", "No majority of the authorities");
+    mp_doc_str(&w, &d, "title", "The cluster has no quorum");
     mp_doc_str(&w, &d, "detail", detail);
     mp_doc_str(&w, &d, "next", "rap authority list");
     mp_doc_time(&w, &d, "began_at", a->alone_since_ms);

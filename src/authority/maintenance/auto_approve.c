@@ -19,8 +19,8 @@ static void approved(void *data, int rc, struct blob doc)
         a->upkeep->auto_failed = true;
         mp_find_str(doc, "detail", detail, sizeof detail);
         if (log_allow(&limit, 5)) {
-            log_warn(LOG_AUTHORITY, "a token could not admit its host", "error=%s why=\"%s\"",
-                     err_slug(rc), detail);
+            log_warn(LOG_AUTHORITY, "automatic approval of a join request failed",
+                     "error=%s why=\"%s\"", err_slug(rc), detail);
         }
     }
     if (a->upkeep->auto_approving == 0 && !a->upkeep->auto_failed) {

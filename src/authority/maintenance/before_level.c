@@ -37,8 +37,8 @@ static void end(struct authority *a, unsigned level, int rc, const char *why)
     b->not_before_ms = now + RETRY_MS;
     if (strcmp(b->why, why) != 0) {
         (void)snprintf(b->why, sizeof b->why, "%s", why);
-        log_warn(LOG_AUTHORITY, "the schema level stays, for there is no backup of the state",
-                 "why=\"%s\" next=\"again in %d s\"", why, RETRY_MS / 1000);
+        log_warn(LOG_AUTHORITY, "schema level not raised, because the state could not be backed up",
+                 "why=\"%s\" next=\"will retry in %d s\"", why, RETRY_MS / 1000);
     }
 }
 

@@ -11,7 +11,7 @@ static void set(void *data, int rc, struct blob doc)
     struct authority *a = data;
     (void)doc;
     a->upkeep->clock_wrong_since_ms = 0;
-    log_warn(LOG_AUTHORITY, "the log's time was ahead", "set_back=%s",
+    log_warn(LOG_AUTHORITY, "log time was ahead of the clocks", "set_back=%s",
              rc == 0 ? "yes" : err_slug(rc));
 }
 

@@ -24,7 +24,7 @@ static void changed(struct core_change *ch, int rc)
     struct authority *a = ch->data;
     a->upkeep->change_busy = false;
     if (rc != 0) {
-        log_warn(LOG_AUTHORITY, "membership change failed", "error=%s next=\"will be tried again\"",
+        log_warn(LOG_AUTHORITY, "membership change failed", "error=%s next=\"will retry\"",
                  err_slug(rc));
     }
 }
@@ -54,9 +54,10 @@ static bool leaves_a_majority(struct authority *a, raft_id id, const char *addre
     }
     static struct log_limit limit;
     if (log_allow(&limit, 1)) {
-        log_warn(LOG_AUTHORITY, "membership change waits",
-                 "authority=%s voters_left=%u reached=%u next=\"bring the others back\"", address,
-                 q.after.voters, q.after.live);
+        log_warn(
+            LOG_AUTHORITY, "membership change postponed",
+            "authority=%s voters_left=%u reached=%u next=\"bring the offline authorities online\"",
+            address, q.after.voters, q.after.live);
     }
     return false;
 }
@@ -213,7 +214,7 @@ static void drop_stranger(struct authority *a, const struct core_status *s,
     a->upkeep->change.data = a;
     if (core_remove(a->core, &a->upkeep->change, s->members[i].id, changed) == 0) {
         a->upkeep->change_busy = true;
-        log_warn(LOG_AUTHORITY, "a member that is no authority is taken out", "raft_id=%llu",
+        log_warn(LOG_AUTHORITY, "removing a Raft member that is not an authority", "raft_id=%llu",
                  s->members[i].id);
     }
 }

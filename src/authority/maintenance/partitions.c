@@ -148,9 +148,9 @@ static void take_out(struct authority *a, const struct uuid *node_id, const stru
                                     .shown_term = w->shown_term};
     char id[UUID_TEXT_MAX];
     uuid_format(node_id, id);
-    log_error(LOG_AUTHORITY, "authority with an old disk",
-              "authority=%s acknowledged=%llu shows=%llu term=%llu shows_term=%llu "
-              "next=\"out of the vote until it has caught up\"",
+    log_error(LOG_AUTHORITY, "authority has lost acknowledged log entries",
+              "authority=%s acknowledged=%llu shows=%llu term=%llu shows_term=%llu next=\"the "
+              "authority does not vote until it has caught up\"",
               id, (unsigned long long)w->acked_index, (unsigned long long)w->shown_index,
               (unsigned long long)w->acked_term, (unsigned long long)w->shown_term);
     propose(a, "authority.fenced", &authority_fenced_desc, &body);

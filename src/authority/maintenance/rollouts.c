@@ -147,7 +147,8 @@ static void take(struct authority *a, const struct rollout *o, struct rolling *a
     *ret_news = lost || (its && (well || ill));
     if (lost) {
         ret_seen->state = RELEASE_ROLLED_BACK;
-        (void)snprintf(ret_seen->detail, sizeof ret_seen->detail, "not heard since it began");
+        (void)snprintf(ret_seen->detail, sizeof ret_seen->detail,
+                       "no heartbeat since the update began");
     }
 }
 
@@ -219,7 +220,8 @@ static void look(struct authority *a, const struct rollout *o)
                 break;
             case NEXT_HALT:
                 rollout_step_ask(a, o, NULL, NULL, "halted",
-                                 "nodes went back to what they ran: `rap rollout show` says why");
+                                 "nodes rolled back to their previous version; run `rap rollout "
+                                 "show` for the cause");
                 break;
         }
     }

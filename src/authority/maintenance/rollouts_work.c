@@ -115,7 +115,8 @@ static const char *take(struct authority *a, const struct manifest_rollout *m, s
         seen->well = IS_ILL;
         if (seen->detail[0] == '\0') {
             (void)snprintf(seen->detail, sizeof seen->detail, "%s",
-                           seen->heard ? "it was not ready in time" : "not heard since it began");
+                           seen->heard ? "the workload did not become ready in time"
+                                       : "no heartbeat since the update began");
         }
     }
     /* Who was well, and is not any more, has to become so anew. */
@@ -144,8 +145,9 @@ static void go_on(struct authority *a, const struct manifest_rollout *m, struct 
                              o->rule.back ? "called back" : "");
             break;
         case NEXT_HALT:
-            rollout_step_ask(a, o, NULL, NULL, "halted",
-                             "it did not run, and the node has the manifest before again");
+            rollout_step_ask(
+                a, o, NULL, NULL, "halted",
+                "the workload failed, and the node rolled back to the previous manifest");
             break;
     }
 }

@@ -34,7 +34,7 @@ void mirror_note_error(struct mirror *m, const char *fmt, ...)
     va_end(ap);
     m->last_error_at_ms = clock_wall_ms();
     if (log_allow(&limit, 20)) {
-        log_warn(LOG_AUTHORITY, "mirror error", "error=\"%s\" next=\"tried again\"", m->last_error);
+        log_warn(LOG_AUTHORITY, "mirror error", "error=\"%s\" next=\"will retry\"", m->last_error);
     }
 }
 
@@ -91,7 +91,7 @@ static void follow_generation(struct mirror *m, uint64_t index)
     m->settings_dirty = true;
     mirror_ring_reset(&m->ring, index);
     if (m->link != NULL) {
-        mirror_note_error(m, "the state was replaced");
+        mirror_note_error(m, "the cluster state was replaced by a snapshot");
         mirror_happened(m, (struct mirror_input){.kind = MIRROR_EV_LOST});
     }
     mirror_group_clear(&m->group);
@@ -182,10 +182,11 @@ static void act(struct mirror *m, const struct mirror_todo *t)
         answer_verify(m, 0, buf_blob(&m->verified));
     }
     if (t->unverified) {
-        answer_verify_text(m, -ERR_MIRROR_UNAVAILABLE,
-                           m->last_error[0] != '\0' ? m->last_error
-                                                    : "the mirror is not connected now: "
-                                                      "`rap mirror status` tells why");
+        answer_verify_text(
+            m, -ERR_MIRROR_UNAVAILABLE,
+            m->last_error[0] != '\0'
+                ? m->last_error
+                : "the mirror is not connected; run `rap mirror status` for the cause");
     }
     report(m, t);
     if (t->open) {
@@ -300,10 +301,11 @@ void mirror_tick(struct mirror *m)
     enum mirror_state before = m->core.state;
     mirror_happened(m, (struct mirror_input){.kind = MIRROR_EV_TICK});
     if (m->core.state == MIRROR_WAITING && before != MIRROR_WAITING) {
-        mirror_note_error(m, "%s",
-                          m->came_up ? "PostgreSQL fell silent"
-                                     : "the server of PostgreSQL does not answer: host down, "
-                                       "frozen, or a firewall");
+        mirror_note_error(
+            m, "%s",
+            m->came_up
+                ? "PostgreSQL stopped responding"
+                : "PostgreSQL is not responding: the host is down, hung or blocked by a firewall");
     }
 }
 
@@ -311,7 +313,8 @@ void mirror_verify(struct mirror *m, bool preview, mirror_verify_cb cb, void *da
 {
     if (m->verify_cb != NULL || m->closing) {
         struct buf doc;
-        cb(data, -ERR_BUSY, mp_detail("a verification is under way: wait for it", &doc));
+        cb(data, -ERR_BUSY,
+           mp_detail("a verification is already in progress; wait for it to finish", &doc));
         buf_fini(&doc);
         return;
     }

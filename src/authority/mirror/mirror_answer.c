@@ -41,11 +41,11 @@ static void checked(struct mirror *m)
     uint64_t acked = m->core.acked_highest;
     if (m->found.index > m->core.applied) {
         (void)snprintf(m->alarm_detail, sizeof m->alarm_detail,
-                       "PostgreSQL is at index %llu, the log at %llu",
+                       "PostgreSQL is at index %llu, but the Raft log is at index %llu",
                        (unsigned long long)m->found.index, (unsigned long long)m->core.applied);
     } else {
         (void)snprintf(m->alarm_detail, sizeof m->alarm_detail,
-                       "PostgreSQL is at index %llu, it was at %llu before",
+                       "PostgreSQL is at index %llu, but was at index %llu before",
                        (unsigned long long)m->found.index, (unsigned long long)acked);
     }
     if (!m->core.inspecting) {
@@ -73,7 +73,7 @@ static void on_synced(struct mirror *m, unsigned tag)
             return;
         case MIRROR_TAG_READY:
             if (m->scan != NULL && !m->core.inspecting && m->mirror_index != m->copy_at.index) {
-                mirror_note_error(m, "somebody else moved the mirror's position");
+                mirror_note_error(m, "another writer changed the mirror's position");
                 mirror_happened(m, (struct mirror_input){.kind = MIRROR_EV_LOST});
             } else if (m->scan != NULL) { /* of a comparison */
                 mirror_scan_step(m);
@@ -133,7 +133,8 @@ static void on_rows(struct mirror *m, const struct pg_answer *a)
         case MIRROR_TAG_HOLDER:
             m->mirror_index = a->rows == 1 ? (uint64_t)pg_int(a, 0, 3) : 0;
             if (m->outranked && a->rows == 1) {
-                mirror_note_error(m, "node %s has the mirror in epoch %lld, term %lld",
+                mirror_note_error(m,
+                                  "node %s holds the claim on the mirror in epoch %lld, term %lld",
                                   pg_value(a, 0, 0, NULL), (long long)pg_int(a, 0, 1),
                                   (long long)pg_int(a, 0, 2));
             }

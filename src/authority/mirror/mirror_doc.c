@@ -9,18 +9,18 @@ int mirror_check_available(struct mirror *m, bool takes_away, struct errmsg *em)
     }
     if (m->core.state == MIRROR_FAILED) {
         return errmsg_set(em, -ERR_MIRROR_UNAVAILABLE,
-                          "the mirror is required and not to be believed (%s: %s): look at it with "
-                          "`rap mirror verify`, write it anew with `rap mirror rebuild`",
+                          "the required mirror failed verification (%s: %s); run `rap mirror "
+                          "verify` to inspect it, or `rap mirror rebuild` to rewrite it",
                           m->alarm[0] != '\0' ? m->alarm : mirror_alarm_name(m->core.alarm),
                           m->alarm_detail);
     }
-    return errmsg_set(em, -ERR_MIRROR_UNAVAILABLE,
-                      "the mirror is required and %llu entries, %llu s behind (%s: %s): nothing "
-                      "was decided; bring PostgreSQL back, or `rap mirror enable --mode async`",
-                      (unsigned long long)mirror_core_lag(&m->core),
-                      (unsigned long long)(mirror_core_lag_ms(&m->core, now) / 1000),
-                      mirror_state_name(m->core.state),
-                      m->last_error[0] != '\0' ? m->last_error : "no error");
+    return errmsg_set(
+        em, -ERR_MIRROR_UNAVAILABLE,
+        "the change was not committed, because the required mirror is %llu entries and %llu s "
+        "behind (%s: %s); bring PostgreSQL online, or run `rap mirror enable --mode async`",
+        (unsigned long long)mirror_core_lag(&m->core),
+        (unsigned long long)(mirror_core_lag_ms(&m->core, now) / 1000),
+        mirror_state_name(m->core.state), m->last_error[0] != '\0' ? m->last_error : "no error");
 }
 
 void mirror_stats(struct mirror *m, struct mirror_stats *ret)

@@ -367,7 +367,8 @@ static struct mirror_row *put(struct mirror_group *g, const struct mirror_table 
     struct blob columns[MIRROR_COLUMNS_MAX];
     size_t len = sizeof(uint32_t);
     if (!split(t, row, columns)) {
-        g->err = errmsg_set(&g->em, -ERR_UNSUPPORTED, "a row of %s has other columns", t->name);
+        g->err = errmsg_set(&g->em, -ERR_UNSUPPORTED, "a row of %s has unexpected columns",
+                            t->name);
         return NULL;
     }
     for (size_t i = 0; i < t->keys_count; i++) {
@@ -470,7 +471,7 @@ static void add_row(struct mirror_group *g, struct arrays *a, const struct mirro
         mp_reader_init(&r, columns[column]);
         if (mirror_value(&r, &text, &v) != 0) {
             g->err = errmsg_set(&g->em, -ERR_UNSUPPORTED,
-                                "%s.%s holds text that PostgreSQL cannot hold", t->name,
+                                "%s.%s contains text that PostgreSQL cannot store", t->name,
                                 t->columns[column].name);
         }
         put_element(&a->columns[at++], &v);

@@ -71,14 +71,14 @@ static const char *why_not(struct mirror *m, struct blob bytes, struct backup_fi
     }
     uuid_format(&f->header.cluster_id, id);
     if (strcmp(id, m->cluster_id) != 0) {
-        return "it is another cluster's";
+        return "it belongs to another cluster";
     }
     if (f->header.index != m->found.index) {
         return NULL; /* who wrote last did not seal */
     }
     mirror_sums_hash(&m->sums, sums);
     if (m->sums_damaged || !blob_equal(f->header.packed_sha256, blob_of(sums, sizeof sums))) {
-        return "rap.mirror_sums is not what was signed";
+        return "rap.mirror_sums does not match the signature";
     }
     return NULL;
 }
@@ -95,11 +95,11 @@ void mirror_seal_check(struct mirror *m)
     buf_init(&bytes, SIGNED_BACKUP_MAX);
     uint8_t *to = buf_grow(&bytes, len);
     bool reads = to != NULL && hex_decode(buf_cstr(&m->seal) + 2, to, len) == 0;
-    const char *bad = reads ? why_not(m, buf_blob(&bytes), &f) : "it does not read";
+    const char *bad = reads ? why_not(m, buf_blob(&bytes), &f) : "it cannot be decoded";
     if (bad != NULL) {
         m->found.forged = true;
         (void)snprintf(m->alarm_detail, sizeof m->alarm_detail,
-                       "the seal at index %llu is not true: %s", (unsigned long long)m->found.index,
+                       "the seal at index %llu is invalid: %s", (unsigned long long)m->found.index,
                        bad);
     } else {
         m->found.sealed = f.header.index == m->found.index;
@@ -121,7 +121,7 @@ int mirror_checked(struct mirror *m, int rc, struct blob root_der, const char *d
 {
     if (rc == 0 && !is_our_root(m, root_der)) {
         rc = -ERR_BAD_SIGNATURE;
-        detail = "the seal stands on a root that is not this cluster's";
+        detail = "the seal is certified by a root CA of another cluster";
     }
     switch (-rc) {
         case 0:
@@ -136,7 +136,7 @@ int mirror_checked(struct mirror *m, int rc, struct blob root_der, const char *d
             mirror_happened(m, (struct mirror_input){.kind = MIRROR_EV_FORGED});
             break;
         default: /* it could not be read now: no word against it */
-            log_info(LOG_AUTHORITY, "mirror not checked", "error=%s next=\"tried again\"",
+            log_info(LOG_AUTHORITY, "mirror not checked", "error=%s next=\"will retry\"",
                      err_slug(rc));
             break;
     }

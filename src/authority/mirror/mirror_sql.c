@@ -170,8 +170,8 @@ bool mirror_sql_unfit_version(int64_t version, int64_t min_writer, char *out, si
     }
     if (min_writer > schema_version()) {
         (void)snprintf(out, size,
-                       "the database's schema %lld is for newer versions than this one, which "
-                       "knows %d: install what ran `rap mirror migrate` on every authority",
+                       "the database has schema %lld, but this version supports only %d; upgrade "
+                       "every authority to the version that ran `rap mirror migrate`",
                        (long long)version, schema_version());
         return true;
     }
@@ -186,15 +186,15 @@ const char *mirror_sql_advice(const char *sqlstate)
     } list[] = {
         {"3F000", "run `rap mirror migrate` with an administrator's connection"},
         {"42P01", "run `rap mirror migrate` with an administrator's connection"},
-        {"42501", "give this role its rights: `rap mirror migrate --role NAME`"},
-        {"22012", "another writer took over: the position is read again"},
-        {"RAP01", "another writer took over: the position is read again"},
-        {"25006", "this server only reads: name the primary, or add "
-                  "target_session_attrs=read-write"},
+        {"42501", "grant the role its privileges with `rap mirror migrate --role NAME`"},
+        {"22012", "another writer took over; the mirror position will be read again"},
+        {"RAP01", "another writer took over; the mirror position will be read again"},
+        {"25006",
+         "this server is read-only; specify the primary, or add target_session_attrs=read-write"},
         {"28P01", "check passfile= and the role's password"},
         {"28000", "check pg_hba.conf for this role and host"},
         {"53100", "PostgreSQL's disk is full"},
-        {"53300", "PostgreSQL has no connection left"},
+        {"53300", "PostgreSQL has reached its connection limit"},
     };
     for (size_t i = 0; i < ARRAY_SIZE(list); i++) {
         if (strcmp(list[i].sqlstate, sqlstate) == 0) {

@@ -32,8 +32,7 @@ static bool send_group(struct mirror *m, uint64_t limit)
     }
     if (e->prev != m->core.sent) {
         mirror_note_error(
-            m, "entries were applied faster than PostgreSQL took them: the difference is "
-               "written as a whole");
+            m, "PostgreSQL could not keep up with the log, so the mirror is being resynchronized");
         mirror_happened(m, (struct mirror_input){.kind = MIRROR_EV_GAP});
         return false;
     }
@@ -125,7 +124,8 @@ static void copy_done(uv_work_t *req, int status)
         sqlite3_free(c->bytes);
     } else if (c->bytes == NULL || fsm_copy_open(c->bytes, c->len, &m->copy, &em) != 0) {
         mirror_note_error(m, "%s",
-                          c->bytes == NULL ? "no memory for a copy of the state" : em.text);
+                          c->bytes == NULL ? "not enough memory for a copy of the cluster state"
+                                           : em.text);
         mirror_happened(m, (struct mirror_input){.kind = MIRROR_EV_LOST});
     } else if (m->scan_wanted != SCAN_NONE) {
         mirror_start_scan(m, m->scan_wanted == SCAN_REPAIR);
@@ -155,8 +155,9 @@ void mirror_take_copy(struct mirror *m)
     m->copy_level = fsm_level(m->fsm);
     int rc = fsm_freeze(m->fsm, &image);
     if (rc != 0) {
-        mirror_note_error(m, rc == -ERR_BUSY ? "a snapshot of the state is being made: tried again"
-                                             : "the state cannot be copied");
+        mirror_note_error(m, rc == -ERR_BUSY
+                                 ? "a snapshot of the cluster state is in progress; will retry"
+                                 : "cannot copy the cluster state");
         mirror_happened(m, (struct mirror_input){.kind = MIRROR_EV_LOST});
         return;
     }

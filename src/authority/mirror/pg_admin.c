@@ -87,8 +87,8 @@ static int migrate(struct session *s, struct mirror_migrated *ret)
     int rc = version_now(s, &version);
     if (rc == 0 && version > known) {
         rc = errmsg_set(s->em, -ERR_SCHEMA,
-                        "the database has schema %lld, this version knows %d: use the newer "
-                        "version of rap that made it",
+                        "the database has schema %lld, but this version supports only %d; use the "
+                        "newer version of rap that created the schema",
                         (long long)version, known);
     }
     if (rc == 0 && version > 0) {
@@ -129,8 +129,8 @@ static int make_role(struct session *s, const char *role, struct mirror_migrated
     }
     if (rc == 0 && power != 0) {
         rc = errmsg_set(s->em, -ERR_DENIED,
-                        "role %s may change the schema: the authorities need a role of their own "
-                        "(--role NAME)",
+                        "role %s can change the schema; specify a separate role for the "
+                        "authorities with --role NAME",
                         role);
     }
     return rc != 0 ? rc : run(s, "rights", "SELECT rap.grant_writer($1)", role, NULL);
@@ -154,7 +154,8 @@ int mirror_migrate(const struct mirror_migrate *o, struct mirror_migrated *ret, 
     struct session s = {.conn = pg.conn, .em = em};
     if (rc != 0) {
         if (strcmp(pg.sqlstate, "3D000") == 0) {
-            (void)errmsg_set_text(em, "there is no database %.63s: make it with `createdb %.63s`",
+            (void)errmsg_set_text(em,
+                                  "database %.63s does not exist; create it with `createdb %.63s`",
                                   PQdb(pg.conn), PQdb(pg.conn));
         }
         goto out;

@@ -32,7 +32,7 @@ static int wait_for(struct pg_ask *a, short events, uint64_t limit_ms)
             return fail(a, -ERR_CANCELED, "ended", "");
         }
         if (clock_mono_ms() >= end) {
-            return fail(a, -ERR_TIMEOUT, "PostgreSQL does not answer", "");
+            return fail(a, -ERR_TIMEOUT, "PostgreSQL is not responding", "");
         }
     }
 }
@@ -123,7 +123,7 @@ static int check(struct pg_ask *a, const PGresult *r)
                                     strcmp(state, "3F000") == 0);
     text = text == NULL ? PQerrorMessage(a->conn) : text;
     return schema ? errmsg_set(a->em, -ERR_SCHEMA,
-                               "%s; a mirror this program can read has a schema made by its `rap "
+                               "%s; this version can read only a schema created by its own `rap "
                                "mirror migrate`",
                                text)
                   : fail(a, -ERR_UNREACHABLE, "", text);

@@ -70,7 +70,8 @@ static int read_events(struct pg_ask *pg, const char *cluster_id, uint64_t first
         put_row(res, i, rows);
     }
     rc = rc == 0 && (uint64_t)PQntuples(res) != count
-             ? errmsg_set(pg->em, -ERR_NOT_FOUND, "PostgreSQL has not all of these events")
+             ? errmsg_set(pg->em, -ERR_NOT_FOUND,
+                          "some of these events are missing from PostgreSQL")
              : rc;
     PQclear(res);
     return rc != 0 ? rc : rows->err;
@@ -101,11 +102,12 @@ int mirror_check_old(struct pg_ask *pg, const char *cluster_id, struct fsm *f)
         rc = rc != 0 ? rc : read_events(pg, cluster_id, first, HISTORY_PART, &rows);
         rc = rc != 0 ? rc : fsm_segment_follow(&s, buf_blob(&rows), &hashes);
         if (rc == -ERR_NOT_FOUND || rc == -ERR_CORRUPT) {
-            (void)errmsg_set(pg->em, rc, "events %llu to %llu of rap.cluster_audit_archive %s",
-                             (unsigned long long)first, (unsigned long long)n * HISTORY_PART,
-                             rc == -ERR_CORRUPT ? "are not those that the authorities decided"
-                                                : "are missing: the leader writes them while the "
-                                                  "mirror follows");
+            (void)errmsg_set(
+                pg->em, rc, "events %llu to %llu of rap.cluster_audit_archive %s",
+                (unsigned long long)first, (unsigned long long)n * HISTORY_PART,
+                rc == -ERR_CORRUPT
+                    ? "differ from the events that the authorities committed"
+                    : "are missing; the leader writes them while the mirror is in sync");
         }
     }
     buf_fini(&rows);

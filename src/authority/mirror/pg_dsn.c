@@ -112,9 +112,9 @@ static int check_secrets(const PQconninfoOption *list, struct errmsg *em)
         }
         if (strstr(list->keyword, "password") != NULL) {
             return errmsg_set(em, -ERR_DENIED,
-                              "a connection string with %s would put a secret into the log: use "
-                              "passfile=FILE (mode 0600, on each authority), sslcert=/sslkey=, or "
-                              "peer authentication on a socket",
+                              "a connection string with %s would store a secret in the Raft log; "
+                              "use passfile=FILE (mode 0600, on each authority), sslcert=/sslkey=, "
+                              "or peer authentication on a socket",
                               list->keyword);
         }
         return errmsg_set(em, -ERR_INVALID, "%s= is not allowed in a mirror's connection string",
@@ -130,7 +130,8 @@ static int check_transport(const PQconninfoOption *list, bool allow_insecure, st
     const char *sslmode = value_of(list, "sslmode");
     if (host == NULL && hostaddr == NULL) {
         return errmsg_set(em, -ERR_INVALID,
-                          "say where PostgreSQL is: host=NAME, or host=/DIRECTORY for its socket");
+                          "the connection string has no host; add host=NAME, or host=/DIRECTORY "
+                          "for a Unix socket");
     }
     if (value_of(list, "dbname") == NULL || value_of(list, "user") == NULL) {
         return errmsg_set(em, -ERR_INVALID,
@@ -141,8 +142,8 @@ static int check_transport(const PQconninfoOption *list, bool allow_insecure, st
     bool verified = sslmode != NULL && strcmp(sslmode, "verify-full") == 0;
     if (!local && !verified && !allow_insecure) {
         return errmsg_set(em, -ERR_DENIED,
-                          "the server is on another host: add sslmode=verify-full (and "
-                          "sslrootcert=FILE); --allow-insecure to do without");
+                          "the server is on another host, so TLS is required; add "
+                          "sslmode=verify-full (and sslrootcert=FILE), or use --allow-insecure");
     }
     return 0;
 }
@@ -158,11 +159,10 @@ static void explain_new_words(const char *why, struct errmsg *em)
 {
     for (size_t i = 0; i < ARRAY_SIZE(new_words); i++) {
         if (strstr(why, new_words[i]) != NULL) {
-            (void)errmsg_set_text(
-                em,
-                "%s= is known from libpq 16 on, this host has %d (Debian 12): leave it "
-                "out until every authority knows it",
-                new_words[i], PQlibVersion() / 10000);
+            (void)errmsg_set_text(em,
+                                  "%s= requires libpq 16 or later, but this host has version %d; "
+                                  "omit the option until every authority supports it",
+                                  new_words[i], PQlibVersion() / 10000);
         }
     }
 }
@@ -212,8 +212,8 @@ int pg_dsn_check(const char *dsn, bool allow_insecure, struct buf *out, struct e
             }
         }
         if (out->err != 0 || out->len > MIRROR_DSN_MAX) {
-            rc = errmsg_set(em, -ERR_TOO_LARGE, "a connection string has at most %d bytes",
-                            MIRROR_DSN_MAX);
+            rc = errmsg_set(em, -ERR_TOO_LARGE,
+                            "the connection string must be at most %d bytes long", MIRROR_DSN_MAX);
         }
     }
     PQconninfoFree(list);

@@ -34,16 +34,19 @@ int pg_hosts_split(const char *host, const char *hostaddr, const char *port, str
     size_t count = elements(addresses[0] != '\0' ? addresses : names);
     bool one_port = elements(ports) == 1;
     if (count > PG_HOSTS_MAX) {
-        return errmsg_set(em, -ERR_INVALID, "a connection string may name at most %d hosts",
+        return errmsg_set(em, -ERR_INVALID, "a connection string can list at most %d hosts",
                           PG_HOSTS_MAX);
     }
     if (names[0] != '\0' && elements(names) != count) {
-        return errmsg_set(em, -ERR_INVALID, "%zu names for %zu addresses: give each host both",
+        return errmsg_set(em, -ERR_INVALID,
+                          "the connection string has %zu host names but %zu addresses; specify "
+                          "both for each host",
                           elements(names), count);
     }
     if (!one_port && elements(ports) != count) {
         return errmsg_set(em, -ERR_INVALID,
-                          "%zu ports for %zu hosts: give one for all, or one for each",
+                          "the connection string has %zu ports for %zu hosts; specify one port for "
+                          "all hosts, or one per host",
                           elements(ports), count);
     }
     for (size_t i = 0; i < count; i++) {
@@ -53,7 +56,7 @@ int pg_hosts_split(const char *host, const char *hostaddr, const char *port, str
             !take(&addresses, p.address, sizeof p.address) ||
             !take(one_port ? &all : &ports, p.port, sizeof p.port)) {
             return errmsg_set(em, -ERR_INVALID,
-                              "a host, an address or a port is too long for what it is");
+                              "a host name, address or port in the connection string is too long");
         }
         ret->list[i] = p;
     }

@@ -156,7 +156,7 @@ static void watch(struct pg_link *l)
     }
     if (!l->poll_live) {
         if (uv_poll_init(l->config.loop, &l->poll, fd) != 0) {
-            lose(l, "the socket cannot be watched");
+            lose(l, "cannot poll the socket");
             return;
         }
         l->poll.data = l;
@@ -263,14 +263,14 @@ static void look_up_next(struct pg_link *l)
         struct addrinfo hints = {.ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM};
         l->lookup.data = l;
         if (uv_getaddrinfo(l->config.loop, &l->lookup, found, p->host, NULL, &hints) != 0) {
-            lose(l, "the host name of PostgreSQL cannot be looked up");
+            lose(l, "cannot look up the PostgreSQL host name");
             return;
         }
         l->looking = true;
         return;
     }
     if (l->found.count == 0) {
-        lose(l, "the host name of PostgreSQL does not resolve");
+        lose(l, "the PostgreSQL host name does not resolve");
         return;
     }
     start_connect(l);

@@ -64,7 +64,7 @@ static int choose_cluster(struct reading *r)
     if (n == 1) {
         (void)snprintf(r->cluster_id, sizeof r->cluster_id, "%s", PQgetvalue(res, 0, 0));
     } else if (n == 0) {
-        rc = errmsg_set(r->em, -ERR_NOT_FOUND, "no cluster is mirrored there");
+        rc = errmsg_set(r->em, -ERR_NOT_FOUND, "the database contains no mirrored cluster");
     } else {
         char list[CLUSTERS_MAX * UUID_TEXT_MAX + 8] = "";
         for (int i = 0; i < n && i < CLUSTERS_MAX; i++) {
@@ -72,8 +72,7 @@ static int choose_cluster(struct reading *r)
             (void)snprintf(list + at, sizeof list - at, " %.36s", PQgetvalue(res, i, 0));
         }
         rc = errmsg_set(r->em, -ERR_NOT_FOUND,
-                        "several clusters are mirrored there, choose one "
-                        "with --cluster-id:%s",
+                        "the database contains several clusters; choose one with --cluster-id:%s",
                         list);
     }
     PQclear(res);
@@ -100,14 +99,15 @@ static int check_position(struct reading *r, PGresult *res)
     uuid_format(&h->cluster_id, id);
     hex_encode(h->digest.data, PKI_HASH_BYTES, digest);
     if (strcmp(id, r->cluster_id) != 0) {
-        return errmsg_set(r->em, -ERR_CORRUPT, "rap.mirror_seals: the seal is of cluster %s", id);
+        return errmsg_set(r->em, -ERR_CORRUPT, "rap.mirror_seals: the seal belongs to cluster %s",
+                          id);
     }
     unsigned long long at = strtoull(PQgetvalue(res, 0, 1), NULL, 10);
     if (at > h->index) {
         return errmsg_set(
             r->em, -ERR_SCHEMA,
-            "the rows are of index %llu, the seal is of %llu: an older version of rap "
-            "wrote last. Start an authority of this version, or restore from a backup",
+            "the rows are at index %llu but the seal is at index %llu, because an older version of "
+            "rap wrote last; start an authority of this version, or restore from a backup",
             at, (unsigned long long)h->index);
     }
     bool same = at == h->index && strtoull(PQgetvalue(res, 0, 2), NULL, 10) == h->epoch &&
@@ -115,12 +115,11 @@ static int check_position(struct reading *r, PGresult *res)
                 strtoull(PQgetvalue(res, 0, 4), NULL, 10) == h->level &&
                 strtoll(PQgetvalue(res, 0, 5), NULL, 10) == h->time_ms &&
                 strcmp(PQgetvalue(res, 0, 6), digest) == 0;
-    return same
-               ? 0
-               : errmsg_set(r->em, -ERR_CORRUPT,
-                            "rap.authority_applied is not what the authority signed at index %llu: "
-                            "it was edited",
-                            (unsigned long long)h->index);
+    return same ? 0
+                : errmsg_set(r->em, -ERR_CORRUPT,
+                             "rap.authority_applied was modified after the authority signed it at "
+                             "index %llu",
+                             (unsigned long long)h->index);
 }
 
 static int read_seal(struct reading *r)
@@ -136,12 +135,12 @@ static int read_seal(struct reading *r)
         return rc;
     }
     if (PQntuples(res) != 1) {
-        rc = errmsg_set(r->em, -ERR_NOT_FOUND,
-                        "cluster %s is not mirrored there, or was never "
-                        "sealed",
-                        r->cluster_id);
+        rc = errmsg_set(
+            r->em, -ERR_NOT_FOUND,
+            "cluster %s is not mirrored in this database, or its mirror was never signed",
+            r->cluster_id);
     } else if (unhex(PQgetvalue(res, 0, 0), SIGNED_BACKUP_MAX, &r->seal) != 0) {
-        rc = errmsg_set(r->em, -ERR_CORRUPT, "rap.mirror_seals: the seal does not read");
+        rc = errmsg_set(r->em, -ERR_CORRUPT, "rap.mirror_seals: cannot decode the seal");
     }
     if (rc == 0) {
         rc = seal_open(buf_blob(&r->seal), blob_of(NULL, 0), &r->head, r->em);
@@ -161,8 +160,8 @@ static int make_schema(struct reading *r)
     const struct backup_header *h = &r->head.header;
     if (h->level < FSM_LEVEL_FIRST || (int64_t)h->level > known) {
         return errmsg_set(r->em, -ERR_SCHEMA,
-                          "the state is of level %llu, this binary knows up to %lld: install the "
-                          "version that wrote it",
+                          "the state has schema level %llu, but this version supports only up to "
+                          "%lld; install the version that wrote the state",
                           (unsigned long long)h->level, (long long)known);
     }
     int rc = fsm_level_check(h->level, r->em);
@@ -257,8 +256,8 @@ static int insert_row(struct reading *r, const char *sql, const struct mirror_ta
     }
     int rc = db_run(st);
     return rc == 0 ? 0
-                   : errmsg_set(r->em, -ERR_CORRUPT, "rap.%s has a row that no state has: %s",
-                                t->name, db_errmsg(r->db));
+                   : errmsg_set(r->em, -ERR_CORRUPT, "rap.%s has an invalid row: %s", t->name,
+                                db_errmsg(r->db));
 }
 
 static void insert_sql(const struct mirror_table *t, struct buf *out)
@@ -279,7 +278,8 @@ static int take_page(struct reading *r, const struct mirror_table *t, const char
     for (int i = 0; rc == 0 && i < PQntuples(page); i++) {
         rc = encode_row(r, t, page, i, &row);
         if (rc != 0) {
-            rc = errmsg_set(r->em, -ERR_CORRUPT, "rap.%s has a row that does not read", t->name);
+            rc = errmsg_set(r->em, -ERR_CORRUPT, "rap.%s has a row that cannot be decoded",
+                            t->name);
             break;
         }
         mirror_sums_add(&r->found, t, buf_blob(&row));
@@ -349,7 +349,8 @@ static int read_sums(struct reading *r)
     for (int i = 0; rc == 0 && i < PQntuples(res); i++) {
         if (!mirror_sums_read(&r->stored, PQgetvalue(res, i, 0),
                               strtoll(PQgetvalue(res, i, 1), NULL, 10), PQgetvalue(res, i, 2))) {
-            rc = errmsg_set(r->em, -ERR_CORRUPT, "rap.mirror_sums: the sum of %.64s does not read",
+            rc = errmsg_set(r->em, -ERR_CORRUPT,
+                            "rap.mirror_sums: cannot decode the checksum of %.64s",
                             PQgetvalue(res, i, 0));
         }
     }
@@ -366,20 +367,18 @@ static int check_sums(struct reading *r)
     }
     for (size_t i = 0; i < r->tables.count; i++) {
         if (!mirror_sums_equal(&r->found.list[i], &r->stored.list[i])) {
-            return errmsg_set(
-                r->em, -ERR_CORRUPT,
-                "rap.%s was edited: its %llu rows are not the %llu that the authority "
-                "signed at index %llu",
-                r->tables.list[i].name, (unsigned long long)r->found.list[i].rows,
-                (unsigned long long)r->stored.list[i].rows,
-                (unsigned long long)r->head.header.index);
+            return errmsg_set(r->em, -ERR_CORRUPT,
+                              "rap.%s was edited: its %llu rows differ from the %llu rows that the "
+                              "authority signed at index %llu",
+                              r->tables.list[i].name, (unsigned long long)r->found.list[i].rows,
+                              (unsigned long long)r->stored.list[i].rows,
+                              (unsigned long long)r->head.header.index);
         }
     }
-    return errmsg_set(
-        r->em, -ERR_CORRUPT,
-        "rows and rap.mirror_sums were edited: they are not what the authority signed "
-        "at index %llu",
-        (unsigned long long)r->head.header.index);
+    return errmsg_set(r->em, -ERR_CORRUPT,
+                      "rows and rap.mirror_sums were edited: they differ from the state that the "
+                      "authority signed at index %llu",
+                      (unsigned long long)r->head.header.index);
 }
 
 static int read_all(struct reading *r)
@@ -462,9 +461,9 @@ static int put_position(struct reading *r)
         rc = db_run(st);
     }
     rc = rc != 0 ? rc : db_commit(r->db);
-    return rc == 0
-               ? 0
-               : errmsg_set(r->em, -ERR_CORRUPT, "the state cannot be built: %s", db_errmsg(r->db));
+    return rc == 0 ? 0
+                   : errmsg_set(r->em, -ERR_CORRUPT, "cannot rebuild the cluster state: %s",
+                                db_errmsg(r->db));
 }
 
 static int check_references(struct reading *r)
@@ -477,7 +476,8 @@ static int check_references(struct reading *r)
         (void)snprintf(table, sizeof table, "%s", db_col_text(st, "name"));
     }
     db_done(st);
-    return broken ? errmsg_set(r->em, -ERR_CORRUPT, "rap.%s: a row refers to none", table) : 0;
+    return broken ? errmsg_set(r->em, -ERR_CORRUPT, "rap.%s: a row violates a foreign key", table)
+                  : 0;
 }
 
 static int pack(struct reading *r, struct mirror_copy *c)
@@ -490,7 +490,8 @@ static int pack(struct reading *r, struct mirror_copy *c)
                                                   : raft_image_pack(im, &c->packed);
     }
     db_image_free(im);
-    return rc == 0 ? 0 : errmsg_set(r->em, rc, "the state cannot be packed: %s", err_text(rc));
+    return rc == 0 ? 0
+                   : errmsg_set(r->em, rc, "cannot serialize the cluster state: %s", err_text(rc));
 }
 
 /* A state of its own, from the image: what a restore would begin with. */

@@ -52,24 +52,26 @@ static int explain_password(const struct trying *t)
     struct stat st;
     if (file[0] == '\0') {
         return errmsg_set(t->em, -ERR_MIRROR_NOT_READY,
-                          "the server asks role %.63s for a password: write "
-                          "HOST:PORT:DATABASE:%.63s:PASSWORD into a file of mode 0600 on every "
-                          "authority, and name it with passfile=FILE",
+                          "the server requires a password for role %.63s; write "
+                          "HOST:PORT:DATABASE:%.63s:PASSWORD to a file of mode 0600 on every "
+                          "authority, and specify it with passfile=FILE",
                           user, user);
     }
     if (stat(file, &st) != 0) {
-        return errmsg_set(t->em, -ERR_MIRROR_NOT_READY,
-                          "passfile=%.200s is not there: every authority needs one, of mode 0600",
-                          file);
-    }
-    if ((st.st_mode & 077) != 0) {
         return errmsg_set(
             t->em, -ERR_MIRROR_NOT_READY,
-            "passfile=%.200s may be read by others, so it is not used: `chmod 600` it", file);
+            "passfile=%.200s does not exist; create the file with mode 0600 on every authority",
+            file);
+    }
+    if ((st.st_mode & 077) != 0) {
+        return errmsg_set(t->em, -ERR_MIRROR_NOT_READY,
+                          "passfile=%.200s is ignored because other users can read it; run `chmod "
+                          "600` on the file",
+                          file);
     }
     return errmsg_set(t->em, -ERR_MIRROR_NOT_READY,
-                      "passfile=%.120s has no line for this server and role: "
-                      "HOST:PORT:DATABASE:%.63s:PASSWORD, with the host as it stands in host=",
+                      "passfile=%.120s has no line for this server and role; add "
+                      "HOST:PORT:DATABASE:%.63s:PASSWORD, with HOST exactly as in host=",
                       file, user);
 }
 
@@ -79,8 +81,8 @@ static int explain_connection(const struct trying *t)
     const char *user = given(t, "user");
     if (is(t, "3D000")) {
         return errmsg_set(t->em, -ERR_MIRROR_NOT_READY,
-                          "there is no database %.63s: make it with `createdb %.63s` as "
-                          "PostgreSQL's administrator, then run `rap mirror migrate`",
+                          "database %.63s does not exist; run `createdb %.63s` as the PostgreSQL "
+                          "administrator, then run `rap mirror migrate`",
                           db, db);
     }
     if (PQconnectionNeedsPassword(t->pg.conn) == 1) {
@@ -88,8 +90,8 @@ static int explain_connection(const struct trying *t)
     }
     if (is(t, "28000") || is(t, "28P01")) {
         return errmsg_set(t->em, -ERR_MIRROR_NOT_READY,
-                          "role %.63s cannot log in (%.150s): `rap mirror migrate` makes the role; "
-                          "pg_hba.conf, and a password, let it in",
+                          "role %.63s cannot log in (%.150s); run `rap mirror migrate` to create "
+                          "the role, then check pg_hba.conf and the password",
                           user, sentence(t));
     }
     return errmsg_set(t->em, -ERR_MIRROR_NOT_READY, "%s", t->why.text);
@@ -103,14 +105,14 @@ static int explain_schema(const struct trying *t)
     }
     if (is(t, "3F000") || is(t, "42P01")) {
         return errmsg_set(t->em, -ERR_MIRROR_NOT_READY,
-                          "database %.63s has no schema for the mirror: run `rap mirror migrate` "
-                          "with an administrator's connection to it",
+                          "database %.63s has no schema for the mirror; run `rap mirror migrate` "
+                          "with an administrator's connection",
                           given(t, "dbname"));
     }
     if (is(t, "42501")) {
         return errmsg_set(t->em, -ERR_MIRROR_NOT_READY,
-                          "role %.63s may not write this cluster's rows (%.150s): `rap mirror "
-                          "migrate --role NAME` gives a role its rights",
+                          "role %.63s may not write this cluster's rows (%.150s); grant its "
+                          "privileges with `rap mirror migrate --role NAME`",
                           user, t->why.text);
     }
     const char *advice = mirror_sql_advice(t->pg.sqlstate);

@@ -58,7 +58,7 @@ static int whoami(struct authority *a, const struct access_request *rq, struct b
     int rc = rq->device_key.len == 0 || rq->signature.len == 0
                  ? -ERR_MALFORMED
                  : pki_verify(rq->device_key.data, ACCESS_ASK_DOMAIN, rq->ask, rq->signature);
-    return rc != 0 ? errmsg_set(em, rc, "the device did not sign what was asked")
+    return rc != 0 ? errmsg_set(em, rc, "the device's signature does not match the request")
                    : query_of_device(a->fsm, rq->device_key, authority_now_ms(a), &w, em);
 }
 
@@ -86,7 +86,7 @@ static int start_logout(struct asking *q, const struct access_request *rq, struc
     call.args = buf_blob(&args);
     call.person = buf_blob(&person);
     if (rc == 0 && !logout_is_requested(a->fsm, signed_call.device_key, method, call.args)) {
-        rc = errmsg_set(em, -ERR_INVALID, "The request does not revoke the device that signed it");
+        rc = errmsg_set(em, -ERR_INVALID, "the request does not revoke the device that signed it");
     }
     if (rc == 0) {
         rc = a->admit_person(a, &call, actor, em);
@@ -134,7 +134,8 @@ void authority_access(struct authority *a, const struct uuid *node_id, struct bl
     if (rc == 0) {
         rc = rq.verb == ACCESS_WHOAMI
                  ? whoami(a, &rq, &doc, &em)
-                 : errmsg_set(&em, -ERR_UNSUPPORTED, "this authority knows no such request");
+                 : errmsg_set(&em, -ERR_UNSUPPORTED,
+                              "this authority does not support the request type");
     }
     put_answer(&q->answer, rc, buf_blob(&doc), em.text);
     buf_fini(&doc);

@@ -26,7 +26,8 @@ static void answered(struct reach *r, int rc, struct blob body)
     if (log_enabled(LOG_DEBUG)) {
         char id[UUID_TEXT_MAX];
         uuid_format(&r->node_id, id);
-        log_debug(LOG_AUTHORITY, "silent node called", "node=%s result=%s", id, err_slug(rc));
+        log_debug(LOG_AUTHORITY, "contacting an offline node", "node=%s result=%s", id,
+                  err_slug(rc));
     }
     a->serve->node_calls--;
     free(r);

@@ -108,10 +108,11 @@ static void approved(struct enrolling *e, const char *node_text)
         /* Told when a majority has signed: enroll_applied comes again then. */
     } else if (leaf.len == 0 || rc == -ERR_NOT_FOUND) {
         /* Revoked between approval and delivery. */
-        refuse(e, -ERR_REVOKED, "this identity is no longer valid: ask for a new join token");
+        refuse(e, -ERR_REVOKED,
+               "this identity is no longer valid; ask an administrator for a new join token");
     } else if (rc != 0) {
-        log_warn(LOG_AUTHORITY, "approved host not answered", "why=\"%s\" next=\"it asks again\"",
-                 em.text);
+        log_warn(LOG_AUTHORITY, "cannot answer an approved host",
+                 "why=\"%s\" next=\"the host will retry\"", em.text);
         refuse(e, -ERR_BUSY, em.text);
     } else {
         msg.leaf = buf_blob(&leaf);
@@ -136,7 +137,8 @@ static void look(struct enrolling *e, bool say_pending)
     } else if (strcmp(r.status, "rejected") == 0) {
         refuse(e, -ERR_REJECTED, r.reason);
     } else if (strcmp(r.status, "expired") == 0) {
-        refuse(e, -ERR_EXPIRED, "nobody decided in time: join again with a new token");
+        refuse(e, -ERR_EXPIRED,
+               "the join request expired before it was approved; join again with a new token");
     } else if (say_pending) {
         /* Not applied here yet, or pending: the same to the host. */
         send_status(e, &(struct enroll_status){.state = ENROLL_PENDING,
@@ -185,7 +187,7 @@ static void submitted(void *data, int rc, struct blob doc)
     }
     mp_find_str(doc, "id", id, sizeof id);
     if (uuid_parse(id, &e->join_id) != 0) {
-        refuse(e, -ERR_MALFORMED, "the authority's answer names no request");
+        refuse(e, -ERR_MALFORMED, "the authority's response has no join request ID");
         return;
     }
     look(e, true);
@@ -197,7 +199,7 @@ void enroll_draft_of(const struct enroll_request *rq, struct enroll_draft *s)
     if (PLANTED("token_in_a_log_line")) {
         char text[2 * PKI_HASH_BYTES + 1];
         hex_encode(rq->token_secret.data, rq->token_secret.len, text);
-        log_info(LOG_AUTHORITY, "a host asks to join", "token=%s", text);
+        log_info(LOG_AUTHORITY, "join request received", "token=%s", text);
     }
     pki_fingerprint(s->key, s->fingerprint);
     s->body = (struct join_submit){
@@ -310,7 +312,9 @@ static void on_frame(struct fabric_stream *s, void *data, struct blob frame)
     (void)snprintf(e->node_name, sizeof e->node_name, "%.*s", (int)rq.node_name.len,
                    (const char *)rq.node_name.data);
     if (!text_is_name((const char *)rq.node_name.data, rq.node_name.len)) {
-        turn_away(e, -ERR_BAD_NAME, "a node name is 1-63 of a-z, 0-9 and -, no - at either end");
+        turn_away(
+            e, -ERR_BAD_NAME,
+            "a node name must be 1 to 63 characters of a-z, 0-9 and -, with no - at either end");
     } else if (e->has_token) {
         submit(e, &rq);
     } else {

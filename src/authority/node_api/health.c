@@ -87,7 +87,7 @@ static void committed(void *data, int rc, struct blob doc)
             drop(c->a, n); /* no active member any more: nothing to watch */
         } else {
             log_debug(LOG_AUTHORITY, "health change not committed",
-                      "error=%s next=\"with the next heartbeat\"", err_slug(rc));
+                      "error=%s next=\"will retry at the next heartbeat\"", err_slug(rc));
         }
     }
     free(c);
@@ -134,20 +134,18 @@ static void tell_of_twin(struct authority *a, struct live_node *n, const char *s
     struct refusal r = {.what = REFUSAL_SERVICE, .rc = -ERR_CONFLICT, .node_id = n->node_id};
     char id[UUID_TEXT_MAX];
     uuid_format(&n->node_id, id);
-    log_warn(
-        LOG_AUTHORITY, "two hosts use the identity of one node",
-        "node=%s at=%s and=%s next=\"one is a copy: there, stop rap, remove the member directory "
-        "and join anew\"",
-        id, source, n->twin->source);
+    log_warn(LOG_AUTHORITY, "two hosts use the identity of one node",
+             "node=%s at=%s and=%s next=\"on the cloned host, stop rap, remove the member "
+             "directory and join again\"",
+             id, source, n->twin->source);
     (void)snprintf(r.source, sizeof r.source, "%s", source);
     (void)snprintf(r.subject, sizeof r.subject, "heartbeat");
     (void)snprintf(r.actor_kind, sizeof r.actor_kind, "%s", ACTOR_NODE);
     (void)snprintf(r.actor_id, sizeof r.actor_id, "%s", id);
-    (void)snprintf(
-        r.detail, sizeof r.detail,
-        "two hosts use this node's identity, the other one at %s: a copied machine has to "
-        "join anew with an empty data directory",
-        n->twin->source);
+    (void)snprintf(r.detail, sizeof r.detail,
+                   "two hosts use this node's identity (the other host is at %s); a cloned host "
+                   "must join again with an empty data directory",
+                   n->twin->source);
     refused_note(a, &r);
 }
 
@@ -464,8 +462,8 @@ static bool has_lost(const struct authority *a, const struct core_status *s,
     const bool lost = authority_is_current(a) && hb->epoch == authority_epoch(a) &&
                       hb->config_version > s->last_index;
     if (lost && log_allow(&limit, 1)) {
-        log_error(LOG_AUTHORITY, "decisions are lost",
-                  "here=%llu a_node_has=%llu next=\"rap doctor on a node that is degraded\"",
+        log_error(LOG_AUTHORITY, "committed changes have been lost",
+                  "here=%llu a_node_has=%llu next=\"run rap doctor on a degraded node\"",
                   (unsigned long long)s->last_index, (unsigned long long)hb->config_version);
     }
     return lost;

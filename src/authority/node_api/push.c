@@ -103,11 +103,12 @@ int authority_sign_config(struct authority *a, const struct uuid *node_id,
         rc = cut_cluster(state_db(a), fsm_level(a->fsm), &c);
     }
     if (rc == -ERR_BUSY) {
-        (void)errmsg_set(em, rc, "the state is not known here yet");
+        (void)errmsg_set(em, rc, "this authority does not know the cluster state yet");
     } else if (rc != 0) {
-        (void)errmsg_set(em, rc, "node %s is not in the state applied here", id);
+        (void)errmsg_set(em, rc, "node %s is not in the state that this authority has applied", id);
     } else if (!push_is_ready(a, node_id)) {
-        rc = errmsg_set(em, -ERR_BUSY, "no majority of the authority has signed this yet");
+        rc = errmsg_set(em, -ERR_BUSY,
+                        "a quorum of the authorities has not signed this configuration yet");
     } else if (fsm_authority_set(a->fsm)->known) {
         rc = push_put_witness(a, node_id, held, &witness, em);
     }
@@ -119,7 +120,8 @@ int authority_sign_config(struct authority *a, const struct uuid *node_id,
         c.body.recovery = buf_blob(&recovery);
         rc = sign(a, &c, buf_blob(&witness), out);
         if (rc != 0) {
-            (void)errmsg_set(em, rc, "cannot sign a snapshot for %s: %s", id, err_text(rc));
+            (void)errmsg_set(em, rc, "cannot sign the configuration of node %s: %s", id,
+                             err_text(rc));
         }
     }
     buf_fini(&witness);
@@ -212,7 +214,7 @@ static bool push(struct authority *a, struct subscriber *s, uint64_t version)
             };
         }
     } else if (rc != -ERR_BUSY && log_allow(&limit, 10)) {
-        log_warn(LOG_AUTHORITY, "snapshot not sent", "why=\"%s\"", em.text);
+        log_warn(LOG_AUTHORITY, "node configuration not sent", "why=\"%s\"", em.text);
     }
     buf_fini(&bytes);
     return rc == 0;

@@ -41,7 +41,7 @@ static void prepare(uv_work_t *req)
         w->rc = fsm_prepare(w->schema, buf_blob(&image), &w->state, &w->em);
     }
     if (w->rc == 0 && !fsm_prepared_fits(w->state, index, term)) {
-        w->rc = errmsg_set(&w->em, -ERR_CORRUPT, "it is of a later entry than the log");
+        w->rc = errmsg_set(&w->em, -ERR_CORRUPT, "the snapshot is newer than the log");
     }
     buf_fini(&image);
     struct fsm_sum sum; /* kept with the state: core asks for it on the loop */
@@ -60,7 +60,7 @@ static void on_prepared(uv_work_t *req, int status)
         a->net.preparing = NULL;
     }
     if (a != NULL && !a->closing && w->rc != 0) {
-        log_error(LOG_AUTHORITY, "the leader's state refused", "error=%s why=\"%s\"",
+        log_error(LOG_AUTHORITY, "leader's snapshot rejected", "error=%s why=\"%s\"",
                   err_slug(w->rc), w->em.text);
         refused_peer(a, REFUSAL_SERVICE, &w->peer, "raft", w->rc);
     } else if (a != NULL && !a->closing) {

@@ -108,10 +108,10 @@ static void set_proposed(void *data, int rc, struct blob doc)
     (void)doc;
     a->serve->witness.set_busy = false;
     if (rc == 0) {
-        log_info(LOG_AUTHORITY, "authority set follows the voters", "members=%zu",
+        log_info(LOG_AUTHORITY, "updating the authority set to match the voters", "members=%zu",
                  fsm_authority_set(a->fsm)->count);
     } else if (rc != -ERR_DECIDED && rc != -ERR_CANCELED) {
-        log_warn(LOG_AUTHORITY, "authority set not committed", "error=%s next=\"tried again\"",
+        log_warn(LOG_AUTHORITY, "authority set not committed", "error=%s next=\"will retry\"",
                  err_slug(rc));
     }
 }

@@ -133,5 +133,5 @@ int fsm_held(struct fsm_ctx *x, const char *noun, const char *id, const char *na
     return rc != 0 || n.count == 0
                ? rc
                : fsm_refuse(x, -ERR_CONFLICT, WHY(object_in_use, noun, name, old.text, old.next),
-                            "%s %s is named by %s: `%s` first", noun, name, n.text, n.next);
+                            "%s %s is in use by %s; run `%s` first", noun, name, n.text, n.next);
 }

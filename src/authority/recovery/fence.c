@@ -33,7 +33,7 @@ static int verify(struct authority *a, struct blob statement, struct recovery_st
 {
     uint8_t key[PKI_KEY_BYTES];
     if (!pki_trust_root_key(a->cfg.trust, key)) {
-        return errmsg_set(em, -ERR_BAD_CERT, "no root is trusted yet");
+        return errmsg_set(em, -ERR_BAD_CERT, "no root CA is trusted yet");
     }
     return statement_verify(statement, key, &a->cfg.cluster_id, ret, em);
 }
@@ -100,7 +100,8 @@ static int give_up(struct authority *a, struct blob statement, struct errmsg *em
         free(path);
     }
     if (rc == 0) {
-        log_info(LOG_AUTHORITY, "log given up", "epoch=%llu next=\"catching up from nothing\"",
+        log_info(LOG_AUTHORITY, "log discarded",
+                 "epoch=%llu next=\"resynchronizing from the leader\"",
                  (unsigned long long)s.epoch);
     }
     return rc;
@@ -188,8 +189,9 @@ static void fence(struct authority *a)
     log_error(LOG_AUTHORITY, "FENCED", "own_epoch=%llu epoch=%llu commands_apart=%llu next=\"%s\"",
               (unsigned long long)authority_epoch(a), (unsigned long long)a->fence.epoch,
               (unsigned long long)d->rows_total,
-              d->notes == d->rows_total ? "reporting, then it comes back by itself"
-                                        : "reporting them; then `rap partition merge`");
+              d->notes == d->rows_total
+                  ? "reporting the divergence, then rejoining automatically"
+                  : "reporting the divergence; then run `rap partition merge`");
 }
 
 int fence_resume(struct authority *a, struct errmsg *em)
@@ -247,8 +249,8 @@ static void check_rival(struct authority *a, uint64_t epoch, struct blob stateme
         return;
     }
     a->fence.rival = true;
-    log_error(LOG_AUTHORITY, "ANOTHER RECOVERY BEGAN THIS EPOCH",
-              "epoch=%llu next=\"`rap authority recover` once more on the side to keep\"",
+    log_error(LOG_AUTHORITY, "ANOTHER RECOVERY STARTED THE SAME EPOCH",
+              "epoch=%llu next=\"run `rap authority recover` again on the side to keep\"",
               (unsigned long long)epoch);
 }
 

@@ -78,17 +78,17 @@ static int verify(const struct pki_trust *trust, const struct uuid *cluster_id,
     uint8_t key[PKI_KEY_BYTES];
     struct recovery_statement s;
     if (statement.len == 0) {
-        return epoch == EPOCH_FIRST
-                   ? 0
-                   : errmsg_set(em, -ERR_BAD_SIGNATURE, "nothing proves epoch %llu",
-                                (unsigned long long)epoch);
+        return epoch == EPOCH_FIRST ? 0
+                                    : errmsg_set(em, -ERR_BAD_SIGNATURE,
+                                                 "no signed recovery statement proves epoch %llu",
+                                                 (unsigned long long)epoch);
     }
     if (!pki_trust_root_key(trust, key)) {
-        return errmsg_set(em, -ERR_BAD_CERT, "no root is trusted yet");
+        return errmsg_set(em, -ERR_BAD_CERT, "no root CA is trusted yet");
     }
     int rc = statement_verify(statement, key, cluster_id, &s, em);
     return rc == 0 && s.epoch != epoch
-               ? errmsg_set(em, -ERR_BAD_SIGNATURE, "the statement is of another epoch")
+               ? errmsg_set(em, -ERR_BAD_SIGNATURE, "the recovery statement is for another epoch")
                : rc;
 }
 
@@ -123,7 +123,7 @@ static int begin(const char *dir, const struct heal_note *note, struct errmsg *e
                                                            .statement = note->statement},
                                   em);
     if (rc == 0) {
-        log_warn(LOG_AUTHORITY, "log begun anew", "term=%llu silent_until=%llu kept=%s",
+        log_warn(LOG_AUTHORITY, "log reinitialized", "term=%llu silent_until=%llu kept=%s",
                  (unsigned long long)note->term, (unsigned long long)note->index, aside);
     }
     free(aside);
@@ -146,7 +146,8 @@ int heal_prepare(const char *dir, const struct pki_trust *trust, const struct uu
     if (rc == 0 && (msg_decode(&heal_note_desc, MSG_LENIENT, buf_blob(&bytes), &note) != 0 ||
                     note.term == 0 || note.index == 0 || note.term > INT64_MAX ||
                     note.leader > INT64_MAX || note.index > INT64_MAX)) {
-        rc = errmsg_set(em, -ERR_MALFORMED, "%s is damaged: remove it, and start again", path);
+        rc = errmsg_set(em, -ERR_MALFORMED,
+                        "%s is damaged; remove the file and start the node again", path);
     }
     if (rc == 0) {
         rc = verify(trust, cluster_id, note.statement, note.epoch, em);
@@ -180,11 +181,12 @@ static void come(struct heal *h, const struct recovery_answer *m, const struct u
         rc = write_note(h, m, core_raft_id(leader), &em);
     }
     if (rc != 0) {
-        log_warn(LOG_AUTHORITY, "an answer does not heal", "error=%s why=\"%s\"", err_slug(rc),
+        log_warn(LOG_AUTHORITY, "log repair response rejected", "error=%s why=\"%s\"", err_slug(rc),
                  em.text);
         return;
     }
-    log_warn(LOG_AUTHORITY, "healing", "term=%llu index=%llu next=\"a new log, from nothing\"",
+    log_warn(LOG_AUTHORITY, "rebuilding the log",
+             "term=%llu index=%llu next=\"starting with an empty log\"",
              (unsigned long long)m->term, (unsigned long long)m->commit_index);
     h->leaving = true;
     h->cfg.restart(h->cfg.data);
@@ -260,10 +262,10 @@ static void look_around(struct heal *h)
         h->lost_ms = clock_mono_ms();
     } else if (clock_mono_ms() - h->lost_ms >= LOST_AFTER_MS) {
         char text[sizeof h->why.text + 128];
-        (void)snprintf(
-            text, sizeof text,
-            "%s; and so are the logs of others: a majority is lost, and nothing was changed",
-            h->why.text);
+        (void)snprintf(text, sizeof text,
+                       "%s; the logs of other authorities are also damaged, so the quorum is lost "
+                       "(no data was changed)",
+                       h->why.text);
         h->cfg.fatal(h->cfg.data, text);
     }
 }
@@ -309,9 +311,10 @@ int heal_open(const struct heal_config *config, struct heal **ret, struct errmsg
                                                           .flags = FABRIC_SVC_AUTHORITY,
                                                           .data = h,
                                                           .request = on_ask});
-    log_error(LOG_AUTHORITY, "DAMAGED LOG",
-              "why=\"%s\" next=\"asking the leader to be taken out of the vote, and in again\"",
-              h->why.text);
+    log_error(
+        LOG_AUTHORITY, "DAMAGED LOG",
+        "why=\"%s\" next=\"asking the leader to demote this authority until its log is rebuilt\"",
+        h->why.text);
     *ret = h;
     return 0;
 }

@@ -35,7 +35,7 @@ static int replay(struct recovery_plan *p, struct errmsg *em)
         buf_init(&image, IMAGE_MAX_BYTES);
         rc = raft_image_unpack(buf_blob(&l->snapshot_image), &image);
         rc = rc == 0 ? fsm_restore(p->fsm, buf_blob(&image), em)
-                     : errmsg_set(em, -ERR_CORRUPT, "the snapshot does not unpack");
+                     : errmsg_set(em, -ERR_CORRUPT, "cannot decompress the snapshot");
         buf_fini(&image);
         p->base_index = l->snapshot_index;
         p->base_term = l->snapshot_term;
@@ -73,7 +73,7 @@ int recovery_plan_of(struct raft_store_loaded *loaded, const struct uuid *node_i
     }
     if (rc == 0 && (p->base_index == 0 || p->fsm->vars.cluster_id[0] == '\0')) {
         rc = errmsg_set(em, -ERR_CONFLICT,
-                        "the log of this authority holds no cluster: choose another one");
+                        "the log of this authority contains no cluster; choose another authority");
     }
     if (rc == 0) {
         rc = fsm_image(p->fsm, &p->image);
@@ -114,7 +114,8 @@ static int check_head(const struct recovery_plan *p, const struct backup_file *f
                 blob_equal(h->audit_head,
                            blob_of(p->fsm->vars.audit_head, sizeof p->fsm->vars.audit_head));
     return same ? 0
-                : errmsg_set(em, -ERR_CORRUPT, "the backup holds another state than its head says");
+                : errmsg_set(em, -ERR_CORRUPT,
+                             "the state in the backup does not match the backup's header");
 }
 
 int recovery_plan_of_backup(const struct backup_file *f, const struct uuid *node_id,
@@ -338,18 +339,19 @@ static int check_fits(const struct recovery_plan *p, const struct recovery_state
     bool follows = s->kind == RECOVERY_RESTORE ? s->epoch > p->log.epoch
                                                : s->epoch == p->log.epoch + 1;
     if (!follows) {
-        return errmsg_set(em, -ERR_CONFLICT, "the log is of epoch %llu, the statement begins %llu",
+        return errmsg_set(em, -ERR_CONFLICT,
+                          "the log is in epoch %llu, but the recovery statement starts epoch %llu",
                           (unsigned long long)p->log.epoch, (unsigned long long)s->epoch);
     }
     if (s->base_index != p->base_index || s->base_term != p->base_term ||
         !blob_equal(s->base_digest, blob_of(p->fsm->digest, sizeof p->fsm->digest))) {
         return errmsg_set(em, -ERR_CONFLICT,
-                          "the log ends at %llu of term %llu and not where the statement says: it "
-                          "has changed meanwhile",
+                          "the log has changed since the recovery statement was signed, and now "
+                          "ends at index %llu of term %llu",
                           (unsigned long long)p->base_index, (unsigned long long)p->base_term);
     }
     if (s->voters.count != 1 || !recovery_voter(s, 0, &voter) || !uuid_equal(&voter, &p->node_id)) {
-        return errmsg_set(em, -ERR_WRONG_NODE, "the statement names another authority");
+        return errmsg_set(em, -ERR_WRONG_NODE, "the recovery statement is for another authority");
     }
     return 0;
 }
@@ -363,7 +365,7 @@ static int verify(const struct recovery_plan *p, struct blob statement,
     buf_init(&root, CERT_DER_MAX);
     int rc = trust_root_now(p->fsm->db, &root)
                  ? root_public_key(buf_blob(&root), key, em)
-                 : errmsg_set(em, -ERR_NOT_FOUND, "the state has no trust root");
+                 : errmsg_set(em, -ERR_NOT_FOUND, "the state has no trusted root CA");
     buf_fini(&root);
     CHECK(uuid_parse(p->fsm->vars.cluster_id, &cluster_id) == 0);
     return rc != 0 ? rc : statement_verify(statement, key, &cluster_id, ret, em);
@@ -559,8 +561,8 @@ int recovery_finish_pending(const char *dir, const struct uuid *node_id, struct 
         case ERR_BUSY:
             goto out; /* nothing can start on this log */
         default:
-            log_error(LOG_AUTHORITY, "recovery dropped",
-                      "why=\"%s\" next=\"give the command again\"", em->text);
+            log_error(LOG_AUTHORITY, "recovery aborted",
+                      "why=\"%s\" next=\"run the command again\"", em->text);
             rc = 0;
             break;
     }

@@ -42,20 +42,21 @@ static int check(const struct raft_store_loaded *l, uint64_t index,
                  const struct raft_store_entry *e, struct errmsg *em)
 {
     if (l->has_snapshot && index <= l->snapshot_index) {
-        return errmsg_set(em, -ERR_CONFLICT,
-                          "entry %llu was applied here and is in the state: this is not what stops "
-                          "this authority",
-                          (unsigned long long)index);
+        return errmsg_set(
+            em, -ERR_CONFLICT,
+            "entry %llu was applied successfully, so it is not the entry that stops this authority",
+            (unsigned long long)index);
     }
     if (e == NULL) {
         return errmsg_set(em, -ERR_NOT_FOUND,
-                          "the log here has no entry %llu: its index is in the last line that the "
-                          "authority logged (\"entry N does not apply here\")",
+                          "the log has no entry %llu; use the index from the authority's last log "
+                          "line (\"entry N does not apply here\")",
                           (unsigned long long)index);
     }
     return e->type == RAFT_COMMAND
                ? 0
-               : errmsg_set(em, -ERR_CONFLICT, "entry %llu says who votes, and cannot be taken out",
+               : errmsg_set(em, -ERR_CONFLICT,
+                            "entry %llu is a membership change and cannot be skipped",
                             (unsigned long long)index);
 }
 
@@ -85,9 +86,10 @@ static int plan(const struct raft_store_loaded *l, struct skip_plan *p, struct m
     put_commands(e->data, w, &d, &skipped);
     mp_doc_hex(w, &d, "statement", buf_blob(&p->statement));
     mp_doc_end(w, &d);
-    return !skipped ? 0
-                    : errmsg_set(em, -ERR_EXISTS, "entry %llu was taken out here already",
-                                 (unsigned long long)p->index);
+    return !skipped
+               ? 0
+               : errmsg_set(em, -ERR_EXISTS, "entry %llu was already skipped on this authority",
+                            (unsigned long long)p->index);
 }
 
 int skip_plan_open(const char *dir, const struct uuid *cluster_id, uint64_t index,

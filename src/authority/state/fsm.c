@@ -140,13 +140,13 @@ static int dispatch(struct fsm_ctx *x, const struct fsm_command *c)
         return fsm_refuse(x, -ERR_DENIED,
                           WHY(actor_not_allowed, (int)x->actor_kind.len,
                               (const char *)x->actor_kind.data, cmd_kind_name(x->cmd->kind)),
-                          "a %.*s may not ask for %s", (int)x->actor_kind.len,
+                          "an actor of kind %.*s may not request %s", (int)x->actor_kind.len,
                           (const char *)x->actor_kind.data, cmd_kind_name(x->cmd->kind));
     }
     bool needs_cluster = x->cmd->kind != CMD_CLUSTER_INIT && x->cmd->kind != CMD_LEVEL_RAISE;
     if (needs_cluster && x->v->cluster_id[0] == '\0') {
         return fsm_refuse(x, -ERR_CONFLICT, WHY(cluster_not_initialized),
-                          "there is no cluster yet: `rap init` makes one");
+                          "the cluster is not initialized; run `rap init`");
     }
     if (cmd_kind_level(x->cmd->kind) > x->v->level) {
         return fsm_refuse(x, -ERR_UNSUPPORTED,
@@ -185,7 +185,7 @@ static void put_detail(struct mp_writer *w, const char *text)
 }
 
 static const char reused_detail[] =
-    "this request id was used for another request: send a new request with a new id";
+    "the request ID was already used for another request; send the request with a new ID";
 
 /* 1: there is a first result (or the id was used for something else), 0: there is none. kind 0:
  * any. */
@@ -376,7 +376,7 @@ static int run_new(struct fsm_ctx *x, const struct fsm_command *c, struct fsm_re
         /* A constraint stands behind every check: an id used twice, for one. All replicas see the
          * same rows, so all refuse. */
         (void)fsm_refuse(x, result, WHY(id_in_use, cmd_kind_name(c->cmd.kind)),
-                         "an id of this %s is in use", cmd_kind_name(c->cmd.kind));
+                         "an ID in the %s command is already in use", cmd_kind_name(c->cmd.kind));
     }
     if (result != 0 && x->refusal.reason == NULL) {
         if (is_failure_here(result)) {
@@ -384,8 +384,7 @@ static int run_new(struct fsm_ctx *x, const struct fsm_command *c, struct fsm_re
         }
         (void)fsm_refuse(x, result,
                          WHY(command_failed, cmd_kind_name(c->cmd.kind), old_err_text(result)),
-                         "%s cannot be done as it was asked for: %s", cmd_kind_name(c->cmd.kind),
-                         err_text(result));
+                         "command %s failed: %s", cmd_kind_name(c->cmd.kind), err_text(result));
     }
     if (result != 0) {
         rc = undo(x, &at);
@@ -575,7 +574,7 @@ static int attempt(struct fsm *f, struct run *run, uint64_t index, uint64_t term
     struct fsm_vars before = f->vars;
     int rc = db_begin(f->db);
     if (rc != 0) {
-        return errmsg_set(em, rc, "cannot begin: %s", db_errmsg(f->db));
+        return errmsg_set(em, rc, "cannot begin a transaction: %s", db_errmsg(f->db));
     }
     f->recording = true;
     f->told_changes = f->told_before = 0;
@@ -643,12 +642,12 @@ static int finish(struct fsm *f, const struct fsm_vars *before, uint64_t index, 
 static int check_position(const struct fsm *f, uint64_t index, uint64_t term, struct errmsg *em)
 {
     if (index <= f->vars.index || index > INT64_MAX) {
-        return errmsg_set(em, -ERR_CORRUPT, "entry %llu after %llu", (unsigned long long)index,
-                          (unsigned long long)f->vars.index);
+        return errmsg_set(em, -ERR_CORRUPT, "entry %llu cannot follow entry %llu",
+                          (unsigned long long)index, (unsigned long long)f->vars.index);
     }
     if (term < f->vars.term || term > INT64_MAX) {
-        return errmsg_set(em, -ERR_CORRUPT, "term %llu after %llu", (unsigned long long)term,
-                          (unsigned long long)f->vars.term);
+        return errmsg_set(em, -ERR_CORRUPT, "term %llu cannot follow term %llu",
+                          (unsigned long long)term, (unsigned long long)f->vars.term);
     }
     return 0;
 }

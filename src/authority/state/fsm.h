@@ -43,8 +43,7 @@ int fsm_level_check(uint64_t level, struct errmsg *em);
  * earnest, and whoever cannot follow stops. */
 void fsm_set_level_told(struct fsm *f, unsigned level);
 #define FSM_LEVEL_TEXT                                                                      \
-    "the cluster is at level %u, %s needs %u: it moves there by itself once every authority " \
-    "runs a version that knows it"
+    "the cluster is at schema level %u, but %s requires level %u; upgrade every authority, and the level rises automatically"
 
 /* Whether only people who sign decide (fsm_local.c). */
 bool fsm_local_read_only(const struct fsm *f);

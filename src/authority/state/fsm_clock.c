@@ -36,7 +36,7 @@ int fsm_clock_set(struct fsm_ctx *x, const struct clock_set *b)
     }
     if (b->to_ms < founded_ms || ahead_ms < CLOCK_LEAP_MAX_MS) {
         return fsm_refuse(x, -ERR_CONFLICT, WHY(clock_reset_invalid),
-                          "the log's time is not to be set back to that");
+                          "the log time cannot be reset to this value");
     }
     x->now_ms = b->to_ms;
     x->v->time_ms = b->to_ms;

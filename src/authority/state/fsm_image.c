@@ -88,11 +88,11 @@ static int expect_text(struct db *db, const char *sql, const char *want, struct 
     int rc = 0;
     if (sqlite3_prepare_v2(db_handle(db), sql, -1, &raw, NULL) != SQLITE_OK ||
         sqlite3_step(raw) != SQLITE_ROW) {
-        rc = errmsg_set(em, -ERR_CORRUPT, "image: %s", db_errmsg(db));
+        rc = errmsg_set(em, -ERR_CORRUPT, "snapshot: %s", db_errmsg(db));
     } else {
         const char *got = (const char *)sqlite3_column_text(raw, 0);
         if (got == NULL || strcmp(got, want) != 0) {
-            rc = errmsg_set(em, -ERR_CORRUPT, "image: %s", got == NULL ? "no answer" : got);
+            rc = errmsg_set(em, -ERR_CORRUPT, "snapshot: %s", got == NULL ? "no result" : got);
         }
     }
     (void)sqlite3_finalize(raw);
@@ -103,12 +103,12 @@ int fsm_copy_pages(struct db *from, struct db *to, struct errmsg *em)
 {
     sqlite3_backup *b = sqlite3_backup_init(db_handle(to), "main", db_handle(from), "main");
     if (b == NULL) {
-        return errmsg_set(em, -ERR_CORRUPT, "image: %s", db_errmsg(to));
+        return errmsg_set(em, -ERR_CORRUPT, "snapshot: %s", db_errmsg(to));
     }
     int rv = sqlite3_backup_step(b, -1);
     int rv2 = sqlite3_backup_finish(b);
     if (rv != SQLITE_DONE || rv2 != SQLITE_OK) {
-        return errmsg_set(em, -ERR_CORRUPT, "image: %s", sqlite3_errstr(rv));
+        return errmsg_set(em, -ERR_CORRUPT, "snapshot: %s", sqlite3_errstr(rv));
     }
     return 0;
 }
@@ -136,7 +136,7 @@ int fsm_copy_open(uint8_t *bytes, size_t len, struct db **ret, struct errmsg *em
                                  SQLITE_DESERIALIZE_READONLY | SQLITE_DESERIALIZE_FREEONCLOSE);
     if (rv != SQLITE_OK) { /* which has freed them */
         db_close(db);
-        return errmsg_set(em, -ERR_IO, "the copy of the state: %s", sqlite3_errstr(rv));
+        return errmsg_set(em, -ERR_IO, "cannot copy the cluster state: %s", sqlite3_errstr(rv));
     }
     *ret = db;
     return 0;
@@ -253,7 +253,8 @@ int fsm_state_load(struct db *db, unsigned level, struct fsm_vars *ret_vars, uin
         rc = load_pending(db, &v);
     }
     if (rc != 0) {
-        return errmsg_set(em, -ERR_CORRUPT, "image: position or audit head do not fit its rows");
+        return errmsg_set(em, -ERR_CORRUPT,
+                          "snapshot: the log position or audit log head does not match the rows");
     }
     *ret_vars = v;
     return 0;
@@ -271,7 +272,7 @@ static int open_image(struct blob image, struct db **ret, struct errmsg *em)
     int rv = sqlite3_deserialize(db_handle(db), "main", bytes, (sqlite3_int64)image.len,
                                  (sqlite3_int64)image.len, SQLITE_DESERIALIZE_READONLY);
     if (rv != SQLITE_OK) {
-        rc = errmsg_set(em, -ERR_CORRUPT, "image: %s", sqlite3_errstr(rv));
+        rc = errmsg_set(em, -ERR_CORRUPT, "snapshot: %s", sqlite3_errstr(rv));
         db_close(db);
         return rc;
     }
@@ -341,7 +342,7 @@ int fsm_prepare(const struct db_migration *schema, struct blob image, struct fsm
                 struct errmsg *em)
 {
     if (image.len > IMAGE_MAX_BYTES) {
-        return errmsg_set(em, -ERR_TOO_LARGE, "image of %zu bytes", image.len);
+        return errmsg_set(em, -ERR_TOO_LARGE, "the snapshot is too large (%zu bytes)", image.len);
     }
     struct db *from = NULL;
     struct db *db = NULL;
@@ -382,7 +383,7 @@ int fsm_prepare(const struct db_migration *schema, struct blob image, struct fsm
     rc = fsm_witness_load(&p->made);
     if (rc != 0) {
         fsm_prepared_free(p);
-        return errmsg_set(em, rc, "image: what a majority signs cannot be made of its rows");
+        return errmsg_set(em, rc, "snapshot: cannot compute the signed state from the rows");
     }
     *ret = p;
     return 0;

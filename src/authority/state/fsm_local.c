@@ -79,15 +79,15 @@ int fsm_local_code(struct fsm_ctx *x, const struct device_bind *b, uint8_t ret[P
     if (rc > 0) {
         return code_signed(x, b) ? 0
                                  : fsm_refuse(x, -ERR_BAD_SIGNATURE, WHY(login_code_proof_invalid),
-                                              "who has this code did not sign for this device");
+                                              "the invite code's signature is not for this device");
     }
     memcpy(ret, b->code_hash.data, PKI_HASH_BYTES);
     return rc < 0 || !x->v->local_read_only
                ? rc
-               : fsm_refuse(
-                     x, -ERR_CODE_UNKNOWN, WHY_VARIANT(login_code_invalid, 2),
-                     "there is no such code, or it was used, has expired, or a program made it "
-                     "that is too old for this cluster: ask for another, `rap user code NAME`");
+               : fsm_refuse(x, -ERR_CODE_UNKNOWN, WHY_VARIANT(login_code_invalid, 2),
+                            "the invite code is unknown, used or expired, or was created by a "
+                            "version that is too old for this cluster; ask an administrator to "
+                            "create a new code with `rap user code NAME`");
 }
 
 /* --- the setting --- */

@@ -16,7 +16,6 @@ int local_settings_get(struct db *state, unsigned level, struct local_settings *
 bool local_may(uint64_t kind, struct blob actor_kind, struct blob actor_id, bool person);
 
 #define LOCAL_REFUSED_TEXT                                                                     \
-    "this cluster takes decisions from people who sign them: they `rap login https://AUTHORITY` " \
-    "and go on from there. Its owner takes that back here: `rap cluster update --local-admin full`"
+    "local administration is read-only in this cluster, so changes require a logged-in user; run `rap login https://AUTHORITY`, or have the owner run `rap cluster update --local-admin full` on this host"
 
 #endif

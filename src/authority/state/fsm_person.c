@@ -33,8 +33,9 @@ int fsm_person_refuse(struct fsm_ctx *x, enum method_right needed)
     char enough[128];
     right_givers(needed, enough, sizeof enough);
     return fsm_refuse(x, -ERR_DENIED, WHY(role_required, old_right_givers(needed), x->person.login),
-                      "this needs one of the roles %s: `rap user role add %s ROLE`", enough,
-                      x->person.login);
+                      "permission denied: this request requires one of the roles %s; ask an "
+                      "administrator to run `rap user role add %s ROLE`",
+                      enough, x->person.login);
 }
 
 int fsm_person_needs(struct fsm_ctx *x, enum method_right needed, struct blob organization)
@@ -102,19 +103,20 @@ int fsm_proof_check(struct fsm_ctx *x, const struct person_proof *p,
     }
     if (person_verify(p->device_key.data, &said, p->signature) != 0) {
         return fsm_refuse(x, -ERR_BAD_SIGNATURE, WHY(request_signature_invalid),
-                          "the person's device did not sign this request");
+                          "the user's device did not sign this request");
     }
     x->target = p->target;
     person_touch_hash(p->device_key.data, &said, ret_touch);
     if (p->time_ms <= fsm_clock_set_at(x->db, x->v->level)) {
         /* Its request id may be forgotten since. */
-        return fsm_refuse(x, -ERR_EXPIRED, WHY(request_predates_clock_reset),
-                          "this was signed before the clock was set: sign it again");
+        return fsm_refuse(
+            x, -ERR_EXPIRED, WHY(request_predates_clock_reset),
+            "the request was signed before the log time was reset; send the request again");
     }
     return off > ASK_AGE_MAX_MS || off < -ASK_AGE_MAX_MS
-               ? fsm_refuse(x, -ERR_EXPIRED,
-                            WHY(request_signature_expired, (long long)(-off / 1000)),
-                            "the person signed this %lld s ago", (long long)(-off / 1000))
+               ? fsm_refuse(
+                     x, -ERR_EXPIRED, WHY(request_signature_expired, (long long)(-off / 1000)),
+                     "the request has expired: it was signed %lld s ago", (long long)(-off / 1000))
                : 0;
 }
 
@@ -152,10 +154,11 @@ static int find_person(struct fsm_ctx *x, const struct person_proof *p, struct b
         ret->said = p->body_hash.len > 0 ? blob_of(NULL, 0) : p->body;
     }
     db_done(st);
-    return rc < 0               ? rc
-           : ret->id[0] != '\0' ? 0
-                                : fsm_refuse(x, -ERR_DENIED, WHY(signing_device_not_active),
-                                             "no device of theirs that counts now signed this");
+    return rc < 0 ? rc
+           : ret->id[0] != '\0'
+               ? 0
+               : fsm_refuse(x, -ERR_DENIED, WHY(signing_device_not_active),
+                            "the request is not signed by an active device of the user");
 }
 
 /* Sets who->delegated and who->tenant_view. */
@@ -223,7 +226,7 @@ int fsm_person_take(struct fsm_ctx *x, const void *body)
     if (msg_decode(&person_proof_desc, MSG_LENIENT, x->cmd->person, &p) != 0 ||
         (x->v->level < LEVEL_29 && p.body.len > PERSON_BODY_KEPT_BEFORE)) {
         return fsm_refuse(x, -ERR_BAD_SIGNATURE, WHY(request_signature_missing),
-                          "a person's request comes with their signature");
+                          "a user's request must be signed");
     }
     int rc = fsm_proof_check(x, &p, touch);
     rc = rc != 0 ? rc : find_person(x, &p, login, &who);

@@ -433,16 +433,16 @@ int fsm_said(struct fsm_ctx *x, const struct person_proof *p, const void *body)
     }
     if (same && s.changed) {
         return fsm_refuse(x, -ERR_CONFLICT, WHY(concurrent_modification),
-                          "somebody else changed it at the same moment: try again");
+                          "the object was modified concurrently; try again");
     }
     if (!same && x->v->level < LEVEL_29) {
         return fsm_refuse(x, -ERR_BAD_SIGNATURE, WHY_VARIANT(signed_request_mismatch, 2),
-                          "the person signed another request than this: things are named by their "
-                          "whole id or their name, texts without escapes");
+                          "the user's signature is for a different request; refer to objects by "
+                          "full ID or name, and do not use escape sequences in strings");
     }
     return same ? 0
                 : fsm_refuse(x, -ERR_BAD_SIGNATURE, WHY(signed_request_mismatch),
-                             "the person signed another request than this");
+                             "the user's signature is for a different request");
 }
 
 /* --- rights --- */
@@ -462,7 +462,7 @@ int fsm_said_right(struct fsm_ctx *x, const void *body)
     int rc, more;
     if (c->asked[0].method == NULL) {
         return fsm_refuse(x, -ERR_DENIED, WHY(command_not_available_to_users),
-                          "no person asks for that");
+                          "this command is not available to users");
     }
     if (x->cmd->kind == CMD_DEVICE_REVOKE &&
         fsm_said_is_logout(x, &((const struct device_revoke *)body)->device_id)) {

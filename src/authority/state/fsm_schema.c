@@ -40,7 +40,7 @@ static int schema_sum(struct db *db, uint8_t ret[PKI_HASH_BYTES], struct errmsg 
     (void)sqlite3_finalize(raw);
     int rc = 0;
     if (rv != SQLITE_DONE || text.err != 0) {
-        rc = errmsg_set(em, -ERR_CORRUPT, "image: schema unreadable: %s", db_errmsg(db));
+        rc = errmsg_set(em, -ERR_CORRUPT, "snapshot: cannot read the schema: %s", db_errmsg(db));
     } else {
         pki_sha256(buf_blob(&text), ret);
     }
@@ -105,14 +105,13 @@ int fsm_schema_check(struct db *db, const struct db_migration *schema, unsigned 
     int64_t known = db_migrations_count(schema);
     int rc = db_version(db, &level);
     if (rc != 0 || level < FSM_LEVEL_FIRST) {
-        return errmsg_set(em, -ERR_CORRUPT, "image: it has no schema level");
+        return errmsg_set(em, -ERR_CORRUPT, "snapshot: the schema level is missing");
     }
     if (level > known) {
-        return errmsg_set(
-            em, -ERR_SCHEMA,
-            "image: the state is of level %lld, this binary knows up to %lld: install "
-            "the version that wrote it",
-            (long long)level, (long long)known);
+        return errmsg_set(em, -ERR_SCHEMA,
+                          "snapshot: the state has schema level %lld, but this version supports "
+                          "only up to %lld; install the version that wrote the state",
+                          (long long)level, (long long)known);
     }
     rc = fsm_level_check((uint64_t)level, em);
     if (rc != 0) {
@@ -125,7 +124,7 @@ int fsm_schema_check(struct db *db, const struct db_migration *schema, unsigned 
         rc = schema_sum(db, seen, em);
     }
     if (rc == 0 && memcmp(expected, seen, sizeof seen) != 0) {
-        rc = errmsg_set(em, -ERR_CORRUPT, "image: its schema is not ours");
+        rc = errmsg_set(em, -ERR_CORRUPT, "snapshot: the schema does not match its schema level");
     }
     *ret_level = (unsigned)level;
     return rc;

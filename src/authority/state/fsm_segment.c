@@ -161,11 +161,11 @@ int fsm_audit_seal(struct fsm_ctx *x, const struct audit_seal *b)
     if (b->number != x->v->segments + 1) {
         return fsm_refuse(
             x, -ERR_DECIDED, WHY(audit_segment_already_sealed, (unsigned long long)x->v->segments),
-            "%llu segments of the audit are sealed", (unsigned long long)x->v->segments);
+            "%llu audit log segments are already sealed", (unsigned long long)x->v->segments);
     }
     if (x->v->audit_seq < first + HISTORY_PART || x->v->sealed_index == x->index) {
         return fsm_refuse(x, -ERR_CONFLICT, WHY(audit_segment_incomplete),
-                          "the audit is not that long yet");
+                          "the audit log segment is not complete yet");
     }
     int rc = collect(x->db, first, &s, &x->f->segment_hashes, &x->f->segment_rows);
     rc = rc != 0 ? rc : insert(x, &s, first);

@@ -85,14 +85,14 @@ int fsm_words(struct fsm_ctx *x, const struct mp_list *list, enum fsm_words kind
         if (r.err != 0) {
             return fsm_refuse(x, -ERR_INVALID,
                               WHY(list_item_invalid, kind == FSM_ROLES ? "roles" : "capabilities"),
-                              "a list of %s holds something else than short text",
+                              "the list of %s must contain only short strings",
                               kind == FSM_ROLES ? "roles" : "capabilities");
         }
         /* Any well-formed capability is kept, known to this binary or not, so that members of
          * different versions agree; it means something only where a role asks for it. */
         if (kind == FSM_CAPABILITIES && !capability_shaped(w)) {
             return fsm_refuse(x, -ERR_INVALID, WHY(capability_name_invalid),
-                              "a capability is 1 to 64 of a-z, 0-9 and _");
+                              "a capability name must be 1 to 64 characters of a-z, 0-9 and _");
         }
         if (kind == FSM_ROLES && !role_is_known(w)) {
             return fsm_refuse(
@@ -142,9 +142,9 @@ int fsm_each(struct fsm_ctx *x, struct db_stmt *ids, const char *sql)
 }
 int fsm_switch(struct fsm_ctx *x, uint64_t v)
 {
-    return v <= SWITCH_ON
-               ? 0
-               : fsm_refuse(x, -ERR_INVALID, WHY(switch_value_invalid), "a switch is on or off");
+    return v <= SWITCH_ON ? 0
+                          : fsm_refuse(x, -ERR_INVALID, WHY(switch_value_invalid),
+                                       "the value must be on or off");
 }
 
 void node_ids_add(struct node_ids *ids, const char *id)

@@ -31,7 +31,7 @@ uint64_t prepare_switch(const struct prepare *p, const char *key)
 
 int prepare_too_long(const struct prepare *p, const char *key, size_t max)
 {
-    return errmsg_set(p->em, -ERR_TOO_LARGE, "%s has at most %zu bytes", key, max);
+    return errmsg_set(p->em, -ERR_TOO_LARGE, "%s must be at most %zu bytes long", key, max);
 }
 
 int prepare_reason_given(const struct prepare *p, struct blob reason)
@@ -176,7 +176,8 @@ static int make_hex(struct making *k)
     *(struct blob *)k->at = blob_of(bytes, len);
     return hex_decode(copy, bytes, len) == 0
                ? 0
-               : errmsg_set(k->p->em, -ERR_INVALID, "%s is not %zu bytes in hex", k->key, len);
+               : errmsg_set(k->p->em, -ERR_INVALID, "%s must be %zu hex-encoded bytes", k->key,
+                            len);
 }
 
 static void make_list(struct making *k)

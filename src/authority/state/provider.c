@@ -17,11 +17,10 @@ int provider_key(struct db *db, const char *idp_id, const char *kid, struct buf 
     uint8_t *key = len == 0 || kid[0] == '\0' ? NULL : buf_grow(ret, len);
     bool found = key != NULL && hex_decode(hex, key, len) == 0;
     db_done(st);
-    return found
-               ? 0
-               : errmsg_set_old(em, -ERR_BUSY, OLD_TEXT(provider_key_1),
-                                "it signs with a new key, which most authorities have yet to see: "
-                                "try again in a minute");
+    return found ? 0
+                 : errmsg_set_old(em, -ERR_BUSY, OLD_TEXT(provider_key_1),
+                                  "the identity provider uses a new signing key that a quorum of "
+                                  "the authorities has not seen yet; try again in a minute");
 }
 
 int provider_of(struct db *db, const char *user_id, char ret_name[NAME_MAX_BYTES + 1])
@@ -71,13 +70,14 @@ static int check_fresh(const struct id_token *t, struct errmsg *em)
     const int64_t at_ms = id_token_time(t, "auth_time"), since_ms = id_token_time(t, "iat");
     return at_ms == 0
                ? errmsg_set_old(em, -ERR_TOUCH_WRONG, OLD_TEXT(provider_check_fresh_1),
-                                "the provider does not say when you signed in: it has to send "
-                                "auth_time; a passkey or password of yours confirms, too")
+                                "the identity provider did not send the auth_time claim; configure "
+                                "it to send the claim, or confirm with your passkey or password")
            : at_ms < since_ms - PROVIDER_FRESH_MS
                ? errmsg_set_old(
                      em, -ERR_TOUCH_WRONG,
                      OLD_TEXT(provider_check_fresh_2, (long long)((since_ms - at_ms) / 60000)),
-                     "you signed in there %lld minutes ago: it takes a new sign-in",
+                     "you logged in at the identity provider %lld minutes ago, and a fresh login "
+                     "is required",
                      (long long)((since_ms - at_ms) / 60000))
                : 0;
 }
@@ -90,9 +90,10 @@ int provider_confirms(struct db *db, int64_t now_ms, const char *user_id, struct
     struct id_token t;
     struct buf key, nonce;
     if (touch.len <= len || memcmp(touch.data, PROVIDER_TOUCH, len) != 0) {
-        return errmsg_set_old(em, touch.len == 0 ? -ERR_TOUCH_NEEDED : -ERR_TOUCH_WRONG,
-                              OLD_TEXT(provider_confirms_1),
-                              "confirm it by signing in at your company once more");
+        return errmsg_set_old(
+            em, touch.len == 0 ? -ERR_TOUCH_NEEDED : -ERR_TOUCH_WRONG,
+            OLD_TEXT(provider_confirms_1),
+            "step-up authentication is required; log in at your identity provider again");
     }
     buf_init(&key, IDP_KEY_DER_MAX);
     buf_init(&nonce, 64);
@@ -100,7 +101,7 @@ int provider_confirms(struct db *db, int64_t now_ms, const char *user_id, struct
     int rc = id_token_read(blob_of(touch.data + len, touch.len - len), &t, em);
     if (rc == 0 && find_subject(db, &t, user_id, &who) != 1) {
         rc = errmsg_set_old(em, -ERR_TOUCH_WRONG, OLD_TEXT(provider_confirms_2),
-                            "somebody else signed in there");
+                            "a different user logged in at the identity provider");
     }
     rc = rc != 0 ? rc : provider_key(db, who.idp_id, t.kid, &key, em);
     rc = rc != 0 ? rc

@@ -5,7 +5,7 @@
 int query_page_limit(const struct query_args *args, uint32_t *ret, struct errmsg *em)
 {
     if (args->limit > PAGE_MAX) {
-        return errmsg_set(em, -ERR_TOO_LARGE, "limit is between 1 and %d", PAGE_MAX);
+        return errmsg_set(em, -ERR_TOO_LARGE, "limit must be between 1 and %d", PAGE_MAX);
     }
     *ret = args->limit == 0 ? PAGE_DEFAULT : args->limit;
     return 0;
@@ -94,7 +94,8 @@ int query_number(const char *text, int64_t *ret)
 
 int query_bad_cursor(struct errmsg *em)
 {
-    return errmsg_set(em, -ERR_INVALID, "the cursor is not one that a list returned");
+    return errmsg_set(em, -ERR_INVALID,
+                      "the cursor is invalid; use a cursor that a previous page returned");
 }
 
 static const struct rows *const all[] = {
@@ -152,14 +153,15 @@ int query_run(struct fsm *f, const char *kind, const struct query_args *args, st
             return query_rows(f, all[i], args, out, em);
         }
     }
-    return errmsg_set(em, -ERR_NOT_FOUND, "there is nothing called %.32s to list", kind);
+    return errmsg_set(em, -ERR_NOT_FOUND, "unknown object type %.32s", kind);
 }
 
 int query_resolve(struct fsm *f, const struct rows *rows, const char *text, struct uuid *ret,
                   struct errmsg *em)
 {
     if (text[0] == '\0') {
-        return errmsg_set(em, -ERR_INVALID, "which one? give a name, an id, or the end of an id");
+        return errmsg_set(em, -ERR_INVALID,
+                          "no object was specified; give a name, an ID or an ID suffix");
     }
     struct buf doc;
     struct mp_writer w;

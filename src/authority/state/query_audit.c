@@ -44,8 +44,8 @@ static int find_category(const char *name, const char *const **ret, struct errms
         }
     }
     return errmsg_set(em, -ERR_INVALID,
-                      "category is membership, roles, certificates, authority, health, access, "
-                      "faults or security");
+                      "category must be membership, roles, certificates, authority, health, "
+                      "access, faults or security");
 }
 
 /* A node that was taken out of every list still has its timeline, by its whole id. */
@@ -80,7 +80,7 @@ static int check_event(struct db *db, const char *type, struct errmsg *em)
         return rc < 0 ? rc : 0;
     }
     const char *near = text_nearest_of(query_events, blob_str(type));
-    return errmsg_set(em, -ERR_INVALID, "there is no event \"%.64s\"%s%s%s", type,
+    return errmsg_set(em, -ERR_INVALID, "there is no event type \"%.64s\"%s%s%s", type,
                       near == NULL ? "" : ": did you mean ", near == NULL ? "" : near,
                       near == NULL ? "" : "?");
 }
@@ -90,7 +90,7 @@ static int find_subject(struct db *db, const char *text, char ret[QUERY_FOUND_MA
                         struct errmsg *em)
 {
     static const struct query_finder subjects = {
-        .noun = "thing",
+        .noun = "audit subject",
         .list = "rap audit list",
         .by_name = "SELECT subject_id AS id FROM cluster_audit_events WHERE subject_id = ? LIMIT 1",
         .by_end = "SELECT DISTINCT subject_id AS id FROM cluster_audit_events"
@@ -216,7 +216,7 @@ static int load_found(struct db *db, struct blob archived, struct errmsg *em)
         struct audit_row row;
         rc = audit_row_get(&r, &row);
         if (rc != 0 || (size_t)(r.end - r.p) < 2 * (size_t)PKI_HASH_BYTES) {
-            return errmsg_set(em, -ERR_CORRUPT, "an event of the audit does not read");
+            return errmsg_set(em, -ERR_CORRUPT, "cannot decode an audit log event");
         }
         rc = put_found(db, &row, r.p, r.p + PKI_HASH_BYTES);
         r.p += 2 * (size_t)PKI_HASH_BYTES;

@@ -97,9 +97,8 @@ int query_find(struct db *db, const struct query_finder *f, const char *text,
         return rc;
     }
     if (rc == -ERR_AMBIGUOUS) {
-        return errmsg_set(
-            em, rc, "more than one %s matches \"%.64s\": give more of the id, best of its end",
-            f->noun, text);
+        return errmsg_set(em, rc, "more than one %s matches \"%.64s\"; specify a longer ID suffix",
+                          f->noun, text);
     }
     return rc < 0 ? rc : 0;
 }

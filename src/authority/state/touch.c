@@ -136,7 +136,8 @@ int fsm_touch_needed(struct fsm_ctx *x, struct blob touch, const uint8_t said[PK
     }
     if (touch.len == 0) {
         return fsm_refuse(x, -ERR_TOUCH_NEEDED, WHY(step_up_required),
-                          "confirm it with your passkey or password");
+                          "step-up authentication is required; confirm the request with your "
+                          "passkey or password");
     }
     rc = touch_parse(touch, x->v->level, &t, NULL) != 0
              ? 0
@@ -144,7 +145,8 @@ int fsm_touch_needed(struct fsm_ctx *x, struct blob touch, const uint8_t said[PK
     if (rc <= 0) {
         return rc < 0 ? rc
                       : fsm_refuse(x, -ERR_TOUCH_WRONG, WHY(step_up_failed, x->person.login),
-                                   "no passkey, password or code of %s confirms this",
+                                   "step-up authentication failed: the passkey, password or code "
+                                   "of user %s is incorrect",
                                    x->person.login);
     }
     x->person.touch = factor_kind_name(by.kind);

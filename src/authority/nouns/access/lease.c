@@ -130,7 +130,7 @@ static int make_lease_of_session(struct prepare *p, void *body)
     db_bind_text(st, fsm_id(&session, id));
     rc = db_step(st) == 1
              ? uuid_parse(db_col_text(st, "lease_id"), &((struct lease_revoke *)body)->lease_id)
-             : errmsg_set(p->em, -ERR_DECIDED, "session %s has ended already", id);
+             : errmsg_set(p->em, -ERR_DECIDED, "session %s is already closed", id);
     db_done(st);
     return rc;
 }
@@ -237,22 +237,22 @@ static int check_ask(struct fsm_ctx *x, const struct lease_issue *b, struct acce
     }
     if (rc != 0) {
         return fsm_refuse(x, -ERR_BAD_SIGNATURE, WHY(access_request_signature_invalid),
-                          "the device did not sign what was asked for");
+                          "the device's signature does not match the access request");
     }
     if (!uuid_equal(&ret->cluster_id, &cluster)) {
         return fsm_refuse(x, -ERR_WRONG_CLUSTER, WHY(access_request_wrong_cluster),
-                          "the device asked for access in another cluster");
+                          "the access request is for another cluster");
     }
     if (!uuid_equal(&ret->entry_node_id, &b->entry_node_id)) {
         return fsm_refuse(x, -ERR_WRONG_NODE, WHY(access_request_wrong_node),
-                          "the device asked on another host");
+                          "the access request was signed for another node");
     }
     int64_t off = ret->asked_at_ms - x->now_ms;
     return off > ASK_AGE_MAX_MS || off < -ASK_AGE_MAX_MS
                ? fsm_refuse(x, -ERR_EXPIRED,
                             WHY(clock_skew_too_large, (long long)((off < 0 ? -off : off) / 1000)),
-                            "the clocks of this host and of the authority are %lld s apart: "
-                            "`rap doctor` says which is wrong",
+                            "the clocks of this host and of the authority differ by %lld s; run "
+                            "`rap doctor` to find out which is wrong",
                             (long long)((off < 0 ? -off : off) / 1000))
                : 0;
 }
@@ -292,14 +292,14 @@ static int find_person(struct fsm_ctx *x, const struct fsm_node *entry, struct a
     rc = known != 0 ? known : rc;
     if (rc == 1 && is_over(x, a->device_ends_ms)) {
         return fsm_refuse(x, -ERR_NOT_LOGGED_IN, WHY(login_expired, a->login),
-                          "%s signed in on this device for a time, and that is over: sign in again",
+                          "the login of user %s on this device has expired; log in again",
                           a->login);
     }
     if (rc != 0) {
         return rc < 0     ? rc
                : revoked  ? fsm_refuse(x, -ERR_REVOKED, WHY(device_revoked, a->login, a->login),
-                                       "this device was revoked: an administrator gives %s a code "
-                                        "for a new one (`rap user code %s`)",
+                                       "this device was revoked, so user %s needs a new invite "
+                                        "code; ask an administrator to run `rap user code %s`",
                                        a->login, a->login)
                : disabled ? fsm_refuse(x, -ERR_SUSPENDED, WHY(user_disabled, a->login),
                                        "user %s is disabled", a->login)
@@ -315,8 +315,8 @@ static int find_person(struct fsm_ctx *x, const struct fsm_node *entry, struct a
     rc = fsm_exists(st);
     (void)snprintf(a->login, sizeof a->login, "node:%s", entry->name);
     return rc == 0 ? fsm_refuse(x, -ERR_NOT_LOGGED_IN, WHY(device_unknown),
-                                "nobody here knows this device: `rap login --code CODE`, with a "
-                                "code from an administrator (`rap user create NAME`)")
+                                "this device is not registered; run `rap login --code CODE` with "
+                                "an invite code from an administrator (`rap user create NAME`)")
                    : (rc < 0 ? rc : 0);
 }
 
@@ -325,13 +325,15 @@ static int no_grant(struct fsm_ctx *x, const struct asking *a, const char *name,
     bool node = a->user[0] == '\0';
     const char *who = node ? a->login + 5 : a->login;
     if (strcmp(why, "hours") == 0) {
-        return fsm_refuse(x, -ERR_NO_GRANT, WHY(grant_outside_schedule, who, name),
-                          "%s may use %s, but not at this time of day", who, name);
+        return fsm_refuse(
+            x, -ERR_NO_GRANT, WHY(grant_outside_schedule, who, name),
+            "%s may not use %s at this time, because the grant's schedule does not allow it", who,
+            name);
     }
     return fsm_refuse(x, -ERR_NO_GRANT,
                       WHY(grant_required, who, name, node ? "node" : "user", who, name),
-                      "%s has no grant for \"%s\": `rap whoami` lists what there is; an "
-                      "administrator gives one with `rap grant create --%s %s --resource %s`",
+                      "%s has no grant for \"%s\"; run `rap whoami` to list your resources, or ask "
+                      "an administrator to run `rap grant create --%s %s --resource %s`",
                       who, name, node ? "node" : "user", who, name);
 }
 
@@ -495,9 +497,8 @@ int fsm_lease_issue(struct fsm_ctx *x, const struct lease_issue *b)
     if (a.reach[0] != '\0' && strcmp(a.reach, a.organization) != 0) {
         return fsm_refuse(x, -ERR_NO_GRANT,
                           WHY(device_limited_to_organization, a.login, a.reach, a.login),
-                          "%s logged in by a code of who administers %s, which is good for that "
-                          "organization alone: who administers the cluster makes another one, `rap "
-                          "user code %s`",
+                          "user %s logged in with an invite code that is valid only for "
+                          "organization %s; ask a cluster administrator to run `rap user code %s`",
                           a.login, a.reach, a.login);
     }
     rc = fsm_grant_find(x, a.user[0] == '\0' ? NULL : a.user, a.entry, a.resource, &g, &why);
@@ -623,11 +624,12 @@ int fsm_lease_approve(struct fsm_ctx *x, const struct lease_approve *b)
                : rc == 0 ? fsm_refuse(x, -ERR_NOT_FOUND, WHY(lease_not_found, id),
                                       "there is no lease %s: see `rap lease list`", id)
                          : fsm_refuse(x, -ERR_DECIDED, WHY(lease_already_approved, id),
-                                      "lease %s was approved already", id);
+                                      "lease %s is already approved", id);
     }
     if (x->v->level >= LEVEL_FACTORS && user[0] != '\0' && strcmp(user, x->person.id) == 0) {
         return fsm_refuse(x, -ERR_DENIED, WHY(second_approver_required, x->person.login),
-                          "%s asked for this: a second person approves it", x->person.login);
+                          "user %s made this request, so a different user must approve it",
+                          x->person.login);
     }
     rc = delegation_check_approval(x, id);
     if (rc != 0) {
@@ -636,7 +638,7 @@ int fsm_lease_approve(struct fsm_ctx *x, const struct lease_approve *b)
     rc = fsm_device_end(x, device, &ends_ms);
     if (rc == 0 && is_over(x, ends_ms)) {
         rc = fsm_refuse(x, -ERR_DECIDED, WHY(lease_requester_logged_out),
-                        "whoever asked for this is signed in no more");
+                        "the user who made this access request is no longer logged in");
     }
     if (rc != 0) {
         return rc;
@@ -648,8 +650,9 @@ int fsm_lease_approve(struct fsm_ctx *x, const struct lease_approve *b)
                    : fsm_refuse(x, -ERR_NO_GRANT,
                                 WHY(lease_grant_not_valid,
                                     strcmp(why, "hours") == 0 ? "at this time of day" : "any more"),
-                                "the grant of this lease does not count %s",
-                                strcmp(why, "hours") == 0 ? "at this time of day" : "any more");
+                                "the grant of this lease %s",
+                                strcmp(why, "hours") == 0 ? "is not valid at this time of day"
+                                                          : "is no longer valid");
     }
     end_with_device(&g, ends_ms);
     st = db_prepare(x->db, "UPDATE service_channel_leases SET status = 'active', expires_at = ?,"

@@ -77,16 +77,15 @@ int fsm_lease_room(struct fsm_ctx *x, const char *entry, const char *resource)
         return rc;
     }
     if (now && there.bytes > LEASES_BYTES_MAX) {
-        return fsm_refuse(
-            x, -ERR_BUSY, WHY(lease_size_limit_reached, (long long)there.count),
-            "%lld leases with long names begin or end at these nodes already, as many "
-            "as nodes can be told: some must end first (`rap lease list`)",
-            (long long)there.count);
+        return fsm_refuse(x, -ERR_BUSY, WHY(lease_size_limit_reached, (long long)there.count),
+                          "these nodes already have %lld leases, which fill their configuration to "
+                          "its size limit; run `rap lease list` and revoke unused leases",
+                          (long long)there.count);
     }
     return there.count >= LEASES_OF_NODE_MAX
                ? fsm_refuse(x, -ERR_BUSY, WHY(lease_limit_reached, LEASES_OF_NODE_MAX),
-                            "%d leases begin or end at these nodes already: some must end first "
-                            "(`rap lease list`)",
+                            "these nodes have reached the limit of %d leases; run `rap lease list` "
+                            "and revoke unused leases",
                             LEASES_OF_NODE_MAX)
                : 0;
 }

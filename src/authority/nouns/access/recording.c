@@ -14,8 +14,8 @@ int fsm_lease_recorded(struct fsm_ctx *x, const char *entry, const char *resourc
     db_bind_text(st, resource);
     int rc = fsm_exists(st);
     return rc == 0 ? fsm_refuse(x, -ERR_RECORDED, WHY(recording_requires_console, name),
-                                "who uses %s is recorded, and only what a browser shows is: "
-                                "open it in the console",
+                                "%s requires session recording, which works only in the browser; "
+                                "open the resource in the web console",
                                 name)
                    : (rc < 0 ? rc : 0);
 }
@@ -59,8 +59,8 @@ int fsm_session_watch(struct fsm_ctx *x, const struct session_watch *b)
          : rc == 0   ? fsm_refuse(x, -ERR_NOT_FOUND, WHY(session_not_found, id),
                                   "there is no session %s: see `rap session list`", id)
          : !recorded ? fsm_refuse(x, -ERR_NOT_FOUND, WHY(recording_not_found),
-                                  "nothing of this session was recorded: `rap grant create "
-                                  "--record must` asks for that")
+                                  "this session was not recorded; use `rap grant create --record "
+                                  "must` to record future sessions")
                      : fsm_audit_add(x, &a, fsm_json_end(&j));
     fsm_json_fini(&j);
     return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_SESSION_NOW " WHERE s.id = ?", id);

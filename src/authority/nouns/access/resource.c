@@ -74,7 +74,7 @@ static int check_pool(struct fsm_ctx *x, const struct uuid *pool_id, const char 
     }
     if (rc == 1 && owner[0] != '\0' && strcmp(owner, organization) != 0) {
         return fsm_refuse(x, -ERR_SCOPE, WHY(pool_organization_mismatch, owner, organization),
-                          "that pool is of organization %s, not of %s", owner, organization);
+                          "the pool belongs to organization %s, not to %s", owner, organization);
     }
     return rc < 0 ? rc : 0;
 }
@@ -87,7 +87,7 @@ static int check_server(struct fsm_ctx *x, const struct uuid *node_id, const str
     bool by_pool = !uuid_is_nil(pool_id);
     if (by_node == by_pool) {
         return fsm_refuse(x, -ERR_INVALID, WHY(resource_node_or_pool_required),
-                          "a resource is served by a node or by a pool: give --node or --pool");
+                          "a resource requires a serving node or pool; specify --node or --pool");
     }
     return by_node ? fsm_node_get_host(x, node_id, &n) : check_pool(x, pool_id, organization);
 }
@@ -97,7 +97,8 @@ static int check_protocol(struct fsm_ctx *x, struct blob protocol)
     return text_is_name((const char *)protocol.data, protocol.len)
                ? 0
                : fsm_refuse(x, -ERR_INVALID, WHY(resource_protocol_invalid, PROTOCOL_MAX_BYTES),
-                            "a protocol is 1 to %d of a-z, 0-9 and -, such as rdp, vnc or ssh",
+                            "a protocol name must be 1 to %d characters of a-z, 0-9 and -, such as "
+                            "rdp, vnc or ssh",
                             PROTOCOL_MAX_BYTES);
 }
 
@@ -107,13 +108,13 @@ static int take_name(struct fsm_ctx *x, struct blob name, char ret[NAME_MAX_BYTE
     const char *text = (const char *)name.data;
     if (x->v->level < LEVEL_29 && !text_is_name(text, name.len)) {
         return fsm_refuse(x, -ERR_INVALID, WHY(resource_name_invalid),
-                          "a resource name is 1 to 63 of a-z, 0-9 and -, with no - at either end");
+                          "a resource name must be 1 to 63 characters of a-z, 0-9 and -, with no - "
+                          "at either end");
     }
     if (!text_is_service(text, name.len)) {
-        return fsm_refuse(
-            x, -ERR_INVALID, WHY_VARIANT(resource_name_invalid, 2),
-            "a resource is called as hosts are, with 1 to 63 letters, digits, - and _ "
-            "and dots between them, such as db.prod or web1.corp.example");
+        return fsm_refuse(x, -ERR_INVALID, WHY_VARIANT(resource_name_invalid, 2),
+                          "a resource name must be a host name of 1 to 63 letters, digits, -, _ "
+                          "and inner dots, such as db.prod or web1.corp.example");
     }
     text_lower_copy(ret, name);
     return 0;
@@ -124,7 +125,7 @@ static int check_new(struct fsm_ctx *x, const struct resource_create *b, const c
     int64_t count = 0;
     if (b->organization_id.len == 0 && x->v->level < LEVEL_ACCESS) {
         return fsm_refuse(x, -ERR_INVALID, WHY(resource_organization_required),
-                          "whose resource is it? give --org");
+                          "the resource requires an organization; specify --org");
     }
     struct db_stmt *st = db_prepare(x->db, "SELECT 1 FROM organization_resources"
                                            " WHERE organization_id = ? AND name = ?");
@@ -136,7 +137,7 @@ static int check_new(struct fsm_ctx *x, const struct resource_create *b, const c
                           WHY(resource_name_taken, (int)b->organization_id.len,
                               (const char *)b->organization_id.data, (int)b->name.len,
                               (const char *)b->name.data),
-                          "organization %.*s has a resource %.*s already",
+                          "organization %.*s already has a resource %.*s",
                           (int)b->organization_id.len, (const char *)b->organization_id.data,
                           (int)b->name.len, (const char *)b->name.data);
     }
@@ -145,7 +146,7 @@ static int check_new(struct fsm_ctx *x, const struct resource_create *b, const c
                           WHY_VARIANT(resource_name_taken, 2, (int)b->organization_id.len,
                                       (const char *)b->organization_id.data,
                                       b->organization_id.len > 0 ? "/" : "", name),
-                          "there is a resource %.*s%s%s already", (int)b->organization_id.len,
+                          "resource %.*s%s%s already exists", (int)b->organization_id.len,
                           (const char *)b->organization_id.data,
                           b->organization_id.len > 0 ? "/" : "", name);
     }
@@ -154,7 +155,7 @@ static int check_new(struct fsm_ctx *x, const struct resource_create *b, const c
                               &count);
     if (rc >= 0 && count >= RESOURCES_MAX) {
         return fsm_refuse(x, -ERR_TOO_LARGE, WHY(resource_limit_reached, RESOURCES_MAX),
-                          "there are %d resources: delete one first", RESOURCES_MAX);
+                          "the limit of %d resources is reached; delete one first", RESOURCES_MAX);
     }
     return rc < 0 ? rc : 0;
 }
@@ -243,7 +244,7 @@ static int judge_server(struct prepare *p, const struct uuid *node_id, const str
     return uuid_is_nil(node_id) || uuid_is_nil(pool_id)
                ? 0
                : errmsg_set(p->em, -ERR_INVALID,
-                            "a resource is served by a node or by a pool, not by both");
+                            "a resource cannot have both a serving node and a pool");
 }
 
 static int judge_create(struct prepare *p, const void *body)
@@ -252,7 +253,7 @@ static int judge_create(struct prepare *p, const void *body)
     /* A script whose variable is not set does not mean the whole platform. */
     if (b->organization_id.len == 0 && b->organization_id.data != NULL) {
         return errmsg_set(p->em, -ERR_INVALID,
-                          "the organization has no name: name it, or leave it out");
+                          "the organization name is empty; specify a name, or omit the option");
     }
     int rc = protocol_judge(b->protocol, p->em);
     rc = rc != 0 ? rc : protocol_judge_target(b->target_ref, p->em);

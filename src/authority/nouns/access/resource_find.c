@@ -88,6 +88,7 @@ int resource_by_name(struct prepare *p, const char *name, const struct uuid *ent
         count += uuid_parse(db_col_text(st, "id"), ret) == 0;
     }
     db_done(st);
-    return count > 1 ? errmsg_set(p->em, -ERR_AMBIGUOUS, "\"%s\" is %s: say which", name, all)
-                     : count;
+    return count > 1
+               ? errmsg_set(p->em, -ERR_AMBIGUOUS, "\"%s\" is ambiguous; specify %s", name, all)
+               : count;
 }

@@ -108,7 +108,7 @@ static void note_gate(struct db_stmt *st, const char *gate, struct report *r)
     r->stopped = strcmp(db_col_text(st, "result"), "stopped") == 0;
     r->passed += !r->stopped;
     if (r->stopped) {
-        (void)snprintf(r->reason, sizeof r->reason, "%s stopped at %s: %s",
+        (void)snprintf(r->reason, sizeof r->reason, "%s stopped the checks at gate %s: %s",
                        db_col_text(st, "created_by"), gate, db_col_text(st, "evidence"));
     }
 }
@@ -153,11 +153,12 @@ int workspace_put_report(struct db *db, const char *node, const char *node_name,
     int rc = put_gates(db, node, kind, &r, w);
     const size_t all = ARRAY_SIZE(gates), blocking = r.stopped ? all : all - r.passed;
     if (!r.stopped && blocking > 0) {
-        (void)snprintf(r.reason, sizeof r.reason, "%s is not passed yet", gates[r.passed]);
+        (void)snprintf(r.reason, sizeof r.reason, "gate %s has not been passed yet",
+                       gates[r.passed]);
     }
     const bool opens = blocking == 0 && fault[0] == '\0';
     if (blocking == 0 && !opens) {
-        (void)snprintf(r.reason, sizeof r.reason, "its worker fails at %s", fault);
+        (void)snprintf(r.reason, sizeof r.reason, "the desktop worker fails at %s", fault);
     }
     if (!opens) {
         (void)snprintf(next, sizeof next, "rap workspace open %s %s", node_name, kind);
@@ -192,21 +193,24 @@ static int check_order(struct fsm_ctx *x, const struct workspace_gate *b, const 
                  all = ARRAY_SIZE(gates);
     if (gate == all) {
         return fsm_refuse(x, -ERR_INVALID, WHY(workspace_gate_unknown),
-                          "there is no such gate: they are operator_confirmation, binary, "
-                          "permission, supervisor, health_probe, payload and enablement");
+                          "unknown gate; the gates are operator_confirmation, binary, permission, "
+                          "supervisor, health_probe, payload and enablement");
     }
     if (b->enables != (gate == all - 1 && !b->stopped)) {
-        return fsm_refuse(x, -ERR_INVALID, WHY(workspace_enable_flag_invalid),
-                          "`enable` goes with the gate enablement, and with no other one");
+        return fsm_refuse(
+            x, -ERR_INVALID, WHY(workspace_enable_flag_invalid),
+            "`enable` is required for the enablement gate and is not allowed for other gates");
     }
     if (l->next == all && !(b->stopped && gate == all - 1)) {
         return fsm_refuse(x, -ERR_CONFLICT, WHY(workspace_gates_already_passed),
-                          "all gates are passed: `rap workspace close` ends it");
+                          "all gates have already been passed; run `rap workspace close` to "
+                          "disable desktop access");
     }
     return l->next == all || gate == l->next
                ? 0
                : fsm_refuse(x, -ERR_CONFLICT, WHY(workspace_gate_out_of_order, gates[l->next]),
-                            "no gate is skipped: the next one is %s", gates[l->next]);
+                            "gates must be passed in order, and the next gate is %s",
+                            gates[l->next]);
 }
 
 static void digest_row(const char *node, const struct workspace_gate *b, const struct last *l,
@@ -254,7 +258,7 @@ int fsm_workspace_gate(struct fsm_ctx *x, const struct workspace_gate *b)
     (void)fsm_id(&b->node_id, node);
     if (!blob_equal(b->kind, blob_str("vnc")) && !blob_equal(b->kind, blob_str("rdp"))) {
         return fsm_refuse(x, -ERR_INVALID, WHY(desktop_kind_invalid),
-                          "the kind of a desktop is vnc or rdp");
+                          "the desktop protocol must be vnc or rdp");
     }
     int rc = find_last(x->db, node, b->kind, &l);
     rc = rc != 0 ? rc : check_order(x, b, &l);
@@ -303,7 +307,7 @@ int fsm_clipboard_set(struct fsm_ctx *x, struct blob way, const char *grant_id)
     if (!blob_equal(way, blob_str("in")) && !blob_equal(way, blob_str("out")) &&
         !blob_equal(way, blob_str("none"))) {
         return fsm_refuse(x, -ERR_INVALID, WHY(clipboard_mode_invalid),
-                          "--clipboard is in, out or none");
+                          "--clipboard must be in, out or none");
     }
     struct db_stmt *st = db_prepare(x->db, "UPDATE access_grants SET clipboard = ? WHERE id = ?");
     db_bind_textn(st, (const char *)way.data, way.len);

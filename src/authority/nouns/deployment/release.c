@@ -45,7 +45,7 @@ int fsm_release_trust(struct fsm_ctx *x, const struct release_trust *b)
     }
     if (k.seq != (uint64_t)seq + 1) {
         return fsm_refuse(x, -ERR_CONFLICT, WHY(release_keys_stale),
-                          "this list was used, or another one came first");
+                          "this list of release keys was already applied or has been superseded");
     }
     x->actor_kind = blob_str(ACTOR_OWNER); /* whoever typed it */
     buf_init(&json, 1024);
@@ -89,7 +89,7 @@ static int read_release(struct fsm_ctx *x, struct blob in, struct release_manife
         rc = rc != 0 ? rc : release_verify(in, &k, ret, &em);
     } else if (rc == 0) {
         rc = errmsg_set_old(&em, -ERR_DENIED, OLD_TEXT(release_read_release_1),
-                            "the owner has named nobody who may sign releases");
+                            "the owner has not configured any release signing keys");
     }
     db_done(st);
     return rc != 0 && em.text[0] != '\0'
@@ -105,7 +105,7 @@ static int refuse_if_blocked(struct fsm_ctx *x, const struct release_manifest *m
     db_bind_int(st, (int64_t)m->number);
     const int rc = fsm_exists(st);
     return rc == 1 ? fsm_refuse(x, -ERR_CONFLICT, WHY_NEW(release_was_blocked),
-                                "Release %.*s was blocked and cannot be added again",
+                                "release %.*s was blocked and cannot be added again",
                                 (int)m->version.len, (const char *)m->version.data)
                    : rc;
 }
@@ -119,7 +119,7 @@ static int check_new(struct fsm_ctx *x, const struct release_manifest *m)
         !blob_equal(m->component, blob_str(RELEASE_OF_NODE))) {
         db_done(st);
         return fsm_refuse(x, -ERR_INVALID, WHY(release_manifest_invalid),
-                          "this release says what cannot be");
+                          "the release manifest is invalid");
     }
     db_bind_textn(st, (const char *)m->version.data, m->version.len);
     db_bind_int(st, (int64_t)m->number);
@@ -128,8 +128,8 @@ static int check_new(struct fsm_ctx *x, const struct release_manifest *m)
         return fsm_refuse(
             x, -ERR_EXISTS,
             WHY(release_already_exists, (int)m->version.len, (const char *)m->version.data),
-            "there is a release %.*s already, or another one of its number: what is "
-            "released stays as it is",
+            "release %.*s, or another release with the same number, already exists and cannot be "
+            "changed",
             (int)m->version.len, (const char *)m->version.data);
     }
     if (rc == 0 && x->v->level >= LEVEL_30) {
@@ -144,10 +144,11 @@ static int check_new(struct fsm_ctx *x, const struct release_manifest *m)
         return rc;
     }
     if ((int64_t)m->number < floor) {
-        return fsm_refuse(x, -ERR_ROLLBACK,
-                          WHY(release_too_old, (int)m->version.len, (const char *)m->version.data),
-                          "release %.*s is too old: a newer one says that nobody goes back so far",
-                          (int)m->version.len, (const char *)m->version.data);
+        return fsm_refuse(
+            x, -ERR_ROLLBACK,
+            WHY(release_too_old, (int)m->version.len, (const char *)m->version.data),
+            "release %.*s is older than the minimum version that a newer release allows",
+            (int)m->version.len, (const char *)m->version.data);
     }
     return 0;
 }
@@ -181,7 +182,8 @@ static int make_room(struct fsm_ctx *x)
            : count < RELEASES_MAX
                ? 0
                : fsm_refuse(x, -ERR_TOO_LARGE, WHY(release_limit_reached, RELEASES_MAX),
-                            "there are %d releases that nodes run", RELEASES_MAX);
+                            "the limit of %d releases is reached, and all of them are in use",
+                            RELEASES_MAX);
 }
 
 /* 1: the cluster has this very manifest, with other signatures. The owner may have named other keys since. */
@@ -292,7 +294,7 @@ int fsm_release_channel(struct fsm_ctx *x, const struct release_channel *b)
         !blob_equal(b->channel, blob_str("current")) &&
         !blob_equal(b->channel, blob_str("candidate"))) {
         return fsm_refuse(x, -ERR_INVALID, WHY(release_channel_invalid),
-                          "a channel is stable, current, candidate or none");
+                          "the channel must be stable, current, candidate or none");
     }
     struct db_stmt *st = db_prepare(x->db, "UPDATE releases SET channel = NULL WHERE channel = ?");
     db_bind_textn(st, (const char *)b->channel.data, b->channel.len);

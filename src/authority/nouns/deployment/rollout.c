@@ -171,10 +171,10 @@ int rollout_judge(struct prepare *p, uint64_t window_ms, uint64_t watch_ms,
                   const struct mp_list *canary, const struct mp_list *rings)
 {
     if (window_ms != 0 && (int64_t)window_ms != rollout_window(window_ms, 0)) {
-        return errmsg_set(p->em, -ERR_INVALID, "window: 5s to 10m");
+        return errmsg_set(p->em, -ERR_INVALID, "window must be between 5s and 10m");
     }
     if (watch_ms != 0 && (int64_t)watch_ms != rollout_watch(watch_ms)) {
-        return errmsg_set(p->em, -ERR_INVALID, "watch: at most 7d");
+        return errmsg_set(p->em, -ERR_INVALID, "watch must be at most 7d");
     }
     int rc = place_judge(p, canary);
     return rc != 0 ? rc : place_judge(p, rings);
@@ -208,19 +208,21 @@ int fsm_rollout_start(struct fsm_ctx *x, const struct rollout_start *b)
     if (!uuid_is_nil(&b->workload_id)) {
         return b->back ? rollout_work_back(x, b)
                        : fsm_refuse(x, -ERR_INVALID, WHY(rollout_manifest_not_allowed),
-                                    "a manifest is applied with its workload");
+                                    "a manifest can be rolled out only by applying its workload");
     }
     int rc = get_last(x, &last);
     if (rc < 0) {
         return rc;
     }
     if (b->back && rc == 0) {
-        return fsm_refuse(x, -ERR_NOT_FOUND, WHY(rollout_not_found),
-                          "there was no rollout: nodes run what their packages have");
+        return fsm_refuse(
+            x, -ERR_NOT_FOUND, WHY(rollout_not_found),
+            "no rollout exists, so the nodes run the version of their installed packages");
     }
     if (b->back && !uuid_is_nil(&b->release_id)) {
-        return fsm_refuse(x, -ERR_INVALID, WHY(rollback_target_invalid),
-                          "the way back leads to what there was");
+        return fsm_refuse(
+            x, -ERR_INVALID, WHY(rollback_target_invalid),
+            "a rollback returns to the previous release and cannot specify a release");
     }
     /* What all had before this one. A rollout that was never done leaves that as it was, and so does the same release once more. */
     const char *before = strcmp(last.status, "done") == 0 && strcmp(last.release, release) != 0
@@ -393,20 +395,20 @@ int fsm_rollout_step(struct fsm_ctx *x, const struct rollout_step *b)
         return rc;
     }
     if (strcmp(last.id, id) != 0 || strcmp(last.status, "ended") == 0) {
-        return fsm_refuse(x, -ERR_CONFLICT, WHY(rollout_superseded), "another rollout has begun");
+        return fsm_refuse(x, -ERR_CONFLICT, WHY(rollout_superseded), "another rollout has started");
     }
     /* The leader may have asked for more before it saw that people want no more. */
     const bool held = strcmp(last.status, "paused") == 0 || strcmp(last.status, "halted") == 0;
     if (held &&
         (blob_equal(b->status, blob_str("told")) || blob_equal(b->status, blob_str("trying")) ||
          (!one && blob_equal(b->status, blob_str("done"))))) {
-        return fsm_refuse(x, -ERR_CONFLICT, WHY(rollout_paused), "this rollout was paused");
+        return fsm_refuse(x, -ERR_CONFLICT, WHY(rollout_paused), "the rollout is paused");
     }
     for (size_t i = 0; i < (one ? ARRAY_SIZE(of_nodes) : ARRAY_SIZE(of_all)); i++) {
         known = known || blob_equal(b->status, blob_str(one ? of_nodes[i] : of_all[i]));
     }
     if (!known) {
-        return fsm_refuse(x, -ERR_INVALID, WHY(rollout_step_invalid), "no such step");
+        return fsm_refuse(x, -ERR_INVALID, WHY(rollout_step_invalid), "invalid rollout step");
     }
     if (one) {
         struct db_stmt *st = db_prepare(x->db, "SELECT 1 FROM nodes WHERE id = ?");
@@ -415,7 +417,7 @@ int fsm_rollout_step(struct fsm_ctx *x, const struct rollout_step *b)
         if (rc != 1) {
             return rc < 0 ? rc
                           : fsm_refuse(x, -ERR_NOT_FOUND, WHY_VARIANT(node_not_found, 2),
-                                       "there is no such node");
+                                       "the node does not exist");
         }
         rc = step_node(x, &last, b, node);
     } else {

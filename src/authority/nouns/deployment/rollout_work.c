@@ -102,10 +102,9 @@ int rollout_work_judge(struct prepare *p, struct blob name, const struct uuid *i
         workload_spec_fini(&spec);
     }
     db_done(st);
-    return once ? errmsg_set(
-                      p->em, -ERR_CONFLICT,
-                      "what it has is to run once (`restart: never`), and would run again where "
-                      "a node goes back to it: apply without a rollout what is to run")
+    return once ? errmsg_set(p->em, -ERR_CONFLICT,
+                             "the current manifest has `restart: never` and would run again on a "
+                             "rollback; apply the new manifest without a rollout")
                 : 0;
 }
 
@@ -152,8 +151,8 @@ static int check_places(struct fsm_ctx *x, const struct mp_list *nodes, const ch
     return rc < 0 ? rc
            : same ? 0
                   : fsm_refuse(x, -ERR_CONFLICT, WHY(rollout_changes_placement),
-                               "it is to run on other nodes, too, which a rollout does not change: "
-                               "apply the manifest that there is for those nodes first");
+                               "a rollout cannot change the nodes on which a workload runs; apply "
+                               "the current manifest to the new set of nodes first");
 }
 
 static int check_runs(struct fsm_ctx *x, const char *workload)
@@ -163,7 +162,8 @@ static int check_runs(struct fsm_ctx *x, const char *workload)
     db_bind_text(st, workload);
     int rc = fsm_exists(st);
     return rc == 0  ? fsm_refuse(x, -ERR_CONFLICT, WHY(workload_stopped),
-                                 "it is stopped, so nobody can see whether it runs: start it first")
+                                 "the workload is stopped, so a rollout cannot check its health; "
+                                  "start the workload first")
            : rc < 0 ? rc
                     : 0;
 }
@@ -181,7 +181,8 @@ static int check_canaries(struct fsm_ctx *x, const char *id, const char *workloa
     int rc = db_step(st);
     if (rc == 1) {
         rc = fsm_refuse(x, -ERR_INVALID, WHY(canary_node_invalid, db_col_text(st, "name")),
-                        "%s does not run it, and can be no canary", db_col_text(st, "name"));
+                        "node %s does not run the workload, so it cannot be a canary",
+                        db_col_text(st, "name"));
     }
     db_done(st);
     return rc;
@@ -199,6 +200,7 @@ static int insert(struct fsm_ctx *x, const struct begin *b, const char *digest)
     bool waits = digest[0] != '\0';
     struct db_stmt *st = db_prepare(
         x->db,
+        /* verbatim */
         "INSERT INTO rollouts (id, cluster_id, workload_id, manifest, digest, applied_by, back,"
         " status, detail, at_most, failures, window_ms, watch_ms, created_at) VALUES (?1, ?2, ?3,"
         " ?4, ?5, ?6, 0, ?7, (SELECT 'a second person approves its privileges: `rap workload "
@@ -280,8 +282,8 @@ int rollout_work_begin(struct fsm_ctx *x, const struct workload_apply *b, const 
         return fsm_refuse(x, -ERR_CONFLICT,
                           WHY(rollout_in_progress, (long long)last.have, (int)b->name.len,
                               (const char *)b->name.data),
-                          "%lld of its nodes have the manifest of another rollout: wait for it, or "
-                          "`rap rollout back --workload %.*s`",
+                          "%lld nodes of the workload have the manifest of another rollout; wait "
+                          "for that rollout, or run `rap rollout back --workload %.*s`",
                           (long long)last.have, (int)b->name.len, (const char *)b->name.data);
     }
     const struct begin all = {.id = fsm_id(&b->workload_id, id),
@@ -338,9 +340,10 @@ int rollout_work_set(struct fsm_ctx *x, const struct rollout_set *b)
     if (b->paused ? !running : running || !is_open(&w)) {
         return b->paused
                    ? fsm_refuse(x, -ERR_CONFLICT, WHY_VARIANT(rollout_not_running, 2),
-                                "no rollout of it is running: see `rap rollout list`")
-                   : fsm_refuse(x, -ERR_CONFLICT, WHY_VARIANT(rollout_not_paused, 2),
-                                "no rollout of it is paused or halted: see `rap rollout list`");
+                                "no rollout of this workload is running: see `rap rollout list`")
+                   : fsm_refuse(
+                         x, -ERR_CONFLICT, WHY_VARIANT(rollout_not_paused, 2),
+                         "no rollout of this workload is paused or halted: see `rap rollout list`");
     }
     /* Who failed has another turn: what was wrong may have been the host. */
     rc = b->paused
@@ -391,8 +394,9 @@ int rollout_work_back(struct fsm_ctx *x, const struct rollout_start *b)
         return begin_before(x, b, workload, w.id);
     }
     if (w.status[0] == '\0' || strcmp(w.status, "ended") == 0) {
-        return fsm_refuse(x, -ERR_NOT_FOUND, WHY_VARIANT(rollout_not_found, 2),
-                          "no rollout brought it what it has");
+        return fsm_refuse(
+            x, -ERR_NOT_FOUND, WHY_VARIANT(rollout_not_found, 2),
+            "the current manifest was not applied by a rollout, so it cannot be rolled back");
     }
     bool left = is_open(&w) && w.have > 0;
     struct db_stmt *st = db_prepare(x->db,
@@ -428,7 +432,7 @@ static int step_node(struct fsm_ctx *x, const struct rollout_step *b, const char
     if (rc != 1) {
         return rc < 0 ? rc
                       : fsm_refuse(x, -ERR_NOT_FOUND, WHY_VARIANT(node_not_found, 2),
-                                   "there is no such node");
+                                   "the node does not exist");
     }
     /* Since when it has another manifest, and since when it is well with it. */
     bool turns = blob_equal(b->status, blob_str("told")) || blob_equal(b->status, blob_str("back"));
@@ -499,12 +503,13 @@ static int check_step(struct fsm_ctx *x, const struct rollout_step *b, const cha
             fits = steps[i].back == back && (running || has || steps[i].is_fact);
         }
     }
-    return rc < 0    ? rc
-           : rc == 0 ? fsm_refuse(x, -ERR_CONFLICT, WHY(rollout_finished), "this rollout is over")
-           : !known  ? fsm_refuse(x, -ERR_INVALID, WHY(rollout_step_invalid), "no such step")
-           : !fits   ? fsm_refuse(x, -ERR_CONFLICT, WHY_VARIANT(rollout_paused, 2),
-                                  "this rollout was paused or called back")
-                     : 0;
+    return rc < 0 ? rc
+           : rc == 0
+               ? fsm_refuse(x, -ERR_CONFLICT, WHY(rollout_finished), "the rollout has finished")
+           : !known ? fsm_refuse(x, -ERR_INVALID, WHY(rollout_step_invalid), "invalid rollout step")
+           : !fits  ? fsm_refuse(x, -ERR_CONFLICT, WHY_VARIANT(rollout_paused, 2),
+                                 "the rollout is paused or was rolled back")
+                    : 0;
 }
 
 int rollout_work_step(struct fsm_ctx *x, const struct rollout_step *b, const char *id)

@@ -49,14 +49,14 @@ int workload_check_room(struct fsm_ctx *x, const char *id, size_t len)
     }
     if (count >= WORKLOADS_MAX) {
         return fsm_refuse(x, -ERR_TOO_LARGE, WHY(workload_limit_reached, WORKLOADS_MAX),
-                          "there are %d workloads: delete one first", WORKLOADS_MAX);
+                          "the limit of %d workloads is reached; delete one first", WORKLOADS_MAX);
     }
     return bytes + (int64_t)len <= (int64_t)WORKLOADS_BYTES_MAX
                ? 0
                : fsm_refuse(x, -ERR_TOO_LARGE,
                             WHY(workload_size_limit_reached, WORKLOADS_BYTES_MAX >> 10),
-                            "the manifests of all workloads are %u KiB at most: delete one, or put "
-                            "what is long into files",
+                            "the manifests of all workloads are limited to %u KiB in total; delete "
+                            "a workload, or move long content into files",
                             WORKLOADS_BYTES_MAX >> 10);
 }
 
@@ -73,13 +73,12 @@ static int judge_apply(struct prepare *p, const void *body)
          b->watch_ms > 0)) {
         workload_spec_fini(&spec);
         return errmsg_set(p->em, -ERR_INVALID,
-                          "canary, ring, at_most, window and watch go with `rollout`");
+                          "canary, ring, at_most, window and watch require `rollout`");
     }
     if (rc == 0) {
         workload_spec_fini(&spec);
         rc = b->nodes.count == 0
-                 ? errmsg_set(p->em, -ERR_INVALID,
-                              "where does it run? `nodes` names 1 to %d hosts, or all",
+                 ? errmsg_set(p->em, -ERR_INVALID, "`nodes` must list 1 to %d nodes, or be all",
                               WORKLOAD_PLACES_MAX)
                  : place_judge(p, &b->nodes);
     }
@@ -230,9 +229,9 @@ int fsm_workload_apply(struct fsm_ctx *x, const struct workload_apply *b)
 {
     char id[UUID_TEXT_MAX];
     if (!text_is_name((const char *)b->name.data, b->name.len)) {
-        return fsm_refuse(
-            x, -ERR_INVALID, WHY(workload_name_invalid),
-            "a workload is called with 1 to 63 of a-z, 0-9 and -, no - at either end");
+        return fsm_refuse(x, -ERR_INVALID, WHY(workload_name_invalid),
+                          "a workload name must be 1 to 63 characters of a-z, 0-9 and -, with no - "
+                          "at either end");
     }
     int known = place_find_row(x, "SELECT id FROM workloads WHERE name = ?", b->name, id);
     if (known == 0) {
@@ -243,8 +242,8 @@ int fsm_workload_apply(struct fsm_ctx *x, const struct workload_apply *b)
         rc = known == 0 ? fsm_refuse(x, -ERR_NOT_FOUND,
                                      WHY_VARIANT(workload_not_found, 2, (int)b->name.len,
                                                  (const char *)b->name.data),
-                                     "there is no workload %.*s yet, so nothing to go back to: "
-                                     "apply it without a rollout first",
+                                     "workload %.*s does not exist yet, so a rollout has no "
+                                     "manifest to roll back to; apply it without a rollout first",
                                      (int)b->name.len, (const char *)b->name.data)
                         : rollout_work_begin(x, b, id);
         return rc != 0 ? rc : put(x, id);
@@ -303,25 +302,27 @@ static int check_approval(struct fsm_ctx *x, const struct workload_approve *b, c
         const char *has_it = db_col_int(st, "place") == 0 ? "rollout" : "workload";
         bool theirs = x->person.id[0] != '\0' &&
                       blob_equal(x->actor_id, blob_str(db_col_text(st, "applied_by")));
-        rc = digest[0] == '\0' ? fsm_refuse(x, -ERR_DECIDED, WHY(workload_approval_not_required),
-                                            "it asks for no privileges, and runs")
+        rc = digest[0] == '\0'
+                 ? fsm_refuse(x, -ERR_DECIDED, WHY(workload_approval_not_required),
+                              "the workload requests no privileges and needs no approval")
              : b->digest.len < WORKLOAD_DIGEST_SEEN
                  ? fsm_refuse(x, -ERR_FINGERPRINT,
                               WHY(workload_digest_too_short, WORKLOAD_DIGEST_SEEN, has_it),
-                              "at least %d digits of its digest are needed: `rap %s show` has them",
+                              "at least %d digits of the digest are required; run `rap %s show` to "
+                              "see the digest",
                               WORKLOAD_DIGEST_SEEN, has_it)
              : strlen(digest) < b->digest.len || memcmp(digest, b->digest.data, b->digest.len) != 0
                  ? fsm_refuse(x, -ERR_FINGERPRINT, WHY(workload_digest_mismatch, has_it),
-                              "it is another manifest by now, or runs elsewhere: look at `rap %s "
-                              "show`, which has its digest",
+                              "the manifest or its placement has changed; run `rap %s show` to "
+                              "review it and see the current digest",
                               has_it)
              : db_col_int(st, "approved") != 0
                  ? fsm_refuse(x, -ERR_DECIDED, WHY(workload_already_approved),
-                              "it was approved already")
-             : theirs
-                 ? fsm_refuse(x, -ERR_DENIED, WHY(second_approver_required, x->person.login),
-                              "%s asked for this: a second person approves it", x->person.login)
-                 : 0;
+                              "the manifest is already approved")
+             : theirs ? fsm_refuse(x, -ERR_DENIED, WHY(second_approver_required, x->person.login),
+                                   "user %s made this request, so a different user must approve it",
+                                   x->person.login)
+                      : 0;
     }
     db_done(st);
     return rc;

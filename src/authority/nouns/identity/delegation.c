@@ -65,8 +65,8 @@ int delegation_check_grant_subject(struct fsm_ctx *x, struct blob kind, const ch
         return rc;
     }
     return fsm_refuse(x, -ERR_NOT_FOUND, WHY_NEW(organization_user_not_found),
-                      "An organization administrator can grant access only to users of the "
-                      "organization. Run `rap user list` to see them");
+                      "an organization administrator can grant access only to users of the "
+                      "organization; run `rap user list` to see them");
 }
 
 int delegation_check_approval(struct fsm_ctx *x, const char *lease_id)
@@ -100,15 +100,14 @@ int delegation_check_approval(struct fsm_ctx *x, const char *lease_id)
         return rc;
     }
     return fsm_refuse(x, -ERR_DENIED, WHY_NEW(approval_requires_cluster_admin),
-                      "Only a cluster administrator can approve this request, because it opens an "
+                      "only a cluster administrator can approve this request, because it opens an "
                       "SSH account or comes from outside your organization");
 }
 
 static int refuse_disabled_user(struct fsm_ctx *x)
 {
-    return fsm_refuse(
-        x, -ERR_DENIED, WHY_NEW(disabled_user_requires_cluster_admin),
-        "This user is disabled. Ask a cluster administrator to run `rap user enable`");
+    return fsm_refuse(x, -ERR_DENIED, WHY_NEW(disabled_user_requires_cluster_admin),
+                      "the user is disabled; ask a cluster administrator to run `rap user enable`");
 }
 
 int delegation_check_user(struct fsm_ctx *x, const char *user_id)

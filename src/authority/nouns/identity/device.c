@@ -44,7 +44,7 @@ static int check_binding(struct fsm_ctx *x, const struct device_bind *b)
     buf_fini(&bytes);
     return rc == 0 ? 0
                    : fsm_refuse(x, -ERR_BAD_SIGNATURE, WHY(device_key_proof_invalid),
-                                "the key that was shown did not sign for this code");
+                                "the device key's signature does not match the invite code");
 }
 
 #define CODES_(more)                                                                          \
@@ -85,8 +85,8 @@ static int take_code(struct fsm_ctx *x, struct blob hash, struct user_row *ret,
     }
     if (rc == 0 || expires_at <= x->now_ms) {
         return fsm_refuse(x, -ERR_CODE_UNKNOWN, WHY(login_code_invalid),
-                          "there is no such code, or it was used or has expired: ask for another, "
-                          "an administrator makes one with `rap user code NAME`");
+                          "the invite code is unknown, used or expired; ask an administrator to "
+                          "create a new code with `rap user code NAME`");
     }
     if (ret->disabled) {
         return fsm_refuse(x, -ERR_SUSPENDED, WHY(user_disabled, ret->login), "user %s is disabled",
@@ -134,7 +134,8 @@ static int make_room(struct fsm_ctx *x, const char *user_id, const char *login)
         return rc < 0 ? rc
                       : fsm_refuse(x, -ERR_TOO_LARGE,
                                    WHY(device_limit_reached, login, DEVICES_MAX_BEFORE_29),
-                                   "user %s has %d devices: revoke one first (`rap device list`)",
+                                   "user %s has reached the limit of %d devices; run `rap device "
+                                   "list` and revoke a device first",
                                    login, DEVICES_MAX_BEFORE_29);
     }
     rc = end_at(x, id, x->now_ms);
@@ -160,8 +161,8 @@ int fsm_device_new(struct fsm_ctx *x, const char *user_id, const char *login, co
     if (rc != 0) {
         return rc < 0 ? rc
                       : fsm_refuse(x, -ERR_KEY_KNOWN, WHY(device_key_in_use),
-                                   "this device's key is bound already: `rap logout`, then log in "
-                                   "again");
+                                   "this device's key is already registered; run `rap logout`, "
+                                   "then log in again");
     }
     st = db_prepare(x->db, x->v->level >= LEVEL_FACTORS
                                ? "SELECT count(*) FROM admin_devices WHERE user_id = ?1 AND"
@@ -290,7 +291,8 @@ int fsm_device_bind(struct fsm_ctx *x, const struct device_bind *b)
     uint64_t life_ms = b->life_ms;
     if (b->life_ms > SIGN_IN_LIFE_MAX_MS) {
         return fsm_refuse(x, -ERR_INVALID, WHY(login_duration_invalid),
-                          "for is between a moment and 30 days, such as \"8h\"");
+                          "the login lifetime (for) must be a positive duration of at most 30 "
+                          "days, such as \"8h\"");
     }
     int rc = fsm_node_get_active(x, &b->node_id, &n);
     rc = rc != 0 ? rc : fsm_node_is_actor(x, &n);
@@ -368,7 +370,7 @@ int fsm_device_revoke(struct fsm_ctx *x, const struct device_revoke *b)
     int rc = get_device(x, &b->device_id, id, &revoked);
     if (rc == 0 && revoked) {
         return fsm_refuse(x, -ERR_DECIDED, WHY(device_already_revoked, id),
-                          "device %s is revoked already", id);
+                          "device %s is already revoked", id);
     }
     if (rc != 0) {
         return rc;
@@ -397,7 +399,7 @@ int fsm_device_accredit(struct fsm_ctx *x, const struct device_accredit *b)
     }
     if (strcmp(id, x->person.device_id) == 0) {
         return fsm_refuse(x, -ERR_DENIED, WHY(device_cannot_accredit_itself),
-                          "no device accredits itself: ask from another");
+                          "a device cannot accredit itself; use another device");
     }
     struct db_stmt *st = db_prepare(
         x->db, "SELECT 1 FROM admin_devices WHERE id = ? AND trust_state = 'known' AND"
@@ -410,7 +412,7 @@ int fsm_device_accredit(struct fsm_ctx *x, const struct device_accredit *b)
     if (rc <= 0) {
         return rc < 0 ? rc
                       : fsm_refuse(x, -ERR_DECIDED, WHY(device_not_accreditable, id),
-                                   "device %s is accredited already, revoked or over", id);
+                                   "device %s is already accredited, or is revoked or expired", id);
     }
     st = db_prepare(x->db, "UPDATE admin_devices SET accredited_at = ? WHERE id = ?");
     db_bind_int(st, x->now_ms);
@@ -577,8 +579,8 @@ int query_of_device(struct fsm *f, struct blob key, int64_t now_ms, struct mp_wr
     db_done(st);
     if (rc == 0) {
         return errmsg_set(em, -ERR_NOT_LOGGED_IN,
-                          "nobody here knows this device, or it was revoked: `rap login --code "
-                          "CODE`, with a code from an administrator");
+                          "this device is not registered or was revoked; run `rap login --code "
+                          "CODE` with an invite code from an administrator");
     }
     mp_doc_bool(w, &d, "needs_code", logout_needs_new_code(f, user));
     st = db_prepare(db, level >= LEVEL_29 ? THEIRS(OWN_SSH_LOGIN("?1")) : THEIRS_BEFORE);

@@ -24,8 +24,8 @@ static int need_person(struct fsm_ctx *x)
     return x->person.id[0] != '\0'
                ? 0
                : fsm_refuse(x, -ERR_DENIED, WHY(factor_requires_login),
-                            "each person has passkeys, a password and recovery codes for "
-                            "themself: ask from a device that is logged in (`rap login`)");
+                            "MFA factors belong to a user and can be managed only from a logged-in "
+                            "device; run `rap login` first");
 }
 
 /* Who has a factor confirmed this with it. Of others nobody knows whether it is them or a job with their robot's key, and what a job
@@ -43,8 +43,8 @@ static int need_no_robot(struct fsm_ctx *x)
     return rc <= 0 ? rc
                    : fsm_refuse(x, -ERR_DENIED,
                                 WHY(service_account_cannot_have_factors, x->person.login),
-                                "jobs log in as %s with a robot's key, and robots have no passkeys "
-                                "or passwords: make a user of its own for the robot",
+                                "user %s is a service account and cannot have MFA factors; create "
+                                "a separate user for the service account",
                                 x->person.login);
 }
 
@@ -80,11 +80,13 @@ static int read_factor(struct fsm_ctx *x, struct new_factor *f)
     struct blob body = x->person.said, kind;
     if (!said_plain(body, "kind", &kind) || !factor_kind_read(kind, &f->kind) ||
         f->kind == FACTOR_RECOVERY) {
-        return fsm_refuse(x, -ERR_INVALID, WHY(factor_kind_invalid), "kind is passkey or password");
+        return fsm_refuse(x, -ERR_INVALID, WHY(factor_kind_invalid),
+                          "kind must be passkey or password");
     }
     if (!said_plain_or_none(body, "name", &f->name) || !is_clean(f->name)) {
         return fsm_refuse(x, -ERR_INVALID, WHY(factor_name_invalid, NAME_MAX_BYTES),
-                          "a name has at most %d bytes, without escapes", NAME_MAX_BYTES);
+                          "a name must be at most %d bytes long, without escape sequences",
+                          NAME_MAX_BYTES);
     }
     bool good = said_plain_or_none(body, "site", &f->site) &&
                 read_hex(body, "public_key", f->key, sizeof f->key, &f->key_len) &&
@@ -98,8 +100,8 @@ static int read_factor(struct fsm_ctx *x, struct new_factor *f)
            (f->sealed_len == 0 || (!passkey && f->sealed_len == sizeof f->sealed));
     return good ? 0
                 : fsm_refuse(x, -ERR_INVALID, WHY(factor_key_invalid, factor_kind_name(f->kind)),
-                             "that is no key of a %s: public_key, and of a passkey credential_id "
-                             "and site, as docs/reference/openapi.yaml has them",
+                             "invalid %s key: public_key is required, and a passkey also requires "
+                             "credential_id and site (see docs/reference/openapi.yaml)",
                              factor_kind_name(f->kind));
 }
 
@@ -114,7 +116,7 @@ static int check_room(struct fsm_ctx *x, const struct new_factor *f)
     if (rc != 0) {
         return rc < 0 ? rc
                       : fsm_refuse(x, -ERR_EXISTS, WHY(passkey_already_registered),
-                                   "this passkey is known already");
+                                   "this passkey is already registered");
     }
     st = db_prepare(x->db, "SELECT count(*) FROM admin_factors WHERE user_id = ? AND"
                            " kind IN ('passkey', 'password')");
@@ -122,8 +124,10 @@ static int check_room(struct fsm_ctx *x, const struct new_factor *f)
     rc = fsm_one_int(st, &count);
     return rc < 0 ? rc
            : count >= FACTORS_MAX
-               ? fsm_refuse(x, -ERR_TOO_LARGE, WHY(factor_limit_reached, FACTORS_MAX),
-                            "you have %d passkeys and passwords: remove one", FACTORS_MAX)
+               ? fsm_refuse(
+                     x, -ERR_TOO_LARGE, WHY(factor_limit_reached, FACTORS_MAX),
+                     "you have reached the limit of %d passkeys and passwords; remove one first",
+                     FACTORS_MAX)
                : 0;
 }
 
@@ -214,9 +218,9 @@ static int check_factor_remains(struct fsm_ctx *x)
     if (rc != 0 || !mfa.missing) {
         return rc;
     }
-    return fsm_refuse(x, -ERR_CONFLICT, WHY_NEW(last_factor_required),
-                      "This cluster requires MFA, and this is your last factor. Add another one "
-                      "first");
+    return fsm_refuse(
+        x, -ERR_CONFLICT, WHY_NEW(last_factor_required),
+        "this cluster requires MFA, and this is your last factor; add another factor first");
 }
 
 /* Without a factor, a user is no longer asked for step-up authentication. */
@@ -260,7 +264,7 @@ static int insert_code(struct fsm_ctx *x, size_t at, struct blob hex)
     if (hex.len != sizeof text - 1 || hex_decode(text, f.key, PKI_KEY_BYTES) != 0 ||
         !factor_key_is_sound(&key)) {
         return fsm_refuse(x, -ERR_INVALID, WHY(recovery_code_key_invalid, at + 1),
-                          "public_keys: %zu is no key of a recovery code", at + 1);
+                          "public_keys: item %zu is not a valid recovery code key", at + 1);
     }
     pki_sha256(key.public_key, hash);
     struct uuid id = uuid_make(x->now_ms, hash);
@@ -288,7 +292,7 @@ int fsm_factor_codes(struct fsm_ctx *x, const struct factor_codes *b)
     }
     if (rc == 0 && (more != 0 || count != RECOVERY_CODES || b->count != RECOVERY_CODES)) {
         rc = fsm_refuse(x, -ERR_INVALID, WHY(recovery_code_count_invalid, RECOVERY_CODES),
-                        "public_keys: a list of %d keys", RECOVERY_CODES);
+                        "public_keys must be a list of %d keys", RECOVERY_CODES);
     }
     rc = rc != 0 ? rc
                  : fsm_audit_simple(x, "recovery_codes_made", "user", x->person.id, "login",

@@ -16,14 +16,13 @@ static int check_order(struct fsm_ctx *x, const struct local_admin *b, int64_t s
         return rc;
     }
     if (local_order_verify(&o, b->signature, key) != 0) {
-        return fsm_refuse(
-            x, -ERR_DENIED, WHY(local_admin_signature_invalid),
-            "only the platform owner changes who administers: this is not signed with "
-            "the root key of the cluster");
+        return fsm_refuse(x, -ERR_DENIED, WHY(local_admin_signature_invalid),
+                          "only the owner can change local administration, and the request is not "
+                          "signed with the cluster's root key");
     }
     if (b->seq != (uint64_t)seq + 1) {
         return fsm_refuse(x, -ERR_CONFLICT, WHY(local_admin_order_stale),
-                          "this order was used, or another one came first");
+                          "this signed order was already applied or has been superseded");
     }
     x->actor_kind = blob_str(ACTOR_OWNER); /* whoever typed it */
     return 0;
@@ -58,9 +57,9 @@ static int check_somebody(struct fsm_ctx *x)
     return rc < 0  ? rc
            : found ? 0
                    : fsm_refuse(x, -ERR_CONFLICT, WHY(cluster_admin_would_be_missing),
-                                "nobody could administer afterwards: `rap user create NAME --role "
-                                "cluster_admin`, and they `rap login https://AUTHORITY` first, and "
-                                "add a factor if the cluster requires MFA");
+                                "the cluster would have no administrator; run `rap user create "
+                                "NAME --role cluster_admin`, then have that user run `rap login "
+                                "https://AUTHORITY` and add a factor if the cluster requires MFA");
 }
 
 /* What root made before, and others could use after, is nobody's decision: a code binds a device. */
@@ -84,7 +83,7 @@ int fsm_local_admin(struct fsm_ctx *x, const struct local_admin *b)
     if (rc == 0 && held.read_only == b->read_only) {
         return fsm_refuse(
             x, -ERR_DECIDED, WHY(local_admin_unchanged, b->read_only ? "read-only" : "full"),
-            "local administration is %s already", b->read_only ? "read-only" : "full");
+            "local administration is already %s", b->read_only ? "read-only" : "full");
     }
     rc = rc != 0 ? rc : check_order(x, b, held.seq);
     rc = rc != 0 || !b->read_only ? rc : check_somebody(x);

@@ -60,8 +60,8 @@ int fsm_organization_require(struct fsm_ctx *x, const char *id)
     }
     if (!text_is_name(id, strlen(id))) {
         return fsm_refuse(x, -ERR_INVALID, WHY_NEW(organization_reference_invalid),
-                          "Organization \"%s\" does not exist, and a new organization name has 1 "
-                          "to 63 of a-z, 0-9 and -, with no - at either end",
+                          "organization \"%s\" does not exist, and a new organization name must be "
+                          "1 to 63 characters of a-z, 0-9 and -, with no - at either end",
                           id);
     }
     return insert_organization(x, blob_str(id));
@@ -85,13 +85,14 @@ int fsm_organization_set(struct fsm_ctx *x, const struct organization_set *b)
         return had;
     }
     if (b->test_telemetry > SWITCH_ON) {
-        return fsm_refuse(x, -ERR_INVALID, WHY(switch_value_invalid), "a switch is on or off");
+        return fsm_refuse(x, -ERR_INVALID, WHY(switch_value_invalid),
+                          "the value must be on or off");
     }
     /* Those of before may have been called anything. */
     if (had == 0 && !text_is_name(id, strlen(id))) {
         return fsm_refuse(x, -ERR_INVALID, WHY(organization_id_invalid),
-                          "an organization is 1 to 63 of a-z, 0-9 and -, with no - at either end;"
-                          " --name is for what people call it");
+                          "an organization ID must be 1 to 63 characters of a-z, 0-9 and -, with "
+                          "no - at either end; use --name for the display name");
     }
     int rc = insert_organization(x, b->organization_id);
     if (rc != 0) {
@@ -145,7 +146,7 @@ int fsm_organization_delete(struct fsm_ctx *x, const struct organization_delete 
             return rc < 0 ? rc
                           : fsm_refuse(x, -ERR_CONFLICT,
                                        WHY(organization_not_empty, id, uses[i].what, uses[i].what),
-                                       "organization %s has a %s: see `rap %s list`", id,
+                                       "organization %s still has a %s: see `rap %s list`", id,
                                        uses[i].what, uses[i].what);
         }
     }

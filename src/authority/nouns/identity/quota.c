@@ -16,8 +16,8 @@ static int check_quota(struct fsm_ctx *x, const char *count_sql, const char *key
         return 0;
     }
     return fsm_refuse(x, -ERR_TOO_LARGE, WHY_NEW(organization_quota_reached),
-                      "Your organization has reached its quota of %d %s. A cluster administrator "
-                      "can create more",
+                      "your organization has reached its quota of %d %s; ask a cluster "
+                      "administrator to create more",
                       quota, what);
 }
 

@@ -44,18 +44,19 @@ static int read_sign_in(struct fsm_ctx *x, const struct device_sign_in *b, struc
         !said_path(ret->p.target, "/v1/login/", &at, "", x->dry) ||
         !blob_equal(at, blob_str("factor"))) {
         return fsm_refuse(x, -ERR_BAD_SIGNATURE, WHY_VARIANT(signed_request_mismatch, 3),
-                          "the device signed another request than this");
+                          "the device's signature is for a different request");
     }
     if (!said_plain_or_none(ret->p.body, "login", &ret->login) ||
         !said_plain_or_none(ret->p.body, "name", &ret->name) || ret->name.len > NAME_MAX_BYTES ||
         !text_is_clean((const char *)ret->name.data, ret->name.len)) {
         return fsm_refuse(x, -ERR_INVALID, WHY(login_fields_invalid, NAME_MAX_BYTES),
-                          "login and name are texts without escapes, of at most %d bytes",
+                          "login and name must be at most %d bytes long, without escape sequences",
                           NAME_MAX_BYTES);
     }
     if (!read_life(ret->p.body, &life_ms)) {
         return fsm_refuse(x, -ERR_INVALID, WHY(login_duration_invalid),
-                          "for is between a moment and 30 days, such as \"8h\"");
+                          "the login lifetime (for) must be a positive duration of at most 30 "
+                          "days, such as \"8h\"");
     }
     ret->until_ms = x->now_ms + life_ms;
     return 0;
@@ -92,7 +93,8 @@ static int check_factor(struct fsm_ctx *x, const struct sign_in *in,
     if (rc <= 0) {
         return rc < 0 ? rc
                       : fsm_refuse(x, -ERR_TOUCH_WRONG, WHY(login_factor_invalid),
-                                   "no passkey, password or code of such a person confirms this");
+                                   "login failed: the user name, passkey, password or recovery "
+                                   "code is incorrect");
     }
     return ret->disabled ? fsm_refuse(x, -ERR_SUSPENDED, WHY(user_disabled, ret->login),
                                       "user %s is disabled", ret->login)
@@ -116,8 +118,9 @@ static int use_up(struct fsm_ctx *x, const struct touch_by *by, uint64_t totp_st
             break;
     }
     if (!by->has_totp || totp_step <= (uint64_t)by->last_step || totp_step > (uint64_t)latest) {
-        return fsm_refuse(x, -ERR_TOUCH_WRONG, WHY(totp_code_invalid),
-                          "with a password comes a code of your authenticator app, each good once");
+        return fsm_refuse(
+            x, -ERR_TOUCH_WRONG, WHY(totp_code_invalid),
+            "a password login requires an unused TOTP code from your authenticator app");
     }
     st = db_prepare(x->db, "UPDATE admin_factors SET last_step = ? WHERE id = ?");
     db_bind_int(st, (int64_t)totp_step);
@@ -143,13 +146,14 @@ static int check_vouched(struct fsm_ctx *x, const struct signing *u)
     db_done(st);
     return rc <= 0 ? rc
            : idp[0] != '\0'
-               ? fsm_refuse(x, -ERR_DENIED, WHY(sso_login_required, u->login, idp, idp),
-                            "%s signs in by the provider %s (`rap login --provider %s`): a passkey "
-                            "or password of theirs confirms, and signs nobody in",
-                            u->login, idp, idp)
+               ? fsm_refuse(
+                     x, -ERR_DENIED, WHY(sso_login_required, u->login, idp, idp),
+                     "user %s must log in through identity provider %s, and can use a passkey or "
+                     "password only for step-up authentication; run `rap login --provider %s`",
+                     u->login, idp, idp)
                : fsm_refuse(x, -ERR_DENIED, WHY(user_idp_deleted, u->login, u->login),
-                            "the provider that %s signed in by is gone: an administrator makes a "
-                            "code, `rap user code %s`",
+                            "the identity provider of user %s was deleted; ask an administrator to "
+                            "create an invite code with `rap user code %s`",
                             u->login, u->login);
 }
 

@@ -39,7 +39,8 @@ static int judge_create(struct prepare *p, const void *body)
     const struct team_create *b = body;
     return b->idp_group.len == 0 || !uuid_is_nil(&b->idp_id)
                ? 0
-               : errmsg_set(p->em, -ERR_INVALID, "a group of which provider? --from says it");
+               : errmsg_set(p->em, -ERR_INVALID,
+                            "a group requires an identity provider; specify --from");
 }
 
 COMMAND(team_create, IN_CLUSTER, WIDENS_IF(idp_id), .judge = judge_create,
@@ -53,7 +54,7 @@ static int feed(struct fsm_ctx *x, const char *team, const struct team_create *b
     if (uuid_is_nil(&b->idp_id)) {
         return b->idp_group.len == 0 ? 0
                                      : fsm_refuse(x, -ERR_INVALID, WHY(team_idp_required),
-                                                  "a group of which provider?");
+                                                  "a group requires an identity provider");
     }
     struct db_stmt *st = db_prepare(x->db, "SELECT 1 FROM idps WHERE id = ?");
     db_bind_text(st, fsm_id(&b->idp_id, idp));
@@ -61,7 +62,7 @@ static int feed(struct fsm_ctx *x, const char *team, const struct team_create *b
     if (rc <= 0) {
         return rc < 0 ? rc
                       : fsm_refuse(x, -ERR_NOT_FOUND, WHY(idp_not_found, idp),
-                                   "there is no provider %s: see `rap idp list`", idp);
+                                   "there is no identity provider %s: see `rap idp list`", idp);
     }
     st = db_prepare(x->db, "UPDATE teams SET idp_id = ?, idp_group = ? WHERE id = ?");
     db_bind_text(st, idp);
@@ -79,16 +80,17 @@ int fsm_team_create(struct fsm_ctx *x, const struct team_create *b)
     char id[UUID_TEXT_MAX];
     int64_t count = 0;
     if (!text_is_name((const char *)b->name.data, b->name.len)) {
-        return fsm_refuse(x, -ERR_INVALID, WHY(team_name_invalid),
-                          "a team name is 1 to 63 of a-z, 0-9 and -, with no - at either end");
+        return fsm_refuse(
+            x, -ERR_INVALID, WHY(team_name_invalid),
+            "a team name must be 1 to 63 characters of a-z, 0-9 and -, with no - at either end");
     }
     struct db_stmt *st = db_prepare(x->db, "SELECT 1 FROM teams WHERE name = ?");
     db_bind_textn(st, (const char *)b->name.data, b->name.len);
     int rc = fsm_exists(st);
     if (rc == 1) {
-        return fsm_refuse(
-            x, -ERR_NAME_TAKEN, WHY(team_name_taken, (int)b->name.len, (const char *)b->name.data),
-            "there is a team %.*s already", (int)b->name.len, (const char *)b->name.data);
+        return fsm_refuse(x, -ERR_NAME_TAKEN,
+                          WHY(team_name_taken, (int)b->name.len, (const char *)b->name.data),
+                          "team %.*s already exists", (int)b->name.len, (const char *)b->name.data);
     }
     rc = rc < 0 ? rc : fsm_one_int(db_prepare(x->db, "SELECT count(*) FROM teams"), &count);
     if (rc < 0) {
@@ -96,7 +98,7 @@ int fsm_team_create(struct fsm_ctx *x, const struct team_create *b)
     }
     if (count >= TEAMS_MAX) {
         return fsm_refuse(x, -ERR_TOO_LARGE, WHY(team_limit_reached, TEAMS_MAX),
-                          "there are %d teams: delete one first", TEAMS_MAX);
+                          "the limit of %d teams is reached; delete one first", TEAMS_MAX);
     }
     st = db_prepare(x->db,
                     "INSERT INTO teams (id, cluster_id, name, created_by_user_id, created_at)"
@@ -159,9 +161,10 @@ static int join(struct fsm_ctx *x, const struct team *t, const char *user, bool 
         return rc;
     }
     if (count >= TEAM_MEMBERS_MAX) {
-        return fsm_refuse(x, -ERR_TOO_LARGE, WHY(team_member_limit_reached, TEAM_MEMBERS_MAX),
-                          "teams have %d members together: take somebody out first",
-                          TEAM_MEMBERS_MAX);
+        return fsm_refuse(
+            x, -ERR_TOO_LARGE, WHY(team_member_limit_reached, TEAM_MEMBERS_MAX),
+            "the limit of %d members across all teams is reached; remove a member first",
+            TEAM_MEMBERS_MAX);
     }
     struct db_stmt *st = db_prepare(x->db, "INSERT INTO team_members (team_id, user_id, cluster_id,"
                                            " added_at, by_idp) VALUES (?, ?, ?, ?, ?)");
@@ -207,7 +210,7 @@ int fsm_team_member(struct fsm_ctx *x, const struct team_member *b)
         return fsm_refuse(
             x, -ERR_DECIDED,
             WHY(team_membership_unchanged, b->removed ? "not in" : "already in", t.name),
-            "they are %s team %s", b->removed ? "not in" : "already in", t.name);
+            "the user is %s team %s", b->removed ? "not in" : "already in", t.name);
     }
     rc = b->removed ? leave(x, &t, user) : join(x, &t, user, false);
     return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_TEAM " WHERE t.id = ?", t.id);

@@ -109,8 +109,8 @@ static int find_reach(struct fsm_ctx *x, const struct user_row *u, struct blob o
     return rc < 0       ? rc
            : count == 1 ? 0
                         : fsm_refuse(x, -ERR_DENIED, WHY(user_in_multiple_organizations, u->login),
-                                     "%s belongs to several organizations: who administers the "
-                                     "cluster makes a code for them",
+                                     "user %s belongs to several organizations, so only a cluster "
+                                     "administrator can create an invite code for this user",
                                      u->login);
 }
 
@@ -125,11 +125,11 @@ static int insert_code(struct fsm_ctx *x, const struct user_row *u, struct blob 
         (expires_at_ms <= x->now_ms || expires_at_ms - x->now_ms > ROBOT_KEY_LIFE_MAX_MS)) {
         return fsm_refuse(
             x, -ERR_INVALID, WHY(service_account_ttl_invalid),
-            "a robot's key lives between a moment and 366 days: choose another --ttl");
+            "--ttl of a service account key must be a positive duration of at most 366 days");
     }
     if (!robot && (expires_at_ms <= x->now_ms || expires_at_ms - x->now_ms > TOKEN_TTL_MAX_MS)) {
         return fsm_refuse(x, -ERR_INVALID, WHY(login_code_ttl_invalid),
-                          "a code lives between a moment and 30 days: choose another --ttl");
+                          "--ttl of an invite code must be a positive duration of at most 30 days");
     }
     int rc = find_reach(x, u, organization, reach);
     rc = rc != 0 ? rc : quota_check_login_code(x, reach);
@@ -165,13 +165,14 @@ static int take_login(struct fsm_ctx *x, struct blob login, char ret[NAME_MAX_BY
 {
     const char *text = (const char *)login.data;
     if (x->v->level < LEVEL_29 && !text_is_name(text, login.len)) {
-        return fsm_refuse(x, -ERR_INVALID, WHY(user_name_invalid),
-                          "a user name is 1 to 63 of a-z, 0-9 and -, with no - at either end");
+        return fsm_refuse(
+            x, -ERR_INVALID, WHY(user_name_invalid),
+            "a user name must be 1 to 63 characters of a-z, 0-9 and -, with no - at either end");
     }
     if (!text_is_login(text, login.len)) {
         return fsm_refuse(x, -ERR_INVALID, WHY_VARIANT(user_name_invalid, 2),
-                          "a user name is 1 to 63 letters, digits and . _ - + @, with a letter or "
-                          "digit at both ends, such as jane.doe@corp.example");
+                          "a user name must be 1 to 63 letters, digits and . _ - + @, with a "
+                          "letter or digit at both ends, such as jane.doe@corp.example");
     }
     text_lower_copy(ret, login);
     return 0;
@@ -184,7 +185,7 @@ static int insert_user(struct fsm_ctx *x, const struct user_row *u)
     int rc = fsm_one_int(db_prepare(x->db, "SELECT count(*) FROM admin_users"), &count);
     if (rc >= 0 && count >= USERS_MAX) {
         return fsm_refuse(x, -ERR_TOO_LARGE, WHY(user_limit_reached, USERS_MAX),
-                          "there are %d users: remove one first", USERS_MAX);
+                          "the limit of %d users is reached; remove one first", USERS_MAX);
     }
     if (rc < 0) {
         return rc;
@@ -231,7 +232,8 @@ static int judge_create(struct prepare *p, const void *body)
     const struct user_create *b = body;
     return b->role.len > 0 || b->organization_id.len == 0
                ? 0
-               : errmsg_set(p->em, -ERR_INVALID, "which role in that organization? add --role R");
+               : errmsg_set(p->em, -ERR_INVALID,
+                            "an organization requires a role; add --role ROLE");
 }
 
 /* Of the role that the user has from the beginning, if any. */
@@ -263,8 +265,8 @@ int fsm_user_create(struct fsm_ctx *x, const struct user_create *b)
     rc = login_exists(x, u.login);
     if (rc == 1) {
         return fsm_refuse(x, -ERR_NAME_TAKEN, WHY(user_name_taken, u.login, u.login),
-                          "there is a user %s already: `rap user code %s` makes a code for another "
-                          "device",
+                          "user %s already exists; run `rap user code %s` to create an invite code "
+                          "for another device",
                           u.login, u.login);
     }
     (void)fsm_id(&b->user_id, u.id);
@@ -361,7 +363,7 @@ int fsm_user_set(struct fsm_ctx *x, const struct user_set *b)
     if (rc == 0 && u.disabled == b->disabled && !overrides) {
         return fsm_refuse(x, -ERR_DECIDED,
                           WHY(user_status_unchanged, u.login, b->disabled ? "disabled" : "active"),
-                          "user %s is %s already", u.login, b->disabled ? "disabled" : "active");
+                          "user %s is already %s", u.login, b->disabled ? "disabled" : "active");
     }
     rc = rc != 0 || b->disabled ? rc : delegation_check_enable(x, u.id);
     rc = rc != 0 ? rc : delegation_record_status(x, u.id, b->disabled);
@@ -491,10 +493,11 @@ int fsm_user_unlink(struct fsm_ctx *x, const struct user_unlink *b)
     db_bind_text(st, idp);
     rc = fsm_exists(st);
     if (rc == 0) {
-        return fsm_refuse(x, -ERR_NOT_FOUND, WHY_NEW(linked_account_not_found),
-                          "User %s has no such linked account. The account whose first login "
-                          "created a user ends with `rap user disable` or `rap user remove`",
-                          u.login);
+        return fsm_refuse(
+            x, -ERR_NOT_FOUND, WHY_NEW(linked_account_not_found),
+            "user %s has no such linked account, and the account that created a user cannot be "
+            "unlinked; run `rap user disable` or `rap user remove` to block that account",
+            u.login);
     }
     rc = rc < 0 ? rc : fsm_accounts_unlink(x, u.id, idp, "user_unlinked");
     return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_USER " WHERE u.id = ?", u.id);

@@ -38,18 +38,20 @@ static int check_role(struct fsm_ctx *x, const struct user_role *b)
     enum method_right role;
     if (!right_parse(b->role, &role) ||
         (role == RIGHT_RECORDING_VIEWER && x->v->level < LEVEL_29)) {
-        return fsm_refuse(x, -ERR_ROLE_UNKNOWN,
-                          WHY(user_role_unknown, (int)b->role.len, (const char *)b->role.data),
-                          "people have no role \"%.*s\": `rap help user role` lists them",
-                          (int)b->role.len, (const char *)b->role.data);
+        return fsm_refuse(
+            x, -ERR_ROLE_UNKNOWN,
+            WHY(user_role_unknown, (int)b->role.len, (const char *)b->role.data),
+            "there is no user role \"%.*s\"; run `rap help user role` to list the roles",
+            (int)b->role.len, (const char *)b->role.data);
     }
     if (in_cluster(role) != (b->organization_id.len == 0)) {
         const char *name = method_right_name(role);
         return in_cluster(role)
                    ? fsm_refuse(x, -ERR_INVALID, WHY(user_role_is_cluster_wide, name),
-                                "%s is a role in the cluster: leave --organization out", name)
+                                "%s is a cluster-wide role; omit --organization", name)
                    : fsm_refuse(x, -ERR_INVALID, WHY(user_role_requires_organization, name),
-                                "%s is a role in an organization: add --organization O", name);
+                                "%s is an organization role; add --organization ORGANIZATION",
+                                name);
     }
     return 0;
 }
@@ -84,7 +86,7 @@ int fsm_role_bind(struct fsm_ctx *x, const char *user_id, const struct user_role
     rc = fsm_exists(find_binding(x, user_id, b));
     if (rc == 1) {
         return fsm_refuse(x, -ERR_EXISTS, WHY(user_role_already_assigned),
-                          "they have that role already");
+                          "the user already has this role");
     }
     struct db_stmt *st = db_prepare(x->db,
                                     "SELECT count(*) FROM admin_role_bindings WHERE user_id = ?");
@@ -92,7 +94,7 @@ int fsm_role_bind(struct fsm_ctx *x, const char *user_id, const struct user_role
     rc = rc < 0 ? rc : fsm_one_int(st, &count);
     if (rc >= 0 && count >= ROLES_MAX) {
         return fsm_refuse(x, -ERR_TOO_LARGE, WHY(user_role_limit_reached, ROLES_MAX),
-                          "a user has at most %d roles", ROLES_MAX);
+                          "a user can have at most %d roles", ROLES_MAX);
     }
     rc = rc < 0 ? rc : fsm_organization_named(x, b->organization_id);
     if (rc < 0) {
@@ -172,7 +174,8 @@ static int judge_role(struct prepare *p, const void *body)
     const struct user_role *b = body;
     return b->role.len > 0 || b->organization_id.len == 0
                ? 0
-               : errmsg_set(p->em, -ERR_INVALID, "which role in that organization? add --role R");
+               : errmsg_set(p->em, -ERR_INVALID,
+                            "an organization requires a role; add --role ROLE");
 }
 
 /* Removing a role can lift the MFA requirement from a user who has no factor, and so unblock that user's other roles. */
@@ -216,7 +219,7 @@ int fsm_user_role(struct fsm_ctx *x, const struct user_role *b)
     if (rc <= 0) {
         return rc < 0 ? rc
                       : fsm_refuse(x, -ERR_NOT_FOUND, WHY(user_role_not_assigned),
-                                   "they do not have that role");
+                                   "the user does not have this role");
     }
     /* The result comes first, because the user may leave the caller's view together with the role. */
     rc = fsm_doc_put(x, FSM_SQL_USER " WHERE u.id = ?", id);

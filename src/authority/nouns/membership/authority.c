@@ -81,16 +81,16 @@ static int add_checks(struct fsm_ctx *x, const struct authority_add *b, const st
     char issuer[HEX32];
     if (n->authority[0] != '\0') {
         return fsm_refuse(x, -ERR_EXISTS, WHY(node_already_authority, n->name, n->authority),
-                          "node %s is an authority already (%s)", n->name, n->authority);
+                          "node %s is already an authority (%s)", n->name, n->authority);
     }
     if (!blob_equal(cert->issuer_der, b->issuer_der)) {
         return fsm_refuse(x, -ERR_BAD_CERT, WHY(authority_certificate_issuer_mismatch, n->name),
-                          "the leaf of %s is not under its own CA", n->name);
+                          "the certificate of node %s was not issued by its own CA", n->name);
     }
     int rc = fsm_is_banned(x, fsm_hex(b->issuer_fingerprint, issuer));
     if (rc == 1) {
         return fsm_refuse(x, -ERR_KEY_REVOKED, WHY(ca_key_revoked),
-                          "the key of this CA was revoked: make a new one");
+                          "the key of this CA was revoked; create a new key");
     }
     if (rc < 0) {
         return rc;
@@ -101,7 +101,7 @@ static int add_checks(struct fsm_ctx *x, const struct authority_add *b, const st
     rc = fsm_exists(st);
     if (rc == 1) {
         return fsm_refuse(x, -ERR_KEY_KNOWN, WHY(ca_key_in_use),
-                          "another authority has this CA key");
+                          "another authority uses this CA key");
     }
     int64_t present = 0;
     if (rc == 0) {
@@ -110,7 +110,8 @@ static int add_checks(struct fsm_ctx *x, const struct authority_add *b, const st
     }
     if (rc == 0 && present >= AUTHORITIES_MAX) {
         return fsm_refuse(x, -ERR_TOO_LARGE, WHY(authority_limit_reached, AUTHORITIES_MAX),
-                          "there are %d authorities: remove one first", AUTHORITIES_MAX);
+                          "the limit of %d authorities is reached; remove one first",
+                          AUTHORITIES_MAX);
     }
     return rc;
 }
@@ -224,7 +225,7 @@ int fsm_authority_vote(struct fsm_ctx *x, const struct authority_vote *b)
     if (rc == 0 && votes == b->votes) {
         return fsm_refuse(x, -ERR_DECIDED,
                           WHY(authority_vote_unchanged, n.name, votes ? "to vote" : "demoted"),
-                          "authority %s is %s already", n.name, votes ? "to vote" : "demoted");
+                          "authority %s is already %s", n.name, votes ? "a voter" : "demoted");
     }
     if (rc == 0 && !b->votes) {
         rc = keep_a_voter(x, &n);
@@ -257,9 +258,9 @@ int fsm_authority_status(struct fsm_ctx *x, const struct authority_status *b)
         return rc;
     }
     if (!move_allowed(n.authority, to)) {
-        return fsm_refuse(x, -ERR_CONFLICT,
-                          WHY(authority_status_transition_invalid, n.name, n.authority, to),
-                          "authority %s cannot go from %s to %s", n.name, n.authority, to);
+        return fsm_refuse(
+            x, -ERR_CONFLICT, WHY(authority_status_transition_invalid, n.name, n.authority, to),
+            "the status of authority %s cannot change from %s to %s", n.name, n.authority, to);
     }
     bool votes = true;
     if (strcmp(to, voter) != 0) {
@@ -268,7 +269,7 @@ int fsm_authority_status(struct fsm_ctx *x, const struct authority_status *b)
             rc = is_to_vote(x, n.id, &votes);
             if (rc == 0 && votes) {
                 return fsm_refuse(x, -ERR_DENIED, WHY(authority_demotion_requires_admin, n.name),
-                                  "only people take its vote from %s", n.name);
+                                  "only an administrator can demote authority %s", n.name);
             }
         }
     } else if (x->v->level >= LEVEL_VOTES) {
@@ -354,7 +355,7 @@ int fsm_authority_expire(struct fsm_ctx *x, const struct authority_expire *b)
     int64_t since = 0;
     if (x->v->level >= LEVEL_29) {
         return fsm_refuse(x, -ERR_DENIED, WHY(authority_removal_requires_admin),
-                          "only people remove an authority");
+                          "only an administrator can remove an authority");
     }
     int rc = fsm_authority_get(x, &b->node_id, &n);
     if (rc != 0) {
@@ -370,7 +371,7 @@ int fsm_authority_expire(struct fsm_ctx *x, const struct authority_expire *b)
     if (since == 0 || x->now_ms - since < AUTHORITY_WAIT_MAX_MS ||
         strcmp(n.authority, voter) == 0) {
         return fsm_refuse(x, -ERR_CONFLICT, WHY(authority_catch_up_not_expired, n.name),
-                          "authority %s has time to catch up", n.name);
+                          "the catch-up period of authority %s has not expired", n.name);
     }
     return take_out(x, &n, blob_str("never caught up"));
 }

@@ -24,7 +24,7 @@ static int set_member(struct fsm_ctx *x, const struct membership_of_set *s, stru
         return fsm_refuse(x, -ERR_DECIDED,
                           WHY(policy_unchanged, (int)word.len, (const char *)word.data,
                               in ? s->old_in : s->old_out),
-                          "%.*s is %s already", (int)word.len, (const char *)word.data,
+                          "%.*s is already %s", (int)word.len, (const char *)word.data,
                           in ? s->word_in : s->word_out);
     }
     st = db_prepare(x->db, in ? s->put : s->drop);
@@ -89,7 +89,8 @@ static int judge_capability(struct prepare *p, const void *body)
     return capability_is_known(said)
                ? 0
                : errmsg_set(p->em, -ERR_INVALID,
-                            "no capability \"%.*s\"%s%s%s: `rap node show` lists them",
+                            "there is no capability \"%.*s\"%s%s%s; run `rap node show` to list "
+                            "the capabilities",
                             (int)said.len, (const char *)said.data,
                             near == NULL ? "" : " (did you mean ", near == NULL ? "" : near,
                             near == NULL ? "" : "?)");
@@ -120,7 +121,7 @@ int fsm_capability_verify(struct fsm_ctx *x, const struct capability_verify *b)
         return fsm_refuse(x, -ERR_CAPABILITY,
                           WHY(capability_not_reported, n.name, (int)b->capability.len,
                               (const char *)b->capability.data),
-                          "node %s does not report %.*s: what it reports is the upper bound",
+                          "node %s does not report the capability %.*s, so it cannot be verified",
                           n.name, (int)b->capability.len, (const char *)b->capability.data);
     }
     if (rc == 0) {
@@ -141,7 +142,7 @@ int fsm_capability_policy(struct fsm_ctx *x, const struct capability_policy *b)
         "INSERT INTO capability_policies (capability, cluster_id, created_at) VALUES (?, ?, ?)",
         "DELETE FROM capability_policies WHERE capability = ?",
         "verified automatically",
-        "verified by hand",
+        "verified manually",
         OLD_word_verified_automatically,
         OLD_word_verified_manually};
     if (!capability_is_known(b->capability)) {

@@ -68,7 +68,7 @@ static int first_issuer(struct fsm_ctx *x, const struct cluster_init *b,
     struct errmsg em = ERRMSG_INIT;
     if (pki_cert_parse(cert->issuer_der, &issuer, &em) != 0) {
         return fsm_refuse(x, -ERR_BAD_CERT, WHY(ca_certificate_malformed, em.old),
-                          "the issuing CA certificate is not readable: %s", em.text);
+                          "cannot parse the issuing CA certificate: %s", em.text);
     }
     memcpy(ret, issuer.fingerprint, PKI_HASH_BYTES);
     return 0;
@@ -113,11 +113,12 @@ int fsm_cluster_init(struct fsm_ctx *x, const struct cluster_init *b)
 {
     if (x->v->cluster_id[0] != '\0') {
         return fsm_refuse(x, -ERR_EXISTS, WHY(cluster_already_initialized, x->v->cluster_id),
-                          "this log holds cluster %s already", x->v->cluster_id);
+                          "this log already contains cluster %s", x->v->cluster_id);
     }
     if (!text_is_name((const char *)b->name.data, b->name.len)) {
-        return fsm_refuse(x, -ERR_INVALID, WHY(cluster_name_invalid),
-                          "a cluster name is 1 to 63 of a-z, 0-9 and -, with no - at either end");
+        return fsm_refuse(
+            x, -ERR_INVALID, WHY(cluster_name_invalid),
+            "a cluster name must be 1 to 63 characters of a-z, 0-9 and -, with no - at either end");
     }
     struct cmd_cert cert;
     int rc = fsm_cert_decode(x, b->cert, &cert);
@@ -165,14 +166,15 @@ int fsm_cluster_update(struct fsm_ctx *x, const struct cluster_update *b)
 {
     int rc = fsm_switch(x, b->test_telemetry);
     if (rc == 0 && b->name.len > 0 && !text_is_name((const char *)b->name.data, b->name.len)) {
-        rc = fsm_refuse(x, -ERR_INVALID, WHY(cluster_name_invalid),
-                        "a cluster name is 1 to 63 of a-z, 0-9 and -, with no - at either end");
+        rc = fsm_refuse(
+            x, -ERR_INVALID, WHY(cluster_name_invalid),
+            "a cluster name must be 1 to 63 characters of a-z, 0-9 and -, with no - at either end");
     }
     if (rc == 0 && b->heartbeat_sample_ms != 0 &&
         (b->heartbeat_sample_ms < HEARTBEAT_SAMPLE_MIN_MS ||
          b->heartbeat_sample_ms > HEARTBEAT_SAMPLE_MAX_MS)) {
         rc = fsm_refuse(x, -ERR_INVALID, WHY(heartbeat_sample_interval_invalid),
-                        "heartbeats are sampled every 1s to 24h");
+                        "the heartbeat sampling interval must be between 1s and 24h");
     }
     if (rc == 0 && b->factors.len > 0) {
         rc = fsm_mfa_policy_set(x, b->factors);
@@ -227,7 +229,7 @@ static int put_cluster(struct db_stmt *st, struct mp_writer *w, struct errmsg *e
         fsm_doc_row(st, w);
     }
     db_done(st);
-    return rc == 1 ? 0 : errmsg_set(em, -ERR_NOT_FOUND, "there is no cluster yet");
+    return rc == 1 ? 0 : errmsg_set(em, -ERR_NOT_FOUND, "the cluster is not initialized");
 }
 
 /* People's computers are counted apart from hosts. */

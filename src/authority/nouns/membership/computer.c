@@ -62,12 +62,12 @@ int fsm_computer_admit(struct fsm_ctx *x, const struct computer_admit *b)
     char id[UUID_TEXT_MAX], hash[HEX32];
     if (x->person.device_id[0] == '\0') {
         return fsm_refuse(x, -ERR_DENIED, WHY(client_login_required),
-                          "only a device that somebody logged in with has a computer: "
-                          "`rap login https://HOST --code CODE` there");
+                          "only a logged-in device can join as a client; run `rap login "
+                          "https://HOST --code CODE` on the device");
     }
     if (b->expires_at_ms <= x->now_ms || b->expires_at_ms - x->now_ms > TOKEN_LIFE_MAX_MS) {
         return fsm_refuse(x, -ERR_INVALID, WHY(client_join_expiry_invalid),
-                          "a computer joins within the hour");
+                          "the join request of a client must expire within an hour");
     }
     int rc = keep(x, &b->node_id);
     if (rc != 0) {
@@ -263,8 +263,9 @@ int fsm_computer_joined(struct fsm_ctx *x, const char *join_id, const char *node
         return rc;
     }
     if (!counts) {
-        return fsm_refuse(x, -ERR_NOT_LOGGED_IN, WHY(client_device_inactive),
-                          "the device that this computer is to belong to has ended: log in again");
+        return fsm_refuse(
+            x, -ERR_NOT_LOGGED_IN, WHY(client_device_inactive),
+            "the login of this client device has expired or was revoked; log in again");
     }
     rc = end_of_device(x, device, "joined_anew");
     if (rc == 0) {
@@ -292,7 +293,7 @@ int fsm_node_get_host(struct fsm_ctx *x, const struct uuid *id, struct fsm_node 
     db_done(st);
     return rc <= 0 ? rc
                    : fsm_refuse(x, -ERR_CONFLICT, WHY(node_is_client, ret->name, login),
-                                "%s is the computer of %s, and serves nobody: join it as a host "
-                                "with a token of its own (`rap token create`)",
+                                "%s is a client device of user %s and cannot serve resources; join "
+                                "it as a host with a token from `rap token create`",
                                 ret->name, login);
 }

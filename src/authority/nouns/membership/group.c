@@ -63,7 +63,7 @@ static int check_place(struct fsm_ctx *x, const char *moving, const char *parent
     for (; at[0] != '\0'; depth++) {
         if (strcmp(at, moving) == 0) {
             return fsm_refuse(x, -ERR_CONFLICT, WHY(group_cycle),
-                              "a group cannot be inside itself");
+                              "a group cannot be nested inside itself");
         }
         int rc = get_group(x, at, &g);
         if (rc != 0) {
@@ -74,14 +74,15 @@ static int check_place(struct fsm_ctx *x, const char *moving, const char *parent
     return depth <= GROUP_DEPTH_MAX
                ? 0
                : fsm_refuse(x, -ERR_TOO_LARGE, WHY(group_nesting_too_deep, GROUP_DEPTH_MAX),
-                            "groups nest at most %d deep", GROUP_DEPTH_MAX);
+                            "groups can be nested at most %d levels deep", GROUP_DEPTH_MAX);
 }
 
 static int check_name(struct fsm_ctx *x, struct blob name, const char *parent, const char *own)
 {
     if (!text_is_name((const char *)name.data, name.len)) {
-        return fsm_refuse(x, -ERR_INVALID, WHY(group_name_invalid),
-                          "a group name is 1 to 63 of a-z, 0-9 and -, with no - at either end");
+        return fsm_refuse(
+            x, -ERR_INVALID, WHY(group_name_invalid),
+            "a group name must be 1 to 63 characters of a-z, 0-9 and -, with no - at either end");
     }
     struct db_stmt *st = db_prepare(x->db,
                                     "SELECT 1 FROM node_groups WHERE coalesce(parent_group_id, '')"
@@ -92,7 +93,7 @@ static int check_name(struct fsm_ctx *x, struct blob name, const char *parent, c
     int rc = fsm_exists(st);
     return rc == 1 ? fsm_refuse(x, -ERR_NAME_TAKEN,
                                 WHY(group_name_taken, (int)name.len, (const char *)name.data),
-                                "there is a group %.*s there already", (int)name.len,
+                                "group %.*s already exists under the same parent", (int)name.len,
                                 (const char *)name.data)
                    : rc;
 }
@@ -117,7 +118,8 @@ static int judge_name(struct prepare *p, struct blob name)
     return text_is_name((const char *)name.data, name.len)
                ? 0
                : errmsg_set(p->em, -ERR_INVALID,
-                            "a group name is 1-63 of a-z, 0-9 and -, no - at either end");
+                            "a group name must be 1 to 63 characters of a-z, 0-9 and -, with no - "
+                            "at either end");
 }
 
 static int judge_create(struct prepare *p, const void *body)
@@ -143,7 +145,7 @@ int fsm_group_create(struct fsm_ctx *x, const struct group_create *b)
     }
     if (count >= GROUPS_MAX) {
         return fsm_refuse(x, -ERR_TOO_LARGE, WHY(group_limit_reached, GROUPS_MAX),
-                          "there are %d groups: delete one first", GROUPS_MAX);
+                          "the limit of %d groups is reached; delete one first", GROUPS_MAX);
     }
     rc = check_place(x, id, parent, 1);
     if (rc == 0) {
@@ -257,9 +259,9 @@ int fsm_group_delete(struct fsm_ctx *x, const struct group_delete *b)
         return rc;
     }
     if (inside > 0) {
-        return fsm_refuse(x, -ERR_CONFLICT, WHY(group_not_empty, g.name),
-                          "group %s is not empty: move its groups and nodes elsewhere first",
-                          g.name);
+        return fsm_refuse(
+            x, -ERR_CONFLICT, WHY(group_not_empty, g.name),
+            "group %s is not empty; move its subgroups and nodes to another group first", g.name);
     }
     rc = fsm_held(x, "group", id, g.name);
     rc = rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_GROUP " WHERE g.id = ?", id);

@@ -53,12 +53,12 @@ int fsm_node_get_active(struct fsm_ctx *x, const struct uuid *id, struct fsm_nod
     }
     if (n.enrolled && strcmp(n.membership, "disabled") == 0) {
         return fsm_refuse(x, -ERR_SUSPENDED, WHY(node_disabled, n.name, n.name),
-                          "the membership of node %s is disabled: `rap node enable %s` first",
-                          n.name, n.name);
+                          "node %s is disabled; run `rap node enable %s` first", n.name, n.name);
     }
     if (!n.enrolled || strcmp(n.membership, "active") != 0) {
         return fsm_refuse(x, -ERR_REVOKED, WHY(node_not_member, n.name, n.membership),
-                          "node %s is not a member any more (%s)", n.name, n.membership);
+                          "node %s is no longer a member of the cluster (%s)", n.name,
+                          n.membership);
     }
     *ret = n;
     return 0;
@@ -69,7 +69,7 @@ int fsm_node_is_actor(struct fsm_ctx *x, const struct fsm_node *n)
     if (blob_equal(x->actor_kind, blob_str(ACTOR_NODE)) &&
         !blob_equal(x->actor_id, blob_str(n->id))) {
         return fsm_refuse(x, -ERR_WRONG_NODE, WHY(node_identity_mismatch),
-                          "a node may only speak for itself");
+                          "a node cannot act on behalf of another node");
     }
     return 0;
 }
@@ -78,8 +78,9 @@ int fsm_name_free(struct fsm_ctx *x, struct blob name, const char *own_node,
                   const char *own_request)
 {
     if (!text_is_name((const char *)name.data, name.len)) {
-        return fsm_refuse(x, -ERR_INVALID, WHY(name_invalid),
-                          "a name is 1 to 63 of a-z, 0-9 and -, with no - at either end");
+        return fsm_refuse(
+            x, -ERR_INVALID, WHY(name_invalid),
+            "a name must be 1 to 63 characters of a-z, 0-9 and -, with no - at either end");
     }
     struct db_stmt *st = db_prepare(x->db, "SELECT id FROM nodes WHERE name = ?1"
                                            " AND enrollment_status = 'enrolled' AND id <> ?2");
@@ -89,7 +90,7 @@ int fsm_name_free(struct fsm_ctx *x, struct blob name, const char *own_node,
     if (rc == 1) {
         return fsm_refuse(x, -ERR_NAME_TAKEN,
                           WHY(node_name_taken, (int)name.len, (const char *)name.data),
-                          "a node named %.*s exists: choose another name", (int)name.len,
+                          "node %.*s already exists; choose another name", (int)name.len,
                           (const char *)name.data);
     }
     if (rc < 0) {
@@ -101,11 +102,10 @@ int fsm_name_free(struct fsm_ctx *x, struct blob name, const char *own_node,
     db_bind_text(st, own_request == NULL ? "" : own_request);
     rc = fsm_exists(st);
     if (rc == 1) {
-        return fsm_refuse(x, -ERR_NAME_TAKEN,
-                          WHY(node_name_pending, (int)name.len, (const char *)name.data),
-                          "another join request for the name %.*s is waiting: see `rap request "
-                          "list`",
-                          (int)name.len, (const char *)name.data);
+        return fsm_refuse(
+            x, -ERR_NAME_TAKEN, WHY(node_name_pending, (int)name.len, (const char *)name.data),
+            "another join request for the name %.*s is pending: see `rap request list`",
+            (int)name.len, (const char *)name.data);
     }
     return rc;
 }
@@ -227,12 +227,12 @@ static int room_for_disabled(struct fsm_ctx *x)
     bool room = true;
     int rc = x->v->level < LEVEL_29 ? 0 : fsm_disabled_room(x, &room);
     return rc != 0 ? rc
-           : !room ? fsm_refuse(
-                         x, -ERR_TOO_LARGE, WHY(disabled_node_limit_reached, DISABLED_TOLD_MAX),
-                         "%d members are disabled, as many as nodes can be told: `rap node revoke` "
-                         "those that do not come back",
-                         DISABLED_TOLD_MAX)
-                   : 0;
+           : !room
+               ? fsm_refuse(x, -ERR_TOO_LARGE, WHY(disabled_node_limit_reached, DISABLED_TOLD_MAX),
+                            "the limit of %d disabled nodes is reached; run `rap node revoke` for "
+                            "nodes that will not return",
+                            DISABLED_TOLD_MAX)
+               : 0;
 }
 
 static int judge_membership(struct prepare *p, const void *body)
@@ -258,7 +258,7 @@ int fsm_membership_set(struct fsm_ctx *x, const struct membership_set *b)
     bool disabled = strcmp(n.membership, "disabled") == 0;
     if (!n.enrolled) {
         return fsm_refuse(x, -ERR_REVOKED, WHY(node_revoked, n.name),
-                          "node %s is revoked: it can only join anew", n.name);
+                          "node %s is revoked and must join again", n.name);
     }
     /* An administrator's disable replaces a suspension, which the next login would otherwise lift. */
     bool suspended = false;
@@ -271,12 +271,11 @@ int fsm_membership_set(struct fsm_ctx *x, const struct membership_set *b)
     if (b->disabled == disabled && !suspended) {
         return fsm_refuse(x, -ERR_DECIDED,
                           WHY(node_membership_unchanged, n.name, disabled ? "disabled" : "active"),
-                          "the membership of %s is %s already", n.name,
-                          disabled ? "disabled" : "active");
+                          "node %s is already %s", n.name, disabled ? "disabled" : "active");
     }
     if (b->disabled && n.authority[0] != '\0' && strcmp(n.authority, "removed") != 0) {
         return fsm_refuse(x, -ERR_CONFLICT, WHY(node_is_authority, n.name, n.name),
-                          "node %s is an authority: use `rap authority remove %s` first", n.name,
+                          "node %s is an authority; run `rap authority remove %s` first", n.name,
                           n.name);
     }
     if (b->disabled) {

@@ -57,7 +57,8 @@ static int judge_name(struct prepare *p, const void *body)
     return text_is_name((const char *)b->name.data, b->name.len)
                ? 0
                : errmsg_set(p->em, -ERR_BAD_NAME,
-                            "a node name is 1-63 of a-z, 0-9 and -, no - at either end");
+                            "a node name must be 1 to 63 characters of a-z, 0-9 and -, with no - "
+                            "at either end");
 }
 
 COMMAND(node_rename, IN_CLUSTER, NEUTRAL, .judge = judge_name,
@@ -113,13 +114,13 @@ int fsm_node_revoke(struct fsm_ctx *x, const struct node_revoke *b)
     }
     if (!n.enrolled) {
         return fsm_refuse(x, -ERR_DECIDED, WHY(node_already_revoked, n.name),
-                          "node %s is revoked already", n.name);
+                          "node %s is already revoked", n.name);
     }
     if (n.authority[0] != '\0' && strcmp(n.authority, "removed") != 0) {
         return fsm_refuse(
             x, -ERR_CONFLICT, WHY_VARIANT(node_is_authority, 2, n.name, n.name),
-            "node %s is an authority: use `rap authority remove %s`, which revokes it", n.name,
-            n.name);
+            "node %s is an authority; run `rap authority remove %s`, which also revokes the node",
+            n.name, n.name);
     }
     rc = fsm_split_holds(x, &n, b->force);
     rc = rc != 0 ? rc : fsm_node_shut_out(x, &n, b->reason);
@@ -187,7 +188,7 @@ int fsm_node_remove(struct fsm_ctx *x, const struct node_remove *b)
     }
     if (n.enrolled) {
         return fsm_refuse(x, -ERR_CONFLICT, WHY(node_still_enrolled, n.name, n.name),
-                          "node %s is enrolled: use `rap node revoke %s --reason TEXT` first",
+                          "node %s is still enrolled; run `rap node revoke %s --reason TEXT` first",
                           n.name, n.name);
     }
     /* The document shows what was removed. */
@@ -336,7 +337,7 @@ int fsm_node_health(struct fsm_ctx *x, const struct node_health *b)
     struct reported old = {.health = ""};
     if (!health_is_known(b->health)) {
         return fsm_refuse(x, -ERR_INVALID, WHY(node_health_invalid),
-                          "health is healthy, degraded, unhealthy or stale");
+                          "health must be healthy, degraded, unhealthy or stale");
     }
     int rc = fsm_node_get_active(x, &b->node_id, &n);
     if (rc == 0) {
@@ -406,9 +407,11 @@ int fsm_node_update(struct fsm_ctx *x, const struct node_update *b)
 #define IN_GROUP                                                                              \
     " AND m.group_id IN (WITH RECURSIVE inside(id) AS (SELECT ?3 UNION SELECT g.id FROM"       \
     " node_groups g JOIN inside i ON g.parent_group_id = i.id) SELECT id FROM inside)"
+#define ANY_PROBLEM /* verbatim */ "'unwell'"
 /* What nodes say stands first: then only the membership of those that are like that is looked up. */
 #define LIKE_THAT                                                                             \
-    " AND (?4 IS NULL OR n.health_status = ?4 OR ?4 = 'unwell' AND n.health_status IN " UNWELL \
+    " AND (?4 IS NULL OR n.health_status = ?4 OR ?4 = " ANY_PROBLEM                           \
+    " AND n.health_status IN " UNWELL                                                         \
     ") AND (?4 IS NULL OR m.membership_status = 'active')"                                     \
     " AND (?5 IS NULL OR n.id IN (SELECT node_id FROM node_role_assignments WHERE role = ?5"   \
     " AND status = 'active'))"
@@ -457,8 +460,9 @@ static int check_search(struct db *db, const struct query_args *args,
         known = strcmp(args->health, words[i]) == 0;
     }
     if (!known) {
-        return errmsg_set(em, -ERR_INVALID,
-                          "health is unwell, healthy, degraded, unhealthy, stale or unknown");
+        return errmsg_set(
+            em, -ERR_INVALID,
+            /* verbatim */ "health must be unwell, healthy, degraded, unhealthy, stale or unknown");
     }
     int rc = args->role == NULL ? 0 : role_check(blob_str(args->role), em);
     return rc != 0 || args->group == NULL

@@ -53,7 +53,7 @@ int place_read(struct fsm_ctx *x, struct blob text, struct place *ret)
                : rc > 1
                    ? fsm_refuse(x, -ERR_AMBIGUOUS,
                                 WHY(group_name_ambiguous, (int)name.len, (const char *)name.data),
-                                "there are several groups %.*s: give an id", (int)name.len,
+                                "several groups are named %.*s; specify an ID", (int)name.len,
                                 (const char *)name.data)
                : rc == 1 ? 0
                          : fsm_refuse(x, -ERR_NOT_FOUND,
@@ -72,7 +72,7 @@ int place_read(struct fsm_ctx *x, struct blob text, struct place *ret)
            : rc == 1 ? 0
                      : fsm_refuse(x, -ERR_NOT_FOUND,
                                   WHY(node_not_found, (int)name.len, (const char *)name.data),
-                                  "there is no host \"%.*s\": see `rap node list`", (int)name.len,
+                                  "there is no node \"%.*s\": see `rap node list`", (int)name.len,
                                   (const char *)name.data);
 }
 
@@ -87,7 +87,7 @@ int place_read_all(struct fsm_ctx *x, const struct mp_list *texts, void *data,
         struct place p;
         struct blob text = mp_get_str(&r, NAME_MAX_BYTES + 8);
         rc = r.err != 0 ? fsm_refuse(x, -ERR_INVALID, WHY(placement_name_too_long),
-                                     "a place is longer than any name")
+                                     "a name in the placement is too long")
                         : place_read(x, text, &p);
         rc = rc != 0 ? rc : take(x, data, i, &p);
     }

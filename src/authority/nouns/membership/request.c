@@ -61,8 +61,9 @@ static int token_by_hash(struct fsm_ctx *x, struct blob hash, struct token *ret)
     }
     db_done(st);
     if (rc == 0) {
-        return fsm_refuse(x, -ERR_TOKEN_UNKNOWN, WHY(token_unknown),
-                          "this cluster gave out no such token: ask its admin for a new one");
+        return fsm_refuse(
+            x, -ERR_TOKEN_UNKNOWN, WHY(token_unknown),
+            "this cluster did not issue the join token; ask an administrator for a new token");
     }
     return rc < 0 ? rc : 0;
 }
@@ -86,28 +87,29 @@ static int token_allows(struct fsm_ctx *x, const struct token *t, const struct j
 {
     if (t->revoked && !PLANTED("revoked_token_used")) {
         return fsm_refuse(x, -ERR_TOKEN_REVOKED, WHY(token_revoked),
-                          "the token was revoked: ask for a new one");
+                          "the join token was revoked; ask an administrator for a new token");
     }
     if (t->expires_at <= x->now_ms && !PLANTED("expired_token_used")) {
         return fsm_refuse(x, -ERR_TOKEN_EXPIRED, WHY(token_expired),
-                          "the token has expired: ask for a new one");
+                          "the join token has expired; ask an administrator for a new token");
     }
     if (t->used_count >= t->max_uses && !PLANTED("token_overused")) {
         return fsm_refuse(x, -ERR_TOKEN_USED, WHY(token_exhausted, (long long)t->max_uses),
-                          "all %lld uses of the token are taken: ask for a "
-                          "new one",
+                          "the join token has reached its limit of %lld uses; ask an administrator "
+                          "for a new token",
                           (long long)t->max_uses);
     }
     if (t->scope_name[0] != '\0' && !match_name(blob_str(t->scope_name), b->node_name)) {
         return fsm_refuse(x, -ERR_TOKEN_SCOPE, WHY(token_name_mismatch, t->scope_name),
-                          "the token is for a node named %s", t->scope_name);
+                          "the join token is valid only for a node named %s", t->scope_name);
     }
     if (t->scope_sources[0] != '\0' && !comes_from(t->scope_sources, b->source_address)) {
         return fsm_refuse(x, -ERR_TOKEN_SCOPE,
                           WHY(token_source_mismatch, t->scope_sources, (int)b->source_address.len,
                               (const char *)b->source_address.data),
-                          "the token is for hosts at %s, not at %.*s", t->scope_sources,
-                          (int)b->source_address.len, (const char *)b->source_address.data);
+                          "the join token is valid only for hosts at %s, not at %.*s",
+                          t->scope_sources, (int)b->source_address.len,
+                          (const char *)b->source_address.data);
     }
     struct mp_reader r;
     mp_reader_init(&r, b->requested_roles.raw);
@@ -116,7 +118,7 @@ static int token_allows(struct fsm_ctx *x, const struct token *t, const struct j
         if (!fsm_words_have(t->scope_roles, role)) {
             return fsm_refuse(x, -ERR_TOKEN_SCOPE,
                               WHY(token_role_not_allowed, (int)role.len, (const char *)role.data),
-                              "the token does not allow asking for role %.*s", (int)role.len,
+                              "the join token does not allow the role %.*s", (int)role.len,
                               (const char *)role.data);
         }
     }
@@ -130,7 +132,7 @@ static int key_is_new(struct fsm_ctx *x, const char *fingerprint)
     int rc = fsm_exists(st);
     if (rc == 1) {
         return fsm_refuse(x, -ERR_KEY_KNOWN, WHY(node_key_in_use),
-                          "this key belongs to an enrolled node: a host joins a cluster once");
+                          "this key belongs to a node that has already joined the cluster");
     }
     return rc;
 }
@@ -143,8 +145,8 @@ static int key_not_banned(struct fsm_ctx *x, const char *fingerprint)
     }
     if (rc == 1) {
         return fsm_refuse(x, -ERR_KEY_REVOKED, WHY_VARIANT(node_key_revoked, 2),
-                          "this key was revoked and stays revoked: make a new "
-                          "one by joining from an empty data directory");
+                          "this key is permanently revoked; join from an empty data directory to "
+                          "create a new key");
     }
     return rc;
 }
@@ -166,7 +168,7 @@ static int pending_of_key(struct fsm_ctx *x, const char *fingerprint, const stru
     db_done(st);
     if (rc == 1 && !same) {
         return fsm_refuse(x, -ERR_EXISTS, WHY(join_request_already_pending, ret_id),
-                          "a request with this key is waiting already, under another token: %s",
+                          "a join request with this key is already pending under another token: %s",
                           ret_id);
     }
     return rc;
@@ -243,11 +245,12 @@ static int submit_checks(struct fsm_ctx *x, const struct join_submit *b, const s
     }
     if (b->expires_at_ms <= x->now_ms) {
         return fsm_refuse(x, -ERR_EXPIRED, WHY(join_request_expired),
-                          "the request was over before it was recorded: try again");
+                          "the join request expired before it was recorded; try again");
     }
     if (x->v->pending_requests >= JOIN_PENDING_MAX) {
         return fsm_refuse(x, -ERR_BUSY, WHY(join_request_limit_reached, JOIN_PENDING_MAX),
-                          "%d join requests are waiting: decide some, or try later",
+                          "the limit of %d pending join requests is reached; approve or reject "
+                          "some requests, or try again later",
                           JOIN_PENDING_MAX);
     }
     return 0;
@@ -261,7 +264,7 @@ static int join_checks(struct fsm_ctx *x, const struct join_submit *b, struct ch
     pki_fingerprint(b->public_key.data, own);
     if (!blob_equal(b->fingerprint, blob_of(own, sizeof own))) {
         return fsm_refuse(x, -ERR_FINGERPRINT, WHY(join_fingerprint_mismatch),
-                          "the fingerprint is not that of the key");
+                          "the fingerprint does not match the key");
     }
     (void)fsm_hex(b->fingerprint, ret->fingerprint);
     int rc = token_by_hash(x, b->token_hash, &ret->token);
@@ -390,11 +393,11 @@ static int pending_join_get(struct fsm_ctx *x, const struct uuid *id, struct pen
     }
     if (strcmp(status, "pending") != 0 && !PLANTED("decided_twice")) {
         return fsm_refuse(x, -ERR_DECIDED, WHY(join_request_already_decided, text, status),
-                          "join request %s is %s already", text, status);
+                          "join request %s is already %s", text, status);
     }
     if (over) {
         return fsm_refuse(x, -ERR_EXPIRED, WHY_VARIANT(join_request_expired, 2, text),
-                          "join request %s has expired: the host must join again", text);
+                          "join request %s has expired, so the host must join again", text);
     }
     return 0;
 }
@@ -462,7 +465,7 @@ static int approve_checks(struct fsm_ctx *x, const struct pending_join *q,
     if (!blob_equal(cert->public_key, blob_of(q->public_key, sizeof q->public_key)) &&
         !PLANTED("key_not_compared")) {
         return fsm_refuse(x, -ERR_FINGERPRINT, WHY_VARIANT(certificate_key_mismatch, 2, q->id),
-                          "the certificate is for another key than the request %s", q->id);
+                          "the certificate does not match the key of join request %s", q->id);
     }
     int rc = key_not_banned(x, q->fingerprint);
     if (rc == 0) {
@@ -640,7 +643,7 @@ static int check_status(const char *status, struct errmsg *em)
             return 0;
         }
     }
-    return errmsg_set(em, -ERR_INVALID, "status is pending, approved, rejected or expired");
+    return errmsg_set(em, -ERR_INVALID, "status must be pending, approved, rejected or expired");
 }
 
 static int query_requests(struct db *db, const struct query_args *args, struct mp_writer *w,

@@ -12,13 +12,14 @@ int request_key(struct prepare *p, const struct uuid *join_id, const char *finge
     db_bind_text(st, id);
     int rc = 0;
     if (db_step(st) != 1) {
-        rc = errmsg_set(p->em, -ERR_NOT_FOUND, "no join request %s", id);
+        rc = errmsg_set(p->em, -ERR_NOT_FOUND, "there is no join request %s", id);
     } else if (strcmp(db_col_text(st, "status"), "pending") != 0) {
         rc = errmsg_set(p->em, -ERR_DECIDED, "join request %s is %s", id,
                         db_col_text(st, "status"));
     } else if (strcmp(db_col_text(st, "node_fingerprint"), fingerprint) != 0) {
         rc = errmsg_set(p->em, -ERR_FINGERPRINT,
-                        "the request's key is %s: compare it with what the host printed",
+                        "the fingerprint of the join request is %s; compare it with the "
+                        "fingerprint that the host printed",
                         db_col_text(st, "node_fingerprint"));
     } else {
         struct blob key = db_col_blob(st, "public_key");

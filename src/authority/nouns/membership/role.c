@@ -43,7 +43,7 @@ static int role_checks(struct fsm_ctx *x, const struct role_assign *b, const str
     }
     if (blob_equal(b->role, blob_str("authority"))) {
         return fsm_refuse(x, -ERR_DENIED, WHY(authority_role_not_assignable, n->name),
-                          "the role authority needs the owner's key: use `rap authority add %s`",
+                          "the authority role requires the root key; run `rap authority add %s`",
                           n->name);
     }
     const char *capability = role_capability(b->role);
@@ -57,8 +57,8 @@ static int role_checks(struct fsm_ctx *x, const struct role_assign *b, const str
             return fsm_refuse(
                 x, -ERR_CAPABILITY,
                 WHY_VARIANT(capability_not_reported, 2, n->name, capability, role_len, role),
-                "node %s does not report %s, which %.*s needs", n->name, capability, role_len,
-                role);
+                "node %s does not report the capability %s, which the role %.*s requires", n->name,
+                capability, role_len, role);
         }
         if (rc < 0) {
             return rc;
@@ -73,7 +73,7 @@ static int role_checks(struct fsm_ctx *x, const struct role_assign *b, const str
     int rc = fsm_exists(st);
     if (rc == 1) {
         return fsm_refuse(x, -ERR_EXISTS, WHY(node_role_already_assigned, n->name, role_len, role),
-                          "node %s has the role %.*s already", n->name, role_len, role);
+                          "node %s already has the role %.*s", n->name, role_len, role);
     }
     if (rc < 0) {
         return rc;
@@ -85,7 +85,8 @@ static int role_checks(struct fsm_ctx *x, const struct role_assign *b, const str
     rc = fsm_one_int(st, &roles);
     if (rc == 1 && roles >= ROLES_MAX) {
         return fsm_refuse(x, -ERR_TOO_LARGE, WHY(node_role_limit_reached, n->name, ROLES_MAX),
-                          "node %s has %d roles: remove one first", n->name, ROLES_MAX);
+                          "node %s has reached the limit of %d roles; remove one first", n->name,
+                          ROLES_MAX);
     }
     return rc < 0 ? rc : 0;
 }
@@ -175,8 +176,7 @@ int fsm_role_unassign(struct fsm_ctx *x, const struct role_unassign *b)
     if (blob_equal(b->role, blob_str("authority")) && n.authority[0] != '\0' &&
         strcmp(n.authority, "removed") != 0) {
         return fsm_refuse(x, -ERR_DENIED, WHY(authority_role_not_removable, n.name),
-                          "the role authority ends with the authority: use `rap authority remove "
-                          "%s`",
+                          "the authority role cannot be unassigned; run `rap authority remove %s`",
                           n.name);
     }
     char id[UUID_TEXT_MAX];
@@ -193,7 +193,7 @@ int fsm_role_unassign(struct fsm_ctx *x, const struct role_unassign *b)
         return fsm_refuse(
             x, -ERR_NOT_FOUND,
             WHY(node_role_not_assigned, n.name, (int)b->role.len, (const char *)b->role.data),
-            "node %s has no role %.*s: see `rap role list`", n.name, (int)b->role.len,
+            "node %s does not have the role %.*s: see `rap role list`", n.name, (int)b->role.len,
             (const char *)b->role.data);
     }
     rc = rc < 0 ? rc : fsm_peers_changed(x, n.id);

@@ -27,8 +27,8 @@ static void by_owner(struct fsm_ctx *x)
 static int not_the_owner(struct fsm_ctx *x)
 {
     return fsm_refuse(x, -ERR_DENIED, WHY(split_signature_invalid),
-                      "only the platform owner splits a cluster: this is not signed with its root "
-                      "key");
+                      "only the owner can split a cluster, and the request is not signed with the "
+                      "cluster's root key");
 }
 
 static int insert_split(struct fsm_ctx *x, const struct split_terms *t, const char *id)
@@ -99,7 +99,7 @@ int fsm_split_begin(struct fsm_ctx *x, const struct split_begin *b)
         return rc == -ERR_DENIED
                    ? not_the_owner(x)
                    : fsm_refuse(x, rc, WHY(split_terms_invalid, old_err_text(rc)),
-                                "the terms of the split are not acceptable: %s", err_text(rc));
+                                "the terms of the split are invalid: %s", err_text(rc));
     }
     rc = split_begin_refusal(x->db, x->cluster_id, &t, &refused, &em);
     if (rc != 0 || refused != 0) {
@@ -139,7 +139,7 @@ static int get_open(struct fsm_ctx *x, const struct split_end *end, struct blob 
     }
     if (rc == 1 && strcmp(ret->status, "open") != 0) {
         return fsm_refuse(x, -ERR_DECIDED, WHY(split_already_closed, ret->name, ret->status),
-                          "split %s is %s already", ret->name, ret->status);
+                          "split %s is already %s", ret->name, ret->status);
     }
     return rc < 0 ? rc : 0;
 }
@@ -154,7 +154,7 @@ static int check_ready(struct fsm_ctx *x, const struct split *s, struct blob rep
         rc = fsm_refuse(x, rc, WHY(split_report_invalid, em.old), "%s", em.text);
     } else if (rc == 0 && gaps.count > 0) {
         rc = fsm_refuse(x, -ERR_SPLIT_NOT_READY, WHY(split_not_ready, gaps.count, gaps.brief),
-                        "%u gaps: %s", gaps.count, gaps.brief);
+                        "%u readiness checks failed: %s", gaps.count, gaps.brief);
     }
     split_gaps_fini(&gaps);
     return rc;
@@ -257,12 +257,11 @@ int fsm_split_holds(struct fsm_ctx *x, const struct fsm_node *n, bool force)
     if (rc <= 0) {
         return rc;
     }
-    return fsm_refuse(x, -ERR_SPLIT_NOT_READY,
-                      WHY(node_is_split_seed, n->name, s.name, s.name, s.name),
-                      "node %s is the seed of the open split %s: `rap split finish %s --report F` "
-                      "lists what is missing there, `rap split cancel %s` gives it up; --force "
-                      "does not wait",
-                      n->name, s.name, s.name, s.name);
+    return fsm_refuse(
+        x, -ERR_SPLIT_NOT_READY, WHY(node_is_split_seed, n->name, s.name, s.name, s.name),
+        "node %s is the seed of the open split %s; run `rap split finish %s --report FILE` to list "
+        "the failed checks, run `rap split cancel %s` to cancel the split, or use --force",
+        n->name, s.name, s.name, s.name);
 }
 
 /* --- what is told of them --- */

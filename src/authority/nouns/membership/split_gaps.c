@@ -101,12 +101,14 @@ static bool is_about(const struct split *s, const struct split_report *r,
     uint32_t before = g->count;
     hex_encode(pin, PKI_HASH_BYTES, text);
     if (strcmp(text, s->root_pin) != 0) {
-        add(g, "wrong_root", "", "the report is signed by root %.16s, the split goes to root %.16s",
-            text, s->root_pin);
+        add(g, "wrong_root", "",
+            "the report is signed by root %.16s, but the split requires root %.16s", text,
+            s->root_pin);
     }
     uuid_format(&r->cluster_id, text);
     if (strcmp(text, s->new_cluster_id) != 0) {
-        add(g, "wrong_cluster", "", "the report is of cluster %s, the split goes to %s", text,
+        add(g, "wrong_cluster", "",
+            "the report is from cluster %s, but the split moves nodes to cluster %s", text,
             s->new_cluster_id);
     }
     return g->count == before;
@@ -117,12 +119,13 @@ static void check_age(const struct split_report *r, int64_t now_ms, struct split
     int64_t age_ms = now_ms - r->time_ms;
     if (age_ms > SPLIT_REPORT_LIFE_MS) {
         add(g, "stale_report", "",
-            "the report is %" PRId64 " minutes old, and counts for %d: make a new one there",
+            "the report is %" PRId64
+            " minutes old and is valid for only %d minutes; create a new report in the new cluster",
             age_ms / 60000, (int)(SPLIT_REPORT_LIFE_MS / 60000));
     } else if (age_ms < -SPLIT_REPORT_AHEAD_MS) {
         add(g, "stale_report", "",
-            "the report is of %" PRId64
-            " minutes from now: compare the clocks, then make a new one",
+            "the report is dated %" PRId64
+            " minutes in the future; compare the clocks, then create a new report",
             -age_ms / 60000);
     }
 }
@@ -149,20 +152,21 @@ static void check_node(const struct split *s, const char *name, const char *auth
     const struct split_report_node *there = find_node(nodes, name);
     if (authority[0] != '\0' && strcmp(authority, "removed") != 0) {
         add(g, "is_authority", name,
-            "it decides here: `rap authority remove %s --force` takes it out, which is leaving too",
+            "the node is an authority of this cluster; run `rap authority remove %s --force`, "
+            "which also removes it from the cluster",
             name);
     }
     if (there == NULL) {
-        add(g, "not_joined", name, "the report has no node of this name: let it join %s as %s",
-            s->name, name);
+        add(g, "not_joined", name,
+            "the report has no node with this name; join the host to %s as %s", s->name, name);
         return;
     }
     if (!there->healthy) {
-        add(g, "not_healthy", name, "it is not healthy in %s: `rap node show %s` there", s->name,
-            name);
+        add(g, "not_healthy", name,
+            "the node is not healthy in %s; run `rap node show %s` in that cluster", s->name, name);
     }
     if (!there->current) {
-        add(g, "no_snapshot", name, "in %s it does not hold the signed snapshot that is in force",
+        add(g, "no_snapshot", name, "the node does not have the current signed configuration of %s",
             s->name);
     }
 }
@@ -235,8 +239,8 @@ static int check_roles(struct db *db, const struct split *s, const struct split_
         const char *role = db_col_text(st, "role");
         if (split_report_holders(r, blob_str(role)) == 0) {
             add(g, "role_uncovered", role,
-                "%s has it here, and no healthy node can do it in %s: `rap role assign` there, or "
-                "`rap role unassign` here",
+                "node %s has this role, but no healthy node has it in %s; run `rap role assign` in "
+                "the new cluster, or `rap role unassign` in this cluster",
                 db_col_text(st, "name"), s->name);
         }
     }
@@ -255,16 +259,18 @@ static void check_authority(const struct split *s, const struct split_report *r,
     }
     if (!other) {
         add(g, "no_authority", "",
-            "%s has no healthy authority but its seed: `rap authority add` there", s->name);
+            "%s has no healthy authority other than its seed; run `rap authority add` in that "
+            "cluster",
+            s->name);
     }
     if (r->voters_in_contact < r->voters / 2 + 1) {
-        add(g, "no_quorum", "", "%d of %d authorities of %s were in contact",
+        add(g, "no_quorum", "", "only %d of %d authorities of %s were reachable",
             (int)r->voters_in_contact, (int)r->voters, s->name);
     }
     if (r->admin_name.len == 0 || blob_equal(r->admin_name, blob_str(seed))) {
         add(g, "no_admin_ingress", seed,
-            "the seed answered for %s: make the report on another authority, which shows that the "
-            "cluster can be administered there",
+            "the report of %s was created on the seed; create it on another authority, to show "
+            "that the cluster can be administered without the seed",
             s->name);
     }
 }
@@ -278,7 +284,9 @@ int split_gaps_find(struct db *db, const struct split *s, struct blob signed_rep
     char seed[NAME_MAX_BYTES + 1];
     if (signed_report.len == 0) {
         add(g, "no_report", "",
-            "%s has not shown that it can stand alone: `rap split report` there", s->name);
+            "%s has not reported that it can run independently; run `rap split report` in that "
+            "cluster",
+            s->name);
         return 0;
     }
     int rc = split_report_verify(signed_report, &r, pin, em);
@@ -322,22 +330,23 @@ static int node_refusal(struct db *db, const char *id, int *ret_rc, struct errms
         const char *name = db_col_text(st, "name");
         if (strcmp(db_col_text(st, "enrollment_status"), "enrolled") != 0 ||
             strcmp(db_col_text(st, "membership_status"), "active") != 0) {
-            rc = refusal(ret_rc, errmsg_set_old(em, -ERR_CONFLICT,
-                                                OLD_TEXT(split_gaps_node_refusal_2, name),
-                                                "node %s is no active member: leave it out", name));
+            rc = refusal(
+                ret_rc,
+                errmsg_set_old(em, -ERR_CONFLICT, OLD_TEXT(split_gaps_node_refusal_2, name),
+                               "node %s is not an active member; omit it from the split", name));
         } else if (strcmp(db_col_text(st, "authority"), "removed") != 0) {
             rc = refusal(
                 ret_rc,
                 errmsg_set_old(
                     em, -ERR_CONFLICT, OLD_TEXT(split_gaps_node_refusal_3, name, name),
-                    "node %s is an authority here and cannot be in both: choose another, or "
-                    "`rap authority remove %s` and let it join again",
+                    "node %s is an authority of this cluster and cannot be in both clusters; "
+                    "choose another node, or run `rap authority remove %s` and join the node again",
                     name, name));
         } else if ((rc = split_of_node(db, id, &open)) == 1) {
             rc = refusal(
                 ret_rc, errmsg_set_old(em, -ERR_CONFLICT,
                                        OLD_TEXT(split_gaps_node_refusal_4, name, open.name),
-                                       "node %s is in the open split %s already", name, open.name));
+                                       "node %s is already in the open split %s", name, open.name));
         }
     }
     db_done(st);
@@ -354,7 +363,7 @@ int split_begin_refusal(struct db *db, const char *cluster_id, const struct spli
     if (strcmp(id, cluster_id) != 0) {
         return refusal(ret_rc,
                        errmsg_set_old(em, -ERR_WRONG_CLUSTER, OLD_TEXT(split_begin_refusal_1),
-                                      "these terms split another cluster"));
+                                      "the terms of the split are for another cluster"));
     }
     uuid_format(&t->split_id, id);
     struct db_stmt *st = db_prepare(db, "SELECT id = ?1 AS same FROM cluster_splits WHERE id = ?1"
@@ -366,11 +375,12 @@ int split_begin_refusal(struct db *db, const char *cluster_id, const struct spli
     db_done(st);
     if (rc == 1) {
         return refusal(
-            ret_rc,
-            same ? errmsg_set_old(em, -ERR_DECIDED, OLD_TEXT(split_begin_refusal_2),
-                                  "this split began already")
-                 : errmsg_set_old(em, -ERR_EXISTS, OLD_TEXT(split_begin_refusal_3),
-                                  "a split of this name is open: finish or cancel it first"));
+            ret_rc, same
+                        ? errmsg_set_old(em, -ERR_DECIDED, OLD_TEXT(split_begin_refusal_2),
+                                         "this split has already started")
+                        : errmsg_set_old(
+                              em, -ERR_EXISTS, OLD_TEXT(split_begin_refusal_3),
+                              "a split with this name is already open; finish or cancel it first"));
     }
     mp_reader_init(&r, t->nodes.raw);
     for (uint32_t i = 0; rc == 0 && *ret_rc == 0 && i < t->nodes.count; i++) {
@@ -403,8 +413,8 @@ int split_names_fit(struct db *db, const struct split_terms *t, struct errmsg *e
     }
     if (rc == 0 && nodes.err != 0) {
         rc = errmsg_set(em, -ERR_TOO_LARGE,
-                        "the names of these %u nodes are too long for one report: split in steps, "
-                        "with a seed each",
+                        "the names of these %u nodes do not fit in one report; use several splits, "
+                        "each with its own seed node",
                         t->nodes.count);
     }
     buf_fini(&nodes);

@@ -61,9 +61,9 @@ static int sources_json(struct fsm_ctx *x, const struct mp_list *list, char out[
     for (uint32_t i = 0; i < list->count; i++) {
         struct blob range = mp_get_str(&r, RANGE_TEXT_MAX);
         if (r.err != 0 || !match_range_valid(range)) {
-            return fsm_refuse(
-                x, -ERR_INVALID, WHY(token_source_range_invalid),
-                "a range of addresses is like 10.0.0.0/8, 2001:db8::/32 or one address");
+            return fsm_refuse(x, -ERR_INVALID, WHY(token_source_range_invalid),
+                              "an address range must be an IP address or a CIDR range such as "
+                              "10.0.0.0/8 or 2001:db8::/32");
         }
         len += (size_t)snprintf(out + len, JSON_LIST_MAX - len, "%c\"%.*s\"", i == 0 ? '[' : ',',
                                 (int)range.len, (const char *)range.data);
@@ -78,12 +78,14 @@ static int check_scope(struct fsm_ctx *x, const struct token_create *b)
     bool new_level = x->v->level >= LEVEL_AUTO_APPROVE;
     if (!new_level && (b->scope_sources.count > 0 || b->auto_approve != 0)) {
         return fsm_refuse(x, -ERR_UNSUPPORTED, WHY_VARIANT(schema_level_too_low, 2, x->v->level),
-                          "the state is at level %u: upgrade every authority", x->v->level);
+                          "the cluster is at schema level %u; upgrade every authority",
+                          x->v->level);
     }
     if (b->scope_name.len > 0 && !(new_level && match_name_valid(b->scope_name)) &&
         !text_is_name((const char *)b->scope_name.data, b->scope_name.len)) {
-        return fsm_refuse(x, -ERR_INVALID, WHY(name_invalid),
-                          "a name is 1 to 63 of a-z, 0-9 and -, with no - at either end");
+        return fsm_refuse(
+            x, -ERR_INVALID, WHY(name_invalid),
+            "a name must be 1 to 63 characters of a-z, 0-9 and -, with no - at either end");
     }
     return 0;
 }
@@ -128,11 +130,11 @@ int fsm_token_create(struct fsm_ctx *x, const struct token_create *b)
 {
     if (b->expires_at_ms <= x->now_ms || b->expires_at_ms - x->now_ms > TOKEN_TTL_MAX_MS) {
         return fsm_refuse(x, -ERR_INVALID, WHY(token_ttl_invalid),
-                          "a token lives between a moment and 30 days: choose another --ttl");
+                          "--ttl of a token must be a positive duration of at most 30 days");
     }
     if (b->max_uses > TOKEN_USES_MAX) {
         return fsm_refuse(x, -ERR_INVALID, WHY(token_max_uses_invalid, TOKEN_USES_MAX),
-                          "a token has at most %d uses", TOKEN_USES_MAX);
+                          "a token can have at most %d uses", TOKEN_USES_MAX);
     }
     bool scoped = b->scope_name.len > 0 || b->scope_roles.count > 0 || b->scope_sources.count > 0;
     struct fsm_json scope;
@@ -208,11 +210,11 @@ int fsm_token_admits(struct fsm_ctx *x, const char *join_id)
     }
     if (x->v->local_read_only) {
         return fsm_refuse(x, -ERR_TOKEN_REVOKED, WHY_VARIANT(auto_approval_token_invalid, 2),
-                          "the token that was to admit this host was revoked, or no person made "
-                          "it: approve by hand");
+                          "the host's auto-approval token was revoked or was not created by a "
+                          "user; approve the request manually");
     }
     return fsm_refuse(x, -ERR_TOKEN_REVOKED, WHY(auto_approval_token_invalid),
-                      "the token that was to admit this host was revoked: approve by hand");
+                      "the host's auto-approval token was revoked; approve the request manually");
 }
 
 COMMAND(token_revoke, IN_CLUSTER, NARROWS,
@@ -235,7 +237,7 @@ int fsm_token_revoke(struct fsm_ctx *x, const struct token_revoke *b)
     }
     if (revoked) {
         return fsm_refuse(x, -ERR_DECIDED, WHY(token_already_revoked, id),
-                          "token %s is revoked already", id);
+                          "token %s is already revoked", id);
     }
     st = db_prepare(x->db, "UPDATE node_join_tokens SET revoked_at = ? WHERE id = ?");
     db_bind_int(st, x->now_ms);

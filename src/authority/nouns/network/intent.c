@@ -162,7 +162,7 @@ static int check_selector(struct fsm_ctx *x, const char *what, struct blob kind,
                           WHY(intent_selector_invalid, what, (int)kind.len, (const char *)kind.data,
                               bare ? "stands alone" : "needs what it is about, as in kind:NAME"),
                           "%s: %.*s %s", what, (int)kind.len, (const char *)kind.data,
-                          bare ? "stands alone" : "needs what it is about, as in kind:NAME");
+                          bare ? "takes no name" : "requires a name, as in kind:NAME");
     }
     int rc = 1;
     if (blob_equal(kind, blob_str("node"))) {
@@ -191,22 +191,22 @@ static int check_meaning(struct fsm_ctx *x, const struct intent_create *b)
     if (blob_equal(b->policy, blob_str("direct"))) {
         return to_any || from_any || !via_any || b->qos_class.len > 0
                    ? fsm_refuse(x, -ERR_INVALID, WHY(intent_direct_invalid),
-                                "direct tells some nodes the addresses of others: it needs --from "
-                                "and --to narrower than any, and neither --via nor --qos")
+                                "a direct intent discloses node addresses, so it requires --from "
+                                "and --to other than any, and allows neither --via nor --qos")
                    : 0;
     }
     if (via_any && !blob_equal(b->policy, blob_str("deny")) && b->qos_class.len == 0) {
         return fsm_refuse(
             x, -ERR_INVALID,
             WHY(intent_via_required, (int)b->policy.len, (const char *)b->policy.data),
-            "%.*s needs --via direct, node:N or region:R (or --qos, to say only how "
-            "the traffic is treated)",
+            "%.*s requires --via direct, node:N or region:R (or --qos, to set only the traffic "
+            "class)",
             (int)b->policy.len, (const char *)b->policy.data);
     }
     if (b->qos_class.len > 0 && (!is_one_of(b->qos_class, qos_class_names) ||
                                  blob_equal(b->qos_class, blob_str("control")))) {
         return fsm_refuse(x, -ERR_INVALID, WHY(qos_class_invalid),
-                          "a class is interactive, reliable, bulk or droppable");
+                          "the traffic class must be interactive, reliable, bulk or droppable");
     }
     return 0;
 }
@@ -220,13 +220,13 @@ static int check_service(struct fsm_ctx *x, const struct intent_create *b)
     }
     if (!is_one_of(b->service_class, service_class_names)) {
         return fsm_refuse(x, -ERR_INVALID, WHY(intent_service_invalid),
-                          "a service is synthetic, remote_workspace or vpn_packet");
+                          "the service must be synthetic, remote_workspace or vpn_packet");
     }
     if (!blob_equal(b->policy, blob_str("deny")) || !blob_equal(b->via_kind, blob_str("any")) ||
         b->qos_class.len > 0) {
         return fsm_refuse(x, -ERR_INVALID, WHY(intent_service_requires_deny),
-                          "an intent about a service denies it, without --via and --qos: what goes "
-                          "between two nodes shares one way");
+                          "an intent for a service must have the policy deny and no --via or "
+                          "--qos, because all traffic between two nodes shares one path");
     }
     return 0;
 }
@@ -262,7 +262,8 @@ static int check_organization(struct fsm_ctx *x, const struct intent_create *b,
                    b->organization_id.len == 0 ? "" : (const char *)b->organization_id.data);
     if (rc == 0 && ret[0] != '\0' && owner[0] != '\0' && strcmp(ret, owner) != 0) {
         return fsm_refuse(x, -ERR_SCOPE, WHY(intent_organization_mismatch, owner, ret),
-                          "what --to names is of organization %s, not of %s", owner, ret);
+                          "the destination (--to) belongs to organization %s, not to %s", owner,
+                          ret);
     }
     if (blob_equal(b->destination_kind, blob_str("resource"))) {
         (void)snprintf(ret, ORGANIZATION_MAX_BYTES + 1, "%s", owner);
@@ -277,24 +278,25 @@ static int check_kinds(struct fsm_ctx *x, const struct intent_create *b)
     bool newer = b->organization_id.len > 0 || b->service_class.len > 0 ||
                  blob_equal(b->destination_kind, blob_str("resource"));
     if (!text_is_name((const char *)b->name.data, b->name.len)) {
-        return fsm_refuse(x, -ERR_INVALID, WHY(name_invalid),
-                          "a name is 1 to 63 of a-z, 0-9 and -, with no - at either end");
+        return fsm_refuse(
+            x, -ERR_INVALID, WHY(name_invalid),
+            "a name must be 1 to 63 characters of a-z, 0-9 and -, with no - at either end");
     }
     if (newer && x->v->level < LEVEL_RESOURCES) {
         return fsm_refuse(
             x, -ERR_UNSUPPORTED,
             WHY(schema_level_too_low, x->v->level,
                 "an intent about a resource, an organization or a service", LEVEL_RESOURCES),
-            FSM_LEVEL_TEXT, x->v->level, "an intent about a resource, an organization or a service",
+            FSM_LEVEL_TEXT, x->v->level, "an intent for a resource, an organization or a service",
             LEVEL_RESOURCES);
     }
     if (!is_one_of(b->policy, intent_policy_names) || !is_one_of(b->source_kind, sources) ||
         !is_one_of(b->destination_kind, destinations) ||
         !is_one_of(b->via_kind, intent_via_names)) {
         return fsm_refuse(x, -ERR_INVALID, WHY(intent_kind_invalid),
-                          "policies: prefer, avoid, require, deny, direct; from: any, node:N, "
-                          "role:R, region:R, organization:O; to: any, node:N, pool:P, resource:R; "
-                          "via: any, direct, node:N, region:R");
+                          "invalid intent (valid policies: prefer, avoid, require, deny, direct; "
+                          "from: any, node:N, role:R, region:R, organization:O; to: any, node:N, "
+                          "pool:P, resource:R; via: any, direct, node:N, region:R)");
     }
     return 0;
 }
@@ -313,7 +315,7 @@ static int check_intent(struct fsm_ctx *x, const struct intent_create *b)
         rc = rc == 1
                  ? fsm_refuse(x, -ERR_NAME_TAKEN,
                               WHY(intent_name_taken, (int)b->name.len, (const char *)b->name.data),
-                              "there is an intent %.*s already", (int)b->name.len,
+                              "intent %.*s already exists", (int)b->name.len,
                               (const char *)b->name.data)
                  : rc;
     }
@@ -323,7 +325,7 @@ static int check_intent(struct fsm_ctx *x, const struct intent_create *b)
     }
     if (rc == 0 && count >= INTENTS_MAX) {
         rc = fsm_refuse(x, -ERR_TOO_LARGE, WHY(intent_limit_reached, INTENTS_MAX),
-                        "there are %d intents: delete one first", INTENTS_MAX);
+                        "the limit of %d intents is reached; delete one first", INTENTS_MAX);
     }
     return rc;
 }
@@ -416,7 +418,7 @@ static int make_selector(struct prepare *p, const char *key, struct blob *ret_ki
     kind = blob_equal(kind, blob_str("org")) ? blob_str("organization") : kind;
     bool resource = blob_equal(kind, blob_str("resource"));
     if (kind.len > 16 || ref.len > (resource ? SELECTOR_TEXT_MAX : SELECTOR_REF_MAX)) {
-        return errmsg_set(p->em, -ERR_TOO_LARGE, "%s: what is named is too long", key);
+        return errmsg_set(p->em, -ERR_TOO_LARGE, "%s: the name is too long", key);
     }
     int rc = 0;
     for (size_t i = 0; ref.len > 0 && i < ARRAY_SIZE(named); i++) {
@@ -543,7 +545,7 @@ int fsm_intents_none_about(struct fsm_ctx *x, const char *kind, const char *id, 
     int rc = fsm_exists(st);
     return rc == 1
                ? fsm_refuse(x, -ERR_CONFLICT, WHY_VARIANT(object_in_use, 2, kind, name),
-                            "an intent is about %s %s: `rap intent delete` it first", kind, name)
+                            "an intent refers to %s %s; run `rap intent delete` first", kind, name)
                : rc;
 }
 
@@ -582,7 +584,7 @@ int fsm_intent_set(struct fsm_ctx *x, const struct intent_set *b)
     int rc = get_intent(x, &b->intent_id, &row);
     if (rc == 0 && (strcmp(row.status, "disabled") == 0) == b->disabled) {
         rc = fsm_refuse(x, -ERR_DECIDED, WHY(intent_status_unchanged, row.name, row.status),
-                        "intent %s is %s already", row.name, row.status);
+                        "intent %s is already %s", row.name, row.status);
     }
     if (rc != 0) {
         return rc;

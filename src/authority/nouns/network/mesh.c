@@ -31,7 +31,7 @@ static int check_cut_off(struct fsm_ctx *x, uint64_t ms)
     return ms >= CUT_OFF_MS_MIN && ms <= CUT_OFF_MS_MAX
                ? 0
                : fsm_refuse(x, -ERR_INVALID, WHY(cut_off_duration_invalid),
-                            "--cut-off-after is 1s to 168h, or never");
+                            "--cut-off-after must be between 1s and 168h, or never");
 }
 
 /* After the row is there. 0: as it was. */
@@ -88,11 +88,13 @@ COMMAND(mesh_set, IN_CLUSTER, WIDENS_WHEN(mesh_set_widens),
 int fsm_mesh_set(struct fsm_ctx *x, const struct mesh_set *b)
 {
     if (b->overlay > SWITCH_ON || b->synthetic > SWITCH_ON) {
-        return fsm_refuse(x, -ERR_INVALID, WHY(switch_value_invalid), "a switch is on or off");
+        return fsm_refuse(x, -ERR_INVALID, WHY(switch_value_invalid),
+                          "the value must be on or off");
     }
     if (b->overlay == SWITCH_KEEP && b->synthetic == SWITCH_KEEP && b->cut_off_after_ms == 0) {
-        return fsm_refuse(x, -ERR_INVALID, WHY(mesh_settings_empty),
-                          "nothing to set: give --overlay, --synthetic or --cut-off-after");
+        return fsm_refuse(
+            x, -ERR_INVALID, WHY(mesh_settings_empty),
+            "no setting was specified; use --overlay, --synthetic or --cut-off-after");
     }
     if (b->cut_off_after_ms != 0 && x->v->level < LEVEL_CUT_OFF) {
         return fsm_refuse(x, -ERR_UNSUPPORTED,
@@ -148,20 +150,22 @@ static int check_node_mesh(struct fsm_ctx *x, const struct node_mesh_set *b)
 {
     if (!is_inheritable(b->overlay) || !is_inheritable(b->synthetic)) {
         return fsm_refuse(x, -ERR_INVALID, WHY(node_mesh_switch_invalid),
-                          "overlay and synthetic are on, off or inherit");
+                          "overlay and synthetic must be on, off or inherit");
     }
     if (!mesh_kind_is_known(b->kind)) {
         return fsm_refuse(x, -ERR_INVALID, WHY(node_mesh_kind_invalid),
-                          "kind is auto, thin, normal or core");
+                          "kind must be auto, thin, normal or core");
     }
     if (b->region.len > 0 && !text_is_name((const char *)b->region.data, b->region.len)) {
-        return fsm_refuse(x, -ERR_INVALID, WHY(region_name_invalid),
-                          "a region is 1 to 63 of a-z, 0-9 and -, with no - at either end");
+        return fsm_refuse(
+            x, -ERR_INVALID, WHY(region_name_invalid),
+            "a region name must be 1 to 63 characters of a-z, 0-9 and -, with no - at either end");
     }
     if (b->bandwidth_mbps > BANDWIDTH_MBPS_MAX || b->trust > TRUST_LEVEL_MAX) {
-        return fsm_refuse(
-            x, -ERR_INVALID, WHY(node_mesh_value_out_of_range, BANDWIDTH_MBPS_MAX, TRUST_LEVEL_MAX),
-            "bandwidth is at most %u Mbit/s, trust 0 to %u", BANDWIDTH_MBPS_MAX, TRUST_LEVEL_MAX);
+        return fsm_refuse(x, -ERR_INVALID,
+                          WHY(node_mesh_value_out_of_range, BANDWIDTH_MBPS_MAX, TRUST_LEVEL_MAX),
+                          "bandwidth must be at most %u Mbit/s, and trust must be between 0 and %u",
+                          BANDWIDTH_MBPS_MAX, TRUST_LEVEL_MAX);
     }
     return 0;
 }
@@ -249,7 +253,7 @@ static int mesh(struct db *db, const char *sql, struct mp_writer *w, struct errm
         fsm_doc_row(st, w);
     }
     db_done(st);
-    return rc == 1 ? 0 : errmsg_set(em, -ERR_NOT_FOUND, "there is no cluster yet");
+    return rc == 1 ? 0 : errmsg_set(em, -ERR_NOT_FOUND, "the cluster is not initialized");
 }
 
 static int query_mesh(struct db *db, const struct query_args *args, struct mp_writer *w,

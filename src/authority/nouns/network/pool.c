@@ -42,16 +42,17 @@ int fsm_pool_create(struct fsm_ctx *x, const struct pool_create *b)
     char id[UUID_TEXT_MAX];
     int64_t count = 0;
     if (!text_is_name((const char *)b->name.data, b->name.len)) {
-        return fsm_refuse(x, -ERR_INVALID, WHY(pool_name_invalid),
-                          "a pool name is 1 to 63 of a-z, 0-9 and -, with no - at either end");
+        return fsm_refuse(
+            x, -ERR_INVALID, WHY(pool_name_invalid),
+            "a pool name must be 1 to 63 characters of a-z, 0-9 and -, with no - at either end");
     }
     struct db_stmt *st = db_prepare(x->db, "SELECT 1 FROM egress_pools WHERE name = ?");
     db_bind_textn(st, (const char *)b->name.data, b->name.len);
     int rc = fsm_exists(st);
     if (rc == 1) {
-        return fsm_refuse(
-            x, -ERR_NAME_TAKEN, WHY(pool_name_taken, (int)b->name.len, (const char *)b->name.data),
-            "there is a pool %.*s already", (int)b->name.len, (const char *)b->name.data);
+        return fsm_refuse(x, -ERR_NAME_TAKEN,
+                          WHY(pool_name_taken, (int)b->name.len, (const char *)b->name.data),
+                          "pool %.*s already exists", (int)b->name.len, (const char *)b->name.data);
     }
     rc = rc < 0 ? rc : fsm_one_int(db_prepare(x->db, "SELECT count(*) FROM egress_pools"), &count);
     if (rc < 0) {
@@ -59,7 +60,7 @@ int fsm_pool_create(struct fsm_ctx *x, const struct pool_create *b)
     }
     if (count >= POOLS_MAX) {
         return fsm_refuse(x, -ERR_TOO_LARGE, WHY(pool_limit_reached, POOLS_MAX),
-                          "there are %d pools: delete one first", POOLS_MAX);
+                          "the limit of %d pools is reached; delete one first", POOLS_MAX);
     }
     st = db_prepare(x->db, "INSERT INTO egress_pools (id, cluster_id, name, organization_id,"
                            " created_at) VALUES (?, ?, ?, ?, ?)");
@@ -85,8 +86,8 @@ static int not_needed(struct fsm_ctx *x, const struct pool_row *pool)
     db_bind_text(st, pool->id);
     int rc = fsm_exists(st);
     return rc == 1 ? fsm_refuse(x, -ERR_CONFLICT, WHY_VARIANT(object_in_use, 3, pool->name),
-                                "a resource is served by pool %s: `rap resource set` or `rap "
-                                "resource delete` it first",
+                                "pool %s serves a resource; run `rap resource set` or `rap "
+                                "resource delete` first",
                                 pool->name)
                    : rc;
 }
@@ -137,7 +138,7 @@ static int check_member(struct fsm_ctx *x, const struct pool_row *pool, const st
         return fsm_refuse(
             x, -ERR_DECIDED,
             WHY(pool_membership_unchanged, n->name, removed ? "not in" : "in", pool->name),
-            "node %s is %s pool %s already", n->name, removed ? "not in" : "in", pool->name);
+            "node %s is %s pool %s", n->name, removed ? "not in" : "already in", pool->name);
     }
     st = db_prepare(x->db, "SELECT count(*) FROM egress_pool_members WHERE pool_id = ?");
     db_bind_text(st, pool->id);
@@ -145,7 +146,8 @@ static int check_member(struct fsm_ctx *x, const struct pool_row *pool, const st
     if (rc >= 0 && !removed && count >= POOL_MEMBERS_MAX) {
         return fsm_refuse(x, -ERR_TOO_LARGE,
                           WHY(pool_member_limit_reached, pool->name, POOL_MEMBERS_MAX),
-                          "pool %s has %d nodes: remove one first", pool->name, POOL_MEMBERS_MAX);
+                          "pool %s has reached the limit of %d nodes; remove one first", pool->name,
+                          POOL_MEMBERS_MAX);
     }
     return rc < 0 ? rc : removed ? 0 : fsm_vpn_has_room(x, pool->id, pool->name, count);
 }

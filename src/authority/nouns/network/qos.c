@@ -10,8 +10,9 @@ static int check_qos(struct fsm_ctx *x, const struct qos_set *b)
 {
     bool control = blob_equal(b->channel_class, blob_str("control"));
     if (word_number(qos_class_names, b->channel_class) == 0) {
-        return fsm_refuse(x, -ERR_INVALID, WHY_VARIANT(qos_class_invalid, 2),
-                          "classes: control, interactive, reliable, bulk, droppable");
+        return fsm_refuse(
+            x, -ERR_INVALID, WHY_VARIANT(qos_class_invalid, 2),
+            "the traffic class must be control, interactive, reliable, bulk or droppable");
     }
     if (b->reset) {
         return 0;
@@ -24,15 +25,15 @@ static int check_qos(struct fsm_ctx *x, const struct qos_set *b)
                           WHY(qos_value_out_of_range, QOS_PRIORITY_MAX, QOS_FLOOR_PERMILLE_MAX,
                               QOS_RATE_KBPS_MAX, QOS_LIMIT_KIB_MIN, QOS_LIMIT_KIB_MAX,
                               QOS_LIFE_MS_MIN, QOS_LIFE_MS_MAX),
-                          "priority 0 to %d, floor 0 to %d permille, rate up to %u kbit/s, limit "
-                          "%d to %d KiB, life %d to %d ms",
+                          "a value is out of range: priority 0 to %d, floor 0 to %d permille, rate "
+                          "up to %u kbit/s, limit %d to %d KiB, life %d to %d ms",
                           QOS_PRIORITY_MAX, QOS_FLOOR_PERMILLE_MAX, QOS_RATE_KBPS_MAX,
                           QOS_LIMIT_KIB_MIN, QOS_LIMIT_KIB_MAX, QOS_LIFE_MS_MIN, QOS_LIFE_MS_MAX);
     }
     if (control && (b->priority != 0 || b->rate_kbps != 0 || b->droppable)) {
         return fsm_refuse(x, -ERR_INVALID, WHY(qos_control_class_fixed),
-                          "control keeps priority 0, has no rate and is not droppable: the cluster "
-                          "is run over it");
+                          "the control class carries control plane traffic, so it must have "
+                          "priority 0, no rate limit, and must not be droppable");
     }
     return 0;
 }
@@ -79,8 +80,9 @@ static int judge_class(struct prepare *p, const void *body)
 {
     return word_number(qos_class_names, ((const struct qos_set *)body)->channel_class) != 0
                ? 0
-               : errmsg_set(p->em, -ERR_INVALID,
-                            "classes: control, interactive, reliable, bulk, droppable");
+               : errmsg_set(
+                     p->em, -ERR_INVALID,
+                     "the traffic class must be control, interactive, reliable, bulk or droppable");
 }
 
 COMMAND(qos_set, IN_CLUSTER, NEUTRAL, .judge = judge_class,

@@ -113,13 +113,11 @@ int fsm_vpn_is_none(struct fsm_ctx *x, const char *resource_id, const char *name
     struct db_stmt *st = db_prepare(x->db, "SELECT 1 FROM vpn_connections WHERE id = ?");
     db_bind_text(st, resource_id);
     int rc = fsm_exists(st);
-    return rc == 1
-               ? fsm_refuse(
-                     x, -ERR_CONFLICT, WHY(object_is_network, name, name, name),
-                     "%s is a network: `rap pool add %s NODE` lets another node lead there, and "
-                     "`rap vpn delete %s` ends it",
-                     name, name, name)
-               : rc;
+    return rc == 1 ? fsm_refuse(x, -ERR_CONFLICT, WHY(object_is_network, name, name, name),
+                                "%s is a network; run `rap pool add %s NODE` to add a gateway, or "
+                                "`rap vpn delete %s` to delete the network",
+                                name, name, name)
+                   : rc;
 }
 
 /* A node beyond those that all are told of would not be asked for its word. */
@@ -135,7 +133,8 @@ int fsm_vpn_has_room(struct fsm_ctx *x, const char *pool_id, const char *name, i
     int rc = fsm_exists(st);
     return rc == 1 ? fsm_refuse(x, -ERR_TOO_LARGE,
                                 WHY(gateway_limit_reached, VPN_NODES_MAX, name, name),
-                                "%d nodes lead to %s, and no more may: `rap pool remove %s NODE`",
+                                "the limit of %d gateways for network %s is reached; run `rap pool "
+                                "remove %s NODE` first",
                                 VPN_NODES_MAX, name, name)
                    : rc;
 }
@@ -172,7 +171,8 @@ int fsm_vpn_is_apart(struct fsm_ctx *x, const char *pool_id)
             rc = fsm_refuse(x, -ERR_CONFLICT,
                             WHY(gateway_subnet_overlap, db_col_text(st, "node"),
                                 db_col_text(st, "name"), db_col_text(st, "other")),
-                            "node %s leads to %s, whose hosts have %s, too: give another node",
+                            "node %s is already a gateway for network %s, whose subnet %s overlaps "
+                            "this subnet; choose another node",
                             db_col_text(st, "node"), db_col_text(st, "name"),
                             db_col_text(st, "other"));
             break;
@@ -209,8 +209,8 @@ static int check_role(struct fsm_ctx *x, const char *node_id, const char *name, 
                ? fsm_refuse(x, -ERR_CONFLICT,
                             WHY(gateway_role_required, name, internet ? "the internet" : "networks",
                                 name, internet ? "vpn-exit" : "vpn-connector"),
-                            "node %s may not lead to %s: `rap role assign %s %s` lets it", name,
-                            internet ? "the internet" : "networks", name,
+                            "node %s lacks the %s role; run `rap role assign %s %s`", name,
+                            internet ? "vpn-exit" : "vpn-connector", name,
                             internet ? "vpn-exit" : "vpn-connector")
            : rc < 0 ? rc
                     : 0;
@@ -233,7 +233,7 @@ static int find_node(struct fsm_ctx *x, struct blob text, bool internet, struct 
     if (rc == 0) {
         return fsm_refuse(x, -ERR_NOT_FOUND,
                           WHY(node_not_found, (int)text.len, (const char *)text.data),
-                          "there is no host \"%.*s\": see `rap node list`", (int)text.len,
+                          "there is no node \"%.*s\": see `rap node list`", (int)text.len,
                           (const char *)text.data);
     }
     rc = rc < 0 ? rc : check_role(x, id, name, internet);
@@ -263,13 +263,14 @@ static int check_overlap(struct fsm_ctx *x, const struct vpn_network *n)
     }
     if (same) {
         return fsm_refuse(x, -ERR_CONFLICT, WHY(network_overlap, name, text),
-                          "%s is at %s already, and an address can lead to one of them: --as gives "
-                          "this one other addresses",
+                          "network %s already uses the addresses %s; use --as to map the new "
+                          "network to other addresses",
                           name, text);
     }
-    return count >= VPNS_MAX ? fsm_refuse(x, -ERR_TOO_LARGE, WHY(network_limit_reached, VPNS_MAX),
-                                          "there are %d networks: delete one first", VPNS_MAX)
-                             : 0;
+    return count >= VPNS_MAX
+               ? fsm_refuse(x, -ERR_TOO_LARGE, WHY(network_limit_reached, VPNS_MAX),
+                            "the limit of %d networks is reached; delete one first", VPNS_MAX)
+               : 0;
 }
 
 /* What is made besides has its own answer, which nobody asked for. */
@@ -290,14 +291,14 @@ static int make_pool(struct fsm_ctx *x, const struct vpn_create *b, char first[U
         x, len, fsm_pool_create(x, &(struct pool_create){.pool_id = b->pool_id, .name = b->name}));
     if (rc == 0 && b->nodes.count == 0) {
         rc = fsm_refuse(x, -ERR_INVALID, WHY(gateway_required),
-                        "which node leads there? give --node");
+                        "the network requires a gateway; specify --node");
     }
     mp_reader_init(&r, b->nodes.raw);
     for (uint32_t i = 0; rc == 0 && i < b->nodes.count; i++) {
         struct pool_member m = {.pool_id = b->pool_id};
         struct blob text = mp_get_str(&r, NAME_MAX_BYTES);
         rc = r.err != 0 ? fsm_refuse(x, -ERR_INVALID, WHY(gateway_name_malformed),
-                                     "a node is named by a text")
+                                     "a node name must be a string")
                         : find_node(x, text, vpn_is_internet(b->network), &m.node_id);
         rc = rc != 0 ? rc : quietly(x, len, fsm_pool_member(x, &m));
         if (rc == 0 && i == 0) {
@@ -313,22 +314,23 @@ static int check_nat(const struct vpn_create *b, struct errmsg *em)
         return 0;
     }
     if (!blob_equal(b->nat, blob_str("off"))) {
-        return errmsg_set_old(em, -ERR_INVALID, OLD_TEXT(vpn_check_nat_1), "--nat is on or off");
+        return errmsg_set_old(em, -ERR_INVALID, OLD_TEXT(vpn_check_nat_1),
+                              "--nat must be on or off");
     }
     if (vpn_is_internet(b->network)) {
-        return errmsg_set_old(
-            em, -ERR_INVALID, OLD_TEXT(vpn_check_nat_2),
-            "the internet has no way back to people's own addresses: leave --nat off out");
+        return errmsg_set_old(em, -ERR_INVALID, OLD_TEXT(vpn_check_nat_2),
+                              "an exit node requires NAT, because the internet has no route to "
+                              "client addresses; omit --nat off");
     }
     if (b->peer.len > 0) {
-        return errmsg_set_old(
-            em, -ERR_INVALID, OLD_TEXT(vpn_check_nat_3),
-            "a peer of WireGuard takes only the address that it gave you: leave --nat off out");
+        return errmsg_set_old(em, -ERR_INVALID, OLD_TEXT(vpn_check_nat_3),
+                              "a WireGuard peer accepts only the address that it assigned, so NAT "
+                              "is required; omit --nat off");
     }
     if (b->address.len == 0) {
         return errmsg_set_old(em, -ERR_INVALID, OLD_TEXT(vpn_check_nat_4),
-                              "--nat off needs --address, a free address of that network: its "
-                              "router sends answers there");
+                              "--nat off requires --address, an unused address in the subnet to "
+                              "which its router sends replies");
     }
     return 0;
 }
@@ -344,15 +346,17 @@ static int check_place(struct fsm_ctx *x, const struct vpn_create *b)
         rc = vpn_subnet_parse(b->real_network, &real, &em);
     }
     if (rc == 0 && real.mask != n.mask) {
-        rc = errmsg_set_old(&em, -ERR_INVALID, OLD_TEXT(vpn_check_place_1),
-                            "addresses are mapped one to one: give two networks of the same size");
+        rc = errmsg_set_old(
+            &em, -ERR_INVALID, OLD_TEXT(vpn_check_place_1),
+            "addresses are mapped one to one, so both ranges must have the same size");
     }
     if (rc == 0 && b->address.len > 0) {
         rc = vpn_address_parse(b->address, &real, &address, &em);
     }
     if (rc == 0 && b->peer.len > 0 && n.mask == 0) {
-        rc = errmsg_set_old(&em, -ERR_INVALID, OLD_TEXT(vpn_check_place_2),
-                            "which network is behind that peer? the internet is not");
+        rc = errmsg_set_old(
+            &em, -ERR_INVALID, OLD_TEXT(vpn_check_place_2),
+            "the network behind a WireGuard peer must be a subnet, not the internet");
     }
     if (rc == 0) {
         rc = check_nat(b, &em);
@@ -472,9 +476,10 @@ static int check_member(struct fsm_ctx *x, const struct vpn_row *v, const struct
         (void)snprintf(name, sizeof name, "%s", db_col_text(st, "name"));
     }
     db_done(st);
-    return rc == 0  ? fsm_refuse(x, -ERR_NOT_FOUND, WHY(gateway_not_found, v->name, v->name),
-                                 "that node does not lead to %s: `rap pool add %s NODE` lets it",
-                                 v->name, v->name)
+    return rc == 0
+               ? fsm_refuse(x, -ERR_NOT_FOUND, WHY(gateway_not_found, v->name, v->name),
+                            "the node is not a gateway for network %s; run `rap pool add %s NODE`",
+                            v->name, v->name)
            : rc < 0 ? rc
                     : check_role(x, id, name, v->internet);
 }
@@ -500,15 +505,16 @@ int fsm_vpn_take(struct fsm_ctx *x, const struct vpn_take *b)
     if (rc != 0) {
         return rc < 0 ? rc
                       : fsm_refuse(x, -ERR_CONFLICT, WHY(network_disabled, v.name),
-                                   "%s is disabled", v.name);
+                                   "network %s is disabled", v.name);
     }
     if (v.token != b->token || strcmp(v.owner, id) == 0) {
-        return fsm_refuse(x, -ERR_CONFLICT, WHY(gateway_already_elected), "another node was first");
+        return fsm_refuse(x, -ERR_CONFLICT, WHY(gateway_already_elected),
+                          "another node has already become the active gateway");
     }
     /* An owner that is cut off from here goes on as long as all that it knows of let it: this one has to be one of them. */
     if (added_at > v.owned_at && !b->asked) {
         return fsm_refuse(x, -ERR_CONFLICT, WHY(gateway_not_acknowledged),
-                          "the node that leads there does not know of this one yet");
+                          "the active gateway does not know about this standby gateway yet");
     }
     rc = set_owner(x, &v, id, "taken_over");
     rc = rc != 0 ? rc : audit(x, "vpn_taken_over", v.id, (int64_t)b->silent_ms);
@@ -529,11 +535,11 @@ int fsm_vpn_move(struct fsm_ctx *x, const struct vpn_move *b)
     }
     if (strcmp(v.owner, id) == 0) {
         return fsm_refuse(x, -ERR_DECIDED, WHY(gateway_already_active, v.name),
-                          "that node leads to %s already", v.name);
+                          "the node is already the active gateway for network %s", v.name);
     }
     if (added_at > v.owned_at && x->now_ms - added_at < NEW_NODE_MS) {
         return fsm_refuse(x, -ERR_BUSY, WHY(gateway_not_ready),
-                          "that node was added a moment ago: try again in ten seconds");
+                          "the node was just added as a gateway; try again in ten seconds");
     }
     rc = set_owner(x, &v, id, "moved");
     rc = rc != 0 ? rc : audit(x, "vpn_moved", v.id, 0);
@@ -588,7 +594,7 @@ int fsm_vpn_fence(struct fsm_ctx *x, const struct vpn_fence *b)
     if (rc != 1) {
         return rc < 0 ? rc
                       : fsm_refuse(x, -ERR_DECIDED, WHY(gateway_already_removed, v.name),
-                                   "that node is out of %s already", v.name);
+                                   "the node is already fenced from network %s", v.name);
     }
     rc = quietly(x, len, fsm_pool_member(x, &out));
     rc = rc != 0 ? rc : fsm_audit_simple(x, "vpn_fenced", "vpn", v.id, "node_id", blob_str(id));
@@ -615,7 +621,7 @@ int fsm_vpn_set(struct fsm_ctx *x, const struct vpn_set *b)
     }
     if ((rc == 1) == b->disabled) {
         return fsm_refuse(x, -ERR_DECIDED, WHY(network_status_unchanged, v.name, wanted),
-                          "%s is %s already", v.name, wanted);
+                          "network %s is already %s", v.name, wanted);
     }
     struct db_stmt *st = db_prepare(
         x->db, "UPDATE vpn_connections SET desired_state = ?, token = token + ? WHERE id = ?");

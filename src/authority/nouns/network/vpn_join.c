@@ -43,8 +43,8 @@ static bool has_them_itself(struct db_stmt *row, struct warning *ret)
                    OLD_TEXT(warning_subnet_overlap, db_col_text(row, "other"),
                             db_col_text(row, "other_network"), db_col_text(row, "site")));
     fsm_warning_text(ret->text, sizeof ret->text,
-                     "%s is at %s, which the hosts of %s have themselves: `rap vpn create` it anew "
-                     "with another --as",
+                     "network %s uses %s, which overlaps the local addresses of %s; create it "
+                     "again with `rap vpn create` and a different --as",
                      db_col_text(row, "other"), db_col_text(row, "other_network"),
                      db_col_text(row, "site"));
     return true;
@@ -61,8 +61,8 @@ static bool is_internet(struct db_stmt *row, struct warning *ret)
         ret->old, sizeof ret->old,
         OLD_TEXT(warning_source_is_internet, db_col_text(row, "site"), db_col_text(row, "other")));
     fsm_warning_text(ret->text, sizeof ret->text,
-                     "%s is the internet, from where nobody is led to %s: `rap grant delete` ends "
-                     "that grant",
+                     "%s is the internet, from which no traffic is routed to %s; run `rap grant "
+                     "delete` to remove the grant",
                      db_col_text(row, "site"), db_col_text(row, "other"));
     return !has_hosts(row);
 }
@@ -74,11 +74,11 @@ static bool shares_a_node(struct db_stmt *row, struct warning *ret)
     (void)snprintf(ret->old, sizeof ret->old,
                    OLD_TEXT(warning_shared_gateway, node, db_col_text(row, "site"),
                             db_col_text(row, "other"), db_col_text(row, "leave"), node));
-    fsm_warning_text(ret->text, sizeof ret->text,
-                     "%s is a node of both, and may lead no host of %s to %s: give each its own "
-                     "nodes, by `rap pool add` and `rap pool remove %s %s`",
-                     node, db_col_text(row, "site"), db_col_text(row, "other"),
-                     db_col_text(row, "leave"), node);
+    fsm_warning_text(
+        ret->text, sizeof ret->text,
+        "node %s is a gateway for both networks and cannot route hosts of %s to %s; give each "
+        "network its own gateways with `rap pool add` and `rap pool remove %s %s`",
+        node, db_col_text(row, "site"), db_col_text(row, "other"), db_col_text(row, "leave"), node);
     return node[0] != '\0' && has_hosts(row) &&
            !vpn_is_internet(blob_str(db_col_text(row, "other_network")));
 }
@@ -88,11 +88,10 @@ static bool has_no_address(struct db_stmt *row, struct warning *ret)
     (void)snprintf(ret->old, sizeof ret->old,
                    OLD_TEXT(warning_no_address, db_col_text(row, "site"), db_col_text(row, "other"),
                             db_col_text(row, "next")));
-    fsm_warning_text(
-        ret->text, sizeof ret->text,
-        "%s has no --address: the route of its router to %s leads nowhere once %s takes "
-        "over; `rap vpn create` it anew with one",
-        db_col_text(row, "site"), db_col_text(row, "other"), db_col_text(row, "next"));
+    fsm_warning_text(ret->text, sizeof ret->text,
+                     "network %s has no --address, so its router's route to %s stops working after "
+                     "a failover to %s; create it again with `rap vpn create` and --address",
+                     db_col_text(row, "site"), db_col_text(row, "other"), db_col_text(row, "next"));
     return db_col_text(row, "next")[0] != '\0' && has_hosts(row);
 }
 

@@ -108,25 +108,25 @@ static int tell_of(struct fsm_ctx *x, const char *event, const struct place *p)
     return rc != 0 ? rc : fsm_doc_put(x, POLICY_ " WHERE p.id = ?", p->id);
 }
 
-#define PRIORITIES "a priority is 1 to 65535, and the lowest decides"
+#define PRIORITIES "the priority must be between 1 and 65535 (the lowest value wins)"
 
 static int check_words(struct fsm_ctx *x, const struct vpn_route *b)
 {
     const uint64_t action = word_number(vpn_action_names, b->action);
     if (action == 0) {
         return fsm_refuse(x, -ERR_INVALID, WHY(route_policy_action_invalid),
-                          "an action is reach, around or refuse");
+                          "the action must be reach, around or refuse");
     }
     if (b->priority == 0 || b->priority > VPN_PRIORITY_MAX) {
         return fsm_refuse(x, -ERR_INVALID, WHY(route_policy_priority_invalid), PRIORITIES);
     }
     if (b->qos_class.len > 0 && word_number(qos_class_names, b->qos_class) <= VPN_CLASS_CONTROL) {
         return fsm_refuse(x, -ERR_INVALID, WHY(qos_class_invalid),
-                          "a class is interactive, reliable, bulk or droppable");
+                          "the traffic class must be interactive, reliable, bulk or droppable");
     }
     return b->qos_class.len > 0 && action != VPN_REACH
                ? fsm_refuse(x, -ERR_INVALID, WHY(route_policy_class_not_allowed),
-                            "only what is reached has a class: no relay carries the rest")
+                            "only a policy with the action reach can have a traffic class")
                : 0;
 }
 
@@ -139,7 +139,7 @@ static int check_room(struct fsm_ctx *x, const struct place *p, const char *id)
     if (rc != 0) {
         return rc < 0 ? rc
                       : fsm_refuse(x, -ERR_CONFLICT, WHY(route_policy_id_in_use),
-                                   "another policy has that id");
+                                   "another route policy has this ID");
     }
     st = db_prepare(x->db, "SELECT 1 FROM vpn_connection_route_policies WHERE vpn_connection_id = ?"
                            " LIMIT 1 OFFSET ?");
@@ -148,7 +148,8 @@ static int check_room(struct fsm_ctx *x, const struct place *p, const char *id)
     rc = fsm_exists(st);
     return rc == 1 ? fsm_refuse(x, -ERR_TOO_LARGE,
                                 WHY(route_policy_limit_reached, p->name, VPN_ROUTES_MAX, p->name),
-                                "%s has %d policies, and no more may be: `rap vpn unroute %s CIDR`",
+                                "network %s has reached the limit of %d route policies; run `rap "
+                                "vpn unroute %s CIDR` first",
                                 p->name, VPN_ROUTES_MAX, p->name)
                    : rc;
 }
@@ -202,9 +203,10 @@ int fsm_vpn_unroute(struct fsm_ctx *x, const struct vpn_unroute *b)
     struct place p;
     int rc = find_place(x, &b->vpn_id, b->cidr, &p);
     if (rc == 0 && p.id[0] == '\0') {
-        rc = fsm_refuse(x, -ERR_NOT_FOUND, WHY(route_policy_not_found, p.name, p.cidr, p.name),
-                        "%s has no policy for %s: `rap vpn show %s` lists them", p.name, p.cidr,
-                        p.name);
+        rc = fsm_refuse(
+            x, -ERR_NOT_FOUND, WHY(route_policy_not_found, p.name, p.cidr, p.name),
+            "network %s has no route policy for %s; run `rap vpn show %s` to list its policies",
+            p.name, p.cidr, p.name);
     }
     rc = rc != 0 ? rc : tell_of(x, "vpn_route_removed", &p);
     if (rc != 0) {

@@ -74,7 +74,7 @@ static int begin(struct fsm_ctx *x, const struct alert_set *b, char id[UUID_TEXT
         db_prepare(x->db, "SELECT count(*) FROM cluster_alerts WHERE ended_at IS NULL"), &open);
     if (rc >= 0 && open >= ALERTS_OPEN_MAX) {
         return fsm_refuse(x, -ERR_TOO_LARGE, WHY(alert_limit_reached, ALERTS_OPEN_MAX),
-                          "there are %d open alerts", ALERTS_OPEN_MAX);
+                          "the limit of %d firing alerts is reached", ALERTS_OPEN_MAX);
     }
     if (rc < 0) {
         return rc;
@@ -97,7 +97,8 @@ int fsm_alert_set(struct fsm_ctx *x, const struct alert_set *b)
 {
     char id[UUID_TEXT_MAX];
     if (!blob_equal(b->severity, blob_str("bad")) && !blob_equal(b->severity, blob_str("warn"))) {
-        return fsm_refuse(x, -ERR_INVALID, WHY(alert_severity_invalid), "an alert is bad or warn");
+        return fsm_refuse(x, -ERR_INVALID, WHY(alert_severity_invalid),
+                          "the alert severity must be bad or warn");
     }
     int rc = find_open(x, b, id);
     if (rc == 1) {
@@ -129,7 +130,7 @@ int fsm_alert_over(struct fsm_ctx *x, const struct alert_over *b)
     int rc = get_alert(x, &b->alert_id, &row);
     if (rc == 0 && row.over) {
         return fsm_refuse(x, -ERR_CONFLICT, WHY(alert_already_resolved),
-                          "that alert is over already");
+                          "the alert is already resolved");
     }
     if (rc != 0) {
         return rc;
@@ -157,7 +158,7 @@ int fsm_alert_tell(struct fsm_ctx *x, const struct alert_tell *b)
                       (b->told == ALERT_TELLING || b->told == ALERT_TELLING_OVER);
     if (!next && !anew) {
         return fsm_refuse(x, -ERR_CONFLICT, WHY(alert_notification_already_claimed),
-                          "people are told by another authority");
+                          "another authority is sending this notification");
     }
     struct db_stmt *st = db_prepare(x->db,
                                     "UPDATE cluster_alerts SET told = ?, told_at = ? WHERE id = ?");
@@ -190,7 +191,7 @@ int fsm_alert_mute(struct fsm_ctx *x, const struct alert_mute *b)
     int rc = get_alert(x, &b->alert_id, &row);
     if (rc == 0 && b->until_ms > x->now_ms + ALERT_MUTE_MAX_MS) {
         return fsm_refuse(x, -ERR_TOO_LARGE, WHY(alert_mute_too_long),
-                          "an alert is muted for 90d at most");
+                          "an alert can be muted for at most 90d");
     }
     if (rc != 0) {
         return rc;

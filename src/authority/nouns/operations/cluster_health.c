@@ -88,7 +88,7 @@ static void put_counts(struct mp_writer *w, struct db_stmt *st)
 
 /* All nodes less those that are not active, which are few: a join of all costs twice as much, and every open page asks. */
 #define HEALTH_(which_nodes)                                                                  \
-    "SELECT word, sum(n) AS n, word IN ('stale', 'unhealthy', 'degraded') AS unwell FROM ("    \
+    "SELECT word, sum(n) AS n, word IN ('stale', 'unhealthy', 'degraded') AS failing FROM ("   \
     "SELECT n.health_status AS word, count(*) AS n FROM nodes n" which_nodes " GROUP BY word"  \
     " UNION ALL SELECT n.health_status, -1 FROM cluster_memberships m CROSS JOIN"              \
     " (SELECT * FROM nodes n" which_nodes ") n ON n.id = m.node_id"                            \
@@ -104,7 +104,7 @@ static int64_t put_health(struct fsm *f, struct mp_writer *w)
     mp_doc_begin(w, &d);
     while (db_step(st) == 1) {
         mp_doc_int(w, &d, db_col_text(st, "word"), db_col_int(st, "n"));
-        unwell += db_col_int(st, "unwell") != 0 ? db_col_int(st, "n") : 0;
+        unwell += db_col_int(st, "failing") != 0 ? db_col_int(st, "n") : 0;
     }
     db_done(st);
     mp_doc_end(w, &d);
@@ -220,19 +220,20 @@ static void add_unwell_nodes(struct db *db, struct reasons *r, int64_t unwell)
         char seen[32];
         clock_format(db_col_int(st, "seen"), seen);
         if (strcmp(health, "stale") != 0) {
-            add_reason(r, "node %s is %s: `rap doctor` there says why", db_col_text(st, "name"),
-                       health);
+            add_reason(r, "node %s is %s: run `rap doctor` on its host to find the cause",
+                       db_col_text(st, "name"), health);
         } else if (db_col_int(st, "seen") == 0) {
-            add_reason(r, "node %s is stale: it was never heard", db_col_text(st, "name"));
+            add_reason(r, "node %s is offline (never seen)", db_col_text(st, "name"));
         } else {
             /* The state hears of it every few minutes; who leads knows better. */
-            add_reason(r, "node %s is stale: last heard %s or soon after: `rap node show %s`",
+            add_reason(r, "node %s is offline (last seen at about %s): run `rap node show %s`",
                        db_col_text(st, "name"), seen, db_col_text(st, "name"));
         }
     }
     db_done(st);
     if (named < unwell) {
-        add_reason(r, "%lld more nodes are not well: `rap node list`", (long long)(unwell - named));
+        add_reason(r, "%lld more nodes are not healthy: run `rap node list`",
+                   (long long)(unwell - named));
     }
 }
 
@@ -246,9 +247,9 @@ static void add_role_gaps(struct fsm *f, struct reasons *r)
             continue;
         }
         if (assigned == 0) {
-            add_reason(r, "nobody has the role %s, which is required", k->name);
+            add_reason(r, "no node has the required role %s", k->name);
         } else {
-            add_reason(r, "nobody who has the role %s can do it now: `rap role list`", k->name);
+            add_reason(r, "no healthy node has the role %s: run `rap role list`", k->name);
         }
     }
 }
@@ -261,15 +262,15 @@ static void add_clocks(struct fsm *f, struct reasons *r, const struct query_live
         uuid_format(&k->node_id, id);
         (void)snprintf(name, sizeof name, "%s", id);
         (void)fsm_node_name(fsm_db(f), id, name);
-        add_reason(r, "the clock of authority %s is %lld s %s those of a majority: set it", name,
-                   llabs(k->ahead_ms) / 1000, k->ahead_ms > 0 ? "ahead of" : "behind");
+        add_reason(
+            r, "the clock of authority %s is %lld s %s the clocks of the quorum: correct the clock",
+            name, llabs(k->ahead_ms) / 1000, k->ahead_ms > 0 ? "ahead of" : "behind");
     }
     if (live->log_ahead_ms >= CLOCK_LEAP_MAX_MS) {
-        add_reason(
-            r,
-            "what was decided is stamped %lld s ahead: people's requests are refused until the"
-            " leader has set that back, a minute after the clocks are right",
-            (long long)(live->log_ahead_ms / 1000));
+        add_reason(r,
+                   "the log time is %lld s ahead, so user requests are refused until the leader "
+                   "resets it, one minute after the clocks are corrected",
+                   (long long)(live->log_ahead_ms / 1000));
     }
 }
 
@@ -279,15 +280,15 @@ static void put_reasons(struct fsm *f, const struct query_live *live, int64_t un
     struct reasons r = {.w = w};
     size_t at = mp_list_begin(w);
     if (!live->quorum) {
-        add_reason(&r, "no majority of the authority can be reached: `rap authority list --stale`");
+        add_reason(&r, "the cluster has no quorum: run `rap authority list --stale`");
     }
     add_unwell_nodes(fsm_db(f), &r, unwell);
     add_role_gaps(f, &r);
     if (partitions > 0) {
-        add_reason(&r, "authorities are out of contact: `rap partition list`");
+        add_reason(&r, "some authorities are unreachable: run `rap partition list`");
     }
     if (alarms > 0) {
-        add_reason(&r, "certificates run out: `rap trust show`");
+        add_reason(&r, "certificates are expiring: run `rap trust show`");
     }
     add_clocks(f, &r, live);
     mp_list_end(w, at, r.count);

@@ -220,7 +220,8 @@ int fsm_config_copies(struct fsm_ctx *x, const struct config_copies *b)
     struct mp_doc d;
     if (b->copies > KEEPERS_MAX) {
         return fsm_refuse(x, -ERR_INVALID, WHY(config_cache_count_invalid, KEEPERS_MAX),
-                          "0 to %d nodes keep a configuration", KEEPERS_MAX);
+                          "the number of configuration cache nodes must be between 0 and %d",
+                          KEEPERS_MAX);
     }
     struct db_stmt *st = db_prepare(x->db, "UPDATE clusters SET config_copies = ?");
     db_bind_int(st, (int64_t)b->copies);

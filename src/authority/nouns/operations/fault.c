@@ -108,8 +108,7 @@ int fsm_fault_clear(struct fsm_ctx *x, const struct fault_clear *b)
     db_bind_text(st, uuid_is_nil(&b->fault_id) ? "" : fsm_id(&b->fault_id, id));
     int rc = end_faults(x, st, outcome, b->reason, &count);
     if (rc == 0 && count == 0 && !uuid_is_nil(&b->fault_id)) {
-        return fsm_refuse(x, -ERR_DECIDED, WHY(fault_already_ended),
-                          "this fault has ended already");
+        return fsm_refuse(x, -ERR_DECIDED, WHY(fault_already_ended), "the fault has already ended");
     }
     count_doc(x, "cleared", count);
     return rc;
@@ -167,12 +166,12 @@ static int check_permit(struct fsm_ctx *x, const struct faults_allow *b, int64_t
     }
     if (fault_permit_verify(&p, b->signature, key) != 0) {
         return fsm_refuse(x, -ERR_DENIED, WHY(fault_permit_signature_invalid),
-                          "only the platform owner allows faults: this is not signed with the root "
-                          "key of the cluster");
+                          "only the owner can allow fault injection, and the request is not signed "
+                          "with the cluster's root key");
     }
     if (b->seq != (uint64_t)seq + 1) {
         return fsm_refuse(x, -ERR_CONFLICT, WHY(fault_permit_stale),
-                          "this permit was used, or another one came first");
+                          "this permit was already applied or has been superseded");
     }
     x->actor_kind = blob_str(ACTOR_OWNER); /* whoever typed it */
     return 0;
@@ -183,7 +182,8 @@ static int judge_allow(struct prepare *p, const void *body)
     const struct faults_allow *b = body;
     return !b->allowed || b->signature.len > 0
                ? 0
-               : errmsg_set(p->em, -ERR_INVALID, "signature is not %d bytes in hex", PKI_SIG_BYTES);
+               : errmsg_set(p->em, -ERR_INVALID, "signature must be %d hex-encoded bytes",
+                            PKI_SIG_BYTES);
 }
 
 COMMAND(faults_allow, IN_CLUSTER, WIDENS, .alone = ALONE_ANYBODY, .judge = judge_allow,
@@ -198,7 +198,7 @@ int fsm_faults_allow(struct fsm_ctx *x, const struct faults_allow *b)
     if (rc == 0 && held.allowed == b->allowed) {
         return fsm_refuse(x, -ERR_DECIDED,
                           WHY(fault_policy_unchanged, b->allowed ? "allowed" : "forbidden"),
-                          "faults are %s already", b->allowed ? "allowed" : "forbidden");
+                          "fault injection is already %s", b->allowed ? "allowed" : "forbidden");
     }
     rc = rc != 0 || !b->allowed ? rc : check_permit(x, b, held.seq);
     if (rc != 0) {
@@ -253,8 +253,8 @@ static int check_way_back(struct fsm_ctx *x, const struct fault *f)
         return rc < 0 ? rc : 0;
     }
     return fsm_refuse(x, -ERR_NO_WAY_BACK, WHY(fault_not_clearable),
-                      "no authority would be left that could be told to clear it: leave one out, "
-                      "or wait for its end with --force");
+                      "the fault would leave no reachable authority to clear it; exclude an "
+                      "authority, or use --force and wait for the fault to expire");
 }
 
 static int check_inject(struct fsm_ctx *x, const struct fault_inject *b, const struct fault *f)
@@ -268,17 +268,18 @@ static int check_inject(struct fsm_ctx *x, const struct fault_inject *b, const s
     }
     if (!held.allowed) {
         return fsm_refuse(x, -ERR_FAULTS_FORBIDDEN, WHY(fault_injection_disabled),
-                          "this cluster does not allow faults: its owner does with `rap cluster "
-                          "update --faults allow`");
+                          "fault injection is disabled in this cluster; ask the owner to run `rap "
+                          "cluster update --faults allow`");
     }
     if (f->for_ms < FAULT_LIFE_MIN_MS || f->for_ms > FAULT_LIFE_MAX_MS || f->nodes.count == 0 ||
         b->in_ms > FAULT_LIFE_MAX_MS) {
         return fsm_refuse(x, -ERR_INVALID, WHY(fault_scope_invalid),
-                          "a fault befalls nodes, for 1s to 1h");
+                          "a fault requires at least one node and a duration between 1s and 1h");
     }
     if (on >= FAULTS_MAX) {
         return fsm_refuse(x, -ERR_CONFLICT, WHY(fault_limit_reached, FAULTS_MAX),
-                          "%d faults are on already: `rap fault clear`", FAULTS_MAX);
+                          "the limit of %d active faults is reached; run `rap fault clear` first",
+                          FAULTS_MAX);
     }
     return b->force ? 0 : check_way_back(x, f);
 }
@@ -294,7 +295,7 @@ static int insert_nodes(struct fsm_ctx *x, const char *id, const struct mp_list 
         struct uuid node_id = mp_get_uuid(&r);
         if (r.err != 0) {
             return fsm_refuse(x, -ERR_MALFORMED, WHY(fault_node_id_malformed),
-                              "an id of a node does not decode");
+                              "cannot decode a node ID");
         }
         rc = fsm_node_get_active(x, &node_id, &n);
         if (rc != 0) {
@@ -436,7 +437,7 @@ int fsm_fault_inject(struct fsm_ctx *x, const struct fault_inject *b)
     struct fault f;
     char id[UUID_TEXT_MAX];
     if (msg_decode(&fault_desc, MSG_STRICT, b->fault, &f) != 0) {
-        return fsm_refuse(x, -ERR_MALFORMED, WHY(fault_malformed), "the fault does not decode");
+        return fsm_refuse(x, -ERR_MALFORMED, WHY(fault_malformed), "cannot decode the fault");
     }
     int rc = check_inject(x, b, &f);
     if (rc != 0) {
@@ -447,7 +448,7 @@ int fsm_fault_inject(struct fsm_ctx *x, const struct fault_inject *b)
     rc = fsm_exists(st);
     if (rc == 1) {
         return fsm_refuse(x, -ERR_EXISTS, WHY(fault_id_in_use),
-                          "there is a fault of this id already");
+                          "a fault with this ID already exists");
     }
     rc = rc < 0 ? rc : insert_fault(x, b, &f, id);
     rc = rc != 0 ? rc : audit_inject(x, b, &f, id);

@@ -25,9 +25,9 @@ static int unknown_level(struct fsm_ctx *x, uint64_t level)
 {
     return level <= x->f->level_told
                ? -ERR_SCHEMA
-               : fsm_refuse(x, -ERR_UNSUPPORTED,
-                            WHY(schema_level_unsupported, (unsigned long long)level),
-                            "not every authority knows level %llu", (unsigned long long)level);
+               : fsm_refuse(
+                     x, -ERR_UNSUPPORTED, WHY(schema_level_unsupported, (unsigned long long)level),
+                     "not every authority supports schema level %llu", (unsigned long long)level);
 }
 
 #define NETWORK_LEASES                                                                        \
@@ -56,7 +56,7 @@ int fsm_level_raise(struct fsm_ctx *x, const struct level_raise *b)
     unsigned from = x->v->level;
     if (b->level <= from) {
         return fsm_refuse(x, -ERR_CONFLICT, WHY(schema_level_already_reached, from),
-                          "the state is at level %u already", from);
+                          "the cluster is already at schema level %u", from);
     }
     if (b->level > fsm_level_known(x->f)) {
         return unknown_level(x, b->level);

@@ -261,12 +261,13 @@ int fsm_mirror_set(struct fsm_ctx *x, const struct mirror_set *b)
     bool disable = is_word(b->mode, "disabled");
     if (!disable && !is_word(b->mode, "async") && !is_word(b->mode, "required")) {
         return fsm_refuse(x, -ERR_INVALID, WHY(mirror_mode_invalid),
-                          "a mirror's mode is async or required");
+                          "the mirror mode must be async or required");
     }
     if (!disable && (b->dsn.len == 0 || b->max_lag_ms < MIRROR_LAG_MS_MIN ||
                      b->max_lag_ms > MIRROR_LAG_MS_MAX)) {
-        return fsm_refuse(x, -ERR_INVALID, WHY(mirror_settings_invalid),
-                          "a mirror needs a connection string and a lag between 1s and 1h");
+        return fsm_refuse(
+            x, -ERR_INVALID, WHY(mirror_settings_invalid),
+            "a mirror requires a connection string and a maximum lag between 1s and 1h");
     }
     int rc = load(x, &now);
     if (rc != 0) {
@@ -309,7 +310,7 @@ int fsm_mirror_rebuild(struct fsm_ctx *x, const struct mirror_rebuild *b)
     }
     if (!now.enabled) {
         return fsm_refuse(x, -ERR_CONFLICT, WHY(mirror_not_enabled),
-                          "no mirror is enabled: `rap mirror enable --dsn S`");
+                          "no mirror is enabled; run `rap mirror enable --dsn DSN`");
     }
     struct db_stmt *st = db_prepare(
         x->db, "UPDATE mirror_settings SET rebuilds = rebuilds + 1, alarm = NULL,"
@@ -332,7 +333,7 @@ int fsm_mirror_event(struct fsm_ctx *x, const struct mirror_event *b)
     struct settings now;
     bool alarm = is_word(b->event, "mirror_alarm");
     if (!alarm && !is_word(b->event, "mirror_rewound")) {
-        return fsm_refuse(x, -ERR_INVALID, WHY(mirror_event_invalid), "no such event of a mirror");
+        return fsm_refuse(x, -ERR_INVALID, WHY(mirror_event_invalid), "invalid mirror event");
     }
     int rc = load(x, &now);
     if (rc != 0) {
@@ -340,7 +341,7 @@ int fsm_mirror_event(struct fsm_ctx *x, const struct mirror_event *b)
     }
     if (!now.enabled || (alarm && now.alarmed)) {
         return fsm_refuse(x, -ERR_CONFLICT, WHY(mirror_alarm_not_applicable),
-                          "the mirror is off, or under alarm already");
+                          "the mirror is disabled or already has an alarm");
     }
     if (alarm) {
         struct db_stmt *st = db_prepare(

@@ -31,7 +31,7 @@ int fsm_cert_rotate(struct fsm_ctx *x, const struct fsm_node *n, const struct cm
     char fingerprint[HEX32];
     if (strcmp(fsm_hex(cert->fingerprint, fingerprint), n->fingerprint) != 0) {
         return fsm_refuse(x, -ERR_FINGERPRINT, WHY(certificate_key_mismatch, n->name),
-                          "the certificate is for another key than that of node %s", n->name);
+                          "the certificate does not match the key of node %s", n->name);
     }
     int rc = fsm_is_banned(x, n->fingerprint);
     if (rc == 1) {
@@ -108,7 +108,8 @@ static int serial_is_free(struct fsm_ctx *x, const struct cmd_cert *c)
     int rc = fsm_exists(st);
     if (rc == 1) {
         return fsm_refuse(x, -ERR_EXISTS, WHY(certificate_serial_in_use, serial),
-                          "certificate serial %s is in use: issue another", serial);
+                          "certificate serial %s is already in use; issue another certificate",
+                          serial);
     }
     return rc;
 }
@@ -118,17 +119,17 @@ int fsm_cert_decode(struct fsm_ctx *x, struct blob in, struct cmd_cert *ret)
     int rc = msg_decode(&cmd_cert_desc, MSG_STRICT, in, ret);
     if (rc != 0) {
         return fsm_refuse(x, -ERR_BAD_CERT, WHY(certificate_record_malformed),
-                          "the record of the certificate cannot be read");
+                          "cannot decode the certificate record");
     }
     if (ret->not_before_ms >= ret->not_after_ms || ret->not_after_ms <= x->now_ms) {
         return fsm_refuse(x, -ERR_BAD_CERT, WHY(certificate_validity_invalid),
-                          "the certificate has expired or never begins");
+                          "the certificate has expired or has an invalid validity period");
     }
     uint8_t fingerprint[PKI_HASH_BYTES];
     pki_fingerprint(ret->public_key.data, fingerprint);
     if (!blob_equal(ret->fingerprint, blob_of(fingerprint, sizeof fingerprint))) {
         return fsm_refuse(x, -ERR_FINGERPRINT, WHY(certificate_fingerprint_mismatch),
-                          "the certificate's fingerprint is not that of its key");
+                          "the certificate's fingerprint does not match its key");
     }
     return serial_is_free(x, ret);
 }
@@ -145,7 +146,7 @@ int fsm_cert_issuer_known(struct fsm_ctx *x, const struct cmd_cert *c)
     int rc = fsm_exists(st);
     if (rc == 0) {
         return fsm_refuse(x, -ERR_NOT_AUTHORITY, WHY(certificate_issuer_unknown),
-                          "the certificate was issued by a CA that is not of a present authority");
+                          "the certificate was not issued by the CA of a current authority");
     }
     return rc < 0 ? rc : 0;
 }

@@ -45,12 +45,12 @@ static int check_statement(struct fsm_ctx *x, struct blob in, struct recovery_st
         !blob_equal(s.base_digest, blob_of(x->f->digest, sizeof x->f->digest))) {
         return fsm_refuse(x, -ERR_CONFLICT,
                           WHY(recovery_history_mismatch, (unsigned long long)x->index),
-                          "the statement is about another history than the one before entry %llu",
+                          "the recovery statement does not match the log before entry %llu",
                           (unsigned long long)x->index);
     }
     if (s.voters.count != 1) {
         return fsm_refuse(x, -ERR_UNSUPPORTED, WHY(recovery_requires_single_voter),
-                          "an epoch starts with one voter; others re-join");
+                          "a new epoch must start with exactly one voter");
     }
     *ret = s;
     return 0;
@@ -353,8 +353,7 @@ static int keeps_a_majority(struct fsm_ctx *x, const struct fsm_node *n, int64_t
                          &out);
     if (rc >= 0 && 2 * (voters - 1) <= voters + out) {
         return fsm_refuse(x, -ERR_CONFLICT, WHY(voter_needed_for_quorum, n->name),
-                          "without %s fewer than a majority of the authorities would vote",
-                          n->name);
+                          "without %s, too few voters would remain for a quorum", n->name);
     }
     return rc < 0 ? rc : 0;
 }

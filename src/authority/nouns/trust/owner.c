@@ -43,12 +43,12 @@ static int active_trust(struct fsm_ctx *x, struct pki_trust **ret)
     db_done(st);
     if (found && rc != 0) {
         return fsm_refuse(x, rc, WHY(root_certificate_invalid, old_cause(rc, &em)),
-                          "the root certificate: %s", cause(rc, &em));
+                          "invalid root certificate: %s", cause(rc, &em));
     }
     return found    ? 0
            : rc < 0 ? rc
                     : fsm_refuse(x, -ERR_NOT_FOUND, WHY(root_certificate_not_found),
-                                 "the cluster has no active root");
+                                 "the cluster has no active root CA");
 }
 
 static bool same_cert(const struct cmd_cert *said, const struct pki_cert *is)
@@ -85,12 +85,12 @@ int fsm_owner_made_authority(struct fsm_ctx *x, const struct authority_add *b,
     pki_trust_free(trust);
     if (rc != 0) {
         return fsm_refuse(x, rc, WHY(authority_certificate_invalid, old_cause(rc, &em)),
-                          "the owner's certificate of this authority: %s", cause(rc, &em));
+                          "invalid authority certificate: %s", cause(rc, &em));
     }
     if (!who.authority || !uuid_equal(&who.node_id, &b->node_id) || !same_cert(leaf, &cert) ||
         memcmp(b->issuer_fingerprint.data, issuer.fingerprint, PKI_HASH_BYTES) != 0) {
         return fsm_refuse(x, -ERR_BAD_CERT, WHY(authority_certificate_mismatch),
-                          "what the owner certified is another authority");
+                          "the certificate that the owner signed is for another authority");
     }
     return 0;
 }
@@ -112,12 +112,12 @@ int fsm_owner_renewed_issuer(struct fsm_ctx *x, const struct authority_renew *b)
     pki_trust_free(trust);
     if (rc != 0) {
         return fsm_refuse(x, rc, WHY(ca_certificate_invalid, old_cause(rc, &em)),
-                          "the owner's certificate of this CA: %s", cause(rc, &em));
+                          "invalid issuing CA certificate: %s", cause(rc, &em));
     }
     if (!uuid_equal(&issuer.node_id, &b->node_id) ||
         memcmp(issuer.fingerprint, b->issuer_fingerprint.data, PKI_HASH_BYTES) != 0) {
         return fsm_refuse(x, -ERR_BAD_CERT, WHY(ca_certificate_mismatch),
-                          "what the owner certified is another CA");
+                          "the certificate that the owner signed is for another CA");
     }
     return 0;
 }
@@ -156,13 +156,13 @@ static int check_issuers(struct fsm_ctx *x, const struct trust_rotate *b, struct
         }
         if (rc == 0 && !uuid_equal(&issuer.node_id, &item.node_id)) {
             rc = errmsg_set_old(&em, -ERR_BAD_CERT, OLD_TEXT(owner_check_issuers_1),
-                                "it is another authority's");
+                                "the certificate belongs to another authority");
         }
     }
     pki_trust_free(under);
     return rc == 0 ? 0
                    : fsm_refuse(x, rc, WHY(ca_not_under_new_root, old_cause(rc, &em)),
-                                "a CA under the new root: %s", cause(rc, &em));
+                                "invalid issuing CA under the new root: %s", cause(rc, &em));
 }
 
 int fsm_owner_rotated(struct fsm_ctx *x, const struct trust_rotate *b)
@@ -181,11 +181,11 @@ int fsm_owner_rotated(struct fsm_ctx *x, const struct trust_rotate *b)
     pki_trust_free(trust);
     if (rc != 0) {
         return fsm_refuse(x, rc, WHY(trust_record_invalid, old_cause(rc, &em)),
-                          "the owner's record of roots: %s", cause(rc, &em));
+                          "invalid trust record: %s", cause(rc, &em));
     }
     if (!same_roots(b, &view)) {
         return fsm_refuse(x, -ERR_BAD_CERT, WHY(trust_record_mismatch),
-                          "the owner's record lists other roots");
+                          "the trust record that the owner signed lists different roots");
     }
     return check_issuers(x, b, view.roots[view.roots[0].status == TRUST_ROOT_ACTIVE ? 0 : 1].der);
 }

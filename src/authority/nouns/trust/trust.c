@@ -25,13 +25,13 @@ int fsm_root_key(struct fsm_ctx *x, uint8_t ret[PKI_KEY_BYTES])
     int rc = db_step(st);
     if (rc == 1 && pki_cert_parse(db_col_blob(st, "certificate"), &root, &em) != 0) {
         rc = fsm_refuse(x, -ERR_BAD_CERT, WHY(root_certificate_malformed, em.old),
-                        "the root certificate is not readable: %s", em.text);
+                        "cannot parse the root certificate: %s", em.text);
     } else if (rc == 1) {
         memcpy(ret, root.public_key, PKI_KEY_BYTES);
         rc = 0;
     } else if (rc == 0) {
         rc = fsm_refuse(x, -ERR_NOT_FOUND, WHY(root_certificate_not_found),
-                        "the cluster has no active root");
+                        "the cluster has no active root CA");
     }
     db_done(st);
     return rc;
@@ -108,8 +108,7 @@ int fsm_authority_renew(struct fsm_ctx *x, const struct authority_renew *b)
     }
     if (strcmp(fsm_hex(b->root_id, root_id), roots.active) != 0) {
         return fsm_refuse(x, -ERR_BAD_CERT, WHY(ca_root_mismatch),
-                          "the CA is certified by another root than the active one: see `rap trust "
-                          "show`");
+                          "the CA is not certified by the active root: see `rap trust show`");
     }
     struct db_stmt *st = db_prepare(x->db, "SELECT 1 FROM cluster_authorities WHERE node_id = ?"
                                            " AND issuer_fingerprint = ?");
@@ -118,8 +117,8 @@ int fsm_authority_renew(struct fsm_ctx *x, const struct authority_renew *b)
     rc = fsm_exists(st);
     if (rc == 0) {
         return fsm_refuse(x, -ERR_FINGERPRINT, WHY(ca_key_mismatch, n.name),
-                          "the certificate is for another CA key than that of authority %s: for a "
-                          "new key remove the authority and add it again",
+                          "the certificate does not match the CA key of authority %s; to change "
+                          "the key, remove the authority and add it again",
                           n.name);
     }
     rc = rc < 0 ? rc : fsm_owner_renewed_issuer(x, b);
@@ -153,7 +152,7 @@ static int put_issuers(struct fsm_ctx *x, const struct trust_rotate *b, const ch
         char node_id[UUID_TEXT_MAX];
         if (msg_decode(&trust_issuer_desc, MSG_STRICT, mp_get_bin(&r, SIZE_MAX), &item) != 0) {
             return fsm_refuse(x, -ERR_MALFORMED, WHY(ca_list_malformed),
-                              "a CA of the list does not decode");
+                              "cannot decode a CA in the list");
         }
         if (rc == 0) {
             rc = put_issuer(x, fsm_id(&item.node_id, node_id), item.der, root_id);
@@ -174,7 +173,7 @@ static int put_issuers(struct fsm_ctx *x, const struct trust_rotate *b, const ch
     }
     if (rc == 0 && (!fits || done != present)) {
         return fsm_refuse(x, -ERR_CONFLICT, WHY(authority_list_changed),
-                          "the list of authorities has changed meanwhile: run it again");
+                          "the list of authorities has changed; run the command again");
     }
     return rc;
 }
@@ -199,9 +198,10 @@ static int left_behind(struct fsm_ctx *x, const struct trust_rotate *b, const ch
     }
     return n == 0 ? 0
                   : fsm_refuse(x, -ERR_CONFLICT, WHY(root_still_in_use, n),
-                               "%" PRId64 " active nodes hold a certificate under this root only: "
-                               "`rap trust show` lists them; wait, revoke or disable them, or "
-                               "--force, and they must join again",
+                               "%" PRId64
+                               " active nodes have a certificate only under this root; run `rap "
+                               "trust show` to list them, then wait, revoke or disable them, or "
+                               "use --force, after which they must join again",
                                n);
 }
 
@@ -231,7 +231,7 @@ static int prepare(struct fsm_ctx *x, const struct trust_rotate *b, const char *
     int rc = fsm_exists(st);
     if (rc == 1 || b->new_root_der.len == 0) {
         return fsm_refuse(x, -ERR_CONFLICT, WHY(root_key_reused),
-                          "a rotation needs a root key that was never used");
+                          "a root rotation requires a key that has never been used");
     }
     if (rc < 0) {
         return rc;
@@ -343,8 +343,8 @@ int fsm_trust_rotate(struct fsm_ctx *x, const struct trust_rotate *b)
     }
     if (b->seq != (uint64_t)seq + 1) {
         return fsm_refuse(x, -ERR_CONFLICT, WHY(trust_record_stale, b->seq, seq),
-                          "record %" PRIu64 " does not follow record %" PRId64
-                          ": another rotation came first, see `rap trust show`",
+                          "trust record %" PRIu64 " does not follow record %" PRId64
+                          ", because another rotation was committed first: see `rap trust show`",
                           b->seq, seq);
     }
     rc = fsm_owner_rotated(x, b);
@@ -354,7 +354,8 @@ int fsm_trust_rotate(struct fsm_ctx *x, const struct trust_rotate *b)
     struct step step = run_step(x, b, &now, active, other);
     if (step.phase == NULL) {
         return fsm_refuse(x, -ERR_CONFLICT, WHY(root_rotation_step_invalid),
-                          "this is no step from where the rotation is: see `rap trust show`");
+                          "this step is not valid in the current phase of the root rotation: see "
+                          "`rap trust show`");
     }
     rc = step.rc;
     if (rc == 0 && b->signed_set.len > 0) {
@@ -457,12 +458,13 @@ int fsm_cert_alarm(struct fsm_ctx *x, const struct cert_alarm *b)
                 blob_equal(b->subject_kind, blob_str("issuer")) ||
                 blob_equal(b->subject_kind, blob_str("node"));
     if (event == NULL || !kind) {
-        return fsm_refuse(x, -ERR_INVALID, WHY(certificate_alarm_invalid), "no such alarm");
+        return fsm_refuse(x, -ERR_INVALID, WHY(certificate_alarm_invalid),
+                          "invalid certificate alarm");
     }
     int rc = read_severity(x, b, before);
     if (rc == 0 && blob_equal(b->severity, blob_str(before))) {
         return fsm_refuse(x, -ERR_CONFLICT, WHY(certificate_alarm_unchanged, before),
-                          "the alarm stands at %s already", before);
+                          "the certificate alarm is already at %s", before);
     }
     if (rc == 0) {
         rc = write_alarm(x, b);
@@ -498,7 +500,8 @@ static int judge_policy(struct prepare *p, const void *body)
     const int64_t life_ms = ((const struct cert_policy *)body)->leaf_life_ms;
     return life_ms >= LEAF_LIFE_MIN_MS && life_ms <= LEAF_LIFE_MAX_MS
                ? 0
-               : errmsg_set(p->em, -ERR_INVALID, "a node certificate lives between 1m and 90d");
+               : errmsg_set(p->em, -ERR_INVALID,
+                            "the node certificate lifetime must be between 1m and 90d");
 }
 
 COMMAND(cert_policy, IN_CLUSTER, WIDENS, .judge = judge_policy,
@@ -508,7 +511,7 @@ int fsm_cert_policy(struct fsm_ctx *x, const struct cert_policy *b)
 {
     if (b->leaf_life_ms < LEAF_LIFE_MIN_MS || b->leaf_life_ms > LEAF_LIFE_MAX_MS) {
         return fsm_refuse(x, -ERR_INVALID, WHY(certificate_lifetime_invalid),
-                          "a node certificate lives between 1m and 90d");
+                          "the node certificate lifetime must be between 1m and 90d");
     }
     struct db_stmt *st = db_prepare(x->db, "UPDATE clusters SET leaf_life_ms = ? WHERE id = ?");
     db_bind_int(st, b->leaf_life_ms);

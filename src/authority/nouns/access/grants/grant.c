@@ -105,7 +105,7 @@ static int check_subject(struct fsm_ctx *x, const struct grant_create *b, const 
         }
     }
     return fsm_refuse(x, -ERR_INVALID, WHY(grant_subject_kind_invalid),
-                      "a grant is for a user, a node or a group of nodes");
+                      "the subject of a grant must be a user, team, node, node group or subnet");
 }
 
 /* As hosts and directories make them: dev, j.doe, jdoe@corp.example, _apt. */
@@ -133,8 +133,8 @@ static int check_logins(struct fsm_ctx *x, struct blob text)
             return fsm_refuse(
                 x, -ERR_INVALID,
                 WHY(grant_login_invalid, (int)(i - from), (const char *)text.data + from),
-                "--login is one or several users of the host, such as "
-                "dev,root, or none; no user can be called \"%.*s\"",
+                "--login must be none or a list of Unix accounts such as dev,root, and \"%.*s\" is "
+                "not a valid account name",
                 (int)(i - from), (const char *)text.data + from);
         }
         from = i + 1;
@@ -160,9 +160,9 @@ static int take_pattern(struct fsm_ctx *x, struct blob text, struct pattern *ret
         good = (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || strchr("*-._", c) != NULL;
     }
     if (!good) {
-        return fsm_refuse(x, -ERR_INVALID, WHY(grant_pattern_invalid),
-                          "a pattern is a name of resources with *, such as 'web-*' or "
-                          "'ORGANIZATION/web-*'");
+        return fsm_refuse(
+            x, -ERR_INVALID, WHY(grant_pattern_invalid),
+            "a pattern must be a resource name with *, such as 'web-*' or 'ORGANIZATION/web-*'");
     }
     (void)snprintf(ret->organization, sizeof ret->organization, "%.*s", (int)at,
                    (const char *)text.data);
@@ -176,17 +176,17 @@ static int check_limits(struct fsm_ctx *x, const struct grant_create *b)
     int64_t count = 0;
     if (b->expires_at_ms != 0 && b->expires_at_ms <= x->now_ms) {
         return fsm_refuse(x, -ERR_INVALID, WHY(grant_expiry_in_past),
-                          "the grant would be over already: choose another --for");
+                          "the grant would already be expired; choose another value for --for");
     }
     if (b->max_session_ms != 0 &&
         (b->max_session_ms < LEASE_LIFE_MIN_MS || b->max_session_ms > LEASE_LIFE_MAX_MS)) {
         return fsm_refuse(x, -ERR_INVALID, WHY(grant_max_session_invalid),
-                          "--max-session is between 1m and 7d");
+                          "--max-session must be between 1m and 7d");
     }
     if (b->hours.len > 0 && grant_hours(b->hours, x->now_ms, &until) < 0) {
         return fsm_refuse(x, -ERR_INVALID, WHY(grant_schedule_invalid),
-                          "--hours is like \"mon-fri 08:00-18:00\", in UTC or with an offset: "
-                          "\"mon-fri 08:00-18:00 +01:00\"");
+                          "--hours must have the form \"mon-fri 08:00-18:00\" (UTC) or \"mon-fri "
+                          "08:00-18:00 +01:00\"");
     }
     int rc = b->ssh_logins.len == 0 ? 0 : check_logins(x, b->ssh_logins);
     if (rc != 0) {
@@ -196,7 +196,7 @@ static int check_limits(struct fsm_ctx *x, const struct grant_create *b)
     return rc < 0 ? rc
            : count >= GRANTS_MAX
                ? fsm_refuse(x, -ERR_TOO_LARGE, WHY(grant_limit_reached, GRANTS_MAX),
-                            "there are %d grants: delete one first", GRANTS_MAX)
+                            "the limit of %d grants is reached; delete one first", GRANTS_MAX)
                : 0;
 }
 
@@ -239,8 +239,8 @@ static int check_object(struct fsm_ctx *x, const struct grant_create *b, const c
     rc = fsm_exists(st);
     return rc <= 0 ? rc
                    : fsm_refuse(x, -ERR_EXISTS, WHY(grant_already_exists),
-                                "there is such a grant already (`rap grant list`): delete it "
-                                "first to change it");
+                                "an equivalent grant already exists; find it with `rap grant "
+                                "list`, and delete it before you create a different one");
 }
 
 /* Users of hosts are the platform's. Who administers an organization alone names none of them, and opens none by what they call their
@@ -256,8 +256,8 @@ static int take_logins(struct fsm_ctx *x, const struct grant_create *b, struct b
     }
     if (ret->len > 0 && !blob_equal(*ret, blob_str("none"))) {
         return fsm_refuse(x, -ERR_DENIED, WHY(grant_login_requires_cluster_admin),
-                          "--login is for who administers the whole cluster: users of hosts belong "
-                          "to no organization");
+                          "only a cluster administrator can use --login, because Unix accounts do "
+                          "not belong to an organization");
     }
     *ret = blob_str("none");
     return 0;
@@ -271,12 +271,13 @@ static int check_record(struct fsm_ctx *x, const struct grant_create *b, const c
     }
     if (!blob_equal(b->record, blob_str("try")) && !blob_equal(b->record, blob_str("must"))) {
         return fsm_refuse(x, -ERR_INVALID, WHY(recording_mode_invalid),
-                          "--record is off, try or must");
+                          "--record must be one of off, try and must");
     }
     if (!blob_equal(b->subject_kind, blob_str("user")) &&
         !blob_equal(b->subject_kind, blob_str("team"))) {
-        return fsm_refuse(x, -ERR_INVALID, WHY(recording_requires_user_subject),
-                          "terminals of people are recorded: a host has none (--user, --team)");
+        return fsm_refuse(
+            x, -ERR_INVALID, WHY(recording_requires_user_subject),
+            "session recording applies only to grants for users; use --user or --team");
     }
     if (b->pattern.len > 0) {
         return 0;
@@ -287,7 +288,7 @@ static int check_record(struct fsm_ctx *x, const struct grant_create *b, const c
     db_bind_text(st, resource);
     int rc = fsm_exists(st);
     return rc == 0 ? fsm_refuse(x, -ERR_INVALID, WHY(recording_protocol_unsupported),
-                                "only terminals and desktops are recorded: ssh, vnc and rdp")
+                                "session recording supports only the protocols ssh, vnc and rdp")
                    : (rc < 0 ? rc : 0);
 }
 
@@ -335,11 +336,10 @@ static int make_subject(struct prepare *p, void *body)
                          : query_resolve(p->fsm, subjects[i].rows, text, &b->subject_id, p->em);
         }
     }
-    return found == 1
-               ? rc
-               : errmsg_set(
-                     p->em, -ERR_INVALID,
-                     "who may use it? give one of --user, --team, --node, --group and --network");
+    return found == 1 ? rc
+                      : errmsg_set(p->em, -ERR_INVALID,
+                                   "the grant has no subject; specify one of --user, --team, "
+                                   "--node, --group and --network");
 }
 
 /* One resource, or all that a name with * in it stands for. */
@@ -354,7 +354,7 @@ static int make_granted(struct prepare *p, void *body)
     }
     if (fsm_level(p->fsm) < LEVEL_29) {
         return errmsg_set(p->em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(p->fsm),
-                          "a grant for names with *", LEVEL_29);
+                          "a grant with a wildcard pattern", LEVEL_29);
     }
     struct db_stmt *st = db_prepare(fsm_db(p->fsm), "SELECT id FROM clusters");
     int rc = db_step(st) == 1 ? uuid_parse(db_col_text(st, "id"), &b->resource_id) : -ERR_CORRUPT;

@@ -46,17 +46,18 @@ int fsm_idp_create(struct fsm_ctx *x, const struct idp_create *b)
     char id[UUID_TEXT_MAX];
     int64_t count = 0;
     if (!text_is_name((const char *)b->name.data, b->name.len)) {
-        return fsm_refuse(
-            x, -ERR_INVALID, WHY(idp_name_invalid),
-            "a provider's name is 1 to 63 of a-z, 0-9 and -, with no - at either end");
+        return fsm_refuse(x, -ERR_INVALID, WHY(idp_name_invalid),
+                          "an identity provider name must be 1 to 63 characters of a-z, 0-9 and -, "
+                          "with no - at either end");
     }
     if (!idp_is_url(b->issuer) || memchr(b->issuer.data, '?', b->issuer.len) != NULL) {
         return fsm_refuse(x, -ERR_INVALID, WHY(idp_issuer_invalid),
-                          "the issuer is an address such as https://login.corp.example");
+                          "the issuer must be a URL such as https://login.corp.example");
     }
     if (!b->local_allowed && text_is_url_here((const char *)b->issuer.data, b->issuer.len)) {
-        return fsm_refuse(x, -ERR_INVALID, WHY(idp_issuer_is_local),
-                          "that is the authority itself: say so with --allow-local on");
+        return fsm_refuse(
+            x, -ERR_INVALID, WHY(idp_issuer_is_local),
+            "the issuer is on the authority's own host; use --allow-local on to allow this");
     }
     struct db_stmt *st = db_prepare(x->db, "SELECT 1 FROM idps WHERE name = ?");
     db_bind_textn(st, (const char *)b->name.data, b->name.len);
@@ -64,7 +65,7 @@ int fsm_idp_create(struct fsm_ctx *x, const struct idp_create *b)
     if (rc == 1) {
         return fsm_refuse(
             x, -ERR_NAME_TAKEN, WHY(idp_name_taken, (int)b->name.len, (const char *)b->name.data),
-            "there is a provider %.*s already", (int)b->name.len, (const char *)b->name.data);
+            "identity provider %.*s already exists", (int)b->name.len, (const char *)b->name.data);
     }
     rc = rc < 0 ? rc : fsm_one_int(db_prepare(x->db, "SELECT count(*) FROM idps"), &count);
     if (rc < 0) {
@@ -72,7 +73,7 @@ int fsm_idp_create(struct fsm_ctx *x, const struct idp_create *b)
     }
     if (count >= IDPS_MAX) {
         return fsm_refuse(x, -ERR_TOO_LARGE, WHY(idp_limit_reached, IDPS_MAX),
-                          "there are %d providers: delete one first", IDPS_MAX);
+                          "the limit of %d providers is reached; delete one first", IDPS_MAX);
     }
     st = db_prepare(x->db,
                     "INSERT INTO idps (id, cluster_id, name, issuer, client_id, ca, local_allowed,"
@@ -126,18 +127,17 @@ int fsm_idp_set(struct fsm_ctx *x, const struct idp_set *b)
     if (rc <= 0) {
         return rc < 0 ? rc
                       : fsm_refuse(x, -ERR_NOT_FOUND, WHY(idp_not_found, id),
-                                   "there is no provider %s: see `rap idp list`", id);
+                                   "there is no identity provider %s: see `rap idp list`", id);
     }
     if (b->local_allowed > SWITCH_ON ||
         (b->client_id.len == 0 && b->ca.len == 0 && b->local_allowed == SWITCH_KEEP)) {
         return fsm_refuse(x, -ERR_INVALID, WHY_NEW(idp_change_missing),
-                          "Specify what to change: --client-id, --ca or --allow-local on|off");
+                          "no change was specified; use --client-id, --ca or --allow-local on|off");
     }
     if (b->local_allowed == SWITCH_OFF && text_is_url_here(issuer, strlen(issuer))) {
-        return fsm_refuse(x, -ERR_INVALID, WHY_NEW(idp_needs_local_access),
-                          "The issuer %s is on the authority's own host, so --allow-local must "
-                          "stay on",
-                          issuer);
+        return fsm_refuse(
+            x, -ERR_INVALID, WHY_NEW(idp_needs_local_access),
+            "the issuer %s is on the authority's own host, so --allow-local must stay on", issuer);
     }
     struct db_stmt *st = fsm_select(x->db,
                                     "UPDATE idps SET client_id = coalesce(?2, client_id), ca = "
@@ -171,7 +171,7 @@ int fsm_idp_delete(struct fsm_ctx *x, const struct idp_delete *b)
     if (rc <= 0) {
         return rc < 0 ? rc
                       : fsm_refuse(x, -ERR_NOT_FOUND, WHY(idp_not_found, id),
-                                   "there is no provider %s: see `rap idp list`", id);
+                                   "there is no identity provider %s: see `rap idp list`", id);
     }
     rc = put(x, id);
     if (rc == 0 && x->v->level >= LEVEL_30) {
@@ -232,7 +232,7 @@ static int check_seen(struct fsm_ctx *x, const struct idp_seen *b, const char *n
     buf_fini(&said);
     return good ? 0
                 : fsm_refuse(x, -ERR_BAD_SIGNATURE, WHY(idp_observation_signature_invalid),
-                             "no authority signed that it saw this");
+                             "the identity provider's metadata is not signed by an authority");
 }
 
 /* Of one authority, or of a person (""), instead of what it said before. */
@@ -269,7 +269,7 @@ static int begin_seen(struct fsm_ctx *x, const struct sighting *s, struct blob a
 {
     char text[IDP_URL_MAX + 1];
     if (!idp_is_url(address)) {
-        return fsm_refuse(x, -ERR_INVALID, WHY(idp_login_url_invalid), "nobody signs in there");
+        return fsm_refuse(x, -ERR_INVALID, WHY(idp_login_url_invalid), "invalid login URL");
     }
     (void)snprintf(text, sizeof text, "%.*s", (int)address.len, (const char *)address.data);
     int rc = forget_seen(x, s->idp, s->node);
@@ -303,7 +303,7 @@ int fsm_idp_seen(struct fsm_ctx *x, const struct idp_seen *b)
     if (rc <= 0) {
         return rc < 0 ? rc
                       : fsm_refuse(x, -ERR_NOT_FOUND, WHY_VARIANT(idp_not_found, 2, idp),
-                                   "there is no provider %s", idp);
+                                   "there is no identity provider %s", idp);
     }
     rc = check_seen(x, b, fsm_id(&b->node_id, node));
     if (rc != 0) {
@@ -322,7 +322,7 @@ int fsm_idp_seen(struct fsm_ctx *x, const struct idp_seen *b)
     const int64_t off = b->seen_at_ms - x->now_ms;
     if (b->seen_at_ms <= before || off > ASK_AGE_MAX_MS || off < -ASK_AGE_MAX_MS) {
         return fsm_refuse(x, -ERR_EXPIRED, WHY(idp_observation_expired),
-                          "that authority saw it at another time");
+                          "the authority's observation of the identity provider has expired");
     }
     (void)fsm_id(&b->idp_id, s.idp);
     (void)fsm_id(&b->node_id, s.node);
@@ -333,7 +333,7 @@ int fsm_idp_seen(struct fsm_ctx *x, const struct idp_seen *b)
         if (msg_decode(&idp_key_desc, MSG_STRICT, mp_get_bin(&r, CMD_BODY_MAX), &k) != 0 ||
             !passkey_key_is_sound(k.public_key)) {
             return fsm_refuse(x, -ERR_INVALID, WHY(idp_key_invalid),
-                              "that is no key of a provider");
+                              "invalid provider signing key");
         }
         rc = insert_seen(x, &s, k.kid, fsm_hex(k.public_key, hex));
     }
@@ -362,7 +362,7 @@ static int confirm_key(struct fsm_ctx *x, const struct sighting *s, struct blob 
     const size_t len = strlen(hex) / 2;
     if (kid > IDP_KID_MAX || len == 0 || hex_decode(hex, der, len) != 0 ||
         !passkey_key_is_sound(blob_of(der, len))) {
-        return fsm_refuse(x, -ERR_INVALID, WHY(idp_key_invalid), "that is no key of a provider");
+        return fsm_refuse(x, -ERR_INVALID, WHY(idp_key_invalid), "invalid provider signing key");
     }
     return insert_seen(x, s, blob_of(text.data, kid), fsm_hex(blob_of(der, len), hex));
 }
@@ -377,7 +377,7 @@ int fsm_idp_confirm(struct fsm_ctx *x, const struct idp_confirm *b)
     if (rc <= 0) {
         return rc < 0 ? rc
                       : fsm_refuse(x, -ERR_NOT_FOUND, WHY_VARIANT(idp_not_found, 2, s.idp),
-                                   "there is no provider %s", s.idp);
+                                   "there is no identity provider %s", s.idp);
     }
     rc = begin_seen(x, &s, b->address);
     mp_reader_init(&r, b->keys.raw);
@@ -415,7 +415,7 @@ static int find_idp(struct db *db, const struct person_proof *p, struct idp_row 
 {
     struct blob name;
     if (!said_plain(p->body, "idp", &name) || name.len > NAME_MAX_BYTES) {
-        return errmsg_set_old(em, -ERR_INVALID, OLD_TEXT(idp_find_idp_1), "by which provider?");
+        return errmsg_set_old(em, -ERR_INVALID, OLD_TEXT(idp_find_idp_1), "no provider specified");
     }
     struct db_stmt *st = db_prepare(db, "SELECT " IDP_ROW " FROM idps i WHERE i.name = ?");
     db_bind_textn(st, name.len == 0 ? "" : (const char *)name.data, name.len);
@@ -427,7 +427,7 @@ static int find_idp(struct db *db, const struct person_proof *p, struct idp_row 
                     : errmsg_set_old(em, -ERR_NOT_FOUND,
                                      OLD_TEXT(idp_find_idp_3, (int)name.len,
                                               name.len == 0 ? "" : (const char *)name.data),
-                                     "nobody signs in here by a provider %.*s", (int)name.len,
+                                     "identity provider %.*s does not exist", (int)name.len,
                                      name.len == 0 ? "" : (const char *)name.data);
 }
 
@@ -452,7 +452,7 @@ static int find_device(struct db *db, const struct person_proof *p, struct idp_r
            : rc < 0 ? errmsg_set_old(em, rc, OLD_TEXT(idp_find_device_1, old_err_text(rc)), "%s",
                                      err_text(rc))
                     : errmsg_set_old(em, -ERR_NOT_LOGGED_IN, OLD_TEXT(idp_find_device_2),
-                                     "no provider vouched for this device lately: sign in again");
+                                     "this device has no recent SSO login; log in again");
 }
 
 /* In our letters, without what is behind the @ of a mail address. */
@@ -506,8 +506,8 @@ static int find_person(struct db *db, struct vouched *v, struct errmsg *em)
            : removed[0] != '\0'
                ? errmsg_set_old(em, -ERR_DENIED,
                                 OLD_TEXT(idp_find_person_2, removed, v->idp, removed),
-                                "%s was removed here, and stays out though %s knows them: an "
-                                "administrator may let them in again, `rap user readmit %s`",
+                                "user %s was removed from this cluster and cannot log in through "
+                                "%s; ask an administrator to run `rap user readmit %s`",
                                 removed, v->idp, removed)
                : 0;
 }
@@ -533,10 +533,10 @@ static int check_renewal(const struct vouched *v, const char *user, struct errms
 {
     return strcmp(v->user, user) != 0
                ? errmsg_set_old(em, -ERR_DENIED, OLD_TEXT(idp_check_renewal_1),
-                                "it is about somebody else than this device's person")
+                                "the ID token is for a different user than the user of this device")
            : v->at_ms <= v->last_ms
                ? errmsg_set_old(em, -ERR_EXPIRED, OLD_TEXT(idp_check_renewal_2),
-                                "it says nothing new: that token was shown before")
+                                "the ID token was already used")
                : 0;
 }
 
@@ -546,7 +546,7 @@ static int read_claims(struct db *db, const struct id_token *t, struct vouched *
     char user[UUID_TEXT_MAX];
     (void)snprintf(user, sizeof user, "%s", ret->user);
     if (!id_token_text(t, "sub", ret->subject, sizeof ret->subject)) {
-        return errmsg_set_old(em, -ERR_DENIED, OLD_TEXT(idp_read_claims_1), "it names nobody");
+        return errmsg_set_old(em, -ERR_DENIED, OLD_TEXT(idp_read_claims_1), "missing sub claim");
     }
     name_them(t, ret->login);
     id_token_texts(t, "groups", &ret->groups);
@@ -561,14 +561,14 @@ static int read_claims(struct db *db, const struct id_token *t, struct vouched *
                    ? 0
                    : errmsg_set_old(em, -ERR_EXISTS,
                                     OLD_TEXT(idp_read_claims_2, ret->idp, ret->login),
-                                    "%s vouches for %s here already: nobody else joins "
-                                    "them",
+                                    "an account at %s is already linked to user %s, so another "
+                                    "account cannot be linked",
                                     ret->idp, ret->login);
     }
     if (rc == 0 && ret->user[0] == '\0' && !teams_take(db, ret->idp_id, buf_blob(&ret->groups))) {
         return errmsg_set_old(
             em, -ERR_DENIED, OLD_TEXT(idp_read_claims_3, ret->idp, ret->login, ret->idp),
-            "No team accepts %s from %s, because %s. An administrator can compare the claims in "
+            "no team accepts %s from %s, because %s; ask an administrator to compare the claims in "
             "`rap idp test %s` with the groups in `rap team list`",
             ret->login, ret->idp,
             ret->has_groups ? "no team is mapped to any of their groups"
@@ -591,7 +591,7 @@ int idp_vouches(struct db *db, const char *cluster_id, int64_t now_ms, const str
     buf_init(&ret->groups, ID_TOKEN_MAX);
     int rc = (renews ? find_device : find_idp)(db, p, &idp, ret, em);
     if (rc == 0 && !renews && find_joining(db, p, now_ms, ret) != 0) {
-        rc = errmsg_set_old(em, -ERR_CORRUPT, OLD_TEXT(idp_vouches_1), "the state cannot be read");
+        rc = errmsg_set_old(em, -ERR_CORRUPT, OLD_TEXT(idp_vouches_1), "cannot read the state");
     }
     if (rc != 0) {
         return rc;
@@ -647,8 +647,8 @@ int fsm_user_readmit(struct fsm_ctx *x, const struct user_readmit *b)
     if (rc <= 0) {
         return rc < 0 ? rc
                       : fsm_refuse(x, -ERR_NOT_FOUND, WHY(removed_user_not_found, login),
-                                   "nobody called %s was removed whom a provider vouches for: "
-                                   "`rap idp show NAME` lists them",
+                                   "no removed SSO user is named %s; run `rap idp show NAME` to "
+                                   "list the removed users",
                                    login);
     }
     st = db_prepare(x->db, "DELETE FROM idp_people WHERE user_id = '' AND login = ?");
@@ -664,7 +664,7 @@ int fsm_user_readmit(struct fsm_ctx *x, const struct user_readmit *b)
 /* --- what is told of them --- */
 
 ROWS(idps,
-     .find = {.noun = "provider",
+     .find = {.noun = "identity provider",
               .reason = "idp_not_found",
               .list = "rap idp list",
               QUERY_IDS("idps", "id"),
@@ -677,7 +677,7 @@ ROWS(idps,
 
 #define KEYS_SEEN                                                                                \
     "SELECT s.kid, s.value AS public_key, json_group_array(coalesce(n.name,"  \
-    " 'a person')) AS node_names, min(s.seen_at) AS" \
+    " 'a user')) AS node_names, min(s.seen_at) AS" \
     " seen_at, CASE WHEN s.value = (" IDP_AGREED("?3", "s.kid") ") THEN 'active' ELSE 'pending' END" \
     " AS state FROM idp_sightings s LEFT JOIN nodes n ON n.id = s.node_id WHERE s.idp_id = ?3 AND s.kid"  \
     " <> '' AND s.kid >= ?1 GROUP BY s.kid, s.value ORDER BY s.kid, s.value LIMIT ?2"

@@ -83,7 +83,7 @@ static int check_groups(struct fsm_ctx *x, const struct vouched *v)
     db_bind_text(st, v->idp_id);
     int rc = fsm_exists(st);
     return rc == 1 ? fsm_refuse(x, -ERR_DENIED, WHY(sso_groups_claim_missing, v->idp),
-                                "%s says nothing of groups this time: sign in again", v->idp)
+                                "the ID token from %s has no groups claim; log in again", v->idp)
                    : rc;
 }
 
@@ -106,7 +106,7 @@ static int sign_in(struct fsm_ctx *x, const struct person_proof *p, const struct
     if (!said_plain_or_none(p->body, "name", &name) || name.len > NAME_MAX_BYTES ||
         !text_is_clean((const char *)name.data, name.len)) {
         return fsm_refuse(x, -ERR_INVALID, WHY(device_name_invalid, NAME_MAX_BYTES),
-                          "a device's name is a text without escapes, of at most %d bytes",
+                          "a device name must be at most %d bytes long, without escape sequences",
                           NAME_MAX_BYTES);
     }
     int rc = find_or_make(x, v, &u);
@@ -175,7 +175,7 @@ int fsm_device_vouch(struct fsm_ctx *x, const struct device_vouch *b)
     if (!renews &&
         (!read || p.body_hash.len > 0 || !said_route(p.target, "/v1/login/provider", NULL))) {
         return fsm_refuse(x, -ERR_BAD_SIGNATURE, WHY_VARIANT(signed_request_mismatch, 3),
-                          "the device signed another request than this");
+                          "the device's signature is for a different request");
     }
     int rc = fsm_proof_check(x, &p, said);
     if (rc == 0) {
