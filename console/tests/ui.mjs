@@ -11,6 +11,6 @@ await run(async (given, browser) => {
   await page.reload();
   await page.route(given.page, (route) => route.abort()); // as when the program has ended
   await page.clock.runFor(10_000);
-  await page.getByText("This page has ended").waitFor();
+  await page.getByText("This page has expired").waitFor();
   return { found, errors, text, links };
 });

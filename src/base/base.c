@@ -39,7 +39,7 @@ void process_keep_memory_private(void)
     /* The limit alone does not bind a handler that /proc/sys/kernel/core_pattern pipes cores to. */
     const struct rlimit none = {0, 0};
     if (prctl(PR_SET_DUMPABLE, 0) != 0 || setrlimit(RLIMIT_CORE, &none) != 0) {
-        fatal("core dumps cannot be switched off");
+        fatal("cannot disable core dumps");
     }
 }
 

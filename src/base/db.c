@@ -102,7 +102,7 @@ int db_open(const char *path, enum db_kind kind, struct db **ret, struct errmsg 
          * descriptor of it would drop the locks of a handle this process has open already. */
         int fd = open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
         if (fd < 0 && errno != EEXIST) {
-            rc = errmsg_set(em, -ERR_IO, "create %s: %s", path, strerror(errno));
+            rc = errmsg_set(em, -ERR_IO, "cannot create %s: %s", path, strerror(errno));
             goto out;
         }
         if (fd >= 0) {
@@ -218,7 +218,7 @@ static struct db_stmt *prepare_cached(struct db *db, const char *sql)
         st->db = db;
         int rv = sqlite3_prepare_v3(db->raw, sql, -1, SQLITE_PREPARE_PERSISTENT, &st->raw, NULL);
         if (rv == SQLITE_ERROR) {
-            fatal("statement does not prepare: %s: %s", sqlite3_errmsg(db->raw), sql);
+            fatal("cannot prepare SQL statement: %s: %s", sqlite3_errmsg(db->raw), sql);
         }
         if (rv != SQLITE_OK) {
             /* Preparing reads the schema from the disk: that is not our bug. */
@@ -473,7 +473,8 @@ static int check_schema(struct db *db, const struct db_migration *list, int64_t 
         if (found < 0) {
             rc = errmsg_set(em, found, "cannot read the schema: %s", db_errmsg(db));
         } else if (found == 0 || strcmp(db_col_text(have, "sql"), db_col_text(want, "sql")) != 0) {
-            rc = errmsg_set(em, -ERR_CORRUPT, "%s %s is not what its migrations made",
+            rc = errmsg_set(em, -ERR_CORRUPT,
+                            "%s %s does not match the schema that the migrations define",
                             db_col_text(want, "type"), db_col_text(want, "name"));
         }
         db_done(have);
@@ -513,7 +514,7 @@ static int copy_into(struct db *db, const char *path, struct errmsg *em)
     db_bind_text(st, path);
     int rc = db_run(st);
     if (rc != 0) {
-        rc = errmsg_set(em, -ERR_IO, "write %s: %s", path, db_errmsg(db));
+        rc = errmsg_set(em, -ERR_IO, "cannot write %s: %s", path, db_errmsg(db));
     } else if (fsync(fd) != 0) {
         rc = file_errno("write", path, em);
     }
@@ -548,12 +549,13 @@ int db_migrate_to(struct db *db, const struct db_migration *list, int64_t versio
         return errmsg_set(em, rc, "cannot read the schema version: %s", db_errmsg(db));
     }
     if (have < 0) {
-        return errmsg_set(em, -ERR_CORRUPT, "database has schema %lld", (long long)have);
+        return errmsg_set(em, -ERR_CORRUPT, "database has invalid schema version %lld",
+                          (long long)have);
     }
     if (have > version) {
         return errmsg_set(em, -ERR_SCHEMA,
-                          "database has schema %lld, this binary knows up to %lld: use the newer "
-                          "binary that wrote it",
+                          "database has schema %lld, but this binary supports up to %lld: use the "
+                          "newer binary that wrote the database",
                           (long long)have, (long long)version);
     }
     rc = run_migrations(db, list, have, version, em);

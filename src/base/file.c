@@ -13,7 +13,7 @@ int file_errno(const char *verb, const char *path, struct errmsg *em)
 {
     int e = errno;
     if ((e == EACCES || e == EPERM) && geteuid() != 0) {
-        return errmsg_set(em, -ERR_DENIED, "you may not %s %s" FILE_DENIED, verb, path);
+        return errmsg_set(em, -ERR_DENIED, "no permission to %s %s" FILE_DENIED, verb, path);
     }
     if (e == ENOENT && strcmp(verb, "read") == 0) {
         return errmsg_set(em, -ERR_NOT_FOUND, FILE_ABSENT "%s", path);

@@ -10,7 +10,7 @@
  * read F: try sudo"), which is neither damage nor absence; -ERR_NOT_FOUND; -ERR_IO. */
 int file_errno(const char *verb, const char *path, struct errmsg *em);
 #define FILE_DENIED ": try sudo" /* how the text of an -ERR_DENIED ends */
-#define FILE_ABSENT "there is no file " /* how the text of a missing file begins */
+#define FILE_ABSENT "no such file: " /* how the text of a missing file begins */
 
 /* mode is exact (not masked by umask). -ERR_IO with the path and errno text in em. */
 int file_write_atomic(const char *path, struct blob content, int mode, struct errmsg *em);

@@ -158,7 +158,7 @@ static int decode(struct decoder *d, struct blob bytes, bool last, size_t *at, s
                               d->line, d->encoding == UTF_8 ? "UTF-8" : "UTF-16");
         }
         if (cp == 0) {
-            return errmsg_set(em, -ERR_MALFORMED, "line %u has a NUL: this is not a text file",
+            return errmsg_set(em, -ERR_MALFORMED, "line %u has a NUL byte: this is not a text file",
                               d->line);
         }
         d->begun = d->begun || cp != BYTE_ORDER_MARK;

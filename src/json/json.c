@@ -42,7 +42,7 @@ static int put_object(const json_t *o, int depth, struct mp_writer *w, struct er
         if ((json_is_object(v) || json_is_array(v)) && json_is_text_column(blob_str(key))) {
             char *text = json_dumps(v, JSON_COMPACT | JSON_ENCODE_ANY);
             if (text == NULL) {
-                return errmsg_set(em, -ERR_MALFORMED, "%s cannot be kept as text", key);
+                return errmsg_set(em, -ERR_MALFORMED, "cannot encode %s as JSON text", key);
             }
             mp_put_str(w, text);
             free(text);
@@ -85,7 +85,8 @@ static int put_value(const json_t *v, int depth, struct mp_writer *w, struct err
             mp_put_i64(w, json_integer_value(v));
             return 0;
         case JSON_REAL:
-            return errmsg_set(em, -ERR_MALFORMED, "a number with a fraction or exponent");
+            return errmsg_set(em, -ERR_MALFORMED,
+                              "numbers with a fraction or exponent are not supported");
         case JSON_TRUE:
         case JSON_FALSE:
             mp_put_bool(w, json_is_true(v));
@@ -101,7 +102,7 @@ int json_to_doc(struct blob text, struct buf *out, struct errmsg *em)
 {
     use_our_malloc();
     if (text.len > (size_t)16 * JSON_TEXT_MAX) {
-        return errmsg_set(em, -ERR_TOO_LARGE, "JSON text over %u bytes", JSON_TEXT_MAX * 16u);
+        return errmsg_set(em, -ERR_TOO_LARGE, "JSON text exceeds %u bytes", JSON_TEXT_MAX * 16u);
     }
     json_error_t where;
     json_t *v = json_loadb(text.len == 0 ? "" : (const char *)text.data, text.len,
@@ -120,7 +121,7 @@ int json_to_doc(struct blob text, struct buf *out, struct errmsg *em)
     mp_writer_init(&w, out);
     rc = put_value(v, 0, &w, em);
     if (rc == 0 && out->err != 0) {
-        rc = errmsg_set(em, out->err, "document over %zu bytes", out->max);
+        rc = errmsg_set(em, out->err, "document exceeds %zu bytes", out->max);
     }
 out:
     if (rc != 0) {

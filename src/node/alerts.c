@@ -130,7 +130,7 @@ static void ended(struct lane *l)
         e->wait_ms = e->wait_ms == 0 ? RETRY_MIN_MS : e->wait_ms * 2;
         e->wait_ms = e->wait_ms > RETRY_MAX_MS ? RETRY_MAX_MS : e->wait_ms;
         e->at_ms = now + e->wait_ms;
-        log_warn(LOG_BASE, "nobody was told of an alert",
+        log_warn(LOG_BASE, "alert notification failed",
                  "by=%s again_in_s=%u next=\"rap alert send\"", way_names[l->way],
                  e->wait_ms / 1000);
     }
@@ -228,8 +228,8 @@ static void start(struct lane *l, struct message *m)
     l->by_ms = clock_mono_ms() + PROCESS_MS;
     int rv = uv_spawn(&n->loop, &l->process, &options);
     if (rv != 0) {
-        log_warn(LOG_BASE, "cannot run what tells people", "way=%s why=\"%s\"", way_names[l->way],
-                 uv_strerror(rv));
+        log_warn(LOG_BASE, "cannot start the alert notifier", "way=%s why=\"%s\"",
+                 way_names[l->way], uv_strerror(rv));
         uv_close((uv_handle_t *)&l->process, on_closed);
         uv_close((uv_handle_t *)&l->in, on_closed);
         return;
@@ -388,7 +388,7 @@ static void put_text(const struct node *n, struct blob alert, bool over, struct 
     char title[ALERT_TEXT_MAX_BYTES + 1], next[ALERT_TEXT_MAX_BYTES + 1];
     mp_find_str(alert, "title", title, sizeof title);
     mp_find_str(alert, "next", next, sizeof next);
-    char *text = over ? xasprintf("%s: over: %s", n->member->cluster_name, title)
+    char *text = over ? xasprintf("%s: resolved: %s", n->member->cluster_name, title)
                       : xasprintf("%s: %s: `%s`", n->member->cluster_name, title, next);
     mp_doc_str(w, d, "text", text);
     free(text);

@@ -22,7 +22,7 @@ static int show_made(struct node *n, struct errmsg *em)
     char *path = path_join(n->member->data_dir, "browser.pem");
     int rc = https_identity_made(n->api_identity, path, n->options->api, print, em);
     if (rc == 0) {
-        log_info(LOG_ADMIN, "browsers are shown a certificate made here", "sha256=%s file=%s",
+        log_info(LOG_ADMIN, "using a self-signed certificate for browsers", "sha256=%s file=%s",
                  print, path);
     }
     free(path);
@@ -38,16 +38,18 @@ void node_api_identity(struct node *n)
     }
     n->api_identity = https_identity_new();
     if (show_own(n, &em) != 0) {
-        log_error(LOG_ADMIN, "the api has no certificate of this node", "why=\"%s\"", em.text);
+        log_error(LOG_ADMIN, "cannot load the node certificate for the API listener", "why=\"%s\"",
+                  em.text);
     }
     if (o->api_cert != NULL) {
         if (https_identity_files(n->api_identity, o->api_cert, o->api_key, &em) == 0) {
             return;
         }
-        log_warn(LOG_ADMIN, "no certificate for browsers yet", "why=\"%s\"", em.text);
+        log_warn(LOG_ADMIN, "cannot load the certificate for browsers", "why=\"%s\"", em.text);
     }
     if (o->api != NULL && show_made(n, &em) != 0) {
-        log_warn(LOG_ADMIN, "no certificate for browsers could be made", "why=\"%s\"", em.text);
+        log_warn(LOG_ADMIN, "cannot create a self-signed certificate for browsers", "why=\"%s\"",
+                 em.text);
     }
 }
 
@@ -63,7 +65,8 @@ void node_api_renewed(struct node *n)
 {
     struct errmsg em = ERRMSG_INIT;
     if (n->api_identity != NULL && show_own(n, &em) != 0) {
-        log_warn(LOG_ADMIN, "the api shows the certificate of before", "why=\"%s\"", em.text);
+        log_warn(LOG_ADMIN, "the API listener keeps its previous certificate", "why=\"%s\"",
+                 em.text);
     }
 }
 
@@ -188,9 +191,11 @@ static int take_stranger(struct node *n, const struct admin_call *c, struct pers
                          struct errmsg *em)
 {
     return c->person.len == 0 ? errmsg_set(em, -ERR_UNSUPPORTED,
-                                           "this is for other hosts: `rap login --code CODE`")
+                                           "this request is accepted only over HTTPS: run `rap "
+                                           "login --code CODE` on the client device")
            : n->authority == NULL
-               ? errmsg_set(em, -ERR_NOT_AUTHORITY, "this node is not an authority: ask one")
+               ? errmsg_set(em, -ERR_NOT_AUTHORITY,
+                            "this node is not an authority: send the request to an authority")
                : msg_decode(&person_call_desc, MSG_LENIENT, c->person, ret);
 }
 
@@ -232,7 +237,7 @@ int here_login_root(struct node *n, struct admin_call *c, struct mp_writer *w, s
     mp_find_str(c->args, "code_id", text, sizeof text);
     return rc != 0 ? rc
            : hex_decode(text, id, sizeof id) != 0
-               ? errmsg_set(em, -ERR_INVALID, "code_id is not a hash in hex")
+               ? errmsg_set(em, -ERR_INVALID, "code_id must be a hex-encoded hash")
                : authority_code_root(n->authority, c->person, blob_of(id, sizeof id), w, em);
 }
 
@@ -275,10 +280,10 @@ int here_login_device(struct node *n, struct admin_call *c, struct mp_writer *w,
     mp_find_str(c->args, "name", name, sizeof name);
     if (rc == 0 && (hex_decode(code, hash, sizeof hash) != 0 ||
                     hex_decode(signed_by, signature, sizeof signature) != 0)) {
-        rc = errmsg_set(em, -ERR_INVALID, "code_hash and signature are hex");
+        rc = errmsg_set(em, -ERR_INVALID, "code_hash and signature must be hex-encoded");
     } else if (rc == 0 && !authority_knows_code(n->authority, blob_of(hash, sizeof hash))) {
         rc = errmsg_set(em, -ERR_CODE_UNKNOWN,
-                        "there is no such code, or it was used or has expired");
+                        "the invite code is unknown, already used or expired");
     }
     if (rc != 0) {
         return rc;
@@ -399,7 +404,8 @@ int node_person(struct node *n, struct admin_call *c, struct errmsg *em)
         return 0;
     }
     if (n->authority == NULL) {
-        return errmsg_set(em, -ERR_NOT_AUTHORITY, "this node is not an authority: ask one");
+        return errmsg_set(em, -ERR_NOT_AUTHORITY,
+                          "this node is not an authority: send the request to an authority");
     }
     (void)snprintf(c->actor_kind, sizeof c->actor_kind, "%s", ACTOR_ADMIN);
     return authority_person(n->authority,

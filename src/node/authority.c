@@ -30,7 +30,7 @@ static void on_state_config_changed(void *data)
         rc = agent_offer_config(n->agent, buf_blob(&bytes), &em);
     }
     if (rc != 0 && rc != -ERR_ROLLBACK && rc != -ERR_NOT_FOUND && rc != -ERR_BUSY) {
-        log_warn(LOG_AGENT, "own snapshot refused", "why=\"%s\"", em.text);
+        log_warn(LOG_AGENT, "refused this node's own signed configuration", "why=\"%s\"", em.text);
     }
     buf_fini(&bytes);
 }
@@ -39,7 +39,7 @@ static void on_state_config_changed(void *data)
 static void on_restart(void *data)
 {
     struct node *n = data;
-    log_info(LOG_AUTHORITY, "starting anew", "%s", "");
+    log_info(LOG_AUTHORITY, "restarting", "%s", "");
     n->restart = true;
     node_stop(n);
 }
@@ -49,7 +49,7 @@ static void on_roots_changed(void *data, struct blob signed_trust)
     struct node *n = data;
     struct errmsg em = ERRMSG_INIT;
     if (n->agent != NULL && agent_adopt_roots(n->agent, signed_trust, &em) != 0) {
-        log_warn(LOG_AGENT, "record of roots refused", "why=\"%s\"", em.text);
+        log_warn(LOG_AGENT, "refused the root trust record", "why=\"%s\"", em.text);
     }
 }
 

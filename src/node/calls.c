@@ -82,15 +82,16 @@ static void on_call(void *data, struct admin_call *c)
         return;
     }
     if (n->heal != NULL) {
-        answer_error(c, -ERR_NOT_AUTHORITY,
-                     "the log of this authority is damaged and it waits for the others to take it "
-                     "in again: run this on another one (`rap status` says more)");
+        answer_error(
+            c, -ERR_NOT_AUTHORITY,
+            "the Raft log of this authority is damaged, and the authority is waiting to be "
+            "readmitted: run this command on another authority (see `rap status` for details)");
         return;
     }
     if (n->authority == NULL) {
         answer_error(c, -ERR_NOT_AUTHORITY,
-                     "this node is not an authority: run this on one (`rap config show` lists "
-                     "them)");
+                     "this node is not an authority: run this command on an authority (`rap config "
+                     "show` lists them)");
         return;
     }
     authority_call(n->authority, &(struct authority_call){

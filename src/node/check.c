@@ -81,6 +81,6 @@ void node_check(const struct cli_run *o, cli_door_closed closed, void *data)
     try_file(&k, "secrets-dir", o->secrets_dir, R_OK | X_OK);
     try_file(&k, "secrets-program", o->secrets_program, X_OK);
     if (o->socket_group != NULL && getgrnam(o->socket_group) == NULL) {
-        tell(&k, "group", o->socket_group, -ERR_NOT_FOUND, "this host has no such group");
+        tell(&k, "group", o->socket_group, -ERR_NOT_FOUND, "no such group on this host");
     }
 }

@@ -29,7 +29,8 @@ static void look(uv_timer_t *t)
         char path[ACCESS_SOCKET_MAX];
         access_socket_path(n->member->data_dir, path);
         (void)unlink(path);
-        log_info(LOG_BASE, "nobody needs this node", "next=\"it starts with the next use\"");
+        log_info(LOG_BASE, "stopping the idle client node",
+                 "next=\"the node starts again on demand\"");
         node_stop(n);
     }
 }
@@ -77,7 +78,7 @@ int computer_carry(void *data)
     struct errmsg em = ERRMSG_INIT;
     int rc = context_of(&n->member->cluster_id, &at, &em);
     if (rc != 0) {
-        log_debug(LOG_BASE, "no way by HTTPS", "why=\"%s\"", em.text);
+        log_debug(LOG_BASE, "HTTPS fallback is unavailable", "why=\"%s\"", em.text);
     }
     return rc == 0 ? carrier_open(&n->computer.carrier, &at) : -1;
 }
@@ -104,7 +105,7 @@ int node_run_computer(const char *data_dir)
         .data_dir = data_dir, .use_listener = COMPUTER_LISTENER, .idle_ms = background_idle_ms()};
     int rc = node_run(&o, &em);
     if (rc != 0) {
-        log_error(LOG_BASE, "the node of this computer did not start", "why=\"%s\"", em.text);
+        log_error(LOG_BASE, "cannot start the client node", "why=\"%s\"", em.text);
         log_flush(1000);
     }
     return rc != 0;

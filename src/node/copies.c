@@ -63,8 +63,8 @@ static void configure(struct node *n, const struct config *cfg, const struct con
                                                    .data = n,
                                                    .authority = on_authority},
                            &n->copies, &em) != 0) {
-        log_error(LOG_AGENT, "configurations of others are not kept",
-                  "why=\"%s\" next=\"restart rap when that is mended\"", em.text);
+        log_error(LOG_AGENT, "cannot open the configuration cache",
+                  "why=\"%s\" next=\"fix the cause, then restart rap\"", em.text);
     }
     free(path);
 }

@@ -43,10 +43,11 @@ static void look(struct node *n)
     }
     node_rights_changed(n);
     if (n->cut_off.is) {
-        log_warn(LOG_BASE, "cut off: services end", "after_ms=%llu next=\"an authority answers\"",
+        log_warn(LOG_BASE, "no authority contact: closing services",
+                 "after_ms=%llu next=\"services resume when an authority responds\"",
                  (unsigned long long)n->cut_off.limit_ms);
     } else {
-        log_info(LOG_BASE, "services go on", "%s", "");
+        log_info(LOG_BASE, "services resumed", "%s", "");
     }
 }
 

@@ -26,6 +26,6 @@ struct cut_off {
 bool cut_off_step(struct cut_off *c, uint64_t contact_ms, uint64_t now_ms);
 
 #define CUT_OFF_TEXT                                                                         \
-    "this node is cut off from the authority, for longer than services may go on (`rap mesh show`)"
+    "this node has had no contact with an authority for longer than the cluster allows, so its services are suspended"
 
 #endif

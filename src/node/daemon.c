@@ -314,7 +314,7 @@ int node_run(const struct cli_run *o, struct errmsg *em)
     log_flush(STOP_LOG_MS);
     if (rc == 0 && over.other && !launcher_waits()) { /* else it waits for us to end */
         launcher_again();
-        return errmsg_set(em, -ERR_IO, "this program cannot be started again");
+        return errmsg_set(em, -ERR_IO, "cannot restart this program");
     }
     return rc;
 }

@@ -559,7 +559,7 @@ int here_route_close(struct node *n, struct admin_call *c, struct mp_writer *w, 
     char text[SELECTOR_MAX + 1];
     struct uuid route;
     mp_find_str(c->args, "id", text, sizeof text);
-    int rc = uuid_parse(text, &route) != 0 ? errmsg_set(em, -ERR_INVALID, "not the id of a route")
+    int rc = uuid_parse(text, &route) != 0 ? errmsg_set(em, -ERR_INVALID, "invalid route ID")
                                            : route_id_close(n, &route, em);
     return put_route_id(rc, &route, 0, w);
 }

@@ -31,7 +31,7 @@ static void each_door(struct node *n, void (*cb)(void *data, const struct door *
         if (shown.why.text[0] == '\0' && shown.ends_ms <= clock_wall_ms()) {
             char end[CLOCK_TEXT_MAX];
             clock_format(shown.ends_ms, end);
-            (void)errmsg_set(&shown.why, 0, "the certificate in %s ended on %s",
+            (void)errmsg_set(&shown.why, 0, "the certificate in %s expired on %s",
                              n->options->api_cert, end);
         }
         cb(data, &(struct door){.name = "page",
@@ -112,7 +112,6 @@ static void put_metric(void *data, const struct door *d)
 
 void node_doors_metrics(struct node *n, struct prom *p)
 {
-    prom_family(p, PROM_GAUGE, "rap_door_open",
-                "1 while what this node was told to open for others is open.");
+    prom_family(p, PROM_GAUGE, "rap_door_open", "1 while the configured listener is up.");
     each_door(n, put_metric, p);
 }

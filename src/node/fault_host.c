@@ -48,8 +48,8 @@ void fault_keep(const char *data_dir, struct blob list, uint32_t count)
         mp_put_array(&w, count);
         buf_add(&all, list.data, list.len);
         if (file_write_atomic(path, buf_blob(&all), 0600, &em) != 0) {
-            log_warn(LOG_BASE, "fault not kept", "why=\"%s\" next=\"it ends with this process\"",
-                     em.text);
+            log_warn(LOG_BASE, "cannot save the injected fault",
+                     "why=\"%s\" next=\"the fault ends when this process exits\"", em.text);
         }
         buf_fini(&all);
     }
@@ -100,12 +100,14 @@ void fault_stay_away(const char *data_dir)
     if (left_ms <= 0 || left_ms > FAULT_LIFE_MAX_MS) {
         return;
     }
-    log_warn(LOG_BASE, "a fault keeps this node away",
-             "seconds=%lld next=\"it starts by itself; to have it now, remove %s/" FILE_NAME "\"",
-             (long long)left_ms / 1000, data_dir);
+    log_warn(
+        LOG_BASE, "an injected fault delays the start of this node",
+        "seconds=%lld next=\"the node starts automatically; to start it now, remove %s/" FILE_NAME
+        "\"",
+        (long long)left_ms / 1000, data_dir);
     uint64_t end_ms = clock_mono_ms() + (uint64_t)left_ms;
     while (clock_mono_ms() < end_ms && away_until_ms(data_dir) != 0) {
-        notify_send("EXTEND_TIMEOUT_USEC=10000000\nSTATUS=kept away by a fault that was injected");
+        notify_send("EXTEND_TIMEOUT_USEC=10000000\nSTATUS=start delayed by an injected fault");
         (void)sleep_some(SLICE_MS / 4);
     }
 }

@@ -98,21 +98,22 @@ static void on_timer(uv_timer_t *t)
     struct node_fault *nf = t->data;
     struct node *n = nf->n;
     if (nf->on) {
-        end(nf, "its time is over");
+        end(nf, "the fault expired");
         keep(n);
         return;
     }
     struct fault f = fault_of(nf);
     nf->on = true;
     nf->ends_at_ms = clock_host_ms() + (int64_t)nf->for_ms;
-    log_warn(LOG_BASE, "fault begins", "kind=%s seconds=%llu next=\"it ends by itself\"",
+    log_warn(LOG_BASE, "fault started",
+             "kind=%s seconds=%llu next=\"the fault expires automatically\"",
              fault_kind_names[nf->kind], (unsigned long long)nf->for_ms / 1000);
     keep(n); /* before the disk may be one that takes no writes */
     if (fault_is_of_packets(nf->kind)) {
         fabric_fault_begin(n->fabric, &f);
     } else if (nf->kind == FAULT_PAUSE) {
         fault_pause(nf->for_ms);
-        end(nf, "the pause is over");
+        end(nf, "the pause ended");
         return;
     } else if (nf->kind == FAULT_KILL) {
         log_flush(KILL_LOG_MS);
@@ -142,11 +143,10 @@ static int check_comes_back(const struct node *n, enum fault_kind kind, struct e
     const char *word = getenv(FAULTS_SUPERVISED);
     return !ends || (word != NULL && strcmp(word, "1") == 0)
                ? 0
-               : errmsg_set(
-                     em, -ERR_NO_WAY_BACK,
-                     "the process would end, and nobody is known to start it again: run it as the "
-                     "service that `rap init` starts, or set " FAULTS_SUPERVISED
-                     "=1 where something else does");
+               : errmsg_set(em, -ERR_NO_WAY_BACK,
+                            "this fault stops the process, and no known supervisor would restart "
+                            "it: run the node as the systemd service, or set " FAULTS_SUPERVISED
+                            "=1 under another supervisor");
 }
 
 static int check(struct node *n, const struct fault_ask *ask, struct fault *ret,
@@ -154,16 +154,17 @@ static int check(struct node *n, const struct fault_ask *ask, struct fault *ret,
 {
     int rc = msg_decode(&fault_desc, MSG_LENIENT, ask->fault, ret);
     if (rc != 0) {
-        return errmsg_set(em, rc, "the fault does not decode");
+        return errmsg_set(em, rc, "the fault definition is malformed");
     }
     /* Either the owner allowed faults only a moment ago, or this node has heard nothing for long. */
     if (!n->faults.allowed) {
-        return errmsg_set(em, -ERR_BUSY,
-                          "it has not heard yet that the owner allows faults (`rap config show`)");
+        return errmsg_set(
+            em, -ERR_BUSY,
+            "the node's configuration does not allow fault injection yet (see `rap config show`)");
     }
     rc = fault_check(ret, ret_kind, em);
     if (rc == 0 && !fault_names(&ret->nodes, &n->member->node_id)) {
-        rc = errmsg_set(em, -ERR_WRONG_NODE, "this fault is not about this node");
+        rc = errmsg_set(em, -ERR_WRONG_NODE, "the fault does not target this node");
     }
     return rc != 0 ? rc : check_comes_back(n, *ret_kind, em);
 }
@@ -287,7 +288,7 @@ static void configure(struct node *n, const struct config *cfg, const struct con
     (void)mesh;
     n->faults.allowed = cfg != NULL && cfg->body.faults;
     if (!n->faults.allowed && !list_empty(&n->faults.list)) {
-        end_all(n, "the owner forbids faults");
+        end_all(n, "the owner disabled fault injection");
         keep(n);
     }
 }
@@ -329,9 +330,10 @@ static void document(struct node *n, struct mp_writer *w, struct mp_doc *d)
 
 static void metrics(struct node *n, struct prom *p)
 {
-    prom_gauge(p, "rap_faults_allowed", "1 when people may inject faults into this cluster.",
+    prom_gauge(p, "rap_faults_allowed", "1 when fault injection is allowed in this cluster.",
                n->faults.allowed);
-    prom_gauge(p, "rap_faults_on", "Injected faults that befall this node now.", count_on(n));
+    prom_gauge(p, "rap_faults_on", "Number of injected faults that are active on this node.",
+               count_on(n));
 }
 
 const struct part faults_part = {.open = part_open,

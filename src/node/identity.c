@@ -23,7 +23,7 @@ void node_identity_renewed(void *data)
     struct errmsg em = ERRMSG_INIT;
     int rc = node_load_chain(n, &em);
     if (rc != 0) {
-        fatal("the renewed certificate cannot be read back: %s", em.text);
+        fatal("cannot load the renewed certificate: %s", em.text);
     }
     if (n->authority != NULL) {
         authority_leaf_renewed(n->authority, buf_blob(&n->chain[0]), buf_blob(&n->chain[1]));
@@ -62,8 +62,8 @@ int node_open_identity(struct node *n, struct errmsg *em)
     }
     if (member_is_pending(n->member)) {
         return errmsg_set(em, -ERR_CONFLICT,
-                          "the join of this host is not approved yet: run `rap join` with the same "
-                          "token to wait for the decision");
+                          "the join request of this host is not approved yet: run `rap join` with "
+                          "the same token to wait for approval");
     }
     log_set_node(n->member->node_name);
     rc = set_addresses(n, em);

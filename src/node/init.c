@@ -91,7 +91,8 @@ static int write_owner(struct birth *b, struct errmsg *em)
         rc = errmsg_set(em, -ERR_IO, "chown %s: %s", b->owner_dir, strerror(errno));
     }
     if (rc == 0 && file_exists(key_path)) {
-        rc = errmsg_set(em, -ERR_EXISTS, "%s exists: it is another cluster's root key", key_path);
+        rc = errmsg_set(em, -ERR_EXISTS, "%s already exists and is the root key of another cluster",
+                        key_path);
     }
     if (rc == 0) {
         rc = pki_key_save(b->root_key, key_path, b->o->passphrase, em);
@@ -240,7 +241,7 @@ static int write_log(struct birth *b, struct errmsg *em)
         .address = address,
         .command = buf_blob(&entry),
     };
-    int rc = entry.err != 0 ? errmsg_set(em, entry.err, "the first entry does not fit")
+    int rc = entry.err != 0 ? errmsg_set(em, entry.err, "the first Raft log entry is too large")
                             : raft_log_bootstrap(path, &log, em);
     buf_fini(&entry);
     free(path);
@@ -257,13 +258,15 @@ static int check_options(struct birth *b, struct errmsg *em)
     }
     if (!text_is_name(o->cluster, strlen(o->cluster))) {
         return errmsg_set(em, -ERR_INVALID,
-                          "\"%s\" is no cluster name: 1-63 of a-z, 0-9 and -, no - at either end",
+                          "\"%s\" is not a valid cluster name: use 1-63 characters of a-z, 0-9 and "
+                          "-, with no - at either end",
                           o->cluster);
     }
     if (o->name != NULL) {
         if (!text_is_name(o->name, strlen(o->name))) {
             return errmsg_set(em, -ERR_INVALID,
-                              "\"%s\" is no node name: 1-63 of a-z, 0-9 and -, no - at either end",
+                              "\"%s\" is not a valid node name: use 1-63 characters of a-z, 0-9 "
+                              "and -, with no - at either end",
                               o->name);
         }
         (void)snprintf(b->node_name, sizeof b->node_name, "%s", o->name);

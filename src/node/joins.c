@@ -71,8 +71,8 @@ static void on_exit_(uv_process_t *p, int64_t status, int signum)
 {
     const struct join *j = p->data;
     if (j->wanted) {
-        log_warn(LOG_AGENT, "the hosts of a network do not reach another one",
-                 "from=%s to=%s status=%lld signal=%d next=\"again in %d s\"", j->from, j->to,
+        log_warn(LOG_AGENT, "site-to-site connection failed",
+                 "from=%s to=%s status=%lld signal=%d next=\"retrying in %d s\"", j->from, j->to,
                  (long long)status, signum, AGAIN_MS / 1000);
     }
     uv_close((uv_handle_t *)p, on_closed);

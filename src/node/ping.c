@@ -139,16 +139,16 @@ static const char *why(int rc)
 {
     switch (-rc) {
         case ERR_UNREACHABLE:
-            return "no way to it: no address of it is known here and no relay leads to it (`rap "
-                   "route explain` says more; `rap mesh set --overlay on` has relays used)";
+            return "no path to the target node, which has no known address and no relay: run `rap "
+                   "route explain` for details, or ask an administrator to enable relays with `rap "
+                   "mesh set --overlay on`";
         case ERR_DENIED:
-            return "an intent of the owner allows no way to it, or no test traffic with it, here "
-                   "or at the "
-                   "other end: `rap route explain` names it";
+            return "a routing intent denies the path or the test traffic, on this node or on the "
+                   "target node: run `rap route explain` to identify the intent";
         case ERR_NO_SERVICE:
-            return "it does not answer test traffic: `rap mesh set --synthetic on` has all nodes "
-                   "do "
-                   "it, `rap node mesh N --synthetic on` one";
+            return "the target node does not accept test traffic: ask an administrator to run `rap "
+                   "mesh set --synthetic on` for all nodes, or `rap node mesh NODE --synthetic on` "
+                   "for one node";
         default:
             return err_text(rc);
     }
@@ -315,7 +315,7 @@ static void next_echo(struct ping *p)
     uint64_t now = clock_mono_ns();
     if (p->sent == p->count || now >= p->deadline_ns) {
         if (p->received == 0) {
-            finish(p, -ERR_TIMEOUT, "no answer");
+            finish(p, -ERR_TIMEOUT, "no response from the target node");
         } else if (p->bytes > 0) {
             start_bulk(p);
         } else {
@@ -346,9 +346,10 @@ static void begin(struct ping *p)
         if (rc != 0) {
             finish(p, rc,
                    rc == -ERR_CONFLICT
-                       ? "that node opened the session, so only it can move it: ping from there"
-                       : "that node is no relay this one has a connection to (`rap fabric "
-                         "sessions`; --overlay must be on)");
+                       ? "only the target node can move this session, because it opened the "
+                         "session: run the ping on the target node"
+                       : "the given node is not a relay to which this node is connected: check "
+                         "`rap fabric sessions`, and that the overlay is on");
             return;
         }
         p->pinned = true;
@@ -368,7 +369,7 @@ static int resolve(struct ping *p, struct errmsg *em)
     if (strncmp(to, ROUTE_ID_PREFIX, prefix) == 0) {
         p->opaque = true;
         return uuid_parse(to + prefix, &route) != 0
-                   ? errmsg_set(em, -ERR_INVALID, "not the id of a route")
+                   ? errmsg_set(em, -ERR_INVALID, "invalid route ID")
                    : route_id_resolve(p->n, &route, SYNTHETIC_ECHO, &p->to, em);
     }
     p->opaque = route_is_selector(to);
@@ -405,19 +406,19 @@ static void begin_ping(struct node *n, struct admin_call *c)
     p->deadline_ns = p->began_ns + (uint64_t)c->timeout_ms * 1000000;
     if (p->count < 1 || p->size < 0 || p->bytes < 0 || p->pace_ms < 0) {
         finish(p, -ERR_INVALID,
-               "count is 1 to 1000, size at most 65536, bytes at most 1 GiB, pace at most 10s");
+               "count must be 1 to 1000, size at most 65536, bytes at most 1 GiB, and pace at most "
+               "10s");
     } else if (n->cut_off.is) {
         finish(p, -ERR_DENIED, CUT_OFF_TEXT);
     } else if (n->pings > PINGS_MAX) {
-        finish(p, -ERR_BUSY, "too many pings at once: wait for the others");
+        finish(p, -ERR_BUSY, "too many pings are in progress: wait for them to finish");
     } else {
         struct errmsg em = ERRMSG_INIT;
         int rc = resolve(p, &em);
         if (rc == 0 && uuid_equal(&p->to, &n->member->node_id)) {
             rc = errmsg_set(
                 &em, -ERR_INVALID,
-                "that is this node itself, to which no way leads: name another, or ping "
-                "it from there");
+                "a node cannot ping itself: choose another node, or run the ping on another node");
         }
         if (rc == 0) {
             begin(p);

@@ -68,11 +68,12 @@ int node_recover(const struct cli_recover *o, struct errmsg *em)
 {
     struct member *m = NULL;
     if (o->reason != NULL && strlen(o->reason) > REASON_MAX_BYTES) {
-        return errmsg_set(em, -ERR_TOO_LARGE, "a reason has at most %d bytes", REASON_MAX_BYTES);
+        return errmsg_set(em, -ERR_TOO_LARGE, "the reason must be at most %d bytes",
+                          REASON_MAX_BYTES);
     }
     int rc = member_open(o->data_dir, &m, em);
     if (rc == 0 && member_is_pending(m)) {
-        rc = errmsg_set(em, -ERR_CONFLICT, "the join of this host is not approved yet");
+        rc = errmsg_set(em, -ERR_CONFLICT, "the join request of this host is not approved yet");
     }
     if (rc == 0) {
         rc = (o->skip_entry != 0 ? skip : recover)(o, m, em);

@@ -35,11 +35,10 @@ static int check_clock(const struct cli_restore *o, struct errmsg *em)
         return 0;
     }
     clock_format(o->backup->header.time_ms, made);
-    return errmsg_set(
-        em, -ERR_INVALID,
-        "by this host's clock the backup is of the future (%s): set the clock, or give an --epoch "
-        "above any the cluster had",
-        made);
+    return errmsg_set(em, -ERR_INVALID,
+                      "the backup is dated in the future (%s) by this host's clock: correct the "
+                      "clock, or pass an --epoch higher than any that the cluster has used",
+                      made);
 }
 
 static int open_plan(struct restoration *r, struct errmsg *em)
@@ -57,7 +56,7 @@ static int open_plan(struct restoration *r, struct errmsg *em)
     if (o->as != NULL) {
         rc = recovery_plan_find(r->plan, o->as, &r->node_id, r->name);
         if (rc != 0) {
-            return errmsg_set(em, rc, "the backup knows no authority \"%s\"", o->as);
+            return errmsg_set(em, rc, "the backup has no authority \"%s\"", o->as);
         }
         r->takes_place = true;
         recovery_plan_set_node(r->plan, &r->node_id);
@@ -65,10 +64,9 @@ static int open_plan(struct restoration *r, struct errmsg *em)
     }
     (void)snprintf(r->name, sizeof r->name, "%s", o->name == NULL ? "" : o->name);
     if (!text_is_name(r->name, strlen(r->name))) {
-        return errmsg_set(
-            em, -ERR_INVALID,
-            "give this host a --name (1-63 of a-z, 0-9 and -), or the place of a lost "
-            "authority with --as");
+        return errmsg_set(em, -ERR_INVALID,
+                          "name this host with --name (1-63 characters of a-z, 0-9 and -), or "
+                          "replace a lost authority with --as");
     }
     return 0;
 }
@@ -97,7 +95,7 @@ static int ask(struct restoration *r, struct errmsg *em)
     if (rc == 0) {
         rc = r->o->consent(r->o->data, buf_blob(&doc), &r->consent);
     } else {
-        (void)errmsg_set(em, rc, "the plan does not fit: %s", err_text(rc));
+        (void)errmsg_set(em, rc, "the recovery plan is too large: %s", err_text(rc));
     }
     buf_fini(&doc);
     return rc;

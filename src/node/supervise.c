@@ -31,9 +31,9 @@ static void on_sighup(uv_signal_t *h, int signum)
     struct cli_reloaded now = {.later = ""};
     (void)signum;
     int reopened = log_reopen(&em);
-    log_info(LOG_BASE, "hang-up", "next=\"going on\"");
+    log_info(LOG_BASE, "hang-up", "next=\"continuing\"");
     if (reopened != 0) {
-        log_warn(LOG_BASE, "log not reopened", "why=\"%s\"", em.text);
+        log_warn(LOG_BASE, "cannot reopen the log file", "why=\"%s\"", em.text);
     }
     if (n->options->reload == NULL) {
         return;
@@ -44,10 +44,10 @@ static void on_sighup(uv_signal_t *h, int signum)
         n->overlay_on = now.overlay;
         n->synthetic_on = now.synthetic;
         node_configure(n);
-        log_info(LOG_BASE, "configuration read again", "after_restart=\"%s\"", now.later);
+        log_info(LOG_BASE, "configuration reloaded", "after_restart=\"%s\"", now.later);
     } else {
-        log_error(LOG_BASE, "configuration not read again, all stays as it was", "why=\"%s\"",
-                  em.text);
+        log_error(LOG_BASE, "cannot reload the configuration, keeping the previous settings",
+                  "why=\"%s\"", em.text);
     }
     say_ready(n);
 }

@@ -116,7 +116,7 @@ static int part_open(struct node *n, struct errmsg *em)
 int vpns_let_in(void *data, const struct config_lease *l, struct duct_plug **ret, struct errmsg *em)
 {
     struct node *n = data;
-    return n->vpns == NULL ? errmsg_set(em, -ERR_CANCELED, "the node stops")
+    return n->vpns == NULL ? errmsg_set(em, -ERR_CANCELED, "the node is stopping")
                            : vpns_join(n->vpns, l, ret, em);
 }
 

@@ -101,7 +101,7 @@ int here_workspace_forget(struct node *n, struct admin_call *c, struct mp_writer
     mp_find_str(c->args, "id", name, sizeof name);
     int rc = desk_pin_forget(n->member->db, name);
     if (rc == -ERR_NOT_FOUND) {
-        return errmsg_set(em, rc, "this node knows no certificate of %s", name);
+        return errmsg_set(em, rc, "this node has no pinned certificate for %s", name);
     }
     mp_doc_begin(w, &d);
     mp_doc_str(w, &d, "resource", name);
@@ -186,7 +186,7 @@ int here_workspace_mailbox(struct node *n, struct admin_call *c, struct mp_write
     read_query(c->args, &g, &q);
     q.wait_ms = number(c->args, "wait_ms", 0);
     if (q.wait_ms > WAIT_MAX_MS) {
-        return errmsg_set(em, -ERR_INVALID, "wait is 10s at most");
+        return errmsg_set(em, -ERR_INVALID, "wait must be at most 10s");
     }
     int rc = adapter_read(access_desks(n->access), g.id, &q, clock_wall_ms(), w, em);
     if (rc != -ERR_BUSY) {
@@ -252,8 +252,9 @@ static int find_lease(struct node *n, struct blob args, struct config_lease *ret
             }
         }
     }
-    return errmsg_set(em, -ERR_NOT_FOUND,
-                      "this node serves nothing by the lease %s: `rap lease list`", text);
+    return errmsg_set(
+        em, -ERR_NOT_FOUND,
+        "this node has no session under lease %s: run `rap lease list` on an authority", text);
 }
 
 int here_workspace_probe(struct node *n, struct admin_call *c, struct mp_writer *w,
@@ -292,7 +293,7 @@ int here_workspace_probe(struct node *n, struct admin_call *c, struct mp_writer 
                                       .probe = true},
             clock_wall_ms());
         if (s == NULL) {
-            return errmsg_set(em, -ERR_BUSY, "this node has as many sessions as it can");
+            return errmsg_set(em, -ERR_BUSY, "this node has reached its limit of desktop sessions");
         }
         adapter_deliver(all, s, &b, 0, clock_wall_ms(), &r);
         mp_doc_str(w, &d, "adapter_session_id", s->id);
@@ -343,7 +344,7 @@ static void on_checked(void *data, const struct check_result *r)
     k->checked = true;
     (void)snprintf(k->detail, sizeof k->detail, "%s", r->detail);
     if (k->detail[0] != '\0') {
-        log_warn(LOG_AGENT, "desktops do not open in browsers", "kind=%s why=\"%s\"", k->kind,
+        log_warn(LOG_AGENT, "browser desktops are unavailable", "kind=%s why=\"%s\"", k->kind,
                  k->detail);
     }
 }
@@ -377,19 +378,19 @@ int workspaces_open(void *data, const char *kind, struct errmsg *em)
             k->checking = check_worker(&n->loop, k->kind, on_checked, k);
         }
         return !k->enabled ? errmsg_set(em, -ERR_DENIED,
-                                        "nobody has opened %s desktops for browsers on %s: `rap "
-                                        "workspace open %s %s`",
+                                        "%s desktops are not enabled for browsers on %s: ask an "
+                                        "administrator to run `rap workspace open %s %s`",
                                         kind, n->member->node_name, n->member->node_name, kind)
                : !k->checked
                    ? errmsg_set(em, -ERR_BUSY,
-                                "the worker of %s is being tried: open it again in a moment",
+                                "the desktop worker on %s is being checked: try again in a moment",
                                 n->member->node_name)
                : k->detail[0] != '\0'
-                   ? errmsg_set(em, -ERR_UNSUPPORTED, "%s shows no desktops now: %s",
+                   ? errmsg_set(em, -ERR_UNSUPPORTED, "browser desktops are unavailable on %s: %s",
                                 n->member->node_name, k->detail)
                    : 0;
     }
-    return errmsg_set(em, -ERR_UNSUPPORTED, "%s is no desktop", kind);
+    return errmsg_set(em, -ERR_UNSUPPORTED, "%s is not a desktop protocol", kind);
 }
 
 struct workspace_question {
@@ -559,7 +560,7 @@ static void metrics(struct node *n, struct prom *p)
     if (is_used(n)) {
         const struct adapter_counts *all = &access_desks(n->access)->n;
         prom_family(p, PROM_COUNTER, "rap_workspace_events_total",
-                    "What became of desktops in browsers, and of their batches.");
+                    "Events of browser desktop sessions and their frame updates, by type.");
 #define X(name) prom_labelled(p, "event", #name, all->name);
         ADAPTER_COUNTERS(X)
 #undef X

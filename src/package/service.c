@@ -34,13 +34,14 @@ static int control(char **argv, const char *refuses, struct errmsg *em)
     pid_t pid;
     int status = 0;
     if (!service_installed()) {
-        return errmsg_set(em, -ERR_NOT_FOUND, "there is no service %s here", SERVICE_NAME);
+        return errmsg_set(em, -ERR_NOT_FOUND, "the service %s is not installed on this host",
+                          SERVICE_NAME);
     }
     int rv = posix_spawnp(&pid, argv[0], NULL, NULL, argv, environ);
     while (rv == 0 && waitpid(pid, &status, 0) < 0 && errno == EINTR) {
     }
     if (rv != 0 || status != 0) {
-        return errmsg_set(em, -ERR_IO, "the service %s does not %s%s%s", SERVICE_NAME, refuses,
+        return errmsg_set(em, -ERR_IO, "the service %s failed to %s%s%s", SERVICE_NAME, refuses,
                           rv != 0 ? ": systemctl: " : "", rv != 0 ? strerror(rv) : "");
     }
     return 0;

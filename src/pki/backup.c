@@ -51,18 +51,18 @@ static int read_shape(struct blob in, struct signed_backup *ret, struct blob *re
                       struct errmsg *em)
 {
     if (in.len < BACKUP_PREFIX_BYTES || memcmp(in.data, BACKUP_MAGIC, BACKUP_MAGIC_BYTES) != 0) {
-        return errmsg_set(em, -ERR_MALFORMED, "this is no backup of an authority");
+        return errmsg_set(em, -ERR_MALFORMED, "the file is not an authority backup");
     }
     const uint8_t *p = in.data + BACKUP_MAGIC_BYTES;
     size_t len = (size_t)p[0] << 24 | (size_t)p[1] << 16 | (size_t)p[2] << 8 | p[3];
     if (len > SIGNED_BACKUP_MAX) {
-        return errmsg_set(em, -ERR_MALFORMED, "the head of the backup is damaged");
+        return errmsg_set(em, -ERR_MALFORMED, "the backup header is damaged");
     }
     if (len > in.len - BACKUP_PREFIX_BYTES) {
         return errmsg_set(em, -ERR_CORRUPT, "the backup is truncated");
     }
     if (msg_decode(&signed_backup_desc, MSG_LENIENT, blob_of(p + 4, len), ret) != 0) {
-        return errmsg_set(em, -ERR_MALFORMED, "the head of the backup is damaged");
+        return errmsg_set(em, -ERR_MALFORMED, "the backup header is damaged");
     }
     *ret_packed = blob_of(p + 4 + len, in.len - BACKUP_PREFIX_BYTES - len);
     return 0;
@@ -86,11 +86,11 @@ static int check_signer(const char *domain, const struct signed_backup *s,
         rc = pki_chain_verify(trust, chain, 3, seal ? leaf.not_after_ms : h->time_ms, &id, em);
     }
     if (rc == 0 && (!id.authority || !uuid_equal(&id.node_id, &h->node_id))) {
-        rc = errmsg_set(em, -ERR_NOT_AUTHORITY, "it is not signed by an authority");
+        rc = errmsg_set(em, -ERR_NOT_AUTHORITY, "the signer is not an authority");
     }
     if (rc == 0) {
         rc = pki_verify(id.public_key, domain, s->header, s->signature);
-        rc = rc == 0 ? 0 : errmsg_set(em, rc, "its signature does not verify");
+        rc = rc == 0 ? 0 : errmsg_set(em, rc, "the signature is invalid");
     }
     pki_trust_free(trust);
     return rc;
@@ -100,13 +100,13 @@ static int check_header(const struct backup_header *h, struct errmsg *em)
 {
     if (h->version > BACKUP_VERSION) {
         return errmsg_set(em, -ERR_SCHEMA,
-                          "the backup is of format %llu, this binary knows %d: install the version "
-                          "that wrote it",
+                          "the backup has format %llu, but this binary supports format %d: install "
+                          "the version that wrote the backup",
                           (unsigned long long)h->version, BACKUP_VERSION);
     }
     if (h->epoch > EPOCH_MAX || h->index == 0 || h->index > EPOCH_MAX || h->term == 0 ||
         h->term > EPOCH_MAX || h->time_ms < 0 || h->image_bytes > IMAGE_MAX_BYTES) {
-        return errmsg_set(em, -ERR_MALFORMED, "the head of the backup is not plausible");
+        return errmsg_set(em, -ERR_MALFORMED, "the backup header has invalid values");
     }
     return 0;
 }
@@ -121,7 +121,7 @@ static int check_image(const struct backup_header *h, struct blob packed, struct
     }
     pki_sha256(packed, hash);
     if (!blob_equal(h->packed_sha256, blob_of(hash, sizeof hash))) {
-        return errmsg_set(em, -ERR_CORRUPT, "the image in the backup is damaged");
+        return errmsg_set(em, -ERR_CORRUPT, "the Raft snapshot in the backup is damaged");
     }
     return 0;
 }
@@ -134,7 +134,7 @@ static int open_head(const char *domain, const struct signed_backup *s, struct b
     struct pki_cert root;
     struct backup_file f = {.packed = packed, .root_der = s->root};
     if (msg_decode(&backup_header_desc, MSG_LENIENT, s->header, &f.header) != 0) {
-        return errmsg_set(em, -ERR_MALFORMED, "the head of the backup is damaged");
+        return errmsg_set(em, -ERR_MALFORMED, "the backup header is damaged");
     }
     int rc = check_header(&f.header, em);
     rc = rc != 0 || !image ? rc : check_image(&f.header, packed, em);
@@ -142,7 +142,8 @@ static int open_head(const char *domain, const struct signed_backup *s, struct b
         rc = pki_cert_parse(s->root, &root, em);
     }
     if (rc == 0 && root_der.len > 0 && !blob_equal(root_der, s->root)) {
-        rc = errmsg_set(em, -ERR_WRONG_CLUSTER, "the %s is of another cluster than this root",
+        rc = errmsg_set(em, -ERR_WRONG_CLUSTER,
+                        "the %s belongs to another cluster than the given root certificate",
                         image ? "backup" : "seal");
     }
     if (rc == 0) {
@@ -168,7 +169,7 @@ int seal_open(struct blob bytes, struct blob root_der, struct backup_file *ret, 
     struct signed_backup s;
     if (bytes.len > SIGNED_BACKUP_MAX ||
         msg_decode(&signed_backup_desc, MSG_LENIENT, bytes, &s) != 0) {
-        return errmsg_set(em, -ERR_MALFORMED, "the seal is damaged");
+        return errmsg_set(em, -ERR_MALFORMED, "the mirror's seal (its signature) is damaged");
     }
     return open_head(SEAL_SIGN_DOMAIN, &s, blob_of(NULL, 0), root_der, ret, em);
 }

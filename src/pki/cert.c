@@ -215,7 +215,8 @@ static int check_rules(const struct pki_cert_wire *c, struct errmsg *em)
     const struct pki_cert *s = &c->cert;
     static const uint8_t zero[PKI_SERIAL_BYTES];
     if (uuid_is_nil(&s->cluster_id) || uuid_is_nil(&s->node_id) != (s->kind == PKI_ROOT)) {
-        return errmsg_set_old(em, -ERR_BAD_CERT, OLD_TEXT(cert_check_rules_1), "a name has no id");
+        return errmsg_set_old(em, -ERR_BAD_CERT, OLD_TEXT(cert_check_rules_1),
+                              "a name in the certificate has no ID");
     }
     if ((s->serial[0] & 0x80) != 0 || memcmp(s->serial, zero, sizeof zero) == 0) {
         return errmsg_set_old(em, -ERR_BAD_CERT, OLD_TEXT(cert_check_rules_2),
@@ -230,14 +231,15 @@ static int check_rules(const struct pki_cert_wire *c, struct errmsg *em)
         return errmsg_set_old(em, -ERR_BAD_CERT, OLD_TEXT(cert_check_rules_4), "weak public key");
     }
     if (s->kind == PKI_LEAF && s->authority && !uuid_equal(&s->node_id, &c->issuer_id)) {
-        return errmsg_set_old(em, -ERR_BAD_CERT, OLD_TEXT(cert_check_rules_5),
-                              "an authority name under another authority's CA");
+        return errmsg_set_old(
+            em, -ERR_BAD_CERT, OLD_TEXT(cert_check_rules_5),
+            "the certificate names an authority, but another authority's CA issued it");
     }
     uint8_t own[PKI_KEY_ID_BYTES];
     pki_key_id(s->public_key, own);
     if (s->kind != PKI_ROOT && memcmp(own, c->issuer_key_id, sizeof own) == 0) {
         return errmsg_set_old(em, -ERR_BAD_CERT, OLD_TEXT(cert_check_rules_6),
-                              "the issuer's own key");
+                              "the certificate reuses its issuer's key");
     }
     return 0;
 }
@@ -375,25 +377,25 @@ static int read_tbs(struct blob der, struct pki_cert_wire *c, struct errmsg *em)
     if (!read_time(&validity, &c->cert.not_before_ms) ||
         !read_time(&validity, &c->cert.not_after_ms)) {
         return errmsg_set_old(em, -ERR_BAD_CERT, OLD_TEXT(cert_read_tbs_3),
-                              "validity cannot be read");
+                              "the validity period is malformed");
     }
     enum pki_cert_kind issuer_kind;
     struct uuid issuer_cluster_id;
     if (!read_name(der_take_any(&tbs), &c->cert.kind, &c->cert.cluster_id, &c->cert.node_id)) {
         return errmsg_set_old(em, -ERR_BAD_CERT, OLD_TEXT(cert_read_tbs_4),
-                              "subject is not a name of ours");
+                              "the subject is not a RAP name");
     }
     if (!read_name(issuer, &issuer_kind, &issuer_cluster_id, &c->issuer_id)) {
         return errmsg_set_old(em, -ERR_BAD_CERT, OLD_TEXT(cert_read_tbs_5),
-                              "issuer is not a name of ours");
+                              "the issuer is not a RAP name");
     }
     if (!pki_spki_read(der_take_any(&tbs), c->cert.public_key)) {
         return errmsg_set_old(em, -ERR_BAD_CERT, OLD_TEXT(cert_read_tbs_6), "not an Ed25519 key");
     }
     read_extensions(&tbs, c);
-    return tbs.bad
-               ? errmsg_set_old(em, -ERR_BAD_CERT, OLD_TEXT(cert_read_tbs_7), "structure is broken")
-               : 0;
+    return tbs.bad ? errmsg_set_old(em, -ERR_BAD_CERT, OLD_TEXT(cert_read_tbs_7),
+                                    "the certificate structure is malformed")
+                   : 0;
 }
 
 int pki_cert_read(struct blob der, struct pki_cert_wire *ret, struct errmsg *em)
@@ -401,21 +403,21 @@ int pki_cert_read(struct blob der, struct pki_cert_wire *ret, struct errmsg *em)
     struct pki_cert_wire c = {.cert = {.kind = PKI_LEAF}};
     if (der.len > CERT_DER_MAX) {
         return errmsg_set_old(em, -ERR_BAD_CERT, OLD_TEXT(pki_cert_read_1, CERT_DER_MAX),
-                              "certificate is over %d bytes", CERT_DER_MAX);
+                              "certificate exceeds %d bytes", CERT_DER_MAX);
     }
     struct der_reader input;
     der_reader_init(&input, der);
     struct der_reader outer = der_enter(&input, DER_SEQUENCE);
     if (outer.bad || !der_at_end(&input)) {
         return errmsg_set_old(em, -ERR_BAD_CERT, OLD_TEXT(pki_cert_read_2),
-                              "certificate is not one DER value");
+                              "certificate is not a single DER value");
     }
     c.tbs = der_take_any(&outer);
     struct blob alg = der_take_any(&outer);
     struct blob bits = der_take(&outer, DER_BIT_STRING);
     if (outer.bad || !der_at_end(&outer)) {
         return errmsg_set_old(em, -ERR_BAD_CERT, OLD_TEXT(pki_cert_read_3),
-                              "certificate is not three DER values");
+                              "certificate does not consist of three DER values");
     }
     if (!blob_equal(alg, pki_ed25519_alg()) || bits.len != 1 + PKI_SIG_BYTES || bits.data[0] != 0) {
         return errmsg_set_old(em, -ERR_BAD_CERT, OLD_TEXT(pki_cert_read_4),
@@ -431,8 +433,9 @@ int pki_cert_read(struct blob der, struct pki_cert_wire *ret, struct errmsg *em)
         buf_init(&again, CERT_DER_MAX);
         pki_cert_write_tbs(&c, &again);
         if (again.err != 0 || !blob_equal(buf_blob(&again), c.tbs)) {
-            rc = errmsg_set_old(em, -ERR_BAD_CERT, OLD_TEXT(pki_cert_read_5),
-                                "contents are not what this kind of certificate has");
+            rc = errmsg_set_old(
+                em, -ERR_BAD_CERT, OLD_TEXT(pki_cert_read_5),
+                "the contents do not match the profile for this kind of certificate");
         }
         buf_fini(&again);
     }
@@ -463,7 +466,7 @@ static int bind_issuer(struct pki_cert_wire *c, const uint8_t issuer_key[PKI_KEY
     if (c->cert.kind == PKI_ROOT) {
         return memcmp(issuer_key, c->cert.public_key, PKI_KEY_BYTES) == 0
                    ? 0
-                   : errmsg_set(em, -ERR_INVALID, "a root signs itself");
+                   : errmsg_set(em, -ERR_INVALID, "a root certificate must be self-signed");
     }
     struct pki_cert_wire issuer = {.issuer_id = UUID_NIL};
     int rc = pki_cert_read(issuer_der, &issuer, em);
@@ -476,10 +479,11 @@ static int bind_issuer(struct pki_cert_wire *c, const uint8_t issuer_key[PKI_KEY
                           kind_word(c->cert.kind), kind_word(above));
     }
     if (!uuid_equal(&issuer.cert.cluster_id, &c->cert.cluster_id)) {
-        return errmsg_set(em, -ERR_WRONG_CLUSTER, "issuer is of another cluster");
+        return errmsg_set(em, -ERR_WRONG_CLUSTER, "the issuer belongs to another cluster");
     }
     if (memcmp(issuer_key, issuer.cert.public_key, PKI_KEY_BYTES) != 0) {
-        return errmsg_set(em, -ERR_INVALID, "the key is not the issuer's");
+        return errmsg_set(em, -ERR_INVALID,
+                          "the signing key does not match the issuer's certificate");
     }
     c->issuer_id = issuer.cert.node_id;
     pki_key_id(issuer_key, c->issuer_key_id);
@@ -509,7 +513,7 @@ int pki_cert_issue(struct pki_cert *spec, const struct pki_key *issuer_key, stru
         return rc;
     }
     if (check_rules(&c, em) != 0) {
-        return errmsg_wrap(em, -ERR_INVALID, "cannot issue");
+        return errmsg_wrap(em, -ERR_INVALID, "cannot issue the certificate");
     }
     pki_fingerprint(c.cert.public_key, c.cert.fingerprint);
     struct buf tbs;
@@ -520,7 +524,7 @@ int pki_cert_issue(struct pki_cert *spec, const struct pki_key *issuer_key, stru
     pki_cert_write(buf_blob(&tbs), signature, out_der);
     buf_fini(&tbs);
     if (out_der->err != 0) {
-        return errmsg_set(em, out_der->err, "no room for the certificate");
+        return errmsg_set(em, out_der->err, "the certificate is too large");
     }
     *spec = c.cert;
     return 0;

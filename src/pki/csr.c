@@ -40,13 +40,13 @@ static const char *read_request(struct blob der, uint8_t public_key[PKI_KEY_BYTE
     der_reader_init(&input, der);
     struct der_reader outer = der_enter(&input, DER_SEQUENCE);
     if (outer.bad || !der_at_end(&input)) {
-        return "not one DER value";
+        return "not a single DER value";
     }
     struct blob info_der = der_take_any(&outer);
     struct blob alg = der_take_any(&outer);
     struct blob bits = der_take(&outer, DER_BIT_STRING);
     if (outer.bad || !der_at_end(&outer)) {
-        return "not three DER values";
+        return "does not consist of three DER values";
     }
     struct der_reader whole;
     der_reader_init(&whole, info_der);
@@ -55,13 +55,13 @@ static const char *read_request(struct blob der, uint8_t public_key[PKI_KEY_BYTE
         return "unknown version";
     }
     if (!blob_equal(der_take_any(&info), blob_of(empty_subject, sizeof empty_subject))) {
-        return "asks for a subject: the authority gives the name";
+        return "must not specify a subject, because the authority assigns the name";
     }
     if (!pki_spki_read(der_take_any(&info), public_key)) {
         return "key is not Ed25519";
     }
     if (!blob_equal(der_take_any(&info), blob_of(no_attributes, sizeof no_attributes))) {
-        return "asks for attributes or extensions";
+        return "must not specify attributes or extensions";
     }
     if (info.bad || !der_at_end(&info)) {
         return "trailing fields";
@@ -73,7 +73,7 @@ static const char *read_request(struct blob der, uint8_t public_key[PKI_KEY_BYTE
         return "weak key";
     }
     if (!pki_verify_raw(public_key, info_der, blob_of(bits.data + 1, PKI_SIG_BYTES))) {
-        return "signature does not verify: no proof of the private key";
+        return "invalid signature: no proof of possession of the private key";
     }
     return NULL;
 }
@@ -82,11 +82,11 @@ int pki_csr_parse(struct blob der, uint8_t ret_public_key[PKI_KEY_BYTES], struct
 {
     uint8_t public_key[PKI_KEY_BYTES];
     if (der.len > CSR_DER_MAX) {
-        return errmsg_set(em, -ERR_BAD_CSR, "request is over %d bytes", CSR_DER_MAX);
+        return errmsg_set(em, -ERR_BAD_CSR, "certificate request exceeds %d bytes", CSR_DER_MAX);
     }
     const char *why = read_request(der, public_key);
     if (why != NULL) {
-        return errmsg_set(em, -ERR_BAD_CSR, "request: %s", why);
+        return errmsg_set(em, -ERR_BAD_CSR, "certificate request: %s", why);
     }
     memcpy(ret_public_key, public_key, PKI_KEY_BYTES);
     return 0;

@@ -79,7 +79,8 @@ int factor_touch_parse(struct blob text, struct factor_touch *ret, struct errmsg
     struct buf bytes;
     bool more = false;
     if (text.len > FACTOR_TOUCH_MAX) {
-        return errmsg_set(em, -ERR_MALFORMED, "a touch has at most %d characters",
+        return errmsg_set(em, -ERR_MALFORMED,
+                          "a step-up confirmation must have at most %d characters",
                           FACTOR_TOUCH_MAX);
     }
     bool good = factor_kind_read(take_part(&text, &more), &kind);
@@ -112,16 +113,17 @@ int factor_touch_parse(struct blob text, struct factor_touch *ret, struct errmsg
     buf_fini(&bytes);
     return good ? 0
                 : errmsg_set(em, -ERR_MALFORMED,
-                             "that is no touch of a passkey, password or "
-                             "recovery code");
+                             "the step-up confirmation is not a valid passkey, password or "
+                             "recovery code proof");
 }
 
 int factor_touch_verify(const struct factor_touch *t, const struct factor_key *key,
                         const uint8_t said[PKI_HASH_BYTES], struct errmsg *em)
 {
     if (t->kind != key->kind) {
-        return errmsg_set(em, -ERR_BAD_SIGNATURE, "a %s is no %s", factor_kind_name(t->kind),
-                          factor_kind_name(key->kind));
+        return errmsg_set(em, -ERR_BAD_SIGNATURE,
+                          "the confirmation is of kind %s, but the MFA factor is of kind %s",
+                          factor_kind_name(t->kind), factor_kind_name(key->kind));
     }
     if (t->kind == FACTOR_PASSKEY) {
         const struct passkey_answer a = {t->auth_data, t->client_data, t->signature, t->escapes};
@@ -132,8 +134,7 @@ int factor_touch_verify(const struct factor_touch *t, const struct factor_key *k
         pki_verify(key->public_key.data, DOMAIN, blob_of(said, PKI_HASH_BYTES), t->signature) !=
             0) {
         return errmsg_set(em, -ERR_BAD_SIGNATURE, "%s",
-                          t->kind == FACTOR_PASSWORD ? "that is not the password"
-                                                     : "that is not the recovery code");
+                          t->kind == FACTOR_PASSWORD ? "wrong password" : "wrong recovery code");
     }
     return 0;
 }
@@ -190,16 +191,18 @@ int factor_password_check(struct blob password, bool is_new, struct errmsg *em)
     }
     if (password.len > FACTOR_PASSWORD_MAX ||
         !text_is_clean((const char *)password.data, password.len)) {
-        return errmsg_set(em, -ERR_INVALID,
-                          "a password has at most %d bytes of UTF-8, and no control characters",
-                          FACTOR_PASSWORD_MAX);
+        return errmsg_set(
+            em, -ERR_INVALID,
+            "a password must have at most %d bytes of UTF-8, and no control characters",
+            FACTOR_PASSWORD_MAX);
     }
     if (is_new && characters_of(password) < FACTOR_PASSWORD_MIN) {
-        return errmsg_set(em, -ERR_INVALID, "a password has at least %d characters",
+        return errmsg_set(em, -ERR_INVALID, "a password must have at least %d characters",
                           FACTOR_PASSWORD_MIN);
     }
     return is_new && factor_is_code(password)
-               ? errmsg_set(em, -ERR_INVALID, "that would be taken for a recovery code")
+               ? errmsg_set(em, -ERR_INVALID,
+                            "a password must not have the format of a recovery code")
                : 0;
 }
 

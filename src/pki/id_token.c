@@ -159,7 +159,7 @@ int id_token_read(struct blob token, struct id_token *ret, struct errmsg *em)
     buf_fini(&head);
     return good ? 0
                 : errmsg_set_old(em, -ERR_MALFORMED, OLD_TEXT(id_token_read_1),
-                                 "the provider's answer is no ID token that counts here");
+                                 "the identity provider's response is not a supported ID token");
 }
 
 void id_token_fini(struct id_token *t)
@@ -267,32 +267,34 @@ int id_token_check(const struct id_token *t, struct blob key, const struct id_to
     const int64_t since = id_token_time(t, "iat"), until = id_token_time(t, "exp");
     if (!id_token_is_signed(t, key)) {
         return errmsg_set_old(em, -ERR_BAD_SIGNATURE, OLD_TEXT(id_token_check_1),
-                              "the provider did not sign this");
+                              "the ID token is not signed by the identity provider");
     }
     if (!id_token_text(t, "iss", issuer, sizeof issuer) || strcmp(issuer, w->issuer) != 0) {
         return errmsg_set_old(em, -ERR_DENIED, OLD_TEXT(id_token_check_2, issuer, w->issuer),
-                              "it is issued by \"%.100s\", not by %.100s", issuer, w->issuer);
+                              "the ID token is issued by \"%.100s\", not by %.100s", issuer,
+                              w->issuer);
     }
     if (!is_for(t, w->client_id)) {
         return errmsg_set_old(em, -ERR_DENIED, OLD_TEXT(id_token_check_3, w->client_id),
-                              "it is for another client than %.100s", w->client_id);
+                              "the ID token is for another client than %.100s", w->client_id);
     }
     if ((!w->renews || id_token_has(t, "nonce")) &&
         (!id_token_text(t, "nonce", nonce, sizeof nonce) || strcmp(nonce, w->nonce) != 0)) {
         return errmsg_set_old(em, -ERR_DENIED, OLD_TEXT(id_token_check_4),
-                              "it names another device, or none: its nonce is not this one's");
+                              "the ID token's nonce is missing or belongs to another device");
     }
     if (since > w->now_ms + ID_TOKEN_SKEW_MS) {
-        return errmsg_set_old(em, -ERR_EXPIRED,
-                              OLD_TEXT(id_token_check_5, (long long)((since - w->now_ms) / 1000)),
-                              "it is from the future: the provider's clock is %lld s ahead",
-                              (long long)((since - w->now_ms) / 1000));
+        return errmsg_set_old(
+            em, -ERR_EXPIRED, OLD_TEXT(id_token_check_5, (long long)((since - w->now_ms) / 1000)),
+            "the ID token is dated in the future: the provider's clock is %lld s ahead",
+            (long long)((since - w->now_ms) / 1000));
     }
     return until <= w->now_ms - ID_TOKEN_SKEW_MS ||
                    since <= w->now_ms - ID_TOKEN_AGE_MS - ID_TOKEN_SKEW_MS
-               ? errmsg_set_old(em, -ERR_EXPIRED,
-                                OLD_TEXT(id_token_check_6, (long long)((w->now_ms - since) / 1000)),
-                                "it is %lld s old, or its clock is behind: sign in again",
-                                (long long)((w->now_ms - since) / 1000))
+               ? errmsg_set_old(
+                     em, -ERR_EXPIRED,
+                     OLD_TEXT(id_token_check_6, (long long)((w->now_ms - since) / 1000)),
+                     "the ID token is %lld s old, or the provider's clock is behind: sign in again",
+                     (long long)((w->now_ms - since) / 1000))
                : 0;
 }

@@ -190,7 +190,7 @@ int pki_key_save(const struct pki_key *k, const char *path, const char *passphra
     int rc = -ERR_CRYPTO;
     BIO *bio = BIO_new(BIO_s_secmem());
     if (passphrase != NULL && (*passphrase == '\0' || strlen(passphrase) > PASSPHRASE_MAX)) {
-        rc = errmsg_set(em, -ERR_INVALID, "a passphrase has 1 to %d bytes", PASSPHRASE_MAX);
+        rc = errmsg_set(em, -ERR_INVALID, "a passphrase must have 1 to %d bytes", PASSPHRASE_MAX);
         goto out;
     }
     if (bio == NULL) {
@@ -234,7 +234,8 @@ static int read_private(const char *path, struct buf *out, struct errmsg *em)
         goto out;
     }
     if ((st.st_mode & 077) != 0) {
-        rc = errmsg_set(em, -ERR_DENIED, "%s is accessible to others (mode %03o): chmod 600 it",
+        rc = errmsg_set(em, -ERR_DENIED,
+                        "%s is accessible to other users (mode %03o): restrict it with chmod 600",
                         path, (unsigned)(st.st_mode & 0777));
         goto out;
     }
@@ -308,7 +309,8 @@ static int key_decode(struct blob pem, const char *path, const char *passphrase,
             goto out;
         }
     } else {
-        rc = errmsg_set(em, -ERR_UNSUPPORTED, "%s holds \"%.32s\", not a PKCS#8 key", path, name);
+        rc = errmsg_set(em, -ERR_UNSUPPORTED, "%s contains \"%.32s\", not a PKCS#8 key", path,
+                        name);
         goto out;
     }
     pkey = EVP_PKCS82PKEY(plain);

@@ -174,13 +174,13 @@ static const char *client_problem(const struct passkey_answer *a, struct blob si
     bool this_request = says(a, "challenge", buf_blob(&challenge));
     buf_fini(&challenge);
     if (!says(a, "type", blob_str("webauthn.get"))) {
-        return "it is no answer to a question";
+        return "the response is not a WebAuthn assertion";
     }
     if (!this_request) {
-        return "it confirms another request";
+        return "the assertion confirms another request";
     }
     if (!asked_on(a, site) || !said_flag(a->client_data, "crossOrigin", false)) {
-        return "it was asked for by another page";
+        return "the assertion was requested by another origin";
     }
     return NULL;
 }
@@ -206,14 +206,15 @@ int passkey_verify(const struct passkey_answer *a, struct blob spki, struct blob
     pki_sha256(site, site_hash);
     if (problem == NULL && (a->auth_data.len < PASSKEY_AUTH_DATA_MIN ||
                             memcmp(a->auth_data.data, site_hash, sizeof site_hash) != 0)) {
-        problem = "it was made for another site";
+        problem = "the passkey is registered for another site";
     }
     if (problem == NULL && (a->auth_data.data[32] & (FLAG_PRESENT | FLAG_VERIFIED)) !=
                                (FLAG_PRESENT | FLAG_VERIFIED)) {
-        problem = "it did not verify who used it: set a PIN or a fingerprint up for it";
+        problem = "the authenticator did not verify the user: set up a PIN or fingerprint";
     }
     if (problem == NULL && !is_signed(a, spki)) {
-        problem = "the signature does not verify";
+        problem = "the signature is invalid";
     }
-    return problem == NULL ? 0 : errmsg_set(em, -ERR_BAD_SIGNATURE, "the passkey: %s", problem);
+    return problem == NULL ? 0
+                           : errmsg_set(em, -ERR_BAD_SIGNATURE, "passkey rejected: %s", problem);
 }

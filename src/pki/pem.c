@@ -87,7 +87,7 @@ int pki_pem_read(struct blob pem, struct buf *out_der, size_t max_count, size_t 
 {
     size_t count = 0;
     if (pem.len == 0) {
-        return errmsg_set(em, -ERR_MALFORMED, "no certificate in an empty text");
+        return errmsg_set(em, -ERR_MALFORMED, "no certificate found: the text is empty");
     }
     while (pem.len > 0) {
         if (count == max_count) {
@@ -96,7 +96,7 @@ int pki_pem_read(struct blob pem, struct buf *out_der, size_t max_count, size_t 
         if (!read_block(&pem, &out_der[count])) {
             return out_der[count].err != 0
                        ? errmsg_set(em, -ERR_TOO_LARGE, "certificate %zu is too large", count + 1)
-                       : errmsg_set(em, -ERR_MALFORMED, "certificate %zu is not clean PEM",
+                       : errmsg_set(em, -ERR_MALFORMED, "certificate %zu is not valid PEM",
                                     count + 1);
         }
         count++;
@@ -117,7 +117,8 @@ int pki_pem_load(const char *path, struct buf *out_der, size_t count, struct err
         rc = rc != 0 ? errmsg_set(em, rc, "%s: %s", path, why.text) : 0;
     }
     if (rc == 0 && found != count) {
-        rc = errmsg_set(em, -ERR_MALFORMED, "%s: %zu of %zu certificates", path, found, count);
+        rc = errmsg_set(em, -ERR_MALFORMED, "%s: found %zu of %zu certificates", path, found,
+                        count);
     }
     buf_fini(&pem);
     return rc;

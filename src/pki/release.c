@@ -42,7 +42,7 @@ int release_keys_verify(struct blob in, const uint8_t root_key[PKI_KEY_BYTES],
     struct blob key;
     if (msg_decode(&signed_release_keys_desc, MSG_LENIENT, in, &whole) != 0) {
         return errmsg_set_old(em, -ERR_MALFORMED, OLD_TEXT(release_keys_verify_1),
-                              "the list of release keys does not decode");
+                              "the list of release keys is malformed");
     }
     if (pki_verify(root_key, keys_domain, whole.keys, whole.signature) != 0) {
         return errmsg_set_old(
@@ -55,12 +55,13 @@ int release_keys_verify(struct blob in, const uint8_t root_key[PKI_KEY_BYTES],
         rc = next_key(&r, &left, &key) == 1 ? 0 : -ERR_MALFORMED;
     }
     if (rc != 0 || k.need > k.keys.count || (k.need == 0) != (k.keys.count == 0)) {
-        return errmsg_set_old(em, -ERR_MALFORMED, OLD_TEXT(release_keys_verify_3),
-                              "the list of release keys says what cannot be");
+        return errmsg_set_old(
+            em, -ERR_MALFORMED, OLD_TEXT(release_keys_verify_3),
+            "the list of release keys has invalid keys or an invalid signature threshold");
     }
     if (!uuid_equal(&k.cluster_id, cluster_id)) {
         return errmsg_set_old(em, -ERR_WRONG_CLUSTER, OLD_TEXT(release_keys_verify_4),
-                              "the list of release keys is another cluster's");
+                              "the list of release keys belongs to another cluster");
     }
     *ret = k;
     return 0;
@@ -107,7 +108,7 @@ int release_read(struct blob in, struct signed_release *ret_whole, struct releas
     rc = rc != 0 ? rc : check_migrations(ret);
     if (rc != 0 || ret->number == 0) {
         return errmsg_set_old(em, -ERR_MALFORMED, OLD_TEXT(release_read_1),
-                              "this is no release, or a damaged one");
+                              "the file is not a release, or is damaged");
     }
     if (ret_whole != NULL) {
         *ret_whole = whole;
@@ -140,11 +141,14 @@ int release_sign(const struct pki_key *key, const struct signed_release *in, str
     whole.signatures.raw = buf_blob(&list);
     if (whole.signatures.count > RELEASE_KEYS_MAX) {
         buf_fini(&list);
-        return errmsg_set(em, -ERR_TOO_LARGE, "%d keys have signed it already", RELEASE_KEYS_MAX);
+        return errmsg_set(em, -ERR_TOO_LARGE,
+                          "the release already has the maximum of %d signatures", RELEASE_KEYS_MAX);
     }
     msg_encode(&signed_release_desc, &whole, out);
     buf_fini(&list);
-    return out->err != 0 ? errmsg_set(em, out->err, "it is too large for one signature more") : 0;
+    return out->err != 0
+               ? errmsg_set(em, out->err, "the release is too large for another signature")
+               : 0;
 }
 
 static bool has_signed(const struct signed_release *w, struct blob key)
@@ -191,10 +195,10 @@ int release_verify(struct blob in, const struct release_keys *keys, struct relea
         }
     }
     if (keys->need == 0 || count < keys->need) {
-        return errmsg_set_old(em, -ERR_BAD_SIGNATURE,
-                              OLD_TEXT(release_verify_1, count, (unsigned)keys->need),
-                              "%u of the keys that the owner named have signed it, and %u have to",
-                              count, (unsigned)keys->need);
+        return errmsg_set_old(
+            em, -ERR_BAD_SIGNATURE, OLD_TEXT(release_verify_1, count, (unsigned)keys->need),
+            "the release is signed by %u of the trusted release keys, but requires %u", count,
+            (unsigned)keys->need);
     }
     *ret = m;
     return 0;

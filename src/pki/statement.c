@@ -37,7 +37,7 @@ int statement_verify(struct blob in, const uint8_t root_key[PKI_KEY_BYTES],
     int rc = msg_decode(&signed_recovery_desc, MSG_LENIENT, in, &whole);
     if (rc != 0) {
         return errmsg_set_old(em, rc, OLD_TEXT(statement_verify_1),
-                              "the recovery statement does not decode");
+                              "the recovery statement is malformed");
     }
     /* The signature is checked first: nothing is believed of a body that the owner did not sign. */
     rc = pki_verify(root_key, recovery_domain, whole.body, whole.signature);
@@ -164,17 +164,17 @@ int split_report_verify(struct blob in, struct split_report *ret, uint8_t ret_pi
     int rc = msg_decode(&signed_split_report_desc, MSG_STRICT, in, &whole);
     if (rc != 0) {
         return errmsg_set_old(em, rc, OLD_TEXT(split_report_verify_1),
-                              "the report does not decode");
+                              "the split report is malformed");
     }
     rc = pki_verify(whole.root_key.data, split_report_domain, whole.body, whole.signature);
     if (rc != 0) {
         return errmsg_set_old(em, rc, OLD_TEXT(split_report_verify_2),
-                              "the report is not signed with the root key it names");
+                              "the split report is not signed with the root key that it specifies");
     }
     rc = split_report_decode(whole.body, &r);
     if (rc != 0) {
         return errmsg_set_old(em, rc, OLD_TEXT(split_report_verify_3, old_err_text(rc)),
-                              "the report is not acceptable: %s", err_text(rc));
+                              "the split report is not acceptable: %s", err_text(rc));
     }
     pki_fingerprint(whole.root_key.data, ret_pin);
     *ret = r;

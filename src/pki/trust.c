@@ -60,11 +60,11 @@ int pki_root_read(const struct uuid *cluster_id, struct blob der, struct pki_cer
     }
     if (!uuid_equal(&root.cert.cluster_id, cluster_id)) {
         return errmsg_set_old(em, -ERR_WRONG_CLUSTER, OLD_TEXT(pki_root_read_3),
-                              "root of another cluster");
+                              "the root certificate belongs to another cluster");
     }
     if (!pki_verify_raw(root.cert.public_key, root.tbs, root.signature)) {
         return errmsg_set_old(em, -ERR_BAD_SIGNATURE, OLD_TEXT(pki_root_read_4),
-                              "root did not sign itself");
+                              "the root certificate is not self-signed");
     }
     *ret = root.cert;
     return 0;
@@ -231,7 +231,7 @@ static int find_held_root(const struct pki_trust *t, const struct pki_cert *show
         r = trust_roots_find(&t->roots, shown->fingerprint);
         if (r == NULL) {
             return errmsg_set_old(em, -ERR_BAD_CERT, OLD_TEXT(trust_find_held_root_1),
-                                  "chain ends in another root");
+                                  "the certificate chain ends in an untrusted root");
         }
     } else {
         r = trust_roots_above(&t->roots, issuer->issuer_key_id);
@@ -270,12 +270,12 @@ static int find_root(const struct pki_trust *t, const struct blob *chain, size_t
     }
     if (count != 3) {
         return errmsg_set_old(em, -ERR_BAD_CERT, OLD_TEXT(trust_find_root_2),
-                              "chain does not show its root");
+                              "the certificate chain does not include its root");
     }
     if (memcmp(shown.fingerprint, t->pin, PKI_HASH_BYTES) != 0) {
-        return errmsg_set_old(
-            em, -ERR_BAD_CERT, OLD_TEXT(trust_find_root_3),
-            "root is not the pinned one: if the owner rotated it, ask for a new token");
+        return errmsg_set_old(em, -ERR_BAD_CERT, OLD_TEXT(trust_find_root_3),
+                              "the root certificate does not match the pinned root: if the owner "
+                              "rotated the root, ask for a new token");
     }
     *ret = shown;
     return 0;
@@ -299,7 +299,7 @@ static int check_signed_by(const struct pki_cert_wire *c, const struct pki_cert 
     if (memcmp(id, c->issuer_key_id, sizeof id) != 0 ||
         !pki_verify_raw(above->public_key, c->tbs, c->signature)) {
         return errmsg_set_old(em, -ERR_BAD_SIGNATURE, OLD_TEXT(trust_check_signed_by_1, what->old),
-                              "%s is not signed by the certificate above it", what->text);
+                              "%s is not signed by the next certificate in the chain", what->text);
     }
     return 0;
 }
@@ -349,7 +349,7 @@ int pki_chain_verify(const struct pki_trust *t, const struct blob *chain, size_t
     struct pki_cert root = {.kind = PKI_ROOT};
     if (count < 2 || count > 3) {
         return errmsg_set_old(em, -ERR_BAD_CERT, OLD_TEXT(pki_chain_verify_1, count),
-                              "a chain has 2 or 3 certificates, not %zu", count);
+                              "a certificate chain must have 2 or 3 certificates, not %zu", count);
     }
     int rc = pki_cert_read(chain[0], &leaf, em);
     if (rc != 0) {
@@ -361,12 +361,12 @@ int pki_chain_verify(const struct pki_trust *t, const struct blob *chain, size_t
     }
     if (leaf.cert.kind != PKI_LEAF || issuer.cert.kind != PKI_ISSUER) {
         return errmsg_set_old(em, -ERR_BAD_CERT, OLD_TEXT(pki_chain_verify_4),
-                              "a chain is leaf, issuer, root");
+                              "a certificate chain must be in the order leaf, issuer, root");
     }
     if (!uuid_equal(&leaf.cert.cluster_id, &t->cluster_id) ||
         !uuid_equal(&issuer.cert.cluster_id, &t->cluster_id)) {
         return errmsg_set_old(em, -ERR_WRONG_CLUSTER, OLD_TEXT(pki_chain_verify_5),
-                              "certificate is of another cluster");
+                              "the certificate belongs to another cluster");
     }
     rc = find_root(t, chain, count, &issuer, &root, em);
     if (rc != 0) {
@@ -376,7 +376,7 @@ int pki_chain_verify(const struct pki_trust *t, const struct blob *chain, size_t
      * id in the issuer's name, and the root has signed the issuer's name. */
     if (!uuid_equal(&leaf.issuer_id, &issuer.cert.node_id)) {
         return errmsg_set_old(em, -ERR_BAD_CERT, OLD_TEXT(pki_chain_verify_6),
-                              "leaf names another issuer");
+                              "the leaf certificate specifies another issuer");
     }
     rc = check_issuer(t->verified, &issuer, chain[1], &root, em);
     if (rc == 0) {
@@ -452,7 +452,7 @@ int pki_issuer_verify(const struct pki_trust *t, struct blob issuer_der, int64_t
     }
     if (!uuid_equal(&issuer.cert.cluster_id, &t->cluster_id)) {
         return errmsg_set_old(em, -ERR_WRONG_CLUSTER, OLD_TEXT(pki_issuer_verify_3),
-                              "certificate is of another cluster");
+                              "the certificate belongs to another cluster");
     }
     rc = find_root(t, &issuer_der, 1, &issuer, &root, em);
     if (rc == 0) {

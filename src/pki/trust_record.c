@@ -59,7 +59,7 @@ static int read_roots(const struct uuid *cluster_id, const struct trust_record *
         if (msg_decode(&trust_root_desc, MSG_LENIENT, mp_get_bin(&r, SIZE_MAX), &item) != 0 ||
             item.status < TRUST_ROOT_ACTIVE || item.status > TRUST_ROOT_RETIRING) {
             return errmsg_set_old(em, -ERR_MALFORMED, OLD_TEXT(trust_record_read_roots_1),
-                                  "a root of the record does not decode");
+                                  "a root in the trust record is malformed");
         }
         int rc = pki_root_read(cluster_id, item.der, &cert, em);
         if (rc != 0) {
@@ -67,7 +67,7 @@ static int read_roots(const struct uuid *cluster_id, const struct trust_record *
         }
         if (trust_roots_find(ret, cert.fingerprint) != NULL) {
             return errmsg_set_old(em, -ERR_MALFORMED, OLD_TEXT(trust_record_read_roots_2),
-                                  "the record lists one root twice");
+                                  "the trust record lists a root twice");
         }
         active += item.status == TRUST_ROOT_ACTIVE;
         trust_roots_add(ret, &cert, item.der, (enum trust_root_status)item.status);
@@ -77,7 +77,7 @@ static int read_roots(const struct uuid *cluster_id, const struct trust_record *
     return active == 1
                ? 0
                : errmsg_set_old(em, -ERR_MALFORMED, OLD_TEXT(trust_record_read_roots_3, active),
-                                "the record has %zu active roots", active);
+                                "the trust record has %zu active roots instead of one", active);
 }
 
 static bool has_signed(const struct signed_trust *st, const struct pki_cert *root)
@@ -102,13 +102,13 @@ static int check_signatures(const struct signed_trust *st, const struct trust_ro
     for (size_t i = 0; i < listed->count; i++) {
         if (!has_signed(st, &listed->list[i].cert)) {
             return errmsg_set_old(em, -ERR_BAD_SIGNATURE, OLD_TEXT(trust_record_check_signatures_1),
-                                  "a root that the record lists has not signed it");
+                                  "the trust record is not signed by every root that it lists");
         }
         known = known || trust_roots_find(held, listed->list[i].cert.fingerprint) != NULL;
     }
     return known ? 0
                  : errmsg_set_old(em, -ERR_BAD_SIGNATURE, OLD_TEXT(trust_record_check_signatures_2),
-                                  "no root that is trusted here has signed it");
+                                  "the trust record is not signed by a root that this node trusts");
 }
 
 int trust_record_read(const struct uuid *cluster_id, const struct trust_roots *held,
@@ -122,17 +122,17 @@ int trust_record_read(const struct uuid *cluster_id, const struct trust_roots *h
         msg_decode(&trust_record_desc, MSG_LENIENT, st.record, &record) != 0 ||
         record.seq > INT64_MAX || record.epoch > INT64_MAX) {
         return errmsg_set_old(em, -ERR_MALFORMED, OLD_TEXT(trust_record_read_1),
-                              "record of roots does not decode");
+                              "the trust record is malformed");
     }
     if (!uuid_equal(&record.cluster_id, cluster_id)) {
         return errmsg_set_old(em, -ERR_WRONG_CLUSTER, OLD_TEXT(trust_record_read_2),
-                              "record of another cluster's roots");
+                              "the trust record belongs to another cluster");
     }
     if (record.seq <= held->seq) {
         return errmsg_set_old(em, -ERR_ROLLBACK,
                               OLD_TEXT(trust_record_read_3, (unsigned long long)record.seq,
                                        (unsigned long long)held->seq),
-                              "record %llu of roots is not newer than %llu",
+                              "trust record %llu is not newer than record %llu",
                               (unsigned long long)record.seq, (unsigned long long)held->seq);
     }
     int rc = read_roots(cluster_id, &record, &listed, em);
@@ -143,7 +143,7 @@ int trust_record_read(const struct uuid *cluster_id, const struct trust_roots *h
         trust_roots_clear(&listed);
         return errmsg_wrap_old(em, rc,
                                OLD_TEXT(trust_record_read_4, (unsigned long long)record.seq),
-                               "record %llu of roots", (unsigned long long)record.seq);
+                               "trust record %llu", (unsigned long long)record.seq);
     }
     *ret = listed;
     return 0;
@@ -201,5 +201,5 @@ int pki_trust_record_sign(const struct trust_record *record, const struct pki_ke
     int rc = bytes.err != 0 ? bytes.err : list.err != 0 ? list.err : out->err;
     buf_fini(&bytes);
     buf_fini(&list);
-    return rc == 0 ? 0 : errmsg_set(em, rc, "the record of roots does not fit");
+    return rc == 0 ? 0 : errmsg_set(em, rc, "the trust record is too large");
 }

@@ -53,7 +53,7 @@ int witness_set_read(struct blob statement, struct witness_set *ret, struct errm
     int rc = msg_decode(&authority_set_desc, MSG_LENIENT, statement, &msg);
     if (rc != 0 || msg.version != WITNESS_VERSION || msg.epoch > INT64_MAX || msg.seq > INT64_MAX) {
         return errmsg_set_old(em, -ERR_MALFORMED, OLD_TEXT(witness_set_read_1),
-                              "authority set does not decode");
+                              "authority set is malformed");
     }
     struct witness_set set = {
         .known = true, .cluster_id = msg.cluster_id, .epoch = msg.epoch, .seq = msg.seq};
@@ -66,7 +66,7 @@ int witness_set_read(struct blob statement, struct witness_set *ret, struct errm
         if (r.err != 0 || msg_decode(&authority_set_member_desc, MSG_LENIENT, item, &m) != 0 ||
             !add_member(&set, &m)) {
             return errmsg_set_old(em, -ERR_MALFORMED, OLD_TEXT(witness_set_read_2),
-                                  "authority set has a bad member");
+                                  "authority set has an invalid member");
         }
     }
     *ret = set;
@@ -232,7 +232,7 @@ int witness_set_advance(struct witness_set *set, const struct uuid *cluster_id,
     }
     if (!uuid_equal(&next.cluster_id, cluster_id)) {
         return errmsg_set_old(em, -ERR_WRONG_CLUSTER, OLD_TEXT(witness_set_advance_1),
-                              "authority set of another cluster");
+                              "authority set belongs to another cluster");
     }
     if (set->known && memcmp(next.hash, set->hash, sizeof next.hash) == 0) {
         return 0;
@@ -245,12 +245,13 @@ int witness_set_advance(struct witness_set *set, const struct uuid *cluster_id,
     CHECK(msg_decode(&authority_set_desc, MSG_LENIENT, statement, &msg) == 0);
     if (count_signers(set, cluster_id, root_key, link, &members, &root) != 0) {
         return errmsg_set_old(em, -ERR_MALFORMED, OLD_TEXT(witness_set_advance_2),
-                              "authority set has a bad signature");
+                              "authority set has an invalid signature");
     }
     if (!is_newer(&next, set)) {
-        return errmsg_set_old(
-            em, -ERR_BAD_SET, OLD_TEXT(witness_set_advance_3, (unsigned long long)next.seq),
-            "another authority set %llu than the one held", (unsigned long long)next.seq);
+        return errmsg_set_old(em, -ERR_BAD_SET,
+                              OLD_TEXT(witness_set_advance_3, (unsigned long long)next.seq),
+                              "authority set %llu conflicts with the set that this node holds",
+                              (unsigned long long)next.seq);
     }
     bool follows = set->known && next.seq == set->seq + 1 && next.epoch == set->epoch &&
                    blob_equal(msg.previous, blob_of(set->hash, sizeof set->hash));
@@ -268,8 +269,7 @@ int witness_set_advance(struct witness_set *set, const struct uuid *cluster_id,
             em, -ERR_BAD_SET,
             OLD_TEXT(witness_set_advance_5, (unsigned long long)next.seq, members, set->count,
                      witness_majority(set)),
-            "authority set %llu is signed by %zu of the %zu members before it, not "
-            "by %zu",
+            "authority set %llu is signed by %zu of the %zu previous members, but requires %zu",
             (unsigned long long)next.seq, members, set->count, witness_majority(set));
     }
     *set = next;
@@ -316,15 +316,15 @@ static int read_statement(const struct witness_set *set, const struct uuid *clus
     int rc = msg_decode(&witness_statement_desc, MSG_LENIENT, bytes, ret);
     if (rc != 0 || ret->version != WITNESS_VERSION || ret->epoch > INT64_MAX ||
         ret->index > INT64_MAX || ret->audit_seq > INT64_MAX) {
-        return errmsg_set(em, -ERR_MALFORMED, "witness statement does not decode");
+        return errmsg_set(em, -ERR_MALFORMED, "witness statement is malformed");
     }
     if (!uuid_equal(&ret->cluster_id, cluster_id)) {
-        return errmsg_set(em, -ERR_WRONG_CLUSTER, "witness statement of another cluster");
+        return errmsg_set(em, -ERR_WRONG_CLUSTER, "witness statement belongs to another cluster");
     }
     if (!set->known || ret->set_seq != set->seq || ret->epoch != set->epoch) {
         return errmsg_set(em, -ERR_NOT_WITNESSED,
-                          "statement of authority set %llu in epoch %llu, the set held is %llu in "
-                          "epoch %llu",
+                          "the statement is for authority set %llu in epoch %llu, but this node "
+                          "holds set %llu in epoch %llu",
                           (unsigned long long)ret->set_seq, (unsigned long long)ret->epoch,
                           (unsigned long long)set->seq, (unsigned long long)set->epoch);
     }
@@ -356,7 +356,7 @@ int witness_verify(const struct witness_set *set, const struct uuid *cluster_id,
         struct witness_signature s;
         struct blob item = mp_get_bin(&r, WITNESS_STATEMENT_MAX);
         if (r.err != 0 || msg_decode(&witness_signature_desc, MSG_LENIENT, item, &s) != 0) {
-            return errmsg_set(em, -ERR_MALFORMED, "witness signature does not decode");
+            return errmsg_set(em, -ERR_MALFORMED, "witness signature is malformed");
         }
         const struct witness_member *m = witness_set_find(set, &s.node_id);
         if (m != NULL && !counted[m - set->members] &&
@@ -368,8 +368,8 @@ int witness_verify(const struct witness_set *set, const struct uuid *cluster_id,
     size_t needed = witness_majority(set);
     if (count < needed) {
         return errmsg_set(em, -ERR_NOT_WITNESSED,
-                          "signed by %zu of the %zu authorities, not by %zu", count, set->count,
-                          needed);
+                          "signed by %zu of the %zu authorities, but %zu signatures are required",
+                          count, set->count, needed);
     }
     qsort(times, count, sizeof *times, newest_first);
     w.signed_at_ms = times[needed - 1];

@@ -7,10 +7,9 @@
 
 static int refuse(struct errmsg *em)
 {
-    return errmsg_set(
-        em, -ERR_UNSUPPORTED,
-        "this program is for the computer of a person: a host of a cluster needs the package "
-        "rap instead of rap-client, then see `rap help all`");
+    return errmsg_set(em, -ERR_UNSUPPORTED,
+                      "this command is not available in the client package: on a cluster host, "
+                      "install the package rap instead of rap-client, then see `rap help all`");
 }
 
 static int init(const struct cli_init *o, struct cli_init_result *ret, struct errmsg *em)

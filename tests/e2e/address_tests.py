@@ -159,12 +159,12 @@ def test_join_names_what_keeps_it_from_the_authorities(env):
     says("a clock", "behind", "timedatectl",
          prefix=("env", f"LD_PRELOAD={library}", f"CLOCKSKEW={control}"))
     with Filter(c.net, "udp length > 0"):
-        says("blocked UDP", "answers TCP", "open that UDP port")
+        says("blocked UDP", "responds to TCP", "open the UDP port")
 
     c.a1.stop()
     c.a1.start(args=("--advertise", "localhost:7400"))
     local, _ = c.token()
-    says("an authority on loopback", "this very host", "--listen", file=local)
+    says("an authority on loopback", "is a loopback address", "--listen", file=local)
 
     # A name with two addresses, of which the first is dead.
     c.a1.stop()

@@ -100,7 +100,7 @@ class Hook:
         return Call(*args)
 
     def subjects(self):
-        said = [f"{a['cluster_name']}: {'over: ' * (a['told'] >= 3)}{a['title']}" for _, a in self.seen]
+        said = [f"{a['cluster_name']}: {'resolved: ' * (a['told'] >= 3)}{a['title']}" for _, a in self.seen]
         expect(all(a["text"].startswith(line) for line, (_, a) in zip(said, self.seen)), "a line for chat programs", self.seen)
         return said
 
@@ -171,7 +171,7 @@ def test_mail_and_webhook_have_each_trouble_within_30_seconds(env):
         c.a1.ok("fault", "inject", "clock", "--nodes", lost.name, "--amount", "5m", "--for", "10m")
         hear(post, f"The clock of {lost.name} is 300 s ahead", limit=100)
         c.a1.ok("fault", "clear")
-        hear(post, f"over: The clock of {lost.name} is 300 s ahead", limit=100)
+        hear(post, f"resolved: The clock of {lost.name} is 300 s ahead", limit=100)
         expect(sum("The clock of" in s for s in post.subjects()) == 2, "nobody else is blamed", post.subjects())
     aging, = c.others(lost, full)
     troubles = [f"Authority {lost.name} is offline", f"The disk of {full.name} is nearly full", f"The issuing CA of {aging.name} expires soon"]
@@ -192,7 +192,7 @@ def test_mail_and_webhook_have_each_trouble_within_30_seconds(env):
         full.ok("authority", "renew", aging.name, "--owner-dir", c.owner_dir(), "--yes")
         lost.start()
         disk.empty()
-        both_have([f"over: {t}" for t in troubles])
+        both_have([f"resolved: {t}" for t in troubles])
 
 
 def test_a_trial_reaches_people_through_a_mail_server_as_hosts_have_it(env):
@@ -227,7 +227,7 @@ def test_people_are_told_of_a_closed_door_and_a_certificate_for_browsers_that_en
     for new, old in zip(make_certificate(env.folder, "next", days=90), files):
         os.rename(new, old)
     for trouble in troubles:
-        hear(post, f"over: {trouble}", limit=60)
+        hear(post, f"resolved: {trouble}", limit=60)
 
 
 def test_each_trouble_is_one_message_through_ten_leaders_whatever_becomes_of_the_webhook(env):
@@ -264,14 +264,14 @@ def test_each_trouble_is_one_message_through_ten_leaders_whatever_becomes_of_the
     lost.start()
     disk.empty()
     for trouble in troubles:
-        hear(post, f"over: {trouble}", limit=100)
-        hear(hook, f"over: {trouble}", limit=100)
+        hear(post, f"resolved: {trouble}", limit=100)
+        hear(hook, f"resolved: {trouble}", limit=100)
     def all_over():  # with a CA that ends so soon comes a certificate that does, which its node renews
         alerts = items(c.a1.cli("alert", "list"))
         return all((a["told"], a["ended_at"] is None) == (4, False) for a in alerts) and len(alerts) >= len(troubles) and alerts
     alerts = wait_until(all_over, "the state to know it", limit=100)
     wait_until(lambda: len(hook.seen) >= 2 * len(alerts), "the webhook to have all", limit=100)
-    expected = sorted(f"demo: {over}{a['title']}" for a in alerts for over in ("", "over: "))
+    expected = sorted(f"demo: {over}{a['title']}" for a in alerts for over in ("", "resolved: "))
     expect(sorted(post.subjects()) == sorted(hook.subjects()) == expected and len(set(expected)) == len(expected), "one each",
            post.letters(), hook.subjects(), expected)
 
@@ -299,8 +299,8 @@ def test_people_are_told_of_a_host_that_waits_a_wrong_clock_a_fault_and_a_mirror
     c.a1.ok("fault", "clear")
     pg.start()
     for trouble in ("An injected fault is active: clock", "Host web1 is waiting to join", "The PostgreSQL mirror is behind", clock[0].removeprefix("demo: ")):
-        hear(post, f"over: {trouble}", limit=100)
-        hear(hook, f"over: {trouble}")
+        hear(post, f"resolved: {trouble}", limit=100)
+        hear(hook, f"resolved: {trouble}")
     expect(sorted(post.subjects()) == sorted(hook.subjects()) and len(set(post.subjects())) == len(post.subjects()) == 8, "one each", post.subjects())
 
 
@@ -311,7 +311,7 @@ def test_nobody_is_told_again_of_what_is_muted(env):
     hear(post, "The disk of n1 is full")
     c.a1.ok("alert", "mute", next(a["id"] for a in items(c.a1.cli("alert", "list")) if a["kind"] == "disk"), "--for", "1h")
     disk.empty()
-    hear(post, "over: The disk of n1 is full")
+    hear(post, "resolved: The disk of n1 is full")
     disk.fill(99)
     wait_until(lambda: [a for a in items(c.a1.cli("alert", "list", "--status", "open")) if a["kind"] == "disk"], "it is full again")
     c.n2.kill9()
@@ -334,7 +334,7 @@ def test_people_are_told_when_no_majority_is_left(env):
     begun = "The cluster has no quorum"
     hear(post, begun, limit=60)
     c.a2.start()
-    hear(post, f"over: {begun}")
+    hear(post, f"resolved: {begun}")
     expect(count(post, begun) == 1, "one each", post.subjects())
 
 

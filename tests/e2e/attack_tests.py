@@ -129,7 +129,7 @@ def test_attacks_on_enrollment_are_refused_and_audited(env):
     def ask(what, token, error, **args):
         return Attack(what, {"token": token, **args}, error, "", "join_denied")
 
-    extensions, subject = "attributes or extensions", "asks for a subject"
+    extensions, subject = "attributes or extensions", "must not specify a subject"
     run_table(x, lambda a: x.enroll(**a.args), [
         ask("token used before", used, "token_used"),
         ask("token over by a second", expired, "token_expired"),
@@ -152,10 +152,10 @@ def test_attacks_on_enrollment_are_refused_and_audited(env):
         csr("p256", "bad_csr", "not Ed25519"),
         csr("small_order", "bad_csr", "weak key"),
         csr("noncanonical", "bad_csr", "weak key"),
-        csr("bad_signature", "bad_csr", "signature does not verify"),
-        csr("other_signer", "bad_csr", "signature does not verify"),
-        csr("trailing", "bad_csr", "not one DER value"),
-        csr("cut", "bad_csr", "not one DER value"),
+        csr("bad_signature", "bad_csr", "invalid signature"),
+        csr("other_signer", "bad_csr", "invalid signature"),
+        csr("trailing", "bad_csr", "not a single DER value"),
+        csr("cut", "bad_csr", "not a single DER value"),
         ask("key enrolled already", good, "key_known", key=n1_key),
         ask("key revoked", good, "key_revoked", key=n2_key),
         ask("key waiting under another token", other, "exists", key=key, name="again"),

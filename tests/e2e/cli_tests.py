@@ -130,7 +130,7 @@ def test_a_node_says_of_itself_what_the_cluster_says(env):
         c.a1.ok("node", "rename", node.id, name)
         wait_until(lambda n=node, new=name: n.status()["node_name"] == new, f"{name} to know its name")
     r = c.a1.cli("node", "ping", "auth-9")
-    expect(r.rc == USAGE and "this node itself" in r.err, "no way leads to itself", r)
+    expect(r.rc == USAGE and "cannot ping itself" in r.err, "no way leads to itself", r)
     row = c.a1.ok("node", "show", "web-01")
     expect(row["last_seen_at"] == row["last_heartbeat_at"], "seen when it was heard", row)
     c.a1.ok("node", "revoke", "web-01", "--reason", "x", "--yes")

@@ -131,7 +131,7 @@ def test_somebody_without_a_role_is_told_how_their_computer_is(env):
     link = f"https://127.0.0.1:{port}/#code={c.a1.ok('user', 'create', 'ana', '--grant', 'echo')['code']}"
     ana.ok("login", link)  # as it is copied from the line for browsers
     seen = ana.ok("status")
-    expect(seen.out.startswith("ana-") and " is well: a node of cluster demo" in seen.out, "this computer", seen)
+    expect(seen.out.startswith("ana-") and " is healthy: a node of cluster demo" in seen.out, "this computer", seen)
     expect("rap whoami" in seen.out, "and what a person looks at next", seen)
     refused = ana.rap("ssh", "web1")
     expect(refused.rc == 255, "as ssh ends when there is no connection", refused)
@@ -306,7 +306,7 @@ def test_doctor_and_logout_mean_the_computer_that_somebody_has(env):
     c, port, *_ = served(env)
     ana = Computer(env).log_in(c.a1, port, "ana")
     well = ana.ok("doctor")
-    expect("checks pass: nothing is wrong here" in well.out, "its own node", well)
+    expect("checks passed. No problems found." in well.out, "its own node", well)
     ana.ok("logout")
     left = ana.rap("whoami")
     expect("has not joined a cluster" in left.err and "rap login https://" in left.err, "nothing is left, and the way back", left)

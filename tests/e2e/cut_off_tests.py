@@ -47,7 +47,7 @@ def test_services_of_who_is_cut_off_go_on_for_as_long_as_the_owner_says(env):
     wait_until(lambda: cut_off(c.n1, c.n2, left) == [True] * 3, "all of the minority to know")
     for one, other in ((c.n1, c.n2), (c.n2, c.n1), (left, c.n1)):
         r = pings(one, other)
-        expect(r.rc == DENIED and "cut off" in r.err, f"{one.name} asks nobody", r)
+        expect(r.rc == DENIED and "no contact with an authority" in r.err, f"{one.name} asks nobody", r)
     # Ways stay: they lead back. And so it ends by itself.
     expect(c.n1.ok("fabric", "sessions")["overlay"]["on"], "the overlay is on")
     for a in c.others(left):

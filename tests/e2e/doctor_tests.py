@@ -68,7 +68,7 @@ def test_doctor_names_what_the_network_does(env):
         expect("unreachable_authority" not in failed, "not as if the host were gone", failed)
     with Filter(c.net, f"ip daddr {c.net.addresses['a1']} meta length > 1000"):
         failed = fails(n1, "mtu_black_hole")
-        expect("vanish" in failed["mtu_black_hole"]["text"], "the way there is the small one", failed)
+        expect("silently dropped" in failed["mtu_black_hole"]["text"], "the way there is the small one", failed)
         expect("udp_blocked" not in failed, "small packets pass", failed)
     with Filter(c.net, f"ip daddr {c.net.addresses['n1']} meta length > 1000"):
         expect("do not" in fails(n1, "mtu_black_hole")["mtu_black_hole"]["text"],
@@ -207,7 +207,7 @@ def test_doctor_knows_what_a_host_waits_for(env):
         a.kill9()
     wait_until(lambda: c.n1.status()["contact_error"] == "no_quorum", "n1 to be told")
     found = wait_until(lambda: fails(c.n1, "no_quorum"), "doctor to ask while n1 is with a1, and not on its way round the others")["no_quorum"]
-    expect("no majority" in found["text"] and found["next"] == "rap doctor on an authority", "and to say so", found)
+    expect("no quorum" in found["text"] and found["next"] == "run `rap doctor` on an authority", "and to say so", found)
     r = c.a1.cli("token", "create")
     expect(r.rc == UNAVAILABLE and "retrying for up to 3s" in r.err, "it says how long it waits", r)
 

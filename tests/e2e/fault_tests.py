@@ -141,7 +141,7 @@ def test_paused_killed_and_diskless_authorities_come_back(env):
     victim.process.wait(LIMIT)
     victim.process = None
     victim.start(wait=False)
-    wait_until(lambda: "a fault keeps this node away" in victim.log(), "it to say why")
+    wait_until(lambda: "an injected fault delays the start of this node" in victim.log(), "it to say why")
     victim.wait_ready()
     expect(clock(made["ends_at"]) <= time.time() + 1, "it came when it was over")
     # A disk that is full ends an authority, again and again, until there is room.

@@ -133,6 +133,6 @@ def test_what_another_user_may_not_read_is_neither_damaged_nor_absent(env):
     for command in (["doctor"], ["agent", "run"], ["status"],
                     ["join", "--token-file", env.token_file("x"), "--listen", a1.address]):
         r = run_rap("setpriv", "--reuid", "65534", "--regid", "65534", "--clear-groups", rap, *command, "--data-dir", a1.dir)
-        expect(r.rc != OK and any(text in r.out + r.err for text in ("you may not ", "permission denied")) and "sudo" in r.out + r.err, " ".join(command), r)
+        expect(r.rc != OK and any(text in r.out + r.err for text in ("no permission to ", "permission denied")) and "sudo" in r.out + r.err, " ".join(command), r)
         expect(not any(word in r.out + r.err for word in ("damaged", "revoke", "no cluster membership", "contains no node")),
                "no wrong reason", r)

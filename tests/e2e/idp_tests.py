@@ -412,7 +412,7 @@ def test_a_provider_with_a_certificate_of_the_companys_own(env):
     expect(unknown.rc != OK and "--ca FILE" in unknown.err, "nor whom no CA vouches for", unknown)
     longest = {"name": "long", "issuer": provider.url, "client_id": "rap", "local_allowed": True, "ca": 4092 * "A"}
     expect(a1.api("POST", "/v1/idps", longest)[0] == 201, "a chain may be as long as that")
-    wait_until(lambda: a1.process.poll() is not None or "a provider cannot be asked" in a1.log(), "the authority to try it")
+    wait_until(lambda: a1.process.poll() is not None or "cannot fetch the signing keys" in a1.log(), "the authority to try it")
     a1.expect_running()
     a1.ok(*words, "--allow-local", "on", "--ca", ca)
     wait_until(lambda: [k["state"] for k in items(a1.cli("idp", "keys", "corp"))] == ["active"], "authorities to see its key")

@@ -215,7 +215,7 @@ def test_retire_waits_for_every_node(env):
     expect("rotation_open" not in c.a1.cli("doctor").out, "it is over")
     c.n1.start(wait=False)
     wait_until(c.n1.status, "n1 to run")
-    wait_until(lambda: "chain ends in another root" in c.a1.log(), "n1's certificate to be refused")
+    wait_until(lambda: "chain ends in an untrusted root" in c.a1.log(), "n1's certificate to be refused")
     c.n2.wait_ready()
 
 

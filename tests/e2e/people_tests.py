@@ -108,7 +108,7 @@ def test_who_is_nowhere_yet_is_told_the_way_on(env):
     if os.geteuid() == 0:
         expect("ran as root, not as ana" in refused.err and "without sudo" in refused.err, "sudo", refused)
     r = c.a1.cli("authority", "verify", "/nowhere/backup")
-    expect("another backup" not in r.err and "there is no file" in r.err, "a wrong name is no bad backup", r)
+    expect("another backup" not in r.err and "no such file" in r.err, "a wrong name is no bad backup", r)
     r = c.a1.cli("resource", "create", "dns", "--node", "n1", "--protocol", "udp", "--target", "10.0.0.1:53")
     expect(r.rc == USAGE and "TCP" in r.err, "what no connection carries", r)
     ops = Person(env, "ops", c.n1).log_in(c.a1)

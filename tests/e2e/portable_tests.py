@@ -64,4 +64,4 @@ def test_the_archive_needs_nothing_but_a_c_library_and_no_root(env):
     p.stdin.close()
     p.wait(20)
     refused = ana.rap("init", "--cluster", "x", "--listen", "127.0.0.1:7400", "--data-dir", f"{ana.home}/x")
-    expect("needs the package rap" in refused.err, "and it says what it cannot be", refused)
+    expect("install the package rap instead" in refused.err, "and it says what it cannot be", refused)

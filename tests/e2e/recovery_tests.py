@@ -345,8 +345,8 @@ def test_bad_backups_are_refused_with_clear_words(env):
         return good[:at] + bytes([good[at] ^ 1]) + good[at + 1:]
 
     cases = [
-        ("empty", b"", "no backup"),
-        ("text", b"hello, I am a file\n" * 10, "no backup"),
+        ("empty", b"", "not an authority backup"),
+        ("text", b"hello, I am a file\n" * 10, "not an authority backup"),
         ("cut_in_the_head", good[:200], "truncated"),
         ("cut_at_the_end", good[:-1], "truncated"),
         ("longer", good + b"x", "too long"),

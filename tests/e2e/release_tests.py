@@ -458,7 +458,7 @@ def test_release_that_is_blocked_while_a_node_tries_it_is_given_back(env):
     c.a1.ok("release", "block", "next", "--yes")
     os.kill(pid, signal.SIGCONT)
     wait_until(lambda: c.n1.is_ready() and runs(c.n1) == number_of(env.rap), "n1 to be back", 60)
-    expect("this release is well" not in c.n1.log(), "it was never its own", c.n1.log())
+    expect("release is healthy" not in c.n1.log(), "it was never its own", c.n1.log())
 
 
 def test_release_that_nobody_could_fetch_still_goes_to_one_node_first(env):
@@ -468,7 +468,7 @@ def test_release_that_nobody_could_fetch_still_goes_to_one_node_first(env):
     signed = Signers(env, c, count=1, need=1).sign(program, "next")
     c.a1.ok("release", "add", signed)
     c.a1.ok("rollout", "start", "next", "--window", "5s")
-    wait_until(lambda: "nobody has this file" in (row_of(c.a1, "n2")["detail"] or ""), "both to wait for it")
+    wait_until(lambda: "no node has this release file" in (row_of(c.a1, "n2")["detail"] or ""), "both to wait for it")
     c.a1.refused(CONFLICT, "exists", "release", "add", signed, program)
     wait_rollout(c.a1, "halted", BACK)
     tried = [name for name, n in c.nodes.items() if "trying a release" in n.log()]
@@ -530,7 +530,7 @@ def test_release_from_a_laptop_outlives_a_change_of_its_keys(env):
     laptop.ok("rollout", "start", "next", *SOON)
     wait_rollout(c.a1, "done", 60)
     others = Signers(env, c, count=2, need=1)
-    wait_until(lambda: "have signed it" in (row_of(c.a1, "a1")["detail"] or ""), "it to say that nobody vouches for what it runs")
+    wait_until(lambda: "of the trusted release keys, but requires" in (row_of(c.a1, "a1")["detail"] or ""), "it to say that nobody vouches for what it runs")
     laptop.ok("release", "add", others.sign(good, "next"))
     wait_until(lambda: row_of(c.a1, "a1")["state"] == "done" and runs(c.a1) == number, "the release to count again")
 
@@ -551,7 +551,7 @@ def test_release_changes_no_form_until_all_have_it_and_does_before_the_next(env)
     expect(not os.path.exists(file_of(c.n1, "node.db") + ".before"), "the version before may still be back")
     c.a1.ok("rollout", "resume")
     wait_rollout(c.a1, "done")
-    wait_until(lambda: "this release stays" in c.n1.log(), "n1 to hear of it")
+    wait_until(lambda: "release is now permanent" in c.n1.log(), "n1 to hear of it")
     program, number = patched(env, "two", 2)
     signers.release(program, "two")
     c.a1.ok("rollout", "start", "two", "--canary", "n1", "--watch", "1h")

@@ -95,7 +95,7 @@ def test_a_resource_is_reached_by_its_organization_alone(env):
 
     def orphaned():
         r = c.n1.refused(NOT_FOUND, "not_found", "route", "open", "resource:zeta/db")
-        expect("nobody serves" in r.err, "why", r.err)
+        expect("no longer has a serving node" in r.err, "why", r.err)
         return True
     wait_until(orphaned, "n1 to hear that nobody serves it")
     c.a1.ok("resource", "delete", "acme/db", "--yes")

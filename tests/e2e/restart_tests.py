@@ -63,7 +63,7 @@ def test_join_that_waits_is_recognised_by_its_key(env):
     c.a2.start(wait=False)
     for a in c.authorities():
         a.wait_ready()
-    wait_until(lambda: joining.poll() is not None or "waiting for the decision" in host.log(),
+    wait_until(lambda: joining.poll() is not None or "waiting for approval" in host.log(),
                "an answer")
     expect(joining.poll() is None, "it waits on", host.log())
     joining.kill()

@@ -206,7 +206,7 @@ def test_an_overlay_that_is_off_says_how_to_turn_it_on(env):
     c.n1.stop()
     c.n1.start(args=("--overlay",))
     r = c.n1.cli("route", "explain", "ffff")
-    expect(r.rc == NOT_FOUND and "whole id" in r.err, "an unknown prefix", r)
+    expect(r.rc == NOT_FOUND and "full node ID" in r.err, "an unknown prefix", r)
     e = explain(c.n1, c.n1)
     expect(e["result"] == "self", "the way to itself", e)
     c.a1.stop()

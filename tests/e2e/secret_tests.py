@@ -130,7 +130,7 @@ def use_desktops(env, c, folder, screen):
     connect.terminate()
     said = connect.communicate()[1].decode()
     expect("administrator" in said and "lost the path" not in said, "its person, why", said)
-    for name, why in (("lost", f"there is no file {folder}/gone"), ("changed", "rejected the password")):
+    for name, why in (("lost", f"no such file: {folder}/gone"), ("changed", "rejected the password")):
         r = ops.rap("connect", name, "--stdio", stdin="")
         expect(r.rc == DENIED and "administrator" in r.err and "secrets" not in r.err and "gone" not in r.err,
                "the person hears no details", r)

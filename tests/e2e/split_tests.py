@@ -119,7 +119,7 @@ def test_nodes_leave_for_a_cluster_of_their_own(env):
     r = c.a1.cli("doctor")
     found = [x for x in r.json["items"] if x["code"] == "split_open"]
     expect(r.rc == OK and len(found) == 1 and found[0]["next"] == "rap split show site-b" and
-           "2 nodes have still to leave for site-b; last attempt: the nodes cannot move to site-b" in found[0]["text"],
+           "2 nodes have yet to move to cluster site-b; last attempt: the nodes cannot move to site-b" in found[0]["text"],
            "doctor tells of it", r)
     r = c.a1.refused(CONFLICT, "conflict", "authority", "add", "n2", "--owner-dir", c.owner_dir(), "--yes")
     expect("rap split cancel site-b" in r.err, "who leaves does not begin to decide here", r)
@@ -139,7 +139,7 @@ def test_nodes_leave_for_a_cluster_of_their_own(env):
 
     wait_no_gaps(c, new, c.a1, n2, file)
     r = run_rap(env.rap, "split", "show", "site-b", "--data-dir", c.a1.dir)
-    expect(r.rc == OK and "all readiness checks passed" in r.out and "next: in site-b" in r.err, "and how far it is", r)
+    expect(r.rc == OK and "all readiness checks passed" in r.out and "next: in cluster site-b" in r.err, "and how far it is", r)
     r = c.a1.cli(*finish[:-2], "--report", file, "--no-input")
     expect(r.rc == USAGE, "it asks first", r)
     done = c.a1.ok(*finish, file)

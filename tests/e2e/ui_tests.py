@@ -39,7 +39,7 @@ def test_one_page_says_in_which_cluster_somebody_is_needed(env):
                env=clean_env() | {"HOME": laptop.home})
     url = ui.stdout.readline().decode().strip()
     seen = site.browse("ui", page=url)
-    expect("1 host waits to be let in." in seen["text"], "it says where", seen["text"])
+    expect("1 join request awaits approval." in seen["text"], "it says where", seen["text"])
     expect(f"{site.url}/" in seen["links"], "and leads there", seen["links"])
     expect(all(context in seen["text"].split() for context in told), "two of one name are told apart", seen["text"])
     with socket.create_connection(("127.0.0.1", urllib.parse.urlsplit(url).port), 30) as early:
@@ -56,7 +56,7 @@ def test_one_page_says_in_which_cluster_somebody_is_needed(env):
         authority.kill9()
     wait_until(lambda: not items(other.a1.cli("alert", "list", "--status", "open")), "it to be over")
     seen = says()
-    expect(seen[there] == ("well", "Nobody is needed."), "what is over needs nobody", seen)
-    expect(seen[here] == ("bad", "It has no majority: nothing is decided."), "one that decides nothing", seen)
+    expect(seen[there] == ("well", "The cluster is healthy."), "what is over needs nobody", seen)
+    expect(seen[here] == ("bad", "The cluster has no quorum and cannot commit changes."), "one that decides nothing", seen)
     other.a1.kill9()
     expect([state for state, _ in says().values()] == ["bad", "bad"], "one that does not answer", says())

@@ -39,7 +39,7 @@ def test_the_way_of_a_desktop_is_tried_without_one(env):
     def probe(*more):
         return n1.cli("workspace", "probe", lease["id"], *more)
     elsewhere = c.a1.cli("workspace", "probe", lease["id"], "display")
-    expect(elsewhere.rc != OK and "serves nothing" in elsewhere.err, "a node that the lease does not name", elsewhere)
+    expect(elsewhere.rc != OK and "has no session under lease" in elsewhere.err, "a node that the lease does not name", elsewhere)
     empty = probe("display").json
     expect((empty["payload_flow"], empty["payload_traffic"], empty["accepted_count"]) == ("validated_only", "none", 0), "no batch", empty)
     expect("probe_only required" in (r := probe("display", "--probe-only", "off")).err, "which is a probe all the same", r)

@@ -19,7 +19,7 @@ static void test_authority_remove_counts_voters(void **state)
                     0);
     fake_admin_rule(fake, "authority.remove", 0, "{}", 0);
     assert_int_equal(rap("authority remove a1 --reason old\x1fhost --yes"), 0);
-    contains(o.err, "voters 3 -> 2, failures survived 1 -> 0");
+    contains(o.err, "voters 3 -> 2, tolerated failures 1 -> 0");
     call_is(1, "authority.remove {\"id\":\"a1\",\"reason\":\"old host\"}");
 }
 
@@ -112,7 +112,7 @@ static void test_authority_add_certifies_with_the_root(void **state)
                     "{\"items\":[{\"node_id\":\"" NODE_ID "\",\"status\":\"voter\"}]}", 0);
     (void)snprintf(words, sizeof words, "authority add a2 --owner-dir %s --yes", owner);
     assert_int_equal(rap(words), 0);
-    contains(o.err, "voters 2 -> 3, failures survived 0 -> 1");
+    contains(o.err, "voters 2 -> 3, tolerated failures 0 -> 1");
     contains(o.err, "joining");
     contains(o.out, "voter");
     /* What was sent is an issuing CA for that node's key, under the root. */

@@ -340,7 +340,7 @@ static void test_a_line_that_is_no_event_is_refused_with_the_reason(void **state
         {"{\"t_ns\": 1, \"process\": 0, \"type\": \"ok\", \"f\": \"read\"}",
          "the process has no pending operation to complete"},
         {"{\"t_ns\": 1.5, \"process\": 0, \"type\": \"invoke\", \"f\": \"read\"}",
-         "a number with a fraction or exponent"},
+         "numbers with a fraction or exponent are not supported"},
         {"{\"process\": 0, \"type\": \"invoke\", \"f\": \"read\"}",
          "an event must have t_ns (an integer), process, type and f"},
         {"{\"t_ns\": 1, \"process\": 0, \"type\": \"done\", \"f\": \"read\"}",

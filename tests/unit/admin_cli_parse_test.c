@@ -152,10 +152,10 @@ static void test_usage_errors_exit_2_and_say_what_next(void **state)
         {"token create --uses 0", "expected a positive integer"},
         {"token create --uses 1x", "expected a positive integer"},
         {"token create --ttl 1", "expected a duration"},
-        {"token create --ttl 31d", "1s to 30d"},
+        {"token create --ttl 31d", "between 1s and 30d"},
         {"init --cluster c", "missing option: --listen"},
         {"agent run --log-level loud", "--log-level"},
-        {"agent run --heartbeat 2h", "1ms to 1h"},
+        {"agent run --heartbeat 2h", "between 1ms and 1h"},
         {"status extra", "takes no arguments"},
         {"completion tcsh", "bash, zsh or fish"},
         {"join --listen 1.2.3.4:5", "missing argument: TOKEN"},
@@ -235,7 +235,8 @@ static void test_ways_to_write_options(void **state)
     assert_int_equal(rap("--data-dir /flag -o table init --listen=1.2.3.4:5 --cluster c --name n"),
                      0);
     assert_string_equal(seen, "/flag|c|1.2.3.4:5|n|-|-");
-    contains(o.out, "Move the root key offline, whoever has it owns the cluster: /own");
+    contains(o.out,
+             "Move the root key offline, because it gives full control of the cluster: /own");
     assert_int_equal(setenv("RAP_OUTPUT", "xml", 1), 0);
     assert_int_equal(rap("version"), CLI_USAGE);
     unsetenv("RAP_OUTPUT");
@@ -329,7 +330,7 @@ static void test_a_passphrase_that_is_none_makes_no_unprotected_key(void **state
     unlink(path);
     (void)snprintf(words, sizeof words, "init --cluster c --listen 1:2 --passphrase-file %s", path);
     assert_int_equal(rap(words), CLI_NOT_FOUND);
-    contains(o.err, "there is no file /tmp/rap-pass-");
+    contains(o.err, "no such file: /tmp/rap-pass-");
     assert_int_equal(setenv("RAP_OWNER_PASSPHRASE", "", 1), 0);
     assert_int_equal(rap("init --cluster c --listen 1:2"), CLI_USAGE);
     contains(o.err, "RAP_OWNER_PASSPHRASE cannot be used: the value is empty");
@@ -398,9 +399,9 @@ static void test_join_reads_the_token_and_reports(void **state)
     contains(o.out, "\"fingerprint\": \"0123456789abcdef0123\"");
     contains(o.out, "\"cluster_id\": \"09000000-0000-0000-0000-000000000000\"");
     contains(o.err, "rap request approve jid --fingerprint 0123456789abcdef\n");
-    char *first = strstr(o.err, "waiting for the decision");
+    char *first = strstr(o.err, "waiting for approval");
     assert_non_null(first);
-    assert_null(strstr(first + 1, "waiting for the decision"));
+    assert_null(strstr(first + 1, "waiting for approval"));
     assert_null(strstr(o.err, token));
 
     /* As `rap token create` has it pasted. */

@@ -25,8 +25,8 @@ static void test_status_says_how_the_host_is(void **state)
     fake_admin_rule(fake, "status.show", 0,
                     STATUS "\"raft_role\":\"leader\",\"seen\":3,\"voters\":3,\"needed\":2}", 3);
     assert_int_equal(rap("status"), 0);
-    contains(o.out, "a1 is well: an authority of cluster demo, and it leads\n");
-    contains(o.out, "3 of 3 authorities are in contact, 2 needed");
+    contains(o.out, "a1 is healthy: an authority of cluster demo (leader)\n");
+    contains(o.out, "3 of 3 authorities are in contact, 2 required");
     contains(o.out, "rap cluster show");
     assert_null(strstr(o.out, "relay"));
     assert_string_equal(o.err, "");
@@ -50,9 +50,9 @@ static void test_status_of_a_host_that_is_cut_off_says_what_still_works(void **s
         "\"faults\":[{\"kind\":\"partition\",\"why\":\"site line down\"}]}",
         0);
     assert_int_equal(rap("status"), 0);
-    contains(o.out, "n3 is cut off: no authority of demo answers");
-    contains(o.out, "services granted before");
-    contains(o.out, "partition \"site line down\", on purpose");
+    contains(o.out, "n3 is degraded: no authority of cluster demo is reachable");
+    contains(o.out, "resources that were already granted");
+    contains(o.out, "injected partition \"site line down\"");
     contains(o.out, "rap doctor");
 }
 
@@ -122,7 +122,7 @@ static void test_audit_list_ends_with_the_last_event_and_names_who_it_was(void *
         "\"subject_id\":\"" NODE_ID "\"}],\"next_cursor\":\"8\"}",
         0);
     assert_int_equal(rap("audit list"), 0);
-    assert_string_equal(o.out, "WHEN  EVENT          BY           ABOUT       NAME\n"
+    assert_string_equal(o.out, "TIME  EVENT          BY           OBJECT      NAME\n"
                                "-     token_created  uid 7777@a3  join_token  0000000a\n"
                                "-     node_revoked   root@a2      node        web-01\n"
                                "\nolder: add --newest --cursor 8\n");
@@ -543,7 +543,7 @@ static void test_a_missing_file_is_told_from_a_missing_thing(void **state)
     (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(commands); i++) {
         assert_int_equal(rap(commands[i]), CLI_NOT_FOUND);
-        contains(o.err, "there is no file /nowhere/");
+        contains(o.err, "no such file: /nowhere/");
         contains(o.err, "check the file name");
         assert_null(strstr(o.err, "rap node list"));
     }

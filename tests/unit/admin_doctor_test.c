@@ -136,7 +136,7 @@ static void test_what_the_cluster_lacks_is_named(void **state)
                     0);
     fake_admin_rule(fake, "mesh.show", 0, "{\"overlay\":false}", 0);
     assert_int_equal(rap("doctor"), 0);
-    contains(o.out, "nobody has the role relay-node");
+    contains(o.out, "no node has the required role relay-node");
     contains(o.out, "rap role assign NODE relay-node");
     contains(o.out, "rap mesh set --overlay on");
     assert_null(strstr(o.out, "role authority"));
@@ -152,7 +152,8 @@ static void test_a_mirror_that_does_not_follow_says_why(void **state)
         "\"last_error\":\"connection refused\"}",
         0);
     assert_int_equal(rap("doctor"), 0);
-    contains(o.out, "PostgreSQL does not follow (waiting): connection refused  mirror_lagging");
+    contains(o.out,
+             "PostgreSQL mirror is not replicating (waiting): connection refused  mirror_lagging");
 }
 
 static void test_authorities_of_the_daemon_are_handed_down(void **state)

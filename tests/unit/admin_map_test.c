@@ -89,6 +89,7 @@ static void test_both_ends_make_one_link(void **state)
     assert_int_equal(m.node[1].kind, MAP_RELAY);
     assert_string_equal(m.node[2].name, "n2");
     assert_string_equal(m.node[2].health, "disabled"); /* says more than how it feels */
+    assert_string_equal(m.node[3].health, "offline");  /* the API's value is "stale" */
     assert_string_equal(m.node[3].region, "eu <west>");
     assert_int_equal(m.links, 2); /* without those to nobody and to itself */
     assert_int_equal(m.link[0].a, 0);
@@ -120,11 +121,11 @@ static void test_text_and_svg_say_the_same(void **state)
                            "1 relayed routes"));
     assert_non_null(strstr(buf_cstr(&text), "suspect      1.70 ms   3.1 % lost  2 routes\n"));
     assert_non_null(strstr(buf_cstr(&text), "n1 -> a1 via r1"));
-    assert_non_null(strstr(buf_cstr(&text), "(one end reports it)"));
+    assert_non_null(strstr(buf_cstr(&text), "(reported by one side only)"));
     map_svg(&m, "a \"mesh\" & more", &svg);
     static const char *const wanted[] = {
         "<title>a &quot;mesh&quot; &amp; more</title>",
-        "<title>n1: node, stale</title>",
+        "<title>n1: node, offline</title>",
         "class=\"suspect\"",
         "<title>r1 - n1: suspect, 1.70 ms, 3.1 % lost, 2 routes</title>",
         "eu &lt;west&gt;",
@@ -154,9 +155,9 @@ static void test_link_that_never_answered_has_no_figures(void **state)
     buf_init(&out, 1 << 20);
     assert_int_equal(map_build(&r, &m, &em), 0);
     map_text(&m, &out);
-    assert_non_null(strstr(buf_cstr(&out), "no answer yet  (one end"));
+    assert_non_null(strstr(buf_cstr(&out), "no response yet  (reported by one side"));
     map_svg(&m, "t", &out);
-    assert_non_null(strstr(buf_cstr(&out), "trying, no answer yet, 0 routes"));
+    assert_non_null(strstr(buf_cstr(&out), "trying, no response yet, 0 routes"));
     assert_null(strstr(buf_cstr(&out), "0.00 ms"));
     map_fini(&m);
     buf_fini(&out);

@@ -118,14 +118,14 @@ static void test_what_is_absent_and_what_may_not_be_read_are_told_apart(void **s
     char want[128];
     (void)unlink(path);
     assert_int_equal(text_file_read(path, 17, &text, &em), -ERR_NOT_FOUND);
-    (void)snprintf(want, sizeof want, "there is no file %s", path);
+    (void)snprintf(want, sizeof want, "no such file: %s", path);
     assert_string_equal(em.text, want);
     assert_int_equal(text_file_read(dir, 17, &text, &em), -ERR_IO);
     assert_non_null(strstr(em.text, "Is a directory"));
 
     save(blob_str("secret"));
     assert_int_equal(chmod(path, 0), 0);
-    (void)snprintf(want, sizeof want, "you may not read %s: try sudo", path);
+    (void)snprintf(want, sizeof want, "no permission to read %s: try sudo", path);
     pid_t pid = fork();
     if (pid == 0) {
         bool other = geteuid() != 0 || setuid(65534) == 0;
@@ -155,7 +155,7 @@ static void test_a_dash_is_standard_input(void **state)
         (void)close(kept);
     }
     assert_int_equal(rc, -ERR_MALFORMED);
-    assert_string_equal(em.text, "standard input: line 2 has a NUL: this is not a text file");
+    assert_string_equal(em.text, "standard input: line 2 has a NUL byte: this is not a text file");
 }
 
 static void test_the_value_stands_without_blanks_and_one_pair_of_quotes(void **state)

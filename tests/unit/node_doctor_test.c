@@ -95,11 +95,11 @@ static void test_silence_on_loopback_is_no_matter_of_the_network(void **state)
     struct doctor_target t = {.connected = false};
     struct doctor_path p = silent();
     struct cli_check got[DOCTOR_PATH_CHECKS];
-    p.tcp_answered = true; /* by this very host */
+    p.tcp_answered = true; /* by is a loopback address */
     (void)snprintf(t.authority.address, sizeof t.authority.address, "127.0.0.1:7400");
     assert_int_equal(doctor_judge(&t, &p, got), 1);
     assert_string_equal(got[0].code, "unreachable_authority");
-    assert_non_null(strstr(got[0].text, "this very host"));
+    assert_non_null(strstr(got[0].text, "is a loopback address"));
     assert_non_null(strstr(got[0].next, "--listen"));
 }
 

@@ -185,7 +185,7 @@ static void test_request_that_asks_for_anything_is_refused(void **state)
         {ask_key_usage, "attributes"},
         {ask_foreign_san, "attributes"},
         {ask_wildcard_san, "attributes"},
-        {ask_many_sans, "over 1024 bytes"},
+        {ask_many_sans, "exceeds 1024 bytes"},
         {ask_challenge, "attributes"},
         {ask_common_name, "subject"},
         {ask_name_with_nul, "subject"},

@@ -157,10 +157,10 @@ static void test_passkey_asked_for_by_another_page_is_refused(void **state)
     usual(said);
     for (size_t i = 0; i < ARRAY_SIZE(origins); i++) {
         assert_each(&(struct soft_ask){.site = SITE, .said = said, .origin = origins[i]}, said,
-                    "another page");
+                    "another origin");
     }
     assert_each(&(struct soft_ask){.site = SITE, .said = said, .cross_origin = true}, said,
-                "another page");
+                "another origin");
 }
 
 /* Google Play services write the origin so. Below LEVEL_29 it is refused, above. */
@@ -207,7 +207,7 @@ static void test_passkey_without_user_verification_is_refused(void **state)
     (void)state;
     usual(said);
     assert_each(&(struct soft_ask){.site = SITE, .said = said, .unverified = true}, said,
-                "did not verify who");
+                "did not verify the user");
 }
 
 static void test_passkey_that_is_being_made_confirms_nothing(void **state)
@@ -216,7 +216,7 @@ static void test_passkey_that_is_being_made_confirms_nothing(void **state)
     (void)state;
     usual(said);
     assert_each(&(struct soft_ask){.site = SITE, .said = said, .type = "webauthn.create"}, said,
-                "no answer");
+                "not a WebAuthn assertion");
 }
 
 static void test_one_passkey_under_the_name_of_another_is_refused(void **state)
@@ -359,11 +359,11 @@ static void test_password_confirms_its_own_request_only(void **state)
     struct pki_key *ana = from_password("correct horse", "ana");
     assert_confirms(from_password("correct horse", "ana"), ana, FACTOR_PASSWORD, said, said, NULL);
     assert_confirms(from_password("correct horse", "ana"), ana, FACTOR_PASSWORD, said, other,
-                    "not the password");
+                    "wrong password");
     assert_confirms(from_password("correct h0rse", "ana"), ana, FACTOR_PASSWORD, said, said,
-                    "not the password");
+                    "wrong password");
     assert_confirms(from_password("correct horse", "bea"), ana, FACTOR_PASSWORD, said, said,
-                    "not the password");
+                    "wrong password");
     pki_key_free(ana);
 }
 
@@ -378,9 +378,9 @@ static void test_recovery_code_confirms_its_own_request_only(void **state)
     struct pki_key *kept = factor_from_code(code);
     assert_confirms(factor_from_code("7f3k9m2q xt4bc6wl"), kept, FACTOR_RECOVERY, said, said, NULL);
     assert_confirms(factor_from_code(code), kept, FACTOR_RECOVERY, said, other,
-                    "not the recovery code");
+                    "wrong recovery code");
     assert_confirms(factor_from_code("7F3K-9M2Q-XT4B-C6W2"), kept, FACTOR_RECOVERY, said, said,
-                    "not the recovery code");
+                    "wrong recovery code");
     assert_null(factor_from_code("7F3K-9M2Q-XT4B-C6W"));
     assert_null(factor_from_code("7F3K-9M2Q-XT4B-C6WU"));
     pki_key_free(kept);
@@ -399,7 +399,8 @@ static void test_one_kind_is_not_taken_for_another(void **state)
     factor_touch_sign(k, FACTOR_RECOVERY, said, &text);
     struct factor_key key = {.kind = FACTOR_PASSWORD,
                              .public_key = blob_of(public_key, sizeof public_key)};
-    assert_verifies(buf_blob(&text), &key, said, "a recovery is no password");
+    assert_verifies(buf_blob(&text), &key, said,
+                    "is of kind recovery, but the MFA factor is of kind password");
     pki_key_free(k);
     buf_fini(&text);
 }

@@ -77,6 +77,7 @@ enum cli_join_event {
     CLI_JOIN_PENDING,
     CLI_JOIN_APPROVED,
     CLI_JOIN_WAITING,
+    CLI_JOIN_AUTO_APPROVING, /* replaces CLI_JOIN_SUBMITTED when no administrator has to act */
 };
 struct cli_join {
     const char *data_dir, *token, *listen, *advertise, *name;

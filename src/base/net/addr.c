@@ -36,11 +36,11 @@ static int lookup(const char *text, int flags, struct addr *ret, size_t max, siz
     }
     for (const char *p = port; *p != '\0'; p++) {
         if (*p < '0' || *p > '9' || p - port > 4) {
-            return errmsg_set(em, -ERR_INVALID, "\"%s\": bad port", text);
+            return errmsg_set(em, -ERR_INVALID, "\"%s\": invalid port", text);
         }
     }
     if (strtol(port, NULL, 10) > 65535) {
-        return errmsg_set(em, -ERR_INVALID, "\"%s\": bad port", text);
+        return errmsg_set(em, -ERR_INVALID, "\"%s\": invalid port", text);
     }
     struct addrinfo hints = {
         .ai_family = AF_UNSPEC, .ai_socktype = SOCK_DGRAM, .ai_flags = flags | AI_NUMERICSERV};
@@ -174,12 +174,11 @@ static int judge_numeric(const char *text, const struct addr *a, enum addr_use *
     if (is_four ? four == 0 : IN6_IS_ADDR_UNSPECIFIED(six)) {
         *ret = ADDR_USE_LISTEN;
     } else if (is_four ? four >> 24 == 0 || four >= 0xe0000000 : IN6_IS_ADDR_MULTICAST(six)) {
-        return errmsg_set(em, -ERR_INVALID, "\"%s\" is not the address of one host", text);
+        return errmsg_set(em, -ERR_INVALID, "\"%s\" is not the address of a single host", text);
     } else if (!is_four && IN6_IS_ADDR_LINKLOCAL(six)) {
-        return errmsg_set(em, -ERR_INVALID,
-                          "\"%s\" means another host on each link: others need an address with a "
-                          "wider scope",
-                          text);
+        return errmsg_set(
+            em, -ERR_INVALID,
+            "\"%s\" is a link-local address: other hosts need an address with a wider scope", text);
     } else {
         *ret = addr_is_loopback(a) ? ADDR_USE_SELF : ADDR_USE_DIAL;
     }
@@ -205,7 +204,7 @@ static int judge_name(const char *text, size_t len, enum addr_use *ret, struct e
     }
     /* No name ends in a number (RFC 3696 section 2): this is an address with a slip in it. */
     if (!text_is_host(text, len) || strspn(last, "0123456789") == (size_t)(end - last)) {
-        return errmsg_set(em, -ERR_INVALID, "\"%.*s\" is neither an IP address nor a host's name",
+        return errmsg_set(em, -ERR_INVALID, "\"%.*s\" is neither an IP address nor a host name",
                           (int)len, text);
     }
     *ret = is_localhost(text, len) ? ADDR_USE_SELF : ADDR_USE_DIAL;
@@ -218,13 +217,13 @@ int addr_judge(const char *text, enum addr_use *ret, struct errmsg *em)
     struct errmsg why = ERRMSG_INIT;
     const char *colon = strrchr(text, ':');
     if (strstr(text, "://") != NULL || strchr(text, '/') != NULL) {
-        return errmsg_set(em, -ERR_INVALID, "\"%.200s\" is a URL: HOST:PORT is wanted", text);
+        return errmsg_set(em, -ERR_INVALID, "\"%.200s\" is a URL: expected HOST:PORT", text);
     }
     if (colon == NULL || colon == text || colon[1] == '\0' || strlen(text) >= HOSTPORT_MAX) {
         return errmsg_set(em, -ERR_INVALID, "\"%.200s\" is not HOST:PORT", text);
     }
     if (colon[strspn(colon + 1, "0") + 1] == '\0') {
-        return errmsg_set(em, -ERR_INVALID, "\"%s\": nobody can dial port 0", text);
+        return errmsg_set(em, -ERR_INVALID, "\"%s\": cannot connect to port 0", text);
     }
     if (addr_parse(text, &a, &why) == 0) {
         return judge_numeric(text, &a, ret, em);

@@ -58,15 +58,15 @@ static void check_disk(struct doctor *d)
     const enum disk_room left = node_disk(d->o->data_dir, &room, &permille);
     const unsigned long long mib = room >> 20;
     if (left == DISK_ROOM_UNKNOWN) {
-        doctor_check_set(&c, "disk", CLI_CHECK_FAIL, "no_data_dir", "%s cannot be looked at",
-                         d->o->data_dir);
-        advise(&c, "rap init, or rap join, with --data-dir ", d->o->data_dir);
+        doctor_check_set(&c, "disk", CLI_CHECK_FAIL, "no_data_dir",
+                         "cannot access the data directory %s", d->o->data_dir);
+        advise(&c, "run `rap init` or `rap join` with --data-dir ", d->o->data_dir);
         found(d, &c);
         return;
     }
     if (left == DISK_ROOM_NONE) {
         doctor_check_set(&c, "disk", CLI_CHECK_FAIL, "disk_full",
-                         mib >= 50 ? "the disk of %s has no room for more files (%llu MiB free)"
+                         mib >= 50 ? "the disk of %s has no free inodes (%llu MiB free)"
                                    : "the disk of %s is full: %llu MiB are free",
                          d->o->data_dir, mib);
     } else if (left == DISK_ROOM_LOW) {
@@ -78,7 +78,9 @@ static void check_disk(struct doctor *d)
                          permille / 10);
     }
     if (c.result != CLI_CHECK_PASS) {
-        advise(&c, "make room; an authority that cannot write ends itself: du -xh ",
+        advise(&c,
+               "free up disk space, because an authority exits when it cannot write; to see the "
+               "usage, run: du -xh ",
                d->o->data_dir);
     }
     found(d, &c);
@@ -92,7 +94,7 @@ static bool check_private(struct doctor *d, char *path, unsigned forbidden)
     bool bad = stat(path, &st) == 0 && (st.st_mode & forbidden) != 0;
     if (bad) {
         doctor_check_set(&c, "files", CLI_CHECK_FAIL, "file_permissions",
-                         "%s has mode %04o: others than its owner can get at it", path,
+                         "%s has mode %04o, which gives other users access", path,
                          (unsigned)(st.st_mode & 07777));
         advise(&c, S_ISDIR(st.st_mode) ? "chmod 700 " : "chmod 600 ", path);
         found(d, &c);
@@ -114,10 +116,13 @@ static bool check_owner_dir(struct doctor *d, const char *owner)
         char *key = path_join(one, "root.key");
         if (file_exists(key)) {
             struct cli_check c = {.check = NULL};
-            doctor_check_set(
-                &c, "files", CLI_CHECK_WARN, "owner_key_here",
-                "the cluster's root key is on this host: whoever has it owns the cluster");
-            advise(&c, "move it offline, and give --owner-dir when a command asks: ", one);
+            doctor_check_set(&c, "files", CLI_CHECK_WARN, "owner_key_here",
+                             "the cluster's root key is on this host, and the key gives full "
+                             "control of the cluster");
+            advise(
+                &c,
+                "move this directory offline, and pass --owner-dir to the commands that need it: ",
+                one);
             found(d, &c);
             good = check_private(d, xstrdup(key), 0077) && good;
         }
@@ -142,7 +147,7 @@ static void check_files(struct doctor *d)
     }
     good = check_owner_dir(d, owner) && good;
     if (good && file_exists(member)) {
-        pass(d, "files", "keys and databases are their owner's alone");
+        pass(d, "files", "keys and databases are accessible only to their owner");
     }
     free(member);
     free(owner);
@@ -163,18 +168,19 @@ static void check_certificate(struct doctor *d, const struct pki_cert *cert, con
     clock_format(cert->not_after_ms, end);
     if (left <= 0) {
         doctor_check_set(&c, "certificate", CLI_CHECK_FAIL, "certificate_expired",
-                         "the %s certificate ended on %s, or this clock is wrong", what, end);
+                         "the %s certificate expired on %s, or this host's clock is wrong", what,
+                         end);
     } else if (now < cert->not_before_ms) {
         doctor_check_set(&c, "certificate", CLI_CHECK_FAIL, "certificate_not_yet_valid",
-                         "the %s certificate is not valid yet: this clock is behind", what);
+                         "the %s certificate is not valid yet: this host's clock is behind", what);
         next = SET_CLOCK;
     } else if (left < life / 4) {
         doctor_check_set(&c, "certificate", CLI_CHECK_WARN, "certificate_expiring",
-                         "the %s certificate ends on %s, in %lld hours", what, end,
+                         "the %s certificate expires on %s, in %lld hours", what, end,
                          (long long)(left / 3600000));
     } else {
         doctor_check_set(&c, "certificate", CLI_CHECK_PASS, "ok",
-                         "the %s certificate is good to %s", what, end);
+                         "the %s certificate is valid until %s", what, end);
     }
     if (c.result != CLI_CHECK_PASS) {
         advise(&c, next, "");
@@ -214,12 +220,13 @@ static int trust_chain(struct doctor *d, const struct buf chain[3], struct errms
     if (rc == 0) {
         d->has_chain = true;
         check_certificate(
-            d, &d->leaf, "node's own",
+            d, &d->leaf, "node",
             d->leaf.not_after_ms <= clock_wall_ms()
-                ? "rap join TOKEN --again"
-                : "a node renews itself: the path and clock checks say why it does not");
-        check_certificate(d, &issuer, "issuing CA's",
-                          "rap authority renew N --owner-dir DIR, for the authority it belongs to");
+                ? "get a new token, then run `rap join TOKEN --again`"
+                : "see the path and clock checks for the reason that automatic renewal is failing");
+        check_certificate(d, &issuer, "issuing CA",
+                          "ask the owner to run `rap authority renew NODE --owner-dir DIR` for the "
+                          "authority that holds this CA");
     }
     return rc;
 }
@@ -264,18 +271,21 @@ static void check_certificates(struct doctor *d)
             advise(&c, "sudo rap doctor --data-dir ", d->o->data_dir);
         } else if (none && asked_to_join(d)) {
             doctor_check_set(&c, "membership", CLI_CHECK_WARN, "join_pending",
-                             "this host asked to join and has not been told a decision yet");
-            advise(&c, "run the same `rap join` again; an administrator sees `rap request list`",
+                             "the join request of this host awaits approval");
+            advise(&c,
+                   "ask an administrator to approve the request (`rap request list`), then run the "
+                   "same `rap join` command again",
                    "");
         } else {
             doctor_check_set(&c, "membership", CLI_CHECK_FAIL, none ? "no_membership" : "damaged",
                              none ? "this host has no membership in %s" : "%s: node.crt: %s",
                              d->o->data_dir, em.text);
             advise(&c,
-                   none ? "for a host: rap join TOKEN, and before that rap doctor --token-file F; "
-                          "for a "
-                          "computer of your own: rap login https://HOST:PORT --code CODE"
-                        : "revoke this node, remove it, and join with an empty data directory",
+                   none ? "on a server, run `rap join TOKEN` (test connectivity first with `rap "
+                          "doctor --token-file FILE`); on a client device, run `rap login "
+                          "https://HOST:PORT --code CODE`"
+                        : "ask an administrator to revoke and remove this node, then join again "
+                          "with an empty data directory",
                    "");
         }
         found(d, &c);
@@ -293,30 +303,31 @@ static void check_config_age(struct doctor *d, int64_t issued_ms, int64_t expire
     int64_t now = clock_wall_ms();
     if (expires_ms == 0) {
         doctor_check_set(&c, "config", CLI_CHECK_FAIL, "no_config",
-                         "this node holds no signed configuration");
+                         "this node has no signed configuration");
     } else if (issued_ms > now + 60000) {
-        doctor_check_set(&c, "config", CLI_CHECK_FAIL, "clock_skew",
-                         "the signed configuration is from the future: this clock is %lld s behind",
-                         (long long)((issued_ms - now) / 1000));
-    } else if (expires_ms <= now) {
         doctor_check_set(
-            &c, "config", CLI_CHECK_FAIL, "config_expired",
-            "the signed configuration ended %lld minutes ago: the node starts nothing new",
-            (long long)((now - expires_ms) / 60000));
+            &c, "config", CLI_CHECK_FAIL, "clock_skew",
+            "the signed configuration is dated in the future: this host's clock is %lld s behind",
+            (long long)((issued_ms - now) / 1000));
+    } else if (expires_ms <= now) {
+        doctor_check_set(&c, "config", CLI_CHECK_FAIL, "config_expired",
+                         "the signed configuration expired %lld minutes ago, so the node starts no "
+                         "new sessions or services",
+                         (long long)((now - expires_ms) / 60000));
     } else if (expires_ms - now < (expires_ms - issued_ms) / 4) {
         doctor_check_set(&c, "config", CLI_CHECK_WARN, "config_stale",
-                         "the signed configuration was not renewed: it ends in %lld minutes",
+                         "the signed configuration was not renewed and expires in %lld minutes",
                          (long long)((expires_ms - now) / 60000));
     } else {
         doctor_check_set(&c, "config", CLI_CHECK_PASS, "ok",
-                         "the signed configuration is good for %lld minutes",
+                         "the signed configuration is valid for %lld minutes",
                          (long long)((expires_ms - now) / 60000));
     }
     if (c.result != CLI_CHECK_PASS) {
         advise(&c,
-               issued_ms > now + 60000
-                   ? SET_CLOCK
-                   : "the path checks say why no authority is heard; then rap config verify",
+               issued_ms > now + 60000 ? SET_CLOCK
+                                       : "see the path checks for the reason that no authority is "
+                                         "reachable, then run `rap config verify`",
                "");
     }
     found(d, &c);
@@ -362,7 +373,8 @@ static void read_config(struct doctor *d, struct member *m)
     if (rc == -ERR_NOT_FOUND) {
         struct cli_check c = {.check = NULL};
         doctor_check_set(&c, "config", CLI_CHECK_WARN, "no_config",
-                         "this node was never told its configuration: that comes when it runs");
+                         "this node has no signed configuration yet; the node receives it after "
+                         "the first start");
         advise_start(&c, d->o->data_dir);
         found(d, &c);
     } else {
@@ -374,9 +386,9 @@ static void read_config(struct doctor *d, struct member *m)
         } else {
             struct cli_check c = {.check = NULL};
             doctor_check_set(&c, "config", CLI_CHECK_FAIL, "config_refused",
-                             "the stored configuration does not verify: %s",
+                             "the stored configuration failed verification: %s",
                              em.text[0] != '\0' ? em.text : err_text(rc));
-            advise(&c, "start the daemon: it asks for another one", "");
+            advise(&c, "start the daemon, which then requests a new configuration", "");
             found(d, &c);
         }
     }
@@ -400,7 +412,7 @@ static void check_daemon(struct doctor *d)
     struct errmsg em = ERRMSG_INIT;
     struct member *m = NULL;
     if (d->o->running) {
-        pass(d, "daemon", "the daemon answers");
+        pass(d, "daemon", "the daemon is responding");
         check_config_age(d, d->o->config_issued_ms, d->o->config_expires_ms);
         d->authorities = d->o->authorities;
         memcpy(d->authority, d->o->authority, sizeof d->authority);
@@ -410,17 +422,19 @@ static void check_daemon(struct doctor *d)
     if (rc == 0) {
         bool ran = has_config(m); /* else it is to be started for the first time */
         doctor_check_set(&c, "daemon", ran ? CLI_CHECK_FAIL : CLI_CHECK_WARN, "not_running",
-                         "no daemon runs for this membership");
+                         "the daemon is not running");
         advise_start(&c, d->o->data_dir);
         found(d, &c);
         read_config(d, m);
     } else if (rc != -ERR_NOT_FOUND) {
         doctor_check_set(&c, "daemon", CLI_CHECK_FAIL, rc == -ERR_BUSY ? "daemon_stuck" : "damaged",
                          rc == -ERR_BUSY
-                             ? "a process holds this data directory but does not answer: %s"
+                             ? "a process has locked this data directory but does not respond: %s"
                              : "the membership cannot be read: %s",
                          em.text);
-        advise(&c, "look at the last lines of its log; is it another user's? Run this as that user",
+        advise(&c,
+               "check the end of the daemon's log; if the daemon runs as another user, run `rap "
+               "doctor` as that user",
                "");
         found(d, &c);
     }
@@ -472,7 +486,7 @@ static void check_paths(struct doctor *d)
         }
     }
     if (others == 0 && d->authorities > 0) {
-        pass(d, "path", "this host is the only authority: there is no way to look at");
+        pass(d, "path", "this host is the only authority, so there are no paths to check");
     }
 }
 

@@ -41,37 +41,39 @@ static void judge_silence(const struct doctor_path *p, const char *at, struct cl
 {
     if (is_loopback(at)) {
         doctor_check_set(c, "path", CLI_CHECK_FAIL, "unreachable_authority",
-                         "%s leads to this very host, and nothing listens there", at);
+                         "%s is a loopback address, and nothing listens on it on this host", at);
         next(c,
-             "start the authority, if it belongs here; if it is another host, start it once with "
-             "`rap agent run --listen IP:PORT`, and make a new token then",
+             "if the authority is on this host, start it; otherwise, start it once with `rap agent "
+             "run --listen IP:PORT` on its host, and create a new token",
              "");
     } else if (p->denied) {
         doctor_check_set(c, "path", CLI_CHECK_FAIL, "udp_blocked",
-                         "this host's own firewall does not let UDP out to %s", at);
-        next(c, "allow outgoing UDP: nft list ruleset, or iptables -S OUTPUT", "");
+                         "this host's firewall blocks outgoing UDP to %s", at);
+        next(c,
+             "allow outgoing UDP; list the rules with `nft list ruleset` or `iptables -S OUTPUT`",
+             "");
     } else if (p->no_route) {
         doctor_check_set(c, "path", CLI_CHECK_FAIL, "unreachable_authority",
                          "this host has no route to %s", at);
-        next(c, "ip route get, with the address of ", at);
+        next(c, "check the routing table with `ip route get` for the address of ", at);
     } else if (p->refused) {
         doctor_check_set(c, "path", CLI_CHECK_FAIL, "unreachable_authority",
-                         "the host at %s is there, but nothing listens on that UDP port", at);
-        next(c, "start the authority there, or correct its --advertise", "");
+                         "the host at %s is reachable, but nothing listens on that UDP port", at);
+        next(c, "start the authority on that host, or correct its --advertise address", "");
     } else if (p->tcp_answered) {
         doctor_check_set(c, "path", CLI_CHECK_FAIL, "udp_blocked",
-                         "the host at %s answers TCP, but no UDP packet comes back", at);
+                         "the host at %s responds to TCP, but not to UDP", at);
         next(c,
-             "rap doctor on that host, for a daemon that is stuck is silent, too; else open that "
-             "UDP "
-             "port, both ways, in every firewall between here and ",
+             "run `rap doctor` on that host to rule out a hung daemon; then open the UDP port in "
+             "both directions in every firewall between this host and ",
              at);
     } else {
         doctor_check_set(c, "path", CLI_CHECK_FAIL, "unreachable_authority",
-                         "nothing at %s answers, neither UDP nor TCP", at);
+                         "%s responds to neither UDP nor TCP", at);
         next(c,
-             "is that host up, and the address right? A node is told of a new one with "
-             "`rap agent run --authority HOST:PORT`, a new host by a new token",
+             "check that the host is up and the address is correct. If the address changed, run "
+             "`rap agent run --authority HOST:PORT` on an existing node, or use a new token on a "
+             "joining host",
              "");
     }
 }
@@ -83,29 +85,28 @@ static size_t judge_mtu(const struct doctor_path *p, const char *at, struct cli_
         return 0;
     }
     if (p->passed[0] && !p->passed[1] && p->handshake_rc != 0) {
-        doctor_check_set(
-            c, "mtu", CLI_CHECK_FAIL, "mtu_black_hole",
-            "UDP packets of %u bytes reach %s, of %u bytes they vanish without a word: "
-            "QUIC needs %u",
-            doctor_sizes[0], at, doctor_sizes[1], doctor_sizes[1]);
-        next(
-            c,
-            "find the link: tracepath -n; let ICMP \"fragmentation needed\" pass, or raise its MTU",
-            "");
+        doctor_check_set(c, "mtu", CLI_CHECK_FAIL, "mtu_black_hole",
+                         "UDP packets of %u bytes reach %s, but packets of %u bytes are silently "
+                         "dropped; QUIC needs %u bytes",
+                         doctor_sizes[0], at, doctor_sizes[1], doctor_sizes[1]);
+        next(c,
+             "find the link with `tracepath -n`, then raise its MTU or allow ICMP \"fragmentation "
+             "needed\"",
+             "");
     } else if (p->passed[1] && p->handshake_rc == -ERR_TIMEOUT) {
         doctor_check_set(c, "mtu", CLI_CHECK_FAIL, "mtu_black_hole",
-                         "small answers come back from %s, those of %u bytes do not", at,
+                         "small responses arrive from %s, but responses of %u bytes do not", at,
                          doctor_sizes[1]);
-        next(c, "look at the MTU of the links on the way back: tracepath -n, on the host of ", at);
+        next(c, "check the MTU of the return path by running `tracepath -n` on the host of ", at);
     } else if (!p->passed[0]) {
-        doctor_check_set(c, "mtu", CLI_CHECK_PASS, "ok", "packets of %u bytes pass both ways",
-                         doctor_sizes[1]);
+        doctor_check_set(c, "mtu", CLI_CHECK_PASS, "ok",
+                         "packets of %u bytes pass in both directions", doctor_sizes[1]);
     } else if (!p->passed[2]) {
         doctor_check_set(c, "mtu", CLI_CHECK_WARN, "mtu_small",
-                         "packets of %u bytes do not reach %s: enough for itself, not for relayed "
-                         "paths",
+                         "packets of %u bytes do not reach %s: the MTU is enough for direct "
+                         "connections, but not for relayed paths",
                          doctor_sizes[2], at);
-        next(c, "raise the MTU on the way: tracepath -n", "");
+        next(c, "find the link with `tracepath -n`, and raise its MTU", "");
     } else {
         doctor_check_set(c, "mtu", CLI_CHECK_PASS, "ok", "packets of %u bytes pass",
                          p->passed[3] ? doctor_sizes[3] : doctor_sizes[2]);
@@ -129,37 +130,45 @@ static size_t judge_identity(const struct doctor_target *t, const struct doctor_
     if (rc == 0 && !uuid_is_nil(&t->authority.node_id) &&
         !uuid_equal(&p->found, &t->authority.node_id)) {
         doctor_check_set(c, "identity", CLI_CHECK_WARN, "wrong_node",
-                         "another authority of this cluster answers at %s", at);
-        next(c, "correct the address: `rap authority list`", "");
+                         "a different authority of this cluster responds at %s", at);
+        next(
+            c,
+            "correct the address; `rap authority list` on an authority shows the current addresses",
+            "");
     } else if (rc == 0 && p->not_after_ms < p->now_ms - p->clock_ahead_ms - p->authority_ahead_ms) {
         doctor_check_set(c, "identity", CLI_CHECK_FAIL, "certificate_expired",
                          "the certificate of the authority at %s has expired", at);
-        next(c, "rap doctor on that host; docs/operate/certificates.md#certificate-expiry", "");
+        next(c,
+             "run `rap doctor` on that host, and see "
+             "docs/operate/certificates.md#certificate-expiry",
+             "");
     } else if (rc == 0) {
         doctor_check_set(c, "identity", CLI_CHECK_PASS, "ok",
-                         "an authority under the root that this host trusts answers");
+                         "the authority's certificate chains to the root that this host trusts");
     } else if (is_wrong_pin(rc) && t->connected) {
         doctor_check_set(c, "identity", CLI_CHECK_WARN, "other_root",
-                         "the authority at %s shows a root that node.crt does not have: a rotation "
-                         "is under way",
+                         "the authority at %s presents a root that is not in node.crt: a root CA "
+                         "rotation is in progress",
                          at);
-        next(c, "rap trust show, until no node is listed as waiting", "");
+        next(c, "wait until `rap trust show` on an authority lists no node as waiting", "");
     } else if (is_wrong_pin(rc)) {
-        doctor_check_set(c, "identity", CLI_CHECK_FAIL, "wrong_pin",
-                         "who answers at %s is no authority under the root this host pins (%s)", at,
-                         err_text(rc));
+        doctor_check_set(
+            c, "identity", CLI_CHECK_FAIL, "wrong_pin",
+            "the server at %s is not an authority under the root that this host pins (%s)", at,
+            err_text(rc));
         next(c,
-             "is the address still that of this cluster? If the root was replaced while this host "
-             "was away, join anew",
+             "check that the address still belongs to this cluster; if the root was replaced while "
+             "this host was offline, join again with a new token",
              "");
     } else if (rc == -ERR_RATE_LIMITED || rc == -ERR_BUSY) {
         doctor_check_set(c, "identity", CLI_CHECK_WARN, "rate_limited",
-                         "the authority at %s takes no more attempts from this address now", at);
+                         "the authority at %s is rate limiting attempts from this address", at);
         next(c, "wait a minute, then run rap doctor again", "");
     } else {
         doctor_check_set(c, "identity", CLI_CHECK_FAIL, "handshake_failed",
-                         "the QUIC handshake with %s fails: %s", at, err_text(rc));
-        next(c, "compare `rap version` here and there; look at the daemon's log there", "");
+                         "the QUIC handshake with %s failed: %s", at, err_text(rc));
+        next(c, "compare `rap version` on both hosts, and check the daemon's log on the authority",
+             "");
     }
     return 1;
 }
@@ -170,11 +179,11 @@ static size_t judge_clock(const struct doctor_path *p, struct cli_check *c)
         return 0;
     }
     if (llabs(p->authority_ahead_ms) >= CLOCK_AHEAD_WARN_MS) {
-        doctor_check_set(c, "clock", CLI_CHECK_FAIL, "clock_skew",
-                         "the clock of this authority is %lld s %s those of a majority",
-                         llabs(p->authority_ahead_ms) / 1000,
-                         p->authority_ahead_ms > 0 ? "ahead of" : "behind");
-        next(c, "timedatectl, on its host: it does not keep time", "");
+        doctor_check_set(
+            c, "clock", CLI_CHECK_FAIL, "clock_skew",
+            "the clock of this authority is %lld s %s the clocks of a quorum of authorities",
+            llabs(p->authority_ahead_ms) / 1000, p->authority_ahead_ms > 0 ? "ahead of" : "behind");
+        next(c, "check time synchronization with `timedatectl` on the authority's host", "");
         return 1;
     }
     int64_t off = p->clock_ahead_ms < 0 ? -p->clock_ahead_ms : p->clock_ahead_ms;
@@ -183,13 +192,15 @@ static size_t judge_clock(const struct doctor_path *p, struct cli_check *c)
     bool poor = off - p->clock_within_ms > CLOCK_POOR_MS;
     if (!bad && !poor) {
         doctor_check_set(c, "clock", CLI_CHECK_PASS, "ok",
-                         "this clock is within %lld ms of the authority's", (long long)at_most);
+                         "this host's clock is within %lld ms of the authority's clock",
+                         (long long)at_most);
         return 1;
     }
     doctor_check_set(c, "clock", bad ? CLI_CHECK_FAIL : CLI_CHECK_WARN, "clock_skew",
-                     "this clock is %lld.%lld s %s the authority's", (long long)(off / 1000),
-                     (long long)(off % 1000 / 100), p->clock_ahead_ms > 0 ? "ahead of" : "behind");
-    next(c, "timedatectl, here and there: one of them does not keep time", "");
+                     "this host's clock is %lld.%lld s %s the authority's clock",
+                     (long long)(off / 1000), (long long)(off % 1000 / 100),
+                     p->clock_ahead_ms > 0 ? "ahead of" : "behind");
+    next(c, "check time synchronization with `timedatectl` on this host and on the authority", "");
     return 1;
 }
 
@@ -206,15 +217,16 @@ size_t doctor_judge(const struct doctor_target *t, const struct doctor_path *p,
     }
     if (p->resolve_rc != 0) {
         doctor_check_set(&ret[0], "path", CLI_CHECK_FAIL, "unreachable_authority",
-                         "the name in %s does not resolve", at);
-        next(&ret[0], "getent hosts, with that name; is DNS up?", "");
+                         "the host name in %s does not resolve", at);
+        next(&ret[0],
+             "test name resolution with `getent hosts NAME`, and check the DNS configuration", "");
         return 1;
     }
     if (!reached(p)) {
         judge_silence(p, at, &ret[0]);
         return 1;
     }
-    doctor_check_set(&ret[n++], "path", CLI_CHECK_PASS, "ok", "UDP to and from %s passes", at);
+    doctor_check_set(&ret[n++], "path", CLI_CHECK_PASS, "ok", "UDP to and from %s works", at);
     n += judge_mtu(p, at, &ret[n]);
     n += judge_identity(t, p, at, &ret[n]);
     n += judge_clock(p, &ret[n]);

@@ -94,32 +94,30 @@ static void check_rules(const char *rules, const char *device, struct cli_check 
         }
         doctor_check_set(
             c, "network", CLI_CHECK_WARN, "forward_dropped",
-            "table %s drops what none of its rules knows, and so what comes by %s to a network",
+            "table %s drops forwarded packets by default, including traffic from %s to a subnet",
             f.table, device);
         if (strcmp(f.table, "inet firewalld") == 0) {
             (void)snprintf(c->next, sizeof c->next, "%s", "firewall-cmd --reload");
         } else {
-            (void)snprintf(
-                c->next, sizeof c->next,
-                "until its rules are made anew: nft insert rule %s %s iifname 'rap*' accept; "
-                "nft insert rule %s %s oifname 'rap*' accept",
-                f.table, f.name, f.table, f.name);
+            (void)snprintf(c->next, sizeof c->next,
+                           "allow the traffic until the firewall is reloaded: nft insert rule %s "
+                           "%s iifname 'rap*' accept; nft insert rule %s %s oifname 'rap*' accept",
+                           f.table, f.name, f.table, f.name);
         }
         return;
     }
     if (older_iptables_drops()) {
         doctor_check_set(c, "network", CLI_CHECK_WARN, "forward_dropped",
-                         "iptables-legacy drops what none of its rules knows, and so what comes by "
-                         "%s to a network",
+                         "iptables-legacy drops forwarded packets by default, including traffic "
+                         "from %s to a subnet",
                          device);
-        (void)snprintf(
-            c->next, sizeof c->next, "%s",
-            "until its rules are made anew: iptables-legacy -A FORWARD -i rap+ -j ACCEPT; "
-            "iptables-legacy -A FORWARD -o rap+ -j ACCEPT");
+        (void)snprintf(c->next, sizeof c->next, "%s",
+                       "allow the traffic until the firewall is reloaded: iptables-legacy -A "
+                       "FORWARD -i rap+ -j ACCEPT; iptables-legacy -A FORWARD -o rap+ -j ACCEPT");
         return;
     }
     doctor_check_set(c, "network", CLI_CHECK_PASS, "ok",
-                     "no other firewall on this host drops what is forwarded to a network");
+                     "no other firewall on this host drops traffic that is forwarded to a subnet");
 }
 
 /* Finds the next "ip daddr 10.20.0.0/16" before the end of the chain. */
@@ -194,22 +192,24 @@ static void check_bare(const char *routes, const char *table, const struct route
     const bool far = is_far(routes, address);
     route_format(n, text);
     if (set_has(table, "set answered {", n)) {
-        doctor_check_set(c, "network", CLI_CHECK_PASS, "ok",
-                         "%s sees people's own addresses, and its answers come back", text);
+        doctor_check_set(
+            c, "network", CLI_CHECK_PASS, "ok",
+            "%s sees the clients' tunnel addresses (no NAT), and its replies reach this host",
+            text);
     } else if (far || set_has(table, "set asked {", n)) {
         doctor_check_set(
             c, "network", CLI_CHECK_WARN, "network_no_way_back",
-            "%s sees people's own addresses, and %s", text,
-            far ? "its --address is behind a router: answers find no way back to this host by "
-                  "themselves"
-                : "none of its hosts has answered what they sent in the last five minutes");
+            "%s sees the clients' tunnel addresses (no NAT), and %s", text,
+            far ? "its --address is behind a router, so replies have no return route to this host"
+                : "none of its hosts has replied to a client in the last five minutes");
         (void)snprintf(c->next, sizeof c->next,
-                       "on its router: `ip route add " VPN_INNER_TEXT " via %s`%s",
-                       far ? "THIS_HOST" : address, far ? ", which follows no takeover" : "");
+                       "on the subnet's router, run `ip route add " VPN_INNER_TEXT " via %s`%s",
+                       far ? "THIS_HOST" : address,
+                       far ? "; this static route does not follow a failover" : "");
     } else {
         doctor_check_set(c, "network", CLI_CHECK_PASS, "ok",
-                         "this host has a way to %s; the way back, " VPN_INNER_TEXT
-                         " via %s, shows once somebody sends there by this host",
+                         "this host has a route to %s; the return route, " VPN_INNER_TEXT
+                         " via %s, is checked after a client sends traffic through this host",
                          text, address);
     }
 }
@@ -223,22 +223,23 @@ static void check_network(const char *routes, const char *table, const struct ro
     if (!has_way(routes, n)) {
         doctor_check_set(
             c, "network", CLI_CHECK_WARN, "network_no_way",
-            "this host leads people to %s, and knows no way there but the one to everywhere", text);
+            "this host is the active gateway for %s, but has only the default route to that subnet",
+            text);
         (void)snprintf(c->next, sizeof c->next,
-                       "ip route add %s via ROUTER, or have another node lead there", text);
+                       "run `ip route add %s via ROUTER`, or make another node the gateway", text);
     } else if (sscanf(rule, "%*s update %*[^\"\n]\"back by %15[0-9.]", address) == 1) {
         check_bare(routes, table, n, address, c);
     } else if (sscanf(rule, "%*s snat ip to %15[0-9.]", address) == 1 && is_far(routes, address)) {
         doctor_check_set(c, "network", CLI_CHECK_WARN, "network_no_way_back",
-                         "%s sees people as %s, which is behind a router: answers find no way back "
-                         "to this host by themselves",
+                         "%s sees clients as %s, which is behind a router, so replies have no "
+                         "return route to this host",
                          text, address);
         (void)snprintf(c->next, sizeof c->next,
-                       "on that router: `ip route add %s via THIS_HOST`, which follows no "
-                       "takeover; or make the network without --address",
+                       "on that router, run `ip route add %s via THIS_HOST` (this static route "
+                       "does not follow a failover), or create the subnet without --address",
                        address);
     } else {
-        doctor_check_set(c, "network", CLI_CHECK_PASS, "ok", "this host has a way to %s", text);
+        doctor_check_set(c, "network", CLI_CHECK_PASS, "ok", "this host has a route to %s", text);
     }
 }
 
@@ -256,14 +257,13 @@ static void check_tunnels(const char *routes, void (*found)(void *data, const st
         }
         route_format(&n, whole);
         route_format(&nearer, part);
-        doctor_check_set(
-            &c, "network", CLI_CHECK_WARN, "network_overlap",
-            "%s goes by %s, and not by the tunnel to %s: the same addresses are at two "
-            "places",
-            part, nearer.device, whole);
+        doctor_check_set(&c, "network", CLI_CHECK_WARN, "network_overlap",
+                         "%s is routed through %s instead of the tunnel to %s, because the address "
+                         "ranges overlap",
+                         part, nearer.device, whole);
         (void)snprintf(c.next, sizeof c.next,
-                       "that is right if you mean what is near; else leave that network, or remove "
-                       "its route: ip route del %s dev %s",
+                       "ignore this warning if you want the local network; otherwise, disconnect "
+                       "from the local network or remove its route: ip route del %s dev %s",
                        part, nearer.device);
         found(data, &c);
     }
@@ -276,12 +276,12 @@ static bool check_answers(const char *routes, struct cli_check *c)
     while (routes_next(&routes, &r)) {
         if (r.base == VPN_INNER && r.mask == VPN_INNER_MASK && strncmp(r.device, "rap", 3) != 0) {
             doctor_check_set(c, "network", CLI_CHECK_WARN, "network_no_way_back",
-                             "this host sends what is for people by %s and not by its tunnel: "
-                             "while it leads to a network, they get no answers",
+                             "this host routes client addresses through %s instead of its tunnel, "
+                             "so clients get no replies while this host is the active gateway",
                              r.device);
             (void)snprintf(c->next, sizeof c->next,
-                           "`ip route del " VPN_INNER_TEXT
-                           " dev %s`: that route belongs on the router alone",
+                           "run `ip route del " VPN_INNER_TEXT
+                           " dev %s`; this route belongs only on the router",
                            r.device);
             return true;
         }

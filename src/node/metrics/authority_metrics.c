@@ -15,48 +15,49 @@ static void put_raft_state(struct node *n, struct prom *p, const struct authorit
     static const char *const states[] = {"healthy", "no_quorum", "recovering", "fenced"};
     char leader[UUID_TEXT_MAX];
     (void)n;
-    prom_family(p, PROM_GAUGE, "rap_raft_role", "1 for the role this authority has.");
+    prom_family(p, PROM_GAUGE, "rap_raft_role", "1 for the current Raft role of this authority.");
     one_of(p, "role", roles, ARRAY_SIZE(roles), st->raft_role);
-    prom_family(p, PROM_GAUGE, "rap_authority_state", "1 for the state this authority is in.");
+    prom_family(p, PROM_GAUGE, "rap_authority_state", "1 for the current state of this authority.");
     one_of(p, "state", states, ARRAY_SIZE(states), st->state);
-    prom_gauge(p, "rap_raft_quorum", "1 while a majority is in reach.", st->quorum);
+    prom_gauge(p, "rap_raft_quorum", "1 while this authority is in contact with a quorum.",
+               st->quorum);
     prom_gauge(p, "rap_raft_term", "Term.", st->term);
-    prom_gauge(p, "rap_raft_epoch", "Epoch: how often the owner recovered the cluster, from 1.",
+    prom_gauge(p, "rap_raft_epoch", "Recovery epoch. Starts at 1 and increases with each recovery.",
                st->epoch);
-    prom_gauge(p, "rap_raft_commit_index", "Last entry that is known to be committed.",
-               st->commit_index);
-    prom_gauge(p, "rap_raft_applied_index", "Last entry that is applied here.", st->index);
-    prom_gauge(p, "rap_raft_voters", "Voters of the configuration in force.", st->voters);
+    prom_gauge(p, "rap_raft_commit_index",
+               "Index of the last Raft log entry known to be committed.", st->commit_index);
+    prom_gauge(p, "rap_raft_applied_index",
+               "Index of the last Raft log entry applied on this authority.", st->index);
+    prom_gauge(p, "rap_raft_voters", "Number of voters in the current Raft configuration.",
+               st->voters);
     if (st->seen_all) {
         prom_gauge(
             p, "rap_raft_voters_in_contact",
-            "Those of them that are in contact with the leader, itself included; absent: not "
-            "known.",
+            "Number of voters in contact with the leader, including the leader. Absent if unknown.",
             st->seen);
     }
     prom_family(p, PROM_GAUGE, "rap_raft_leader_contact_seconds",
-                "Since the leader was heard; 0 on the leader.");
+                "Time since the last contact with the leader. 0 on the leader.");
     prom_ms(p, (int64_t)st->leader_contact_ms);
     prom_family(p, PROM_GAUGE, "rap_raft_clock_ahead_seconds",
-                "How far this clock is ahead of a majority's.");
+                "Offset of this authority's clock ahead of the clocks of a quorum.");
     prom_ms(p, st->clock_ahead_ms);
     uuid_format(&st->leader, leader);
-    prom_family(p, PROM_GAUGE, "rap_raft_leader_info", "1, with the leader's node id; 0: unknown.");
+    prom_family(p, PROM_GAUGE, "rap_raft_leader_info",
+                "1 if the leader is known, with its node ID in the label. Otherwise 0.");
     prom_labelled(p, "node_id", uuid_is_nil(&st->leader) ? "" : leader, !uuid_is_nil(&st->leader));
-    prom_gauge(
-        p, "rap_state_known",
-        "1 when the replicated state is known; 0 after a start without a majority: what is read "
-        "from the state "
-        "is left out.",
-        st->known);
+    prom_gauge(p, "rap_state_known",
+               "1 when the replicated state is loaded. 0 after a start without a quorum, when "
+               "metrics derived from the state are omitted.",
+               st->known);
     if (!st->known) {
         return;
     }
     prom_gauge(p, "rap_state_level", "Schema level of the replicated state.", st->level);
-    prom_gauge(p, "rap_state_level_known", "Highest level that this version knows.",
+    prom_gauge(p, "rap_state_level_known", "Highest schema level that this version supports.",
                st->level_known);
-    prom_gauge(p, "rap_certificate_alarms", "Certificates of the cluster that run out, or have.",
-               st->alarms);
+    prom_gauge(p, "rap_certificate_alarms",
+               "Number of cluster certificates that have expired or expire soon.", st->alarms);
     prom_gauge(p, "rap_forgeries_reported", "Forgeries reported in the last 24 hours.",
                st->forgeries);
 }
@@ -64,9 +65,9 @@ static void put_raft_state(struct node *n, struct prom *p, const struct authorit
 static void put_members(struct prom *p, const struct authority_stats *s)
 {
     char id[UUID_TEXT_MAX];
-    prom_family(p, PROM_GAUGE, "rap_raft_peer_in_contact",
-                "1 for a member that is in contact with the leader, 0 for one that is not; absent: "
-                "not known.");
+    prom_family(
+        p, PROM_GAUGE, "rap_raft_peer_in_contact",
+        "1 if the authority is in contact with the leader, otherwise 0. Absent if unknown.");
     for (size_t i = 0; i < s->members_count; i++) {
         if (!s->members[i].self && s->members[i].contact_known) {
             uuid_format(&s->members[i].node_id, id);
@@ -77,7 +78,7 @@ static void put_members(struct prom *p, const struct authority_stats *s)
         return;
     }
     prom_family(p, PROM_GAUGE, "rap_raft_peer_lag_entries",
-                "On the leader: entries a member does not have yet.");
+                "Number of log entries by which the authority lags. Reported by the leader.");
     for (size_t i = 0; i < s->members_count; i++) {
         uint64_t match = s->members[i].match_index;
         if (!s->members[i].self) {
@@ -91,7 +92,7 @@ static void put_commands(struct prom *p, const struct authority_stats *s)
 {
     static const char *const outcomes[] = {"ok", "refused", "replayed"};
     prom_family(p, PROM_COUNTER, "rap_commands_total",
-                "Commands of the log applied here since start, by kind and outcome.");
+                "Log commands applied on this authority since it started, by kind and outcome.");
     for (uint64_t kind = 0; kind <= CMD_KIND_MAX; kind++) {
         for (size_t i = 0; i < ARRAY_SIZE(outcomes) && cmd_kind_name(kind) != NULL; i++) {
             if (s->commands[kind][i] != 0) {
@@ -101,25 +102,30 @@ static void put_commands(struct prom *p, const struct authority_stats *s)
         }
     }
     prom_family(p, PROM_HISTOGRAM, "rap_command_commit_seconds",
-                "From the proposal of a command on this leader until it was applied.");
+                "Time from the proposal of a command on this leader until it is applied.");
     prom_histogram(p, s->commit);
     prom_counter(p, "rap_commands_lost_total",
-                 "Commands whose outcome was not known when leadership was lost.",
+                 "Commands whose outcome was unknown when this authority lost leadership.",
                  s->lost_proposals);
 }
 
 static void put_state(struct prom *p, const struct authority_stats *s)
 {
     static const char *const refusals[] = {"join", "handshake", "service", "command"};
-    prom_gauge(p, "rap_raft_last_index", "Last entry in this log.", s->last_index);
-    prom_gauge(p, "rap_raft_snapshot_index", "Entry of the last snapshot; 0: none.",
-               s->snapshot_index);
+    prom_gauge(p, "rap_raft_last_index", "Index of the last entry in this authority's Raft log.",
+               s->last_index);
+    prom_gauge(p, "rap_raft_snapshot_index",
+               "Log index of the last Raft snapshot, or 0 if there is none.", s->snapshot_index);
     prom_gauge(p, "rap_raft_log_bytes", "Size of raft.db and its write-ahead log.", s->log_bytes);
     prom_gauge(p, "rap_state_bytes", "Size of the replicated state in memory.", s->state_bytes);
-    prom_gauge(p, "rap_config_subscribers", "Nodes that take their configuration from here.",
+    prom_gauge(p, "rap_config_subscribers",
+               "Number of nodes that receive their configuration from this authority.",
                s->subscribers);
-    prom_gauge(p, "rap_enrolling", "Hosts that wait here for a decision.", s->enrolling);
-    prom_family(p, PROM_COUNTER, "rap_refusals_total", "What this authority refused, by kind.");
+    prom_gauge(p, "rap_enrolling",
+               "Number of hosts that are connected to this authority and await join approval.",
+               s->enrolling);
+    prom_family(p, PROM_COUNTER, "rap_refusals_total",
+                "Requests that this authority refused, by kind.");
     for (size_t i = 0; i < ARRAY_SIZE(refusals); i++) {
         prom_labelled(p, "what", refusals[i], s->refused[i]);
     }
@@ -128,13 +134,14 @@ static void put_state(struct prom *p, const struct authority_stats *s)
 /* Read from the replicated state. */
 static void put_counts(struct prom *p, const struct authority_stats *s)
 {
-    prom_gauge(p, "rap_audit_head", "Number of the last audit event.", s->audit_seq);
+    prom_gauge(p, "rap_audit_head", "Sequence number of the last audit event.", s->audit_seq);
     prom_family(p, PROM_GAUGE, "rap_join_requests",
-                "Requests to join, by status; counted every 5 s at most.");
+                "Number of join requests, by status. Updated at most every 5 s.");
 #define PUT_(name) prom_labelled(p, "status", #name, s->counts.joins.name);
     AUTHORITY_JOINS(PUT_)
 #undef PUT_
-    prom_family(p, PROM_GAUGE, "rap_nodes", "Nodes, by health; counted every 5 s at most.");
+    prom_family(p, PROM_GAUGE, "rap_nodes",
+                "Number of nodes, by health (stale means offline). Updated at most every 5 s.");
 #define PUT_(name) prom_labelled(p, "health", #name, s->counts.nodes.name);
     AUTHORITY_HEALTHS(PUT_)
 #undef PUT_
@@ -142,32 +149,39 @@ static void put_counts(struct prom *p, const struct authority_stats *s)
 
 static void put_mirror(struct prom *p, const struct authority_stats *s)
 {
-    prom_gauge(p, "rap_mirror_enabled", "1 when PostgreSQL is to follow the log.",
+    prom_gauge(p, "rap_mirror_enabled", "1 when the PostgreSQL mirror is enabled.",
                s->mirror_enabled);
     if (!s->mirror_enabled) {
         return;
     }
-    prom_gauge(p, "rap_mirror_required", "1 when high-risk changes are refused without it.",
+    prom_gauge(p, "rap_mirror_required",
+               "1 when security-sensitive changes are refused while the mirror is unavailable.",
                s->mirror_required);
-    prom_gauge(p, "rap_mirror_alarm", "1 when PostgreSQL is not to be believed.", s->mirror_alarm);
+    prom_gauge(p, "rap_mirror_alarm",
+               "1 when the PostgreSQL mirror has an alarm and cannot be trusted.", s->mirror_alarm);
     if (!s->leads) {
         return; /* only the leader writes, and knows these */
     }
-    prom_gauge(p, "rap_mirror_following", "On the leader: 1 while PostgreSQL follows.",
+    prom_gauge(p, "rap_mirror_following",
+               "1 while the PostgreSQL mirror is replicating. Reported by the leader.",
                s->mirror_following);
-    prom_gauge(p, "rap_mirror_available",
-               "On the leader: 1 while it is near enough for what requires it.",
-               s->mirror_available);
-    prom_family(p, PROM_GAUGE, "rap_mirror_lag_seconds",
-                "On the leader: how long the oldest entry waits that PostgreSQL lacks.");
+    prom_gauge(
+        p, "rap_mirror_available",
+        "1 while the mirror is current enough for changes that require it. Reported by the leader.",
+        s->mirror_available);
+    prom_family(
+        p, PROM_GAUGE, "rap_mirror_lag_seconds",
+        "Age of the oldest log entry not yet written to PostgreSQL. Reported by the leader.");
     prom_ms(p, (int64_t)s->mirror_lag_ms);
     if (s->mirror_position_known) {
-        prom_gauge(p, "rap_mirror_lag_entries", "On the leader: entries that PostgreSQL lacks.",
+        prom_gauge(p, "rap_mirror_lag_entries",
+                   "Number of log entries not yet written to PostgreSQL. Reported by the leader.",
                    s->mirror_lag_entries);
-        prom_gauge(p, "rap_mirror_index", "On the leader: last entry PostgreSQL has.",
+        prom_gauge(p, "rap_mirror_index",
+                   "Index of the last log entry written to PostgreSQL. Reported by the leader.",
                    s->mirror_index);
     }
-    prom_counter(p, "rap_mirror_rows_total", "Rows written to PostgreSQL from here.",
+    prom_counter(p, "rap_mirror_rows_total", "Rows that this authority has written to PostgreSQL.",
                  s->mirror_rows);
 }
 

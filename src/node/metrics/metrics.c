@@ -65,14 +65,14 @@ static void put_process(struct node *n, struct prom *p)
     prom_us(p, cpu_us(&use.ru_utime) + cpu_us(&use.ru_stime));
     prom_gauge(p, "process_resident_memory_bytes", "Resident memory size.", resident_bytes());
     prom_gauge(p, "process_open_fds", "Open file descriptors.", open_fds());
-    prom_gauge(p, "process_max_fds", "Most file descriptors that may be open.", fds.rlim_cur);
-    moment(p, "process_start_time_seconds", "When this process started, in Unix time.",
+    prom_gauge(p, "process_max_fds", "Limit on the number of open file descriptors.", fds.rlim_cur);
+    moment(p, "process_start_time_seconds", "Start time of this process, in Unix time.",
            n->started_ms);
     prom_family(p, PROM_HISTOGRAM, "rap_loop_turn_seconds",
-                "Work of the core loop between two waits; what arrives waits as long at most.");
+                "Duration of event loop iterations, which bounds the delay of incoming traffic.");
     prom_histogram(p, &n->loop_watch.turns);
     prom_family(p, PROM_GAUGE, "rap_loop_turn_longest_seconds",
-                "The longest such turn since the last scrape.");
+                "Longest event loop iteration since the last scrape.");
     prom_us(p, loop_watch_longest_us(&n->loop_watch));
 }
 
@@ -84,7 +84,8 @@ static void put_node(struct node *n, struct prom *p)
     uuid_format(&n->member->cluster_id, cluster);
     prom_family(p, PROM_GAUGE, "rap_build_info", "Always 1; the version is in the label.");
     prom_labelled(p, "version", build_version(), 1);
-    prom_family(p, PROM_GAUGE, "rap_node_info", "Always 1; who this is, is in the labels.");
+    prom_family(p, PROM_GAUGE, "rap_node_info",
+                "Always 1; the labels identify this node and its cluster.");
     prom_label(p, "cluster_id", cluster);
     prom_label(p, "cluster", n->member->cluster_name);
     prom_label(p, "node_id", id);
@@ -103,9 +104,9 @@ static uint64_t file_bytes(const char *path)
 static void put_certificates(struct node *n, struct prom *p, const struct agent_status *as)
 {
     struct https_shown shown;
-    prom_family(
-        p, PROM_GAUGE, "rap_certificate_expires_timestamp_seconds",
-        "When a certificate of this node's own chain, or that for browsers, ends, in Unix time.");
+    prom_family(p, PROM_GAUGE, "rap_certificate_expires_timestamp_seconds",
+                "Expiry of each certificate in this node's chain and of the certificate for "
+                "browsers, in Unix time.");
     prom_label(p, "certificate", "leaf");
     prom_ms(p, as->certificate_expires_ms);
     prom_label(p, "certificate", "issuer");
@@ -124,27 +125,29 @@ static void put_agent(struct node *n, struct prom *p)
     const struct config *cfg = agent_in_force(n->agent);
     agent_status(n->agent, &as);
     put_certificates(n, p, &as);
-    prom_gauge(p, "rap_agent_connected", "1 while this node hears an authority, or is one.",
-               as.connected);
+    prom_gauge(p, "rap_agent_connected",
+               "1 while this node is connected to an authority or is an authority.", as.connected);
     prom_gauge(p, "rap_agent_degraded",
-               "1 while its configuration has expired or no authority answers.", as.degraded);
-    prom_gauge(p, "rap_agent_disabled", "1 while its membership is disabled.", as.disabled);
+               "1 while this node's configuration has expired or no authority is reachable.",
+               as.degraded);
+    prom_gauge(p, "rap_agent_disabled", "1 while this node's membership is disabled.", as.disabled);
     moment(p, "rap_agent_last_contact_timestamp_seconds",
-           "When an authority was last heard, in Unix time; 0 never.", as.last_contact_ms);
+           "Last contact with an authority, in Unix time, or 0 if there has been none.",
+           as.last_contact_ms);
     prom_gauge(p, "rap_agent_config_version",
-               "Index of the log that its signed configuration was cut at.",
+               "Raft log index from which this node's signed configuration was built.",
                cfg == NULL ? 0 : cfg->body.config_version);
     moment(p, "rap_agent_config_issued_timestamp_seconds",
-           "When its signed configuration was issued, in Unix time; 0: it has none.",
+           "Issue time of this node's signed configuration, in Unix time, or 0 if there is none.",
            cfg == NULL ? 0 : cfg->body.issued_at_ms);
     moment(p, "rap_agent_config_expires_timestamp_seconds",
-           "When its signed configuration ends, in Unix time; 0: it has none.",
+           "Expiry of this node's signed configuration, in Unix time, or 0 if there is none.",
            cfg == NULL ? 0 : cfg->body.expires_at_ms);
     if (as.clock_compared) {
         moment(p, "rap_agent_clock_ahead_seconds",
-               "How far this clock is ahead of the authority's; negative: behind.",
+               "Offset of this node's clock ahead of the authority's clock. Negative if behind.",
                as.clock_ahead_ms);
-        moment(p, "rap_agent_clock_within_seconds", "How exactly that is known.",
+        moment(p, "rap_agent_clock_within_seconds", "Uncertainty of the measured clock offset.",
                as.clock_within_ms);
     }
     char *store = member_path(n->member, "node.db");
@@ -173,19 +176,20 @@ static void put_sessions(struct node *n, struct prom *p, const struct fabric_cou
 {
     struct session_sums s = {0};
     fabric_sessions(n->fabric, add_session, &s);
-    prom_family(p, PROM_GAUGE, "rap_fabric_sessions", "Live QUIC connections, by the path taken.");
+    prom_family(p, PROM_GAUGE, "rap_fabric_sessions", "Open QUIC connections, by path type.");
     prom_labelled(p, "path", "direct", s.sessions - s.relayed);
     prom_labelled(p, "path", "relayed", s.relayed);
-    prom_gauge(p, "rap_fabric_bulk_sessions", "Those of them that carry bulk data.", s.bulk);
-    prom_gauge(p, "rap_fabric_half_open", "Handshakes that are not finished.", c->half_open);
+    prom_gauge(p, "rap_fabric_bulk_sessions", "Open QUIC connections that carry bulk data.",
+               s.bulk);
+    prom_gauge(p, "rap_fabric_half_open", "QUIC handshakes in progress.", c->half_open);
     prom_family(p, PROM_GAUGE, "rap_fabric_rtt_mean_seconds",
                 "Mean of the smoothed round trip times of all live sessions.");
     prom_us(p, s.sessions == 0 ? 0 : s.rtt_us / s.sessions);
-    prom_family(p, PROM_GAUGE, "rap_fabric_rtt_longest_seconds", "The longest of them.");
+    prom_family(p, PROM_GAUGE, "rap_fabric_rtt_longest_seconds",
+                "Longest smoothed round trip time of all live sessions.");
     prom_us(p, s.rtt_longest_us);
     prom_counter(p, "rap_fabric_packets_lost_total",
-                 "Packets with data of streams that had to be sent again.",
-                 c->packets_lost + s.lost);
+                 "Packets with stream data that were retransmitted.", c->packets_lost + s.lost);
 }
 
 static void put_fabric(struct node *n, struct prom *p)
@@ -195,35 +199,36 @@ static void put_fabric(struct node *n, struct prom *p)
     put_sessions(n, p, &c);
     prom_counter(p, "rap_fabric_sessions_opened_total", "QUIC handshakes that succeeded.",
                  c.sessions_opened);
-    prom_counter(p, "rap_fabric_handshakes_failed_total", "QUIC handshakes that did not.",
+    prom_counter(p, "rap_fabric_handshakes_failed_total", "QUIC handshakes that failed.",
                  c.handshakes_failed);
     prom_counter(p, "rap_fabric_streams_parted_total",
-                 "Streams that lost their session and waited for the next.", c.streams_parted);
-    prom_counter(p, "rap_fabric_streams_resumed_total", "Those that went on.", c.streams_resumed);
-    prom_counter(p, "rap_fabric_retries_total", "Strangers asked to prove their address (Retry).",
+                 "Streams that lost their session and waited to resume on a new session.",
+                 c.streams_parted);
+    prom_counter(p, "rap_fabric_streams_resumed_total", "Streams that resumed on a new session.",
+                 c.streams_resumed);
+    prom_counter(p, "rap_fabric_retries_total",
+                 "QUIC Retry packets sent to validate the address of an unauthenticated peer.",
                  c.retries_sent);
     prom_counter(p, "rap_fabric_resets_total", "Stateless resets sent.", c.resets_sent);
     prom_counter(p, "rap_fabric_auth_refused_total", "Peers whose certificate was refused.",
                  c.auth_refused);
     prom_counter(p, "rap_fabric_rate_limited_total",
-                 "Attempts to enrol refused by the source's limit.", c.rate_limited);
+                 "Join attempts refused by the rate limit per source address.", c.rate_limited);
     prom_counter(p, "rap_fabric_sent_away_total",
-                 "Who was told to come later, for others were served first.", c.sent_away);
+                 "Connection attempts deferred because this node was overloaded.", c.sent_away);
     prom_counter(p, "rap_fabric_sessions_denied_total",
-                 "Sessions that others opened and the owner's intents do not allow.",
-                 c.sessions_denied);
+                 "Incoming sessions denied by a routing intent.", c.sessions_denied);
     prom_counter(p, "rap_fabric_streams_denied_total",
-                 "Streams that others opened, of services that the owner's intents deny.",
-                 c.streams_denied);
+                 "Incoming streams whose service is denied by a routing intent.", c.streams_denied);
     prom_counter(p, "rap_fabric_limited_total",
-                 "What was dropped because another bound was reached.", c.dropped_limit);
-    prom_family(p, PROM_COUNTER, "rap_fabric_packets_total", "UDP datagrams.");
+                 "Traffic dropped because another resource limit was reached.", c.dropped_limit);
+    prom_family(p, PROM_COUNTER, "rap_fabric_packets_total", "UDP datagrams, by direction.");
     prom_labelled(p, "direction", "in", c.packets_in);
     prom_labelled(p, "direction", "out", c.packets_out);
-    prom_family(p, PROM_COUNTER, "rap_fabric_bytes_total", "Their payload.");
+    prom_family(p, PROM_COUNTER, "rap_fabric_bytes_total", "UDP payload bytes, by direction.");
     prom_labelled(p, "direction", "in", c.bytes_in);
     prom_labelled(p, "direction", "out", c.bytes_out);
-    prom_family(p, PROM_COUNTER, "rap_fabric_rpcs_total", "Calls between nodes.");
+    prom_family(p, PROM_COUNTER, "rap_fabric_rpcs_total", "Remote procedure calls between nodes.");
     prom_labelled(p, "side", "served", c.rpcs_served);
     prom_labelled(p, "side", "made", c.rpcs_made);
 }
@@ -232,7 +237,7 @@ static void put_relay(struct node *n, struct prom *p)
 {
     struct fabric_overlay_counters c;
     fabric_overlay_counters(n->fabric, &c);
-    prom_family(p, PROM_COUNTER, "rap_relay_packets_total", "Overlay packets, by what was done.");
+    prom_family(p, PROM_COUNTER, "rap_relay_packets_total", "Overlay packets, by action.");
     prom_labelled(p, "action", "sent", c.sent);
     prom_labelled(p, "action", "forwarded", c.forwarded);
     prom_labelled(p, "action", "delivered", c.delivered);
@@ -240,10 +245,10 @@ static void put_relay(struct node *n, struct prom *p)
     for (size_t i = 0; i < FABRIC_DROP_COUNT; i++) {
         prom_labelled(p, "reason", fabric_drop_slugs[i], c.drops[i]);
     }
-    prom_gauge(p, "rap_relay_queued_bytes", "Overlay packets that wait for a next hop.",
+    prom_gauge(p, "rap_relay_queued_bytes", "Bytes of overlay packets queued for a next hop.",
                c.queued_bytes);
     prom_family(p, PROM_COUNTER, "rap_fabric_path_switches_total",
-                "Sessions moved to another path, by where to.");
+                "Sessions moved to another path, by type of the new path.");
     prom_labelled(p, "to", "direct", c.moved_to_direct);
     prom_labelled(p, "to", "relay", c.moved_to_relay);
 }

@@ -168,8 +168,10 @@ static void ended(struct question *q)
     int rc = q->answer.err != 0 ? q->answer.err : json_to_doc(buf_blob(&q->answer), &doc, &em);
     mp_find_str(buf_blob(&doc), "error", why, sizeof why);
     if (rc != 0 || why[0] != '\0') {
-        const char *text = why[0] != '\0' ? why
-                                          : "nothing came back: see the log of this authority";
+        const char *text =
+            why[0] != '\0'
+                ? why
+                : "the identity provider request returned no result: see the log of this authority";
         if (q->call != NULL) {
             if (n->authority != NULL && mp_find(buf_blob(&doc), "code_wrong").len > 0) {
                 authority_idp_guessed(n->authority, q->call->person);
@@ -177,7 +179,7 @@ static void ended(struct question *q)
             const bool later = rc != 0 || mp_find(buf_blob(&doc), "later").len > 0;
             answer_error(q, later ? -ERR_NO_SERVICE : -ERR_DENIED, text);
         } else if (!q->s->closing) {
-            log_warn(LOG_BASE, "a provider cannot be asked what it signs with",
+            log_warn(LOG_BASE, "cannot fetch the signing keys of an identity provider",
                      "why=\"%s\" next=\"rap idp ask\"", text);
         }
         forget(q);
@@ -289,7 +291,8 @@ static void ask(struct idps *s, const struct uuid *idp, struct admin_call *call,
 int node_idp_ask(struct node *n, struct admin_call *c, struct blob text, struct errmsg *em)
 {
     if (n->idps->asked >= ASKED_MAX) {
-        return errmsg_set(em, -ERR_BUSY, "many people sign in right now: try again in a moment");
+        return errmsg_set(em, -ERR_BUSY,
+                          "too many SSO logins are in progress: try again in a moment");
     }
     ask(n->idps, &UUID_NIL, c, text);
     return 0;

@@ -61,8 +61,8 @@ static void log_way(void *data, const struct route_path *p)
     (void)data;
     uuid_format(&p->dst, dst);
     uuid_format(&p->next, next);
-    log_debug(LOG_FABRIC, "way", "to=%s over=%s selected=%d metric_us=%u seqno=%u feasible=%d", dst,
-              next, (int)p->selected, p->metric, p->seqno, (int)p->feasible);
+    log_debug(LOG_FABRIC, "route", "to=%s over=%s selected=%d metric_us=%u seqno=%u feasible=%d",
+              dst, next, (int)p->selected, p->metric, p->seqno, (int)p->feasible);
 }
 
 /* Logs the destinations whose ways have moved since the last call. */

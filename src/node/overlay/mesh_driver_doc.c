@@ -192,14 +192,14 @@ int mesh_driver_find(const struct mesh_driver *md, const char *text, struct uuid
         }
     }
     if (s.count == 0) {
-        return errmsg_set(
-            em, -ERR_NOT_FOUND,
-            "this node has heard of no node \"%s\": give its whole id (`rap node list` "
-            "on an authority shows it)",
-            text);
+        return errmsg_set(em, -ERR_NOT_FOUND,
+                          "node \"%s\" is unknown to this node: give the full node ID (`rap node "
+                          "list` on an authority shows it)",
+                          text);
     }
     if (s.count > 1) {
-        return errmsg_set(em, -ERR_AMBIGUOUS, "%u nodes begin or end with \"%s\"", s.count, text);
+        return errmsg_set(em, -ERR_AMBIGUOUS, "%u nodes have an ID that begins or ends with \"%s\"",
+                          s.count, text);
     }
     *ret = s.found;
     return 0;

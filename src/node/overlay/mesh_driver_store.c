@@ -27,8 +27,8 @@ void mesh_driver_store_load(struct mesh_driver *md)
     }
     db_done(st);
     if (rc < 0) {
-        log_warn(LOG_FABRIC, "peer cache not readable", "error=%s next=\"peers are measured anew\"",
-                 err_slug(rc));
+        log_warn(LOG_FABRIC, "peer cache not readable",
+                 "error=%s next=\"peers will be measured again\"", err_slug(rc));
     }
     mesh_driver_step(md, &ev);
 }
@@ -72,8 +72,8 @@ void mesh_driver_store_save(struct mesh_driver *md)
     if (rc != 0) {
         static struct log_limit limit;
         if (log_allow(&limit, 1)) {
-            log_warn(LOG_FABRIC, "peer cache not saved",
-                     "error=%s next=\"tried again in a minute\"", err_slug(rc));
+            log_warn(LOG_FABRIC, "peer cache not saved", "error=%s next=\"retrying in a minute\"",
+                     err_slug(rc));
         }
     }
 }

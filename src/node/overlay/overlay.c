@@ -77,27 +77,28 @@ static void put_metrics(struct node *n, struct prom *p)
     mesh_links(mesh, clock_mono_ns() / 1000, count_link, states);
     mesh_counters(mesh, &mc);
     route_counters(mesh_routes(mesh), &rc);
-    prom_gauge(p, "rap_mesh_relay", "1 when this node may forward for others.",
+    prom_gauge(p, "rap_mesh_relay", "1 when this node may relay traffic for other nodes.",
                mesh_driver_is_relay(n->mesh));
     prom_family(p, PROM_GAUGE, "rap_mesh_links", "Links to neighbours, by state.");
     for (unsigned i = 0; i < LINK_STATES; i++) {
         prom_labelled(p, "state", mesh_link_state_text((enum mesh_link_state)i), states[i]);
     }
-    prom_gauge(p, "rap_mesh_active_peers", "Peers that are kept connected.",
+    prom_gauge(p, "rap_mesh_active_peers", "Number of peers to which this node keeps a connection.",
                mesh_peers_active(mesh_peers(mesh)));
-    prom_gauge(p, "rap_mesh_routes", "Destinations in the table of routes.",
+    prom_gauge(p, "rap_mesh_routes", "Number of destinations in the overlay routing table.",
                route_destination_count(mesh_routes(mesh)));
-    prom_family(p, PROM_COUNTER, "rap_mesh_link_events_total", "What happened to links.");
+    prom_family(p, PROM_COUNTER, "rap_mesh_link_events_total", "Overlay link events, by type.");
     prom_labelled(p, "event", "up", mc.links_up);
     prom_labelled(p, "event", "down", mc.links_down);
     prom_labelled(p, "event", "suspect", mc.links_suspect);
     prom_labelled(p, "event", "one_way", mc.links_one_way);
     prom_labelled(p, "event", "leaf_refused", mc.leaves_refused);
-    prom_family(p, PROM_COUNTER, "rap_mesh_probes_total", "Probes of links.");
+    prom_family(p, PROM_COUNTER, "rap_mesh_probes_total", "Link probes, by direction.");
     prom_labelled(p, "direction", "in", mc.probes_in);
     prom_labelled(p, "direction", "out", mc.probes_out);
-    prom_family(p, PROM_COUNTER, "rap_route_events_total",
-                "What came about routes, what was not believed (drop_), and what changed.");
+    prom_family(
+        p, PROM_COUNTER, "rap_route_events_total",
+        "Routing events, by type: updates received, updates rejected (drop_) and route changes.");
 #define PUT_(name) prom_labelled(p, "event", #name, rc.name);
     ROUTE_COUNTERS(PUT_)
 #undef PUT_
@@ -116,12 +117,11 @@ const struct part overlay_part = {.open = part_open,
 
 static int check_on(struct node *n, struct errmsg *em)
 {
-    return n->mesh != NULL
-               ? 0
-               : errmsg_set(
-                     em, -ERR_DENIED,
-                     "the overlay is off on this node: `rap mesh set --overlay on` turns it on "
-                     "everywhere, `rap node mesh N --overlay on` for one node");
+    return n->mesh != NULL ? 0
+                           : errmsg_set(em, -ERR_DENIED,
+                                        "the overlay is off on this node: ask an administrator to "
+                                        "run `rap mesh set --overlay on` for all nodes, or `rap "
+                                        "node mesh NODE --overlay on` for one node");
 }
 
 int here_route_list(struct node *n, struct admin_call *c, struct mp_writer *w, struct errmsg *em)

@@ -73,9 +73,10 @@ static int find_resource(const struct config *cfg, const char *text, struct conf
                           (int)organization.len, (const char *)organization.data);
     }
     if (!serves(cfg, blob_of(NULL, 0))) {
-        return errmsg_set(em, -ERR_SCOPE,
-                          "this node serves no organization, and resources are an organization's: "
-                          "`rap role assign N ROLE --org O`");
+        return errmsg_set(
+            em, -ERR_SCOPE,
+            "this node serves no organization, so it cannot route to an organization's resources: "
+            "ask an administrator to run `rap role assign NODE ROLE --org ORG`");
     }
     config_iter_init(&it, cfg->body.resources);
     while (config_next(&it, &config_resource_desc, &r) == 1) {
@@ -87,15 +88,16 @@ static int find_resource(const struct config *cfg, const char *text, struct conf
     }
     if (found == 0) {
         return errmsg_set(em, -ERR_NOT_FOUND,
-                          "no organization of this node has a resource %s: `rap config show` lists "
-                          "those there are",
+                          "no organization of this node has a resource %s: run `rap config show` "
+                          "to list the resources",
                           text);
     }
-    return found == 1 ? 0
-                      : errmsg_set(em, -ERR_AMBIGUOUS,
-                                   "%u organizations of this node have a resource %s: say "
-                                   "resource:ORG/%s",
-                                   found, text, text);
+    return found == 1
+               ? 0
+               : errmsg_set(
+                     em, -ERR_AMBIGUOUS,
+                     "%u organizations of this node have a resource %s: specify resource:ORG/%s",
+                     found, text, text);
 }
 
 /* --- candidates --- */
@@ -158,8 +160,9 @@ static int choose(struct node *n, const struct config_pool *pool, const char *se
         }
     }
     if (uuid_is_nil(&best)) {
-        return denied ? errmsg_set(em, -ERR_DENIED, "an intent of the owner allows no way to it")
-                      : errmsg_set(em, -ERR_NOT_FOUND, "there is nobody else in that pool");
+        return denied ? errmsg_set(em, -ERR_DENIED,
+                                   "a routing intent denies every path to the destination")
+                      : errmsg_set(em, -ERR_NOT_FOUND, "the pool has no other node");
     }
     if (now_us == UINT64_MAX || now_us > best_us + best_us / 4) {
         *now = best;
@@ -172,7 +175,8 @@ static int one_node(struct node *n, const struct uuid *node, const char *service
     uint64_t us;
     return cost_to(n, node, service, &us) == 0
                ? 0
-               : errmsg_set(em, -ERR_DENIED, "an intent of the owner allows no way to it");
+               : errmsg_set(em, -ERR_DENIED,
+                            "a routing intent denies every path to the destination");
 }
 
 static int to_pool(struct node *n, const struct config *cfg, struct blob pool_name,
@@ -180,10 +184,10 @@ static int to_pool(struct node *n, const struct config *cfg, struct blob pool_na
 {
     struct config_pool pool;
     if (!find_pool(cfg, pool_name, &pool)) {
-        return errmsg_set(
-            em, -ERR_NOT_FOUND,
-            "there is no pool %.*s that this node may use: `rap config show` lists those",
-            (int)pool_name.len, (const char *)pool_name.data);
+        return errmsg_set(em, -ERR_NOT_FOUND,
+                          "pool %.*s does not exist, or this node may not use it: run `rap config "
+                          "show` to list the pools",
+                          (int)pool_name.len, (const char *)pool_name.data);
     }
     return choose(n, &pool, service, now, em);
 }
@@ -202,9 +206,10 @@ static int to_resource(struct node *n, const struct config *cfg, const char *nam
         return to_pool(n, cfg, blob_str(pool), service, now, em);
     }
     if (uuid_is_nil(&r.node_id)) {
-        return errmsg_set(
-            em, -ERR_NOT_FOUND,
-            "nobody serves resource %s any more: `rap resource set` names another node", name);
+        return errmsg_set(em, -ERR_NOT_FOUND,
+                          "resource %s no longer has a serving node: ask an administrator to "
+                          "assign a node with `rap resource set`",
+                          name);
     }
     if (uuid_equal(&r.node_id, &n->member->node_id)) {
         return errmsg_set(em, -ERR_CONFLICT, "this node serves resource %s itself", name);
@@ -231,8 +236,9 @@ int route_choose(struct node *n, const char *selector, const char *service, stru
     bool to_a_resource = strncmp(selector, RESOURCE_PREFIX, resource) == 0 &&
                          selector[resource] != '\0';
     if (strlen(selector) >= SELECTOR_MAX || (!to_a_pool && !to_a_resource)) {
-        return errmsg_set(em, -ERR_INVALID,
-                          "a route leads to node:ID (a whole node id), pool:NAME or resource:NAME");
+        return errmsg_set(
+            em, -ERR_INVALID,
+            "a route destination must be node:ID (a full node ID), pool:NAME or resource:NAME");
     }
     if (cfg == NULL) {
         return errmsg_set(em, -ERR_NOT_FOUND, "this node has no configuration yet");
@@ -258,7 +264,8 @@ int route_target(struct node *n, const char *text, const char *service, struct u
         return mesh_driver_find(n->mesh, text, ret, em);
     }
     return errmsg_set(em, -ERR_NOT_FOUND,
-                      "give the node's id: only authorities know names (`rap node list` there)");
+                      "only authorities can resolve node names: give the node ID (`rap node list` "
+                      "on an authority shows it)");
 }
 
 /* Sets r->node to the node to which the route leads now. */
@@ -305,7 +312,8 @@ int route_id_open(struct node *n, const char *selector, struct uuid *ret_route,
             return 0;
         }
     }
-    return errmsg_set(em, -ERR_BUSY, "%d routes are open: close one, or wait for one to expire",
+    return errmsg_set(em, -ERR_BUSY,
+                      "%d routes are already open: close a route, or wait for a route to expire",
                       ROUTE_IDS_MAX);
 }
 
@@ -315,7 +323,8 @@ int route_id_resolve(struct node *n, const struct uuid *route, const char *servi
     struct route_id *r = find_route(n, route);
     if (r == NULL) {
         return errmsg_set(em, -ERR_NOT_FOUND,
-                          "no such route here, or it has expired: `rap route open` makes one");
+                          "the route does not exist on this node, or has expired: create a route "
+                          "with `rap route open`");
     }
     int rc = aim(n, r, service, em);
     if (rc == 0) {
@@ -329,7 +338,8 @@ int route_id_close(struct node *n, const struct uuid *route, struct errmsg *em)
 {
     struct route_id *r = find_route(n, route);
     if (r == NULL) {
-        return errmsg_set(em, -ERR_NOT_FOUND, "no such route here, or it has expired");
+        return errmsg_set(em, -ERR_NOT_FOUND,
+                          "the route does not exist on this node, or has expired");
     }
     *r = (struct route_id){.expires_ms = 0};
     return 0;

@@ -145,8 +145,8 @@ static void ask_to_begin(struct node *n, const struct slot *what, const struct c
     } else if (!uuid_equal(&c->go, &n->updates.ask)) {
         updates_say(n, RELEASE_READY, "");
     } else if (forms_are_due(n, what)) { /* in its turn, for an authority is away meanwhile */
-        log_info(LOG_BASE, "starting anew", "why=\"%s\"",
-                 "what this node keeps takes its new form");
+        log_info(LOG_BASE, "restarting", "why=\"%s\"",
+                 "migrating this node's data to the new storage format");
         n->restart = true;
         node_stop(n);
     } else {
@@ -179,7 +179,7 @@ static void look_at_trial(struct node *n)
         slots_promote(&next);
         if (save(n, &next)) {
             u->good_ms = now;
-            log_info(LOG_BASE, "this release is well", "number=%llu",
+            log_info(LOG_BASE, "release is healthy", "number=%llu",
                      (unsigned long long)u->slots.good.number);
         }
     }
@@ -198,7 +198,7 @@ static void look_after(struct node *n, const struct config_release *c)
         slots_settle(&next);
         if (save(n, &next)) {
             slots_release(u->dir);
-            log_info(LOG_BASE, "this release stays", "number=%llu",
+            log_info(LOG_BASE, "release is now permanent", "number=%llu",
                      (unsigned long long)build_own()->number);
         }
     } else if (had_ms >= PROVED_MS && slots_forgive(&next)) {
@@ -259,7 +259,7 @@ static void want(struct node *n, const struct config_release *c)
         updates_say(n, RELEASE_RUNNING, "");
     } else if (runs == NULL && build_own()->number >= what.number) {
         updates_say(n, RELEASE_RUNNING,
-                    build_own()->number == what.number ? "" : "its package is newer");
+                    build_own()->number == what.number ? "" : "the installed package is newer");
     } else if (launcher_package()->number >= what.number) {
         want_packaged(n, &by, c); /* the higher release wins */
     } else if (bad != NULL) {

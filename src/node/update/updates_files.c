@@ -31,8 +31,8 @@ static void end_fetch(struct node *n, int rc, const char *why)
     if (strcmp(u->warned.text, why) != 0 || now - u->warned_ms >= WARN_MS) {
         (void)errmsg_set(&u->warned, rc, "%s", why);
         u->warned_ms = now;
-        log_warn(LOG_BASE, "a release was not fetched", "why=\"%s\" next=\"again every %d s\"", why,
-                 UPDATES_RETRY_MS / 1000);
+        log_warn(LOG_BASE, "cannot download the release", "why=\"%s\" next=\"retrying every %d s\"",
+                 why, UPDATES_RETRY_MS / 1000);
     }
     if (u->fetch.own) {
         u->not_before_ms = now + UPDATES_RETRY_MS;
@@ -136,7 +136,7 @@ static void on_piece(struct fabric_call *call, int rc, struct blob body)
     struct release_piece p;
     struct errmsg em = ERRMSG_INIT;
     struct uuid sources[RELEASE_SOURCES_MAX + AUTHORITIES_MAX];
-    const char *why = rc == -ERR_NOT_FOUND ? "nobody has this file yet" : err_text(rc);
+    const char *why = rc == -ERR_NOT_FOUND ? "no node has this release file yet" : err_text(rc);
     if (n->stopping) {
         return;
     }
@@ -175,7 +175,7 @@ static void ask(struct node *n)
     }
     const size_t count = find_sources(n, sources);
     if (count == 0) {
-        end_fetch(n, -ERR_NOT_FOUND, "there is nobody to ask for it");
+        end_fetch(n, -ERR_NOT_FOUND, "no node is available to download the release file from");
         return;
     }
     buf_init(&body, 256);
@@ -300,7 +300,8 @@ int here_release_put(struct node *n, struct admin_call *c, struct mp_writer *w, 
     mp_find_str(c->args, "sha256", hex, sizeof hex);
     if (u->dir == NULL || hex_decode(hex, sha256, sizeof sha256) != 0 ||
         size > RELEASE_FILE_BYTES_MAX) {
-        return errmsg_set(em, -ERR_INVALID, "sha256 is 64 hex digits, and size at most %u MiB",
+        return errmsg_set(em, -ERR_INVALID,
+                          "sha256 must be 64 hex digits, and size must be at most %u MiB",
                           RELEASE_FILE_BYTES_MAX >> 20);
     }
     int rc = 0;
@@ -313,7 +314,7 @@ int here_release_put(struct node *n, struct admin_call *c, struct mp_writer *w, 
         const size_t len = strlen(text) / 2;
         uint8_t *room = buf_grow(&bytes, len);
         rc = room == NULL || hex_decode(text, room, len) != 0
-                 ? errmsg_set(em, -ERR_INVALID, "bytes are texts of hex digits")
+                 ? errmsg_set(em, -ERR_INVALID, "bytes must be hex-encoded strings")
                  : 0;
     }
     bool have = files_have(u->dir, sha256);

@@ -278,8 +278,7 @@ static void pass(struct caller *c)
 {
     char id[UUID_TEXT_MAX];
     if (!choose(c)) {
-        show(c, 502,
-             "No authority of this cluster answers. Nothing was kept for later: try again.");
+        show(c, 502, "No authority is reachable. The request was not queued. Try again.");
         return;
     }
     struct ingress_to to = to_of(c, c->page ? WEB_PAGE : WEB_API);
@@ -341,11 +340,11 @@ static void on_request(void *data, struct visit *v)
     c->tries = 0;
     crowd_set(&c->in->crowd, &c->guest, GUEST_HAS_CALL);
     if (rq->connect || !rq->own) {
-        show(c, 400, "This is no proxy.");
+        show(c, 400, "This server is not a forward proxy.");
         return;
     }
     if (c->in->crowd.calls_count > CALLS_MAX) {
-        show(c, 502, "Too many people are here just now: try again.");
+        show(c, 502, "The server is handling too many requests. Try again later.");
         return;
     }
     c->page = is_page(c->in, rq->host);
@@ -511,7 +510,7 @@ static void open_plain(struct ingress *in)
     if (in->n->options->web == NULL && in->n->api_identity != NULL && in->plain == NULL &&
         open_port(in, PLAIN_PORT, &in->plain, &why) != 0 && !in->plain_told) {
         in->plain_told = true;
-        log_warn(LOG_ADMIN, "nobody is led to https://", "why=\"%s\"", why.text);
+        log_warn(LOG_ADMIN, "cannot open the HTTP redirect listener", "why=\"%s\"", why.text);
     }
 }
 
@@ -538,20 +537,20 @@ static bool find_missing(const struct ingress *in, struct errmsg *why)
         https_identity_state(n->api_identity, &shown);
     }
     if (count_authorities(n, true) == 0) {
-        (void)errmsg_set(why, 0, "authority: none answers this node: `rap doctor` there");
+        (void)errmsg_set(why, 0, "authority: unreachable; run `rap doctor` on that node");
         return true;
     }
     if (s.behind || node_rights(n).disabled || node_rights(n).revoked) {
-        (void)errmsg_set(why, 0, "configuration: it is not the current one: `rap doctor` there");
+        (void)errmsg_set(why, 0, "configuration: out of date; run `rap doctor` on that node");
     } else if (!shown.named) {
-        (void)errmsg_set(why, 0, "certificate: none: set api-cert and api-key in rap.yaml there");
+        (void)errmsg_set(why, 0, "certificate: none; set api-cert and api-key in its rap.yaml");
     } else if (shown.ends_ms == 0) {
         (void)errmsg_set(why, 0, "certificate: %.140s", shown.why.text);
     } else if (shown.ends_ms <= clock_wall_ms()) {
-        (void)errmsg_set(why, 0, "certificate: it has ended: renew %.100s there",
+        (void)errmsg_set(why, 0, "certificate: expired; renew %.100s on that node",
                          n->options->api_cert);
     } else if (s.degraded) {
-        (void)errmsg_set(why, 0, "health: the node is %s: `rap doctor` there", s.health);
+        (void)errmsg_set(why, 0, "health: %s; run `rap doctor` on that node", s.health);
         return true;
     }
     return false;
@@ -577,9 +576,9 @@ static void look(struct ingress *in)
     if (strncmp(why.text, in->why, sizeof in->why - 1) != 0) {
         (void)snprintf(in->why, sizeof in->why, "%.*s", (int)sizeof in->why - 1, why.text);
         if (why.text[0] == '\0') {
-            log_info(LOG_ADMIN, "people can come in here", "at=%s", in->console);
+            log_info(LOG_ADMIN, "web ingress is open", "at=%s", in->console);
         } else {
-            log_warn(LOG_ADMIN, "people cannot come in here", "why=\"%s\"", in->why);
+            log_warn(LOG_ADMIN, "web ingress is closed", "why=\"%s\"", in->why);
         }
         agent_report_soon(in->n->agent);
     }
@@ -623,7 +622,7 @@ static int part_open(struct node *n, struct errmsg *em)
     (void)em;
     *in = (struct ingress){.n = n,
                            .crowd = {.guests_max = GUESTS_MAX, .calls_max = CALLS_MAX},
-                           .why = "it begins",
+                           .why = "starting",
                            .challenges = path_join(n->member->data_dir, "acme")};
     LIST_INIT(&in->callers);
     LIST_INIT(&in->guests);

@@ -20,7 +20,7 @@ static int log_options(struct cli *c)
     const char *format = cli_get(c, "log-format");
     const char *level = cli_get(c, "log-level");
     if (format != NULL && strcmp(format, "json") != 0 && strcmp(format, "logfmt") != 0) {
-        return cli_usage(c, NULL, "--log-format %.32s: logfmt or json", format);
+        return cli_usage(c, NULL, "--log-format %.32s: expected logfmt or json", format);
     }
     size_t i = LOG_INFO;
     for (i = level == NULL ? LOG_INFO : 0; level != NULL && i < ARRAY_SIZE(levels); i++) {
@@ -29,7 +29,7 @@ static int log_options(struct cli *c)
         }
     }
     if (i == ARRAY_SIZE(levels)) {
-        return cli_usage(c, NULL, "--log-level %.32s: error, warn, info or debug", level);
+        return cli_usage(c, NULL, "--log-level %.32s: expected error, warn, info or debug", level);
     }
     log_set_format(format != NULL && strcmp(format, "json") == 0 ? LOG_JSON : LOG_LOGFMT);
     log_set_level((enum log_level)i);
@@ -42,7 +42,7 @@ static int interval(struct cli *c, const char *name, uint32_t *ret)
     int64_t ms = 0;
     int rc = cli_get_duration(c, name, &ms);
     if (rc == CLI_OK && cli_get(c, name) != NULL && (ms < 1 || ms > 3600000)) {
-        return cli_usage(c, NULL, "--%s: 1ms to 1h", name);
+        return cli_usage(c, NULL, "--%s: must be between 1ms and 1h", name);
     }
     *ret = (uint32_t)ms;
     return rc;
@@ -57,11 +57,13 @@ static int authority_option(struct cli *c, struct buf *list)
     for (size_t i = 0; (one = cli_get_nth(c, "authority", i)) != NULL; i++) {
         enum addr_use use;
         if (i == AUTHORITIES_MAX) {
-            return cli_usage(c, NULL, "--authority: %d at most", AUTHORITIES_MAX);
+            return cli_usage(c, NULL, "--authority: at most %d addresses are allowed",
+                             AUTHORITIES_MAX);
         }
         if (addr_judge(one, &use, &em) != 0 || use == ADDR_USE_LISTEN) {
             return cli_usage(c, "for example --authority 192.0.2.11:7400", "--authority: %s",
-                             em.text[0] != '\0' ? em.text : "an address of one host is wanted");
+                             em.text[0] != '\0' ? em.text
+                                                : "expected the address of a single host");
         }
         buf_addf(list, "%s%s", i == 0 ? "" : ",", one);
     }
@@ -74,7 +76,7 @@ static int whole_path(struct cli *c, const char *name)
     const char *path = cli_get(c, name);
     return path == NULL || path[0] == '/'
                ? CLI_OK
-               : cli_usage(c, NULL, "--%s %.64s: say it from the root on, /...", name, path);
+               : cli_usage(c, NULL, "--%s %.64s: must be an absolute path", name, path);
 }
 
 /* https://NAME[:PORT]/[PATH/] */
@@ -112,11 +114,12 @@ static int api_options(struct cli *c, struct cli_run *o)
                          "--api %.64s: not a numeric IP:PORT", o->api);
     }
     if ((o->api_cert == NULL) != (o->api_key == NULL)) {
-        return cli_usage(c, "--api-cert F --api-key F", "--api-cert and --api-key go together");
+        return cli_usage(c, "give both --api-cert FILE and --api-key FILE",
+                         "--api-cert and --api-key must be given together");
     }
     if (o->api_url != NULL && !is_page_url(o->api_url)) {
         return cli_usage(c, "for example --api-url https://rap.example.com/",
-                         "--api-url %.200s: not what a browser opens", o->api_url);
+                         "--api-url %.200s: expected https://NAME[:PORT]/[PATH/]", o->api_url);
     }
     if (proxies != NULL && proxies_parse(proxies, &o->api_proxies, &em) != 0) {
         return cli_usage(c, "for example --api-proxies 10.0.0.7,10.0.1.0/24", "--api-proxies: %s",
@@ -154,12 +157,12 @@ static int read_options(struct cli *c, struct cli_run *o, struct buf *authority)
     rc = rc != CLI_OK ? rc : interval(c, "mirror-check", &o->mirror_check_ms);
     rc = rc != CLI_OK ? rc : cli_get_count(c, "enroll-rate", &rate);
     if (rc == CLI_OK && rate > ENROLL_RATE_MAX) {
-        return cli_usage(c, NULL, "--enroll-rate: 1 to %d", ENROLL_RATE_MAX);
+        return cli_usage(c, NULL, "--enroll-rate: must be between 1 and %d", ENROLL_RATE_MAX);
     }
     o->enroll_per_second = (uint32_t)rate;
     rc = rc != CLI_OK ? rc : cli_get_count(c, "audit-kept", &kept);
     if (rc == CLI_OK && kept > AUDIT_KEPT_MAX) {
-        return cli_usage(c, NULL, "--audit-kept: 1 to %d", AUDIT_KEPT_MAX);
+        return cli_usage(c, NULL, "--audit-kept: must be between 1 and %d", AUDIT_KEPT_MAX);
     }
     o->audit_kept = (uint32_t)kept;
     o->metrics = cli_get(c, "metrics");
@@ -198,9 +201,8 @@ static const char *config_path(struct cli *c)
     }
     if (!service) {
         cli_note(c,
-                 CLI_SERVICE_CONFIG
-                 " is the service's and does not count for %s: --config " CLI_SERVICE_CONFIG
-                 " makes it count",
+                 CLI_SERVICE_CONFIG " belongs to the system service and is ignored for %s; pass "
+                                    "--config " CLI_SERVICE_CONFIG " to use the file",
                  c->data_dir);
     }
     return service ? CLI_SERVICE_CONFIG : NULL;
@@ -362,15 +364,14 @@ static int check(struct cli *c, const struct cli_run *o)
     }
     buf_fini(&k.status);
     if (k.closed == 0) {
-        cli_note(c, "%s%sthe configuration is right", c->config == NULL ? "" : c->config,
+        cli_note(c, "%s%sthe configuration is valid", c->config == NULL ? "" : c->config,
                  c->config == NULL ? "" : ": ");
         return CLI_OK;
     }
-    cli_note(
-        c,
-        "the options are right, but for %s%s that stays closed: the node works all the same, and "
-        "tries again",
-        k.user == NULL ? "this user" : "the service's user ", k.user == NULL ? "" : k.user);
+    cli_note(c,
+             "the configuration is valid, but the items above are unavailable to %s%s; the node "
+             "starts without them and keeps retrying",
+             k.user == NULL ? "this user" : "the service user ", k.user == NULL ? "" : k.user);
     return CLI_DEGRADED;
 }
 
@@ -385,7 +386,7 @@ int cli_run_agent(struct cli *c)
     int err = c->config == NULL ? 0 : cli_yaml_read(c->config, c->cmd, &a.file, &em);
     if (err != 0) {
         cli_yaml_fini(&a.file);
-        return cli_usage(c, "mend the file: `rap agent run --check` says whether it is right", "%s",
+        return cli_usage(c, "fix the file, then validate it with `rap agent run --check`", "%s",
                          em.text);
     }
     add_config(c, &a.file);
@@ -400,9 +401,10 @@ int cli_run_agent(struct cli *c)
     if (err != 0) {
         rc = cli_fail_here(
             c, err,
-            err == -ERR_NOT_FOUND ? "make a cluster with `rap init`, or join one with `rap join`"
+            err == -ERR_NOT_FOUND
+                ? "create a cluster with `rap init`, or join a cluster with `rap join`"
             : err == -ERR_INVALID
-                ? "name an address of this host, once: `rap agent run --listen IP:PORT`"
+                ? "run `rap agent run --listen IP:PORT` once with an address of this host"
                 : NULL,
             "agent", &em);
     }

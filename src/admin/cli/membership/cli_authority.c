@@ -39,7 +39,7 @@ static int prepare(struct cli *c, struct addition *a)
         pki_csr_parse(buf_blob(&csr), a->spec.public_key, &em) != 0) {
         rc = cli_fail(c, -ERR_BAD_CSR, "check that the node runs the same version, then try again",
                       "the node's certificate request is not acceptable: %s",
-                      em.text[0] == '\0' ? "it does not read" : em.text);
+                      em.text[0] == '\0' ? "the request is malformed" : em.text);
     }
 out:
     buf_fini(&path);
@@ -56,13 +56,12 @@ static void show_effect(struct cli *c, struct blob doc, int64_t voters_before, i
     mp_find_str(doc, "address", address, sizeof address);
     cli_note(c, "node %s (%s) at %s", name[0] == '\0' ? "-" : name, id,
              address[0] == '\0' ? "-" : address);
-    cli_note(c, "effect: voters %lld -> %lld, failures survived %lld -> %lld",
+    cli_note(c, "effect: voters %lld -> %lld, tolerated failures %lld -> %lld",
              (long long)voters_before, (long long)voters_after,
              (long long)(voters_before > 0 ? (voters_before - 1) / 2 : 0),
              (long long)(voters_after > 0 ? (voters_after - 1) / 2 : 0));
     if (voters_after % 2 == 0 && voters_after > 0) {
-        cli_note(c,
-                 "an even number of voters survives no more than one fewer would: aim at 3 or 5");
+        cli_note(c, "an even number of voters adds no fault tolerance; use 3 or 5 voters");
     }
 }
 
@@ -71,7 +70,7 @@ static int certify(struct cli *c, struct addition *a)
 {
     struct owner_root root;
     int rc = owner_open(c, &a->spec.cluster_id, NULL, &root);
-    rc = rc != CLI_OK ? rc : cli_confirm(c, "Make it an authority?");
+    rc = rc != CLI_OK ? rc : cli_confirm(c, "Make this node an authority?");
     rc = rc != CLI_OK ? rc : owner_certify(c, &root, &a->spec, &a->issuer);
     owner_close(&root);
     return rc;
@@ -115,13 +114,13 @@ int cli_run_authority_renew(struct cli *c)
     if (rc == CLI_OK) {
         uuid_format(&spec.node_id, node_id);
         cli_note(c,
-                 "effect: the issuing CA of %s is certified anew, with the key it has; what it "
-                 "signed before stays valid",
+                 "effect: the issuing CA of %s gets a new certificate for its existing key; "
+                 "certificates that it issued stay valid",
                  c->operands[0]);
         rc = owner_open(c, &cluster_id, active, &root);
     }
     if (rc == CLI_OK) {
-        rc = cli_confirm(c, "Renew it?");
+        rc = cli_confirm(c, "Renew the issuing CA?");
     }
     if (rc == CLI_OK) {
         rc = owner_certify(c, &root, &spec, &issuer);
@@ -179,10 +178,10 @@ static int wait_vote(struct cli *c, const char *node_id, bool votes, struct buf 
         if (left <= 0) {
             buf_fini(&list);
             return cli_fail(c, -ERR_TIMEOUT,
-                            "it was decided and goes on by itself: watch `rap authority list`; "
-                            "`rap doctor` says what it waits for",
-                            votes ? "%s is not a voter that nodes believe after %us (%s)"
-                                  : "%s has not left the vote after %us (%s)",
+                            "the change is committed and continues in the background; follow it "
+                            "with `rap authority list`, or run `rap doctor` to see what blocks it",
+                            votes ? "%s is not yet a voter that nodes trust after %us (%s)"
+                                  : "%s is still a voter after %us (%s)",
                             node_id, c->timeout_ms / 1000, last[0] == '\0' ? "unknown" : last);
         }
         int rc = client_once(c, "GET", "/v1/authorities", blob_of(NULL, 0), NULL,
@@ -275,8 +274,8 @@ int cli_run_authority_remove(struct cli *c)
     mp_find_str(item, "status", status, sizeof status);
     if (item.len > 0) {
         show_effect(c, item, voters, voters - (strcmp(status, "voter") == 0));
-        cli_note(
-            c, "its issuing key makes no certificates that count any more; nodes it enrolled stay");
+        cli_note(c, "the authority can no longer issue valid certificates; nodes that it enrolled "
+                    "remain members");
     }
     buf_fini(&list);
     rc = cli_confirm(c, "Remove this authority?");
@@ -334,7 +333,7 @@ int cli_run_authority_demote(struct cli *c)
         if (item.len > 0) {
             show_effect(c, item, voters, voters - (strcmp(status, "voter") == 0));
         }
-        rc = cli_confirm(c, "Take its vote?");
+        rc = cli_confirm(c, "Demote this authority to a standby?");
     }
     buf_fini(&list);
     return rc != CLI_OK ? rc : change_vote(c, false);
@@ -356,10 +355,11 @@ static int check_transfer(struct cli *c)
         struct blob item = look_up(buf_blob(&list), c->operands[0], &voters);
         mp_find_str(item, "status", status, sizeof status);
         if (item.len == 0) {
-            rc = cli_fail(c, -ERR_NOT_FOUND, "`rap authority list` shows them",
-                          "there is no authority \"%.64s\"", c->operands[0]);
+            rc = cli_fail(c, -ERR_NOT_FOUND, "run `rap authority list` to see the authorities",
+                          "authority \"%.64s\" does not exist", c->operands[0]);
         } else if (strcmp(status, "voter") != 0) {
-            rc = cli_fail(c, -ERR_CONFLICT, NULL, "%.64s has no vote, so it cannot lead (%s)",
+            rc = cli_fail(c, -ERR_CONFLICT, NULL,
+                          "%.64s is not a voter, so it cannot become the leader (%s)",
                           c->operands[0], status);
         }
     }
@@ -371,8 +371,9 @@ int cli_run_authority_transfer(struct cli *c)
 {
     struct buf path, doc;
     struct util_body body;
-    cli_note(c, "effect: another authority leads; requests wait for about one election");
-    int rc = cli_confirm(c, "Hand leadership over?");
+    cli_note(c,
+             "effect: another authority becomes the leader; requests pause for about one election");
+    int rc = cli_confirm(c, "Transfer leadership?");
     if (rc != CLI_OK) {
         return rc;
     }

@@ -42,7 +42,7 @@ static int set_local_admin(struct cli *c, const char *word)
     struct util_body body;
     bool read_only = strcmp(word, "read-only") == 0;
     if (!read_only && strcmp(word, "full") != 0) {
-        return cli_usage(c, NULL, "--local-admin is read-only or full");
+        return cli_usage(c, NULL, "--local-admin must be read-only or full");
     }
     util_path(&path, "/v1/cluster/local-admin", NULL, "");
     util_body_begin(&body);
@@ -79,8 +79,12 @@ int cli_run_cluster_update(struct cli *c)
         others += cli_get(c, o->name) != NULL;
     }
     const char *option = decisions[given - 1].option;
-    return others > 1 ? cli_usage(c, NULL, "--%s is a decision of its own: give it alone", option)
-                      : decisions[given - 1].run(c, cli_get(c, option));
+    return others > 1
+               ? cli_usage(
+                     c, NULL,
+                     "--%s cannot be combined with other settings; change it in a separate command",
+                     option)
+               : decisions[given - 1].run(c, cli_get(c, option));
 }
 
 /* --- memberships of this host --- */
@@ -202,7 +206,7 @@ int cli_run_cluster_memberships(struct cli *c)
         mp_reader_init(&r, mp_find(buf_blob(&doc), "items"));
         uint32_t rows = mp_get_array(&r, MEMBERSHIPS_MAX + 1);
         out_table(c, cols, ARRAY_SIZE(cols), blob_of(r.p, (size_t)(r.end - r.p)), rows,
-                  "no memberships there: `rap init` or `rap join` make one");
+                  "No cluster memberships on this host. Create one with `rap init` or `rap join`.");
     }
     buf_fini(&doc);
     return CLI_OK;

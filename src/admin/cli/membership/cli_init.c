@@ -30,13 +30,13 @@ static void say_address(struct cli *c, const char *address)
     enum addr_use use;
     if (addr_judge(address, &use, NULL) == 0 && use == ADDR_USE_SELF) {
         cli_tell(c,
-                 "%s is reached from this host only; for a cluster of several hosts: "
-                 "rap agent run --listen IP:PORT",
+                 "%s is reachable only from this host. For a cluster of several hosts, run: rap "
+                 "agent run --listen IP:PORT",
                  address);
     } else if (cli_get(c, "advertise") == NULL && strcmp(address, cli_get(c, "listen")) != 0) {
         cli_tell(c,
-                 "Other hosts are told to dial %s; if they reach this one elsewhere: "
-                 "rap agent run --advertise HOST:PORT",
+                 "Other hosts will connect to %s. To advertise a different address, run: rap agent "
+                 "run --advertise HOST:PORT",
                  address);
     }
 }
@@ -62,14 +62,15 @@ static int look_at_api(struct cli *c, const char *api, bool *ret_write)
         return CLI_OK;
     }
     if (cli_yaml_read(CLI_SERVICE_CONFIG, cli_find("agent", "run"), &file, &em) != 0) {
-        rc = cli_usage(c, "mend that line first", "%s", em.text);
+        rc = cli_usage(c, "fix that line of the configuration file, then run `rap init` again",
+                       "%s", em.text);
     }
     for (size_t i = 0; i < file.count && rc == CLI_OK; i++) {
         if (file.given[i].opt != NULL && strcmp(file.given[i].opt->name, "api") == 0) {
             *ret_write = false;
             if (strcmp(file.given[i].value, api) != 0) {
-                rc = cli_usage(c, "leave out --api, or change that line",
-                               CLI_SERVICE_CONFIG ":%u says api: %s", file.given[i].line,
+                rc = cli_usage(c, "omit --api, or change that line of the configuration file",
+                               CLI_SERVICE_CONFIG ":%u already sets api: %s", file.given[i].line,
                                file.given[i].value);
             }
         }
@@ -86,10 +87,12 @@ static int write_api(struct cli *c, const char *api)
     if (fd >= 0) {
         written = close(fd) == 0 && written;
     }
-    return written ? CLI_OK
-                   : cli_fail(c, -ERR_IO,
-                              "add the line `api: IP:PORT` there, then `systemctl restart rap`",
-                              "the cluster is made, but " CLI_SERVICE_CONFIG " cannot be written");
+    return written
+               ? CLI_OK
+               : cli_fail(
+                     c, -ERR_IO,
+                     "add the line `api: IP:PORT` to that file, then run `systemctl restart rap`",
+                     "the cluster was created, but " CLI_SERVICE_CONFIG " cannot be written");
 }
 
 static char *start_command(struct cli *c)
@@ -107,8 +110,9 @@ static char *start_command(struct cli *c)
 static void show_init(struct cli *c, const struct cli_init_result *r, bool runs)
 {
     const char *option = c->own_dir ? "" : " --data-dir ", *dir = c->own_dir ? "" : c->data_dir;
-    char *next[] = {start_command(c), xasprintf("rap status --check%s%s", option, dir),
-                    xasprintf("rap token create%s%s", option, dir)};
+    const char *sudo = c->own_dir && getenv("SUDO_USER") != NULL ? "sudo " : "";
+    char *next[] = {start_command(c), xasprintf("%srap status --check%s%s", sudo, option, dir),
+                    xasprintf("%srap token create%s%s", sudo, option, dir)};
     const size_t first = runs ? 1 : 0;
     struct util_body b;
     util_body_begin(&b);
@@ -132,7 +136,8 @@ static void show_init(struct cli *c, const struct cli_init_result *r, bool runs)
     util_body_fini(&b);
     cli_tell(c, "%s is the first authority of cluster %s.", r->node_name, cli_get(c, "cluster"));
     say_address(c, r->address);
-    cli_tell(c, "Move the root key offline, whoever has it owns the cluster: %s", r->owner_dir);
+    cli_tell(c, "Move the root key offline, because it gives full control of the cluster: %s",
+             r->owner_dir);
     for (size_t i = 0; i < ARRAY_SIZE(next); i++) {
         if (!c->json && i >= first) {
             fprintf(c->out, "%s%s\n", i == first ? "\nNext:\n  " : "  ", next[i]);
@@ -166,11 +171,12 @@ int cli_run_init(struct cli *c)
     int err = c->ops->init(&o, &r, &em);
     buf_wipe(&passphrase);
     if (err != 0) {
-        return cli_fail_here(c, err,
-                             err == -ERR_EXISTS ? "use another --data-dir, or `rap agent run` to "
-                                                  "start what is there"
-                                                : NULL,
-                             "init", &em);
+        return cli_fail_here(
+            c, err,
+            err == -ERR_EXISTS
+                ? "use another --data-dir, or start the existing node with `rap agent run`"
+                : NULL,
+            "init", &em);
     }
     bool runs;
     rc = writes ? write_api(c, cli_get(c, "api")) : CLI_OK;

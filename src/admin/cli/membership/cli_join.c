@@ -29,12 +29,16 @@ static void on_progress(void *data, int event, const char *fingerprint, const ch
         case CLI_JOIN_SUBMITTED:
             cli_note(c, "request %s submitted", s->join_id);
             cli_note(c, "fingerprint of this host: %s", s->fingerprint);
-            cli_note(c, "an administrator approves it with:");
+            cli_note(c, "to approve this host, an administrator runs:");
             cli_note(c, "  rap request approve %s --fingerprint %.16s", s->join_id, s->fingerprint);
+            break;
+        case CLI_JOIN_AUTO_APPROVING:
+            cli_note(c, "request %s submitted; the token approves it automatically", s->join_id);
+            cli_note(c, "fingerprint of this host: %s", s->fingerprint);
             break;
         case CLI_JOIN_PENDING:
             if (!s->told) {
-                cli_note(c, "waiting for the decision");
+                cli_note(c, "waiting for approval");
             }
             s->told = true;
             break;
@@ -42,7 +46,7 @@ static void on_progress(void *data, int event, const char *fingerprint, const ch
             cli_note(c, "approved");
             break;
         case CLI_JOIN_WAITING:
-            cli_note(c, "too many attempts from this address: trying again in %s", detail);
+            cli_note(c, "too many join attempts from this address; retrying in %s", detail);
             break;
     }
     fflush(c->err);
@@ -56,21 +60,22 @@ static const char *after_failure(int err)
         case ERR_TOKEN_REVOKED:
         case ERR_TOKEN_USED:
         case ERR_TOKEN_SCOPE:
-            return "ask for a new token: `rap token create`, by an administrator";
+            return "ask an administrator to create a new token with `rap token create`";
         case ERR_NAME_TAKEN:
-            return "choose another name: --name N. If it is what this host was called before, an "
-                   "administrator frees it: "
-                   "`rap node revoke N --reason again`, then `rap node remove N`";
+            return "choose another name with --name NAME. To reuse this host's previous name, ask "
+                   "an administrator to run `rap node revoke NAME --reason again`, then `rap node "
+                   "remove NAME`";
         case ERR_EXISTS:
-            return "this host has a membership already: start it with `rap agent run`; when that "
-                   "ended, the same "
-                   "command with --again makes a new one";
+            return "start the existing node with `rap agent run`; if its membership was revoked, "
+                   "repeat this command with --again to join as a new node";
         case ERR_REJECTED:
-            return "ask the administrator; a new attempt needs a new request";
+            return "ask an administrator why the request was rejected; another attempt requires a "
+                   "new join request";
         case ERR_TIMEOUT:
-            return "the request stays: run the same command again to go on waiting";
+            return "run the same command again to keep waiting; the join request is still pending";
         case ERR_UNREACHABLE:
-            return "check that UDP to the addresses in the token is open, then run it again";
+            return "check that UDP traffic to the addresses in the token is allowed, then run the "
+                   "command again";
         default:
             return NULL;
     }
@@ -92,12 +97,14 @@ static void show(struct cli *c, const struct join_say *s, const struct join_toke
     }
     util_body_fini(&b);
     char *start = service_start_command(c->data_dir);
-    cli_tell(c,
-             pending ? "this host is not let in yet; next: run the same command again to wait for "
-                       "the decision"
-             : runs  ? "this host is a node now, and again after each boot: `rap status`"
-                     : "this host is a node now; next: %s",
-             start);
+    cli_tell(
+        c,
+        pending
+            ? "The join request awaits approval. Run the same command again to wait for the result."
+        : runs ? "This host joined the cluster, and its node starts at boot. Check it with `sudo "
+                 "rap status`."
+               : "This host joined the cluster. Start the node with: %s",
+        start);
     free(start);
 }
 
@@ -152,7 +159,7 @@ static int failed(struct cli *c, const struct join_say *s, const struct join_tok
     if (!is_of_the_way(s, err)) {
         return cli_fail_here(c, err, after_failure(err), "join", em);
     }
-    cli_note(c, "no answer that will do: looking at the way to the authorities");
+    cli_note(c, "no valid response from an authority; checking connectivity");
     (void)fflush(c->err);
     c->ops->doctor(&(struct cli_doctor){
         .data_dir = c->data_dir, .token = token, .ways_only = true, .data = &why, .found = weigh});

@@ -27,7 +27,7 @@ int cli_run_request_approve(struct cli *c)
     struct buf doc, path;
     struct util_body body;
     if (!read_fingerprint(cli_get(c, "fingerprint"), given)) {
-        return cli_usage(c, NULL, "--fingerprint: 64 hex digits, or the first 16");
+        return cli_usage(c, NULL, "--fingerprint: expected all 64 hex digits, or the first 16");
     }
     int rc = util_fetch(c, "/v1/requests/", c->operands[0], &doc);
     mp_find_str(buf_blob(&doc), "node_fingerprint", known, sizeof known);
@@ -41,7 +41,8 @@ int cli_run_request_approve(struct cli *c)
     /* The person compared; what goes to the cluster is the whole of what they compared with. */
     if (strlen(known) != 64 || strncmp(known, given, strlen(given)) != 0) {
         return cli_fail(c, -ERR_FINGERPRINT,
-                        "do not approve: compare with what `rap join` printed on that host",
+                        "do not approve the request; compare the fingerprint with the output of "
+                        "`rap join` on the joining host",
                         "the request has the fingerprint %s, not %s", known, given);
     }
     util_path(&path, "/v1/requests/", id, "/approve");

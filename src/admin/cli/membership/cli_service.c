@@ -42,12 +42,14 @@ int cli_start_service(struct cli *c, bool *ret_runs)
         return CLI_OK;
     }
     if (rc != 0) {
-        return cli_fail(c, rc, "`journalctl -u rap` says why; then `systemctl restart rap`", "%s",
-                        em.text);
+        return cli_fail(c, rc,
+                        "find the cause with `journalctl -u rap`, then run `systemctl restart rap`",
+                        "%s", em.text);
     }
     *ret_runs = true;
     if (!wait_ready(c)) {
-        cli_note(c, "the service runs, but is not ready yet: `rap doctor` says why");
+        cli_note(c,
+                 "the service is running but is not ready yet; run `rap doctor` to find the cause");
     }
     return CLI_OK;
 }

@@ -20,14 +20,14 @@ static void say_next(struct cli *c, struct blob split)
     mp_find_str(split, "status", status, sizeof status);
     if (strcmp(status, "open") == 0) {
         cli_note(c,
-                 "next: in %s, on an authority that is not the seed: `rap split report --out F`; "
-                 "then here "
-                 "`rap split finish %s --report F --dry-run`, which lists what is missing",
+                 "next: in cluster %s, run `rap split report --out FILE` on an authority other "
+                 "than the seed; then run `rap split finish %s --report FILE --dry-run` in this "
+                 "cluster to list the remaining steps",
                  name, name);
     } else if (strcmp(status, "finished") == 0) {
         cli_note(
-            c, "next: end the old agents on their hosts; `rap node revoke N` bans a key for ever, "
-               "`rap node enable N` gives a node back");
+            c, "next: stop the old agents on the moved hosts; `rap node revoke NODE` bans a node's "
+               "key permanently, and `rap node enable NODE` returns a node to this cluster");
     }
 }
 
@@ -61,16 +61,20 @@ static int new_cluster(struct cli *c, struct terms *x)
     const char *id = cli_get(c, "cluster-id");
     const char *pin = cli_get(c, "root-pin");
     if ((file != NULL) == (id != NULL && pin != NULL)) {
-        return cli_usage(c, "give --new-root F, the root.crt of the new cluster's owner directory",
-                         "which cluster? --new-root, or both --cluster-id and --root-pin");
+        return cli_usage(
+            c, "pass --new-root FILE with root.crt from the new cluster's owner directory",
+            "the new cluster is not specified: give either --new-root, or both --cluster-id and "
+            "--root-pin");
     }
     x->t.root_pin = blob_of(x->pin, sizeof x->pin);
     if (file == NULL) {
         return uuid_parse(id, &x->t.new_cluster_id) == 0 &&
                        hex_decode(pin, x->pin, sizeof x->pin) == 0
                    ? CLI_OK
-                   : cli_usage(c, "`rap status` and `rap trust show` of the new cluster print them",
-                               "--cluster-id is an id, --root-pin 64 hex digits");
+                   : cli_usage(c,
+                               "get both values from `rap status` and `rap trust show` in the new "
+                               "cluster",
+                               "--cluster-id must be a UUID, and --root-pin must be 64 hex digits");
     }
     struct errmsg em = ERRMSG_INIT;
     struct pki_cert root;
@@ -78,11 +82,11 @@ static int new_cluster(struct cli *c, struct terms *x)
     buf_init(&der, CERT_DER_MAX);
     int err = owner_read_cert(file, &der, &root, &em);
     if (err == 0 && root.kind != PKI_ROOT) {
-        err = errmsg_set(&em, -ERR_BAD_CERT, "%s: not the certificate of a root", file);
+        err = errmsg_set(&em, -ERR_BAD_CERT, "%s is not a root certificate", file);
     }
     buf_fini(&der);
     if (err != 0) {
-        return cli_fail(c, err, "name root.crt of the new cluster's owner directory", "%s",
+        return cli_fail(c, err, "pass root.crt from the new cluster's owner directory", "%s",
                         em.text);
     }
     x->t.new_cluster_id = root.cluster_id;
@@ -97,7 +101,7 @@ static int add_node(struct cli *c, struct terms *x, const char *name, struct uui
     int rc = util_fetch(c, "/v1/nodes/", name, &doc);
     mp_find_str(buf_blob(&doc), "id", text, sizeof text);
     if (rc == CLI_OK && uuid_parse(text, ret) != 0) {
-        rc = cli_fail(c, -ERR_MALFORMED, NULL, "the answer names no node");
+        rc = cli_fail(c, -ERR_MALFORMED, NULL, "the daemon's response has no node ID");
     }
     buf_fini(&doc);
     for (uint32_t i = 0; rc == CLI_OK && i < x->count; i++) {
@@ -106,8 +110,8 @@ static int add_node(struct cli *c, struct terms *x, const char *name, struct uui
         }
     }
     if (rc == CLI_OK && x->count == SPLIT_NODES_MAX) {
-        return cli_fail(c, -ERR_TOO_LARGE, "split in steps, with a seed each",
-                        "at most %d nodes leave at once", SPLIT_NODES_MAX);
+        return cli_fail(c, -ERR_TOO_LARGE, "run several smaller splits, each with its own seed",
+                        "a split can move at most %d nodes", SPLIT_NODES_MAX);
     }
     if (rc == CLI_OK) {
         x->ids[x->count++] = *ret;
@@ -147,9 +151,11 @@ static int encode_terms(struct cli *c, struct terms *x)
     struct split_terms again;
     return split_terms_decode(buf_blob(&x->bytes), &again) == 0
                ? CLI_OK
-               : cli_usage(c, "the new cluster is another one than this, made with `rap init`",
-                           "--name is 1-63 of a-z, 0-9 and -, and the new cluster's id is not "
-                           "this one's");
+               : cli_usage(c,
+                           "create the new cluster with `rap init`, and pass its name and root "
+                           "certificate",
+                           "--name must be 1-63 characters of a-z, 0-9 and -, and the new "
+                           "cluster's ID must differ from this cluster's ID");
 }
 
 static int post_begin(struct cli *c, const struct terms *x, const uint8_t sig[PKI_SIG_BYTES])
@@ -205,11 +211,12 @@ int cli_run_split_begin(struct cli *c)
         char pin[2 * PKI_HASH_BYTES + 1];
         uuid_format(&x->t.new_cluster_id, id);
         hex_encode(x->pin, sizeof x->pin, pin);
-        cli_note(c,
-                 "effect: %u %s will leave for cluster %s (%s, root %.16s); they stay members here "
-                 "until `rap split finish`, and %s cannot be removed before",
-                 x->count, x->count == 1 ? "node" : "nodes", cli_get(c, "name"), id, pin,
-                 cli_get(c, "seed"));
+        cli_note(
+            c,
+            "effect: %u %s will move to cluster %s (%s, root %.16s); they remain members of this "
+            "cluster until `rap split finish`, and the seed %s cannot be removed until then",
+            x->count, x->count == 1 ? "node" : "nodes", cli_get(c, "name"), id, pin,
+            cli_get(c, "seed"));
         rc = owner_open(c, &x->t.cluster_id, NULL, &owner);
     }
     rc = rc != CLI_OK ? rc : cli_confirm(c, "Begin the split?");
@@ -296,12 +303,12 @@ static int sign_report(struct cli *c, struct blob doc, struct buf *out)
     mp_find_str(doc, "cluster_id", id, sizeof id);
     int rc = uuid_parse(id, &r.cluster_id) == 0
                  ? owner_open(c, &r.cluster_id, NULL, &owner)
-                 : cli_fail(c, -ERR_MALFORMED, NULL, "the answer names no cluster");
+                 : cli_fail(c, -ERR_MALFORMED, NULL, "the daemon's response has no cluster ID");
     if (rc == CLI_OK) {
         int err = nodes.err != 0 ? nodes.err : split_report_sign(owner.key, &r, out);
         rc = err == 0 ? CLI_OK
-                      : cli_fail(c, err, "name only the nodes that came, with --node",
-                                 "the report does not fit: %s", err_text(err));
+                      : cli_fail(c, err, "use --node to list only the nodes that moved",
+                                 "the split report is too large: %s", err_text(err));
     }
     owner_close(&owner);
     buf_fini(&nodes);
@@ -331,12 +338,12 @@ static int write_report(struct cli *c, struct blob doc, struct blob signed_repor
     } else {
         int err = file_write_atomic(path, buf_blob(&text), 0644, &em);
         rc = err == 0 ? CLI_OK
-                      : cli_fail_here(c, err, "name another file with --out", "report", &em);
+                      : cli_fail_here(c, err, "choose another file with --out", "report", &em);
         if (rc == CLI_OK) {
             out_doc(c, doc);
             cli_note(c,
-                     "written to %s; it counts for %d minutes: `rap split finish NAME --report %s` "
-                     "in the old cluster",
+                     "wrote the report to %s; within %d minutes, run `rap split finish NAME "
+                     "--report %s` in the old cluster",
                      path, (int)(SPLIT_REPORT_LIFE_MS / 60000), path);
         }
     }
@@ -353,10 +360,11 @@ int cli_run_split_report(struct cli *c)
     util_path(&path, "/v1/split-report", NULL, "");
     join_names(c, &names);
     client_query(&path, "nodes", names.len == 0 ? NULL : buf_cstr(&names));
-    int rc = names.err == 0
-                 ? client_get(c, &path, &doc)
-                 : cli_usage(c, "split in steps, with a seed each, or give the hosts shorter names",
-                             "--node: too many names for one report");
+    int rc = names.err == 0 ? client_get(c, &path, &doc)
+                            : cli_usage(c,
+                                        "run several smaller splits, each with its own seed, or "
+                                        "give the hosts shorter names",
+                                        "--node: too many names for one report");
     rc = rc != CLI_OK ? rc : sign_report(c, buf_blob(&doc), &report);
     rc = rc != CLI_OK ? rc : write_report(c, buf_blob(&doc), buf_blob(&report));
     buf_fini(&path);
@@ -377,7 +385,7 @@ static int sign_end(struct cli *c, struct blob split, struct split_end *e, const
     mp_find_str(split, "id", id, sizeof id);
     int rc = uuid_parse(id, &e->split_id) == 0
                  ? util_own_cluster(c, &e->cluster_id)
-                 : cli_fail(c, -ERR_MALFORMED, NULL, "the answer names no split");
+                 : cli_fail(c, -ERR_MALFORMED, NULL, "the daemon's response has no split ID");
     rc = rc != CLI_OK ? rc : owner_open(c, &e->cluster_id, NULL, &owner);
     rc = rc != CLI_OK ? rc : cli_confirm(c, question);
     if (rc == CLI_OK) {
@@ -392,8 +400,8 @@ static void say_report(struct cli *c, const struct split_report *r)
     char made[32];
     clock_format(r->time_ms, made);
     cli_note(c,
-             "the report: cluster %.*s at %s, %u nodes, %u of %u authorities in contact, asked "
-             "through %.*s",
+             "split report: cluster %.*s at %s, %u nodes, %u of %u authorities in contact, "
+             "generated on %.*s",
              (int)r->cluster_name.len, (const char *)r->cluster_name.data, made, r->nodes.count,
              (unsigned)r->voters_in_contact, (unsigned)r->voters, (int)r->admin_name.len,
              (const char *)r->admin_name.data);
@@ -429,11 +437,12 @@ static int read_report(struct cli *c, struct buf *ret_text, struct buf *ret_repo
     buf_fini(&file);
     int err = ret_text->err != 0 ? ret_text->err
                                  : split_report_parse(buf_blob(ret_text), ret_report);
-    err = err != 0 ? errmsg_set(&em, err, "this is no report: %s", err_text(err))
+    err = err != 0 ? errmsg_set(&em, err, "the file is not a split report: %s", err_text(err))
                    : split_report_verify(buf_blob(ret_report), &r, pin, &em);
     if (err != 0) {
-        return cli_fail(c, err, "make it with `rap split report --out F` in the new cluster", "%s",
-                        em.text);
+        return cli_fail(c, err,
+                        "create the report with `rap split report --out FILE` in the new cluster",
+                        "%s", em.text);
     }
     say_report(c, &r);
     return CLI_OK;
@@ -482,13 +491,12 @@ int cli_run_split_finish(struct cli *c)
     rc = rc != CLI_OK ? rc : read_report(c, &text, &report);
     if (rc == CLI_OK) {
         mp_find_str(buf_blob(&split), "name", name, sizeof name);
-        cli_note(
-            c,
-            "effect: the memberships of all its nodes are disabled here, the seed's last; they "
-            "go on in %s alone (`rap node enable` gives one back)",
-            name);
+        cli_note(c,
+                 "effect: all nodes of the split are disabled in this cluster, the seed last; they "
+                 "remain members of %s only (`rap node enable` returns a node to this cluster)",
+                 name);
         pki_sha256(buf_blob(&report), hash);
-        rc = sign_end(c, buf_blob(&split), &e, "Let them leave?", sig);
+        rc = sign_end(c, buf_blob(&split), &e, "Finish the split?", sig);
     }
     rc = rc != CLI_OK ? rc
                       : post_end(c, buf_blob(&split), "/finish", buf_blob(&text), sig, "Finished",
@@ -507,8 +515,8 @@ int cli_run_split_cancel(struct cli *c)
     struct split_end e = {.outcome = SPLIT_CANCELLED};
     int rc = util_fetch(c, "/v1/splits/", c->operands[0], &split);
     if (rc == CLI_OK) {
-        cli_note(c, "effect: its nodes stay members here, as they are; what joined the new cluster "
-                    "stays there too");
+        cli_note(c, "effect: the nodes of the split remain members of this cluster; nodes that "
+                    "joined the new cluster also remain members of the new cluster");
         rc = sign_end(c, buf_blob(&split), &e, "Cancel the split?", sig);
     }
     rc = rc != CLI_OK

@@ -39,7 +39,7 @@ static int revoke_nodes(struct cli *c, struct blob requests, uint32_t count, con
         char status[32];
         mp_find_str(buf_blob(&doc), "enrollment_status", status, sizeof status);
         if (rc == CLI_OK && strcmp(status, "revoked") != 0 && strcmp(status, "removed") != 0) {
-            char *reason = xasprintf("came by the token %s, which was revoked with its nodes",
+            char *reason = xasprintf("joined with token %s, which was revoked with its nodes",
                                      token);
             util_path(&path, "/v1/nodes/", node, "/revoke");
             util_body_begin(&body);
@@ -68,10 +68,9 @@ static int revoke_all(struct cli *c)
     mp_find_str(buf_blob(&token), "id", id, sizeof id);
     mp_find_str(buf_blob(&token), "revoked_at", revoked_at, sizeof revoked_at);
     buf_fini(&token);
-    rc = rc != CLI_OK
-             ? rc
-             : cli_confirm(c, "Every node that came by this token loses its membership for good. "
-                              "Revoke them?");
+    rc = rc != CLI_OK ? rc
+                      : cli_confirm(c, "Every node that joined with this token permanently loses "
+                                       "its membership. Revoke the token and its nodes?");
     if (rc == CLI_OK && revoked_at[0] == '\0') {
         rc = revoke_token(c, id);
     }
@@ -90,7 +89,8 @@ static int revoke_all(struct cli *c)
     out_doc(c, util_body_end(&b));
     util_body_fini(&b);
     if (rc != CLI_OK) {
-        cli_note(c, "not every node could be revoked: run it again, or see `rap node list`");
+        cli_note(
+            c, "some nodes could not be revoked; run the command again, or check `rap node list`");
     } else if (c->dry_run) {
         cli_note(c, "dry run: nothing was changed");
     }
@@ -122,7 +122,7 @@ static int request_body(struct cli *c, const uint8_t secret[32], struct util_bod
         return rc;
     }
     if (ttl_ms < 1000 || ttl_ms > TOKEN_TTL_MAX_MS) {
-        return cli_usage(c, NULL, "--ttl: 1s to 30d");
+        return cli_usage(c, NULL, "--ttl: must be between 1s and 30d");
     }
     pki_sha256(blob_of(secret, 32), hash);
     mp_doc_str(&b->w, &b->d, "ttl", cli_get(c, "ttl") == NULL ? "1h" : cli_get(c, "ttl"));
@@ -205,8 +205,10 @@ int cli_token_text(struct cli *c, struct blob answer, const uint8_t secret[32], 
     if (uuid_parse(f.cluster_id, &t.cluster_id) != 0 ||
         hex_decode(f.fingerprint, t.root_fingerprint, 32) != 0 || f.addresses[0] == '\0' ||
         (f.pin[0] != '\0' && set_pin_parse(f.pin, &t.pin) != 0)) {
-        return cli_fail(c, -ERR_MALFORMED, "revoke it (`rap token list`), then check versions",
-                        "the daemon did not say how to reach the cluster");
+        return cli_fail(c, -ERR_MALFORMED,
+                        "revoke the new token (see `rap token list`), then check that the CLI and "
+                        "the daemon have the same version",
+                        "the daemon's response lacks the cluster's addresses or root fingerprint");
     }
     memcpy(t.secret, secret, sizeof t.secret);
     memcpy(t.addresses, f.addresses, sizeof f.addresses);
@@ -225,15 +227,15 @@ static void tell(struct cli *c, struct blob answer, struct buf *token)
     long long uses = mp_find_int(answer, "max_uses");
     mp_find_str(answer, "id", id, sizeof id);
     fprintf(
-        c->out, "Paste this on %s (good for %lld host%s, %s%s%s%s%s%s):\n\nsudo rap join %s\n\n",
+        c->out, "Paste this on %s (valid for %lld host%s, %s%s%s%s%s%s):\n\nsudo rap join %s\n\n",
         uses == 1 ? "the new host" : "each new host", uses, uses == 1 ? "" : "s", ttl,
-        name == NULL ? "" : ", called ", name == NULL ? "" : name, from == NULL ? "" : ", from ",
+        name == NULL ? "" : ", named ", name == NULL ? "" : name, from == NULL ? "" : ", from ",
         from == NULL ? "" : from,
         from != NULL && cli_get_nth(c, "from", 1) != NULL ? " and others" : "", buf_cstr(token));
-    fputs(lets_in ? "Whoever has it is let in without a question: keep it like a key.\n"
-                  : "Then let it in: rap request list\n",
+    fputs(lets_in ? "Any host with this token joins without approval. Keep the token secret.\n"
+                  : "Then approve the join request: rap request list\n",
           c->out);
-    fprintf(c->out, "Take it back: rap token revoke %s%s\n",
+    fprintf(c->out, "To revoke the token: rap token revoke %s%s\n",
             id + (strlen(id) > 8 ? strlen(id) - 8 : 0), lets_in ? " --and-nodes" : "");
 }
 
@@ -267,9 +269,10 @@ static void show(struct cli *c, struct blob answer, struct buf *token)
     out_doc(c, util_body_end(&b));
     buf_wipe(&b.bytes);
     cli_note(c, cli_get(c, "auto-approve") == NULL
-                    ? "the token is shown once; then watch `rap request list --status pending`"
-                    : "the token is shown once; whoever has it gets a node in, within its limits: "
-                      "keep it as a key");
+                    ? "the token is shown only once; to see join requests, run `rap request list "
+                      "--status pending`"
+                    : "the token is shown only once; keep it secret, because any host within its "
+                      "limits can use it to join without approval");
 }
 
 int cli_run_token_create(struct cli *c)
@@ -289,7 +292,7 @@ int cli_run_token_create(struct cli *c)
     }
     if (c->dry_run) {
         out_doc(c, buf_blob(&answer));
-        cli_note(c, "dry run: no token was made");
+        cli_note(c, "dry run: no token was created");
         goto out;
     }
     rc = cli_token_text(c, buf_blob(&answer), secret, &token);

@@ -67,12 +67,13 @@ static int perform(struct cli *c, CURL *curl, const char *url)
     CURLcode code = curl_easy_perform(curl);
     (void)curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
     if (code != CURLE_OK) {
-        return cli_fail(c, -ERR_UNREACHABLE, "is the address right, and reached from this host?",
-                        "%s: %s", where, curl_easy_strerror(code));
+        return cli_fail(c, -ERR_UNREACHABLE,
+                        "check that the address is correct and reachable from this host", "%s: %s",
+                        where, curl_easy_strerror(code));
     }
-    return status < 300
-               ? CLI_OK
-               : cli_fail(c, -ERR_DENIED, "see the log there", "%s answered %ld", where, status);
+    return status < 300 ? CLI_OK
+                        : cli_fail(c, -ERR_DENIED, "check the log of the receiving server",
+                                   "%s responded with status %ld", where, status);
 }
 
 /* --- mail --- */
@@ -106,10 +107,10 @@ static void write_letter(const struct alert *a, const char *from, const char *to
         buf_addf(out, "In-Reply-To: <%s.begun@rap>\r\n", a->id);
     }
     buf_addf(out, "Subject: %s%s%s%s\r\n", a->cluster, a->cluster[0] == '\0' ? "" : ": ",
-             a->over ? "over: " : "", a->title);
+             a->over ? "resolved: " : "", a->title);
     buf_add_str(out, "MIME-Version: 1.0\r\nContent-Type: text/plain; charset=utf-8\r\n"
                      "Content-Transfer-Encoding: 8bit\r\nAuto-Submitted: auto-generated\r\n\r\n");
-    buf_addf(out, "%s%s\r\n", a->title, a->over ? ": that is over." : "");
+    buf_addf(out, "%s%s\r\n", a->title, a->over ? ": this alert is resolved." : "");
     if (!a->over) {
         buf_addf(out, "%s\r\n\r\n    %s\r\n", a->detail, a->next);
     }
@@ -223,15 +224,15 @@ static int call_webhook(struct cli *c, const struct alert *a, struct blob json, 
 /* Each has an id of its own: mailboxes drop a message whose id they know. */
 static void trial(struct buf *out)
 {
-    static const char title[] = "A trial of rap alert send";
+    static const char title[] = "Test notification from rap alert send";
     char id[UUID_TEXT_MAX];
     const struct uuid made = uuid_new();
     uuid_format(&made, id);
-    buf_addf(out,
-             "{\"id\":\"trial-%s\",\"severity\":\"warn\",\"title\":\"%s\",\"text\":\"%s\","
-             "\"detail\":\"Nothing is wrong: somebody looks whether messages arrive.\","
-             "\"next\":\"rap alert list\"}",
-             id, title, title);
+    buf_addf(
+        out,
+        "{\"id\":\"trial-%s\",\"severity\":\"warn\",\"title\":\"%s\",\"text\":\"%s\",\"detail\":"
+        "\"This is a test of alert delivery. No action is needed.\",\"next\":\"rap alert list\"}",
+        id, title, title);
 }
 
 int cli_run_alert_send(struct cli *c)
@@ -241,7 +242,8 @@ int cli_run_alert_send(struct cli *c)
     struct alert a;
     struct buf json, doc;
     if (mail == NULL && webhook == NULL) {
-        return cli_usage(c, "for example --mail ops@example.org", "to whom? --mail or --webhook");
+        return cli_usage(c, "for example --mail ops@example.org",
+                         "no destination: give --mail or --webhook");
     }
     int rc = 0;
     if (isatty(fileno(c->in))) {
@@ -255,8 +257,9 @@ int cli_run_alert_send(struct cli *c)
     buf_init(&doc, ALERT_MAX);
     rc = rc != 0 ? rc : json_to_doc(buf_blob(&json), &doc, &em);
     if (rc != 0) {
-        rc = cli_fail(c, rc, "it wants an alert as `rap alert show -o json` prints it", "%s",
-                      em.text);
+        rc = cli_fail(c, rc,
+                      "pass an alert on standard input, in the format of `rap alert show -o json`",
+                      "%s", em.text);
     } else {
         read_alert(buf_blob(&doc), &a);
         CHECK(curl_global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK);

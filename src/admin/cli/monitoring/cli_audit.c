@@ -50,19 +50,19 @@ static int check_event(struct file_check *f, struct blob doc, struct errmsg *em)
     };
     mp_find_str(doc, "created_at", created_at, sizeof created_at);
     if (row.seq == 0 || clock_parse(created_at, &row.created_at) != 0) {
-        return errmsg_set(em, -ERR_MALFORMED, "it is no event of an audit");
+        return errmsg_set(em, -ERR_MALFORMED, "the line is not an audit event");
     }
     if (f->rows == 0) {
         char prev[2 * PKI_HASH_BYTES + 1];
         mp_find_str(doc, "prev_hash", prev, sizeof prev);
         if (row.seq != 1 && hex_decode(prev, f->head, sizeof f->head) != 0) {
-            return errmsg_set(em, -ERR_MALFORMED, "it has no hash of the event before");
+            return errmsg_set(em, -ERR_MALFORMED, "the event lacks the hash of the previous event");
         }
         f->first_seq = row.seq;
     }
     uint64_t due = f->first_seq + f->rows;
     if (row.seq != due) {
-        return errmsg_set(em, -ERR_CORRUPT, "event %llu is missing here", (unsigned long long)due);
+        return errmsg_set(em, -ERR_CORRUPT, "event %llu is missing", (unsigned long long)due);
     }
     audit_row_hash(f->head, &row, hash);
     struct uuid made = uuid_make(row.created_at, hash);
@@ -110,11 +110,13 @@ static int verify_file(struct cli *c, const char *path)
     }
     text_lines_close(in);
     if (rc == -ERR_NOT_FOUND && f.rows == 0) {
-        rc = errmsg_set(&em, -ERR_MALFORMED, "%s holds no events", path);
+        rc = errmsg_set(&em, -ERR_MALFORMED, "%s contains no audit events", path);
     }
     if (rc != -ERR_NOT_FOUND) {
-        return cli_fail(c, rc, "keep the file as it is, and compare with `rap audit export` anew",
-                        "%s", em.text);
+        return cli_fail(
+            c, rc,
+            "keep the file unchanged as evidence, and compare it with a new `rap audit export`",
+            "%s", em.text);
     }
     struct buf doc;
     struct mp_writer w;
@@ -150,7 +152,8 @@ static int show_mirror(void *data, const struct backup_file *f, uint64_t rows, s
     out_doc(c, util_body_end(&b));
     util_body_fini(&b);
     if (cli_get(c, "owner-dir") == NULL) {
-        cli_note(c, "signed under the root shown: compare its fingerprint, or give --owner-dir");
+        cli_note(c, "the signature is valid for the root shown; to verify the root itself, compare "
+                    "its fingerprint or pass --owner-dir");
     }
     return 0;
 }
@@ -170,14 +173,13 @@ static int verify_mirror(struct cli *c, const char *dsn)
                                                            .use = show_mirror,
                                                            .data = c},
                                  &em);
-    return rc == 0
-               ? CLI_OK
-               : cli_fail_here(c, rc,
-                               rc == -ERR_CORRUPT
-                                   ? "keep a dump as evidence; `rap mirror rebuild` on a living "
-                                     "cluster writes it anew"
-                                   : NULL,
-                               "mirror", &em);
+    return rc == 0 ? CLI_OK
+                   : cli_fail_here(c, rc,
+                                   rc == -ERR_CORRUPT
+                                       ? "keep a database dump as evidence, then run `rap mirror "
+                                         "rebuild` on a running cluster to rewrite the mirror"
+                                       : NULL,
+                                   "mirror", &em);
 }
 
 int cli_run_audit_verify(struct cli *c)
@@ -195,9 +197,10 @@ int cli_run_audit_verify(struct cli *c)
         out_doc(c, buf_blob(&doc));
         mp_reader_init(&r, mp_find(buf_blob(&doc), "ok"));
         if (mp_peek(&r) == MP_BOOL && !mp_get_bool(&r)) {
-            rc = cli_fail(c, -ERR_CORRUPT,
-                          "keep this node's files as evidence and verify on another authority",
-                          "the audit chain does not hold");
+            rc = cli_fail(
+                c, -ERR_CORRUPT,
+                "keep this node's files as evidence, and run the verification on another authority",
+                "the hash chain of the audit log is broken");
         }
     }
     buf_fini(&doc);
@@ -217,7 +220,8 @@ static int write_lines(struct cli *c, struct blob items)
         buf_clear(&line);
         if (json_from_doc(mp_skip(&r), 0, &line) != 0 ||
             fprintf(c->out, "%s\n", buf_cstr(&line)) < 0) {
-            rc = cli_fail(c, -ERR_IO, "check where the output goes", "the export is not complete");
+            rc = cli_fail(c, -ERR_IO, "check that the output is writable and has free space",
+                          "cannot write the export: the output is incomplete");
         }
     }
     buf_fini(&line);
@@ -242,7 +246,7 @@ int cli_run_audit_export(struct cli *c)
         rc = rc != CLI_OK ? rc : write_lines(c, mp_find(buf_blob(&doc), "items"));
         mp_find_str(buf_blob(&doc), "next_cursor", cursor, sizeof cursor);
         if (rc == CLI_OK && cursor[0] != '\0' && strcmp(before, cursor) == 0) {
-            rc = cli_fail(c, -ERR_MALFORMED, NULL, "the daemon's list does not make sense");
+            rc = cli_fail(c, -ERR_MALFORMED, NULL, "the daemon returned a malformed list");
         }
     } while (rc == CLI_OK && cursor[0] != '\0');
     buf_fini(&path);

@@ -159,10 +159,10 @@ static void explain(struct cli *c, const struct blob *events, uint32_t n)
 static int show(struct cli *c, struct blob doc, bool turn)
 {
     static const struct out_col cols[] = {
-        {"WHEN", "created_at", OUT_AGE},
+        {"TIME", "created_at", OUT_AGE},
         {"EVENT", "event_type", OUT_TEXT},
         {"BY", "by", OUT_TEXT},
-        {"ABOUT", "subject_type", OUT_TEXT},
+        {"OBJECT", "subject_type", OUT_TEXT},
         {"NAME", "subject_name|subject_id", OUT_TEXT},
         {"SEQ", "seq", OUT_TEXT | OUT_WIDE},
         {"ACTOR", "actor_kind", OUT_TEXT | OUT_WIDE},
@@ -182,7 +182,7 @@ static int show(struct cli *c, struct blob doc, bool turn)
         event[n] = mp_skip(&r);
     }
     if (r.err != 0) {
-        return cli_fail(c, -ERR_MALFORMED, NULL, "the daemon's list does not make sense");
+        return cli_fail(c, -ERR_MALFORMED, NULL, "the daemon returned a malformed list");
     }
     buf_init(&rows, CLIENT_DOC_MAX);
     mp_writer_init(&w, &rows);
@@ -196,7 +196,7 @@ static int show(struct cli *c, struct blob doc, bool turn)
         mp_doc_str(&w, &d, "by", by);
         mp_doc_end(&w, &d);
     }
-    out_table(c, cols, ARRAY_SIZE(cols), buf_blob(&rows), n, "no such events");
+    out_table(c, cols, ARRAY_SIZE(cols), buf_blob(&rows), n, "No matching audit events.");
     if (!c->wide) {
         explain(c, event, n);
     }

@@ -141,23 +141,27 @@ static void check_authority(struct doctor_run *r, struct blob doc)
     int64_t seen = mp_find_int(doc, "seen");
     int64_t voters = mp_find_int(doc, "voters");
     int64_t needed = mp_find_int(doc, "needed");
-    (void)snprintf(text, sizeof text, "%lld of %lld voters are in contact, %lld are needed",
+    (void)snprintf(text, sizeof text,
+                   "%lld of %lld voters are in contact, and a quorum requires %lld",
                    (long long)seen, (long long)voters, (long long)needed);
     if (strcmp(state, "fenced") == 0) {
         tell(r, "quorum", CLI_CHECK_FAIL, "fenced",
-             "the owner let the cluster go on without this authority",
-             "rap partition divergence here; rap partition merge N on the new side");
+             "this authority is fenced: the owner recovered the cluster without it",
+             "run `rap partition divergence` on this host, then `rap partition merge NODE` in the "
+             "recovered cluster");
     } else if (strcmp(state, "recovering") == 0) {
         tell(r, "quorum", CLI_CHECK_WARN, "recovering",
-             "this authority is catching up with the others", "rap status, until it is healthy");
+             "this authority is catching up with the other authorities",
+             "wait until `rap status` reports that this authority is healthy");
     } else if (!mp_find_bool(doc, "quorum")) {
         tell(r, "quorum", CLI_CHECK_FAIL, "no_quorum", text,
-             "rap config show lists the authorities: bring the others back; lost for good: rap "
-             "help authority recover");
+             "restart the offline authorities (`rap config show` lists all); if they are "
+             "permanently lost, see `rap help authority recover`");
     } else if (seen < voters && strcmp(state, "healthy") == 0) {
         bool known = seen > 0; /* else null: a new leader has not told its followers yet */
         tell(r, "quorum", known ? CLI_CHECK_WARN : CLI_CHECK_PASS, known ? "voter_out" : "ok",
-             known ? text : "a majority decides", known ? "rap partition list: who is out?" : "");
+             known ? text : "the cluster has a quorum",
+             known ? "run `rap partition list` to see which authorities are offline" : "");
     } else {
         tell(r, "quorum", CLI_CHECK_PASS, "ok", text, "");
     }
@@ -192,17 +196,17 @@ static bool find_unsigned(struct doctor_run *r, char ret_name[NAME_MAX_BYTES + 1
 static void check_signers(struct doctor_run *r)
 {
     int64_t end = (int64_t)clock_mono_ms() + SIGNS_WITHIN_MS;
-    char name[NAME_MAX_BYTES + 1], text[200];
+    char name[NAME_MAX_BYTES + 1], text[256];
     while (find_unsigned(r, name)) {
         if ((int64_t)clock_mono_ms() >= end) {
-            (void)snprintf(
-                text, sizeof text,
-                "%s votes, but too few are left of those whom nodes believe to vouch for it: "
-                "nodes take no new configuration",
-                name);
+            (void)snprintf(text, sizeof text,
+                           "%s is a voter, but too few trusted authorities remain to sign it into "
+                           "the authority set, so nodes accept no new configuration",
+                           name);
             tell(r, "signatures", CLI_CHECK_FAIL, "voter_unsigned", text,
-                 "rap authority list: bring back who SIGNS and is out of CONTACT; lost for good: "
-                 "rap authority anchor --owner-dir DIR");
+                 "restart each authority that `rap authority list` shows as signing but not in "
+                 "contact; if they are permanently lost, run `rap authority anchor --owner-dir "
+                 "DIR`");
             return;
         }
         clock_pause_ms(200);
@@ -219,24 +223,23 @@ static void check_faults(struct doctor_run *r, struct blob doc)
         char kind[32], ends[CLOCK_TEXT_MAX], text[200];
         mp_find_str(fault, "kind", kind, sizeof kind);
         mp_find_str(fault, "ends_at", ends, sizeof ends);
-        (void)snprintf(text, sizeof text, "a fault was injected on purpose: %s, until %s", kind,
-                       ends);
+        (void)snprintf(text, sizeof text, "an injected fault is active: %s, until %s", kind, ends);
         tell(r, "fault", CLI_CHECK_WARN, "fault_on", text,
-             "rap fault clear, on an authority; or wait: it ends by itself");
+             "wait for the fault to expire, or run `rap fault clear` on an authority");
     }
 }
 
 static void check_twin(struct doctor_run *r, struct blob doc)
 {
-    char other[ADDR_TEXT_MAX], text[200];
+    char other[ADDR_TEXT_MAX], text[256];
     mp_find_str(doc, "identity_used_at", other, sizeof other);
     if (other[0] != '\0') {
         (void)snprintf(text, sizeof text,
-                       "another host, at %s, uses the identity of this node: one is a copy of the "
-                       "other, and they cut each other off",
+                       "another host, at %s, uses the identity of this node: one host is a clone, "
+                       "and the two disconnect each other",
                        other);
         tell(r, "identity", CLI_CHECK_FAIL, "identity_twice", text,
-             "on the copy: rap join TOKEN --again");
+             "run `rap join TOKEN --again` on the cloned host");
     }
 }
 
@@ -247,33 +250,33 @@ static void check_contact(struct doctor_run *r, struct blob doc)
     mp_find_str(doc, "node_name", name, sizeof name);
     mp_find_str(doc, "contact_error", error, sizeof error);
     if (strcmp(health, "revoked") == 0) {
-        tell(r, "contact", CLI_CHECK_FAIL, health, "the cluster does not count this node any more",
+        tell(r, "contact", CLI_CHECK_FAIL, health, "this node's membership is revoked",
              computer_is(r->c->data_dir)
-                 ? "ask an administrator for a code (`rap user code NAME`), "
-                   "then: rap login https://HOST:PORT --code CODE"
-                 : "rap join TOKEN --again");
+                 ? "ask an administrator for an invite code (`rap user code NAME`), then run `rap "
+                   "login https://HOST:PORT --code CODE`"
+                 : "get a new token, then run `rap join TOKEN --again`");
     } else if (strcmp(health, "disabled") == 0) {
-        (void)snprintf(text, sizeof text, "rap node enable %s, on an authority", name);
+        (void)snprintf(text, sizeof text,
+                       "ask an administrator to run `rap node enable %s` on an authority", name);
         tell(r, "contact", CLI_CHECK_FAIL, health,
-             "this node's membership is disabled: `rap node show` on an authority has the reason",
+             "this node's membership is disabled; an administrator can see the reason with `rap "
+             "node show`",
              text);
     } else if (strcmp(error, err_slug(-ERR_HISTORY)) == 0) {
         tell(r, "contact", CLI_CHECK_FAIL, error,
-             "the authority has lost decisions that this node has seen, as one does that is put "
-             "back "
-             "from a snapshot or copy: nothing that it decides counts here",
-             "stop rap on the authority, run `rap authority recover --owner-dir DIR` there, and "
-             "start "
-             "it; then decide again what was lost");
+             "the authority has lost changes that this node has already seen, probably because it "
+             "was restored from a disk snapshot or copy; this node rejects its changes",
+             "stop rap on the authority, run `rap authority recover --owner-dir DIR` on that host, "
+             "and start rap; then repeat the lost changes");
     } else if (!mp_find_bool(doc, "connected")) {
         bool quorum = strcmp(error, err_slug(-ERR_NO_QUORUM)) == 0;
-        (void)snprintf(text, sizeof text, "the daemon hears no authority%s%s",
-                       error[0] == '\0' ? "" : "; the last one tried: ", error);
+        (void)snprintf(text, sizeof text, "the daemon cannot reach any authority%s%s",
+                       error[0] == '\0' ? "" : "; last error: ", error);
         tell(r, "contact", CLI_CHECK_FAIL, quorum ? error : "cut_off",
-             quorum ? "the authorities have no majority: those that answer decide nothing" : text,
-             quorum ? "rap doctor on an authority" : "the path checks say why");
+             quorum ? "the authorities have no quorum, so the cluster cannot commit changes" : text,
+             quorum ? "run `rap doctor` on an authority" : "see the path checks for the cause");
     } else {
-        tell(r, "contact", CLI_CHECK_PASS, "ok", "the daemon hears an authority", "");
+        tell(r, "contact", CLI_CHECK_PASS, "ok", "the daemon is connected to an authority", "");
     }
 }
 
@@ -287,26 +290,29 @@ static void check_mirror(struct doctor_run *r)
         mp_find_str(d, "mode", mode, sizeof mode);
         mp_find_str(d, "state", state, sizeof state);
         mp_find_str(d, "alarm", alarm, sizeof alarm);
-        (void)snprintf(text, sizeof text, "PostgreSQL is %lld entries, %lld s behind (%s)",
+        (void)snprintf(text, sizeof text,
+                       "the PostgreSQL mirror is %lld entries and %lld s behind (%s)",
                        (long long)mp_find_int(d, "lag_entries"),
                        (long long)(mp_find_int(d, "lag_ms") / 1000), state);
         bool follows = strcmp(state, "following") == 0 || strcmp(state, "verifying") == 0;
         mp_find_str(d, "last_error", error, sizeof error);
         if (!follows &&
             error[0] != '\0') { /* how far it is behind says little when nothing is decided */
-            (void)snprintf(text, sizeof text, "PostgreSQL does not follow (%s): %s", state, error);
+            (void)snprintf(text, sizeof text, "the PostgreSQL mirror is not replicating (%s): %s",
+                           state, error);
             for (size_t n = strlen(text); !text_is_utf8(text, n);) {
                 text[--n] = '\0'; /* cut within a letter */
             }
         }
         if (alarm[0] != '\0') {
-            tell(r, "mirror", CLI_CHECK_FAIL, "mirror_alarm", "PostgreSQL is not to be believed",
-                 "rap mirror status; docs/operate/postgresql.md#mirror-alarms");
+            tell(r, "mirror", CLI_CHECK_FAIL, "mirror_alarm",
+                 "the PostgreSQL mirror has an alarm and cannot be trusted",
+                 "run `rap mirror status`, and see docs/operate/postgresql.md#mirror-alarms");
         } else if (strcmp(mode, "disabled") == 0) {
             tell(r, "mirror", CLI_CHECK_PASS, "ok", "no mirror is configured", "");
         } else if (!mp_find_bool(d, "available")) {
             tell(r, "mirror", CLI_CHECK_FAIL, "mirror_unavailable", text,
-                 "rap mirror status; bring PostgreSQL back");
+                 "run `rap mirror status`, and restore the connection to PostgreSQL");
         } else if (!follows || mp_find_int(d, "lag_ms") > 10000) {
             tell(r, "mirror", CLI_CHECK_WARN, "mirror_lagging", text, "rap mirror status");
         } else {
@@ -329,8 +335,8 @@ static void look_at_split(struct doctor_run *r, struct blob split)
     }
     mp_reader_init(&in, mp_find(split, "staying"));
     uint32_t staying = mp_peek(&in) == MP_ARRAY ? mp_get_array(&in, UINT32_MAX) : 0;
-    (void)snprintf(text, sizeof text, "a split is open: %u %s still to leave for %s%s%s", staying,
-                   staying == 1 ? "node has" : "nodes have", name,
+    (void)snprintf(text, sizeof text, "a split is in progress: %u %s yet to move to cluster %s%s%s",
+                   staying, staying == 1 ? "node has" : "nodes have", name,
                    last[0] == '\0' ? "" : "; last attempt: ", last);
     (void)snprintf(next, sizeof next, "rap split show %s", name);
     tell(r, "split", CLI_CHECK_WARN, "split_open", text, next);
@@ -382,12 +388,13 @@ static void check_rotation(struct doctor_run *r)
         mp_find_str(buf_blob(&doc), "last_phase", phase, sizeof phase);
         bool prepared = strcmp(phase, "prepare") == 0;
         if (prepared || strcmp(phase, "activate") == 0) {
-            (void)snprintf(text, sizeof text,
-                           "a rotation of the root is under way, its last step: %s", phase);
+            (void)snprintf(text, sizeof text, "a root CA rotation is in progress (last step: %s)",
+                           phase);
             tell(r, "rotation", CLI_CHECK_WARN, "rotation_open", text,
-                 prepared ? "rap trust rotate activate, once every node has confirmed"
-                          : "rap trust rotate retire, once rap trust show has no node under the "
-                            "old root");
+                 prepared
+                     ? "run `rap trust rotate activate` after every node has confirmed the new root"
+                     : "run `rap trust rotate retire` after `rap trust show` lists no node under "
+                       "the old root");
         }
     }
     buf_fini(&doc);
@@ -402,12 +409,13 @@ static void look_at_role(struct doctor_run *r, struct blob role)
         return;
     }
     (void)snprintf(text, sizeof text,
-                   somebody ? "nobody who has the role %s can do it now"
-                            : "nobody has the role %s, which the cluster requires",
+                   somebody ? "no node with the role %s is available"
+                            : "no node has the required role %s",
                    name);
-    (void)snprintf(
-        next, sizeof next,
-        somebody ? "rap role list says who; rap doctor there" : "rap role assign NODE %s", name);
+    (void)snprintf(next, sizeof next,
+                   somebody ? "find the nodes with `rap role list`, and run `rap doctor` on each"
+                            : "rap role assign NODE %s",
+                   name);
     tell(r, "roles", CLI_CHECK_WARN, "role_gap", text, next);
 }
 
@@ -427,8 +435,8 @@ static void check_cluster(struct doctor_run *r)
     if (client_once(r->c, "GET", "/v1/mesh", blob_of(NULL, 0), NULL, ASK_MS, &doc) == 0 &&
         !mp_find_bool(buf_blob(&doc), "overlay")) {
         tell(r, "overlay", CLI_CHECK_WARN, "overlay_off",
-             "the overlay is off: hosts that cannot reach each other directly, behind two NATs, do "
-             "not reach each other at all",
+             "the overlay is off, so hosts without a direct path, such as two hosts behind NAT, "
+             "cannot reach each other",
              "rap mesh set --overlay on");
     }
     buf_fini(&doc);
@@ -443,23 +451,25 @@ static void check_doors(struct doctor_run *r, struct blob doc)
     uint32_t n = mp_peek(&in) == MP_ARRAY ? mp_get_array(&in, UINT32_MAX) : 0;
     for (uint32_t i = 0; i < n && in.err == 0; i++) {
         struct blob why = mp_get_str(&in, 4096);
-        (void)snprintf(text, sizeof text, "closed: %.*s", (int)why.len, (const char *)why.data);
+        (void)snprintf(text, sizeof text, "unavailable: %.*s", (int)why.len,
+                       (const char *)why.data);
         tell(r, "door", CLI_CHECK_FAIL, "door_closed", text,
-             "mend that: it is tried again by itself; `rap agent run --check` tries at once");
+             "fix the cause, and the daemon retries automatically; to test the fix now, run `rap "
+             "agent run --check`");
     }
     int64_t left = time_of(doc, "page_certificate_expires_at");
     left = left == 0 ? PAGE_WARN_MS : left - clock_wall_ms();
     mp_find_str(doc, "page_certificate_expires_at", end, sizeof end);
     if (left > 0 && left < PAGE_WARN_MS) {
-        (void)snprintf(text, sizeof text, "the page's certificate ends on %s", end);
+        (void)snprintf(text, sizeof text, "the web console's certificate expires on %s", end);
         tell(r, "door", CLI_CHECK_WARN, "certificate_expiring", text,
-             "renew the file of --api-cert, which is read again by itself");
+             "renew the certificate in the --api-cert file; the daemon reloads it automatically");
     }
 }
 
 static void check_version(struct doctor_run *r, struct blob doc)
 {
-    char version[64], text[400], waits[200];
+    char version[64], text[480], waits[200];
     /* After a rollout the daemon runs a release, and this command is still the program of the package. */
     mp_find_str(doc, "package_version", version, sizeof version);
     if (version[0] == '\0') {
@@ -469,26 +479,29 @@ static void check_version(struct doctor_run *r, struct blob doc)
     int64_t level = mp_find_int(doc, "level");
     int64_t known = mp_find_int(doc, "level_known");
     if (strcmp(version, build_version()) != 0) {
-        (void)snprintf(text, sizeof text, "the daemon is version %s, this command %s", version,
+        (void)snprintf(text, sizeof text,
+                       "the daemon is version %s, but this command is version %s", version,
                        build_version());
-        tell(r, "version", CLI_CHECK_WARN, "version_skew", text, "restart the daemon");
+        tell(r, "version", CLI_CHECK_WARN, "version_skew", text,
+             "restart the daemon to run the installed version");
     } else if (waits[0] != '\0') {
         (void)snprintf(text, sizeof text,
-                       "what is kept here has the form of the version before, until there is room "
-                       "for a copy of that: %s",
+                       "this node's data keeps the previous storage format until there is disk "
+                       "space for a pre-migration backup: %s",
                        waits);
         tell(r, "version", CLI_CHECK_WARN, "form_waits", text,
-             "make room on that disk, and restart the daemon");
+             "free up space on that disk, and restart the daemon");
     } else if (level != 0 && level < known &&
                mp_find_bool(doc, "quorum")) { /* or nobody could raise it */
         (void)snprintf(text, sizeof text,
-                       "the cluster's schema is at level %lld, this version knows %lld: some "
-                       "authority is older, or has no room for a backup",
+                       "the cluster's schema is at level %lld, but this version supports level "
+                       "%lld: an authority runs an older version, or lacks disk space for a backup",
                        (long long)level, (long long)known);
         tell(r, "version", CLI_CHECK_WARN, "version_skew", text,
-             "upgrade the other authorities, or run `rap doctor` there");
+             "upgrade the other authorities, or run `rap doctor` on each");
     } else {
-        tell(r, "version", CLI_CHECK_PASS, "ok", "the daemon runs this version", "");
+        tell(r, "version", CLI_CHECK_PASS, "ok",
+             "the daemon and this command have the same version", "");
     }
 }
 
@@ -503,12 +516,14 @@ static void check_ways(struct doctor_run *r)
         mp_reader_init(&in, mp_find(buf_blob(&doc), "relays"));
         if (!mp_find_bool(mp_find(buf_blob(&doc), "mesh"), "overlay")) {
             tell(r, "overlay", CLI_CHECK_WARN, "overlay_off",
-                 "the overlay is off: this host reaches nobody whom it cannot reach directly",
-                 "rap mesh set --overlay on, by an administrator");
+                 "the overlay is off, so this host can reach only nodes to which it has a direct "
+                 "path",
+                 "ask an administrator to run `rap mesh set --overlay on`");
         } else if (mp_get_array(&in, UINT32_MAX) == 0) {
             tell(r, "overlay", CLI_CHECK_WARN, "no_relay",
-                 "nobody relays: this host reaches nobody whom it cannot reach directly",
-                 "rap role assign NODE relay-node, by an administrator");
+                 "the cluster has no relay, so this host can reach only nodes to which it has a "
+                 "direct path",
+                 "ask an administrator to run `rap role assign NODE relay-node`");
         }
     }
     buf_fini(&doc);
@@ -550,9 +565,10 @@ static void finish(struct doctor_run *r)
 {
     struct util_body b;
     if (!r->c->json && !r->c->wide) {
-        fprintf(r->c->out, "%s%u of %u checks pass%s\n", r->passed == r->count ? "" : "\n",
+        fprintf(r->c->out, "%s%u of %u checks passed%s\n", r->passed == r->count ? "" : "\n",
                 r->passed, r->count,
-                r->passed == r->count ? ": nothing is wrong here" : "; all of them: --wide");
+                r->passed == r->count ? ". No problems found."
+                                      : ". Use --wide to list all checks.");
     }
     if (!r->c->json) {
         return;

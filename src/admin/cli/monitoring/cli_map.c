@@ -75,6 +75,8 @@ static void take_node(struct blob row, struct map_node *n)
     find_clean(mp_find(row, "mesh"), "region", n->region, sizeof n->region);
     if (strcmp(status, "active") != 0 && status[0] != '\0') {
         (void)snprintf(n->health, sizeof n->health, "%.16s", status);
+    } else if (strcmp(n->health, "stale") == 0) {
+        (void)snprintf(n->health, sizeof n->health, "offline");
     }
     n->kind = has_role(row, "authority")                                  ? MAP_AUTHORITY
               : has_role(row, "relay-node") || has_role(row, "core-mesh") ? MAP_RELAY
@@ -220,7 +222,7 @@ int map_build(const struct map_rows *rows, struct map *ret, struct errmsg *em)
     struct mp_reader r;
     *ret = (struct map){.nodes = 0};
     if (rows->nodes_count > MAP_NODES_MAX) {
-        return errmsg_set(em, -ERR_TOO_LARGE, "%u nodes are too many for one picture (at most %d)",
+        return errmsg_set(em, -ERR_TOO_LARGE, "cannot draw %u nodes: a map shows at most %d",
                           rows->nodes_count, MAP_NODES_MAX);
     }
     ret->node = xcalloc(rows->nodes_count + 1, sizeof ret->node[0]);
@@ -276,12 +278,12 @@ static void text_links(const struct map *m, size_t node, struct buf *out)
             buf_addf(out, "%8.2f ms %5.1f %% lost", (double)l->rtt_us / 1000,
                      (double)l->loss_permille / 10);
         } else {
-            buf_addf(out, "%24s", "no answer yet");
+            buf_addf(out, "%24s", "no response yet");
         }
         if (l->routes > 0) {
             buf_addf(out, "  %u routes", l->routes);
         }
-        buf_add_str(out, both ? "\n" : "  (one end reports it)\n");
+        buf_add_str(out, both ? "\n" : "  (reported by one side only)\n");
     }
 }
 
@@ -352,10 +354,10 @@ static int write_svg(struct cli *c, struct map *m, const char *path)
         err = file_write_atomic(path, buf_blob(&svg), 0600, &em);
     }
     if (err != 0) {
-        rc = cli_fail(c, err, "choose another file: --svg F", "%s",
+        rc = cli_fail(c, err, "choose another file with --svg FILE", "%s",
                       em.text[0] != '\0' ? em.text : err_text(err));
     } else if (strcmp(path, "-") != 0) {
-        cli_note(c, "drawn into %s: open it with a browser", path);
+        cli_note(c, "wrote the map to %s; open it in a browser", path);
     }
     buf_fini(&svg);
     return rc;
@@ -370,7 +372,8 @@ static int show(struct cli *c, const struct map_rows *rows)
     int rc = CLI_OK;
     int err = map_build(rows, &m, &em);
     if (err != 0) {
-        rc = cli_fail(c, err, "rap mesh links --node N shows one node's", "%s", em.text);
+        rc = cli_fail(c, err, "run `rap mesh links --node NODE` to see the links of one node", "%s",
+                      em.text);
     } else if (svg != NULL) {
         rc = write_svg(c, &m, svg);
     } else {
@@ -380,7 +383,8 @@ static int show(struct cli *c, const struct map_rows *rows)
         buf_fini(&text);
     }
     if (err == 0 && m.links == 0) {
-        cli_note(c, "no links are reported: is the overlay on? `rap mesh set --overlay on`");
+        cli_note(c, "no node reports a link; if the overlay is off, enable it with `rap mesh set "
+                    "--overlay on`");
     }
     map_fini(&m);
     return rc;

@@ -123,7 +123,7 @@ static void put_head(const char *title, double size, struct buf *out)
              ".trying{stroke:#b26a00;stroke-dasharray:2 4}\n"
              ".suspect{stroke:#c62828;stroke-dasharray:7 4}\n"
              ".shape{fill:#e3eefb;stroke:#1b4b82;stroke-width:1.5}\n"
-             ".unwell{fill:#fde7c7;stroke:#a03b00;stroke-width:2.5}\n"
+             ".unhealthy{fill:#fde7c7;stroke:#a03b00;stroke-width:2.5}\n"
              ".relayed{stroke:#6a3fa0;stroke-width:1;stroke-dasharray:1 3;opacity:.6}\n"
              "text{fill:#222;text-anchor:middle;paint-order:stroke;stroke:#fff;stroke-width:3px}\n"
              ".figure{font-size:9px;fill:#555}\n"
@@ -178,10 +178,10 @@ static void put_link(const struct map *m, const struct map_link *l, struct buf *
         buf_addf(out, "%.2f ms, %.1f %% lost", (double)l->rtt_us / 1000,
                  (double)l->loss_permille / 10);
     } else {
-        buf_add_str(out, "no answer yet");
+        buf_add_str(out, "no response yet");
     }
     buf_addf(out, ", %u routes%s</title></line>\n", l->routes,
-             l->a_says && l->b_says ? "" : ", one end reports it");
+             l->a_says && l->b_says ? "" : ", reported by one side only");
     if (m->links <= LABELS_MAX && l->rtt_us > 0) {
         buf_addf(out, "<text class=\"figure\" x=\"%.1f\" y=\"%.1f\">%.2f ms</text>\n",
                  (a->x + b->x) / 2, (a->y + b->y) / 2 - 3, (double)l->rtt_us / 1000);
@@ -201,7 +201,7 @@ static void put_route(const struct map *m, const struct map_route *r, struct buf
 
 static void put_node(const struct map_node *n, struct buf *out)
 {
-    const char *class = strcmp(n->health, "healthy") == 0 ? "shape" : "unwell";
+    const char *class = strcmp(n->health, "healthy") == 0 ? "shape" : "unhealthy";
     buf_add_str(out, "<g><title>");
     put_escaped(out, n->name);
     buf_addf(out, ": %s, ", map_kind_text(n->kind));
@@ -232,11 +232,10 @@ static void put_legend(const struct map *m, double size, struct buf *out)
              "<text x=\"%.1f\" y=\"%.1f\">diamond: authority, square: relay, circle: node; bold "
              "outline: not healthy</text>\n",
              size / 2, size + 6);
-    buf_addf(
-        out,
-        "<text x=\"%.1f\" y=\"%.1f\">line: link (broken: not up, thick: many routes), fine dots: "
-        "relayed route; %zu nodes, %zu links</text>\n</svg>\n",
-        size / 2, size + 24, m->nodes, m->links);
+    buf_addf(out,
+             "<text x=\"%.1f\" y=\"%.1f\">line: link (dashed: not up, thick: many routes), fine "
+             "dots: relayed route; %zu nodes, %zu links</text>\n</svg>\n",
+             size / 2, size + 24, m->nodes, m->links);
 }
 
 void map_svg(struct map *m, const char *title, struct buf *out)

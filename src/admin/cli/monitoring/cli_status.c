@@ -8,7 +8,7 @@
 
 #define DAY_MS 86400000
 
-/* "  decides     3 of 3 ...": what of it is not there is left out. */
+/* "  quorum      3 of 3 ...": what of it is not there is left out. */
 static void row(struct cli *c, const char *name, const char *fmt, ...) PRINTF_LIKE(3, 4);
 static void row(struct cli *c, const char *name, const char *fmt, ...)
 {
@@ -64,22 +64,22 @@ static void say_head(struct cli *c, const struct host *h, bool ready)
     char since[64] = "";
     age(h->doc, "last_contact_at", since, sizeof since);
     if (h->member[0] != '\0' && strcmp(h->member, "active") != 0) {
-        fprintf(c->out, "%s is %s in %s\n\n", h->name, h->member, h->cluster);
+        fprintf(c->out, "%s is %s in cluster %s\n\n", h->name, h->member, h->cluster);
     } else if (h->authority && !h->quorum) {
         fprintf(c->out,
-                "%s cannot decide: a majority of the authorities of %s is out of contact\n\n",
+                "%s is degraded: cluster %s has no quorum, because too few authorities are in "
+                "contact\n\n",
                 h->name, h->cluster);
     } else if (h->cut_off || !h->connected) {
-        fprintf(c->out, "%s is cut off: no authority of %s answers%s%s\n\n", h->name, h->cluster,
-                strcmp(since, "-") == 0 ? "" : ", the last one did ",
+        fprintf(c->out, "%s is degraded: no authority of cluster %s is reachable%s%s\n\n", h->name,
+                h->cluster, strcmp(since, "-") == 0 ? "" : "; last contact ",
                 strcmp(since, "-") == 0 ? "" : since);
     } else if (!ready || is_set(h->doc, "degraded")) {
-        fprintf(c->out, "%s needs a look: it is a member of %s, and %s\n\n", h->name, h->cluster,
-                ready ? "something is amiss" : "not ready");
+        fprintf(c->out, "%s is degraded: a member of cluster %s, %s\n\n", h->name, h->cluster,
+                ready ? "with a problem that `rap doctor` can identify" : "but not ready");
     } else {
-        fprintf(c->out, "%s is well: %s of cluster %s%s\n\n", h->name,
-                h->authority ? "an authority" : "a node", h->cluster,
-                h->leads ? ", and it leads" : "");
+        fprintf(c->out, "%s is healthy: %s of cluster %s%s\n\n", h->name,
+                h->authority ? "an authority" : "a node", h->cluster, h->leads ? " (leader)" : "");
     }
 }
 
@@ -94,7 +94,7 @@ static void say_faults(struct cli *c, struct blob doc)
         mp_find_str(fault, "kind", kind, sizeof kind);
         mp_find_str(fault, "why", why, sizeof why);
         age(fault, "ends_at", ends, sizeof ends);
-        row(c, "fault on", "%s%s%s%s, on purpose; ends %s", kind, why[0] == '\0' ? "" : " \"", why,
+        row(c, "fault", "injected %s%s%s%s; expires %s", kind, why[0] == '\0' ? "" : " \"", why,
             why[0] == '\0' ? "" : "\"", ends);
     }
 }
@@ -110,9 +110,9 @@ static void say_kept(struct cli *c, bool answered)
     for (mp_reader_init(&r, buf_blob(&rows)); n > 0; n--) {
         keep_describe(mp_skip(&r), text, sizeof text);
         if (answered) {
-            row(c, "kept", "%s", text);
+            row(c, "persistent", "%s", text);
         } else {
-            cli_note(c, "kept here: %s", text);
+            cli_note(c, "persistent connection: %s", text);
         }
     }
     buf_fini(&rows);
@@ -140,6 +140,19 @@ static void show_doc(struct cli *c, struct blob doc)
     buf_fini(&rows);
 }
 
+/* The command that `rap status` suggests. Only an authority can answer `rap cluster show`. */
+static const char *next_command(const struct cli *c, const struct host *h, bool ready)
+{
+    if (!ready || is_set(h->doc, "degraded") || !h->connected) {
+        return "rap doctor";
+    }
+    if (h->authority) {
+        return "cluster health: rap cluster show      all values: --wide";
+    }
+    return computer_is(c->data_dir) ? "your resources: rap whoami      all values: --wide"
+                                    : "configuration: rap config show      all values: --wide";
+}
+
 static void show_host(struct cli *c, struct blob doc)
 {
     struct host h;
@@ -152,12 +165,12 @@ static void show_host(struct cli *c, struct blob doc)
     mp_find_str(doc, "next_expiry_of", what, sizeof what);
     age(doc, "next_expiry_at", when, sizeof when);
     if (h.authority) {
-        row(c, "decides", "%lld of %lld authorities are in contact, %lld needed",
+        row(c, "quorum", "%lld of %lld authorities are in contact, %lld required",
             (long long)mp_find_int(doc, "seen"), (long long)mp_find_int(doc, "voters"),
             (long long)mp_find_int(doc, "needed"));
     } else if (!h.connected) {
-        row(c, "still works", "what is open, and services granted before");
-        row(c, "does not", "new people, new grants, revocations");
+        row(c, "available", "open sessions, and resources that were already granted");
+        row(c, "blocked", "new users, new grants and revocations");
     }
     say_faults(c, doc);
     say_kept(c, true);
@@ -165,15 +178,11 @@ static void show_host(struct cli *c, struct blob doc)
         row(c, "address", "%s", address);
     }
     if (what[0] != '\0') {
-        row(c, "runs out", "%s %s%s", what, when,
-            strcmp(what, "certificate") == 0 ? "; renews itself before" : "");
+        row(c, "expiry", "%s %s%s", what, when,
+            strcmp(what, "certificate") == 0 ? " (renewed automatically)" : "");
     }
     row(c, "version", "%s", version);
-    fprintf(c->out, "\n  next        %s\n",
-            !ready || is_set(doc, "degraded") || !h.connected ? "rap doctor"
-            : computer_is(c->data_dir)
-                ? "what you may use here: rap whoami      all values: --wide"
-                : "the whole cluster: rap cluster show      all values: --wide");
+    fprintf(c->out, "\n  next        %s\n", next_command(c, &h, ready));
 }
 
 /* Somebody who decides nothing asks an authority in vain, and means the computer before them. */
@@ -209,7 +218,7 @@ int cli_run_status(struct cli *c)
             show_host(c, buf_blob(&doc));
         }
         if (check && !status_is_ready(buf_blob(&doc))) {
-            cli_note(c, "not ready: `rap doctor` says why and what to do");
+            cli_note(c, "this node is not ready; run `rap doctor` for the cause and the fix");
             rc = CLI_DEGRADED;
         }
     } else if (!c->json) {
@@ -245,7 +254,7 @@ static void read_authorities(struct cli *c, const char *leader_id, struct author
             if (strcmp(status, "voter") == 0 && len < sizeof ret->names) {
                 len += (size_t)snprintf(ret->names + len, sizeof ret->names - len, "%s%s%s",
                                         len == 0 ? "" : ", ", name,
-                                        strcmp(id, leader_id) == 0 ? " (leads)" : "");
+                                        strcmp(id, leader_id) == 0 ? " (leader)" : "");
                 ret->voters++;
             }
         }
@@ -277,7 +286,8 @@ static void show_cluster(struct cli *c, struct blob doc)
     read_authorities(c, leader, &a);
     unsigned reasons = list_len(doc, "reasons", &r);
     bool well = strcmp(health, "healthy") == 0 && reasons == 0;
-    fprintf(c->out, well ? "%s is well\n" : "%s needs a look: it is %s\n", name, health);
+    fprintf(c->out, "Cluster %s is %s\n", name,
+            strcmp(health, "no_quorum") == 0 ? "degraded: no quorum" : health);
     for (; reasons > 0 && r.err == 0; reasons--) {
         struct buf text;
         buf_init(&text, 1024);
@@ -287,24 +297,25 @@ static void show_cluster(struct cli *c, struct blob doc)
     }
     fputc('\n', c->out);
     if (a.voters > 0) {
-        row(c, "decides", "%s%s", a.names, a.voters < 3 ? "; with three, one may be lost" : "");
+        row(c, "voters", "%s%s", a.names,
+            a.voters < 3 ? " (three voters are needed to tolerate a failure)" : "");
     }
-    row(c, "hosts", "%lld of %lld are well", (long long)mp_find_int(by, "healthy"), nodes);
+    row(c, "nodes", "%lld of %lld are healthy", (long long)mp_find_int(by, "healthy"), nodes);
     waiting = mp_find_int(doc, "pending_requests_count");
     if (waiting > 0) {
-        row(c, "waiting", "%lld host%s in          rap request list", waiting,
-            waiting == 1 ? " wants" : "s want");
+        row(c, "pending", "%lld join request%s      rap request list", waiting,
+            waiting == 1 ? "" : "s");
     }
     if (mp_find_int(doc, "faults_on") > 0) {
-        row(c, "faults", "%lld on, on purpose      rap fault list",
+        row(c, "faults", "%lld injected      rap fault list",
             (long long)mp_find_int(doc, "faults_on"));
     }
     if (mp_find_int(doc, "role_gaps") > 0) {
-        row(c, "roles", "%lld have too few hosts   rap role list",
+        row(c, "roles", "%lld with too few nodes      rap role list",
             (long long)mp_find_int(doc, "role_gaps"));
     }
     fprintf(c->out, "\n  next        %s      all values: --wide\n",
-            well ? "the hosts: rap node list" : "on the host in question: rap doctor");
+            well ? "list the nodes: rap node list" : "on the affected host: rap doctor");
 }
 
 int cli_run_cluster_show(struct cli *c)

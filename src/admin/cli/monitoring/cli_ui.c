@@ -120,21 +120,23 @@ static void judge(struct known *k, const struct buf doc[3])
                                                  : "well";
     if (doc[0].len == 0) {
         (void)snprintf(k->says, sizeof k->says,
-                       "It does not answer, or knows this computer no more.");
+                       "The cluster is unreachable, or no longer accepts this device.");
     } else if (alone) {
-        (void)snprintf(k->says, sizeof k->says, "It has no majority: nothing is decided.");
+        (void)snprintf(k->says, sizeof k->says,
+                       "The cluster has no quorum and cannot commit changes.");
     } else if (bad > 0) {
-        (void)snprintf(k->says, sizeof k->says, "%u %s broken.", bad,
-                       bad == 1 ? "thing is" : "things are");
+        (void)snprintf(k->says, sizeof k->says, "%u critical %s firing.", bad,
+                       bad == 1 ? "alert is" : "alerts are");
     } else if (waiting > 0) {
-        (void)snprintf(k->says, sizeof k->says, "%lld %s to be let in.", (long long)waiting,
-                       waiting == 1 ? "host waits" : "hosts wait");
+        (void)snprintf(k->says, sizeof k->says, "%lld %s approval.", (long long)waiting,
+                       waiting == 1 ? "join request awaits" : "join requests await");
     } else if (warn > 0) {
-        (void)snprintf(k->says, sizeof k->says, "%u %s a look.", warn,
-                       warn == 1 ? "thing wants" : "things want");
+        (void)snprintf(k->says, sizeof k->says, "%u %s firing.", warn,
+                       warn == 1 ? "warning is" : "warnings are");
     } else {
         (void)snprintf(k->says, sizeof k->says, "%s",
-                       doc[1].len == 0 ? "You use services there." : "Nobody is needed.");
+                       doc[1].len == 0 ? "You are logged in to this cluster as a regular user."
+                                       : "The cluster is healthy.");
     }
 }
 
@@ -220,7 +222,7 @@ static const char script[] =
     "const o=document.querySelector('main');"
     "if(m&&m.innerHTML!==o.innerHTML)o.replaceWith(m)}catch{"
     "document.querySelector('main').innerHTML="
-    "'<h1>Clusters</h1><p>This page has ended: <code>rap ui</code> opens a new one.</p>'}},10000)";
+    "'<h1>Clusters</h1><p>This page has expired. Run <code>rap ui</code> again.</p>'}},10000)";
 static const char head[] =
     "<!doctype html><html lang=\"en\"><head><meta charset=\"utf-8\"><title>Clusters · RAP</title>"
     "<meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">"
@@ -246,11 +248,11 @@ static void put_page(const struct known *list, size_t count, struct buf *out)
     buf_add_str(out, head);
     buf_add_str(out, style);
     buf_add_str(out, "</style></head><body><main><h1>Clusters</h1>");
-    (void)snprintf(text, sizeof text, "<p>Somebody is needed in %zu of %zu.</p><ul>", needed,
-                   count);
-    buf_add_str(out, count == 0    ? "<p>This computer has a key for none: <code>rap login "
-                                     "https://HOST:PORT --code CODE</code></p><ul>"
-                     : needed == 0 ? "<p>Nobody is needed.</p><ul>"
+    (void)snprintf(text, sizeof text, "<p>Clusters that need attention: %zu of %zu.</p><ul>",
+                   needed, count);
+    buf_add_str(out, count == 0 ? "<p>This device is not logged in to any cluster. Run <code>rap "
+                                  "login https://HOST:PORT --code CODE</code>.</p><ul>"
+                     : needed == 0 ? "<p>No cluster needs attention.</p><ul>"
                                    : text);
     for (int well = 0; well <= 1; well++) { /* where somebody is needed comes first */
         for (size_t i = 0; i < count; i++) {
@@ -353,14 +355,14 @@ static int serve(struct cli *c, struct known *list)
     int door = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (door < 0 || bind(door, (struct sockaddr *)&at, sizeof at) != 0 || listen(door, 8) != 0 ||
         getsockname(door, (struct sockaddr *)&at, &len) != 0) {
-        return cli_fail(c, -ERR_IO, NULL, "there is no free port on this computer");
+        return cli_fail(c, -ERR_IO, NULL, "cannot listen on a local port");
     }
     rng_bytes(secret, sizeof secret);
     hex_encode(secret, sizeof secret, key);
     (void)snprintf(url, sizeof url, "http://127.0.0.1:%u/%s/", ntohs(at.sin_port), key);
     fprintf(c->out, "%s\n", url);
     fflush(c->out);
-    cli_note(c, "your clusters are there until you end this with Ctrl-C");
+    cli_note(c, "serving the cluster overview at this address; press Ctrl-C to stop");
     open_page(c, url);
     for (;;) {
         int fd = accept4(door, NULL, NULL, SOCK_CLOEXEC);

@@ -32,7 +32,7 @@ static int map_fd(int fd, const char *name, struct mapped *ret, struct errmsg *e
         return file_errno("read", name, em);
     }
     if (!S_ISREG(st.st_mode) || st.st_size == 0) {
-        return errmsg_set(em, -ERR_MALFORMED, "%s is no backup of an authority", name);
+        return errmsg_set(em, -ERR_MALFORMED, "%s is not an authority backup", name);
     }
     void *base = mmap(NULL, (size_t)st.st_size, PROT_READ, MAP_PRIVATE, fd, 0);
     if (base == MAP_FAILED) {
@@ -137,14 +137,14 @@ int cli_run_authority_verify(struct cli *c)
     int rc = check_file(c, c->operands[0], &b, &em);
     if (rc != 0) {
         bool there = rc != -ERR_NOT_FOUND && rc != -ERR_DENIED;
-        rc = cli_fail(c, rc, there ? "take another backup; this one is not to be restored" : NULL,
+        rc = cli_fail(c, rc, there ? "do not restore this backup; use another backup" : NULL,
                       "%s%s%s", there ? c->operands[0] : "", there ? ": " : "", em.text);
     } else {
         mp_doc_bool(&b.w, &b.d, "ok", true);
         out_doc(c, util_body_end(&b));
         if (cli_get(c, "owner-dir") == NULL) {
-            cli_note(c, "whole, and signed under the root shown: compare its fingerprint, or give "
-                        "--owner-dir");
+            cli_note(c, "the backup is intact and signed under the root shown; to verify the root "
+                        "itself, compare its fingerprint or pass --owner-dir");
         }
     }
     util_body_fini(&b);
@@ -174,10 +174,11 @@ static int fetch_piece(struct cli *c, const char *id, uint64_t offset, int fd, s
         }
         text[hex.len] = '\0';
         if (hex.len == 0 || p == NULL || hex_decode(text, p, hex.len / 2) != 0) {
-            rc = cli_fail(c, -ERR_MALFORMED, NULL, "a piece of the backup does not read");
+            rc = cli_fail(c, -ERR_MALFORMED, NULL,
+                          "the daemon sent a malformed part of the backup");
         } else if (write_whole(fd, piece.data, piece.len) != 0) {
-            rc = cli_fail(c, -ERR_IO, "make room, or name another file", "writing: %s",
-                          strerror(errno));
+            rc = cli_fail(c, -ERR_IO, "free up disk space, or choose another file",
+                          "cannot write the backup: %s", strerror(errno));
         }
         free(text);
     }
@@ -208,7 +209,7 @@ static int fetch_file(struct cli *c, struct blob made, const char *part)
     int fd = open(part, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (fd < 0 || fchmod(fd, 0600) != 0) {
         int rc = cli_fail(c, file_errno("write", part, &em),
-                          "name a file in a directory that can be written", "%s", em.text);
+                          "choose a file in a writable directory", "%s", em.text);
         if (fd >= 0) {
             (void)close(fd);
         }
@@ -230,13 +231,15 @@ static int pass_on(struct cli *c, struct blob made)
     struct util_body b;
     int fd = memfd_create("backup", MFD_CLOEXEC);
     util_body_begin(&b);
-    int rc = fd < 0 ? cli_fail(c, -ERR_IO, NULL, "no memory file: %s", strerror(errno))
+    int rc = fd < 0 ? cli_fail(c, -ERR_IO, NULL, "cannot create an in-memory file: %s",
+                               strerror(errno))
                     : fetch(c, made, fd);
     if (rc == CLI_OK) {
-        int err = map_fd(fd, "what came", &m, &em);
+        int err = map_fd(fd, "the received data", &m, &em);
         err = err != 0 ? err : check_bytes(c, &m, &b, &em);
         if (err != 0) {
-            rc = cli_fail(c, err, "try again", "the backup that came is not good: %s", em.text);
+            rc = cli_fail(c, err, "run the backup again", "the received backup is invalid: %s",
+                          em.text);
         } else {
             (void)fwrite(m.base, 1, m.len, c->out); /* cli_main_on looks whether it got through */
         }
@@ -262,7 +265,7 @@ static int finish(struct cli *c, const char *part, const char *path)
     }
     int rc = CLI_OK;
     if (err != 0) {
-        rc = cli_fail(c, err, "try again", "the backup that came is not good: %s", em.text);
+        rc = cli_fail(c, err, "run the backup again", "cannot save a valid backup: %s", em.text);
     } else {
         mp_doc_str(&b.w, &b.d, "file", path);
         out_doc(c, util_body_end(&b));
@@ -279,12 +282,12 @@ int cli_run_authority_backup(struct cli *c)
     struct util_body body;
     if (is_stream(path) && isatty(fileno(c->out))) {
         return cli_usage(c,
-                         "name a file, or send the output into one: rap authority backup - >FILE",
-                         "a backup is nothing for a terminal");
+                         "give a file name, or redirect the output: rap authority backup - >FILE",
+                         "cannot write a backup to a terminal");
     }
     if (!is_stream(path) && file_exists(path)) {
-        return cli_fail(c, -ERR_EXISTS, "name another file, or remove this one first", "%s exists",
-                        path);
+        return cli_fail(c, -ERR_EXISTS, "choose another file name, or remove the existing file",
+                        "%s already exists", path);
     }
     buf_init(&doc, CLIENT_DOC_MAX);
     util_path(&url, "/v1/backups", NULL, "");
@@ -326,7 +329,9 @@ static int restore_from(void *data, const struct backup_file *f, uint64_t rows, 
                       ? NULL
                       : backup_audit_dir(c->operands[0], &f->header.cluster_id, f->header.epoch);
     if (rows > 0) {
-        cli_note(c, "read from PostgreSQL: %llu rows at index %llu, as the authority signed them",
+        cli_note(c,
+                 "read %llu rows from PostgreSQL at index %llu; the rows match the authority's "
+                 "signature",
                  (unsigned long long)rows, (unsigned long long)f->header.index);
     }
     char name[TEXT_NAME_MAX + 1];
@@ -400,7 +405,7 @@ int cli_run_authority_restore(struct cli *c)
     if (rc == CLI_OK) {
         out_doc(c, buf_blob(&r.offline.doc));
         if (err == 0) {
-            cli_note(c, "done: start it with `rap agent run`");
+            cli_note(c, "restore complete; start the authority with `rap agent run`");
         }
     }
     buf_fini(&r.offline.doc);

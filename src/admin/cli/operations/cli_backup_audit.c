@@ -91,16 +91,20 @@ int backup_audit(struct cli *c, struct blob made, const char *file)
         }
     }
     if (rc != 0) {
-        rc = cli_fail(c, rc, "the backup itself is whole; run it again for the rest",
-                      "old events of the audit did not get into %s: %s", dir,
+        rc = cli_fail(c, rc,
+                      "run the backup again to copy the remaining audit files; the backup file "
+                      "itself is complete",
+                      "cannot copy the archived audit events to %s: %s", dir,
                       em.text[0] == '\0' ? err_text(rc) : em.text);
     } else if (missing > 0) {
-        rc = cli_fail(c, -ERR_BUSY,
-                      "the backup itself is whole; make another one later, or on another authority",
-                      "%llu of %llu files with old events of the audit are not on this authority",
-                      (unsigned long long)missing, (unsigned long long)all);
+        rc = cli_fail(
+            c, -ERR_BUSY,
+            "take another backup later or on another authority; the backup file itself is complete",
+            "%llu of %llu audit archive files are missing on this authority",
+            (unsigned long long)missing, (unsigned long long)all);
     } else {
-        cli_note(c, "old events of the audit: %s - keep it beside the backups", dir);
+        cli_note(c, "the archived audit events are in %s; keep this directory with the backups",
+                 dir);
     }
     free(dir);
     return rc;

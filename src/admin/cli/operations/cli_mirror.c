@@ -12,7 +12,9 @@ int cli_run_mirror_migrate(struct cli *c)
     const char *cluster_id = cli_get(c, "cluster-id");
     struct uuid id;
     if (cluster_id != NULL && uuid_parse(cluster_id, &id) != 0) {
-        return cli_usage(c, NULL, "--cluster-id %.64s: `rap status` tells it", cluster_id);
+        return cli_usage(c, NULL,
+                         "--cluster-id %.64s: expected the UUID that `rap status --wide` shows",
+                         cluster_id);
     }
     struct cli_migrate o = {.dsn = cli_get(c, "dsn"),
                             .cluster_id = cluster_id,
@@ -22,8 +24,9 @@ int cli_run_mirror_migrate(struct cli *c)
     struct errmsg em = ERRMSG_INIT;
     int rc = c->ops->migrate(&o, &done, &em);
     if (rc != 0) {
-        return cli_fail_here(c, rc, "check --dsn with psql, as a role that may create a schema",
-                             "migrate", &em);
+        return cli_fail_here(
+            c, rc, "test the --dsn value with psql, using a role that may create a schema",
+            "migrate", &em);
     }
     struct util_body b;
     util_body_begin(&b);
@@ -36,8 +39,8 @@ int cli_run_mirror_migrate(struct cli *c)
     util_body_fini(&b);
     if (!o.dry_run) {
         cli_note(c,
-                 "next: let %s log in from every authority (pg_hba.conf, a password), then `rap "
-                 "mirror enable --dsn ...`",
+                 "next: allow the role %s to log in from every authority (pg_hba.conf and a "
+                 "password), then run `rap mirror enable --dsn ...`",
                  o.role);
     }
     return CLI_OK;
@@ -59,7 +62,8 @@ int cli_run_mirror_status(struct cli *c)
     if (rc == CLI_OK) {
         out_doc(c, buf_blob(&doc));
         if (!follows(buf_blob(&doc), state) && strcmp(state, "disabled") != 0) {
-            cli_note(c, "the mirror does not follow (%s): see last_error and alarm above", state);
+            cli_note(c, "the mirror is not replicating (%s); see last_error and alarm above",
+                     state);
             rc = CLI_DEGRADED;
         }
     }
@@ -91,17 +95,16 @@ static int wait_following(struct cli *c, int64_t rebuilds, struct buf *doc)
         mp_find_str(buf_blob(doc), "last_error", error, sizeof error);
         if (rc == 0 && strcmp(last, "failed") == 0) {
             mp_find_str(buf_blob(doc), "alarm_detail", error, sizeof error);
-            return cli_fail(
-                c, -ERR_MIRROR_UNAVAILABLE,
-                "`rap mirror verify` shows what differs, `rap mirror rebuild` writes it "
-                "anew",
-                "the mirror is not to be believed: %s", error);
+            return cli_fail(c, -ERR_MIRROR_UNAVAILABLE,
+                            "run `rap mirror verify` to see the differences, and `rap mirror "
+                            "rebuild` to rewrite the mirror",
+                            "the mirror cannot be trusted: %s", error);
         }
         if ((int64_t)clock_mono_ms() >= end) {
             return cli_fail(c, -ERR_TIMEOUT,
-                            "it goes on by itself: watch `rap mirror status`; `rap mirror disable` "
-                            "takes it back",
-                            "the mirror does not follow yet (%s): %s", last,
+                            "follow the progress with `rap mirror status`, because the leader "
+                            "keeps retrying; to cancel, run `rap mirror disable`",
+                            "the mirror is not replicating yet (%s): %s", last,
                             error[0] == '\0' ? "no error" : error);
         }
         clock_pause_ms(POLL_MS);
@@ -152,7 +155,9 @@ int cli_run_mirror_enable(struct cli *c)
         char names[512];
         mp_find_str(buf_blob(&answer), "not_tried", names, sizeof names);
         if (names[0] != '\0') {
-            cli_note(c, "not tried from %s, which did not answer: it must reach PostgreSQL too",
+            cli_note(c,
+                     "the connection was not tested from %s, which did not respond; every "
+                     "authority must be able to reach PostgreSQL",
                      names);
         }
         rc = wait_and_show(c, buf_blob(&answer));
@@ -166,7 +171,7 @@ int cli_run_mirror_enable(struct cli *c)
 int cli_run_mirror_disable(struct cli *c)
 {
     struct buf path;
-    int rc = cli_confirm(c, "stop recording in PostgreSQL?");
+    int rc = cli_confirm(c, "Stop mirroring to PostgreSQL?");
     if (rc != CLI_OK) {
         return rc;
     }
@@ -216,7 +221,7 @@ static void show_comparison(struct cli *c, struct blob doc)
     static const struct out_col rows[] = {
         {"TABLE", "table", OUT_TEXT},
         {"ROW", "key", OUT_TEXT},
-        {"WHAT", "what", OUT_STATE},
+        {"DIFFERENCE", "what", OUT_STATE},
         {"COLUMNS", "columns", OUT_TEXT},
     };
     if (c->json) {
@@ -238,7 +243,7 @@ int cli_run_mirror_verify(struct cli *c)
     if (rc == CLI_OK) {
         show_comparison(c, buf_blob(&doc));
         if (mp_find_int(buf_blob(&doc), "differences") > 0) {
-            cli_note(c, "the mirror is not to be believed: find out who changed it, then `rap "
+            cli_note(c, "the mirror cannot be trusted; investigate who changed it, then run `rap "
                         "mirror rebuild`");
             rc = CLI_DEGRADED;
         }
@@ -267,7 +272,7 @@ int cli_run_mirror_rebuild(struct cli *c)
         }
         show_comparison(c, buf_blob(&doc));
     }
-    rc = cli_confirm(c, "write these rows in PostgreSQL as the state has them?");
+    rc = cli_confirm(c, "Overwrite these rows in PostgreSQL with the cluster state?");
     if (rc != CLI_OK) {
         goto out;
     }

@@ -38,9 +38,10 @@ static void show_others(struct cli *c, struct blob doc, const char *own)
         mp_find_str(item, "address", address, sizeof address);
         if (strcmp(id, own) != 0) {
             cli_note(c,
-                     "  fenced: %s (%s) at %s%s: it re-joins when it comes back, without a vote at "
-                     "first; remove it if it does not",
-                     name, id, address, is_among(doc, "reachable", id) ? ", in reach now" : "");
+                     "  fenced: %s (%s) at %s%s: rejoins when it is back online, at first without "
+                     "a vote; remove it if it is permanently lost",
+                     name, id, address,
+                     is_among(doc, "reachable", id) ? ", currently reachable" : "");
         }
     }
 }
@@ -55,17 +56,19 @@ static void show_plan(struct cli *c, struct blob doc)
     mp_find_str(doc, "last_stamp_at", stamp, sizeof stamp);
     cli_note(c, "%s: cluster %s, epoch %lld -> %lld", kind, cluster,
              (long long)mp_find_int(doc, "epoch"), (long long)mp_find_int(doc, "new_epoch"));
-    cli_note(c, "  goes on: %s (%s), the only voter, from entry %lld of term %lld (last stamp %s)",
+    cli_note(c,
+             "  survivor: %s (%s) becomes the only voter, from entry %lld of term %lld (last "
+             "timestamp %s)",
              name[0] == '\0' ? "this host" : name, own, (long long)mp_find_int(doc, "base_index"),
              (long long)mp_find_int(doc, "base_term"), stamp[0] == '\0' ? "-" : stamp);
     show_others(c, doc, own);
-    cli_note(c,
-             "  may be lost: whatever the others decided after that entry without this host. Each "
-             "of them reports it when it comes back (`rap partition list`)");
+    cli_note(
+        c,
+        "  may be lost: changes that the other authorities committed after that entry without this "
+        "host. Each authority reports such changes when it is back online (`rap partition list`)");
     if (strcmp(kind, "recover") == 0) {
-        cli_note(c,
-                 "  with more than one survivor, compare: recover the one with the highest term, "
-                 "then entry (--dry-run shows them)");
+        cli_note(c, "  if several authorities survived, compare them with --dry-run, and recover "
+                    "the authority with the highest term, then the highest entry");
     }
 }
 
@@ -87,7 +90,8 @@ static int sign_issuer(struct cli *c, const struct owner_root *owner, struct blo
     mp_find_str(doc, "node_id", id, sizeof id);
     bad = bad != 0 ? bad : uuid_parse(id, &spec.node_id);
     if (bad != 0 || hex_decode(hex, spec.public_key, sizeof spec.public_key) != 0) {
-        return cli_fail(c, -ERR_MALFORMED, NULL, "the key to certify does not read");
+        return cli_fail(c, -ERR_MALFORMED, NULL,
+                        "the public key in the recovery plan is malformed");
     }
     return owner_certify(c, owner, &spec, ret);
 }
@@ -103,7 +107,8 @@ static int sign_plan(struct cli *c, struct blob doc, struct cli_consent *ret)
     if (hex_decode(hex, body, n) != 0 || recovery_statement_decode(blob_of(body, n), &s) != 0 ||
         s.epoch != (uint64_t)mp_find_int(doc, "new_epoch") ||
         s.base_index != (uint64_t)mp_find_int(doc, "base_index")) {
-        return cli_fail(c, -ERR_MALFORMED, NULL, "the statement to sign is not what was shown");
+        return cli_fail(c, -ERR_MALFORMED, NULL,
+                        "the statement to sign does not match the plan shown");
     }
     int rc = owner_open(c, &s.cluster_id, NULL, &owner);
     if (rc != CLI_OK) {
@@ -111,7 +116,7 @@ static int sign_plan(struct cli *c, struct blob doc, struct cli_consent *ret)
     }
     int err = statement_sign(owner.key, &s, &ret->statement);
     rc = err == 0 ? sign_issuer(c, &owner, doc, &ret->issuer)
-                  : cli_fail(c, err, NULL, "the statement cannot be signed");
+                  : cli_fail(c, err, NULL, "cannot sign the recovery statement");
     owner_close(&owner);
     return rc;
 }
@@ -119,7 +124,7 @@ static int sign_plan(struct cli *c, struct blob doc, struct cli_consent *ret)
 int cli_consent(struct cli *c, struct blob doc, struct cli_consent *ret)
 {
     show_plan(c, doc);
-    int rc = cli_confirm(c, "Go on from here, without the others?");
+    int rc = cli_confirm(c, "Continue the cluster from this authority, without the others?");
     return rc != CLI_OK ? rc : sign_plan(c, doc, ret);
 }
 
@@ -137,7 +142,8 @@ static int sign_skip(struct cli *c, struct blob doc, struct cli_consent *ret)
     if (hex_decode(hex, body, statement.len) != 0 ||
         msg_decode(&entry_skip_desc, MSG_STRICT, statement, &s) != 0 ||
         s.index != (uint64_t)mp_find_int(doc, "index")) {
-        return cli_fail(c, -ERR_MALFORMED, NULL, "the statement to sign is not what was shown");
+        return cli_fail(c, -ERR_MALFORMED, NULL,
+                        "the statement to sign does not match the entry shown");
     }
     int rc = owner_open(c, &s.cluster_id, NULL, &owner);
     if (rc == CLI_OK) {
@@ -153,17 +159,20 @@ static int consent_to_skip(struct cli *c, struct blob doc, struct cli_consent *r
     struct mp_reader r;
     mp_reader_init(&r, mp_find(doc, "commands"));
     uint32_t n = mp_get_array(&r, UINT32_MAX);
-    cli_note(c, "entry %lld of term %lld is taken out of the log of this authority. In it:",
+    cli_note(c,
+             "entry %lld of term %lld will be removed from the log of this authority. The entry "
+             "contains:",
              (long long)mp_find_int(doc, "index"), (long long)mp_find_int(doc, "term"));
     for (uint32_t i = 0; i < n; i++) {
         struct blob name = mp_get_str(&r, 64);
         cli_note(c, "  %.*s", (int)name.len, (const char *)name.data);
     }
     if (n == 0) {
-        cli_note(c, "  nothing that can be read");
+        cli_note(c, "  no readable commands");
     }
-    cli_note(c, "  Do the same on every authority: one that keeps it stops there");
-    int rc = cli_confirm(c, "Go on without it?");
+    cli_note(c,
+             "  Skip this entry on every authority: an authority that keeps the entry stops at it");
+    int rc = cli_confirm(c, "Skip this entry?");
     return rc != CLI_OK ? rc : sign_skip(c, doc, ret);
 }
 
@@ -206,10 +215,12 @@ int cli_run_authority_recover(struct cli *c)
     if (rc == CLI_OK) {
         out_doc(c, buf_blob(&o.doc));
         if (err == 0) {
-            cli_note(c, "done: %s",
-                     skip != 0
-                         ? "do the same on the other authorities, then start them all"
-                         : "start it with `rap agent run`, then remove or bring back the others");
+            cli_note(
+                c, "done: %s",
+                skip != 0
+                    ? "repeat this command on the other authorities, then start all authorities"
+                    : "start this authority with `rap agent run`, then remove or restart the other "
+                      "authorities");
         }
     }
     buf_fini(&o.doc);
@@ -241,8 +252,10 @@ static int wait_epoch(struct cli *c, int64_t epoch, struct buf *doc)
     for (;;) {
         int64_t left = end - (int64_t)clock_mono_ms();
         if (left <= 0) {
-            return cli_fail(c, -ERR_TIMEOUT, "look at the daemon's log and at `rap status`",
-                            "the authority is not in epoch %lld after %us", (long long)epoch,
+            return cli_fail(c, -ERR_TIMEOUT,
+                            "run `rap status`, and check the daemon's log on the authority "
+                            "(`journalctl -u rap`)",
+                            "the authority has not reached epoch %lld after %us", (long long)epoch,
                             c->timeout_ms / 1000);
         }
         buf_clear(doc);
@@ -302,12 +315,12 @@ int cli_run_partition_divergence(struct cli *c)
     struct buf path;
     if (c->operands[0] == NULL) {
         struct out_list own = {"/v1/divergence/own", cols, n, true,
-                               "this authority decided nothing apart"};
+                               "This authority has no divergent changes."};
         return out_list(c, &own);
     }
     util_path(&path, "/v1/divergence/", c->operands[0], "");
     struct out_list list = {buf_cstr(&path), cols, n, false,
-                            "nothing was decided apart, or nothing was reported yet"};
+                            "No divergent changes have been reported."};
     int rc = out_list(c, &list);
     buf_fini(&path);
     return rc;
@@ -335,7 +348,7 @@ static int sign_consent(struct cli *c, struct blob report, uint8_t sig[PKI_SIG_B
                                     .rows = (uint64_t)mp_find_int(report, "rows_total")};
     mp_find_str(report, "node_id", text, sizeof text);
     if (uuid_parse(text, &consent.node_id) != 0) {
-        return cli_fail(c, -ERR_MALFORMED, NULL, "the report has no node");
+        return cli_fail(c, -ERR_MALFORMED, NULL, "the divergence report has no node ID");
     }
     int rc = util_own_cluster(c, &consent.cluster_id);
     rc = rc != CLI_OK ? rc : owner_open(c, &consent.cluster_id, NULL, &owner);
@@ -357,9 +370,9 @@ int cli_run_partition_merge(struct cli *c)
                                       : blob_of(NULL, 0);
     if (rc == CLI_OK && report.len == 0) {
         rc = cli_fail(c, -ERR_NOT_FOUND,
-                      "see `rap partition reports`; a fenced authority reports by "
-                      "itself as soon as it reaches the leader",
-                      "no report of %s", c->operands[0]);
+                      "check `rap partition reports`; a fenced authority sends its report "
+                      "automatically when it reaches the leader",
+                      "no divergence report from %s", c->operands[0]);
     }
     if (rc != CLI_OK) {
         buf_fini(&list);
@@ -368,12 +381,12 @@ int cli_run_partition_merge(struct cli *c)
     mp_find_str(report, "node_id", id, sizeof id);
     mp_find_str(report, "node_name", name, sizeof name);
     cli_note(c,
-             "%s gives up %lld commands of epoch %lld after entry %lld (`rap partition divergence "
-             "%s` lists them), then catches up and votes again",
+             "%s will discard %lld commands of epoch %lld after entry %lld (`rap partition "
+             "divergence %s` lists them), then catch up and become a voter again",
              name, (long long)mp_find_int(report, "rows_total"),
              (long long)mp_find_int(report, "from_epoch"),
              (long long)mp_find_int(report, "common_index"), name);
-    rc = cli_confirm(c, "Let it come back without them?");
+    rc = cli_confirm(c, "Discard these commands and readmit the authority?");
     rc = rc != CLI_OK ? rc : sign_consent(c, report, sig);
     if (rc == CLI_OK) {
         util_path(&path, "/v1/partitions/merge", NULL, "");
