@@ -178,7 +178,9 @@ static void on_pending(struct attempt *t, const struct enroll_status *st)
 {
     struct join *j = t->join;
     char until[CLOCK_TEXT_MAX] = "";
-    enum join_event ev = j->acked ? JOIN_STILL_PENDING : JOIN_SUBMITTED;
+    enum join_event ev = j->acked                ? JOIN_STILL_PENDING
+                         : st->auto_approve != 0 ? JOIN_AUTO_APPROVING
+                                                 : JOIN_SUBMITTED;
     if (!j->acked || join_is_lost(j->member)) {
         j->acked = true;
         (void)join_mark_acked(j->member);

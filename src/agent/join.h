@@ -9,7 +9,8 @@ enum join_event {
     JOIN_SUBMITTED,
     JOIN_STILL_PENDING,
     JOIN_APPROVED_EVENT,
-    JOIN_WAITING /* an authority asked to come again later */
+    JOIN_WAITING,       /* an authority asked to come again later */
+    JOIN_AUTO_APPROVING /* replaces JOIN_SUBMITTED when no administrator has to act */
 };
 
 struct join_options {

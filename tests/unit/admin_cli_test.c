@@ -602,10 +602,26 @@ static void test_the_way_on_is_a_command_that_there_is(void **state)
     assert_null(strstr(o.err, "status list"));
 }
 
+/* The data directory of these tests has no authority certificate, so the host counts as an ordinary node. */
+static void test_advice_on_an_ordinary_node_needs_no_local_authority(void **state)
+{
+    (void)state;
+    fake_admin_rule(fake, "status.show", -ERR_DENIED, NULL, 1);
+    fake_admin_rule(fake, "status.show", -ERR_CONFLICT, NULL, 1);
+    fake_admin_rule(fake, "status.show", -ERR_NOT_FOUND, NULL, 1);
+    assert_int_equal(rap("status"), CLI_DENIED);
+    contains(o.err, "next: ask an administrator");
+    assert_int_equal(rap("status"), CLI_CONFLICT);
+    assert_null(strstr(o.err, "rap cluster show"));
+    assert_int_equal(rap("status"), CLI_NOT_FOUND);
+    contains(o.err, "`rap node list` on an authority");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         CLI_TEST(test_status_says_how_the_host_is),
+        CLI_TEST(test_advice_on_an_ordinary_node_needs_no_local_authority),
         CLI_TEST(test_status_of_a_host_that_is_cut_off_says_what_still_works),
         CLI_TEST(test_a_crowd_at_the_socket_is_no_missing_daemon),
         CLI_TEST(test_documents_within_documents_are_flattened),

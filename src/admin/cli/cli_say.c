@@ -1,6 +1,7 @@
 /* How the command line ends: messages on stderr, exit codes, questions. */
 #include "admin/cli/remote.h"
 #include "admin/cli/cli_priv.h"
+#include "admin/cli/cli_util.h"
 
 #include "json/json.h"
 #include "client/login/device.h"
@@ -48,6 +49,28 @@ static const struct {
 
 #define ADVICE_MAX 512
 
+/* Replaces the generic advice that names a command which only an authority answers. NULL: the generic advice works.
+ * A user who may not read the node's certificate gets the advice for an ordinary node. */
+static const char *advice_without_authority(const struct cli *c, int rc, bool listed)
+{
+    struct pki_cert cert;
+    const int code = err_exit(rc);
+    if (c->remote != NULL || c->data_dir == NULL ||
+        (cli_read_identity(c->data_dir, &cert) && cert.authority)) {
+        return NULL;
+    }
+    if (code == CLI_DENIED) {
+        return "ask an administrator, who can find the reason with `rap audit list` on an "
+               "authority";
+    }
+    if (code == CLI_NOT_FOUND && !listed) {
+        return "check the name; `rap ls` lists your resources, and `rap node list` on an authority "
+               "lists the nodes";
+    }
+    return code == CLI_CONFLICT && !listed ? "check the state of this node with `rap status`"
+                                           : NULL;
+}
+
 /* For every other error: by its kind, and the command that was typed. */
 static const char *advice(const struct cli *c, int rc, char buf[ADVICE_MAX])
 {
@@ -59,6 +82,10 @@ static const char *advice(const struct cli *c, int rc, char buf[ADVICE_MAX])
         if (rc == -advice_of[i].error) {
             return advice_of[i].next;
         }
+    }
+    const char *local = advice_without_authority(c, rc, listed);
+    if (local != NULL) {
+        return local;
     }
     switch (err_exit(rc)) {
         case CLI_USAGE:

@@ -141,7 +141,9 @@ static void look(struct enrolling *e, bool say_pending)
                "the join request expired before it was approved; join again with a new token");
     } else if (say_pending) {
         /* Not applied here yet, or pending: the same to the host. */
+        const bool automatic = request_token_auto_approves(e->a->fsm, e->token_hash);
         send_status(e, &(struct enroll_status){.state = ENROLL_PENDING,
+                                               .auto_approve = automatic,
                                                .join_id = e->join_id,
                                                .expires_at_ms = r.expires_at_ms});
     }

@@ -68,7 +68,11 @@ int cli_run_workspace_open(struct cli *c)
     mp_find_str(buf_blob(&checked), "next_gate", next, sizeof next);
     mp_find_str(buf_blob(&checked), "detail", detail, sizeof detail);
     if (rc == CLI_OK && detail[0] != '\0') {
-        rc = cli_fail(c, -ERR_UNSUPPORTED, NULL, "%s: %s", c->operands[0], detail);
+        const char *fix =
+            mp_find_bool(buf_blob(&checked), "binary")
+                ? "check the daemon's log on that node (`journalctl -u rap`), then try again"
+                : "install or reinstall the package rap-workspace on that node, then try again";
+        rc = cli_fail(c, -ERR_UNSUPPORTED, fix, "%s: %s", c->operands[0], detail);
     }
     size_t i = 0;
     while (next[0] != '\0' && i < ARRAY_SIZE(gates) && strcmp(gates[i], next) != 0) {

@@ -33,5 +33,7 @@ bool request_is_pending(struct db *db, const char *id);
 /* The waiting requests whose token admits hosts by itself: id, node_fingerprint, join_token_id. From LEVEL_AUTO_APPROVE
  * on. */
 struct db_stmt *requests_to_admit(struct fsm *f, int64_t now_ms, int64_t max);
+/* Whether requests_to_admit covers the requests that use this token. False if the token is unknown. */
+bool request_token_auto_approves(struct fsm *f, const uint8_t token_hash[PKI_HASH_BYTES]);
 
 #endif

@@ -85,17 +85,36 @@ bool request_is_pending(struct db *db, const char *id)
            1;
 }
 
+/* The condition on a token t that approves its requests. The parameter is fsm_local_read_only(). */
+#define TOKEN_AUTO_APPROVES "t.auto_approve = 1 AND t.revoked_at IS NULL" \
+    " AND (? = 0 OR t.created_by_user_id GLOB '" ACTOR_USER "*')"
+
 struct db_stmt *requests_to_admit(struct fsm *f, int64_t now_ms, int64_t max)
 {
     struct db_stmt *st = db_prepare(
-        f->db, "SELECT r.id, r.node_fingerprint, r.join_token_id FROM node_join_requests r"
-               " INDEXED BY node_join_requests_ending"
-               " CROSS JOIN node_join_tokens t ON t.id = r.join_token_id"
-               " WHERE r.status = 'pending' AND r.expires_at > ? AND t.auto_approve = 1"
-               " AND t.revoked_at IS NULL AND (? = 0 OR t.created_by_user_id GLOB"
-               " '" ACTOR_USER "*') LIMIT ?");
+        f->db,
+        "SELECT r.id, r.node_fingerprint, r.join_token_id FROM node_join_requests r"
+        " INDEXED BY node_join_requests_ending"
+        " CROSS JOIN node_join_tokens t ON t.id = r.join_token_id"
+        " WHERE r.status = 'pending' AND r.expires_at > ? AND " TOKEN_AUTO_APPROVES " LIMIT ?");
     db_bind_int(st, now_ms);
     db_bind_int(st, fsm_local_read_only(f));
     db_bind_int(st, max);
     return st;
+}
+
+bool request_token_auto_approves(struct fsm *f, const uint8_t token_hash[PKI_HASH_BYTES])
+{
+    char hex[2 * PKI_HASH_BYTES + 1];
+    if (fsm_level(f) < LEVEL_AUTO_APPROVE) {
+        return false;
+    }
+    hex_encode(token_hash, PKI_HASH_BYTES, hex);
+    struct db_stmt *st = db_prepare(
+        f->db, "SELECT 1 FROM node_join_tokens t WHERE t.token_hash = ? AND " TOKEN_AUTO_APPROVES);
+    db_bind_text(st, hex);
+    db_bind_int(st, fsm_local_read_only(f));
+    const bool approves = db_step(st) == 1;
+    db_done(st);
+    return approves;
 }
