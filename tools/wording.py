@@ -38,6 +38,12 @@ RETIRED = [
     (r"(a|the) film", "\"video\""),
     (r"the judge", "\"history checker\""),
     (r"a herd", "\"reconnect storm\""),
+    (r"node behind which", "\"serving node\""),
+    (r"counts? no more", "\"is no longer valid\""),
+    (r"stands? in line", "\"is queued\""),
+    (r"is said twice", "\"is given twice\""),
+    (r"takes? back|turn(s|ed)? away|(let|lets) (them|it|him|her) in", "\"revoke\", \"reject\" or \"admit\""),
+    (r"no way (there|by|into)", "\"no route\" or \"no path\""),
     (r"of before", "\"previous\""),
     (r"for good(?! reason)|for ever", "\"permanently\""),
 ]
