@@ -204,7 +204,7 @@ def test_a_terminal_is_signed_in_by_a_browser(env):
     refused = here.rap("idp", "create", "mine", "--issuer", provider.url, "--client-id", "rap")
     expect(refused.rc == DENIED, "only who runs the platform lets a provider in", refused)
     unknown = there.rap(*words[:3], "other", *words[4:])
-    expect(unknown.rc == NOT_FOUND and "is it corp?" in unknown.err, "another name", unknown)
+    expect(unknown.rc == NOT_FOUND and "did you mean corp?" in unknown.err, "another name", unknown)
 
     used = spawn(env, [env.rap, "connect", "db", "--stdio"], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                  stderr=subprocess.PIPE, env=clean_env() | {"HOME": here.home})
