@@ -18,13 +18,14 @@ export function Resources() {
   return (
     <With reads={{ resources: reads.resourcesLike(q), open: reads.open, silent: optional(reads.nodes({ health: "stale" })) }}>
       {({ resources: { items, next_cursor }, open, silent }) => {
-        const away = items.filter((r) => isAway(r, silent?.items ?? []) || !isServed(r));
+        // An organization administrator cannot see nodes, so the status is on the Organization page instead.
+        const away = silent === null ? [] : items.filter((r) => isAway(r, silent.items) || !isServed(r));
         const openOn = (r: Resource) => open.items.filter((s) => s.resource_id === r.id).length;
         return (
           <>
             <Head title="Resources" command={q === "" ? "rap resource list" : `rap resource list --search ${word(q)}`}>
               {items.length === 0 ? "A resource is a service that users reach through a node."
-                : away.length === 0 ? `${count(items.length, "resource")}${next_cursor === null ? "" : " shown"}, all reachable.`
+                : away.length === 0 ? `${count(items.length, "resource")}${next_cursor === null ? "" : " shown"}${silent === null ? "" : ", all reachable"}.`
                 : `Offline: ${named(away.map((r) => r.name), "resource")}.`}
             </Head>
             <Filters><Search label="Search resources" /></Filters>
@@ -33,8 +34,10 @@ export function Resources() {
                 { name: "Name", cell: fullName, under: (r) => [r.protocol, r.node_name ?? r.egress_pool_name].filter(Boolean).join(" via ") },
                 { name: "Description", cell: (r) => r.purpose, wide: true },
                 { name: "Protocol", cell: (r) => r.protocol, wide: true },
-                { name: "Serving node", cell: (r) => r.node_name ?? r.egress_pool_name ?? "none", wide: true },
-                { name: "Status", cell: (r) => <State of={away.includes(r) ? "stale" : "healthy"} /> },
+                ...(silent === null ? [] : [
+                  { name: "Serving node", cell: (r: Resource) => r.node_name ?? r.egress_pool_name ?? "none", wide: true },
+                  { name: "Status", cell: (r: Resource) => <State of={away.includes(r) ? "stale" : "healthy"} /> },
+                ]),
                 { name: "Sessions", cell: (r) => openOn(r) || <span class="note">0</span>, end: true },
               ]} />
           </>
