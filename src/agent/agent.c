@@ -4,12 +4,13 @@
  * Failure paths:
  *   the stream ends, a heartbeat fails, a configuration does not verify -> the uplink waits, then tries
  *     the next authority
- *   revoked, by a verified configuration or by an authority's answer -> logged once, asked again rarely
+ *   revoked, by a verified configuration or by an authority's answer -> logged once, stored, asked again rarely
  *   the configuration expires, or nobody answers -> degraded; what is in force stays in force
  *   close -> stream reset, rpcs and look-ups cancelled; the agent is freed when the last one and the
  *     timer have come back */
 #include "agent/agent_impl.h"
 
+#include "agent/behind.h"
 #include "base/clock.h"
 #include "base/rng.h"
 
@@ -17,6 +18,7 @@
 #define HEARTBEAT_DEFAULT_MS 15000
 #define WAKE_MAX_MS 60000 /* wall-clock dates are looked at this often, for the clock may jump */
 #define LAST_AUTHORITY_KEY "last_authority"
+#define REVOKED_KEY "revoked" /* the fingerprint of the key that an authority refused */
 
 uint64_t agent_mono_ms(void)
 {
@@ -124,11 +126,43 @@ int agent_load_identity(struct agent *a, struct errmsg *em)
     return rc;
 }
 
+/* A revoked node gets no further configuration, so the stored one would let it serve again after a restart. */
+static void store_revocation(struct agent *a)
+{
+    struct errmsg em = ERRMSG_INIT;
+    const int rc = a->revoked ? member_put(a->member, REVOKED_KEY,
+                                           blob_of(a->leaf.fingerprint, PKI_HASH_BYTES), &em)
+                              : member_drop(a->member, REVOKED_KEY, &em);
+    if (rc == 0) {
+        return;
+    }
+    log_warn(LOG_AGENT, "revocation state not stored", "why=\"%s\" next=\"free disk space\"",
+             em.text);
+    if (a->revoked) {
+        behind_mark(a->member->dir, true);
+    }
+}
+
 static void set_revoked(struct agent *a, bool revoked)
 {
     a->revoked = revoked;
     if (a->cfg.revocation_changed != NULL) {
         a->cfg.revocation_changed(a->cfg.data);
+    }
+    store_revocation(a);
+}
+
+static void load_revocation(struct agent *a)
+{
+    struct buf stored;
+    buf_init(&stored, PKI_HASH_BYTES);
+    a->revoked = member_get(a->member, REVOKED_KEY, &stored) == 0 &&
+                 blob_equal(buf_blob(&stored), blob_of(a->leaf.fingerprint, PKI_HASH_BYTES));
+    buf_fini(&stored);
+    if (a->revoked) {
+        log_error(LOG_AGENT, "identity revoked",
+                  "why=\"an authority refused this node's key before the restart\" next=\"%s\"",
+                  "stop rap, remove the member directory and run rap join with a new token");
     }
 }
 
@@ -150,13 +184,18 @@ void agent_bar(struct agent *a, const char *why)
               why);
 }
 
-void agent_contact(struct agent *a)
+static void lift_revocation(struct agent *a)
 {
-    a->last_contact_ms = clock_wall_ms();
     if (a->revoked && (a->in_force == NULL || !config_revokes(a->in_force, a->leaf.fingerprint))) {
         set_revoked(a, false);
         log_info(LOG_AGENT, "identity accepted again", "%s", "");
     }
+}
+
+void agent_contact(struct agent *a)
+{
+    a->last_contact_ms = clock_wall_ms();
+    lift_revocation(a);
 }
 
 const struct config *agent_in_force(const struct agent *a)
@@ -174,8 +213,13 @@ void agent_held(const struct agent *a, uint64_t *ret_audit_seq, uint64_t *ret_se
 
 int agent_offer_config(struct agent *a, struct blob signed_config, struct errmsg *em)
 {
-    return a->closing ? errmsg_set(em, -ERR_CANCELED, "the node is shutting down")
-                      : apply_config(a, signed_config, em);
+    const int rc = a->closing ? errmsg_set(em, -ERR_CANCELED, "the node is shutting down")
+                              : apply_config(a, signed_config, em);
+    /* An authority sends no heartbeat whose answer could lift a stored revocation. */
+    if (rc == 0 && a->uplink.local) {
+        lift_revocation(a);
+    }
+    return rc;
 }
 
 /* --- the subscription --- */
@@ -587,6 +631,7 @@ int agent_open(const struct agent_config *config, struct agent **ret, struct err
         report_load(a);
         peers_load(a);
         seek_load(a);
+        load_revocation(a);
         rc = apply_stored(a, em);
     }
     if (rc != 0) {

@@ -41,6 +41,13 @@ def test_revoked_gateway_releases_its_subnet(env):
     c = single_gateway(env)
     c.a1.ok("node", "revoke", "n5", "--reason", "replaced", "--yes")
     wait_until(lambda: is_stopped(c), "the revoked gateway to release the shared address")
+    c.a1.stop()
+    c.n5.stop()
+    logged = len(c.n5.log())
+    c.n5.start(wait=False)
+    wait_until(lambda: 'msg="degraded"' in c.n5.log()[logged:], "n5 to miss several heartbeats")
+    status = c.n5.status()
+    expect(status["health"] == "revoked" and is_stopped(c), "the gateway to stay revoked without an authority", status)
 
 
 def test_gateway_stops_during_a_cut_off_and_resumes_after_it(env):

@@ -141,6 +141,29 @@ static void test_session_closed_as_revoked_ends_in_a_clear_state(void **state)
     assert_true(fake_run_until(&f->loop, is_revoked, f));
 }
 
+static bool is_accepted(void *data)
+{
+    return !is_revoked(data);
+}
+
+/* A revoked node gets no configuration that says so. One authority's word counts only until an authority accepts the node. */
+static void test_revocation_survives_a_restart_until_an_authority_accepts_the_node(void **state)
+{
+    struct fixture *f = *state;
+    test_session_closed_as_revoked_ends_in_a_clear_state(state);
+    stop_node(f);
+    start_node(f);
+    assert_true(agent_is_revoked(f->agent)); /* before any authority has answered */
+
+    stop_node(f);
+    pki_trust_clear_bans(f->cluster.trust);
+    start_node(f);
+    assert_true(fake_run_until(&f->loop, is_accepted, f));
+    stop_node(f);
+    start_node(f);
+    assert_false(agent_is_revoked(f->agent));
+}
+
 static void test_authority_known_by_name_is_looked_up(void **state)
 {
     struct fixture *f = *state;
@@ -474,6 +497,7 @@ int main(void)
         T(test_lost_authority_is_replaced_by_the_other),
         T(test_own_revocation_ends_in_a_clear_state),
         T(test_session_closed_as_revoked_ends_in_a_clear_state),
+        T(test_revocation_survives_a_restart_until_an_authority_accepts_the_node),
         T(test_authority_known_by_name_is_looked_up),
         T(test_config_that_becomes_old_while_subscribed_is_requested_again),
         T(test_expired_config_kept_but_degraded_until_a_new_one),
