@@ -86,6 +86,7 @@
 #define ORGANIZATION_GRANTS_MAX 2000
 #define ORGANIZATION_CODES_MAX 2000
 #define ORGANIZATION_REVOKED_DEVICES_MAX 2000
+#define ORGANIZATION_LEASES_MAX 256 /* at two nodes; applies only while those have no room */
 #define GRANT_HOURS_MAX_BYTES 48
 #define SSH_LOGIN_MAX_BYTES 32   /* a user of a host */
 #define SSH_LOGINS_MAX_BYTES 128 /* "dev,root": of one grant */

@@ -1,5 +1,5 @@
 /* What every replica enforces for an organization administrator, even if the leader proposes the command regardless. */
-#include "lib/fsm_people.h"
+#include "lib/fsm_request.h"
 
 #include "authority/state/fsm_cut.h"
 #include "authority/state/fsm_impl.h"
@@ -352,6 +352,83 @@ static void test_the_oldest_revoked_devices_beyond_the_quota_are_deleted(void **
     tenants_fini(&t);
 }
 
+/* Adds leases of other devices that begin and end at the shared host. */
+static void add_leases(struct tenants *t, int count, uint32_t n, const char *status, int64_t age_ms)
+{
+    char id[UUID_TEXT_MAX], host[UUID_TEXT_MAX];
+    const struct uuid wanted = resource(n);
+    const uint32_t batch = ++t->w->next_request;
+    char *rows = xasprintf(
+        "printf('%08u-0000-7000-8000-%%012d', i), '', (SELECT organization_id FROM"
+        " organization_resources WHERE id = '%s'), '%s', 'remote_workspace', '%s', 'g',"
+        " printf('%08u%%056d', i), '%s', %lld, %lld",
+        batch, fsm_id(&wanted, id), id, fsm_id(&t->host, host), batch, status,
+        (long long)(t->w->now_ms - age_ms), (long long)(t->w->now_ms + FSM_HOUR));
+    insert_rows(
+        t, count,
+        "service_channel_leases (id, cluster_id, organization_id, resource_id,"
+        " service_class, entry_node_id, grant_id, device_key, status, issued_at, expires_at)",
+        rows);
+    free(rows);
+}
+
+static int64_t count_leases(struct tenants *t, const char *organization, const char *status)
+{
+    char sql[160];
+    (void)snprintf(sql, sizeof sql,
+                   "SELECT count(*) FROM service_channel_leases WHERE organization_id = '%s' AND"
+                   " status = '%s'",
+                   organization, status);
+    return fsm_count(t->w, sql);
+}
+
+static void test_an_organization_above_its_lease_quota_makes_room_for_others(void **state)
+{
+    struct tenants t;
+    tenants_init(&t, *state);
+    platform_grants(&t, &t.ana, ACME_DB, "");
+    platform_grants(&t, &t.boss, ACME_DB, "");
+    platform_grants(&t, &t.gina, GLOBEX_DB, "");
+    platform_grants(&t, &t.gina, PLATFORM_DB, "");
+    add_leases(&t, LEASES_OF_NODE_MAX - 1, ACME_DB, "active", 0);
+    fsm_must(t.w, fsm_request_lease(t.w, &t.ana, "acme/db")); /* The nodes still have room. */
+    expect_refusal(&t, fsm_request_lease(t.w, &t.boss, "acme/db"), "lease_quota_reached");
+
+    fsm_must(t.w, fsm_request_lease(t.w, &t.gina, "globex/db"));
+    assert_int_equal(count_leases(&t, "acme", "pending"), 0); /* An access request ends first. */
+    fsm_must(t.w, fsm_request_lease(t.w, &t.gina, "vault"));
+    assert_int_equal(count_leases(&t, "acme", "active"), LEASES_OF_NODE_MAX - 2);
+    assert_int_equal(fsm_count(t.w, "SELECT count(*) FROM cluster_audit_events WHERE event_type ="
+                                    " 'lease_ended' AND details LIKE '%organization_quota%'"),
+                     2);
+    tenants_fini(&t);
+}
+
+static void test_leases_within_the_quota_and_those_of_the_platform_stay(void **state)
+{
+    struct tenants t;
+    tenants_init(&t, *state);
+    platform_grants(&t, &t.gina, GLOBEX_DB, "");
+    add_leases(&t, ORGANIZATION_LEASES_MAX, ACME_DB, "active", 0);
+    add_leases(&t, LEASES_OF_NODE_MAX - ORGANIZATION_LEASES_MAX, PLATFORM_DB, "active", 0);
+    expect_refusal(&t, fsm_request_lease(t.w, &t.gina, "globex/db"), "lease_limit_reached");
+    tenants_fini(&t);
+}
+
+static void test_an_organization_at_its_quota_evicts_no_access_request_of_another(void **state)
+{
+    struct tenants t;
+    tenants_init(&t, *state);
+    platform_grants(&t, &t.ana, ACME_DB, "");
+    add_leases(&t, 10, GLOBEX_DB, "pending", FSM_HOUR / 2);
+    add_leases(&t, LEASES_OF_NODE_MAX - 10, ACME_DB, "active", 0);
+    expect_refusal(&t, fsm_request_lease(t.w, &t.ana, "acme/db"), "lease_quota_reached");
+    t.w->now_ms += FSM_HOUR / 4; /* Its own leases are unused by now. */
+    fsm_must(t.w, fsm_request_lease(t.w, &t.ana, "acme/db"));
+    assert_int_equal(count_leases(&t, "globex", "pending"), 10);
+    tenants_fini(&t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -363,6 +440,9 @@ int main(void)
         FSM_TEST_RAISED(test_the_user_quota_counts_users_whose_role_was_removed),
         FSM_TEST_RAISED(test_grants_and_login_codes_have_quotas),
         FSM_TEST_RAISED(test_the_oldest_revoked_devices_beyond_the_quota_are_deleted),
+        FSM_TEST_RAISED(test_an_organization_above_its_lease_quota_makes_room_for_others),
+        FSM_TEST_RAISED(test_leases_within_the_quota_and_those_of_the_platform_stay),
+        FSM_TEST_RAISED(test_an_organization_at_its_quota_evicts_no_access_request_of_another),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

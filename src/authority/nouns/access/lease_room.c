@@ -10,23 +10,28 @@
     "(l.entry_node_id = ?1 OR l.resource_id IN (SELECT o.id FROM organization_resources o"         \
     " JOIN organization_resources r ON (o.node_id = r.node_id OR o.egress_pool_id ="           \
     " r.egress_pool_id) WHERE r.id = ?2))"
+#define ORGANIZATION_ "(SELECT organization_id FROM organization_resources WHERE id = ?2)"
 /* A session is told of within seconds. */
 #define UNUSED_AFTER_MS 60000
 #define ROOM_STEP 16
 
 /* What nobody uses makes room, the ones first that would end first; who needs one again gets it again. Last comes what was used a
- * moment ago, for it may be in use again before that is told, and what waits for an approval. */
-static int make_room(struct fsm_ctx *x, const char *entry, const char *resource)
+ * moment ago, for it may be in use again before that is told, and what waits for an approval.
+ * spare_others keeps the access requests and approved leases of other organizations, which a client cannot simply get again. */
+static int make_room(struct fsm_ctx *x, const char *entry, const char *resource, bool spare_others)
 {
     struct db_stmt *st = db_prepare(
         x->db, "SELECT l.id FROM service_channel_leases l WHERE " OF_THESE_NODES_
                " AND l.issued_at < ?3 AND l.id NOT IN (SELECT lease_id FROM access_sessions WHERE"
-               " closed_at IS NULL) ORDER BY l.status = 'pending' OR l.id IN (SELECT lease_id FROM"
+               " closed_at IS NULL) AND NOT (?5 AND l.organization_id <> " ORGANIZATION_ " AND"
+               " (l.status = 'pending' OR l.approved_by_user_id IS NOT NULL))"
+               " ORDER BY l.status = 'pending' OR l.id IN (SELECT lease_id FROM"
                " access_sessions WHERE closed_at >= ?3), l.expires_at, l.id LIMIT ?4");
     db_bind_text(st, entry);
     db_bind_text(st, resource);
     db_bind_int(st, x->now_ms - UNUSED_AFTER_MS);
     db_bind_int(st, ROOM_STEP);
+    db_bind_int(st, spare_others);
     return fsm_leases_end(x, st, "unused");
 }
 
@@ -64,13 +69,102 @@ static int look_there(struct fsm_ctx *x, const char *entry, const char *resource
     return rc < 0 ? rc : 0;
 }
 
+static bool is_full(const struct leases_there *there)
+{
+    return there->count >= LEASES_OF_NODE_MAX || there->bytes > LEASES_BYTES_MAX;
+}
+
+/* --- the quota of an organization, which applies only while the nodes are full --- */
+
+static int check_quota(struct fsm_ctx *x, const char *entry, const char *resource)
+{
+    int64_t count = 0;
+    struct db_stmt *st = fsm_select(
+        x->db,
+        "SELECT count(*) FROM service_channel_leases l WHERE " OF_THESE_NODES_
+        " AND l.organization_id <> '' AND l.organization_id = " ORGANIZATION_,
+        entry);
+    db_bind_text(st, resource);
+    const int rc = fsm_one_int(st, &count);
+    if (rc < 0) {
+        return rc;
+    }
+    if (count < ORGANIZATION_LEASES_MAX) {
+        return 0;
+    }
+    return fsm_refuse(
+        x, -ERR_BUSY, WHY_NEW(lease_quota_reached),
+        "the nodes of this resource are full, and its organization has reached its quota of %d "
+        "leases and access requests there: close sessions that are no longer needed",
+        ORGANIZATION_LEASES_MAX);
+}
+
+/* Ends at most `wanted` leases of the organization that exceeds its quota most: access requests first, open sessions last. */
+static int end_leases_above_quota(struct fsm_ctx *x, const char *entry, const char *resource,
+                                  int64_t wanted)
+{
+    char organization[ORGANIZATION_MAX_BYTES + 1] = "";
+    int64_t excess = 0;
+    struct db_stmt *st = fsm_select(
+        x->db,
+        "SELECT l.organization_id, count(*) AS n FROM service_channel_leases l "
+        "WHERE " OF_THESE_NODES_
+        " AND l.organization_id <> '' GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT 1",
+        entry);
+    db_bind_text(st, resource);
+    const int rc = db_step(st);
+    if (rc == 1) {
+        (void)snprintf(organization, sizeof organization, "%s", db_col_text(st, "organization_id"));
+        excess = db_col_int(st, "n") - ORGANIZATION_LEASES_MAX;
+    }
+    db_done(st);
+    if (excess <= 0) {
+        return rc < 0 ? rc : 0;
+    }
+    st = fsm_select(
+        x->db,
+        "SELECT l.id FROM service_channel_leases l WHERE " OF_THESE_NODES_
+        " AND l.organization_id = ?3 ORDER BY l.status <> 'pending', l.id IN (SELECT lease_id FROM"
+        " access_sessions WHERE closed_at IS NULL), l.issued_at DESC, l.id LIMIT ?4",
+        entry);
+    db_bind_text(st, resource);
+    db_bind_text(st, organization);
+    db_bind_int(st, wanted < excess ? wanted : excess);
+    return fsm_leases_end(x, st, "organization_quota");
+}
+
+/* Frees room without harm to other organizations if possible, and otherwise enforces the quota. Updates `there`. */
+static int make_room_by_quota(struct fsm_ctx *x, const char *entry, const char *resource,
+                              struct leases_there *there)
+{
+    int rc = make_room(x, entry, resource, true);
+    if (rc == 0) {
+        rc = look_there(x, entry, resource, there);
+    }
+    if (rc == 0 && is_full(there)) {
+        rc = check_quota(x, entry, resource);
+    }
+    for (int64_t before = INT64_MAX; rc == 0 && is_full(there) && there->count < before;) {
+        const int64_t surplus = there->count - LEASES_OF_NODE_MAX;
+        before = there->count;
+        rc = end_leases_above_quota(x, entry, resource, surplus >= 0 ? surplus + 1 : 1);
+        if (rc == 0) {
+            rc = look_there(x, entry, resource, there);
+        }
+    }
+    return rc;
+}
+
 int fsm_lease_room(struct fsm_ctx *x, const char *entry, const char *resource)
 {
     struct leases_there there = {0};
     bool now = x->v->level >= LEVEL_29;
     int rc = look_there(x, entry, resource, &there);
-    if (rc == 0 && now && (there.count >= LEASES_OF_NODE_MAX || there.bytes > LEASES_BYTES_MAX)) {
-        rc = make_room(x, entry, resource);
+    if (rc == 0 && x->v->level >= LEVEL_30 && is_full(&there)) {
+        rc = make_room_by_quota(x, entry, resource, &there);
+    }
+    if (rc == 0 && now && is_full(&there)) {
+        rc = make_room(x, entry, resource, false);
         rc = rc != 0 ? rc : look_there(x, entry, resource, &there);
     }
     if (rc != 0) {
