@@ -2211,9 +2211,10 @@ paths:
       responses: {'200': {$ref: '#/components/responses/idp'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/person:
     get: {operationId: person.show, tags: [person], x-right: self, summary: "Show the calling user, their roles and
-      the methods that they may call", parameters: [{$ref: '#/components/parameters/stale'},
-      {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/person'},
-      default: {$ref: '#/components/responses/problem'}}}
+      the methods that they may call", parameters: [{name: logout, in: query, schema: {type: string}, description: "If
+      the login has expired or the user is disabled, identify the device instead of refusing"},
+      {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
+      responses: {'200': {$ref: '#/components/responses/person'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/person/terminal:
     get: {operationId: person.terminal, tags: [person], x-right: self, summary: "Open a shell on a resource for this
       authority's web console (HTTPS only)", parameters: [{$ref: '#/components/parameters/timeout'}],

@@ -7,6 +7,7 @@ import http.cookiejar
 import json
 import os
 import re
+import shutil
 import signal
 import ssl
 import subprocess
@@ -256,6 +257,20 @@ def test_a_sign_in_lasts_as_long_as_the_company_knows_them(env):
     expect(seen.rc == DENIED and "rap login --provider corp" in seen.err, "and is out within twelve", seen)
 
 
+def test_logout_revokes_an_expired_sso_login(env):
+    clock = Clock(env, os.path.join(env.folder, "clockskew"))
+    site, a1, provider = company(env, clock=clock)
+    prefix = ["env", *(f"{k}={v}" for k, v in clock.environment.items())]
+    here, copy = Terminal(env, name="here", prefix=prefix), Terminal(env, name="copy", prefix=prefix)
+    expect(here.sign_in(provider, "dev1", way_in(site))[0] == OK, "a login")
+    shutil.copytree(os.path.join(here.home, ".config"), os.path.join(copy.home, ".config"), dirs_exist_ok=True)
+    clock.ahead(13 * HOUR)
+    out = here.rap("logout")
+    expect(out.rc == OK and [d["trust_state"] for d in items(a1.cli("device", "list"))] == ["revoked"], "a revoked device", out)
+    refused = copy.rap("whoami")
+    expect(refused.rc == DENIED, "a copy of the key and its refresh token to be refused", refused)
+
+
 def test_a_sign_in_goes_on_as_soon_as_what_stood_in_its_way_is_gone(env):
     """Each morning the first command finds something out of order. That is no word of the company about them."""
     clock = Clock(env, os.path.join(env.folder, "clockskew"))
@@ -371,6 +386,17 @@ def test_the_company_confirms_what_somebody_decides(env):
     a1.ok("user", "readmit", "dev1")
     rc, said = here.sign_in(provider, "dev1", way_in(site))
     expect(rc == OK and "Logged in as dev1" in said, "until an administrator says otherwise", rc, said)
+
+
+def test_a_linked_account_is_an_administrators_first_and_last_factor(env):
+    site, a1, provider = company(env)
+    a1.ok("cluster", "update", "--factors", "required", "--yes")
+    boss = Terminal(env, name="boss").log_in(a1, f"127.0.0.1:{site.port}", "boss", "--role", "platform_admin")
+    rc, said = boss.sign_in(provider, "eve", ["login", "--provider", "corp", "--join"])
+    expect(rc == OK and a1.ok("user", "show", "boss")["factor"] == "provider", "a new login to link an account", rc, said)
+    for command in (("user", "unlink", "boss"), ("idp", "delete", "corp")):
+        refused = a1.cli(*command, "--yes")
+        expect(refused.rc != OK and "rap user disable boss" in refused.out + refused.err, "the lock-out guard", refused)
 
 
 def test_people_come_in_while_the_company_changes_its_keys(env):

@@ -93,6 +93,19 @@ def test_a_user_without_a_role_revokes_no_other_device(env):
     expect(first.ask("GET", "/v1/person")[0] == 200, "the other device to stay valid")
 
 
+def test_a_disabled_user_logs_out_and_learns_only_the_device_id(env):
+    c, port, _ = serve_echo(env)
+    ana, browser = Computer(env).log_in(c.a1, port, "ana", "echo"), Browser(env.folder, port)
+    browser.log_in(c.a1.ok("user", "code", "ana")["code"])
+    c.a1.ok("user", "role", "add", "ana", "auditor")
+    c.a1.ok("user", "disable", "ana", "--yes")
+    expect(browser.ask("GET", "/v1/person")[1].get("code") == "membership_disabled", "a refusal of the ordinary request")
+    status, person = browser.ask("GET", "/v1/person?logout=true")
+    expect(status == 200 and person["device_id"] and not any(person.get(key) for key in ("roles", "can", "resources")),
+           "the device's id and no rights", person)
+    expect(REVOKED in ana.ok("logout").err and device_states(c.a1, "ana") == ["known", "revoked"], "a revoked device")
+
+
 def test_logout_without_a_quorum_deletes_the_key_and_warns(env):
     c, port, _ = serve_echo(env, authorities=3)
     users = [Computer(env, name).log_in(c.a1, port, name, "echo") for name in ("ana", "ben")]

@@ -253,6 +253,27 @@ def test_no_console_page_discloses_anything_outside_the_organization(env):
     expect(not problems, f"{len(problems)} views disclose something", *problems[:40])
 
 
+def test_a_taken_user_name_discloses_nothing_about_its_user(env):
+    port = free_port()
+    admin = env.cluster(authorities=1, nodes=0, run_args=("--api", f"127.0.0.1:{port}")).a1
+    boss = Tenant(env, port, admin.ok("user", "create", "boss", "--role", "organization_admin", "--organization", OWN)["code"])
+    rival = ("--role", "organization_user", "--organization", RIVAL)
+    holders = {"zq1": rival, "zq2": rival, "zq3": ("--role", "owner"), "zq4": ("--robot",),
+               "zq5": ("--role", "organization_user", "--organization", OWN)}
+    for name, options in holders.items():
+        admin.ok("user", "create", name, *options)
+    admin.ok("user", "disable", "zq2", "--yes")
+    for target in ("/v1/users", "/v1/users?dry_run=true"):
+        answers = set()
+        for name in holders:
+            status, text = boss.call("POST", target, {"name": name, "code_hash": "ab" * 32, "role": "organization_user",
+                                                      "organization_id": OWN})
+            expect(json.loads(text)["code"] == "name_taken" and not UUID.search(json.loads(text)["detail"]), "a taken name", text)
+            answers.add((status, UUID.sub("REQUEST", text.replace(name, "NAME"))))
+        expect(len(answers) == 1, "one answer, whoever has the name", answers)
+        expect("rap user code" not in str(answers), "no advice to create a code for a user of another tenant", answers)
+
+
 def files_below(folder):
     for parent, _, names in os.walk(folder):
         for path in (os.path.join(parent, name) for name in names):

@@ -180,6 +180,44 @@ int fsm_request_password(struct fsm_world *w, const struct admin *who,
     return fsm_request(w, who, "factor.add", "", json);
 }
 
+int fsm_request_passkey(struct fsm_world *w, const struct admin *who,
+                        const struct soft_passkey *passkey)
+{
+    char key[2 * FACTOR_KEY_MAX + 1];
+    char credential[2 * sizeof passkey->credential_id + 1];
+    char json[JSON_MAX];
+    hex_encode(passkey->spki.data, passkey->spki.len, key);
+    hex_encode(passkey->credential_id, sizeof passkey->credential_id, credential);
+    (void)snprintf(json, sizeof json,
+                   "{\"kind\":\"passkey\",\"public_key\":\"%s\",\"credential_id\":\"%s\","
+                   "\"site\":\"" SOFT_SITE "\"}",
+                   key, credential);
+    return fsm_request(w, who, "factor.add", "", json);
+}
+
+int fsm_request_sign_in(struct fsm_world *w, const struct admin *who, struct admin *ret)
+{
+    char json[128];
+    struct signed_command request;
+    struct fsm_fake authority;
+    fsm_fake(1, &authority);
+    *ret = *who;
+    ret->key = pki_key_generate();
+    pki_key_public(ret->key, ret->public_key);
+    (void)snprintf(json, sizeof json, "{\"login\":\"%s\"}", who->login);
+    sign_command(w, ret, "/v1/login/factor", json, CMD_DEVICE_SIGN_IN, &request);
+    const struct device_sign_in body = {.said = request.cmd.person};
+    request.cmd.actor_kind = blob_str(ACTOR_NODE);
+    request.cmd.actor_id = blob_str(authority.id_text);
+    request.cmd.person = blob_of(NULL, 0);
+    const int rc = fsm_do_cmd(w, request.cmd, &body);
+    buf_fini(&request.proof);
+    if (rc == 0) {
+        assert_int_equal(uuid_parse(fsm_doc_text(w, "id"), &ret->device), 0);
+    }
+    return rc;
+}
+
 int fsm_request_lease(struct fsm_world *w, const struct admin *who, const char *resource)
 {
     uint8_t signature[PKI_SIG_BYTES];

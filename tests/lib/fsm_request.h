@@ -23,6 +23,10 @@ void fsm_request_must(struct fsm_world *w, const char *method, const char *id, c
 /* Adds a password for the user. ret_password, which the caller frees, is set in either case. */
 int fsm_request_password(struct fsm_world *w, const struct admin *who,
                          struct pki_key **ret_password);
+int fsm_request_passkey(struct fsm_world *w, const struct admin *who,
+                        const struct soft_passkey *passkey);
+/* Logs in on a new device with the factor of `who`. ret->key, which the caller frees, is set in either case. */
+int fsm_request_sign_in(struct fsm_world *w, const struct admin *who, struct admin *ret);
 /* Asks for a lease on a resource, named as in the API, from the first authority. */
 int fsm_request_lease(struct fsm_world *w, const struct admin *who, const char *resource);
 

@@ -11,6 +11,8 @@
 
 #include <cmocka.h>
 
+static struct soft_passkey corp; /* signs the tokens of the identity provider */
+
 #define MINUTE 60000LL
 #define DAY (24 * FSM_HOUR)
 #define REQUIRED "{\"factors\":\"required\"}"
@@ -152,6 +154,189 @@ static void test_a_first_factor_needs_a_fresh_code_and_the_last_one_stays(void *
     pki_key_free(ben.key);
 }
 
+static void test_a_fresh_code_lets_a_linked_account_be_the_first_factor(void **state)
+{
+    struct fsm_world *w = *state;
+    struct admin ben;
+    soft_provider_register(w, &corp);
+    admin_make(w, 1, "ben", "cluster_admin", "", &ben);
+    fsm_request_must(w, "cluster.update", "", REQUIRED);
+    w->now_ms += ENROLLMENT_WINDOW_MS + MINUTE;
+    check_reason(w, soft_provider_link(w, &corp, &ben, "ben-at-corp"), -ERR_FACTOR_NEEDED,
+                 "mfa_factor_required");
+    log_in_again(w, &ben, "");
+    fsm_must(w, soft_provider_link(w, &corp, &ben, "ben-at-corp"));
+    /* The first account is a factor, so it confirms a second one. */
+    assert_int_equal(soft_provider_link(w, &corp, &ben, "another"), -ERR_TOUCH_NEEDED);
+    pki_key_free(ben.key);
+}
+
+static void test_the_last_provider_account_of_an_administrator_stays(void **state)
+{
+    struct fsm_world *w = *state;
+    struct admin ben, eva;
+    soft_provider_register(w, &corp);
+    admin_make(w, 1, "ben", "cluster_admin", "", &ben);
+    admin_make(w, 2, "eva", "cluster_admin", "", &eva); /* She has no factor to lose. */
+    fsm_must(w, soft_provider_link(w, &corp, &ben, "ben-at-corp"));
+    fsm_request_must(w, "cluster.update", "", REQUIRED);
+    check_reason(w, fsm_request(w, NULL, "user.unlink", "ben", "{}"), -ERR_CONFLICT,
+                 "user_would_lose_last_factor");
+    check_reason(w, fsm_request(w, NULL, "idp.delete", "corp", ""), -ERR_CONFLICT,
+                 "user_would_lose_last_factor");
+    assert_non_null(strstr(fsm_doc_text(w, "detail"), "user ben"));
+    assert_int_equal(
+        fsm_count(w, "SELECT count(*) FROM idp_people p JOIN idps i ON i.id = p.idp_id"), 1);
+
+    /* A reset removes the account, because its new code enrols another factor. */
+    fsm_request_must(w, "user.reset", "ben", "{\"code_hash\":\"%064x\"}", 0x1000u);
+    log_in_again(w, &ben, "");
+    fsm_must(w, soft_provider_link(w, &corp, &ben, "ben-at-corp"));
+    fsm_request_must(w, "user.disable", "ben", "{}");
+    fsm_must(w, fsm_request(w, NULL, "idp.delete", "corp", ""));
+    pki_key_free(ben.key);
+    pki_key_free(eva.key);
+}
+
+/* ana has an unlimited device, and a device from an invite code of acme's administrator. */
+static void create_limited_device(struct fsm_world *w, struct admin *ret_unlimited,
+                                  struct admin *ret_limited)
+{
+    const uint8_t hash[PKI_HASH_BYTES] = {[PKI_HASH_BYTES - 1] = 1};
+    char json[128];
+    struct admin boss;
+    admin_make(w, 1, "boss", "organization_admin", "acme", &boss);
+    admin_make(w, 2, "ana", "organization_user", "acme", ret_unlimited);
+    (void)snprintf(json, sizeof json, "{\"code_hash\":\"%064x\"}", 1u);
+    fsm_must(w, fsm_request(w, &boss, "user.code", "ana", json));
+    *ret_limited = (struct admin){.login = "ana", .device = fsm_fake_id(24, 1)};
+    fsm_must(w, admin_bind(w, ret_limited, hash, 0));
+    pki_key_free(boss.key);
+}
+
+static void test_deleting_an_organization_leaves_an_administrator_a_factor(void **state)
+{
+    struct fsm_world *w = *state;
+    struct admin ana, limited;
+    struct pki_key *password;
+    create_limited_device(w, &ana, &limited);
+    fsm_must(w, fsm_request_password(w, &limited, &password));
+    fsm_request_must(w, "user.role_add", "ana", "{\"role\":\"auditor\"}");
+    fsm_request_must(w, "cluster.update", "", REQUIRED);
+    check_reason(w, fsm_request(w, NULL, "organization.delete", "acme", ""), -ERR_CONFLICT,
+                 "user_would_lose_last_factor");
+    /* A role in the organization ends with the organization, and so requires no factor afterwards. */
+    fsm_request_must(w, "user.role_remove", "ana", "{\"role\":\"auditor\"}");
+    fsm_request_must(w, "user.role_add", "ana",
+                     "{\"role\":\"organization_admin\",\"organization_id\":\"acme\"}");
+    fsm_must(w, fsm_request(w, NULL, "organization.delete", "acme", ""));
+    pki_key_free(password);
+    pki_key_free(ana.key);
+    pki_key_free(limited.key);
+}
+
+static void test_the_raise_to_level_30_audits_the_factors_that_it_deletes(void **state)
+{
+    struct fsm_world *w = *state;
+    struct admin ana, limited;
+    struct pki_key *password;
+    fsm_world_raise_to(w, LEVEL_29);
+    create_limited_device(w, &ana, &limited);
+    fsm_must(w, fsm_request_password(w, &limited, &password));
+    fsm_must(w, fsm_request(w, NULL, "organization.delete", "acme", ""));
+    fsm_world_raise(w);
+    assert_int_equal(fsm_count(w, "SELECT count(*) FROM admin_factors"), 0);
+    assert_int_equal(
+        fsm_count(w, "SELECT count(*) FROM cluster_audit_events e JOIN admin_users u ON u.id ="
+                     " e.subject_id WHERE event_type = 'factor_removed' AND u.login = 'ana' AND"
+                     " json_extract(details, '$.login') = 'ana' AND json_extract(details, '$.kind')"
+                     " = 'password' AND json_extract(details, '$.reason') = 'orphaned'"),
+        1);
+    pki_key_free(password);
+    pki_key_free(ana.key);
+    pki_key_free(limited.key);
+}
+
+static int create_recovery_codes(struct fsm_world *w, const struct admin *who)
+{
+    struct buf json;
+    buf_init(&json, 1024);
+    for (size_t i = 0; i < RECOVERY_CODES; i++) {
+        uint8_t public_key[PKI_KEY_BYTES];
+        char hex[HEX32];
+        struct pki_key *code = pki_key_generate();
+        pki_key_public(code, public_key);
+        pki_key_free(code);
+        hex_encode(public_key, sizeof public_key, hex);
+        buf_addf(&json, "%s\"%s\"", i == 0 ? "{\"public_keys\":[" : ",", hex);
+    }
+    buf_add_str(&json, "]}");
+    const int rc = fsm_request(w, who, "factor.codes", "", buf_cstr(&json));
+    buf_fini(&json);
+    return rc;
+}
+
+static void test_a_limited_device_removes_only_the_factors_of_its_organization(void **state)
+{
+    struct fsm_world *w = *state;
+    struct admin ana, limited;
+    struct soft_passkey passkey;
+    struct pki_key *password, *replacement;
+    char passkey_id[UUID_TEXT_MAX], password_id[UUID_TEXT_MAX];
+    create_limited_device(w, &ana, &limited);
+    soft_passkey_init(&passkey, SOFT_ED25519);
+    fsm_must(w, fsm_request_passkey(w, &limited, &passkey));
+    (void)snprintf(passkey_id, sizeof passkey_id, "%s", fsm_doc_text(w, "id"));
+    ana.passkey = limited.passkey = &passkey;
+    fsm_must(w, create_recovery_codes(w, &limited));
+    fsm_must(w, create_recovery_codes(w, &limited));
+    fsm_must(w, create_recovery_codes(w, &ana));
+    fsm_must(w, fsm_request_password(w, &ana, &password));
+    (void)snprintf(password_id, sizeof password_id, "%s", fsm_doc_text(w, "id"));
+
+    check_reason(w, fsm_request(w, &limited, "factor.remove", password_id, ""), -ERR_DENIED,
+                 "factor_outside_organization");
+    check_reason(w, fsm_request_password(w, &limited, &replacement), -ERR_DENIED,
+                 "factor_outside_organization");
+    check_reason(w, create_recovery_codes(w, &limited), -ERR_DENIED, "factor_outside_organization");
+    fsm_must(w, fsm_request(w, &limited, "factor.remove", passkey_id, ""));
+    soft_passkey_fini(&passkey);
+    pki_key_free(password);
+    pki_key_free(replacement);
+    pki_key_free(ana.key);
+    pki_key_free(limited.key);
+}
+
+static int revoke_device(struct fsm_world *w, const struct admin *who, const struct admin *device)
+{
+    char id[UUID_TEXT_MAX];
+    uuid_format(&device->device, id);
+    return fsm_request(w, who, "device.revoke", id, "{}");
+}
+
+static void test_a_device_that_is_no_longer_accepted_can_only_revoke_itself(void **state)
+{
+    struct fsm_world *w = *state;
+    struct admin ben, expired;
+    struct soft_passkey passkey;
+    soft_passkey_init(&passkey, SOFT_ED25519);
+    admin_make(w, 1, "ben", "owner", "", &ben);
+    fsm_must(w, fsm_request_passkey(w, &ben, &passkey));
+    ben.passkey = &passkey;
+    fsm_must(w, fsm_request_sign_in(w, &ben, &expired));
+    ben.passkey = expired.passkey = NULL;
+    w->now_ms += DAY;
+    check_reason(w, revoke_device(w, &expired, &ben), -ERR_DENIED, "signing_device_not_active");
+    fsm_must(w, revoke_device(w, &expired, &expired));
+    check_reason(w, revoke_device(w, &expired, &expired), -ERR_DENIED, "signing_device_not_active");
+    fsm_request_must(w, "user.disable", "ben", "{}");
+    check_reason(w, revoke_device(w, &ben, &expired), -ERR_DENIED, "signing_device_not_active");
+    fsm_must(w, revoke_device(w, &ben, &ben));
+    soft_passkey_fini(&passkey);
+    pki_key_free(ben.key);
+    pki_key_free(expired.key);
+}
+
 static void test_a_service_account_is_exempt_until_it_is_reset(void **state)
 {
     struct fsm_world *w = *state;
@@ -234,23 +419,21 @@ static int step_up_with_key(struct fsm_world *w, unsigned level, const char *use
 static void test_a_provider_token_confirms_only_what_its_key_signed(void **state)
 {
     struct fsm_world *w = *state;
-    struct soft_passkey provider;
     struct admin ana;
     struct buf nonce, token;
     uint8_t hash[PKI_HASH_BYTES];
     char user[UUID_TEXT_MAX];
     struct pki_key *key = pki_key_generate();
     struct pki_key *thief = pki_key_generate();
-    soft_passkey_init(&provider, SOFT_RSA);
-    soft_provider_register(w, &provider);
+    soft_provider_register(w, &corp);
     admin_make(w, 1, "ana", "cluster_admin", "", &ana);
-    fsm_must(w, soft_provider_link(w, &provider, &ana, "ana-at-corp"));
+    fsm_must(w, soft_provider_link(w, &corp, &ana, "ana-at-corp"));
     uuid_format(&ana.user, user);
     buf_init(&nonce, 64);
     buf_init(&token, FACTOR_TOUCH_MAX);
     step_up_key_nonce(key, hash);
     b64url_encode(blob_of(hash, sizeof hash), &nonce);
-    soft_provider_token(w, &provider, "ana-at-corp", buf_cstr(&nonce), &token);
+    soft_provider_token(w, &corp, "ana-at-corp", buf_cstr(&nonce), &token);
     const char *text = buf_cstr(&token);
     assert_int_equal(step_up_with_key(w, LEVEL_30, user, key, text, 1), 0);
     assert_int_equal(step_up_with_key(w, LEVEL_30, user, key, text, 2), -ERR_TOUCH_WRONG);
@@ -263,7 +446,6 @@ static void test_a_provider_token_confirms_only_what_its_key_signed(void **state
     pki_key_free(key);
     pki_key_free(thief);
     pki_key_free(ana.key);
-    soft_passkey_fini(&provider);
 }
 
 /* Creates the user ana and the SSH resource web1. */
@@ -323,11 +505,20 @@ int main(void)
         FSM_TEST_RAISED(test_taking_access_away_needs_no_factor),
         FSM_TEST_RAISED(test_only_an_owner_with_a_factor_requires_mfa),
         FSM_TEST_RAISED(test_a_first_factor_needs_a_fresh_code_and_the_last_one_stays),
+        FSM_TEST_RAISED(test_a_fresh_code_lets_a_linked_account_be_the_first_factor),
+        FSM_TEST_RAISED(test_the_last_provider_account_of_an_administrator_stays),
+        FSM_TEST_RAISED(test_deleting_an_organization_leaves_an_administrator_a_factor),
+        FSM_TEST(test_the_raise_to_level_30_audits_the_factors_that_it_deletes),
+        FSM_TEST_RAISED(test_a_limited_device_removes_only_the_factors_of_its_organization),
+        FSM_TEST_RAISED(test_a_device_that_is_no_longer_accepted_can_only_revoke_itself),
         FSM_TEST_RAISED(test_a_service_account_is_exempt_until_it_is_reset),
         FSM_TEST_RAISED(test_an_accredited_device_confirms_when_its_session_is_risky),
         FSM_TEST_RAISED(test_a_provider_token_confirms_only_what_its_key_signed),
         FSM_TEST_RAISED(test_an_approval_takes_its_terms_from_the_requested_grant),
         FSM_TEST_RAISED(test_each_ssh_account_of_a_lease_has_its_own_end),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    soft_passkey_init(&corp, SOFT_RSA);
+    const int failed = cmocka_run_group_tests(tests, NULL, NULL);
+    soft_passkey_fini(&corp);
+    return failed;
 }

@@ -346,6 +346,11 @@ static void scene_init(struct scene *s, struct fsm_world *w, unsigned level)
             "INSERT INTO idp_people (idp_id, subject, user_id, cluster_id, joined)"
             " VALUES ('%s', '42', '%s', '', 1)",
             idp, id_text(s, OBJECT_USER, user));
+    run_sql(
+        w,
+        "INSERT INTO admin_factors (id, cluster_id, user_id, kind, name, public_key, last_step,"
+        " created_at, organization_id) VALUES ('f', '', '%s', 'password', '', '', 0, 1, 'acme')",
+        user);
     if (level >= LEVEL_30) {
         run_sql(w, "UPDATE idp_people SET issuer = '" ISSUER "'");
         run_sql(w, "UPDATE admin_users SET quota_organization_id = 'acme'");

@@ -88,12 +88,17 @@ int person_check(const struct uuid *cluster_id, int64_t now_ms, const struct per
                : 0;
 }
 
-static int find_device(struct authority *a, const struct person_call *c, struct person_who *ret,
-                       struct errmsg *em)
+static bool login_has_expired(struct authority *a, const struct device_owner *o)
+{
+    return o->ends_at_ms != 0 && o->ends_at_ms <= authority_now_ms(a);
+}
+
+static int find_device(struct authority *a, const struct person_call *c, bool logs_out,
+                       struct person_who *ret, struct errmsg *em)
 {
     struct device_owner o;
     (void)device_owner(a->fsm, c->device_key, &o);
-    const bool over = o.ends_at_ms != 0 && o.ends_at_ms <= authority_now_ms(a);
+    const bool over = login_has_expired(a, &o);
     (void)snprintf(ret->user, sizeof ret->user, "%s", o.user);
     (void)snprintf(ret->login, sizeof ret->login, "%s", o.login);
     (void)snprintf(ret->device, sizeof ret->device, "%s", o.device);
@@ -105,6 +110,7 @@ static int find_device(struct authority *a, const struct person_call *c, struct 
                                              "this device was revoked, so user %s needs a new invite code; "
                                                       "ask an administrator to run `rap user code %s`",
                                              ret->login, ret->login)
+           : logs_out           ? 0
            : o.disabled         ? errmsg_set(em, -ERR_SUSPENDED, "user %s is disabled", ret->login)
            : over               ? errmsg_set(em, -ERR_NOT_LOGGED_IN,
                                              "the login of user %s on this device has expired; log in again",
@@ -164,8 +170,10 @@ int person_admit(struct authority *a, const struct person_call *c, const struct 
         return errmsg_set(em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(a->fsm),
                           "remote administration", LEVEL_RIGHTS);
     }
+    const bool logs_out = logout_needs_only_the_key(a->fsm, c->device_key, wants->method,
+                                                    wants->args);
     int rc = person_check(&a->cfg.cluster_id, authority_now_ms(a), c, touch, em);
-    rc = rc != 0 ? rc : find_device(a, c, &who, em);
+    rc = rc != 0 ? rc : find_device(a, c, logs_out, &who, em);
     rc = rc != 0 || !wants->arrived ? rc : take_once(a, c, em);
     *ret = rc == 0 ? who : (struct person_who){.user = ""};
     rc = rc != 0 ? rc : check_right(a, c, wants, ret, em);
@@ -178,7 +186,7 @@ void person_find(struct authority *a, struct blob person, struct person_who *ret
     struct errmsg em = ERRMSG_INIT;
     *ret = (struct person_who){.user = ""};
     CHECK(msg_decode(&person_call_desc, MSG_LENIENT, person, &c) == 0);
-    (void)find_device(a, &c, ret, &em);
+    (void)find_device(a, &c, false, ret, &em);
     (void)is_enough(a, RIGHT_SELF, true, ret);
 }
 
@@ -331,6 +339,12 @@ unsigned authority_roles(struct authority *a, struct blob person, struct mp_writ
     if (device_owner(a->fsm, c.device_key, &o)) {
         mp_doc_str(w, d, "login", o.login);
         mp_doc_str(w, d, "device", o.device);
+    }
+    if (o.disabled || login_has_expired(a, &o)) { /* The device may only log out. */
+        char id[UUID_TEXT_MAX];
+        logout_device_id(a->fsm, c.device_key, id);
+        mp_doc_str(w, d, "device_id", id);
+        return 0;
     }
     struct db_stmt *st = user_roles(state_db(a), o.user, o.reach);
     mp_doc_key(w, d, "roles");

@@ -7,6 +7,7 @@
 #include "authority/nouns/access/resource.h"
 #include "authority/nouns/access/session.h"
 #include "authority/nouns/identity/device.h"
+#include "authority/nouns/identity/factor.h"
 #include "authority/nouns/identity/oidc/account.h"
 #include "authority/nouns/identity/team.h"
 #include "authority/nouns/identity/user_role.h"
@@ -68,6 +69,11 @@ static int end_devices(struct fsm_ctx *x, const struct reference_end *e)
     return e->event == OBJECT_DELETED
                ? fsm_objects_delete(x, OBJECT_DEVICE, ids_of(x, e), e->reason)
                : fsm_devices_revoke(x, ids_of(x, e), e->reason);
+}
+
+static int delete_factors(struct fsm_ctx *x, const struct reference_end *e)
+{
+    return fsm_factors_delete(x, ids_of(x, e), e->reason);
 }
 
 static int end_sso_logins(struct fsm_ctx *x, const struct reference_end *e)
@@ -148,7 +154,7 @@ const struct reference reference_rules[] = {
     RULE(ORGANIZATION, "admin_role_bindings", "organization_id", CALL, KEEP, .call = unbind_roles),
     RULE(ORGANIZATION, "admin_devices", "organization_id", CALL, KEEP, .call = end_devices),
     RULE(ORGANIZATION, "admin_login_codes", "organization_id", DELETE, KEEP, ),
-    RULE(ORGANIZATION, "admin_factors", "organization_id", DELETE, KEEP, ),
+    RULE(ORGANIZATION, "admin_factors", "organization_id", CALL, KEEP, .call = delete_factors),
     RULE(ORGANIZATION, "admin_users", "quota_organization_id", CALL, KEEP, .call = release_user_quota),
     KEPT(ORGANIZATION, "nodes", "organization_id", ), /* always NULL */
     KEPT(ORGANIZATION, "cluster_audit_events", "organization_id", ),

@@ -120,27 +120,33 @@ int fsm_proof_check(struct fsm_ctx *x, const struct person_proof *p,
                : 0;
 }
 
-/* Whose device it is: the one that the command names. */
+/* Whose device it is: the one that the command names. `revokes` is the id of the device that the command revokes, or "". From level
+ * 30 on, a device may revoke itself although its login has expired or its user is disabled. */
 static int find_person(struct fsm_ctx *x, const struct person_proof *p, struct blob login,
-                       struct fsm_person *ret)
+                       const char *revokes, struct fsm_person *ret)
 {
     static const char before[] =
         "SELECT d.id AS device_id, d.name, u.id, u.login, 0 AS accredited, '' AS reach FROM "
         "admin_devices d JOIN"
         " admin_users u ON u.id = d.user_id WHERE d.public_key = ?1 AND d.trust_state <> 'revoked'"
         " AND u.status = 'active' AND ?2 > 0";
-#define NOW_(reach)                                                                              \
+#define ACCEPTED_ "u.status = 'active' AND (d.expires_at IS NULL OR d.expires_at > ?2)"
+#define NOW_(reach, accepted)                                                                    \
     "SELECT d.id AS device_id, d.name, u.id, u.login, d.accredited_at IS NOT NULL AS accredited," \
     " " reach " AS reach FROM admin_devices d JOIN admin_users u ON u.id = d.user_id WHERE"        \
-    " d.public_key = ?1 AND d.trust_state <> 'revoked' AND u.status = 'active' AND"                \
-    " (d.expires_at IS NULL OR d.expires_at > ?2)"
+    " d.public_key = ?1 AND d.trust_state <> 'revoked' AND (" accepted ")"
+#define REACH_ "coalesce(d.organization_id, '')"
     char key[HEX32];
-    struct db_stmt *st = db_prepare(x->db, x->v->level >= LEVEL_29
-                                               ? NOW_("coalesce(d.organization_id, '')")
-                                           : x->v->level >= LEVEL_FACTORS ? NOW_("''")
+    struct db_stmt *st = db_prepare(x->db, x->v->level >= LEVEL_30
+                                               ? NOW_(REACH_, ACCEPTED_ " OR d.id = ?3")
+                                           : x->v->level >= LEVEL_29      ? NOW_(REACH_, ACCEPTED_)
+                                           : x->v->level >= LEVEL_FACTORS ? NOW_("''", ACCEPTED_)
                                                                           : before);
     db_bind_text(st, fsm_hex(p->device_key, key));
     db_bind_int(st, x->now_ms);
+    if (x->v->level >= LEVEL_30) {
+        db_bind_text(st, revokes);
+    }
     int rc = db_step(st);
     if (rc == 1 && blob_equal(login, blob_str(db_col_text(st, "login")))) {
         (void)snprintf(ret->id, sizeof ret->id, "%s", db_col_text(st, "id"));
@@ -228,16 +234,16 @@ int fsm_person_take(struct fsm_ctx *x, const void *body)
         return fsm_refuse(x, -ERR_BAD_SIGNATURE, WHY(request_signature_missing),
                           "a user's request must be signed");
     }
-    int rc = fsm_proof_check(x, &p, touch);
-    rc = rc != 0 ? rc : find_person(x, &p, login, &who);
-    rc = rc != 0 ? rc : classify_person(x, &who);
+    char revokes[UUID_TEXT_MAX] = "";
     if (x->cmd->kind == CMD_DEVICE_REVOKE) {
-        char id[UUID_TEXT_MAX];
-        /* A logout concerns the caller's own device, which is in no view of a user without a role. */
-        if (strcmp(fsm_id(&((const struct device_revoke *)body)->device_id, id), who.device_id) ==
-            0) {
-            who.tenant_view = false;
-        }
+        uuid_format(&((const struct device_revoke *)body)->device_id, revokes);
+    }
+    int rc = fsm_proof_check(x, &p, touch);
+    rc = rc != 0 ? rc : find_person(x, &p, login, revokes, &who);
+    rc = rc != 0 ? rc : classify_person(x, &who);
+    /* A logout concerns the caller's own device, which is in no view of a user without a role. */
+    if (strcmp(revokes, who.device_id) == 0) {
+        who.tenant_view = false;
     }
     rc = rc != 0 ? rc : check_said_in_view(x, &who, &p, body);
     if (rc != 0) {

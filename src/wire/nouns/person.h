@@ -11,7 +11,11 @@ ANSWER(person, KEYS(TEXT, "login device")
        KEYS(TEXT, "pages", "Through a web ingress, the domain of the web applications, such as apps.example.com"))
 
 HERE(person, show, READ, SELF, "GET", "/v1/person", 200,
-    "Show the calling user, their roles and the methods that they may call", .bare = true)
+    "Show the calling user, their roles and the methods that they may call",
+    .fields = {
+        FILTER("logout", "true",
+               "If the login has expired or the user is disabled, identify the device instead of refusing")},
+    .bare = true)
 
 HERE(person, terminal, SOCKET, SELF, "GET", "/v1/person/terminal", 101,
     "Open a shell on a resource for this authority's web console (HTTPS only)", .bare = true)

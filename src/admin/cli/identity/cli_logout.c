@@ -67,13 +67,27 @@ static void request_through_node(struct logout *l, const struct access_request *
     buf_fini(&raw);
 }
 
+/* An expired SSO login can be renewed and a disabled user can be enabled, so such a device must still be revoked. */
+static void identify_over_https(struct logout *l, struct buf *doc)
+{
+    request_over_https(l, "GET", "/v1/person", blob_of(NULL, 0), doc);
+    if (l->rc != -ERR_NOT_LOGGED_IN && l->rc != -ERR_SUSPENDED) {
+        return;
+    }
+    const struct logout refused = *l;
+    request_over_https(l, "GET", "/v1/person?logout=true", blob_of(NULL, 0), doc);
+    if (l->rc == -ERR_INVALID) { /* Version 0.1.0 does not have the parameter. */
+        *l = refused;
+    }
+}
+
 static void identify_device(struct logout *l)
 {
     char name[NAME_MAX_BYTES + 1];
     struct buf doc;
     buf_init(&doc, CLIENT_DOC_MAX);
     if (l->host == NULL) {
-        request_over_https(l, "GET", "/v1/person", blob_of(NULL, 0), &doc);
+        identify_over_https(l, &doc);
     } else {
         uint8_t signature[PKI_SIG_BYTES];
         struct access_request rq = {.verb = ACCESS_WHOAMI};

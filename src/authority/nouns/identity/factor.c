@@ -164,8 +164,37 @@ static int insert(struct fsm_ctx *x, const struct new_factor *f)
     return db_run(st);
 }
 
+/* An organization's administrator can hold a limited device of a member, and must not displace the member's other factors.
+ * `id_or_kind` selects the factors that the command removes. */
+static int check_within_reach(struct fsm_ctx *x, const char *id_or_kind)
+{
+    if (x->v->level < LEVEL_30 || x->person.reach[0] == '\0') {
+        return 0;
+    }
+    struct db_stmt *st = fsm_select(
+        x->db,
+        "SELECT 1 FROM admin_factors WHERE user_id = ? AND ? IN (id, kind)"
+        " AND organization_id IS NOT ?",
+        x->person.id);
+    db_bind_text(st, id_or_kind);
+    db_bind_text(st, x->person.reach);
+    const int rc = fsm_exists(st);
+    if (rc != 1) {
+        return rc;
+    }
+    return fsm_refuse(
+        x, -ERR_DENIED, WHY_NEW(factor_outside_organization),
+        "this device is limited to organization %s and cannot remove or replace a factor "
+        "without that limit: log in with the factor, and repeat the command there",
+        x->person.reach);
+}
+
 static int drop_kind(struct fsm_ctx *x, enum factor_kind kind)
 {
+    const int rc = check_within_reach(x, factor_kind_name(kind));
+    if (rc != 0) {
+        return rc;
+    }
     struct db_stmt *st = db_prepare(
         x->db, "SELECT id FROM admin_factors WHERE user_id = ? AND kind = ? ORDER BY id");
     db_bind_text(st, x->person.id);
@@ -244,7 +273,8 @@ int fsm_factor_remove(struct fsm_ctx *x, const struct factor_remove *b)
                       : fsm_refuse(x, -ERR_NOT_FOUND, WHY(factor_not_found, id),
                                    "you have no passkey or password %s", id);
     }
-    rc = fsm_doc_put(x, FACTOR, id);
+    rc = check_within_reach(x, id);
+    rc = rc != 0 ? rc : fsm_doc_put(x, FACTOR, id);
     rc = rc != 0 ? rc : audit_factor(x, "factor_removed", id);
     if (rc == 0) {
         st = db_prepare(x->db, "DELETE FROM admin_factors WHERE id = ?");
@@ -252,6 +282,44 @@ int fsm_factor_remove(struct fsm_ctx *x, const struct factor_remove *b)
         rc = db_run(st);
     }
     return rc != 0 ? rc : check_factor_remains(x);
+}
+
+static int delete_factor(struct fsm_ctx *x, const char *id, const char *reason)
+{
+    char user_id[UUID_TEXT_MAX] = "";
+    struct fsm_json j;
+    fsm_json_begin(&j);
+    struct db_stmt *st = fsm_select(x->db,
+                                    "SELECT f.user_id, u.login, f.kind, f.name FROM admin_factors f"
+                                    " LEFT JOIN admin_users u ON u.id = f.user_id WHERE f.id = ?",
+                                    id);
+    int rc = db_step(st);
+    if (rc == 1) {
+        (void)snprintf(user_id, sizeof user_id, "%s", db_col_text(st, "user_id"));
+        fsm_json_text(&j, "login", db_col_text(st, "login"));
+        fsm_json_text(&j, "kind", db_col_text(st, "kind"));
+        fsm_json_text(&j, "name", db_col_text(st, "name"));
+        fsm_json_text(&j, "reason", reason);
+    }
+    db_done(st);
+    if (rc == 1) {
+        const struct fsm_audit a = {
+            .event = "factor_removed", .subject_type = "user", .subject_id = user_id};
+        rc = fsm_audit_add(x, &a, fsm_json_end(&j));
+    }
+    fsm_json_fini(&j);
+    return rc != 0 ? rc : db_run(fsm_select(x->db, "DELETE FROM admin_factors WHERE id = ?", id));
+}
+
+int fsm_factors_delete(struct fsm_ctx *x, struct db_stmt *ids, const char *reason)
+{
+    struct node_ids all = {0};
+    int rc = node_ids_read(ids, "id", &all);
+    for (size_t i = 0; rc == 0 && i < all.count; i++) {
+        rc = delete_factor(x, all.id[i], reason);
+    }
+    node_ids_fini(&all);
+    return rc;
 }
 
 static int insert_code(struct fsm_ctx *x, size_t at, struct blob hex)

@@ -16,6 +16,30 @@ bool logout_is_requested(struct fsm *f, struct blob device_key, const char *meth
     return fsm_exists(st) == 1;
 }
 
+bool logout_needs_only_the_key(struct fsm *f, struct blob device_key, const char *method,
+                               struct blob args)
+{
+    char flag[8];
+    if (fsm_level(f) < LEVEL_30) {
+        return false;
+    }
+    if (strcmp(method, "person.show") != 0) {
+        return logout_is_requested(f, device_key, method, args);
+    }
+    mp_find_str(args, "logout", flag, sizeof flag);
+    return strcmp(flag, "true") == 0;
+}
+
+void logout_device_id(struct fsm *f, struct blob device_key, char ret[UUID_TEXT_MAX])
+{
+    char key[HEX32];
+    struct db_stmt *st = fsm_select(fsm_db(f), "SELECT id FROM admin_devices WHERE public_key = ?",
+                                    fsm_hex(device_key, key));
+    if (fsm_one_text(st, ret, UUID_TEXT_MAX) != 1) {
+        ret[0] = '\0';
+    }
+}
+
 bool logout_needs_new_code(struct fsm *f, const char *user_id)
 {
     return fsm_level(f) >= LEVEL_29 &&

@@ -92,3 +92,58 @@ int fsm_mfa_policy_set(struct fsm_ctx *x, struct blob name)
     rc = fsm_audit_simple(x, "mfa_policy_changed", "cluster", x->cluster_id, "factors", name);
     return rc != 0 ? rc : warn_of_missing_factors(x);
 }
+
+int fsm_mfa_holders_read(struct fsm_ctx *x, struct node_ids *ret)
+{
+    static const char sql[] =
+        "SELECT u.id FROM admin_users u WHERE u.status = 'active' AND u.id IN (SELECT user_id FROM"
+        " admin_role_bindings WHERE role <> 'organization_user') AND " MFA_FACTOR_OF(
+            "u.id") " IS NOT NULL ORDER BY u.login";
+    return node_ids_read(db_prepare(x->db, sql), "id", ret);
+}
+
+static int refuse_lock_out(struct fsm_ctx *x, const char *user_id)
+{
+    char login[NAME_MAX_BYTES + 1];
+    const int rc = fsm_one_text(
+        fsm_select(x->db, "SELECT login FROM admin_users WHERE id = ?", user_id), login,
+        sizeof login);
+    if (rc < 0) {
+        return rc;
+    }
+    return fsm_refuse(
+        x, -ERR_CONFLICT, WHY_NEW(user_would_lose_last_factor),
+        "this cluster requires MFA, and user %s would lose their last factor: have the "
+        "user add another factor, or run `rap user disable %s` first",
+        login, login);
+}
+
+int fsm_mfa_holders_check(struct fsm_ctx *x, const struct node_ids *holders)
+{
+    for (size_t i = 0; i < holders->count; i++) {
+        struct mfa_status status;
+        const int rc = mfa_status_get(x->db, x->v->level, holders->id[i], &status);
+        if (rc != 0) {
+            return rc;
+        }
+        if (status.missing) {
+            return refuse_lock_out(x, holders->id[i]);
+        }
+    }
+    return 0;
+}
+
+int fsm_mfa_guarded_delete(struct fsm_ctx *x, enum object_kind kind, const char *id,
+                           const char *reason)
+{
+    struct node_ids holders = {0};
+    int rc = fsm_mfa_holders_read(x, &holders);
+    if (rc == 0) {
+        rc = fsm_object_delete(x, kind, id, reason);
+    }
+    if (rc == 0) {
+        rc = fsm_mfa_holders_check(x, &holders);
+    }
+    node_ids_fini(&holders);
+    return rc;
+}

@@ -3,6 +3,7 @@
 #include "authority/state/command.h"
 #include "authority/nouns/held.h"
 #include "authority/nouns/identity/organization.h"
+#include "authority/nouns/identity/mfa.h"
 #include "authority/nouns/references.h"
 
 #define FSM_SQL_ORGANIZATION                                                                  \
@@ -154,7 +155,7 @@ int fsm_organization_delete(struct fsm_ctx *x, const struct organization_delete 
     rc = rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_ORGANIZATION " WHERE o.id = ?", id);
     rc = rc != 0 ? rc : audit_organization(x, "organization_deleted", id);
     if (rc == 0 && x->v->level >= LEVEL_30) {
-        return fsm_object_delete(x, OBJECT_ORGANIZATION, id, "organization_deleted");
+        return fsm_mfa_guarded_delete(x, OBJECT_ORGANIZATION, id, "organization_deleted");
     }
     if (rc == 0) {
         struct db_stmt *st = db_prepare(x->db, "DELETE FROM organizations WHERE id = ?");

@@ -13,6 +13,7 @@
 #include "authority/nouns/identity/team.h"
 #include "authority/nouns/identity/user.h"
 #include "authority/nouns/identity/user_role.h"
+#include "authority/nouns/identity/mfa.h"
 #include "authority/nouns/references.h"
 #include "authority/nouns/identity/oidc/account.h"
 #include "pki/person.h"
@@ -263,6 +264,13 @@ int fsm_user_create(struct fsm_ctx *x, const struct user_create *b)
         return rc;
     }
     rc = login_exists(x, u.login);
+    if (rc == 1 &&
+        x->person.delegated) { /* The answer must not depend on whose user has the name. */
+        return fsm_refuse(
+            x, -ERR_NAME_TAKEN, WHY_NEW(user_name_unavailable),
+            "user name %s is already taken: choose another name, such as an email address",
+            u.login);
+    }
     if (rc == 1) {
         return fsm_refuse(x, -ERR_NAME_TAKEN, WHY(user_name_taken, u.login, u.login),
                           "user %s already exists; run `rap user code %s` to create an invite code "
@@ -469,6 +477,20 @@ int fsm_user_reset(struct fsm_ctx *x, const struct user_reset *b)
     return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_USER " WHERE u.id = ?", u.id);
 }
 
+static int unlink_unless_last_factor(struct fsm_ctx *x, const char *user_id, const char *idp_id)
+{
+    struct node_ids holders = {0};
+    int rc = fsm_mfa_holders_read(x, &holders);
+    if (rc == 0) {
+        rc = fsm_accounts_unlink(x, user_id, idp_id, "user_unlinked");
+    }
+    if (rc == 0) {
+        rc = fsm_mfa_holders_check(x, &holders);
+    }
+    node_ids_fini(&holders);
+    return rc;
+}
+
 /* A linked account can be the user's only means of step-up authentication, so removing it is confirmed. */
 COMMAND(user_unlink, IN_CLUSTER, WIDENS, TAKES_AWAY, .about_people = true,
         .asked = {
@@ -499,7 +521,7 @@ int fsm_user_unlink(struct fsm_ctx *x, const struct user_unlink *b)
             "unlinked; run `rap user disable` or `rap user remove` to block that account",
             u.login);
     }
-    rc = rc < 0 ? rc : fsm_accounts_unlink(x, u.id, idp, "user_unlinked");
+    rc = rc < 0 ? rc : unlink_unless_last_factor(x, u.id, idp);
     return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_USER " WHERE u.id = ?", u.id);
 }
 

@@ -6,7 +6,7 @@
 #include "authority/nouns/membership/membership.h"
 #include "authority/nouns/identity/team.h"
 #include "authority/state/command.h"
-#include "authority/nouns/references.h"
+#include "authority/nouns/identity/mfa.h"
 #include "authority/nouns/identity/oidc/account.h"
 #include "pki/id_token.h"
 #include "pki/passkey.h"
@@ -175,7 +175,7 @@ int fsm_idp_delete(struct fsm_ctx *x, const struct idp_delete *b)
     }
     rc = put(x, id);
     if (rc == 0 && x->v->level >= LEVEL_30) {
-        rc = fsm_object_delete(x, OBJECT_IDP, id, "idp_deleted");
+        rc = fsm_mfa_guarded_delete(x, OBJECT_IDP, id, "idp_deleted");
         return rc != 0 ? rc
                        : fsm_audit_simple(x, "idp_deleted", "idp", id, "issuer", blob_str(issuer));
     }
