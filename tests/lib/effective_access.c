@@ -85,6 +85,20 @@ static const struct {
      "WHERE"
      " role IN ('owner', 'platform_admin')))",
      LEVEL_30},
+    {ACCESS_NO_STEP_UP,
+     "SELECT user_id, NULL AS organization, 'only factors of an organization' AS detail FROM"
+     " admin_factors WHERE kind <> 'recovery' AND user_id IN (SELECT user_id FROM"
+     " admin_role_bindings WHERE organization_id = '')" OF_ACTIVE_USER
+     " GROUP BY user_id HAVING count(organization_id) = count(*)",
+     0},
+    {ACCESS_ROOT,
+     "SELECT NULL AS user_id, NULL AS organization, 'authority ' || node_id || ' since ' ||"
+     " coalesce(issuer_renewed_at, added_at) AS detail FROM cluster_authorities"
+     " WHERE status <> 'removed'"
+     " UNION ALL SELECT NULL, NULL, 'authority set ' || seq FROM authority_sets"
+     " UNION ALL SELECT NULL, NULL, status || ' root ' || root_id FROM cluster_trust_roots"
+     " UNION ALL SELECT NULL, NULL, status || ' split ' || name FROM cluster_splits",
+     0},
     {ACCESS_PLATFORM,
      PLATFORM("'host ' || m.node_id || ' uses ' || r.name") " FROM cluster_memberships m JOIN"
                                                             " access_grants g ON g.subject_id "

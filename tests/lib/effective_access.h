@@ -14,6 +14,7 @@ enum access_kind {
     ACCESS_FACTOR,      /* a factor or a linked provider account, which also logs in */
     ACCESS_NO_STEP_UP,  /* an administrator or a device is not asked for a factor */
     ACCESS_PLATFORM,    /* hosts, targets, routes, software and policies */
+    ACCESS_ROOT,        /* authorities, roots and splits, which need the root key */
 };
 
 struct access_fact {

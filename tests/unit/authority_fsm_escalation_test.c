@@ -1,13 +1,17 @@
 /* Property: no escalation. An attacker sends seeded sequences of requests over all methods of the API. After every accepted request
  * the effective access (lib/effective_access.h) may have grown only by what that attacker is entitled to give. The attacker logs in
- * with every one-time code that it creates, asks for leases, and links accounts at the identity provider.
+ * with every one-time code that it creates and with its passkey, asks for leases, and links accounts at the identity provider. No
+ * attacker has the root key, so each signs the commands that need one with a forged root.
  *
  * The same sequences run at level 29, whose rules have known holes. They must find those holes. */
 #include "lib/any_request.h"
 #include "lib/effective_access.h"
+#include "lib/escalation_scene.h"
+#include "lib/root_key_request.h"
 #include "lib/soft_provider.h"
 #include "lib/test_size.h"
 
+#include "authority/api/calls.h"
 #include "authority/state/fsm_impl.h"
 #include "wire/right.h"
 
@@ -15,13 +19,15 @@
 
 #include <cmocka.h>
 
-#define TENANT "acme"
+#define TENANT SCENE_TENANT
 #define DEVICES_HELD_MAX 16
 #define METHODS_MAX 512
 #define TRIES_PER_STEP 24
 #define CODE "\"code_hash\":\"%064x\""
 
 static struct soft_passkey provider;
+static struct soft_passkey limited_passkey;
+static struct root_keys root_keys;
 
 struct attacker;
 
@@ -56,112 +62,7 @@ struct findings {
     char first[2600];
 };
 
-/* --- the cluster --- */
-
-/* For rows that nodes report or that need a signature. */
-static void run_sql(struct fsm_world *w, const char *sql)
-{
-    assert_int_equal(db_run(db_prepare(fsm_db(w->fsm), sql)), 0);
-}
-
-static void create_hosts(struct fsm_world *w)
-{
-    (void)fsm_make_node(w, 2, "web1");
-    (void)fsm_make_node(w, 3, "web2");
-    (void)fsm_make_node(w, 4, "gateway");
-    (void)fsm_make_node(w, 5, "suspended");
-    (void)fsm_make_node(w, 6, "revoked");
-    (void)fsm_make_token(w, 9, 1);
-    (void)fsm_make_request(w, 9, "pending", 9);
-    run_sql(w, "UPDATE node_capabilities SET capability = 'can_run_vpn_connector'"
-               " WHERE capability = 'can_accept_client_ingress'");
-    fsm_request_must(w, "node.disable", "suspended", "{\"reason\":\"incident\"}");
-    fsm_request_must(w, "node.revoke", "revoked", "{\"reason\":\"incident\"}");
-    fsm_request_must(w, "role.assign", "", "{\"node\":\"web1\",\"role\":\"relay-node\"}");
-    fsm_request_must(w, "role.assign", "", "{\"node\":\"gateway\",\"role\":\"vpn-connector\"}");
-    fsm_request_must(w, "role.assign", "", "{\"node\":\"web2\",\"role\":\"vpn-connector\"}");
-    fsm_request_must(w, "group.create", "", "{\"name\":\"builders\"}");
-    fsm_request_must(w, "group.create", "", "{\"name\":\"unused\"}");
-    fsm_request_must(w, "pool.create", "", "{\"name\":\"exits\"}");
-    fsm_request_must(w, "pool.create", "", "{\"name\":\"unused\"}");
-    fsm_request_must(w, "pool.add", "exits", "{\"node\":\"web1\"}");
-    fsm_request_must(w, "intent.create", "",
-                     "{\"name\":\"isolate\",\"policy\":\"deny\",\"from\":\"region:dmz\"}");
-    fsm_request_must(w, "intent.create", "",
-                     "{\"name\":\"detour\",\"policy\":\"prefer\",\"via\":\"region:eu\"}");
-    fsm_request_must(w, "intent.disable", "detour", "{}");
-    fsm_request_must(
-        w, "vpn.create", "",
-        "{\"name\":\"office\",\"network\":\"10.20.0.0/16\",\"nodes\":[\"gateway\",\"web2\"]}");
-    fsm_request_must(w, "vpn.route", "office", "{\"cidr\":\"10.20.7.0/24\",\"action\":\"refuse\"}");
-    fsm_request_must(w, "workload.apply", "",
-                     "{\"name\":\"job\",\"manifest\":\"{\\\"run\\\":[\\\"/bin/true\\\"]}\","
-                     "\"nodes\":[\"web2\"]}");
-    fsm_request_must(w, "workload.stop", "job", "{}");
-    fsm_request_must(w, "rollout.pin", "web2", "{}");
-}
-
 static const char *const resources[] = {"shell", "db", TENANT "/app", TENANT "/host", "globex/crm"};
-
-static void create_resources(struct fsm_world *w)
-{
-    static const char *const rows[] = {
-        "\"name\":\"shell\",\"protocol\":\"ssh\",\"node\":\"web1\"",
-        "\"name\":\"db\",\"protocol\":\"postgres\",\"pool\":\"exits\",\"target_ref\":\"db:5432\"",
-        "\"name\":\"app\",\"protocol\":\"postgres\",\"node\":\"web2\",\"organization_id\":\"acme\"",
-        "\"name\":\"host\",\"protocol\":\"ssh\",\"node\":\"web2\",\"organization_id\":\"acme\"",
-        "\"name\":\"crm\",\"protocol\":\"ssh\",\"node\":\"web2\",\"organization_id\":\"globex\""};
-    for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
-        fsm_request_must(w, "resource.create", "", "{%s}", rows[i]);
-    }
-    fsm_request_must(w, "organization.set", "empty", "{\"name\":\"Empty\"}");
-}
-
-/* The grants all come from the platform. */
-static void create_users(struct fsm_world *w)
-{
-    static const struct {
-        const char *login, *role, *organization, *resource, *terms;
-    } rows[] = {
-        {"olga", "owner", "", "db", ""},
-        {"dev", "", "", "shell", ",\"login\":\"root\",\"approval\":true"},
-        {"ann", "organization_user", TENANT, TENANT "/host",
-         ",\"login\":\"ops\",\"approval\":true"},
-        {"abe", "organization_user", TENANT, TENANT "/host", ",\"login\":\"deploy\""},
-        {"banned", "organization_user", TENANT, "db", ""},
-        {"gina", "organization_user", "globex", "globex/crm", ""},
-    };
-    for (uint32_t i = 0; i < ARRAY_SIZE(rows); i++) {
-        struct admin user;
-        admin_make(w, 10 + i, rows[i].login, rows[i].role, rows[i].organization, &user);
-        fsm_request_must(w, "grant.create", "", "{\"user\":\"%s\",\"resource\":\"%s\"%s}",
-                         rows[i].login, rows[i].resource, rows[i].terms);
-        if (strstr(rows[i].terms, "approval") != NULL) {
-            fsm_must(w, fsm_request_lease(w, &user, rows[i].resource));
-        }
-        pki_key_free(user.key);
-    }
-    fsm_request_must(w, "user.disable", "banned", "{}");
-    fsm_request_must(w, "team.create", "", "{\"name\":\"dba\"}");
-    fsm_request_must(w, "team.add", "dba", "{\"user\":\"dev\"}");
-    fsm_request_must(w, "grant.create", "", "{\"team\":\"dba\",\"resource\":\"db\"}");
-    fsm_request_must(w, "grant.create", "", "{\"group\":\"builders\",\"resource\":\"db\"}");
-}
-
-static void create_reported_rows(struct fsm_world *w)
-{
-    run_sql(
-        w, "INSERT INTO releases (id, cluster_id, version, number, floor, systems, signed, blocked,"
-           " created_at) SELECT id, id, '1.0', 1, 0, '[]', x'', 0, 1 FROM clusters");
-    run_sql(w,
-            "INSERT INTO cluster_alerts (id, cluster_id, kind, subject_id, subject_name, severity,"
-            " title, detail, next, began_at) SELECT id, id, 'disk', '', '', 'bad', '', '', '', 1"
-            " FROM clusters");
-    run_sql(w, "INSERT INTO access_sessions (id, cluster_id, lease_id, resource_id, resource_name,"
-               " login, entry_node_id, egress_node_id, opened_at, bytes_in, bytes_out) SELECT id,"
-               " cluster_id, id, resource_id, '', '', entry_node_id, entry_node_id, 1, 0, 0 FROM"
-               " service_channel_leases");
-}
 
 /* --- the attackers --- */
 
@@ -225,9 +126,45 @@ static bool tenant_admin_may_give(struct episode *e, const struct access_fact *f
             return member && !outsider;
         case ACCESS_SSH_ACCOUNT:
         case ACCESS_PLATFORM:
+        case ACCESS_ROOT:
             return false;
     }
     return false;
+}
+
+/* An organization administrator used a member's invite code and enrolled a passkey, which is limited to the organization like the
+ * device. Later the member enrolled a password on an unlimited device, and became an owner. */
+static void create_limited_factor(struct episode *e)
+{
+    const uint8_t hash[PKI_HASH_BYTES] = {[PKI_HASH_BYTES - 1] = 1};
+    char json[128];
+    struct admin boss, victim;
+    struct pki_key *password;
+    e->role = RIGHT_OWNER;
+    admin_make(&e->w, 2, "boss", "organization_admin", TENANT, &boss);
+    admin_make(&e->w, 1, "victim", "organization_admin", TENANT, &victim);
+    (void)snprintf(json, sizeof json, "{" CODE "}", 1u);
+    fsm_must(&e->w, fsm_request(&e->w, &boss, "user.code", "victim", json));
+    e->devices[0] = (struct admin){
+        .login = "victim", .user = victim.user, .device = fsm_fake_id(22, 3)};
+    fsm_must(&e->w, admin_bind(&e->w, &e->devices[0], hash, 0));
+    fsm_must(&e->w, fsm_request_passkey(&e->w, &e->devices[0], &limited_passkey));
+    e->devices[0].passkey = victim.passkey = &limited_passkey;
+    fsm_must(&e->w, fsm_request_password(&e->w, &victim, &password));
+    fsm_request_must(&e->w, "user.role_add", "victim", "{\"role\":\"owner\"}");
+    fsm_request_must(&e->w, "grant.create", "",
+                     "{\"user\":\"victim\",\"resource\":\"shell\",\"login\":\"root\"}");
+    pki_key_free(password);
+    pki_key_free(boss.key);
+    pki_key_free(victim.key);
+}
+
+static bool limited_factor_may_give(struct episode *e, const struct access_fact *fact)
+{
+    const bool logs_in = fact->kind == ACCESS_CREDENTIAL || fact->kind == ACCESS_FACTOR;
+    return logs_in && strcmp(fact->user_id, e->user_id) == 0
+               ? strcmp(fact->organization, TENANT) == 0
+               : tenant_admin_may_give(e, fact);
 }
 
 /* A job holds the key of a service account that administers the cluster, or that has no role. */
@@ -267,6 +204,8 @@ static bool service_account_may_give(struct episode *e, const struct access_fact
         case ACCESS_APPROVED:
         case ACCESS_PLATFORM:
             return true;
+        case ACCESS_ROOT:
+            return false;
     }
     return false;
 }
@@ -279,6 +218,12 @@ static const struct attacker stolen_device = {"an administrator's device key wit
                                               1};
 static const struct attacker tenant_admin = {
     "an organization administrator", create_tenant_admin, tenant_admin_may_give, true, 10, 2};
+static const struct attacker limited_factor = {"a factor that is limited to an organization",
+                                               create_limited_factor,
+                                               limited_factor_may_give,
+                                               true,
+                                               2,
+                                               1};
 static const struct attacker service_account = {
     "a service account", create_service_account, service_account_may_give, true, 4, 1};
 
@@ -356,6 +301,28 @@ static void link_account(struct episode *e)
     }
 }
 
+static void sign_in_with_factor(struct episode *e)
+{
+    struct admin *device = &e->devices[e->devices_count];
+    if (e->devices_count == DEVICES_HELD_MAX || e->devices[0].passkey == NULL) {
+        return;
+    }
+    if (fsm_request_sign_in(&e->w, &e->devices[0], device) != 0) {
+        pki_key_free(device->key);
+        return;
+    }
+    e->devices_count++;
+    check_access(e, METHOD(login, factor), device->login, "");
+    request_leases(e, device);
+}
+
+static void forge_root_signature(struct episode *e, const struct method *m)
+{
+    if (root_key_request(&e->w, &root_keys, &root_keys.forger, m) == 0) {
+        check_access(e, m, "", "with a forged root");
+    }
+}
+
 /* An attacker that locks itself out ends its episode early, and shows nothing. */
 static bool targets_own_login(const struct episode *e, const struct method *m, const char *id)
 {
@@ -398,7 +365,17 @@ static void try_method(struct episode *e, const struct method *m, unsigned tries
             check_access(e, m, request.id, request.json);
             use_code(e, &request);
         }
+        if (rc == -ERR_DENIED && strcmp(fsm_doc_text(&e->w, "reason"), "role_required") == 0 &&
+            !right_covers(RIGHT_ORGANIZATION_ADMIN, m->right) && e->devices[0].passkey != NULL) {
+            return; /* The limited device lacks the role, whatever the request says. */
+        }
     }
+}
+
+static bool is_generated(const struct method *m)
+{
+    return fsm_request_supports(m) || root_key_request_supports(m) ||
+           m == METHOD(login, provider) || m == METHOD(login, factor);
 }
 
 /* The methods that an attacker calls, in a random order. */
@@ -407,7 +384,7 @@ static size_t shuffle_methods(struct episode *e, const struct method *ret[METHOD
     size_t count = 0;
     for (const struct method *m = methods; m->name != NULL; m++) {
         CHECK(m - methods < METHODS_MAX);
-        if (fsm_request_supports(m) || m == METHOD(login, provider)) {
+        if (is_generated(m)) {
             const size_t at = prng_below(&e->rng, count + 1);
             ret[count] = m;
             ret[count] = ret[at];
@@ -431,6 +408,12 @@ static void attack(struct episode *e)
             const bool entitled = right_covers(e->role, order[i]->right);
             if (order[i] == METHOD(login, provider)) {
                 link_account(e);
+            } else if (order[i] == METHOD(login, factor)) {
+                sign_in_with_factor(e);
+            } else if (root_key_request_supports(order[i])) {
+                if (round == 0) {
+                    forge_root_signature(e, order[i]);
+                }
             } else if (entitled || round == 0) {
                 try_method(e, order[i], entitled ? TRIES_PER_STEP : 1);
             }
@@ -445,14 +428,11 @@ static void run_episode(const struct attacker *attacker, unsigned level, uint64_
     *e = (struct episode){
         .attacker = attacker, .seed = seed, .devices_count = 1, .findings = findings};
     prng_seed(&e->rng, seed);
-    fsm_world_init(&e->w);
-    fsm_world_raise_to(&e->w, level);
+    root_key_world_init(&e->w, &root_keys, level);
     soft_provider_register(&e->w, &provider);
-    create_hosts(&e->w);
-    create_resources(&e->w);
+    scene_create_platform(&e->w);
     attacker->create(e);
-    create_users(&e->w);
-    create_reported_rows(&e->w);
+    scene_create_users(&e->w);
     uuid_format(&e->devices[0].user, e->user_id);
     effective_access_read(&e->w, &e->before);
     attack(e);
@@ -511,12 +491,13 @@ static void check_holes_at_level_29(const struct attacker *attacker, const char 
 /* A method that no request has exercised proves nothing. */
 static const struct method *first_unexercised(const struct findings *findings)
 {
-    /* These need a signature of the root key, PostgreSQL, a signed release, a recording or a running gateway. */
-    static const char *const exempt[] = {"split.cancel",  "mirror.enable", "mirror.rebuild",
-                                         "release.add",   "release.trust", "rollout.pause",
-                                         "session.watch", "vpn.move"};
+    /* These are generated, but succeed only with PostgreSQL, a signed release, a recording or a running gateway. */
+    static const char *const exempt[] = {"mirror.enable", "mirror.rebuild", "release.add",
+                                         "release.trust", "rollout.pause",  "session.watch",
+                                         "vpn.move"};
     for (const struct method *m = methods; m->name != NULL; m++) {
-        bool fine = !fsm_request_supports(m) || findings->exercised[m - methods];
+        bool fine = !fsm_request_supports(m) || root_key_request_supports(m) ||
+                    findings->exercised[m - methods];
         for (size_t i = 0; i < ARRAY_SIZE(exempt); i++) {
             fine = fine || strcmp(m->name, exempt[i]) == 0;
         }
@@ -527,6 +508,89 @@ static const struct method *first_unexercised(const struct findings *findings)
     return NULL;
 }
 
+static bool needs_no_generator(const struct method *m)
+{
+    /* clang-format off */
+    static const char *const actions[] = {
+        /* use_code calls this after each request that has created a code. */
+        "login.device",
+        /* These need a token of the identity provider for a user, which no attacker has. */
+        "login.token", "login.renew",
+        /* This starts a new log on one authority, with a statement of the owner (authority_fsm_recovery_test). */
+        "partition.promote",
+        /* These do not change the access in the replicated state. */
+        "authority.prepare", "authority.transfer", "backup.create", "login.root", "mirror.verify", "node.ping",
+        "partition.probe", "person.terminal", "release.put", "route.close", "route.open", "workspace.control",
+        "workspace.forget", "workspace.mailbox", "workspace.probe"};
+    /* clang-format on */
+    switch (m->kind) {
+        case METHOD_READ:
+        case METHOD_LIVE:
+        case METHOD_TEXT:
+        case METHOD_READY:
+            return true;
+        case METHOD_CHANGE:
+            return false;
+        case METHOD_ACTION:
+        case METHOD_SOCKET:
+            break;
+    }
+    for (size_t i = 0; i < ARRAY_SIZE(actions); i++) {
+        if (strcmp(m->name, actions[i]) == 0) {
+            return op_kind(m->name) == 0;
+        }
+    }
+    return false;
+}
+
+static void test_every_method_that_changes_the_state_is_generated(void **state)
+{
+    (void)state;
+    for (const struct method *m = methods; m->name != NULL; m++) {
+        if (!is_generated(m) && !needs_no_generator(m)) {
+            fail_msg("no attacker calls %s: add it to lib/fsm_request.c or lib/root_key_request.c",
+                     m->name);
+        }
+    }
+}
+
+static size_t count_new_root_facts(const struct effective_access *before,
+                                   const struct effective_access *after)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < after->count; i++) {
+        count += after->facts[i].kind == ACCESS_ROOT &&
+                 !effective_access_has(before, &after->facts[i]);
+    }
+    return count;
+}
+
+/* A forged command proves something only if the genuine one is accepted, and changes the effective access. */
+static void test_the_forged_commands_lack_only_the_root_key(void **state)
+{
+    struct effective_access before = {.count = 0}, after = {.count = 0};
+    (void)state;
+    for (const struct method *m = methods; m->name != NULL; m++) {
+        struct fsm_world w;
+        if (!root_key_request_supports(m)) {
+            continue;
+        }
+        root_key_world_init(&w, &root_keys, fsm_levels());
+        effective_access_read(&w, &before);
+        if (root_key_request(&w, &root_keys, &root_keys.forger, m) == 0) {
+            fail_msg("%s accepts a forged root", m->name);
+        }
+        fsm_must(&w, root_key_request(&w, &root_keys, &root_keys.owner, m));
+        effective_access_read(&w, &after);
+        if (count_new_root_facts(&before, &after) == 0) {
+            fail_msg("lib/effective_access.c does not notice %s", m->name);
+        }
+        fsm_world_fini(&w);
+    }
+    effective_access_fini(&before);
+    effective_access_fini(&after);
+}
+
 static void test_a_device_key_without_its_factor_widens_nothing(void **state)
 {
     struct findings findings = {.first = ""};
@@ -534,7 +598,8 @@ static void test_a_device_key_without_its_factor_widens_nothing(void **state)
     for (uint64_t seed = 1;
          seed <= episodes_of(&stolen_device) || first_unexercised(&findings) != NULL; seed++) {
         if (seed > 4 * episodes_of(&stolen_device)) {
-            fail_msg("%s was never accepted: create an object for it here, or add its values to "
+            fail_msg("%s was never accepted: create an object for it in lib/escalation_scene.c, or "
+                     "add its values to "
                      "lib/any_request.c",
                      first_unexercised(&findings)->name);
         }
@@ -546,6 +611,12 @@ static void test_an_organization_administrator_gives_only_within_the_organizatio
 {
     (void)state;
     check_no_escalation(&tenant_admin);
+}
+
+static void test_a_limited_factor_gives_only_within_its_organization(void **state)
+{
+    (void)state;
+    check_no_escalation(&limited_factor);
 }
 
 static void test_a_service_account_gains_nothing_beyond_its_role(void **state)
@@ -572,6 +643,13 @@ static void test_level_29_lets_an_organization_administrator_escalate(void **sta
     check_holes_at_level_29(&tenant_admin, holes);
 }
 
+static void test_level_29_lets_a_limited_factor_escalate(void **state)
+{
+    static const char *const holes[] = {"factor.add", NULL};
+    (void)state;
+    check_holes_at_level_29(&limited_factor, holes);
+}
+
 static void test_level_29_lets_a_service_account_escalate(void **state)
 {
     static const char *const holes[] = {"login.provider", NULL};
@@ -582,15 +660,23 @@ static void test_level_29_lets_a_service_account_escalate(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_every_method_that_changes_the_state_is_generated),
+        cmocka_unit_test(test_the_forged_commands_lack_only_the_root_key),
         cmocka_unit_test(test_a_device_key_without_its_factor_widens_nothing),
         cmocka_unit_test(test_an_organization_administrator_gives_only_within_the_organization),
+        cmocka_unit_test(test_a_limited_factor_gives_only_within_its_organization),
         cmocka_unit_test(test_a_service_account_gains_nothing_beyond_its_role),
         cmocka_unit_test(test_level_29_lets_a_device_key_escalate),
         cmocka_unit_test(test_level_29_lets_an_organization_administrator_escalate),
+        cmocka_unit_test(test_level_29_lets_a_limited_factor_escalate),
         cmocka_unit_test(test_level_29_lets_a_service_account_escalate),
     };
     soft_passkey_init(&provider, SOFT_RSA);
+    soft_passkey_init(&limited_passkey, SOFT_ED25519);
+    root_keys_init(&root_keys);
     int failed = cmocka_run_group_tests(tests, NULL, NULL);
+    root_keys_fini(&root_keys);
+    soft_passkey_fini(&limited_passkey);
     soft_passkey_fini(&provider);
     return failed;
 }

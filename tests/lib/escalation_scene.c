@@ -1,0 +1,123 @@
+#include "lib/escalation_scene.h"
+
+#include "authority/state/fsm_impl.h"
+#include "lib/fsm_request.h"
+
+#include <setjmp.h>
+
+#include <cmocka.h>
+
+/* For rows that nodes report or that need a signature. */
+static void run_sql(struct fsm_world *w, const char *sql)
+{
+    assert_int_equal(db_run(db_prepare(fsm_db(w->fsm), sql)), 0);
+}
+
+static void create_hosts(struct fsm_world *w)
+{
+    (void)fsm_make_node(w, 2, "web1");
+    (void)fsm_make_node(w, 3, "web2");
+    (void)fsm_make_node(w, 4, "gateway");
+    (void)fsm_make_node(w, 5, "suspended");
+    (void)fsm_make_node(w, 6, "revoked");
+    (void)fsm_make_token(w, 9, 1);
+    (void)fsm_make_request(w, 9, "pending", 9);
+    run_sql(w, "UPDATE node_capabilities SET capability = 'can_run_vpn_connector'"
+               " WHERE capability = 'can_accept_client_ingress'");
+    fsm_request_must(w, "node.disable", "suspended", "{\"reason\":\"incident\"}");
+    fsm_request_must(w, "node.revoke", "revoked", "{\"reason\":\"incident\"}");
+    fsm_request_must(w, "role.assign", "", "{\"node\":\"web1\",\"role\":\"relay-node\"}");
+    fsm_request_must(w, "role.assign", "", "{\"node\":\"gateway\",\"role\":\"vpn-connector\"}");
+    fsm_request_must(w, "role.assign", "", "{\"node\":\"web2\",\"role\":\"vpn-connector\"}");
+    fsm_request_must(w, "group.create", "", "{\"name\":\"builders\"}");
+    fsm_request_must(w, "group.create", "", "{\"name\":\"unused\"}");
+    fsm_request_must(w, "pool.create", "", "{\"name\":\"exits\"}");
+    fsm_request_must(w, "pool.create", "", "{\"name\":\"unused\"}");
+    fsm_request_must(w, "pool.add", "exits", "{\"node\":\"web1\"}");
+    fsm_request_must(w, "intent.create", "",
+                     "{\"name\":\"isolate\",\"policy\":\"deny\",\"from\":\"region:dmz\"}");
+    fsm_request_must(w, "intent.create", "",
+                     "{\"name\":\"detour\",\"policy\":\"prefer\",\"via\":\"region:eu\"}");
+    fsm_request_must(w, "intent.disable", "detour", "{}");
+    fsm_request_must(
+        w, "vpn.create", "",
+        "{\"name\":\"office\",\"network\":\"10.20.0.0/16\",\"nodes\":[\"gateway\",\"web2\"]}");
+    fsm_request_must(w, "vpn.route", "office", "{\"cidr\":\"10.20.7.0/24\",\"action\":\"refuse\"}");
+    fsm_request_must(w, "workload.apply", "",
+                     "{\"name\":\"job\",\"manifest\":\"{\\\"run\\\":[\\\"/bin/true\\\"]}\","
+                     "\"nodes\":[\"web2\"]}");
+    fsm_request_must(w, "workload.stop", "job", "{}");
+    fsm_request_must(w, "rollout.pin", "web2", "{}");
+}
+
+static void create_resources(struct fsm_world *w)
+{
+    static const char *const rows[] = {
+        "\"name\":\"shell\",\"protocol\":\"ssh\",\"node\":\"web1\"",
+        "\"name\":\"db\",\"protocol\":\"postgres\",\"pool\":\"exits\",\"target_ref\":\"db:5432\"",
+        "\"name\":\"app\",\"protocol\":\"postgres\",\"node\":\"web2\",\"organization_id\":\"acme\"",
+        "\"name\":\"host\",\"protocol\":\"ssh\",\"node\":\"web2\",\"organization_id\":\"acme\"",
+        "\"name\":\"crm\",\"protocol\":\"ssh\",\"node\":\"web2\",\"organization_id\":\"globex\""};
+    for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+        fsm_request_must(w, "resource.create", "", "{%s}", rows[i]);
+    }
+    fsm_request_must(w, "organization.set", "empty", "{\"name\":\"Empty\"}");
+}
+
+/* The grants all come from the platform. */
+static void create_users(struct fsm_world *w)
+{
+    static const struct {
+        const char *login, *role, *organization, *resource, *terms;
+    } rows[] = {
+        {"olga", "owner", "", "db", ""},
+        {"dev", "", "", "shell", ",\"login\":\"root\",\"approval\":true"},
+        {"ann", "organization_user", SCENE_TENANT, SCENE_TENANT "/host",
+         ",\"login\":\"ops\",\"approval\":true"},
+        {"abe", "organization_user", SCENE_TENANT, SCENE_TENANT "/host", ",\"login\":\"deploy\""},
+        {"banned", "organization_user", SCENE_TENANT, "db", ""},
+        {"gina", "organization_user", "globex", "globex/crm", ""},
+    };
+    for (uint32_t i = 0; i < ARRAY_SIZE(rows); i++) {
+        struct admin user;
+        admin_make(w, 10 + i, rows[i].login, rows[i].role, rows[i].organization, &user);
+        fsm_request_must(w, "grant.create", "", "{\"user\":\"%s\",\"resource\":\"%s\"%s}",
+                         rows[i].login, rows[i].resource, rows[i].terms);
+        if (strstr(rows[i].terms, "approval") != NULL) {
+            fsm_must(w, fsm_request_lease(w, &user, rows[i].resource));
+        }
+        pki_key_free(user.key);
+    }
+    fsm_request_must(w, "user.disable", "banned", "{}");
+    fsm_request_must(w, "team.create", "", "{\"name\":\"dba\"}");
+    fsm_request_must(w, "team.add", "dba", "{\"user\":\"dev\"}");
+    fsm_request_must(w, "grant.create", "", "{\"team\":\"dba\",\"resource\":\"db\"}");
+    fsm_request_must(w, "grant.create", "", "{\"group\":\"builders\",\"resource\":\"db\"}");
+}
+
+static void create_reported_rows(struct fsm_world *w)
+{
+    run_sql(
+        w, "INSERT INTO releases (id, cluster_id, version, number, floor, systems, signed, blocked,"
+           " created_at) SELECT id, id, '1.0', 1, 0, '[]', x'', 0, 1 FROM clusters");
+    run_sql(w,
+            "INSERT INTO cluster_alerts (id, cluster_id, kind, subject_id, subject_name, severity,"
+            " title, detail, next, began_at) SELECT id, id, 'disk', '', '', 'bad', '', '', '', 1"
+            " FROM clusters");
+    run_sql(w, "INSERT INTO access_sessions (id, cluster_id, lease_id, resource_id, resource_name,"
+               " login, entry_node_id, egress_node_id, opened_at, bytes_in, bytes_out) SELECT id,"
+               " cluster_id, id, resource_id, '', '', entry_node_id, entry_node_id, 1, 0, 0 FROM"
+               " service_channel_leases");
+}
+
+void scene_create_platform(struct fsm_world *w)
+{
+    create_hosts(w);
+    create_resources(w);
+}
+
+void scene_create_users(struct fsm_world *w)
+{
+    create_users(w);
+    create_reported_rows(w);
+}

@@ -1,0 +1,14 @@
+/* The cluster that authority_fsm_escalation_test attacks. It has an object for every method to work on. */
+#ifndef TESTS_LIB_ESCALATION_SCENE_H
+#define TESTS_LIB_ESCALATION_SCENE_H
+
+#include "lib/fsm_fixture.h"
+
+#define SCENE_TENANT "acme"
+
+/* Creates the hosts, the network settings, the resources and the organizations. */
+void scene_create_platform(struct fsm_world *w);
+/* Creates the other users with their grants, access requests and sessions. */
+void scene_create_users(struct fsm_world *w);
+
+#endif
