@@ -15,7 +15,7 @@ const vouched = (device: Device, provider: string, said: Renewal, before: string
 export const noteVouched = (device: Device, provider: string, said: Renewal): Promise<void> => keepVouched(vouched(device, provider, said, ""));
 
 const AGAIN_MS = 10 * 60_000;
-const NO_MORE = ["denied", "not_logged_in", "suspended"];
+const NO_MORE = ["denied", "not_logged_in", "membership_disabled"];
 
 /** The provider is asked for more when half of the time is over, as commands do it. One window does, for what it gives may be good once. */
 const renew = (device: Device): Promise<void> => navigator.locks.request("rap-renewal", async () => {
