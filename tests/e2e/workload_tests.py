@@ -624,6 +624,8 @@ def test_workload_a_new_manifest_reaches_one_node_first_and_a_bad_one_no_other(e
     c.a1.ok("rollout", "back", "--workload", "web")
     ends("ended")
     expect(rollout()["detail"] == "rolled back", "the stored text is shown in the current wording", rollout())
+    listed = c.a1.get("/v1/rollouts")["items"]
+    expect(listed[-1]["detail"] == "rolled back", "the list shows the current wording too", listed)
     wait_until(lambda: runs() == ["5002"] * 4, "the canary to be back", 60)
     begin(text % 5006)
     ends("done")

@@ -196,6 +196,11 @@ static void put_rollout(struct authority *a, struct blob row, bool alone, struct
     mp_doc_end(w, &d);
 }
 
+void call_rollout_list(struct pending_call *pc)
+{
+    call_answer_live(pc, &rows_rollouts, put_rollout);
+}
+
 void call_rollout_show(struct pending_call *pc)
 {
     call_answer_live(pc, &rows_rollouts, put_rollout);

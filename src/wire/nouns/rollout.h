@@ -17,7 +17,7 @@ ANSWER(rollout,
        KEYS(DOCS, "nodes", "For a single rollout, the version and progress of each node"))
 ANSWER(rollout_pin, KEYS(TEXT, "node_id node_name") KEYS(FLAG, "pinned"))
 
-QUERY(rollout, list, rollouts, AUDITOR, "/v1/rollouts", "List rollouts, oldest first", .fields = {PAGE},
+CALL(rollout, list, INDEX, READ, AUDITOR, "GET", "/v1/rollouts", 200, "List rollouts, oldest first", .fields = {PAGE},
     .many = true, .empty = "No rollouts found. Run `rap rollout start VERSION` to start a rollout.")
 
 CHANGE(rollout, start, ROLLOUT_START, PLATFORM_ADMIN, "POST", "/v1/rollouts", 201,
