@@ -14,7 +14,7 @@ RETIRED = [
     (r"the page for browsers", "\"web console\""),
     (r"internal pages?", "\"web application\""),
     (r"whole networks?", "\"subnet\""),
-    (r"(leads?|led|leading) there|(leads?|leading) to (a|the|this) network|who leads", "\"active gateway\" or \"leader\""),
+    (r"(leads?|led|leading) there|(leads?|leading) to (a|the|this) network|who leads", "\"active router\" or \"leader\""),
     (r"node (that dials|before) (a|the) service", "\"serving node\""),
     (r"(a|the|no|its|every|closed) doors?", "\"listener\""),
     (r"gated|high-risk", "\"requires a quorum\" or \"security-sensitive\""),

@@ -6,7 +6,7 @@ await run(async (given, browser) => {
   const { page, errors } = await browser();
   await signIn(page, given.link);
   await go(page, "Subnets");
-  await page.getByText("No active gateway for office.").waitFor();
+  await page.getByText("No active router for office.").waitFor();
   await page.getByText(given.why).first().waitFor();
   return { found: await inspect(page, given, "networks"), errors };
 });

@@ -1194,7 +1194,7 @@ paths:
       description: "Mark the cluster's telemetry as test data"}, heartbeat_sample: {type: string, examples: [15m],
       description: "Interval at which a heartbeat of each node is stored (default: 15m)"}, factors: {type: string,
       enum: ["optional", "privileged", "required"], description: "MFA policy: require a factor of no user, of owners
-      and platform administrators, or of all administrators; needs the role owner"}}}}}},
+      and platform administrators, or of all administrators; only an owner or root on an authority can set it"}}}}}},
       responses: {'200': {$ref: '#/components/responses/cluster'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/cluster/leftovers:
@@ -1448,8 +1448,8 @@ paths:
       properties: {via: {type: string, description: "Use this relay, even if another path exists"}, count: {type: integer,
       minimum: 0, description: "Number of pings, at most 1000 (default: 1)"}, size: {type: integer, minimum: 0,
       description: "Bytes per ping, at most 65536 (default: 64)"}, bytes: {type: integer, minimum: 0, description: "After
-      the pings, transfer this many bytes, at most 1 GiB"}, pace: {type: string, examples: [15m], description: "Send
-      the transfer as 60 kB per interval T, to test that a stream stays open"}}}}}},
+      the pings, transfer this many bytes, at most 1 GiB"}, pace: {type: string, examples: [15m], description: "With
+      --bytes, send 60 kB every T, to test that a stream stays open"}}}}}},
       responses: {'200': {$ref: '#/components/responses/ping'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/nodes/{id}/disable:
     post: {operationId: node.disable, tags: [node], x-right: cluster_admin, summary: "Suspend a node until it is
@@ -2121,7 +2121,7 @@ paths:
       through SSO again, as a new user", parameters: [{$ref: '#/components/parameters/idempotency_key'},
       {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
       requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
-      required: [login], properties: {login: {type: string, description: "The name that the user had"}}}}}},
+      required: [login], properties: {login: {type: string, description: "The name of the removed user"}}}}}},
       responses: {'200': {$ref: '#/components/responses/user'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/teams:
     get: {operationId: team.list, tags: [team], x-right: auditor, summary: "List teams",
@@ -2366,14 +2366,14 @@ paths:
       network: {type: string, description: "Grant access to the hosts of this subnet, through its subnet routers"},
       resource: {type: string, description: "Resource name, or a wildcard such as 'web-*' that also matches resources
       created later"}, login: {type: string, description: "Unix accounts for keyless SSH, such as dev,root, or none
-      (default: the user's own name)"}, for: {type: string, examples: [15m], description: "Lifetime of the grant
-      (default: no expiry)"}, max_session: {type: string, examples: [15m], description: "Maximum length of a session
-      (default: no limit)"}, clipboard: {type: string, description: "Restrict the clipboard of browser desktops to in,
-      out or none (default: both directions)"}, hours: {type: string, description: "Schedule, such as \"mon-fri
-      08:00-18:00 +01:00\" (default: always)"}, approval: {type: boolean, description: "Require an access request for
-      each use, which another user approves with `rap lease approve`"}, record: {type: string, enum: ["off", "try",
-      "must"], description: "Session recording of browser terminals and desktops; must also blocks native clients
-      (default: off)"}}}}}}, responses: {'201': {$ref: '#/components/responses/grant'},
+      (default: the user's own name)"}, for: {type: string, examples: [15m], description: "Lifetime of the grant,
+      counted from its creation (default: no expiry)"}, max_session: {type: string, examples: [15m], description: "Maximum
+      length of a session (default: no limit)"}, clipboard: {type: string, description: "Restrict the clipboard of
+      browser desktops to in, out or none (default: both directions)"}, hours: {type: string, description: "Schedule,
+      such as \"mon-fri 08:00-18:00 +01:00\" (default: always)"}, approval: {type: boolean, description: "Require an
+      access request for each lease, which another user approves with `rap lease approve`"}, record: {type: string,
+      enum: ["off", "try", "must"], description: "Session recording of browser terminals and desktops; must also
+      blocks native clients (default: off)"}}}}}}, responses: {'201': {$ref: '#/components/responses/grant'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/grants/{id}:
     get: {operationId: grant.show, tags: [grant], x-right: organization_admin, summary: "Show a grant",
@@ -2572,8 +2572,8 @@ paths:
       responses: {'200': {$ref: '#/components/responses/workspace_preflight'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/remote-workspace/frame-batches:
-    post: {operationId: workspace.probe, tags: [workspace], x-right: cluster_admin, summary: "Test the desktop data
-      path with an empty batch", parameters: [{$ref: '#/components/parameters/timeout'}],
+    post: {operationId: workspace.probe, tags: [workspace], x-right: cluster_admin, summary: "Test the stream of a
+      browser desktop without sending any frames", parameters: [{$ref: '#/components/parameters/timeout'}],
       requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
       required: [lease_id, channel], properties: {lease_id: {type: string}, channel: {type: string, description: "display,
       input, control, cursor, clipboard, audio or file"}, direction: {type: string, enum: ["to_page", "to_worker"],
@@ -2582,7 +2582,7 @@ paths:
       minimum: 0, description: "Sequence number of the batch"}, service_class: {type: string, description: "Service
       class (default: remote_workspace)"}, channel_class: {type: string, description: "Channel class (default: the
       channel)"}, payload_encoding: {type: string, description: "Payload encoding; only the default, none, is
-      supported"}, probe_only: {type: boolean, description: "Send no real payload; only the default, on, is supported"}}}}}},
+      supported"}, probe_only: {type: boolean, description: "Send no desktop data; only the default, on, is supported"}}}}}},
       responses: {'200': {$ref: '#/components/responses/workspace_receipt'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/remote-workspace/certificates/{id}:
@@ -2604,9 +2604,9 @@ paths:
       requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
       required: [node, kind, gate], properties: {node: {type: string}, kind: {type: string, enum: ["vnc", "rdp"]},
       gate: {type: string, description: "operator_confirmation, binary, permission, supervisor, health_probe, payload
-      or enablement"}, evidence: {type: string, description: "Reason for the result, which is stored permanently"},
-      stop: {type: boolean, description: "Fail the gate, after which a new sequence can start"}, enable: {type: boolean,
-      description: "With the gate enablement, turn on browser desktops"}}}}}},
+      or enablement"}, evidence: {type: string, description: "Reason for passing or failing the check, which is stored
+      permanently"}, stop: {type: boolean, description: "Fail the gate, after which a new sequence can start"},
+      enable: {type: boolean, description: "With the gate enablement, turn on browser desktops"}}}}}},
       responses: {'201': {$ref: '#/components/responses/workspace_gate'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/workspace-checks/{id}:

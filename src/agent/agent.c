@@ -160,7 +160,7 @@ static void load_revocation(struct agent *a)
                  blob_equal(buf_blob(&stored), blob_of(a->leaf.fingerprint, PKI_HASH_BYTES));
     buf_fini(&stored);
     if (a->revoked) {
-        log_error(LOG_AGENT, "identity revoked",
+        log_error(LOG_AGENT, "this node's identity is revoked",
                   "why=\"an authority refused this node's key before the restart\" next=\"%s\"",
                   "stop rap, remove the member directory and run rap join with a new token");
     }
@@ -177,7 +177,7 @@ void agent_bar(struct agent *a, const char *why)
         return;
     }
     set_revoked(a, true);
-    log_error(LOG_AGENT, "identity revoked",
+    log_error(LOG_AGENT, "this node's identity is revoked",
               "why=\"%s\" next=\"this key is permanently revoked: contact an administrator; to "
               "enrol this host again, stop rap, remove the member directory and run rap join with "
               "a new token\"",
@@ -188,7 +188,7 @@ static void lift_revocation(struct agent *a)
 {
     if (a->revoked && (a->in_force == NULL || !config_revokes(a->in_force, a->leaf.fingerprint))) {
         set_revoked(a, false);
-        log_info(LOG_AGENT, "identity accepted again", "%s", "");
+        log_info(LOG_AGENT, "an authority accepts this node's identity again", "%s", "");
     }
 }
 
@@ -420,7 +420,7 @@ static void log_health(struct agent *a)
                     ? "no authority is reachable"
                     : "this node has no unexpired configuration");
         } else {
-            log_info(LOG_AGENT, "healthy again", "%s", "");
+            log_info(LOG_AGENT, "this node is healthy again", "%s", "");
         }
     }
 }
@@ -458,7 +458,7 @@ void agent_uplink_event(struct agent *a, enum uplink_event_kind kind, int rc, ui
         log_info(LOG_AGENT, "authority connected", "authority=%s", id);
         note_good_authority(a);
     } else if (before == UPLINK_UP && a->uplink.state == UPLINK_WAIT) {
-        log_info(LOG_AGENT, "authority lost", "error=%s", err_slug(rc));
+        log_info(LOG_AGENT, "lost the connection to an authority", "error=%s", err_slug(rc));
     }
     agent_run_todo(a, &todo);
     log_health(a);

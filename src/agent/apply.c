@@ -152,7 +152,7 @@ static void store_or_warn(struct agent *a, const struct config *before)
     if (store(a, &why) == 0) {
         return;
     }
-    log_warn(LOG_AGENT, "configuration not stored",
+    log_warn(LOG_AGENT, "cannot save the signed configuration to disk",
              "why=\"%s\" next=\"free disk space: the new configuration is active, but after a "
              "restart the node uses the previous configuration until it reaches an authority\"",
              why.text);
@@ -176,7 +176,7 @@ static int apply(struct agent *a, struct blob signed_config, bool copy, struct e
     if (rc != 0) {
         return rc;
     }
-    log_info(LOG_AGENT, "configuration in force", "epoch=%llu version=%llu",
+    log_info(LOG_AGENT, "applied a signed configuration", "epoch=%llu version=%llu",
              (unsigned long long)cfg->body.epoch, (unsigned long long)cfg->body.config_version);
     struct config *old = put_in_force(a, cfg, &expect);
     a->behind = copy && a->behind; /* nobody knows whether this one has what was taken away */
@@ -280,7 +280,7 @@ int apply_stored(struct agent *a, struct errmsg *em)
             behind_mark(a->member->dir, false); /* its file is there before the disk is full */
         }
     } else {
-        log_error(LOG_AGENT, "stored configuration not usable",
+        log_error(LOG_AGENT, "cannot use the signed configuration that is saved on disk",
                   "error=%s why=\"%s\" next=\"waiting for a new configuration from an authority\"",
                   err_slug(rc), why.text);
     }

@@ -85,7 +85,7 @@ void peers_follow(struct agent *a, const struct config *cfg)
     if (cfg->witnessed && leaf_proof_links(buf_blob(&cfg->bytes), &a->links, &a->links_raw) &&
         member_put(a->member, MEMBER_SET_LINKS, buf_blob(&a->links_raw), &em) != 0) {
         log_warn(
-            LOG_AGENT, "authority sets not stored",
+            LOG_AGENT, "cannot save the list of trusted authorities to disk",
             "error=\"%s\" next=\"after a restart, peers with an older authority set are refused\"",
             em.text);
     }

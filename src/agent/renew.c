@@ -50,8 +50,8 @@ static void failed(struct agent *a, int rc, const char *why)
     if (log_allow(&limit, 5)) {
         char at[CLOCK_TEXT_MAX];
         clock_format(a->leaf.not_after_ms, at);
-        log_warn(LOG_AGENT, "certificate not renewed", "error=%s why=\"%s\" expires=%s",
-                 err_slug(rc), why, at);
+        log_warn(LOG_AGENT, "cannot renew this node's certificate",
+                 "error=%s why=\"%s\" expires=%s", err_slug(rc), why, at);
     }
     agent_wake(a);
 }

@@ -164,8 +164,9 @@ static void note(struct agent *a, const char *kind, int rc, const char *why,
     pki_sha256(evidence, f->evidence);
     char text[UUID_TEXT_MAX];
     uuid_format(&id, text);
-    log_error(LOG_AGENT, "forgery refused", "kind=%s from=%s error=%s why=\"%s\" next=\"%s\"", kind,
-              text, err_slug(rc), why, "reporting it to the authorities");
+    log_error(LOG_AGENT, "rejected forged data from a peer",
+              "kind=%s from=%s error=%s why=\"%s\" next=\"%s\"", kind, text, err_slug(rc), why,
+              "reporting it to the authorities");
     save(a);
     report_flush(a);
 }
@@ -197,9 +198,10 @@ static void on_answer(struct agent *a, int rc, struct blob body)
     if (rc == 0) {
         f->waiting = false;
         save(a);
-        log_info(LOG_AGENT, "forgery reported", "kind=%s error=%s", f->kind, err_slug(f->rc));
+        log_info(LOG_AGENT, "reported forged data to an authority", "kind=%s error=%s", f->kind,
+                 err_slug(f->rc));
     } else {
-        log_warn(LOG_AGENT, "forgery not reported",
+        log_warn(LOG_AGENT, "cannot report forged data to an authority",
                  "error=%s next=\"retrying with the next heartbeat\"", err_slug(rc));
     }
 }

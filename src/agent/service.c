@@ -75,13 +75,13 @@ static void on_request(void *data, struct fabric_request *rq, struct blob body)
     buf_init(&out, RPC_FRAME_MAX);
     int rc = handle(a, body, &out, &em);
     if (rc == 0) {
-        log_info(LOG_AGENT, "issuer request answered", "from=%s", id);
+        log_info(LOG_AGENT, "answered a request to set up this node's issuing CA", "from=%s", id);
         fabric_answer(rq, 0, buf_blob(&out));
     } else {
         static struct log_limit limit;
         if (log_allow(&limit, 10)) {
-            log_warn(LOG_AGENT, "issuer request refused", "from=%s error=%s why=\"%s\"", id,
-                     err_slug(rc), em.text);
+            log_warn(LOG_AGENT, "refused a request to set up this node's issuing CA",
+                     "from=%s error=%s why=\"%s\"", id, err_slug(rc), em.text);
         }
         buf_clear(&out);
         struct mp_writer w;

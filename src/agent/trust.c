@@ -18,7 +18,7 @@ void agent_restore_trust(struct member *m, struct pki_trust *trust)
         rc = pki_trust_adopt(trust, buf_blob(&record), &em);
     }
     if (rc != 0 && rc != -ERR_NOT_FOUND) {
-        log_error(LOG_AGENT, "stored root CA record not usable",
+        log_error(LOG_AGENT, "cannot use the list of trusted root CAs that is saved on disk",
                   "error=%s why=\"%s\" next=\"if the root CA was rotated while this node was "
                   "offline, enrol the node again with a new token\"",
                   err_slug(rc), em.text);
@@ -70,8 +70,8 @@ int agent_adopt_roots(struct agent *a, struct blob record, struct errmsg *em)
     buf_clear(&a->unstored_roots);
     buf_add(&a->unstored_roots, record.data, record.len);
     if (trust_store(a, &why) != 0) {
-        log_warn(LOG_AGENT, "trusted root CAs not stored", "why=\"%s\" next=\"free disk space\"",
-                 why.text);
+        log_warn(LOG_AGENT, "cannot save the list of trusted root CAs to disk",
+                 "why=\"%s\" next=\"free disk space\"", why.text);
     }
     (void)fabric_recheck(a->fabric);
     uplink_report_by(&a->uplink, agent_mono_ms() + rng_u64() % REPORT_WITHIN_MS);

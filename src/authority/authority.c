@@ -300,7 +300,8 @@ static void recorded(void *data, int rc, struct blob doc)
     (void)data;
     (void)doc;
     if (rc != 0 && rc != -ERR_CANCELED) {
-        log_warn(LOG_AUTHORITY, "renewed certificate not recorded", "error=%s", err_slug(rc));
+        log_warn(LOG_AUTHORITY, "cannot record the renewed certificate in the cluster state",
+                 "error=%s", err_slug(rc));
     }
 }
 

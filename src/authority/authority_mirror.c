@@ -97,7 +97,7 @@ static void checked(uv_work_t *req, int status)
     if (!a->closing && !atomic_load(&c->over)) {
         rc = mirror_checked(a->mirror, rc, buf_blob(&c->root), c->em.text);
         if (rc == 0) {
-            log_info(LOG_AUTHORITY, "mirror checked", "index=%llu rows=%llu ms=%llu",
+            log_info(LOG_AUTHORITY, "checked the PostgreSQL mirror", "index=%llu rows=%llu ms=%llu",
                      (unsigned long long)c->index, (unsigned long long)c->rows,
                      (unsigned long long)(now - c->began_ms));
         } else if (every_ms(a) > CHECK_RETRY_MS) {

@@ -202,7 +202,7 @@ static void on_ack(struct fabric_stream *s, void *data, struct blob frame)
     uint64_t gap = now - p->last_ack_ns;
     p->gap_ns = gap > p->gap_ns ? gap : p->gap_ns;
     if (gap >= PAUSE_NS) {
-        log_debug(LOG_FABRIC, "pause of test traffic", "kind=bulk ms=%llu",
+        log_debug(LOG_FABRIC, "replies to test traffic were delayed", "kind=bulk ms=%llu",
                   (unsigned long long)(gap / 1000000));
     }
     p->last_ack_ns = now;
@@ -303,7 +303,7 @@ static void on_echo(struct fabric_call *call, int rc, struct blob body)
         uint64_t us = (clock_mono_ns() - p->started_ns) / 1000;
         p->rtt_us[p->received++] = us;
         if (us >= PAUSE_NS / 1000) {
-            log_debug(LOG_FABRIC, "pause of test traffic", "kind=echo ms=%llu",
+            log_debug(LOG_FABRIC, "replies to test traffic were delayed", "kind=echo ms=%llu",
                       (unsigned long long)(us / 1000));
         }
     }

@@ -557,7 +557,7 @@ def test_nobody_is_back_because_a_disk_was_full_when_they_were_thrown_out(env):
     expect(works(ops) and works(ann), "both work")
     disk.fail("write ENOSPC node.db")
     c.a1.ok("user", "disable", "ops")
-    wait_until(lambda: "not stored" in c.n1.log(), "the disk to refuse what holds now")
+    wait_until(lambda: "cannot save the signed configuration" in c.n1.log(), "the disk to refuse what holds now")
     expect(not works(ops) and works(ann), "it holds all the same")
     c.a1.stop()
     c.n1.kill9()

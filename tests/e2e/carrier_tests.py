@@ -110,7 +110,7 @@ def test_a_network_that_the_authority_is_in_does_not_swallow_the_way_by_https(en
     wait_until(reaches, "it to answer by HTTPS")
     p.send_signal(signal.SIGINT)
     said = p.communicate(timeout=20)[1].decode()
-    expect("is routed through" in said and "is reachable again" not in said.partition("no active gateway")[0], "what the person is told", said)
+    expect("is routed through" in said and "is reachable again" not in said.partition("no active router")[0], "what the person is told", said)
 
 
 def squid(env, c):

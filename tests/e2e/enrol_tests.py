@@ -87,7 +87,7 @@ def test_a_revoked_node_does_not_use_up_the_enrolment_budget_of_its_address(env)
     c = env.cluster(authorities=1, nodes=1)
     wait_until(lambda: "overlay is on" in c.n1.log(), "the overlay")
     c.a1.ok("node", "revoke", "n1", "--reason", "retired", "--yes")
-    wait_until(lambda: "identity revoked" in c.n1.log(), "n1 to learn that it is revoked")
+    wait_until(lambda: "this node's identity is revoked" in c.n1.log(), "n1 to learn that it is revoked")
     time.sleep(8)  # The period in which its attempts are counted.
     refused = c.a1.log().count('msg="peer refused"')
     expect(refused <= 3, "the revoked node pauses after its first attempts", refused)

@@ -202,7 +202,7 @@ def test_who_has_only_a_browser_opens_an_internal_page_while_an_authority_dies(e
     c.a1.ok("role", "assign", "n1", "web-ingress")
     offer(c.a1, "wiki", c.n2, f"127.0.0.1:{wiki.server_port}", "http")
     code = c.a1.ok("user", "create", "ana", "--grant", "wiki")["code"]
-    wait_until(lambda: "web ingress is open" in c.n1.log(), "the door")
+    wait_until(lambda: "the web ingress accepts connections" in c.n1.log(), "the door")
 
     def obey():
         wait_until(lambda: os.path.exists(os.path.join(env.folder, "kill")), "kill", limit=100)

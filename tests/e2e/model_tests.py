@@ -524,6 +524,6 @@ def test_two_clusters_on_one_host(env):
     copy_snapshot(os.path.join(a.n1.dir, "member", "node.db"), os.path.join(member, "node.db"))
     a.n1.start()
     b.n1.start(wait=False)
-    wait_until(lambda: "stored configuration not usable" in b.n1.log(),
+    wait_until(lambda: "cannot use the signed configuration that is saved on disk" in b.n1.log(),
                "A's configuration to be refused in B")
     expect("entry-node" not in b.n1.roles(), "and to give no role")

@@ -103,7 +103,7 @@ def test_node_that_is_fenced_is_out_at_once_until_somebody_lets_it_in(env):
     wait_until(lambda: c.vpn()["state"] != "running", "n6 to be missed")
     expect(c.a1.cli("vpn", "move", "office", "n5").rc != OK, "n5 leads there again, and nobody let it in")
     alone = run_rap(env.rap, "vpn", "fence", "office", "--data-dir", c.a1.dir)
-    expect(alone.rc == OK and "active gateway: none" in alone.err + alone.out, "the last one", alone)
+    expect(alone.rc == OK and "active router: none" in alone.err + alone.out, "the last one", alone)
     expect("n6 is fenced" in c.vpn()["detail"], "why nobody leads there", c.vpn())
 
 

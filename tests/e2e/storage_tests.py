@@ -103,10 +103,10 @@ def test_node_with_a_full_disk_stays_with_its_authority(env):
     disk.fail("write ENOSPC node.db")
     c.a1.ok("role", "assign", "n1", "relay-node")
 
-    wait_until(lambda: "not stored" in n1.log(), "the disk to refuse it")
+    wait_until(lambda: "cannot save the signed configuration" in n1.log(), "the disk to refuse it")
     before = n1.status()["last_contact_at"]
     wait_until(lambda: n1.status()["last_contact_at"] > before, "heartbeats to go on")
-    expect("authority lost" not in n1.log(), "another authority would not help")
+    expect("lost the connection to an authority" not in n1.log(), "another authority would not help")
     expect(n1.roles() == ["relay-node"], "what is not stored is in force")
     disk.recover()
     wait_until(lambda: "configuration stored" in n1.log(), "it to be stored")

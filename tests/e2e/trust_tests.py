@@ -361,7 +361,7 @@ def test_a_removed_authority_does_not_send_its_nodes_away(env):
     gone = {a.id: a for a in c.authorities()}[c.n1.status()["connected_to"]]
     c.others(gone)[0].ok("authority", "remove", gone.name, "--yes", "--force")
     wait_until(lambda: c.n1.status()["connected_to"] in {a.id for a in c.others(gone)}, "n1 to find another authority")
-    expect("identity revoked" not in c.n1.log(), "nobody revoked it")
+    expect("this node's identity is revoked" not in c.n1.log(), "nobody revoked it")
 
 
 def test_stolen_ordinary_node_directory_cannot_act_as_authority(env):

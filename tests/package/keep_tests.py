@@ -86,7 +86,7 @@ def test_kept_network_of_a_host_stays_until_it_is_disconnected(t):
     expect(c.keeper() == first, "what the host was granted is of no login")
 
     c.n5.run("ip", "link", "set", "lan", "down")
-    c.wait_state(None, "the cause", state="waiting", why="the subnet has no active gateway")
+    c.wait_state(None, "the cause", state="waiting", why="the subnet has no active router")
     again = c.rap(None, "connect", "office", "--keep", check=False)
     expect(again.rc == 6 and "is unchanged" in again.err, "said again while nobody leads there", again)
     c.n5.run("ip", "link", "set", "lan", "up")
@@ -124,7 +124,7 @@ def test_kept_network_of_a_host_stays_until_it_is_disconnected(t):
     wait_until(lambda: a1.rap("vpn", "show", "office").json["state"] == "blocked", "its only node to be blocked")
     with ThreadPoolExecutor(1) as pool:
         waiting = pool.submit(n1.run, "sh", "-c", "echo $$ >/tmp/pid; exec rap connect office --keep", check=False)
-        c.wait_state(None, "a tunnel that leads nowhere", state="waiting", why="the subnet has no active gateway", device="rap0")
+        c.wait_state(None, "a tunnel that leads nowhere", state="waiting", why="the subnet has no active router", device="rap0")
         n1.run("sh", "-c", "kill -INT $(cat /tmp/pid)", check=False)
     expect(waiting.result().rc == 6, "Ctrl-C, before it is reached", waiting.result())
     c.nothing_is_left("Ctrl-C")

@@ -331,7 +331,7 @@ static void test_who_gives_two_joined_networks_the_same_node_is_warned(void **st
     assert_int_equal(join(w, 1, 2), 0);
     assert_false(warns(w, ""));
     assert_int_equal(add(w, n2), 0);
-    assert_true(warns(w, "n2 is a gateway for both") && warns(w, "`rap pool remove office n2`"));
+    assert_true(warns(w, "n2 is a router for both") && warns(w, "`rap pool remove office n2`"));
     assert_true(warns(w, "office has no --address"));
     assert_int_equal(join(w, 2, 1), 0);
     assert_true(warns(w, "cannot route hosts of lab to office") &&
@@ -346,7 +346,7 @@ static void test_network_that_a_pattern_joins_is_made_with_a_warning(void **stat
     assert_int_equal(join(w, 1, 0), 0);
     assert_false(warns(w, ""));
     create_lab(w, "n1");
-    assert_true(warns(w, "n1 is a gateway for both"));
+    assert_true(warns(w, "n1 is a router for both"));
 }
 
 static void test_level_29_stores_warnings_and_level_30_only_answers_with_them(void **state)

@@ -8,7 +8,7 @@ import { Empty, Head, With } from "../parts/page";
 import { State } from "../parts/state";
 import { Table } from "../parts/table";
 
-const CAUSES: Record<string, string> = { created: "Created", moved: "Moved manually", taken_over: "Failed over", fenced: "Previous gateway fenced" };
+const CAUSES: Record<string, string> = { created: "Created", moved: "Moved manually", taken_over: "Failed over", fenced: "Previous router fenced" };
 const next = (n: Network): string[] => (n.node_names ?? []).filter((name) => name !== n.owner_name);
 
 export const Networks = () => (
@@ -18,20 +18,20 @@ export const Networks = () => (
       return (
         <>
           <Head title="Subnets" command="rap vpn list">
-            {items.length === 0 ? "Subnet routes give users access to private networks through a gateway node."
-              : still.length === 0 ? "Every subnet has an active gateway."
-              : `No active gateway for ${named(still.map((n) => n.name), "subnet")}.`}
+            {items.length === 0 ? "Subnet routes give users access to private networks through a subnet router."
+              : still.length === 0 ? "Every subnet has an active router."
+              : `No active router for ${named(still.map((n) => n.name), "subnet")}.`}
           </Head>
           <Table label="Subnets" rows={[...still, ...items.filter((n) => n.state === "running")]} id={(n) => n.id}
             to={(n) => href("resources", n.name)} empty={<NoNetwork />} columns={[
               { name: "Name", cell: (n) => n.name, under: (n) => `${n.network}${n.owner_name == null ? "" : ` via ${n.owner_name}`}` },
               { name: "Address range", cell: (n) => (n.real_network == null ? n.network : `${n.real_network} as ${n.network}`) + (n.nat === "off" ? ", without NAT" : ""), wide: true },
-              { name: "Active gateway", cell: (n) => n.owner_name ?? "none", wide: true },
+              { name: "Active router", cell: (n) => n.owner_name ?? "none", wide: true },
               { name: "Status", cell: (n) => <>
                 {n.state !== "disabled" && <State of={n.state === "running" ? "healthy" : "stale"} />}{" "}
                 {n.state !== "running" && <span class="note">{n.detail ?? n.state}</span>}
               </> },
-              { name: "Standby gateways", cell: (n) => list(next(n)) || "none", wide: true },
+              { name: "Standby routers", cell: (n) => list(next(n)) || "none", wide: true },
               { name: "Last change", cell: (n) => <>{CAUSES[n.cause ?? ""] ?? n.cause} {n.owned_at != null && <Ago at={n.owned_at} />}</>, wide: true },
             ]} />
         </>
@@ -42,6 +42,6 @@ export const Networks = () => (
 
 const NoNetwork = () => (
   <Empty title="No subnets" command="rap vpn create office --network 10.20.0.0/16 --node N">
-    Create a subnet route to give users access to a private network. If the active gateway fails, a standby replaces it.
+    Create a subnet route to give users access to a private network. If the active router fails, a standby replaces it.
   </Empty>
 );

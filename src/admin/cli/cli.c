@@ -107,7 +107,7 @@ static int unknown_command(struct cli *c, const char *noun, const char *verb)
     CHECK(verbs != NULL);
     char *next = cli_suggest(noun, verb);
     next = next != NULL ? next : xasprintf("one of: %s", verbs);
-    int rc = verb == NULL ? cli_usage(c, next, "rap %s: which one?", noun)
+    int rc = verb == NULL ? cli_usage(c, next, "rap %s needs a subcommand", noun)
                           : cli_usage(c, next, "there is no command \"%.64s %.64s\"", noun, verb);
     free(next);
     free(verbs);

@@ -181,7 +181,7 @@ static void enter_network(struct stream *st, const struct config_lease *l)
     struct errmsg em = ERRMSG_INIT;
     st->session->network = true;
     int rc = a->cfg.network == NULL
-                 ? errmsg_set(&em, -ERR_TARGET_REFUSED, "this node cannot act as a subnet gateway")
+                 ? errmsg_set(&em, -ERR_TARGET_REFUSED, "this node cannot act as a subnet router")
                  : a->cfg.network(a->cfg.data, l, &st->plug, &em);
     egress_dialled(st, rc, em.text);
 }

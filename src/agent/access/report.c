@@ -166,7 +166,7 @@ static void missing(const char *why)
 {
     static struct log_limit limit;
     if (log_allow(&limit, 5)) {
-        log_error(LOG_AGENT, "session not recorded in the audit log", "why=\"%s\"", why);
+        log_error(LOG_AGENT, "cannot record a session in the audit log", "why=\"%s\"", why);
     }
 }
 
@@ -192,7 +192,7 @@ static bool keep_in_memory(struct reports *r, const struct session_report *repor
     STAILQ_INSERT_TAIL(&r->unwritten, u, entry_);
     r->unwritten_count++;
     if (log_allow(&limit, 5)) {
-        log_warn(LOG_AGENT, "session reports not stored",
+        log_warn(LOG_AGENT, "cannot save session reports to disk",
                  "next=\"free disk space: reports that have not reached an authority are lost when "
                  "this process exits\"");
     }

@@ -219,7 +219,8 @@ static void run(const char *dir, const struct slots *slots, const struct slot *s
     }
     (void)close(fd);
     if (pid < 0) {
-        *ret = (struct ended){.code = NOT_STARTED, .how = "cannot start a process for the release"};
+        *ret = (struct ended){.code = NOT_STARTED,
+                              .how = "cannot fork a process to run the release's daemon"};
     } else {
         watch(dir, pid, slots_watched(slots) ? slots->window_ms : 0, &heard, ret);
     }

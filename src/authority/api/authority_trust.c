@@ -43,7 +43,7 @@ void trust_follow(struct authority *a)
         if (rc == 0) {
             log_info(LOG_AUTHORITY, "issuing CA renewed", "%s", "");
         } else {
-            log_error(LOG_AUTHORITY, "renewed issuing CA not installed",
+            log_error(LOG_AUTHORITY, "cannot install the renewed issuing CA",
                       "error=%s why=\"%s\" next=\"will retry at the next change\"", err_slug(rc),
                       em.text);
         }

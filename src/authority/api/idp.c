@@ -295,7 +295,7 @@ static void told(void *data, int rc, struct blob doc)
     char why[256];
     if (rc != 0 && rc != -ERR_CANCELED) {
         mp_find_str(doc, "detail", why, sizeof why);
-        log_warn(LOG_AUTHORITY, "identity provider signing keys not recorded",
+        log_warn(LOG_AUTHORITY, "cannot record the signing keys of an identity provider",
                  "error=%s why=\"%s\"", err_slug(rc), why);
     }
 }

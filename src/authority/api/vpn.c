@@ -45,9 +45,10 @@ static const char *state_of(struct authority *a, const struct uuid *vpn, struct 
         return "disabled";
     }
     if (owner_is_out(row, owner)) {
-        (void)snprintf(ret_detail, VPN_DETAIL_MAX + 1,
-                       "gateway %s is fenced; run `rap vpn move` if no other gateway takes over",
-                       owner);
+        (void)snprintf(
+            ret_detail, VPN_DETAIL_MAX + 1,
+            "subnet router %s is fenced; run `rap vpn move` if no standby router takes over",
+            owner);
         return "waiting";
     }
     return vpn_live_state(a, vpn, ret_detail);
@@ -72,15 +73,15 @@ static void put_vpn(struct authority *a, struct blob row, bool alone, struct mp_
     if (detail[0] == '\0') {
         mp_put_nil(w);
     } else if (strcmp(nat, "off") == 0 && strcmp(detail, VPN_NO_SENSE) == 0) {
-        mp_put_str(w, "the gateway runs a version that does not support routing without NAT; "
+        mp_put_str(w, "the subnet router runs a version that does not support routing without NAT; "
                       "upgrade the node");
     } else if (vpn_routes_restrict(&routes) && strcmp(detail, VPN_NO_SENSE) == 0) {
-        mp_put_str(w, "the gateway runs a version that does not support these route policies; "
-                      "upgrade the node");
+        mp_put_str(w,
+                   "the subnet router runs a version that does not support these route policies; "
+                   "upgrade the node");
     } else if (real[0] != '\0' && strcmp(detail, VPN_NO_SENSE) == 0) {
-        mp_put_str(
-            w,
-            "the gateway runs a version that does not support address mapping; upgrade the node");
+        mp_put_str(w, "the subnet router runs a version that does not support address mapping; "
+                      "upgrade the node");
     } else {
         mp_put_str(w, detail);
     }

@@ -79,7 +79,7 @@ static void written(uv_work_t *req, int status)
     const bool done = status == 0 && w->rc == 0;
     a->archive->writings--;
     if (!done && log_allow(&limit, 60)) {
-        log_warn(LOG_AUTHORITY, "audit log segment not archived",
+        log_warn(LOG_AUTHORITY, "cannot archive an audit log segment",
                  "segment=%llu why=\"%s\" next=\"%s\"", (unsigned long long)w->s.number, w->em.text,
                  w->first ? "the events stay in memory"
                           : "will fetch the events from another authority");

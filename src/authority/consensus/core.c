@@ -130,7 +130,7 @@ int core_new(const struct core_config *config, struct core **ret, struct errmsg 
     uint32_t trailing = config->snapshot_trailing == 0 ? 4096 : config->snapshot_trailing;
     if (config->heartbeat_ms == 0 || config->election_ms <= config->heartbeat_ms ||
         config->election_ms > 60000) {
-        return errmsg_set(em, -ERR_INVALID, "raft timeouts out of range");
+        return errmsg_set(em, -ERR_INVALID, "the Raft timeouts are out of range");
     }
     if (trailing < 2048 && !config->short_trailing) {
         return errmsg_set(em, -ERR_INVALID, "fewer than 2048 trailing entries");
@@ -181,7 +181,8 @@ int core_start(struct core *c, struct errmsg *em)
     }
     if (rv != 0 || c->failed) {
         return errmsg_set(em, rv == RAFT_CORRUPT ? -ERR_CORRUPT : -ERR_IO, "raft: %s",
-                          rv == 0 ? "replica is broken" : raft_errmsg(&c->raft));
+                          rv == 0 ? "this authority's copy of the cluster state is unusable"
+                                  : raft_errmsg(&c->raft));
     }
     c->started = true;
     c->led_ms = c->env->mono_ms(c->env->data);

@@ -69,7 +69,7 @@ int core_take_snapshot(struct raft_fsm *rf, struct raft_buffer *bufs[], unsigned
     c->growth.log_bytes = 0;
     if (rc != 0) {
         c->no_snapshot_before = c->raft.last_applied + c->growth.threshold;
-        log_error(LOG_AUTHORITY, "snapshot not created",
+        log_error(LOG_AUTHORITY, "cannot create a Raft snapshot",
                   "why=\"%s\" next=\"the log keeps growing; will retry after %u entries\"",
                   err_text(rc), c->growth.threshold);
         return RAFT_NOMEM;

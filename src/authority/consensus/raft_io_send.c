@@ -38,8 +38,8 @@ static bool transmit_as(struct raft_io_impl *im, const struct raft_message *m, b
     if (rc != 0) {
         static struct log_limit limit;
         if (log_allow(&limit, 10)) {
-            log_error(LOG_AUTHORITY, "raft message not sent", "type=%d why=\"%s\"", (int)m->type,
-                      err_text(rc));
+            log_error(LOG_AUTHORITY, "cannot send a Raft message", "type=%d why=\"%s\"",
+                      (int)m->type, err_text(rc));
         }
         return false;
     }

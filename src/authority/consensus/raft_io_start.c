@@ -109,7 +109,7 @@ void raft_io_replay(struct raft_io *io)
     im->recv_cb(io, &m);
     im->replaying = false;
     raft_peek_forget_leader(r);
-    log_info(LOG_AUTHORITY, "log applied", "entries=%llu took_ms=%llu",
+    log_info(LOG_AUTHORITY, "replayed the Raft log", "entries=%llu took_ms=%llu",
              (unsigned long long)(r->last_applied - from),
              (unsigned long long)(im->env->mono_ms(im->env->data) - began_ms));
 }

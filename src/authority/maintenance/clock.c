@@ -11,8 +11,8 @@ static void set(void *data, int rc, struct blob doc)
     struct authority *a = data;
     (void)doc;
     a->upkeep->clock_wrong_since_ms = 0;
-    log_warn(LOG_AUTHORITY, "log time was ahead of the clocks", "set_back=%s",
-             rc == 0 ? "yes" : err_slug(rc));
+    log_warn(LOG_AUTHORITY, "the Raft log's time was ahead of the authorities' clocks",
+             "set_back=%s", rc == 0 ? "yes" : err_slug(rc));
 }
 
 static void warn(const struct authority *a)

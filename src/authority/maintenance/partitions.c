@@ -107,7 +107,8 @@ static void proposed(void *data, int rc, struct blob doc)
     (void)doc;
     a->upkeep->partition_busy = false;
     if (rc != 0 && !err_retryable(rc)) {
-        log_warn(LOG_AUTHORITY, "partition not recorded", "error=%s", err_slug(rc));
+        log_warn(LOG_AUTHORITY, "cannot record a network partition in the cluster state",
+                 "error=%s", err_slug(rc));
     }
 }
 

@@ -136,8 +136,8 @@ int mirror_checked(struct mirror *m, int rc, struct blob root_der, const char *d
             mirror_happened(m, (struct mirror_input){.kind = MIRROR_EV_FORGED});
             break;
         default: /* it could not be read now: no word against it */
-            log_info(LOG_AUTHORITY, "mirror not checked", "error=%s next=\"will retry\"",
-                     err_slug(rc));
+            log_info(LOG_AUTHORITY, "cannot check the PostgreSQL mirror",
+                     "error=%s next=\"will retry\"", err_slug(rc));
             break;
     }
     return rc;

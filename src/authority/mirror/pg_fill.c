@@ -129,7 +129,8 @@ static int ask_number(struct pg_ask *pg, const char *sql, int count, const char 
     if (rc == 0 && PQntuples(res) == 1) {
         *ret = strtoull(PQgetvalue(res, 0, 0), NULL, 10);
     } else if (rc == 0) {
-        rc = errmsg_set(pg->em, -ERR_CANCELED, "another writer took over");
+        rc = errmsg_set(pg->em, -ERR_CANCELED,
+                        "another authority took over writing to the PostgreSQL mirror");
     }
     PQclear(res);
     return rc;

@@ -86,7 +86,7 @@ static void committed(void *data, int rc, struct blob doc)
         } else if (rc == -ERR_REVOKED || rc == -ERR_NOT_FOUND || rc == -ERR_SUSPENDED) {
             drop(c->a, n); /* no active member any more: nothing to watch */
         } else {
-            log_debug(LOG_AUTHORITY, "health change not committed",
+            log_debug(LOG_AUTHORITY, "cannot commit a change of a node's health",
                       "error=%s next=\"will retry at the next heartbeat\"", err_slug(rc));
         }
     }

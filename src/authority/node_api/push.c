@@ -214,7 +214,8 @@ static bool push(struct authority *a, struct subscriber *s, uint64_t version)
             };
         }
     } else if (rc != -ERR_BUSY && log_allow(&limit, 10)) {
-        log_warn(LOG_AUTHORITY, "node configuration not sent", "why=\"%s\"", em.text);
+        log_warn(LOG_AUTHORITY, "cannot send a node its signed configuration", "why=\"%s\"",
+                 em.text);
     }
     buf_fini(&bytes);
     return rc == 0;

@@ -180,7 +180,7 @@ void raft_net_received(struct authority *a, const struct fabric_peer *peer, stru
     int rc = unpacked ? raft_io_receive_unpacked(&a->io, from, frame)
                       : raft_io_receive(&a->io, from, frame);
     if (rc != 0) {
-        log_warn(LOG_AUTHORITY, "raft message refused", "error=%s", err_slug(rc));
+        log_warn(LOG_AUTHORITY, "refused a Raft message from a peer", "error=%s", err_slug(rc));
         refused_peer(a, REFUSAL_SERVICE, peer, "raft", rc);
     }
     *ret_rc = rc;

@@ -24,7 +24,8 @@ static void written(void *data, int rc, struct blob doc)
         refusals_note(&w->a->serve->refusals, &w->r,
                       authority_now_ms(w->a)); /* when there is a majority */
     } else if (rc != 0) {
-        log_warn(LOG_AUTHORITY, "refusal not audited", "error=%s", err_slug(rc));
+        log_warn(LOG_AUTHORITY, "cannot record a refused request in the audit log", "error=%s",
+                 err_slug(rc));
     }
     free(w);
 }

@@ -111,8 +111,8 @@ static void set_proposed(void *data, int rc, struct blob doc)
         log_info(LOG_AUTHORITY, "updating the authority set to match the voters", "members=%zu",
                  fsm_authority_set(a->fsm)->count);
     } else if (rc != -ERR_DECIDED && rc != -ERR_CANCELED) {
-        log_warn(LOG_AUTHORITY, "authority set not committed", "error=%s next=\"will retry\"",
-                 err_slug(rc));
+        log_warn(LOG_AUTHORITY, "cannot commit the new authority set",
+                 "error=%s next=\"will retry\"", err_slug(rc));
     }
 }
 
@@ -196,7 +196,7 @@ static void answered(struct fabric_call *call, int rc, struct blob body)
             is_signed(c, m->public_key, answer.signed_at_ms, answer.signature)) {
             add_signature(a, c, &q->from, answer.signed_at_ms, answer.signature.data);
         } else {
-            log_debug(LOG_AUTHORITY, "no signature from a member", "error=%s",
+            log_debug(LOG_AUTHORITY, "another authority returned no valid signature", "error=%s",
                       err_slug(rc == 0 ? -ERR_BAD_SIGNATURE : rc));
         }
     }

@@ -100,7 +100,7 @@ static int give_up(struct authority *a, struct blob statement, struct errmsg *em
         free(path);
     }
     if (rc == 0) {
-        log_info(LOG_AUTHORITY, "log discarded",
+        log_info(LOG_AUTHORITY, "discarded this fenced authority's Raft log",
                  "epoch=%llu next=\"resynchronizing from the leader\"",
                  (unsigned long long)s.epoch);
     }
@@ -304,7 +304,8 @@ static void report_stored(void *data, int rc, struct blob doc)
     (void)data;
     (void)doc;
     if (rc != 0 && rc != -ERR_CANCELED && rc != -ERR_CONFLICT) {
-        log_warn(LOG_AUTHORITY, "divergence report not stored", "error=%s", err_slug(rc));
+        log_warn(LOG_AUTHORITY, "cannot record a fenced authority's report of its divergent writes",
+                 "error=%s", err_slug(rc));
     }
 }
 

@@ -123,8 +123,9 @@ static int begin(const char *dir, const struct heal_note *note, struct errmsg *e
                                                            .statement = note->statement},
                                   em);
     if (rc == 0) {
-        log_warn(LOG_AUTHORITY, "log reinitialized", "term=%llu silent_until=%llu kept=%s",
-                 (unsigned long long)note->term, (unsigned long long)note->index, aside);
+        log_warn(LOG_AUTHORITY, "replaced the damaged Raft log with an empty log",
+                 "term=%llu silent_until=%llu kept=%s", (unsigned long long)note->term,
+                 (unsigned long long)note->index, aside);
     }
     free(aside);
     free(path);

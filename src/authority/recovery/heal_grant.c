@@ -11,7 +11,8 @@ static void recorded(void *data, int rc, struct blob doc)
     (void)doc;
     a->damaged_busy = false;
     if (rc != 0 && rc != -ERR_CANCELED && rc != -ERR_CONFLICT) {
-        log_warn(LOG_AUTHORITY, "damaged log of a member not recorded", "error=%s", err_slug(rc));
+        log_warn(LOG_AUTHORITY, "cannot record that an authority's Raft log is damaged", "error=%s",
+                 err_slug(rc));
     }
 }
 

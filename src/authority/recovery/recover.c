@@ -553,7 +553,7 @@ int recovery_finish_pending(const char *dir, const struct uuid *node_id, struct 
     }
     switch (-rc) {
         case 0:
-            log_info(LOG_AUTHORITY, "recovery done", "%s", "");
+            log_info(LOG_AUTHORITY, "completed the recovery of the control plane", "%s", "");
             break;
         case ERR_IO:
         case ERR_CORRUPT:

@@ -203,7 +203,7 @@ static void check_bare(const char *routes, const char *table, const struct route
             far ? "its --address is behind a router, so replies have no return route to this host"
                 : "none of its hosts has replied to a client in the last five minutes");
         (void)snprintf(c->next, sizeof c->next,
-                       "on the subnet's router, run `ip route add " VPN_INNER_TEXT " via %s`%s",
+                       "on the site's IP router, run `ip route add " VPN_INNER_TEXT " via %s`%s",
                        far ? "THIS_HOST" : address,
                        far ? "; this static route does not follow a failover" : "");
     } else {
@@ -223,10 +223,11 @@ static void check_network(const char *routes, const char *table, const struct ro
     if (!has_way(routes, n)) {
         doctor_check_set(
             c, "network", CLI_CHECK_WARN, "network_no_way",
-            "this host is the active gateway for %s, but has only the default route to that subnet",
+            "this host is the active router for %s, but has only the default route to that subnet",
             text);
         (void)snprintf(c->next, sizeof c->next,
-                       "run `ip route add %s via ROUTER`, or make another node the gateway", text);
+                       "run `ip route add %s via ROUTER`, or make another node the active router",
+                       text);
     } else if (sscanf(rule, "%*s update %*[^\"\n]\"back by %15[0-9.]", address) == 1) {
         check_bare(routes, table, n, address, c);
     } else if (sscanf(rule, "%*s snat ip to %15[0-9.]", address) == 1 && is_far(routes, address)) {
@@ -239,7 +240,8 @@ static void check_network(const char *routes, const char *table, const struct ro
                        "does not follow a failover), or create the subnet without --address",
                        address);
     } else {
-        doctor_check_set(c, "network", CLI_CHECK_PASS, "ok", "this host has a route to %s", text);
+        doctor_check_set(c, "network", CLI_CHECK_PASS, "ok",
+                         "this subnet router has a route to its subnet %s", text);
     }
 }
 
@@ -277,11 +279,11 @@ static bool check_answers(const char *routes, struct cli_check *c)
         if (r.base == VPN_INNER && r.mask == VPN_INNER_MASK && strncmp(r.device, "rap", 3) != 0) {
             doctor_check_set(c, "network", CLI_CHECK_WARN, "network_no_way_back",
                              "this host routes client addresses through %s instead of its tunnel, "
-                             "so clients get no replies while this host is the active gateway",
+                             "so clients get no replies while this host is the active router",
                              r.device);
             (void)snprintf(c->next, sizeof c->next,
                            "run `ip route del " VPN_INNER_TEXT
-                           " dev %s`; this route belongs only on the router",
+                           " dev %s`; this route belongs only on the site's IP router",
                            r.device);
             return true;
         }

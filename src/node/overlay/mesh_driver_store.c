@@ -27,7 +27,7 @@ void mesh_driver_store_load(struct mesh_driver *md)
     }
     db_done(st);
     if (rc < 0) {
-        log_warn(LOG_FABRIC, "peer cache not readable",
+        log_warn(LOG_FABRIC, "cannot read the cache of overlay peers",
                  "error=%s next=\"peers will be measured again\"", err_slug(rc));
     }
     mesh_driver_step(md, &ev);
@@ -72,8 +72,8 @@ void mesh_driver_store_save(struct mesh_driver *md)
     if (rc != 0) {
         static struct log_limit limit;
         if (log_allow(&limit, 1)) {
-            log_warn(LOG_FABRIC, "peer cache not saved", "error=%s next=\"retrying in a minute\"",
-                     err_slug(rc));
+            log_warn(LOG_FABRIC, "cannot save the cache of overlay peers",
+                     "error=%s next=\"retrying in a minute\"", err_slug(rc));
         }
     }
 }

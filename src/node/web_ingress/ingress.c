@@ -576,9 +576,10 @@ static void look(struct ingress *in)
     if (strncmp(why.text, in->why, sizeof in->why - 1) != 0) {
         (void)snprintf(in->why, sizeof in->why, "%.*s", (int)sizeof in->why - 1, why.text);
         if (why.text[0] == '\0') {
-            log_info(LOG_ADMIN, "web ingress is open", "at=%s", in->console);
+            log_info(LOG_ADMIN, "the web ingress accepts connections", "at=%s", in->console);
         } else {
-            log_warn(LOG_ADMIN, "web ingress is closed", "why=\"%s\"", in->why);
+            log_warn(LOG_ADMIN, "the web ingress does not accept connections", "why=\"%s\"",
+                     in->why);
         }
         agent_report_soon(in->n->agent);
     }

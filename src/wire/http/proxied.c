@@ -67,13 +67,16 @@ int proxies_parse(const char *text, struct proxies *ret, struct errmsg *em)
         p += strspn(p, " ");
         size_t len = strcspn(p, ", ");
         if (!read_net(p, len, ret)) {
-            return errmsg_set(em, -ERR_INVALID,
-                              "\"%.*s\" is no address or network, like 10.0.0.7 or 10.0.0.0/24",
-                              (int)len, p);
+            return errmsg_set(
+                em, -ERR_INVALID,
+                "\"%.*s\" is not an IP address or a CIDR range, such as 10.0.0.7 or 10.0.0.0/24",
+                (int)len, p);
         }
         p += len + strspn(p + len, " ");
         if (*p != ',') {
-            return *p == '\0' ? 0 : errmsg_set(em, -ERR_INVALID, "addresses stand between commas");
+            return *p == '\0'
+                       ? 0
+                       : errmsg_set(em, -ERR_INVALID, "addresses must be separated by commas");
         }
     }
 }

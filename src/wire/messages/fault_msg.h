@@ -22,8 +22,8 @@ enum fault_unit { FAULT_NO_AMOUNT, FAULT_MS, FAULT_SHIFT_MS /* either way */, FA
     X(PAUSE, "pause", FAULT_NO_AMOUNT, 0, "freezes the node")                                      \
     X(KILL, "kill", FAULT_NO_AMOUNT, 0, "kills the node, as kill -9 does")                         \
     X(CLOCK, "clock", FAULT_SHIFT_MS, 300000, "shifts the node's clock")                           \
-    X(DISK_FULL, "disk-full", FAULT_NO_AMOUNT, 0, "fails writes with a full disk")                 \
-    X(DISK_ERROR, "disk-error", FAULT_NO_AMOUNT, 0, "fails writes with an I/O error")              \
+    X(DISK_FULL, "disk-full", FAULT_NO_AMOUNT, 0, "makes writes fail as on a full disk")           \
+    X(DISK_ERROR, "disk-error", FAULT_NO_AMOUNT, 0, "makes writes fail with an I/O error")         \
     X(DISK_SLOW, "disk-slow", FAULT_MS, 10000, "delays each write")
 
 enum fault_kind {

@@ -35,8 +35,7 @@ CHANGE(cluster, update, CLUSTER_UPDATE, CLUSTER_ADMIN, "PATCH", "/v1/cluster", 2
         TIME("heartbeat_sample", "T", "Interval at which a heartbeat of each node is stored (default: 15m)",
              .key = "heartbeat_sample_ms"),
         OPTION("factors", "optional|privileged|required",
-               "MFA policy: require a factor of no user, of owners and platform administrators, or of all "
-               "administrators; needs the role owner")},
+               "MFA policy: require a factor of no user, of owners and platform administrators, or of all administrators; only an owner or root on an authority can set it")},
     .some = true, .done = "Updated the settings of cluster {answer.name}.")
 
 ANSWER(local_admin, KEYS(TEXT, "local_admin")

@@ -67,7 +67,7 @@ HERE(node, ping, ACTION, CLUSTER_ADMIN, "POST", "/v1/nodes/{id}/ping", 200,
         NUMBER("count", "N", "Number of pings, at most 1000 (default: 1)"),
         NUMBER("size", "N", "Bytes per ping, at most 65536 (default: 64)"),
         NUMBER("bytes", "N", "After the pings, transfer this many bytes, at most 1 GiB"),
-        TIME("pace", "T", "Send the transfer as 60 kB per interval T, to test that a stream stays open",
+        TIME("pace", "T", "With --bytes, send 60 kB every T, to test that a stream stays open",
              .key = "pace_ms")},
     .details = "The target N answers only while test traffic is on: see `rap mesh set --synthetic on`. On an "
         "authority, N can be a node name. On other nodes, use a node id, pool:NAME, resource:NAME, or route:ID from "

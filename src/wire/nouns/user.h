@@ -78,7 +78,7 @@ CHANGE(user, unlink, USER_UNLINK, CLUSTER_ADMIN, "POST", "/v1/users/{id}/unlink"
 
 CHANGE(user, readmit, USER_READMIT, CLUSTER_ADMIN, "POST", "/v1/users/readmit", 200,
     "Allow a removed user to log in through SSO again, as a new user",
-    .fields = {WORD("login", "NAME", "The name that the user had")},
+    .fields = {WORD("login", "NAME", "The name of the removed user")},
     .done = "Readmitted {login}. The next SSO login creates the user again, with the grants of their teams.")
 
 EVENTS("service_account_key_created",

@@ -67,7 +67,7 @@ HERE(workspace, preflight, READ, AUDITOR, "GET", ADAPTER_SESSIONS "/{id}/mailbox
     .answer = "workspace_preflight")
 
 HERE(workspace, probe, ACTION, CLUSTER_ADMIN, "POST", "/v1/remote-workspace/frame-batches", 200,
-    "Test the desktop data path with an empty batch",
+    "Test the stream of a browser desktop without sending any frames",
     .fields = {
         WORD("lease_id", "LEASE", ""),
         WORD("channel", "CHANNEL", "display, input, control, cursor, clipboard, audio or file"),
@@ -77,7 +77,7 @@ HERE(workspace, probe, ACTION, CLUSTER_ADMIN, "POST", "/v1/remote-workspace/fram
         OPTION("service_class", "CLASS", "Service class (default: remote_workspace)"),
         OPTION("channel_class", "CLASS", "Channel class (default: the channel)"),
         OPTION("payload_encoding", "ENCODING", "Payload encoding; only the default, none, is supported"),
-        SWITCH("probe_only", "Send no real payload; only the default, on, is supported", .option = "probe-only")},
+        SWITCH("probe_only", "Send no desktop data; only the default, on, is supported", .option = "probe-only")},
     .details = "LEASE is a lease of this node. CHANNEL is display, input, control, cursor, clipboard, audio or file.",
     .answer = "workspace_receipt", .neutral = true)
 
@@ -110,7 +110,7 @@ CHANGE(workspace, gate, WORKSPACE_GATE, CLUSTER_ADMIN, "POST", "/v1/workspace-ga
         WORD("kind", "vnc|rdp", ""),
         WORD("gate", "GATE",
              "operator_confirmation, binary, permission, supervisor, health_probe, payload or enablement"),
-        OPTION("evidence", "TEXT", "Reason for the result, which is stored permanently"),
+        OPTION("evidence", "TEXT", "Reason for passing or failing the check, which is stored permanently"),
         FLAG("stop", "Fail the gate, after which a new sequence can start"),
         FLAG("enable", "With the gate enablement, turn on browser desktops")},
     .details = "A node serves browser desktops after it has passed these gates in order: operator_confirmation, "

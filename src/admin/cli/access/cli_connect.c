@@ -38,8 +38,8 @@ struct connection {
 static void tell_keeper(const struct connection *n)
 {
     if (n->keeper != NULL && n->device[0] != '\0') {
-        keeper_stalled(n->keeper, n->unled  ? "the subnet has no active gateway"
-                                  : n->lost ? "the path to the gateway was lost; reconnecting"
+        keeper_stalled(n->keeper, n->unled  ? "the subnet has no active router"
+                                  : n->lost ? "the path to the subnet router was lost; reconnecting"
                                             : NULL);
     }
 }
@@ -160,7 +160,7 @@ static void on_led(void *data, bool led)
         led ? "%s is reachable again"
         : n->internet
             ? "%s has no active exit node; traffic uses the default route until one is available"
-            : "%s has no active gateway; waiting for failover",
+            : "%s has no active router; waiting for failover",
         n->resource);
 }
 

@@ -51,7 +51,8 @@ static void on_signal(void *data)
 static void on_nobody_came(uv_timer_t *timer)
 {
     struct run *r = timer->data;
-    r->rc = cli_fail(r->c, -ERR_TIMEOUT, "close the client's other windows, then try again",
+    r->rc = cli_fail(r->c, -ERR_TIMEOUT,
+                     "close all running instances of that program, then try again",
                      "%s did not connect to %s", r->with->argv[0], r->with->resource);
     close_all(r);
 }

@@ -216,7 +216,7 @@ const struct cli_cmd cli_access_commands[] = {
      "The user logs in with `rap login URL --code CODE`, or with `rap login --code CODE` on a host that is a node. The "
      "user needs at least one grant to connect to a resource.",
      CLI_MUTATES, cli_run_user_create,
-     {{"grant", "R", "Resource to grant access to", false, true},
+     {{"grant", "R", "Resource to grant access to; the grant never expires", false, true},
       {"team", "T", "Team to add the user to", false, true},
       {"role", "ROLE", "Administrator role; see `rap help user role`", false, false},
       {"organization", "O", "Organization in which the role applies", false, false},
@@ -233,7 +233,10 @@ const struct cli_cmd cli_access_commands[] = {
      {{"organization", "O", "Organization in which the role applies", false, false}}},
 
     {"device", "revoke", "ID|USER/HOST", NULL,
-     "USER/HOST selects every login of that user on that host.",
+     "USER/HOST selects every login of that user on that host.\n\n"
+     "An attacker may have used a stolen device to add an MFA factor or link an SSO account, and this command removes "
+     "neither. After a theft, run `rap user disable`, `rap user reset` and `rap user enable` instead. See "
+     "docs/identity/users-and-roles.md#lost-or-stolen-laptop.",
      CLI_MUTATES | CLI_FIELDS, cli_run_device_revoke, {{0}}},
 
     {"user", "code", "U", NULL, NULL, CLI_MUTATES, cli_run_user_code,
@@ -241,8 +244,9 @@ const struct cli_cmd cli_access_commands[] = {
       {"ttl", "T", "Lifetime of the code (default: 1d, or 90d for a service account key)", false, false}}},
 
     {"robot", "run", "COMMAND [...]", "Run a command as a service account, for example in a CI job",
-     "`rap user create ci --robot --grant web1` creates a service account and prints its key. Give the key to the job "
-     "in the variable RAP_KEY, or with --key-file.\n\n"
+     "`rap user create ci --robot` creates a service account and prints its key. The key contains the address of the "
+     "cluster. Give the key to the job in the variable RAP_KEY, or with --key-file. `rap grant create --user ci "
+     "--resource web1 --login deploy` lets the account log in to web1 as deploy.\n\n"
      "`rap robot run rap ssh deploy@web1 ./deploy` logs in, runs the command and exits with the command's status. It "
      "leaves nothing behind and needs no writable home directory. Up to 64 jobs can use one key at the same time.",
      CLI_OFFLINE | CLI_REST, cli_run_robot_run,

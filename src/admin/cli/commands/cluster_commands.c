@@ -154,9 +154,10 @@ const struct cli_cmd cli_cluster_commands[] = {
      "time offline.",
      CLI_MUTATES, cli_run_authority_anchor, {OWNER_DIR, PASSPHRASE}},
     {"authority", "remove", "N", NULL,
-     "The removed authority can no longer vote or read the cluster state.\n\n"
-     "The command fails if the removal would reduce fault tolerance, so add another authority first. The option "
-     "--force overrides this check, but never allows a removal that loses the quorum.",
+     "The removed authority can no longer vote or read the cluster state. The command also revokes its node.\n\n"
+     "Remove a failed authority before you add its replacement. To remove a healthy authority, add the replacement "
+     "first, because the command fails if the removal would reduce fault tolerance. The option --force overrides this "
+     "check, but never allows a removal that loses the quorum.",
      CLI_MUTATES, cli_run_authority_remove,
      {{"reason", "TEXT", "Reason to record in the audit log", false, false},
       {"force", NULL, "Proceed even if this reduces fault tolerance", false, false}}},

@@ -119,6 +119,9 @@ const struct help_example help_examples[] = {
     {"alert mute",
      "rap alert mute ID --for 2h\n"},
     {"audit list",
+     "# Find out who created a grant for ana.\n"
+     "rap audit list --event-type grant_created --search ana --wide\n"
+     "# Show other events.\n"
      "rap audit list --category access --search ana\n"
      "rap audit list --node web1\n"},
     {"audit export",

@@ -176,7 +176,7 @@ static void report_outcome(const struct logout *l)
         return;
     }
     if (l->rc == -ERR_REVOKED || l->rc == -ERR_NOT_LOGGED_IN) {
-        cli_note(l->c, "Logged out. The cluster no longer accepted this device.");
+        cli_note(l->c, "Logged out. This device's login had already expired or been revoked.");
         return;
     }
     const bool too_old = l->device[0] != '\0' &&

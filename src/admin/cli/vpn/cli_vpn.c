@@ -90,8 +90,10 @@ static int put_place(struct cli *c, struct util_body *b)
     mp_doc_str(&b->w, &b->d, "credential_ref",
                cli_get(c, "credential") != NULL ? cli_get(c, "credential") : text);
     if (f.is_name) {
-        cli_note(c, "resolved %s to %s; the subnet keeps this address even if DNS changes", f.host,
-                 f.address);
+        cli_note(c,
+                 "resolved the WireGuard endpoint %s to %s; RAP keeps using this address even if "
+                 "DNS changes",
+                 f.host, f.address);
     }
     return CLI_OK;
 }
@@ -103,7 +105,7 @@ static void note_way_back(struct cli *c, struct blob doc)
     mp_find_str(doc, "address", address, sizeof address);
     if (strcmp(nat, "off") == 0) {
         cli_note(c,
-                 "add a return route for client traffic on the subnet's router: ip route "
+                 "add a return route for client traffic on the site's IP router: ip route "
                  "add " VPN_INNER_TEXT " via %s",
                  address);
     }
@@ -129,7 +131,7 @@ int cli_run_vpn_create(struct cli *c)
     if (rc == CLI_OK && cli_get(c, "wireguard") != NULL) {
         cli_note(c,
                  "the private key was not uploaded: copy the PrivateKey from %s, and any "
-                 "PresharedKey on the next line, to /etc/rap/secrets/%s on each gateway node, "
+                 "PresharedKey on the next line, to /etc/rap/secrets/%s on each subnet router, "
                  "readable only by user rap",
                  cli_get(c, "wireguard"), c->operands[0]);
     }
@@ -332,7 +334,7 @@ int cli_run_vpn_fence(struct cli *c)
     if (rc == CLI_OK) {
         cli_note(
             c,
-            "excluded node %s from subnet %s (undo with `rap pool add %s %s`); active gateway: %s",
+            "excluded node %s from subnet %s (undo with `rap pool add %s %s`); active router: %s",
             node, v.name, v.name, node,
             now.owner_is_in && strcmp(now.state, "disabled") != 0 ? now.owner : "none");
         if (strcasecmp(node, v.owner) == 0) {

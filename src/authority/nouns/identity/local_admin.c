@@ -21,8 +21,9 @@ static int check_order(struct fsm_ctx *x, const struct local_admin *b, int64_t s
                           "signed with the cluster's root key");
     }
     if (b->seq != (uint64_t)seq + 1) {
-        return fsm_refuse(x, -ERR_CONFLICT, WHY(local_admin_order_stale),
-                          "this signed order was already applied or has been superseded");
+        return fsm_refuse(
+            x, -ERR_CONFLICT, WHY(local_admin_order_stale),
+            "this signed change of --local-admin was already applied or has been superseded");
     }
     x->actor_kind = blob_str(ACTOR_OWNER); /* whoever typed it */
     return 0;

@@ -87,7 +87,7 @@ int place_read_all(struct fsm_ctx *x, const struct mp_list *texts, void *data,
         struct place p;
         struct blob text = mp_get_str(&r, NAME_MAX_BYTES + 8);
         rc = r.err != 0 ? fsm_refuse(x, -ERR_INVALID, WHY(placement_name_too_long),
-                                     "a name in the placement is too long")
+                                     "the name of a selected node, group or role is too long")
                         : place_read(x, text, &p);
         rc = rc != 0 ? rc : take(x, data, i, &p);
     }

@@ -113,11 +113,12 @@ int fsm_vpn_is_none(struct fsm_ctx *x, const char *resource_id, const char *name
     struct db_stmt *st = db_prepare(x->db, "SELECT 1 FROM vpn_connections WHERE id = ?");
     db_bind_text(st, resource_id);
     int rc = fsm_exists(st);
-    return rc == 1 ? fsm_refuse(x, -ERR_CONFLICT, WHY(object_is_network, name, name, name),
-                                "%s is a network; run `rap pool add %s NODE` to add a gateway, or "
-                                "`rap vpn delete %s` to delete the network",
-                                name, name, name)
-                   : rc;
+    return rc == 1
+               ? fsm_refuse(x, -ERR_CONFLICT, WHY(object_is_network, name, name, name),
+                            "%s is a subnet; run `rap pool add %s NODE` to add a subnet router, or "
+                            "`rap vpn delete %s` to delete the subnet",
+                            name, name, name)
+               : rc;
 }
 
 /* A node beyond those that all are told of would not be asked for its word. */
@@ -133,7 +134,7 @@ int fsm_vpn_has_room(struct fsm_ctx *x, const char *pool_id, const char *name, i
     int rc = fsm_exists(st);
     return rc == 1 ? fsm_refuse(x, -ERR_TOO_LARGE,
                                 WHY(gateway_limit_reached, VPN_NODES_MAX, name, name),
-                                "the limit of %d gateways for network %s is reached; run `rap pool "
+                                "the limit of %d routers for subnet %s is reached; run `rap pool "
                                 "remove %s NODE` first",
                                 VPN_NODES_MAX, name, name)
                    : rc;
@@ -171,7 +172,7 @@ int fsm_vpn_is_apart(struct fsm_ctx *x, const char *pool_id)
             rc = fsm_refuse(x, -ERR_CONFLICT,
                             WHY(gateway_subnet_overlap, db_col_text(st, "node"),
                                 db_col_text(st, "name"), db_col_text(st, "other")),
-                            "node %s is already a gateway for network %s, whose subnet %s overlaps "
+                            "node %s is already a router for subnet %s, whose range %s overlaps "
                             "this subnet; choose another node",
                             db_col_text(st, "node"), db_col_text(st, "name"),
                             db_col_text(st, "other"));
@@ -291,7 +292,7 @@ static int make_pool(struct fsm_ctx *x, const struct vpn_create *b, char first[U
         x, len, fsm_pool_create(x, &(struct pool_create){.pool_id = b->pool_id, .name = b->name}));
     if (rc == 0 && b->nodes.count == 0) {
         rc = fsm_refuse(x, -ERR_INVALID, WHY(gateway_required),
-                        "the network requires a gateway; specify --node");
+                        "the subnet requires a subnet router; specify --node");
     }
     mp_reader_init(&r, b->nodes.raw);
     for (uint32_t i = 0; rc == 0 && i < b->nodes.count; i++) {
@@ -330,7 +331,7 @@ static int check_nat(const struct vpn_create *b, struct errmsg *em)
     if (b->address.len == 0) {
         return errmsg_set_old(em, -ERR_INVALID, OLD_TEXT(vpn_check_nat_4),
                               "--nat off requires --address, an unused address in the subnet to "
-                              "which its router sends replies");
+                              "which the site's IP router sends replies");
     }
     return 0;
 }
@@ -478,7 +479,7 @@ static int check_member(struct fsm_ctx *x, const struct vpn_row *v, const struct
     db_done(st);
     return rc == 0
                ? fsm_refuse(x, -ERR_NOT_FOUND, WHY(gateway_not_found, v->name, v->name),
-                            "the node is not a gateway for network %s; run `rap pool add %s NODE`",
+                            "the node is not a router for subnet %s; run `rap pool add %s NODE`",
                             v->name, v->name)
            : rc < 0 ? rc
                     : check_role(x, id, name, v->internet);
@@ -509,12 +510,12 @@ int fsm_vpn_take(struct fsm_ctx *x, const struct vpn_take *b)
     }
     if (v.token != b->token || strcmp(v.owner, id) == 0) {
         return fsm_refuse(x, -ERR_CONFLICT, WHY(gateway_already_elected),
-                          "another node has already become the active gateway");
+                          "another node has already become the active router");
     }
     /* An owner that is cut off from here goes on as long as all that it knows of let it: this one has to be one of them. */
     if (added_at > v.owned_at && !b->asked) {
         return fsm_refuse(x, -ERR_CONFLICT, WHY(gateway_not_acknowledged),
-                          "the active gateway does not know about this standby gateway yet");
+                          "the active router does not know about this standby router yet");
     }
     rc = set_owner(x, &v, id, "taken_over");
     rc = rc != 0 ? rc : audit(x, "vpn_taken_over", v.id, (int64_t)b->silent_ms);
@@ -535,11 +536,11 @@ int fsm_vpn_move(struct fsm_ctx *x, const struct vpn_move *b)
     }
     if (strcmp(v.owner, id) == 0) {
         return fsm_refuse(x, -ERR_DECIDED, WHY(gateway_already_active, v.name),
-                          "the node is already the active gateway for network %s", v.name);
+                          "the node is already the active router of subnet %s", v.name);
     }
     if (added_at > v.owned_at && x->now_ms - added_at < NEW_NODE_MS) {
         return fsm_refuse(x, -ERR_BUSY, WHY(gateway_not_ready),
-                          "the node was just added as a gateway; try again in ten seconds");
+                          "the node was just added as a subnet router; try again in ten seconds");
     }
     rc = set_owner(x, &v, id, "moved");
     rc = rc != 0 ? rc : audit(x, "vpn_moved", v.id, 0);

@@ -76,8 +76,8 @@ static bool shares_a_node(struct db_stmt *row, struct warning *ret)
                             db_col_text(row, "other"), db_col_text(row, "leave"), node));
     fsm_warning_text(
         ret->text, sizeof ret->text,
-        "node %s is a gateway for both networks and cannot route hosts of %s to %s; give each "
-        "network its own gateways with `rap pool add` and `rap pool remove %s %s`",
+        "node %s is a router for both subnets and cannot route hosts of %s to %s; give each subnet "
+        "its own routers with `rap pool add` and `rap pool remove %s %s`",
         node, db_col_text(row, "site"), db_col_text(row, "other"), db_col_text(row, "leave"), node);
     return node[0] != '\0' && has_hosts(row) &&
            !vpn_is_internet(blob_str(db_col_text(row, "other_network")));

@@ -171,7 +171,8 @@ static int check_permit(struct fsm_ctx *x, const struct faults_allow *b, int64_t
     }
     if (b->seq != (uint64_t)seq + 1) {
         return fsm_refuse(x, -ERR_CONFLICT, WHY(fault_permit_stale),
-                          "this permit was already applied or has been superseded");
+                          "this signed request to allow fault injection was already applied or has "
+                          "been superseded");
     }
     x->actor_kind = blob_str(ACTOR_OWNER); /* whoever typed it */
     return 0;
