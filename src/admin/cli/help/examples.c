@@ -91,7 +91,7 @@ const struct help_example help_examples[] = {
      "rap user role add ben auditor\n"
      "rap user role remove ben auditor\n"},
     {"device revoke",
-     "rap device revoke ana/laptop --reason stolen\n"},
+     "rap device revoke ana/laptop --reason replaced\n"},
     {"team create",
      "rap team create ops\n"
      "# Take the members from a group of the identity provider.\n"
