@@ -286,6 +286,51 @@ static void test_a_device_enrolled_by_an_organization_opens_no_ssh_account(void 
     tenants_fini(&t);
 }
 
+static void boss_removes_role_of_ana(struct tenants *t, const char *role)
+{
+    char json[128];
+    (void)snprintf(json, sizeof json, "{\"role\":\"%s\",\"organization_id\":\"acme\"}", role);
+    fsm_must(t->w, as_admin(t->w, &t->boss, "/v1/users/ana/roles/remove", json, CMD_USER_ROLE,
+                            &(struct user_role){.user_id = t->ana.user,
+                                                .role = blob_str(role),
+                                                .organization_id = blob_str("acme")}));
+}
+
+static void test_a_user_who_leaves_an_organization_loses_the_grants_in_it(void **state)
+{
+    static const char grants[] = "SELECT count(*) FROM access_grants";
+    static const char leases[] = "SELECT count(*) FROM service_channel_leases";
+    struct tenants t;
+    tenants_init(&t, *state);
+    fsm_must(t.w, boss_grants_db(&t, "user", t.ana.user));
+    fsm_must(t.w, fsm_do(t.w, CMD_GRANT_CREATE,
+                         &(struct grant_create){.grant_id = fresh_id(&t),
+                                                .subject_kind = blob_str("user"),
+                                                .subject_id = t.ana.user,
+                                                .resource_id = cluster_of(t.w),
+                                                .pattern = blob_str("acme/*")}));
+    platform_grants(&t, &t.ana, GLOBEX_DB, "");
+    platform_grants(&t, &t.ana, PLATFORM_DB, "");
+    platform_grants(&t, &t.gina, ACME_DB, "");
+    (void)request_access(&t, &t.ana, ACME_DB);
+    fsm_must(t.w, fsm_do(t.w, CMD_USER_ROLE,
+                         &(struct user_role){.user_id = t.ana.user,
+                                             .binding_id = fresh_id(&t),
+                                             .role = blob_str("organization_admin"),
+                                             .organization_id = blob_str("acme")}));
+
+    boss_removes_role_of_ana(&t, "organization_admin");
+    assert_int_equal(fsm_count(t.w, grants), 5);
+    assert_int_equal(fsm_count(t.w, leases), 1);
+    boss_removes_role_of_ana(&t, "organization_user");
+    assert_int_equal(fsm_count(t.w, grants), 3);
+    assert_int_equal(fsm_count(t.w, leases), 0);
+    (void)request_access(&t, &t.ana, GLOBEX_DB);
+    (void)request_access(&t, &t.ana, PLATFORM_DB);
+    (void)request_access(&t, &t.gina, ACME_DB);
+    tenants_fini(&t);
+}
+
 static void test_the_user_quota_counts_users_whose_role_was_removed(void **state)
 {
     struct tenants t;
@@ -437,6 +482,7 @@ int main(void)
         FSM_TEST_RAISED(test_enabling_restores_no_access_that_could_not_be_granted),
         FSM_TEST_RAISED(test_only_access_that_could_be_granted_is_approved),
         FSM_TEST_RAISED(test_a_device_enrolled_by_an_organization_opens_no_ssh_account),
+        FSM_TEST_RAISED(test_a_user_who_leaves_an_organization_loses_the_grants_in_it),
         FSM_TEST_RAISED(test_the_user_quota_counts_users_whose_role_was_removed),
         FSM_TEST_RAISED(test_grants_and_login_codes_have_quotas),
         FSM_TEST_RAISED(test_the_oldest_revoked_devices_beyond_the_quota_are_deleted),

@@ -1,6 +1,7 @@
 /* What a person may do besides using services, in the cluster or in one organization. */
 #include "authority/state/command.h"
 #include "authority/state/step_up.h"
+#include "authority/nouns/access/grants/grant.h"
 #include "authority/nouns/identity/organization.h"
 #include "authority/nouns/identity/user.h"
 #include "authority/nouns/identity/user_role.h"
@@ -197,6 +198,25 @@ COMMAND(user_role, IN_EACH(organization_id, "SELECT ?1 AS organization_id"),
                   ASKED(user_role, user, role_remove, AT(user_id, users), IS(binding_id, 0),
                         TEXT(role, "role"), TEXT(organization_id, "organization_id"))});
 
+/* An organization's administrators can neither see nor disable a user who has no role in it, so the user's own grants for its
+ * resources end with the last role. */
+static int end_grants_of_former_member(struct fsm_ctx *x, const char *user_id,
+                                       struct blob organization)
+{
+    if (x->v->level < LEVEL_30 || organization.len == 0) {
+        return 0;
+    }
+    struct db_stmt *st = fsm_select(
+        x->db,
+        "SELECT g.id FROM access_grants g LEFT JOIN organization_resources r ON r.id ="
+        " g.resource_id WHERE g.subject_kind = 'user' AND g.subject_id = ?1 AND"
+        " coalesce(g.organization_id, r.organization_id) = ?2 AND NOT EXISTS (SELECT 1 FROM"
+        " admin_role_bindings WHERE user_id = ?1 AND organization_id = ?2) ORDER BY g.id",
+        user_id);
+    db_bind_textn(st, (const char *)organization.data, organization.len);
+    return fsm_grants_end(x, st, "left_organization");
+}
+
 int fsm_user_role(struct fsm_ctx *x, const struct user_role *b)
 {
     char id[UUID_TEXT_MAX];
@@ -227,6 +247,7 @@ int fsm_user_role(struct fsm_ctx *x, const struct user_role *b)
         return rc;
     }
     rc = fsm_each(x, find_binding(x, id, b), "DELETE FROM admin_role_bindings WHERE id = ?");
+    rc = rc != 0 ? rc : end_grants_of_former_member(x, id, b->organization_id);
     return rc != 0 ? rc : audit_role(x, "user_role_removed", id, b->role, b->organization_id);
 }
 
