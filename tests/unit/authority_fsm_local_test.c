@@ -299,6 +299,44 @@ static void test_it_is_refused_while_nobody_could_administer_afterwards(void **s
     assert_int_equal(fsm_count(w, "SELECT count(*) FROM admin_login_codes"), 0);
 }
 
+static int64_t count_valid_logins(struct fsm_world *w)
+{
+    struct db_stmt *st = db_prepare(
+        fsm_db(w->fsm), "SELECT count(*) FROM admin_devices WHERE coalesce(expires_at > ?, 1)");
+    db_bind_int(st, w->now_ms);
+    return fsm_number(st);
+}
+
+/* A job that outlived its key would pass for an ordinary user, and could create recovery codes. */
+static void test_the_jobs_of_a_service_account_end_with_its_key(void **state)
+{
+    struct lab *l = *state;
+    struct fsm_world *w = &l->w;
+    uint8_t hash[32];
+    fsm_fake_token(2000, hash);
+    fsm_must(w, fsm_do(w, CMD_USER_CREATE,
+                       &(struct user_create){.user_id = fsm_fake_id(20, 9),
+                                             .login = blob_str("ci"),
+                                             .code_id = fsm_fake_id(21, 9),
+                                             .code_hash = blob_of(hash, sizeof hash),
+                                             .code_expires_at_ms = w->now_ms + CODE_LIFE_MS,
+                                             .binding_id = fsm_fake_id(23, 9),
+                                             .role = blob_str("cluster_admin"),
+                                             .robot = true}));
+    bind_device(l, hash);
+    fsm_check_refused(w, "a job is the only administrator", restrict_root(l), -ERR_CONFLICT);
+    assert_int_equal(count_valid_logins(w), 1);
+
+    pki_key_free(l->ops);
+    l->ops = pki_key_generate();
+    l->ops_device = fsm_fake_id(22, 2);
+    l->ops_id = make_user(l, 1, "ops", "cluster_admin", hash);
+    bind_device(l, hash);
+    assert_int_equal(count_valid_logins(w), 2);
+    fsm_must(w, restrict_root(l));
+    assert_int_equal(count_valid_logins(w), 1);
+}
+
 static int code_for_ops(struct lab *l, const char *actor_kind, const char *actor_id)
 {
     uint8_t hash[32];
@@ -518,6 +556,8 @@ int main(void)
         TEST(test_the_owner_alone_says_what_root_may),
         cmocka_unit_test_setup_teardown(test_it_is_refused_while_nobody_could_administer_afterwards,
                                         set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_the_jobs_of_a_service_account_end_with_its_key, set_up,
+                                        tear_down),
         TEST(test_who_leads_makes_no_decision_up),
         TEST(test_a_code_is_worth_nothing_to_who_reads_the_state),
         TEST(test_a_token_admits_hosts_when_a_person_made_it),

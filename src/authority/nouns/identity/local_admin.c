@@ -4,6 +4,7 @@
 #include "authority/state/step_up.h"
 #include "wire/right.h"
 #include "pki/statement.h"
+#include "authority/nouns/identity/device.h"
 #include "authority/nouns/trust/trust.h"
 
 static int check_order(struct fsm_ctx *x, const struct local_admin *b, int64_t seq)
@@ -72,6 +73,20 @@ static int end_codes(struct fsm_ctx *x, int64_t *ret_count)
                              "DELETE FROM admin_login_codes WHERE id = ?");
 }
 
+/* end_codes also deletes the keys of service accounts. A job that outlived its key would pass for an ordinary user, and could
+ * enrol a factor that logs in permanently. */
+static int end_service_account_logins(struct fsm_ctx *x)
+{
+    if (x->v->level < LEVEL_30) {
+        return 0;
+    }
+    struct db_stmt *st = db_prepare(
+        x->db, "SELECT id FROM admin_devices WHERE trust_state <> 'revoked' AND expires_at > ? AND"
+               " user_id IN (SELECT user_id FROM admin_login_codes WHERE robot = 1) ORDER BY id");
+    db_bind_int(st, x->now_ms);
+    return fsm_devices_end(x, st, "service_account_key_ended");
+}
+
 COMMAND(local_admin, IN_CLUSTER, WIDENS, .way_out = true, .alone = ALONE_ANYBODY,
         .asked = {ASKED(local_admin, cluster, local_admin, FLAG(read_only, "read_only"),
                         NUMBER(seq, "seq"), HEX(signature, "signature"))});
@@ -87,6 +102,8 @@ int fsm_local_admin(struct fsm_ctx *x, const struct local_admin *b)
             "local administration is already %s", b->read_only ? "read-only" : "full");
     }
     rc = rc != 0 ? rc : check_order(x, b, held.seq);
+    /* A job must not count as the remaining administrator. A refusal restores its login. */
+    rc = rc != 0 || !b->read_only ? rc : end_service_account_logins(x);
     rc = rc != 0 || !b->read_only ? rc : check_somebody(x);
     if (rc != 0) {
         return rc;
