@@ -90,6 +90,56 @@ static void test_taking_access_away_needs_no_factor(void **state)
     pki_key_free(ana.key);
 }
 
+static void test_a_rename_that_moves_an_intent_needs_a_factor(void **state)
+{
+    struct fsm_world *w = *state;
+    struct admin ops;
+    struct pki_key *password;
+    admin_make(w, 1, "ops", "cluster_admin", "", &ops);
+    fsm_must(w, fsm_request_password(w, &ops, &password));
+    (void)fsm_make_node(w, 2, "kiosk");
+    (void)fsm_make_node(w, 3, "old");
+    (void)fsm_make_node(w, 4, "spare");
+    fsm_request_must(w, "intent.create", "",
+                     "{\"name\":\"no\",\"policy\":\"deny\",\"from\":\"node:kiosk\"}");
+    fsm_request_must(w, "node.revoke", "kiosk", "{\"reason\":\"new disk\"}");
+    fsm_request_must(w, "node.revoke", "old", "{\"reason\":\"retired\"}");
+    fsm_must(w, fsm_request(w, &ops, "node.rename", "spare", "{\"name\":\"old\"}"));
+    check_reason(w, fsm_request(w, &ops, "node.rename", "old", "{\"name\":\"kiosk\"}"),
+                 -ERR_TOUCH_NEEDED, "step_up_required");
+    const struct admin confirmed = with_password(&ops, password);
+    fsm_must(w, fsm_request(w, &confirmed, "node.rename", "old", "{\"name\":\"kiosk\"}"));
+    pki_key_free(password);
+    pki_key_free(ops.key);
+}
+
+static void test_leaving_a_restricted_pool_needs_a_factor(void **state)
+{
+    static const char *const destinations[] = {"pool:vaults", "resource:acme/db"};
+    static const char node[] = "{\"node\":\"vault1\"}";
+    struct fsm_world *w = *state;
+    struct admin ops;
+    struct pki_key *password;
+    admin_make(w, 1, "ops", "cluster_admin", "", &ops);
+    fsm_must(w, fsm_request_password(w, &ops, &password));
+    (void)fsm_make_node(w, 2, "vault1");
+    fsm_request_must(w, "pool.create", "", "{\"name\":\"vaults\"}");
+    fsm_request_must(w, "pool.add", "vaults", "%s", node);
+    fsm_request_must(w, "resource.create", "",
+                     "{\"name\":\"db\",\"organization_id\":\"acme\",\"protocol\":\"postgres\","
+                     "\"pool\":\"vaults\"}");
+    for (size_t i = 0; i < ARRAY_SIZE(destinations); i++) {
+        fsm_request_must(w, "intent.create", "",
+                         "{\"name\":\"no\",\"policy\":\"deny\",\"to\":\"%s\"}", destinations[i]);
+        check_reason(w, fsm_request(w, &ops, "pool.remove", "vaults", node), -ERR_TOUCH_NEEDED,
+                     "step_up_required");
+        fsm_request_must(w, "intent.delete", "no", "%s", "");
+    }
+    fsm_must(w, fsm_request(w, &ops, "pool.remove", "vaults", node));
+    pki_key_free(password);
+    pki_key_free(ops.key);
+}
+
 static void test_only_an_owner_with_a_factor_requires_mfa(void **state)
 {
     struct fsm_world *w = *state;
@@ -503,6 +553,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         FSM_TEST_RAISED(test_taking_access_away_needs_no_factor),
+        FSM_TEST_RAISED(test_a_rename_that_moves_an_intent_needs_a_factor),
+        FSM_TEST_RAISED(test_leaving_a_restricted_pool_needs_a_factor),
         FSM_TEST_RAISED(test_only_an_owner_with_a_factor_requires_mfa),
         FSM_TEST_RAISED(test_a_first_factor_needs_a_fresh_code_and_the_last_one_stays),
         FSM_TEST_RAISED(test_a_fresh_code_lets_a_linked_account_be_the_first_factor),

@@ -61,7 +61,15 @@ static int judge_name(struct prepare *p, const void *body)
                             "at either end");
 }
 
-COMMAND(node_rename, IN_CLUSTER, NEUTRAL, .judge = judge_name,
+/* A node that takes the name of a revoked node takes its intents too. That can open a path through the node, or remove a denial
+ * from the host that will replace the revoked one. */
+static int rename_widens(struct db *db, const void *body, bool *ret)
+{
+    const struct node_rename *b = body;
+    return intents_follow_name(db, b->name, ret);
+}
+
+COMMAND(node_rename, IN_CLUSTER, WIDENS_WHEN(rename_widens), .judge = judge_name,
         .asked = {ASKED(node_rename, node, rename, AT(node_id, nodes), TEXT(name, "name"))});
 
 int fsm_node_rename(struct fsm_ctx *x, const struct node_rename *b)

@@ -36,6 +36,10 @@ int fsm_intents_node(struct fsm_ctx *x, const char *node_id);
  * Intents that let a node reach or be reached do not move, because access ends with the revocation. Nothing below
  * LEVEL_29. */
 int fsm_intents_follow(struct fsm_ctx *x, const char *node_id);
+/* Whether fsm_intents_follow could move an intent to a node that takes this name. */
+int intents_follow_name(struct db *db, struct blob name, bool *ret);
+/* Whether an active intent restricts the paths to the members of this pool. */
+int intents_restrict_pool(struct db *db, const char *pool_id, bool *ret);
 /* Every node that an intent tells this node's address gets a new configuration. */
 int fsm_intents_grant(struct fsm_ctx *x, const char *node_id);
 /* The nodes that a selector of sources means get a new configuration; "any": all of them. */

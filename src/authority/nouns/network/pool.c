@@ -152,7 +152,19 @@ static int check_member(struct fsm_ctx *x, const struct pool_row *pool, const st
     return rc < 0 ? rc : removed ? 0 : fsm_vpn_has_room(x, pool->id, pool->name, count);
 }
 
-COMMAND(pool_member, IN_CLUSTER, WIDENS_UNLESS(removed),
+/* A deny intent for a pool stops applying to a node that leaves the pool. */
+static int member_change_widens(struct db *db, const void *body, bool *ret)
+{
+    const struct pool_member *b = body;
+    char id[UUID_TEXT_MAX];
+    if (b->removed) {
+        return intents_restrict_pool(db, fsm_id(&b->pool_id, id), ret);
+    }
+    *ret = true;
+    return 0;
+}
+
+COMMAND(pool_member, IN_CLUSTER, WIDENS_WHEN(member_change_widens),
         .asked = {ASKED(pool_member, pool, add, AT(pool_id, pools), NAMED(node_id, "node", nodes),
                         IS(removed, 0)),
                   ASKED(pool_member, pool, remove, AT(pool_id, pools),
