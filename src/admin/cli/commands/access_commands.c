@@ -228,7 +228,8 @@ const struct cli_cmd cli_access_commands[] = {
      "backups), auditor (read-only access) and recording_viewer (read-only access and playback of session "
      "recordings).\n\n"
      "With --organization, the roles are organization_admin (the organization's users, grants and sessions) and "
-     "organization_user (membership only). You cannot assign a role that exceeds your own permissions.",
+     "organization_user (membership only). You cannot assign a role that exceeds your own permissions. Removing a "
+     "user's last role in an organization also deletes the user's own grants for its resources.",
      CLI_MUTATES, cli_run_user_role,
      {{"organization", "O", "Organization in which the role applies", false, false}}},
 

@@ -74,8 +74,8 @@ const struct cli_cmd cli_deployment_commands[] = {
      "The option --faults allow needs the root key, and lets administrators inject faults: see `rap help fault "
      "inject`.\n\n"
      "With --local-admin read-only, root on an authority can only read the cluster state. Changes must then be signed "
-     "by users who have logged in with `rap login https://AUTHORITY`, and unused invite codes become invalid. Both "
-     "this setting and its reversal with --local-admin full need the root key.",
+     "by users who have logged in with `rap login https://AUTHORITY`. Unused invite codes and the keys of service "
+     "accounts become invalid. Both this setting and its reversal with --local-admin full need the root key.",
      CLI_MUTATES | CLI_FIELDS, cli_run_cluster_update,
      {{"faults", "allow|forbid", "Allow or forbid fault injection; a new cluster forbids it", false, false},
       {"local-admin", "full|read-only", "Permissions of root on an authority; a new cluster uses full", false, false},
