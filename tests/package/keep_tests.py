@@ -161,6 +161,13 @@ def test_kept_network_of_a_laptop_stays_until_its_person_logs_out(t):
     c.goes_on("it and its node were killed")
     c.boot_before_the_authority("dev1")
 
+    # systemd does not find the unit's link in a home directory that is mounted late.
+    laptop.run("sh", "-ec", f"systemctl stop user@{uid}; rm -rf /run/user/{uid}/rap-connect; mv /home/dev1/.config /home/dev1/.late;"
+                            f" systemctl start user@{uid}; rm -rf /home/dev1/.config; mv /home/dev1/.late /home/dev1/.config")
+    expect(not c.keeper(), "systemd has missed the connection")
+    c.rap("dev1", "kept")
+    c.goes_on("the first command with the home directory")
+
     said = c.rap("dev1", "logout")
     expect("disconnected from office" in said.err, "rap logout", said)
     c.nothing_is_left("rap logout")

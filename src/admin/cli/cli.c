@@ -6,6 +6,7 @@
 #include "admin/cli/cli_suggest.h"
 #include "admin/cli/remote.h"
 #include "admin/cli/ssh/cli_scp.h"
+#include "admin/cli/vpn/cli_keep.h"
 #include "admin/listen.h"
 #include "base/clock.h"
 #include "base/file.h"
@@ -530,6 +531,9 @@ int cli_main_on(int argc, char **argv, const struct cli_ops *ops, FILE *in, FILE
         if (cli_get(&c, "help") != NULL && c.cmd->run != cli_run_help) {
             cli_help_command(out, c.cmd);
         } else {
+            if (c.cmd->run != cli_run_disconnect && c.cmd->run != cli_run_logout) {
+                keep_start_missed();
+            }
             rc = check_data_dir(&c);
             rc = rc == CLI_OK && (c.cmd->flags & CLI_OFFLINE) == 0 ? remote_open(&c) : rc;
             rc = rc == CLI_OK ? c.cmd->run(&c) : rc;

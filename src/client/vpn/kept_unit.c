@@ -115,6 +115,12 @@ int kept_unit_enable(const char *resource, struct errmsg *em)
     return rc != 0 ? rc : control("start", resource, em);
 }
 
+int kept_unit_start(const char *resource, struct errmsg *em)
+{
+    int rc = control("is-enabled", resource, em);
+    return rc != 0 ? rc : control("start", resource, em);
+}
+
 int kept_unit_stop(const char *resource, struct errmsg *em)
 {
     return kept_unit_has_manager() ? control("stop", resource, em) : 0;

@@ -12,6 +12,8 @@ void kept_unit_name(const char *resource, char out[KEPT_UNIT_MAX]);
 int kept_unit_possible(struct errmsg *em);
 /* Now, and after each boot. */
 int kept_unit_enable(const char *resource, struct errmsg *em);
+/* Starts the unit only if it is enabled. */
+int kept_unit_start(const char *resource, struct errmsg *em);
 /* This and the next return when its processes have ended. */
 int kept_unit_stop(const char *resource, struct errmsg *em);
 /* It stops also when it cannot be disabled, as on a disk that is read-only. */

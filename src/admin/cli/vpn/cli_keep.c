@@ -15,6 +15,7 @@
 
 #define RESTART_MS 3000 /* between two tries no process runs, for less than this */
 #define TAKEOVER_MS 5000
+#define FIRST_STATE_MS 1000
 #define NEXT_MAX (KEPT_UNIT_MAX * 2 + 128)
 
 /* --- how they are --- */
@@ -304,6 +305,27 @@ void keep_logged_in(const struct uuid *cluster_id)
         if (is_of_login(names.of[i], cluster_id, &k) && !has_tunnel(geteuid(), k.resource, &s) &&
             s.why[0] != '\0') {
             (void)start_anew(k.resource, NULL); /* or its own next try finds the login */
+        }
+    }
+}
+
+void keep_start_missed(void)
+{
+    struct kept_names names = {.count = 0};
+    struct kept_state s;
+    if (geteuid() != 0) {
+        kept_list(geteuid(), &names);
+    }
+    for (size_t i = 0; i < names.count; i++) {
+        kept_state_read(geteuid(), names.of[i], &s);
+        if (s.pid != 0 || !kept_unit_has_manager() || kept_unit_start(names.of[i], NULL) != 0) {
+            continue;
+        }
+        /* The command that follows may show the state. */
+        for (const uint64_t end_ms = clock_mono_ms() + FIRST_STATE_MS;
+             s.pid == 0 && clock_mono_ms() < end_ms;) {
+            clock_pause_ms(20);
+            kept_state_read(geteuid(), names.of[i], &s);
         }
     }
 }

@@ -16,6 +16,9 @@ bool keep_has_tunnel(const char *resource);
 void keep_logged_out(struct cli *c, const char *context, const struct uuid *cluster_id);
 /* What has no tunnel is tried at once. */
 void keep_logged_in(const struct uuid *cluster_id);
+/* Starts the user's persistent connections that have not run since the boot. systemd misses them if the home directory,
+ * which holds the links that enable them, is mounted after the user's manager has started. */
+void keep_start_missed(void);
 /* A document for each one that this user or root keeps. rows: initialised by the caller. */
 uint32_t keep_rows(struct buf *rows);
 /* One of those, for people: "office is connected: 10.20.0.0/16 by rap0". */
