@@ -274,7 +274,7 @@ const struct cli_cmd cli_access_commands[] = {
     {"vpn", "join", "A B", "Join two subnets with a site-to-site VPN",
      "Creates one grant for each direction, as `rap grant create --network A --resource B` does. The hosts of each "
      "site send traffic through their own subnet router. Each site's IP router needs one static route, which the "
-     "command prints. `rap grant delete` removes a direction.",
+     "command prints. `rap grant delete` removes a direction. Two subnets that share a router cannot be joined.",
      CLI_MUTATES, cli_run_vpn_join, {{0}}},
     {"vpn", "fence", "NETWORK [NODE]", "Exclude a router from a subnet",
      "Without NODE, the command excludes the router that is active now, which may have just taken over. A standby "

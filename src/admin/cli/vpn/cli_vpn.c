@@ -49,6 +49,20 @@ static int check_habits(struct cli *c, const char *network)
     return CLI_OK;
 }
 
+/* The API refuses a host name only for its length. */
+static int check_numeric(struct cli *c, const char *option, const char *expected)
+{
+    const char *text = cli_get(c, option);
+    if (text == NULL || vpn_is_internet(blob_str(text)) ||
+        (strlen(text) <= VPN_NETWORK_MAX_BYTES && text[strspn(text, "0123456789./ ")] == '\0')) {
+        return CLI_OK;
+    }
+    return cli_usage(c,
+                     "use numeric addresses; to publish a single service by its host name, run "
+                     "`rap resource create`",
+                     "--%s must be %s, not \"%.64s\"", option, expected, text);
+}
+
 static void put_network(struct cli *c, struct util_body *b, const char *network)
 {
     const char *as = cli_get(c, "as");
@@ -68,6 +82,10 @@ static int put_place(struct cli *c, struct util_body *b)
     rc = rc != CLI_OK ? rc : check_four(c, cli_get(c, "address"));
     rc = rc != CLI_OK ? rc : check_four(c, cli_get(c, "as"));
     rc = rc != CLI_OK || network == NULL ? rc : check_habits(c, network);
+    rc = rc != CLI_OK ? rc
+                      : check_numeric(c, "network", "an IPv4 CIDR from /8 to /30 or `internet`");
+    rc = rc != CLI_OK ? rc : check_numeric(c, "as", "an IPv4 CIDR from /8 to /30");
+    rc = rc != CLI_OK ? rc : check_numeric(c, "address", "an IPv4 address");
     if (rc != CLI_OK) {
         return rc;
     }
@@ -193,14 +211,18 @@ struct joined {
     char next[NAME_MAX_BYTES + 1]; /* another node that may lead there; "": none */
     bool owner_is_in;              /* it is still one of the network's nodes */
     char real[32], state[16];      /* real "": people know it by the addresses that it has */
+    char nodes[VPN_NODES_MAX][NAME_MAX_BYTES + 1];
+    size_t node_count;
 };
 
 static void find_next(struct blob doc, struct joined *ret)
 {
     struct mp_reader r;
     mp_reader_init(&r, mp_find(doc, "node_names"));
+    ret->node_count = 0;
     for (uint32_t n = mp_get_array(&r, VPN_NODES_MAX); n > 0; n--) {
         const struct blob one = mp_get_str(&r, NAME_MAX_BYTES);
+        text_copy(ret->nodes[ret->node_count++], sizeof ret->nodes[0], one);
         if (blob_equal(one, blob_str(ret->owner))) {
             ret->owner_is_in = true;
         } else if (r.err == 0 && ret->next[0] == '\0') {
@@ -239,6 +261,33 @@ static int check_apart(struct cli *c, const struct joined *from, const struct jo
                     to->name, to->network, from->name);
 }
 
+/* A node forwards between two subnets only through a tunnel, and its local route takes precedence over that tunnel. */
+static int check_separate_gateways(struct cli *c, const struct joined *a, const struct joined *b)
+{
+    if (vpn_is_internet(blob_str(a->network)) || vpn_is_internet(blob_str(b->network)) ||
+        strcmp(a->name, b->name) == 0) {
+        return CLI_OK;
+    }
+    for (size_t i = 0; i < a->node_count; i++) {
+        for (size_t k = 0; k < b->node_count; k++) {
+            if (strcmp(a->nodes[i], b->nodes[k]) != 0) {
+                continue;
+            }
+            char next[3 * NAME_MAX_BYTES + 128];
+            (void)snprintf(
+                next, sizeof next,
+                "give each subnet its own gateways with `rap pool add` and `rap pool remove`, "
+                "or configure %s as an IP router between them",
+                a->nodes[i]);
+            return cli_fail(c, -ERR_CONFLICT, next,
+                            "cannot join %s and %s: node %s is a gateway for both and would not "
+                            "forward between them",
+                            a->name, b->name, a->nodes[i]);
+        }
+    }
+    return CLI_OK;
+}
+
 /* The hosts of `from` reach `to`. */
 static int let(struct cli *c, const struct joined *from, const struct joined *to)
 {
@@ -257,11 +306,21 @@ static int let(struct cli *c, const struct joined *from, const struct joined *to
     if (rc == CLI_OK) {
         (void)snprintf(by, sizeof by, from->address[0] != '\0' ? "%s" : "the LAN address of %s",
                        from->address[0] != '\0' ? from->address : from->owner);
+    }
+    if (rc == CLI_OK && vpn_is_internet(blob_str(to->network))) {
+        /* The gateway reaches the exit node through the IP router, so a default route on that router would loop. */
+        util_done(c, buf_blob(&doc),
+                  "Granted subnet %s access to %s. On each host that should use the exit node, set "
+                  "the default "
+                  "gateway to %s. Do not change the default route of the site's IP router or of "
+                  "its RAP gateways, "
+                  "because the tunnel depends on it.",
+                  from->name, to->name, by);
+    } else if (rc == CLI_OK) {
         util_done(
             c, buf_blob(&doc),
             "Granted subnet %s access to %s. On the IP router of %s, run: ip route add %s via %s",
-            from->name, to->name, from->name,
-            strcmp(to->network, "internet") == 0 ? "default" : to->network, by);
+            from->name, to->name, from->name, to->network, by);
     }
     buf_fini(&doc);
     util_body_fini(&body);
@@ -276,6 +335,7 @@ int cli_run_vpn_join(struct cli *c)
     rc = rc != CLI_OK ? rc : look_up(c, c->operands[1], &b);
     rc = rc != CLI_OK ? rc : check_apart(c, &a, &b);
     rc = rc != CLI_OK ? rc : check_apart(c, &b, &a);
+    rc = rc != CLI_OK ? rc : check_separate_gateways(c, &a, &b);
     rc = rc != CLI_OK ? rc : let(c, &a, &b);
     return rc != CLI_OK ? rc : let(c, &b, &a);
 }
