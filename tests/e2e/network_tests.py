@@ -535,6 +535,7 @@ def test_doctor_names_what_keeps_people_from_a_network(env):
     ip("-n", n1, "route", "add", "10.20.7.0/24", "dev", "eth0")
     overlap = said(c.n1)["network_overlap"]
     expect("10.20.7.0/24 is routed through eth0" in overlap["text"], "the same addresses at two places", overlap)
+    expect("ip route del" not in overlap["next"] and "ip route add ADDRESS dev rap0" in overlap["next"], "the local route stays", overlap)
     # As Docker and ufw have it, from one moment to the next; what one of their rules says stays.
     c.net.inside(n5, "nft", "add table ip filter; add chain ip filter FORWARD { type filter hook forward priority 0; policy drop; }")
     wait_until(lambda: "rap0" in c.looks("n5").partition("table ip filter")[2], "the tunnel to be let through")

@@ -210,6 +210,7 @@ static void on_keys(void *data, const struct uuid *vpn_id, const char *message, 
         } else if (n->runs && v->helper >= 0) {
             n->peer_up = net_helper_say(v->helper, message) == 0;
             vpn_host_hold(n, tenure_left_ms(&n->tenure, tenure_now()));
+            vswitch_tell(v->sw, &n->id);
         }
     }
     vpns_maybe_closed(v);

@@ -71,7 +71,7 @@ static void on_put_told(void *data, const struct uuid *vpn_id, bool taken, struc
     if (n != NULL) {
         m.network = blob_str(n->text);
         m.token = n->tenure.token;
-        m.running = n->runs;
+        m.running = n->runs && (n->peer[0] == '\0' || n->peer_up);
         m.begun_node_id = n->begun;
         m.routes = vpn_routes_write(&n->routes, &routes);
         m.nodes = (struct mp_list){.raw = buf_blob(&nodes), .count = n->nodes_count};

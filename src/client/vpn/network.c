@@ -37,6 +37,7 @@ struct way {
     struct packets packets;
     uv_timer_t again;
     bool open;
+    bool was_active;                             /* it carried the packets when it last closed */
     bool running, told;                          /* told: since it was opened */
     bool lost;                                   /* it waits for this host to reach any other */
     bool gone;                                   /* its node did not answer the last time */
@@ -353,6 +354,17 @@ static void choose_network(const struct way *w, struct blob of_gateway,
               vpn_is_internet(chosen) ? blob_str("0.0.0.0/0") : chosen);
 }
 
+static void report_silent(const struct network *n)
+{
+    const struct way *w;
+    unsigned count = 0;
+    LIST_FOREACH(w, &n->ways, link)
+    {
+        count += !w->told || w->gone;
+    }
+    n->cfg.silent(n->cfg.data, count);
+}
+
 static void on_said(void *data, struct blob message)
 {
     struct way *w = data;
@@ -399,6 +411,7 @@ static void on_said(void *data, struct blob message)
             way_anew(o);
         }
     }
+    report_silent(n);
     choose(n);
     if (w == n->by && follow(n, m.routes, &em)) {
         say_policies(n, em.text);
@@ -505,6 +518,7 @@ static void set_gone(struct way *w, bool gone)
 static void way_end(struct way *w)
 {
     if (w->open) {
+        w->was_active = w == w->n->by;
         w->open = w->running = false;
         packets_fini(&w->packets);
         choose(w->n);
@@ -536,11 +550,14 @@ static void on_ended(void *data, int rc, const char *detail, const struct uuid *
     set_gone(w, rc != -ERR_TARGET_REFUSED);
     LIST_FOREACH(o, &n->ways, link)
     {
-        others = others || (o != w && o->tunnel != NULL);
+        /* An unreachable standby must not hide that the session was closed on purpose. */
+        others = others || (o != w && o->tunnel != NULL && !(w->was_active && o->gone));
     }
     bool passing = rc == 0 || err_retryable(rc) || rc == -ERR_CLOSED || rc == -ERR_TARGET_REFUSED;
     if (w->told && rc == -ERR_EXPIRED) { /* a session lasts no longer: that is for all of them */
         end(n, -ERR_LEASE_ENDED, detail);
+    } else if (rc == -ERR_NOT_LOGGED_IN) {
+        end(n, rc, detail);
     } else if (!others && (!n->tun_open || !passing)) {
         end(n, rc == 0 ? -ERR_CLOSED : rc, detail);
     } else {

@@ -15,8 +15,10 @@ struct network_config {
     const char *resource;
     const char *share; /* the hosts of this network go there by this one, too; NULL: none do */
     void *data;
-    /* Programs reach it: by which device, and what. */
+    /* The TUN device and its routes exist. Packets flow only after `led`. */
     void (*opened)(void *data, const char *device, const char *network);
+    /* The number of known gateways that have not responded, after each message from a gateway. */
+    void (*silent)(void *data, unsigned gateways);
     /* led false: no node leads there now, and one is waited for. The first call is with true, and not before `opened`. */
     void (*led)(void *data, bool led);
     /* up false: the way to who leads there is gone, and looked for; after a while. */

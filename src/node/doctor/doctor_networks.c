@@ -3,6 +3,7 @@
 #include "base/file.h"
 #include "base/net/routes.h"
 #include "node/doctor/doctor_path.h"
+#include "vpn/bypass.h"
 #include "wire/messages/vpn_msg.h"
 
 #include <arpa/inet.h>
@@ -264,10 +265,38 @@ static void check_tunnels(const char *routes, void (*found)(void *data, const st
                          "ranges overlap",
                          part, nearer.device, whole);
         (void)snprintf(c.next, sizeof c.next,
-                       "ignore this warning if you want the local network; otherwise, disconnect "
-                       "from the local network or remove its route: ip route del %s dev %s",
-                       part, nearer.device);
+                       "ignore this warning if you want the local network; to reach one host of "
+                       "the subnet, run `ip route add ADDRESS dev %s`, or ask an administrator to "
+                       "publish the subnet under another range with --as",
+                       n.device);
         found(data, &c);
+    }
+}
+
+static void check_bypass(void (*found)(void *data, const struct cli_check *), void *data)
+{
+    struct if_nameindex *all = if_nameindex();
+    for (const struct if_nameindex *i = all; i != NULL && i->if_name != NULL; i++) {
+        struct bypass_report report;
+        struct cli_check c = {.check = NULL};
+        char text[BYPASS_TEXT_MAX], next[BYPASS_TEXT_MAX];
+        if (!bypass_is_tunnel(i->if_name) || bypass_check(i->if_name, &report) != 0) {
+            continue;
+        }
+        if (bypass_found(&report)) {
+            bypass_describe(&report, i->if_name, text, next);
+            doctor_check_set(&c, "network", CLI_CHECK_WARN, "tunnel_bypassed", "%s", text);
+            (void)snprintf(c.next, sizeof c.next, "%s", next);
+            found(data, &c);
+        } else if (report.checked > 0) {
+            doctor_check_set(&c, "network", CLI_CHECK_PASS, "ok",
+                             "this host routes %s traffic into the tunnel %s",
+                             report.exit_node ? "internet and DNS" : "subnet", i->if_name);
+            found(data, &c);
+        }
+    }
+    if (all != NULL) {
+        if_freenameindex(all);
     }
 }
 
@@ -281,9 +310,12 @@ static bool check_answers(const char *routes, struct cli_check *c)
                              "this host routes client addresses through %s instead of its tunnel, "
                              "so clients get no replies while this host is the active router",
                              r.device);
+            /* A route without a next hop may be the host's own network. */
             (void)snprintf(c->next, sizeof c->next,
-                           "run `ip route del " VPN_INNER_TEXT
-                           " dev %s`; this route belongs only on the site's IP router",
+                           r.by_router ? "run `ip route del " VPN_INNER_TEXT
+                                         " dev %s`; this route belongs only on the site's IP router"
+                                       : "move the network on %s out of " VPN_INNER_TEXT
+                                         ", or make another node the active router",
                            r.device);
             return true;
         }
@@ -304,6 +336,7 @@ void doctor_networks(void (*found)(void *data, const struct cli_check *check), v
         leads = r.base == VPN_INNER && r.mask == VPN_INNER_MASK && strncmp(r.device, "rap", 3) == 0;
     }
     check_tunnels(buf_cstr(&routes), found, data);
+    check_bypass(found, data);
     if (leads && check_answers(buf_cstr(&routes), &c)) {
         found(data, &c);
         c = (struct cli_check){.check = NULL};

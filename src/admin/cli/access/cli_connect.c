@@ -1,6 +1,7 @@
 /* Reaching a service: a pipe, a port or a socket on this host that leads there. */
 #include "admin/cli/vpn/cli_keep.h"
 #include "admin/cli/ssh/cli_ssh.h"
+#include "admin/cli/vpn/tunnel_watch.h"
 
 #include "client/tunnel/ending.h"
 #include "client/vpn/nearer.h"
@@ -30,6 +31,8 @@ struct connection {
     const char *resource, *share;
     struct keeper *keeper; /* NULL: a person ends this, and not systemd */
     char device[16];       /* of a whole network */
+    char network[VPN_NETWORK_MAX_BYTES + 1];
+    struct tunnel_watch *watch;
     int rc;
     bool ended, lost, noted, internet, unled, was_led;
     bool keep, may_keep; /* --keep: this only looks whether it is a network that they may use */
@@ -116,6 +119,25 @@ static void on_nearer(void *data, const struct route_line *way)
 static void on_network(void *data, const char *device, const char *network)
 {
     struct connection *n = data;
+    n->internet = vpn_is_internet(blob_str(network));
+    (void)snprintf(n->device, sizeof n->device, "%s", device);
+    (void)snprintf(n->network, sizeof n->network, "%s", network);
+    tunnel_watch_set_device(n->watch, device, n->internet);
+    if (n->keeper != NULL) {
+        keeper_reached(n->keeper, device, network);
+        n->unled = true;
+        tell_keeper(n);
+    }
+}
+
+static void on_network_connected(void *data)
+{
+    struct connection *n = data;
+    const char *device = n->device;
+    const char *network = n->network;
+    n->was_led = true;
+    n->unled = false;
+    tell_keeper(n);
     if (n->c->json) {
         struct util_body b;
         util_body_begin(&b);
@@ -128,14 +150,7 @@ static void on_network(void *data, const char *device, const char *network)
         fprintf(n->c->out, "%s\n", network);
     }
     fflush(n->c->out);
-    n->internet = vpn_is_internet(blob_str(network));
-    (void)snprintf(n->device, sizeof n->device, "%s", device);
     const char *by = n->keeper == NULL ? "Ctrl-C" : "`rap disconnect`";
-    if (n->keeper != NULL) {
-        keeper_reached(n->keeper, device, network);
-        n->unled = true;
-        tell_keeper(n);
-    }
     if (n->internet) {
         cli_note(n->c, "internet traffic is routed through exit node %s (%s); disconnect with %s",
                  n->resource, device, by);
@@ -146,15 +161,21 @@ static void on_network(void *data, const char *device, const char *network)
         .loop = &n->loop, .device = n->device, .network = network, .data = n, .found = on_nearer});
 }
 
+static void on_silent(void *data, unsigned gateways)
+{
+    const struct connection *n = data;
+    tunnel_watch_set_silent(n->watch, gateways);
+}
+
 static void on_led(void *data, bool led)
 {
     struct connection *n = data;
-    n->unled = !led;
-    tell_keeper(n);
+    tunnel_watch_set_active(n->watch, led);
     if (!n->was_led) {
-        n->was_led = true;
         return;
     }
+    n->unled = !led;
+    tell_keeper(n);
     cli_note(
         n->c,
         led ? "%s is reachable again"
@@ -207,6 +228,16 @@ static void enter_network(struct connection *n)
     port_close(&n->port);
     tunnel_close(n->tunnel);
     n->ending.end = end_network;
+    n->watch = tunnel_watch_open(
+        &(struct tunnel_watch_config){.c = n->c,
+                                      .loop = &n->loop,
+                                      .login = &n->use.device,
+                                      .resource = n->resource,
+                                      .owner = n->share != NULL    ? TUNNEL_SITE_LINK
+                                               : n->keeper != NULL ? TUNNEL_PERSISTENT
+                                                                   : TUNNEL_FOREGROUND,
+                                      .data = n,
+                                      .connected = on_network_connected});
     network_open(&(struct network_config){.loop = &n->loop,
                                           .data_dir = n->c->data_dir,
                                           .device = &n->use.device,
@@ -215,6 +246,7 @@ static void enter_network(struct connection *n)
                                           .share = n->share,
                                           .data = n,
                                           .opened = on_network,
+                                          .silent = on_silent,
                                           .led = on_led,
                                           .policies = on_policies,
                                           .way = on_way,

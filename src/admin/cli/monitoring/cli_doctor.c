@@ -2,6 +2,7 @@
 #include "admin/cli/access/cli_use.h"
 #include "admin/cli/remote.h"
 #include "admin/cli/ssh/ssh_server.h"
+#include "admin/cli/vpn/cli_keep.h"
 
 #include "client/login/computer.h"
 #include "base/net/addr.h"
@@ -559,6 +560,26 @@ static void check_daemon_status(struct doctor_run *r)
     check_version(r, doc);
 }
 
+static void check_persistent_connections(struct doctor_run *r)
+{
+    struct buf rows;
+    struct mp_reader in;
+    buf_init(&rows, CLIENT_DOC_MAX);
+    const uint32_t count = keep_rows(&rows);
+    mp_reader_init(&in, buf_blob(&rows));
+    for (uint32_t i = 0; i < count; i++) {
+        char state[16], text[512];
+        const struct blob row = mp_skip(&in);
+        mp_find_str(row, "state", state, sizeof state);
+        keep_describe(row, text, sizeof text);
+        if (strcmp(state, "connected") != 0) {
+            tell(r, "network", CLI_CHECK_WARN, "network_not_connected", text,
+                 "run `rap kept` to see the next step and the time of the next retry");
+        }
+    }
+    buf_fini(&rows);
+}
+
 /* --- the command --- */
 
 static void finish(struct doctor_run *r)
@@ -605,6 +626,7 @@ int cli_run_doctor(struct cli *c)
     ask_daemon(&r, &o);
     check_daemon_status(&r);
     c->ops->doctor(&o);
+    check_persistent_connections(&r);
     struct cli_check server;
     if (!has_token && sshd_check(c, &server) == 1) {
         take(&r, &server);

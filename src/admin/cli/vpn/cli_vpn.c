@@ -276,11 +276,11 @@ static int check_separate_gateways(struct cli *c, const struct joined *a, const 
             char next[3 * NAME_MAX_BYTES + 128];
             (void)snprintf(
                 next, sizeof next,
-                "give each subnet its own gateways with `rap pool add` and `rap pool remove`, "
+                "give each subnet its own routers with `rap pool add` and `rap pool remove`, "
                 "or configure %s as an IP router between them",
                 a->nodes[i]);
             return cli_fail(c, -ERR_CONFLICT, next,
-                            "cannot join %s and %s: node %s is a gateway for both and would not "
+                            "cannot join %s and %s: node %s is a router for both and would not "
                             "forward between them",
                             a->name, b->name, a->nodes[i]);
         }
@@ -313,7 +313,7 @@ static int let(struct cli *c, const struct joined *from, const struct joined *to
                   "Granted subnet %s access to %s. On each host that should use the exit node, set "
                   "the default "
                   "gateway to %s. Do not change the default route of the site's IP router or of "
-                  "its RAP gateways, "
+                  "its subnet routers, "
                   "because the tunnel depends on it.",
                   from->name, to->name, by);
     } else if (rc == CLI_OK) {
