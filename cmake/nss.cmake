@@ -4,13 +4,19 @@ set(small -O2 -Wall -Wextra -Wshadow -Wconversion -Wvla -U_FORTIFY_SOURCE -D_FOR
     -fstack-protector-strong)
 set(linked -Wl,-z,relro,-z,now,-z,noexecstack)
 add_library(nss_rap MODULE src/nss/nss_rap.c)
+target_include_directories(nss_rap PRIVATE src)
+# The module does not name the C library, which every dynamic program has loaded. A static program cannot resolve its
+# symbols and skips it. With the dependency, that program would load a second C library, and crash if it is another version.
 set_target_properties(nss_rap PROPERTIES SUFFIX .so.2 COMPILE_OPTIONS "${small};-fPIC;-fvisibility=hidden"
-                      LINK_OPTIONS "${linked};-Wl,-soname,libnss_rap.so.2")
+                      LINK_OPTIONS "${linked};-nostdlib;-Wl,-soname,libnss_rap.so.2")
 add_executable(bind-low src/nss/bind_low.c)
 set_target_properties(bind-low PROPERTIES COMPILE_OPTIONS "${small};-fPIE" LINK_OPTIONS "${linked};-pie")
+add_executable(names-enable src/nss/names_enable.c)
+target_include_directories(names-enable PRIVATE src)
+set_target_properties(names-enable PROPERTIES COMPILE_OPTIONS "${small};-fPIE" LINK_OPTIONS "${linked};-pie")
 install(TARGETS nss_rap LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR})
-install(TARGETS bind-low RUNTIME DESTINATION lib/rap)
-install(PROGRAMS packaging/nsswitch DESTINATION lib/rap)
+install(TARGETS bind-low names-enable RUNTIME DESTINATION lib/rap)
+install(PROGRAMS packaging/nsswitch packaging/names-setup DESTINATION lib/rap)
 
 # All that is installed.
-add_custom_target(installed DEPENDS rap rap-client nss_rap bind-low man)
+add_custom_target(installed DEPENDS rap rap-client nss_rap bind-low names-enable man)

@@ -49,6 +49,7 @@ foreach(src ${fuzz_sources})
   target_link_libraries(${name} PRIVATE ${RAP_LIBS})
 endforeach()
 
+target_sources(fuzz_names_request PRIVATE ${CMAKE_SOURCE_DIR}/src/net_helper/names/parse.c)
 if(TARGET fuzz_rdp_cut)
   target_sources(fuzz_rdp_cut PRIVATE ${CMAKE_SOURCE_DIR}/src/desktop_worker/protocols/rdp_cut.c)
   target_link_libraries(fuzz_rdp_cut PRIVATE PkgConfig::FREERDP)

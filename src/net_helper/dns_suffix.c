@@ -5,6 +5,7 @@
 #define DNS_PORT 53
 #define UDP_HEADER_BYTES 8
 #define NAME_OFFSET (UDP_HEADER_BYTES + DNS_HEADER_BYTES)
+#define SHORTEST_LABEL_BYTES 2
 #define OFFSET_MAX 255
 #define FIELD_DNS_FLAGS FIELD_TRANSPORT(UDP_HEADER_BYTES + 2, 1)
 #define RESPONSE_AND_OPCODE 0xf8
@@ -19,7 +20,8 @@ void dns_suffix_add_dispatch(struct nft_name output_chain, struct nft_name suffi
 }
 
 /* nftables cannot search a packet, so there is one rule for each offset at which the suffix can begin. */
-bool dns_suffix_add_rules(struct nft_name suffix_chain, const char *suffix, uint16_t zone)
+static bool add_matches(struct nft_name suffix_chain, const char *suffix, uint32_t first_offset,
+                        struct nft_step action, struct nft_step verdict)
 {
     uint8_t labels[DNS_ENCODED_NAME_MAX], mask[DNS_ENCODED_NAME_MAX];
     const uint32_t size = (uint32_t)dns_encode_name(suffix, labels);
@@ -31,18 +33,31 @@ bool dns_suffix_add_rules(struct nft_name suffix_chain, const char *suffix, uint
         mask[i] = upper >= 'A' && upper <= 'Z' ? WITHOUT_CASE : UINT8_MAX;
     }
     const uint32_t last_part = (size - 1) / NFT_VALUE_MAX * NFT_VALUE_MAX;
-    for (uint32_t offset = NAME_OFFSET; offset + last_part <= OFFSET_MAX; offset++) {
+    for (uint32_t offset = first_offset; offset + last_part <= OFFSET_MAX; offset++) {
         struct nft_step steps[PARTS_MAX + 3], *step = steps;
         for (uint32_t i = 0; i < size; i += NFT_VALUE_MAX) {
             const uint32_t part = size - i < NFT_VALUE_MAX ? size - i : NFT_VALUE_MAX;
             *step++ = nft_masked_bytes(FIELD_TRANSPORT(offset + i, part), mask + i, labels + i);
         }
-        *step++ = nft_assign(FIELD_CT_ORIGINAL_ZONE, zone);
-        *step++ = nft_accept();
+        *step++ = action;
+        *step++ = verdict;
         *step = (struct nft_step){.emit = NULL};
         nft_add_rule(suffix_chain, true, steps);
     }
     return true;
+}
+
+bool dns_suffix_add_rules(struct nft_name suffix_chain, const char *suffix, uint16_t zone)
+{
+    return add_matches(suffix_chain, suffix, NAME_OFFSET, nft_assign(FIELD_CT_ORIGINAL_ZONE, zone),
+                       nft_accept());
+}
+
+void dns_suffix_add_jumps_below(struct nft_name suffix_chain, const char *suffix,
+                                struct nft_name target)
+{
+    (void)add_matches(suffix_chain, suffix, NAME_OFFSET + SHORTEST_LABEL_BYTES, nft_jump(target),
+                      (struct nft_step){.emit = NULL});
 }
 
 /* A socket that queries a link-local server is bound to that link and cannot reach ::1. An IPv6 query therefore goes

@@ -21,6 +21,11 @@ void dns_suffix_add_dispatch(struct nft_name output_chain, struct nft_name suffi
  * than about 235 characters may not match. Returns false, and queues nothing, if the suffix is not a valid name. */
 bool dns_suffix_add_rules(struct nft_name suffix_chain, const char *suffix, uint16_t zone);
 
+/* Matches only the names below `suffix`, and jumps to a chain that chooses the zone and accepts. Skips an invalid
+ * suffix. */
+void dns_suffix_add_jumps_below(struct nft_name suffix_chain, const char *suffix,
+                                struct nft_name target);
+
 /* The responder must listen on 127.0.0.1 and on [::] at `port`. It must send each IPv6 response from the address that
  * the query arrived at, which is also the client's address and therefore the kernel's default. */
 void dns_suffix_add_redirect(struct nft_name nat_chain, uint16_t zone, uint16_t port);

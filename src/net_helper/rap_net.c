@@ -25,6 +25,7 @@
 #include "net_helper/firewall.h"
 #include "net_helper/links.h"
 #include "net_helper/more.h"
+#include "net_helper/names/server.h"
 #include "net_helper/needs.h"
 #include "net_helper/nftables/ruleset.h"
 #include "net_helper/others.h"
@@ -686,8 +687,11 @@ int main(int argc, char **argv)
     if (argc == 3 && strcmp(argv[1], "--listen") == 0) {
         return listen_at(argv[2]);
     }
+    if (argc == 2 && strcmp(argv[1], "--names") == 0) {
+        return names_server_main();
+    }
     if (argc != 1) {
-        (void)fprintf(stderr, "usage: rap-net | rap-net --listen PATH | rap-net --tidy\n");
+        (void)fprintf(stderr, "usage: rap-net [--listen PATH | --tidy | --names]\n");
         return 2;
     }
     return serve(STDIN_FILENO);

@@ -1,10 +1,13 @@
-/* Names of a person's services for every program that asks the C library: `psql -h db1.rap`. Installed as libnss_rap.so.2, with
- * the word `rap` in the line "hosts:" of /etc/nsswitch.conf.
+/* Resolves service names for programs whose lookups the nftables rules cannot serve: on a host without those rules, and
+ * on a host where libnss-resolve would hide the caller's uid. It is installed as libnss_rap.so.2, and named as
+ * `rap [TRYAGAIN=return]` in the "hosts:" line of /etc/nsswitch.conf.
  *
- * This code is loaded into every program of the host. So a name that does not end in .rap costs one comparison; such a one is
- * asked of a socket in the calling user's own home, of nobody but that user (client/names/names.h), and nothing but 127.0.0.0/8 is
- * believed. Where nobody listens, for it ended meanwhile, `rap` is started, once. Programs that have changed who they are ask
- * nothing. Whatever is wrong, the answer is "not mine", and the next source is asked. Nothing is allocated or kept. */
+ * This code is loaded into every program of such a host. A name that does not end in .rap costs one comparison, and
+ * goes on to the next source. A .rap name never goes further. It is asked of a socket of the calling user
+ * (client/names/names.h), and only an address in 127.0.0.0/8 is accepted. If no process listens, `rap` is started once.
+ * Programs that have changed their user ask nothing. Nothing is allocated or kept. */
+#include "wire/service_names.h"
+
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -31,7 +34,16 @@
 
 static bool ends_in_rap(const char *name, size_t len)
 {
-    return len > 4 && len <= NAME_BYTES_MAX && strncasecmp(name + len - 4, ".rap", 4) == 0;
+    return len > 4 && strncasecmp(name + len - 4, ".rap", 4) == 0;
+}
+
+static bool find_unit_socket(struct sockaddr_un *ret)
+{
+    struct stat st;
+    ret->sun_family = AF_UNIX;
+    (void)snprintf(ret->sun_path, sizeof ret->sun_path, NAMES_UNIT_DIRECTORY "/" NAMES_SOCKET,
+                   (unsigned long)getuid());
+    return getuid() == geteuid() && stat(ret->sun_path, &st) == 0;
 }
 
 /* ~/.config/rap/NAME. False for programs that have changed who they are, and for whoever never logged in. */
@@ -44,7 +56,7 @@ static bool find_socket(struct sockaddr_un *ret)
             : home != NULL && home[0] == '/'
                 ? snprintf(ret->sun_path, sizeof ret->sun_path, "%s/.config/rap", home)
                 : -1;
-    static const char socket_name[] = "/names.sock";
+    static const char socket_name[] = "/" NAMES_SOCKET;
     if (n < 0 || (size_t)n + sizeof socket_name > sizeof ret->sun_path || getuid() != geteuid() ||
         stat(ret->sun_path, &st) != 0 || st.st_uid != getuid()) {
         return false;
@@ -153,31 +165,39 @@ static void start(void)
     close(ready[0]);
 }
 
-static bool find(const char *name, struct in_addr *a)
+/* A process that is being replaced closes the connection, and its successor answers the second try. */
+static bool find(const char *name, size_t len, struct in_addr *a)
 {
     struct sockaddr_un at;
-    size_t len = strlen(name);
-    len -= len > 0 && name[len - 1] == '.';
-    if (!ends_in_rap(name, len) || !find_socket(&at)) {
-        return false;
+    enum told told = TOLD_NOTHING;
+    for (int attempt = 0; attempt < 2 && told == TOLD_NOTHING; attempt++) {
+        const bool supervised = find_unit_socket(&at);
+        told = supervised || find_socket(&at) ? ask(&at, name, len, a) : TOLD_NONE;
+        if (told == TOLD_NOTHING && !supervised && attempt == 0) {
+            start();
+        }
     }
-    int before = errno;
-    enum told told = ask(&at, name, len, a);
-    if (told == TOLD_NOTHING) {
-        start();
-        told = ask(&at, name, len, a);
-    }
-    errno = before;
     return told == TOLD_ADDRESS;
 }
 
 /* --- what the C library calls --- */
 
-static enum nss_status not_mine(int *errnop, int *h_errnop)
+static enum nss_status resolve(const char *name, int af, struct in_addr *a, int *errnop,
+                               int *h_errnop)
 {
+    size_t len = strlen(name);
+    len -= len > 0 && name[len - 1] == '.';
+    const bool ours = ends_in_rap(name, len);
+    const int before = errno;
+    if (ours && len <= NAME_BYTES_MAX && (af == AF_INET || af == AF_UNSPEC) && find(name, len, a)) {
+        errno = before;
+        return NSS_STATUS_SUCCESS;
+    }
     *errnop = ENOENT;
     *h_errnop = HOST_NOT_FOUND;
-    return NSS_STATUS_NOTFOUND;
+    /* The status only stops the search, and callers see HOST_NOT_FOUND. NOTFOUND must not stop it: the module of
+     * release 0.1.0 returns that for every other name, and stays loaded in programs that run during an upgrade. */
+    return ours ? NSS_STATUS_TRYAGAIN : NSS_STATUS_NOTFOUND;
 }
 
 static enum nss_status too_small(int *errnop, int *h_errnop)
@@ -209,8 +229,9 @@ enum nss_status _nss_rap_gethostbyname4_r(const char *name, struct gaih_addrtupl
                                           size_t len, int *errnop, int *h_errnop, int32_t *ttlp)
 {
     struct in_addr a;
-    if (!find(name, &a)) {
-        return not_mine(errnop, h_errnop);
+    const enum nss_status status = resolve(name, AF_UNSPEC, &a, errnop, h_errnop);
+    if (status != NSS_STATUS_SUCCESS) {
+        return status;
     }
     size_t pad = pad_of(buf), name_len = strlen(name) + 1;
     struct gaih_addrtuple *t = *pat;
@@ -240,8 +261,9 @@ enum nss_status _nss_rap_gethostbyname3_r(const char *name, int af, struct hoste
         struct in_addr a;
     } *e;
     struct in_addr a;
-    if ((af != AF_INET && af != AF_UNSPEC) || !find(name, &a)) {
-        return not_mine(errnop, h_errnop);
+    const enum nss_status status = resolve(name, af, &a, errnop, h_errnop);
+    if (status != NSS_STATUS_SUCCESS) {
+        return status;
     }
     size_t pad = pad_of(buf), name_len = strlen(name) + 1;
     if (len < pad + sizeof *e + name_len) {

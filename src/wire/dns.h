@@ -1,5 +1,5 @@
 /* DNS messages (RFC 1035), as far as a responder for a few names needs them. The functions do no I/O and allocate
- * nothing. They use only the C library, because rap-net and the NSS module contain them too. */
+ * nothing. They use only the C library, because rap-net contains them too. */
 #ifndef RAP_WIRE_DNS_H
 #define RAP_WIRE_DNS_H
 

@@ -1,13 +1,15 @@
-"""Services under their own names, for programs that know nothing of RAP: `psql -h db1.rap`."""
+"""Services under their own names, for programs that know nothing of RAP: `psql -h db1.rap`. These tests cover the
+listeners mode, of hosts without systemd or nftables."""
 
 import os
 import signal
+import socket
 import subprocess
 import sys
 
 from access_tests import CUT_S, offer
 from computer_tests import Computer, served
-from lib import expect, in_parallel, need_root, parse_json, wait_until
+from lib import expect, free_port, in_parallel, need_root, parse_json, wait_until
 from pg import ADMIN, Postgres, binary
 from services import Web, spawn, talk
 
@@ -41,7 +43,7 @@ class Installed(Computer):
         os.makedirs(f"{system}/bin")
         os.symlink(os.path.realpath(env.rap), f"{system}/bin/rap")
         with open(f"{system}/nsswitch.conf", "w", encoding="ascii") as f:
-            f.write("passwd: files\nhosts: files rap\n")
+            f.write("passwd: files\nhosts: files rap [TRYAGAIN=return]\n")
         super().__init__(env, name, prefix=["unshare", "--mount", "sh", "-euc", INSTALLED, "-", system])
         self.environ["LD_LIBRARY_PATH"] = os.path.dirname(os.path.realpath(env.rap))
 
@@ -55,7 +57,7 @@ class Installed(Computer):
 
     def address(self, name):
         """"": nobody knows it."""
-        return (self.run("getent", "ahostsv4", name).stdout.split() or [""])[0]
+        return (self.run("getent", "ahosts", name).stdout.split() or [""])[0]
 
     def dial(self, name, port):
         """A program that talks to it, and knows the name only."""
@@ -81,7 +83,8 @@ def test_programs_reach_services_by_name_without_another_command(env):
     page = ana.run("curl", "-sS", "-m", 20, f"http://Grafana.rap:{web.port}/a")
     expect((parse_json(page.stdout) or {}).get("path") == "/a", "a page", page)
     listed = ana.ok("names")
-    expect(f"{ana.address('db1.rap')}:{db.port}" in listed.out and "nsswitch" not in listed.err, "both say the same", listed)
+    expect(f"{ana.address('db1.rap')}:{db.port}" in listed.out and "nsswitch" not in listed.err and "Mode: listeners" in listed.err,
+           "both say the same", listed)
     for name in ("web1.rap", "nobody.rap", "rap", ".rap", "a b.rap", "x" * 300 + ".rap"):
         expect(ana.address(name) == "", "names that are none of theirs", name)
     before = ana.address("db1.rap")
@@ -167,3 +170,73 @@ print(calls() - start)
     without, with_names = reads_writes_and_waits("files"), reads_writes_and_waits("files rap")
     expect(with_names - without < 200, "2,000 names of others are not looked for anywhere, and wait for nobody", with_names, without)
     expect(not ana.holders(), "and nothing was started")
+
+
+def test_a_listener_opens_only_for_a_name_that_was_asked_for(env):
+    c, port, *_ = served(env)
+    unused = free_port()
+    offer(c.a1, "db1", c.n1, f"127.0.0.1:{unused}")
+    ana = Installed(env).log_in(c.a1, port, "ana", "echo", "db1")
+    ana.environ["RAP_COMPUTER_IDLE"] = "5s"
+    expect(ana.address("echo.rap") != "" and ana.names()["db1.rap"] == "", "another name and the list open no port")
+    socket.create_server(("0.0.0.0", unused)).close()
+    asked, = ana.ok("names", "db1", "-o", "json").json["names"]
+    expect(asked["address"] == f"{ana.address('db1.rap')}:{unused}", "`rap names NAME` opens the port", asked)
+    ana.ok("logout", "--yes")
+    expect(ana.address("echo.rap") == "", "a logout ends the names")
+
+
+def test_the_nss_module_passes_on_all_names_but_service_names(env):
+    """The source `files` stands for the network's resolver here."""
+    c, port, *_ = served(env)
+    ana = Installed(env)
+    with open(f"{ana.system}/nsswitch.conf", "w", encoding="ascii") as f:
+        f.write("passwd: files\nhosts: rap [TRYAGAIN=return] files\n")
+    with open(f"{ana.system}/hosts", "w", encoding="ascii") as f:
+        f.write("192.0.2.99 typo.rap echo.rap www.example.com\n2001:db8::99 typo.rap echo.rap\n")
+    lookups = """
+import socket
+for name in ("www.example.com", "typo.rap", "echo.rap"):
+    for family in (socket.AF_UNSPEC, socket.AF_INET, socket.AF_INET6):
+        try:
+            print(socket.getaddrinfo(name, 1, family)[0][4][0][:3], end=" ")
+        except socket.gaierror as e:
+            print("none" if e.errno in (socket.EAI_NONAME, socket.EAI_NODATA) else e, end=" ")
+"""
+
+    def answers():
+        return ana.run("sh", "-euc", 'mount --bind "$0" /etc/hosts; exec "$@"', f"{ana.system}/hosts", sys.executable, "-c", lookups).stdout
+    expect(answers() == "192 192 none " + "none " * 6, "before a login", answers())
+    ana.log_in(c.a1, port, "ana", "echo")
+    expect(answers() == "192 192 none none none none 127 127 none ", "after it", answers())
+
+
+def test_a_lookup_from_a_sandbox_does_not_break_names_outside_it(env):
+    c, port, _, echo = served(env)
+    ana = Installed(env).log_in(c.a1, port, "ana", "echo")
+    expect(ana.address("echo.rap") != "", "the list is saved")
+    wait_until(lambda: not ana.nodes() and not ana.holders(), "all of it to end by itself")
+    ana.run("unshare", "--net", "getent", "ahosts", "echo.rap", RAP_COMPUTER_IDLE="1m")
+    expect(ana.holders() and ana.nodes(), "the sandboxed lookup started both processes")
+    outside = ana.dial("echo.rap", echo.target.split(":")[1])
+    expect(talk(outside) == b"hello\n", "a program outside connects by name")
+    outside.communicate(timeout=30)
+    expect(talk(ana.start("connect", "echo", "--stdio")) == b"hello\n", "and so does `rap connect`")
+
+
+def test_the_nss_module_is_placed_before_the_sources_that_ask_the_network(env):
+    script = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../packaging/nsswitch")
+    path = os.path.join(env.folder, "nsswitch.conf")
+
+    def after(action, hosts):
+        with open(path, "w", encoding="ascii") as f:
+            f.write(f"# hosts: dns\nhosts:  {hosts}\nnetworks: dns\n")
+        subprocess.run([script, action, path], check=True)
+        with open(path, encoding="ascii") as f:
+            return f.read().removeprefix("# hosts: dns\nhosts:  ").removesuffix("\nnetworks: dns\n")
+    for line in ("files @dns", "@dns files", "mymachines @resolve [!UNAVAIL=return] files dns", "files @mdns4_minimal [NOTFOUND=return] dns"):
+        without, added = line.replace("@", ""), line.replace("@", "rap [TRYAGAIN=return] ")
+        seen = [after("add", without), after("add", added), after("add", without.replace("files", "files rap")), after("remove", added)]
+        expect(seen == [added, added, added, without], "adding, adding again, upgrading and removing", line, seen)
+    added = after("add", "files # dns")
+    expect(added == "files rap [TRYAGAIN=return] # dns" and after("remove", added) == "files # dns", "a comment is not a source", added)

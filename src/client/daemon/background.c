@@ -2,6 +2,8 @@
 
 #include "base/clock.h"
 #include "client/daemon/computer.h"
+#include "client/daemon/network_namespace.h"
+#include "client/daemon/user_service.h"
 #include "base/crc32c.h"
 #include "base/file.h"
 
@@ -96,6 +98,8 @@ static void build_of_this(char out[64])
 struct running {
     pid_t pid; /* 0: nobody said so */
     char build[64];
+    long connectivity;               /* of its network namespace, when it started */
+    unsigned long network_namespace; /* 0: unknown */
 };
 
 static void read_running(const struct background *b, struct running *ret)
@@ -105,10 +109,12 @@ static void read_running(const struct background *b, struct running *ret)
     char *path = path_join(b->dir, b->lock);
     *ret = (struct running){.pid = 0};
     buf_init(&text, 128);
-    if (file_read(path, &text, NULL) == 0) { /* "PID BUILD\n" */
+    if (file_read(path, &text, NULL) == 0) { /* "PID BUILD\nCONNECTIVITY NAMESPACE\n" */
         ret->pid = (pid_t)strtol(buf_cstr(&text), &rest, 10);
         rest += *rest == ' ';
         (void)snprintf(ret->build, sizeof ret->build, "%.*s", (int)strcspn(rest, "\n"), rest);
+        ret->connectivity = strtol(rest + strcspn(rest, "\n"), &rest, 10);
+        ret->network_namespace = strtoul(rest, NULL, 10);
     }
     buf_fini(&text);
     free(path);
@@ -176,7 +182,8 @@ static _Noreturn void become(const struct background *b, int lock, int listener,
         _exit(127);
     }
     if (ftruncate(lock, 0) == 0 && lseek(lock, 0, SEEK_SET) == 0) {
-        (void)dprintf(lock, "%ld %s\n", (long)getpid(), build);
+        (void)dprintf(lock, "%ld %s\n%d %lu\n", (long)getpid(), build,
+                      (int)network_namespace_connectivity(), network_namespace_of(getpid()));
     }
     if (dup2(listener, COMPUTER_LISTENER) < 0 || dup2(in, 0) < 0 ||
         dup2(out < 0 ? in : out, 1) < 0 || dup2(out < 0 ? in : out, 2) < 0 || chdir("/") != 0) {
@@ -241,13 +248,36 @@ static int begin(const struct background *b, int lock, const struct sockaddr_un 
     return rc;
 }
 
-static bool is_this_build(const struct background *b)
+bool background_is_build(const char *build)
+{
+    char own[64];
+    build_of_this(own);
+    return strcmp(own, build) == 0;
+}
+
+/* Across network namespaces, the better connected process is preferred, whatever its build. */
+static bool is_usable(const struct background *b, const struct sockaddr_un *at, bool any_build)
+{
+    struct running r;
+    if (!answers(at)) {
+        return false;
+    }
+    read_running(b, &r);
+    if (r.network_namespace != 0 && r.network_namespace != network_namespace_of(getpid())) {
+        const long own = network_namespace_connectivity();
+        if (own != r.connectivity) {
+            return own < r.connectivity;
+        }
+    }
+    return any_build || background_is_build(r.build);
+}
+
+static bool started_by_user_service(const struct background *b, bool any_build)
 {
     char build[64];
-    struct running r;
     build_of_this(build);
-    read_running(b, &r);
-    return strcmp(r.build, build) == 0;
+    return strcmp(b->command, COMPUTER_COMMAND) == 0 &&
+           user_service_start_node(b->dir, any_build ? NULL : build);
 }
 
 int background_start(const struct background *b, bool any_build, struct errmsg *em)
@@ -255,11 +285,11 @@ int background_start(const struct background *b, bool any_build, struct errmsg *
     struct sockaddr_un at;
     int lock = -1;
     int rc = address_of(b, &at, em);
-    if (rc != 0 || (answers(&at) && (any_build || is_this_build(b)))) {
+    if (rc != 0 || is_usable(b, &at, any_build) || started_by_user_service(b, any_build)) {
         return rc;
     }
     rc = background_lock(b, &lock, em);
-    if (rc == 0 && !(answers(&at) && (any_build || is_this_build(b)))) { /* nobody was faster */
+    if (rc == 0 && !is_usable(b, &at, any_build)) { /* nobody was faster */
         background_stop(b);
         rc = begin(b, lock, &at, em);
     }

@@ -20,8 +20,10 @@ struct background {
 /* One process at a time starts or ends the program: the lock is held until the descriptor is closed. */
 int background_lock(const struct background *b, int *ret_fd, struct errmsg *em);
 /* Starts the program, whose socket takes connections when this returns. any_build false: a running program of another
- * build than this one is replaced. */
+ * build than this one is replaced. A node is started by the user's unit where there is one (user_service.h). */
 int background_start(const struct background *b, bool any_build, struct errmsg *em);
+/* Whether a build, as background_start passes it to that unit, is this program with these proxy variables. */
+bool background_is_build(const char *build);
 /* Under the lock. */
 void background_stop(const struct background *b);
 /* A command of this program, apart from the caller: nobody hears what it says, or waits for it. args: ends with a NULL. */

@@ -4,7 +4,7 @@
 #define RAP_BASE_COMPUTER_H
 
 #define COMPUTER_COMMAND "__computer" /* the node of their computer; DIR: its data */
-#define NAMES_COMMAND "__names"       /* ports under the names of services; DIR: ~/.config/rap. Without DIR: it is started */
+#define NAMES_COMMAND "__names"       /* service names; DIR: ~/.config/rap, or an option of names/supervisor.h. Without DIR: it is started */
 #define COMPUTER_LISTENER 3
 
 /* What systemd runs for a network that is kept: `rap COMMAND NETWORK`, without a socket. */

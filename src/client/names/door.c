@@ -1,6 +1,7 @@
 #include "client/names/door.h"
 
 #include "pki/pki.h"
+#include "wire/service_names.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -10,8 +11,7 @@
 
 #define TRIES 4 /* addresses, where somebody else who works here has the first */
 
-/* Of 127.128.0.0/9. The last byte is 1 to 254, as a host's. */
-static uint32_t address_of(const struct door_wish *w, unsigned nth)
+uint32_t door_address(const struct door_wish *w, unsigned nth)
 {
     uint8_t hash[PKI_HASH_BYTES];
     struct buf text;
@@ -21,7 +21,7 @@ static uint32_t address_of(const struct door_wish *w, unsigned nth)
     buf_addf(&text, "/%u", nth);
     pki_sha256(buf_blob(&text), hash);
     buf_fini(&text);
-    return 0x7f800000u | (hash[0] & 0x7fu) << 16 | (uint32_t)hash[1] << 8 | (hash[2] % 254u + 1);
+    return NAMES_NETWORK | (hash[0] & 0x7fu) << 16 | (uint32_t)hash[1] << 8 | (hash[2] % 254u + 1);
 }
 
 /* The only program here that may bind it. Where it is missing, or may not, that is as without it. */
@@ -69,7 +69,7 @@ int door_open(struct door *d, uv_loop_t *loop, const struct door_wish *w,
     int fd = -1;
     int rc = EADDRINUSE;
     for (unsigned i = 0; i < TRIES && rc == EADDRINUSE; i++) {
-        at.sin_addr.s_addr = htonl(address_of(w, i));
+        at.sin_addr.s_addr = htonl(door_address(w, i));
         rc = open_at(&at, &fd);
     }
     if (rc != 0) {
@@ -84,7 +84,7 @@ int door_open(struct door *d, uv_loop_t *loop, const struct door_wish *w,
         door_close(d);
         return rc;
     }
-    (void)inet_ntop(AF_INET, &at.sin_addr, d->address, sizeof d->address);
+    d->address = ntohl(at.sin_addr.s_addr);
     return 0;
 }
 

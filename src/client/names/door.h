@@ -6,7 +6,7 @@
 
 struct door {
     struct port *port; /* NULL: closed */
-    char address[16];  /* "127.143.7.21" */
+    uint32_t address;  /* in host byte order */
 };
 
 struct door_wish {
@@ -14,6 +14,8 @@ struct door_wish {
     const char *service;   /* its id */
     uint16_t port;
 };
+/* The nth choice for the service's address, in 127.128.0.0/9. The last byte is 1 to 254, as a host's. */
+uint32_t door_address(const struct door_wish *w, unsigned nth);
 /* Ports below 1024 need the package (nss/bind_low.c). -ERR_BUSY: a program of this computer has that port on every address. */
 int door_open(struct door *d, uv_loop_t *loop, const struct door_wish *w,
               void (*client)(void *data, uv_stream_t *client), void *data, struct errmsg *em);

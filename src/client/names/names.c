@@ -1,22 +1,31 @@
 #include "client/names/names.h"
 
+#include "client/daemon/network_namespace.h"
+#include "client/names/cache.h"
 #include "client/names/door.h"
+#include "client/names/questions.h"
 #include "client/tunnel/tunnel.h"
 
 #include "base/clock.h"
+#include "base/file.h"
 #include "base/text.h"
 #include "wire/protocol.h"
 
 #include <arpa/inet.h>
 #include <sys/queue.h>
+#include <unistd.h>
 
-#define LINE_MAX_BYTES 320
 #define FRESH_MS 1000      /* what was asked so shortly before is as good as new */
 #define OLD_MS 5000        /* is asked for again, while the old answer is given */
 #define PATIENCE_MS 9000   /* of who asks; the C library waits a little longer */
+#define DNS_PATIENCE_MS 4000 /* resolvers repeat a query after 5 s */
+#define OFFLINE_MS 3000    /* after this long without an authority, the saved list is used for unknown names too */
+#define LOGIN_RETRY_MS 1000
+#define RULES_RETRY_MS 5000
+#define LIST_MAX (4u << 20)
 #define SESSION_IDLE_MS 30000
 #define AGAIN_MS 100
-#define SUFFIX ".rap"
+#define SUFFIX "." NAMES_DOMAIN
 
 struct service {
     struct names *n;
@@ -25,7 +34,8 @@ struct service {
     char organization[ORGANIZATION_MAX_BYTES + 1];
     char protocol[PROTOCOL_MAX_BYTES + 1];
     uint16_t port;
-    bool granted; /* by the last answer */
+    bool granted;     /* by the last answer */
+    uint32_t address; /* in the nftables mode; 0: none */
     struct door door;
     char why[128]; /* there is no port; "" */
     struct tunnel *tunnel;
@@ -35,34 +45,24 @@ struct service {
 };
 LIST_HEAD(service_list, service);
 
-struct asker {
-    struct names *n;
-    uv_pipe_t pipe;
-    uv_write_t write;
-    char line[LINE_MAX_BYTES];
-    size_t len;
-    bool asked, closing;
-    uint64_t came_ms;
-    struct buf answer;
-    LIST_ENTRY(asker) link;
-};
-LIST_HEAD(asker_list, asker);
-
 struct names {
     struct names_config cfg;
-    uv_pipe_t listener;
+    struct questions questions;
+    struct redirect *redirect; /* NULL: the listeners mode, or this process has given up */
     uv_timer_t look, again;
-    bool listens, closing, looking, known;
-    uint64_t looked_ms, used_ms;
+    bool listens, closing, looking, known, isolated;
+    bool lookups_wait; /* for the list that is being fetched */
+    int list_rc;       /* the outcome of the last request for the list */
+    uint32_t probe_address;
+    uint64_t opened_ms, looked_ms, failed_ms, used_ms;
     unsigned streams;
     struct service_list services;
-    struct asker_list askers;
 };
 
 /* --- connections --- */
 
 static void look_again(struct names *n);
-static void stop_listening(struct names *n);
+static void on_again(uv_timer_t *t);
 static void end_if_done(struct names *n);
 
 static void on_quiet(uv_timer_t *t)
@@ -99,6 +99,19 @@ static void on_session_ended(void *data, int rc, const char *detail, const struc
     look_again(s->n);
 }
 
+/* `rap connect NAME` finds an offline lease only if that lease was requested by the bare name. */
+static const char *resource_of(const struct service *s)
+{
+    const struct service *other;
+    LIST_FOREACH(other, &s->n->services, link)
+    {
+        if (other != s && other->granted && strcmp(other->name, s->name) == 0) {
+            return s->id;
+        }
+    }
+    return s->name;
+}
+
 static void on_client(void *data, uv_stream_t *client)
 {
     struct service *s = data;
@@ -108,7 +121,7 @@ static void on_client(void *data, uv_stream_t *client)
                                                         .data_dir = cfg->who.data_dir,
                                                         .device = cfg->who.device,
                                                         .node_id = cfg->who.node_id,
-                                                        .resource = s->id,
+                                                        .resource = resource_of(s),
                                                         .many = true,
                                                         .data = s,
                                                         .ended = on_session_ended});
@@ -161,43 +174,84 @@ static struct service *service_of(struct names *n, const char *id)
     return s;
 }
 
+static struct door_wish wish_of(const struct service *s)
+{
+    return (struct door_wish){
+        .person = s->n->cfg.who.device->public_key, .service = s->id, .port = s->port};
+}
+
+static struct service *service_at(const struct names *n, uint32_t address)
+{
+    struct service *s;
+    LIST_FOREACH(s, &n->services, link)
+    {
+        if (s->address == address) {
+            return s;
+        }
+    }
+    return NULL;
+}
+
+/* A service that is no longer granted keeps its address, so that a program that remembers the address cannot reach
+ * this host. */
+static bool update_rules(struct names *n)
+{
+    struct service *s;
+    struct buf list;
+    size_t count = 1;
+    buf_init(&list, NAMES_REQUEST_MAX);
+    if (n->probe_address != 0) {
+        redirect_add_service(&list, n->probe_address, 0);
+    }
+    LIST_FOREACH(s, &n->services, link)
+    {
+        const struct door_wish wish = wish_of(s);
+        if (count++ >= NAMES_SERVICES_MAX) {
+            text_copy(s->why, sizeof s->why, blob_str("too many resources"));
+            continue;
+        }
+        for (unsigned nth = 0; s->address == 0; nth++) {
+            const uint32_t address = door_address(&wish, nth);
+            s->address = service_at(n, address) == NULL ? address : 0;
+        }
+        redirect_add_service(&list, s->address, s->granted ? s->port : 0);
+    }
+    const bool applied = redirect_set(n->redirect, buf_blob(&list));
+    buf_fini(&list);
+    return applied;
+}
+
 static void take(struct names *n, const struct service *now)
 {
     struct service *s = service_of(n, now->id);
-    struct errmsg em = ERRMSG_INIT;
-    bool moved = s->port != now->port;
+    if (s->port != now->port) {
+        door_close(&s->door);
+    }
     memcpy(s->id, now->id, sizeof s->id);
     memcpy(s->name, now->name, sizeof s->name);
     memcpy(s->organization, now->organization, sizeof s->organization);
     memcpy(s->protocol, now->protocol, sizeof s->protocol);
     s->port = now->port;
     s->granted = true;
-    if (moved) {
-        door_close(&s->door);
-    }
-    if (!door_is_open(&s->door)) {
-        const struct door_wish wish = {
-            .person = n->cfg.who.device->public_key, .service = s->id, .port = s->port};
-        s->why[0] = '\0';
-        if (door_open(&s->door, n->cfg.loop, &wish, on_client, s, &em) != 0) {
-            text_copy(s->why, sizeof s->why, blob_str(em.text));
-        }
-    }
 }
 
-static void take_all(struct names *n, struct blob doc)
+/* `resources` is the array of the whoami document. */
+static void take_all(struct names *n, struct blob resources)
 {
     struct service *s;
     struct mp_reader r;
+    n->known = true;
     LIST_FOREACH(s, &n->services, link)
     {
         s->granted = false;
     }
-    mp_reader_init(&r, mp_find(doc, "resources"));
+    mp_reader_init(&r, resources);
     for (uint32_t left = mp_get_array(&r, UINT32_MAX); left > 0 && r.err == 0; left--) {
         struct service now = {.n = n};
         read_service(mp_skip(&r), &now);
-        take(n, &now);
+        if (strcmp(now.protocol, "network") != 0) {
+            take(n, &now);
+        }
     }
     LIST_FOREACH(s, &n->services, link)
     {
@@ -205,45 +259,33 @@ static void take_all(struct names *n, struct blob doc)
             door_close(&s->door);
         }
     }
+    if (n->redirect != NULL && !update_rules(n)) {
+        names_give_up(n); /* an address without its rules would reach this host */
+    }
+}
+
+/* Returns 0 if a connection to the service's address would not reach the service. */
+static uint32_t usable_address(const struct service *s)
+{
+    return door_is_open(&s->door) ? s->door.address : s->address;
+}
+
+static void open_listener(struct service *s)
+{
+    struct errmsg em = ERRMSG_INIT;
+    const struct door_wish wish = wish_of(s);
+    if (s->n->cfg.sockets == NULL && !door_is_open(&s->door)) {
+        const int rc = door_open(&s->door, s->n->cfg.loop, &wish, on_client, s, &em);
+        text_copy(s->why, sizeof s->why, blob_str(rc == 0 ? "" : em.text));
+    }
 }
 
 /* --- questions --- */
 
-static void on_asker_closed(uv_handle_t *h)
-{
-    struct asker *q = h->data;
-    LIST_REMOVE(q, link);
-    buf_fini(&q->answer);
-    free(q);
-}
-
-static void asker_close(struct asker *q)
-{
-    if (!q->closing) {
-        q->closing = true;
-        uv_close((uv_handle_t *)&q->pipe, on_asker_closed);
-    }
-}
-
-static void on_written(uv_write_t *w, int status)
-{
-    (void)status;
-    asker_close(w->data);
-}
-
-static void reply(struct asker *q)
-{
-    uv_buf_t b = uv_buf_init((char *)q->answer.data, (unsigned)q->answer.len);
-    q->write.data = q;
-    if (b.len == 0 || uv_write(&q->write, (uv_stream_t *)&q->pipe, &b, 1, on_written) != 0) {
-        asker_close(q);
-    }
-}
-
 /* "db1.rap", "db1.ORGANIZATION.rap": without .rap. One of no organization comes first. */
-static const struct service *find(const struct names *n, const char *name)
+static struct service *find(const struct names *n, const char *name)
 {
-    const struct service *s, *found = NULL;
+    struct service *s, *found = NULL;
     LIST_FOREACH(s, &n->services, link)
     {
         size_t len = strlen(s->name);
@@ -257,157 +299,212 @@ static const struct service *find(const struct names *n, const char *name)
     return found;
 }
 
+static void put_address(struct buf *out, uint32_t address)
+{
+    char text[INET_ADDRSTRLEN] = "-";
+    if (address != 0) {
+        CHECK(inet_ntop(AF_INET, &(struct in_addr){htonl(address)}, text, sizeof text) != NULL);
+    }
+    buf_add_str(out, text);
+}
+
 static void put_all(const struct names *n, struct buf *out)
 {
     const struct service *s;
+    buf_add_str(out, n->cfg.sockets != NULL ? NAMES_MODE_NFTABLES " " : NAMES_MODE_LISTENERS " ");
+    put_address(out, n->probe_address);
+    buf_addf(out, " %d\n", -n->list_rc);
     LIST_FOREACH(s, &n->services, link)
     {
         if (s->granted) {
-            buf_addf(out, "%s" SUFFIX " %s %u %s %s\n", s->name,
-                     door_is_open(&s->door) ? s->door.address : "-", s->port, s->protocol, s->why);
+            const bool unused = usable_address(s) == 0 && s->why[0] == '\0';
+            buf_addf(out, "%s" SUFFIX " ", s->name);
+            put_address(out, usable_address(s));
+            buf_addf(out, " %u %s %s\n", s->port, s->protocol,
+                     unused ? "opens at the first lookup" : s->why);
         }
     }
 }
 
-/* False: it depends on what there is now. */
-static bool answer(struct asker *q)
+/* Whether a question that the present list does not answer should wait for a newer list. If so, requests that list. */
+static bool waits_for_list(struct names *n, uint64_t came_ms, uint64_t patience_ms)
 {
-    struct names *n = q->n;
-    const uint64_t now_ms = clock_mono_ms();
-    const bool all = strcmp(q->line, NAMES_ALL) == 0;
-    const struct service *s = all || !n->known ? NULL : find(n, q->line);
-    const bool fresh = n->known && n->looked_ms >= q->came_ms - FRESH_MS;
-    if (s == NULL && !fresh && now_ms - q->came_ms < PATIENCE_MS) {
+    const uint64_t waited_ms = clock_mono_ms() - came_ms;
+    const bool fresh = n->looked_ms != 0 && n->looked_ms + FRESH_MS >= came_ms;
+    const bool offline = n->known && n->failed_ms >= came_ms && waited_ms >= OFFLINE_MS;
+    if (n->cfg.who.device == NULL || fresh || offline || waited_ms >= patience_ms) {
         return false;
     }
-    if (all) {
-        put_all(n, &q->answer);
-    } else {
-        buf_addf(&q->answer, "%s\n", s != NULL && door_is_open(&s->door) ? s->door.address : "-");
+    if (!n->lookups_wait) {
+        n->lookups_wait = true;
+        CHECK(uv_timer_start(&n->again, on_again, AGAIN_MS, AGAIN_MS) == 0);
+        look_again(n);
     }
-    reply(q);
     return true;
+}
+
+static enum lookup_result look_up(struct names *n, const char *name, uint64_t came_ms,
+                                  uint64_t patience_ms, uint32_t *ret)
+{
+    struct service *s = find(n, name);
+    if (n->probe_address != 0 && strcmp(name, NAMES_PROBE) == 0) {
+        *ret = n->probe_address;
+        return LOOKUP_FOUND;
+    }
+    if (s == NULL) {
+        return waits_for_list(n, came_ms, patience_ms) ? LOOKUP_PENDING
+               : n->known                              ? LOOKUP_NOT_FOUND
+                                                       : LOOKUP_FAILED;
+    }
+    if (clock_mono_ms() - n->looked_ms > OLD_MS) {
+        look_again(n);
+    }
+    open_listener(s);
+    *ret = usable_address(s);
+    return *ret != 0 ? LOOKUP_FOUND : LOOKUP_NOT_FOUND;
+}
+
+static void on_question(void *data, const char *line, uint64_t came_ms, struct buf *out)
+{
+    uint32_t address = 0;
+    if (strcmp(line, NAMES_ALL) == 0) {
+        if (!waits_for_list(data, came_ms, PATIENCE_MS)) {
+            put_all(data, out);
+        }
+    } else if (look_up(data, line, came_ms, PATIENCE_MS, &address) != LOOKUP_PENDING) {
+        put_address(out, address);
+        buf_add_str(out, "\n");
+    }
+}
+
+/* A question that must keep waiting starts the timer again. */
+static void answer_all(struct names *n)
+{
+    n->lookups_wait = false;
+    CHECK(uv_timer_stop(&n->again) == 0);
+    questions_answer_pending(&n->questions);
+    if (n->redirect != NULL) {
+        redirect_answer_pending(n->redirect);
+    }
 }
 
 static void on_again(uv_timer_t *t)
 {
-    look_again(t->data);
-}
-
-static void answer_all(struct names *n)
-{
-    struct asker *q;
-    bool waits = false;
-    LIST_FOREACH(q, &n->askers, link)
-    {
-        if (q->asked && !q->closing && q->answer.len == 0) {
-            waits = !answer(q) || waits;
-        }
-    }
-    if (waits && !n->closing) {
-        (void)uv_timer_start(&n->again, on_again, AGAIN_MS, 0);
-    }
+    answer_all(t->data);
 }
 
 static void on_told(void *data, int rc, struct blob doc)
 {
     struct names *n = data;
     n->looking = false;
-    if (n->closing) {
+    if (!n->listens) {
         return;
     }
-    if (rc == 0 || !err_retryable(rc)) { /* whoever is logged out may use nothing */
-        n->known = true;
-        n->looked_ms = clock_mono_ms();
-        if (n->listens) {
-            take_all(n, doc);
-        }
+    n->list_rc = rc;
+    if (rc != 0 && err_retryable(rc)) {
+        n->failed_ms = clock_mono_ms();
+        return;
     }
-    answer_all(n);
+    const struct blob resources = mp_find(doc, "resources"); /* empty for a user who is refused */
+    n->looked_ms = clock_mono_ms();
+    names_cache_write(&n->cfg.who, resources);
+    take_all(n, resources);
+    if (n->listens) {
+        answer_all(n);
+    }
 }
 
 static void look_again(struct names *n)
 {
-    if (!n->looking && !n->closing && n->listens) {
+    if (!n->looking && n->listens && n->cfg.who.device != NULL) {
         n->looking = true;
         whoami_ask(n->cfg.loop, &n->cfg.who, on_told, n);
     }
 }
 
-/* It was read whole: "db1.rap" becomes db1. */
-static void on_question(struct asker *q)
+/* Called for each question. Returns false after giving up the names. A resident process is replaced after an idle
+ * time, because its login may need a renewal or a new node by then. */
+static bool keeps_serving(void *data)
 {
-    struct names *n = q->n;
-    size_t len = strlen(q->line);
-    const size_t suffix = sizeof SUFFIX - 1;
-    q->asked = true;
-    for (char *p = q->line; *p != '\0'; p++) {
-        *p = text_lower(*p);
-    }
-    if (len > suffix && strcmp(q->line + len - suffix, SUFFIX) == 0) {
-        q->line[len - suffix] = '\0';
-    }
-    q->came_ms = n->used_ms = clock_mono_ms();
-    if (!n->cfg.is_current(n->cfg.data)) {
-        asker_close(q);
+    struct names *n = data;
+    const uint64_t now_ms = clock_mono_ms();
+    const bool stale = n->cfg.who.device == NULL ? now_ms - n->opened_ms >= LOGIN_RETRY_MS
+                                                 : n->cfg.may_end == NULL && n->streams == 0 &&
+                                                       now_ms - n->used_ms >= n->cfg.idle_ms;
+    n->used_ms = now_ms;
+    if (stale || !n->cfg.is_current(n->cfg.data)) {
         names_give_up(n);
-        return;
     }
-    if (!answer(q) || clock_mono_ms() - n->looked_ms > OLD_MS) {
-        look_again(n);
-    }
+    return n->listens;
 }
 
-static void on_alloc(uv_handle_t *h, size_t suggested, uv_buf_t *buf)
+/* A process that a sandboxed program started must not answer programs outside the sandbox. */
+static bool may_answer(void *data, pid_t peer)
 {
-    struct asker *q = h->data;
-    (void)suggested;
-    *buf = uv_buf_init(q->line + q->len, (unsigned)(sizeof q->line - 1 - q->len));
+    struct names *n = data;
+    const unsigned long theirs = n->isolated ? network_namespace_of(peer) : 0;
+    if (theirs != 0 && theirs != network_namespace_of(getpid())) {
+        names_give_up(n);
+    }
+    return keeps_serving(n);
 }
 
-static void on_read(uv_stream_t *s, ssize_t got, const uv_buf_t *buf)
+static const struct question_callbacks question_callbacks = {may_answer, on_question};
+
+/* --- the nftables mode --- */
+
+static enum lookup_result on_dns_query(void *data, const char *name, uint64_t came_ms,
+                                       uint32_t *ret)
 {
-    struct asker *q = s->data;
-    (void)buf;
-    if (got < 0) { /* it does not wait any more, or asks too much */
-        asker_close(q);
-        return;
-    }
-    q->len += (size_t)got;
-    char *end = memchr(q->line, '\n', q->len);
-    if (end != NULL && !q->asked) {
-        *end = '\0';
-        on_question(q);
-    }
+    return look_up(data, name, came_ms, DNS_PATIENCE_MS, ret);
 }
 
-static void on_asker(uv_stream_t *listener, int status)
+static bool on_redirected(void *data, uint32_t address, uint16_t port, uv_stream_t *client)
 {
-    struct names *n = listener->data;
-    struct asker *q = xcalloc(1, sizeof *q);
-    q->n = n;
-    buf_init(&q->answer, 1u << 20);
-    LIST_INSERT_HEAD(&n->askers, q, link);
-    CHECK(uv_pipe_init(n->cfg.loop, &q->pipe, 0) == 0);
-    q->pipe.data = q;
-    if (status != 0 || uv_accept(listener, (uv_stream_t *)&q->pipe) != 0 ||
-        uv_read_start((uv_stream_t *)&q->pipe, on_alloc, on_read) != 0) {
-        asker_close(q);
+    struct service *s = service_at(data, address);
+    if (s == NULL || !s->granted || s->port != port) {
+        return false;
     }
+    on_client(s, client);
+    return true;
 }
+
+static void on_rules_lost(void *data)
+{
+    names_give_up(data);
+}
+
+static const struct redirect_callbacks redirect_callbacks = {.may_read = keeps_serving,
+                                                             .lookup = on_dns_query,
+                                                             .connection = on_redirected,
+                                                             .lost = on_rules_lost};
 
 /* --- begin and end --- */
 
-static void stop_listening(struct names *n)
+static void close_listeners(struct names *n)
 {
     struct service *s;
-    if (n->listens) {
-        n->listens = false;
-        uv_close((uv_handle_t *)&n->listener, NULL);
-        LIST_FOREACH(s, &n->services, link)
-        {
-            door_close(&s->door);
-        }
+    LIST_FOREACH(s, &n->services, link)
+    {
+        door_close(&s->door);
+    }
+}
+
+static void stop_listening(struct names *n)
+{
+    if (!n->listens) {
+        return;
+    }
+    n->listens = false;
+    questions_close(&n->questions);
+    CHECK(uv_timer_stop(&n->again) == 0);
+    close_listeners(n);
+    if (n->redirect != NULL) {
+        redirect_close(n->redirect, !n->closing);
+        n->redirect = NULL;
+    }
+    if (n->cfg.stopped != NULL) {
+        n->cfg.stopped(n->cfg.data);
     }
 }
 
@@ -428,34 +525,65 @@ void names_give_up(struct names *n)
 static void on_look(uv_timer_t *t)
 {
     struct names *n = t->data;
-    if (n->streams == 0 && LIST_EMPTY(&n->askers) &&
-        clock_mono_ms() - n->used_ms >= n->cfg.idle_ms && n->cfg.may_end(n->cfg.data)) {
-        names_close(n);
+    const bool idle = n->streams == 0 && LIST_EMPTY(&n->questions.askers) &&
+                      clock_mono_ms() - n->used_ms >= n->cfg.idle_ms;
+    if (n->cfg.may_end != NULL) {
+        if (idle && n->cfg.may_end(n->cfg.data)) {
+            names_close(n);
+        }
+    } else if (file_exists(NAMES_RULES_SOCKET)) {
+        names_give_up(n); /* the successor uses the nftables mode */
+    } else if (idle) {
+        close_listeners(n);
     }
+}
+
+/* Starts with the saved list. Its rules replace those of the previous process, which may have served another login. */
+static void load_list(struct names *n)
+{
+    struct buf saved;
+    buf_init(&saved, LIST_MAX);
+    if (n->cfg.who.device == NULL || names_cache_read(&n->cfg.who, &saved)) {
+        take_all(n, buf_blob(&saved));
+    } else if (n->redirect != NULL && !update_rules(n)) {
+        names_give_up(n);
+    }
+    buf_fini(&saved);
+    look_again(n);
 }
 
 struct names *names_open(const struct names_config *cfg)
 {
     struct names *n = xcalloc(1, sizeof *n);
-    *n = (struct names){.cfg = *cfg, .listens = true, .used_ms = clock_mono_ms()};
+    const bool resident = cfg->may_end == NULL;
+    *n = (struct names){.cfg = *cfg,
+                        .listens = true,
+                        .isolated = !resident &&
+                                    network_namespace_connectivity() != CONNECTIVITY_NETWORK,
+                        .list_rc = cfg->who.device == NULL ? -ERR_NOT_LOGGED_IN : -ERR_TIMEOUT,
+                        .opened_ms = clock_mono_ms(),
+                        .used_ms = clock_mono_ms()};
+    if (cfg->who.device != NULL) {
+        n->probe_address = door_address(
+            &(struct door_wish){.person = cfg->who.device->public_key, .service = NAMES_PROBE}, 0);
+    }
     LIST_INIT(&n->services);
-    LIST_INIT(&n->askers);
     CHECK(uv_timer_init(cfg->loop, &n->look) == 0 && uv_timer_init(cfg->loop, &n->again) == 0);
     n->look.data = n->again.data = n;
-    uint64_t every_ms = cfg->idle_ms / 4 + 1;
-    CHECK(uv_timer_start(&n->look, on_look, every_ms, every_ms) == 0);
-    CHECK(uv_pipe_init(cfg->loop, &n->listener, 0) == 0);
-    n->listener.data = n;
-    CHECK(uv_pipe_open(&n->listener, cfg->listener) == 0 &&
-          uv_listen((uv_stream_t *)&n->listener, SOMAXCONN, on_asker) == 0);
-    look_again(n);
+    questions_open(&n->questions, cfg->loop, cfg->listener, &question_callbacks, n);
+    if (cfg->sockets != NULL) {
+        n->redirect = redirect_open(cfg->loop, cfg->sockets, &redirect_callbacks, n);
+    } else {
+        const uint64_t every_ms = resident ? RULES_RETRY_MS : cfg->idle_ms / 4 + 1;
+        CHECK(uv_timer_start(&n->look, on_look, every_ms, every_ms) == 0);
+    }
+    load_list(n);
     return n;
 }
 
 void names_close(struct names *n)
 {
     struct service *s;
-    struct asker *q;
     if (n->closing) {
         return;
     }
@@ -463,10 +591,6 @@ void names_close(struct names *n)
     stop_listening(n);
     uv_close((uv_handle_t *)&n->look, NULL);
     uv_close((uv_handle_t *)&n->again, NULL);
-    LIST_FOREACH(q, &n->askers, link)
-    {
-        asker_close(q);
-    }
     LIST_FOREACH(s, &n->services, link)
     {
         on_quiet(&s->quiet);

@@ -1,28 +1,41 @@
-/* Services under names of their own, for programs that know nothing of RAP: `psql -h db1.rap`. Each service of this person has a
- * port on a loopback address of its own, the same each time, and programs hear where from the C library, which asks here
- * (src/nss/nss_rap.c): a line with the name, answered by a line with the address, or "-".
+/* Serves the names of a user's services, for programs that know nothing of RAP: `psql -h db1.rap`. Each service has a
+ * loopback address of its own, which is the same each time. There are two modes:
  *
- *   a name ── known? ── its address
- *               └ no ──> asked for anew (whoami.h), then its address or "-" */
+ *   nftables    Queries and connections are redirected to this process (redirect.h). No service's port is opened.
+ *   listeners   A lookup through the NSS module opens the service's port on its address (door.h).
+ *
+ * In both modes, the NSS module (src/nss/nss_rap.c) and `rap names` ask on NAMES_SOCKET. A known name is answered at
+ * once. An unknown name waits for a new list of the user's resources (whoami.h). */
 #ifndef RAP_ADMIN_USE_NAMES_H
 #define RAP_ADMIN_USE_NAMES_H
 
 #include "client/login/whoami.h"
+#include "client/names/redirect.h"
 
-#define NAMES_SOCKET "names.sock" /* in ~/.config/rap */
-#define NAMES_LOCK "names.lock"
-#define NAMES_ALL "?" /* instead of a name: lines of NAME ADDRESS PORT PROTOCOL [WHY-THERE-IS-NONE] */
+#define NAMES_LOCK "names.lock" /* in ~/.config/rap */
+/* A request instead of a name. The first line of the answer is "MODE PROBE-ADDRESS ERROR-NUMBER", with the outcome of
+ * the last request for the list. Each further line is "NAME ADDRESS PORT PROTOCOL [WHY-THERE-IS-NO-ADDRESS]". */
+#define NAMES_ALL "?"
+#define NAMES_MODE_NFTABLES "nftables"
+#define NAMES_MODE_LISTENERS "listeners"
+/* No resource can have this name. It resolves without opening a port, which tests the host's resolver. */
+#define NAMES_PROBE "_probe"
 
 struct names_config {
     uv_loop_t *loop;
-    struct whoami who; /* what it points to outlives the loop */
-    int listener;      /* open */
+    /* What it points to outlives the loop. Without a device, no name resolves, and a query a little later makes this
+     * process give up, so that a successor looks for a login again. */
+    struct whoami who;
+    int listener;                           /* open */
+    const struct redirect_sockets *sockets; /* NULL: the listeners mode */
     uint64_t idle_ms;
     void *data;
     /* False: this program is outdated, and whoever asks now had better be answered by another one. */
     bool (*is_current)(void *data);
-    /* Nobody needed it for idle_ms. False: somebody does just now. */
+    /* Nobody needed it for idle_ms. False: somebody does just now. NULL: the process is resident. */
     bool (*may_end)(void *data);
+    /* Called once, when this process stops answering. May be NULL. */
+    void (*stopped)(void *data);
 };
 
 struct names;

@@ -62,6 +62,16 @@ static int open_netlink(void)
     return 0;
 }
 
+int nft_socket(void)
+{
+    return netlink == NULL ? -1 : mnl_socket_get_fd(netlink);
+}
+
+void nft_adopt_socket(int fd)
+{
+    netlink = mnl_socket_fdopen(fd);
+}
+
 void nft_close(void)
 {
     if (netlink != NULL) {
@@ -95,6 +105,12 @@ void nft_add_owned_table(uint8_t family, const char *table)
     nftnl_table_nlmsg_build_payload(begin_message(NFT_MSG_NEWTABLE, family, NLM_F_CREATE), t);
     end_message();
     nftnl_table_free(t);
+}
+
+void nft_delete_table(uint8_t family, const char *table)
+{
+    mnl_attr_put_strz(begin_message(NFT_MSG_DELTABLE, family, 0), NFTA_TABLE_NAME, table);
+    end_message();
 }
 
 void nft_add_chain(struct nft_name chain, const struct nft_hook *hook)

@@ -40,6 +40,8 @@ struct nft_set {
 
 /* The kernel deletes the table when this process exits. Other processes cannot change it, not even by `flush ruleset`. */
 void nft_add_owned_table(uint8_t family, const char *table);
+/* The transaction fails if the table does not exist. */
+void nft_delete_table(uint8_t family, const char *table);
 /* A base chain accepts by default. With hook NULL, only jumps reach the chain. */
 void nft_add_chain(struct nft_name chain, const struct nft_hook *hook);
 void nft_flush_chain(struct nft_name chain);
@@ -56,6 +58,11 @@ void nft_queue_rule(struct nft_name chain, struct nftnl_rule *rule, bool append)
 int nft_commit(void);
 /* Describes the last failure of nft_commit, such as "chain nat of table rap: Operation not supported". */
 const char *nft_error(void);
+
+/* The netlink socket that owns the tables, or -1 before the first commit. A copy of it keeps them alive. */
+int nft_socket(void);
+/* Continues with such a copy, and with the tables that it owns. Call it before the first commit. */
+void nft_adopt_socket(int fd);
 
 /* Deletes the owned tables, and returns when they are gone. */
 void nft_close(void);

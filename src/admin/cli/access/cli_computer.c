@@ -2,6 +2,7 @@
 #include "admin/cli/access/cli_use.h"
 #include "admin/cli/remote.h"
 
+#include "client/daemon/user_service.h"
 #include "client/https/carrier.h"
 #include "client/login/computer.h"
 #include "client/login/renewal.h"
@@ -212,6 +213,7 @@ int computer_begin(struct cli *c)
             }
         }
         c->data_dir = dir;
+        user_service_ensure();
     } else if (!computer_is(c->data_dir)) {
         return CLI_OK; /* the node of this host */
     }

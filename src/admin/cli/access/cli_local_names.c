@@ -4,7 +4,9 @@
 
 #include "client/daemon/background.h"
 #include "client/tunnel/ending.h"
+#include "client/daemon/user_service.h"
 #include "client/names/names.h"
+#include "client/names/supervisor.h"
 #include "client/daemon/computer.h"
 #include "base/file.h"
 
@@ -12,6 +14,7 @@
 #include <fcntl.h>
 #include <netdb.h>
 #include <signal.h>
+#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
@@ -33,8 +36,25 @@ static int start(const char *dir, struct errmsg *em)
     return rc;
 }
 
+/* Ends the process that start() started, once its connections have closed. */
+static void stop_unsupervised(const char *dir)
+{
+    background_stop(&(struct background){.dir = dir, .lock = NAMES_LOCK, .command = NAMES_COMMAND});
+}
+
+void use_names_logged_out(void)
+{
+    char dir[DEVICE_PATH_MAX];
+    if (device_dir_name(dir, NULL) == 0) {
+        stop_unsupervised(dir);
+    }
+    user_service_logged_out();
+}
+
 struct holder {
     const char *dir;
+    bool supervised;                        /* it is the worker of the user's unit */
+    const struct redirect_sockets *sockets; /* NULL: the listeners mode */
     struct names *names;
     struct ending ending;
     struct stat contexts; /* as they were when it began */
@@ -52,14 +72,15 @@ static struct stat look_at_contexts(const char *dir)
     return st;
 }
 
-/* Another context may be in use, and an upgrade removes the file of the program that runs. */
+/* Another context may be in use, and an upgrade removes the file of the program that runs. A supervised
+ * process learns of an upgrade from its supervisor, whose build its successor would have. */
 static bool is_current(void *data)
 {
     const struct holder *h = data;
     struct stat now = look_at_contexts(h->dir), program;
     return now.st_ino == h->contexts.st_ino && now.st_mtim.tv_sec == h->contexts.st_mtim.tv_sec &&
            now.st_mtim.tv_nsec == h->contexts.st_mtim.tv_nsec &&
-           (stat("/proc/self/exe", &program) != 0 || program.st_nlink > 0);
+           (h->supervised || stat("/proc/self/exe", &program) != 0 || program.st_nlink > 0);
 }
 
 static bool may_end(void *data)
@@ -84,36 +105,72 @@ static void on_signal(void *data)
     }
 }
 
-static int hold(struct cli *c, const char *dir)
+static void on_stopped(void *data)
 {
-    struct holder h = {.dir = dir, .contexts = look_at_contexts(dir)};
+    (void)data;
+    close(SUPERVISOR_LIFELINE);
+}
+
+static int serve_names(struct cli *c, struct holder *h)
+{
     struct use u;
     uv_loop_t loop;
-    int rc = use_hello(c, &u);
-    if (rc != CLI_OK || u.device.key == NULL) {
+    h->contexts = look_at_contexts(h->dir);
+    (void)prctl(PR_SET_NAME, "rap-names"); /* for ps and ss, which would show "exe" */
+    const bool logged_in = use_hello(c, &u) == CLI_OK && u.device.key != NULL;
+    if (!logged_in && !h->supervised) {
         return CLI_FAILED;
     }
     (void)signal(SIGPIPE, SIG_IGN);
     CHECK(uv_loop_init(&loop) == 0);
-    h.names = names_open(&(struct names_config){
-        .loop = &loop,
-        .who = {.data_dir = c->data_dir, .device = &u.device, .node_id = u.node_id},
-        .listener = COMPUTER_LISTENER,
-        .idle_ms = background_idle_ms(),
-        .data = &h,
-        .is_current = is_current,
-        .may_end = may_end});
-    ending_open(&h.ending, &loop, on_signal, &h);
-    for (size_t i = 0; i < ARRAY_SIZE(h.ending.signals); i++) { /* they keep no loop alive */
-        uv_unref((uv_handle_t *)&h.ending.signals[i]);
+    ending_open(&h->ending, &loop, on_signal, h);
+    for (size_t i = 0; i < ARRAY_SIZE(h->ending.signals); i++) { /* they keep no loop alive */
+        uv_unref((uv_handle_t *)&h->ending.signals[i]);
     }
+    h->names = names_open(&(struct names_config){.loop = &loop,
+                                                 .who = {.data_dir = c->data_dir,
+                                                         .device = logged_in ? &u.device : NULL,
+                                                         .node_id = u.node_id},
+                                                 .listener = COMPUTER_LISTENER,
+                                                 .sockets = h->sockets,
+                                                 .idle_ms = background_idle_ms(),
+                                                 .data = h,
+                                                 .is_current = is_current,
+                                                 .may_end = h->supervised ? NULL : may_end,
+                                                 .stopped = h->supervised ? on_stopped : NULL});
     (void)uv_run(&loop, UV_RUN_DEFAULT);
-    ending_close(&h.ending);
+    ending_close(&h->ending);
     (void)uv_run(&loop, UV_RUN_DEFAULT);
     CHECK(uv_loop_close(&loop) == 0);
-    names_free(h.names);
+    names_free(h->names);
     use_fini(&u);
     return CLI_OK;
+}
+
+static int hold(struct cli *c, const char *dir)
+{
+    return serve_names(c, &(struct holder){.dir = dir});
+}
+
+/* The worker reports that it is ready before it reads the home directory or the network, which may be slow at boot. */
+static int run_worker(struct cli *c, const char *option)
+{
+    char dir[DEVICE_PATH_MAX];
+    struct redirect_sockets sockets;
+    (void)option;
+    const int rc = redirect_connect(&sockets);
+    if ((rc != 0 && rc != -ERR_NOT_FOUND) || fcntl(COMPUTER_LISTENER, F_SETFD, FD_CLOEXEC) != 0 ||
+        fcntl(SUPERVISOR_LIFELINE, F_SETFD, FD_CLOEXEC) != 0 ||
+        write(SUPERVISOR_LIFELINE, "", 1) != 1) {
+        return CLI_FAILED;
+    }
+    user_service_enter();
+    if (device_dir_name(dir, NULL) != 0) {
+        return CLI_FAILED;
+    }
+    stop_unsupervised(dir);
+    return serve_names(
+        c, &(struct holder){.dir = dir, .supervised = true, .sockets = rc == 0 ? &sockets : NULL});
 }
 
 /* Started from within any program, which waits for the end of our standard input, and not for ever. Nothing else of it is kept. */
@@ -131,39 +188,71 @@ static int start_quietly(void)
         return CLI_FAILED;
     }
     closefrom(STDERR_FILENO + 1);
-    return device_dir(dir, NULL) == 0 && start(dir, NULL) == 0 ? CLI_OK : CLI_FAILED;
+    user_service_ensure();
+    return user_service_is_ours() || (device_dir(dir, NULL) == 0 && start(dir, NULL) == 0)
+               ? CLI_OK
+               : CLI_FAILED;
 }
 
 int cli_names_main(int argc, char **argv, const struct cli_ops *ops)
 {
     char program[] = "rap", command[] = "names";
     char *words[] = {program, command, NULL};
-    return argc == 2 ? start_quietly() : cli_as(2, words, ops, hold, argv[2]);
+    if (argc == 2) {
+        return start_quietly();
+    }
+    if (strcmp(argv[2], SUPERVISOR_OPTION) == 0) {
+        return supervisor_main(argv);
+    }
+    return cli_as(2, words, ops, strcmp(argv[2], SUPERVISOR_WORKER_OPTION) == 0 ? run_worker : hold,
+                  argv[2]);
 }
 
 /* --- the list --- */
 
-static int ask(const char *dir, struct buf *out, struct errmsg *em)
+static void ask(const struct sockaddr_un *at, const char *question, struct buf *out)
 {
-    struct sockaddr_un at = {.sun_family = AF_UNIX};
     const struct timeval patience = {.tv_sec = START_S};
     char part[4096];
     ssize_t n = -1;
-    char *path = path_join(dir, NAMES_SOCKET);
-    text_copy(at.sun_path, sizeof at.sun_path, blob_str(path)); /* it fits: start() listens there */
-    free(path);
     int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    buf_clear(out);
+    buf_addf(out, "%s\n", question);
     (void)setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
-    if (fd >= 0 && connect(fd, (const struct sockaddr *)&at, sizeof at) == 0 &&
-        send(fd, NAMES_ALL "\n", sizeof NAMES_ALL, MSG_NOSIGNAL) == sizeof NAMES_ALL) {
+    if (fd >= 0 && connect(fd, (const struct sockaddr *)at, sizeof *at) == 0 &&
+        send(fd, out->data, out->len, MSG_NOSIGNAL) == (ssize_t)out->len) {
+        buf_clear(out);
         while ((n = recv(fd, part, sizeof part, 0)) > 0) {
             buf_add(out, part, (size_t)n);
         }
     }
+    if (n != 0) {
+        buf_clear(out);
+    }
     if (fd >= 0) {
         close(fd);
     }
-    return n == 0 ? 0 : errmsg_set(em, -ERR_TIMEOUT, "the local name service did not respond");
+}
+
+/* A process that is not current closes the connection, and its successor answers the second try. */
+static int ask_names(const char *question, struct buf *out, struct errmsg *em)
+{
+    char dir[DEVICE_PATH_MAX];
+    int rc = device_dir(dir, em);
+    for (int i = 0; i < 2 && rc == 0; i++) {
+        struct sockaddr_un at = user_service_address(NAMES_SOCKET);
+        if (!user_service_is_ours()) {
+            char *path = path_join(dir, NAMES_SOCKET);
+            rc = start(dir, em);
+            text_copy(at.sun_path, sizeof at.sun_path, blob_str(path));
+            free(path);
+        }
+        ask(&at, question, out);
+        if (rc == 0 && out->len > 0) {
+            return 0;
+        }
+    }
+    return rc != 0 ? rc : errmsg_set(em, -ERR_TIMEOUT, "the local name service did not respond");
 }
 
 /* Whether programs hear it from the C library. */
@@ -181,7 +270,7 @@ static bool is_heard(const char *name, const char *address)
 }
 
 /* NAME ADDRESS PORT PROTOCOL WHY */
-static void put_line(char *line, struct mp_writer *w, bool *hears, bool *all_open)
+static void put_line(char *line, struct mp_writer *w, bool *all_open)
 {
     struct mp_doc d;
     char at[64];
@@ -191,7 +280,6 @@ static void put_line(char *line, struct mp_writer *w, bool *hears, bool *all_ope
     bool open = address != NULL && strcmp(address, "-") != 0;
     (void)snprintf(at, sizeof at, "%s:%s", open ? address : "", port == NULL ? "" : port);
     *all_open = *all_open && open;
-    *hears = *hears && (!open || is_heard(name, address));
     mp_doc_begin(w, &d);
     mp_doc_str(w, &d, "name", name);
     mp_doc_str(w, &d, "address", open ? at : "");
@@ -200,48 +288,107 @@ static void put_line(char *line, struct mp_writer *w, bool *hears, bool *all_ope
     mp_doc_end(w, &d);
 }
 
-static void show(struct cli *c, char *lines)
+/* The answer to NAMES_ALL. */
+struct name_list {
+    const char *mode, *probe_address;
+    int rc; /* of the last request to an authority */
+    char *lines;
+};
+
+static struct name_list parse_list(char *text)
+{
+    char *header = strsep(&text, "\n");
+    const char *mode = strsep(&header, " "), *probe_address = strsep(&header, " ");
+    return (struct name_list){.mode = mode,
+                              .probe_address = probe_address == NULL ? "-" : probe_address,
+                              .rc = header == NULL ? -ERR_MALFORMED
+                                                   : err_from_wire(strtoul(header, NULL, 10)),
+                              .lines = text};
+}
+
+static void explain(struct cli *c, const struct name_list *list, bool heard)
+{
+    const bool nftables = strcmp(list->mode, NAMES_MODE_NFTABLES) == 0;
+    cli_note(c, nftables ? "Mode: nftables. The names use no local ports."
+                         : "Mode: listeners. A lookup opens the service's port on this host, and "
+                           "so does `rap names NAME`.");
+    if (list->rc != 0) {
+        cli_note(c, "No authority is reachable, so this is the last known list.");
+    }
+    if (!heard) {
+        cli_note(c,
+                 "Programs on this host cannot resolve these names: %s. Use the addresses, or run "
+                 "`rap connect NAME -- PROGRAM`.",
+                 nftables
+                     ? "nscd, `options use-vc` or a source in /etc/nsswitch.conf bypasses the rules"
+                     : "nscd is running, or the \"hosts:\" line of /etc/nsswitch.conf lacks `rap`");
+    }
+}
+
+/* `name` may be followed by a dot and an organization. */
+static bool is_line_of(const char *line, const char *name)
+{
+    const size_t len = strcspn(line, " ") - strlen("." NAMES_DOMAIN);
+    return strncmp(line, name, len) == 0 && (name[len] == '\0' || name[len] == '.');
+}
+
+/* only: a name, or NULL for all. */
+static int show(struct cli *c, struct name_list *list, const char *only)
 {
     static const struct out_col cols[] = {{"NAME", "name", OUT_TEXT},
                                           {"ADDRESS", "address", OUT_TEXT},
                                           {"PROTOCOL", "protocol", OUT_TEXT},
-                                          {"ERROR", "why", OUT_TEXT}};
+                                          {"NOTE", "why", OUT_TEXT}};
     struct util_body b;
     struct mp_reader r;
     uint32_t count = 0;
-    bool hears = true, all_open = true;
+    bool all_open = true;
+    int rc = CLI_OK;
     util_body_begin(&b);
     mp_doc_key(&b.w, &b.d, "names");
     size_t at = mp_list_begin(&b.w);
-    for (char *line = strsep(&lines, "\n"); line != NULL && line[0] != '\0'; count++) {
-        put_line(line, &b.w, &hears, &all_open);
-        line = strsep(&lines, "\n");
+    for (char *line; (line = strsep(&list->lines, "\n")) != NULL && line[0] != '\0';) {
+        if (only == NULL || is_line_of(line, only)) {
+            put_line(line, &b.w, &all_open);
+            count++;
+        }
     }
     mp_list_end(&b.w, at, count);
-    mp_doc_bool(&b.w, &b.d, "heard", hears);
+    const bool heard = count == 0 || is_heard(NAMES_PROBE "." NAMES_DOMAIN, list->probe_address);
+    mp_doc_bool(&b.w, &b.d, "heard", heard);
+    mp_doc_str(&b.w, &b.d, "mode", list->mode);
+    mp_doc_bool(&b.w, &b.d, "stale", list->rc != 0);
     struct blob doc = util_body_end(&b);
-    if (c->json) {
+    if (count == 0 && list->rc != 0) {
+        rc = cli_fail(c, list->rc, NULL, "cannot list your service names: %s",
+                      err_retryable(list->rc) ? "no authority is reachable" : err_text(list->rc));
+    } else if (count == 0 && only != NULL) {
+        rc = cli_fail(c, -ERR_NOT_FOUND, "run `rap names` to list your services",
+                      "you have no service named %s", only);
+    } else if (c->json) {
         out_doc(c, doc);
     } else {
         mp_reader_init(&r, mp_find(doc, "names"));
         uint32_t n = mp_get_array(&r, UINT32_MAX);
-        out_table(c, cols, ARRAY_SIZE(cols) - all_open, blob_of(r.p, (size_t)(r.end - r.p)), n,
-                  "You have no grants. Ask an administrator to run `rap grant create`.");
-        if (!hears) {
-            cli_note(c, "programs on this host cannot resolve these names because the \"hosts:\" "
-                        "line of /etc/nsswitch.conf lacks `rap`; use the addresses, or run `rap "
-                        "connect NAME -- PROGRAM`");
-        }
+        out_table(
+            c, cols, ARRAY_SIZE(cols) - all_open, blob_of(r.p, (size_t)(r.end - r.p)), n,
+            "You have no grants for services. Ask an administrator to run `rap grant create`.");
+        explain(c, list, heard);
     }
     util_body_fini(&b);
+    return rc;
 }
 
 int cli_run_names(struct cli *c)
 {
-    char dir[DEVICE_PATH_MAX];
+    char name[RESOURCE_TEXT_MAX + 1];
     struct errmsg em = ERRMSG_INIT;
-    struct buf list;
+    struct buf answer;
     struct use u;
+    const char *only = c->operands[0] == NULL ? NULL : use_name(c->operands[0], name);
+    if (only != NULL && strlen(only) > RESOURCE_TEXT_MAX) {
+        return cli_usage(c, NULL, "the name is longer than %d bytes", (int)RESOURCE_TEXT_MAX);
+    }
     int rc = use_hello(c, &u);
     if (rc != CLI_OK) {
         return rc;
@@ -251,21 +398,17 @@ int cli_run_names(struct cli *c)
     if (!known) {
         return cli_fail(c, -ERR_NOT_LOGGED_IN, NULL, "you are not logged in on this host");
     }
-    buf_init(&list, LIST_MAX);
-    rc = device_dir(dir, &em);
-    for (int i = 0; i < 2 && rc == 0; i++) { /* one that is not current gives way to another */
-        buf_clear(&list);
-        rc = start(dir, &em);
-        rc = rc != 0 ? rc : ask(dir, &list, &em);
-        if (rc == 0 && list.len > 0) {
-            break;
-        }
+    buf_init(&answer, LIST_MAX);
+    rc = only == NULL ? 0 : ask_names(only, &answer, &em); /* this opens its listener */
+    if (rc == 0) {
+        rc = ask_names(NAMES_ALL, &answer, &em);
     }
     if (rc == 0) {
-        show(c, (char *)(uintptr_t)buf_cstr(&list));
+        struct name_list list = parse_list((char *)(uintptr_t)buf_cstr(&answer));
+        rc = show(c, &list, only);
     } else {
-        (void)cli_fail(c, rc, NULL, "%s", em.text);
+        rc = cli_fail(c, rc, NULL, "%s", em.text);
     }
-    buf_fini(&list);
-    return rc == 0 ? CLI_OK : CLI_FAILED;
+    buf_fini(&answer);
+    return rc;
 }

@@ -30,6 +30,10 @@ int use_failed(struct cli *c, int rc, const char *detail);
 /* One of many connections has ended: says why, where its program is told nothing but that it is closed. */
 void use_connection_ended(struct cli *c, const char *resource, int rc, const char *detail);
 
+/* --- cli_local_names.c --- */
+/* Ends the service names of a login that was just removed. */
+void use_names_logged_out(void);
+
 /* --- cli_with.c: `rap connect db1 -- psql`, `rap desktop` --- */
 /* A program with a port that leads to the service. */
 struct with_port {

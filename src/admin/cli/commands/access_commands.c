@@ -192,10 +192,12 @@ const struct cli_cmd cli_access_commands[] = {
     {"disconnect", NULL, "[R]", "Remove a persistent VPN connection", NULL, CLI_OFFLINE, cli_run_disconnect,
      {{"all", NULL, "Remove all of your persistent connections", false, false}}},
 
-    {"names", NULL, "", "List the local DNS names and addresses of your resources",
-     "Each resource that you can use answers on its own port at NAME.rap, as in `psql -h db1.rap`. The names work only "
-     "for your own programs, and you do not need to run a command first. For a program that cannot resolve the names, "
-     "use the listed address.",
+    {"names", NULL, "[R]", "List the local DNS names and addresses of your resources",
+     "Each service that you can use answers on its own port at NAME.rap, as in `psql -h db1.rap`. The names work only "
+     "for your own programs, and you do not need to run a command first. The output also shows the mode. The nftables "
+     "mode serves every program and uses no local ports. The listeners mode is for hosts without systemd or nftables, "
+     "and opens a service's port at its first lookup. For a program that cannot resolve the names in that mode, "
+     "`rap names db1` opens the port and prints the address.",
      CLI_OFFLINE | CLI_TABLE, cli_run_names, {{0}}},
 
     {"desktop", NULL, "R", "Open a remote desktop over RDP or VNC",

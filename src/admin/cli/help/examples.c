@@ -32,6 +32,11 @@ const struct help_example help_examples[] = {
      "rap connect db1 --port 5433\n"
      "# Stay connected to a subnet, also after a reboot.\n"
      "rap connect office --keep\n"},
+    {"names",
+     "# List your service names, and show the mode.\n"
+     "rap names\n"
+     "# Print the address of one service.\n"
+     "rap names db1\n"},
     {"desktop",
      "rap desktop win1\n"},
     {"init",

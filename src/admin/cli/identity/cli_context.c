@@ -1,6 +1,7 @@
 /* Clusters that are administered from here: log in over HTTPS, list, choose, forget. */
 #include "admin/cli/vpn/cli_keep.h"
 #include "admin/cli/remote.h"
+#include "client/daemon/user_service.h"
 #include "client/login/renewal.h"
 
 #include "base/clock.h"
@@ -234,6 +235,7 @@ int context_logged_in(struct cli *c, struct blob answer, const char *again)
     }
     if (own) {
         (void)computer_logged_in(c); /* or with the first use */
+        user_service_refresh();
     }
     keep_logged_in(&r->at.cluster_id);
     return CLI_OK;
@@ -307,6 +309,7 @@ int cli_run_context_use(struct cli *c)
     if (rc != 0) {
         return cli_fail(c, rc, "rap context list", "%s", em.text);
     }
+    user_service_refresh();
     cli_note(c, "switched to context %s", c->operands[0]);
     return CLI_OK;
 }

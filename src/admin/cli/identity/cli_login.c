@@ -3,6 +3,7 @@
 #include "admin/cli/ssh/cli_ssh.h"
 #include "admin/cli/remote.h"
 
+#include "client/daemon/user_service.h"
 #include "client/login/computer.h"
 #include "base/file.h"
 #include "package/service.h"
@@ -84,6 +85,9 @@ int use_hello(struct cli *c, struct use *u)
                  ? computer_device(c->data_dir, &u->cluster_id, &u->device, &em)
                  : device_load(&u->cluster_id, &u->device, &em);
         c->as_host = u->device.key == NULL && u->device.asks == NULL;
+        if (c->own_dir && u->device.key != NULL) {
+            user_service_ensure();
+        }
     }
     buf_fini(&raw);
     return rc == 0 ? CLI_OK : no_node(c, rc, &em);
@@ -324,6 +328,9 @@ static int log_in_here(struct cli *c, const struct shown_code *code)
         cli_tell(c,
                  "Logged in as %s to cluster %s on this host. Run `rap whoami` to see your access.",
                  login, u.cluster_name);
+        if (c->own_dir) {
+            user_service_refresh();
+        }
         keep_logged_in(&u.cluster_id);
     }
     device_fini(&d);

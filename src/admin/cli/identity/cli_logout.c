@@ -4,6 +4,7 @@
 #include "admin/cli/vpn/cli_keep.h"
 
 #include "base/clock.h"
+#include "client/names/cache.h"
 #include "client/login/computer.h"
 #include "pki/person.h"
 #include "wire/messages/person_msg.h"
@@ -236,6 +237,7 @@ static int log_out_of_context(struct cli *c, const struct context *at)
     if (rc != 0) {
         return cli_fail(c, rc, "rap context list", "%s", em.text);
     }
+    use_names_logged_out();
     report_outcome(&l);
     return CLI_OK;
 }
@@ -252,6 +254,8 @@ static int log_out_of_host(struct cli *c, const struct use *u)
     if (rc < 0) {
         return cli_fail(c, rc, NULL, "%s", em.text);
     }
+    use_names_logged_out();
+    names_cache_remove();
     report_outcome(&l);
     return CLI_OK;
 }

@@ -1,0 +1,36 @@
+/* Enables or disables the unit rap-names@UID.service for the user who is connected to standard input. systemd runs it
+ * as root, without capabilities, for each connection to NAMES_ENABLE_SOCKET. */
+#include "wire/service_names.h"
+
+#include <pwd.h>
+#include <stdio.h>
+#include <sys/socket.h>
+#include <sys/time.h>
+#include <unistd.h>
+
+#define REQUEST_TIMEOUT_S 2
+
+/* The kernel supplies the uid, so a caller can switch only its own unit. */
+int main(void)
+{
+    const struct timeval timeout = {.tv_sec = REQUEST_TIMEOUT_S};
+    struct ucred caller;
+    socklen_t len = sizeof caller;
+    char request = 0, unit[48];
+    if (getsockopt(STDIN_FILENO, SOL_SOCKET, SO_PEERCRED, &caller, &len) != 0 ||
+        setsockopt(STDIN_FILENO, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout) != 0 ||
+        recv(STDIN_FILENO, &request, 1, 0) != 1 ||
+        (request != NAMES_ENABLE && request != NAMES_DISABLE)) {
+        (void)fputs("names-enable: invalid request to enable or disable service names\n", stderr);
+        return 1;
+    }
+    if (getpwuid(caller.uid) == NULL) {
+        (void)fprintf(stderr, "names-enable: uid %lu has no account\n", (unsigned long)caller.uid);
+        return 1;
+    }
+    (void)snprintf(unit, sizeof unit, "rap-names@%lu.service", (unsigned long)caller.uid);
+    (void)execlp("systemctl", "systemctl", "--quiet", "--now",
+                 request == NAMES_ENABLE ? "enable" : "disable", unit, (char *)NULL);
+    perror("names-enable: cannot run systemctl");
+    return 1;
+}
