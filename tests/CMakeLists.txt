@@ -50,6 +50,7 @@ foreach(src ${fuzz_sources})
 endforeach()
 
 target_sources(fuzz_names_request PRIVATE ${CMAKE_SOURCE_DIR}/src/net_helper/names/parse.c)
+target_sources(fuzz_net_helper_request PRIVATE ${CMAKE_SOURCE_DIR}/src/net_helper/request.c)
 if(TARGET fuzz_rdp_cut)
   target_sources(fuzz_rdp_cut PRIVATE ${CMAKE_SOURCE_DIR}/src/desktop_worker/protocols/rdp_cut.c)
   target_link_libraries(fuzz_rdp_cut PRIVATE PkgConfig::FREERDP)

@@ -34,6 +34,16 @@ bool cidr_is_within(struct cidr a, struct cidr b)
     return a.len >= b.len && (b.len == 0 || ((a.base ^ b.base) >> (32 - b.len)) == 0);
 }
 
+bool cidr_is_private(struct cidr n)
+{
+    for (size_t i = 0; i < CIDR_PRIVATE_COUNT; i++) {
+        if (cidr_is_within(n, cidr_private[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
 size_t cidr_routes(struct cidr within, struct cidr_route *ret, size_t max)
 {
     char line[256];

@@ -17,6 +17,8 @@ extern const struct cidr cidr_private[CIDR_PRIVATE_COUNT];
 /* "10.20.0.0/16"; the text is changed. False: it is no network. */
 bool cidr_read(char *text, struct cidr *ret);
 bool cidr_is_within(struct cidr a, struct cidr b);
+/* Whether the network is inside one of cidr_private. */
+bool cidr_is_private(struct cidr n);
 struct cidr_route {
     struct cidr to;
     unsigned metric;

@@ -91,6 +91,8 @@ int firewall_begin(const char *tun)
     DROP(INET("forward"), from(tun), nft_not(nft_member(FIELD_IIFNAME, INET("alive"))));
     DROP(INET("forward"), out_of(tun), nft_not(nft_member(FIELD_OIFNAME, INET("alive"))));
     DROP(INET("forward"), out_of(tun), unsolicited());
+    NFT_APPEND(INET("forward"), from(tun), NFT_CLAMP_MSS);
+    NFT_APPEND(INET("forward"), out_of(tun), NFT_CLAMP_MSS);
     DROP(INET("output"), out_of(tun), unsolicited());
     NFT_APPEND(INET("ingress"), from(tun), nft_prefix(FIELD_IP_SADDR, INNER),
                nft_jump(INET("allowed")));

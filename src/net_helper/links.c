@@ -1,9 +1,10 @@
 #include "net_helper/links.h"
 
+#include "net_helper/cidr.h"
+
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/fib_rules.h>
 #include <linux/if_tun.h>
 #include <linux/ip.h>
 #include <linux/rtnetlink.h>
@@ -42,7 +43,7 @@ unsigned links_index(const char *device)
     return ioctl(netlink, SIOCGIFINDEX, &r) == 0 ? (unsigned)r.ifr_ifindex : 0;
 }
 
-static int name_of(unsigned index, char ret[IF_NAMESIZE])
+int links_name(unsigned index, char ret[IF_NAMESIZE])
 {
     struct ifreq r = {.ifr_ifindex = (int)index};
     int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
@@ -313,15 +314,29 @@ static int route(int type, int flags, uint32_t table, const char *device, struct
     return tell(&q);
 }
 
+static bool precedes_exit(uint32_t table, struct cidr to)
+{
+    return table == LINKS_MAIN && to.len != 0 && (to.base == TUNNEL_DNS || !cidr_is_private(to));
+}
+
 int links_route_in(uint32_t table, const char *device, struct cidr to)
 {
-    return route(RTM_NEWROUTE, NLM_F_CREATE | NLM_F_EXCL, table, device, to);
+    const int rc = route(RTM_NEWROUTE, NLM_F_CREATE | NLM_F_EXCL, table, device, to);
+    if (precedes_exit(table, to)) { /* fails if it exists, or for the same cause as the first */
+        (void)route(RTM_NEWROUTE, NLM_F_CREATE | NLM_F_EXCL, LINKS_SUBNET_TABLE, device, to);
+    }
+    return rc;
 }
 
 int links_route_end(uint32_t table, const char *device, struct cidr to)
 {
-    /* To the kernel the device 0 is any. */
-    return links_index(device) == 0 ? -ENODEV : route(RTM_DELROUTE, 0, table, device, to);
+    if (links_index(device) == 0) { /* to the kernel the device 0 is any */
+        return -ENODEV;
+    }
+    if (precedes_exit(table, to)) {
+        (void)route(RTM_DELROUTE, 0, LINKS_SUBNET_TABLE, device, to); /* fails if it is gone */
+    }
+    return route(RTM_DELROUTE, 0, table, device, to);
 }
 
 int links_route(const char *device, struct cidr to)
@@ -347,48 +362,6 @@ int links_internet(const char *device)
     int rc = links_route(device, (struct cidr){0xc6120001, 32});
     /* Never the best way to anywhere: it shows programs that pack into this tunnel what to go around (vpn/around.h). */
     return rc != 0 && rc != -EEXIST ? rc : links_route(device, (struct cidr){0, 0});
-}
-
-/* from NULL: what table main knows, but its way to everywhere. */
-static int add_rule(uint32_t priority, const struct cidr *from)
-{
-    struct request q;
-    const uint32_t base = from == NULL ? 0 : htonl(from->base), shortest = 0;
-    const uint32_t table = from == NULL ? RT_TABLE_MAIN : LINKS_TABLE;
-    const struct fib_rule_hdr r = {.family = AF_INET,
-                                   .src_len = from == NULL ? 0 : (uint8_t)from->len,
-                                   .action = FR_ACT_TO_TBL};
-    begin(&q, RTM_NEWRULE, NLM_F_CREATE | NLM_F_EXCL, &r, sizeof r);
-    (void)add(&q, FRA_PRIORITY, &priority, sizeof priority);
-    (void)add(&q, FRA_TABLE, &table, sizeof table);
-    if (from != NULL) {
-        (void)add(&q, FRA_SRC, &base, sizeof base);
-    } else {
-        (void)add(&q, FRA_SUPPRESS_PREFIXLEN, &shortest, sizeof shortest);
-    }
-    int rc = tell(&q);
-    return rc == -EEXIST ? 0 : rc;
-}
-
-int links_rules(struct cidr from)
-{
-    static const struct cidr nobody = {0, 32}, inner = {0xc6120000, 15};
-    int rc = add_rule(LINKS_TABLE, NULL);
-    rc = rc != 0 ? rc : add_rule(LINKS_TABLE + 1, &nobody);
-    rc = rc != 0 ? rc : add_rule(LINKS_TABLE + 2, &inner);
-    return rc != 0 || from.len == 0 ? rc : add_rule(LINKS_TABLE + 3, &from);
-}
-
-void links_rules_end(void)
-{
-    struct request q;
-    const struct fib_rule_hdr r = {.family = AF_INET};
-    for (uint32_t priority = LINKS_TABLE; priority < LINKS_TABLE + 4; priority++) {
-        do {
-            begin(&q, RTM_DELRULE, 0, &r, sizeof r);
-            (void)add(&q, FRA_PRIORITY, &priority, sizeof priority);
-        } while (tell(&q) == 0);
-    }
 }
 
 /* What the route to this address has of that kind: 4 bytes. */
@@ -423,7 +396,7 @@ int links_way(uint32_t to, char ret_device[IF_NAMESIZE])
 {
     uint32_t oif;
     int rc = ask_way(to, RTA_OIF, &oif);
-    return rc != 0 ? rc : name_of(oif, ret_device);
+    return rc != 0 ? rc : links_name(oif, ret_device);
 }
 
 bool links_is_near(uint32_t to)

@@ -18,6 +18,7 @@ long long links_now_ms(void);
 int links_tun(char ret_name[IF_NAMESIZE]);
 /* The number of a device; 0: there is none of that name. */
 unsigned links_index(const char *device);
+int links_name(unsigned index, char ret[IF_NAMESIZE]);
 int links_up(const char *device);
 int links_mtu(const char *device, uint32_t bytes);
 /* The device is gone, turned off, or without a carrier. */
@@ -48,15 +49,12 @@ int links_route_end(uint32_t table, const char *device, struct cidr to);
 /* Other programs of a host turn devices off and on, and remove routes that are not theirs. True: it was gone, and is there again.
  * number: of the device, whose name another one may have by now. */
 bool links_mend(const char *device, unsigned number, struct cidr to);
-/* --- the internet: a table of its own, LINKS_TABLE ---
- * All public addresses are led there by the device (net_helper/parts.h). Rules ask that table for what this host sends and nobody bound to an address, and
- * for what the hosts of `from` send (len 0: nobody). So answers to people who came by another way go back by that way. Rules stay when
- * this program is killed, and lead to an empty table. */
+/* The routes of all public addresses to an exit node (net_helper/parts.h). net_helper/exit/routing.h has the rules. */
 #define LINKS_TABLE 7400
+/* Copies of the main table's tunnel routes to public subnets and to the exit node's DNS address. They precede LINKS_TABLE. */
+#define LINKS_SUBNET_TABLE 7401
 /* What table main has of it: the server of names, and a sign for programs that must go around. */
 int links_internet(const char *device);
-int links_rules(struct cidr from);
-void links_rules_end(void);
 /* The device that packets to this address leave by. */
 int links_way(uint32_t to, char ret_device[IF_NAMESIZE]);
 /* They go by another route than the one to everywhere. */

@@ -11,11 +11,6 @@
 /* Each cut on the way down to a part leaves one piece beside it. */
 #define PIECES_MAX ((PARTS_MAX + PRIVATE) * 32 + 1)
 
-struct part {
-    struct cidr is;
-    bool by_tunnel;
-};
-
 struct pieces {
     size_t count;
     struct cidr at[PIECES_MAX];
@@ -145,6 +140,12 @@ int parts_set(char *text)
     int rc = apply();
     /* A device that is off gets its pieces from parts_mend, and a piece that another tunnel has stays that one's. */
     return rc == -ENETDOWN || rc == -EEXIST ? 0 : rc;
+}
+
+size_t parts_policies(const struct part **ret)
+{
+    *ret = parts + fixed;
+    return count - fixed;
 }
 
 bool parts_mend(void)

@@ -7,13 +7,22 @@
 
 #include "net_helper/links.h"
 
+#include <stddef.h>
+
 #define PARTS_MAX 64
+
+struct part {
+    struct cidr is;
+    bool by_tunnel;
+};
 
 /* All of the network, until parts_set. -EEXIST: another tunnel leads there. */
 int parts_begin(const char *device, struct cidr network);
 /* "-10.20.7.0/24 +10.20.0.0/17": goes the usual way, goes by the tunnel; the first that has an address decides. The text is changed.
  * -EINVAL: nothing has changed. */
 int parts_set(char *text);
+/* Returns the number of parts from the last parts_set. */
+size_t parts_policies(const struct part **ret);
 /* Follows the host's own routes. True: another program had taken the pieces away, and they are there again. */
 bool parts_mend(void);
 

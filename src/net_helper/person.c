@@ -1,11 +1,14 @@
 #include "net_helper/person.h"
 
 #include "net_helper/cidr.h"
+#include "net_helper/exit/guard.h"
+#include "net_helper/exit/kill_switch.h"
+#include "net_helper/exit/routing.h"
 #include "net_helper/nftables/rule.h"
 #include "net_helper/parts.h"
+#include "net_helper/reverse_path.h"
 
 #include <errno.h>
-#include <netinet/tcp.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -34,6 +37,8 @@ static int make_table(void)
     NFT_APPEND(CHAIN("forward"), into_tunnel,
                nft_not(nft_prefix(FIELD_IP_SADDR, me.from.len == 0 ? INNER : me.from)),
                nft_counter(), nft_drop());
+    NFT_APPEND(CHAIN("forward"), into_tunnel, NFT_CLAMP_MSS);
+    NFT_APPEND(CHAIN("forward"), nft_device(FIELD_IIFNAME, tun), NFT_CLAMP_MSS);
     NFT_APPEND(CHAIN("nat"), into_tunnel, nft_masquerade());
     return nft_commit();
 }
@@ -54,6 +59,9 @@ int person_begin(const struct person *p, char ret_name[IF_NAMESIZE])
         (void)close(fd);
     }
     number = rc == 0 ? links_index(tun) : 0;
+    if (number != 0 && me.to.len != 0) {
+        reverse_path_update(number, me.to);
+    }
     return rc != 0 ? rc : fd;
 }
 
@@ -69,8 +77,6 @@ static int divert_dns_and_ipv6(unsigned mark)
     const struct nft_step ipv6 = nft_equals(FIELD_NFPROTO, NFPROTO_IPV6);
     const struct nft_step leaves = nft_not(nft_device(FIELD_OIFNAME, "lo"));
     const struct nft_step dns = nft_equals(FIELD_DPORT, DNS_PORT);
-    const struct nft_step global_ipv6 = nft_prefix6(FIELD_IP6_DADDR,
-                                                    (struct in6_addr){.s6_addr = {0x20}}, 3);
 
     NFT_APPEND(CHAIN("names"), nft_device(FIELD_OIFNAME, "rap*"),
                nft_not(nft_device(FIELD_OIFNAME, tun)), nft_accept());
@@ -83,11 +89,6 @@ static int divert_dns_and_ipv6(unsigned mark)
         NFT_APPEND(CHAIN("six"), leaves, ipv6, tcp, port, nft_reject_with_reset());
         NFT_APPEND(CHAIN("six"), leaves, ipv6, udp, port, nft_reject());
     }
-    NFT_APPEND(CHAIN("six"), leaves, global_ipv6, tcp,
-               nft_masked_equals(FIELD_TCP_FLAGS, TH_SYN | TH_ACK, TH_SYN),
-               nft_reject_with_reset());
-    NFT_APPEND(CHAIN("six"), leaves, global_ipv6, nft_not(tcp), nft_any_bit(FIELD_CT_STATE, CT_NEW),
-               nft_reject());
     return nft_commit();
 }
 
@@ -97,13 +98,13 @@ int person_through(unsigned mark)
         return 0;
     }
     if (until_ms == 0) {
-        links_rules_end(); /* those of a killed one */
-        int rc = links_rules(me.from);
-        if (rc == 0 && divert_dns_and_ipv6(mark) != 0) {
+        exit_routing_end(); /* those of a killed one */
+        int rc = exit_routing_update(&me);
+        if (rc == 0 && (divert_dns_and_ipv6(mark) != 0 || exit_guard_begin(tun, mark) != 0)) {
             rc = PERSON_FIREWALL;
         }
         if (rc != 0) {
-            links_rules_end();
+            exit_routing_end();
             return rc;
         }
     }
@@ -115,7 +116,8 @@ static void usual(void)
 {
     if (until_ms != 0) {
         until_ms = 0;
-        links_rules_end();
+        exit_guard_end();
+        exit_routing_end();
         nft_flush_chain(CHAIN("names"));
         nft_flush_chain(CHAIN("six"));
         (void)nft_commit();
@@ -134,15 +136,19 @@ static void mend(void)
     }
     if (me.to.len == 0) {
         (void)links_internet(tun);
+        (void)kill_switch_restore(); /* `rap status` reports a failure */
+    } else {
+        reverse_path_update(number, me.to);
     }
     if (until_ms != 0) {
-        (void)links_rules(me.from);
+        (void)exit_routing_update(&me);
     }
 }
 
 int person_parts(char *text)
 {
-    return number == 0 || links_index(tun) != number ? -ENODEV : parts_set(text);
+    const int rc = number == 0 || links_index(tun) != number ? -ENODEV : parts_set(text);
+    return rc != 0 ? rc : exit_guard_update();
 }
 
 int person_look(void)
@@ -162,6 +168,7 @@ int person_look(void)
 
 void person_end(void)
 {
+    reverse_path_end();
     if (until_ms != 0) {
         usual();
     }

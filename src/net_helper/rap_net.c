@@ -11,6 +11,7 @@
  *                                   of the hosts of FROM, who come by here ok DEVICE, and its descriptor
  *   parts -PART +PART ...           which parts of it go the usual way (net_helper/parts.h)       ok parts
  *   through PRIORITY                to the internet by it, for 4 s from now; but what sockets of that priority send
+ *   kill-switch on|off|check ...    see net_helper/exit/kill_switch.h      ok kill-switch
  *   lead                            a tunnel of a node that leads there    ok DEVICE, and its descriptor
  *   hold MS NETWORK ADDRESS|-|peer [AS]   it does, for so long from now; 0: it may soon. People know it as AS
  *                                   via:ADDRESS is without NAT             only a refusal: no NETWORK WHY
@@ -22,8 +23,10 @@
  * /etc/rap/networks, if there is one, lists the networks that it may touch, a line each. The caller is not trusted: every
  * network and every address that this host takes on is checked against that list, and the firewall forwards to no others. */
 #include "net_helper/cidr.h"
+#include "net_helper/exit/kill_switch.h"
 #include "net_helper/firewall.h"
 #include "net_helper/links.h"
+#include "net_helper/listen.h"
 #include "net_helper/more.h"
 #include "net_helper/names/server.h"
 #include "net_helper/needs.h"
@@ -44,7 +47,6 @@
 #include <string.h>
 #include <sys/random.h>
 #include <sys/socket.h>
-#include <sys/un.h>
 #include <unistd.h>
 
 #define LED_MAX 64
@@ -588,6 +590,10 @@ static void take(char *text)
         begin_peer(text);
         return;
     }
+    if (strncmp(text, "kill-switch ", 12) == 0) {
+        answer(-1, "%s", kill_switch_request(client, text + 12));
+        return;
+    }
     if (strncmp(text, "parts ", 6) == 0) {
         set_parts(text + 6);
         return;
@@ -650,30 +656,6 @@ static int serve(int fd)
     return rc != 0;
 }
 
-static int listen_at(const char *path)
-{
-    struct sockaddr_un at = {.sun_family = AF_UNIX};
-    (void)snprintf(at.sun_path, sizeof at.sun_path, "%s", path);
-    int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0);
-    (void)unlink(path);
-    if (fd < 0 || bind(fd, (const struct sockaddr *)&at, sizeof at) != 0 || listen(fd, 16) != 0) {
-        perror(path);
-        return 1;
-    }
-    (void)signal(SIGCHLD, SIG_IGN);
-    for (;;) {
-        int c = accept4(fd, NULL, NULL, SOCK_CLOEXEC);
-        if (c >= 0 && fork() == 0) {
-            (void)signal(SIGCHLD, SIG_DFL);
-            (void)close(fd);
-            _exit(serve(c));
-        }
-        if (c >= 0) {
-            (void)close(c);
-        }
-    }
-}
-
 int main(int argc, char **argv)
 {
     (void)signal(SIGPIPE, SIG_IGN);
@@ -684,14 +666,22 @@ int main(int argc, char **argv)
         }
         return rc != 0;
     }
+    if (argc == 2 && strcmp(argv[1], "--release-kill-switch") == 0) {
+        const char *error = kill_switch_release();
+        if (error != NULL) {
+            (void)fprintf(stderr, "rap-net: cannot release the kill switch: %s\n", error);
+        }
+        return error != NULL;
+    }
     if (argc == 3 && strcmp(argv[1], "--listen") == 0) {
-        return listen_at(argv[2]);
+        return listen_at(argv[2], serve);
     }
     if (argc == 2 && strcmp(argv[1], "--names") == 0) {
         return names_server_main();
     }
     if (argc != 1) {
-        (void)fprintf(stderr, "usage: rap-net [--listen PATH | --tidy | --names]\n");
+        (void)fprintf(
+            stderr, "usage: rap-net [--listen PATH | --tidy | --names | --release-kill-switch]\n");
         return 2;
     }
     return serve(STDIN_FILENO);

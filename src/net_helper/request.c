@@ -4,6 +4,7 @@
 #include <string.h>
 
 #define DIGITS_MAX 9
+#define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyz0123456789._-"
 
 bool request_number(const char *text, unsigned max, unsigned *ret)
 {
@@ -48,5 +49,26 @@ bool request_wireguard_is_allowed(const char *conf)
         conf += strcspn(conf, "\n");
         conf += *conf == '\n';
     }
+    return true;
+}
+
+bool request_kill_switch(const char *text, struct kill_switch_settings *ret)
+{
+    struct kill_switch_settings s = {.priority = 0};
+    const size_t len = strspn(text, NAME_CHARACTERS "/");
+    /* The priority 0 would exempt every socket. */
+    if (len == 0 || len >= sizeof s.resource || text[len] != ' ' || text[len + 1] < '1' ||
+        text[len + 1] > '7' || (text[len + 2] != ' ' && text[len + 2] != '\0')) {
+        return false;
+    }
+    const char *names = text + len + 2 + (text[len + 2] == ' ');
+    const size_t names_len = strspn(names, NAME_CHARACTERS " ");
+    if (names[names_len] != '\0' || names_len >= sizeof s.names) {
+        return false;
+    }
+    memcpy(s.resource, text, len);
+    s.priority = (unsigned)(text[len + 1] - '0');
+    memcpy(s.names, names, names_len);
+    *ret = s;
     return true;
 }

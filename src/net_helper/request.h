@@ -10,4 +10,12 @@ bool request_number(const char *text, unsigned max, unsigned *ret);
  * that would give the caller more than a tunnel. */
 bool request_wireguard_is_allowed(const char *conf);
 
+struct kill_switch_settings {
+    char resource[160];
+    unsigned priority;
+    char names[1536]; /* host names, separated by spaces */
+};
+/* Parses "RESOURCE PRIORITY [NAME...]". Returns false if a word is too long or has an unexpected character. */
+bool request_kill_switch(const char *text, struct kill_switch_settings *ret);
+
 #endif

@@ -1,6 +1,8 @@
 #include "net_helper/state.h"
 
+#include "net_helper/exit/routing.h"
 #include "net_helper/others.h"
+#include "net_helper/reverse_path.h"
 #include "net_helper/wireguard.h"
 
 #include <dirent.h>
@@ -141,8 +143,9 @@ void state_end_claim(void)
 void state_tidy(void)
 {
     if (lock_internet()) {
-        links_rules_end();
+        exit_routing_end();
     }
+    reverse_path_tidy();
     char mine[160];
     state_path("", mine);
     const char *prefix = strrchr(mine, '/') + 1;

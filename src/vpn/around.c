@@ -67,13 +67,16 @@ bool around_is_needed(void)
 bool around_find(const char *routes, uint32_t to, char ret[AROUND_DEVICE_MAX])
 {
     struct route_line r, tunnel = {.mask = 0}, other = {.mask = 0};
+    bool has_exit = false; /* its routes are in another table, which precedes all of these */
     while (routes_next(&routes, &r)) {
+        has_exit = has_exit || (is_tunnel(r.device) && r.mask == 0);
         struct route_line *best = is_tunnel(r.device) ? &tunnel : &other;
         if ((to & r.mask) == r.base && (best->device[0] == '\0' || r.mask > best->mask)) {
             *best = r;
         }
     }
-    if (tunnel.device[0] == '\0' || other.device[0] == '\0' || other.mask > tunnel.mask) {
+    if (tunnel.device[0] == '\0' || other.device[0] == '\0' ||
+        (other.mask > tunnel.mask && !has_exit)) {
         return false;
     }
     (void)snprintf(ret, AROUND_DEVICE_MAX, "%s", other.device);

@@ -20,8 +20,8 @@ bool around_find(const char *routes, uint32_t to, char ret[AROUND_DEVICE_MAX]);
 unsigned around_device(const struct addr *to, char ret[AROUND_DEVICE_MAX]);
 /* What this socket, not connected yet, sends to that address. */
 void around_tunnels(int fd, const struct addr *to);
-/* While a host goes to the internet by a node, rap-net refuses what is sent by IPv6, but not by this socket: it carries tunnels.
- * AROUND_MARK is its SO_PRIORITY, which the network treats as any other. */
+/* Marks a socket as RAP's own, so that the leak filter of an exit node or a kill switch lets its packets leave outside the
+ * tunnel. AROUND_MARK is its SO_PRIORITY, which the network treats as any other. */
 #define AROUND_MARK 4
 void around_refusal(int fd);
 

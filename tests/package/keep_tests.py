@@ -1,5 +1,6 @@
 """`rap connect office --keep`: systemd keeps a whole network connected, for root on a host and for people."""
 
+import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime
@@ -139,6 +140,36 @@ def test_kept_network_of_a_host_stays_until_it_is_disconnected(t):
     c.rap(None, "connect", "office", "--keep")
     n1.run("apt-get", "-q", "-y", "purge", "rap")
     c.nothing_is_left("a purge")
+
+
+def test_kept_kill_switch_returns_after_a_boot_and_ends_with_the_package(t):
+    c = Office(t)
+    a1, n1 = c.a1, c.n1
+    c.n5.run("sh", "-c", "rm -f /etc/resolv.conf; echo nameserver 10.20.0.9 > /etc/resolv.conf")
+    a1.rap("role", "assign", "n5", "vpn-exit", "--yes")
+    a1.rap("vpn", "create", "out", "--network", "internet", "--node", "n5")
+    a1.rap("grant", "create", "--node", "n1", "--resource", "out")
+    wait_until(lambda: a1.rap("vpn", "show", "out").json["state"] == "running", "n5 to be the exit node")
+
+    def engaged():
+        return "rap_kill_switch" in c.looks(n1)
+    c.rap(None, "connect", "out", "--keep", "--kill-switch")
+    expect(engaged() and "`sudo rap disconnect out`" in c.rap("dev1", "kept").out, "every user sees the kill switch")
+    refused = c.rap("dev1", "disconnect", "out", check=False)
+    expect(refused.rc == 4 and engaged(), "another user cannot release it", refused)
+    c.rap(None, "disconnect", "out")
+    c.nothing_is_left("a disconnect")
+
+    c.rap(None, "connect", "out", "--keep", "--kill-switch")
+    in_parallel(2, (a1, n1), lambda h: h.shut_down())
+    c.n5.run("systemctl", "stop", "rap")
+    subprocess.run(["ip", "netns", "exec", n1.space, "nft", "flush", "ruleset"], check=True)  # the namespace outlives the host
+    boot(n1)
+    wait_until(engaged, "the kill switch to return without the cluster")
+    n1.run("systemctl", "stop", "rap-connect@out", "rap-net.socket")
+    expect(engaged(), "the kill switch outlives its units")
+    n1.run("apt-get", "-q", "-y", "remove", "rap")
+    expect(not engaged(), "removing the package releases the kill switch")
 
 
 def test_kept_network_of_a_laptop_stays_until_its_person_logs_out(t):

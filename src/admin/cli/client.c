@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/text.h"
+#include "vpn/around.h"
 #include "wire/limits.h"
 
 #include <ctype.h>
@@ -140,6 +141,14 @@ static void exchange_prepare(struct exchange *x, const char *method, const char 
 
 /* --- an authority elsewhere --- */
 
+/* A login must be renewable while a kill switch blocks other traffic. */
+static int mark_socket(void *data, curl_socket_t fd, curlsocktype purpose)
+{
+    (void)data, (void)purpose;
+    around_refusal(fd);
+    return CURL_SOCKOPT_OK;
+}
+
 /* Where to connect, whatever the URL says. Who answers is judged by the cluster's root alone: by a chain that it tells
  * (greet), whose key it has to show in each handshake from then on. */
 static void go_there(struct exchange *x, const struct remote *r)
@@ -153,6 +162,7 @@ static void go_there(struct exchange *x, const struct remote *r)
     CHECK(x->to != NULL);
     free(to);
     SETOPT(x, CURLOPT_CONNECT_TO, x->to);
+    SETOPT(x, CURLOPT_SOCKOPTFUNCTION, mark_socket);
     SETOPT(x, CURLOPT_SSL_VERIFYPEER, 0L);
     SETOPT(x, CURLOPT_SSL_VERIFYHOST, 0L);
     SETOPT(x, CURLOPT_CAINFO, NULL); /* the host's, which take a while to read */

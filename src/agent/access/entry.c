@@ -11,6 +11,7 @@
  * request in the name of the host itself is for root and the user that runs this node. */
 #include "agent/access/entry_impl.h"
 
+#include "agent/access/hello.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/text.h"
@@ -485,14 +486,7 @@ static void on_hello(struct client *c)
 {
     const struct member *m = c->a->cfg.member;
     struct buf doc;
-    struct mp_writer w;
-    struct mp_doc d;
-    buf_init(&doc, 1024);
-    mp_writer_init(&w, &doc);
-    mp_doc_begin(&w, &d);
-    mp_doc_str(&w, &d, "cluster_name", m->cluster_name);
-    mp_doc_str(&w, &d, "node_name", m->node_name);
-    mp_doc_end(&w, &d);
+    hello_document(&c->a->cfg, &doc);
     answer(c, &(struct access_answer){
                   .cluster_id = m->cluster_id, .node_id = m->node_id, .doc = buf_blob(&doc)});
     buf_fini(&doc);

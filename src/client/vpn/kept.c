@@ -150,6 +150,7 @@ int kept_write(const struct kept *k, struct errmsg *em)
     mp_doc_begin(&w, &d);
     mp_doc_uuid(&w, &d, "cluster_id", &k->cluster_id);
     mp_doc_bool(&w, &d, "as_host", k->as_host);
+    mp_doc_bool(&w, &d, "kill_switch", k->kill_switch);
     mp_doc_str(&w, &d, "context", k->context);
     mp_doc_str(&w, &d, "data_dir", k->data_dir);
     mp_doc_key(&w, &d, "environment");
@@ -188,6 +189,7 @@ static int read_wanted(const char *resource, bool enter, struct kept *ret, struc
     text_copy(k.resource, sizeof k.resource, blob_str(resource));
     mp_find_str(buf_blob(&doc), "cluster_id", id, sizeof id);
     k.as_host = mp_find_bool(buf_blob(&doc), "as_host");
+    k.kill_switch = mp_find_bool(buf_blob(&doc), "kill_switch");
     mp_find_str(buf_blob(&doc), "context", k.context, sizeof k.context);
     mp_find_str(buf_blob(&doc), "data_dir", k.data_dir, sizeof k.data_dir);
     if (rc == 0 && (uuid_parse(id, &k.cluster_id) != 0 || k.context[0] == '\0')) {

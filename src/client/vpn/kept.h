@@ -17,7 +17,8 @@
 struct kept {
     char resource[RESOURCE_TEXT_MAX + 1];
     struct uuid cluster_id;
-    bool as_host;                     /* by what the host was granted, whoever logs in later */
+    bool as_host; /* by what the host was granted, whoever logs in later */
+    bool kill_switch;
     char context[NAME_MAX_BYTES + 1]; /* CONTEXT_LOCAL: by the node of the host */
     char data_dir[DEVICE_PATH_MAX];   /* "": none was named */
 };

@@ -29,15 +29,26 @@ static int on_chain(const struct nlmsghdr *message, void *data)
     return MNL_CB_STOP;
 }
 
-int nft_chain_drops(struct nft_name chain)
+static int query_chain(struct nft_name chain, bool *ret_drops)
 {
     union request request = {.bytes = {0}};
-    bool drops = false;
     struct nlmsghdr *h = nftnl_nlmsg_build_hdr(request.bytes, NFT_MSG_GETCHAIN, chain.family, 0, 0);
     mnl_attr_put_strz(h, NFTA_CHAIN_TABLE, chain.table);
     mnl_attr_put_strz(h, NFTA_CHAIN_NAME, chain.name);
-    const int rc = nft_query(h, on_chain, &drops);
+    return nft_query(h, on_chain, ret_drops);
+}
+
+int nft_chain_drops(struct nft_name chain)
+{
+    bool drops = false;
+    const int rc = query_chain(chain, &drops);
     return rc == 0 || rc == -ENOENT ? drops : rc;
+}
+
+bool nft_chain_exists(struct nft_name chain)
+{
+    bool drops;
+    return query_chain(chain, &drops) == 0;
 }
 
 static const struct nftnl_expr *next_named(struct nftnl_expr_iter *it, const char *name)

@@ -10,6 +10,8 @@
 
 /* Each step uses this one register, so an operand lasts only until the next step. */
 #define REGISTER NFT_REG_1
+#define IP_CHECKSUM_OFFSET 10
+#define TCP_OPTION_MSS 2
 
 struct nft_builder {
     struct nftnl_rule *rule;
@@ -73,6 +75,11 @@ static void add_access(struct nft_builder *b, struct nft_field field, bool store
             nftnl_expr_set_u32(e, NFTNL_EXPR_FIB_FLAGS, field.key);
             nftnl_expr_set_u32(e, NFTNL_EXPR_FIB_RESULT, NFT_FIB_RESULT_ADDRTYPE);
             nftnl_expr_set_u32(e, NFTNL_EXPR_FIB_DREG, REGISTER);
+            break;
+        case FROM_SOCKET:
+            e = add(b, "socket");
+            nftnl_expr_set_u32(e, NFTNL_EXPR_SOCKET_KEY, field.key);
+            nftnl_expr_set_u32(e, NFTNL_EXPR_SOCKET_DREG, REGISTER);
             break;
     }
 }
@@ -244,7 +251,96 @@ struct nft_step nft_load_masked(struct nft_field field, uint32_t mask, uint32_t 
     return s;
 }
 
+struct nft_step nft_load_prefix6(struct nft_field field, unsigned bits)
+{
+    struct nft_step s = nft_prefix6(field, (struct in6_addr){.s6_addr = {0}}, bits);
+    s.emit = emit_load;
+    return s;
+}
+
+static struct nftnl_expr *add_payload(struct nft_builder *b, struct nft_field field)
+{
+    require_protocol(b, field.protocol);
+    struct nftnl_expr *e = add(b, "payload");
+    nftnl_expr_set_u32(e, NFTNL_EXPR_PAYLOAD_BASE, field.key);
+    nftnl_expr_set_u32(e, NFTNL_EXPR_PAYLOAD_OFFSET, field.offset);
+    nftnl_expr_set_u32(e, NFTNL_EXPR_PAYLOAD_LEN, field.size);
+    return e;
+}
+
+static void emit_load_word(struct nft_builder *b, const struct nft_step *s)
+{
+    nftnl_expr_set_u32(add_payload(b, s->field), NFTNL_EXPR_PAYLOAD_DREG,
+                       NFT_REG32_00 + (uint32_t)s->code);
+}
+
+struct nft_step nft_load_word(struct nft_field field, unsigned word)
+{
+    return (struct nft_step){.emit = emit_load_word, .field = field, .code = (int32_t)word};
+}
+
+/* `code` is 1 for a map. */
+static void emit_lookup(struct nft_builder *b, const struct nft_step *s)
+{
+    struct nftnl_expr *e = add(b, "lookup");
+    nftnl_expr_set_u32(e, NFTNL_EXPR_LOOKUP_SREG, REGISTER);
+    (void)nftnl_expr_set_str(e, NFTNL_EXPR_LOOKUP_SET, s->text);
+    nftnl_expr_set_u32(e, NFTNL_EXPR_LOOKUP_FLAGS, s->negated ? NFT_LOOKUP_F_INV : 0);
+    if (s->code == 1) {
+        nftnl_expr_set_u32(e, NFTNL_EXPR_LOOKUP_DREG, REGISTER);
+    }
+}
+
+struct nft_step nft_map(struct nft_name map)
+{
+    return (struct nft_step){.emit = emit_lookup, .text = map.name, .code = 1};
+}
+
+struct nft_step nft_lookup(struct nft_name set)
+{
+    return (struct nft_step){.emit = emit_lookup, .text = set.name};
+}
+
 /* --- statements --- */
+
+static void emit_rewrite_source(struct nft_builder *b, const struct nft_step *s)
+{
+    struct nftnl_expr *e = add_payload(b, s->field);
+    nftnl_expr_set_u32(e, NFTNL_EXPR_PAYLOAD_SREG, REGISTER);
+    nftnl_expr_set_u32(e, NFTNL_EXPR_PAYLOAD_CSUM_TYPE, NFT_PAYLOAD_CSUM_INET);
+    nftnl_expr_set_u32(e, NFTNL_EXPR_PAYLOAD_CSUM_OFFSET, IP_CHECKSUM_OFFSET);
+    nftnl_expr_set_u32(e, NFTNL_EXPR_PAYLOAD_FLAGS, NFT_PAYLOAD_L4CSUM_PSEUDOHDR);
+}
+
+struct nft_step nft_rewrite_source(void)
+{
+    return (struct nft_step){.emit = emit_rewrite_source, .field = FIELD_IP_SADDR};
+}
+
+static void emit_clamp_mss(struct nft_builder *b, const struct nft_step *s)
+{
+    (void)s;
+    struct nftnl_expr *e = add(b, "rt");
+    nftnl_expr_set_u32(e, NFTNL_EXPR_RT_KEY, NFT_RT_TCPMSS);
+    nftnl_expr_set_u32(e, NFTNL_EXPR_RT_DREG, REGISTER);
+    e = add(b, "byteorder");
+    nftnl_expr_set_u32(e, NFTNL_EXPR_BYTEORDER_SREG, REGISTER);
+    nftnl_expr_set_u32(e, NFTNL_EXPR_BYTEORDER_DREG, REGISTER);
+    nftnl_expr_set_u32(e, NFTNL_EXPR_BYTEORDER_OP, NFT_BYTEORDER_HTON);
+    nftnl_expr_set_u32(e, NFTNL_EXPR_BYTEORDER_LEN, sizeof(uint16_t));
+    nftnl_expr_set_u32(e, NFTNL_EXPR_BYTEORDER_SIZE, sizeof(uint16_t));
+    e = add(b, "exthdr");
+    nftnl_expr_set_u32(e, NFTNL_EXPR_EXTHDR_SREG, REGISTER);
+    nftnl_expr_set_u32(e, NFTNL_EXPR_EXTHDR_OP, NFT_EXTHDR_OP_TCPOPT);
+    nftnl_expr_set_u8(e, NFTNL_EXPR_EXTHDR_TYPE, TCP_OPTION_MSS);
+    nftnl_expr_set_u32(e, NFTNL_EXPR_EXTHDR_OFFSET, 2); /* after the kind and the length */
+    nftnl_expr_set_u32(e, NFTNL_EXPR_EXTHDR_LEN, sizeof(uint16_t));
+}
+
+struct nft_step nft_clamp_mss(void)
+{
+    return (struct nft_step){.emit = emit_clamp_mss};
+}
 
 static void emit_nat(struct nft_builder *b, const struct nft_step *s)
 {
@@ -305,6 +401,14 @@ static void emit_update(struct nft_builder *b, const struct nft_step *s)
     nftnl_expr_set_u32(e, NFTNL_EXPR_DYNSET_SREG_KEY, REGISTER);
     nftnl_expr_set_u32(e, NFTNL_EXPR_DYNSET_OP, NFT_DYNSET_OP_UPDATE);
     (void)nftnl_expr_set_str(e, NFTNL_EXPR_DYNSET_SET_NAME, s->text);
+    if (s->code != 0) {
+        nftnl_expr_set_u32(e, NFTNL_EXPR_DYNSET_SREG_DATA, NFT_REG32_00 + (uint32_t)s->code);
+    }
+}
+
+struct nft_step nft_update_map(struct nft_name map)
+{
+    return (struct nft_step){.emit = emit_update, .text = map.name, .code = NFT_MAP_VALUE_WORD};
 }
 
 struct nft_step nft_update(struct nft_name set)

@@ -13,7 +13,14 @@
 #include <linux/netfilter/nf_conntrack_common.h>
 #include <linux/netfilter/nf_tables.h>
 
-enum nft_source { FROM_META, FROM_PAYLOAD, FROM_CONNTRACK, FROM_ORIGINAL_TUPLE, FROM_FIB };
+enum nft_source {
+    FROM_META,
+    FROM_PAYLOAD,
+    FROM_CONNTRACK,
+    FROM_ORIGINAL_TUPLE,
+    FROM_FIB,
+    FROM_SOCKET
+};
 
 struct nft_field {
     enum nft_source source;
@@ -41,6 +48,7 @@ struct nft_field {
 #define FIELD_IP6_DADDR FIELD_NETWORK(NFPROTO_IPV6, 24, 16)
 #define FIELD_ARP_SADDR FIELD_NETWORK(0, 14, 4)
 #define FIELD_ARP_DADDR FIELD_NETWORK(0, 24, 4)
+#define FIELD_SPORT FIELD_TRANSPORT(0, 2)
 #define FIELD_ICMP_TYPE FIELD_TRANSPORT(0, 1)
 #define FIELD_DPORT FIELD_TRANSPORT(2, 2)
 #define FIELD_TCP_FLAGS FIELD_TRANSPORT(13, 1)
@@ -50,7 +58,12 @@ struct nft_field {
 #define FIELD_CT_ORIGINAL_ZONE NFT_FIELD(FROM_ORIGINAL_TUPLE, NFT_CT_ZONE, 0, 2, 0)
 #define FIELD_CT_ORIGINAL_IP_DADDR NFT_FIELD(FROM_ORIGINAL_TUPLE, NFT_CT_DST_IP, 0, 4, 0)
 #define FIELD_FIB_DADDR_TYPE NFT_FIELD(FROM_FIB, NFTA_FIB_F_DADDR, 0, 4, 0) /* RTN_* */
+#define FIELD_FIB_SADDR_TYPE NFT_FIELD(FROM_FIB, NFTA_FIB_F_SADDR, 0, 4, 0)
+#define FIELD_CT_DIRECTION NFT_FIELD(FROM_CONNTRACK, NFT_CT_DIRECTION, 0, 1, 0)
+/* 1 if the receiving socket is bound to all addresses. No match succeeds without a socket. */
+#define FIELD_SOCKET_WILDCARD NFT_FIELD(FROM_SOCKET, NFT_SOCKET_WILDCARD, 0, 1, 0)
 
+#define CT_REPLY 1 /* IP_CT_DIR_REPLY */
 #define CT_NEW NF_CT_STATE_BIT(IP_CT_NEW)
 #define CT_KNOWN (NF_CT_STATE_BIT(IP_CT_ESTABLISHED) | NF_CT_STATE_BIT(IP_CT_RELATED))
 #define CT_UNTRACKABLE (NF_CT_STATE_INVALID_BIT | NF_CT_STATE_UNTRACKED_BIT)
@@ -89,7 +102,19 @@ struct nft_step nft_address(uint32_t address);
 struct nft_step nft_load(struct nft_field field);
 /* (field & mask) ^ flip */
 struct nft_step nft_load_masked(struct nft_field field, uint32_t mask, uint32_t flip);
+struct nft_step nft_load_prefix6(struct nft_field field, unsigned bits);
+/* Loads one 32-bit word of a concatenation. The field of word 0 must imply the protocol of the others. */
+struct nft_step nft_load_word(struct nft_field field, unsigned word);
+#define NFT_MAP_VALUE_WORD 4
+/* Replaces the operand by its value in the map, or ends the rule. */
+struct nft_step nft_map(struct nft_name map);
 
+/* Matches if the set contains the operand. */
+struct nft_step nft_lookup(struct nft_name set);
+/* As nft_update, with the value from NFT_MAP_VALUE_WORD. */
+struct nft_step nft_update_map(struct nft_name map);
+/* Sets the IPv4 source address without NAT, and corrects the checksums. */
+struct nft_step nft_rewrite_source(void);
 struct nft_step nft_snat(void);
 struct nft_step nft_dnat(void);
 /* Adds the operand to a dynamic set, or renews its timeout. */
@@ -103,6 +128,10 @@ struct nft_step nft_masquerade(void);
 /* Both send a TCP or UDP packet of this host to a local port: on the loopback address, or on the source address. */
 struct nft_step nft_redirect(uint16_t port);
 struct nft_step nft_dnat_to_ipv6_source(uint16_t port);
+/* Lowers the MSS option of a SYN packet to fit the routes in both directions. */
+struct nft_step nft_clamp_mss(void);
+#define NFT_CLAMP_MSS \
+    nft_equals(FIELD_L4PROTO, IPPROTO_TCP), nft_any_bit(FIELD_TCP_FLAGS, 0x02 /* SYN */), nft_clamp_mss()
 struct nft_step nft_notrack(void);
 struct nft_step nft_counter(void);
 struct nft_step nft_accept(void);

@@ -97,6 +97,13 @@ static struct nlmsghdr *begin_message(uint16_t type, uint8_t family, uint16_t fl
     return nftnl_nlmsg_build_hdr(nftnl_batch_buffer(batch), type, family, flags, ++sequence);
 }
 
+void nft_add_table(uint8_t family, const char *table)
+{
+    mnl_attr_put_strz(begin_message(NFT_MSG_NEWTABLE, family, NLM_F_CREATE), NFTA_TABLE_NAME,
+                      table);
+    end_message();
+}
+
 void nft_add_owned_table(uint8_t family, const char *table)
 {
     struct nftnl_table *t = nft_allocated(nftnl_table_alloc());
@@ -183,12 +190,27 @@ void nft_add_set(struct nft_name set, const struct nft_set *spec)
         case NFT_KEY_IPV4:
             nftnl_set_set_u32(s, NFTNL_SET_KEY_LEN, sizeof(uint32_t));
             break;
+        case NFT_KEY_IPV6:
+            nftnl_set_set_u32(s, NFTNL_SET_KEY_LEN, sizeof(struct in6_addr));
+            break;
+        case NFT_KEY_PORT:
+            nftnl_set_set_u32(s, NFTNL_SET_KEY_LEN, sizeof(uint16_t));
+            break;
+        case NFT_KEY_FLOW:
+            nftnl_set_set_u32(s, NFTNL_SET_KEY_LEN, 3 * sizeof(uint32_t));
+            break;
         case NFT_KEY_DEVICE:
             nftnl_set_set_u32(s, NFTNL_SET_KEY_LEN, IF_NAMESIZE);
             mark_host_byte_order(s);
             break;
     }
-    nftnl_set_set_u32(s, NFTNL_SET_FLAGS, NFT_SET_TIMEOUT | (spec->dynamic ? NFT_SET_EVAL : 0));
+    nftnl_set_set_u32(s, NFTNL_SET_FLAGS,
+                      NFT_SET_TIMEOUT | (spec->dynamic ? NFT_SET_EVAL : 0) |
+                          (spec->maps_to_ipv4 ? NFT_SET_MAP : 0));
+    if (spec->maps_to_ipv4) {
+        nftnl_set_set_u32(s, NFTNL_SET_DATA_TYPE, NFT_KEY_IPV4);
+        nftnl_set_set_u32(s, NFTNL_SET_DATA_LEN, sizeof(uint32_t));
+    }
     if (spec->timeout_ms != 0) {
         nftnl_set_set_u64(s, NFTNL_SET_TIMEOUT, spec->timeout_ms);
     }

@@ -29,15 +29,24 @@ struct nft_hook {
 };
 
 /* The values are the type numbers of nft(8), which needs them to print the elements. */
-enum nft_key_type { NFT_KEY_IPV4 = 7, NFT_KEY_DEVICE = 41 };
+enum nft_key_type {
+    NFT_KEY_IPV4 = 7,
+    NFT_KEY_IPV6 = 8,
+    NFT_KEY_PORT = 13,
+    NFT_KEY_DEVICE = 41,
+    NFT_KEY_FLOW = 7 << 12 | 13 << 6 | 13, /* an IPv4 address and two ports, in one word each */
+};
 
 /* Elements of these sets can expire. */
 struct nft_set {
     enum nft_key_type key;
     bool dynamic;        /* rules add elements */
+    bool maps_to_ipv4;   /* each element has an address as its value */
     unsigned timeout_ms; /* the default of its elements; 0: none */
 };
 
+/* The table remains when this process exits. */
+void nft_add_table(uint8_t family, const char *table);
 /* The kernel deletes the table when this process exits. Other processes cannot change it, not even by `flush ruleset`. */
 void nft_add_owned_table(uint8_t family, const char *table);
 /* The transaction fails if the table does not exist. */

@@ -1,5 +1,6 @@
 /* Reaching a service: a pipe, a port or a socket on this host that leads there. */
 #include "admin/cli/vpn/cli_keep.h"
+#include "admin/cli/vpn/cli_kill_switch.h"
 #include "admin/cli/ssh/cli_ssh.h"
 #include "admin/cli/vpn/tunnel_watch.h"
 
@@ -35,6 +36,7 @@ struct connection {
     struct tunnel_watch *watch;
     int rc;
     bool ended, lost, noted, internet, unled, was_led;
+    bool kill_switch;
     bool keep, may_keep; /* --keep: this only looks whether it is a network that they may use */
 };
 
@@ -119,6 +121,10 @@ static void on_nearer(void *data, const struct route_line *way)
 static void on_network(void *data, const char *device, const char *network)
 {
     struct connection *n = data;
+    /* Below schema level 30, the lease does not say whether this is an exit node. */
+    if (n->kill_switch && !vpn_is_internet(blob_str(network))) {
+        exit(cli_kill_switch_not_an_exit(n->c, n->resource));
+    }
     n->internet = vpn_is_internet(blob_str(network));
     (void)snprintf(n->device, sizeof n->device, "%s", device);
     (void)snprintf(n->network, sizeof n->network, "%s", network);
@@ -138,6 +144,7 @@ static void on_network_connected(void *data)
     n->was_led = true;
     n->unled = false;
     tell_keeper(n);
+    cli_kill_switch_connected();
     if (n->c->json) {
         struct util_body b;
         util_body_begin(&b);
@@ -176,6 +183,12 @@ static void on_led(void *data, bool led)
     }
     n->unled = !led;
     tell_keeper(n);
+    struct kill_switch engaged;
+    if (!led && n->internet && kill_switch_read(&engaged)) {
+        cli_note(n->c, "%s has no active exit node; the kill switch blocks internet traffic",
+                 n->resource);
+        return;
+    }
     cli_note(
         n->c,
         led ? "%s is reachable again"
@@ -278,6 +291,12 @@ static void on_opened(void *data, int rc, const char *detail, const struct uuid 
     (void)detail;
     (void)lease_id;
     const bool network = strcmp(tunnel_protocol(n->tunnel), "network") == 0;
+    const struct blob leased = blob_str(tunnel_leased_network(n->tunnel));
+    if (n->kill_switch && (!network || (leased.len > 0 && !vpn_is_internet(leased)))) {
+        n->rc = cli_kill_switch_not_an_exit(n->c, n->resource);
+        close_all(n);
+        return;
+    }
     if (n->keep || (n->keeper != NULL && !network)) {
         n->may_keep = network;
         n->rc = network ? CLI_OK : no_network(n);
@@ -340,7 +359,7 @@ static int listen_for_clients(struct connection *n)
 
 static int open_local(struct connection *n, bool stdio)
 {
-    if (n->keep || n->keeper != NULL) {
+    if (n->keep || n->keeper != NULL || n->kill_switch) {
         return CLI_OK; /* a network has no port */
     }
     if (!stdio) {
@@ -414,6 +433,17 @@ static int check_keep(const struct connection *n)
                : cli_usage(n->c, next, "--keep applies only to subnets and cannot run a program");
 }
 
+static int check_kill_switch(struct cli *c)
+{
+    static const char *const others[] = {"port", "socket", "stdio", "via", "as", "share"};
+    for (size_t i = 0; i < ARRAY_SIZE(others); i++) {
+        if (cli_get(c, others[i]) != NULL) {
+            return cli_usage(c, NULL, "--kill-switch cannot be combined with --%s", others[i]);
+        }
+    }
+    return c->rest == NULL ? CLI_OK : cli_usage(c, NULL, "--kill-switch cannot run a program");
+}
+
 int cli_run_connect(struct cli *c)
 {
     return connect_for(c, NULL);
@@ -427,6 +457,11 @@ int connect_for(struct cli *c, struct keeper *keeper)
     n.keeper = keeper;
     n.keep = cli_get(c, "keep") != NULL;
     if (n.keep && check_keep(&n) != CLI_OK) {
+        return CLI_USAGE;
+    }
+    n.kill_switch = keeper != NULL ? keeper_has_kill_switch(keeper)
+                                   : cli_get(c, "kill-switch") != NULL;
+    if (n.kill_switch && check_kill_switch(c) != CLI_OK) {
         return CLI_USAGE;
     }
     bool stdio = cli_get(c, "stdio") != NULL;
@@ -452,6 +487,9 @@ int connect_for(struct cli *c, struct keeper *keeper)
     }
     int rc = use_hello(c, &n.use);
     rc = rc != CLI_OK || keeper == NULL ? rc : keeper_check(keeper, c, &n.use);
+    if (rc == CLI_OK && n.kill_switch && keeper == NULL) {
+        rc = cli_kill_switch_begin(c, &n.use, n.resource, false);
+    }
     if (rc != CLI_OK) {
         use_fini(&n.use);
         return rc;

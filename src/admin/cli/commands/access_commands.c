@@ -171,7 +171,9 @@ const struct cli_cmd cli_access_commands[] = {
      "MYSQL_TCP_PORT, RAP_HOST and RAP_PORT. It also replaces {host} and {port} in the program's arguments.\n\n"
      "If R is a subnet or an exit node, every program on this host can use it until you press Ctrl-C. With --keep, the "
      "command returns once it is connected. systemd then reconnects after each interruption and at boot, until you run "
-     "`rap disconnect R` or `rap logout`.",
+     "`rap disconnect R` or `rap logout`.\n\n"
+     "With --kill-switch, this host sends no internet traffic outside the tunnel, even during an outage or after the "
+     "command has ended. Only `rap disconnect R` or a reboot releases the kill switch.",
      CLI_OFFLINE | CLI_CLIENT, cli_run_connect,
      {{"port", "N", "Listen on this loopback port", false, false},
       {"socket", "PATH", "Listen on this Unix socket", false, false},
@@ -180,17 +182,21 @@ const struct cli_cmd cli_access_commands[] = {
       {"as", "USER", "With --stdio, the Unix account that ssh logs in to", false, false},
       {"share", "CIDR", "For a subnet, also forward the traffic of the hosts in this local range", false, false},
       {"keep", NULL, "For a subnet, create a persistent connection that needs no terminal and starts at boot",
+       false, false},
+      {"kill-switch", NULL, "For an exit node, block internet traffic outside the tunnel until `rap disconnect`",
        false, false}}},
 
     {"kept", NULL, "", "List persistent VPN connections and their status",
      "Lists the connections that you or root created with `rap connect R --keep`. The state is connected, connecting, "
-     "waiting (with the cause) or stopped.\n\n"
+     "waiting (with the cause) or stopped. The command also shows an engaged kill switch.\n\n"
      "An unreachable subnet is retried at intervals of up to 15 seconds, and a refused connection at intervals of up "
      "to five minutes. `rap connect R --keep` retries immediately.",
      CLI_OFFLINE | CLI_TABLE, cli_run_kept, {{0}}},
 
-    {"disconnect", NULL, "[R]", "Remove a persistent VPN connection", NULL, CLI_OFFLINE, cli_run_disconnect,
-     {{"all", NULL, "Remove all of your persistent connections", false, false}}},
+    {"disconnect", NULL, "[R]", "Remove a persistent VPN connection, or release a kill switch",
+     "Only the user who engaged a kill switch and root can release it.",
+     CLI_OFFLINE, cli_run_disconnect,
+     {{"all", NULL, "Remove all of your persistent connections, and release your kill switch", false, false}}},
 
     {"names", NULL, "[R]", "List the local DNS names and addresses of your resources",
      "Each service that you can use answers on its own port at NAME.rap, as in `psql -h db1.rap`. The names work only "

@@ -30,6 +30,8 @@ const struct help_example help_examples[] = {
      "rap connect db1 -- psql -U app\n"
      "# Forward a fixed local port.\n"
      "rap connect db1 --port 5433\n"
+     "# Use an exit node, and block internet traffic whenever it is unavailable.\n"
+     "rap connect out --keep --kill-switch\n"
      "# Stay connected to a subnet, also after a reboot.\n"
      "rap connect office --keep\n"},
     {"names",

@@ -176,8 +176,8 @@ const struct help_topic help_topics[] = {
          "If a subnet has several routers, one is active and the others are standbys. With --address, open "
          "connections survive a failover. `rap vpn join` links two subnets as a site-to-site VPN, and "
          "`rap vpn route` adds a route policy for part of a subnet.\n\n"
-         "To connect, a user must be root or a member of the group rap-net on the client. An exit node has no kill "
-         "switch: if the tunnel fails, traffic returns to the client's default route.",
+         "To connect, a user must be root or a member of the group rap-net on the client. If the tunnel to an exit "
+         "node fails, traffic returns to the client's default route, unless the user connected with --kill-switch.",
      .terms_label = "Route policy actions",
      .terms = route_actions,
      .examples =

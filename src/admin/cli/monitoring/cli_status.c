@@ -1,5 +1,6 @@
 /* `rap status` and `rap cluster show` for people: how things are, what differs from normal, and what to do. */
 #include "admin/cli/vpn/cli_keep.h"
+#include "admin/cli/vpn/cli_kill_switch.h"
 #include "admin/cli/remote.h"
 
 #include "admin/ready.h"
@@ -115,6 +116,14 @@ static void say_kept(struct cli *c, bool answered)
             cli_note(c, "persistent connection: %s", text);
         }
     }
+    char kill_switch[KILL_SWITCH_TEXT_MAX];
+    if (cli_kill_switch_describe(kill_switch)) {
+        if (answered) {
+            row(c, "firewall", "the kill switch is %s", kill_switch);
+        } else {
+            cli_note(c, "the kill switch is %s", kill_switch);
+        }
+    }
     buf_fini(&rows);
 }
 
@@ -126,16 +135,17 @@ static void show_doc(struct cli *c, struct blob doc)
     buf_init(&rows, CLIENT_DOC_MAX);
     buf_init(&all, 2 * CLIENT_DOC_MAX);
     const uint32_t n = keep_rows(&rows);
+    mp_writer_init(&w, &all);
+    mp_doc_begin(&w, &d);
+    mp_doc_copy(&w, &d, doc);
     if (n > 0) {
-        mp_writer_init(&w, &all);
-        mp_doc_begin(&w, &d);
-        mp_doc_copy(&w, &d, doc);
         mp_doc_key(&w, &d, "kept");
         mp_put_array(&w, n);
         mp_put_raw(&w, buf_blob(&rows));
-        mp_doc_end(&w, &d);
     }
-    out_doc(c, n > 0 ? buf_blob(&all) : doc);
+    const bool extended = cli_kill_switch_put(&w, &d) || n > 0;
+    mp_doc_end(&w, &d);
+    out_doc(c, extended ? buf_blob(&all) : doc);
     buf_fini(&all);
     buf_fini(&rows);
 }

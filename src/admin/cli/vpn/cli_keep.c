@@ -1,6 +1,7 @@
 /* `rap connect R --keep`, `rap kept` and `rap disconnect`. */
 #include "admin/cli/vpn/cli_keep.h"
 
+#include "admin/cli/vpn/cli_kill_switch.h"
 #include "client/login/computer.h"
 #include "client/login/context.h"
 #include "client/vpn/kept_unit.h"
@@ -164,6 +165,7 @@ int cli_run_kept(struct cli *c)
         mp_doc_key(&b.w, &b.d, "items");
         mp_put_array(&b.w, count);
         mp_put_raw(&b.w, buf_blob(&rows));
+        (void)cli_kill_switch_put(&b.w, &b.d);
         out_doc(c, util_body_end(&b));
         util_body_fini(&b);
     } else {
@@ -175,6 +177,10 @@ int cli_run_kept(struct cli *c)
         mp_reader_init(&r, buf_blob(&rows));
         for (uint32_t i = 0; i < count; i++) {
             say_why(c, mp_skip(&r));
+        }
+        char text[KILL_SWITCH_TEXT_MAX];
+        if (cli_kill_switch_describe(text)) {
+            fprintf(c->out, "\nThe kill switch is %s.\n", text);
         }
     }
     buf_fini(&rows);
@@ -235,14 +241,16 @@ int cli_run_disconnect(struct cli *c)
         return cli_usage(c, "run `rap kept` to list persistent connections",
                          "specify either a subnet or --all");
     }
-    if (c->operands[0] == NULL) {
+    const char *resource = c->operands[0] == NULL ? NULL : use_name(c->operands[0], name);
+    struct kill_switch engaged;
+    if (resource == NULL) {
         kept_list(geteuid(), &names);
-    } else {
-        const char *resource = use_name(c->operands[0], name);
-        if (!kept_is_name(resource) || !kept_exists(geteuid(), resource)) {
-            return not_kept(c, resource);
-        }
+    } else if (kept_is_name(resource) && kept_exists(geteuid(), resource)) {
         text_copy(names.of[0], sizeof names.of[0], blob_str(resource));
+    } else if (cli_kill_switch_find(resource, &engaged)) {
+        names.count = 0;
+    } else {
+        return not_kept(c, resource);
     }
     util_body_begin(&b);
     mp_doc_key(&b.w, &b.d, "disconnected");
@@ -257,9 +265,16 @@ int cli_run_disconnect(struct cli *c)
         rc = rc != CLI_OK ? rc : one;
     }
     mp_list_end(&b.w, at, ended);
+    /* Only now, because a unit that still runs would engage it again. */
+    const bool has_kill_switch = cli_kill_switch_find(resource, &engaged);
+    if (has_kill_switch) {
+        const int released = cli_kill_switch_release(c, &engaged);
+        mp_doc_bool(&b.w, &b.d, "kill_switch_released", released == CLI_OK);
+        rc = rc != CLI_OK ? rc : released;
+    }
     if (c->json) {
         out_doc(c, util_body_end(&b));
-    } else if (names.count == 0) {
+    } else if (names.count == 0 && !has_kill_switch) {
         cli_note(c, "user %s has no persistent connections", user_name(geteuid()));
     }
     util_body_fini(&b);
@@ -284,6 +299,10 @@ void keep_logged_out(struct cli *c, const char *context, const struct uuid *clus
             disconnect(c, k.resource) == CLI_OK) {
             cli_note(c, "disconnected from %s and removed the persistent connection", k.resource);
         }
+    }
+    char text[KILL_SWITCH_TEXT_MAX];
+    if (cli_kill_switch_describe(text)) {
+        cli_note(c, "the kill switch remains %s", text);
     }
 }
 
@@ -540,6 +559,7 @@ static int begin(struct cli *c, const struct use *u, const char *resource)
                         "%s already has a persistent connection for another cluster or login",
                         resource);
     }
+    wish.kill_switch = cli_get(c, "kill-switch") != NULL || (was_kept && before.kill_switch);
     catch_interrupts();
     const bool lingered = kept_unit_lingers();
     if (!lingered) {

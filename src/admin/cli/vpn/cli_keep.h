@@ -28,6 +28,8 @@ void keep_describe(struct blob row, char *out, size_t size);
 struct keeper;
 /* The connection is to be in the same name as when it was kept. */
 int keeper_check(struct keeper *k, struct cli *c, struct use *u);
+/* If so, keeper_check engages it. */
+bool keeper_has_kill_switch(const struct keeper *k);
 /* There is a tunnel; keeper_stalled follows. */
 void keeper_reached(struct keeper *k, const char *device, const char *network);
 /* The tunnel stays, and nothing goes through it. why NULL: that is over. */

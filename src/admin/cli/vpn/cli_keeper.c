@@ -3,6 +3,7 @@
  * pauses that grow. */
 #include "admin/cli/vpn/cli_keep.h"
 
+#include "admin/cli/vpn/cli_kill_switch.h"
 #include "client/login/context.h"
 #include "base/clock.h"
 #include "client/daemon/computer.h"
@@ -101,7 +102,15 @@ int keeper_check(struct keeper *k, struct cli *c, struct use *u)
         device_fini(&u->device);
         u->device = (struct device){.cluster_id = u->cluster_id};
     }
-    return k->kept.as_host || u->device.key != NULL ? CLI_OK : logged_out(k, c);
+    if (!k->kept.as_host && u->device.key == NULL) {
+        return logged_out(k, c);
+    }
+    return k->kept.kill_switch ? cli_kill_switch_begin(c, u, k->kept.resource, true) : CLI_OK;
+}
+
+bool keeper_has_kill_switch(const struct keeper *k)
+{
+    return k->kept.kill_switch;
 }
 
 bool keeper_lacks_group(void)
@@ -172,6 +181,11 @@ static int try_once(struct cli *c, const char *resource)
     c->data_dir = c->own_dir ? CLI_DATA_DIR : k.kept.data_dir;
     c->failed = on_failed;
     c->failed_data = &k;
+    struct kill_switch engaged;
+    if (k.kept.kill_switch && !kill_switch_read(&engaged)) {
+        /* After a boot, before the pause and the login can delay it. keeper_check reports a failure. */
+        (void)kill_switch_engage(resource, &k.kept.cluster_id, c->data_dir, &em);
+    }
     wait_for_turn(&k);
     if (strcmp(k.kept.context, CONTEXT_LOCAL) != 0 &&
         context_find(k.kept.context, &at, NULL) == -ERR_NOT_FOUND) {
