@@ -136,8 +136,8 @@ static void store_revocation(struct agent *a)
     if (rc == 0) {
         return;
     }
-    log_warn(LOG_AGENT, "revocation state not stored", "why=\"%s\" next=\"free disk space\"",
-             em.text);
+    log_warn(LOG_AGENT, "cannot save this node's revocation state to disk",
+             "why=\"%s\" next=\"free disk space\"", em.text);
     if (a->revoked) {
         behind_mark(a->member->dir, true);
     }
@@ -271,7 +271,8 @@ static void on_closed(struct fabric_stream *s, void *data, int rc)
     if (a->closing) {
         return;
     }
-    log_debug(LOG_AGENT, "configuration subscription ended", "error=%s", err_slug(rc));
+    log_debug(LOG_AGENT, "this node stopped receiving configuration updates from an authority",
+              "error=%s", err_slug(rc));
     if (rc == -ERR_REVOKED || rc == -ERR_KEY_REVOKED) {
         agent_bar(a, "an authority closed the session because this node is revoked");
     }

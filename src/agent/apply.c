@@ -247,7 +247,8 @@ int apply_stored(struct agent *a, struct errmsg *em)
     buf_init(&bytes, CONFIG_SIGNED_MAX);
     rc = member_load_config(a->member, &bytes, &a->held_epoch, &a->held_version);
     if (rc == -ERR_NOT_FOUND) {
-        log_info(LOG_AGENT, "no stored configuration", "%s", "");
+        log_info(LOG_AGENT, "no stored configuration: this node waits for one from an authority",
+                 "%s", "");
         buf_fini(&bytes);
         return 0;
     }

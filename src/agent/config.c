@@ -179,7 +179,9 @@ static int decode_body(struct blob bytes, struct config_body *ret, struct errmsg
                     ret->issued_at_ms < 0 || ret->expires_at_ms <= ret->issued_at_ms)) {
         rc = -ERR_MALFORMED;
     }
-    return rc == 0 ? 0 : errmsg_set(em, -ERR_MALFORMED, "cannot decode the configuration body");
+    return rc == 0 ? 0
+                   : errmsg_set(em, -ERR_MALFORMED,
+                                "cannot decode the configuration body that this node received");
 }
 
 static int check_signer(const struct config_body *body, const struct pki_identity *signer,
@@ -193,12 +195,15 @@ static int check_signer(const struct config_body *body, const struct pki_identit
     if (!find_authority(body, &signer->node_id, &listed) ||
         memcmp(listed.issuer_fingerprint.data, signer->issuer_fingerprint, PKI_HASH_BYTES) != 0) {
         return errmsg_set(em, -ERR_NOT_AUTHORITY,
-                          "configuration is signed by an authority that it does not list");
+                          "configuration is signed by an authority that it does not list among the "
+                          "cluster's authorities, so this node rejects it");
     }
     if (lists_fingerprint(body->revocations, signer->fingerprint) ||
         lists_fingerprint(body->revocations, signer->issuer_fingerprint) ||
         lists_fingerprint(body->retired_issuers, signer->issuer_fingerprint)) {
-        return errmsg_set(em, -ERR_REVOKED, "configuration revokes its own signer");
+        return errmsg_set(em, -ERR_REVOKED,
+                          "configuration revokes its own signer: it is signed with a key that it "
+                          "lists as revoked, so this node rejects it");
     }
     return 0;
 }
@@ -264,7 +269,8 @@ static int check_signatures(const struct signed_config *msg, const struct config
         return errmsg_set(em, first, "%s", first_why.text);
     }
     return more < 0 ? errmsg_set(em, -ERR_MALFORMED, "cannot decode the configuration signatures")
-                    : errmsg_set(em, -ERR_BAD_SIGNATURE, "configuration is not signed");
+                    : errmsg_set(em, -ERR_BAD_SIGNATURE,
+                                 "configuration is not signed, so this node rejects it");
 }
 
 /* A configuration is refreshed before its life is over. Nothing but the times may differ. */
@@ -306,15 +312,16 @@ static int check_epoch(const struct config_body *body, const struct config_expec
         return 0;
     }
     if (body->recovery.len == 0 || !pki_trust_root_key(e->trust, root)) {
-        return errmsg_set(
-            em, -ERR_BAD_SIGNATURE,
-            "configuration of epoch %llu lacks a recovery statement signed with the root key",
-            (unsigned long long)body->epoch);
+        return errmsg_set(em, -ERR_BAD_SIGNATURE,
+                          "configuration of epoch %llu lacks a recovery statement signed with the "
+                          "root key, so this node does not trust that disaster recovery",
+                          (unsigned long long)body->epoch);
     }
     int rc = statement_verify(body->recovery, root, &e->cluster_id, &s, em);
     if (rc == 0 && s.epoch != body->epoch) {
         rc = errmsg_set(em, -ERR_BAD_SIGNATURE,
-                        "configuration and its recovery statement have different epochs");
+                        "configuration and its recovery statement have different epochs (recovery "
+                        "generations), so this node rejects the configuration");
     }
     return rc;
 }
@@ -331,22 +338,29 @@ static int check_scopes(const struct config_body *body, struct errmsg *em)
         bool is_authority = blob_equal(scope, blob_str("authority")) &&
                             find_authority(body, &body->node_id, &self);
         if (r.err != 0 || (!is_node && !is_authority && !has_role(body, scope))) {
-            return errmsg_set(em, -ERR_SCOPE,
-                              "configuration has a scope that this node is not entitled to");
+            return errmsg_set(
+                em, -ERR_SCOPE,
+                "configuration has a scope that this node is not entitled to: it contains data for "
+                "a role that the node lacks, so the node rejects it");
         }
         node = node || is_node;
     }
-    return node ? 0 : errmsg_set(em, -ERR_SCOPE, "configuration lacks the scope \"node\"");
+    return node ? 0
+                : errmsg_set(em, -ERR_SCOPE,
+                             "configuration lacks the scope \"node\", the section that every node "
+                             "needs, so this node rejects it");
 }
 
 static int check_body(const struct config_body *body, const struct config_expect *e,
                       struct errmsg *em)
 {
     if (!uuid_equal(&body->cluster_id, &e->cluster_id)) {
-        return errmsg_set(em, -ERR_WRONG_CLUSTER, "configuration belongs to another cluster");
+        return errmsg_set(em, -ERR_WRONG_CLUSTER,
+                          "configuration belongs to another cluster, so this node rejects it");
     }
     if (!uuid_equal(&body->node_id, &e->node_id)) {
-        return errmsg_set(em, -ERR_WRONG_NODE, "configuration belongs to another node");
+        return errmsg_set(em, -ERR_WRONG_NODE,
+                          "configuration belongs to another node, so this node rejects it");
     }
     int rc = check_version(body, e, em);
     if (rc == 0) {

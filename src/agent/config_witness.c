@@ -17,7 +17,8 @@ static int check_pin(const struct witness_set *set, const struct set_pin *pin, s
         return 0;
     }
     return errmsg_set(em, -ERR_BAD_SET,
-                      "authority set %llu is older than set %llu, which the join token specifies",
+                      "the list of trusted authorities is out of date: authority set %llu is older "
+                      "than set %llu, which the join token specifies",
                       (unsigned long long)set->seq, (unsigned long long)pin->seq);
 }
 
@@ -28,13 +29,16 @@ static int advance_set(const struct config_witness *w, const struct config_expec
     struct mp_reader r;
     if (w->links.count > 0 && !pki_trust_root_key(e->trust, root_key)) {
         return errmsg_set(em, -ERR_BAD_SET,
-                          "cannot verify the authority set: no root certificate is known");
+                          "cannot verify the authority set (the list of trusted authorities): no "
+                          "root certificate is known");
     }
     mp_reader_init(&r, w->links.raw);
     for (uint32_t i = 0; i < w->links.count; i++) {
         struct blob link = mp_get_bin(&r, SIGNED_SET_MAX);
         uint64_t before = c->set.seq;
-        int rc = r.err != 0 ? errmsg_set(em, -ERR_MALFORMED, "cannot decode the authority sets")
+        int rc = r.err != 0 ? errmsg_set(em, -ERR_MALFORMED,
+                                         "cannot decode the authority sets (the lists of trusted "
+                                         "authorities) in this node's configuration")
                             : witness_set_advance(&c->set, &e->cluster_id, root_key, link, em);
         if (rc != 0) {
             return rc;
@@ -43,10 +47,10 @@ static int advance_set(const struct config_witness *w, const struct config_expec
             c->set_statement = witness_link_statement(link);
         }
         if (is_fork(&c->set, e->pin)) {
-            return errmsg_set(
-                em, -ERR_BAD_SET,
-                "authority set %llu differs from the set that the join token specifies",
-                (unsigned long long)c->set.seq);
+            return errmsg_set(em, -ERR_BAD_SET,
+                              "the list of trusted authorities may be forged: authority set %llu "
+                              "differs from the set that the join token specifies",
+                              (unsigned long long)c->set.seq);
         }
     }
     return check_pin(&c->set, e->pin, em);
@@ -58,12 +62,14 @@ static int check_position(const struct config_body *b, const struct witness *w, 
     if (s->epoch != b->epoch || s->index != b->config_version || s->audit_seq != b->audit_seq ||
         !blob_equal(s->audit_head, b->audit_head)) {
         return errmsg_set(em, -ERR_BAD_PROOF,
-                          "configuration does not match the log index that the authorities signed");
+                          "configuration does not match the log index that the authorities signed, "
+                          "so this node rejects it as possibly forged");
     }
     if (b->expires_at_ms > w->signed_at_ms && /* a signature from the far future counts for now */
         b->expires_at_ms - w->signed_at_ms > CONFIG_LIFE_MS) {
         return errmsg_set(em, -ERR_NOT_WITNESSED,
-                          "configuration expires later than the authorities' signatures allow");
+                          "configuration expires later than the authorities' signatures allow, so "
+                          "this node rejects it");
     }
     return 0;
 }
@@ -81,9 +87,9 @@ static int check_items(struct blob body, const struct config_witness *w, const s
     }
     witness_cluster_key(key);
     if (witness_item_check(root, key, value, w->cluster_path) != 0) {
-        return errmsg_set(
-            em, -ERR_BAD_PROOF,
-            "the cluster section of the configuration differs from what the authorities signed");
+        return errmsg_set(em, -ERR_BAD_PROOF,
+                          "the cluster section of the configuration differs from what the "
+                          "authorities signed, so this node rejects it as possibly forged");
     }
     witness_node_key(&c->body.node_id, key);
     witness_node_value(
@@ -95,9 +101,9 @@ static int check_items(struct blob body, const struct config_witness *w, const s
         },
         value);
     if (witness_item_check(root, key, value, w->node_path) != 0) {
-        return errmsg_set(
-            em, -ERR_BAD_PROOF,
-            "the node section of the configuration differs from what the authorities signed");
+        return errmsg_set(em, -ERR_BAD_PROOF,
+                          "the node section of the configuration differs from what the authorities "
+                          "signed, so this node rejects it as possibly forged");
     }
     return 0;
 }
@@ -114,7 +120,8 @@ static int check_history(const struct config_witness *w, const struct config_exp
     }
     if (s->audit_seq < e->audit_seq) {
         return errmsg_set(em, -ERR_HISTORY,
-                          "the audit log has %llu events, but this node has already seen %llu",
+                          "the configuration shows a shortened audit log: the audit log has %llu "
+                          "events, but this node has already seen %llu",
                           (unsigned long long)s->audit_seq, (unsigned long long)e->audit_seq);
     }
     if (s->audit_seq != e->audit_seq && e->copy) {
@@ -122,15 +129,16 @@ static int check_history(const struct config_witness *w, const struct config_exp
     }
     if (s->audit_seq != e->audit_seq && w->history_from != e->audit_seq) {
         return errmsg_set(em, -ERR_ROLLBACK,
-                          "the audit log proof starts at %llu events, but this node has seen %llu",
+                          "cannot verify that the audit log was only appended to: the audit log "
+                          "proof starts at %llu events, but this node has seen %llu",
                           (unsigned long long)w->history_from, (unsigned long long)e->audit_seq);
     }
     if (history_check(e->audit_seq, e->history, s->audit_seq, s->history.data, w->history_proof) !=
         0) {
-        return errmsg_set(
-            em, -ERR_HISTORY,
-            "the audit log does not extend the %llu events that this node has already seen",
-            (unsigned long long)e->audit_seq);
+        return errmsg_set(em, -ERR_HISTORY,
+                          "the audit log does not extend the %llu events that this node has "
+                          "already seen: the cluster's history may have been rewritten",
+                          (unsigned long long)e->audit_seq);
     }
     return 0;
 }
@@ -152,11 +160,13 @@ int config_witness_check(const struct signed_config *msg, const struct config_ex
         return !c->set.known && e->pin == NULL
                    ? 0
                    : errmsg_set(em, -ERR_NOT_WITNESSED,
-                                "no other authority has co-signed this configuration");
+                                "no other authority has co-signed this configuration, and this "
+                                "node requires the signatures of a quorum");
     }
     if (msg_decode(&config_witness_desc, MSG_LENIENT, msg->witness, &w) != 0) {
         return errmsg_set(em, -ERR_MALFORMED,
-                          "cannot decode the configuration's witness signatures");
+                          "cannot decode the configuration's witness signatures (the co-signatures "
+                          "of the other authorities)");
     }
     int rc = advance_set(&w, e, c, em);
     if (rc == 0) {

@@ -80,7 +80,8 @@ static int verify_own(const struct member *m, const struct pki_trust *t, const s
     int rc = pki_chain_verify(t, chain, 3, now_ms, &id, em);
     if (rc == 0 && (!id.authority || !uuid_equal(&id.node_id, &m->node_id))) {
         rc = errmsg_set(em, -ERR_BAD_CERT,
-                        "the certificate does not identify this node as an authority");
+                        "cannot install the authority certificate: the certificate does not "
+                        "identify this node as an authority");
     }
     return rc;
 }
@@ -95,17 +96,24 @@ static int check_issuer(const struct member *m, struct blob der, const struct pk
     }
     pki_key_public(key, public_key);
     if (ret->kind != PKI_ISSUER) {
-        return errmsg_set(em, -ERR_BAD_CERT, "the certificate is not an issuing CA certificate");
+        return errmsg_set(
+            em, -ERR_BAD_CERT,
+            "cannot install this authority's CA: the certificate is not an issuing CA certificate");
     }
     if (!uuid_equal(&ret->cluster_id, &m->cluster_id)) {
-        return errmsg_set(em, -ERR_WRONG_CLUSTER, "CA certificate belongs to another cluster");
+        return errmsg_set(
+            em, -ERR_WRONG_CLUSTER,
+            "cannot install this authority's CA: the CA certificate belongs to another cluster");
     }
     if (!uuid_equal(&ret->node_id, &m->node_id)) {
-        return errmsg_set(em, -ERR_WRONG_NODE, "CA certificate belongs to another node");
+        return errmsg_set(
+            em, -ERR_WRONG_NODE,
+            "cannot install this authority's CA: the CA certificate belongs to another node");
     }
     if (memcmp(ret->public_key, public_key, PKI_KEY_BYTES) != 0) {
         return errmsg_set(em, -ERR_BAD_CERT,
-                          "CA certificate does not match this node's issuer key");
+                          "cannot install this authority's CA: the CA certificate does not match "
+                          "this node's issuer key");
     }
     return 0;
 }
@@ -140,7 +148,9 @@ static int install(struct member *m, const struct pki_trust *t, const struct pki
     const struct blob chain[3] = {buf_blob(ret_leaf), issuer_der,
                                   pki_trust_root_above(t, issuer_der)};
     if (chain[2].len == 0) {
-        return errmsg_set(em, -ERR_BAD_CERT, "CA certificate is signed by an untrusted root");
+        return errmsg_set(em, -ERR_BAD_CERT,
+                          "cannot install this authority's CA: the CA certificate is signed by an "
+                          "untrusted root");
     }
     rc = verify_own(m, t, chain, time->now_ms, em);
     if (rc == 0) {
@@ -164,7 +174,9 @@ int issuer_install(struct member *m, const struct pki_trust *t, struct blob issu
     bool changed = false;
     int rc = load_issuer_key(m, &key, em);
     if (rc == -ERR_NOT_FOUND) {
-        rc = errmsg_set(em, -ERR_CONFLICT, "no issuer key was prepared on this node");
+        rc = errmsg_set(em, -ERR_CONFLICT,
+                        "cannot install this authority's CA certificate: no issuer key was "
+                        "prepared on this node; run `rap authority add` again");
     }
     if (rc == 0) {
         rc = member_load_chain(m, held, em);

@@ -256,8 +256,8 @@ static void on_frame(struct fabric_stream *s, void *data, struct blob frame)
     }
     int rc = msg_decode(&enroll_status_desc, MSG_LENIENT, frame, &st);
     if (rc != 0) {
-        attempt_failed(t,
-                       errmsg_set(j->em, -ERR_MALFORMED, "cannot decode the authority's response"));
+        attempt_failed(t, errmsg_set(j->em, -ERR_MALFORMED,
+                                     "cannot decode the authority's response to the join request"));
     } else if (st.state == ENROLL_PENDING) {
         on_pending(t, &st);
     } else if (st.state == ENROLL_APPROVED) {
@@ -265,8 +265,10 @@ static void on_frame(struct fabric_stream *s, void *data, struct blob frame)
     } else if (st.state == ENROLL_REFUSED) {
         on_refused(t, &st);
     } else {
-        attempt_failed(t, errmsg_set(j->em, -ERR_MALFORMED,
-                                     "the authority's response has an unknown request state"));
+        attempt_failed(
+            t, errmsg_set(j->em, -ERR_MALFORMED,
+                          "cannot join: the authority's response has an unknown request state; "
+                          "check that this host and the authority run the same version"));
     }
 }
 

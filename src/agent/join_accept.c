@@ -31,10 +31,13 @@ static int check_leaf(const struct member *m, const struct enroll_status *st,
     pki_key_free(key);
     if (memcmp(id->public_key, public_key, PKI_KEY_BYTES) != 0) {
         return errmsg_set(em, -ERR_BAD_CERT,
-                          "the issued certificate does not match this node's key");
+                          "the issued certificate does not match this node's key, so this host "
+                          "cannot join with it");
     }
     if (!uuid_equal(&id->node_id, &st->node_id)) {
-        return errmsg_set(em, -ERR_WRONG_NODE, "the issued certificate is for another node");
+        return errmsg_set(
+            em, -ERR_WRONG_NODE,
+            "the issued certificate is for another node, so this host cannot join with it");
     }
     if (id->authority) {
         return errmsg_set(em, -ERR_BAD_CERT,

@@ -186,8 +186,10 @@ int join_prepare(const struct join_options *o, struct member **ret, struct join_
         rc = member_open(o->data_dir, &m, em);
     }
     if (rc == -ERR_NOT_FOUND && o->token != NULL) {
-        rc = o->listen == NULL ? errmsg_set(em, -ERR_INVALID, "a listen address is required")
-                               : create(o, &token, ret, em);
+        rc = o->listen == NULL
+                 ? errmsg_set(em, -ERR_INVALID,
+                              "a listen address is required: specify --listen IP:PORT")
+                 : create(o, &token, ret, em);
     } else if (rc == 0 && !member_is_pending(m) && o->again && o->token != NULL) {
         rc = member_leave(m, em);
         rc = rc != 0 ? rc : create(o, &token, ret, em);
@@ -260,7 +262,9 @@ static int put_roles(const char *const *roles, struct buf *raw, uint32_t *count,
         mp_put_str(&w, *roles);
         (*count)++;
     }
-    return *count <= ROLES_MAX ? 0 : errmsg_set(em, -ERR_TOO_LARGE, "too many roles");
+    return *count <= ROLES_MAX
+               ? 0
+               : errmsg_set(em, -ERR_TOO_LARGE, "too many roles in the join request");
 }
 
 /* The secret's place is kept with zeros: node.db never holds it. */

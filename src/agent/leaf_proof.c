@@ -54,15 +54,17 @@ static int find_witness(const struct leaf_proof *p, const struct leaf_expect *e,
 static int check_leaf(const struct node_leaf *leaf, const struct leaf_expect *e, struct errmsg *em)
 {
     if (!uuid_equal(&leaf->node_id, &e->node_id)) {
-        return errmsg_set(em, -ERR_WRONG_NODE, "the membership proof is for another node");
+        return errmsg_set(em, -ERR_WRONG_NODE,
+                          "the peer is refused: the membership proof is for another node");
     }
     if (!blob_equal(leaf->fingerprint, blob_of(e->fingerprint, PKI_HASH_BYTES))) {
-        return errmsg_set(
-            em, -ERR_FINGERPRINT,
-            "the peer's key differs from the key registered for the node in its certificate");
+        return errmsg_set(em, -ERR_FINGERPRINT,
+                          "the peer's key differs from the key registered for the node in its "
+                          "certificate, so the peer is refused");
     }
     if (!blob_equal(leaf->membership_status, blob_str("active"))) {
-        return errmsg_set(em, -ERR_REVOKED, "the node is not an active member of the cluster");
+        return errmsg_set(em, -ERR_REVOKED,
+                          "the peer is refused: the node is not an active member of the cluster");
     }
     return 0;
 }
@@ -76,7 +78,9 @@ int leaf_proof_check(struct blob proof, const struct leaf_expect *e, struct errm
     uint8_t value[PKI_HASH_BYTES];
     if (msg_decode(&leaf_proof_desc, MSG_LENIENT, proof, &p) != 0 ||
         msg_decode(&node_leaf_desc, MSG_LENIENT, p.leaf, &leaf) != 0) {
-        return errmsg_set(em, -ERR_MALFORMED, "cannot decode the membership proof");
+        return errmsg_set(
+            em, -ERR_MALFORMED,
+            "cannot decode the membership proof that the peer sent, so the peer is refused");
     }
     int rc = find_witness(&p, e, &w, em);
     if (rc != 0) {
@@ -85,12 +89,15 @@ int leaf_proof_check(struct blob proof, const struct leaf_expect *e, struct errm
     witness_node_key(&leaf.node_id, key);
     witness_node_value(&leaf, value);
     if (witness_item_check(w.statement.root, key, value, p.path) != 0) {
-        return errmsg_set(em, -ERR_BAD_PROOF,
-                          "the membership proof does not match what the authorities signed");
+        return errmsg_set(
+            em, -ERR_BAD_PROOF,
+            "the peer is refused: the membership proof does not match what the authorities signed");
     }
     rc = check_leaf(&leaf, e, em);
     if (rc == 0 && e->now_ms > w.signed_at_ms && e->now_ms - w.signed_at_ms > CONFIG_LIFE_MS) {
-        rc = errmsg_set(em, -ERR_EXPIRED, "the membership proof is older than %lld h",
+        rc = errmsg_set(em, -ERR_EXPIRED,
+                        "the peer is refused until it reaches an authority: the membership proof "
+                        "is older than %lld h",
                         (long long)(CONFIG_LIFE_MS / 3600000));
     }
     return rc;

@@ -424,7 +424,10 @@ int member_discard(struct member *m, struct errmsg *em)
                                         "node.key"};
     int rc = 0;
     if (!member_is_pending(m)) {
-        rc = errmsg_set(em, -ERR_CONFLICT, "the membership in %s is not pending", m->data_dir);
+        rc = errmsg_set(
+            em, -ERR_CONFLICT,
+            "there is no pending join request to discard: the membership in %s is not pending",
+            m->data_dir);
         goto out;
     }
     /* First: without a store it would say that there is a membership. A pending one has none, or one of no use. */

@@ -134,13 +134,16 @@ static int admit_authority(struct agent *a, const struct pki_identity *who, stru
      * that the owner restored on another host. What it says has to prove itself as ever. */
     bool restored = listed && !same_ca && who->authority;
     if (m != NULL && !restored && memcmp(m->fingerprint, who->fingerprint, PKI_HASH_BYTES) != 0) {
-        return errmsg_set(em, -ERR_NOT_WITNESSED,
-                          "the peer's key differs from this authority's key in the authority set");
+        return errmsg_set(
+            em, -ERR_NOT_WITNESSED,
+            "the peer claims to be an authority, but is refused: its key differs from that "
+            "authority's key in the authority set (the list of trusted authorities)");
     }
     if (m == NULL && a->set.known && listed && !same_ca) {
         /* One that is still joining: any CA can write its id into an ordinary certificate. */
         return errmsg_set(em, -ERR_NOT_WITNESSED,
-                          "the peer's certificate was not issued by that authority's own CA");
+                          "the peer claims to be an authority, but is refused: the peer's "
+                          "certificate was not issued by that authority's own CA");
     }
     return 0;
 }
@@ -174,7 +177,8 @@ int agent_admit(struct agent *a, const struct pki_identity *who, struct errmsg *
         }
         if (memcmp(p->fingerprint, who->fingerprint, PKI_HASH_BYTES) != 0) {
             rc = errmsg_set(em, -ERR_NOT_WITNESSED,
-                            "that node has already proved that it has a different key");
+                            "the peer is refused: its certificate names a node that has already "
+                            "proved that it has a different key");
         }
     }
     if (rc != 0) {
@@ -204,7 +208,9 @@ int agent_prove(struct agent *a, const struct pki_identity *who, int rc, struct 
     };
     memcpy(e.fingerprint, who->fingerprint, sizeof e.fingerprint);
     if (rc == -ERR_CLOSED || rc == -ERR_CANCELED) {
-        return errmsg_set(em, rc, "the session closed before the peer proved its key");
+        return errmsg_set(
+            em, rc,
+            "cannot authenticate the peer node: the session closed before the peer proved its key");
     }
     if (rc != 0) {
         rc = errmsg_set(

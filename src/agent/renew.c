@@ -91,14 +91,20 @@ static int check(struct agent *a, const struct blob chain[3], struct errmsg *em)
         return rc;
     }
     if (!uuid_equal(&id.node_id, &a->member->node_id)) {
-        return errmsg_set(em, -ERR_WRONG_NODE, "certificate is for another node");
+        return errmsg_set(em, -ERR_WRONG_NODE,
+                          "the renewed certificate is for another node, so this node keeps its "
+                          "current certificate");
     }
     if (memcmp(id.public_key, a->leaf.public_key, PKI_KEY_BYTES) != 0) {
-        return errmsg_set(em, -ERR_BAD_CERT, "certificate does not match this node's key");
+        return errmsg_set(em, -ERR_BAD_CERT,
+                          "the renewed certificate does not match this node's key, so this node "
+                          "keeps its current certificate");
     }
     /* It may end before the one held: the cluster's policy may have changed. */
     if (leaf.not_before_ms < a->leaf.not_before_ms) {
-        return errmsg_set(em, -ERR_BAD_CERT, "certificate is older than the current certificate");
+        return errmsg_set(em, -ERR_BAD_CERT,
+                          "the renewed certificate is older than the current certificate, so this "
+                          "node keeps the current certificate");
     }
     return 0;
 }

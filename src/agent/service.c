@@ -34,7 +34,7 @@ static int handle(struct agent *a, struct blob body, struct buf *out, struct err
     struct buf made;
     int rc = msg_decode(&issuer_request_desc, MSG_LENIENT, body, &rq);
     if (rc != 0) {
-        return errmsg_set(em, rc, "cannot decode the issuer request");
+        return errmsg_set(em, rc, "cannot decode the request to set up this node's issuing CA");
     }
     buf_init(&made, CERT_DER_MAX);
     if (rq.step == ISSUER_PREPARE) {
@@ -49,7 +49,9 @@ static int handle(struct agent *a, struct blob body, struct buf *out, struct err
             agent_wake(a);
         }
     } else {
-        rc = errmsg_set(em, -ERR_UNSUPPORTED, "unknown issuer step %llu",
+        rc = errmsg_set(em, -ERR_UNSUPPORTED,
+                        "unknown issuer step %llu in the request to set up this node's issuing CA: "
+                        "upgrade this node",
                         (unsigned long long)rq.step);
     }
     if (rc == 0) {

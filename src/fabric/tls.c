@@ -95,7 +95,7 @@ static int verify(struct session *ss, gnutls_session_t tls, struct errmsg *em)
     struct blob chain[CHAIN_MAX];
     for (unsigned i = 0; i < count; i++) {
         if (certs[i].size > CERT_DER_MAX) {
-            return errmsg_set(em, -ERR_BAD_CERT, "certificate too large");
+            return errmsg_set(em, -ERR_BAD_CERT, "the peer is refused: certificate too large");
         }
         chain[i] = blob_of(certs[i].data, certs[i].size);
     }
@@ -118,10 +118,12 @@ static int verify(struct session *ss, gnutls_session_t tls, struct errmsg *em)
         return errmsg_set(em, -ERR_WRONG_NODE, "a different node answered at this address");
     } else if (ss->f->has_identity && uuid_equal(&id.node_id, &ss->f->node_id)) {
         note_refused(ss, &id, -ERR_WRONG_NODE);
-        return errmsg_set(em, -ERR_WRONG_NODE, "the peer claims this node's identity");
+        return errmsg_set(em, -ERR_WRONG_NODE,
+                          "the peer claims this node's identity, so the connection is refused");
     } else if (ss->path.relayed && !uuid_equal(&id.node_id, &ss->path.remote)) {
         return errmsg_set(em, -ERR_WRONG_NODE,
-                          "the peer's packets have another node as their source");
+                          "the relayed connection is refused: the peer's certificate belongs to a "
+                          "different node than the sender of its packets");
     }
     if (ss->kind != KIND_ENROLL && ss->f->cfg.admit != NULL) {
         rc = ss->f->cfg.admit(ss->f->cfg.data, &id, em);
@@ -279,7 +281,9 @@ int tls_init(struct fabric *f, struct errmsg *em)
         return errmsg_set(em, -ERR_CRYPTO, "TLS: %s", gnutls_strerror(rv));
     }
     f->anon = gen_new(f);
-    return f->anon != NULL ? 0 : errmsg_set(em, -ERR_CRYPTO, "TLS: no credentials");
+    return f->anon != NULL
+               ? 0
+               : errmsg_set(em, -ERR_CRYPTO, "cannot allocate the TLS credentials of this node");
 }
 
 void tls_fini(struct fabric *f)
@@ -304,7 +308,9 @@ int tls_set_identity(struct fabric *f, const struct blob *chain, size_t count,
         return errmsg_wrap(em, rc, "node certificate");
     }
     if (leaf.kind != PKI_LEAF) {
-        return errmsg_set(em, -ERR_BAD_CERT, "this node's certificate is not a node certificate");
+        return errmsg_set(em, -ERR_BAD_CERT,
+                          "this node's certificate is not a node certificate: node.crt must not "
+                          "start with a CA certificate");
     }
     gnutls_x509_crt_t crt[CHAIN_MAX] = {NULL};
     gnutls_x509_privkey_t priv = NULL;

@@ -49,7 +49,7 @@ static void on_roots_changed(void *data, struct blob signed_trust)
     struct node *n = data;
     struct errmsg em = ERRMSG_INIT;
     if (n->agent != NULL && agent_adopt_roots(n->agent, signed_trust, &em) != 0) {
-        log_warn(LOG_AGENT, "refused the root trust record", "why=\"%s\"", em.text);
+        log_warn(LOG_AGENT, "refused the signed list of trusted root CAs", "why=\"%s\"", em.text);
     }
 }
 

@@ -86,11 +86,16 @@ static int check_signer(const char *domain, const struct signed_backup *s,
         rc = pki_chain_verify(trust, chain, 3, seal ? leaf.not_after_ms : h->time_ms, &id, em);
     }
     if (rc == 0 && (!id.authority || !uuid_equal(&id.node_id, &h->node_id))) {
-        rc = errmsg_set(em, -ERR_NOT_AUTHORITY, "the signer is not an authority");
+        rc = errmsg_set(em, -ERR_NOT_AUTHORITY,
+                        "the backup or PostgreSQL mirror cannot be trusted: the signer is not an "
+                        "authority of the cluster");
     }
     if (rc == 0) {
         rc = pki_verify(id.public_key, domain, s->header, s->signature);
-        rc = rc == 0 ? 0 : errmsg_set(em, rc, "the signature is invalid");
+        rc = rc == 0 ? 0
+                     : errmsg_set(em, rc,
+                                  "the backup or PostgreSQL mirror cannot be trusted: the "
+                                  "signature is invalid");
     }
     pki_trust_free(trust);
     return rc;
@@ -144,7 +149,7 @@ static int open_head(const char *domain, const struct signed_backup *s, struct b
     if (rc == 0 && root_der.len > 0 && !blob_equal(root_der, s->root)) {
         rc = errmsg_set(em, -ERR_WRONG_CLUSTER,
                         "the %s belongs to another cluster than the given root certificate",
-                        image ? "backup" : "seal");
+                        image ? "backup" : "mirror's signature");
     }
     if (rc == 0) {
         rc = check_signer(domain, s, &f.header, em);

@@ -475,15 +475,19 @@ static int bind_issuer(struct pki_cert_wire *c, const uint8_t issuer_key[PKI_KEY
     }
     enum pki_cert_kind above = c->cert.kind == PKI_LEAF ? PKI_ISSUER : PKI_ROOT;
     if (issuer.cert.kind != above) {
-        return errmsg_set(em, -ERR_INVALID, "the issuer of a %s certificate is not a %s",
-                          kind_word(c->cert.kind), kind_word(above));
+        return errmsg_set(
+            em, -ERR_INVALID,
+            "cannot issue the certificate: the issuer of a %s certificate is not a %s",
+            kind_word(c->cert.kind), kind_word(above));
     }
     if (!uuid_equal(&issuer.cert.cluster_id, &c->cert.cluster_id)) {
-        return errmsg_set(em, -ERR_WRONG_CLUSTER, "the issuer belongs to another cluster");
+        return errmsg_set(em, -ERR_WRONG_CLUSTER,
+                          "cannot issue the certificate: the issuer belongs to another cluster");
     }
     if (memcmp(issuer_key, issuer.cert.public_key, PKI_KEY_BYTES) != 0) {
         return errmsg_set(em, -ERR_INVALID,
-                          "the signing key does not match the issuer's certificate");
+                          "cannot issue the certificate: the signing key does not match the "
+                          "issuer's certificate");
     }
     c->issuer_id = issuer.cert.node_id;
     pki_key_id(issuer_key, c->issuer_key_id);

@@ -122,7 +122,8 @@ int factor_touch_verify(const struct factor_touch *t, const struct factor_key *k
 {
     if (t->kind != key->kind) {
         return errmsg_set(em, -ERR_BAD_SIGNATURE,
-                          "the confirmation is of kind %s, but the MFA factor is of kind %s",
+                          "step-up authentication failed: the confirmation is of kind %s, but the "
+                          "MFA factor is of kind %s",
                           factor_kind_name(t->kind), factor_kind_name(key->kind));
     }
     if (t->kind == FACTOR_PASSKEY) {

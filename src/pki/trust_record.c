@@ -201,5 +201,7 @@ int pki_trust_record_sign(const struct trust_record *record, const struct pki_ke
     int rc = bytes.err != 0 ? bytes.err : list.err != 0 ? list.err : out->err;
     buf_fini(&bytes);
     buf_fini(&list);
-    return rc == 0 ? 0 : errmsg_set(em, rc, "the trust record is too large");
+    return rc == 0
+               ? 0
+               : errmsg_set(em, rc, "the trust record (the signed list of root CAs) is too large");
 }

@@ -316,17 +316,21 @@ static int read_statement(const struct witness_set *set, const struct uuid *clus
     int rc = msg_decode(&witness_statement_desc, MSG_LENIENT, bytes, ret);
     if (rc != 0 || ret->version != WITNESS_VERSION || ret->epoch > INT64_MAX ||
         ret->index > INT64_MAX || ret->audit_seq > INT64_MAX) {
-        return errmsg_set(em, -ERR_MALFORMED, "witness statement is malformed");
+        return errmsg_set(em, -ERR_MALFORMED,
+                          "the authorities' signed summary of the cluster state is malformed");
     }
     if (!uuid_equal(&ret->cluster_id, cluster_id)) {
-        return errmsg_set(em, -ERR_WRONG_CLUSTER, "witness statement belongs to another cluster");
+        return errmsg_set(
+            em, -ERR_WRONG_CLUSTER,
+            "the authorities' signed summary of the cluster state belongs to another cluster");
     }
     if (!set->known || ret->set_seq != set->seq || ret->epoch != set->epoch) {
-        return errmsg_set(em, -ERR_NOT_WITNESSED,
-                          "the statement is for authority set %llu in epoch %llu, but this node "
-                          "holds set %llu in epoch %llu",
-                          (unsigned long long)ret->set_seq, (unsigned long long)ret->epoch,
-                          (unsigned long long)set->seq, (unsigned long long)set->epoch);
+        return errmsg_set(
+            em, -ERR_NOT_WITNESSED,
+            "the state was signed under a different list of trusted authorities: the statement is "
+            "for authority set %llu in epoch %llu, but this node holds set %llu in epoch %llu",
+            (unsigned long long)ret->set_seq, (unsigned long long)ret->epoch,
+            (unsigned long long)set->seq, (unsigned long long)set->epoch);
     }
     return 0;
 }
@@ -356,7 +360,8 @@ int witness_verify(const struct witness_set *set, const struct uuid *cluster_id,
         struct witness_signature s;
         struct blob item = mp_get_bin(&r, WITNESS_STATEMENT_MAX);
         if (r.err != 0 || msg_decode(&witness_signature_desc, MSG_LENIENT, item, &s) != 0) {
-            return errmsg_set(em, -ERR_MALFORMED, "witness signature is malformed");
+            return errmsg_set(em, -ERR_MALFORMED,
+                              "an authority's signature over the cluster state is malformed");
         }
         const struct witness_member *m = witness_set_find(set, &s.node_id);
         if (m != NULL && !counted[m - set->members] &&
@@ -368,7 +373,8 @@ int witness_verify(const struct witness_set *set, const struct uuid *cluster_id,
     size_t needed = witness_majority(set);
     if (count < needed) {
         return errmsg_set(em, -ERR_NOT_WITNESSED,
-                          "signed by %zu of the %zu authorities, but %zu signatures are required",
+                          "the cluster state is signed by %zu of the %zu authorities, but %zu "
+                          "signatures are required",
                           count, set->count, needed);
     }
     qsort(times, count, sizeof *times, newest_first);

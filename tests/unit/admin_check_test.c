@@ -338,17 +338,18 @@ static void test_a_line_that_is_no_event_is_refused_with_the_reason(void **state
 {
     static const char *const list[][2] = {
         {"{\"t_ns\": 1, \"process\": 0, \"type\": \"ok\", \"f\": \"read\"}",
-         "the process has no pending operation to complete"},
+         "in the history file, the process has no pending operation to complete: a result must "
+         "follow an invoke event"},
         {"{\"t_ns\": 1.5, \"process\": 0, \"type\": \"invoke\", \"f\": \"read\"}",
          "numbers with a fraction or exponent are not supported"},
         {"{\"process\": 0, \"type\": \"invoke\", \"f\": \"read\"}",
          "an event must have t_ns (an integer), process, type and f"},
         {"{\"t_ns\": 1, \"process\": 0, \"type\": \"done\", \"f\": \"read\"}",
-         "type must be invoke, ok, fail or info"},
+         "in the history file, an event's type must be invoke, ok, fail or info"},
         {"{\"t_ns\": 1, \"process\": 0, \"type\": \"invoke\", \"f\": \"take\", \"value\": -1}",
          "the limit of take must be an integer"},
         {"{\"t_ns\": 1, \"process\": 0, \"type\": \"invoke\", \"f\": \"cas\", \"value\": [1]}",
-         "the value of cas must be [expected, new]"},
+         "in the history file, the value of cas (compare-and-swap) must be [expected, new]"},
         {"{\"t_ns\": 1, \"process\": 0, \"type\": \"invoke\", \"f\": \"add\"}",
          "add requires a value"},
     };
@@ -371,10 +372,11 @@ static void test_a_process_does_one_thing_after_the_other(void **state)
     op_history_init(&h);
     assert_int_equal(add(&h, "0 invoke read", &em), 0);
     assert_int_equal(add(&h, "0 invoke read", &em), -ERR_MALFORMED);
-    assert_string_equal(em.text,
-                        "the process has not completed the operation that it invoked on line 1");
+    assert_string_equal(em.text, "in the history file, the process has not completed the operation "
+                                 "that it invoked on line 1");
     assert_int_equal(add(&h, "0 ok write", &em), -ERR_MALFORMED);
-    assert_string_equal(em.text, "the process invoked a different operation on line 1");
+    assert_string_equal(em.text, "in the history file, a result does not match its invoke event: "
+                                 "the process invoked a different operation on line 1");
     assert_int_equal(op_history_add(&h, blob_str(""), &em), 0);
     assert_int_equal(add(&h, "faults info partition [\"a1\"]", &em), 0);
     assert_int_equal(h.notes, 1);

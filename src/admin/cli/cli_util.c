@@ -162,7 +162,9 @@ int util_own_cluster(struct cli *c, struct uuid *ret)
     int rc = util_fetch(c, "/v1/status", NULL, &status);
     mp_find_str(buf_blob(&status), "cluster_id", text, sizeof text);
     if (rc == CLI_OK && uuid_parse(text, ret) != 0) {
-        rc = cli_fail(c, -ERR_MALFORMED, NULL, "the daemon's status has no cluster id");
+        rc = cli_fail(c, -ERR_MALFORMED, NULL,
+                      "the daemon's status has no cluster id: check that the CLI and the daemon "
+                      "have the same version");
     }
     buf_fini(&status);
     return rc;

@@ -74,7 +74,9 @@ static int read_event(struct blob doc, struct event *ret, struct errmsg *em)
         }
     }
     if (r.err != 0) {
-        return errmsg_set(em, -ERR_MALFORMED, "cannot parse the event");
+        return errmsg_set(
+            em, -ERR_MALFORMED,
+            "cannot parse the event in the history file: expected one JSON object per line");
     }
     if (!e.has_time || e.process.len == 0 || e.type.len == 0 || e.f.len == 0) {
         return errmsg_set(em, -ERR_MALFORMED,
@@ -132,7 +134,9 @@ static int add_row(struct op_history *h, struct mp_reader *r, struct errmsg *em)
     uint32_t item[ROW_ITEMS] = {0};
     uint32_t n = mp_peek(r) == MP_ARRAY ? mp_get_array(r, ROW_ITEMS) : 0;
     if (n != ROW_ITEMS) {
-        return errmsg_set(em, -ERR_MALFORMED, "a row must be [number, hash, previous hash, entry]");
+        return errmsg_set(
+            em, -ERR_MALFORMED,
+            "in the history file, a row must be [number, hash, previous hash, entry]");
     }
     int rc = whole_number(mp_skip(r), "the row number", &item[ROW_SEQ], em);
     for (uint32_t i = ROW_HASH; i < ROW_ITEMS && rc == 0; i++) {
@@ -181,7 +185,9 @@ static int set_asked(struct op_history *h, struct history_op *op, struct blob va
         case HISTORY_CAS:
             mp_reader_init(&r, value);
             if (mp_peek(&r) != MP_ARRAY || mp_get_array(&r, 2) != 2) {
-                return errmsg_set(em, -ERR_MALFORMED, "the value of cas must be [expected, new]");
+                return errmsg_set(em, -ERR_MALFORMED,
+                                  "in the history file, the value of cas (compare-and-swap) must "
+                                  "be [expected, new]");
             }
             rc = value_number(h, mp_skip(&r), &op->expected, em);
             return rc != 0 ? rc : value_number(h, mp_skip(&r), &op->value, em);
@@ -262,7 +268,8 @@ static int begin(struct op_history *h, const struct event *e, uint32_t process, 
 {
     if (h->open[process] != 0) {
         return errmsg_set(em, -ERR_MALFORMED,
-                          "the process has not completed the operation that it invoked on line %u",
+                          "in the history file, the process has not completed the operation that "
+                          "it invoked on line %u",
                           h->ops[h->open[process] - 1].begin);
     }
     if (h->ops_count == h->ops_cap) {
@@ -290,12 +297,14 @@ static int end(struct op_history *h, const struct event *e, uint32_t process, st
     bool ok = blob_equal(e->type, blob_str("ok"));
     bool failed = blob_equal(e->type, blob_str("fail"));
     if (!ok && !failed && !blob_equal(e->type, blob_str("info"))) {
-        return errmsg_set(em, -ERR_MALFORMED, "type must be invoke, ok, fail or info");
+        return errmsg_set(em, -ERR_MALFORMED,
+                          "in the history file, an event's type must be invoke, ok, fail or info");
     }
     if (h->open[process] == 0) {
         if (ok || failed) {
             return errmsg_set(em, -ERR_MALFORMED,
-                              "the process has no pending operation to complete");
+                              "in the history file, the process has no pending operation to "
+                              "complete: a result must follow an invoke event");
         }
         h->notes++;
         return 0;
@@ -303,7 +312,9 @@ static int end(struct op_history *h, const struct event *e, uint32_t process, st
     struct history_op *op = &h->ops[h->open[process] - 1];
     if (op->f != function_of(e->f)) {
         return errmsg_set(em, -ERR_MALFORMED,
-                          "the process invoked a different operation on line %u", op->begin);
+                          "in the history file, a result does not match its invoke event: the "
+                          "process invoked a different operation on line %u",
+                          op->begin);
     }
     struct history_op done = *op;
     done.outcome = ok ? OUTCOME_OK : failed ? OUTCOME_FAILED : OUTCOME_UNKNOWN;

@@ -38,10 +38,10 @@ int person_read(const struct person_headers *h, const char *http, const char *ta
                           PERSON_TOUCH_MAX);
     }
     if (c.target.len > PERSON_TARGET_MAX || body.len > CMD_BODY_MAX) {
-        return errmsg_set(
-            em, -ERR_TOO_LARGE,
-            "a remote request is limited to a target of %d bytes and a body of %d bytes",
-            PERSON_TARGET_MAX, CMD_BODY_MAX);
+        return errmsg_set(em, -ERR_TOO_LARGE,
+                          "the HTTPS API request is too large: the limits are %d bytes for its URL "
+                          "path and query, and %d bytes for its body",
+                          PERSON_TARGET_MAX, CMD_BODY_MAX);
     }
     addr_format(from, address);
     char *port = strrchr(address, ':');

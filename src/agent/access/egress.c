@@ -354,7 +354,7 @@ static void resume_stream(struct way *w, struct session *s, const struct access_
 {
     struct stream *st = s == NULL ? NULL : find_stream(s, rq->stream);
     if (st == NULL) {
-        refuse(w, -ERR_CLOSED, "cannot resume the connection: it is already closed");
+        refuse(w, -ERR_CLOSED, "cannot resume the connection: it is already closed; connect again");
         return;
     }
     if (st->way != NULL) { /* its client has given the old one up before we did */

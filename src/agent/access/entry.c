@@ -670,7 +670,7 @@ void entry_tick(struct access *a, uint64_t now_ms)
             continue;
         }
         if (c->state == CL_NEW) {
-            refuse(c, -ERR_TIMEOUT, "timed out waiting for the client's request");
+            refuse(c, -ERR_TIMEOUT, "the local node timed out waiting for the client's request");
         } else if (c->state == CL_WAITING) {
             refuse(c, -ERR_TIMEOUT,
                    "the lease was issued, but this node has not received the configuration that "

@@ -261,7 +261,8 @@ static void go_on(struct signing *g)
     /* What the client did not confirm yet is in the duct, which has to hold all that follows too. */
     if (rc == 0 && st->duct.kept.len + g->talk.to_client.len > SIGN_IN_TALK_MAX) {
         rc = errmsg_set(&em, -ERR_TOO_LARGE,
-                        "the service sent more data than the client is reading");
+                        "credential injection failed: the service sent more data than the client "
+                        "is reading during the login, which filled the buffer; connect again");
     }
     send_service(g, &g->talk.to_service);
     send_client(g, &g->talk.to_client);
@@ -415,7 +416,10 @@ static int remember_target(const struct signing *g, struct errmsg *em)
     db_bind_text(st, g->credential);
     db_bind_text(st, g->target);
     int rc = db_run(st);
-    return rc == 0 ? 0 : errmsg_set(em, rc, "cannot record the secret's target in node.db");
+    return rc == 0 ? 0
+                   : errmsg_set(em, rc,
+                                "credential injection failed: cannot save the address that the "
+                                "secret is pinned to in node.db; check the serving node's disk");
 }
 
 /* Who shows a desktop speaks its protocol, and signs in there. */

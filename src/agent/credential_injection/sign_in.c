@@ -61,7 +61,9 @@ int sign_in_step(struct sign_in *s, struct errmsg *em)
         rc = s->step(s, em);
     }
     if (rc == 0 && (s->to_service.err != 0 || s->to_client.err != 0)) {
-        rc = errmsg_set(em, -ERR_TOO_LARGE, "too much data was sent during the login");
+        rc = errmsg_set(
+            em, -ERR_TOO_LARGE,
+            "credential injection failed: too much data was sent during the login to the service");
     }
     return rc;
 }

@@ -474,8 +474,9 @@ static int find_open(const struct adapters *all, const char *id, struct adapter_
     return rc != 0 ? rc
            : adapter_is_over((*ret)->state)
                ? errmsg_set(em, -ERR_NOT_FOUND,
-                            "desktop session %s is %s and no longer has an event mailbox", id,
-                            adapter_state_name((*ret)->state))
+                            "desktop session %s is %s and no longer has an event mailbox, so its "
+                            "events cannot be read",
+                            id, adapter_state_name((*ret)->state))
                : 0;
 }
 

@@ -71,7 +71,8 @@ int files_add(const char *dir, const uint8_t sha256[PKI_HASH_BYTES], uint64_t of
         rc = file_errno("create", part, em);
     } else if ((uint64_t)st.st_size != offset) {
         rc = errmsg_set(em, -ERR_CONFLICT,
-                        "wrong upload offset: this node has %lld bytes of the release file",
+                        "wrong upload offset: this node has %lld bytes of the release file, so the "
+                        "upload must continue from that offset",
                         (long long)st.st_size);
     } else if (pwrite(fd, piece.data, piece.len, (off_t)offset) != (ssize_t)piece.len) {
         errno = errno == 0 ? ENOSPC : errno;

@@ -41,12 +41,15 @@ int wanted_release(const struct config_release *c, const struct wanted_by *by, s
     struct release_manifest m;
     struct release_file f;
     if (by->root == NULL) {
-        return errmsg_set(em, -ERR_BAD_CERT, "this node does not know the cluster's root CA");
+        return errmsg_set(
+            em, -ERR_BAD_CERT,
+            "cannot verify the release: this node does not know the cluster's root CA");
     }
     int rc = release_keys_verify(c->keys, by->root, &by->cluster_id, &keys, em);
     if (rc == 0 && keys.seq < slots->keys_seq) {
-        rc = errmsg_set(em, -ERR_ROLLBACK,
-                        "the release signing keys have been replaced by newer keys");
+        rc = errmsg_set(
+            em, -ERR_ROLLBACK,
+            "cannot verify the release: the release signing keys have been replaced by newer keys");
     }
     if (rc == 0) { /* also where the release is not signed by them: earlier keys are out */
         slots->keys_seq = keys.seq;

@@ -451,7 +451,9 @@ static int first_order(struct parent *p, struct errmsg *em)
     if (n <= 0 || getsockopt(0, SOL_SOCKET, SO_PEERCRED, &who, &len) != 0 ||
         msg_decode(&parent_order_desc, MSG_LENIENT, blob_of(bytes, (size_t)n), &o) != 0 ||
         msg_decode(&config_workload_desc, MSG_LENIENT, o.workload, &p->workload) != 0) {
-        return errmsg_set(em, -ERR_MALFORMED, "the supervisor did not receive a workload to run");
+        return errmsg_set(
+            em, -ERR_MALFORMED,
+            "the supervisor did not receive a workload to run from the node's daemon");
     }
     p->agent = who.uid;
     buf_add(&p->order, bytes, (size_t)n);

@@ -332,7 +332,9 @@ void call_audit_segment(struct pending_call *pc)
         (void)errmsg_set(&em, rc, "this authority does not have audit log segment %lld",
                          (long long)n);
     } else if (rc == 0 && (offset < 0 || (uint64_t)offset >= packed.len)) {
-        rc = errmsg_set(&em, -ERR_INVALID, "the offset is beyond the end of the data");
+        rc = errmsg_set(
+            &em, -ERR_INVALID,
+            "the offset is beyond the end of the data of the requested audit log segment");
     }
     if (rc == 0) {
         size_t left = packed.len - (size_t)offset;

@@ -200,7 +200,8 @@ static int check_chain(struct authority *a, const struct uuid *node_id, struct b
     int rc = pki_chain_verify(a->cfg.trust, chain, 2, authority_now_ms(a), &id, em);
     if (rc == 0 && (!id.authority || !uuid_equal(&id.node_id, node_id))) {
         rc = errmsg_set(em, -ERR_BAD_CERT,
-                        "the certificate is not an authority certificate for this node");
+                        "cannot add the authority: the certificate is not an authority certificate "
+                        "for this node");
     }
     if (rc == 0) {
         rc = pki_cert_parse(leaf, ret_leaf, em);
@@ -285,7 +286,9 @@ static int begin_add(struct pending_call *pc, struct errmsg *em)
     int rc = pki_cert_parse(buf_blob(&issuer), &info, em);
     if (rc == 0 && (info.kind != PKI_ISSUER || !uuid_equal(&info.node_id, &pc->node_id) ||
                     !uuid_equal(&info.cluster_id, &pc->a->cfg.cluster_id))) {
-        rc = errmsg_set(em, -ERR_BAD_CERT, "the CA certificate is not for this node and cluster");
+        rc = errmsg_set(
+            em, -ERR_BAD_CERT,
+            "cannot add the authority: the CA certificate is not for this node and cluster");
     }
     if (rc == 0 && pc->dry_run) { /* the node would install it */
         call_answer_dry_run(pc, pc->method);
@@ -400,10 +403,11 @@ static int check_set(const struct pending_call *pc, struct errmsg *em)
     }
     db_done(st);
     if (votes && voters == 2) {
-        return errmsg_set(em, -ERR_LAST_VOTER,
-                          "an authority set of two members cannot be reduced, because both must "
-                          "sign the change; add a third authority first, or run `rap authority "
-                          "recover` if the host is permanently lost");
+        return errmsg_set(
+            em, -ERR_LAST_VOTER,
+            "an authority set (the list of authorities that nodes trust) of two members cannot be "
+            "reduced, because both must sign the change; add a third authority first, or run `rap "
+            "authority recover` if the host is permanently lost");
     }
     return (votes && voters == 1) || sign >= witness_majority(set)
                ? 0

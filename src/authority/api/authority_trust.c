@@ -94,7 +94,9 @@ static int renew_issuer(struct authority *a, struct pending_call *pc, struct err
         rc = pki_issuer_verify(a->cfg.trust, buf_blob(&der), authority_now_ms(a), &info, root, em);
     }
     if (rc == 0 && !uuid_equal(&info.node_id, &body.node_id)) {
-        rc = errmsg_set(em, -ERR_WRONG_NODE, "the CA certificate is for another authority");
+        rc = errmsg_set(
+            em, -ERR_WRONG_NODE,
+            "cannot renew the authority's CA: the CA certificate is for another authority");
     }
     if (rc == 0) {
         body.issuer_der = buf_blob(&der);
@@ -201,8 +203,9 @@ static int check_rotation(struct authority *a, struct pending_call *pc, struct r
     struct fsm_position pos;
     fsm_position(a->fsm, &pos);
     if (rc == 0 && ro->view.epoch != pos.epoch) {
-        rc = errmsg_set(em, -ERR_CONFLICT,
-                        "the cluster has moved to another epoch; run the command again");
+        rc = errmsg_set(
+            em, -ERR_CONFLICT,
+            "the cluster has moved to another epoch because of a recovery; run the command again");
     }
     if (rc != 0) {
         return rc;
@@ -264,7 +267,9 @@ static int anchor(struct authority *a, struct pending_call *pc, struct errmsg *e
     buf_init(&link, SIGNED_SET_MAX);
     int rc = arg_hex(pc, "authority_set", SIGNED_SET_MAX, &link, em);
     if (rc == 0 && !witness_link_is_of_root(buf_blob(&link))) {
-        rc = errmsg_set(em, -ERR_BAD_SET, "the authority set is not signed with the root key");
+        rc = errmsg_set(em, -ERR_BAD_SET,
+                        "the new list of trusted authorities is refused: the authority set is not "
+                        "signed with the root key");
     }
     if (rc == 0) {
         commit(pc, CMD_AUTHORITY_SET_NEXT,

@@ -77,7 +77,9 @@ static int take_person(struct authority *a, const struct op_request *op, struct 
                  : a->cfg.read_request(a->cfg.data, &c, ret->method, &ret->args, &ret->dry_run, em);
     if (rc == 0 && (!blob_equal(op->method, blob_str(ret->method)) ||
                     !uuid_equal(&op->request_id, &c.request_id))) {
-        rc = errmsg_set(em, -ERR_BAD_SIGNATURE, "the user's signature is for a different request");
+        rc = errmsg_set(
+            em, -ERR_BAD_SIGNATURE,
+            "the user's signature is for a different request, so this request is refused");
     }
     const struct person_wants wants = {
         .method = ret->method, .args = buf_blob(&ret->args), .dry_run = ret->dry_run};

@@ -203,7 +203,9 @@ static int judge(const struct asking *k, const char *silent, struct errmsg *em)
     }
     for (size_t i = 0; i < k->count; i++) {
         if (k->members[i].rc == -ERR_BUSY) {
-            return errmsg_set(em, -ERR_BUSY, "another connection string is being tested");
+            return errmsg_set(em, -ERR_BUSY,
+                              "another connection string is being tested for the PostgreSQL "
+                              "mirror; try again in a moment");
         }
     }
     if (k->new_words && silent[0] != '\0') {
@@ -301,7 +303,9 @@ static void ask_all(struct pending_call *pc, const char *dsn)
     int rc = begin_attempt(pc->a, dsn, limit_ms, tried_here, here);
     if (rc != 0) {
         free(k);
-        (void)errmsg_set(&em, rc, "another connection string is being tested");
+        (void)errmsg_set(&em, rc,
+                         "another connection string is being tested for the PostgreSQL mirror; try "
+                         "again in a moment");
         call_answer_text(pc, rc, &em);
         return;
     }

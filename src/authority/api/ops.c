@@ -226,7 +226,10 @@ int op_admits(const struct op_input *in, const struct uuid *via, struct errmsg *
     bool ok = false;
     if (via == NULL) { /* our own socket, our own services and this authority itself */
         ok = by == 0 || by == OP_BY_PERSON || !person;
-        return ok ? 0 : errmsg_set(em, -ERR_DENIED, "%s is an internal method", in->method);
+        return ok ? 0
+                  : errmsg_set(em, -ERR_DENIED,
+                               "%s is an internal method, which API clients cannot call",
+                               in->method);
     }
     if (by == 0 && !call_is_read(in->method) && call_way(in->method) != WAY_LOCAL) {
         return errmsg_set(em, -ERR_NOT_FOUND, NO_METHOD_TEXT "%s", in->method);
@@ -251,8 +254,10 @@ int op_admits(const struct op_input *in, const struct uuid *via, struct errmsg *
             break;
     }
     return ok ? 0
-              : errmsg_set(em, -ERR_DENIED, "an authority may not forward %s as %s", in->method,
-                           in->actor_kind);
+              : errmsg_set(em, -ERR_DENIED,
+                           "permission denied: an authority may not forward the request %s on "
+                           "behalf of a caller of type %s",
+                           in->method, in->actor_kind);
 }
 
 uint64_t op_kind(const char *method)

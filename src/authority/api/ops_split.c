@@ -75,10 +75,10 @@ static int read_terms(struct prepare *p, struct split_terms *t, struct buf *node
     rc = rc != 0 ? rc : arg_ids(p, "nodes", nodes, &count);
     t->nodes = (struct mp_list){.raw = buf_blob(nodes), .count = count};
     if (rc == 0 && count > SPLIT_NODES_MAX) {
-        rc = errmsg_set(
-            p->em, -ERR_TOO_LARGE,
-            "a split can move at most %d nodes; use several splits, each with its own seed node",
-            SPLIT_NODES_MAX);
+        rc = errmsg_set(p->em, -ERR_TOO_LARGE,
+                        "a split can move at most %d nodes; use several splits, each with its own "
+                        "seed node (the first node of the new cluster)",
+                        SPLIT_NODES_MAX);
     }
     return rc;
 }
@@ -101,7 +101,8 @@ int op_split_begin(struct prepare *p)
         rc = rc == 0 ? 0
                      : errmsg_set(p->em, -ERR_INVALID,
                                   "a split requires a name, the ID of another cluster, and a list "
-                                  "of nodes that is sorted by ID and includes the seed node");
+                                  "of nodes that is sorted by ID and includes the seed node (the "
+                                  "first node of the new cluster)");
     }
     if (rc == 0) {
         char cluster_id[UUID_TEXT_MAX];

@@ -63,8 +63,10 @@ static int check_probe(const struct probe *p, struct errmsg *em)
                               "authority %s has a quorum, so promotion is not needed", name);
         }
         if (one->epoch > authority_epoch(a)) {
-            return errmsg_set(em, -ERR_FENCED, "authority %s is already in epoch %llu", name,
-                              (unsigned long long)one->epoch);
+            return errmsg_set(
+                em, -ERR_FENCED,
+                "another recovery has already taken place: authority %s is already in epoch %llu",
+                name, (unsigned long long)one->epoch);
         }
         if (one->last_term > s.last_term ||
             (one->last_term == s.last_term && one->last_index > s.last_index)) {
@@ -268,7 +270,8 @@ void call_partition_probe(struct pending_call *pc)
         return;
     }
     (void)errmsg_set(&em, -ERR_FENCED,
-                     "this authority is fenced by epoch %llu; promote an authority of that epoch",
+                     "this authority is fenced by epoch %llu, which means that a recovery excluded "
+                     "it; promote an authority of that epoch",
                      (unsigned long long)pc->a->fence.epoch);
     call_answer_text(pc, -ERR_FENCED, &em);
 }

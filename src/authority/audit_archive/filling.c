@@ -39,7 +39,9 @@ static int load(void *data, uint64_t number, struct buf *rows, struct buf *hashe
     const struct filling *f = data;
     const uint64_t first = f->segment[0].number;
     if (number < first || number - first >= f->count) {
-        return errmsg_set(em, -ERR_BUSY, "PostgreSQL has fewer audit log segments than before");
+        return errmsg_set(em, -ERR_BUSY,
+                          "cannot copy archived audit events to the mirror: PostgreSQL has fewer "
+                          "audit log segments than before");
     }
     const struct fsm_segment *s = &f->segment[number - first];
     memcpy(prev, s->prev, sizeof s->prev);

@@ -133,7 +133,9 @@ int core_new(const struct core_config *config, struct core **ret, struct errmsg 
         return errmsg_set(em, -ERR_INVALID, "the Raft timeouts are out of range");
     }
     if (trailing < 2048 && !config->short_trailing) {
-        return errmsg_set(em, -ERR_INVALID, "fewer than 2048 trailing entries");
+        return errmsg_set(em, -ERR_INVALID,
+                          "invalid Raft setting: the log would keep fewer than 2048 trailing "
+                          "entries after a snapshot");
     }
     struct core *c = xcalloc(1, sizeof *c);
     c->config = *config;

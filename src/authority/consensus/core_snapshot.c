@@ -119,7 +119,7 @@ int core_prepare_image(struct core *c, struct blob packed, struct errmsg *em)
     buf_init(&image, IMAGE_MAX_BYTES);
     int rc = raft_image_unpack(packed, &image);
     rc = rc == 0 ? fsm_prepare(fsm_schema(c->fsm), buf_blob(&image), &state, em)
-                 : errmsg_set(em, rc, "cannot decompress the snapshot");
+                 : errmsg_set(em, rc, "cannot decompress the snapshot of the cluster state");
     buf_fini(&image);
     if (rc == 0) {
         buf_init(&of, IMAGE_PACKED_MAX);

@@ -117,7 +117,7 @@ static int io_load(struct raft_io *io, raft_term *term, raft_id *voted_for,
     if (rc == 0 && l.has_snapshot) {
         rc = make_snapshot(&l, &snap);
         if (rc != 0) {
-            (void)errmsg_set(&em, rc, "cannot decode the snapshot");
+            (void)errmsg_set(&em, rc, "cannot decode the snapshot of the cluster state");
         }
     }
     if (rc == 0) {

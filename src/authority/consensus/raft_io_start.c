@@ -11,8 +11,10 @@ int raft_io_check_loaded(const struct raft_store_loaded *l, struct errmsg *em)
     if (l->has_snapshot) {
         if (l->snapshot_index == 0 || l->snapshot_term == 0 || l->snapshot_term > l->term ||
             l->snapshot_conf_index == 0 || l->snapshot_conf_index > l->snapshot_index) {
-            return errmsg_set(em, -ERR_CORRUPT, "snapshot at %llu is not plausible",
-                              (unsigned long long)l->snapshot_index);
+            return errmsg_set(
+                em, -ERR_CORRUPT,
+                "this authority's Raft log is damaged: the snapshot at %llu is not plausible",
+                (unsigned long long)l->snapshot_index);
         }
     }
     for (size_t i = 0; i < l->entries_count; i++) {
@@ -21,8 +23,10 @@ int raft_io_check_loaded(const struct raft_store_loaded *l, struct errmsg *em)
         if (!follows || e->term < last_term || e->term > l->term ||
             (e->index == l->snapshot_index && l->has_snapshot && e->term != l->snapshot_term) ||
             raft_msg_entry_check(e->type, e->data) != 0) {
-            return errmsg_set(em, -ERR_CORRUPT, "log entry %llu is not plausible",
-                              (unsigned long long)e->index);
+            return errmsg_set(
+                em, -ERR_CORRUPT,
+                "this authority's Raft log is damaged: log entry %llu is not plausible",
+                (unsigned long long)e->index);
         }
         last_term = e->term;
     }
@@ -31,7 +35,10 @@ int raft_io_check_loaded(const struct raft_store_loaded *l, struct errmsg *em)
         uint64_t oldest = l->has_snapshot ? l->snapshot_index + 1 : 1;
         if (first == 0 || first > oldest ||
             (!l->has_snapshot && l->entries[0].type != RAFT_CHANGE)) {
-            return errmsg_set(em, -ERR_CORRUPT, "log starts at %llu", (unsigned long long)first);
+            return errmsg_set(em, -ERR_CORRUPT,
+                              "this authority's Raft log is damaged: the log starts at %llu, and "
+                              "earlier entries are missing",
+                              (unsigned long long)first);
         }
     }
     return 0;

@@ -414,7 +414,9 @@ static void enqueue_async(struct raft_log *l, struct job *j)
 static int enqueue_and_wait(struct raft_log *l, struct job *j, struct errmsg *em)
 {
     if (l->closing) {
-        return errmsg_set(em, -ERR_CANCELED, "raft log is closing");
+        return errmsg_set(
+            em, -ERR_CANCELED,
+            "cannot write: the raft log is closing, because this authority is stopping");
     }
     j->waited_for = true;
     drop_found(l);

@@ -48,8 +48,10 @@ int raft_log_bootstrap(const char *path, const struct raft_log_bootstrap *b, str
     buf_init(&command, ENTRY_MAX_BYTES);
     buf_add(&command, b->command.data, b->command.len);
     buf_add(&command, zeros, (8 - b->command.len % 8) % 8);
-    int rc = command.err != 0 ? errmsg_set(em, command.err, "first command is too large")
-                              : raft_log_db_open(&d, path, em);
+    int rc = command.err != 0
+                 ? errmsg_set(em, command.err,
+                              "cannot create the Raft log: its first command is too large")
+                 : raft_log_db_open(&d, path, em);
     if (rc != 0) {
         goto out;
     }
@@ -58,12 +60,14 @@ int raft_log_bootstrap(const char *path, const struct raft_log_bootstrap *b, str
         goto out;
     }
     if (have.term != 0 || have.has_snapshot || have.entries_count != 0) {
-        rc = errmsg_set(em, -ERR_EXISTS, "%s already holds a log", path);
+        rc = errmsg_set(em, -ERR_EXISTS, "cannot create the Raft log: %s already holds a log",
+                        path);
         goto out;
     }
     rc = encode_first_configuration(b, &conf);
     if (rc != 0) {
-        rc = errmsg_set(em, rc, "bad raft id or address");
+        rc = errmsg_set(
+            em, rc, "cannot create the Raft log: bad raft id or address of the first authority");
         goto out;
     }
     rc = write_first_entries(&d, blob_of(conf.base, conf.len), buf_blob(&command));

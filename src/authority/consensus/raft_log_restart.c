@@ -103,7 +103,9 @@ static int check_restart(const struct raft_log_db *d, const struct raft_store_lo
 {
     if (r->epoch <= have->epoch || r->first_term <= d->state.term || r->first_term <= r->term ||
         r->index == 0 || r->term == 0) {
-        return errmsg_set(em, -ERR_INVALID, "the new log does not continue the existing log");
+        return errmsg_set(em, -ERR_INVALID,
+                          "cannot recover this authority's Raft log: the new log does not continue "
+                          "the existing log");
     }
     return 0;
 }

@@ -367,8 +367,9 @@ static struct mirror_row *put(struct mirror_group *g, const struct mirror_table 
     struct blob columns[MIRROR_COLUMNS_MAX];
     size_t len = sizeof(uint32_t);
     if (!split(t, row, columns)) {
-        g->err = errmsg_set(&g->em, -ERR_UNSUPPORTED, "a row of %s has unexpected columns",
-                            t->name);
+        g->err = errmsg_set(
+            &g->em, -ERR_UNSUPPORTED,
+            "cannot write to the PostgreSQL mirror: a row of %s has unexpected columns", t->name);
         return NULL;
     }
     for (size_t i = 0; i < t->keys_count; i++) {

@@ -45,7 +45,9 @@ int mirror_seal_send(struct mirror *m, const struct fsm_position *to, unsigned l
         pg_query(m->link, MIRROR_TAG_ROWS, sql_put, 2, params);
         free(hex);
     } else {
-        (void)errmsg_set(em, rc, "the position cannot be signed: %s", err_text(rc));
+        (void)errmsg_set(
+            em, rc, "cannot update the PostgreSQL mirror: its log position cannot be signed: %s",
+            err_text(rc));
     }
     buf_fini(&seal);
     return rc;

@@ -71,7 +71,7 @@ static int read_events(struct pg_ask *pg, const char *cluster_id, uint64_t first
     }
     rc = rc == 0 && (uint64_t)PQntuples(res) != count
              ? errmsg_set(pg->em, -ERR_NOT_FOUND,
-                          "some of these events are missing from PostgreSQL")
+                          "some of the requested audit events are missing from PostgreSQL")
              : rc;
     PQclear(res);
     return rc != 0 ? rc : rows->err;

@@ -99,16 +99,18 @@ static int check_position(struct reading *r, PGresult *res)
     uuid_format(&h->cluster_id, id);
     hex_encode(h->digest.data, PKI_HASH_BYTES, digest);
     if (strcmp(id, r->cluster_id) != 0) {
-        return errmsg_set(r->em, -ERR_CORRUPT, "rap.mirror_seals: the seal belongs to cluster %s",
+        return errmsg_set(r->em, -ERR_CORRUPT,
+                          "rap.mirror_seals: the mirror's signature belongs to cluster %s, not to "
+                          "the requested cluster, so the mirror cannot be trusted",
                           id);
     }
     unsigned long long at = strtoull(PQgetvalue(res, 0, 1), NULL, 10);
     if (at > h->index) {
-        return errmsg_set(
-            r->em, -ERR_SCHEMA,
-            "the rows are at index %llu but the seal is at index %llu, because an older version of "
-            "rap wrote last; start an authority of this version, or restore from a backup",
-            at, (unsigned long long)h->index);
+        return errmsg_set(r->em, -ERR_SCHEMA,
+                          "the rows are at index %llu but the mirror's signature is at index %llu, "
+                          "because an older version of rap wrote last; start an authority of this "
+                          "version, or restore from a backup",
+                          at, (unsigned long long)h->index);
     }
     bool same = at == h->index && strtoull(PQgetvalue(res, 0, 2), NULL, 10) == h->epoch &&
                 strtoull(PQgetvalue(res, 0, 3), NULL, 10) == h->term &&
@@ -117,8 +119,8 @@ static int check_position(struct reading *r, PGresult *res)
                 strcmp(PQgetvalue(res, 0, 6), digest) == 0;
     return same ? 0
                 : errmsg_set(r->em, -ERR_CORRUPT,
-                             "rap.authority_applied was modified after the authority signed it at "
-                             "index %llu",
+                             "the PostgreSQL mirror cannot be trusted: table rap.authority_applied "
+                             "was modified after the authority signed it at index %llu",
                              (unsigned long long)h->index);
 }
 
@@ -140,7 +142,9 @@ static int read_seal(struct reading *r)
             "cluster %s is not mirrored in this database, or its mirror was never signed",
             r->cluster_id);
     } else if (unhex(PQgetvalue(res, 0, 0), SIGNED_BACKUP_MAX, &r->seal) != 0) {
-        rc = errmsg_set(r->em, -ERR_CORRUPT, "rap.mirror_seals: cannot decode the seal");
+        rc = errmsg_set(r->em, -ERR_CORRUPT,
+                        "rap.mirror_seals: cannot decode the seal (the authority's signature over "
+                        "the mirror), so the mirror cannot be trusted");
     }
     if (rc == 0) {
         rc = seal_open(buf_blob(&r->seal), blob_of(NULL, 0), &r->head, r->em);
@@ -278,8 +282,10 @@ static int take_page(struct reading *r, const struct mirror_table *t, const char
     for (int i = 0; rc == 0 && i < PQntuples(page); i++) {
         rc = encode_row(r, t, page, i, &row);
         if (rc != 0) {
-            rc = errmsg_set(r->em, -ERR_CORRUPT, "rap.%s has a row that cannot be decoded",
-                            t->name);
+            rc = errmsg_set(
+                r->em, -ERR_CORRUPT,
+                "the PostgreSQL mirror is damaged: table rap.%s has a row that cannot be decoded",
+                t->name);
             break;
         }
         mirror_sums_add(&r->found, t, buf_blob(&row));
@@ -350,7 +356,8 @@ static int read_sums(struct reading *r)
         if (!mirror_sums_read(&r->stored, PQgetvalue(res, i, 0),
                               strtoll(PQgetvalue(res, i, 1), NULL, 10), PQgetvalue(res, i, 2))) {
             rc = errmsg_set(r->em, -ERR_CORRUPT,
-                            "rap.mirror_sums: cannot decode the checksum of %.64s",
+                            "the PostgreSQL mirror is damaged: rap.mirror_sums: cannot decode the "
+                            "checksum of %.64s",
                             PQgetvalue(res, i, 0));
         }
     }
@@ -476,7 +483,10 @@ static int check_references(struct reading *r)
         (void)snprintf(table, sizeof table, "%s", db_col_text(st, "name"));
     }
     db_done(st);
-    return broken ? errmsg_set(r->em, -ERR_CORRUPT, "rap.%s: a row violates a foreign key", table)
+    return broken ? errmsg_set(
+                        r->em, -ERR_CORRUPT,
+                        "the PostgreSQL mirror is damaged: rap.%s: a row violates a foreign key",
+                        table)
                   : 0;
 }
 

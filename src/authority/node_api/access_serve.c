@@ -86,7 +86,8 @@ static int start_logout(struct asking *q, const struct access_request *rq, struc
     call.args = buf_blob(&args);
     call.person = buf_blob(&person);
     if (rc == 0 && !logout_is_requested(a->fsm, signed_call.device_key, method, call.args)) {
-        rc = errmsg_set(em, -ERR_INVALID, "the request does not revoke the device that signed it");
+        rc = errmsg_set(em, -ERR_INVALID,
+                        "cannot log out: the request does not revoke the device that signed it");
     }
     if (rc == 0) {
         rc = a->admit_person(a, &call, actor, em);

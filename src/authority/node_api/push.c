@@ -105,7 +105,10 @@ int authority_sign_config(struct authority *a, const struct uuid *node_id,
     if (rc == -ERR_BUSY) {
         (void)errmsg_set(em, rc, "this authority does not know the cluster state yet");
     } else if (rc != 0) {
-        (void)errmsg_set(em, rc, "node %s is not in the state that this authority has applied", id);
+        (void)errmsg_set(em, rc,
+                         "node %s is not in the state that this authority has applied so far, so "
+                         "the authority has no configuration for the node",
+                         id);
     } else if (!push_is_ready(a, node_id)) {
         rc = errmsg_set(em, -ERR_BUSY,
                         "a quorum of the authorities has not signed this configuration yet");

@@ -77,11 +77,11 @@ int push_put_witness(struct authority *a, const struct uuid *node_id,
         msg.links = authority_set_links(
             a->fsm, authority_set_first_link(a->fsm, same ? held->set_seq : 0), &links);
         rc = links.err != 0 || msg.links.count > AUTHORITY_SET_LINKS_MAX
-                 ? errmsg_set(
-                       em, -ERR_TOO_LARGE,
-                       "the node is %u authority sets behind, which is more than a signed "
-                       "configuration can carry; run `rap authority anchor` with the root key",
-                       msg.links.count)
+                 ? errmsg_set(em, -ERR_TOO_LARGE,
+                              "the node is %u authority sets behind (changes to the list of "
+                              "trusted authorities), which is more than a signed configuration can "
+                              "carry; run `rap authority anchor` with the root key",
+                              msg.links.count)
                  : 0;
     }
     const struct history *part = NULL;

@@ -41,7 +41,9 @@ static void prepare(uv_work_t *req)
         w->rc = fsm_prepare(w->schema, buf_blob(&image), &w->state, &w->em);
     }
     if (w->rc == 0 && !fsm_prepared_fits(w->state, index, term)) {
-        w->rc = errmsg_set(&w->em, -ERR_CORRUPT, "the snapshot is newer than the log");
+        w->rc = errmsg_set(&w->em, -ERR_CORRUPT,
+                           "the leader's Raft snapshot is rejected: the snapshot is newer than the "
+                           "log position that the leader announced");
     }
     buf_fini(&image);
     struct fsm_sum sum; /* kept with the state: core asks for it on the loop */

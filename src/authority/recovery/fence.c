@@ -33,7 +33,9 @@ static int verify(struct authority *a, struct blob statement, struct recovery_st
 {
     uint8_t key[PKI_KEY_BYTES];
     if (!pki_trust_root_key(a->cfg.trust, key)) {
-        return errmsg_set(em, -ERR_BAD_CERT, "no root CA is trusted yet");
+        return errmsg_set(em, -ERR_BAD_CERT,
+                          "cannot verify the signature of a recovery: no root CA is trusted yet on "
+                          "this authority");
     }
     return statement_verify(statement, key, &a->cfg.cluster_id, ret, em);
 }

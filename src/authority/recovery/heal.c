@@ -78,17 +78,21 @@ static int verify(const struct pki_trust *trust, const struct uuid *cluster_id,
     uint8_t key[PKI_KEY_BYTES];
     struct recovery_statement s;
     if (statement.len == 0) {
-        return epoch == EPOCH_FIRST ? 0
-                                    : errmsg_set(em, -ERR_BAD_SIGNATURE,
-                                                 "no signed recovery statement proves epoch %llu",
-                                                 (unsigned long long)epoch);
+        return epoch == EPOCH_FIRST
+                   ? 0
+                   : errmsg_set(em, -ERR_BAD_SIGNATURE,
+                                "cannot repair this authority's Raft log from the leader: no "
+                                "signed recovery statement proves epoch %llu",
+                                (unsigned long long)epoch);
     }
     if (!pki_trust_root_key(trust, key)) {
         return errmsg_set(em, -ERR_BAD_CERT, "no root CA is trusted yet");
     }
     int rc = statement_verify(statement, key, cluster_id, &s, em);
     return rc == 0 && s.epoch != epoch
-               ? errmsg_set(em, -ERR_BAD_SIGNATURE, "the recovery statement is for another epoch")
+               ? errmsg_set(em, -ERR_BAD_SIGNATURE,
+                            "cannot repair this authority's Raft log from the leader: the recovery "
+                            "statement is for another epoch (recovery generation)")
                : rc;
 }
 

@@ -35,7 +35,8 @@ static int replay(struct recovery_plan *p, struct errmsg *em)
         buf_init(&image, IMAGE_MAX_BYTES);
         rc = raft_image_unpack(buf_blob(&l->snapshot_image), &image);
         rc = rc == 0 ? fsm_restore(p->fsm, buf_blob(&image), em)
-                     : errmsg_set(em, -ERR_CORRUPT, "cannot decompress the snapshot");
+                     : errmsg_set(em, -ERR_CORRUPT,
+                                  "cannot decompress the snapshot of the cluster state");
         buf_fini(&image);
         p->base_index = l->snapshot_index;
         p->base_term = l->snapshot_term;
@@ -115,7 +116,8 @@ static int check_head(const struct recovery_plan *p, const struct backup_file *f
                            blob_of(p->fsm->vars.audit_head, sizeof p->fsm->vars.audit_head));
     return same ? 0
                 : errmsg_set(em, -ERR_CORRUPT,
-                             "the state in the backup does not match the backup's header");
+                             "the state in the backup does not match the backup's header, so the "
+                             "backup is damaged");
 }
 
 int recovery_plan_of_backup(const struct backup_file *f, const struct uuid *node_id,
@@ -340,18 +342,21 @@ static int check_fits(const struct recovery_plan *p, const struct recovery_state
                                                : s->epoch == p->log.epoch + 1;
     if (!follows) {
         return errmsg_set(em, -ERR_CONFLICT,
-                          "the log is in epoch %llu, but the recovery statement starts epoch %llu",
+                          "cannot recover the cluster: the log is in epoch %llu, but the recovery "
+                          "statement starts epoch %llu",
                           (unsigned long long)p->log.epoch, (unsigned long long)s->epoch);
     }
     if (s->base_index != p->base_index || s->base_term != p->base_term ||
         !blob_equal(s->base_digest, blob_of(p->fsm->digest, sizeof p->fsm->digest))) {
         return errmsg_set(em, -ERR_CONFLICT,
-                          "the log has changed since the recovery statement was signed, and now "
-                          "ends at index %llu of term %llu",
+                          "cannot recover the cluster: the log has changed since the recovery "
+                          "statement was signed, and now ends at index %llu of term %llu",
                           (unsigned long long)p->base_index, (unsigned long long)p->base_term);
     }
     if (s->voters.count != 1 || !recovery_voter(s, 0, &voter) || !uuid_equal(&voter, &p->node_id)) {
-        return errmsg_set(em, -ERR_WRONG_NODE, "the recovery statement is for another authority");
+        return errmsg_set(em, -ERR_WRONG_NODE,
+                          "cannot recover the cluster on this host: the recovery statement is for "
+                          "another authority");
     }
     return 0;
 }
@@ -363,9 +368,12 @@ static int verify(const struct recovery_plan *p, struct blob statement,
     struct uuid cluster_id;
     struct buf root;
     buf_init(&root, CERT_DER_MAX);
-    int rc = trust_root_now(p->fsm->db, &root)
-                 ? root_public_key(buf_blob(&root), key, em)
-                 : errmsg_set(em, -ERR_NOT_FOUND, "the state has no trusted root CA");
+    int rc =
+        trust_root_now(p->fsm->db, &root)
+            ? root_public_key(buf_blob(&root), key, em)
+            : errmsg_set(
+                  em, -ERR_NOT_FOUND,
+                  "cannot verify the owner's signature: the cluster state has no trusted root CA");
     buf_fini(&root);
     CHECK(uuid_parse(p->fsm->vars.cluster_id, &cluster_id) == 0);
     return rc != 0 ? rc : statement_verify(statement, key, &cluster_id, ret, em);

@@ -42,10 +42,10 @@ static int check(const struct raft_store_loaded *l, uint64_t index,
                  const struct raft_store_entry *e, struct errmsg *em)
 {
     if (l->has_snapshot && index <= l->snapshot_index) {
-        return errmsg_set(
-            em, -ERR_CONFLICT,
-            "entry %llu was applied successfully, so it is not the entry that stops this authority",
-            (unsigned long long)index);
+        return errmsg_set(em, -ERR_CONFLICT,
+                          "Raft log entry %llu was applied successfully, so it is not the entry "
+                          "that stops this authority",
+                          (unsigned long long)index);
     }
     if (e == NULL) {
         return errmsg_set(em, -ERR_NOT_FOUND,
@@ -56,7 +56,7 @@ static int check(const struct raft_store_loaded *l, uint64_t index,
     return e->type == RAFT_COMMAND
                ? 0
                : errmsg_set(em, -ERR_CONFLICT,
-                            "entry %llu is a membership change and cannot be skipped",
+                            "Raft log entry %llu is a membership change and cannot be skipped",
                             (unsigned long long)index);
 }
 
@@ -86,10 +86,10 @@ static int plan(const struct raft_store_loaded *l, struct skip_plan *p, struct m
     put_commands(e->data, w, &d, &skipped);
     mp_doc_hex(w, &d, "statement", buf_blob(&p->statement));
     mp_doc_end(w, &d);
-    return !skipped
-               ? 0
-               : errmsg_set(em, -ERR_EXISTS, "entry %llu was already skipped on this authority",
-                            (unsigned long long)p->index);
+    return !skipped ? 0
+                    : errmsg_set(em, -ERR_EXISTS,
+                                 "Raft log entry %llu was already skipped on this authority",
+                                 (unsigned long long)p->index);
 }
 
 int skip_plan_open(const char *dir, const struct uuid *cluster_id, uint64_t index,

@@ -140,8 +140,9 @@ static int dispatch(struct fsm_ctx *x, const struct fsm_command *c)
         return fsm_refuse(x, -ERR_DENIED,
                           WHY(actor_not_allowed, (int)x->actor_kind.len,
                               (const char *)x->actor_kind.data, cmd_kind_name(x->cmd->kind)),
-                          "an actor of kind %.*s may not request %s", (int)x->actor_kind.len,
-                          (const char *)x->actor_kind.data, cmd_kind_name(x->cmd->kind));
+                          "permission denied: an actor of kind %.*s may not request %s",
+                          (int)x->actor_kind.len, (const char *)x->actor_kind.data,
+                          cmd_kind_name(x->cmd->kind));
     }
     bool needs_cluster = x->cmd->kind != CMD_CLUSTER_INIT && x->cmd->kind != CMD_LEVEL_RAISE;
     if (needs_cluster && x->v->cluster_id[0] == '\0') {
@@ -574,7 +575,9 @@ static int attempt(struct fsm *f, struct run *run, uint64_t index, uint64_t term
     struct fsm_vars before = f->vars;
     int rc = db_begin(f->db);
     if (rc != 0) {
-        return errmsg_set(em, rc, "cannot begin a transaction: %s", db_errmsg(f->db));
+        return errmsg_set(em, rc,
+                          "cannot begin a transaction in this authority's state database: %s",
+                          db_errmsg(f->db));
     }
     f->recording = true;
     f->told_changes = f->told_before = 0;
@@ -642,11 +645,15 @@ static int finish(struct fsm *f, const struct fsm_vars *before, uint64_t index, 
 static int check_position(const struct fsm *f, uint64_t index, uint64_t term, struct errmsg *em)
 {
     if (index <= f->vars.index || index > INT64_MAX) {
-        return errmsg_set(em, -ERR_CORRUPT, "entry %llu cannot follow entry %llu",
+        return errmsg_set(em, -ERR_CORRUPT,
+                          "this authority cannot apply its Raft log, which is damaged: entry %llu "
+                          "cannot follow entry %llu",
                           (unsigned long long)index, (unsigned long long)f->vars.index);
     }
     if (term < f->vars.term || term > INT64_MAX) {
-        return errmsg_set(em, -ERR_CORRUPT, "term %llu cannot follow term %llu",
+        return errmsg_set(em, -ERR_CORRUPT,
+                          "this authority cannot apply its Raft log, which is damaged: term %llu "
+                          "cannot follow term %llu",
                           (unsigned long long)term, (unsigned long long)f->vars.term);
     }
     return 0;

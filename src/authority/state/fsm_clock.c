@@ -36,7 +36,8 @@ int fsm_clock_set(struct fsm_ctx *x, const struct clock_set *b)
     }
     if (b->to_ms < founded_ms || ahead_ms < CLOCK_LEAP_MAX_MS) {
         return fsm_refuse(x, -ERR_CONFLICT, WHY(clock_reset_invalid),
-                          "the log time cannot be reset to this value");
+                          "the Raft log's time is not set back: the new time is before the "
+                          "cluster's creation, or too close to the log's current time");
     }
     x->now_ms = b->to_ms;
     x->v->time_ms = b->to_ms;

@@ -32,7 +32,8 @@ void fsm_command_read(struct blob in, struct fsm_command *ret)
 
 static int cannot_read(const char *name, int rc, struct errmsg *em)
 {
-    return errmsg_set(em, rc, "cannot decode the body of %s: %s", name, err_text(rc));
+    return errmsg_set(em, rc, "cannot decode the body of %s in a Raft log entry: %s", name,
+                      err_text(rc));
 }
 
 int fsm_command_certs_check(const struct fsm_command *c, struct errmsg *em)
@@ -50,11 +51,14 @@ int fsm_command_check(const struct fsm_command *c, unsigned level, struct errmsg
         return errmsg_set(em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, level, name, c->level);
     }
     if (c->cmd.kind == 0) {
-        return errmsg_set(em, c->unread, "cannot decode the command: %s", err_text(c->unread));
+        return errmsg_set(em, c->unread, "cannot decode the command in a Raft log entry: %s",
+                          err_text(c->unread));
     }
     if (name == NULL) {
-        return errmsg_set(em, c->unread, "this version does not support command %llu",
-                          (unsigned long long)c->cmd.kind);
+        return errmsg_set(
+            em, c->unread,
+            "this version does not support command %llu in the Raft log: upgrade this authority",
+            (unsigned long long)c->cmd.kind);
     }
     return cannot_read(name, c->unread, em);
 }
@@ -65,17 +69,20 @@ size_t fsm_entry_read(struct blob in, uint64_t term, struct fsm_command **ret, s
     *ret = NULL;
     int rc = msg_decode(&cmd_entry_desc, MSG_STRICT, in, &entry);
     if (rc != 0) {
-        (void)errmsg_set(em, rc, "cannot decode the entry: %s", err_text(rc));
+        (void)errmsg_set(em, rc, "cannot decode the entry of the Raft log: %s", err_text(rc));
         return 0;
     }
     if (entry.version != CMD_VERSION) {
-        (void)errmsg_set(em, -ERR_UNSUPPORTED, "the entry has unsupported version %llu",
+        (void)errmsg_set(em, -ERR_UNSUPPORTED,
+                         "the Raft log entry has unsupported version %llu: upgrade this authority",
                          (unsigned long long)entry.version);
         return 0;
     }
     if (entry.term != term) {
-        (void)errmsg_set(em, -ERR_CORRUPT, "the entry has term %llu, but the log has term %llu",
-                         (unsigned long long)entry.term, (unsigned long long)term);
+        (void)errmsg_set(
+            em, -ERR_CORRUPT,
+            "a Raft log entry is damaged: the entry has term %llu, but the log has term %llu",
+            (unsigned long long)entry.term, (unsigned long long)term);
         return 0;
     }
     struct fsm_command *list = xcalloc(entry.commands.count, sizeof *list);

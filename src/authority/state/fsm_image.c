@@ -254,7 +254,8 @@ int fsm_state_load(struct db *db, unsigned level, struct fsm_vars *ret_vars, uin
     }
     if (rc != 0) {
         return errmsg_set(em, -ERR_CORRUPT,
-                          "snapshot: the log position or audit log head does not match the rows");
+                          "snapshot: the log position or audit log head does not match the rows, "
+                          "so this copy of the cluster state is damaged");
     }
     *ret_vars = v;
     return 0;
@@ -342,7 +343,8 @@ int fsm_prepare(const struct db_migration *schema, struct blob image, struct fsm
                 struct errmsg *em)
 {
     if (image.len > IMAGE_MAX_BYTES) {
-        return errmsg_set(em, -ERR_TOO_LARGE, "the snapshot is too large (%zu bytes)", image.len);
+        return errmsg_set(em, -ERR_TOO_LARGE,
+                          "the snapshot of the cluster state is too large (%zu bytes)", image.len);
     }
     struct db *from = NULL;
     struct db *db = NULL;
@@ -383,7 +385,9 @@ int fsm_prepare(const struct db_migration *schema, struct blob image, struct fsm
     rc = fsm_witness_load(&p->made);
     if (rc != 0) {
         fsm_prepared_free(p);
-        return errmsg_set(em, rc, "snapshot: cannot compute the signed state from the rows");
+        return errmsg_set(em, rc,
+                          "snapshot: cannot compute the signed state from the rows, so this copy "
+                          "of the cluster state is unusable");
     }
     *ret = p;
     return 0;

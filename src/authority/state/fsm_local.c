@@ -77,9 +77,11 @@ int fsm_local_code(struct fsm_ctx *x, const struct device_bind *b, uint8_t ret[P
         rc = code_exists(x, ret);
     }
     if (rc > 0) {
-        return code_signed(x, b) ? 0
-                                 : fsm_refuse(x, -ERR_BAD_SIGNATURE, WHY(login_code_proof_invalid),
-                                              "the invite code's signature is not for this device");
+        return code_signed(x, b)
+                   ? 0
+                   : fsm_refuse(
+                         x, -ERR_BAD_SIGNATURE, WHY(login_code_proof_invalid),
+                         "login refused: the invite code's signature is not for this device");
     }
     memcpy(ret, b->code_hash.data, PKI_HASH_BYTES);
     return rc < 0 || !x->v->local_read_only

@@ -109,9 +109,9 @@ int fsm_proof_check(struct fsm_ctx *x, const struct person_proof *p,
     person_touch_hash(p->device_key.data, &said, ret_touch);
     if (p->time_ms <= fsm_clock_set_at(x->db, x->v->level)) {
         /* Its request id may be forgotten since. */
-        return fsm_refuse(
-            x, -ERR_EXPIRED, WHY(request_predates_clock_reset),
-            "the request was signed before the log time was reset; send the request again");
+        return fsm_refuse(x, -ERR_EXPIRED, WHY(request_predates_clock_reset),
+                          "the request was signed before the log time was reset (a correction of "
+                          "the cluster's clock); send the request again");
     }
     return off > ASK_AGE_MAX_MS || off < -ASK_AGE_MAX_MS
                ? fsm_refuse(

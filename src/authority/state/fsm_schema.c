@@ -105,7 +105,9 @@ int fsm_schema_check(struct db *db, const struct db_migration *schema, unsigned 
     int64_t known = db_migrations_count(schema);
     int rc = db_version(db, &level);
     if (rc != 0 || level < FSM_LEVEL_FIRST) {
-        return errmsg_set(em, -ERR_CORRUPT, "snapshot: the schema level is missing");
+        return errmsg_set(
+            em, -ERR_CORRUPT,
+            "snapshot: the schema level is missing, so this copy of the cluster state is damaged");
     }
     if (level > known) {
         return errmsg_set(em, -ERR_SCHEMA,
@@ -124,7 +126,9 @@ int fsm_schema_check(struct db *db, const struct db_migration *schema, unsigned 
         rc = schema_sum(db, seen, em);
     }
     if (rc == 0 && memcmp(expected, seen, sizeof seen) != 0) {
-        rc = errmsg_set(em, -ERR_CORRUPT, "snapshot: the schema does not match its schema level");
+        rc = errmsg_set(em, -ERR_CORRUPT,
+                        "snapshot: the schema does not match its schema level, so this copy of the "
+                        "cluster state is damaged");
     }
     *ret_level = (unsigned)level;
     return rc;

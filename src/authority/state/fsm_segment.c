@@ -159,13 +159,15 @@ int fsm_audit_seal(struct fsm_ctx *x, const struct audit_seal *b)
     struct fsm_segment s = {.number = b->number};
     uint64_t first = x->v->segments * HISTORY_PART + 1;
     if (b->number != x->v->segments + 1) {
-        return fsm_refuse(
-            x, -ERR_DECIDED, WHY(audit_segment_already_sealed, (unsigned long long)x->v->segments),
-            "%llu audit log segments are already sealed", (unsigned long long)x->v->segments);
+        return fsm_refuse(x, -ERR_DECIDED,
+                          WHY(audit_segment_already_sealed, (unsigned long long)x->v->segments),
+                          "the request to archive an audit log segment is out of date: %llu "
+                          "segments are already closed",
+                          (unsigned long long)x->v->segments);
     }
     if (x->v->audit_seq < first + HISTORY_PART || x->v->sealed_index == x->index) {
         return fsm_refuse(x, -ERR_CONFLICT, WHY(audit_segment_incomplete),
-                          "the audit log segment is not complete yet");
+                          "the audit log segment is not complete yet, so it cannot be archived");
     }
     int rc = collect(x->db, first, &s, &x->f->segment_hashes, &x->f->segment_rows);
     rc = rc != 0 ? rc : insert(x, &s, first);
@@ -230,7 +232,8 @@ static int check_row(struct db_stmt *st, uint64_t seq, const uint8_t prev[32], u
 {
     const struct audit_row row = row_of(st);
     if (row.seq != seq) {
-        return errmsg_set(em, -ERR_CORRUPT, "audit row %llu is missing", (unsigned long long)seq);
+        return errmsg_set(em, -ERR_CORRUPT, "the audit log is damaged: audit row %llu is missing",
+                          (unsigned long long)seq);
     }
     audit_row_hash(prev, &row, ret_hash);
     char id[UUID_TEXT_MAX];
@@ -242,7 +245,8 @@ static int check_row(struct db_stmt *st, uint64_t seq, const uint8_t prev[32], u
     hex_encode(ret_hash, 32, hash_hex);
     if (strcmp(prev_hex, db_col_text(st, "prev_hash")) != 0 ||
         strcmp(hash_hex, db_col_text(st, "hash")) != 0 || strcmp(id, db_col_text(st, "id")) != 0) {
-        return errmsg_set(em, -ERR_CORRUPT, "audit row %llu does not match its hash",
+        return errmsg_set(em, -ERR_CORRUPT,
+                          "the audit log is damaged: audit row %llu does not match its hash",
                           (unsigned long long)seq);
     }
     return 0;
@@ -272,7 +276,8 @@ int fsm_audit_ends(const struct fsm *f, const struct fsm_audit_at *at, struct er
 {
     return at->seq == f->vars.audit_seq && memcmp(at->head, f->vars.audit_head, 32) == 0
                ? 0
-               : errmsg_set(em, -ERR_CORRUPT, "audit row %llu is missing at the end",
+               : errmsg_set(em, -ERR_CORRUPT,
+                            "the audit log is damaged: audit row %llu is missing at the end",
                             (unsigned long long)at->seq + 1);
 }
 

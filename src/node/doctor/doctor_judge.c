@@ -146,10 +146,11 @@ static size_t judge_identity(const struct doctor_target *t, const struct doctor_
         doctor_check_set(c, "identity", CLI_CHECK_PASS, "ok",
                          "the authority's certificate chains to the root that this host trusts");
     } else if (is_wrong_pin(rc) && t->connected) {
-        doctor_check_set(c, "identity", CLI_CHECK_WARN, "other_root",
-                         "the authority at %s presents a root that is not in node.crt: a root CA "
-                         "rotation is in progress",
-                         at);
+        doctor_check_set(
+            c, "identity", CLI_CHECK_WARN, "other_root",
+            "the authority at %s presents a root that is not in node.crt: a root CA rotation is in "
+            "progress, and this node has not received its new certificate yet",
+            at);
         next(c, "wait until `rap trust show` on an authority lists no node as waiting", "");
     } else if (is_wrong_pin(rc)) {
         doctor_check_set(

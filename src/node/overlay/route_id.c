@@ -160,9 +160,11 @@ static int choose(struct node *n, const struct config_pool *pool, const char *se
         }
     }
     if (uuid_is_nil(&best)) {
-        return denied ? errmsg_set(em, -ERR_DENIED,
-                                   "a routing intent denies every path to the destination")
-                      : errmsg_set(em, -ERR_NOT_FOUND, "the pool has no other node");
+        return denied
+                   ? errmsg_set(em, -ERR_DENIED,
+                                "a routing intent denies every path to the destination")
+                   : errmsg_set(em, -ERR_NOT_FOUND,
+                                "cannot open a route: the pool has no other node than this node");
     }
     if (now_us == UINT64_MAX || now_us > best_us + best_us / 4) {
         *now = best;

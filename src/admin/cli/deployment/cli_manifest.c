@@ -87,7 +87,9 @@ static int put_words(struct reading *r, size_t line, const char *text)
     buf_add_str(&r->out->spec, "[");
     for (const char *c = text;; c++) {
         if (quote != '\0' && *c == '\0') {
-            return yaml_wrong(&r->in, line, "unterminated quote");
+            return yaml_wrong(
+                &r->in, line,
+                "unterminated quote in the workload's command: add the closing quote");
         }
         if (quote == '\0' && (*c == '\0' || *c == ' ' || *c == '\t' || *c == '\n')) {
             if (any) {

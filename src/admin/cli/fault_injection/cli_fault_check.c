@@ -153,7 +153,7 @@ static int verdict(struct cli *c, const struct op_history *h, const struct check
     }
     if (sum->unsure > 0) {
         (void)cli_fail(c, -ERR_TOO_LARGE, "write unique values, or check a shorter history",
-                       "the check was inconclusive for %u objects", sum->unsure);
+                       "the consistency check was inconclusive for %u objects", sum->unsure);
         return CLI_DEGRADED;
     }
     cli_note(c, "%u operations are consistent: %u acknowledged, %u refused, %u failed, %u unknown",

@@ -97,7 +97,8 @@ static int look_around(struct cli *c, struct voters *ret)
     }
     buf_fini(&doc);
     if (rc == CLI_OK && !here) {
-        return cli_fail(c, -ERR_NOT_AUTHORITY, NULL, "a scenario must run on an authority's host");
+        return cli_fail(c, -ERR_NOT_AUTHORITY, NULL,
+                        "a fault injection scenario must run on an authority's host");
     }
     (void)snprintf(ret->names[ret->count++], sizeof ret->names[0], "%s", ret->here);
     return rc;

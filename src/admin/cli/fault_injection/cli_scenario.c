@@ -135,7 +135,8 @@ static int check_step(const struct reading *r, const struct scenario_step *s, un
     }
     if (s->kind == STEP_LEADER && strcmp(s->word, "here") != 0 &&
         strcmp(s->word, "elsewhere") != 0) {
-        return yaml_wrong(&r->in, s->line, "leader must be \"here\" or \"elsewhere\"");
+        return yaml_wrong(&r->in, s->line,
+                          "leader must be \"here\" or \"elsewhere\" in a scenario step");
     }
     return 0;
 }

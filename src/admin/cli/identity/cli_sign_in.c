@@ -26,7 +26,9 @@ static int read_root(struct blob pem, struct pki_cert *ret, struct buf *ret_der,
         struct blob last = buf_blob(&der[count - 1]);
         rc = pki_cert_parse(last, ret, em);
         rc = rc == 0 && ret->kind != PKI_ROOT
-                 ? errmsg_set(em, -ERR_BAD_CERT, "the certificate chain has no root certificate")
+                 ? errmsg_set(
+                       em, -ERR_BAD_CERT,
+                       "cannot verify the server: the certificate chain has no root certificate")
                  : rc;
         buf_add(ret_der, last.data, last.len);
     }

@@ -21,8 +21,8 @@ static void say_next(struct cli *c, struct blob split)
     if (strcmp(status, "open") == 0) {
         cli_note(c,
                  "next: in cluster %s, run `rap split report --out FILE` on an authority other "
-                 "than the seed; then run `rap split finish %s --report FILE --dry-run` in this "
-                 "cluster to list the remaining steps",
+                 "than the seed (its first node); then run `rap split finish %s --report FILE "
+                 "--dry-run` in this cluster to list the remaining steps",
                  name, name);
     } else if (strcmp(status, "finished") == 0) {
         cli_note(
@@ -101,7 +101,9 @@ static int add_node(struct cli *c, struct terms *x, const char *name, struct uui
     int rc = util_fetch(c, "/v1/nodes/", name, &doc);
     mp_find_str(buf_blob(&doc), "id", text, sizeof text);
     if (rc == CLI_OK && uuid_parse(text, ret) != 0) {
-        rc = cli_fail(c, -ERR_MALFORMED, NULL, "the daemon's response has no node ID");
+        rc = cli_fail(c, -ERR_MALFORMED, NULL,
+                      "the daemon's response has no node ID: check that the CLI and the daemon "
+                      "have the same version");
     }
     buf_fini(&doc);
     for (uint32_t i = 0; rc == CLI_OK && i < x->count; i++) {
@@ -110,7 +112,9 @@ static int add_node(struct cli *c, struct terms *x, const char *name, struct uui
         }
     }
     if (rc == CLI_OK && x->count == SPLIT_NODES_MAX) {
-        return cli_fail(c, -ERR_TOO_LARGE, "run several smaller splits, each with its own seed",
+        return cli_fail(c, -ERR_TOO_LARGE,
+                        "run several smaller splits, each with its own seed (the first node of the "
+                        "new cluster)",
                         "a split can move at most %d nodes", SPLIT_NODES_MAX);
     }
     if (rc == CLI_OK) {
@@ -211,12 +215,12 @@ int cli_run_split_begin(struct cli *c)
         char pin[2 * PKI_HASH_BYTES + 1];
         uuid_format(&x->t.new_cluster_id, id);
         hex_encode(x->pin, sizeof x->pin, pin);
-        cli_note(
-            c,
-            "effect: %u %s will move to cluster %s (%s, root %.16s); they remain members of this "
-            "cluster until `rap split finish`, and the seed %s cannot be removed until then",
-            x->count, x->count == 1 ? "node" : "nodes", cli_get(c, "name"), id, pin,
-            cli_get(c, "seed"));
+        cli_note(c,
+                 "effect: %u %s will move to cluster %s (%s, root %.16s); they remain members of "
+                 "this cluster until `rap split finish`, and the seed %s (the new cluster's first "
+                 "node) cannot be removed until then",
+                 x->count, x->count == 1 ? "node" : "nodes", cli_get(c, "name"), id, pin,
+                 cli_get(c, "seed"));
         rc = owner_open(c, &x->t.cluster_id, NULL, &owner);
     }
     rc = rc != CLI_OK ? rc : cli_confirm(c, "Begin the split?");
@@ -303,12 +307,15 @@ static int sign_report(struct cli *c, struct blob doc, struct buf *out)
     mp_find_str(doc, "cluster_id", id, sizeof id);
     int rc = uuid_parse(id, &r.cluster_id) == 0
                  ? owner_open(c, &r.cluster_id, NULL, &owner)
-                 : cli_fail(c, -ERR_MALFORMED, NULL, "the daemon's response has no cluster ID");
+                 : cli_fail(c, -ERR_MALFORMED, NULL,
+                            "the daemon's response has no cluster ID: check that the CLI and the "
+                            "daemon have the same version");
     if (rc == CLI_OK) {
         int err = nodes.err != 0 ? nodes.err : split_report_sign(owner.key, &r, out);
         rc = err == 0 ? CLI_OK
                       : cli_fail(c, err, "use --node to list only the nodes that moved",
-                                 "the split report is too large: %s", err_text(err));
+                                 "the readiness report of the cluster split is too large: %s",
+                                 err_text(err));
     }
     owner_close(&owner);
     buf_fini(&nodes);
@@ -360,11 +367,13 @@ int cli_run_split_report(struct cli *c)
     util_path(&path, "/v1/split-report", NULL, "");
     join_names(c, &names);
     client_query(&path, "nodes", names.len == 0 ? NULL : buf_cstr(&names));
-    int rc = names.err == 0 ? client_get(c, &path, &doc)
-                            : cli_usage(c,
-                                        "run several smaller splits, each with its own seed, or "
-                                        "give the hosts shorter names",
-                                        "--node: too many names for one report");
+    int rc = names.err == 0
+                 ? client_get(c, &path, &doc)
+                 : cli_usage(
+                       c,
+                       "run several smaller splits, each with its own seed (the first node of the "
+                       "new cluster), or give the hosts shorter names",
+                       "--node: too many names for one report of a cluster split's readiness");
     rc = rc != CLI_OK ? rc : sign_report(c, buf_blob(&doc), &report);
     rc = rc != CLI_OK ? rc : write_report(c, buf_blob(&doc), buf_blob(&report));
     buf_fini(&path);
@@ -385,7 +394,9 @@ static int sign_end(struct cli *c, struct blob split, struct split_end *e, const
     mp_find_str(split, "id", id, sizeof id);
     int rc = uuid_parse(id, &e->split_id) == 0
                  ? util_own_cluster(c, &e->cluster_id)
-                 : cli_fail(c, -ERR_MALFORMED, NULL, "the daemon's response has no split ID");
+                 : cli_fail(c, -ERR_MALFORMED, NULL,
+                            "the daemon's response has no split ID: check that the CLI and the "
+                            "daemon have the same version");
     rc = rc != CLI_OK ? rc : owner_open(c, &e->cluster_id, NULL, &owner);
     rc = rc != CLI_OK ? rc : cli_confirm(c, question);
     if (rc == CLI_OK) {
@@ -492,8 +503,9 @@ int cli_run_split_finish(struct cli *c)
     if (rc == CLI_OK) {
         mp_find_str(buf_blob(&split), "name", name, sizeof name);
         cli_note(c,
-                 "effect: all nodes of the split are disabled in this cluster, the seed last; they "
-                 "remain members of %s only (`rap node enable` returns a node to this cluster)",
+                 "effect: all nodes of the split are disabled in this cluster, the seed (the new "
+                 "cluster's first node) last; they remain members of %s only (`rap node enable` "
+                 "returns a node to this cluster)",
                  name);
         pki_sha256(buf_blob(&report), hash);
         rc = sign_end(c, buf_blob(&split), &e, "Finish the split?", sig);

@@ -50,27 +50,32 @@ static int check_event(struct file_check *f, struct blob doc, struct errmsg *em)
     };
     mp_find_str(doc, "created_at", created_at, sizeof created_at);
     if (row.seq == 0 || clock_parse(created_at, &row.created_at) != 0) {
-        return errmsg_set(em, -ERR_MALFORMED, "the line is not an audit event");
+        return errmsg_set(em, -ERR_MALFORMED,
+                          "the line is not an audit event in the format of an audit log export");
     }
     if (f->rows == 0) {
         char prev[2 * PKI_HASH_BYTES + 1];
         mp_find_str(doc, "prev_hash", prev, sizeof prev);
         if (row.seq != 1 && hex_decode(prev, f->head, sizeof f->head) != 0) {
-            return errmsg_set(em, -ERR_MALFORMED, "the event lacks the hash of the previous event");
+            return errmsg_set(em, -ERR_MALFORMED,
+                              "the event lacks the hash of the previous event, so the audit log's "
+                              "hash chain cannot be verified");
         }
         f->first_seq = row.seq;
     }
     uint64_t due = f->first_seq + f->rows;
     if (row.seq != due) {
-        return errmsg_set(em, -ERR_CORRUPT, "event %llu is missing", (unsigned long long)due);
+        return errmsg_set(em, -ERR_CORRUPT, "audit event %llu is missing", (unsigned long long)due);
     }
     audit_row_hash(f->head, &row, hash);
     struct uuid made = uuid_make(row.created_at, hash);
     uuid_format(&made, id);
     if (!says_hash(doc, "prev_hash", f->head) || !says_hash(doc, "hash", hash) ||
         !blob_equal(text_of(doc, "id"), blob_str(id))) {
-        return errmsg_set(em, -ERR_CORRUPT, "event %llu does not match its hash",
-                          (unsigned long long)row.seq);
+        return errmsg_set(
+            em, -ERR_CORRUPT,
+            "audit event %llu does not match its hash, so the audit log was modified or damaged",
+            (unsigned long long)row.seq);
     }
     memcpy(f->head, hash, sizeof f->head);
     f->rows++;

@@ -383,8 +383,8 @@ static int show(struct cli *c, const struct map_rows *rows)
         buf_fini(&text);
     }
     if (err == 0 && m.links == 0) {
-        cli_note(c, "no node reports a link; if the overlay is off, enable it with `rap mesh set "
-                    "--overlay on`");
+        cli_note(c, "no node reports a link to another node; if the overlay is off, enable it with "
+                    "`rap mesh set --overlay on`");
     }
     map_fini(&m);
     return rc;

@@ -230,7 +230,7 @@ static void show_comparison(struct cli *c, struct blob doc)
     }
     show_list(c, doc, "tables", tables, ARRAY_SIZE(tables));
     show_list(c, doc, "rows", rows, ARRAY_SIZE(rows));
-    cli_note(c, "state at index %lld, mirror at %lld: %lld rows differ",
+    cli_note(c, "cluster state at index %lld, mirror at %lld: %lld rows differ in PostgreSQL",
              (long long)mp_find_int(doc, "index"), (long long)mp_find_int(doc, "mirror_index"),
              (long long)mp_find_int(doc, "differences"));
 }

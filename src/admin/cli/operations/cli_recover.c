@@ -108,7 +108,8 @@ static int sign_plan(struct cli *c, struct blob doc, struct cli_consent *ret)
         s.epoch != (uint64_t)mp_find_int(doc, "new_epoch") ||
         s.base_index != (uint64_t)mp_find_int(doc, "base_index")) {
         return cli_fail(c, -ERR_MALFORMED, NULL,
-                        "the statement to sign does not match the plan shown");
+                        "nothing was signed with the root key: the statement to sign does not "
+                        "match the plan shown for this recovery");
     }
     int rc = owner_open(c, &s.cluster_id, NULL, &owner);
     if (rc != CLI_OK) {
@@ -116,7 +117,7 @@ static int sign_plan(struct cli *c, struct blob doc, struct cli_consent *ret)
     }
     int err = statement_sign(owner.key, &s, &ret->statement);
     rc = err == 0 ? sign_issuer(c, &owner, doc, &ret->issuer)
-                  : cli_fail(c, err, NULL, "cannot sign the recovery statement");
+                  : cli_fail(c, err, NULL, "cannot sign the recovery statement with the root key");
     owner_close(&owner);
     return rc;
 }
@@ -143,7 +144,8 @@ static int sign_skip(struct cli *c, struct blob doc, struct cli_consent *ret)
         msg_decode(&entry_skip_desc, MSG_STRICT, statement, &s) != 0 ||
         s.index != (uint64_t)mp_find_int(doc, "index")) {
         return cli_fail(c, -ERR_MALFORMED, NULL,
-                        "the statement to sign does not match the entry shown");
+                        "nothing was signed with the root key: the statement to sign does not "
+                        "match the entry shown from the Raft log");
     }
     int rc = owner_open(c, &s.cluster_id, NULL, &owner);
     if (rc == CLI_OK) {
@@ -255,8 +257,9 @@ static int wait_epoch(struct cli *c, int64_t epoch, struct buf *doc)
             return cli_fail(c, -ERR_TIMEOUT,
                             "run `rap status`, and check the daemon's log on the authority "
                             "(`journalctl -u rap`)",
-                            "the authority has not reached epoch %lld after %us", (long long)epoch,
-                            c->timeout_ms / 1000);
+                            "the recovery has not completed: the authority has not reached epoch "
+                            "%lld after %us",
+                            (long long)epoch, c->timeout_ms / 1000);
         }
         buf_clear(doc);
         int rc = client_once(c, "GET", "/v1/status", blob_of(NULL, 0), NULL,
@@ -348,7 +351,9 @@ static int sign_consent(struct cli *c, struct blob report, uint8_t sig[PKI_SIG_B
                                     .rows = (uint64_t)mp_find_int(report, "rows_total")};
     mp_find_str(report, "node_id", text, sizeof text);
     if (uuid_parse(text, &consent.node_id) != 0) {
-        return cli_fail(c, -ERR_MALFORMED, NULL, "the divergence report has no node ID");
+        return cli_fail(c, -ERR_MALFORMED, NULL,
+                        "cannot merge the authority: the divergence report has no node ID (the "
+                        "report lists the writes that a recovery discards)");
     }
     int rc = util_own_cluster(c, &consent.cluster_id);
     rc = rc != CLI_OK ? rc : owner_open(c, &consent.cluster_id, NULL, &owner);
@@ -370,8 +375,8 @@ int cli_run_partition_merge(struct cli *c)
                                       : blob_of(NULL, 0);
     if (rc == CLI_OK && report.len == 0) {
         rc = cli_fail(c, -ERR_NOT_FOUND,
-                      "check `rap partition reports`; a fenced authority sends its report "
-                      "automatically when it reaches the leader",
+                      "check `rap partition reports`; an authority that a recovery excluded "
+                      "reports its discarded writes automatically when it reaches the leader",
                       "no divergence report from %s", c->operands[0]);
     }
     if (rc != CLI_OK) {

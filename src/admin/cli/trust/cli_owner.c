@@ -288,7 +288,8 @@ int owner_read_trust(struct cli *c, struct blob trust, struct uuid *ret_cluster_
             return CLI_OK;
         }
     }
-    return cli_fail(c, -ERR_MALFORMED, NULL, "the response contains no active root");
+    return cli_fail(c, -ERR_MALFORMED, NULL,
+                    "the authority's response contains no active root CA: check `rap trust show`");
 }
 
 int owner_parse_hex(struct blob hex, struct pki_cert *ret)

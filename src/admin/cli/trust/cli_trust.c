@@ -202,7 +202,10 @@ static int sign(struct cli *c, struct rotation *ro)
     record.roots = (struct mp_list){.raw = buf_blob(&list), .count = count};
     int err = pki_trust_record_sign(&record, keys, ro->count, &ro->record, &em);
     buf_fini(&list);
-    return err == 0 ? CLI_OK : cli_fail(c, err, NULL, "cannot sign the trust record: %s", em.text);
+    return err == 0 ? CLI_OK
+                    : cli_fail(c, err, NULL,
+                               "cannot sign the trust record (the list of trusted root CAs): %s",
+                               em.text);
 }
 
 /* Every authority's CA, certified by the root that becomes the active one. */
@@ -249,7 +252,9 @@ static int put_set(struct cli *c, struct rotation *ro, struct util_body *body)
         return CLI_OK; /* the cluster is older than authority sets */
     }
     if (hex_decode(hex, bytes, n) != 0 || witness_set_read(blob_of(bytes, n), &held, NULL) != 0) {
-        return cli_fail(c, -ERR_BAD_SET, NULL, "cannot parse the authority set");
+        return cli_fail(c, -ERR_BAD_SET, NULL,
+                        "cannot parse the authority set (the signed list of trusted authorities) "
+                        "that the cluster sent");
     }
     buf_init(&statement, AUTHORITY_SET_MAX);
     buf_init(&signed_set, SIGNED_SET_MAX);
@@ -289,7 +294,8 @@ static int show_set(struct cli *c, struct blob trust, struct blob statement)
     struct witness_set set;
     if (statement.len == 0 || witness_set_read(statement, &set, NULL) != 0) {
         return cli_fail(c, -ERR_UNSUPPORTED, NULL,
-                        "the cluster proposes no authority set: upgrade all authorities first");
+                        "the cluster proposes no authority set (list of trusted authorities) to "
+                        "sign: upgrade all authorities first");
     }
     cli_note(c,
              "effect: nodes require signatures from a quorum of these %zu authorities:", set.count);

@@ -60,7 +60,9 @@ static int serve(struct http *h, const struct admin_guest *g, struct errmsg *em)
             }
             return rc;
     }
-    return errmsg_set(em, -ERR_UNSUPPORTED, "unsupported connection type"); /* of a newer ingress */
+    return errmsg_set(em, -ERR_UNSUPPORTED,
+                      "unsupported connection type from a web ingress node, which runs a newer "
+                      "version: upgrade this authority"); /* of a newer ingress */
 }
 
 void ingress_take_guests(struct http *h)

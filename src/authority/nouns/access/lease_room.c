@@ -92,11 +92,11 @@ static int check_quota(struct fsm_ctx *x, const char *entry, const char *resourc
     if (count < ORGANIZATION_LEASES_MAX) {
         return 0;
     }
-    return fsm_refuse(
-        x, -ERR_BUSY, WHY_NEW(lease_quota_reached),
-        "the nodes of this resource are full, and its organization has reached its quota of %d "
-        "leases and access requests there: close sessions that are no longer needed",
-        ORGANIZATION_LEASES_MAX);
+    return fsm_refuse(x, -ERR_BUSY, WHY_NEW(lease_quota_reached),
+                      "the nodes of this resource have reached their limit of leases, and its "
+                      "organization has reached its quota of %d leases and access requests on "
+                      "these nodes: close sessions that are no longer needed",
+                      ORGANIZATION_LEASES_MAX);
 }
 
 /* Ends at most `wanted` leases of the organization that exceeds its quota most: access requests first, open sessions last. */
@@ -171,15 +171,16 @@ int fsm_lease_room(struct fsm_ctx *x, const char *entry, const char *resource)
         return rc;
     }
     if (now && there.bytes > LEASES_BYTES_MAX) {
-        return fsm_refuse(x, -ERR_BUSY, WHY(lease_size_limit_reached, (long long)there.count),
-                          "these nodes already have %lld leases, which fill their configuration to "
-                          "its size limit; run `rap lease list` and revoke unused leases",
-                          (long long)there.count);
+        return fsm_refuse(
+            x, -ERR_BUSY, WHY(lease_size_limit_reached, (long long)there.count),
+            "the nodes of this connection already have %lld leases, which fill their configuration "
+            "to its size limit; run `rap lease list` and revoke unused leases",
+            (long long)there.count);
     }
     return there.count >= LEASES_OF_NODE_MAX
                ? fsm_refuse(x, -ERR_BUSY, WHY(lease_limit_reached, LEASES_OF_NODE_MAX),
-                            "these nodes have reached the limit of %d leases; run `rap lease list` "
-                            "and revoke unused leases",
+                            "the nodes of this connection have reached the limit of %d leases; run "
+                            "`rap lease list` and revoke unused leases",
                             LEASES_OF_NODE_MAX)
                : 0;
 }

@@ -174,7 +174,9 @@ static int find_owner(struct fsm_ctx *x, const struct session_report *b, const c
     db_done(st);
     if (others && x->v->level >= LEVEL_29) {
         return fsm_refuse(x, -ERR_DENIED, WHY(session_on_other_node, id),
-                          "session %s is open on another node", id);
+                          "session %s is open on another node, so this node cannot report its "
+                          "events to the audit log",
+                          id);
     }
     return rc < 0 ? rc : known;
 }
@@ -249,8 +251,9 @@ int fsm_session_report(struct fsm_ctx *x, const struct session_report *given)
     }
     if (b->event < SESSION_OPENED || b->event >= ARRAY_SIZE(events) ||
         b->closed_at_ms < (b->event == SESSION_CLOSED ? b->opened_at_ms : 0)) {
-        return fsm_refuse(x, -ERR_INVALID, WHY(session_event_out_of_order),
-                          "the session event is out of order");
+        return fsm_refuse(
+            x, -ERR_INVALID, WHY(session_event_out_of_order),
+            "cannot record a session in the audit log: the session event is out of order");
     }
     int known = find_owner(x, b, fsm_id(&b->session_id, id), egress.id, &owner);
     int told = known < 0 ? known : is_audited(x, id, b->event);

@@ -193,23 +193,26 @@ static int check_order(struct fsm_ctx *x, const struct workspace_gate *b, const 
                  all = ARRAY_SIZE(gates);
     if (gate == all) {
         return fsm_refuse(x, -ERR_INVALID, WHY(workspace_gate_unknown),
-                          "unknown gate; the gates are operator_confirmation, binary, permission, "
-                          "supervisor, health_probe, payload and enablement");
+                          "unknown gate; the checks (gates) that enable browser desktops on a node "
+                          "are operator_confirmation, binary, permission, supervisor, "
+                          "health_probe, payload and enablement");
     }
     if (b->enables != (gate == all - 1 && !b->stopped)) {
-        return fsm_refuse(
-            x, -ERR_INVALID, WHY(workspace_enable_flag_invalid),
-            "`enable` is required for the enablement gate and is not allowed for other gates");
+        return fsm_refuse(x, -ERR_INVALID, WHY(workspace_enable_flag_invalid),
+                          "to enable browser desktops, `enable` is required for the enablement "
+                          "gate and is not allowed for other gates");
     }
     if (l->next == all && !(b->stopped && gate == all - 1)) {
-        return fsm_refuse(x, -ERR_CONFLICT, WHY(workspace_gates_already_passed),
-                          "all gates have already been passed; run `rap workspace close` to "
-                          "disable desktop access");
+        return fsm_refuse(
+            x, -ERR_CONFLICT, WHY(workspace_gates_already_passed),
+            "all gates have already been passed (the checks that enable browser desktops on the "
+            "node); run `rap workspace close` to disable desktop access");
     }
     return l->next == all || gate == l->next
                ? 0
                : fsm_refuse(x, -ERR_CONFLICT, WHY(workspace_gate_out_of_order, gates[l->next]),
-                            "gates must be passed in order, and the next gate is %s",
+                            "browser desktops are enabled by a series of checks: the gates must be "
+                            "passed in order, and the next gate is %s",
                             gates[l->next]);
 }
 

@@ -171,10 +171,11 @@ int rollout_judge(struct prepare *p, uint64_t window_ms, uint64_t watch_ms,
                   const struct mp_list *canary, const struct mp_list *rings)
 {
     if (window_ms != 0 && (int64_t)window_ms != rollout_window(window_ms, 0)) {
-        return errmsg_set(p->em, -ERR_INVALID, "window must be between 5s and 10m");
+        return errmsg_set(p->em, -ERR_INVALID, "the rollout's window must be between 5s and 10m");
     }
     if (watch_ms != 0 && (int64_t)watch_ms != rollout_watch(watch_ms)) {
-        return errmsg_set(p->em, -ERR_INVALID, "watch must be at most 7d");
+        return errmsg_set(p->em, -ERR_INVALID,
+                          "the rollout's soak time is too long: watch must be at most 7d");
     }
     int rc = place_judge(p, canary);
     return rc != 0 ? rc : place_judge(p, rings);
@@ -395,7 +396,8 @@ int fsm_rollout_step(struct fsm_ctx *x, const struct rollout_step *b)
         return rc;
     }
     if (strcmp(last.id, id) != 0 || strcmp(last.status, "ended") == 0) {
-        return fsm_refuse(x, -ERR_CONFLICT, WHY(rollout_superseded), "another rollout has started");
+        return fsm_refuse(x, -ERR_CONFLICT, WHY(rollout_superseded),
+                          "cannot advance the rollout: another rollout has started since");
     }
     /* The leader may have asked for more before it saw that people want no more. */
     const bool held = strcmp(last.status, "paused") == 0 || strcmp(last.status, "halted") == 0;
@@ -408,7 +410,8 @@ int fsm_rollout_step(struct fsm_ctx *x, const struct rollout_step *b)
         known = known || blob_equal(b->status, blob_str(one ? of_nodes[i] : of_all[i]));
     }
     if (!known) {
-        return fsm_refuse(x, -ERR_INVALID, WHY(rollout_step_invalid), "invalid rollout step");
+        return fsm_refuse(x, -ERR_INVALID, WHY(rollout_step_invalid),
+                          "invalid rollout step: the new status of the rollout or node is unknown");
     }
     if (one) {
         struct db_stmt *st = db_prepare(x->db, "SELECT 1 FROM nodes WHERE id = ?");

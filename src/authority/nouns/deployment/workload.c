@@ -73,7 +73,8 @@ static int judge_apply(struct prepare *p, const void *body)
          b->watch_ms > 0)) {
         workload_spec_fini(&spec);
         return errmsg_set(p->em, -ERR_INVALID,
-                          "canary, ring, at_most, window and watch require `rollout`");
+                          "the options canary, ring, at_most, window and watch require `rollout`, "
+                          "because they control a staged rollout");
     }
     if (rc == 0) {
         workload_spec_fini(&spec);
@@ -308,8 +309,8 @@ static int check_approval(struct fsm_ctx *x, const struct workload_approve *b, c
              : b->digest.len < WORKLOAD_DIGEST_SEEN
                  ? fsm_refuse(x, -ERR_FINGERPRINT,
                               WHY(workload_digest_too_short, WORKLOAD_DIGEST_SEEN, has_it),
-                              "at least %d digits of the digest are required; run `rap %s show` to "
-                              "see the digest",
+                              "to approve a workload manifest, at least %d digits of the digest "
+                              "are required; run `rap %s show` to see the digest",
                               WORKLOAD_DIGEST_SEEN, has_it)
              : strlen(digest) < b->digest.len || memcmp(digest, b->digest.data, b->digest.len) != 0
                  ? fsm_refuse(x, -ERR_FINGERPRINT, WHY(workload_digest_mismatch, has_it),

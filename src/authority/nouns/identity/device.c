@@ -398,8 +398,9 @@ int fsm_device_accredit(struct fsm_ctx *x, const struct device_accredit *b)
         return rc;
     }
     if (strcmp(id, x->person.device_id) == 0) {
-        return fsm_refuse(x, -ERR_DENIED, WHY(device_cannot_accredit_itself),
-                          "a device cannot accredit itself; use another device");
+        return fsm_refuse(
+            x, -ERR_DENIED, WHY(device_cannot_accredit_itself),
+            "a device cannot accredit itself (mark itself as trusted); use another device");
     }
     struct db_stmt *st = db_prepare(
         x->db, "SELECT 1 FROM admin_devices WHERE id = ? AND trust_state = 'known' AND"
@@ -412,7 +413,9 @@ int fsm_device_accredit(struct fsm_ctx *x, const struct device_accredit *b)
     if (rc <= 0) {
         return rc < 0 ? rc
                       : fsm_refuse(x, -ERR_DECIDED, WHY(device_not_accreditable, id),
-                                   "device %s is already accredited, or is revoked or expired", id);
+                                   "device %s is already accredited (marked as trusted), or is "
+                                   "revoked or expired",
+                                   id);
     }
     st = db_prepare(x->db, "UPDATE admin_devices SET accredited_at = ? WHERE id = ?");
     db_bind_int(st, x->now_ms);

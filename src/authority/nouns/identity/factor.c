@@ -81,7 +81,7 @@ static int read_factor(struct fsm_ctx *x, struct new_factor *f)
     if (!said_plain(body, "kind", &kind) || !factor_kind_read(kind, &f->kind) ||
         f->kind == FACTOR_RECOVERY) {
         return fsm_refuse(x, -ERR_INVALID, WHY(factor_kind_invalid),
-                          "kind must be passkey or password");
+                          "the MFA factor's kind must be passkey or password");
     }
     if (!said_plain_or_none(body, "name", &f->name) || !is_clean(f->name)) {
         return fsm_refuse(x, -ERR_INVALID, WHY(factor_name_invalid, NAME_MAX_BYTES),

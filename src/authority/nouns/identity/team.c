@@ -39,8 +39,9 @@ static int judge_create(struct prepare *p, const void *body)
     const struct team_create *b = body;
     return b->idp_group.len == 0 || !uuid_is_nil(&b->idp_id)
                ? 0
-               : errmsg_set(p->em, -ERR_INVALID,
-                            "a group requires an identity provider; specify --from");
+               : errmsg_set(
+                     p->em, -ERR_INVALID,
+                     "mapping a team to a group requires an identity provider; specify --from");
 }
 
 COMMAND(team_create, IN_CLUSTER, WIDENS_IF(idp_id), .judge = judge_create,
@@ -52,9 +53,10 @@ static int feed(struct fsm_ctx *x, const char *team, const struct team_create *b
 {
     char idp[UUID_TEXT_MAX];
     if (uuid_is_nil(&b->idp_id)) {
-        return b->idp_group.len == 0 ? 0
-                                     : fsm_refuse(x, -ERR_INVALID, WHY(team_idp_required),
-                                                  "a group requires an identity provider");
+        return b->idp_group.len == 0
+                   ? 0
+                   : fsm_refuse(x, -ERR_INVALID, WHY(team_idp_required),
+                                "mapping a team to a group requires an identity provider");
     }
     struct db_stmt *st = db_prepare(x->db, "SELECT 1 FROM idps WHERE id = ?");
     db_bind_text(st, fsm_id(&b->idp_id, idp));

@@ -89,8 +89,9 @@ static int add_checks(struct fsm_ctx *x, const struct authority_add *b, const st
     }
     int rc = fsm_is_banned(x, fsm_hex(b->issuer_fingerprint, issuer));
     if (rc == 1) {
-        return fsm_refuse(x, -ERR_KEY_REVOKED, WHY(ca_key_revoked),
-                          "the key of this CA was revoked; create a new key");
+        return fsm_refuse(
+            x, -ERR_KEY_REVOKED, WHY(ca_key_revoked),
+            "cannot add the authority: the key of this CA was revoked; create a new key");
     }
     if (rc < 0) {
         return rc;
@@ -101,7 +102,7 @@ static int add_checks(struct fsm_ctx *x, const struct authority_add *b, const st
     rc = fsm_exists(st);
     if (rc == 1) {
         return fsm_refuse(x, -ERR_KEY_KNOWN, WHY(ca_key_in_use),
-                          "another authority uses this CA key");
+                          "cannot add the authority: another authority uses this CA key");
     }
     int64_t present = 0;
     if (rc == 0) {
@@ -371,7 +372,9 @@ int fsm_authority_expire(struct fsm_ctx *x, const struct authority_expire *b)
     if (since == 0 || x->now_ms - since < AUTHORITY_WAIT_MAX_MS ||
         strcmp(n.authority, voter) == 0) {
         return fsm_refuse(x, -ERR_CONFLICT, WHY(authority_catch_up_not_expired, n.name),
-                          "the catch-up period of authority %s has not expired", n.name);
+                          "the new authority is not removed yet, because it still has time to copy "
+                          "the Raft log: the catch-up period of authority %s has not expired",
+                          n.name);
     }
     return take_out(x, &n, blob_str("never caught up"));
 }

@@ -29,9 +29,10 @@ static int members_are_authorities(struct fsm_ctx *x, const struct witness_set *
         db_bind_text(st, fsm_hex(blob_of(set->members[i].fingerprint, 32), fingerprint));
         int rc = fsm_exists(st);
         if (rc == 0) {
-            return fsm_refuse(
-                x, -ERR_NOT_AUTHORITY, WHY(authority_set_member_unknown, id),
-                "the authority set lists %s with a key that does not belong to an authority", id);
+            return fsm_refuse(x, -ERR_NOT_AUTHORITY, WHY(authority_set_member_unknown, id),
+                              "the new list of trusted authorities is refused: the authority set "
+                              "lists %s with a key that does not belong to an authority",
+                              id);
         }
         if (rc < 0) {
             return rc;
@@ -75,16 +76,19 @@ int fsm_take_link(struct fsm_ctx *x, struct blob link, struct witness_set *ret)
         return fsm_refuse(x, rc, WHY(authority_set_invalid, em.old), "%s", em.text);
     }
     if (next.seq == held.seq) {
-        return fsm_refuse(x, -ERR_DECIDED,
-                          WHY(authority_set_already_active, (unsigned long long)held.seq),
-                          "authority set %llu is already active", (unsigned long long)held.seq);
+        return fsm_refuse(
+            x, -ERR_DECIDED, WHY(authority_set_already_active, (unsigned long long)held.seq),
+            "the list of trusted authorities is unchanged: authority set %llu is already active",
+            (unsigned long long)held.seq);
     }
     if (next.epoch != x->v->epoch) {
-        return fsm_refuse(x, -ERR_BAD_SET,
-                          WHY(authority_set_epoch_mismatch, (unsigned long long)next.epoch,
-                              (unsigned long long)x->v->epoch),
-                          "the authority set is for epoch %llu, but the cluster is in epoch %llu",
-                          (unsigned long long)next.epoch, (unsigned long long)x->v->epoch);
+        return fsm_refuse(
+            x, -ERR_BAD_SET,
+            WHY(authority_set_epoch_mismatch, (unsigned long long)next.epoch,
+                (unsigned long long)x->v->epoch),
+            "the new list of trusted authorities is from another recovery generation: the "
+            "authority set is for epoch %llu, but the cluster is in epoch %llu",
+            (unsigned long long)next.epoch, (unsigned long long)x->v->epoch);
     }
     rc = members_are_authorities(x, &next);
     if (rc == 0) {

@@ -112,8 +112,10 @@ COMMAND_OF_NOBODY(cluster_init);
 int fsm_cluster_init(struct fsm_ctx *x, const struct cluster_init *b)
 {
     if (x->v->cluster_id[0] != '\0') {
-        return fsm_refuse(x, -ERR_EXISTS, WHY(cluster_already_initialized, x->v->cluster_id),
-                          "this log already contains cluster %s", x->v->cluster_id);
+        return fsm_refuse(
+            x, -ERR_EXISTS, WHY(cluster_already_initialized, x->v->cluster_id),
+            "cannot create a cluster: this authority's Raft log already contains cluster %s",
+            x->v->cluster_id);
     }
     if (!text_is_name((const char *)b->name.data, b->name.len)) {
         return fsm_refuse(

@@ -264,7 +264,7 @@ static int join_checks(struct fsm_ctx *x, const struct join_submit *b, struct ch
     pki_fingerprint(b->public_key.data, own);
     if (!blob_equal(b->fingerprint, blob_of(own, sizeof own))) {
         return fsm_refuse(x, -ERR_FINGERPRINT, WHY(join_fingerprint_mismatch),
-                          "the fingerprint does not match the key");
+                          "the join request is refused: the fingerprint does not match the key");
     }
     (void)fsm_hex(b->fingerprint, ret->fingerprint);
     int rc = token_by_hash(x, b->token_hash, &ret->token);

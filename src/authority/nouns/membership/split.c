@@ -96,10 +96,10 @@ int fsm_split_begin(struct fsm_ctx *x, const struct split_begin *b)
     }
     rc = split_terms_verify(b->terms, b->signature, key, &t);
     if (rc != 0) {
-        return rc == -ERR_DENIED
-                   ? not_the_owner(x)
-                   : fsm_refuse(x, rc, WHY(split_terms_invalid, old_err_text(rc)),
-                                "the terms of the split are invalid: %s", err_text(rc));
+        return rc == -ERR_DENIED ? not_the_owner(x)
+                                 : fsm_refuse(x, rc, WHY(split_terms_invalid, old_err_text(rc)),
+                                              "the parameters of the cluster split are invalid: %s",
+                                              err_text(rc));
     }
     rc = split_begin_refusal(x->db, x->cluster_id, &t, &refused, &em);
     if (rc != 0 || refused != 0) {
@@ -257,11 +257,12 @@ int fsm_split_holds(struct fsm_ctx *x, const struct fsm_node *n, bool force)
     if (rc <= 0) {
         return rc;
     }
-    return fsm_refuse(
-        x, -ERR_SPLIT_NOT_READY, WHY(node_is_split_seed, n->name, s.name, s.name, s.name),
-        "node %s is the seed of the open split %s; run `rap split finish %s --report FILE` to list "
-        "the failed checks, run `rap split cancel %s` to cancel the split, or use --force",
-        n->name, s.name, s.name, s.name);
+    return fsm_refuse(x, -ERR_SPLIT_NOT_READY,
+                      WHY(node_is_split_seed, n->name, s.name, s.name, s.name),
+                      "node %s is the seed of the open split %s (the first node of the new "
+                      "cluster); run `rap split finish %s --report FILE` to list the failed "
+                      "checks, run `rap split cancel %s` to cancel the split, or use --force",
+                      n->name, s.name, s.name, s.name);
 }
 
 /* --- what is told of them --- */

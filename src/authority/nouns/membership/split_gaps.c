@@ -412,10 +412,11 @@ int split_names_fit(struct db *db, const struct split_terms *t, struct errmsg *e
         msg_list_add(&split_report_node_desc, &row, &nodes, &count);
     }
     if (rc == 0 && nodes.err != 0) {
-        rc = errmsg_set(em, -ERR_TOO_LARGE,
-                        "the names of these %u nodes do not fit in one report; use several splits, "
-                        "each with its own seed node",
-                        t->nodes.count);
+        rc = errmsg_set(
+            em, -ERR_TOO_LARGE,
+            "the names of these %u nodes do not fit in one report of a cluster split's readiness; "
+            "use several splits, each with its own seed node (the first node of the new cluster)",
+            t->nodes.count);
     }
     buf_fini(&nodes);
     return rc;

@@ -191,8 +191,9 @@ static int check_meaning(struct fsm_ctx *x, const struct intent_create *b)
     if (blob_equal(b->policy, blob_str("direct"))) {
         return to_any || from_any || !via_any || b->qos_class.len > 0
                    ? fsm_refuse(x, -ERR_INVALID, WHY(intent_direct_invalid),
-                                "a direct intent discloses node addresses, so it requires --from "
-                                "and --to other than any, and allows neither --via nor --qos")
+                                "a routing intent with the policy direct discloses node addresses, "
+                                "so it requires --from and --to other than any, and allows neither "
+                                "--via nor --qos")
                    : 0;
     }
     if (via_any && !blob_equal(b->policy, blob_str("deny")) && b->qos_class.len == 0) {
@@ -219,14 +220,15 @@ static int check_service(struct fsm_ctx *x, const struct intent_create *b)
         return 0;
     }
     if (!is_one_of(b->service_class, service_class_names)) {
-        return fsm_refuse(x, -ERR_INVALID, WHY(intent_service_invalid),
-                          "the service must be synthetic, remote_workspace or vpn_packet");
+        return fsm_refuse(
+            x, -ERR_INVALID, WHY(intent_service_invalid),
+            "in a routing intent, the service must be synthetic, remote_workspace or vpn_packet");
     }
     if (!blob_equal(b->policy, blob_str("deny")) || !blob_equal(b->via_kind, blob_str("any")) ||
         b->qos_class.len > 0) {
         return fsm_refuse(x, -ERR_INVALID, WHY(intent_service_requires_deny),
-                          "an intent for a service must have the policy deny and no --via or "
-                          "--qos, because all traffic between two nodes shares one path");
+                          "a routing intent for a service must have the policy deny and no --via "
+                          "or --qos, because all traffic between two nodes shares one path");
     }
     return 0;
 }

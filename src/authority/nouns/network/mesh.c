@@ -150,11 +150,11 @@ static int check_node_mesh(struct fsm_ctx *x, const struct node_mesh_set *b)
 {
     if (!is_inheritable(b->overlay) || !is_inheritable(b->synthetic)) {
         return fsm_refuse(x, -ERR_INVALID, WHY(node_mesh_switch_invalid),
-                          "overlay and synthetic must be on, off or inherit");
+                          "the settings overlay and synthetic must be on, off or inherit");
     }
     if (!mesh_kind_is_known(b->kind)) {
         return fsm_refuse(x, -ERR_INVALID, WHY(node_mesh_kind_invalid),
-                          "kind must be auto, thin, normal or core");
+                          "the node's overlay kind must be auto, thin, normal or core");
     }
     if (b->region.len > 0 && !text_is_name((const char *)b->region.data, b->region.len)) {
         return fsm_refuse(

@@ -515,7 +515,8 @@ int fsm_vpn_take(struct fsm_ctx *x, const struct vpn_take *b)
     /* An owner that is cut off from here goes on as long as all that it knows of let it: this one has to be one of them. */
     if (added_at > v.owned_at && !b->asked) {
         return fsm_refuse(x, -ERR_CONFLICT, WHY(gateway_not_acknowledged),
-                          "the active router does not know about this standby router yet");
+                          "cannot fail over the subnet: the active router does not know about this "
+                          "standby router yet");
     }
     rc = set_owner(x, &v, id, "taken_over");
     rc = rc != 0 ? rc : audit(x, "vpn_taken_over", v.id, (int64_t)b->silent_ms);
@@ -594,8 +595,10 @@ int fsm_vpn_fence(struct fsm_ctx *x, const struct vpn_fence *b)
     rc = rc != 0 ? rc : has_node(x, &v, fsm_id(&out.node_id, id));
     if (rc != 1) {
         return rc < 0 ? rc
-                      : fsm_refuse(x, -ERR_DECIDED, WHY(gateway_already_removed, v.name),
-                                   "the node is already fenced from network %s", v.name);
+                      : fsm_refuse(
+                            x, -ERR_DECIDED, WHY(gateway_already_removed, v.name),
+                            "the node is already fenced from network %s (excluded from routing it)",
+                            v.name);
     }
     rc = quietly(x, len, fsm_pool_member(x, &out));
     rc = rc != 0 ? rc : fsm_audit_simple(x, "vpn_fenced", "vpn", v.id, "node_id", blob_str(id));

@@ -115,7 +115,7 @@ static int check_words(struct fsm_ctx *x, const struct vpn_route *b)
     const uint64_t action = word_number(vpn_action_names, b->action);
     if (action == 0) {
         return fsm_refuse(x, -ERR_INVALID, WHY(route_policy_action_invalid),
-                          "the action must be reach, around or refuse");
+                          "in a route policy, the action must be reach, around or refuse");
     }
     if (b->priority == 0 || b->priority > VPN_PRIORITY_MAX) {
         return fsm_refuse(x, -ERR_INVALID, WHY(route_policy_priority_invalid), PRIORITIES);

@@ -158,7 +158,8 @@ int fsm_alert_tell(struct fsm_ctx *x, const struct alert_tell *b)
                       (b->told == ALERT_TELLING || b->told == ALERT_TELLING_OVER);
     if (!next && !anew) {
         return fsm_refuse(x, -ERR_CONFLICT, WHY(alert_notification_already_claimed),
-                          "another authority is sending this notification");
+                          "another authority is sending this notification of the alert, so this "
+                          "authority does not send it");
     }
     struct db_stmt *st = db_prepare(x->db,
                                     "UPDATE cluster_alerts SET told = ?, told_at = ? WHERE id = ?");

@@ -296,7 +296,7 @@ static int insert_nodes(struct fsm_ctx *x, const char *id, const struct mp_list 
         struct uuid node_id = mp_get_uuid(&r);
         if (r.err != 0) {
             return fsm_refuse(x, -ERR_MALFORMED, WHY(fault_node_id_malformed),
-                              "cannot decode a node ID");
+                              "cannot decode a node ID among the targets of the injected fault");
         }
         rc = fsm_node_get_active(x, &node_id, &n);
         if (rc != 0) {
@@ -438,7 +438,8 @@ int fsm_fault_inject(struct fsm_ctx *x, const struct fault_inject *b)
     struct fault f;
     char id[UUID_TEXT_MAX];
     if (msg_decode(&fault_desc, MSG_STRICT, b->fault, &f) != 0) {
-        return fsm_refuse(x, -ERR_MALFORMED, WHY(fault_malformed), "cannot decode the fault");
+        return fsm_refuse(x, -ERR_MALFORMED, WHY(fault_malformed),
+                          "cannot decode the fault to inject");
     }
     int rc = check_inject(x, b, &f);
     if (rc != 0) {

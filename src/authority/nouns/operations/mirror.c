@@ -333,7 +333,9 @@ int fsm_mirror_event(struct fsm_ctx *x, const struct mirror_event *b)
     struct settings now;
     bool alarm = is_word(b->event, "mirror_alarm");
     if (!alarm && !is_word(b->event, "mirror_rewound")) {
-        return fsm_refuse(x, -ERR_INVALID, WHY(mirror_event_invalid), "invalid mirror event");
+        return fsm_refuse(x, -ERR_INVALID, WHY(mirror_event_invalid),
+                          "invalid mirror event: the leader reported an unknown type of event for "
+                          "the PostgreSQL mirror");
     }
     int rc = load(x, &now);
     if (rc != 0) {
@@ -341,7 +343,8 @@ int fsm_mirror_event(struct fsm_ctx *x, const struct mirror_event *b)
     }
     if (!now.enabled || (alarm && now.alarmed)) {
         return fsm_refuse(x, -ERR_CONFLICT, WHY(mirror_alarm_not_applicable),
-                          "the mirror is disabled or already has an alarm");
+                          "the PostgreSQL mirror's alarm is not recorded: the mirror is disabled "
+                          "or already has an alarm");
     }
     if (alarm) {
         struct db_stmt *st = db_prepare(

@@ -17,7 +17,7 @@ static int ids_json(struct fsm_ctx *x, const struct mp_list *list, char out[JSON
         struct uuid u = mp_get_uuid(&r);
         if (r.err != 0) {
             return fsm_refuse(x, -ERR_MALFORMED, WHY(authority_id_malformed),
-                              "cannot decode an authority ID");
+                              "cannot decode an authority ID in the record of a network partition");
         }
         at += (size_t)snprintf(out + at, JSON_LIST_MAX - at, "%s\"%s\"", i == 0 ? "" : ",",
                                fsm_id(&u, id));

@@ -61,7 +61,8 @@ int fsm_refusal_noted(struct fsm_ctx *x, const struct refusal_noted *b)
 {
     char node_id[UUID_TEXT_MAX];
     if (b->what == 0 || b->what >= ARRAY_SIZE(kinds)) {
-        return fsm_refuse(x, -ERR_INVALID, WHY(refusal_kind_invalid), "invalid refusal kind");
+        return fsm_refuse(x, -ERR_INVALID, WHY(refusal_kind_invalid),
+                          "cannot record a refused request in the audit log: invalid refusal kind");
     }
     struct fsm_json j;
     fsm_json_begin(&j);

@@ -19,13 +19,15 @@ int fsm_entry_skipped(struct fsm_ctx *x, const struct entry_skipped *b)
     if (msg_decode(&entry_skip_desc, MSG_STRICT, b->statement, &s) != 0 ||
         entry_skip_verify(b->statement, b->signature, key) != 0) {
         return fsm_refuse(x, -ERR_DENIED, WHY(entry_skip_signature_invalid),
-                          "the request is not signed with the cluster's root key");
+                          "cannot skip the Raft log entry: the request is not signed with the "
+                          "cluster's root key");
     }
     if (!uuid_equal(&s.cluster_id, &cluster) || s.index != x->index || s.term != x->term) {
         return fsm_refuse(
             x, -ERR_CONFLICT,
             WHY(entry_skip_mismatch, (unsigned long long)s.index, (unsigned long long)s.term),
-            "the owner signed the removal of entry %llu of term %llu, not of this entry",
+            "cannot skip the Raft log entry: the owner signed the removal of entry %llu of term "
+            "%llu, not of this entry",
             (unsigned long long)s.index, (unsigned long long)s.term);
     }
     struct fsm_json j;

@@ -19,9 +19,11 @@ int fsm_term_start(struct fsm_ctx *x, const struct term_start *b)
         return rc;
     }
     if (b->term != x->term || b->term <= (uint64_t)last) {
-        return fsm_refuse(
-            x, -ERR_CONFLICT, WHY(term_out_of_order, (unsigned long long)b->term, (long long)last),
-            "term %llu cannot start after term %lld", (unsigned long long)b->term, (long long)last);
+        return fsm_refuse(x, -ERR_CONFLICT,
+                          WHY(term_out_of_order, (unsigned long long)b->term, (long long)last),
+                          "the leader election is not recorded, because it is out of order: Raft "
+                          "term %llu cannot start after term %lld",
+                          (unsigned long long)b->term, (long long)last);
     }
     char leader[UUID_TEXT_MAX];
     (void)fsm_id(&b->leader_id, leader);

@@ -118,8 +118,9 @@ int fsm_cert_decode(struct fsm_ctx *x, struct blob in, struct cmd_cert *ret)
 {
     int rc = msg_decode(&cmd_cert_desc, MSG_STRICT, in, ret);
     if (rc != 0) {
-        return fsm_refuse(x, -ERR_BAD_CERT, WHY(certificate_record_malformed),
-                          "cannot decode the certificate record");
+        return fsm_refuse(
+            x, -ERR_BAD_CERT, WHY(certificate_record_malformed),
+            "cannot decode the certificate record of a node, so the certificate is not registered");
     }
     if (ret->not_before_ms >= ret->not_after_ms || ret->not_after_ms <= x->now_ms) {
         return fsm_refuse(x, -ERR_BAD_CERT, WHY(certificate_validity_invalid),
@@ -129,7 +130,8 @@ int fsm_cert_decode(struct fsm_ctx *x, struct blob in, struct cmd_cert *ret)
     pki_fingerprint(ret->public_key.data, fingerprint);
     if (!blob_equal(ret->fingerprint, blob_of(fingerprint, sizeof fingerprint))) {
         return fsm_refuse(x, -ERR_FINGERPRINT, WHY(certificate_fingerprint_mismatch),
-                          "the certificate's fingerprint does not match its key");
+                          "cannot register the node's certificate: the certificate's fingerprint "
+                          "does not match its key");
     }
     return serial_is_free(x, ret);
 }

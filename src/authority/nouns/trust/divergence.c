@@ -59,23 +59,28 @@ static int check_report(struct fsm_ctx *x, const struct divergence_report *r,
         return fsm_refuse(x, -ERR_FENCED,
                           WHY(divergence_report_epoch_mismatch, (unsigned long long)x->v->epoch,
                               (unsigned long long)r->epoch),
-                          "the cluster is in epoch %llu, but the report is for epoch %llu",
+                          "an authority's report of the writes that a recovery discards is "
+                          "refused: the cluster is in epoch %llu, but the report is for epoch %llu",
                           (unsigned long long)x->v->epoch, (unsigned long long)r->epoch);
     }
     if (r->last_index > EPOCH_MAX || r->commit_index > r->last_index ||
         r->common_index > r->last_index || r->rows_total > EPOCH_MAX || r->last_term > EPOCH_MAX) {
         return fsm_refuse(x, -ERR_INVALID, WHY(divergence_report_inconsistent),
+                          "an authority's list of the writes that a recovery discards is refused: "
                           "the divergence report is inconsistent");
     }
     if (have->exists && have->total != r->rows_total) {
         return fsm_refuse(x, -ERR_CONFLICT, WHY(divergence_report_already_started, n->name),
-                          "another divergence report from %s is in progress", n->name);
+                          "another divergence report from %s is in progress (its list of the "
+                          "writes that a recovery discards)",
+                          n->name);
     }
     uint64_t most = r->rows_total < DIVERGENCE_ROWS_MAX ? r->rows_total : DIVERGENCE_ROWS_MAX;
     if (r->first_row != have->stored || have->stored + r->rows.count > most ||
         (r->rows.count == 0 && most > 0)) {
         return fsm_refuse(x, -ERR_CONFLICT,
                           WHY(divergence_report_out_of_order, (unsigned long long)have->stored),
+                          "an authority's list of the writes that a recovery discards is refused: "
                           "the divergence report is out of order: expected row %llu",
                           (unsigned long long)have->stored);
     }
@@ -117,7 +122,9 @@ static int insert_rows(struct fsm_ctx *x, const char *node_id, const struct dive
                 0 ||
             row.log_index > EPOCH_MAX || row.log_term > EPOCH_MAX) {
             return fsm_refuse(x, -ERR_MALFORMED, WHY(divergence_report_row_malformed, i),
-                              "cannot decode row %u of the divergence report", i);
+                              "cannot decode row %u of the divergence report (an authority's list "
+                              "of the writes that a recovery discards)",
+                              i);
         }
         rc = insert_row(x, node_id, r, r->first_row + i, &row);
     }
@@ -183,7 +190,8 @@ int fsm_divergence_reported(struct fsm_ctx *x, const struct divergence_reported 
     int rc = msg_decode(&divergence_report_desc, MSG_STRICT, b->report, &r);
     if (rc != 0) {
         return fsm_refuse(x, rc, WHY(divergence_report_malformed),
-                          "cannot decode the divergence report");
+                          "cannot decode the divergence report (an authority's list of the writes "
+                          "that a recovery discards)");
     }
     rc = fsm_node_get_active(x, &r.node_id, &n);
     if (rc == 0) {
@@ -217,14 +225,15 @@ static int check_consent(struct fsm_ctx *x, const struct partition_merge *b,
                          const struct fsm_node *n, const struct stored_report *have)
 {
     if (!have->exists || strcmp(have->status, "receiving") == 0) {
-        return fsm_refuse(
-            x, -ERR_NOT_FOUND, WHY(divergence_report_not_found, n->name),
-            "authority %s has not submitted its divergence report: see `rap partition list`",
-            n->name);
+        return fsm_refuse(x, -ERR_NOT_FOUND, WHY(divergence_report_not_found, n->name),
+                          "authority %s has not submitted its divergence report (its list of the "
+                          "writes that the recovery discards): see `rap partition list`",
+                          n->name);
     }
     if (strcmp(have->status, "merged") == 0) {
         return fsm_refuse(x, -ERR_DECIDED, WHY(partition_already_merged, n->name),
-                          "authority %s is already merged", n->name);
+                          "authority %s is already merged back into the cluster after the recovery",
+                          n->name);
     }
     uint8_t key[PKI_KEY_BYTES];
     struct merge_consent c = {.node_id = b->node_id, .epoch = b->epoch, .rows = b->rows};
@@ -236,12 +245,14 @@ static int check_consent(struct fsm_ctx *x, const struct partition_merge *b,
     if (b->rows != have->total) {
         return fsm_refuse(x, -ERR_CONFLICT,
                           WHY(divergence_report_changed, n->name, (unsigned long long)have->total),
-                          "the divergence report of %s now has %llu rows; review it again", n->name,
-                          (unsigned long long)have->total);
+                          "the divergence report of %s now has %llu rows; review it again before "
+                          "you discard these writes",
+                          n->name, (unsigned long long)have->total);
     }
     if (consent_verify(&c, b->signature, key) != 0) {
         return fsm_refuse(x, -ERR_BAD_SIGNATURE, WHY(merge_signature_invalid),
-                          "the merge approval is not signed with this cluster's root key");
+                          "cannot readmit the authority after the recovery: the merge approval is "
+                          "not signed with this cluster's root key");
     }
     return 0;
 }

@@ -38,19 +38,21 @@ static int check_statement(struct fsm_ctx *x, struct blob in, struct recovery_st
         return fsm_refuse(x, -ERR_CONFLICT,
                           WHY(recovery_epoch_invalid, (unsigned long long)s.epoch,
                               (unsigned long long)x->v->epoch),
-                          "epoch %llu cannot follow epoch %llu", (unsigned long long)s.epoch,
-                          (unsigned long long)x->v->epoch);
+                          "the recovery is refused, because its generation number is out of order: "
+                          "epoch %llu cannot follow epoch %llu",
+                          (unsigned long long)s.epoch, (unsigned long long)x->v->epoch);
     }
     if (x->index != s.base_index + 1 ||
         !blob_equal(s.base_digest, blob_of(x->f->digest, sizeof x->f->digest))) {
-        return fsm_refuse(x, -ERR_CONFLICT,
-                          WHY(recovery_history_mismatch, (unsigned long long)x->index),
-                          "the recovery statement does not match the log before entry %llu",
-                          (unsigned long long)x->index);
+        return fsm_refuse(
+            x, -ERR_CONFLICT, WHY(recovery_history_mismatch, (unsigned long long)x->index),
+            "the recovery is refused, because the owner signed it for a different Raft log: the "
+            "recovery statement does not match the log before entry %llu",
+            (unsigned long long)x->index);
     }
     if (s.voters.count != 1) {
         return fsm_refuse(x, -ERR_UNSUPPORTED, WHY(recovery_requires_single_voter),
-                          "a new epoch must start with exactly one voter");
+                          "the recovery is refused: a new epoch must start with exactly one voter");
     }
     *ret = s;
     return 0;

@@ -90,7 +90,8 @@ int fsm_owner_made_authority(struct fsm_ctx *x, const struct authority_add *b,
     if (!who.authority || !uuid_equal(&who.node_id, &b->node_id) || !same_cert(leaf, &cert) ||
         memcmp(b->issuer_fingerprint.data, issuer.fingerprint, PKI_HASH_BYTES) != 0) {
         return fsm_refuse(x, -ERR_BAD_CERT, WHY(authority_certificate_mismatch),
-                          "the certificate that the owner signed is for another authority");
+                          "cannot add the authority: the certificate that the owner signed is for "
+                          "another authority");
     }
     return 0;
 }
@@ -117,7 +118,8 @@ int fsm_owner_renewed_issuer(struct fsm_ctx *x, const struct authority_renew *b)
     if (!uuid_equal(&issuer.node_id, &b->node_id) ||
         memcmp(issuer.fingerprint, b->issuer_fingerprint.data, PKI_HASH_BYTES) != 0) {
         return fsm_refuse(x, -ERR_BAD_CERT, WHY(ca_certificate_mismatch),
-                          "the certificate that the owner signed is for another CA");
+                          "the authority's CA certificate is refused: the certificate that the "
+                          "owner signed is for another CA");
     }
     return 0;
 }
@@ -181,11 +183,12 @@ int fsm_owner_rotated(struct fsm_ctx *x, const struct trust_rotate *b)
     pki_trust_free(trust);
     if (rc != 0) {
         return fsm_refuse(x, rc, WHY(trust_record_invalid, old_cause(rc, &em)),
-                          "invalid trust record: %s", cause(rc, &em));
+                          "invalid trust record (the signed list of root CAs): %s", cause(rc, &em));
     }
     if (!same_roots(b, &view)) {
         return fsm_refuse(x, -ERR_BAD_CERT, WHY(trust_record_mismatch),
-                          "the trust record that the owner signed lists different roots");
+                          "the root CA rotation is refused: the trust record that the owner signed "
+                          "lists different roots than the request");
     }
     return check_issuers(x, b, view.roots[view.roots[0].status == TRUST_ROOT_ACTIVE ? 0 : 1].der);
 }

@@ -152,7 +152,8 @@ static int put_issuers(struct fsm_ctx *x, const struct trust_rotate *b, const ch
         char node_id[UUID_TEXT_MAX];
         if (msg_decode(&trust_issuer_desc, MSG_STRICT, mp_get_bin(&r, SIZE_MAX), &item) != 0) {
             return fsm_refuse(x, -ERR_MALFORMED, WHY(ca_list_malformed),
-                              "cannot decode a CA in the list");
+                              "the root CA rotation is refused: cannot decode a CA in the list of "
+                              "the authorities' reissued CA certificates");
         }
         if (rc == 0) {
             rc = put_issuer(x, fsm_id(&item.node_id, node_id), item.der, root_id);
@@ -459,12 +460,15 @@ int fsm_cert_alarm(struct fsm_ctx *x, const struct cert_alarm *b)
                 blob_equal(b->subject_kind, blob_str("node"));
     if (event == NULL || !kind) {
         return fsm_refuse(x, -ERR_INVALID, WHY(certificate_alarm_invalid),
-                          "invalid certificate alarm");
+                          "invalid certificate alarm: the expiry warning has an unknown severity "
+                          "or certificate type");
     }
     int rc = read_severity(x, b, before);
     if (rc == 0 && blob_equal(b->severity, blob_str(before))) {
-        return fsm_refuse(x, -ERR_CONFLICT, WHY(certificate_alarm_unchanged, before),
-                          "the certificate alarm is already at %s", before);
+        return fsm_refuse(
+            x, -ERR_CONFLICT, WHY(certificate_alarm_unchanged, before),
+            "the certificate's expiry warning is unchanged: the certificate alarm is already at %s",
+            before);
     }
     if (rc == 0) {
         rc = write_alarm(x, b);

@@ -269,7 +269,7 @@ static int begin_seen(struct fsm_ctx *x, const struct sighting *s, struct blob a
 {
     char text[IDP_URL_MAX + 1];
     if (!idp_is_url(address)) {
-        return fsm_refuse(x, -ERR_INVALID, WHY(idp_login_url_invalid), "invalid login URL");
+        return fsm_refuse(x, -ERR_INVALID, WHY(idp_login_url_invalid), "invalid SSO login URL");
     }
     (void)snprintf(text, sizeof text, "%.*s", (int)address.len, (const char *)address.data);
     int rc = forget_seen(x, s->idp, s->node);
@@ -322,7 +322,7 @@ int fsm_idp_seen(struct fsm_ctx *x, const struct idp_seen *b)
     const int64_t off = b->seen_at_ms - x->now_ms;
     if (b->seen_at_ms <= before || off > ASK_AGE_MAX_MS || off < -ASK_AGE_MAX_MS) {
         return fsm_refuse(x, -ERR_EXPIRED, WHY(idp_observation_expired),
-                          "the authority's observation of the identity provider has expired");
+                          "the identity provider's keys were fetched too long ago to be recorded");
     }
     (void)fsm_id(&b->idp_id, s.idp);
     (void)fsm_id(&b->node_id, s.node);
