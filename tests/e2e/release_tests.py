@@ -52,7 +52,7 @@ def typed(given):
     """The command lines of the manual's staged rollouts, with what this cluster has in place of its examples."""
     with open(os.path.join(os.path.dirname(__file__), "../../docs/operate/upgrade.md"), encoding="utf-8") as f:
         blocks = re.findall(r"^ *```sh\n(.*?)^ *```", f.read().split("\n## Staged rollouts\n")[1], re.S | re.M)
-    lines = [shlex.split(line, comments=True) for line in "".join(blocks).splitlines()]
+    lines = [shlex.split(line.strip().removeprefix("sudo "), comments=True) for line in "".join(blocks).splitlines()]
     return [[given.get(word, word) for word in line[1:]] for line in lines if line[:1] == ["rap"]]
 
 
