@@ -45,8 +45,8 @@ static struct config *put_in_force(struct agent *a, struct config *cfg,
     }
     if (member_follow_names(a->member, cfg->body.node_name, cfg->body.cluster_name)) {
         log_set_node(a->member->node_name);
-        log_info(LOG_AGENT, "renamed", "name=%s cluster=%s", a->member->node_name,
-                 a->member->cluster_name);
+        log_info(LOG_AGENT, "this node or its cluster was renamed", "name=%s cluster=%s",
+                 a->member->node_name, a->member->cluster_name);
     }
     pki_trust_clear_bans(a->cfg.trust);
     ban_revoked(a, cfg);

@@ -172,7 +172,7 @@ static bool is_dir(const char *path)
 int file_mkdirs(const char *path, struct errmsg *em)
 {
     if (*path == '\0') {
-        return errmsg_set(em, -ERR_INVALID, "empty directory name");
+        return errmsg_set(em, -ERR_INVALID, "cannot create a directory: empty directory name");
     }
     char *p = xstrdup(path);
     int rc = 0;

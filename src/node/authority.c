@@ -181,7 +181,8 @@ void node_authority_installed(void *data)
     if (rc != 0) {
         fatal("cannot start as an authority: %s", em.text);
     }
-    log_info(LOG_AUTHORITY, "started", "next=\"waiting for the leader to send the state\"");
+    log_info(LOG_AUTHORITY, "started as an authority",
+             "next=\"waiting for the leader to send the state\"");
 }
 
 static int part_open(struct node *n, struct errmsg *em)

@@ -463,7 +463,8 @@ static bool has_lost(const struct authority *a, const struct core_status *s,
                       hb->config_version > s->last_index;
     if (lost && log_allow(&limit, 1)) {
         log_error(LOG_AUTHORITY, "committed changes have been lost",
-                  "here=%llu a_node_has=%llu next=\"run rap doctor on a degraded node\"",
+                  "here=%llu a_node_has=%llu why=\"a node has seen a later Raft log index than "
+                  "this authority has\" next=\"run rap doctor on a degraded node\"",
                   (unsigned long long)s->last_index, (unsigned long long)hb->config_version);
     }
     return lost;

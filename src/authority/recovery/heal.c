@@ -190,7 +190,7 @@ static void come(struct heal *h, const struct recovery_answer *m, const struct u
                  em.text);
         return;
     }
-    log_warn(LOG_AUTHORITY, "rebuilding the log",
+    log_warn(LOG_AUTHORITY, "rebuilding the log of this authority",
              "term=%llu index=%llu next=\"starting with an empty log\"",
              (unsigned long long)m->term, (unsigned long long)m->commit_index);
     h->leaving = true;

@@ -630,7 +630,7 @@ static int finish(struct fsm *f, const struct fsm_vars *before, uint64_t index, 
     fsm_track_emit(f);
     int rc = db_commit(f->db);
     if (rc != 0) {
-        (void)errmsg_set(em, rc, "cannot commit: %s", db_errmsg(f->db));
+        (void)errmsg_set(em, rc, "cannot commit to the state database: %s", db_errmsg(f->db));
         db_rollback(f->db);
         fsm_track_tables(f);
         f->vars = *before;

@@ -49,7 +49,7 @@ static void log_links(const struct mesh_todo *todo)
         const struct mesh_link_news *n = &todo->news[i];
         char id[UUID_TEXT_MAX];
         uuid_format(&n->id, id);
-        log_debug(LOG_FABRIC, "link", "peer=%s state=%s one_way=%d", id,
+        log_debug(LOG_FABRIC, "overlay link changed", "peer=%s state=%s one_way=%d", id,
                   mesh_link_state_text(n->state), (int)n->one_way);
     }
 }
@@ -61,8 +61,9 @@ static void log_way(void *data, const struct route_path *p)
     (void)data;
     uuid_format(&p->dst, dst);
     uuid_format(&p->next, next);
-    log_debug(LOG_FABRIC, "route", "to=%s over=%s selected=%d metric_us=%u seqno=%u feasible=%d",
-              dst, next, (int)p->selected, p->metric, p->seqno, (int)p->feasible);
+    log_debug(LOG_FABRIC, "overlay route changed",
+              "to=%s over=%s selected=%d metric_us=%u seqno=%u feasible=%d", dst, next,
+              (int)p->selected, p->metric, p->seqno, (int)p->feasible);
 }
 
 /* Logs the destinations whose ways have moved since the last call. */
