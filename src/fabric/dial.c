@@ -364,9 +364,27 @@ static bool may_hurry(const struct peer *p)
     return r->told_ns <= p->f->now_ns && !has_answer(r) && !has_just_dialled(r, p->f->now_ns);
 }
 
+/* A prompt stream cannot resume in another session. */
+static bool has_prompt_stream(const struct link *streams)
+{
+    const struct link *l = streams->next;
+    while (l != streams && !container_of(l, struct fabric_stream, link)->prompt) {
+        l = l->next;
+    }
+    return l != streams;
+}
+
+static bool may_replace(const struct session *ss)
+{
+    return ss == NULL || !(has_prompt_stream(&ss->streams) || has_prompt_stream(&ss->unopened));
+}
+
 void dial_beside(struct peer *p, bool relayed_too)
 {
     struct race *r = &p->race[true];
+    if (!may_replace(p->up[1][0]) || !may_replace(p->up[1][1])) {
+        return;
+    }
     if (!may_hurry(p) || (r->relayed != NULL && r->relayed->bytes_in > 0)) {
         return;
     }
@@ -447,6 +465,19 @@ void dial_stop(struct peer *p, bool bulk)
         stop_one(&r->direct[i]);
     }
     stop_one(&r->relayed);
+}
+
+void dial_cancel_beside(struct peer *p)
+{
+    struct race *r = &p->race[true];
+    const bool replaces = p->up[1][1] != NULL || (p->eager && p->up[1][0] != NULL);
+    const bool complete = is_nearly_up(r) ||
+                          (r->relayed != NULL &&
+                           ngtcp2_conn_get_handshake_completed(r->relayed->conn) != 0);
+    if (replaces && !complete) {
+        dial_stop(p, true);
+        r->begun = 0;
+    }
 }
 
 void dial_won(struct peer *p, struct session *ss)

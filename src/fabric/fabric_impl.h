@@ -151,7 +151,7 @@ struct fabric_stream {
     bool local;        /* we opened it */
     bool bulk;
     bool routine;         /* FABRIC_SVC_ROUTINE */
-    bool eager;           /* fabric_stream_to */
+    bool eager, prompt;   /* fabric_stream_to */
     bool silent;          /* the user is not to be called again */
     bool held;            /* waits, or has waited, for its session's proof */
     bool in_user;         /* a callback of the user is running: do not free */
@@ -315,6 +315,10 @@ struct path_state {
     uint64_t sample_ns;   /* the latest round trip, */
     uint64_t sampled_ns;  /* and when an acknowledgement gave it */
     uint64_t least_ns;    /* the shortest one: the library forgets its own at each migration */
+    struct {              /* consecutive samples far above least_ns */
+        uint64_t since_ns, least_ns;
+        unsigned count;
+    } slower;
     uint64_t carried_ns;  /* last packet relayed over it */
     uint64_t active_ns;   /* last data of a stream that is not routine, or its acknowledgement */
     struct uuid asked_by; /* accepted: who brought the last packet of another generation */

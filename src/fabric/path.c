@@ -42,6 +42,9 @@
 #define REDIAL_NS (250 * NS_PER_MS)
 /* A longer round trip may be the time for which the peer was frozen, unless the shortest one was longer, too. */
 #define REDIAL_RTT_NS (100 * NS_PER_MS)
+/* A link has become slower when so many consecutive samples, over so long, show it. A frozen peer's answers come at once. */
+#define SLOWER_SAMPLES 4
+#define SLOWER_FOR_NS (3000 * NS_PER_MS)
 #define REDIAL_AGE_NS (1000 * NS_PER_MS)
 #define WAITED_MIN_NS (100 * NS_PER_MS)
 #define CARRIED_FOR_NS (10000 * NS_PER_MS)
@@ -222,6 +225,26 @@ static void choose_keepalive(struct session *ss)
     }
 }
 
+static void note_round_trip(struct path_state *p, uint64_t rtt_ns, uint64_t now_ns)
+{
+    p->sample_ns = rtt_ns;
+    p->sampled_ns = now_ns;
+    p->least_ns = p->least_ns == 0 || rtt_ns < p->least_ns ? rtt_ns : p->least_ns;
+    if (rtt_ns <= 2 * p->least_ns + RTT_NOISE_NS) {
+        p->slower.count = 0;
+        return;
+    }
+    if (p->slower.count++ == 0) {
+        p->slower.since_ns = now_ns;
+        p->slower.least_ns = rtt_ns;
+    }
+    p->slower.least_ns = rtt_ns < p->slower.least_ns ? rtt_ns : p->slower.least_ns;
+    if (p->slower.count >= SLOWER_SAMPLES && now_ns - p->slower.since_ns >= SLOWER_FOR_NS) {
+        p->least_ns = p->slower.least_ns;
+        p->slower.count = 0;
+    }
+}
+
 void path_settle(struct session *ss)
 {
     struct path_state *p = &ss->path;
@@ -256,17 +279,24 @@ void path_settle(struct session *ss)
     }
     p->waiting = ci.bytes_in_flight > 0;
     if (ci.latest_rtt != 0 && ci.latest_rtt != p->sample_ns) {
-        p->sample_ns = ci.latest_rtt;
-        p->sampled_ns = ss->f->now_ns;
-        p->least_ns = p->least_ns == 0 || ci.latest_rtt < p->least_ns ? ci.latest_rtt : p->least_ns;
+        note_round_trip(p, ci.latest_rtt, ss->f->now_ns);
     }
     remeasure(ss, &ci);
+}
+
+/* Returns the round-trip time of a slow link, and 0 for a link that is fast enough for the fixed intervals. */
+static uint64_t slow_rtt_ns(const struct session *ss)
+{
+    return ss->path.least_ns > REDIAL_RTT_NS ? ss->path.least_ns : 0;
 }
 
 static uint64_t round_trip_ns(const struct session *ss, uint64_t at_most_ns)
 {
     ngtcp2_conn_info ci;
     ngtcp2_conn_get_conn_info(ss->conn, &ci);
+    if (ci.smoothed_rtt < slow_rtt_ns(ss)) {
+        return slow_rtt_ns(ss); /* after a migration, the library starts from a low guess */
+    }
     at_most_ns = ss->path.least_ns > at_most_ns ? ss->path.least_ns : at_most_ns;
     return ci.smoothed_rtt < at_most_ns ? ci.smoothed_rtt : at_most_ns;
 }
@@ -287,9 +317,23 @@ static uint64_t too_long(const struct session *ss, uint64_t from_ns)
     return too_long_by(ss, from_ns, round_trip_ns(ss, UINT64_MAX));
 }
 
+/* Unlike progress, it counts keep-alives. On a slow line one of them is always under way. */
+static uint64_t unanswered_since(const struct session *ss)
+{
+    const struct path_state *p = &ss->path;
+    return p->sampled_ns > p->progress_ns ? p->sampled_ns : p->progress_ns;
+}
+
+/* Keep-alives overlap on a slow link, so a healthy session is never without packets in flight. Their acknowledgements
+ * must count as progress there. */
+static uint64_t last_progress_ns(const struct session *ss)
+{
+    return slow_rtt_ns(ss) != 0 ? unanswered_since(ss) : ss->path.progress_ns;
+}
+
 static uint64_t suspect_at(const struct session *ss)
 {
-    uint64_t progress_ns = ss->path.progress_ns;
+    uint64_t progress_ns = last_progress_ns(ss);
     return too_long(ss, ss->last_rx_ns < progress_ns ? ss->last_rx_ns : progress_ns);
 }
 
@@ -300,14 +344,7 @@ bool path_is_suspect(const struct session *ss)
 
 bool path_is_stalled(const struct session *ss)
 {
-    return ss->f->now_ns >= too_long(ss, ss->path.progress_ns);
-}
-
-/* Unlike progress, it counts keep-alives. On a slow line one of them is always under way. */
-static uint64_t unanswered_since(const struct session *ss)
-{
-    const struct path_state *p = &ss->path;
-    return p->sampled_ns > p->progress_ns ? p->sampled_ns : p->progress_ns;
+    return ss->f->now_ns >= too_long(ss, last_progress_ns(ss));
 }
 
 bool path_is_late(const struct session *ss)
@@ -328,9 +365,10 @@ static uint64_t follow_at(const struct session *ss)
     const struct path_state *p = &ss->path;
     uint64_t from_ns = p->progress_ns > p->since_ns ? p->progress_ns : p->since_ns;
     uint64_t patience_ns = 2 * ngtcp2_conn_get_pto(ss->conn);
-    patience_ns = patience_ns > WAITED_MIN_NS ? patience_ns : WAITED_MIN_NS;
+    const uint64_t least_wait_ns = WAITED_MIN_NS + slow_rtt_ns(ss);
+    patience_ns = patience_ns > least_wait_ns ? patience_ns : least_wait_ns;
     uint64_t at_ns = from_ns + fabric_slept_since(ss->f, from_ns) + patience_ns;
-    uint64_t again_ns = p->tried_ns > p->progress_ns ? p->tried_ns + WAITED_MIN_NS : 0;
+    uint64_t again_ns = p->tried_ns > p->progress_ns ? p->tried_ns + least_wait_ns : 0;
     return at_ns > again_ns ? at_ns : again_ns;
 }
 
@@ -372,7 +410,7 @@ static void redial(struct session *ss)
     const struct session *control = relay_carrier(ss->peer, false);
     const struct session *ours = ss->peer->up[1][1];
     const bool is_there = control != NULL && ss->f->now_ns < too_long(control, control->last_rx_ns);
-    ss->path.redial_at_ns = ss->f->now_ns + REDIAL_NS;
+    ss->path.redial_at_ns = ss->f->now_ns + REDIAL_NS + slow_rtt_ns(ss);
     if ((ours == NULL || ours == ss) && (ss->peer->eager || (is_there && all_streams_last(ss)))) {
         dial_beside(ss->peer, ss->peer->eager && ss->path.relayed);
     }
@@ -416,7 +454,7 @@ static bool move_to_relay(struct session *ss)
     p->generation = generation;
     p->tries = p->progress_ns > p->tried_ns ? 1 : p->tries + 1;
     p->tried_ns = ss->f->now_ns;
-    p->retreat_at_ns = ss->f->now_ns + path_retreat_pause_ns(p->tries);
+    p->retreat_at_ns = ss->f->now_ns + path_retreat_pause_ns(p->tries) + slow_rtt_ns(ss);
     if (!p->relayed) {
         path_settle(ss);
     } /* else there is no better way yet, and the session stays suspect */

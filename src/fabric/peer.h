@@ -109,6 +109,8 @@ void dial_pause(struct peer *p, bool bulk, bool stable);
 void dial_hurry(struct peer *p);
 /* Dials the next address, though there is a data connection. The new one replaces it, if it comes up. */
 void dial_beside(struct peer *p, bool relayed_too);
+/* Cancels dial_beside, unless a handshake is complete, in which case the peer may have switched already. */
+void dial_cancel_beside(struct peer *p);
 void dial_stop(struct peer *p, bool bulk);
 void dial_fail_waiting(struct peer *p, bool bulk, int rc);
 /* ss is up, but both ends keep another session, which is up or will be. old: the session in its place so far. */

@@ -537,6 +537,7 @@ int fabric_stream_open(struct fabric *f, const struct fabric_stream_to *to,
     s->data = data;
     s->routine = to->routine;
     s->eager = to->eager && to->bulk && !enroll;
+    s->prompt = to->prompt && to->bulk && !enroll;
     const struct fabric_service *svc = fabric_service_find(f, blob_str(to->service));
     size_t max = to->frame_max_bytes;
     if (max == 0) {
@@ -552,7 +553,9 @@ int fabric_stream_open(struct fabric *f, const struct fabric_stream_to *to,
         discard(s);
         return rc;
     }
-    if (s->eager) {
+    if (s->prompt) {
+        dial_cancel_beside(peer_get(f, &to->node_id));
+    } else if (s->eager) {
         dial_hurry(peer_get(f, &to->node_id));
     }
     *ret = s;
