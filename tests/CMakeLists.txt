@@ -97,6 +97,9 @@ if(RAP_TESTS)
   add_library(nftfault MODULE e2e/nftfault.c) # into rap-net, which has no sanitizer
   target_compile_options(nftfault PRIVATE -fno-sanitize=all)
   target_link_options(nftfault PRIVATE -fno-sanitize=all)
+  add_library(netprobe MODULE e2e/netprobe.c) # also into rap-net
+  target_compile_options(netprobe PRIVATE -fno-sanitize=all)
+  target_link_options(netprobe PRIVATE -fno-sanitize=all)
   add_library(clockskew MODULE e2e/clockskew.c) # by tests/e2e/clock_tests.py
   target_link_libraries(clockskew PRIVATE ${CMAKE_DL_LIBS})
   add_library(heard MODULE e2e/heard.c) # by tests/e2e/scope_tests.py
@@ -112,7 +115,7 @@ if(RAP_TESTS)
 
   # Everything that the end-to-end tests run.
   add_custom_target(e2e_programs)
-  add_dependencies(e2e_programs installed diskfault nftfault clockskew heard shadow attacker badrelease idleleader)
+  add_dependencies(e2e_programs installed diskfault nftfault netprobe clockskew heard shadow attacker badrelease idleleader)
 
   # Everything that ctest runs.
   add_custom_target(test_programs)
