@@ -1,6 +1,7 @@
 #include "net_helper/links.h"
 
 #include "net_helper/cidr.h"
+#include "net_helper/lro.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -426,6 +427,9 @@ int links_forward(const char *device, bool on)
     struct request q;
     const uint32_t value = on;
     const struct ifinfomsg i = {.ifi_family = AF_UNSPEC, .ifi_index = (int)links_index(device)};
+    if (on) {
+        lro_disable(netlink, device);
+    }
     begin(&q, RTM_SETLINK, 0, &i, sizeof i);
     struct rtattr *spec = add(&q, IFLA_AF_SPEC | NLA_F_NESTED, NULL, 0);
     struct rtattr *inet = add(&q, AF_INET | NLA_F_NESTED, NULL, 0);

@@ -8,6 +8,7 @@ import subprocess
 from lib import expect, wait_until
 from net_helper_argument_tests import refusals
 from net_helper_tests import Host
+from netns import ip
 from network_tests import SHARED
 
 HOLD = f"hold 5000 10.20.0.0/16 {SHARED}"
@@ -68,3 +69,20 @@ def test_gateway_renewals_cost_the_same_beside_a_large_nftables_set(env):
     with open(f"/proc/{pid}/stat", encoding="ascii") as f:
         child_faults = int(f.read().rpartition(")")[2].split()[8])  # cminflt, which counts the children that have exited
     expect(not children(pid) and child_faults == 0, "rap-net has started no process", children(pid), child_faults)
+
+
+def test_gateway_disables_lro_on_the_devices_that_forward(env):
+    h, node, _ = gateway(env)
+    ip("-n", h.space, "link", "add", "br0", "up", "type", "bridge")
+    ip("-n", h.space, "link", "set", "far", "master", "br0")
+    ip("-n", h.space, "address", "add", "10.30.0.15/16", "dev", "br0")
+    for device in ("lan", "far", "eth0"):
+        with open(f"{env.folder}/lro-{device}", "w", encoding="ascii"):
+            pass
+
+    def with_lro():
+        return {name.removeprefix("lro-") for name in os.listdir(env.folder) if name.startswith("lro-")}
+    refusals(node, HOLD)
+    expect(with_lro() == {"far", "eth0"}, "LRO is off on the subnet's device only", with_lro())
+    refusals(node, "hold 5000 10.30.0.0/16 -")
+    expect(with_lro() == {"eth0"}, "LRO is off on a device below the subnet's device", with_lro())
