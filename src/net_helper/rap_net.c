@@ -13,7 +13,7 @@
  *   through PRIORITY                to the internet by it, for 4 s from now; but what sockets of that priority send
  *   kill-switch on|off|check ...    see net_helper/exit/kill_switch.h      ok kill-switch
  *   lead                            a tunnel of a node that leads there    ok DEVICE, and its descriptor
- *   hold MS NETWORK ADDRESS|-|peer [AS]   it does, for so long from now; 0: it may soon. People know it as AS
+ *   hold MS NETWORK ADDRESS|-|peer [AS]   it does, for MS from when this was sent; 0: it may soon. People know it as AS
  *                                   via:ADDRESS is without NAT             only a refusal: no NETWORK WHY
  *   peer NETWORK ADDRESS            it is behind a peer of WireGuard, whose configuration follows in the next lines;
  *                                   until it is released                   as above
@@ -25,6 +25,7 @@
 #include "net_helper/cidr.h"
 #include "net_helper/exit/kill_switch.h"
 #include "net_helper/firewall.h"
+#include "net_helper/incoming.h"
 #include "net_helper/links.h"
 #include "net_helper/listen.h"
 #include "net_helper/more.h"
@@ -429,6 +430,7 @@ static void hold(char *words[5], int count)
     if (l != NULL) {
         map(l, count == 5 ? as : n, bare && l->address != 0);
     }
+    ms = incoming_remaining_ms(ms);
     if (l != NULL && look_at_device(l) && ms > 0 && !open_way) {
         int rc = l->address == 0 ? 0 : links_address(l->device, l->address, 32, (ms + 999) / 1000);
         if (rc != 0) {
@@ -625,7 +627,8 @@ static int serve(int fd)
 {
     char text[2048];
     client = fd;
-    int rc = links_open();
+    int rc = incoming_init(fd);
+    rc = rc != 0 ? rc : links_open();
     while (rc == 0 && !open_way) { /* whoever asked believes it until this ends */
         struct pollfd p[2] = {{.fd = client, .events = POLLIN},
                               {.fd = others_changes(), .events = POLLIN}};
@@ -634,14 +637,9 @@ static int serve(int fd)
             break;
         }
         if (p[0].revents != 0) {
-            ssize_t n = recv(client, text, sizeof text - 1, MSG_TRUNC);
-            if (n <= 0) {
+            if (!incoming_receive(client, text, sizeof text)) {
                 break;
             }
-            if ((size_t)n >= sizeof text || memchr(text, '\0', (size_t)n) != NULL) {
-                n = 0; /* a part of a request is refused like an empty one */
-            }
-            text[n] = '\0';
             take(text);
         }
     }

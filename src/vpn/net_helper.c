@@ -1,9 +1,11 @@
 #include "vpn/net_helper.h"
 
 #include <errno.h>
+#include <linux/sockios.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <sys/time.h>
 #include <sys/un.h>
@@ -132,11 +134,23 @@ int net_helper_answer(int fd, int *ret_fd, char *ret, size_t size, struct errmsg
     return take_answer(fd, MSG_DONTWAIT, ret_fd, ret, size, em);
 }
 
+int net_helper_send(int fd, const char *what)
+{
+    if (send(fd, what, strlen(what), MSG_NOSIGNAL | MSG_DONTWAIT) >= 0) {
+        return 0;
+    }
+    return errno == EAGAIN ? -ERR_TIMEOUT : -ERR_CLOSED;
+}
+
 int net_helper_say(int fd, const char *what)
 {
-    return send(fd, what, strlen(what), MSG_NOSIGNAL | MSG_DONTWAIT) >= 0 || errno == EAGAIN
-               ? 0
-               : -ERR_CLOSED;
+    return net_helper_send(fd, what) == -ERR_CLOSED ? -ERR_CLOSED : 0;
+}
+
+int net_helper_unread_bytes(int fd)
+{
+    int bytes = 0;
+    return ioctl(fd, SIOCOUTQ, &bytes) == 0 ? bytes : 0;
 }
 
 int net_helper_heard(int fd, char *ret, size_t size)

@@ -14,8 +14,13 @@ int net_helper_open(struct errmsg *em);
  * instance; ret_fd the descriptor that came with it, and may be NULL. */
 int net_helper_ask(int fd, const char *what, int *ret_fd, char *ret, size_t size,
                    struct errmsg *em);
-/* Sends a message that is not answered. -ERR_CLOSED: rap-net is gone, and with it all that it made. */
+/* Sends a message that is not answered. -ERR_CLOSED: rap-net is gone, and with it all that it made. The message is
+ * dropped if the queue is full, so the caller must repeat it periodically. */
 int net_helper_say(int fd, const char *what);
+/* Like net_helper_say, but returns -ERR_TIMEOUT if the queue is full. */
+int net_helper_send(int fd, const char *what);
+/* Returns the size of the messages that rap-net has not read yet, including the kernel's overhead. */
+int net_helper_unread_bytes(int fd);
 /* For a loop, which must not wait: net_helper_try connects, sends the request and returns the connection. Then the
  * loop calls net_helper_answer until it returns 1 or an error: rap-net may begin late on a busy host. */
 int net_helper_try(const char *what, struct errmsg *em);

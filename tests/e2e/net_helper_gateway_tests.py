@@ -4,12 +4,13 @@ import contextlib
 import os
 import signal
 import subprocess
+import time
 
 from lib import expect, wait_until
 from net_helper_argument_tests import refusals
 from net_helper_tests import Host
 from netns import ip
-from network_tests import SHARED
+from network_tests import SHARED, Site
 
 HOLD = f"hold 5000 10.20.0.0/16 {SHARED}"
 
@@ -86,3 +87,25 @@ def test_gateway_disables_lro_on_the_devices_that_forward(env):
     expect(with_lro() == {"far", "eth0"}, "LRO is off on the subnet's device only", with_lro())
     refusals(node, "hold 5000 10.30.0.0/16 -")
     expect(with_lro() == {"eth0"}, "LRO is off on a device below the subnet's device", with_lro())
+
+
+def test_hold_that_expired_in_the_queue_takes_no_address(env):
+    h, node, pid = gateway(env)
+    with stopped(pid):
+        node.send(f"hold 2000 10.20.0.0/16 {SHARED}".encode())
+        time.sleep(2.1)  # The request must become older than its period.
+    expect(refusals(node, "hold 0 10.20.0.0/16 " + SHARED) == "", "the expired request is not an error")
+    expect(SHARED not in ip("-n", h.space, "address"), "the host does not take the address, which a standby may have by now")
+    expect(refusals(node, HOLD) == "" and SHARED in ip("-n", h.space, "address"), "a current request takes the address")
+
+
+def test_standby_replaces_a_gateway_whose_rap_net_has_stalled(env):
+    c = Site(env)
+    c.init()
+    for name in ("n1", "n5", "n6"):
+        c.enroll(name)
+    c.office("--address", SHARED)
+    with stopped(children(c.n5.helper.pid)[0]):
+        c.wait_led_by("n6")
+    wait_until(lambda: c.a1.cli("vpn", "move", "office", "n5").rc == 0 and (v := c.vpn())["owner_name"] == "n5" and v["state"] == "running",
+               "n5 to be the active gateway again")

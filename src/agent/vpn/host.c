@@ -12,6 +12,8 @@
 #define HELPER_AGAIN_MS 2000
 #define HELPER_SLOW_MS 1000 /* then people are told */
 #define HELPER_WAIT_MS 30000
+#define HELPER_STALL_MS 5000 /* longer than rap-net waits for wireguard-go */
+#define STALLED "rap-net has stopped reading requests: check `journalctl -u 'rap-net@*'`"
 #define SLOW "rap-net has not responded yet: check `systemctl status rap-net.socket`"
 /* The answer of rap-net up to version 0.1.0 to a request that it does not support. */
 #define UNKNOWN "rap-net was asked for something that it does not know"
@@ -34,6 +36,36 @@ static void helper_lost(struct vpns *v, const char *why)
     (void)snprintf(v->why, sizeof v->why, "%s", why);
     vswitch_tun(v->sw, -1);
     log_warn(LOG_AGENT, "VPN tunnel unavailable", "why=\"%s\"", why);
+}
+
+/* rap-net answers only refusals. It handles requests in order, so reading one acknowledges those before it. */
+static bool helper_is_stalled(struct vpns *v)
+{
+    const int unread_bytes = net_helper_unread_bytes(v->helper);
+    if (unread_bytes == 0 || unread_bytes < v->unread_bytes) {
+        v->read_ms = clock_mono_ms();
+    }
+    v->unread_bytes = unread_bytes;
+    return clock_mono_ms() - v->read_ms >= HELPER_STALL_MS;
+}
+
+/* A request that cannot be sent closes the connection, which removes everything that rap-net has set up. Only a
+ * renewal may be dropped when the queue is full, because the next one follows soon. */
+static bool helper_send(struct vpns *v, const char *request, bool renewal)
+{
+    if (v->helper < 0) {
+        return false;
+    }
+    int rc = -ERR_TIMEOUT;
+    if (!helper_is_stalled(v)) {
+        rc = renewal ? net_helper_say(v->helper, request) : net_helper_send(v->helper, request);
+    }
+    if (rc != 0) {
+        helper_lost(v, rc == -ERR_CLOSED ? "rap-net exited" : STALLED);
+        return false;
+    }
+    v->unread_bytes = net_helper_unread_bytes(v->helper);
+    return true;
 }
 
 static void helper_begin(struct vpns *v)
@@ -84,8 +116,8 @@ void vpn_host_prepare(const struct vpn *n)
     char text[128];
     (void)snprintf(text, sizeof text, "hold 0 %s %s%s %s", n->real, n->bare ? "via:" : "",
                    n->address[0] == '\0' ? "-" : n->address, n->text);
-    if (n->v->helper >= 0 && n->valid && n->peer[0] == '\0') {
-        (void)net_helper_say(n->v->helper, text);
+    if (n->valid && n->peer[0] == '\0') {
+        (void)helper_send(n->v, text, false);
     }
 }
 
@@ -96,7 +128,10 @@ static void cannot(struct vpn *n, const char *why)
         log_warn(LOG_AGENT, "cannot act as gateway for subnet", "network=%s why=\"%s\"", n->name,
                  why);
     }
-    text_copy(n->why, sizeof n->why, blob_str(why));
+    /* After a WireGuard tunnel has failed, rap-net also refuses the renewals. The first refusal has the cause. */
+    if (n->why[0] == '\0' || n->peer[0] == '\0') {
+        text_copy(n->why, sizeof n->why, blob_str(why));
+    }
     n->trying = false;
     n->again_ms = clock_mono_ms() + HELPER_AGAIN_MS;
 }
@@ -168,6 +203,8 @@ void vpn_host_look(struct vpns *v)
         helper_lost(v, rc > 0 ? text : "rap-net exited");
     } else if (v->helper >= 0 && !vswitch_has_tun(v->sw)) {
         helper_lost(v, "the tunnel device was deleted and is being recreated");
+    } else if (v->helper >= 0 && helper_is_stalled(v)) {
+        helper_lost(v, STALLED);
     }
 }
 
@@ -183,9 +220,7 @@ void vpn_host_hold(struct vpn *n, int64_t left_ms)
     const char *by = n->peer[0] != '\0' ? "peer" : n->address[0] == '\0' ? "-" : n->address;
     (void)snprintf(text, sizeof text, "hold %lld %s %s%s %s", (long long)left_ms, n->real,
                    n->bare ? "via:" : "", by, n->text);
-    if (net_helper_say(n->v->helper, text) != 0) {
-        helper_lost(n->v, "rap-net exited");
-    }
+    (void)helper_send(n->v, text, true);
 }
 
 void vpn_host_let_go(struct vpn *n, bool forget)
@@ -193,9 +228,7 @@ void vpn_host_let_go(struct vpn *n, bool forget)
     char text[64];
     n->peer_up = false;
     (void)snprintf(text, sizeof text, "%s %s", forget ? "forget" : "release", n->real);
-    if (n->v->helper >= 0) {
-        (void)net_helper_say(n->v->helper, text);
-    }
+    (void)helper_send(n->v, text, false);
 }
 
 static void on_keys(void *data, const struct uuid *vpn_id, const char *message, const char *why)
@@ -208,8 +241,10 @@ static void on_keys(void *data, const struct uuid *vpn_id, const char *message, 
         if (message == NULL) {
             cannot(n, why);
         } else if (n->runs && v->helper >= 0) {
-            n->peer_up = net_helper_say(v->helper, message) == 0;
-            vpn_host_hold(n, tenure_left_ms(&n->tenure, tenure_now()));
+            n->peer_up = helper_send(v, message, false);
+            if (n->peer_up) {
+                vpn_host_hold(n, tenure_left_ms(&n->tenure, tenure_now()));
+            }
             vswitch_tell(v->sw, &n->id);
         }
     }
