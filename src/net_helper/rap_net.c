@@ -4,6 +4,7 @@
  *   rap-net                 by systemd, for one connection on standard input
  *   rap-net --listen PATH   on a host without it
  *   rap-net --tidy          gives back what a killed one had to leave: forwarding, of devices that had none
+ *   rap-net --wireguard-go  by systemd, to run wireguard-go for another rap-net (net_helper/wireguard.h)
  *
  * Each connection has a process of its own; all that it makes ends with it. It asks, a message each:
  *
@@ -676,6 +677,9 @@ int main(int argc, char **argv)
     }
     if (argc == 2 && strcmp(argv[1], "--names") == 0) {
         return names_server_main();
+    }
+    if (argc == 2 && strcmp(argv[1], "--wireguard-go") == 0) {
+        return wireguard_serve(STDIN_FILENO);
     }
     if (argc != 1) {
         (void)fprintf(

@@ -15,4 +15,9 @@ void wireguard_end(const char *device);
 /* Those that a killed rap-net left. */
 void wireguard_tidy(void);
 
+/* The sandbox of rap-net allows no IP sockets. If RAP_WIREGUARD_SOCKET is set, wireguard_begin therefore connects to
+ * that socket, and systemd runs this function in a service of its own. It receives "NUMBER\nCONFIGURATION", starts and
+ * configures wireguard-go, and answers "ok" or an error message. It returns an exit code when the connection closes. */
+int wireguard_serve(int fd);
+
 #endif

@@ -3,6 +3,7 @@
 import glob
 import os
 import re
+import shutil
 import subprocess
 import sys
 
@@ -128,3 +129,66 @@ def test_network_goes_on_beside_other_firewalls_and_what_manages_networks(t):
         n5.run("systemctl", "restart", what)
         c.goes_on(f"a restart of {what}")
         n5.run("systemctl", "stop", what)
+
+
+def wireguard_partner(t, c):
+    """Starts a third party's WireGuard at FAR, with 10.50.0.1 behind it. Returns RAP's private key and the wg-quick file."""
+    def wg(*args, text=None):
+        return subprocess.run(["wg", *args], input=text, capture_output=True, text=True, check=True).stdout.strip()
+    ours, theirs = wg("genkey"), wg("genkey")
+    lan = c.net.space_of("lan")
+    conf = os.path.join(t.folder, "theirs.conf")
+    with open(conf, "w", encoding="ascii") as f:
+        f.write(f"[Interface]\nPrivateKey = {theirs}\nListenPort = 51820\n[Peer]\nPublicKey = {wg('pubkey', text=ours)}\nAllowedIPs = 10.50.0.2/32\n")
+    program = subprocess.Popen(["ip", "netns", "exec", lan, "sh", "-c", "mount -t tmpfs none /run && exec wireguard-go -f partner"],
+                               stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, preexec_fn=die_with_parent)
+    t.fleet.at_end.append(program.kill)
+    wait_until(lambda: os.path.exists(f"/proc/{program.pid}/root/run/wireguard/partner.sock"), "the partner's wireguard-go to start")
+    with open(conf, encoding="ascii") as f:
+        subprocess.run(["nsenter", "-t", str(program.pid), "-m", "wg", "setconf", "partner", "/dev/stdin"], stdin=f, check=True)
+    ip("-n", lan, "address", "add", "10.50.0.1/16", "dev", "partner")
+    ip("-n", lan, "link", "set", "partner", "up")
+    return ours, (f"[Interface]\nPrivateKey = {ours}\nAddress = 10.50.0.2/32\n[Peer]\nPublicKey = {wg('pubkey', text=theirs)}\n"
+                  f"Endpoint = {FAR}:51820\nAllowedIPs = 10.50.0.0/16\n")
+
+
+def test_wireguard_go_runs_in_its_own_service_if_the_kernel_has_no_wireguard(t):
+    if subprocess.run(["unshare", "--net", "ip", "link", "add", "probe", "type", "wireguard"], capture_output=True, check=False).returncode == 0:
+        raise NotRun("this kernel supports WireGuard")
+    if not (shutil.which("wg") and shutil.which("wireguard-go")):
+        raise NotRun("wireguard-tools or wireguard-go is not installed")
+    c = Site(t)
+    a1, n5 = c.a1, c.n5
+    key, conf = wireguard_partner(t, c)
+    before = c.looks(n5)
+    in_parallel(3, c.hosts, lambda h: h.install(t.deb))
+    n5.run("rm", "-f", "/usr/bin/wg", "/usr/bin/wireguard-go")
+    n5.copy_in(shutil.which("wg"), "/usr/bin/wg")
+    n5.write("/etc/rap/secrets/partner", key + "\n", 0o600)
+    n5.run("chown", "-R", "rap:", "/etc/rap/secrets")
+    n5.run("tee", "-a", "/etc/rap/rap.yaml", stdin="secrets-dir: /etc/rap/secrets\n")
+    init(a1)
+    text = token(a1, "--auto-approve", "--uses", "2")
+    in_parallel(2, (c.n1, n5), lambda h: join(h, text))
+    a1.write("/root/partner.conf", conf, 0o600)
+    a1.rap("role", "assign", "n5", "vpn-connector", "--yes")
+    a1.rap("vpn", "create", "partner", "--wireguard", "/root/partner.conf", "--node", "n5")
+    a1.rap("grant", "create", "--node", "n1", "--resource", "partner")
+    wait_until(lambda: "wireguard-go program is missing" in a1.rap("vpn", "show", "partner").out, "the missing program to be reported")
+    n5.copy_in(shutil.which("wireguard-go"), "/usr/bin/wireguard-go")
+    c.n1.run("systemd-run", "--unit=partner", "--property=Restart=on-failure", "--property=RestartSec=3", "rap", "connect", "partner")
+    wait_until(lambda: c.reaches("10.50.0.1"), "the partner to be reachable")
+
+    def units(name):
+        return n5.run("systemctl", "list-units", "--plain", "--no-legend", f"{name}@*").out.split()[:1]
+    sandbox = n5.run("systemctl", "show", "-p", "RestrictAddressFamilies", "-p", "IPAddressDeny", *units("rap-net")).out
+    expect("AF_UNIX" in sandbox and "AF_INET" not in sandbox and "0.0.0.0/0" in sandbox, "rap-net still has no IP sockets", sandbox)
+    owner = n5.run("stat", "-c", "%U %a", "/run/rap-net-wireguard.sock").out
+    expect(owner == "rap-net 600\n", "only rap-net can start the service", owner)
+    first = units("rap-net-wireguard")
+    n5.run("systemctl", "kill", "--signal=KILL", *first)
+    wait_until(lambda: units("rap-net-wireguard") not in ([], first) and c.reaches("10.50.0.1"), "the tunnel to be recreated")
+    a1.rap("vpn", "delete", "partner", "--yes")
+    wait_until(lambda: not units("rap-net-wireguard") and c.looks(n5) == before, "the service and its device to be removed")
+    n5.run("apt-get", "-q", "-y", "purge", "rap")
+    expect(n5.run("test", "-e", "/run/rap-net-wireguard.sock", check=False).rc != 0, "the purge removes the socket")
