@@ -411,7 +411,7 @@ int fsm_rollout_step(struct fsm_ctx *x, const struct rollout_step *b)
     }
     if (!known) {
         return fsm_refuse(x, -ERR_INVALID, WHY(rollout_step_invalid),
-                          "invalid rollout step: the new status of the rollout or node is unknown");
+                          "invalid rollout step: its status is unknown");
     }
     if (one) {
         struct db_stmt *st = db_prepare(x->db, "SELECT 1 FROM nodes WHERE id = ?");

@@ -506,7 +506,8 @@ static int check_step(struct fsm_ctx *x, const struct rollout_step *b, const cha
     return rc < 0 ? rc
            : rc == 0
                ? fsm_refuse(x, -ERR_CONFLICT, WHY(rollout_finished), "the rollout has finished")
-           : !known ? fsm_refuse(x, -ERR_INVALID, WHY(rollout_step_invalid), "invalid rollout step")
+           : !known ? fsm_refuse(x, -ERR_INVALID, WHY(rollout_step_invalid),
+                                 "invalid rollout step: its status is unknown")
            : !fits  ? fsm_refuse(x, -ERR_CONFLICT, WHY_VARIANT(rollout_paused, 2),
                                  "the rollout is paused or was rolled back")
                     : 0;

@@ -87,7 +87,7 @@ int fsm_organization_set(struct fsm_ctx *x, const struct organization_set *b)
     }
     if (b->test_telemetry > SWITCH_ON) {
         return fsm_refuse(x, -ERR_INVALID, WHY(switch_value_invalid),
-                          "for test telemetry, the value must be on or off");
+                          "the value must be on or off");
     }
     /* Those of before may have been called anything. */
     if (had == 0 && !text_is_name(id, strlen(id))) {

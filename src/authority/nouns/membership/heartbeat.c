@@ -63,7 +63,7 @@ int fsm_heartbeat_log(struct fsm_ctx *x, const struct heartbeat_log *b)
         if (rc != 0) {
             /* Not a reason to stop: whoever leads could then stop everybody. */
             return fsm_refuse(x, -ERR_MALFORMED, WHY(observation_malformed),
-                              "cannot decode a node's heartbeat sample, so it is not recorded");
+                              "cannot decode a status report of a node");
         }
         struct db_stmt *st = db_prepare(x->db, "SELECT 1 FROM cluster_memberships WHERE node_id = ?"
                                                " AND membership_status = 'active'");

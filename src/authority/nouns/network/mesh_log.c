@@ -118,7 +118,7 @@ int fsm_mesh_log(struct fsm_ctx *x, const struct mesh_log *b)
         if (msg_decode(&mesh_link_seen_desc, MSG_STRICT, mp_get_bin(&r, SIZE_MAX), &c) != 0) {
             /* Not a reason to stop: whoever leads could then stop everybody. */
             return fsm_refuse(x, -ERR_MALFORMED, WHY(observation_malformed),
-                              "cannot decode an observation");
+                              "cannot decode a status report of a node");
         }
         rc = put_link(x, &c);
     }
@@ -127,7 +127,7 @@ int fsm_mesh_log(struct fsm_ctx *x, const struct mesh_log *b)
         struct mesh_route_seen c;
         if (msg_decode(&mesh_route_seen_desc, MSG_STRICT, mp_get_bin(&r, SIZE_MAX), &c) != 0) {
             return fsm_refuse(x, -ERR_MALFORMED, WHY(observation_malformed),
-                              "cannot decode an observation");
+                              "cannot decode a status report of a node");
         }
         rc = put_route(x, &c);
     }

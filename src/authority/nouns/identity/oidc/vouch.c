@@ -194,7 +194,7 @@ int fsm_device_vouch(struct fsm_ctx *x, const struct device_vouch *b)
     if (!renews &&
         (!read || p.body_hash.len > 0 || !said_route(p.target, "/v1/login/provider", NULL))) {
         return fsm_refuse(x, -ERR_BAD_SIGNATURE, WHY_VARIANT(signed_request_mismatch, 3),
-                          "SSO login refused: the device's signature is for a different request");
+                          "the device's signature is for a different request");
     }
     int rc = fsm_proof_check(x, &p, said);
     if (rc == 0) {
