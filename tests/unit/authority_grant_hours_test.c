@@ -2,7 +2,7 @@
 #include "lib/fsm_fixture.h"
 #include "wire/limits.h"
 
-#include "authority/nouns/access/grants/grant_hours.h"
+#include "wire/grant_hours.h"
 
 #include <setjmp.h>
 #include <cmocka.h>

@@ -3,7 +3,7 @@
 #include "authority/state/command.h"
 #include "authority/state/fsm_person.h"
 #include "authority/nouns/access/grants/grant.h"
-#include "authority/nouns/access/grants/grant_hours.h"
+#include "wire/grant_hours.h"
 #include "authority/nouns/access/lease.h"
 #include "authority/nouns/identity/delegation.h"
 #include "authority/nouns/identity/quota.h"

@@ -1,9 +1,8 @@
 /* The hours in which a grant counts. */
-#ifndef RAP_AUTHORITY_NOUN_GRANT_HOURS_H
-#define RAP_AUTHORITY_NOUN_GRANT_HOURS_H
+#ifndef RAP_WIRE_GRANT_HOURS_H
+#define RAP_WIRE_GRANT_HOURS_H
 
-#include "authority/state/fsm_impl.h"
-#include "authority/state/rows.h"
+#include "base/base.h"
 
 /* "mon-fri 08:00-18:00 +01:00": days (or none: all), a span (it may pass midnight), an offset from UTC (or
  * none). 0 outside, 1 inside, and until when; -ERR_INVALID. Pure. */

@@ -1,7 +1,10 @@
 /* When a grant counts: "mon-fri 08:00-18:00 +01:00". */
-#include "authority/nouns/access/grants/grant_hours.h"
+#include "wire/grant_hours.h"
+
+#include "wire/limits.h"
 
 #include <ctype.h>
+#include <strings.h>
 
 #define MINUTE_MS 60000LL
 #define DAY_MS (24 * 60 * MINUTE_MS)
