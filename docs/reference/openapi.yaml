@@ -985,21 +985,23 @@ components:
     grant: {type: object, properties: {subject_name: {type: [string, 'null']}, subject_kind: {type: [string, 'null']},
       resource_name: {type: [string, 'null']}, expires_at: {type: [string, 'null'], format: date-time},
       hours: {type: [string, 'null']}, approval: {type: [boolean, 'null']}, ssh_logins: {type: [string, 'null'],
-      description: "The Unix accounts for keyless SSH; null means the user's own name"}, id: {type: [string, 'null']},
-      cluster_id: {type: [string, 'null']}, subject_id: {type: [string, 'null']}, resource_id: {type: [string, 'null']},
-      protocol: {type: [string, 'null']}, organization_id: {type: [string, 'null']},
-      created_by_user_id: {type: [string, 'null']}, warnings: {type: [array, 'null'], items: {type: string},
-      description: "For a new site-to-site grant, the problems that keep the subnet's hosts from the other subnet"},
-      record: {type: [string, 'null'], description: "try or must if browser terminals and desktops are recorded,
-      otherwise null"}, max_session_ms: {type: [integer, 'null']},
-      created_at: {type: [string, 'null'], format: date-time}, clipboard: {type: [string, 'null'], description: "The
-      clipboard restriction of browser desktops: in, out or none; null allows both directions"}}}
+      description: "The Unix accounts for keyless SSH; null means the user's own name"},
+      access_rules: {type: [string, 'null'], description: "The access rules for a subnet, separated by spaces; null
+      allows all of it"}, id: {type: [string, 'null']}, cluster_id: {type: [string, 'null']},
+      subject_id: {type: [string, 'null']}, resource_id: {type: [string, 'null']}, protocol: {type: [string, 'null']},
+      organization_id: {type: [string, 'null']}, created_by_user_id: {type: [string, 'null']},
+      warnings: {type: [array, 'null'], items: {type: string}, description: "For a new site-to-site grant, the
+      problems that keep the subnet's hosts from the other subnet"}, record: {type: [string, 'null'], description: "try
+      or must if browser terminals and desktops are recorded, otherwise null"},
+      max_session_ms: {type: [integer, 'null']}, created_at: {type: [string, 'null'], format: date-time},
+      clipboard: {type: [string, 'null'], description: "The clipboard restriction of browser desktops: in, out or
+      none; null allows both directions"}}}
     who: {type: object, properties: {login: {type: [string, 'null']}, team_name: {type: [string, 'null']},
       resource_name: {type: [string, 'null']}, ssh_logins: {type: [string, 'null']},
       expires_at: {type: [string, 'null'], format: date-time}, hours: {type: [string, 'null']},
-      approval: {type: [boolean, 'null']}, grant_id: {type: [string, 'null']}, user_id: {type: [string, 'null']},
-      resource_id: {type: [string, 'null']}, subject_kind: {type: [string, 'null']}, status: {type: [string, 'null']},
-      max_session_ms: {type: [integer, 'null']}}}
+      approval: {type: [boolean, 'null']}, access_rules: {type: [string, 'null']}, grant_id: {type: [string, 'null']},
+      user_id: {type: [string, 'null']}, resource_id: {type: [string, 'null']}, subject_kind: {type: [string, 'null']},
+      status: {type: [string, 'null']}, max_session_ms: {type: [integer, 'null']}}}
     lease: {type: object, properties: {login: {type: [string, 'null']}, resource_name: {type: [string, 'null']},
       entry_node_name: {type: [string, 'null']}, status: {type: string},
       expires_at: {type: [string, 'null'], format: date-time}, id: {type: [string, 'null']},
@@ -2366,14 +2368,16 @@ paths:
       network: {type: string, description: "Grant access to the hosts of this subnet, through its subnet routers"},
       resource: {type: string, description: "Resource name, or a wildcard such as 'web-*' that also matches resources
       created later"}, login: {type: string, description: "Unix accounts for keyless SSH, such as dev,root, or none
-      (default: the user's own name)"}, for: {type: string, examples: [15m], description: "Lifetime of the grant,
-      counted from its creation (default: no expiry)"}, max_session: {type: string, examples: [15m], description: "Maximum
-      length of a session (default: no limit)"}, clipboard: {type: string, description: "Restrict the clipboard of
-      browser desktops to in, out or none (default: both directions)"}, hours: {type: string, description: "Schedule,
-      such as \"mon-fri 08:00-18:00 +01:00\" (default: always)"}, approval: {type: boolean, description: "Require an
-      access request for each lease, which another user approves with `rap lease approve`"}, record: {type: string,
-      enum: ["off", "try", "must"], description: "Session recording of browser terminals and desktops; must also
-      blocks native clients (default: off)"}}}}}}, responses: {'201': {$ref: '#/components/responses/grant'},
+      (default: the user's own name)"}, to: {type: array, items: {type: string}, description: "Allow only these
+      addresses and ports of a subnet, such as 10.20.3.0/24:22,443 (default: all)"}, for: {type: string,
+      examples: [15m], description: "Lifetime of the grant, counted from its creation (default: no expiry)"},
+      max_session: {type: string, examples: [15m], description: "Maximum length of a session (default: no limit)"},
+      clipboard: {type: string, description: "Restrict the clipboard of browser desktops to in, out or none (default:
+      both directions)"}, hours: {type: string, description: "Schedule, such as \"mon-fri 08:00-18:00 +01:00\"
+      (default: always)"}, approval: {type: boolean, description: "Require an access request for each lease, which
+      another user approves with `rap lease approve`"}, record: {type: string, enum: ["off", "try", "must"],
+      description: "Session recording of browser terminals and desktops; must also blocks native clients (default:
+      off)"}}}}}}, responses: {'201': {$ref: '#/components/responses/grant'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/grants/{id}:
     get: {operationId: grant.show, tags: [grant], x-right: organization_admin, summary: "Show a grant",

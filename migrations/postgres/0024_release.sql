@@ -17,3 +17,4 @@ CREATE TABLE rap.pruned_releases (
 );
 SELECT rap.protect('pruned_releases');
 ALTER TABLE rap.organization_resources ADD COLUMN "legacy_rdp_allowed" bigint;
+ALTER TABLE rap.access_grants ADD COLUMN "access_rules" text;

@@ -30,3 +30,6 @@ CREATE TABLE pruned_releases (
 
 -- 1: a browser desktop may log in to this RDP server without TLS.
 ALTER TABLE organization_resources ADD COLUMN legacy_rdp_allowed INTEGER;
+
+-- The access rules of a grant for a subnet, separated by spaces. NULL: the grant allows the whole subnet.
+ALTER TABLE access_grants ADD COLUMN access_rules TEXT;

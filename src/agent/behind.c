@@ -9,14 +9,16 @@
 #define AHEAD "config-stored"
 #define BEHIND "config-not-stored"
 
-static bool has_lease(const struct config *c, const struct uuid *id)
+/* A lease whose access rules have changed may allow less than before. */
+static bool has_lease(const struct config *c, const struct config_lease *old)
 {
     struct config_iter it;
     struct config_lease l;
     config_iter_init(&it, c->body.leases);
     while (config_next(&it, &config_lease_desc, &l) == 1) {
-        if (uuid_equal(&l.lease_id, id)) {
-            return true;
+        if (uuid_equal(&l.lease_id, &old->lease_id)) {
+            return !l.serves_restricted ||
+                   (old->serves_restricted && blob_equal(l.grants.raw, old->grants.raw));
         }
     }
     return false;
@@ -31,7 +33,7 @@ bool behind_takes_away(const struct config *old, const struct config *cfg, int64
     }
     config_iter_init(&it, old->body.leases);
     while (config_next(&it, &config_lease_desc, &l) == 1) {
-        if (l.expires_at_ms > now_ms && !has_lease(cfg, &l.lease_id)) {
+        if (l.expires_at_ms > now_ms && !has_lease(cfg, &l)) {
             return true;
         }
     }

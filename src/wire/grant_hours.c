@@ -1,6 +1,7 @@
 /* When a grant counts: "mon-fri 08:00-18:00 +01:00". */
 #include "wire/grant_hours.h"
 
+#include "base/err.h"
 #include "wire/limits.h"
 
 #include <ctype.h>

@@ -88,6 +88,11 @@
 #define ORGANIZATION_REVOKED_DEVICES_MAX 2000
 #define ORGANIZATION_LEASES_MAX 256 /* at two nodes; applies only while those have no room */
 #define GRANT_HOURS_MAX_BYTES 48
+#define GRANT_RULES_MAX 64          /* access rules of one grant */
+#define GRANT_RULES_MAX_BYTES 1024  /* their text */
+#define ACCESS_RULE_PORTS_MAX 16    /* ports and port ranges of one rule */
+#define LEASE_GRANTS_MAX 64         /* grants whose access rules add up in one lease */
+#define LEASE_RULES_MAX_BYTES 4096  /* those grants, encoded */
 #define SSH_LOGIN_MAX_BYTES 32   /* a user of a host */
 #define SSH_LOGINS_MAX_BYTES 128 /* "dev,root": of one grant */
 #define SSH_LOGINS_OF_ALL 64     /* bytes of all that several grants for one resource name, unless one grant has more */

@@ -33,6 +33,11 @@ static const struct {
      " ' by grant ' || g.id || iif(g.approval, ' with approval', '') || coalesce(' until ' ||"
      " g.expires_at, '') AS detail" USER_GRANTS,
      0},
+    {ACCESS_RESOURCE,
+     "SELECT u.id AS user_id, r.organization_id AS organization, u.login || ' reaches ' ||"
+     " coalesce(g.access_rules, 'all') || ' in ' || r.name AS detail" USER_GRANTS
+     " AND r.protocol = 'network'",
+     LEVEL_30},
     {ACCESS_SSH_ACCOUNT,
      "SELECT u.id AS user_id, r.organization_id AS organization, u.login || ' is ' ||"
      " coalesce(g.ssh_logins, u.login) || ' on ' || r.name AS detail" USER_GRANTS

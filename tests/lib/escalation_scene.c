@@ -93,6 +93,10 @@ static void create_users(struct fsm_world *w)
     fsm_request_must(w, "team.add", "dba", "{\"user\":\"dev\"}");
     fsm_request_must(w, "grant.create", "", "{\"team\":\"dba\",\"resource\":\"db\"}");
     fsm_request_must(w, "grant.create", "", "{\"group\":\"builders\",\"resource\":\"db\"}");
+    if (fsm_level(w->fsm) >= LEVEL_30) {
+        fsm_request_must(w, "grant.create", "",
+                         "{\"user\":\"ann\",\"resource\":\"office\",\"to\":[\"10.20.3.7:22\"]}");
+    }
 }
 
 static void create_reported_rows(struct fsm_world *w)

@@ -54,6 +54,7 @@ const struct msg_catalog_entry msg_catalog[] = {
     {&config_pool_desc, false},
     {&config_resource_desc, false},
     {&config_lease_desc, false},
+    {&lease_grant_desc, true},
     {&config_vpn_desc, false},
     {&vpn_policy_desc, true},
     {&vpn_ask_desc, false},

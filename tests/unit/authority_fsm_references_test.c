@@ -354,6 +354,9 @@ static void scene_init(struct scene *s, struct fsm_world *w, unsigned level)
     if (level >= LEVEL_30) {
         run_sql(w, "UPDATE idp_people SET issuer = '" ISSUER "'");
         run_sql(w, "UPDATE admin_users SET quota_organization_id = 'acme'");
+        MUST(s, GRANT_CREATE, grant_create, .grant_id = fresh_id(s),
+             .subject_kind = blob_str("user"), .subject_id = s->ana.user,
+             .resource_id = s->id[OBJECT_NETWORK], .access_rules = FSM_LIST("10.20.3.0/24:22"));
     }
 }
 
@@ -489,6 +492,10 @@ static void list_inherited_by_all_kinds(unsigned level, bool raise, struct buf *
             assert_int_equal(fsm_count(&w, "SELECT count(*) FROM idp_people WHERE user_id = ''"),
                              1);
         }
+        if (level >= LEVEL_30) {
+            assert_int_equal(fsm_count(&w, "SELECT count(access_rules) FROM access_grants"),
+                             kind != OBJECT_USER && kind != OBJECT_NETWORK);
+        }
         if (kind == OBJECT_NODE) {
             assert_int_equal(fsm_count(&w, "SELECT count(*) FROM banned_keys"), 1);
         }
@@ -583,7 +590,7 @@ static void test_a_reset_ends_every_credential_and_keeps_the_rights(void **state
     assert_int_equal(fsm_count(&w, "SELECT count(*) FROM admin_role_bindings"), 1);
     assert_int_equal(fsm_count(&w, "SELECT count(*) FROM team_members"), 1);
     assert_int_equal(
-        fsm_count(&w, "SELECT count(*) FROM access_grants WHERE subject_kind = 'user'"), 2);
+        fsm_count(&w, "SELECT count(*) FROM access_grants WHERE subject_kind = 'user'"), 3);
     scene_fini(&s);
 }
 

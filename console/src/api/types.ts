@@ -25,6 +25,7 @@ export interface Service {
   purpose?: string | null;
   max_session_ms?: number | null;
   ssh_logins?: string | null; // "dev,root": whom the grant lets them be there
+  access_rules?: string | null; // for a subnet: the allowed addresses and ports
   open?: number | null;
 }
 

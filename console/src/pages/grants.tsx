@@ -16,7 +16,7 @@ const KINDS: Record<string, string> = { team: "team", node: "root on this node",
 const endsSoon = (g: Grant): boolean => g.expires_at != null && until(g.expires_at) < WEEK_MS;
 
 function conditions(g: Grant): string {
-  const all = [g.approval === true && "approval required", g.hours, g.record != null && "sessions recorded", g.max_session_ms != null && g.max_session_ms > 0 &&
+  const all = [g.access_rules != null && `only to ${g.access_rules}`, g.approval === true && "approval required", g.hours, g.record != null && "sessions recorded", g.max_session_ms != null && g.max_session_ms > 0 &&
     `sessions up to ${duration(g.max_session_ms)}`];
   return all.filter(Boolean).join(", ") || "no conditions";
 }

@@ -28,6 +28,7 @@ export const Mine = () => (
 );
 
 const limits = (s: Service): string => [
+  s.access_rules != null && `only to ${s.access_rules}`,
   s.approval === true && "approval required", s.hours, s.max_session_ms != null && s.max_session_ms > 0 &&
     `sessions up to ${duration(s.max_session_ms)}`, s.expires_at != null && `access expires in ${duration(until(s.expires_at))}`,
 ].filter(Boolean).join(" · ");

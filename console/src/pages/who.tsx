@@ -9,7 +9,7 @@ import { Table } from "../parts/table";
 /** A person may be there by several grants. */
 const people = (all: Who[]): number => new Set(all.map((w) => w.login)).size;
 
-const conditions = (w: Who): string => [w.approval === true && "approval required", w.hours,
+const conditions = (w: Who): string => [w.access_rules != null && `only to ${w.access_rules}`, w.approval === true && "approval required", w.hours,
   w.expires_at != null && `expires in ${duration(until(w.expires_at))}`].filter(Boolean).join(", ") || "no conditions";
 
 export function WhoMay() {

@@ -413,7 +413,7 @@ static int check(const struct way *w, const struct access_request *rq, struct ac
                           "the lease was issued for another host: run `rap whoami` to list the "
                           "resources available on this host");
     }
-    return l->serves && lease_is_for(l, ask->resource)
+    return config_lease_is_served(l) && lease_is_for(l, ask->resource)
                ? 0
                : errmsg_set(em, -ERR_NO_GRANT,
                             "the lease was issued for another resource: run `rap whoami` to list "

@@ -138,7 +138,7 @@ static void on_stream_frame(struct fabric_stream *s, void *data, struct blob fra
     if (refused == -ERR_LEASE_ENDED && ask_anew(c)) {
         return;
     }
-    if (refused == -ERR_TARGET_REFUSED && c->has_next) {
+    if ((refused == -ERR_TARGET_REFUSED || refused == -ERR_NO_GRANT) && c->has_next) {
         c->tries++;
         open_next(c);
         return;

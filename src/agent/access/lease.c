@@ -71,7 +71,7 @@ void leases_refresh(struct leases *all, const struct config *c)
         all->line[all->count++] = (struct lease_line){.id = l.lease_id,
                                                       .expires_at_ms = l.expires_at_ms,
                                                       .max_session_ms = l.max_session_ms,
-                                                      .serves = l.serves,
+                                                      .serves = config_lease_is_served(&l),
                                                       .ssh_logins = text,
                                                       .ssh_logins_ms = l.ssh_logins_ms,
                                                       .ssh_logins_after = text + l.ssh_logins.len +
@@ -123,6 +123,12 @@ int lease_find(const struct config *c, const struct lease_wanted *w, int64_t now
 void lease_correct_answer(struct access_answer *m, bool is_network, struct blob network)
 {
     m->network = network;
+    /* A gateway that does not know access rules concludes that it does not serve a restricted lease. */
+    if (is_network && m->error == ERR_NO_GRANT) {
+        m->error = ERR_TARGET_REFUSED;
+        m->detail = blob_str("the router's version cannot enforce the access rules of your grant: "
+                             "ask an administrator to upgrade the router");
+    }
     if (!is_network && blob_equal(m->protocol, blob_str("network"))) {
         m->protocol = blob_str("tcp");
     }

@@ -1,6 +1,8 @@
 #include "agent/vpn/switch.h"
 
+#include "agent/vpn/filter.h"
 #include "agent/vpn/refusal.h"
+#include "base/clock.h"
 #include "base/log.h"
 
 #include <sys/queue.h>
@@ -25,6 +27,9 @@ struct guest {
                             1]; /* of the loop: so long it counts that a packet had that class */
     LIST_ENTRY(guest) all, same, beside;
     struct vpn_routes routes;
+    struct uuid lease_id;
+    int64_t joined_at_ms;
+    struct packet_filter *filter; /* NULL: the lease has no access rules */
 };
 LIST_HEAD(guests, guest);
 
@@ -104,10 +109,22 @@ void vswitch_networks(struct vswitch *s, const struct vpn_network *all, size_t c
     }
 }
 
+/* Like route policies, access rules do not apply to the resolver of an exit node. */
+static bool lease_allows(const struct guest *g, uint32_t address, enum packet_direction direction,
+                         struct blob packet)
+{
+    return g->filter == NULL || address == VPN_DNS ||
+           packet_filter_allows(g->filter, direction, packet, clock_wall_ms());
+}
+
 /* This host maps and routes a packet whoever sent it, so the internet would lead past the grants and policies of such a network. */
-static const struct vpn_rule *decide(const struct guest *g, uint32_t address)
+static const struct vpn_rule *decide(const struct guest *g, uint32_t address,
+                                     enum packet_direction direction, struct blob packet)
 {
     static const struct vpn_rule refused = {.action = VPN_REFUSE};
+    if (!lease_allows(g, address, direction, packet)) {
+        return &refused;
+    }
     const struct apart *a = g->network.mask == 0 ? LIST_FIRST(&g->s->apart) : NULL;
     for (; a != NULL; a = LIST_NEXT(a, link)) {
         if (vpn_network_has(&a->network, address) && a->until_ms > uv_now(g->s->cfg.loop)) {
@@ -140,6 +157,7 @@ static void on_guest_closed(uv_handle_t *h)
 {
     struct guest *g = h->data;
     struct vswitch *s = g->s;
+    packet_filter_free(g->filter);
     free(g->whose);
     free(g);
     release(s);
@@ -227,7 +245,7 @@ static void on_packet(void *data, struct blob packet)
     uint32_t from, to;
     if (s->tun >= 0 && ipv4_ends(packet, &from, &to) && from == g->address && from != 0 &&
         vpn_network_has(&g->network, to) && s->cfg.runs(s->cfg.data, &g->vpn_id) &&
-        !refuses(g, decide(g, to), packet, refusal_for_sender)) {
+        !refuses(g, decide(g, to, PACKET_FROM_CLIENT, packet), packet, refusal_for_sender)) {
         (void)!write(s->tun, packet.data, packet.len); /* what the kernel does not take is lost */
     }
 }
@@ -244,7 +262,10 @@ struct duct_plug *vswitch_join(struct vswitch *s, const struct uuid *vpn_id,
                         .vpn_id = *vpn_id,
                         .network = *network,
                         .routes = *routes,
-                        .entry_node_id = lease->entry_node_id};
+                        .entry_node_id = lease->entry_node_id,
+                        .lease_id = lease->lease_id,
+                        .joined_at_ms = clock_wall_ms()};
+    g->filter = packet_filter_new(lease, g->joined_at_ms);
     if (seen) {
         char id[UUID_TEXT_MAX];
         uuid_format(&lease->lease_id, id);
@@ -283,6 +304,18 @@ void vswitch_routes(struct vswitch *s, const struct uuid *vpn_id, const struct v
         }
     }
     vswitch_tell(s, vpn_id);
+}
+
+void vswitch_update_lease(struct vswitch *s, const struct config_lease *lease)
+{
+    struct guest *g;
+    LIST_FOREACH(g, &s->by[lease->entry_node_id.b[15]], beside)
+    {
+        if (uuid_equal(&g->lease_id, &lease->lease_id)) {
+            packet_filter_free(g->filter);
+            g->filter = packet_filter_new(lease, g->joined_at_ms);
+        }
+    }
 }
 
 unsigned vswitch_class(const struct vswitch *s, const struct uuid *entry_node_id)
@@ -324,7 +357,8 @@ static bool comes_from(const struct vpn_network *network, uint32_t from, struct 
 static bool may_get(struct guest *g, uint32_t from, struct blob packet)
 {
     uint32_t to;
-    const struct vpn_rule *rule = decide(g, ipv4_returned(packet, &to) ? to : from);
+    const struct vpn_rule *rule = decide(g, ipv4_returned(packet, &to) ? to : from,
+                                         PACKET_TO_CLIENT, packet);
     if (refuses(g, rule, packet, refusal_for_receiver)) {
         return false;
     }

@@ -32,6 +32,8 @@ struct duct_plug *vswitch_join(struct vswitch *s, const struct uuid *vpn_id,
                                const struct config_lease *lease, bool seen);
 /* The network has these policies from the next packet on, and all who are connected hear of it. */
 void vswitch_routes(struct vswitch *s, const struct uuid *vpn_id, const struct vpn_routes *routes);
+/* The tunnels of this lease follow its access rules from the next packet on. */
+void vswitch_update_lease(struct vswitch *s, const struct config_lease *lease);
 /* All networks of this node but the internet, as people and as this host know them. Who goes to the internet is refused their addresses. */
 void vswitch_networks(struct vswitch *s, const struct vpn_network *all, size_t count);
 /* The least urgent class of what went to people at that node within the last second, as a place in qos_class_names; 0: nothing

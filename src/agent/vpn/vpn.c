@@ -403,6 +403,18 @@ static void tell_networks(const struct vpns *v, struct mp_list disabled)
     vswitch_networks(v->sw, all, count);
 }
 
+static void update_leases(const struct vpns *v, const struct config *cfg)
+{
+    struct config_iter it;
+    struct config_lease lease;
+    config_iter_init(&it, cfg->body.leases);
+    while (config_next(&it, &config_lease_desc, &lease) == 1) {
+        if (config_lease_is_served(&lease)) {
+            vswitch_update_lease(v->sw, &lease);
+        }
+    }
+}
+
 void vpns_configure(struct vpns *v, const struct config *cfg, bool may)
 {
     struct vpn *n, *next;
@@ -415,6 +427,7 @@ void vpns_configure(struct vpns *v, const struct config *cfg, bool may)
         n->seen = false;
     }
     if (cfg != NULL) {
+        update_leases(v, cfg);
         mp_reader_init(&r, cfg->body.vpns.raw);
         for (uint32_t i = 0; i < cfg->body.vpns.count; i++) {
             if (msg_decode(&config_vpn_desc, MSG_LENIENT, mp_get_bin(&r, CONFIG_MAX_BYTES), &c) ==

@@ -32,9 +32,9 @@ static const struct {
     {"codes", " count "},
     {"grant", " id cluster_id organization_id subject_kind subject_id subject_name resource_id"
               " resource_name protocol expires_at hours approval ssh_logins record clipboard"
-              " max_session_ms created_at "},
+              " access_rules max_session_ms created_at "},
     {"who", " login user_id status subject_kind team_name resource_id resource_name grant_id"
-            " ssh_logins expires_at hours approval max_session_ms "},
+            " ssh_logins expires_at hours approval access_rules max_session_ms "},
     {"lease", " id cluster_id organization_id status login user_id device_id device_name"
               " resource_id resource_name service_class grant_id issued_at expires_at stream_path"
               " stream_media_type "},

@@ -7,6 +7,7 @@ MSG_DEFINE(access_bind, ACCESS_BIND_FIELDS)
 MSG_DEFINE(access_request, ACCESS_REQUEST_FIELDS)
 MSG_DEFINE(access_answer, ACCESS_ANSWER_FIELDS)
 MSG_DEFINE(config_lease, CONFIG_LEASE_FIELDS)
+MSG_DEFINE(lease_grant, LEASE_GRANT_FIELDS)
 MSG_DEFINE(web_open, WEB_OPEN_FIELDS)
 
 void access_socket_path(const char *data_dir, char out[ACCESS_SOCKET_MAX])

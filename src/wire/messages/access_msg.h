@@ -132,8 +132,24 @@ enum access_record { RECORD_OFF = 0, RECORD_TRY = 1, RECORD_MUST = 2 };
     X(T, 22, U64, clipboard_shut, 0, 0) /* of a desktop, with `serves`: enum batch_way (wire/workspace_batch.h) */ \
     X(T, 30, STR, network, VPN_NETWORK_MAX_BYTES, 0) /* for the entry node, from level 30: the subnet, or "internet" */ \
     X(T, 31, FLAG, legacy_rdp_allowed, 0, 0) /* with `serves`: the worker may log in without TLS */ \
-    X(T, 40, STR, ssh_login_ends, SSH_LOGINS_MAX_BYTES, 0) /* beside ssh_logins_after, each until its time: "ops=1780003600000" */
+    X(T, 32, FLAG, serves_restricted, 0, 0) /* replaces `serves` if access rules apply, so that a gateway without them refuses the lease */ \
+    X(T, 40, STR, ssh_login_ends, SSH_LOGINS_MAX_BYTES, 0) /* beside ssh_logins_after, each until its time: "ops=1780003600000" */ \
+    X(T, 45, LIST, grants, LEASE_GRANTS_MAX, 0) /* with `serves_restricted`, of bin: lease_grant */
 MSG_DECLARE(config_lease, CONFIG_LEASE_FIELDS)
+
+/* Whether this node is a serving node of the lease. */
+static inline bool config_lease_is_served(const struct config_lease *lease)
+{
+    return lease->serves || lease->serves_restricted;
+}
+
+/* The access rules that one grant adds to a lease, and when they apply. Decoded strictly, because an unknown field may be a condition. */
+#define LEASE_GRANT_FIELDS(X, T)                                                                \
+    X(T, 1, STR, access_rules, GRANT_RULES_MAX_BYTES, MSG_REQUIRED) /* wire/access_rules.h */   \
+    X(T, 2, I64, expires_at_ms, 0, 0)                               /* 0: with the lease */     \
+    X(T, 3, I64, max_session_ms, 0, 0)                              /* 0: no limit */           \
+    X(T, 4, STR, hours, GRANT_HOURS_MAX_BYTES, 0)                   /* wire/grant_hours.h */
+MSG_DECLARE(lease_grant, LEASE_GRANT_FIELDS)
 
 /* --- from a web ingress to an authority: the first frame of a stream "web"; a connection's bytes follow (fabric/piped.h) --- */
 enum web_kind {

@@ -6,6 +6,7 @@ ANSWER(grant, COL("SUBJECT", "subject_name", TEXT) COL("KIND", "subject_kind", T
        COL("RESOURCE", "resource_name", TEXT)
        COL("EXPIRES", "expires_at", TIME) COL("SCHEDULE", "hours", TEXT) COL("APPROVAL", "approval", FLAG)
        WIDE("LOGINS", "ssh_logins", TEXT, "The Unix accounts for keyless SSH; null means the user's own name")
+       COL("TO", "access_rules", TEXT, "The access rules for a subnet, separated by spaces; null allows all of it")
        COL("ID", "id", ID) KEYS(TEXT, "cluster_id subject_id resource_id protocol organization_id created_by_user_id")
        KEYS(LIST, "warnings",
             "For a new site-to-site grant, the problems that keep the subnet's hosts from the other subnet")
@@ -26,6 +27,9 @@ CHANGE(grant, create, GRANT_CREATE, ORGANIZATION_ADMIN, "POST", "/v1/grants", 20
         OPTION("network", "V", "Grant access to the hosts of this subnet, through its subnet routers"),
         NEED("resource", "R", "Resource name, or a wildcard such as 'web-*' that also matches resources created later"),
         OPTION("login", "L", "Unix accounts for keyless SSH, such as dev,root, or none (default: the user's own name)"),
+        OPTION("to", "RULE",
+               "Allow only these addresses and ports of a subnet, such as 10.20.3.0/24:22,443 (default: all)",
+               .type = METHOD_STRS),
         TIME("for", "T", "Lifetime of the grant, counted from its creation (default: no expiry)", .key = "for_ms"),
         TIME("max_session", "T", "Maximum length of a session (default: no limit)", .key = "max_session_ms"),
         OPTION("clipboard", "WAY",
@@ -37,6 +41,9 @@ CHANGE(grant, create, GRANT_CREATE, ORGANIZATION_ADMIN, "POST", "/v1/grants", 20
                "Session recording of browser terminals and desktops; must also blocks native clients (default: off)")},
     .details = "Specify exactly one of --user, --team, --node, --group and --network. The option --login applies to "
         "hosts on which `rap ssh-server on` has enabled keyless SSH.\n\n"
+        "An access rule has the form [tcp:|udp:|icmp:]ADDRESS[:PORTS]. ADDRESS is an IPv4 address or a CIDR. PORTS is "
+        "a list of ports and ranges, such as 22,8000-8099. Ports without a protocol apply to TCP and UDP. The rules "
+        "of a user's grants add up.\n\n"
         "If several grants match the same user and resource, the most permissive one applies. See `rap help grants`.",
     .done = "Granted [user {user}|team {team}|node {node}|group {group}|subnet {network}] access to {resource}"
         "[ for {for}][ (grant {answer.subject_name}/{answer.resource_name})].")
@@ -50,7 +57,7 @@ CHANGE(grant, delete, GRANT_DELETE, ORGANIZATION_ADMIN, "DELETE", "/v1/grants/{i
 
 ANSWER(who, COL("USER", "login", TEXT) COL("TEAM", "team_name", TEXT) COL("RESOURCE", "resource_name", TEXT)
        COL("LOGINS", "ssh_logins", TEXT) COL("EXPIRES", "expires_at", TIME) COL("SCHEDULE", "hours", TEXT)
-       COL("APPROVAL", "approval", FLAG) COL("GRANT", "grant_id", ID)
+       COL("APPROVAL", "approval", FLAG) COL("TO", "access_rules", TEXT) COL("GRANT", "grant_id", ID)
        KEYS(TEXT, "user_id resource_id subject_kind status") KEYS(NUMBER, "max_session_ms"))
 
 QUERY(grant, who, who, ORGANIZATION_ADMIN, "/v1/resources/{id}/who",
@@ -80,7 +87,8 @@ EVENTS("grant_created", "grant_deleted")
     X(T, 9, STR, ssh_logins, SSH_LOGINS_MAX_BYTES, MSG_SINCE(LEVEL_29)) /* "dev,root"; "none"; "": as who they are */ \
     X(T, 10, STR, pattern, RESOURCE_TEXT_MAX, MSG_SINCE(LEVEL_29)) /* "web-*", "prod/web-*"; resource_id is the cluster's then */ \
     X(T, 11, STR, record, 8, MSG_SINCE(LEVEL_29)) /* try, must; "": nothing is recorded */ \
-    X(T, 12, STR, clipboard, 8, MSG_SINCE(LEVEL_29)) /* in, out, none; "": both ways */
+    X(T, 12, STR, clipboard, 8, MSG_SINCE(LEVEL_29)) /* in, out, none; "": both ways */ \
+    X(T, 16, LIST, access_rules, GRANT_RULES_MAX, MSG_SINCE(LEVEL_30)) /* of str: wire/access_rules.h; none: the whole subnet */
 MSG_DECLARE(grant_create, GRANT_CREATE_FIELDS)
 
 #define GRANT_DELETE_FIELDS(X, T) X(T, 1, ID, grant_id, 0, MSG_REQUIRED)

@@ -74,6 +74,8 @@ const struct help_example help_examples[] = {
      "rap grant create --user ana --resource web1 --login deploy\n"
      "# Grant a team access to all web servers for 30 days.\n"
      "rap grant create --team dev --resource 'web-*' --for 30d\n"
+     "# Allow only SSH and HTTPS to a part of a subnet, and DNS queries to one host.\n"
+     "rap grant create --team dev --resource office --to 10.20.3.0/24:22,443 --to 10.20.0.2:53\n"
      "# Require approval, and limit each session to two hours.\n"
      "rap grant create --user ana --resource db1 --approval --max-session 2h\n"},
     {"grant delete",

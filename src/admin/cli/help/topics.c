@@ -105,6 +105,8 @@ const struct help_topic help_topics[] = {
          "When several grants match the same user and resource, the most permissive one applies. For example, an "
          "unrestricted team grant overrides the approval that the user's own grant requires. Run `rap grant who` "
          "after you add a restriction.\n\n"
+         "A grant for a subnet or an exit node allows all addresses and ports, unless --to restricts it. The access "
+         "rules of a user's grants add up.\n\n"
          "With --approval, each attempt to connect without an approved lease creates an access request, which "
          "appears as a pending lease. An administrator other than the requester approves or denies it. The user "
          "then connects again.\n\n"

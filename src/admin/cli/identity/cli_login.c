@@ -189,12 +189,17 @@ void use_show_resources(struct cli *c, struct blob doc)
         {"RESOURCE", "name", OUT_TEXT},     {"PROTOCOL", "protocol", OUT_TEXT},
         {"ALIAS", "alias", OUT_TEXT},       {"ORGANIZATION", "organization_id", OUT_TEXT},
         {"EXPIRES", "expires_at", OUT_AGE}, {"SCHEDULE", "hours", OUT_TEXT},
-        {"APPROVAL", "approval", OUT_TEXT},
+        {"APPROVAL", "approval", OUT_TEXT}, {"TO", "access_rules", OUT_TEXT},
     };
     struct mp_reader r;
     mp_reader_init(&r, mp_find(doc, "resources"));
     uint32_t n = mp_get_array(&r, UINT32_MAX);
-    out_table(c, cols, ARRAY_SIZE(cols), blob_of(r.p, (size_t)(r.end - r.p)), n,
+    const struct blob rows = blob_of(r.p, (size_t)(r.end - r.p));
+    bool has_rules = false; /* the last column is shown only then */
+    for (uint32_t i = 0; i < n && r.err == 0 && !has_rules; i++) {
+        has_rules = mp_find(mp_skip(&r), "access_rules").len > 0;
+    }
+    out_table(c, cols, ARRAY_SIZE(cols) - (has_rules ? 0 : 1), rows, n,
               "You have no grants. Ask an administrator to run `rap grant create`.");
 }
 

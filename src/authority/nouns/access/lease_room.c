@@ -44,6 +44,8 @@ struct leases_there {
 #define LOGINS_BYTES                                                                          \
     "CASE WHEN r.protocol = 'ssh' THEN max(?3, coalesce((SELECT length(ssh_logins) FROM"       \
     " access_grants WHERE id = l.grant_id), 0)) ELSE 0 END"
+#define RULES_BYTES \
+    "coalesce((SELECT length(access_rules) FROM access_grants WHERE id = l.grant_id), 0)"
 #define THERE_(logins)                                                                        \
     "SELECT count(*) AS n, coalesce(sum(" logins " + 2 * length(CAST(r.name AS BLOB))"         \
     " + length(CAST(r.organization_id AS BLOB))"                                               \
@@ -55,8 +57,10 @@ struct leases_there {
 static int look_there(struct fsm_ctx *x, const char *entry, const char *resource,
                       struct leases_there *ret)
 {
-    struct db_stmt *st = db_prepare(x->db, x->v->level >= LEVEL_29 ? THERE_(LOGINS_BYTES)
-                                                                   : THERE_("0 * ?3"));
+    struct db_stmt *st = db_prepare(x->db, x->v->level >= LEVEL_30
+                                               ? THERE_(LOGINS_BYTES " + " RULES_BYTES)
+                                           : x->v->level >= LEVEL_29 ? THERE_(LOGINS_BYTES)
+                                                                     : THERE_("0 * ?3"));
     db_bind_text(st, entry);
     db_bind_text(st, resource);
     db_bind_int(st, SSH_LOGINS_OF_ALL);

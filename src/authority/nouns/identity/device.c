@@ -1,5 +1,6 @@
 /* Devices: keys of people, bound by a one-time code; what a device is told of its person. */
 #include "authority/nouns/access/grants/grant.h"
+#include "authority/nouns/access/grants/grant_rules.h"
 #include "authority/state/command.h"
 #include "authority/state/step_up.h"
 #include "authority/state/fsm_person.h"
@@ -494,7 +495,8 @@ int fsm_devices_expire(struct fsm_ctx *x, int64_t before_ms)
 /* --- what is told of them --- */
 
 /* A row of what a person may use; of a web page also where browsers look for it. */
-static void put_resource(struct db *db, struct db_stmt *row, struct mp_writer *w)
+static void put_resource(struct db *db, struct db_stmt *row, const struct grant_rules_query *rules,
+                         struct mp_writer *w)
 {
     char alias[ALIAS_MAX_BYTES + 1];
     uint16_t port;
@@ -520,6 +522,11 @@ static void put_resource(struct db *db, struct db_stmt *row, struct mp_writer *w
         if (port != 0) {
             mp_doc_str(w, &d, "alias", alias);
             mp_doc_int(w, &d, "alias_port", port);
+        }
+        buf_clear(&raw);
+        if (rules != NULL && blob_equal(protocol, blob_str("network")) &&
+            grant_rules_describe(db, rules, &raw) == 0 && raw.len > 0) {
+            mp_doc_str(w, &d, "access_rules", buf_cstr(&raw));
         }
     }
     db_done(st);
@@ -596,7 +603,9 @@ int query_of_device(struct fsm *f, struct blob key, int64_t now_ms, struct mp_wr
     size_t at = mp_list_begin(w);
     uint32_t count = 0;
     while (rc == 1 && (rc = db_step(st)) == 1) {
-        put_resource(db, st, w);
+        const struct grant_rules_query rules = {
+            .user_id = user, .resource_id = db_col_text(st, "id"), .now_ms = now_ms};
+        put_resource(db, st, level >= LEVEL_30 ? &rules : NULL, w);
         count++;
     }
     db_done(st);

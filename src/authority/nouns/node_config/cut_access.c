@@ -1,5 +1,6 @@
 /* The leases that a node is told of: those that begin there, and those whose resources it dials. */
 #include "authority/nouns/access/grants/grant.h"
+#include "authority/nouns/access/grants/grant_rules.h"
 #include "authority/nouns/access/workspace.h"
 #include "authority/state/fsm_cut.h"
 #include "base/buf.h"
@@ -54,13 +55,21 @@ static int cut_ssh_logins(struct db *state, unsigned level, const char *lease_id
     return fsm_ssh_logins(state, lease_id, ret);
 }
 
+/* One attempt to build the leases of a node. */
+struct leases_pass {
+    enum lease_rules_scope scope;
+    uint32_t count;
+    size_t rules_bytes;
+};
+
 static int cut_lease(struct db *state, unsigned level, struct db_stmt *row, struct cut *c,
-                     uint32_t *count)
+                     struct leases_pass *pass)
 {
     struct ssh_logins logins = {.until_ms = 0};
     uint8_t key[PKI_KEY_BYTES];
     char alias[ALIAS_MAX_BYTES + 1];
     struct buf egress;
+    struct buf grants;
     bool begins = db_col_int(row, "begins") != 0;
     bool serves = db_col_int(row, "serves") != 0;
     struct config_lease m = {
@@ -106,11 +115,17 @@ static int cut_lease(struct db *state, unsigned level, struct db_stmt *row, stru
         (blob_equal(m.protocol, blob_str("vnc")) || blob_equal(m.protocol, blob_str("rdp")))) {
         rc = fsm_clipboard_shut(state, db_col_text(row, "id"), &m.clipboard_shut);
     }
+    buf_init(&grants, (size_t)2 * LEASE_RULES_MAX_BYTES);
+    if (rc == 0 && serves && level >= LEVEL_30 && blob_equal(m.protocol, blob_str("network"))) {
+        rc = grant_rules_restrict_lease(state, db_col_text(row, "id"), pass->scope, &grants, &m);
+        pass->rules_bytes += m.grants.raw.len;
+    }
     buf_init(&egress, (size_t)LEASE_EGRESS_MAX * 32);
     rc = rc == 0 && begins ? cut_egress(state, db_col_text(row, "id"), &egress, &m.egress) : rc;
     if (rc == 0) {
-        msg_list_add(&config_lease_desc, &m, &c->buf[CUT_LEASES], count);
+        msg_list_add(&config_lease_desc, &m, &c->buf[CUT_LEASES], &pass->count);
     }
+    buf_fini(&grants);
     buf_fini(&egress);
     return rc;
 }
@@ -133,13 +148,10 @@ static int cut_lease(struct db *state, unsigned level, struct db_stmt *row, stru
     " r.egress_pool_id IN (SELECT pool_id FROM egress_pool_members WHERE node_id = ?1)))" \
     " ORDER BY id LIMIT ?2"
 
-int cut_node_access(struct db *state, unsigned level, const char *id, struct cut *c)
+static int cut_leases(struct db *state, unsigned level, const char *id, struct cut *c,
+                      struct leases_pass *pass)
 {
-    uint32_t count = 0;
     int rc;
-    if (level < LEVEL_ACCESS) {
-        return 0;
-    }
     struct db_stmt *st = db_prepare(
         state, level >= LEVEL_30   ? LEASES_("l.by_name", RECORD_29, "r.legacy_rdp_allowed")
                : level >= LEVEL_29 ? LEASES_("l.by_name", RECORD_29, "0")
@@ -147,12 +159,33 @@ int cut_node_access(struct db *state, unsigned level, const char *id, struct cut
     db_bind_text(st, id);
     db_bind_int(st, 2 * LEASES_OF_NODE_MAX);
     while ((rc = db_step(st)) == 1) {
-        rc = cut_lease(state, level, st, c, &count);
+        rc = cut_lease(state, level, st, c, pass);
         if (rc != 0) {
             break;
         }
     }
     db_done(st);
-    c->body.leases = (struct mp_list){.raw = buf_blob(&c->buf[CUT_LEASES]), .count = count};
+    c->body.leases = (struct mp_list){.raw = buf_blob(&c->buf[CUT_LEASES]), .count = pass->count};
     return rc;
+}
+
+/* Access rules may take this much even if the leases fill their share of the configuration. */
+#define RULES_RESERVE_BYTES (32u << 10)
+
+/* A grant that is created later enlarges existing leases. If they no longer fit, rules are left out, which only narrows access. */
+int cut_node_access(struct db *state, unsigned level, const char *id, struct cut *c)
+{
+    static const enum lease_rules_scope scopes[] = {LEASE_RULES_ALL, LEASE_RULES_OWN_GRANT,
+                                                    LEASE_RULES_NONE};
+    struct buf *leases = &c->buf[CUT_LEASES];
+    for (size_t i = 0; level >= LEVEL_ACCESS && i < ARRAY_SIZE(scopes); i++) {
+        struct leases_pass pass = {.scope = scopes[i]};
+        buf_clear(leases);
+        int rc = cut_leases(state, level, id, c, &pass);
+        if (rc != 0 || pass.rules_bytes <= RULES_RESERVE_BYTES ||
+            (leases->err == 0 && leases->len <= LEASES_BYTES_MAX)) {
+            return rc;
+        }
+    }
+    return 0;
 }

@@ -8,6 +8,7 @@
  * tests/unit/authority_fsm_told_test.c holds the list below against the columns that cut.c reads, and the tree that is
  * kept against one made anew. */
 #include "authority/nouns/access/grants/grant.h"
+#include "authority/nouns/access/grants/grant_rules.h"
 #include "authority/state/fsm_impl.h"
 #include "authority/state/fsm_cut.h"
 #include "authority/nouns/node_config/told.h"
@@ -312,12 +313,19 @@ static int who_serves_them(struct fsm_ctx *x, const struct told_row *v)
 /* --- which row leads which way --- */
 
 static const struct told_way ways[] = {
-    {"access_grants", " id max_session_ms clipboard record ", of_the_grant},
+    {"access_grants", " id max_session_ms clipboard record access_rules ", of_the_grant},
     {"access_grants",
      " id subject_kind subject_id resource_id organization_id pattern max_session_ms hours approval"
      " ssh_logins record ",
      who_serves_them},
     {"access_grants", " expires_at ", who_serves_them},
+    {"access_grants",
+     " id subject_kind subject_id resource_id organization_id pattern expires_at max_session_ms"
+     " hours approval record access_rules ",
+     grant_rules_tell_grant},
+    {"team_members", " team_id user_id ", grant_rules_tell_user},
+    {"cluster_memberships", " node_id group_id ", grant_rules_tell_node},
+    {"egress_pool_members", " pool_id node_id ", grant_rules_tell_node},
     {"admin_devices", " id organization_id ", tell_device_leases},
     {"admin_users", " id login ", of_the_user},
     {"authority_sets", " seq ", everybody}, /* how many revocations are told */

@@ -3,7 +3,7 @@
 #include "authority/state/command.h"
 #include "authority/state/fsm_person.h"
 #include "authority/nouns/access/grants/grant.h"
-#include "wire/grant_hours.h"
+#include "authority/nouns/access/grants/grant_rules.h"
 #include "authority/nouns/access/lease.h"
 #include "authority/nouns/identity/delegation.h"
 #include "authority/nouns/identity/quota.h"
@@ -11,6 +11,7 @@
 #include "authority/nouns/access/workspace.h"
 #include "authority/nouns/references.h"
 #include "authority/nouns/identity/organization.h"
+#include "wire/grant_hours.h"
 
 #define FSM_SQL_GRANT                                                                         \
     "SELECT g.id, g.cluster_id, g.subject_kind, g.subject_id,"                                 \
@@ -23,23 +24,26 @@
     " LEFT JOIN organization_resources r ON r.id = g.resource_id"
 
 /* From LEVEL_29 on: adds grants to teams and networks, name patterns, and the recording and clipboard settings. */
-#define FSM_SQL_GRANT_NOW                                                                      \
+#define FSM_SQL_GRANT_WITH(more)                                                                \
     "SELECT g.id, g.cluster_id, g.subject_kind, g.subject_id,"                                 \
     " coalesce(u.login, t.name, n.name, f.name, w.name) AS subject_name, CASE WHEN g.pattern IS NULL"  \
     " THEN g.resource_id END AS resource_id, coalesce(g.pattern, r.name) AS resource_name,"    \
     " r.protocol, nullif(coalesce(g.organization_id, r.organization_id), '') AS"               \
     " organization_id, g.expires_at, g.max_session_ms, g.hours, g.approval, g.ssh_logins,"     \
-    " g.record, g.clipboard, g.created_by_user_id, g.created_at FROM access_grants g LEFT JOIN" \
+    " g.record, g.clipboard" more ", g.created_by_user_id, g.created_at FROM access_grants g LEFT JOIN" \
     " admin_users u ON g.subject_kind = 'user' AND u.id = g.subject_id LEFT JOIN teams t ON g.subject_kind ="   \
     " 'team' AND t.id = g.subject_id LEFT JOIN nodes n ON g.subject_kind = 'node' AND"         \
     " n.id = g.subject_id LEFT JOIN node_groups f ON g.subject_kind = 'group' AND"             \
     " f.id = g.subject_id LEFT JOIN organization_resources w ON g.subject_kind = 'network' AND" \
     " w.id = g.subject_id LEFT JOIN organization_resources r ON r.id = g.resource_id"
+#define FSM_SQL_GRANT_29 FSM_SQL_GRANT_WITH("")
+#define FSM_SQL_GRANT_30 FSM_SQL_GRANT_WITH(", g.access_rules")
 
 static const char *sql_grant(const struct fsm_ctx *x)
 {
-    return x->v->level >= LEVEL_29 ? FSM_SQL_GRANT_NOW " WHERE g.id = ?"
-                                   : FSM_SQL_GRANT " WHERE g.id = ?";
+    return x->v->level >= LEVEL_30   ? FSM_SQL_GRANT_30 " WHERE g.id = ?"
+           : x->v->level >= LEVEL_29 ? FSM_SQL_GRANT_29 " WHERE g.id = ?"
+                                     : FSM_SQL_GRANT " WHERE g.id = ?";
 }
 
 static int audit_grant(struct fsm_ctx *x, const char *event, const char *id, const char *reason)
@@ -59,6 +63,9 @@ static int audit_grant(struct fsm_ctx *x, const char *event, const char *id, con
     }
     for (size_t i = 0; rc == 1 && i < ARRAY_SIZE(numbers); i++) {
         fsm_json_int(&j, numbers[i], db_col_int(st, numbers[i]));
+    }
+    if (rc == 1 && x->v->level >= LEVEL_30 && db_col_text(st, "access_rules")[0] != '\0') {
+        fsm_json_text(&j, "access_rules", db_col_text(st, "access_rules"));
     }
     if (rc == 1) {
         fsm_clipboard_tell(x, st, &j);
@@ -401,7 +408,8 @@ COMMAND(grant_create,
                         TEXT(hours, "hours"), FLAG(approval, "approval"),
                         TEXT(ssh_logins, "login", .since = LEVEL_29), WITH(pattern),
                         TEXT(record, "record", .since = LEVEL_29, .none = "off"),
-                        TEXT(clipboard, "clipboard", .since = LEVEL_29))});
+                        TEXT(clipboard, "clipboard", .since = LEVEL_29),
+                        LIST(access_rules, "to", .since = LEVEL_30))});
 
 int fsm_grant_create(struct fsm_ctx *x, const struct grant_create *b)
 {
@@ -440,6 +448,7 @@ int fsm_grant_create(struct fsm_ctx *x, const struct grant_create *b)
     rc = db_run(st);
     rc = rc != 0 ? rc : put_more(x, b, logins, &pattern, id);
     rc = rc != 0 ? rc : fsm_clipboard_set(x, b->clipboard, id);
+    rc = rc != 0 ? rc : grant_rules_store(x, b, id);
     rc = rc != 0 ? rc : audit_grant(x, "grant_created", id, NULL);
     if (rc != 0 || !blob_equal(b->subject_kind, blob_str("network"))) {
         return rc != 0 ? rc : fsm_doc_put(x, sql_grant(x), id);
@@ -555,74 +564,6 @@ int fsm_grants_expire(struct fsm_ctx *x, int64_t before_ms)
     return end_grants(x, st, "grant_expired");
 }
 
-/* --- which one counts --- */
-
-#define COLUMNS_ "SELECT g.id, g.expires_at, g.max_session_ms, coalesce(g.hours, '') AS hours, g.approval"
-/* ?1 who, ?2 the resource. One is enough: the one that says least against it. */
-#define FIND_(grants)                                                                         \
-    COLUMNS_ ", coalesce(g.record, '') AS record FROM " grants " WHERE r.id = ?2 ORDER BY"      \
-             " g.approval, g.record IS 'must', g.clipboard IS NOT NULL, g.max_session_ms <> 0,"  \
-             " g.record IS NOT NULL," LEAST_
-#define LEAST_ " g.hours IS NOT NULL, g.expires_at IS NOT NULL, g.subject_kind DESC, g.id"
-static const char *sql_find(unsigned level, bool person)
-{
-    if (level >= LEVEL_29) {
-        return person ? FIND_(FSM_GRANTS_OF_USER("?1")) : FIND_(FSM_GRANTS_OF_NODE("?1"));
-    }
-    return person ? COLUMNS_ " FROM access_grants g WHERE g.subject_kind = 'user' AND"
-                             " g.subject_id = ?1 AND g.resource_id = ?2"
-                  : COLUMNS_ " FROM access_grants g WHERE g.resource_id = ?2 AND ((g.subject_kind ="
-                             " 'node' AND g.subject_id = ?1) OR (g.subject_kind = 'group' AND"
-                             " g.subject_id = (SELECT group_id FROM cluster_memberships WHERE"
-                             " node_id = ?1))) ORDER BY g.approval, g.subject_kind DESC, g.id";
-}
-
-int fsm_grant_find(struct fsm_ctx *x, const char *user_id, const char *node_id,
-                   const char *resource_id, struct grant_found *ret, const char **ret_why)
-{
-    return fsm_grant_find_by_id(x, NULL, user_id, node_id, resource_id, ret, ret_why);
-}
-
-int fsm_grant_find_by_id(struct fsm_ctx *x, const char *grant_id, const char *user_id,
-                         const char *node_id, const char *resource_id, struct grant_found *ret,
-                         const char **ret_why)
-{
-    bool found = false;
-    int rc;
-    *ret_why = "none";
-    struct db_stmt *st = db_prepare(x->db, sql_find(x->v->level, user_id != NULL));
-    db_bind_text(st, user_id != NULL ? user_id : node_id);
-    db_bind_text(st, resource_id);
-    while (!found && (rc = db_step(st)) == 1) {
-        int64_t ends = db_col_int(st, "expires_at");
-        int64_t session_ms = db_col_int(st, "max_session_ms");
-        int64_t until = x->now_ms + (session_ms == 0 ? LEASE_LIFE_MS : session_ms);
-        int64_t hours_end = INT64_MAX;
-        const char *hours = db_col_text(st, "hours");
-        if (grant_id != NULL && strcmp(grant_id, db_col_text(st, "id")) != 0) {
-            continue;
-        }
-        if (ends != 0 && ends <= x->now_ms) {
-            *ret_why = "expired";
-            continue;
-        }
-        if (hours[0] != '\0' && (x->v->level >= LEVEL_29 ? grant_hours_joined : grant_hours)(
-                                    blob_str(hours), x->now_ms, &hours_end) != 1) {
-            *ret_why = "hours";
-            continue;
-        }
-        until = ends != 0 && ends < until ? ends : until;
-        *ret = (struct grant_found){.approval = db_col_int(st, "approval") != 0,
-                                    .until_ms = hours_end < until ? hours_end : until};
-        ret->must_record = x->v->level >= LEVEL_29 &&
-                           strcmp(db_col_text(st, "record"), "must") == 0;
-        (void)snprintf(ret->id, sizeof ret->id, "%s", db_col_text(st, "id"));
-        found = true;
-    }
-    db_done(st);
-    return found ? 1 : rc < 0 ? rc : 0;
-}
-
 /* --- what is told of them --- */
 
 ROWS(
@@ -639,49 +580,12 @@ ROWS(
                  " organization_resources r ON r.id = g.resource_id WHERE"
                  " u.login || '/' || r.name = ?1 LIMIT 2",
              .by_part = PART_OF("access_grants", "id")},
-    .query = {{.level = LEVEL_29,
-               .one = FSM_SQL_GRANT_NOW " WHERE g.id = ?",
-               .page = FSM_SQL_GRANT_NOW " WHERE g.id > ?1 ORDER BY g.id LIMIT ?2"},
+    .query = {{.level = LEVEL_30,
+               .one = FSM_SQL_GRANT_30 " WHERE g.id = ?",
+               .page = FSM_SQL_GRANT_30 " WHERE g.id > ?1 ORDER BY g.id LIMIT ?2"},
+              {.level = LEVEL_29,
+               .one = FSM_SQL_GRANT_29 " WHERE g.id = ?",
+               .page = FSM_SQL_GRANT_29 " WHERE g.id > ?1 ORDER BY g.id LIMIT ?2"},
               {.level = LEVEL_ACCESS,
                .one = FSM_SQL_GRANT " WHERE g.id = ?",
                .page = FSM_SQL_GRANT " WHERE g.id > ?1 ORDER BY g.id LIMIT ?2"}});
-
-/* A row for each person and each grant that lets them use ?3; hosts and groups of hosts stand for whoever is root there. */
-#define WHO_MAY                                                                                 \
-    "SELECT coalesce(u.login, 'node:' || n.name, 'group:' || f.name, 'network:' || w.name) AS login, u.id AS user_id," \
-    " u.status, g.subject_kind, t.name AS team_name, coalesce(g.pattern, r.name) AS"             \
-    " resource_name, r.id AS resource_id, CASE WHEN r.protocol <> 'ssh' THEN NULL ELSE"          \
-    " coalesce(g.ssh_logins, " OWN_SSH_LOGIN("u.id") ") END AS ssh_logins, g.expires_at,"                     \
-    " g.max_session_ms, g.hours, g.approval, g.id AS grant_id FROM organization_resources r JOIN" \
-    " (SELECT * FROM access_grants WHERE resource_id = ?3 UNION ALL SELECT * FROM access_grants" \
-    " WHERE pattern IS NOT NULL AND organization_id = (SELECT organization_id FROM"              \
-    " organization_resources WHERE id = ?3) AND (SELECT name FROM organization_resources WHERE"  \
-    " id = ?3) GLOB pattern) g LEFT JOIN teams t ON g.subject_kind = 'team' AND t.id ="          \
-    " g.subject_id LEFT JOIN team_members m ON g.subject_kind = 'team' AND"      \
-    " m.team_id = g.subject_id LEFT JOIN admin_users u ON"                                       \
-    " u.id = CASE g.subject_kind WHEN 'user' THEN g.subject_id ELSE m.user_id END LEFT JOIN"     \
-    " nodes n ON g.subject_kind = 'node' AND n.id = g.subject_id LEFT JOIN node_groups f ON"     \
-    " g.subject_kind = 'group' AND f.id = g.subject_id LEFT JOIN organization_resources w ON"    \
-    " g.subject_kind = 'network' AND w.id = g.subject_id WHERE r.id = ?3 AND (g.subject_kind <>"  \
-    " 'team' OR u.id IS NOT NULL)"
-
-#define PAGE_OF_WHO                                                            \
-    "SELECT * FROM (" WHO_MAY ") WHERE login || '.' || grant_id > ?1"          \
-    " ORDER BY login || '.' || grant_id LIMIT ?2"
-
-static int query_who(struct db *db, const struct query_args *args, struct mp_writer *w,
-                     struct errmsg *em)
-{
-    char resource[QUERY_FOUND_MAX];
-    struct query_page p = {.cursor_column = "login", .second_column = "grant_id"};
-    int rc = query_find(db, &rows_resources.find, args->id == NULL ? "" : args->id, resource, em);
-    rc = rc != 0 ? rc : query_page_limit(args, &p.limit, em);
-    if (rc != 0) {
-        return rc;
-    }
-    struct db_stmt *st = query_begin_page(db, PAGE_OF_WHO, args, p.limit);
-    db_bind_text(st, resource);
-    return query_put_page(&p, st, w, em);
-}
-
-ROWS(who, .query = {{.level = LEVEL_29, .run = query_who}});

@@ -1,0 +1,242 @@
+/* Fragments. A first fragment must contain its ports. A later fragment passes if a rule allows some port of its address and protocol.
+ * The later fragments of a rejected datagram are harmless: they begin behind the ports, and the kernel cannot reassemble them
+ * without the first one.
+ *
+ * ICMP errors. An error belongs to the flow of the packet that it quotes, so it passes if that packet would. */
+#include "agent/vpn/filter.h"
+
+#include "base/text.h"
+#include "vpn/packets.h"
+#include "wire/access_rules.h"
+#include "wire/grant_hours.h"
+
+#include <linux/icmp.h>
+#include <linux/virtio_net.h>
+#include <netinet/in.h>
+
+#define IP_BYTES 20
+#define IP_OFFSET_MASK 0x1fff
+#define PORTS_BYTES 4
+#define ICMP_BYTES 8
+#define REFRESH_MS 500 /* how often expiry times and schedules are compared with the clock */
+
+struct filter_grant {
+    struct access_rule *rules;
+    size_t rules_count;
+    int64_t ends_at_ms;
+    char hours[GRANT_HOURS_MAX_BYTES + 1];
+    bool applies;
+};
+
+struct packet_filter {
+    bool refreshed;
+    int64_t refreshed_at_ms;
+    size_t grants_count;
+    struct filter_grant grants[];
+};
+
+/* --- the grants of the lease --- */
+
+static void read_rules(struct blob text, struct filter_grant *grant)
+{
+    struct blob rule;
+    size_t count = 0;
+    for (struct blob rest = text; access_rules_next(&rest, &rule);) {
+        count++;
+    }
+    grant->rules = xcalloc(count + 1, sizeof *grant->rules);
+    while (access_rules_next(&text, &rule)) {
+        if (access_rule_parse(rule, &grant->rules[grant->rules_count], &ERRMSG_INIT) == 0) {
+            grant->rules_count++;
+        }
+    }
+}
+
+static int64_t end_of(const struct lease_grant *grant, int64_t opened_at_ms)
+{
+    const int64_t expires_at_ms = grant->expires_at_ms == 0 ? INT64_MAX : grant->expires_at_ms;
+    int64_t session_end_ms = INT64_MAX;
+    if (grant->max_session_ms != 0 &&
+        __builtin_add_overflow(opened_at_ms, grant->max_session_ms, &session_end_ms)) {
+        return expires_at_ms;
+    }
+    return session_end_ms < expires_at_ms ? session_end_ms : expires_at_ms;
+}
+
+struct packet_filter *packet_filter_new(const struct config_lease *lease, int64_t opened_at_ms)
+{
+    struct mp_reader r;
+    if (!lease->serves_restricted) {
+        return NULL;
+    }
+    struct packet_filter *filter = xcalloc(1, sizeof *filter +
+                                                  lease->grants.count * sizeof filter->grants[0]);
+    mp_reader_init(&r, lease->grants.raw);
+    for (uint32_t i = 0; i < lease->grants.count; i++) {
+        struct lease_grant m;
+        const struct blob encoded = mp_get_bin(&r, LEASE_RULES_MAX_BYTES);
+        if (r.err != 0 || msg_decode(&lease_grant_desc, MSG_STRICT, encoded, &m) != 0) {
+            continue;
+        }
+        struct filter_grant *grant = &filter->grants[filter->grants_count++];
+        grant->ends_at_ms = end_of(&m, opened_at_ms);
+        text_copy(grant->hours, sizeof grant->hours, m.hours);
+        read_rules(m.access_rules, grant);
+    }
+    return filter;
+}
+
+void packet_filter_free(struct packet_filter *filter)
+{
+    for (size_t i = 0; filter != NULL && i < filter->grants_count; i++) {
+        free(filter->grants[i].rules);
+    }
+    free(filter);
+}
+
+static void refresh_grants(struct packet_filter *filter, int64_t now_ms)
+{
+    if (filter->refreshed && now_ms >= filter->refreshed_at_ms &&
+        now_ms - filter->refreshed_at_ms < REFRESH_MS) {
+        return;
+    }
+    filter->refreshed = true;
+    filter->refreshed_at_ms = now_ms;
+    for (size_t i = 0; i < filter->grants_count; i++) {
+        struct filter_grant *grant = &filter->grants[i];
+        int64_t until_ms;
+        grant->applies = now_ms < grant->ends_at_ms &&
+                         (grant->hours[0] == '\0' ||
+                          grant_hours(blob_str(grant->hours), now_ms, &until_ms) == 1);
+    }
+}
+
+static bool any_rule_matches(const struct packet_filter *filter,
+                             const struct access_endpoint *endpoint)
+{
+    for (size_t i = 0; i < filter->grants_count; i++) {
+        const struct filter_grant *grant = &filter->grants[i];
+        for (size_t k = 0; grant->applies && k < grant->rules_count; k++) {
+            if (access_rule_matches(&grant->rules[k], endpoint)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* --- packets --- */
+
+struct datagram {
+    uint32_t source, destination;
+    uint8_t protocol;
+    bool has_options;
+    bool later_fragment;
+    struct blob payload;
+};
+
+static uint16_t get16(const uint8_t *p)
+{
+    return (uint16_t)(p[0] << 8 | p[1]);
+}
+
+static uint32_t get32(const uint8_t *p)
+{
+    return (uint32_t)get16(p) << 16 | get16(p + 2);
+}
+
+/* The kernel ignores the bytes behind the header's total length, so they are not part of the payload. */
+static bool parse_datagram(struct blob ip, struct datagram *ret)
+{
+    if (ip.len < IP_BYTES || ip.data[0] >> 4 != 4) {
+        return false;
+    }
+    const size_t header_len = (size_t)(ip.data[0] & 15) * 4;
+    const size_t total_len = get16(ip.data + 2);
+    const size_t len = total_len < ip.len ? total_len : ip.len;
+    if (header_len < IP_BYTES || len < header_len) {
+        return false;
+    }
+    *ret = (struct datagram){.source = get32(ip.data + 12),
+                             .destination = get32(ip.data + 16),
+                             .protocol = ip.data[9],
+                             .has_options = header_len > IP_BYTES,
+                             .later_fragment = (get16(ip.data + 6) & IP_OFFSET_MASK) != 0,
+                             .payload = blob_of(ip.data + header_len, len - header_len)};
+    return true;
+}
+
+static bool allows_datagram(const struct packet_filter *filter, enum packet_direction direction,
+                            const struct datagram *d)
+{
+    const bool from_client = direction == PACKET_FROM_CLIENT;
+    struct access_endpoint endpoint = {.address = from_client ? d->destination : d->source,
+                                       .protocol = d->protocol,
+                                       .any_port = d->later_fragment};
+    if (!d->later_fragment && (d->protocol == IPPROTO_TCP || d->protocol == IPPROTO_UDP)) {
+        if (d->payload.len < PORTS_BYTES) {
+            return false;
+        }
+        endpoint.port = get16(d->payload.data + (from_client ? 2 : 0));
+    }
+    return any_rule_matches(filter, &endpoint);
+}
+
+static bool is_icmp_error(uint8_t type)
+{
+    return type == ICMP_DEST_UNREACH || type == ICMP_TIME_EXCEEDED || type == ICMP_PARAMETERPROB;
+}
+
+/* An error goes to the sender of the quoted packet. Any router may send one to a client, but a client reports only on its own
+ * packets. */
+static bool allows_icmp_error(const struct packet_filter *filter, enum packet_direction direction,
+                              const struct datagram *error)
+{
+    struct datagram quoted;
+    if (!parse_datagram(blob_of(error->payload.data + ICMP_BYTES, error->payload.len - ICMP_BYTES),
+                        &quoted) ||
+        quoted.source != error->destination) {
+        return false;
+    }
+    if (direction == PACKET_TO_CLIENT) {
+        return allows_datagram(filter, PACKET_FROM_CLIENT, &quoted);
+    }
+    return quoted.destination == error->source &&
+           allows_datagram(filter, PACKET_TO_CLIENT, &quoted);
+}
+
+/* Whether the kernel could change the packet's destination after the filter has seen it. A source route replaces the address. An
+ * offloaded checksum is written where the client says, which must not be a part of the packet that the filter reads. */
+static bool may_be_redirected(struct blob packet, const struct datagram *d)
+{
+    struct virtio_net_hdr offload;
+    memcpy(&offload, packet.data, sizeof offload);
+    if (d->has_options) {
+        return true;
+    }
+    return (offload.flags & VIRTIO_NET_HDR_F_NEEDS_CSUM) != 0 &&
+           (d->protocol == IPPROTO_ICMP ||
+            (size_t)offload.csum_start + offload.csum_offset < IP_BYTES + PORTS_BYTES);
+}
+
+bool packet_filter_allows(struct packet_filter *filter, enum packet_direction direction,
+                          struct blob packet, int64_t now_ms)
+{
+    _Static_assert(sizeof(struct virtio_net_hdr) == PACKETS_VNET, "the header of a TUN device");
+    struct datagram d;
+    if (packet.len < PACKETS_VNET ||
+        !parse_datagram(blob_of(packet.data + PACKETS_VNET, packet.len - PACKETS_VNET), &d) ||
+        (direction == PACKET_FROM_CLIENT && may_be_redirected(packet, &d))) {
+        return false;
+    }
+    refresh_grants(filter, now_ms);
+    if (d.protocol == IPPROTO_ICMP && !d.later_fragment) {
+        if (d.payload.len < ICMP_BYTES) {
+            return false;
+        }
+        if (is_icmp_error(d.payload.data[0])) {
+            return allows_icmp_error(filter, direction, &d);
+        }
+    }
+    return allows_datagram(filter, direction, &d);
+}

@@ -1,0 +1,146 @@
+/* Finds the grant under which a lease is issued, and the users who have a grant for a resource. */
+#include "authority/nouns/access/grants/grant.h"
+
+#include "wire/grant_hours.h"
+
+/* --- which one counts --- */
+
+#define COLUMNS_ "SELECT g.id, g.expires_at, g.max_session_ms, coalesce(g.hours, '') AS hours, g.approval"
+/* ?1 who, ?2 the resource. One is enough: the one that says least against it. */
+#define FIND_(grants)                                                                         \
+    COLUMNS_ ", coalesce(g.record, '') AS record, r.protocol FROM " grants " WHERE r.id = ?2 ORDER BY" \
+             " g.approval, g.record IS 'must', g.clipboard IS NOT NULL, g.max_session_ms <> 0,"  \
+             " g.record IS NOT NULL," LEAST_
+#define LEAST_ " g.hours IS NOT NULL, g.expires_at IS NOT NULL, g.subject_kind DESC, g.id"
+static const char *sql_find(unsigned level, bool person)
+{
+    if (level >= LEVEL_29) {
+        return person ? FIND_(FSM_GRANTS_OF_USER("?1")) : FIND_(FSM_GRANTS_OF_NODE("?1"));
+    }
+    return person ? COLUMNS_ " FROM access_grants g WHERE g.subject_kind = 'user' AND"
+                             " g.subject_id = ?1 AND g.resource_id = ?2"
+                  : COLUMNS_ " FROM access_grants g WHERE g.resource_id = ?2 AND ((g.subject_kind ="
+                             " 'node' AND g.subject_id = ?1) OR (g.subject_kind = 'group' AND"
+                             " g.subject_id = (SELECT group_id FROM cluster_memberships WHERE"
+                             " node_id = ?1))) ORDER BY g.approval, g.subject_kind DESC, g.id";
+}
+
+/* The rules of several grants add up in one lease for a subnet. Among the grants with equal terms, that lease is issued under the one
+ * that lasts longest, so that the end of another one narrows the tunnel instead of closing it. */
+static bool prefers_longest(const struct fsm_ctx *x, struct db_stmt *row)
+{
+    return x->v->level >= LEVEL_30 && strcmp(db_col_text(row, "protocol"), "network") == 0 &&
+           db_col_int(row, "approval") == 0 && strcmp(db_col_text(row, "record"), "must") != 0;
+}
+
+int fsm_grant_find(struct fsm_ctx *x, const char *user_id, const char *node_id,
+                   const char *resource_id, struct grant_found *ret, const char **ret_why)
+{
+    return fsm_grant_find_by_id(x, NULL, user_id, node_id, resource_id, ret, ret_why);
+}
+
+int fsm_grant_find_by_id(struct fsm_ctx *x, const char *grant_id, const char *user_id,
+                         const char *node_id, const char *resource_id, struct grant_found *ret,
+                         const char **ret_why)
+{
+    bool found = false;
+    bool found_limits_sessions = false;
+    int rc;
+    *ret_why = "none";
+    struct db_stmt *st = db_prepare(x->db, sql_find(x->v->level, user_id != NULL));
+    db_bind_text(st, user_id != NULL ? user_id : node_id);
+    db_bind_text(st, resource_id);
+    while ((rc = db_step(st)) == 1) {
+        int64_t ends = db_col_int(st, "expires_at");
+        int64_t session_ms = db_col_int(st, "max_session_ms");
+        int64_t until = x->now_ms + (session_ms == 0 ? LEASE_LIFE_MS : session_ms);
+        int64_t hours_end = INT64_MAX;
+        const char *hours = db_col_text(st, "hours");
+        if (found && (!prefers_longest(x, st) || found_limits_sessions != (session_ms != 0))) {
+            break;
+        }
+        if (grant_id != NULL && strcmp(grant_id, db_col_text(st, "id")) != 0) {
+            continue;
+        }
+        if (ends != 0 && ends <= x->now_ms) {
+            *ret_why = "expired";
+            continue;
+        }
+        if (hours[0] != '\0' && (x->v->level >= LEVEL_29 ? grant_hours_joined : grant_hours)(
+                                    blob_str(hours), x->now_ms, &hours_end) != 1) {
+            *ret_why = "hours";
+            continue;
+        }
+        until = ends != 0 && ends < until ? ends : until;
+        until = hours_end < until ? hours_end : until;
+        if (found && until <= ret->until_ms) {
+            continue;
+        }
+        *ret = (struct grant_found){.approval = db_col_int(st, "approval") != 0, .until_ms = until};
+        ret->must_record = x->v->level >= LEVEL_29 &&
+                           strcmp(db_col_text(st, "record"), "must") == 0;
+        (void)snprintf(ret->id, sizeof ret->id, "%s", db_col_text(st, "id"));
+        found = true;
+        found_limits_sessions = session_ms != 0;
+        if (!prefers_longest(x, st)) {
+            break;
+        }
+    }
+    db_done(st);
+    return rc < 0 ? rc : found;
+}
+
+/* --- rap grant who --- */
+
+/* A row for each person and each grant that lets them use ?3; hosts and groups of hosts stand for whoever is root there. */
+#define WHO_MAY(more)                                                                           \
+    "SELECT coalesce(u.login, 'node:' || n.name, 'group:' || f.name, 'network:' || w.name) AS login, u.id AS user_id," \
+    " u.status, g.subject_kind, t.name AS team_name, coalesce(g.pattern, r.name) AS"             \
+    " resource_name, r.id AS resource_id, CASE WHEN r.protocol <> 'ssh' THEN NULL ELSE"          \
+    " coalesce(g.ssh_logins, " OWN_SSH_LOGIN("u.id") ") END AS ssh_logins, g.expires_at,"                     \
+    " g.max_session_ms, g.hours, g.approval" more ", g.id AS grant_id FROM organization_resources r JOIN" \
+    " (SELECT * FROM access_grants WHERE resource_id = ?3 UNION ALL SELECT * FROM access_grants" \
+    " WHERE pattern IS NOT NULL AND organization_id = (SELECT organization_id FROM"              \
+    " organization_resources WHERE id = ?3) AND (SELECT name FROM organization_resources WHERE"  \
+    " id = ?3) GLOB pattern) g LEFT JOIN teams t ON g.subject_kind = 'team' AND t.id ="          \
+    " g.subject_id LEFT JOIN team_members m ON g.subject_kind = 'team' AND"      \
+    " m.team_id = g.subject_id LEFT JOIN admin_users u ON"                                       \
+    " u.id = CASE g.subject_kind WHEN 'user' THEN g.subject_id ELSE m.user_id END LEFT JOIN"     \
+    " nodes n ON g.subject_kind = 'node' AND n.id = g.subject_id LEFT JOIN node_groups f ON"     \
+    " g.subject_kind = 'group' AND f.id = g.subject_id LEFT JOIN organization_resources w ON"    \
+    " g.subject_kind = 'network' AND w.id = g.subject_id WHERE r.id = ?3 AND (g.subject_kind <>"  \
+    " 'team' OR u.id IS NOT NULL)"
+
+#define PAGE_OF_WHO(more)                                                      \
+    "SELECT * FROM (" WHO_MAY(more) ") WHERE login || '.' || grant_id > ?1"    \
+    " ORDER BY login || '.' || grant_id LIMIT ?2"
+
+static int query_who(struct db *db, const char *sql, const struct query_args *args,
+                     struct mp_writer *w, struct errmsg *em)
+{
+    char resource[QUERY_FOUND_MAX];
+    struct query_page p = {.cursor_column = "login", .second_column = "grant_id"};
+    int rc = query_find(db, &rows_resources.find, args->id == NULL ? "" : args->id, resource, em);
+    rc = rc != 0 ? rc : query_page_limit(args, &p.limit, em);
+    if (rc != 0) {
+        return rc;
+    }
+    struct db_stmt *st = query_begin_page(db, sql, args, p.limit);
+    db_bind_text(st, resource);
+    return query_put_page(&p, st, w, em);
+}
+
+static int query_who_29(struct db *db, const struct query_args *args, struct mp_writer *w,
+                        struct errmsg *em)
+{
+    return query_who(db, PAGE_OF_WHO(""), args, w, em);
+}
+
+static int query_who_30(struct db *db, const struct query_args *args, struct mp_writer *w,
+                        struct errmsg *em)
+{
+    return query_who(db, PAGE_OF_WHO(", g.access_rules"), args, w, em);
+}
+
+ROWS(who,
+     .query = {{.level = LEVEL_30, .run = query_who_30}, {.level = LEVEL_29, .run = query_who_29}});

@@ -1,0 +1,61 @@
+/* Access rules as an administrator types them, and the gateway's filter on arbitrary leases and packets. */
+#include "fuzz/fuzz.h"
+
+#include "agent/vpn/filter.h"
+#include "wire/access_rules.h"
+#include "wire/node_msg.h"
+
+static void check_round_trip(struct blob text)
+{
+    struct access_rule rule;
+    struct access_rule again;
+    struct buf canonical;
+    if (access_rule_parse(text, &rule, &ERRMSG_INIT) != 0) {
+        return;
+    }
+    buf_init(&canonical, GRANT_RULES_MAX_BYTES);
+    access_rule_format(&rule, &canonical);
+    CHECK(canonical.err == 0 && canonical.len <= text.len);
+    CHECK(access_rule_parse(buf_blob(&canonical), &again, &ERRMSG_INIT) == 0);
+    CHECK(again.range.base == rule.range.base && again.range.mask == rule.range.mask);
+    CHECK(again.protocol == rule.protocol && again.ports_count == rule.ports_count);
+    CHECK(memcmp(again.ports, rule.ports, rule.ports_count * sizeof rule.ports[0]) == 0);
+    buf_fini(&canonical);
+}
+
+static bool allows(struct mp_list grants, struct blob packet)
+{
+    struct packet_filter *filter = packet_filter_new(
+        &(struct config_lease){.serves_restricted = true, .grants = grants}, 1);
+    const bool outbound = packet_filter_allows(filter, PACKET_FROM_CLIENT, packet, 1);
+    const bool inbound = packet_filter_allows(filter, PACKET_TO_CLIENT, packet, 1);
+    packet_filter_free(filter);
+    return outbound || inbound;
+}
+
+static bool rules_allow(const char *rules, struct blob packet)
+{
+    struct mp_list grants = {.count = 0};
+    struct buf raw;
+    buf_init(&raw, LEASE_RULES_MAX_BYTES);
+    msg_list_add(&lease_grant_desc, &(struct lease_grant){.access_rules = blob_str(rules)}, &raw,
+                 &grants.count);
+    grants.raw = buf_blob(&raw);
+    const bool allowed = allows(grants, packet);
+    buf_fini(&raw);
+    return allowed;
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    const struct blob in = blob_of(data, size);
+    struct blob rule;
+    for (struct blob rest = in; access_rules_next(&rest, &rule);) {
+        check_round_trip(rule);
+    }
+    /* A narrower rule never allows more. */
+    CHECK(!rules_allow("10.20.3.0/24:22", in) || rules_allow("10.20.0.0/16", in));
+    CHECK(!allows((struct mp_list){.count = 0}, in));
+    (void)allows((struct mp_list){.raw = in, .count = 2}, in); /* must not crash */
+    return 0;
+}
