@@ -1101,10 +1101,13 @@ components:
       cause: {type: [string, 'null'], description: "The cause of the last change of router: created, moved, taken_over
       or fenced"}, address: {type: [string, 'null']}, real_network: {type: [string, 'null'], description: "The real
       address range, if users reach the subnet under a mapped range"}, nat: {type: [string, 'null'], description: "on,
-      or off if the subnet's hosts see each user's own tunnel address"}, route_count: {type: [integer, 'null'],
-      description: "The number of route policies"}, created_at: {type: [string, 'null'], format: date-time},
-      id: {type: [string, 'null']}, routes: {type: [array, 'null'], items: {type: object}, description: "For a single
-      subnet, its route policies in the order of evaluation, each with cidr, action, priority and qos_class"},
+      or off if the subnet's hosts see each user's own tunnel address"},
+      dns_servers: {type: [array, 'null'], items: {type: string}, description: "The servers in the subnet that resolve
+      its domains"}, dns_domains: {type: [array, 'null'], items: {type: string}, description: "The domains that
+      clients resolve with those servers (split DNS)"}, route_count: {type: [integer, 'null'], description: "The
+      number of route policies"}, created_at: {type: [string, 'null'], format: date-time}, id: {type: [string, 'null']},
+      routes: {type: [array, 'null'], items: {type: object}, description: "For a single subnet, its route policies in
+      the order of evaluation, each with cidr, action, priority and qos_class"},
       warnings: {type: [array, 'null'], items: {type: string}, description: "For a single subnet, the problems that
       block traffic to or from a joined site"}, cluster_id: {type: [string, 'null']},
       owner_node_id: {type: [string, 'null']}, peer: {type: [string, 'null']}, credential_ref: {type: [string, 'null']},
@@ -2645,12 +2648,24 @@ paths:
       one"}, nat: {type: string, enum: ["on", "off"], description: "With off, the subnet's hosts see each user's own
       address, and the site's IP router needs a route to 198.18.0.0/15 via `address`"}, peer: {type: string,
       description: "The configuration of a WireGuard peer behind which the subnet lies, without secret keys"},
-      credential_ref: {type: string, description: "The WireGuard private key on the nodes: file:NAME or exec:NAME"}}}}}},
-      responses: {'201': {$ref: '#/components/responses/vpn'}, default: {$ref: '#/components/responses/problem'}}}
+      credential_ref: {type: string, description: "The WireGuard private key on the nodes: file:NAME or exec:NAME"},
+      dns_servers: {type: array, items: {type: string}, description: "DNS server in the subnet (at most 3)"},
+      dns_domains: {type: array, items: {type: string}, description: "Domain that clients resolve with those servers
+      (at most 8)"}}}}}}, responses: {'201': {$ref: '#/components/responses/vpn'},
+      default: {$ref: '#/components/responses/problem'}}}
   /v1/vpn-connections/{id}:
     get: {operationId: vpn.show, tags: [vpn], x-right: auditor, summary: "Show a subnet and its state",
       parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/stale'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/vpn'},
+      default: {$ref: '#/components/responses/problem'}}}
+    post: {operationId: vpn.set, tags: [vpn], x-right: cluster_admin, summary: "Change the DNS servers and domains of
+      a subnet (split DNS)", parameters: [{$ref: '#/components/parameters/id'},
+      {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
+      {$ref: '#/components/parameters/timeout'}], requestBody: {required: false,
+      content: {application/json: {schema: {type: object, additionalProperties: false, properties: {dns_servers: {type: array,
+      items: {type: string}, description: "DNS server in the subnet (at most 3), or none to turn split DNS off"},
+      dns_domains: {type: array, items: {type: string}, description: "Domain that clients resolve with those servers
+      (at most 8)"}}}}}}, responses: {'200': {$ref: '#/components/responses/vpn'},
       default: {$ref: '#/components/responses/problem'}}}
     delete: {operationId: vpn.delete, tags: [vpn], x-right: cluster_admin, summary: "Delete a subnet with its resource
       and grants", parameters: [{$ref: '#/components/parameters/id'},

@@ -18,3 +18,5 @@ CREATE TABLE rap.pruned_releases (
 SELECT rap.protect('pruned_releases');
 ALTER TABLE rap.organization_resources ADD COLUMN "legacy_rdp_allowed" bigint;
 ALTER TABLE rap.access_grants ADD COLUMN "access_rules" text;
+ALTER TABLE rap.vpn_connections ADD COLUMN "dns_servers" text;
+ALTER TABLE rap.vpn_connections ADD COLUMN "dns_domains" text;

@@ -33,3 +33,7 @@ ALTER TABLE organization_resources ADD COLUMN legacy_rdp_allowed INTEGER;
 
 -- The access rules of a grant for a subnet, separated by spaces. NULL: the grant allows the whole subnet.
 ALTER TABLE access_grants ADD COLUMN access_rules TEXT;
+
+-- Split DNS: a subnet's DNS servers and domains, as JSON arrays. Both are NULL or neither is.
+ALTER TABLE vpn_connections ADD COLUMN dns_servers TEXT;
+ALTER TABLE vpn_connections ADD COLUMN dns_domains TEXT;

@@ -2,6 +2,7 @@
 
 #include "net_helper/needs.h"
 #include "net_helper/request.h"
+#include "wire/dns.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -90,24 +91,44 @@ static bool line_allows(struct cidr line, struct cidr n)
                          : cidr_is_within(n, line);
 }
 
-bool cidr_may_touch(struct cidr n)
+/* Whether ALLOWED is absent, or `allows` accepts the first word of one of its lines. */
+static bool is_listed(bool (*allows)(char *word, const void *wanted), const void *wanted)
 {
     static const char mark[] = "\xef\xbb\xbf"; /* as editors of Windows begin a file */
     char *line = NULL, *rest;
     size_t room = 0;
-    const bool may = !cidr_is_reserved(n);
     FILE *f = fopen(ALLOWED, "re");
     if (f == NULL) {
-        return may && errno == ENOENT;
+        return errno == ENOENT;
     }
     bool listed = false;
     while (getline(&line, &room, f) > 0) {
-        struct cidr one;
         char *word = line + (strncmp(line, mark, 3) == 0 ? 3 : 0);
         word = strtok_r(word, " \t\r\n", &rest); /* a comment may follow */
-        listed = listed || (word != NULL && cidr_read(word, &one) && line_allows(one, n));
+        listed = listed || (word != NULL && allows(word, wanted));
     }
     free(line);
     (void)fclose(f);
-    return may && listed;
+    return listed;
+}
+
+static bool allows_network(char *word, const void *network)
+{
+    struct cidr one;
+    return cidr_read(word, &one) && line_allows(one, *(const struct cidr *)network);
+}
+
+bool cidr_may_touch(struct cidr n)
+{
+    return !cidr_is_reserved(n) && is_listed(allows_network, &n);
+}
+
+static bool allows_domain(char *word, const void *domain)
+{
+    return strcmp(word, "0.0.0.0/0") == 0 || dns_name_has_suffix(domain, word);
+}
+
+bool cidr_may_divert_domain(const char *domain)
+{
+    return is_listed(allows_domain, domain);
 }

@@ -31,5 +31,7 @@ bool cidr_is_reserved(struct cidr n);
 /* False for a reserved network, and for one that ALLOWED, if it exists, does not list. A line 0.0.0.0/0 lists the internet
  * and its public subnets, but no private range. */
 bool cidr_may_touch(struct cidr n);
+/* False if ALLOWED exists and lists neither this domain, one above it, nor the internet, which gets all queries anyway. */
+bool cidr_may_divert_domain(const char *domain);
 
 #endif

@@ -1,7 +1,9 @@
 #include "net_helper/firewall.h"
 
 #include "net_helper/cidr.h"
+#include "net_helper/nftables/inspect.h"
 #include "net_helper/nftables/rule.h"
+#include "net_helper/request.h"
 
 #include <arpa/inet.h>
 #include <linux/netfilter_arp.h>
@@ -18,6 +20,9 @@
 #define DNS_PORT 53
 #define SEEN_MS (5 * 60 * 1000)
 #define FIELD_ICMP_QUOTED_DADDR FIELD_TRANSPORT(24, 4)
+
+static bool node_resolves;
+static uint16_t node_dns_port;
 
 static struct nft_step from(const char *device)
 {
@@ -233,6 +238,35 @@ static void translate_subnet(const char *tun, const struct led *l)
     share_address(l);
 }
 
+bool firewall_set_dns_port(const char *text)
+{
+    unsigned port;
+    if (!request_number(text, UINT16_MAX, &port) || (port != 0 && port < IPPORT_RESERVED)) {
+        return false;
+    }
+    node_resolves = true;
+    node_dns_port = (uint16_t)port;
+    return true;
+}
+
+bool firewall_node_resolves(void)
+{
+    return node_resolves;
+}
+
+/* ufw drops input by default, so a server outside this host is the better choice there. The chain ingress keeps clients from
+ * sending to loopback addresses themselves. */
+static void redirect_tcp_dns_to_node(const char *tun, const struct led *l)
+{
+    const struct nft_name iptables_input = {NFPROTO_IPV4, "filter", "INPUT"};
+    if (node_dns_port != 0 && (l->names == 0 || nft_chain_drops(iptables_input) <= 0) &&
+        links_route_localnet(tun) == 0) {
+        NFT_APPEND(INET("names"), from(tun), to_host(TUNNEL_DNS),
+                   nft_equals(FIELD_L4PROTO, IPPROTO_TCP), nft_equals(FIELD_DPORT, DNS_PORT),
+                   nft_address(INADDR_LOOPBACK), nft_dnat_with_port(node_dns_port));
+    }
+}
+
 static void translate_internet(const char *tun, const struct led *l)
 {
     static const uint8_t protocols[] = {IPPROTO_TCP, IPPROTO_UDP};
@@ -240,7 +274,8 @@ static void translate_internet(const char *tun, const struct led *l)
     NFT_PREPEND(INET("nat"), from(tun), nft_equals(FIELD_CT_ORIGINAL_IP_DADDR, TUNNEL_DNS),
                 nft_masquerade());
     NFT_APPEND(INET("nat"), from(tun), nft_masquerade());
-    for (size_t i = 0; i < sizeof protocols; i++) {
+    redirect_tcp_dns_to_node(tun, l);
+    for (size_t i = 0; l->names != 0 && i < sizeof protocols; i++) {
         NFT_APPEND(INET("names"), from(tun), to_host(TUNNEL_DNS),
                    nft_equals(FIELD_L4PROTO, protocols[i]), nft_equals(FIELD_DPORT, DNS_PORT),
                    nft_address(l->names), nft_dnat());

@@ -421,24 +421,38 @@ uint32_t links_router(uint32_t to)
     return ask_way(to, RTA_GATEWAY, &ip) == 0 ? ntohl(ip) : 0;
 }
 
-/* As /proc/sys/net/ipv4/conf/DEVICE/forwarding, which a hardened service cannot write. */
-int links_forward(const char *device, bool on)
+/* As the files in /proc/sys/net/ipv4/conf/DEVICE, which a hardened service cannot write. */
+static int set_ipv4_option(const char *device, unsigned option, uint32_t value)
 {
     struct request q;
-    const uint32_t value = on;
     const struct ifinfomsg i = {.ifi_family = AF_UNSPEC, .ifi_index = (int)links_index(device)};
-    if (on) {
-        lro_disable(netlink, device);
-    }
     begin(&q, RTM_SETLINK, 0, &i, sizeof i);
     struct rtattr *spec = add(&q, IFLA_AF_SPEC | NLA_F_NESTED, NULL, 0);
     struct rtattr *inet = add(&q, AF_INET | NLA_F_NESTED, NULL, 0);
     struct rtattr *conf = add(&q, IFLA_INET_CONF | NLA_F_NESTED, NULL, 0);
-    (void)add(&q, IPV4_DEVCONF_FORWARDING, &value, sizeof value);
+    (void)add(&q, option, &value, sizeof value);
     end(&q, conf);
     end(&q, inet);
     end(&q, spec);
     return tell(&q);
+}
+
+int links_forward(const char *device, bool on)
+{
+    if (on) {
+        lro_disable(netlink, device);
+    }
+    return set_ipv4_option(device, IPV4_DEVCONF_FORWARDING, on);
+}
+
+int links_route_localnet(const char *device)
+{
+    return set_ipv4_option(device, IPV4_DEVCONF_ROUTE_LOCALNET, 1);
+}
+
+int links_loosen_rp_filter(const char *device)
+{
+    return set_ipv4_option(device, IPV4_DEVCONF_RP_FILTER, 2);
 }
 
 bool links_forwards(const char *device)

@@ -64,5 +64,9 @@ uint32_t links_router(uint32_t to);
 /* IPv4 that comes by this device may be for others. */
 int links_forward(const char *device, bool on);
 bool links_forwards(const char *device);
+/* Lets NAT send packets from this device to a loopback address. */
+int links_route_localnet(const char *device);
+/* Accepts packets from this device whose source is routed through another one. */
+int links_loosen_rp_filter(const char *device);
 
 #endif

@@ -72,3 +72,18 @@ bool needs_lost(const char *device, const char *conf, char *ret_why, size_t size
     }
     return false;
 }
+
+int way_into(struct cidr n, uint32_t address, char ret[IF_NAMESIZE], bool *ret_near)
+{
+    const uint32_t from = n.len == 0     ? 0x01000000 /* only looked up */
+                          : address != 0 ? address
+                                         : n.base;
+    for (uint32_t i = 1;; i++) {
+        int rc = links_way(from ^ i, ret);
+        /* Else it is an address of this host, or may be a single one that is barred. */
+        if (i == 3 || (rc == 0 && strcmp(ret, "lo") != 0)) {
+            *ret_near = rc == 0 && n.len != 0 && links_is_near(from ^ i);
+            return rc;
+        }
+    }
+}

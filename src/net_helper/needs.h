@@ -2,6 +2,8 @@
 #ifndef RAP_NET_NEEDS_H
 #define RAP_NET_NEEDS_H
 
+#include "net_helper/links.h"
+
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -12,5 +14,8 @@ bool needs_address(const char *text, uint32_t *ret);
 uint32_t needs_names(const char *device);
 /* Whether one of them is reached by this device, which leads to a peer of WireGuard with this configuration; and which. */
 bool needs_lost(const char *device, const char *conf, char *ret_why, size_t size);
+/* The device by which this host reaches a network: the part of it that `address` is in, if there is one. That address may be here, so
+ * its neighbours are looked up. ret_near: by another route than the one to everywhere. */
+int way_into(struct cidr n, uint32_t address, char ret[IF_NAMESIZE], bool *ret_near);
 
 #endif

@@ -58,7 +58,7 @@ static bool overrules(struct cidr piece, const struct cidr_route *own)
 static void leave_own(void)
 {
     static struct cidr_route own[PIECES_MAX + OWN_MAX];
-    const size_t own_count = whole.len == 0 || count == fixed
+    const size_t own_count = whole.len == 0 || count == 0
                                  ? 0
                                  : cidr_routes(whole, own, sizeof own / sizeof own[0]);
     size_t kept = 0;
@@ -122,6 +122,19 @@ int parts_begin(const char *device, struct cidr network)
     fixed = count;
     held.count = 0;
     return apply();
+}
+
+/* A subnet has no private ranges to leave out, so the hosts take their places. */
+int parts_bypass(const struct cidr *hosts, size_t host_count)
+{
+    _Static_assert(PARTS_BYPASS_MAX <= PRIVATE, "the hosts must fit");
+    memmove(parts + host_count, parts + fixed, (count - fixed) * sizeof parts[0]);
+    count = count - fixed + host_count;
+    for (fixed = 0; fixed < host_count; fixed++) {
+        parts[fixed] = (struct part){.is = hosts[fixed], .by_tunnel = false};
+    }
+    const int rc = apply();
+    return rc == -ENETDOWN || rc == -EEXIST ? 0 : rc; /* as in parts_set */
 }
 
 int parts_set(char *text)

@@ -23,6 +23,9 @@ int parts_begin(const char *device, struct cidr network);
 int parts_set(char *text);
 /* Returns the number of parts from the last parts_set. */
 size_t parts_policies(const struct part **ret);
+/* Keeps these hosts out of a subnet's tunnel, whatever parts_set says. Replaces the previous list. */
+#define PARTS_BYPASS_MAX 8
+int parts_bypass(const struct cidr *hosts, size_t host_count);
 /* Follows the host's own routes. True: another program had taken the pieces away, and they are there again. */
 bool parts_mend(void);
 

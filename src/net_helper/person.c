@@ -1,6 +1,7 @@
 #include "net_helper/person.h"
 
 #include "net_helper/cidr.h"
+#include "net_helper/dns/client.h"
 #include "net_helper/exit/guard.h"
 #include "net_helper/exit/kill_switch.h"
 #include "net_helper/exit/routing.h"
@@ -62,6 +63,7 @@ int person_begin(const struct person *p, char ret_name[IF_NAMESIZE])
     if (number != 0 && me.to.len != 0) {
         reverse_path_update(number, me.to);
     }
+    dns_client_begin(rc == 0 ? tun : "", me.to);
     return rc != 0 ? rc : fd;
 }
 
@@ -82,6 +84,7 @@ static int divert_dns_and_ipv6(unsigned mark)
                nft_not(nft_device(FIELD_OIFNAME, tun)), nft_accept());
     NFT_APPEND(CHAIN("names"), leaves, ipv4, tcp, dns, nft_address(TUNNEL_DNS), nft_dnat());
     NFT_APPEND(CHAIN("names"), leaves, ipv4, udp, dns, nft_address(TUNNEL_DNS), nft_dnat());
+    dns_client_add_exit_rules(CHAIN("names"));
 
     NFT_APPEND(CHAIN("six"), nft_equals(FIELD_PRIORITY, mark), nft_accept());
     for (size_t i = 0; i < sizeof dns_ports / sizeof dns_ports[0]; i++) {

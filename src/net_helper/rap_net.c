@@ -13,6 +13,8 @@
  *   parts -PART +PART ...           which parts of it go the usual way (net_helper/parts.h)       ok parts
  *   through PRIORITY                to the internet by it, for 4 s from now; but what sockets of that priority send
  *   kill-switch on|off|check ...    see net_helper/exit/kill_switch.h      ok kill-switch
+ *   dns ..., resolvers ...          see net_helper/dns/client.h
+ *   exit-dns PORT                   the node resolves for its exit's clients, by TCP on this port   ok exit-dns
  *   lead                            a tunnel of a node that leads there    ok DEVICE, and its descriptor
  *   hold MS NETWORK ADDRESS|-|peer [AS]   it does, for MS from when this was sent; 0: it may soon. People know it as AS
  *                                   via:ADDRESS is without NAT             only a refusal: no NETWORK WHY
@@ -24,6 +26,7 @@
  * /etc/rap/networks, if there is one, lists the networks that it may touch, a line each. The caller is not trusted: every
  * network and every address that this host takes on is checked against that list, and the firewall forwards to no others. */
 #include "net_helper/cidr.h"
+#include "net_helper/dns/client.h"
 #include "net_helper/exit/kill_switch.h"
 #include "net_helper/firewall.h"
 #include "net_helper/incoming.h"
@@ -140,23 +143,6 @@ static bool look_at_more(struct led *l)
     more_look(l);
     give_back_more(&before);
     return memcmp(before.more, l->more, sizeof l->more) != 0;
-}
-
-/* The device by which this host reaches a network: the part of it that `address` is in, if there is one. That address may be here, so
- * its neighbours are looked up. ret_near: by another route than the one to everywhere. */
-static int way_into(struct cidr n, uint32_t address, char ret[IF_NAMESIZE], bool *ret_near)
-{
-    const uint32_t from = n.len == 0     ? 0x01000000 /* only looked up */
-                          : address != 0 ? address
-                                         : n.base;
-    for (uint32_t i = 1;; i++) {
-        int rc = links_way(from ^ i, ret);
-        /* Else it is an address of this host, or may be a single one that is barred. */
-        if (i == 3 || (rc == 0 && strcmp(ret, "lo") != 0)) {
-            *ret_near = rc == 0 && n.len != 0 && links_is_near(from ^ i);
-            return rc;
-        }
-    }
 }
 
 /* Hosts of that network go to the other one by this host. */
@@ -304,7 +290,7 @@ static struct led *begin(struct cidr n, uint32_t address, const char *peer)
                0);
         return NULL;
     }
-    if (n.len == 0 && (l.names = needs_names(NULL)) == 0) {
+    if (n.len == 0 && (l.names = needs_names(NULL)) == 0 && !firewall_node_resolves()) {
         refuse(n,
                "this host has only a loopback DNS server: add a `nameserver` with a non-loopback "
                "address to /etc/resolv.conf",
@@ -597,6 +583,11 @@ static void take(char *text)
         answer(-1, "%s", kill_switch_request(client, text + 12));
         return;
     }
+    const char *dns_answer = dns_client_request(text);
+    if (dns_answer != NULL) {
+        answer(-1, "%s", dns_answer);
+        return;
+    }
     if (strncmp(text, "parts ", 6) == 0) {
         set_parts(text + 6);
         return;
@@ -613,6 +604,10 @@ static void take(char *text)
     } else if (n == 2 && strcmp(words[0], "through") == 0 &&
                request_number(words[1], PRIORITY_MAX, &priority)) {
         go_through(priority);
+    } else if (n == 2 && leads && strcmp(words[0], "exit-dns") == 0 &&
+               firewall_set_dns_port(words[1])) {
+        answer(-1, "ok exit-dns");
+        set_firewall();
     } else if (n == 1 && strcmp(words[0], "lead") == 0) {
         lead();
     } else if (n > 0 && strcmp(words[0], "hold") == 0) {

@@ -6,6 +6,9 @@
 
 #include "base/err.h"
 
+/* The answer of rap-net up to version 0.1.0 to a request that it does not support. */
+#define NET_HELPER_UNKNOWN_0_1 /* verbatim */ "rap-net was asked for something that it does not know"
+
 /* RAP_NET_SOCKET, or the path where systemd listens for rap-net. */
 const char *net_helper_path(void);
 /* Returns a connection, or an error whose text says what to do. */

@@ -173,6 +173,7 @@
     X(VPN_TAKE, 197, vpn_take, 0, LEVEL_29, CMD_BY_SYSTEM) \
     X(VPN_MOVE, 198, vpn_move, 0, LEVEL_29, CMD_BY_PEOPLE) \
     X(VPN_DELETE, 199, vpn_delete, 0, LEVEL_29, CMD_BY_PEOPLE) \
+    X(VPN_DNS_SET, 200, vpn_dns_set, 1, LEVEL_30, CMD_BY_PEOPLE) \
     X(VPN_ROUTE, 231, vpn_route, 1, LEVEL_29, CMD_BY_PEOPLE) \
     X(VPN_UNROUTE, 232, vpn_unroute, 1, LEVEL_29, CMD_BY_PEOPLE) \
     X(VPN_SET, 233, vpn_set, 1, LEVEL_29, CMD_BY_PEOPLE) \

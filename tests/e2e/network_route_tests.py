@@ -218,23 +218,21 @@ def test_exit_leads_to_no_other_network_of_its_node(env):
     names, n1 = f"/etc/netns/{c.net.space_of('n5')}", c.net.space_of("n1")
     os.makedirs(names)
     env.at_end.append(lambda: shutil.rmtree(names))
-
-    def ask_for_names(server):
-        with open(f"{names}/resolv.conf", "w", encoding="ascii") as f:
-            f.write(f"nameserver {server}\n")
+    with open(f"{names}/resolv.conf", "w", encoding="ascii") as f:
+        f.write("nameserver 10.99.0.9\n")
 
     def all_are(state):
         wait_until(lambda: {v["state"] for v in items(c.a1.cli("vpn", "list"))} == {state}, f"each network to be {state}", 20)
-    ask_for_names("127.0.0.53")
     c.init()
     for name in ("n1", "n5"):
         c.enroll(name)
     internet(c)
     c.a1.ok("role", "assign", "n5", "vpn-exit", "--yes")
+    ip("-n", c.net.space_of("n5"), "route", "delete", "default")
     for name in ("out", "guests"):
         c.a1.ok("vpn", "create", name, "--network", "internet", "--node", "n5")
     all_are("blocked")  # what the host refuses, it refuses to both
-    ask_for_names("10.99.0.9")
+    ip("-n", c.net.space_of("n5"), "route", "add", "default", "via", "203.0.113.9")
     c.a1.ok("grant", "create", "--node", "n1", "--resource", "out")
     c.a1.ok("vpn", "create", "office", "--network", "10.20.0.0/24", "--as", "192.0.2.0/24", "--node", "n5")
     all_are("running")

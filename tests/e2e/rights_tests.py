@@ -42,7 +42,7 @@ SAID = {"read_only": False, "seq": 1, "signature": "00" * 64, "capability": "rel
 MORE = {"cluster.update": {"region": "here"}, "group.move": {"name": "there"}, "organization.set": {"name": "New"},
         "node.mesh": {"trust": 50}, "mesh.set": {"synthetic": True}, "qos.set": {"priority": 5},
         "resource.set": {"protocol": "ssh"}, "resource.create": {"node": "a1"}, "release.trust": {"keys": "00"},
-        "vpn.route": {"action": "refuse"}}
+        "vpn.route": {"action": "refuse"}, "vpn.set": {"dns_servers": ["none"]}}
 # Almost what another organization calls its own: the answer does not say what may have been meant.
 MISTYPED = {"organizations": "riva", "users": "user-riva", "resources": "db-riva", "egress-pools": "pool-riva",
             "route-intents": "way-riva"}

@@ -148,6 +148,10 @@ static const struct {
     {ACCESS_PLATFORM,
      PLATFORM("'subnet ' || id") " FROM vpn_connections WHERE desired_state IS NOT 'disabled'", 0},
     {ACCESS_PLATFORM,
+     PLATFORM("'subnet ' || id || ' resolves ' || dns_domains") " FROM vpn_connections WHERE "
+                                                                "dns_domains IS NOT NULL",
+     LEVEL_30},
+    {ACCESS_PLATFORM,
      PLATFORM("'subnet ' || id || ' refuses nothing'") " FROM vpn_connections WHERE id NOT IN "
                                                        "(SELECT"
                                                        " vpn_connection_id FROM "

@@ -286,7 +286,7 @@ static void fill(struct fsm_any *a, const struct msg_desc *d, void *body)
                     *(struct mp_list *)p = places(a);
                 } else if (strcmp(d->name, "node_health") == 0) {
                     *(struct mp_list *)p = able(a);
-                } else if (network) {
+                } else if (network && strcmp(f->name, "nodes") == 0) {
                     *(struct mp_list *)p = leaders(a);
                 }
                 break;

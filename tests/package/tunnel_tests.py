@@ -192,3 +192,48 @@ def test_wireguard_go_runs_in_its_own_service_if_the_kernel_has_no_wireguard(t):
     wait_until(lambda: not units("rap-net-wireguard") and c.looks(n5) == before, "the service and its device to be removed")
     n5.run("apt-get", "-q", "-y", "purge", "rap")
     expect(n5.run("test", "-e", "/run/rap-net-wireguard.sock", check=False).rc != 0, "the purge removes the socket")
+
+
+def test_split_dns_works_with_systemd_resolved(t):
+    c = Site(t)
+    n1 = c.n1
+    version = n1.run("dpkg-query", "--show", "--showformat=${Version}", "systemd").out.strip()
+    folder = packages(t, f"systemd-resolved={version}", f"libnss-resolve={version}")
+    if folder is None or n1.run("test", "-x", "/usr/lib/polkit-1/polkitd", check=False).rc != 0:
+        raise NotRun("polkitd is not installed, or the packages of systemd-resolved cannot be downloaded")
+    logs = {}
+    for space, address, answer in ((c.net.space_of("lan"), FAR, "192.0.2.2"), (c.a1.space, c.a1.ip, "192.0.2.1")):
+        logs[address] = os.path.join(t.folder, f"{address}.dns")
+        server = subprocess.Popen(["ip", "netns", "exec", space, sys.executable, os.path.join(HERE, "../e2e/dns_server.py"), address, answer,
+                                   logs[address]], stdout=subprocess.PIPE, preexec_fn=die_with_parent)
+        t.fleet.at_end.append(server.kill)
+        server.stdout.readline()
+    n1.run("dpkg", "--install", *(n1.copy_in(p, f"/root/{os.path.basename(p)}") for p in glob.glob(f"{folder}/*.deb")))
+    n1.run("sh", "-ec", "mkdir -p /etc/systemd/resolved.conf.d; ln -sf /run/systemd/resolve/stub-resolv.conf /etc/resolv.conf")
+
+    def restart_resolved(settings):
+        n1.write("/etc/systemd/resolved.conf.d/test.conf", f"[Resolve]\nDNS={c.a1.ip}\nFallbackDNS=\nLLMNR=no\n{settings}\n")
+        n1.run("systemctl", "restart", "systemd-resolved")
+
+    def answers(name):
+        """Of the NSS module and of the stub listener."""
+        return [n1.run("getent", "-s", module, "ahostsv4", name, check=False).out.partition(" ")[0] for module in ("resolve", "dns")]
+    n1.run("systemctl", "reload", "dbus")
+    restart_resolved("")
+    c.lead()
+    c.goes_on("its start")
+    c.a1.rap("vpn", "set", "office", "--dns", FAR, "--domain", "corp.example")
+    wait_until(lambda: FAR in n1.run("resolvectl", "dns").out, "systemd-resolved to have the subnet's server")
+    for name, address in (("wiki.corp.example", "192.0.2.2"), ("big.corp.example", "192.0.2.2"), ("www.example.com", "192.0.2.1"),
+                          ("big.example.com", "192.0.2.1")):
+        expect((seen := answers(name)) == [address] * 2, "the right server answers", name, seen)
+    restart_resolved("DNSOverTLS=yes\nDNSSEC=yes")
+    c.a1.rap("vpn", "set", "office", "--domain", "corp.example", "--domain", "new.example")  # a restart forgets the link's TLS setting
+    wait_until(lambda: "new.example" in n1.run("resolvectl", "domain").out, "systemd-resolved to have the new domain")
+    wait_until(lambda: answers("big2.corp.example") == ["192.0.2.2"] * 2, "the subnet's names to resolve with DNS over TLS and DNSSEC", 10)
+    for address, path in logs.items():
+        with open(path, encoding="ascii") as f:
+            wrong = [name for name in f.read().split() if ("corp.example" in name) != (address == FAR)]
+        expect(not wrong, "neither server saw the names of the other", address, wrong)
+    n1.run("systemctl", "kill", "--signal=KILL", "office")
+    wait_until(lambda: "corp.example" not in n1.run("resolvectl", "domain").out and "rap_dns" not in c.looks(n1), "the settings to be gone")

@@ -219,6 +219,7 @@ static uint64_t audit_rows(uint64_t kind, int rc)
         case CMD_VPN_DELETE:
         case CMD_VPN_SET:
         case CMD_VPN_FENCE:
+        case CMD_VPN_DNS_SET:
         case CMD_VPN_ROUTE:
         case CMD_VPN_UNROUTE:
         case CMD_IDP_CREATE:

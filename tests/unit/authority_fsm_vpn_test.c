@@ -2,6 +2,7 @@
 #include "lib/fsm_fixture.h"
 
 #include "authority/nouns/node_config/told.h"
+#include "authority/nouns/network/vpn.h"
 #include "authority/nouns/network/vpn_owner.h"
 #include "wire/cmd.h"
 #include "wire/vpn_routes.h"
@@ -425,6 +426,74 @@ static void test_network_without_nat_has_a_way_back_and_no_node_that_would_trans
     buf_fini(&raw);
 }
 
+/* The entries are separated by spaces. */
+static struct mp_list words(const char *text, struct buf *raw)
+{
+    struct mp_writer w;
+    uint32_t count = 0;
+    buf_init(raw, 4096);
+    mp_writer_init(&w, raw);
+    for (; *text != '\0'; count++) {
+        const size_t len = strcspn(text, " ");
+        mp_put_strn(&w, text, len);
+        text += len + (text[len] == ' ');
+    }
+    return (struct mp_list){.raw = buf_blob(raw), .count = count};
+}
+
+static int set_dns(struct fsm_world *w, uint32_t network, const char *servers, const char *domains)
+{
+    struct buf raw[2];
+    const int rc = fsm_do(w, CMD_VPN_DNS_SET,
+                          &(struct vpn_dns_set){.vpn_id = fsm_fake_id(70, network),
+                                                .dns_servers = words(servers, &raw[0]),
+                                                .dns_domains = words(domains, &raw[1])});
+    buf_fini(&raw[0]);
+    buf_fini(&raw[1]);
+    return rc;
+}
+
+static void test_dns_settings_are_validated_and_each_list_is_replaced_whole(void **state)
+{
+    static const struct {
+        const char *servers, *domains;
+        int rc;
+        const char *stored;
+    } steps[] = {
+        {"10.20.0.2", "", -ERR_INVALID, ""},
+        {"", "corp.example", -ERR_INVALID, ""},
+        {"10.21.0.2", "corp.example", -ERR_INVALID, ""},
+        {"fd00::2", "corp.example", -ERR_INVALID, ""},
+        {"10.20.0.1 10.20.0.2 10.20.0.3 10.20.0.4", "corp.example", -ERR_INVALID, ""},
+        {"10.20.0.2", "a.x b.x c.x d.x e.x f.x g.x h.x i.x", -ERR_INVALID, ""},
+        {"10.20.0.2", "com", -ERR_INVALID, ""},
+        {"10.20.0.2", "db1.RAP", -ERR_INVALID, ""},
+        {"10.20.0.2", "*.corp.example", -ERR_INVALID, ""},
+        {"10.20.0.2", "corp..example", -ERR_INVALID, ""},
+        {"10.20.0.2", "10.20.0.2", -ERR_INVALID, ""},
+        {"10.20.0.2 10.20.0.2", "Corp.Example. corp.example", 0, "10.20.0.2 corp.example"},
+        {"10.20.0.3 10.20.0.2", "", 0, "10.20.0.3 10.20.0.2 corp.example"},
+        {"", "a.example 20.10.in-addr.arpa", 0, "10.20.0.3 10.20.0.2 a.example 20.10.in-addr.arpa"},
+        {"none", "b.example", -ERR_INVALID, "10.20.0.3 10.20.0.2 a.example 20.10.in-addr.arpa"},
+        {"none", "", 0, ""},
+    };
+    struct fsm_world *w = *state;
+    char id[UUID_TEXT_MAX], stored[SPLIT_DNS_TEXT_MAX_BYTES + 1];
+    const struct uuid office = fsm_fake_id(70, 1);
+    uuid_format(&office, id);
+    (void)connector(w, 1);
+    (void)connector(w, 2);
+    create(w, (const char *const[]){"n1", NULL});
+    for (size_t i = 0; i < ARRAY_SIZE(steps); i++) {
+        assert_int_equal(set_dns(w, 1, steps[i].servers, steps[i].domains), steps[i].rc);
+        assert_int_equal(fsm_vpn_dns_text(fsm_db(w->fsm), id, stored), 0);
+        assert_string_equal(stored, steps[i].stored);
+    }
+    assert_int_equal(set_dns(w, 2, "10.120.7.2", "corp.example"), -ERR_NOT_FOUND);
+    assert_int_equal(create_as(w, "10.120.7.0/24", "n2", ""), 0);
+    assert_int_equal(set_dns(w, 2, "10.120.7.2", "corp.example"), -ERR_INVALID);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -440,6 +509,7 @@ int main(void)
         FSM_TEST(test_level_29_stores_warnings_and_level_30_only_answers_with_them),
         FSM_TEST_RAISED(test_no_grant_leads_hosts_to_addresses_that_they_have_themselves),
         FSM_TEST_RAISED(test_network_without_nat_has_a_way_back_and_no_node_that_would_translate),
+        FSM_TEST_RAISED(test_dns_settings_are_validated_and_each_list_is_replaced_whole),
         FSM_TEST_RAISED(test_part_has_one_policy_which_goes_with_its_network),
         FSM_TEST_RAISED(
             test_node_that_knows_no_policies_cannot_lead_to_a_network_that_they_restrict),

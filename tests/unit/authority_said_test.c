@@ -237,6 +237,8 @@ static const struct row {
      "", "vpn_id pool_id"},
     {"idp.set", "corp", "{\"client_id\":\"rap2\",\"ca\":\"none\",\"local_allowed\":true}", "", ""},
     {"user.unlink", "ana", "{\"provider\":\"corp\"}", "", ""},
+    {"vpn.set", "db1", "{\"dns_servers\":[\"10.20.0.2\"],\"dns_domains\":[\"corp.example\"]}", "",
+     ""},
 };
 
 union body {

@@ -26,6 +26,7 @@ export const Networks = () => (
             to={(n) => href("resources", n.name)} empty={<NoNetwork />} columns={[
               { name: "Name", cell: (n) => n.name, under: (n) => `${n.network}${n.owner_name == null ? "" : ` via ${n.owner_name}`}` },
               { name: "Address range", cell: (n) => (n.real_network == null ? n.network : `${n.real_network} as ${n.network}`) + (n.nat === "off" ? ", without NAT" : ""), wide: true },
+              { name: "Split DNS", cell: (n) => n.dns_domains?.length ? `${list(n.dns_domains)} at ${list(n.dns_servers ?? [])}` : "off", wide: true },
               { name: "Active router", cell: (n) => n.owner_name ?? "none", wide: true },
               { name: "Status", cell: (n) => <>
                 {n.state !== "disabled" && <State of={n.state === "running" ? "healthy" : "stale"} />}{" "}

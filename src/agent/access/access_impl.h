@@ -160,8 +160,9 @@ int lease_find(const struct config *c, const struct lease_wanted *w, int64_t now
  * uid: of whoever asks on this host. Of a recording rq says only what a program of this node's own said. */
 const char *lease_record(const struct config_lease *l, struct access_request *rq, uid_t uid);
 /* The client installs routes according to the serving node's answer, so the lease overrides that answer: whether the resource is
- * a network, and which one. */
-void lease_correct_answer(struct access_answer *m, bool is_network, struct blob network);
+ * a network, which one, and its DNS settings. */
+void lease_correct_answer(struct access_answer *m, bool is_network, struct blob network,
+                          struct blob dns);
 /* Whether `text` - NAME, ORG/NAME or an id - is what this lease is for. */
 bool lease_is_for(const struct config_lease *l, struct blob text);
 

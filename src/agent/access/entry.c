@@ -21,7 +21,6 @@
 
 #define OPENING_MS 20000
 #define NEW_MS 10000
-#define AWAY_MS 3000 /* of a stream into a network */
 
 static void client_free(struct client *c)
 {
@@ -30,6 +29,7 @@ static void client_free(struct client *c)
     buf_fini(&c->request);
     buf_fini(&c->held);
     buf_fini(&c->back);
+    free(c->leased_dns);
     free(c);
     a->counts.clients--;
     access_release(a);
@@ -100,7 +100,8 @@ static void put_named_answer(const struct client *c, struct blob frame, struct b
         return;
     }
     m.resource = blob_str(c->resource);
-    lease_correct_answer(&m, c->network, blob_str(c->leased_network));
+    lease_correct_answer(&m, c->network, blob_str(c->leased_network),
+                         blob_str(entry_network_dns(c)));
     entry_encode_answer(c, &m, out);
 }
 
@@ -268,8 +269,7 @@ static void open_with(struct client *c, const struct config_lease *l)
     msg_encode(&access_request_desc, &rq, &out);
     buf_fini(&c->request);
     c->request = out;
-    c->network = blob_equal(l->protocol, blob_str("network"));
-    text_copy(c->leased_network, sizeof c->leased_network, l->network);
+    entry_network_use_lease(c, l);
     struct uuid next;
     c->has_next = c->network && !fixed && access_choose_egress(c->a, l, NULL, c->tries + 1, &next);
     int rc = open_at(c, &egress);
@@ -633,6 +633,7 @@ void entry_recheck(struct access *a)
         struct config_lease l;
         const struct lease_line *line;
         next = LIST_NEXT(c, entry_);
+        entry_network_recheck(c);
         if (c->state == CL_WAITING && find_lease(c, &l) == 0) {
             open_with(c, &l);
         } else if (c->state == CL_OPENING && find_lease(c, &l) != 0) {
@@ -648,21 +649,16 @@ void entry_recheck(struct access *a)
     }
 }
 
-/* The fabric would wait for minutes. The client of a network tells its person, looks for other nodes, and goes on where it was. */
-static bool is_away(const struct client *c)
-{
-    return c->network && c->state == CL_RELAYING && c->stream != NULL &&
-           fabric_stream_away_ms(c->stream) > AWAY_MS;
-}
-
 void entry_tick(struct access *a, uint64_t now_ms)
 {
     struct client *c;
     struct client *next;
     for (c = LIST_FIRST(&a->clients); c != NULL; c = next) {
         next = LIST_NEXT(c, entry_);
-        if (is_away(c)) {
-            fabric_stream_reset(c->stream, -ERR_CANCELED);
+        if (entry_network_must_reopen(c)) {
+            if (c->stream != NULL) {
+                fabric_stream_reset(c->stream, -ERR_CANCELED);
+            }
             c->stream = NULL;
             end(c);
         }

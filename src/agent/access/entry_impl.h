@@ -18,6 +18,8 @@ struct client {
     struct buf back;    /* a frame that the client had no room for */
     struct uuid lease_id;
     char leased_network[VPN_NETWORK_MAX_BYTES + 1]; /* "": the lease names none */
+    char *leased_dns;                               /* wire/split_dns.h; NULL: none */
+    bool dns_changed;                               /* since the stream was opened */
     char resource[RESOURCE_TEXT_MAX + 1]; /* the lease's NAME or ORG/NAME; "": no lease yet */
     struct access_link link;              /* of the two ways to an egress node: */
     struct fabric_stream *stream;         /* another one: */
@@ -43,5 +45,14 @@ int entry_check_node_quota(const struct client *c, const struct uuid *egress, st
  * relayed or local. The document names no relay. */
 void entry_encode_answer(const struct client *c, const struct access_answer *answer,
                          struct buf *out);
+
+/* entry_network.c. Remembers what the client's answer has to say about the lease's subnet. */
+void entry_network_use_lease(struct client *c, const struct config_lease *lease);
+const char *entry_network_dns(const struct client *c);
+/* Call it after each new configuration. */
+void entry_network_recheck(struct client *c);
+/* Whether a subnet's stream should be interrupted: its DNS settings have changed, or the gateway is unreachable, for which the
+ * fabric would wait for minutes. The client then resumes the stream, and gets a new answer. */
+bool entry_network_must_reopen(const struct client *c);
 
 #endif

@@ -120,9 +120,11 @@ int lease_find(const struct config *c, const struct lease_wanted *w, int64_t now
     return rc;
 }
 
-void lease_correct_answer(struct access_answer *m, bool is_network, struct blob network)
+void lease_correct_answer(struct access_answer *m, bool is_network, struct blob network,
+                          struct blob dns)
 {
     m->network = network;
+    m->dns = dns;
     /* A gateway that does not know access rules concludes that it does not serve a restricted lease. */
     if (is_network && m->error == ERR_NO_GRANT) {
         m->error = ERR_TARGET_REFUSED;

@@ -15,8 +15,6 @@
 #define HELPER_STALL_MS 5000 /* longer than rap-net waits for wireguard-go */
 #define STALLED "rap-net has stopped reading requests: check `journalctl -u 'rap-net@*'`"
 #define SLOW "rap-net has not responded yet: check `systemctl status rap-net.socket`"
-/* The answer of rap-net up to version 0.1.0 to a request that it does not support. */
-#define UNKNOWN "rap-net was asked for something that it does not know"
 
 void vpn_host_hang_up(struct vpns *v)
 {
@@ -27,6 +25,7 @@ void vpn_host_hang_up(struct vpns *v)
         (void)close(v->asked);
     }
     v->helper = v->asked = -1;
+    v->dns_port_sent = v->dns_answer_due = false;
 }
 
 static void helper_lost(struct vpns *v, const char *why)
@@ -110,6 +109,24 @@ static bool helper_answered(struct vpns *v)
     return true;
 }
 
+static void announce_dns_port(struct vpns *v)
+{
+    char text[32];
+    if (v->helper >= 0 && !v->dns_port_sent) {
+        (void)snprintf(text, sizeof text, "exit-dns %u", vswitch_open_exit_dns(v->sw));
+        v->dns_port_sent = v->dns_answer_due = helper_send(v, text, false);
+    }
+}
+
+/* An older rap-net sends DNS over TCP to the host's first IPv4 server instead. */
+static bool is_dns_answer(struct vpns *v, const char *text)
+{
+    const bool is = v->dns_answer_due &&
+                    (strcmp(text, "ok exit-dns") == 0 || strcmp(text, NET_HELPER_UNKNOWN_0_1) == 0);
+    v->dns_answer_due = v->dns_answer_due && !is;
+    return is;
+}
+
 /* "hold 0": its rules are to be there when the time comes; a peer's are made when it is led to. */
 void vpn_host_prepare(const struct vpn *n)
 {
@@ -117,6 +134,9 @@ void vpn_host_prepare(const struct vpn *n)
     (void)snprintf(text, sizeof text, "hold 0 %s %s%s %s", n->real, n->bare ? "via:" : "",
                    n->address[0] == '\0' ? "-" : n->address, n->text);
     if (n->valid && n->peer[0] == '\0') {
+        if (n->network.mask == 0) {
+            announce_dns_port(n->v);
+        }
         (void)helper_send(n->v, text, false);
     }
 }
@@ -158,7 +178,7 @@ static bool is_too_old(struct vpns *v, const char *text)
     bool found = false;
     LIST_FOREACH(n, &v->all, link)
     {
-        if (n->bare && strcmp(text, UNKNOWN) == 0) {
+        if (n->bare && strcmp(text, NET_HELPER_UNKNOWN_0_1) == 0) {
             cannot(n, "this version of rap-net cannot route a subnet without NAT: upgrade rap-net, "
                       "then restart rap-net and the node");
             found = true;
@@ -196,7 +216,7 @@ void vpn_host_look(struct vpns *v)
         }
     }
     int rc = v->helper < 0 ? 0 : net_helper_heard(v->helper, text, sizeof text);
-    while (rc > 0 && (is_refusal(v, text) || is_too_old(v, text))) {
+    while (rc > 0 && (is_refusal(v, text) || is_dns_answer(v, text) || is_too_old(v, text))) {
         rc = net_helper_heard(v->helper, text, sizeof text);
     }
     if (rc != 0) {

@@ -1,5 +1,6 @@
 #include "agent/vpn/switch.h"
 
+#include "agent/vpn/exit_dns.h"
 #include "agent/vpn/filter.h"
 #include "agent/vpn/refusal.h"
 #include "base/clock.h"
@@ -45,6 +46,7 @@ struct vswitch {
     int tun;
     uv_poll_t *tun_poll; /* freed when it is closed */
     uint8_t *frame;
+    struct exit_dns *dns;                   /* NULL: the node has not been an exit node */
     struct guests all, at[PLACES], by[256]; /* by: the last byte of their entry node's id */
     LIST_HEAD(, apart) apart;
     unsigned open; /* handles */
@@ -245,7 +247,8 @@ static void on_packet(void *data, struct blob packet)
     uint32_t from, to;
     if (s->tun >= 0 && ipv4_ends(packet, &from, &to) && from == g->address && from != 0 &&
         vpn_network_has(&g->network, to) && s->cfg.runs(s->cfg.data, &g->vpn_id) &&
-        !refuses(g, decide(g, to, PACKET_FROM_CLIENT, packet), packet, refusal_for_sender)) {
+        !refuses(g, decide(g, to, PACKET_FROM_CLIENT, packet), packet, refusal_for_sender) &&
+        !(to == VPN_DNS && s->dns != NULL && exit_dns_take(s->dns, packet))) {
         (void)!write(s->tun, packet.data, packet.len); /* what the kernel does not take is lost */
     }
 }
@@ -281,6 +284,23 @@ struct duct_plug *vswitch_join(struct vswitch *s, const struct uuid *vpn_id,
     LIST_INSERT_HEAD(&s->all, g, all);
     LIST_INSERT_HEAD(&s->by[g->entry_node_id.b[15]], g, beside);
     return &g->packets.plug;
+}
+
+static void on_dns_response(void *data, uint32_t client, uint8_t *frame, size_t len)
+{
+    struct guest *g = find(data, client);
+    if (g != NULL && g->network.mask == 0) {
+        (void)packets_send(&g->packets, frame, len); /* the client repeats its query */
+        packets_flush(&g->packets);
+    }
+}
+
+uint16_t vswitch_open_exit_dns(struct vswitch *s)
+{
+    if (s->dns == NULL && !s->closing) {
+        s->dns = exit_dns_new(s->cfg.loop, s, on_dns_response);
+    }
+    return s->dns == NULL ? 0 : exit_dns_port(s->dns);
 }
 
 void vswitch_tell(struct vswitch *s, const struct uuid *vpn_id)
@@ -461,6 +481,8 @@ void vswitch_close(struct vswitch *s, void (*cb)(void *data), void *data)
         leave(g);
     }
     forget_apart(s, UINT64_MAX);
+    exit_dns_free(s->dns);
+    s->dns = NULL;
     vswitch_tun(s, -1);
     uv_close((uv_handle_t *)last, on_held);
 }

@@ -39,6 +39,8 @@ void vswitch_networks(struct vswitch *s, const struct vpn_network *all, size_t c
 /* The least urgent class of what went to people at that node within the last second, as a place in qos_class_names; 0: nothing
  * did. Relays know one class for all that a node sends to another, so a download takes nothing from the class of a call. */
 unsigned vswitch_class(const struct vswitch *s, const struct uuid *entry_node_id);
+/* Starts to resolve the queries of an exit node's clients. Returns the result of exit_dns_port. */
+uint16_t vswitch_open_exit_dns(struct vswitch *s);
 /* Something has changed at this network: all who are connected to it hear of it. */
 void vswitch_tell(struct vswitch *s, const struct uuid *vpn_id);
 uint32_t vswitch_count(const struct vswitch *s, const struct uuid *vpn_id);

@@ -46,9 +46,10 @@ struct vpns {
     int asked;  /* one that has not made the tunnel yet; -1: none */
     char why[VPN_DETAIL_MAX + 1];
     uint64_t helper_ms;
-    int unread_bytes;   /* of the requests to rap-net, when last measured */
-    uint64_t read_ms;   /* when rap-net last read a request, or had none to read */
-    unsigned questions; /* under way */
+    bool dns_port_sent, dns_answer_due; /* on this connection to rap-net */
+    int unread_bytes;                   /* of the requests to rap-net, when last measured */
+    uint64_t read_ms;                   /* when rap-net last read a request, or had none to read */
+    unsigned questions;                 /* under way */
     unsigned open;
     bool closing;
     void (*close_cb)(void *data);

@@ -56,6 +56,8 @@ void fsm_doc_row(struct db_stmt *st, struct mp_writer *w)
                                         "group_names",
                                         "removed_names",
                                         "node_names",
+                                        "dns_servers",
+                                        "dns_domains",
                                         "from_names",
                                         "reachable",
                                         "devices",

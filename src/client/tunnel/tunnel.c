@@ -65,6 +65,7 @@ struct tunnel {
     bool record_tried;
     char protocol[PROTOCOL_MAX_BYTES + 1];
     char leased_network[VPN_NETWORK_MAX_BYTES + 1];
+    char leased_dns[SPLIT_DNS_TEXT_MAX_BYTES + 1];
     int64_t expires_at_ms, renew_at_ms; /* wall clock, of the lease; 0: there is none yet */
     uint64_t next;
     uint64_t received; /* by streams that are over */
@@ -373,6 +374,7 @@ static void on_answer(struct talk *k, struct blob frame)
     k->lost_ms = k->pause_ms = 0;
     k->egress = m.node_id;
     text_copy(t->leased_network, sizeof t->leased_network, m.network);
+    text_copy(t->leased_dns, sizeof t->leased_dns, m.dns);
     t->lease_id = m.lease_id;
     if (t->cfg.at != NULL) {
         t->cfg.at(t->cfg.data, &m.node_id, m.egress_count);
@@ -548,6 +550,11 @@ void tunnel_add(struct tunnel *t, const struct tunnel_stream *s)
 const char *tunnel_protocol(const struct tunnel *t)
 {
     return t->protocol;
+}
+
+const char *tunnel_leased_dns(const struct tunnel *t)
+{
+    return t->leased_dns;
 }
 
 const char *tunnel_leased_network(const struct tunnel *t)

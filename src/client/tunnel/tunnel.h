@@ -57,6 +57,8 @@ void tunnel_add(struct tunnel *t, const struct tunnel_stream *s);
 const char *tunnel_protocol(const struct tunnel *t);
 /* Once a stream is open: the subnet that the signed lease names, or "internet". "": the cluster is below level 30. */
 const char *tunnel_leased_network(const struct tunnel *t);
+/* Its DNS settings (wire/split_dns.h), which may be different at each call of `at`. */
+const char *tunnel_leased_dns(const struct tunnel *t);
 /* What the service has said so far, in bytes of all streams. */
 uint64_t tunnel_received(const struct tunnel *t);
 /* Streams end; freed when all is closed. */

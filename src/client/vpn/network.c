@@ -6,6 +6,7 @@
 #include "client/vpn/network.h"
 
 #include "client/vpn/acks.h"
+#include "client/vpn/network_dns.h"
 #include "client/vpn/policies.h"
 #include "client/tunnel/tunnel.h"
 
@@ -56,6 +57,7 @@ struct network {
     bool missed;          /* nobody has yet, or it was said that nobody does */
     struct way *by;       /* NULL: nobody does */
     struct acks *acks;
+    struct network_dns *dns; /* NULL: no tunnel yet, or one that other hosts share */
     uv_timer_t acks_timer;
     bool internet;
     struct vpn_network routed; /* what the TUN device has a route to */
@@ -266,8 +268,44 @@ static bool follow(struct network *n, struct mp_list list, struct errmsg *em)
     return matters;
 }
 
-static int make_tun(struct network *n, const char *network, struct mp_list routes)
+static enum gateway_state gateway_state_of(void *data)
 {
+    const struct network *n = data;
+    return n->by == NULL || n->lost ? GATEWAY_NONE : n->here ? GATEWAY_THIS_HOST : GATEWAY_REMOTE;
+}
+
+/* A site-to-site link leaves the DNS of its gateway alone. */
+static void open_dns(struct way *w)
+{
+    struct network *n = w->n;
+    if (n->cfg.share == NULL) {
+        n->dns = network_dns_open(
+            &(struct network_dns_config){.loop = n->cfg.loop,
+                                         .helper = n->helper,
+                                         .device = n->device,
+                                         .network = n->routed,
+                                         .cluster_id = n->cfg.device->cluster_id,
+                                         .data = n,
+                                         .gateway = gateway_state_of,
+                                         .note = n->cfg.note,
+                                         .note_data = n->cfg.data});
+        network_dns_update(n->dns, tunnel_leased_dns(w->tunnel));
+    }
+}
+
+static void on_answered(void *data, const struct uuid *node_id, uint64_t of)
+{
+    const struct way *w = data;
+    (void)node_id;
+    (void)of;
+    if (w->n->dns != NULL) {
+        network_dns_update(w->n->dns, tunnel_leased_dns(w->tunnel));
+    }
+}
+
+static int make_tun(struct way *w, const char *network, struct mp_list routes)
+{
+    struct network *n = w->n;
     struct errmsg em = ERRMSG_INIT;
     char text[96], address[16];
     n->internet = vpn_is_internet(blob_str(network)) || strcmp(network, "0.0.0.0/0") == 0;
@@ -296,6 +334,7 @@ static int make_tun(struct network *n, const char *network, struct mp_list route
     CHECK(uv_poll_start(&n->helper_poll, UV_READABLE, on_helper) == 0);
     n->tun_open = n->waits = n->missed = true;
     const bool has_policies = follow(n, routes, &em);
+    open_dns(w);
     n->cfg.opened(n->cfg.data, n->device, n->internet ? VPN_INTERNET : network);
     if (has_policies) {
         say_policies(n, em.text);
@@ -393,7 +432,7 @@ static void on_said(void *data, struct blob message)
     w->token = m.token;
     w->running = m.running;
     choose_network(w, m.network, network);
-    if (!n->tun_open && make_tun(n, network, m.routes) != 0) {
+    if (!n->tun_open && make_tun(w, network, m.routes) != 0) {
         return;
     }
     mp_reader_init(&r, m.nodes.raw);
@@ -595,6 +634,7 @@ static void way_open(struct way *w)
                                                     .egress = w->node_id,
                                                     .network = true,
                                                     .data = w,
+                                                    .at = on_answered,
                                                     .way = on_lost,
                                                     .ended = on_ended});
     tunnel_add(w->tunnel, &(struct tunnel_stream){.plug = &w->packets.plug});

@@ -26,6 +26,8 @@ struct network_config {
     /* Its route policies have changed (client/vpn/policies.h), and not before `opened`: what they are, "" when all is reached.
      * unheeded: why what is to go around the tunnel does not; "": it does. */
     void (*policies)(void *data, const char *described, const char *unheeded);
+    /* A message for the user about DNS. It may come before `opened`. */
+    void (*note)(void *data, const char *text);
     /* Once. */
     void (*ended)(void *data, int rc, const char *detail);
 };

@@ -368,6 +368,21 @@ static void add_port(struct nft_builder *b, const struct nft_step *s)
     nftnl_expr_set_u16(e, NFTNL_EXPR_IMM_DATA, htons((uint16_t)s->code));
 }
 
+static void emit_dnat_with_port(struct nft_builder *b, const struct nft_step *s)
+{
+    add_port(b, s);
+    struct nftnl_expr *e = add(b, "nat");
+    nftnl_expr_set_u32(e, NFTNL_EXPR_NAT_TYPE, NFT_NAT_DNAT);
+    nftnl_expr_set_u32(e, NFTNL_EXPR_NAT_FAMILY, NFPROTO_IPV4);
+    nftnl_expr_set_u32(e, NFTNL_EXPR_NAT_REG_ADDR_MIN, REGISTER);
+    nftnl_expr_set_u32(e, NFTNL_EXPR_NAT_REG_PROTO_MIN, NFT_REG_2);
+}
+
+struct nft_step nft_dnat_with_port(uint16_t port)
+{
+    return (struct nft_step){.emit = emit_dnat_with_port, .code = port};
+}
+
 static void emit_redirect(struct nft_builder *b, const struct nft_step *s)
 {
     add_port(b, s);

@@ -117,6 +117,7 @@ struct nft_step nft_update_map(struct nft_name map);
 struct nft_step nft_rewrite_source(void);
 struct nft_step nft_snat(void);
 struct nft_step nft_dnat(void);
+struct nft_step nft_dnat_with_port(uint16_t port);
 /* Adds the operand to a dynamic set, or renews its timeout. */
 struct nft_step nft_update(struct nft_name set);
 

@@ -11,6 +11,7 @@
 
 #include "wire/limits.h"
 #include "wire/msg.h"
+#include "wire/split_dns.h"
 
 #define ACCESS_ASK_DOMAIN "rap-access-ask"
 #define ACCESS_BIND_DOMAIN "rap-access-bind"
@@ -92,7 +93,8 @@ enum access_recorder { RECORDER_NONE = 0, RECORDER_THERE = 1, RECORDER_TRIED = 2
     X(T, 11, STR, resource, RESOURCE_TEXT_MAX, 0) /* OPEN, from the entry node: NAME or ORG/NAME of the lease's resource */ \
     X(T, 145, U64, speaks, 0, 0)           /* OPEN: DUCT_EXACT, if the request said so */          \
     X(T, 146, U64, egress_count, 0, 0)     /* OPEN: as in the request */                      \
-    X(T, 160, STR, network, VPN_NETWORK_MAX_BYTES, 0) /* OPEN: set by the entry node, from the lease */
+    X(T, 160, STR, network, VPN_NETWORK_MAX_BYTES, 0) /* OPEN: set by the entry node, from the lease */ \
+    X(T, 161, STR, dns, SPLIT_DNS_TEXT_MAX_BYTES, 0)  /* OPEN: likewise (wire/split_dns.h) */
 MSG_DECLARE(access_answer, ACCESS_ANSWER_FIELDS)
 
 /* The socket by which every user of a host reaches its node: in the data directory; or in /run/rap, for the service
@@ -134,6 +136,7 @@ enum access_record { RECORD_OFF = 0, RECORD_TRY = 1, RECORD_MUST = 2 };
     X(T, 31, FLAG, legacy_rdp_allowed, 0, 0) /* with `serves`: the worker may log in without TLS */ \
     X(T, 32, FLAG, serves_restricted, 0, 0) /* replaces `serves` if access rules apply, so that a gateway without them refuses the lease */ \
     X(T, 40, STR, ssh_login_ends, SSH_LOGINS_MAX_BYTES, 0) /* beside ssh_logins_after, each until its time: "ops=1780003600000" */ \
+    X(T, 41, STR, dns, SPLIT_DNS_LEASE_MAX_BYTES, 0) /* with `network`: its servers and domains (wire/split_dns.h) */ \
     X(T, 45, LIST, grants, LEASE_GRANTS_MAX, 0) /* with `serves_restricted`, of bin: lease_grant */
 MSG_DECLARE(config_lease, CONFIG_LEASE_FIELDS)
 

@@ -11,6 +11,8 @@ ANSWER(vpn, COL("NAME", "name", TEXT) COL("NETWORK", "network", TEXT)
        WIDE("ADDRESS", "address", TEXT)
        WIDE("REAL NETWORK", "real_network", TEXT, "The real address range, if users reach the subnet under a mapped range")
        WIDE("NAT", "nat", TEXT, "on, or off if the subnet's hosts see each user's own tunnel address")
+       WIDE("DNS SERVERS", "dns_servers", LIST, "The servers in the subnet that resolve its domains")
+       WIDE("DOMAINS", "dns_domains", LIST, "The domains that clients resolve with those servers (split DNS)")
        WIDE("POLICIES", "route_count", NUMBER, "The number of route policies") WIDE("CREATED", "created_at", TIME)
        WIDE("ID", "id", ID)
        KEYS(DOCS, "routes",
@@ -51,8 +53,25 @@ CHANGE(vpn, create, VPN_CREATE, CLUSTER_ADMIN, "POST", "/v1/vpn-connections", 20
         OPTION("peer", "TEXT",
                "The configuration of a WireGuard peer behind which the subnet lies, without secret keys"),
         OPTION("credential_ref", "REF", "The WireGuard private key on the nodes: file:NAME or exec:NAME",
-               .option = "credential")},
+               .option = "credential"),
+        OPTION("dns_servers", "ADDRESS", "DNS server in the subnet (at most 3)", .type = METHOD_STRS, .option = "dns"),
+        OPTION("dns_domains", "DOMAIN", "Domain that clients resolve with those servers (at most 8)",
+               .type = METHOD_STRS, .option = "domain")},
     .done = "Published {answer.network} as {name}. Run `rap grant create --user NAME --resource {name}` to grant access.")
+
+CHANGE(vpn, set, VPN_DNS_SET, CLUSTER_ADMIN, "POST", "/v1/vpn-connections/{id}", 200,
+    "Change the DNS servers and domains of a subnet (split DNS)",
+    .fields = {
+        ID("V"),
+        OPTION("dns_servers", "ADDRESS", "DNS server in the subnet (at most 3), or none to turn split DNS off",
+               .type = METHOD_STRS, .option = "dns"),
+        OPTION("dns_domains", "DOMAIN", "Domain that clients resolve with those servers (at most 8)",
+               .type = METHOD_STRS, .option = "domain")},
+    .some = true,
+    .details = "While a client is connected, it sends queries for these domains and their subdomains to these servers. "
+        "Other names are resolved as before. Each option replaces its whole list, and a list that is not given stays "
+        "unchanged. Connected clients apply the change within seconds.",
+    .done = "Changed the DNS settings of subnet {id}.")
 
 CHANGE(vpn, move, VPN_MOVE, CLUSTER_ADMIN, "POST", "/v1/vpn-connections/{id}/move", 200,
     "Fail over a subnet to another of its routers", .fields = {ID("V"), WORD("node", "N", "")},
@@ -100,7 +119,7 @@ CHANGE(vpn, delete, VPN_DELETE, CLUSTER_ADMIN, "DELETE", "/v1/vpn-connections/{i
     "Delete a subnet with its resource and grants", .fields = {ID("V")},
     .done = "Deleted subnet {id} with its resource and grants.")
 
-EVENTS("vpn_created", "vpn_deleted", "vpn_disabled", "vpn_enabled", "vpn_fenced",
+EVENTS("vpn_created", "vpn_deleted", "vpn_disabled", "vpn_dns_set", "vpn_enabled", "vpn_fenced",
        "vpn_moved", "vpn_route_removed", "vpn_route_set", "vpn_taken_over")
 /* clang-format on */
 
@@ -109,6 +128,8 @@ EVENTS("vpn_created", "vpn_deleted", "vpn_disabled", "vpn_enabled", "vpn_fenced"
 
 #include "wire/limits.h"
 #include "wire/msg.h"
+
+#define VPN_DNS_LIST_MAX 64 /* above the limits of wire/split_dns.h, so that a refusal can state them */
 
 /* The network's resource has the same id and name, and its nodes are the members of a pool of that name. */
 #define VPN_CREATE_FIELDS(X, T)                                                  \
@@ -121,8 +142,17 @@ EVENTS("vpn_created", "vpn_deleted", "vpn_disabled", "vpn_enabled", "vpn_fenced"
     X(T, 7, STR, peer, VPN_PEER_MAX, MSG_SINCE(LEVEL_29)) /* WireGuard's configuration, without secrets */ \
     X(T, 8, STR, credential_ref, RESOURCE_REF_MAX_BYTES, MSG_SINCE(LEVEL_29))   \
     X(T, 9, STR, real_network, VPN_NETWORK_MAX_BYTES, MSG_SINCE(LEVEL_29))       \
-    X(T, 10, STR, nat, 16, MSG_SINCE(LEVEL_29)) /* "off", or none */
+    X(T, 10, STR, nat, 16, MSG_SINCE(LEVEL_29)) /* "off", or none */       \
+    X(T, 11, LIST, dns_servers, VPN_DNS_LIST_MAX, MSG_SINCE(LEVEL_30)) /* of str */ \
+    X(T, 12, LIST, dns_domains, VPN_DNS_LIST_MAX, MSG_SINCE(LEVEL_30)) /* of str */
 MSG_DECLARE(vpn_create, VPN_CREATE_FIELDS)
+
+/* An empty list keeps the stored one. The single word "none" in either list removes both. */
+#define VPN_DNS_SET_FIELDS(X, T)                                   \
+    X(T, 1, ID, vpn_id, 0, MSG_REQUIRED)                           \
+    X(T, 2, LIST, dns_servers, VPN_DNS_LIST_MAX, 0) /* of str */ \
+    X(T, 3, LIST, dns_domains, VPN_DNS_LIST_MAX, 0) /* of str */
+MSG_DECLARE(vpn_dns_set, VPN_DNS_SET_FIELDS)
 
 /* This node takes the network over, because the owner is silent. */
 #define VPN_TAKE_FIELDS(X, T)                                             \

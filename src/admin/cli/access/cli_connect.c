@@ -215,6 +215,12 @@ static void on_policies(void *data, const char *described, const char *unheeded)
     }
 }
 
+static void on_dns_note(void *data, const char *text)
+{
+    const struct connection *n = data;
+    cli_note(n->c, "%s", text);
+}
+
 /* The host takes the tunnel back with the process. */
 static void on_network_ended(void *data, int rc, const char *detail)
 {
@@ -262,6 +268,7 @@ static void enter_network(struct connection *n)
                                           .silent = on_silent,
                                           .led = on_led,
                                           .policies = on_policies,
+                                          .note = on_dns_note,
                                           .way = on_way,
                                           .ended = on_network_ended});
 }

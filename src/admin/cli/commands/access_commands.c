@@ -305,6 +305,8 @@ const struct cli_cmd cli_access_commands[] = {
       {"address", "IP", "Unused address in the subnet that moves with the active router", false, false},
       {"nat", "on|off", "With off, the subnet's hosts see each user's own address; this needs --address (default: on)",
        false, false},
+      {"dns", "ADDRESS", "DNS server in the subnet (at most 3)", false, true},
+      {"domain", "DOMAIN", "Domain that clients resolve with those servers (at most 8)", false, true},
       {"as", "CIDR", "Publish the subnet under this range instead, if its real range overlaps another", false, false}}},
 
     {0},

@@ -114,6 +114,11 @@ const struct help_example help_examples[] = {
      "rap vpn create office --network 10.20.0.0/16 --node n1 --node n2 --address 10.20.0.4\n"
      "# Create an exit node.\n"
      "rap vpn create out --network internet --node n1\n"},
+    {"vpn set",
+     "# Resolve names in corp.example with the subnet's own DNS server\n"
+     "rap vpn set office --dns 10.20.0.2 --domain corp.example\n"
+     "# Turn split DNS off\n"
+     "rap vpn set office --dns none\n"},
     {"vpn route",
      "# Reject a range, except for one host.\n"
      "rap vpn route office 10.20.7.0/24 --action refuse\n"

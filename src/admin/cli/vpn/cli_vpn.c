@@ -4,13 +4,16 @@
 #include "wire/method.h"
 #include "wire/messages/vpn_msg.h"
 
-static void put_nodes(struct cli *c, struct util_body *b)
+static void put_list(struct cli *c, struct util_body *b, const char *option, const char *key)
 {
     const char *one;
     uint32_t n = 0;
-    mp_doc_key(&b->w, &b->d, "nodes");
+    if (cli_get(c, option) == NULL) {
+        return;
+    }
+    mp_doc_key(&b->w, &b->d, key);
     size_t at = mp_list_begin(&b->w);
-    for (; (one = cli_get_nth(c, "node", n)) != NULL; n++) {
+    for (; (one = cli_get_nth(c, option, n)) != NULL; n++) {
         mp_put_str(&b->w, one);
     }
     mp_list_end(&b->w, at, n);
@@ -137,7 +140,9 @@ int cli_run_vpn_create(struct cli *c)
     util_body_begin(&body);
     mp_doc_str(&body.w, &body.d, "name", c->operands[0]);
     int rc = put_place(c, &body);
-    put_nodes(c, &body);
+    put_list(c, &body, "node", "nodes");
+    put_list(c, &body, "dns", "dns_servers");
+    put_list(c, &body, "domain", "dns_domains");
     if (cli_get(c, "address") != NULL) {
         mp_doc_str(&body.w, &body.d, "address", cli_get(c, "address"));
     }

@@ -2,6 +2,7 @@
 #include "authority/nouns/identity/device.h"
 #include "authority/nouns/access/lease.h"
 #include "authority/nouns/identity/oidc/account.h"
+#include "wire/split_dns.h"
 
 /* Of an encoded config_lease, without the names in it. */
 #define LEASE_FIXED_BYTES 250
@@ -46,6 +47,9 @@ struct leases_there {
     " access_grants WHERE id = l.grant_id), 0)) ELSE 0 END"
 #define RULES_BYTES \
     "coalesce((SELECT length(access_rules) FROM access_grants WHERE id = l.grant_id), 0)"
+/* An administrator can add DNS settings to a subnet at any time, so their room is reserved. */
+#define DNS_BYTES "CASE WHEN r.protocol = 'network' AND l.entry_node_id = ?1 THEN 570 ELSE 0 END"
+_Static_assert(SPLIT_DNS_LEASE_MAX_BYTES < 570, "DNS_BYTES must cover the settings");
 #define THERE_(logins)                                                                        \
     "SELECT count(*) AS n, coalesce(sum(" logins " + 2 * length(CAST(r.name AS BLOB))"         \
     " + length(CAST(r.organization_id AS BLOB))"                                               \
@@ -57,10 +61,10 @@ struct leases_there {
 static int look_there(struct fsm_ctx *x, const char *entry, const char *resource,
                       struct leases_there *ret)
 {
-    struct db_stmt *st = db_prepare(x->db, x->v->level >= LEVEL_30
-                                               ? THERE_(LOGINS_BYTES " + " RULES_BYTES)
-                                           : x->v->level >= LEVEL_29 ? THERE_(LOGINS_BYTES)
-                                                                     : THERE_("0 * ?3"));
+    struct db_stmt *st = db_prepare(
+        x->db, x->v->level >= LEVEL_30   ? THERE_(LOGINS_BYTES " + " RULES_BYTES " + " DNS_BYTES)
+               : x->v->level >= LEVEL_29 ? THERE_(LOGINS_BYTES)
+                                         : THERE_("0 * ?3"));
     db_bind_text(st, entry);
     db_bind_text(st, resource);
     db_bind_int(st, SSH_LOGINS_OF_ALL);

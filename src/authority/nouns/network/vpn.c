@@ -4,6 +4,7 @@
 #include "authority/nouns/network/vpn.h"
 #include "authority/nouns/access/grants/grant.h"
 #include "authority/nouns/access/lease.h"
+#include "authority/nouns/network/vpn_sql.h"
 #include "authority/nouns/node_config/peers.h"
 
 #include "authority/state/command.h"
@@ -13,19 +14,9 @@
 #define VPN_PROTOCOL "network"
 #define NEW_NODE_MS 10000 /* by then the owner has heard of a node that was added */
 
-#define FSM_SQL_VPN                                                                             \
-    "SELECT v.id, v.cluster_id, r.name, r.target_ref AS network, v.address, v.peer,"                 \
-    " r.credential_ref, coalesce(v.desired_state, 'enabled') AS desired_state, v.real_network,"  \
-    " coalesce(v.nat, 'on') AS nat, v.owner_node_id,"                                            \
-    " o.name AS owner_name, v.token, v.owned_at, v.cause, (SELECT json_group_array(name) FROM"   \
-    " (SELECT coalesce(n.name, m.node_id) AS name FROM egress_pool_members m LEFT JOIN nodes n"  \
-    " ON n.id = m.node_id WHERE m.pool_id = r.egress_pool_id ORDER BY 1)) AS node_names,"        \
-    " v.created_at FROM vpn_connections v JOIN organization_resources r ON r.id = v.id"          \
-    " LEFT JOIN nodes o ON o.id = v.owner_node_id"
-
 static int put(struct fsm_ctx *x, const char *id)
 {
-    return fsm_doc_put(x, FSM_SQL_VPN " WHERE v.id = ?", id);
+    return fsm_doc_put(x, ONE_VPN(x), id);
 }
 
 struct vpn_row {
@@ -371,7 +362,7 @@ static int audit(struct fsm_ctx *x, const char *event, const char *id, int64_t s
     static const char *const columns[] = {"name", "network", "owner_name", "cause"};
     struct fsm_json j;
     fsm_json_begin(&j);
-    struct db_stmt *st = db_prepare(x->db, FSM_SQL_VPN " WHERE v.id = ?");
+    struct db_stmt *st = db_prepare(x->db, ONE_VPN(x));
     db_bind_text(st, id);
     int rc = db_step(st);
     for (size_t i = 0; rc == 1 && i < ARRAY_SIZE(columns); i++) {
@@ -386,6 +377,11 @@ static int audit(struct fsm_ctx *x, const char *event, const char *id, int64_t s
     if (rc == 1 && strcmp(db_col_text(st, "nat"), "off") == 0) {
         fsm_json_text(&j, "nat", "off");
     }
+    if (rc == 1 && x->v->level >= LEVEL_30 &&
+        (strcmp(db_col_text(st, "dns_servers"), "[]") != 0 || strcmp(event, "vpn_dns_set") == 0)) {
+        fsm_json_raw(&j, "dns_servers", db_col_text(st, "dns_servers"));
+        fsm_json_raw(&j, "dns_domains", db_col_text(st, "dns_domains"));
+    }
     if (silent_ms > 0) {
         fsm_json_int(&j, "silent_ms", silent_ms);
     }
@@ -394,6 +390,12 @@ static int audit(struct fsm_ctx *x, const char *event, const char *id, int64_t s
     rc = rc < 0 ? rc : fsm_audit_add(x, &a, fsm_json_end(&j));
     fsm_json_fini(&j);
     return rc;
+}
+
+int fsm_vpn_report(struct fsm_ctx *x, const char *event, const char *vpn_id)
+{
+    const int rc = audit(x, event, vpn_id, 0);
+    return rc != 0 ? rc : put(x, vpn_id);
 }
 
 static int map(struct fsm_ctx *x, const struct vpn_create *b, const char *id)
@@ -412,7 +414,9 @@ COMMAND(vpn_create, IN_CLUSTER, WIDENS,
         .asked = {ASKED(vpn_create, vpn, create, FRESH(vpn_id), FRESH(pool_id), TEXT(name, "name"),
                         TEXT(network, "network"), LIST(nodes, "nodes"), TEXT(address, "address"),
                         TEXT(peer, "peer"), TEXT(credential_ref, "credential_ref"),
-                        TEXT(real_network, "real_network"), TEXT(nat, "nat", .none = "on"))});
+                        TEXT(real_network, "real_network"), TEXT(nat, "nat", .none = "on"),
+                        LIST(dns_servers, "dns_servers", .since = LEVEL_30),
+                        LIST(dns_domains, "dns_domains", .since = LEVEL_30))});
 int fsm_vpn_create(struct fsm_ctx *x, const struct vpn_create *b)
 {
     char id[UUID_TEXT_MAX], first[UUID_TEXT_MAX] = "";
@@ -443,8 +447,9 @@ int fsm_vpn_create(struct fsm_ctx *x, const struct vpn_create *b)
     db_bind_int(st, x->now_ms);
     rc = db_run(st);
     rc = rc != 0 ? rc : map(x, b, id);
+    rc = rc != 0 ? rc : fsm_vpn_dns_update(x, id, b->dns_servers, b->dns_domains);
     rc = rc != 0 ? rc : audit(x, "vpn_created", id, 0);
-    return rc != 0 ? rc : fsm_vpn_put_warned(x, FSM_SQL_VPN " WHERE v.id = ?", id);
+    return rc != 0 ? rc : fsm_vpn_put_warned(x, ONE_VPN(x), id);
 }
 
 /* --- another node --- */
@@ -544,8 +549,7 @@ int fsm_vpn_move(struct fsm_ctx *x, const struct vpn_move *b)
                           "the node was just added as a subnet router; try again in ten seconds");
     }
     rc = set_owner(x, &v, id, "moved");
-    rc = rc != 0 ? rc : audit(x, "vpn_moved", v.id, 0);
-    return rc != 0 ? rc : put(x, v.id);
+    return rc != 0 ? rc : fsm_vpn_report(x, "vpn_moved", v.id);
 }
 
 /* The first by name that `rap vpn move` would take. 0: there is none. */
@@ -633,8 +637,7 @@ int fsm_vpn_set(struct fsm_ctx *x, const struct vpn_set *b)
     db_bind_int(st, b->disabled);
     db_bind_text(st, v.id);
     rc = db_run(st);
-    rc = rc != 0 ? rc : audit(x, b->disabled ? "vpn_disabled" : "vpn_enabled", v.id, 0);
-    return rc != 0 ? rc : put(x, v.id);
+    return rc != 0 ? rc : fsm_vpn_report(x, b->disabled ? "vpn_disabled" : "vpn_enabled", v.id);
 }
 
 COMMAND(vpn_delete, IN_CLUSTER, NARROWS,
@@ -679,6 +682,9 @@ ROWS(vpns,
               .names = "SELECT r.name FROM vpn_connections v JOIN organization_resources r ON r.id"
                        " = v.id"},
      .said = {.by_name = VPN_BY_NAME, .by_part = PART_OF("vpn_connections", "id")},
-     .query = {{.level = LEVEL_29,
+     .query = {{.level = LEVEL_30,
+                .one = FSM_SQL_VPN_30 " WHERE v.id = ?",
+                .page = FSM_SQL_VPN_30 " WHERE v.id > ?1 ORDER BY v.id LIMIT ?2"},
+               {.level = LEVEL_29,
                 .one = FSM_SQL_VPN " WHERE v.id = ?",
                 .page = FSM_SQL_VPN " WHERE v.id > ?1 ORDER BY v.id LIMIT ?2"}});

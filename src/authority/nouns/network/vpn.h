@@ -4,6 +4,7 @@
 
 #include "authority/state/fsm_impl.h"
 #include "authority/state/rows.h"
+#include "wire/split_dns.h"
 
 /* The other nodes that may lead to a network which ?1 may lead to: they ask each other. */
 #define FSM_SQL_VPN_PEERS                                                                      \
@@ -28,6 +29,15 @@ int fsm_vpn_peer(struct fsm_ctx *x, const char *node_id);
 
 /* What the node was let for the hosts of that pool's network is over. From LEVEL_29 on. */
 int fsm_vpn_left(struct fsm_ctx *x, const char *pool_id, const char *node_id);
+
+/* Adds an audit event with the network's settings, and answers with the network. */
+int fsm_vpn_report(struct fsm_ctx *x, const char *event, const char *vpn_id);
+
+/* vpn_dns.c. Validates and stores the lists of a vpn_dns_set. Does nothing below LEVEL_30. */
+int fsm_vpn_dns_update(struct fsm_ctx *x, const char *vpn_id, struct mp_list servers,
+                       struct mp_list domains);
+/* The settings as a lease carries them, or "". From LEVEL_30 on. */
+int fsm_vpn_dns_text(struct db *state, const char *vpn_id, char out[SPLIT_DNS_TEXT_MAX_BYTES + 1]);
 
 /* vpn_route.c. The route policies of a network; from LEVEL_29 on. */
 struct vpn_routes;

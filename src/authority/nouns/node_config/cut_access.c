@@ -2,6 +2,7 @@
 #include "authority/nouns/access/grants/grant.h"
 #include "authority/nouns/access/grants/grant_rules.h"
 #include "authority/nouns/access/workspace.h"
+#include "authority/nouns/network/vpn.h"
 #include "authority/state/fsm_cut.h"
 #include "base/buf.h"
 #include "base/db.h"
@@ -103,8 +104,10 @@ static int cut_lease(struct db *state, unsigned level, struct db_stmt *row, stru
         strlen(db_col_text(row, "target_ref")) <= VPN_NETWORK_MAX_BYTES) {
         m.network = blob_str(db_col_text(row, "target_ref"));
     }
-    int rc = 0;
-    if (serves && level >= LEVEL_29 && blob_equal(m.protocol, blob_str("ssh"))) {
+    char dns[SPLIT_DNS_TEXT_MAX_BYTES + 1] = "";
+    int rc = m.network.len == 0 ? 0 : fsm_vpn_dns_text(state, db_col_text(row, "resource_id"), dns);
+    m.dns = blob_str(dns);
+    if (rc == 0 && serves && level >= LEVEL_29 && blob_equal(m.protocol, blob_str("ssh"))) {
         rc = cut_ssh_logins(state, level, db_col_text(row, "id"), &logins);
         m.ssh_logins = blob_str(logins.now);
         m.ssh_logins_ms = logins.until_ms;

@@ -1,4 +1,5 @@
 /* The networks that a node is told of: those that it may lead to, if it has a role for that. */
+#include "authority/nouns/access/lease.h"
 #include "authority/nouns/access/grants/grant.h"
 #include "authority/nouns/node_config/told.h"
 #include "authority/nouns/network/vpn.h"
@@ -149,6 +150,12 @@ static int of_the_vpn(struct fsm_ctx *x, const struct told_row *v)
     return fsm_vpn_config(x, told_text(v, "id", id));
 }
 
+static int tell_clients_of_dns(struct fsm_ctx *x, const struct told_row *v)
+{
+    char id[TOLD_TEXT_MAX + 1];
+    return x->v->level < LEVEL_30 ? 0 : fsm_leases_resource(x, told_text(v, "id", id));
+}
+
 static int of_the_policy(struct fsm_ctx *x, const struct told_row *v)
 {
     char id[TOLD_TEXT_MAX + 1];
@@ -172,6 +179,7 @@ static const struct told_way ways[] = {
      of_the_policy},
     {"vpn_connections", " id address peer owner_node_id token desired_state real_network nat ",
      of_the_vpn},
+    {"vpn_connections", " dns_servers dns_domains ", tell_clients_of_dns},
     {0},
 };
 

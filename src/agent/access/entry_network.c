@@ -1,0 +1,91 @@
+/* What an entry node does for the streams that carry a subnet's packets. */
+#include "agent/access/entry_impl.h"
+
+#include "base/clock.h"
+#include "base/net/addr.h"
+#include "base/text.h"
+#include "wire/node_msg.h"
+
+#define AWAY_MS 3000
+
+static void exempt_host(struct split_dns *dns, struct blob address)
+{
+    char text[HOSTPORT_MAX + 1], *host, *port;
+    text_copy(text, sizeof text, address);
+    if (addr_split(text, &host, &port)) {
+        (void)split_dns_add_exempt(dns,
+                                   host); /* an IPv6 address is no name, and the list has a limit */
+    }
+}
+
+static void exempt_hosts(struct split_dns *dns, struct mp_list list, const struct msg_desc *desc,
+                         size_t address_offset)
+{
+    struct mp_reader r;
+    mp_reader_init(&r, list.raw);
+    for (uint32_t i = 0; i < list.count; i++) {
+        union {
+            struct config_authority authority;
+            struct config_relay relay;
+            struct config_peer peer;
+        } row;
+        struct blob address;
+        if (msg_decode(desc, MSG_LENIENT, mp_get_bin(&r, CONFIG_MAX_BYTES), &row) == 0) {
+            memcpy(&address, (const char *)&row + address_offset, sizeof address);
+            exempt_host(dns, address);
+        }
+    }
+}
+
+/* This node must resolve the names of other nodes while the tunnel is down, so those names are exempt. Returns NULL if the
+ * lease has no DNS settings. */
+static char *describe_dns(const struct access *a, const struct config_lease *lease)
+{
+    char text[SPLIT_DNS_TEXT_MAX_BYTES + 1];
+    struct split_dns dns;
+    text_copy(text, sizeof text, lease->dns);
+    if (lease->dns.len == 0 || !split_dns_parse(text, &dns)) {
+        return NULL;
+    }
+    const struct config_body *body = &a->cfg.config(a->cfg.data)->body;
+    exempt_hosts(&dns, body->authorities, &config_authority_desc,
+                 offsetof(struct config_authority, address));
+    exempt_hosts(&dns, body->lease_peers, &config_peer_desc, offsetof(struct config_peer, address));
+    exempt_hosts(&dns, body->relays, &config_relay_desc, offsetof(struct config_relay, address));
+    exempt_hosts(&dns, body->peers, &config_peer_desc, offsetof(struct config_peer, address));
+    split_dns_format(&dns, text);
+    return xstrdup(text);
+}
+
+void entry_network_use_lease(struct client *c, const struct config_lease *lease)
+{
+    c->network = blob_equal(lease->protocol, blob_str("network"));
+    text_copy(c->leased_network, sizeof c->leased_network, lease->network);
+    free(c->leased_dns);
+    c->leased_dns = describe_dns(c->a, lease);
+    c->dns_changed = false;
+}
+
+void entry_network_recheck(struct client *c)
+{
+    struct config_lease lease;
+    if (!c->network ||
+        lease_find(c->a->cfg.config(c->a->cfg.data), &(struct lease_wanted){.id = &c->lease_id},
+                   clock_wall_ms(), &lease) != 0) {
+        return;
+    }
+    char *dns = describe_dns(c->a, &lease);
+    c->dns_changed = strcmp(dns == NULL ? "" : dns, entry_network_dns(c)) != 0;
+    free(dns);
+}
+
+const char *entry_network_dns(const struct client *c)
+{
+    return c->leased_dns == NULL ? "" : c->leased_dns;
+}
+
+bool entry_network_must_reopen(const struct client *c)
+{
+    return c->network && c->state == CL_RELAYING &&
+           (c->dns_changed || (c->stream != NULL && fabric_stream_away_ms(c->stream) > AWAY_MS));
+}

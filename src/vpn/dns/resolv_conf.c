@@ -1,0 +1,119 @@
+#include "vpn/dns/resolv_conf.h"
+
+#include "base/file.h"
+
+#include <arpa/inet.h>
+#include <net/if.h>
+
+#define FILE_MAX_BYTES (64u << 10)
+#define LINE_MAX_BYTES 2048
+#define SPACE " \t\r"
+#define RESOLVED_STUB 0x7f000035u /* 127.0.0.53 */
+
+static void add_server(struct dns_servers *list, const struct addr *server)
+{
+    for (size_t i = 0; i < list->count; i++) {
+        if (addr_equal(&list->at[i], server)) {
+            return;
+        }
+    }
+    if (list->count < DNS_SERVERS_MAX) {
+        list->at[list->count++] = *server;
+    }
+}
+
+void dns_servers_add_ipv4(struct dns_servers *list, uint32_t address)
+{
+    const struct sockaddr_in in = {
+        .sin_family = AF_INET, .sin_port = htons(DNS_PORT), .sin_addr = {htonl(address)}};
+    struct addr server = {.len = sizeof in};
+    memcpy(&server.ss, &in, sizeof in);
+    add_server(list, &server);
+}
+
+static void add_nameserver(struct dns_servers *list, char *word)
+{
+    struct in_addr ipv4;
+    struct sockaddr_in6 in6 = {.sin6_family = AF_INET6, .sin6_port = htons(DNS_PORT)};
+    char *scope = strchr(word, '%');
+    if (scope != NULL) {
+        *scope++ = '\0';
+        in6.sin6_scope_id = if_nametoindex(scope);
+        if (in6.sin6_scope_id == 0) {
+            in6.sin6_scope_id = (uint32_t)strtoul(scope, NULL, 10);
+        }
+    }
+    if (inet_pton(AF_INET, word, &ipv4) == 1) {
+        dns_servers_add_ipv4(list, ntohl(ipv4.s_addr));
+    } else if (inet_pton(AF_INET6, word, &in6.sin6_addr) == 1) {
+        struct addr server = {.len = sizeof in6};
+        memcpy(&server.ss, &in6, sizeof in6);
+        add_server(list, &server);
+    }
+}
+
+static void parse_line(char *line, struct resolv_conf *conf)
+{
+    char *rest = NULL;
+    const char *keyword = strtok_r(line, SPACE, &rest);
+    char *word = keyword == NULL ? NULL : strtok_r(NULL, SPACE, &rest);
+    if (word == NULL) {
+        return;
+    }
+    if (strcmp(keyword, "nameserver") == 0) {
+        add_nameserver(&conf->servers, word);
+    } else if (strcmp(keyword, "search") == 0 || strcmp(keyword, "domain") == 0) {
+        conf->search_count = 0; /* the last of these lines applies */
+        for (; word != NULL && conf->search_count < RESOLV_CONF_SEARCH_MAX;
+             word = strtok_r(NULL, SPACE, &rest)) {
+            (void)snprintf(conf->search[conf->search_count++], sizeof conf->search[0], "%s", word);
+        }
+    }
+}
+
+void resolv_conf_parse(const char *text, struct resolv_conf *ret)
+{
+    *ret = (struct resolv_conf){.search_count = 0};
+    while (*text != '\0') {
+        char line[LINE_MAX_BYTES];
+        const size_t len = strcspn(text, "#;\n");
+        if (len < sizeof line) {
+            memcpy(line, text, len);
+            line[len] = '\0';
+            parse_line(line, ret);
+        }
+        text += strcspn(text, "\n");
+        text += *text == '\n';
+    }
+}
+
+static void read_file(const char *path, struct resolv_conf *ret)
+{
+    struct buf text;
+    buf_init(&text, FILE_MAX_BYTES);
+    resolv_conf_parse(file_read(path, &text, NULL) == 0 ? buf_cstr(&text) : "", ret);
+    buf_fini(&text);
+}
+
+void resolv_conf_read(struct resolv_conf *ret)
+{
+    read_file("/etc/resolv.conf", ret);
+    const struct dns_servers listed = ret->servers;
+    ret->servers.count = 0;
+    for (size_t i = 0; i < listed.count; i++) {
+        struct resolv_conf resolved = {.search_count = 0};
+        uint32_t ipv4;
+        if (addr_ipv4(&listed.at[i], &ipv4) && ipv4 == RESOLVED_STUB) {
+            read_file("/run/systemd/resolve/resolv.conf", &resolved);
+        }
+        if (resolved.servers.count == 0) {
+            add_server(&ret->servers, &listed.at[i]);
+        }
+        for (size_t k = 0; k < resolved.servers.count; k++) {
+            add_server(&ret->servers, &resolved.servers.at[k]);
+        }
+    }
+    if (ret->servers.count == 0) {
+        dns_servers_add_ipv4(&ret->servers, INADDR_LOOPBACK);
+    }
+}

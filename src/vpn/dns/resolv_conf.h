@@ -1,0 +1,31 @@
+/* The host's DNS servers and search domains, as resolv.conf(5) lists them. */
+#ifndef RAP_VPN_DNS_RESOLV_CONF_H
+#define RAP_VPN_DNS_RESOLV_CONF_H
+
+#include "base/net/addr.h"
+
+#define DNS_PORT 53
+#define DNS_SERVERS_MAX 6
+#define RESOLV_CONF_SEARCH_MAX 6
+
+struct dns_servers {
+    size_t count;
+    struct addr at[DNS_SERVERS_MAX];
+};
+
+struct resolv_conf {
+    struct dns_servers servers;
+    size_t search_count;
+    char search[RESOLV_CONF_SEARCH_MAX][256];
+};
+
+/* Skips invalid lines, and entries beyond the limits. */
+void resolv_conf_parse(const char *text, struct resolv_conf *ret);
+/* Reads /etc/resolv.conf. The stub of systemd-resolved is replaced with resolved's own servers, if it has any, so that a
+ * forwarded query cannot read this host's /etc/hosts. Without any server, the result has 127.0.0.1, as in the C library. */
+void resolv_conf_read(struct resolv_conf *ret);
+
+/* Adds port 53 of an IPv4 address in host byte order, unless the list is full. */
+void dns_servers_add_ipv4(struct dns_servers *list, uint32_t address);
+
+#endif
