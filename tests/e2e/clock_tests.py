@@ -139,7 +139,7 @@ def test_a_lone_authority_that_was_a_day_ahead_is_set_right(env):
     c.a1.ok("token", "create")
     clocks["a1"].ahead(0)
     expect(far.rap("group", "create", "during").rc != OK, "the log is a day ahead")
-    expect([r for r in c.a1.ok("cluster", "show")["reasons"] if "stamped" in r], "the cluster says so")
+    expect([r for r in c.a1.ok("cluster", "show")["reasons"] if "the log time is" in r], "the cluster says so")
     waited = [0]
 
     def set_back():  # the minute that the leader waits goes by quickly

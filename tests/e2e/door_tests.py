@@ -122,4 +122,4 @@ def test_check_judges_files_with_the_rights_of_the_service(env):
     expect(c.a1.cli("agent", "run", "--check", *options).rc == OK, "root's own")
     os.chown(c.a1.dir, 65534, 65534)
     checked = c.a1.cli("agent", "run", "--check", *options)
-    expect(checked.rc != OK and "no permission to read" in checked.err and "nobody" in checked.err, "the service's user", checked)
+    expect(checked.rc != OK and "may not read" in checked.err and "nobody" in checked.err, "the service's user", checked)

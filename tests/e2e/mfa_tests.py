@@ -6,7 +6,7 @@ from factor_cli_tests import PASSWORD, Typist
 from idp_tests import Terminal, company, way_in
 from lib import DENIED, OK, Cluster, expect, free_port, items, says
 
-PROMPT = [("Password of .*, to confirm this: $", PASSWORD)]
+PROMPT = [("Password for .*, to confirm this action: $", PASSWORD)]
 
 
 def resources_file(laptop):

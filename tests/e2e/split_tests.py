@@ -218,7 +218,7 @@ def test_a_split_survives_the_leaders_of_its_steps(env):
     expect(len(events(asked, "split_finished")) == 1 and len(events(asked, "membership_disabled")) == 2,
            "once")
     r = other.refused(CONFLICT, "already_decided", *finish_args(c, file))
-    expect("finished already" in r.err, "again it is told what happened", r)
+    expect("already finished" in r.err, "again it is told what happened", r)
     asked.ok("audit", "verify")
 
 

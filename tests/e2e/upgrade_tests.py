@@ -272,4 +272,4 @@ def test_upgrade_sends_no_newer_option_to_an_older_leader(env):
     upgrade(c.a1)
     make_leader(c, c.a3)
     r = c.a1.cli("cluster", "update", "--factors", "required")
-    expect(r.rc == FAILED and re.search(r"factors needs \d+", r.out + r.err), "a newer option waits for the level", r)
+    expect(r.rc == FAILED and re.search(r"factors requires level \d+", r.out + r.err), "a newer option waits for the level", r)
