@@ -67,7 +67,7 @@ def test_release_the_manual_holds_and_every_node_follows(env):
     expect(talk(session) == b"hello\n", "a session is open")
     good, number = patched(env, "good", 1)
     given = {name: os.path.join(env.folder, name) for name in ("release.key", "other.key", "next.release")}
-    given |= {"rap_*.deb": packed(good), "/media/owner/demo": c.owner_dir(),
+    given |= {"rap_*.deb": packed(good), "/media/owner": c.owner_dir(),
               "KEY2": c.a1.ok("release", "keys", "--new", given["other.key"])["key"]}
     c.a1.ok("group", "create", "lab")
     first, *rest = typed(given)
