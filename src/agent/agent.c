@@ -162,7 +162,7 @@ static void load_revocation(struct agent *a)
     if (a->revoked) {
         log_error(LOG_AGENT, "this node's identity is revoked",
                   "why=\"an authority refused this node's key before the restart\" next=\"%s\"",
-                  "stop rap, remove the member directory and run rap join with a new token");
+                  "to enrol this host again, run rap join TOKEN --again with a new token");
     }
 }
 
@@ -179,8 +179,7 @@ void agent_bar(struct agent *a, const char *why)
     set_revoked(a, true);
     log_error(LOG_AGENT, "this node's identity is revoked",
               "why=\"%s\" next=\"this key is permanently revoked: contact an administrator; to "
-              "enrol this host again, stop rap, remove the member directory and run rap join with "
-              "a new token\"",
+              "enrol this host again, run rap join TOKEN --again with a new token\"",
               why);
 }
 

@@ -43,7 +43,9 @@ static void look(struct node *n)
     }
     node_rights_changed(n);
     if (n->cut_off.is) {
-        log_warn(LOG_BASE, "no authority contact: closing services",
+        log_warn(LOG_BASE,
+                 "no authority responded within the cluster's --cut-off-after limit, so this node "
+                 "closes its sessions and stops its workloads",
                  "after_ms=%llu next=\"services resume when an authority responds\"",
                  (unsigned long long)n->cut_off.limit_ms);
     } else {

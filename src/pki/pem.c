@@ -91,7 +91,8 @@ int pki_pem_read(struct blob pem, struct buf *out_der, size_t max_count, size_t 
     }
     while (pem.len > 0) {
         if (count == max_count) {
-            return errmsg_set(em, -ERR_TOO_LARGE, "more than %zu certificates", max_count);
+            return errmsg_set(em, -ERR_TOO_LARGE,
+                              "the PEM data contains more than %zu certificates", max_count);
         }
         if (!read_block(&pem, &out_der[count])) {
             return out_der[count].err != 0

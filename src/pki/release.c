@@ -147,7 +147,7 @@ int release_sign(const struct pki_key *key, const struct signed_release *in, str
     msg_encode(&signed_release_desc, &whole, out);
     buf_fini(&list);
     return out->err != 0
-               ? errmsg_set(em, out->err, "the release is too large for another signature")
+               ? errmsg_set(em, out->err, "the release file has no room for another signature")
                : 0;
 }
 

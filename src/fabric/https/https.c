@@ -428,7 +428,7 @@ static int listen_on(const char *text, int *ret, struct errmsg *em)
     }
     int fd = socket(a.ss.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (fd < 0) {
-        return errmsg_set(em, -ERR_IO, "socket for %s: %s", text, strerror(errno));
+        return errmsg_set(em, -ERR_IO, "cannot create a socket for %s: %s", text, strerror(errno));
     }
     (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
     if (bind(fd, (const struct sockaddr *)&a.ss, a.len) != 0 || listen(fd, LISTEN_QUEUE) != 0) {

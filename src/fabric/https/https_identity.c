@@ -123,7 +123,8 @@ int https_identity_set(struct https_identity *id, const struct blob *chain, size
     buf_wipe(&der);
     if (rv < 0) {
         https_creds_put(c);
-        return errmsg_set(em, -ERR_CRYPTO, "node certificate: %s", gnutls_strerror(rv));
+        return errmsg_set(em, -ERR_CRYPTO, "cannot load the node certificate for HTTPS: %s",
+                          gnutls_strerror(rv));
     }
     replace(id, &id->own, c);
     return 0;

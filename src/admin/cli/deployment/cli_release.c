@@ -84,7 +84,8 @@ static int put_names(struct cli *c, struct release_keys *k, struct buf *raw)
     }
     k->keys.raw = buf_blob(raw);
     return k->keys.count > RELEASE_KEYS_MAX
-               ? cli_usage(c, NULL, "too many keys (the limit is %d)", RELEASE_KEYS_MAX)
+               ? cli_usage(c, NULL, "too many release signing keys (the limit is %d)",
+                           RELEASE_KEYS_MAX)
                : CLI_OK;
 }
 

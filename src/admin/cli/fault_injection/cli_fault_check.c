@@ -54,7 +54,8 @@ static int read_history(struct cli *c, const char *path, struct op_history *h)
     }
     text_lines_close(in);
     if (rc == -ERR_NOT_FOUND && h->ops_count == 0) {
-        rc = errmsg_set(&em, -ERR_MALFORMED, "%s contains no operations", path);
+        rc = errmsg_set(&em, -ERR_MALFORMED, "the history file %s contains no operations to check",
+                        path);
     }
     /* 1 is for a history that was read, and is wrong. */
     return rc == -ERR_NOT_FOUND
