@@ -20,7 +20,7 @@
 
 /* A sequenced-packet socket of `rap-net --names`. Its first message carries the caller's sockets, in the order of
  * enum names_socket. The last is missing on a host without IPv6. A new connection replaces the same user's previous
- * one. Each request starts with one of these bytes:
+ * one, and is closed if that one has unread messages. Each request starts with one of these bytes:
  *
  *   NAMES_SET   followed by all services of the user: each is an address and a port, in network byte order. Port 0
  *               only reserves the address. The reply is the byte NAMES_OK.

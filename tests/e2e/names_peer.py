@@ -5,7 +5,8 @@
     names_peer.py greeting HOST PORT               prints the server's greeting, or the error
     names_peer.py timed HOST PORT                  also prints the seconds that this took
     names_peer.py talk HOST PORT                   prints the greeting, then the reply to each line of standard input
-    names_peer.py query SERVER NAME...             sends A queries from one socket, and prints each address or rcode"""
+    names_peer.py query SERVER NAME...             sends A queries from one socket, and prints each address or rcode
+    names_peer.py unread COUNT                     connects to rap-net COUNT times, and prints how many connections got sockets"""
 
 import socket
 import struct
@@ -94,7 +95,19 @@ def query(server, *names):
             print(socket.inet_ntoa(response[-4:]) if response[7] else f"rcode {response[3] & 15}")
 
 
+def connect_to_rules():
+    s = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
+    s.settimeout(10)
+    s.connect("/run/rap-names/rules.sock")
+    return s
+
+
+def unread(count):
+    connections = [connect_to_rules() for _ in range(int(count))]
+    print(sum(len(s.recv(1)) for s in reversed(connections)))  # rap-net serves the last connection last
+
+
 if __name__ == "__main__":
-    {f.__name__: f for f in (resolver, serve, greeting, timed, talk, query)}[sys.argv[1]](*sys.argv[2:])
+    {f.__name__: f for f in (resolver, serve, greeting, timed, talk, query, unread)}[sys.argv[1]](*sys.argv[2:])
     for thread in threading.enumerate()[1:]:
         thread.join()

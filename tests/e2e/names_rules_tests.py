@@ -216,6 +216,7 @@ def test_each_local_user_reaches_only_their_own_services(env):
         reply = w.run("eve", PYTHON, "-c", "import socket; s = socket.socket(1, 5); s.connect('/run/rap-names/rules.sock'); s.recv(1);"
                       f"s.send(bytes.fromhex('{request.hex()}')); print(s.recv(1))")
         expect(reply.out == "b''", "rap-net closes the connection after an invalid request", request[:8], reply)
+    expect((seen := w.run("eve", "peer", "unread", 20)).out == "1", "a user cannot pile up descriptors in transit", seen)
     expect(w.greeting("ana", "db1.rap") == "remote", "and goes on serving")
     w.expect_no_leak()
 

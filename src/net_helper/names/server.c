@@ -8,9 +8,11 @@
 #include "net_helper/nftables/ruleset.h"
 
 #include <errno.h>
+#include <linux/sockios.h>
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
@@ -26,6 +28,7 @@ static struct names_route routes[NAMES_USERS_MAX];
 static struct user {
     struct names_sockets sockets;
     long long expires_ms; /* of an active route without a connection */
+    int ended;            /* the last connection, after its shutdown; -1: none */
 } users[NAMES_USERS_MAX];
 static struct pollfd polled[POLL_CLIENTS + NAMES_USERS_MAX];
 static struct pollfd *const clients = polled + POLL_CLIENTS;
@@ -53,10 +56,28 @@ static void set_active(size_t slot, bool active)
 static void disconnect(size_t slot)
 {
     if (clients[slot].fd >= 0) {
-        (void)close(clients[slot].fd);
+        (void)shutdown(clients[slot].fd, SHUT_RDWR); /* it cannot fail for a UNIX socket */
+        users[slot].ended = clients[slot].fd;
         clients[slot] = (struct pollfd){.fd = -1};
         users[slot].expires_ms = links_now_ms() + SUCCESSOR_MS;
     }
+}
+
+/* The kernel counts descriptors that were sent but not received against the sender's account. Above its limit, no
+ * rap-net process could pass a socket or a tunnel to anyone. Returns false while the user has not read all messages of
+ * the last connection. */
+static bool close_ended_connection(size_t slot)
+{
+    int unread_bytes = 0;
+    if (users[slot].ended < 0) {
+        return true;
+    }
+    if (ioctl(users[slot].ended, SIOCOUTQ, &unread_bytes) == 0 && unread_bytes > 0) {
+        return false;
+    }
+    (void)close(users[slot].ended);
+    users[slot].ended = -1;
+    return true;
 }
 
 /* Returns the user's slot, or NAMES_USERS_MAX. An inactive user's slot is reused only when all others are taken. */
@@ -67,7 +88,7 @@ static size_t find_slot(uid_t uid)
         if (routes[i].uid == uid) {
             return i;
         }
-        slot = slot == NAMES_USERS_MAX && !routes[i].active ? i : slot;
+        slot = slot == NAMES_USERS_MAX && !routes[i].active && close_ended_connection(i) ? i : slot;
     }
     struct names_sockets sockets;
     if (slot == NAMES_USERS_MAX || !names_sockets_open(true, &sockets)) {
@@ -78,7 +99,7 @@ static size_t find_slot(uid_t uid)
     } else {
         names_sockets_close(&users[slot].sockets);
     }
-    users[slot].sockets = sockets;
+    users[slot] = (struct user){.sockets = sockets, .ended = -1};
     clients[slot].fd = -1;
     routes[slot] = (struct names_route){uid, sockets.dns_port, sockets.tcp_port, false};
     names_rules_set_services(slot, sockets.tcp_port, NULL, 0);
@@ -111,6 +132,10 @@ static void accept_client(void)
         return;
     }
     disconnect(slot);
+    if (!close_ended_connection(slot)) {
+        (void)close(fd);
+        return;
+    }
     clients[slot] = (struct pollfd){.fd = fd, .events = POLLIN};
     if (!routes[slot].active) {
         set_active(slot, true);
