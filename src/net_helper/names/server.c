@@ -116,6 +116,14 @@ static bool is_in_this_namespace(int client)
            (getsockopt(client, SOL_SOCKET, SO_NETNS_COOKIE, &other, &len) == 0 && own == other);
 }
 
+/* Only systemd can create this directory. A user with subordinate uids could otherwise take every slot. */
+static bool has_unit(uid_t uid)
+{
+    char directory[sizeof NAMES_UNIT_DIRECTORY + 20];
+    (void)snprintf(directory, sizeof directory, NAMES_UNIT_DIRECTORY, (unsigned long)uid);
+    return access(directory, F_OK) == 0;
+}
+
 static void accept_client(void)
 {
     struct ucred peer;
@@ -125,7 +133,7 @@ static void accept_client(void)
         return;
     }
     const bool allowed = getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &len) == 0 &&
-                         is_in_this_namespace(fd);
+                         has_unit(peer.uid) && is_in_this_namespace(fd);
     const size_t slot = allowed ? find_slot(peer.uid) : NAMES_USERS_MAX;
     if (slot == NAMES_USERS_MAX) {
         (void)close(fd);
