@@ -6,7 +6,8 @@
     names_peer.py timed HOST PORT                  also prints the seconds that this took
     names_peer.py talk HOST PORT                   prints the greeting, then the reply to each line of standard input
     names_peer.py query SERVER NAME...             sends A queries from one socket, and prints each address or rcode
-    names_peer.py unread COUNT                     connects to rap-net COUNT times, and prints how many connections got sockets"""
+    names_peer.py unread COUNT                     connects to rap-net COUNT times, and prints how many connections got sockets
+    names_peer.py borrow PORT                      connects the listener from rap-net to a local port, and prints the outcome"""
 
 import socket
 import struct
@@ -107,7 +108,18 @@ def unread(count):
     print(sum(len(s.recv(1)) for s in reversed(connections)))  # rap-net serves the last connection last
 
 
+def borrow(port):
+    with connect_to_rules() as rules, socket.socket(fileno=socket.recv_fds(rules, 1, 3)[1][0]) as s:
+        s.shutdown(socket.SHUT_RD)
+        s.settimeout(3)
+        try:
+            s.connect(("127.0.0.1", int(port)))
+            print("connected")
+        except OSError:
+            print("blocked")
+
+
 if __name__ == "__main__":
-    {f.__name__: f for f in (resolver, serve, greeting, timed, talk, query, unread)}[sys.argv[1]](*sys.argv[2:])
+    {f.__name__: f for f in (resolver, serve, greeting, timed, talk, query, unread, borrow)}[sys.argv[1]](*sys.argv[2:])
     for thread in threading.enumerate()[1:]:
         thread.join()

@@ -217,6 +217,7 @@ def test_each_local_user_reaches_only_their_own_services(env):
                       f"s.send(bytes.fromhex('{request.hex()}')); print(s.recv(1))")
         expect(reply.out == "b''", "rap-net closes the connection after an invalid request", request[:8], reply)
     expect((seen := w.run("eve", "peer", "unread", 20)).out == "1", "a user cannot pile up descriptors in transit", seen)
+    expect((seen := w.run("eve", "peer", "borrow", 5432)).out == "blocked", "the listener opens no connection as rap-net", seen)
     w.run("root", "rmdir", f"/run/rap-names-{UIDS['eve']}")
     expect((seen := w.run("eve", "peer", "unread", 1)).out == "0", "a uid without a unit gets no sockets", seen)
     expect(w.greeting("ana", "db1.rap") == "remote", "and goes on serving")

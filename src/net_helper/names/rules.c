@@ -102,6 +102,10 @@ static void add_route(size_t slot, const struct names_route *r)
     /* The user holds DNS sockets that belong to this process. They may only send replies. */
     NFT_APPEND(CHAIN("guard"), IS_UDP, nft_equals(FIELD_TRANSPORT(0, 2), r->dns_port),
                nft_equals(FIELD_SKUID, geteuid()), nft_drop());
+    /* After a shutdown, the listener could open a connection under this process's uid. */
+    NFT_APPEND(CHAIN("guard"), IS_TCP, nft_equals(FIELD_TRANSPORT(0, 2), r->tcp_port),
+               nft_equals(FIELD_SKUID, geteuid()), nft_equals(FIELD_IP_SADDR, INADDR_LOOPBACK),
+               nft_jump(CHAIN("refuse")));
     NFT_APPEND(CHAIN("guard"), TO_SERVICES, nft_jump(slot_chain("addresses", slot, name)));
 }
 
