@@ -3,12 +3,21 @@
 #include "wire/service_names.h"
 
 #include <pwd.h>
+#include <stdbool.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/socket.h>
 #include <sys/time.h>
 #include <unistd.h>
 
 #define REQUEST_TIMEOUT_S 2
+
+/* The unit has no sandbox and starts at every boot. A confined daemon must not obtain such a process for its account. */
+static bool has_login_shell(const struct passwd *account)
+{
+    const char *slash = account->pw_shell == NULL ? NULL : strrchr(account->pw_shell, '/');
+    return slash == NULL || (strcmp(slash, "/nologin") != 0 && strcmp(slash, "/false") != 0);
+}
 
 /* The kernel supplies the uid, so a caller can switch only its own unit. */
 int main(void)
@@ -24,11 +33,17 @@ int main(void)
         (void)fputs("names-enable: invalid request to enable or disable service names\n", stderr);
         return 1;
     }
-    if (getpwuid(caller.uid) == NULL) {
+    const struct passwd *account = getpwuid(caller.uid);
+    if (account == NULL) {
         (void)fprintf(stderr, "names-enable: uid %lu has no account\n", (unsigned long)caller.uid);
         return 1;
     }
     (void)snprintf(unit, sizeof unit, "rap-names@%lu.service", (unsigned long)caller.uid);
+    if (request == NAMES_ENABLE && !has_login_shell(account)) {
+        (void)fprintf(stderr, "names-enable: %s has no login shell, so only root can enable %s\n",
+                      account->pw_name, unit);
+        return 1;
+    }
     (void)execlp("systemctl", "systemctl", "--quiet", "--now",
                  request == NAMES_ENABLE ? "enable" : "disable", unit, (char *)NULL);
     perror("names-enable: cannot run systemctl");

@@ -146,6 +146,10 @@ def test_service_names_have_no_side_effects(t):
     laptop.install(t.client_deb)
     expect(side_effects() == before and not s.has_table(), "the installation changes nothing", side_effects())
     expect(laptop.run("getcap", "/usr/lib/rap/bind-low").out == "", "no program may bind low ports")
+    laptop.run("systemd-run", "--quiet", "--wait", "--pipe", "--uid=www-data", "python3", "-c",
+               "import socket; s = socket.socket(socket.AF_UNIX); s.connect('/run/rap-names-enable.sock'); s.send(b'e'); s.recv(1)")
+    enabled = laptop.run("sh", "-c", "ls /etc/systemd/system/*/rap-names@*", check=False).out
+    expect(not enabled, "an account without a login shell cannot enable its unit", enabled)
 
     s.log_in()
     expect(s.greeting() == "remote" and s.mode() == "nftables", "the name works at once", laptop.log())
