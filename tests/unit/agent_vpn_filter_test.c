@@ -187,6 +187,26 @@ static void test_a_packet_whose_destination_could_still_change_is_rejected(void 
     assert_false(SENDS("10.20.3.7", with_options));
 }
 
+static bool is_final(struct packet p)
+{
+    return packet_destination_is_final(blob_of(p.bytes, p.len));
+}
+
+static void test_a_query_for_the_exits_resolver_must_keep_its_destination(void **state)
+{
+    const struct packet query = request(IPPROTO_TCP, VPN_DNS, 53);
+    struct packet with_options = query;
+    struct packet truncated = query;
+    (void)state;
+    header_of(&with_options)[0] = 0x47;
+    truncated.len = PACKETS_VNET - 1;
+    assert_true(is_final(query));
+    assert_true(is_final(offloaded(query, 20, 16)));
+    assert_false(is_final(offloaded(query, 20, 2)));
+    assert_false(is_final(with_options));
+    assert_false(is_final(truncated));
+}
+
 static bool reaches_port(struct packet_filter *filter, uint16_t port, int64_t after_ms)
 {
     const struct packet p = request(IPPROTO_TCP, HOST, port);
@@ -279,6 +299,7 @@ int main(void)
         cmocka_unit_test(test_fragments_pass_only_behind_an_allowed_first_one),
         cmocka_unit_test(test_an_icmp_error_is_judged_by_the_packet_that_it_quotes),
         cmocka_unit_test(test_a_packet_whose_destination_could_still_change_is_rejected),
+        cmocka_unit_test(test_a_query_for_the_exits_resolver_must_keep_its_destination),
         cmocka_unit_test(test_a_grant_adds_its_rules_only_while_its_conditions_hold),
         cmocka_unit_test(test_a_lease_that_cannot_be_read_allows_nothing),
         cmocka_unit_test(test_a_stored_configuration_with_wider_rules_counts_as_stale),

@@ -219,13 +219,24 @@ static bool may_be_redirected(struct blob packet, const struct datagram *d)
             (size_t)offload.csum_start + offload.csum_offset < IP_BYTES + PORTS_BYTES);
 }
 
+static bool parse_packet(struct blob packet, struct datagram *ret)
+{
+    _Static_assert(sizeof(struct virtio_net_hdr) == PACKETS_VNET, "the header of a TUN device");
+    return packet.len >= PACKETS_VNET &&
+           parse_datagram(blob_of(packet.data + PACKETS_VNET, packet.len - PACKETS_VNET), ret);
+}
+
+bool packet_destination_is_final(struct blob packet)
+{
+    struct datagram d;
+    return parse_packet(packet, &d) && !may_be_redirected(packet, &d);
+}
+
 bool packet_filter_allows(struct packet_filter *filter, enum packet_direction direction,
                           struct blob packet, int64_t now_ms)
 {
-    _Static_assert(sizeof(struct virtio_net_hdr) == PACKETS_VNET, "the header of a TUN device");
     struct datagram d;
-    if (packet.len < PACKETS_VNET ||
-        !parse_datagram(blob_of(packet.data + PACKETS_VNET, packet.len - PACKETS_VNET), &d) ||
+    if (!parse_packet(packet, &d) ||
         (direction == PACKET_FROM_CLIENT && may_be_redirected(packet, &d))) {
         return false;
     }

@@ -16,5 +16,8 @@ void packet_filter_free(struct packet_filter *filter);
 enum packet_direction { PACKET_FROM_CLIENT, PACKET_TO_CLIENT };
 bool packet_filter_allows(struct packet_filter *filter, enum packet_direction direction,
                           struct blob packet, int64_t now_ms);
+/* False for a client's packet that is malformed, or whose address or port the kernel could still change. packet_filter_allows
+ * includes this check. */
+bool packet_destination_is_final(struct blob packet);
 
 #endif

@@ -115,8 +115,13 @@ void vswitch_networks(struct vswitch *s, const struct vpn_network *all, size_t c
 static bool lease_allows(const struct guest *g, uint32_t address, enum packet_direction direction,
                          struct blob packet)
 {
-    return g->filter == NULL || address == VPN_DNS ||
-           packet_filter_allows(g->filter, direction, packet, clock_wall_ms());
+    if (g->filter == NULL) {
+        return true;
+    }
+    if (address == VPN_DNS) {
+        return direction == PACKET_TO_CLIENT || packet_destination_is_final(packet);
+    }
+    return packet_filter_allows(g->filter, direction, packet, clock_wall_ms());
 }
 
 /* This host maps and routes a packet whoever sent it, so the internet would lead past the grants and policies of such a network. */
