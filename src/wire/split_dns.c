@@ -194,14 +194,17 @@ void split_dns_format(const struct split_dns *s, char out[SPLIT_DNS_TEXT_MAX_BYT
     }
 }
 
-static bool contains_labels(const char *name, const char *labels)
+/* Whether the name is a name of the subnet, followed by the whole search domain. */
+static bool has_search_appended(const struct split_dns *s, const char *name, const char *search)
 {
-    for (const char *at = strstr(name, labels); at != NULL; at = strstr(at + 1, labels)) {
-        if ((at == name || at[-1] == '.') && at[strlen(labels)] == '.') {
-            return true;
-        }
+    char typed[DNS_ENCODED_NAME_MAX];
+    const size_t len = strlen(name), appended = strlen(search) + 1;
+    if (len <= appended || len >= sizeof typed || !dns_name_has_suffix(name, search)) {
+        return false;
     }
-    return false;
+    memcpy(typed, name, len - appended);
+    typed[len - appended] = '\0';
+    return is_below_any(s->domains, s->domain_count, typed);
 }
 
 enum split_dns_match split_dns_classify(const struct split_dns *s, const char *name)
@@ -212,9 +215,8 @@ enum split_dns_match split_dns_classify(const struct split_dns *s, const char *n
     if (is_below_any(s->domains, s->domain_count, name)) {
         return SPLIT_DNS_SUBNET;
     }
-    for (size_t i = 0; i < s->domain_count; i++) {
-        if (contains_labels(name, s->domains[i].text) &&
-            is_below_any(s->search, s->search_count, name)) {
+    for (size_t i = 0; i < s->search_count; i++) {
+        if (has_search_appended(s, name, s->search[i].text)) {
             return SPLIT_DNS_SEARCHED;
         }
     }

@@ -2,6 +2,7 @@
 #include "wire/dns.h"
 
 #include "base/base.h"
+#include "wire/split_dns.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -85,6 +86,18 @@ static void test_names_are_limited_to_253_characters(void **state)
     assert_int_equal(dns_build_query(1, "", message), 0);
 }
 
+static void test_only_an_appended_search_domain_blocks_a_name(void **state)
+{
+    struct split_dns s;
+    (void)state;
+    assert_true(split_dns_parse("10.20.0.2 corp.example ~lan ~example.net", &s));
+    assert_int_equal(split_dns_classify(&s, "wiki.corp.example.lan"), SPLIT_DNS_SEARCHED);
+    assert_int_equal(split_dns_classify(&s, "corp.example.example.net"), SPLIT_DNS_SEARCHED);
+    assert_int_equal(split_dns_classify(&s, "wiki.corp.example.net"), SPLIT_DNS_OTHER);
+    assert_int_equal(split_dns_classify(&s, "corp.example.cdn.lan"), SPLIT_DNS_OTHER);
+    assert_int_equal(split_dns_classify(&s, "lan"), SPLIT_DNS_OTHER);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -93,6 +106,7 @@ int main(void)
         cmocka_unit_test(test_truncated_and_compressed_queries_are_rejected),
         cmocka_unit_test(test_a_suffix_matches_whole_labels_in_any_case),
         cmocka_unit_test(test_names_are_limited_to_253_characters),
+        cmocka_unit_test(test_only_an_appended_search_domain_blocks_a_name),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -128,6 +128,9 @@ static bool on_route(void *data, const struct dns_request *request, struct dns_r
         case SPLIT_DNS_OTHER:
             if (request->original != NULL) {
                 pass_on(d, request->original, ret);
+            } else if (!request->tcp && request->name[0] != '\0') {
+                /* The rules also match a name in which a domain overlaps a search domain. */
+                ret->servers = d->host.servers;
             }
             break;
     }
