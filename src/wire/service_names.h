@@ -24,15 +24,19 @@
  *
  *   NAMES_SET   followed by all services of the user: each is an address and a port, in network byte order. Port 0
  *               only reserves the address. The reply is the byte NAMES_OK.
+ *   NAMES_HOSTS followed by host names of the user's clusters, separated by spaces. The rules do not block
+ *               rap.SEARCH-DOMAIN if such a host is below it. There is no reply.
  *   NAMES_END   the user has no names any more. There is no reply.
  *
  * rap-net closes the connection after any other request. */
 #define NAMES_RULES_SOCKET "/run/rap-names/rules.sock"
 #define NAMES_SET 's'
+#define NAMES_HOSTS 'h'
 #define NAMES_END 'x'
 #define NAMES_OK 'k'
 #define NAMES_SERVICE_BYTES 6
 #define NAMES_SERVICES_MAX 4096
+#define NAMES_HOSTS_MAX_BYTES 2048
 #define NAMES_REQUEST_MAX (1 + NAMES_SERVICE_BYTES * NAMES_SERVICES_MAX)
 
 enum names_socket { NAMES_TCP, NAMES_UDP4, NAMES_UDP6, NAMES_SOCKETS };

@@ -193,6 +193,23 @@ def test_service_names_never_reach_another_resolver(env):
     w.expect_no_leak()
 
 
+def test_service_names_do_not_block_the_domain_of_the_cluster(env):
+    w = Workstation(env)
+    w.write("resolv.conf", f"nameserver {w.resolver}\nsearch lan example.com\n")
+    w.log_in("ana", "db1")
+
+    def answer(name):
+        return w.run("eve", "peer", "query", w.resolver, name).out
+    wait_until(lambda: answer("a1.rap.example.com") == "rcode 3", "the rules to block the search domain")
+    expect(w.address("ana", "db1.rap").startswith("127."), "the worker serves the login")
+    edit = w.run("ana", "sed", "-i", f"s/{w.resolver}:{HTTPS}/&,A1.rap.example.com:{HTTPS}/", "/run/home-ana/.config/rap/contexts.json")
+    expect(edit.rc == 0, "the context names a second authority", edit)
+    w.kill("ana", "--worker")
+    wait_until(lambda: answer("a1.rap.example.com") == PORTAL, "the authority's name to resolve")
+    expect(answer("db1.rap.lan") == answer("db1.rap") == "rcode 3", "other suffixes stay blocked")
+    expect(w.greeting("ana", "db1.rap") == "remote", "the names work")
+
+
 def test_each_local_user_reaches_only_their_own_services(env):
     w = Workstation(env)
     w.serve_remotely("tenant", 5433)

@@ -7,6 +7,10 @@ static void parse_request(const uint8_t *data, size_t size)
     if (!names_parse_request(data, size, &request)) {
         return;
     }
+    if (request.has_hosts) {
+        CHECK(strlen(request.hosts) < size);
+        return;
+    }
     CHECK(request.count <= NAMES_SERVICES_MAX && size == 1 + request.count * NAMES_SERVICE_BYTES);
     for (size_t i = 0; i < request.count; i++) {
         CHECK(request.services[i].address >= 0x7f800000 &&
@@ -29,6 +33,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         CHECK(strncmp(search.names[i], "rap.", 4) == 0 && search.names[i][4] != '\0');
         CHECK(dns_encode_name(search.names[i], labels) != 0);
     }
+    names_parse_search("search lan example.com", "", &search);
+    names_drop_real_suffixes(&search, text);
+    CHECK(search.count <= 2 && search.names[search.count][0] == '\0');
     free(text);
     return 0;
 }

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #define BLANKS " \t\r"
 
@@ -9,7 +10,12 @@ bool names_parse_request(const uint8_t *message, size_t size, struct names_reque
 {
     ret->count = 0;
     ret->end = size == 1 && message[0] == NAMES_END;
-    if (ret->end) {
+    ret->has_hosts = size > 0 && size - 1 <= NAMES_HOSTS_MAX_BYTES && message[0] == NAMES_HOSTS;
+    if (ret->has_hosts) {
+        memcpy(ret->hosts, message + 1, size - 1);
+        ret->hosts[size - 1] = '\0';
+    }
+    if (ret->end || ret->has_hosts) {
         return true;
     }
     if (size == 0 || size > NAMES_REQUEST_MAX || message[0] != NAMES_SET ||
@@ -36,7 +42,7 @@ static void add_suffix(struct search_suffixes *list, const char *domain, size_t 
     }
     const int n = snprintf(name, sizeof name, NAMES_DOMAIN ".%.*s", (int)len, domain);
     if (dns_encode_name(name, labels) != 0) {
-        memcpy(list->names[list->count++], name, (size_t)n);
+        memcpy(list->names[list->count++], name, (size_t)n - (name[n - 1] == '.'));
     }
 }
 
@@ -65,4 +71,30 @@ void names_parse_search(const char *resolv_conf, const char *host_name, struct s
         add_suffix(ret, word, len);
         word += len;
     }
+}
+
+static bool has_host_below(const char *hosts, const char *suffix)
+{
+    const size_t suffix_len = strlen(suffix);
+    while (*hosts != '\0') {
+        const size_t len = strcspn(hosts, " ");
+        if (len > suffix_len && hosts[len - suffix_len - 1] == '.' &&
+            strncasecmp(hosts + len - suffix_len, suffix, suffix_len) == 0) {
+            return true;
+        }
+        hosts += len + (hosts[len] == ' ');
+    }
+    return false;
+}
+
+void names_drop_real_suffixes(struct search_suffixes *list, const char *hosts)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < list->count; i++) {
+        if (!has_host_below(hosts, list->names[i])) {
+            memmove(list->names[kept++], list->names[i], sizeof list->names[i]);
+        }
+    }
+    memset(list->names + kept, 0, (list->count - kept) * sizeof list->names[0]);
+    list->count = kept;
 }

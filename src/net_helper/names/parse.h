@@ -8,7 +8,8 @@
 #define SEARCH_DOMAINS_MAX 16
 
 struct names_request {
-    bool end; /* NAMES_END; otherwise NAMES_SET */
+    bool end, has_hosts; /* NAMES_END, NAMES_HOSTS; otherwise NAMES_SET */
+    char hosts[NAMES_HOSTS_MAX_BYTES + 1];
     size_t count;
     struct names_service {
         uint32_t address; /* in NAMES_NETWORK */
@@ -29,5 +30,8 @@ struct search_suffixes {
  * host name is the default. Invalid domains are skipped. */
 void names_parse_search(const char *resolv_conf, const char *host_name,
                         struct search_suffixes *ret);
+
+/* Removes each suffix that has one of these hosts below it. Spaces separate the hosts. */
+void names_drop_real_suffixes(struct search_suffixes *list, const char *hosts);
 
 #endif

@@ -29,6 +29,7 @@ static struct user {
     struct names_sockets sockets;
     long long expires_ms; /* of an active route without a connection */
     int ended;            /* the last connection, after its shutdown; -1: none */
+    char hosts[NAMES_HOSTS_MAX_BYTES + 1];
 } users[NAMES_USERS_MAX];
 static struct pollfd polled[POLL_CLIENTS + NAMES_USERS_MAX];
 static struct pollfd *const clients = polled + POLL_CLIENTS;
@@ -153,6 +154,8 @@ static void accept_client(void)
     }
 }
 
+static void follow_search_domains(void);
+
 static void serve_request(size_t slot)
 {
     static uint8_t message[NAMES_REQUEST_MAX + 1];
@@ -164,6 +167,9 @@ static void serve_request(size_t slot)
     } else if (request.end) {
         disconnect(slot);
         set_active(slot, false);
+    } else if (request.has_hosts) {
+        memcpy(users[slot].hosts, request.hosts, sizeof request.hosts);
+        follow_search_domains();
     } else {
         names_rules_set_services(slot, routes[slot].tcp_port, request.services, request.count);
         if (!commit() || send(clients[slot].fd, &ok, 1, MSG_NOSIGNAL) != 1) {
@@ -193,6 +199,11 @@ static void follow_search_domains(void)
 {
     struct search_suffixes now;
     names_search_read(polled[POLL_SEARCH].fd, &now);
+    for (size_t slot = 0; slot < slots_used; slot++) {
+        if (routes[slot].active) {
+            names_drop_real_suffixes(&now, users[slot].hosts);
+        }
+    }
     if (now.count != search.count || memcmp(now.names, search.names, sizeof now.names) != 0) {
         search = now;
         names_rules_set_suffixes(&search);

@@ -5,6 +5,7 @@
 #include "client/daemon/background.h"
 #include "client/tunnel/ending.h"
 #include "client/daemon/user_service.h"
+#include "client/names/cluster_hosts.h"
 #include "client/names/names.h"
 #include "client/names/supervisor.h"
 #include "client/daemon/computer.h"
@@ -117,7 +118,14 @@ static int serve_names(struct cli *c, struct holder *h)
     uv_loop_t loop;
     h->contexts = look_at_contexts(h->dir);
     (void)prctl(PR_SET_NAME, "rap-names"); /* for ps and ss, which would show "exe" */
+    /* use_hello may have to reach an authority by name. */
+    if (h->sockets != NULL) {
+        cluster_hosts_announce(h->sockets->rules, NULL);
+    }
     const bool logged_in = use_hello(c, &u) == CLI_OK && u.device.key != NULL;
+    if (h->sockets != NULL && logged_in) {
+        cluster_hosts_announce(h->sockets->rules, c->data_dir);
+    }
     if (!logged_in && !h->supervised) {
         return CLI_FAILED;
     }
