@@ -140,6 +140,43 @@ static void test_leaving_a_restricted_pool_needs_a_factor(void **state)
     pki_key_free(ops.key);
 }
 
+static void make_router(struct fsm_world *w, uint32_t key, const char *name)
+{
+    const struct node_health health = {
+        .node_id = fsm_make_node(w, key, name),
+        .health = blob_str("healthy"),
+        .capabilities = FSM_LIST("can_run_vpn_connector", "can_run_vpn_exit")};
+    fsm_must(w, fsm_do(w, CMD_NODE_HEALTH, &health));
+    fsm_request_must(w, "role.assign", "", "{\"node\":\"%s\",\"role\":\"vpn-connector\"}", name);
+    fsm_request_must(w, "role.assign", "", "{\"node\":\"%s\",\"role\":\"vpn-exit\"}", name);
+}
+
+static void test_opening_a_public_subnet_to_an_exit_needs_a_factor(void **state)
+{
+    static const char subnet[] = "{\"name\":\"%s\",\"network\":\"%s\",\"nodes\":[%s]}";
+    static const char edge[] = "\"edge\"", both[] = "\"spare\",\"edge\"";
+    struct fsm_world *w = *state;
+    struct admin ops;
+    struct pki_key *password;
+    admin_make(w, 1, "ops", "cluster_admin", "", &ops);
+    fsm_must(w, fsm_request_password(w, &ops, &password));
+    make_router(w, 2, "edge");
+    make_router(w, 3, "spare");
+    fsm_request_must(w, "vpn.create", "", subnet, "out", "internet", edge);
+    fsm_request_must(w, "vpn.create", "", subnet, "dmz", "203.0.113.0/24", both);
+    fsm_request_must(w, "vpn.create", "", subnet, "office", "10.20.0.0/16", edge);
+
+    check_reason(w, fsm_request(w, &ops, "vpn.delete", "dmz", ""), -ERR_TOUCH_NEEDED,
+                 "step_up_required");
+    check_reason(w, fsm_request(w, &ops, "pool.remove", "dmz", "{\"node\":\"edge\"}"),
+                 -ERR_TOUCH_NEEDED, "step_up_required");
+    fsm_must(w, fsm_request(w, &ops, "vpn.delete", "office", ""));
+    fsm_must(w, fsm_request(w, &ops, "vpn.delete", "out", ""));
+    fsm_must(w, fsm_request(w, &ops, "vpn.delete", "dmz", ""));
+    pki_key_free(password);
+    pki_key_free(ops.key);
+}
+
 static void test_only_an_owner_with_a_factor_requires_mfa(void **state)
 {
     struct fsm_world *w = *state;
@@ -555,6 +592,7 @@ int main(void)
         FSM_TEST_RAISED(test_taking_access_away_needs_no_factor),
         FSM_TEST_RAISED(test_a_rename_that_moves_an_intent_needs_a_factor),
         FSM_TEST_RAISED(test_leaving_a_restricted_pool_needs_a_factor),
+        FSM_TEST_RAISED(test_opening_a_public_subnet_to_an_exit_needs_a_factor),
         FSM_TEST_RAISED(test_only_an_owner_with_a_factor_requires_mfa),
         FSM_TEST_RAISED(test_a_first_factor_needs_a_fresh_code_and_the_last_one_stays),
         FSM_TEST_RAISED(test_a_fresh_code_lets_a_linked_account_be_the_first_factor),

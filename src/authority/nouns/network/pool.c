@@ -152,13 +152,14 @@ static int check_member(struct fsm_ctx *x, const struct pool_row *pool, const st
     return rc < 0 ? rc : removed ? 0 : fsm_vpn_has_room(x, pool->id, pool->name, count);
 }
 
-/* A deny intent for a pool stops applying to a node that leaves the pool. */
+/* A deny intent for a pool stops applying to a node that leaves the pool, and so does an exit's refusal of a subnet. */
 static int member_change_widens(struct db *db, const void *body, bool *ret)
 {
     const struct pool_member *b = body;
     char id[UUID_TEXT_MAX];
     if (b->removed) {
-        return intents_restrict_pool(db, fsm_id(&b->pool_id, id), ret);
+        const int rc = intents_restrict_pool(db, fsm_id(&b->pool_id, id), ret);
+        return rc != 0 || *ret ? rc : vpn_restricts_exit(db, id, ret);
     }
     *ret = true;
     return 0;

@@ -640,7 +640,14 @@ int fsm_vpn_set(struct fsm_ctx *x, const struct vpn_set *b)
     return rc != 0 ? rc : fsm_vpn_report(x, b->disabled ? "vpn_disabled" : "vpn_enabled", v.id);
 }
 
-COMMAND(vpn_delete, IN_CLUSTER, NARROWS,
+static int deletion_widens(struct db *db, const void *body, bool *ret)
+{
+    const struct vpn_delete *b = body;
+    char id[UUID_TEXT_MAX];
+    return vpn_restricts_exit(db, fsm_id(&b->vpn_id, id), ret);
+}
+
+COMMAND(vpn_delete, IN_CLUSTER, WIDENS_WHEN(deletion_widens),
         .asked = {ASKED(vpn_delete, vpn, delete, AT(vpn_id, vpns))});
 int fsm_vpn_delete(struct fsm_ctx *x, const struct vpn_delete *b)
 {

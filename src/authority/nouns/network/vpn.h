@@ -33,6 +33,9 @@ int fsm_vpn_left(struct fsm_ctx *x, const char *pool_id, const char *node_id);
 /* Adds an audit event with the network's settings, and answers with the network. */
 int fsm_vpn_report(struct fsm_ctx *x, const char *event, const char *vpn_id);
 
+/* vpn_exit.c. Whether the network with this id or pool is a public subnet that shares a node with an exit. */
+int vpn_restricts_exit(struct db *state, const char *id, bool *ret);
+
 /* vpn_dns.c. Validates and stores the lists of a vpn_dns_set. Does nothing below LEVEL_30. */
 int fsm_vpn_dns_update(struct fsm_ctx *x, const char *vpn_id, struct mp_list servers,
                        struct mp_list domains);
