@@ -25,6 +25,8 @@ foreach(unit rap-workload.socket rap-net.socket rap-names-enable.socket rap-net-
   configure_file("${source}/packaging/${unit}" "${root}${units}/${unit}" COPYONLY)
   message(STATUS "Installing: ${root}${units}/${unit}")
 endforeach()
+configure_file("${source}/packaging/rap-names-node.conf" "${root}${units}/rap-names.service.d/node.conf" COPYONLY)
+message(STATUS "Installing: ${root}${units}/rap-names.service.d/node.conf")
 configure_file("${source}/packaging/rap-needrestart.conf" "${root}/etc/needrestart/conf.d/rap.conf" COPYONLY)
 message(STATUS "Installing: ${root}/etc/needrestart/conf.d/rap.conf")
 if(NOT EXISTS "${root}/etc/rap/rap.yaml")
