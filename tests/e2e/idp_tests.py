@@ -283,7 +283,7 @@ def test_a_sign_in_goes_on_as_soon_as_what_stood_in_its_way_is_gone(env):
         a1.stop()
         yield
         a1.start()
-    troubles = {"cannot be reached": no_network(), "answers 503": provider.trouble("/", 503, "maintenance"),
+    troubles = {"cannot be reached": no_network(), "returned HTTP 503": provider.trouble("/", 503, "maintenance"),
                 "slow_down": provider.trouble("/token", 429, "slow_down"), "server_error": provider.trouble("/token", 500, "server_error"),
                 "invalid_client": provider.trouble("/token", 401, "invalid_client")}
     for day, (why, trouble) in enumerate(troubles.items(), 1):
@@ -376,7 +376,7 @@ def test_the_company_confirms_what_somebody_decides(env):
     # Who was here before the company's sign-in, and who was sent away.
     provider.has(dev1=["developers"], jane=["staff"])
     rc, said = boss.sign_in(provider, "jane", ["login", "--provider", "corp", "--join"])
-    expect(rc == OK and "as boss" in said, "the same person, by another way", rc, said)
+    expect(rc == OK and "to user boss" in said, "the same person, by another way", rc, said)
     rc, said = Terminal(env, name="there").sign_in(provider, "jane", way_in(site))
     expect(rc == OK and "Logged in as boss" in said, "also on a new machine", rc, said)
     a1.ok("user", "remove", "dev1")

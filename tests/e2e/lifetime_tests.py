@@ -96,7 +96,7 @@ def test_upgrade_removes_or_reports_the_leftovers_of_c5a8116a(env):
     found = doctor_leftovers(a1)
     expect(sorted(found) == ["ban_evaded", "grant_inherited", "role_inherited"], "doctor reports the rest", found)
     expect(len(items(a1.cli("cluster", "leftovers"))) == 3 and "back-2" in found["ban_evaded"]["text"], "each of them once", found)
-    for check in found.values():
-        a1.ok(*check["next"].split()[1:], "--yes")
+    for code in sorted(found):  # the grant comes first, because removing the role would delete it too
+        a1.ok(*found[code]["next"].split()[1:], "--yes")
     expect(doctor_leftovers(a1) == {}, "the advised commands resolve them")
     a1.ok("audit", "verify")

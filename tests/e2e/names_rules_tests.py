@@ -264,6 +264,7 @@ def test_service_names_open_with_a_lease_and_no_authority(env):
 def test_the_first_caller_does_not_decide_where_service_names_run(env):
     w = Workstation(env)
     w.log_in("ana", "db1")
+    expect(w.address("ana", "db1.rap") != "", "the worker has started")
     w.kill("ana", "__computer")
     sandboxed = subprocess.run([*map(str, w.enter), "unshare", "--net", *w.command("ana", "rap", "names")[len(w.enter):]],
                                env=w.environ, capture_output=True, text=True, check=False, timeout=60)

@@ -205,7 +205,7 @@ def test_network_that_a_host_cannot_lead_to_does_not_end_the_others(env):
     def of(name):
         return next(v for v in items(c.a1.cli("vpn", "list")) if v["name"] == name)
     lab = wait_until(lambda: (v := of("lab"))["state"] == "blocked" and v, "lab to be refused")
-    expect("own" in lab["detail"], "why", lab)
+    expect("already belongs to this host" in lab["detail"], "why", lab)
     always(5, lambda: reaches(c) and of("office")["owner_name"] == "n5", "office is as it was")
     ip("-n", space, "address", "delete", "10.30.0.15/16", "dev", "lan")
     wait_until(lambda: of("lab")["state"] == "running", "lab to be led to once it can be")

@@ -1,5 +1,6 @@
 """What goes through a connection is whole, or both programs hear that it is not."""
 
+import contextlib
 import fcntl
 import getpass
 import os
@@ -159,7 +160,8 @@ def test_psql_scp_and_rsync_end_when_their_server_is_killed(env):
 
     def kill_sshd():
         for pid in children(sshd.process.pid):
-            os.kill(pid, signal.SIGKILL)
+            with contextlib.suppress(ProcessLookupError):  # it exits by itself when its parent is killed
+                os.kill(pid, signal.SIGKILL)
     ends("scp", ["scp", "-q", "-l", "2000", "-F", config, f"web1:{big}", "by-scp"], comes("by-scp"), kill_sshd)
     ends("rsync", ["rsync", "--bwlimit=200", "-e", f"ssh -F {config}", f"web1:{big}", "by-rsync"], comes("by-rsync"), kill_sshd)
     asleep = "SELECT count(*) = 1 FROM pg_stat_activity WHERE query = 'SELECT pg_sleep(30)' AND state = 'active'"
