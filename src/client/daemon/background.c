@@ -289,7 +289,7 @@ int background_start(const struct background *b, bool any_build, struct errmsg *
         return rc;
     }
     rc = background_lock(b, &lock, em);
-    if (rc == 0 && !is_usable(b, &at, any_build)) { /* nobody was faster */
+    if (rc == 0 && !is_usable(b, &at, any_build)) { /* no other process started it first */
         background_stop(b);
         rc = begin(b, lock, &at, em);
     }
