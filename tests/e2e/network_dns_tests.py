@@ -5,6 +5,7 @@ import os
 import shutil
 import subprocess
 import sys
+import time
 
 from lib import OK, expect, items, wait_until
 from net_helper_argument_tests import UNKNOWN, host_with_list
@@ -39,6 +40,7 @@ def set_resolvers(c, host, *servers):
         with open(f"{folder}/nsswitch.conf", "w", encoding="ascii") as f:
             f.write("passwd: files\ngroup: files\nhosts: files dns\n")
     with open(f"{folder}/resolv.conf", "w", encoding="ascii") as f:
+        time.sleep(1.2)  # a slow writer: the file is empty for longer than the interval at which RAP reads it
         f.write("".join(f"nameserver {s}\n" for s in servers) + "search lan\n")
 
 

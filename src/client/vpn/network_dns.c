@@ -386,7 +386,13 @@ static void update_overlaps(struct network_dns *d)
 static void on_watch(uv_timer_t *timer)
 {
     struct network_dns *d = timer->data;
-    resolv_conf_read(&d->host);
+    struct resolv_conf current;
+    resolv_conf_read(&current);
+    d->host.servers = current.servers;
+    /* The file is empty while a program rewrites it. Without the search domains, retries would leak until the next read. */
+    if (current.search_count > 0) {
+        d->host = current;
+    }
     update_overlaps(d);
     apply_split_dns(d);
     for (size_t i = 0; i < DNS_SERVERS_MAX; i++) {
