@@ -2474,7 +2474,7 @@ paths:
       requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
       required: [name, manifest, nodes], properties: {name: {type: string, description: "The name of the workload; an
       existing workload of this name is updated"}, manifest: {type: string, description: "The manifest as JSON, such
-      as {\"run\": [\"/usr/bin/program\", \"argument\"]}; see docs/workloads.md"}, nodes: {type: array,
+      as {\"run\": [\"/usr/bin/program\", \"argument\"]}; see docs/workloads/README.md"}, nodes: {type: array,
       items: {type: string}, description: "The placement: node names, \"role:R\", \"group:G\" or \"all\""}, rollout: {type: boolean,
       description: "Update a few nodes at a time, and roll back where the workload fails; see `rap rollout show NAME`"},
       canary: {type: array, items: {type: string}, description: "In a rollout, the node to update first (default: any
