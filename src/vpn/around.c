@@ -2,6 +2,7 @@
 
 #include "base/file.h"
 #include "base/net/routes.h"
+#include "wire/own_traffic.h"
 
 #include <net/if.h>
 #include <netinet/in.h>
@@ -116,8 +117,9 @@ unsigned around_device(const struct addr *to, char ret[AROUND_DEVICE_MAX])
 
 void around_refusal(int fd)
 {
-    const int mark = AROUND_MARK;
+    const int mark = AROUND_MARK, hops = OWN_TRAFFIC_HOP_LIMIT;
     (void)setsockopt(fd, SOL_SOCKET, SO_PRIORITY, &mark, sizeof mark);
+    (void)setsockopt(fd, IPPROTO_IPV6, IPV6_UNICAST_HOPS, &hops, sizeof hops); /* fails for IPv4 */
 }
 
 void around_tunnels(int fd, const struct addr *to)

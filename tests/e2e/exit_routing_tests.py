@@ -95,6 +95,7 @@ def test_routes_and_rules_of_other_programs_cannot_bypass_an_exit(env):
     expect(h.seen_by(WEB, source=OWN, options=[OWN_TRAFFIC]) == OWN, "RAP's own traffic passes")
     for address in (WEB6, *TRANSLATED):
         expect(h.seen_by(address) == "refused", "IPv6 and NAT64 are blocked", address)
+    expect(h.seen_by(WEB6, options=[EXPEDITED]) == "refused", "an IPv4 TOS on an IPv6 socket does not pass for RAP's mark")
     expect(h.seen_by(ROUTER) == OWN and h.seen_by(NEIGHBOUR6) == "fd00:1::2", "the local network is reachable")
     h.exit.close()
     wait_until(lambda: h.rules() == before, "all rules to be removed")

@@ -272,6 +272,7 @@ import contextlib, socket, sys
 kind, host, port, mark = sys.argv[1], sys.argv[2], int(sys.argv[3]), int(sys.argv[4])
 s = socket.socket(socket.AF_INET6, getattr(socket, kind))
 s.setsockopt(socket.SOL_SOCKET, socket.SO_PRIORITY, mark)
+s.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_UNICAST_HOPS, 74 if mark else -1)
 s.settimeout(5)
 try:
     s.connect((host, port, 0, int(sys.argv[5])))

@@ -3,6 +3,7 @@
 #include "net_helper/cidr.h"
 #include "net_helper/exit/sockets.h"
 #include "net_helper/nftables/rule.h"
+#include "wire/own_traffic.h"
 
 #include <ctype.h>
 #include <linux/rtnetlink.h>
@@ -22,9 +23,8 @@
 #define LINK_PREFIX_BITS 64
 #define OWN_PREFIX_TIMEOUT_MS 60000
 #define FIELD_IP_TOS FIELD_NETWORK(NFPROTO_IPV4, 1, 1)
-#define FIELD_IP6_CLASS FIELD_NETWORK(NFPROTO_IPV6, 0, 2)
+#define FIELD_IP6_HOP_LIMIT FIELD_NETWORK(NFPROTO_IPV6, 7, 1)
 #define IP_DSCP_MASK 0xfc
-#define IP6_DSCP_MASK 0x0fc0
 
 /* A base chain, and the chain that disposes of what it blocks. */
 struct hook {
@@ -73,12 +73,13 @@ static void allow_query(struct nft_name chain, const char *name, size_t len)
     nft_add_rule(chain, true, steps);
 }
 
-/* IP_TOS sets the priority too, but never without a DSCP value. */
+/* IP_TOS sets the priority too, but an IPv4 packet then has a DSCP value. */
 static void allow_own_traffic(const struct leak_filter *f, struct nft_name chain)
 {
     const struct nft_step priority = nft_equals(FIELD_PRIORITY, f->own_priority);
     NFT_APPEND(chain, priority, nft_masked_equals(FIELD_IP_TOS, IP_DSCP_MASK, 0), nft_accept());
-    NFT_APPEND(chain, priority, nft_masked_equals(FIELD_IP6_CLASS, IP6_DSCP_MASK, 0), nft_accept());
+    NFT_APPEND(chain, priority, nft_equals(FIELD_IP6_HOP_LIMIT, OWN_TRAFFIC_HOP_LIMIT),
+               nft_accept());
     for (const char *name = f->resolvable_names; name != NULL && *name != '\0';) {
         const size_t len = strcspn(name, " ");
         if (len > 0 && len <= LEAK_FILTER_NAME_MAX) {
