@@ -237,7 +237,7 @@ static void lead(void)
     rc = rc != 0 ? rc : links_forward(tun, true);
     if (rc != 0) {
         answer(-1, "cannot create the tunnel: %s",
-               rc == -EEXIST ? "another node on this host is already a subnet gateway"
+               rc == -EEXIST ? "another node on this host is already a subnet router"
                              : strerror(-rc));
     } else if (firewall_begin(tun) != 0) {
         answer(-1, "cannot set up the firewall: %s", nft_error());

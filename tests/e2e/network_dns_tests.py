@@ -3,11 +3,13 @@
 import contextlib
 import os
 import shutil
+import struct
 import subprocess
 import sys
 import time
 
 from lib import OK, expect, items, wait_until
+from namespace_sockets import UDP, connect
 from net_helper_argument_tests import UNKNOWN, host_with_list
 from netns import ip
 from network_peer import PORT
@@ -55,6 +57,13 @@ def lookup(c, name, tcp=False):
 def expect_answer(c, name, address, what):
     for tcp in (False, True):
         expect((seen := lookup(c, name, tcp)) == address, what, name, "TCP" if tcp else "UDP", seen)
+
+
+def send_message(c, name, opcode=0, query_type=1):
+    """Sends one DNS message from n1 to its gateway, and does not wait for a response."""
+    labels = b"".join(bytes([len(label)]) + label.encode() for label in name.split("."))
+    with connect(c.net.space_of("n1"), c.gateway, 53, UDP) as s:
+        s.send(struct.pack("!6H", 7, opcode << 11, 1, 0, 0, 0) + labels + struct.pack("!BHH", 0, query_type, 1))
 
 
 def notes_of(p):
@@ -138,6 +147,13 @@ def test_split_dns_sends_each_name_to_its_own_server_only(env):
     expect(f"names in corp.example are resolved by 10.20.0.77, {FAR}" in notes(), "rap connect reports the settings", notes())
     check_every_kind_of_resolver(c, resolvers)
     check_second_subnet(c)
+    with contextlib.ExitStack() as idle:
+        for _ in range(220):  # more than the forwarder's limit
+            idle.enter_context(connect(c.net.space_of("n1"), c.gateway, 53))
+        expect_answer(c, "wiki.corp.example", OFFICE, "idle connections do not keep other queries out")
+    pings = [subprocess.run([*c.n1.prefix, "ping", "-c1", "-W10", *options, FAR], capture_output=True, check=False).returncode
+             for options in ([], ["-R"])]
+    expect(pings == [0, 1], "the router rejects a packet with IP options, also without access rules", pings)
 
     r = c.a1.cli("vpn", "set", "office", "--dns", "10.21.0.2")
     expect(r.rc != OK and "outside the subnet" in r.out + r.err, "a server outside the subnet is refused", r)
@@ -200,7 +216,7 @@ def test_dns_through_an_exit_node_works_with_any_resolver(env):
     exit_host = c.net.space_of("n5")
     local = add_ipv6_resolvers(c, LOCAL)
     local[c.gateway] = Server(env, c.net.router, c.gateway, LOCAL)
-    Server(env, exit_host, "127.0.0.1", PUBLIC)
+    public = Server(env, exit_host, "127.0.0.1", PUBLIC)
     c.a1.ok("role", "assign", "n5", "vpn-exit", "--yes")
     publish(c, "out", "internet")
     c.connect("out", "internet")
@@ -209,6 +225,11 @@ def test_dns_through_an_exit_node_works_with_any_resolver(env):
         set_resolvers(c, "n1", address)
         for name in ("www.example.com", "big.example.com"):
             expect_answer(c, name, PUBLIC, f"the exit's loopback server answers in place of {address}")
+    send_message(c, "transfer.example", query_type=251)
+    send_message(c, "update.example", opcode=5, query_type=6)
+    send_message(c, "lookup.example")
+    wait_until(lambda: "lookup.example" in public.names(), "the exit to forward the last message")
+    expect(not public.names() & {"transfer.example", "update.example"}, "the exit forwards only lookups", public.names())
     for servers, space, answer in ((["::1"], exit_host, LAB), (["10.20.0.77", FAR], c.lan, OFFICE)):  # 10.20.0.77 is down
         Server(env, space, servers[-1], answer)
         set_resolvers(c, "n5", *servers)

@@ -24,15 +24,17 @@ struct exit_dns {
     exit_dns_send_cb send;
 };
 
+/* The servers may trust this host with zone transfers and dynamic updates, so only lookups reach them. */
 static bool on_route(void *data, const struct dns_request *request, struct dns_route *ret)
 {
     struct exit_dns *d = data;
-    (void)request;
     if (uv_now(d->loop) >= d->reread_at_ms) {
         d->reread_at_ms = uv_now(d->loop) + REREAD_MS;
         resolv_conf_read(&d->host);
     }
-    ret->servers = d->host.servers;
+    if (request->lookup) {
+        ret->servers = d->host.servers;
+    }
     ret->timeout_ms = TIMEOUT_MS;
     return true;
 }

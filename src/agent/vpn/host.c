@@ -145,7 +145,7 @@ void vpn_host_prepare(const struct vpn *n)
 static void cannot(struct vpn *n, const char *why)
 {
     if (n->why[0] == '\0') {
-        log_warn(LOG_AGENT, "cannot act as gateway for subnet", "network=%s why=\"%s\"", n->name,
+        log_warn(LOG_AGENT, "cannot act as router for subnet", "network=%s why=\"%s\"", n->name,
                  why);
     }
     /* After a WireGuard tunnel has failed, rap-net also refuses the renewals. The first refusal has the cause. */

@@ -111,14 +111,12 @@ void vswitch_networks(struct vswitch *s, const struct vpn_network *all, size_t c
     }
 }
 
-/* Like route policies, access rules do not apply to the resolver of an exit node. */
+/* Like route policies, access rules do not apply to the resolver of an exit node. Without access rules, the destination
+ * must still be final, or a source route would lead past the subnet's range and its policies. */
 static bool lease_allows(const struct guest *g, uint32_t address, enum packet_direction direction,
                          struct blob packet)
 {
-    if (g->filter == NULL) {
-        return true;
-    }
-    if (address == VPN_DNS) {
+    if (g->filter == NULL || address == VPN_DNS) {
         return direction == PACKET_TO_CLIENT || packet_destination_is_final(packet);
     }
     return packet_filter_allows(g->filter, direction, packet, clock_wall_ms());

@@ -43,7 +43,7 @@ static void refresh(struct vpn *n)
         vpn_host_let_go(n, false);
     }
     log_info(LOG_AGENT,
-             runs ? "became active gateway for subnet" : "no longer active gateway for subnet",
+             runs ? "became active router for subnet" : "no longer active router for subnet",
              "network=%s token=%llu", n->name, (unsigned long long)n->tenure.token);
     vswitch_tell(n->v->sw, &n->id);
 }
@@ -469,12 +469,12 @@ int vpns_join(struct vpns *v, const struct config_lease *l, struct duct_plug **r
     const struct vpn *n = vpns_find(v, &l->resource_id);
     if (n == NULL || !n->valid) {
         return errmsg_set(em, -ERR_TARGET_REFUSED,
-                          "the node is not a gateway for this subnet, which may be disabled: run "
+                          "the node is not a router for this subnet, which may be disabled: run "
                           "`rap vpn show %.*s` to see the cause",
                           (int)l->resource_name.len, (const char *)l->resource_name.data);
     }
     *ret = vswitch_join(v->sw, &n->id, &n->network, &n->routes, l, n->bare);
-    return *ret != NULL ? 0 : errmsg_set(em, -ERR_CANCELED, "the gateway node is shutting down");
+    return *ret != NULL ? 0 : errmsg_set(em, -ERR_CANCELED, "the subnet router is shutting down");
 }
 
 unsigned vpns_class(const struct vpns *v, const struct uuid *entry_node_id)

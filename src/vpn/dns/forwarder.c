@@ -52,16 +52,6 @@ struct dns_forwarder {
 
 /* --- clients --- */
 
-static bool has_room(const struct dns_forwarder *f, const struct addr *from)
-{
-    size_t all = 0, same_host = 0;
-    for (const struct client *c = LIST_FIRST(&f->clients); c != NULL; c = LIST_NEXT(c, link)) {
-        all++;
-        same_host += addr_same_host(&c->address, from);
-    }
-    return all < f->cfg.clients_max && same_host < f->cfg.clients_per_host_max;
-}
-
 static struct client *client_new(struct dns_forwarder *f, const struct addr *from, int udp_fd)
 {
     struct client *c = xcalloc(1, sizeof *c);
@@ -79,6 +69,38 @@ static void client_free(struct client *c)
     dns_socket_close(c->connection);
     buf_fini(&c->output);
     free(c);
+}
+
+/* Returns the connection that has been idle longest, or NULL. If `host` is not NULL, only its connections count. */
+static struct client *find_idle(const struct dns_forwarder *f, const struct addr *host)
+{
+    struct client *oldest = NULL;
+    for (struct client *c = LIST_FIRST(&f->clients); c != NULL; c = LIST_NEXT(c, link)) {
+        if (c->exchange == NULL && (host == NULL || addr_same_host(&c->address, host)) &&
+            (oldest == NULL || c->active_ms <= oldest->active_ms)) {
+            oldest = c;
+        }
+    }
+    return oldest;
+}
+
+static bool make_room(struct dns_forwarder *f, const struct addr *from)
+{
+    size_t all = 0, same_host = 0;
+    for (const struct client *c = LIST_FIRST(&f->clients); c != NULL; c = LIST_NEXT(c, link)) {
+        all++;
+        same_host += addr_same_host(&c->address, from);
+    }
+    const bool host_is_full = same_host >= f->cfg.clients_per_host_max;
+    if (!host_is_full && all < f->cfg.clients_max) {
+        return true;
+    }
+    struct client *idle = find_idle(f, host_is_full ? from : NULL);
+    if (idle == NULL) {
+        return false;
+    }
+    client_free(idle);
+    return true;
 }
 
 static void send_datagram(const struct dns_forwarder *f, int fd, const struct addr *to,
@@ -183,14 +205,15 @@ static void forward(struct client *c, struct blob message)
     struct dns_route route = {.hop_limit = 0};
     struct addr original;
     const bool parsed = dns_parse_query(message.data, message.len, &query);
-    struct dns_request request = {.name = query.name, .tcp = c->connection != NULL};
+    c->transfer = query.type == TYPE_AXFR || query.type == TYPE_IXFR;
+    struct dns_request request = {
+        .name = query.name, .tcp = c->connection != NULL, .lookup = parsed && !c->transfer};
     if (c->connection != NULL && read_original_destination(c->connection->fd, &original)) {
         request.original = &original;
     }
     const enum dns_rcode rcode = f->cfg.route(f->cfg.data, &request, &route) ? DNS_SERVFAIL
                                                                              : DNS_NXDOMAIN;
     c->failure_bytes = parsed ? dns_build_response(message.data, &query, rcode, 0, c->failure) : 0;
-    c->transfer = query.type == TYPE_AXFR || query.type == TYPE_IXFR;
     put_preferred_first(f, &route.servers);
     c->first_server = route.servers.at[0];
     dns_exchange_free(c->exchange); /* a new query ends a zone transfer */
@@ -202,7 +225,7 @@ static void forward_datagram(struct dns_forwarder *f, int fd, const struct addr 
 {
     struct dns_query query;
     uint8_t response[DNS_MESSAGE_MAX];
-    if (message.len <= UDP_QUERY_MAX_BYTES && has_room(f, from)) {
+    if (message.len <= UDP_QUERY_MAX_BYTES && make_room(f, from)) {
         forward(client_new(f, from, fd), message);
     } else if (dns_parse_query(message.data, message.len, &query)) {
         const size_t n = dns_build_response(message.data, &query, DNS_SERVFAIL, 0, response);
@@ -278,7 +301,7 @@ static void on_connections(void *data)
                            SOCK_NONBLOCK | SOCK_CLOEXEC);
     if (fd < 0 && errno != EAGAIN && errno != ECONNABORTED) {
         dns_socket_wait(l->socket, 0);
-    } else if (fd >= 0 && !has_room(f, &from)) {
+    } else if (fd >= 0 && !make_room(f, &from)) {
         (void)close(fd);
     } else if (fd >= 0) {
         struct client *c = client_new(f, &from, -1);

@@ -2,7 +2,7 @@
  *
  * A query is forwarded over the protocol that it arrived on. It gets SERVFAIL if no server answers or the forwarder is
  * full, because silence makes resolvers try other servers. A server that answered in place of the first is asked first
- * for a while. */
+ * for a while. A full forwarder first closes the TCP connection that has been idle longest. */
 #ifndef RAP_VPN_DNS_FORWARDER_H
 #define RAP_VPN_DNS_FORWARDER_H
 
@@ -11,6 +11,7 @@
 struct dns_request {
     const char *name; /* as in struct dns_query; "" if the message is not a standard query */
     bool tcp;
+    bool lookup; /* a standard query, other than a zone transfer */
     const struct addr
         *original; /* the server that a redirected TCP connection was meant for, or NULL */
 };
