@@ -19,6 +19,23 @@ static bool has_login_shell(const struct passwd *account)
     return slash == NULL || (strcmp(slash, "/nologin") != 0 && strcmp(slash, "/false") != 0);
 }
 
+/* systemd's sandbox options, Flatpak and bubblewrap all set no_new_privs. Returns true if the status cannot be read. */
+static bool is_confined(pid_t pid)
+{
+    char path[32], line[256];
+    bool confined = true;
+    (void)snprintf(path, sizeof path, "/proc/%ld/status", (long)pid);
+    FILE *status = fopen(path, "re");
+    if (status == NULL) {
+        return true;
+    }
+    while (confined && fgets(line, sizeof line, status) != NULL) {
+        confined = strcmp(line, "NoNewPrivs:\t0\n") != 0;
+    }
+    (void)fclose(status);
+    return confined;
+}
+
 /* The kernel supplies the uid, so a caller can switch only its own unit. */
 int main(void)
 {
@@ -42,6 +59,11 @@ int main(void)
     if (request == NAMES_ENABLE && !has_login_shell(account)) {
         (void)fprintf(stderr, "names-enable: %s has no login shell, so only root can enable %s\n",
                       account->pw_name, unit);
+        return 1;
+    }
+    /* In some containers, every process has the flag. */
+    if (request == NAMES_ENABLE && is_confined(caller.pid) && !is_confined(1)) {
+        (void)fprintf(stderr, "names-enable: a sandboxed process cannot enable %s\n", unit);
         return 1;
     }
     (void)execlp("systemctl", "systemctl", "--quiet", "--now",

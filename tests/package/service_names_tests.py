@@ -146,10 +146,11 @@ def test_service_names_have_no_side_effects(t):
     laptop.install(t.client_deb)
     expect(side_effects() == before and not s.has_table(), "the installation changes nothing", side_effects())
     expect(laptop.run("getcap", "/usr/lib/rap/bind-low").out == "", "no program may bind low ports")
-    laptop.run("systemd-run", "--quiet", "--wait", "--pipe", "--uid=www-data", "python3", "-c",
-               "import socket; s = socket.socket(socket.AF_UNIX); s.connect('/run/rap-names-enable.sock'); s.send(b'e'); s.recv(1)")
+    for caller in (["--uid=www-data"], ["--uid=eve", "--property=NoNewPrivileges=yes"]):
+        laptop.run("systemd-run", "--quiet", "--wait", "--pipe", *caller, "python3", "-c",
+                   "import socket; s = socket.socket(socket.AF_UNIX); s.connect('/run/rap-names-enable.sock'); s.send(b'e'); s.recv(1)")
     enabled = laptop.run("sh", "-c", "ls /etc/systemd/system/*/rap-names@*", check=False).out
-    expect(not enabled, "an account without a login shell cannot enable its unit", enabled)
+    expect(not enabled, "neither an account without a login shell nor a sandboxed process can enable a unit", enabled)
 
     s.log_in()
     expect(s.greeting() == "remote" and s.mode() == "nftables", "the name works at once", laptop.log())
@@ -181,6 +182,8 @@ def test_service_names_have_no_side_effects(t):
     wait_until(lambda: s.greeting() == "remote", "the names to work after an upgrade")
     expect_open("an upgrade")
     s.expect_no_leak()
+    laptop.run("sh", "-ec", f"systemctl disable --now {s.unit}; dpkg -i /root/rap.deb")
+    expect(laptop.run("systemctl", "is-enabled", s.unit, check=False).out == "disabled\n", "an upgrade leaves a disabled unit alone")
 
     laptop.run("apt-get", "-q", "-y", "purge", "rap-client")
     s.expect_nothing_left()
@@ -232,6 +235,9 @@ def test_service_names_fall_back_to_listeners_without_nftables(t):
     wait_until(lambda: s.sh("ana", "python3 /opt/peer.py greeting wiki.rap 80") == "low", "a low port")
     expect(set(s.addresses("eve", "www.example.com").values()) == {PORTAL}, "no program crashes", s.addresses("eve", "www.example.com"))
     s.expect_no_leak()
+    laptop.run("sh", "-ec", "rm -r /etc/systemd/system/rap-names.service.d; systemctl daemon-reload; systemctl restart rap-names")
+    wait_until(lambda: s.greeting() == "remote" and s.mode() == "nftables", "the fallback to end once the rules work")
+    expect(s.hosts_line() == PLAIN_HOSTS and laptop.run("getcap", "/usr/lib/rap/bind-low").out == "", "the fallback is undone")
     laptop.run("apt-get", "-q", "-y", "purge", "rap-client")
     s.expect_nothing_left()
 
