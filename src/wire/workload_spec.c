@@ -1,6 +1,6 @@
 #include "wire/workload_spec.h"
 
-#include "base/clock.h"
+#include "base/quantity.h"
 #include "base/text.h"
 #include "wire/said.h"
 
@@ -11,6 +11,8 @@
 #define PROBE_EVERY_MS 10000
 #define PROBE_TIMEOUT_MS 1000
 #define PROBE_FAILURES 3
+#define COUNT_MAX 4194304     /* the largest pid_max of Linux */
+#define FILES_MAX 2147483584 /* the largest fs.nr_open */
 
 struct reading {
     struct workload_spec *spec;
@@ -84,7 +86,7 @@ static int take_signal(struct reading *r, const char *text, void *out)
 static int take_time(struct reading *r, const char *text, int64_t min, int64_t max, void *out)
 {
     int64_t ms;
-    if (clock_parse_duration(text, &ms) != 0 || ms < min || ms > max) {
+    if (quantity_parse_duration(text, &ms) != 0 || ms < min || ms > max) {
         return wrong(r, "%s must be a duration from %lldms to %llds, such as 5s, not \"%.40s\"",
                      r->field, (long long)min, (long long)max / 1000, text);
     }
@@ -118,8 +120,10 @@ static int take_count(struct reading *r, const char *text, void *out)
 {
     const char *end;
     uint64_t v;
-    if (!number(text, 1000000, &end, &v) || *end != '\0' || v == 0) {
-        return wrong(r, "%s must be a number from 1 to 1000000, not \"%.40s\"", r->field, text);
+    const uint64_t max = out == &r->spec->files ? FILES_MAX : COUNT_MAX;
+    if (!number(text, max, &end, &v) || *end != '\0' || v == 0) {
+        return wrong(r, "%s must be a number from 1 to %llu, not \"%.40s\"", r->field,
+                     (unsigned long long)max, text);
     }
     *(uint64_t *)out = v;
     return 0;
@@ -141,20 +145,8 @@ static int take_percent(struct reading *r, const char *text, void *out)
 
 static int take_size(struct reading *r, const char *text, void *out)
 {
-    static const char units[] = "KMGT";
-    const char *end;
     uint64_t v;
-    bool good = number(text, 1ull << 50, &end, &v);
-    const char *unit = *end == '\0' ? NULL : strchr(units, *end);
-    if (unit != NULL) {
-        unsigned bits = 10 * (unsigned)(unit - units + 1);
-        good = good && v <= (1ull << 50) >> bits;
-        v <<= good ? bits : 0;
-        end++;
-        end += *end == 'i';
-        end += *end == 'B';
-    }
-    if (!good || *end != '\0' || v < 1u << 20) {
+    if (quantity_parse_size(text, &v) != 0 || v < 1u << 20) {
         return wrong(r, "memory must be a size of at least 1M, such as 256M or 2G, not \"%.40s\"",
                      text);
     }

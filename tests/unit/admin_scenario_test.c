@@ -65,6 +65,12 @@ static void test_steps_say_what_when_and_for_how_long(void **state)
     assert_int_equal(s->steps[1].expect, EXPECT_LEADER);
     assert_int_equal(s->steps[1].ms, 2000);
     assert_int_equal(s->steps[2].kind, STEP_CLEAR);
+    assert_int_equal(parse("x-loss: &loss {inject: loss, nodes: [a1, a2], for: 1m30s}\nsteps:\n"
+                           "- {<<: *loss, amount: 5%}\n- wait: 1.5s\n---\n",
+                           s, &em),
+                     0);
+    assert_string_equal(s->steps[0].nodes, "a1,a2");
+    assert_int_equal(s->steps[1].ms, 1500);
     static const char *const yes[] = {"true", "True", "YES", "on"};
     for (size_t i = 0; i < ARRAY_SIZE(yes); i++) {
         char text[128];
@@ -84,8 +90,11 @@ static void test_mistake_is_named_with_its_line(void **state)
     } rows[] = {
         {"", "f:1: "},
         {"- a\n", "f:1: "},
+        {"steps:\n- wait: 1s\n  wait: 2s\n", "f:3: wait is already set on line 2"},
+        {"steps:\n- wait: 1s\n---\nsteps:\n- wait: 2s\n", "f:3: the file must contain only one"},
+        {"steps:\n- {inject: kill, nodes: a1, for: 10}\n", "f:2: `for` must be a duration"},
         {"name: x\n", "f:1: the scenario has no steps"},
-        {"name: x\nstep:\n- wait: 1s\n", "f:3: "},
+        {"name: x\nstep:\n- wait: 1s\n", "f:2: unexpected \"step\""},
         {"name: x\nsteps:\n- inject: partition\n", "f:3: an inject step requires"},
         {"name: x\nsteps:\n- wait: soon\n", "f:3: wait must be a duration"},
         {"name: x\nsteps:\n- wait: 1s\n  clear: all\n", "f:3: a step must have exactly one of"},

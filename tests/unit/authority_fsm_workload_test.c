@@ -267,6 +267,41 @@ static void test_root_workload_from_before_the_upgrade_needs_approval_on_other_n
     assert_int_equal(has(w, UNAPPROVED), 1);
 }
 
+#define BOX "{\"privileges\": [\"NET_RAW\", \"NET_ADMIN\"], \"image\": \"x\", \"stop_timeout\": \"60s\"}"
+#define BOX_RESPELLED \
+    "{\"image\":\"x\",\"privileges\":[\"CAP_NET_ADMIN\",\"NET_RAW\"],\"restart\":\"always\",\"stop_timeout\":\"1m\"}"
+
+static void test_respelled_manifest_keeps_its_bytes_and_approval_from_level_30(void **state)
+{
+    struct fsm_world *w = *state;
+    char digest[80];
+    fsm_world_raise_to(w, LEVEL_29);
+    fsm_must(w, apply(w, BOX_RESPELLED));
+    fsm_must(w, apply(w, BOX));
+    assert_string_equal(fsm_doc_text(w, "manifest"), BOX);
+    (void)snprintf(digest, sizeof digest, "%s", fsm_doc_text(w, "digest"));
+    fsm_must(w, approve(w, digest, 32));
+
+    fsm_world_raise(w);
+    fsm_must(w, apply(w, BOX_RESPELLED));
+    assert_string_equal(fsm_doc_text(w, "manifest"), BOX);
+    assert_string_equal(fsm_doc_text(w, "digest"), digest);
+    assert_int_equal(has(w, UNAPPROVED), 0);
+    fsm_must(w, apply(w, "{\"image\": \"x\", \"privileges\": [\"NET_ADMIN\"]}"));
+    assert_int_equal(has(w, UNAPPROVED), 1);
+}
+
+static void test_respelled_manifest_continues_its_rollout(void **state)
+{
+    struct fsm_world *w = *state;
+    const struct uuid n2 = fsm_make_node(w, 2, "n2");
+    fsm_must(w, apply(w, M1));
+    fsm_must(w, roll(w, 1, M2, 0));
+    fsm_must(w, step(w, 1, n2, "told"));
+    fsm_must(w, roll(w, 2, "{\"restart\": \"always\", \"run\": [\"/bin/sleep\", \"2\"]}", 0));
+    assert_int_equal(has(w, "rollouts WHERE manifest = '" M2 "'"), 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -279,6 +314,8 @@ int main(void)
         FSM_TEST_RAISED(test_a_manifest_whose_nodes_went_keeps_no_other_away),
         FSM_TEST_RAISED(test_root_on_the_host_needs_approval),
         FSM_TEST(test_root_workload_from_before_the_upgrade_runs_until_its_manifest_changes),
+        FSM_TEST(test_respelled_manifest_keeps_its_bytes_and_approval_from_level_30),
+        FSM_TEST_RAISED(test_respelled_manifest_continues_its_rollout),
         FSM_TEST(test_root_workload_from_before_the_upgrade_needs_approval_on_other_nodes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

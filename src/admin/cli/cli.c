@@ -10,6 +10,7 @@
 #include "admin/listen.h"
 #include "base/clock.h"
 #include "base/file.h"
+#include "base/quantity.h"
 #include "base/text.h"
 
 #include <sys/ioctl.h>
@@ -235,10 +236,10 @@ const char *cli_get(const struct cli *c, const char *name)
 int cli_get_duration(struct cli *c, const char *name, int64_t *ret_ms)
 {
     const char *text = cli_get(c, name);
-    if (text != NULL && clock_parse_duration(text, ret_ms) != 0) {
+    if (text != NULL && quantity_parse_duration(text, ret_ms) != 0) {
         return cli_usage(c, NULL,
-                         "--%s %.32s: expected a duration such as 250ms, 30s, 15m, 1h or 7d", name,
-                         text);
+                         "--%s %.32s: expected a duration such as 250ms, 30s, 15m, 1h30m or 7d",
+                         name, text);
     }
     return CLI_OK;
 }
@@ -293,7 +294,8 @@ static int take_common(struct cli *c)
     c->json = output != NULL && strcmp(output, "json") == 0;
     c->own_dir = data_dir == NULL || data_dir[0] == '\0';
     c->data_dir = c->own_dir ? CLI_DATA_DIR : data_dir;
-    if (timeout != NULL && (clock_parse_duration(timeout, &ms) != 0 || ms < 1 || ms > INT32_MAX)) {
+    if (timeout != NULL &&
+        (quantity_parse_duration(timeout, &ms) != 0 || ms < 1 || ms > INT32_MAX)) {
         return cli_usage(c, "specify a duration, such as --timeout 30s",
                          "invalid timeout \"%.32s\"", timeout);
     }

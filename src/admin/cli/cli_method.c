@@ -4,6 +4,7 @@
 #include "admin/cli/out_message.h"
 #include "wire/method.h"
 #include "wire/right.h"
+#include "base/quantity.h"
 
 #include <ctype.h>
 #include <strings.h>
@@ -111,7 +112,7 @@ static int put_duration(struct cli *c, struct util_body *b, const struct method_
     if (rc == CLI_OK && may_be_never && ms == 0) {
         return cli_usage(c, NULL, "--%s must be a duration or \"never\"", option);
     }
-    mp_doc_str(&b->w, &b->d, f->name, never ? "0s" : value);
+    mp_doc_str(&b->w, &b->d, f->name, never ? "0s" : QUANTITY_API_DURATION(value));
     return rc;
 }
 

@@ -23,9 +23,4 @@ bool cli_yaml_takes(const struct cli_opt *o);
 const char *cli_yaml_example(const struct cli_opt *o);
 void cli_yaml_fini(struct cli_yaml *y);
 
-/* For every file in YAML: a flag in the spellings that YAML has for it; false: it is none. */
-bool cli_yaml_flag(const char *text, bool *ret);
-/* -ERR_INVALID where a tab indents something. Other tabs there become spaces. */
-int cli_yaml_refuse_tabs(const char *name, uint8_t *text, size_t len, struct errmsg *em);
-
 #endif

@@ -2,8 +2,8 @@
  * changed to that, and nothing is deleted, so that it may be said again after each change of the file. */
 #include "admin/cli/cli_util.h"
 
-#include "admin/cli/cli_yaml.h"
 #include "admin/cli/cli_yaml_doc.h"
+#include "base/text.h"
 #include "base/text_file.h"
 #include "wire/method.h"
 
@@ -17,19 +17,11 @@ struct service {
 };
 
 struct reading {
-    struct yaml_doc in;
+    struct yaml_file in;
     const struct method *m;
     struct service *all;
     size_t count;
 };
-
-static const char *text_of(const yaml_node_t *n)
-{
-    return n->type == YAML_SCALAR_NODE &&
-                   strlen((const char *)n->data.scalar.value) == n->data.scalar.length
-               ? (const char *)n->data.scalar.value
-               : NULL;
-}
 
 /* As the command line calls it, or as the API does. */
 static size_t find_field(const struct method *m, const char *key)
@@ -42,41 +34,40 @@ static size_t find_field(const struct method *m, const char *key)
     return i < FIELDS_MAX && m->fields[i].name != NULL ? i : FIELDS_MAX;
 }
 
-static int take_field(struct reading *r, struct service *s, const yaml_node_pair_t *p)
+static int take_field(struct reading *r, struct service *s, const struct yaml_entry *e)
 {
-    const yaml_node_t *k = yaml_at(&r->in, p->key), *v = yaml_at(&r->in, p->value);
-    const char *key = text_of(k), *value = text_of(v);
-    bool on;
-    if (key == NULL || value == NULL) {
-        return yaml_wrong(&r->in, yaml_line(k),
-                          "a resource must consist of `key: value` pairs, such as `node: n1`");
-    }
+    const char *key = e->key, *value = "";
     const size_t at = find_field(r->m, key);
     if (at == FIELDS_MAX) {
         static const char *const known[] = {"org",         "protocol",         "node",
                                             "pool",        "target",           "credential",
                                             "allow-local", "allow-legacy-rdp", NULL};
         const char *near = text_nearest_of(known, blob_str(key));
-        return yaml_wrong(&r->in, yaml_line(k), "unknown resource field \"%.40s\"%s%s%s", key,
+        return yaml_wrong(&r->in, e->line, "unknown resource field \"%.40s\"%s%s%s", key,
                           near == NULL ? "" : ": did you mean ", near == NULL ? "" : near,
                           near == NULL ? "" : "?");
     }
-    if (r->m->fields[at].type == METHOD_BOOL && !cli_yaml_flag(value, &on)) {
-        return yaml_wrong(&r->in, yaml_line(v), "%s must be on or off", key);
-    }
     if (s->said[at] != NULL) {
-        return yaml_wrong(&r->in, yaml_line(k), "%s is set more than once", key);
+        return yaml_wrong(&r->in, e->line, "%s is set more than once", key);
     }
-    s->said[at] = r->m->fields[at].type == METHOD_BOOL ? xstrdup(on ? "on" : "off")
-                                                       : xstrdup(value);
-    return 0;
+    int rc = 0;
+    if (r->m->fields[at].type == METHOD_BOOL) {
+        bool on = false;
+        rc = yaml_get_flag(&r->in, key, e->value, &on);
+        value = on ? "on" : "off";
+    } else if (!e->value->blank) {
+        rc = yaml_get_text(&r->in, key, e->value, &value);
+    }
+    s->said[at] = xstrdup(value);
+    return rc;
 }
 
 /* name NULL: it is among the fields. */
-static int take_service(struct reading *r, const char *name, size_t line, const yaml_node_t *map)
+static int take_service(struct reading *r, const char *name, size_t line,
+                        const struct yaml_value *map)
 {
     int rc = 0;
-    if (map->type != YAML_MAPPING_NODE) {
+    if (map->kind != YAML_MAP) {
         return yaml_wrong(
             &r->in, line,
             "expected a resource definition, such as `web1: {protocol: ssh, node: n1}`");
@@ -86,9 +77,8 @@ static int take_service(struct reading *r, const char *name, size_t line, const 
     *s = (struct service){.line = line};
     const size_t at = find_field(r->m, "name");
     s->said[at] = name == NULL ? NULL : xstrdup(name);
-    for (const yaml_node_pair_t *p = map->data.mapping.pairs.start;
-         rc == 0 && p < map->data.mapping.pairs.top; p++) {
-        rc = take_field(r, s, p);
+    for (size_t i = 0; rc == 0 && i < map->count; i++) {
+        rc = take_field(r, s, &map->entries[i]);
     }
     const char *org = s->said[find_field(r->m, "org")];
     if (rc == 0 && (s->said[at] == NULL || s->said[at][0] == '\0')) {
@@ -106,59 +96,31 @@ static int take_service(struct reading *r, const char *name, size_t line, const 
     return rc;
 }
 
-static bool has_name(struct reading *r, const yaml_node_t *map)
-{
-    bool found = false;
-    for (const yaml_node_pair_t *p = map->data.mapping.pairs.start;
-         !found && p < map->data.mapping.pairs.top; p++) {
-        const char *key = text_of(yaml_at(&r->in, p->key));
-        found = key != NULL && strcmp(key, "name") == 0 &&
-                text_of(yaml_at(&r->in, p->value)) != NULL;
-    }
-    return found;
-}
-
 /* `web1: {...}` for each, a list with `name:` in each, or one. */
-static int take_document(struct reading *r, const yaml_node_t *root)
+static int take_document(struct reading *r, const struct yaml_value *root)
 {
+    const struct yaml_value *name = yaml_find(root, "name");
     int rc = 0;
-    if (root->type == YAML_SEQUENCE_NODE) {
-        for (const yaml_node_item_t *i = root->data.sequence.items.start;
-             rc == 0 && i < root->data.sequence.items.top; i++) {
-            rc = take_service(r, NULL, yaml_line(yaml_at(&r->in, *i)), yaml_at(&r->in, *i));
-        }
-        return rc;
+    if (root->kind == YAML_TEXT || (name != NULL && name->kind != YAML_MAP)) {
+        return take_service(r, NULL, root->line, root);
     }
-    if (root->type != YAML_MAPPING_NODE || has_name(r, root)) {
-        return take_service(r, NULL, yaml_line(root), root);
-    }
-    for (const yaml_node_pair_t *p = root->data.mapping.pairs.start;
-         rc == 0 && p < root->data.mapping.pairs.top; p++) {
-        const yaml_node_t *k = yaml_at(&r->in, p->key);
-        const char *name = text_of(k);
-        rc = take_service(r, name == NULL ? "" : name, yaml_line(k), yaml_at(&r->in, p->value));
+    for (size_t i = 0; rc == 0 && i < root->count; i++) {
+        rc = take_service(r, root->entries[i].key, root->entries[i].line, root->entries[i].value);
     }
     return rc;
 }
 
-static int read_all(struct reading *r, struct buf *text)
+static int read_all(struct reading *r, const char *file, struct blob text, struct errmsg *em)
 {
-    yaml_parser_t parser;
-    int rc = cli_yaml_refuse_tabs(r->in.file, text->data, text->len, r->in.em);
-    CHECK(yaml_parser_initialize(&parser));
-    yaml_parser_set_input_string(&parser, text->data, text->len);
-    for (bool more = true; rc == 0 && more;) {
-        rc = yaml_load(&r->in, &parser);
-        if (rc != 0) {
-            break;
-        }
-        const yaml_node_t *root = yaml_document_get_root_node(&r->in.doc);
-        more = root != NULL;
-        rc = more ? take_document(r, root) : 0;
-        yaml_document_delete(&r->in.doc);
+    int rc = yaml_file_parse(file, text, &r->in, em);
+    for (size_t i = 0; rc == 0 && i < r->in.documents.count; i++) {
+        rc = take_document(r, r->in.documents.entries[i].value);
     }
-    yaml_parser_delete(&parser);
-    return rc == 0 && r->count == 0 ? yaml_wrong(&r->in, 1, "the file defines no resources") : rc;
+    if (rc == 0 && r->count == 0) {
+        rc = yaml_wrong(&r->in, 1, "the file defines no resources");
+    }
+    yaml_file_fini(&r->in);
+    return rc;
 }
 
 /* --- what is to be done --- */
@@ -258,7 +220,7 @@ int cli_run_resource_apply(struct cli *c)
     struct errmsg em = ERRMSG_INIT;
     const char *option = cli_get(c, "file");
     const char *file = option != NULL ? option : c->operands[0];
-    struct reading r = {.in = {.em = &em}, .m = METHOD(resource, create)};
+    struct reading r = {.m = METHOD(resource, create)};
     struct buf text;
     bool made = false;
     if (file == NULL || (option != NULL && c->operands[0] != NULL)) {
@@ -266,9 +228,9 @@ int cli_run_resource_apply(struct cli *c)
                          file == NULL ? "missing file, as in `rap resource apply services.yaml`"
                                       : "specify only one file");
     }
-    r.in.file = strcmp(file, "-") == 0 ? "stdin" : file;
+    const char *shown = strcmp(file, "-") == 0 ? "stdin" : file;
     int rc = text_file_read(file, FILE_MAX, &text, &em);
-    rc = rc != 0 ? rc : read_all(&r, &text);
+    rc = rc != 0 ? rc : read_all(&r, shown, buf_blob(&text), &em);
     rc = rc == 0 ? CLI_OK
                  : cli_fail_here(c, rc, "see `rap help resource apply` for an example",
                                  "nothing was applied", &em);
@@ -277,7 +239,7 @@ int cli_run_resource_apply(struct cli *c)
         rc = apply(c, r.m, &r.all[i], &made);
         if (rc != CLI_OK) {
             cli_note(c, "stopped at resource %s (%s:%zu); the resources before it were applied",
-                     r.all[i].name, r.in.file, r.all[i].line);
+                     r.all[i].name, shown, r.all[i].line);
         }
     }
     if (rc == CLI_OK && made && !c->json && !c->dry_run) {

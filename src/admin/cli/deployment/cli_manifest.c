@@ -1,46 +1,79 @@
 #include "admin/cli/deployment/cli_manifest.h"
 
-#include "admin/cli/cli_yaml.h"
 #include "admin/cli/cli_yaml_doc.h"
+#include "admin/cli/deployment/shell_words.h"
 #include "base/text.h"
+#include "wire/workload_canonical.h"
 #include "wire/workload_spec.h"
 
-#define KEYS_MAX 32
-#define VALUE_MAX 2048
+#define KEYS_MAX 64
+
+/* How a key is written in a file. A member of workload_fields without a row is a string, or a list that may also be
+ * written as words in one string. */
+enum shape {
+    SHAPE_PLAIN,
+    SHAPE_COMMAND,     /* a program and its arguments */
+    SHAPE_PAIRS,       /* a mapping, stored as a list of NAME=value */
+    SHAPE_RESTRICTION, /* a list that allows nothing when empty, and everything when absent */
+    SHAPE_GROUP,       /* a mapping whose key K is the member GROUP_K */
+};
+static const struct {
+    const char *key;
+    enum shape shape;
+} shapes[] = {
+    {"run", SHAPE_COMMAND},   {"entrypoint", SHAPE_COMMAND}, {"ready", SHAPE_COMMAND},
+    {"alive", SHAPE_COMMAND}, {"env", SHAPE_PAIRS},          {"secret_env", SHAPE_PAIRS},
+    {"secrets", SHAPE_PAIRS}, {"files", SHAPE_PAIRS},        {"writes", SHAPE_RESTRICTION},
+    {"stop", SHAPE_GROUP},    {"probe", SHAPE_GROUP},        {"limits", SHAPE_GROUP},
+};
 
 struct reading {
-    struct yaml_doc in;
+    struct yaml_file in;
+    struct manifests *all;
     struct manifest *out;
     size_t places;
     struct {
-        char key[24];
+        char key[64];
         size_t line;
     } keys[KEYS_MAX]; /* of the spec, as far as it was read */
     size_t keys_count;
 };
 
-static int take_text(const struct reading *r, const char *key, const yaml_node_t *v,
-                     char out[VALUE_MAX])
+static enum shape shape_of(const char *key)
 {
-    out[0] = '\0';
-    if (v->type != YAML_SCALAR_NODE) {
-        return yaml_wrong(&r->in, yaml_line(v), "%s must be a single string", key);
+    for (size_t i = 0; i < ARRAY_SIZE(shapes); i++) {
+        if (strcmp(shapes[i].key, key) == 0) {
+            return shapes[i].shape;
+        }
     }
-    if (v->data.scalar.length >= VALUE_MAX ||
-        strlen((const char *)v->data.scalar.value) != v->data.scalar.length) {
-        return yaml_wrong(&r->in, yaml_line(v), "%s is longer than %d characters", key,
-                          VALUE_MAX - 1);
-    }
-    (void)snprintf(out, VALUE_MAX, "%s", (const char *)v->data.scalar.value);
-    return 0;
+    return SHAPE_PLAIN;
 }
 
-/* `key:` and nothing behind it, as templates leave it. */
-static bool is_nothing(const yaml_node_t *v)
+/* --- variables --- */
+
+/* The program may expand the variable itself, so this is a warning. Single quotes state that the text is literal. */
+static void warn_of_variable(struct reading *r, const struct yaml_value *v)
 {
-    const char *text = (const char *)v->data.scalar.value;
-    return v->type == YAML_SCALAR_NODE && v->data.scalar.style == YAML_PLAIN_SCALAR_STYLE &&
-           (text[0] == '\0' || strcmp(text, "~") == 0 || strcmp(text, "null") == 0);
+    const struct blob variable = shell_find_variable(v->text);
+    if (variable.len > 0 && !v->single_quoted && r->all->warnings_count < MANIFEST_WARNINGS_MAX) {
+        r->all->warnings[r->all->warnings_count++] = xasprintf(
+            "%s:%zu: %.*s is not expanded, so the program receives it as written; put the value in "
+            "single quotes if that is intended",
+            r->in.name, v->line, (int)variable.len, (const char *)variable.data);
+    }
+}
+
+/* Whether the arguments after this one are probably a script, with variables of its own. */
+static bool starts_script(const char *argument)
+{
+    static const char *const words[] = {"sh", "bash", "dash", "ash", "zsh", "ksh", "-c", "-e"};
+    const char *slash = strrchr(argument, '/');
+    for (size_t i = 0; i < ARRAY_SIZE(words); i++) {
+        if (strcmp(slash == NULL ? argument : slash + 1, words[i]) == 0) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* --- the spec --- */
@@ -49,7 +82,7 @@ static int begin_member(struct reading *r, const char *key, size_t line)
 {
     for (size_t i = 0; i < r->keys_count; i++) {
         if (strcmp(r->keys[i].key, key) == 0) {
-            return yaml_wrong(&r->in, line, "this key is already set on line %zu", r->keys[i].line);
+            return yaml_wrong(&r->in, line, "%s is already set on line %zu", key, r->keys[i].line);
         }
     }
     CHECK(r->keys_count < KEYS_MAX);
@@ -59,90 +92,69 @@ static int begin_member(struct reading *r, const char *key, size_t line)
     return 0;
 }
 
-static int put_texts(struct reading *r, const char *key, const yaml_node_t *list)
+static void put_item(struct reading *r, size_t index, const char *text)
 {
-    char text[VALUE_MAX];
-    int rc = 0;
-    buf_add_str(&r->out->spec, "[");
-    for (const yaml_node_item_t *i = list->data.sequence.items.start;
-         rc == 0 && i < list->data.sequence.items.top; i++) {
-        rc = take_text(r, key, yaml_at(&r->in, *i), text);
-        if (rc == 0) {
-            buf_add_str(&r->out->spec, i == list->data.sequence.items.start ? "" : ", ");
-            workload_put_text(&r->out->spec, text);
-        }
-    }
-    buf_add_str(&r->out->spec, "]");
-    return rc;
+    buf_add_str(&r->out->spec, index == 0 ? "" : ", ");
+    workload_put_text(&r->out->spec, text);
 }
 
-/* A command line as one text: words between blanks, with quotes as shells have them. What only a shell understands is no word,
- * and nobody is to wonder why a pipe does nothing. */
-static int put_words(struct reading *r, size_t line, const char *text)
+static int put_texts(struct reading *r, const char *key, const struct yaml_value *list)
 {
-    char word[VALUE_MAX];
-    size_t len = 0, count = 0;
-    char quote = '\0';
-    bool any = false;
-    buf_add_str(&r->out->spec, "[");
-    for (const char *c = text;; c++) {
-        if (quote != '\0' && *c == '\0') {
-            return yaml_wrong(
-                &r->in, line,
-                "unterminated quote in the workload's command: add the closing quote");
+    bool warns = shape_of(key) == SHAPE_COMMAND || strcmp(key, "env") == 0;
+    char what[80];
+    (void)snprintf(what, sizeof what, "an item of %.60s", key);
+    for (size_t i = 0; i < list->count; i++) {
+        const char *text = "";
+        const int rc = yaml_get_text(&r->in, what, list->entries[i].value, &text);
+        if (rc != 0) {
+            return rc;
         }
-        if (quote == '\0' && (*c == '\0' || *c == ' ' || *c == '\t' || *c == '\n')) {
-            if (any) {
-                word[len] = '\0';
-                buf_add_str(&r->out->spec, count++ == 0 ? "" : ", ");
-                workload_put_text(&r->out->spec, word);
-            }
-            any = false;
-            len = 0;
-            if (*c == '\0') {
-                break;
-            }
-        } else if (quote == *c) {
-            quote = '\0';
-        } else if (quote == '\0' && (*c == '"' || *c == '\'')) {
-            quote = *c;
-            any = true;
-        } else if (quote == '\0' && strchr("|&;<>`$*", *c) != NULL) {
-            return yaml_wrong(&r->in, line,
-                              "%c is a shell metacharacter, but the command does not run in a "
-                              "shell: quote it, or use `run: [/bin/sh, -c, \"...\"]`",
-                              *c);
-        } else {
-            if (*c == '\\' && quote != '\'' && c[1] != '\0') {
-                c++;
-            }
-            word[len++] = *c;
-            any = true;
+        if (warns) {
+            warn_of_variable(r, list->entries[i].value);
         }
+        warns = warns && !starts_script(text);
+        put_item(r, i, text);
     }
-    buf_add_str(&r->out->spec, "]");
     return 0;
 }
 
-/* env: {NAME: value} */
-static int put_variables(struct reading *r, const yaml_node_t *map)
+static int put_words(struct reading *r, const char *key, size_t line, const struct yaml_value *v)
 {
-    int rc = 0;
-    buf_add_str(&r->out->spec, "[");
-    for (const yaml_node_pair_t *p = map->data.mapping.pairs.start;
-         rc == 0 && p < map->data.mapping.pairs.top; p++) {
-        char name[VALUE_MAX], value[VALUE_MAX];
-        rc = take_text(r, "a variable name in env", yaml_at(&r->in, p->key), name);
-        rc = rc != 0 ? rc : take_text(r, name, yaml_at(&r->in, p->value), value);
-        if (rc == 0) {
-            char *both = xasprintf("%s=%s", name, value);
-            buf_add_str(&r->out->spec, p == map->data.mapping.pairs.start ? "" : ", ");
-            workload_put_text(&r->out->spec, both);
-            free(both);
-        }
+    const struct shell_words_options options = {.command = shape_of(key) == SHAPE_COMMAND,
+                                                .folded = v->folded};
+    struct errmsg em = ERRMSG_INIT;
+    struct buf words;
+    buf_init(&words, strlen(v->text) + 1);
+    const int rc = shell_words_split(v->text, options, &words, &em);
+    for (size_t at = 0; rc == 0 && at < words.len; at += strlen((char *)words.data + at) + 1) {
+        put_item(r, at, (char *)words.data + at);
     }
-    buf_add_str(&r->out->spec, "]");
-    return rc;
+    buf_fini(&words);
+    return rc == 0 ? 0 : yaml_wrong(&r->in, line, "%s: %s", key, em.text);
+}
+
+static int put_pairs(struct reading *r, const char *key, const struct yaml_value *map)
+{
+    for (size_t i = 0; i < map->count; i++) {
+        const struct yaml_entry *e = &map->entries[i];
+        const char *text = "";
+        if (strchr(e->key, '=') != NULL) {
+            return yaml_wrong(&r->in, e->line,
+                              "the name \"%.60s\" in %s contains =: write `NAME: value`", e->key,
+                              key);
+        }
+        const int rc = e->value->blank ? 0 : yaml_get_text(&r->in, e->key, e->value, &text);
+        if (rc != 0) {
+            return rc;
+        }
+        if (strcmp(key, "env") == 0) {
+            warn_of_variable(r, e->value);
+        }
+        char *both = xasprintf("%s=%s", e->key, text);
+        put_item(r, i, both);
+        free(both);
+    }
+    return 0;
 }
 
 static bool is_field(const char *key)
@@ -154,31 +166,42 @@ static bool is_field(const char *key)
     return workload_fields[i] != NULL;
 }
 
-static int take_member(struct reading *r, const char *key, size_t line, const yaml_node_t *v)
+/* Templates leave `key:` and `key: {}` behind. An empty command or restriction is not the same as none. */
+static bool is_unset(const char *key, const struct yaml_value *v)
 {
-    char text[VALUE_MAX];
-    if (is_nothing(v)) {
+    const bool is_command = shape_of(key) == SHAPE_COMMAND && workload_field_is_list(key);
+    return v->kind == YAML_NULL ||
+           (yaml_is_empty(v) && shape_of(key) != SHAPE_RESTRICTION && !is_command);
+}
+
+static int take_member(struct reading *r, const char *key, size_t line, const struct yaml_value *v)
+{
+    const enum shape shape = shape_of(key);
+    const char *text = "";
+    if (shape == SHAPE_RESTRICTION && v->kind == YAML_NULL) {
+        return yaml_wrong(&r->in, line,
+                          "%s has no entries: write `%s: []` to allow none, or remove the line to "
+                          "lift the restriction",
+                          key, key);
+    }
+    if (is_unset(key, v)) {
         return 0;
     }
     int rc = begin_member(r, key, line);
     if (rc != 0) {
         return rc;
     }
-    if (v->type == YAML_SEQUENCE_NODE) {
-        return put_texts(r, key, v);
-    }
-    if (v->type == YAML_MAPPING_NODE && strcmp(key, "env") == 0) {
-        return put_variables(r, v);
-    }
-    rc = take_text(r, key, v, text);
-    if (rc != 0) {
+    const bool pairs = v->kind == YAML_MAP && (shape == SHAPE_PAIRS || v->count == 0);
+    const bool words = v->kind == YAML_TEXT && workload_field_is_list(key);
+    if (v->kind != YAML_LIST && !pairs && !words) {
+        rc = yaml_get_text(&r->in, key, v, &text);
+        workload_put_text(&r->out->spec, text);
         return rc;
     }
-    if (workload_field_is_list(key)) {
-        return put_words(r, line, text);
-    }
-    workload_put_text(&r->out->spec, text);
-    return 0;
+    buf_add_str(&r->out->spec, "[");
+    rc = pairs ? put_pairs(r, key, v) : words ? put_words(r, key, line, v) : put_texts(r, key, v);
+    buf_add_str(&r->out->spec, "]");
+    return rc;
 }
 
 /* What files for other programs call it, where no name here is nearly the same. */
@@ -212,48 +235,51 @@ static const char *elsewhere(const char *key)
     return NULL;
 }
 
-/* `stop: {signal: INT}` is the member stop_signal; `stop: 5s` its time. */
-static int take_part(struct reading *r, const char *key, size_t line, const yaml_node_t *v)
+static int refuse_unknown(const struct reading *r, const char *key, size_t line)
 {
-    static const char *const words[] = {"name",       "image", "nodes", "role",   "group",   "run",
-                                        "privileges", "env",   "user",  "dir",    "restart", "stop",
-                                        "ready",      "alive", "probe", "limits", NULL};
-    char name[64];
-    int rc = 0;
-    if (is_field(key)) {
-        return take_member(r, key, line, v);
-    }
-    if (strcmp(key, "stop") == 0 && v->type == YAML_SCALAR_NODE) {
-        return take_member(r, "stop_timeout", line, v);
-    }
-    bool group = strcmp(key, "stop") == 0 || strcmp(key, "probe") == 0 ||
-                 strcmp(key, "limits") == 0;
-    if (group && v->type != YAML_MAPPING_NODE) {
-        return is_nothing(v)
-                   ? 0
-                   : yaml_wrong(&r->in, line,
-                                "%s must be a mapping, such as `limits: {memory: 256M}`", key);
-    }
-    for (const yaml_node_pair_t *p = group ? v->data.mapping.pairs.start : NULL;
-         rc == 0 && group && p < v->data.mapping.pairs.top; p++) {
-        const yaml_node_t *k = yaml_at(&r->in, p->key);
-        (void)snprintf(name, sizeof name, "%.24s_%.32s", key,
-                       k->type == YAML_SCALAR_NODE ? (const char *)k->data.scalar.value : "");
-        rc = is_field(name) ? take_member(r, name, yaml_line(k), yaml_at(&r->in, p->value))
-                            : yaml_wrong(&r->in, yaml_line(k), "%s has no field \"%s\"", key,
-                                         name + strlen(key) + 1);
-    }
-    if (!group && workload_never(key) != NULL) {
+    static const char *const own[] = {"name", "nodes", "role", "group", NULL};
+    if (workload_never(key) != NULL) {
         return yaml_wrong(&r->in, line, "%s", workload_never(key));
     }
-    if (!group && elsewhere(key) != NULL) {
+    if (elsewhere(key) != NULL) {
         return yaml_wrong(&r->in, line, "unknown workload field \"%s\": %s", key, elsewhere(key));
     }
-    if (!group) {
-        const char *near = text_nearest_of(words, blob_str(key));
-        return yaml_wrong(&r->in, line, "unknown workload field \"%.40s\"%s%s%s", key,
-                          near == NULL ? "" : ": did you mean ", near == NULL ? "" : near,
-                          near == NULL ? "" : "?");
+    if (strchr(key, ':') != NULL) {
+        return yaml_wrong(&r->in, line, "expected `key: value`, with a space after the colon");
+    }
+    char typed[41];
+    text_copy(typed, sizeof typed, blob_str(key));
+    const char *near = text_nearest_of(own, blob_str(typed));
+    for (size_t i = 0; i < ARRAY_SIZE(shapes); i++) {
+        near = text_nearest(typed, near, shapes[i].key);
+    }
+    for (size_t i = 0; workload_fields[i] != NULL; i++) {
+        near = text_nearest(typed, near, workload_fields[i]);
+    }
+    return yaml_wrong(&r->in, line, "unknown workload field \"%s\"%s%s%s", typed,
+                      near == NULL ? "" : ": did you mean ", near == NULL ? "" : near,
+                      near == NULL ? "" : "?");
+}
+
+/* `stop: {signal: INT}` is the member stop_signal, and `stop: 5s` is stop_timeout. */
+static int read_group(struct reading *r, const struct yaml_entry *group)
+{
+    const struct yaml_value *v = group->value;
+    int rc = 0;
+    if (strcmp(group->key, "stop") == 0 && v->kind == YAML_TEXT) {
+        return take_member(r, "stop_timeout", group->line, v);
+    }
+    if (v->kind != YAML_MAP && !yaml_is_empty(v)) {
+        return yaml_wrong(&r->in, group->line,
+                          "%s must be a mapping, such as `limits: {memory: 256M}`", group->key);
+    }
+    for (size_t i = 0; rc == 0 && i < v->count; i++) {
+        const struct yaml_entry *e = &v->entries[i];
+        char name[64];
+        (void)snprintf(name, sizeof name, "%.24s_%.32s", group->key, e->key);
+        rc = is_field(name)
+                 ? take_member(r, name, e->line, e->value)
+                 : yaml_wrong(&r->in, e->line, "%s has no field \"%.40s\"", group->key, e->key);
     }
     return rc;
 }
@@ -275,54 +301,105 @@ static int add_place(struct reading *r, size_t line, const char *prefix, const c
     return 0;
 }
 
-static int take_places(struct reading *r, const char *key, const yaml_node_t *v)
+static int take_places(struct reading *r, const char *key, const struct yaml_value *v)
 {
     const char *prefix = strcmp(key, "role") == 0    ? "role:"
                          : strcmp(key, "group") == 0 ? "group:"
                                                      : "";
-    char text[VALUE_MAX];
+    const char *text = "";
     int rc = 0;
-    if (v->type != YAML_SEQUENCE_NODE) {
-        rc = take_text(r, key, v, text);
-        for (char *rest = text, *one; rc == 0 && (one = strsep(&rest, ", ")) != NULL;) {
-            rc = one[0] == '\0' ? 0 : add_place(r, yaml_line(v), prefix, one);
+    if (is_unset(key, v)) {
+        return 0;
+    }
+    if (v->kind != YAML_LIST) {
+        rc = yaml_get_text(&r->in, key, v, &text);
+        char *copy = xstrdup(text);
+        for (char *rest = copy, *one; rc == 0 && (one = strsep(&rest, ", \t\n")) != NULL;) {
+            rc = one[0] == '\0' ? 0 : add_place(r, v->line, prefix, one);
         }
+        free(copy);
         return rc;
     }
-    for (const yaml_node_item_t *i = v->data.sequence.items.start;
-         rc == 0 && i < v->data.sequence.items.top; i++) {
-        rc = take_text(r, key, yaml_at(&r->in, *i), text);
-        rc = rc != 0 ? rc : add_place(r, yaml_line(yaml_at(&r->in, *i)), prefix, text);
+    for (size_t i = 0; rc == 0 && i < v->count; i++) {
+        rc = yaml_get_text(&r->in, key, v->entries[i].value, &text);
+        rc = rc != 0 ? rc : add_place(r, v->entries[i].line, prefix, text);
     }
     return rc;
 }
 
-static int take_pair(struct reading *r, const yaml_node_pair_t *p)
+static int read_name(struct reading *r, const struct yaml_entry *e)
 {
-    const yaml_node_t *v = yaml_at(&r->in, p->value);
-    size_t line = yaml_line(yaml_at(&r->in, p->key));
-    char key[VALUE_MAX], text[VALUE_MAX];
-    int rc = take_text(r, "a key", yaml_at(&r->in, p->key), key);
+    const char *text = "";
+    const int rc = yaml_get_text(&r->in, e->key, e->value, &text);
     if (rc != 0) {
         return rc;
     }
-    if (strcmp(key, "name") == 0) {
-        rc = take_text(r, key, v, text);
-        if (rc == 0 && !text_is_name(text, strlen(text))) {
-            rc = yaml_wrong(
-                &r->in, line,
-                "invalid name \"%.70s\": use 1 to 63 of a-z, 0-9 and -, with no - at either end",
-                text);
-        }
-        if (rc == 0) {
-            (void)snprintf(r->out->name, sizeof r->out->name, "%.63s", text);
-        }
-        return rc;
+    if (!text_is_name(text, strlen(text))) {
+        return yaml_wrong(
+            &r->in, e->line,
+            "invalid name \"%.70s\": use 1 to 63 of a-z, 0-9 and -, with no - at either end", text);
     }
-    if (strcmp(key, "nodes") == 0 || strcmp(key, "role") == 0 || strcmp(key, "group") == 0) {
-        return take_places(r, key, v);
+    (void)snprintf(r->out->name, sizeof r->out->name, "%.63s", text);
+    return 0;
+}
+
+static int take_pair(struct reading *r, const struct yaml_entry *e)
+{
+    if (strcmp(e->key, "name") == 0) {
+        return read_name(r, e);
     }
-    return take_part(r, key, line, v);
+    if (strcmp(e->key, "nodes") == 0 || strcmp(e->key, "role") == 0 ||
+        strcmp(e->key, "group") == 0) {
+        return take_places(r, e->key, e->value);
+    }
+    if (is_field(e->key)) {
+        return take_member(r, e->key, e->line, e->value);
+    }
+    if (shape_of(e->key) == SHAPE_GROUP) {
+        return read_group(r, e);
+    }
+    return yaml_is_extension(e->key) ? 0 : refuse_unknown(r, e->key, e->line);
+}
+
+/* --- the whole manifest --- */
+
+static size_t line_of_member(const struct reading *r, const char *member, size_t otherwise)
+{
+    for (size_t i = 0; i < r->keys_count; i++) {
+        if (strcmp(r->keys[i].key, member) == 0) {
+            return r->keys[i].line;
+        }
+    }
+    return otherwise;
+}
+
+static int refuse_size(const struct reading *r, size_t line)
+{
+    return yaml_wrong(&r->in, line, "the manifest exceeds %d bytes: move long values into a file",
+                      WORKLOAD_MANIFEST_MAX);
+}
+
+/* The reader refuses a repeated key, but env may also be a list of NAME=value. */
+static int check_variables(const struct reading *r, char *const *env, size_t line)
+{
+    for (size_t i = 0; env != NULL && env[i] != NULL; i++) {
+        const size_t len = strcspn(env[i], "=");
+        for (size_t k = 0; k < i; k++) {
+            if (strncmp(env[k], env[i], len + 1) == 0) {
+                return yaml_wrong(&r->in, line, "env sets %.*s more than once", (int)len, env[i]);
+            }
+        }
+    }
+    return 0;
+}
+
+static int make_canonical(struct reading *r, size_t line)
+{
+    struct buf written = r->out->spec;
+    buf_init(&r->out->spec, WORKLOAD_MANIFEST_MAX);
+    const bool fits = workload_manifest_canonical(buf_blob(&written), &r->out->spec);
+    buf_fini(&written);
+    return fits ? 0 : refuse_size(r, line);
 }
 
 static int check(struct reading *r, size_t line)
@@ -340,28 +417,34 @@ static int check(struct reading *r, size_t line)
                           "R` or `group: G`");
     }
     if (r->out->spec.err != 0) {
-        return yaml_wrong(&r->in, line,
-                          "the manifest exceeds %d bytes: move long values into a file",
-                          WORKLOAD_MANIFEST_MAX);
+        return refuse_size(r, line);
     }
-    if (workload_spec_parse(buf_blob(&r->out->spec), &spec, &field, &em) == 0) {
-        workload_spec_fini(&spec);
-        return 0;
+    if (workload_spec_parse(buf_blob(&r->out->spec), &spec, &field, &em) != 0) {
+        return yaml_wrong(&r->in, line_of_member(r, field, line), "%s", em.text);
     }
-    for (size_t i = 0; i < r->keys_count; i++) {
-        line = strcmp(r->keys[i].key, field) == 0 ? r->keys[i].line : line;
+    const int rc = check_variables(r, spec.env, line_of_member(r, "env", line));
+    workload_spec_fini(&spec);
+    return rc != 0 ? rc : make_canonical(r, line);
+}
+
+static bool has_places_of(const struct manifest *a, const struct manifest *b)
+{
+    for (size_t i = 0; b->places[i] != NULL; i++) {
+        size_t k = 0;
+        while (a->places[k] != NULL && strcmp(a->places[k], b->places[i]) != 0) {
+            k++;
+        }
+        if (a->places[k] == NULL) {
+            return false;
+        }
     }
-    return yaml_wrong(&r->in, line, "%s", em.text);
+    return true;
 }
 
 static bool is_same(const struct manifest *a, const struct manifest *b)
 {
-    size_t i = 0;
-    while (a->places[i] != NULL && b->places[i] != NULL &&
-           strcmp(a->places[i], b->places[i]) == 0) {
-        i++;
-    }
-    return a->places[i] == b->places[i] && blob_equal(buf_blob(&a->spec), buf_blob(&b->spec));
+    return has_places_of(a, b) && has_places_of(b, a) &&
+           workload_manifests_equivalent(buf_blob(&a->spec), buf_blob(&b->spec));
 }
 
 /* A copy whose name was forgotten would take the first one's place. The same file may be named twice. */
@@ -376,106 +459,50 @@ static int check_name(struct reading *r, size_t line, const struct manifests *al
     return 0;
 }
 
-static int take_document(struct reading *r, const yaml_node_t *root, struct manifests *all)
+static int take_document(struct reading *r, const struct yaml_value *root, struct manifests *all)
 {
     int rc = 0;
-    if (root->type != YAML_MAPPING_NODE) {
-        return yaml_wrong(&r->in, yaml_line(root),
-                          "expected `name: value`, with a space after the colon");
+    if (root->kind != YAML_MAP) {
+        return yaml_wrong(&r->in, root->line,
+                          "expected `key: value`, with a space after the colon");
     }
     if (all->count == MANIFESTS_MAX) {
-        return yaml_wrong(&r->in, yaml_line(root),
-                          "too many workloads (the limit is %d per command)", MANIFESTS_MAX);
+        return yaml_wrong(&r->in, root->line, "too many workloads (the limit is %d per command)",
+                          MANIFESTS_MAX);
     }
     r->out = &all->all[all->count++];
+    *r->out = (struct manifest){.name = ""};
     r->places = r->keys_count = 0;
     buf_init(&r->out->spec, WORKLOAD_MANIFEST_MAX);
     buf_add_str(&r->out->spec, "{");
-    for (const yaml_node_pair_t *p = root->data.mapping.pairs.start;
-         rc == 0 && p < root->data.mapping.pairs.top; p++) {
-        rc = take_pair(r, p);
+    for (size_t i = 0; rc == 0 && i < root->count; i++) {
+        rc = take_pair(r, &root->entries[i]);
     }
     buf_add_str(&r->out->spec, "}");
-    rc = rc != 0 ? rc : check(r, yaml_line(root));
-    return rc != 0 ? rc : check_name(r, yaml_line(root), all);
-}
-
-static int take_all(struct reading *r, yaml_parser_t *parser, struct manifests *ret)
-{
-    const size_t before = ret->count;
-    for (;;) {
-        int rc = yaml_load(&r->in, parser);
-        if (rc != 0) {
-            return rc;
-        }
-        const yaml_node_t *root = yaml_document_get_root_node(&r->in.doc);
-        rc = root == NULL || is_nothing(root) ? 0 : take_document(r, root, ret);
-        yaml_document_delete(&r->in.doc);
-        if (rc != 0) {
-            return rc;
-        }
-        if (root == NULL) {
-            return ret->count > before ? 0 : yaml_wrong(&r->in, 1, "the file defines no workloads");
-        }
-    }
-}
-
-/* JSON may be indented with tabs, which mean nothing there. */
-static int calm_tabs(const char *file, struct buf *text, struct errmsg *em)
-{
-    size_t at = 0;
-    while (at < text->len && strchr(" \t\r\n", text->data[at]) != NULL && text->data[at] != '\0') {
-        at++;
-    }
-    if (at == text->len || text->data[at] != '{') {
-        return cli_yaml_refuse_tabs(file, text->data, text->len, em);
-    }
-    for (; at < text->len; at++) {
-        text->data[at] = text->data[at] == '\t' ? ' ' : text->data[at];
-    }
-    return 0;
-}
-
-/* Copied from a page, with what is the page's: its marks for code, and spaces that are no plain ones. */
-static int refuse_pasted(const char *file, struct blob text, struct errmsg *em)
-{
-    size_t line = 1;
-    for (size_t i = 0; i < text.len; i++) {
-        const char *c = (const char *)text.data + i;
-        size_t left = text.len - i;
-        if (left >= 3 && memcmp(c, "```", 3) == 0 && (i == 0 || c[-1] == '\n')) {
-            return errmsg_set(em, -ERR_INVALID,
-                              "%s:%zu: remove the ``` line, which is a Markdown code fence", file,
-                              line);
-        }
-        if (left >= 2 && memcmp(c, "\xc2\xa0", 2) == 0 && i > 0 && strchr(":- \n", c[-1]) != NULL) {
-            return errmsg_set(em, -ERR_INVALID,
-                              "%s:%zu: the line contains a non-breaking space, probably copied "
-                              "from a web page: replace it with a normal space",
-                              file, line);
-        }
-        line += *c == '\n';
-    }
-    return 0;
+    rc = rc != 0 ? rc : check(r, root->line);
+    return rc != 0 ? rc : check_name(r, root->line, all);
 }
 
 int manifests_parse(const char *file, struct blob text, struct manifests *ret, struct errmsg *em)
 {
-    struct reading r = {.in = {.file = file, .em = em}};
-    yaml_parser_t parser;
-    struct buf copy;
-    buf_init(&copy, text.len + 1);
-    buf_add(&copy, text.data, text.len);
-    int rc = refuse_pasted(file, text, em);
-    rc = rc != 0 ? rc : calm_tabs(file, &copy, em);
-    if (rc == 0) {
-        CHECK(yaml_parser_initialize(&parser));
-        yaml_parser_set_input_string(&parser, copy.data, copy.len);
-        rc = take_all(&r, &parser, ret);
-        yaml_parser_delete(&parser);
+    struct reading r = {.all = ret};
+    int rc = yaml_file_parse(file, text, &r.in, em);
+    if (rc == 0 && r.in.documents.count == 0) {
+        rc = yaml_wrong(&r.in, 1, "the file defines no workloads");
     }
-    buf_fini(&copy);
+    for (size_t i = 0; rc == 0 && i < r.in.documents.count; i++) {
+        rc = take_document(&r, r.in.documents.entries[i].value, ret);
+    }
+    yaml_file_fini(&r.in);
     return rc;
+}
+
+void manifest_keep_stored_spelling(struct manifest *m, struct blob stored)
+{
+    if (stored.len <= m->spec.max && workload_manifests_equivalent(buf_blob(&m->spec), stored)) {
+        buf_clear(&m->spec);
+        buf_add(&m->spec, stored.data, stored.len);
+    }
 }
 
 void manifests_fini(struct manifests *m)
@@ -486,5 +513,8 @@ void manifests_fini(struct manifests *m)
             free(m->all[i].places[k]);
         }
     }
-    m->count = 0;
+    for (size_t i = 0; i < m->warnings_count; i++) {
+        free(m->warnings[i]);
+    }
+    m->count = m->warnings_count = 0;
 }

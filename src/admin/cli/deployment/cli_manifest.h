@@ -8,6 +8,7 @@
 #include "wire/limits.h"
 
 #define MANIFESTS_MAX 64
+#define MANIFEST_WARNINGS_MAX 16
 
 struct manifest {
     char name[NAME_MAX_BYTES + 1];
@@ -17,10 +18,15 @@ struct manifest {
 struct manifests {
     struct manifest all[MANIFESTS_MAX];
     size_t count;
+    char *warnings[MANIFEST_WARNINGS_MAX]; /* the first ones, each with its file and line */
+    size_t warnings_count;
 };
 
-/* Adds to ret, which begins with count 0 and ends with manifests_fini, after errors too. file: for messages. */
+/* Adds to ret, which begins zeroed and ends with manifests_fini, after errors too. file: for messages. */
 int manifests_parse(const char *file, struct blob text, struct manifests *ret, struct errmsg *em);
 void manifests_fini(struct manifests *m);
+
+/* Replaces the spec with `stored` if both mean the same. Nodes compare manifests as bytes. */
+void manifest_keep_stored_spelling(struct manifest *m, struct blob stored);
 
 #endif

@@ -39,6 +39,27 @@ static bool waits_for(struct cli *c)
            cli_get(c, "rollout") == NULL;
 }
 
+/* Below level 30 the authorities store the bytes that they receive, and other bytes restart the workload. */
+static int keep_stored_spelling(struct cli *c, struct manifest *m)
+{
+    char stored[WORKLOAD_MANIFEST_MAX + 1];
+    struct buf path, doc;
+    util_path(&path, "/v1/workloads/", m->name, "");
+    buf_init(&doc, CLIENT_DOC_MAX);
+    int rc = client_once(c, "GET", buf_cstr(&path), blob_of(NULL, 0), NULL, c->timeout_ms, &doc);
+    if (rc != 0 && rc != -ERR_NOT_FOUND && rc != -ERR_DENIED && rc != -ERR_INVALID) {
+        buf_clear(&doc);
+        rc = client_get(c, &path, &doc); /* retries, and reports the error */
+    } else {
+        rc = CLI_OK;
+    }
+    mp_find_str(buf_blob(&doc), "manifest", stored, sizeof stored);
+    manifest_keep_stored_spelling(m, blob_str(stored));
+    buf_fini(&doc);
+    buf_fini(&path);
+    return rc;
+}
+
 static int send_one(struct cli *c, const struct manifest *m)
 {
     struct util_body body;
@@ -235,6 +256,12 @@ int cli_run_workload_apply(struct cli *c)
     bool waits = waits_for(c);
     int worst = CLI_OK;
     int rc = read_files(c, &all);
+    for (size_t i = 0; rc == CLI_OK && i < all.warnings_count; i++) {
+        cli_note(c, "%s", all.warnings[i]);
+    }
+    for (size_t i = 0; rc == CLI_OK && i < all.count; i++) {
+        rc = keep_stored_spelling(c, &all.all[i]);
+    }
     for (size_t i = 0; rc == CLI_OK && i < all.count; i++) {
         rc = send_one(c, &all.all[i]);
     }

@@ -5,6 +5,7 @@
 #include "pki/statement.h"
 #include "wire/messages/fault_msg.h"
 #include "wire/method.h"
+#include "base/quantity.h"
 
 /* --- whether there may be any --- */
 
@@ -75,7 +76,8 @@ int cli_run_fault_inject(struct cli *c)
 {
     static const struct {
         const char *option, *key;
-    } texts[] = {{"amount", "amount"}, {"for", "for"}, {"why", "reason"}};
+        bool may_be_duration;
+    } texts[] = {{"amount", "amount", true}, {"for", "for", true}, {"why", "reason", false}};
     struct buf path;
     struct util_body body;
     int64_t ms;
@@ -89,8 +91,10 @@ int cli_run_fault_inject(struct cli *c)
     put_nodes(c, &body, "nodes");
     put_nodes(c, &body, "from");
     for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {
-        if (cli_get(c, texts[i].option) != NULL) {
-            mp_doc_str(&body.w, &body.d, texts[i].key, cli_get(c, texts[i].option));
+        const char *text = cli_get(c, texts[i].option);
+        if (text != NULL) {
+            mp_doc_str(&body.w, &body.d, texts[i].key,
+                       texts[i].may_be_duration ? QUANTITY_API_DURATION(text) : text);
         }
     }
     if (cli_get(c, "one-way") != NULL) {

@@ -4,6 +4,7 @@
 #include "admin/cli/fault_injection/fault_load.h"
 
 #include "base/clock.h"
+#include "base/quantity.h"
 #include "base/text_file.h"
 #include "wire/messages/fault_msg.h"
 
@@ -172,12 +173,12 @@ static int inject(struct run *r, const struct scenario_step *s)
     resolve(&v, s->from, &from);
     util_body_begin(&body);
     mp_doc_str(&body.w, &body.d, "kind", s->word);
-    mp_doc_str(&body.w, &body.d, "for", s->lasts);
+    mp_doc_str(&body.w, &body.d, "for", QUANTITY_API_DURATION(s->lasts));
     mp_doc_str(&body.w, &body.d, "reason", r->s->name);
     put_list(&body, "nodes", &nodes);
     put_list(&body, "from", &from);
     if (s->amount[0] != '\0') {
-        mp_doc_str(&body.w, &body.d, "amount", s->amount);
+        mp_doc_str(&body.w, &body.d, "amount", QUANTITY_API_DURATION(s->amount));
     }
     if (s->one_way) {
         mp_doc_bool(&body.w, &body.d, "one_way", true);
@@ -268,7 +269,7 @@ static int open_stream(struct run *r, const struct scenario_step *s)
     if (rc == CLI_OK) {
         buf_init(&to, 4096);
         resolve(&v, s->word, &to);
-        CHECK(clock_parse_duration(s->lasts, &ms) == 0); /* looked at by scenario_parse */
+        CHECK(quantity_parse_duration(s->lasts, &ms) == 0); /* looked at by scenario_parse */
         fault_load_stream(r->load, buf_cstr(&to), ms);
         say(r, "", "opened a stream to %s for %s", buf_cstr(&to), s->lasts);
         buf_fini(&to);

@@ -1,40 +1,55 @@
 #include "admin/cli/fault_injection/cli_scenario.h"
 
-#include "admin/cli/cli_yaml.h"
 #include "admin/cli/cli_yaml_doc.h"
-#include "base/clock.h"
+#include "base/quantity.h"
 #include "base/text.h"
 
 #define STREAM_MS_MAX 90000
 
 struct reading {
-    struct yaml_doc in;
+    struct yaml_file in;
 };
 
-static int take_text(const struct reading *r, const char *key, const yaml_node_t *v, char *out,
-                     size_t size)
+static int take_text(const struct reading *r, const char *key, const struct yaml_value *v,
+                     char *out, size_t size)
 {
-    if (v->type != YAML_SCALAR_NODE || v->data.scalar.length == 0 ||
-        v->data.scalar.length >= size ||
-        strlen((const char *)v->data.scalar.value) != v->data.scalar.length) {
-        return yaml_wrong(&r->in, yaml_line(v),
-                          "%s must be a single value of at most %zu characters", key, size - 1);
+    const char *text = "";
+    const int rc = yaml_get_text(&r->in, key, v, &text);
+    if (rc != 0) {
+        return rc;
     }
-    (void)snprintf(out, size, "%s", (const char *)v->data.scalar.value);
+    if (text[0] == '\0' || strlen(text) >= size) {
+        return yaml_wrong(&r->in, v->line, "%s must be a single value of at most %zu characters",
+                          key, size - 1);
+    }
+    (void)snprintf(out, size, "%s", text);
     return 0;
 }
 
-static int take_flag(const struct reading *r, const char *key, const yaml_node_t *v, bool *ret)
+/* Reads "a1,a2" or a list of names as names separated by commas. */
+static int read_names(const struct reading *r, const char *key, const struct yaml_value *v,
+                      char out[SCENARIO_WORD_MAX])
 {
-    char text[8];
-    int rc = take_text(r, key, v, text, sizeof text);
-    return rc != 0 || cli_yaml_flag(text, ret)
-               ? rc
-               : yaml_wrong(&r->in, yaml_line(v), "%s must be true or false", key);
+    if (v->kind != YAML_LIST) {
+        return take_text(r, key, v, out, SCENARIO_WORD_MAX);
+    }
+    int rc = 0;
+    for (size_t i = 0; rc == 0 && i < v->count; i++) {
+        size_t len = strlen(out);
+        if (len + 2 >= SCENARIO_WORD_MAX) {
+            return yaml_wrong(&r->in, v->line, "%s lists too many nodes", key);
+        }
+        if (i > 0) {
+            out[len++] = ',';
+        }
+        rc = take_text(r, key, v->entries[i].value, out + len, SCENARIO_WORD_MAX - len);
+    }
+    return rc;
 }
 
 /* "leader within 10s" */
-static int take_expectation(const struct reading *r, const yaml_node_t *v, struct scenario_step *s)
+static int take_expectation(const struct reading *r, const struct yaml_value *v,
+                            struct scenario_step *s)
 {
     static const struct {
         const char *text;
@@ -55,8 +70,8 @@ static int take_expectation(const struct reading *r, const yaml_node_t *v, struc
     int64_t ms = 0;
     if (within != NULL) {
         *within = '\0';
-        if (clock_parse_duration(within + strlen(" within "), &ms) != 0 || ms == 0) {
-            return yaml_wrong(&r->in, yaml_line(v),
+        if (quantity_parse_duration(within + strlen(" within "), &ms) != 0 || ms == 0) {
+            return yaml_wrong(&r->in, v->line,
                               "\"within\" must be followed by a duration such as 10s");
         }
     }
@@ -70,41 +85,37 @@ static int take_expectation(const struct reading *r, const yaml_node_t *v, struc
         }
         best = text_nearest(text, best, known[i].text);
     }
-    return yaml_wrong(&r->in, yaml_line(v),
+    return yaml_wrong(&r->in, v->line,
                       "unknown expectation \"%.80s\": use \"leader within T\", \"refused in the "
                       "minority\", \"nothing acknowledged is lost\" or \"streams survive\"%s%s",
                       text, best == NULL ? "" : "; did you mean ", best == NULL ? "" : best);
 }
 
-static int take_wait(const struct reading *r, const yaml_node_t *v, struct scenario_step *s)
+static int take_wait(const struct reading *r, const struct yaml_value *v, struct scenario_step *s)
 {
     char text[32];
     int rc = take_text(r, "wait", v, text, sizeof text);
-    return rc != 0 || clock_parse_duration(text, &s->ms) == 0
+    return rc != 0 || quantity_parse_duration(text, &s->ms) == 0
                ? rc
-               : yaml_wrong(&r->in, yaml_line(v), "wait must be a duration such as 5s");
+               : yaml_wrong(&r->in, v->line, "wait must be a duration such as 5s");
 }
 
-static int take_pair(const struct reading *r, const char *key, const yaml_node_t *v,
+static int take_pair(const struct reading *r, const char *key, const struct yaml_value *v,
                      struct scenario_step *s, unsigned *acts)
 {
-    const struct {
-        const char *key;
-        char *out;
-        size_t size;
-    } texts[] = {{"nodes", s->nodes, sizeof s->nodes},
-                 {"from", s->from, sizeof s->from},
-                 {"amount", s->amount, sizeof s->amount},
-                 {"for", s->lasts, sizeof s->lasts}};
     static const char *const words[] = {"inject", "clear",  "wait",
                                         "leader", "stream", "expect"}; /* enum step_kind */
-    for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {
-        if (strcmp(key, texts[i].key) == 0) {
-            return take_text(r, key, v, texts[i].out, texts[i].size);
-        }
+    if (strcmp(key, "nodes") == 0 || strcmp(key, "from") == 0) {
+        return read_names(r, key, v, strcmp(key, "from") == 0 ? s->from : s->nodes);
+    }
+    if (strcmp(key, "amount") == 0) {
+        return take_text(r, key, v, s->amount, sizeof s->amount);
+    }
+    if (strcmp(key, "for") == 0) {
+        return take_text(r, key, v, s->lasts, sizeof s->lasts);
     }
     if (strcmp(key, "one_way") == 0 || strcmp(key, "force") == 0) {
-        return take_flag(r, key, v, strcmp(key, "force") == 0 ? &s->force : &s->one_way);
+        return yaml_get_flag(&r->in, key, v, strcmp(key, "force") == 0 ? &s->force : &s->one_way);
     }
     for (size_t i = 0; i < ARRAY_SIZE(words); i++) {
         if (strcmp(key, words[i]) == 0) {
@@ -115,7 +126,7 @@ static int take_pair(const struct reading *r, const char *key, const yaml_node_t
                                             : take_text(r, key, v, s->word, sizeof s->word);
         }
     }
-    return yaml_wrong(&r->in, yaml_line(v), "unknown step field \"%.64s\"", key);
+    return yaml_wrong(&r->in, v->line, "unknown step field \"%.64s\"", key);
 }
 
 static int check_step(const struct reading *r, const struct scenario_step *s, unsigned acts)
@@ -129,8 +140,12 @@ static int check_step(const struct reading *r, const struct scenario_step *s, un
         return yaml_wrong(&r->in, s->line, "an inject step requires `nodes` and `for`");
     }
     int64_t ms;
+    if (s->kind == STEP_INJECT && quantity_parse_duration(s->lasts, &ms) != 0) {
+        return yaml_wrong(&r->in, s->line, "`for` must be a duration such as 10s, not \"%s\"",
+                          s->lasts);
+    }
     if (s->kind == STEP_STREAM &&
-        (clock_parse_duration(s->lasts, &ms) != 0 || ms < 1000 || ms > STREAM_MS_MAX)) {
+        (quantity_parse_duration(s->lasts, &ms) != 0 || ms < 1000 || ms > STREAM_MS_MAX)) {
         return yaml_wrong(&r->in, s->line, "a stream step requires `for`, between 1s and 90s");
     }
     if (s->kind == STEP_LEADER && strcmp(s->word, "here") != 0 &&
@@ -158,22 +173,19 @@ static int check_stream(const struct reading *r, const struct scenario *all,
                : 0;
 }
 
-static int take_step(struct reading *r, const yaml_node_t *n, struct scenario *out)
+static int take_step(struct reading *r, const struct yaml_value *n, struct scenario *out)
 {
     unsigned acts = 0;
     int rc = 0;
-    if (n->type != YAML_MAPPING_NODE || out->count == SCENARIO_STEPS_MAX) {
-        return yaml_wrong(&r->in, yaml_line(n),
+    if (n->kind != YAML_MAP || out->count == SCENARIO_STEPS_MAX) {
+        return yaml_wrong(&r->in, n->line,
                           "expected at most %d steps, each a mapping such as `- inject: partition`",
                           SCENARIO_STEPS_MAX);
     }
     struct scenario_step *s = &out->steps[out->count++];
-    s->line = (unsigned)yaml_line(n);
-    for (const yaml_node_pair_t *p = n->data.mapping.pairs.start;
-         rc == 0 && p < n->data.mapping.pairs.top; p++) {
-        char key[64];
-        rc = take_text(r, "a key", yaml_at(&r->in, p->key), key, sizeof key);
-        rc = rc != 0 ? rc : take_pair(r, key, yaml_at(&r->in, p->value), s, &acts);
+    s->line = (unsigned)n->line;
+    for (size_t i = 0; rc == 0 && i < n->count; i++) {
+        rc = take_pair(r, n->entries[i].key, n->entries[i].value, s, &acts);
     }
     rc = rc != 0 ? rc : check_step(r, s, acts);
     return rc != 0 ? rc : check_stream(r, out, s);
@@ -181,26 +193,26 @@ static int take_step(struct reading *r, const yaml_node_t *n, struct scenario *o
 
 static int take_all(struct reading *r, struct scenario *out)
 {
-    const yaml_node_t *root = yaml_document_get_root_node(&r->in.doc);
-    if (root == NULL || root->type != YAML_MAPPING_NODE) {
+    const struct yaml_value *root = NULL;
+    int rc = yaml_only_document(&r->in, &root);
+    if (rc != 0) {
+        return rc;
+    }
+    if (root == NULL || root->kind != YAML_MAP) {
         return yaml_wrong(&r->in, 1, "a scenario must have a name and steps");
     }
-    for (const yaml_node_pair_t *p = root->data.mapping.pairs.start;
-         p < root->data.mapping.pairs.top; p++) {
-        const yaml_node_t *v = yaml_at(&r->in, p->value);
-        char key[64];
-        int rc = take_text(r, "a key", yaml_at(&r->in, p->key), key, sizeof key);
-        if (rc == 0 && strcmp(key, "name") == 0) {
-            rc = take_text(r, key, v, out->name, sizeof out->name);
-        } else if (rc == 0 && strcmp(key, "steps") == 0 && v->type == YAML_SEQUENCE_NODE) {
-            for (const yaml_node_item_t *i = v->data.sequence.items.start;
-                 rc == 0 && i < v->data.sequence.items.top; i++) {
-                rc = take_step(r, yaml_at(&r->in, *i), out);
+    for (const struct yaml_entry *e = root->entries; e != NULL && e < root->entries + root->count;
+         e++) {
+        if (strcmp(e->key, "name") == 0) {
+            rc = take_text(r, e->key, e->value, out->name, sizeof out->name);
+        } else if (strcmp(e->key, "steps") == 0 && e->value->kind == YAML_LIST) {
+            for (size_t i = 0; rc == 0 && i < e->value->count; i++) {
+                rc = take_step(r, e->value->entries[i].value, out);
             }
-        } else if (rc == 0) {
+        } else if (!yaml_is_extension(e->key)) {
             rc = yaml_wrong(
-                &r->in, yaml_line(v),
-                "unexpected \"%.40s\": a scenario consists of a name and a list of steps", key);
+                &r->in, e->line,
+                "unexpected \"%.40s\": a scenario consists of a name and a list of steps", e->key);
         }
         if (rc != 0) {
             return rc;
@@ -211,25 +223,12 @@ static int take_all(struct reading *r, struct scenario *out)
 
 int scenario_parse(const char *file, struct blob text, struct scenario *ret, struct errmsg *em)
 {
-    struct reading r = {.in = {.file = file, .em = em}};
-    yaml_parser_t parser;
-    struct buf copy;
+    struct reading r;
     *ret = (struct scenario){.name = "scenario"};
-    buf_init(&copy, text.len + 1);
-    buf_add(&copy, text.data, text.len);
-    int rc = cli_yaml_refuse_tabs(file, copy.data, copy.len, em);
-    if (rc != 0) {
-        buf_fini(&copy);
-        return rc;
-    }
-    CHECK(yaml_parser_initialize(&parser));
-    yaml_parser_set_input_string(&parser, copy.data, copy.len);
-    rc = yaml_load(&r.in, &parser);
+    int rc = yaml_file_parse(file, text, &r.in, em);
     if (rc == 0) {
         rc = take_all(&r, ret);
-        yaml_document_delete(&r.in.doc);
     }
-    yaml_parser_delete(&parser);
-    buf_fini(&copy);
+    yaml_file_fini(&r.in);
     return rc;
 }

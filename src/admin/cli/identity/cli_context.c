@@ -5,6 +5,7 @@
 #include "client/login/renewal.h"
 
 #include "base/clock.h"
+#include "base/quantity.h"
 #include "pki/person.h"
 
 #include <unistd.h>
@@ -129,7 +130,7 @@ static int bind_device(struct cli *c, struct remote *r, const struct shown_code 
     mp_doc_hex(&body.w, &body.d, "signature", blob_of(signature, sizeof signature));
     mp_doc_str(&body.w, &body.d, "name", name);
     if (cli_get(c, "for") != NULL) {
-        mp_doc_str(&body.w, &body.d, "for", cli_get(c, "for"));
+        mp_doc_str(&body.w, &body.d, "for", QUANTITY_API_DURATION(cli_get(c, "for")));
     }
     if (hash == code->key_hash) { /* an authority that knows it knows these fields */
         access_code_sign(&bind, code->key, signature);

@@ -6,6 +6,7 @@
 #include "admin/cli/identity/touch.h"
 #include "client/login/renewal.h"
 #include "base/clock.h"
+#include "base/quantity.h"
 
 #include "pki/id_token.h"
 #include "pki/totp.h"
@@ -143,7 +144,7 @@ static int ask_cluster(struct cli *c, struct buf *doc)
     mp_doc_str(&body.w, &body.d, "name", name);
     mp_doc_str(&body.w, &body.d, "login", c->remote->at.login);
     if (cli_get(c, "for") != NULL) {
-        mp_doc_str(&body.w, &body.d, "for", cli_get(c, "for"));
+        mp_doc_str(&body.w, &body.d, "for", QUANTITY_API_DURATION(cli_get(c, "for")));
     }
     return context_post(c, "/v1/login/factor", &body, doc);
 }

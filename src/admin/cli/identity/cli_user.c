@@ -2,6 +2,7 @@
 #include "admin/cli/cli_util.h"
 #include "admin/cli/remote.h"
 
+#include "base/quantity.h"
 #include "base/rng.h"
 #include "pki/code_key.h"
 #include "pki/login_code.h"
@@ -52,7 +53,7 @@ static int put_code(struct cli *c, struct util_body *b, char code[LOGIN_CODE_TEX
     }
     const char *ttl = code_life(c);
     if (ttl != NULL) {
-        mp_doc_str(&b->w, &b->d, "ttl", ttl);
+        mp_doc_str(&b->w, &b->d, "ttl", QUANTITY_API_DURATION(ttl));
     }
     if (cli_get(c, "robot") != NULL) {
         mp_doc_bool(&b->w, &b->d, "robot", true);

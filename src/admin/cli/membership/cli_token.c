@@ -1,5 +1,6 @@
 #include "admin/cli/cli_util.h"
 
+#include "base/quantity.h"
 #include "base/rng.h"
 #include "base/text.h"
 #include "pki/pki.h"
@@ -125,7 +126,8 @@ static int request_body(struct cli *c, const uint8_t secret[32], struct util_bod
         return cli_usage(c, NULL, "--ttl: must be between 1s and 30d");
     }
     pki_sha256(blob_of(secret, 32), hash);
-    mp_doc_str(&b->w, &b->d, "ttl", cli_get(c, "ttl") == NULL ? "1h" : cli_get(c, "ttl"));
+    mp_doc_str(&b->w, &b->d, "ttl",
+               cli_get(c, "ttl") == NULL ? "1h" : QUANTITY_API_DURATION(cli_get(c, "ttl")));
     mp_doc_int(&b->w, &b->d, "max_uses", uses);
     if (cli_get(c, "name") != NULL) {
         mp_doc_str(&b->w, &b->d, "name", cli_get(c, "name"));

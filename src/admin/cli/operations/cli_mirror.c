@@ -2,6 +2,7 @@
 #include "admin/cli/cli_util.h"
 
 #include "base/clock.h"
+#include "base/quantity.h"
 
 #define PATH "/v1/mirror"
 #define POLL_MS 200
@@ -142,7 +143,7 @@ int cli_run_mirror_enable(struct cli *c)
         mp_doc_str(&b.w, &b.d, "mode", cli_get(c, "mode"));
     }
     if (cli_get(c, "max-lag") != NULL) {
-        mp_doc_str(&b.w, &b.d, "max_lag", cli_get(c, "max-lag"));
+        mp_doc_str(&b.w, &b.d, "max_lag", QUANTITY_API_DURATION(cli_get(c, "max-lag")));
     }
     if (cli_get(c, "allow-insecure") != NULL) {
         mp_doc_bool(&b.w, &b.d, "allow_insecure", true);

@@ -10,6 +10,7 @@
 #include "authority/nouns/references.h"
 #include "base/text.h"
 #include "pki/pki.h"
+#include "wire/workload_canonical.h"
 #include "wire/workload_spec.h"
 
 int fsm_workload_place_config(struct fsm_ctx *x, const char *kind, const char *ref)
@@ -221,6 +222,28 @@ static int audit(struct fsm_ctx *x, const char *event, const char *id, bool on_i
     return rc;
 }
 
+/* Nodes, rollouts and approval digests compare manifests as bytes. If the workload or its rollout has a manifest with
+ * the same meaning, this function copies that manifest to `stored` and points b->manifest to it. */
+static int keep_stored_spelling(struct fsm_ctx *x, const char *id, struct workload_apply *b,
+                                char stored[WORKLOAD_MANIFEST_MAX + 1])
+{
+    int rc;
+    struct db_stmt *st = db_prepare(
+        x->db, "SELECT manifest, 0 AS place FROM workloads WHERE id = ?1 UNION ALL SELECT manifest,"
+               " 1 FROM rollouts WHERE workload_id = ?1 AND manifest IS NOT NULL ORDER BY place");
+    db_bind_text(st, id);
+    while ((rc = db_step(st)) == 1) {
+        const struct blob manifest = blob_str(db_col_text(st, "manifest"));
+        if (workload_manifests_equivalent(manifest, b->manifest)) {
+            text_copy(stored, WORKLOAD_MANIFEST_MAX + 1, manifest);
+            b->manifest = blob_str(stored);
+            break;
+        }
+    }
+    db_done(st);
+    return rc;
+}
+
 COMMAND(workload_apply, IN_CLUSTER, WIDENS, .judge = judge_apply,
         .asked = {ASKED(workload_apply, workload, apply, FRESH(workload_id), TEXT(name, "name"),
                         TEXT(manifest, "manifest"), LIST(nodes, "nodes"), FLAG(rollout, "rollout"),
@@ -237,6 +260,15 @@ int fsm_workload_apply(struct fsm_ctx *x, const struct workload_apply *b)
     int known = place_find_row(x, "SELECT id FROM workloads WHERE name = ?", b->name, id);
     if (known == 0) {
         (void)fsm_id(&b->workload_id, id);
+    }
+    char stored[WORKLOAD_MANIFEST_MAX + 1];
+    struct workload_apply respelled = *b;
+    if (known > 0 && x->v->level >= LEVEL_30) {
+        const int found = keep_stored_spelling(x, id, &respelled, stored);
+        if (found < 0) {
+            return found;
+        }
+        b = &respelled;
     }
     int rc = known < 0 ? known : workload_check_room(x, id, b->manifest.len);
     if (rc == 0 && b->rollout) {

@@ -1,0 +1,45 @@
+/* The YAML reader, and the formats that are built on it. */
+#include "fuzz/fuzz.h"
+
+#include "admin/cli/cli_yaml.h"
+#include "admin/cli/deployment/cli_manifest.h"
+#include "admin/cli/fault_injection/cli_scenario.h"
+#include "wire/workload_canonical.h"
+#include "wire/workload_spec.h"
+
+static void check_canonical(struct blob manifest)
+{
+    struct workload_spec spec;
+    struct buf again;
+    CHECK(workload_spec_parse(manifest, &spec, NULL, NULL) == 0);
+    workload_spec_fini(&spec);
+    buf_init(&again, WORKLOAD_MANIFEST_MAX);
+    CHECK(workload_manifest_canonical(manifest, &again));
+    CHECK(blob_equal(manifest, buf_blob(&again)));
+    buf_fini(&again);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    static struct manifests manifests;
+    static struct scenario scenario;
+    static struct cli_yaml config;
+    const struct blob text = blob_of(data, size);
+    struct errmsg em = ERRMSG_INIT;
+
+    const int rc = manifests_parse("f", text, &manifests, &em);
+    CHECK(rc == 0 || strncmp(em.text, "f:", 2) == 0);
+    for (size_t i = 0; rc == 0 && i < manifests.count; i++) {
+        check_canonical(buf_blob(&manifests.all[i].spec));
+    }
+    manifests_fini(&manifests);
+    CHECK(scenario_parse("f", text, &scenario, &em) == 0 || strncmp(em.text, "f:", 2) == 0);
+    CHECK(cli_yaml_parse("f", text, cli_find("agent", "run"), &config, &em) == 0 ||
+          strncmp(em.text, "f:", 2) == 0);
+    cli_yaml_fini(&config);
+
+    /* The state machine compares manifests that no reader has checked. */
+    const struct blob other = blob_str("{\"run\": [\"x\"]}");
+    CHECK(workload_manifests_equivalent(text, other) == workload_manifests_equivalent(other, text));
+    return 0;
+}
