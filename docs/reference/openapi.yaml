@@ -639,6 +639,7 @@ components:
       number of the last permission to inject faults"}, local_admin: {type: [string, 'null'], description: "full, or
       read-only if root on an authority cannot make changes and users must sign them"},
       factors: {type: [string, 'null'], description: "The MFA policy: optional, privileged or required"},
+      workloads: {type: [string, 'null'], description: "The workload policy: any or signed"},
       local_admin_seq: {type: [integer, 'null'], description: "The sequence number of the owner's last change of
       local_admin"}, nodes_by_health: {type: [object, 'null']}, memberships: {type: [object, 'null']},
       role_coverage: {type: [array, 'null'], items: {type: object}}, quorum: {type: [object, 'null'], description: "The
@@ -1122,8 +1123,9 @@ components:
       systems: {type: [array, 'null'], items: {type: string}}, blocked: {type: [boolean, 'null']},
       created_at: {type: [string, 'null'], format: date-time}, number: {type: [integer, 'null'], description: "The
       release number, which increases with each release"}, id: {type: [string, 'null']},
-      cluster_id: {type: [string, 'null']}, floor: {type: [integer, 'null'], description: "A node that has run this
-      release never rolls back below this release number"}}}
+      cluster_id: {type: [string, 'null']}, component: {type: [string, 'null'], description: "node, or the component
+      that workloads run; the version is then COMPONENT@VERSION"}, floor: {type: [integer, 'null'], description: "A
+      node that has run this release never rolls back below this release number"}}}
     release_piece: {type: object, properties: {have: {type: [integer, 'null'], description: "The number of bytes of
       the file that this node has"}}}
     release_keys: {type: object, properties: {keys: {type: [array, 'null'], items: {type: string}},
@@ -1199,7 +1201,9 @@ paths:
       description: "Mark the cluster's telemetry as test data"}, heartbeat_sample: {type: string, examples: [15m],
       description: "Interval at which a heartbeat of each node is stored (default: 15m)"}, factors: {type: string,
       enum: ["optional", "privileged", "required"], description: "MFA policy: require a factor of no user, of owners
-      and platform administrators, or of all administrators; only an owner or root on an authority can set it"}}}}}},
+      and platform administrators, or of all administrators; only an owner or root on an authority can set it"},
+      workloads: {type: string, enum: ["any", "signed"], description: "Accept any workload, or only signed releases
+      and images with a digest; only an owner or root on an authority can set it"}}}}}},
       responses: {'200': {$ref: '#/components/responses/cluster'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/cluster/leftovers:
@@ -2721,10 +2725,10 @@ paths:
       responses: {'200': {$ref: '#/components/responses/vpn_route'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/releases:
-    get: {operationId: release.list, tags: [release], x-right: auditor, summary: "List the releases that can be rolled
-      out to nodes", parameters: [{$ref: '#/components/parameters/limit'}, {$ref: '#/components/parameters/cursor'},
-      {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
-      responses: {'200': {$ref: '#/components/responses/release_page'},
+    get: {operationId: release.list, tags: [release], x-right: auditor, summary: "List the releases of the node
+      program and of workloads", parameters: [{$ref: '#/components/parameters/limit'},
+      {$ref: '#/components/parameters/cursor'}, {$ref: '#/components/parameters/stale'},
+      {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/release_page'},
       default: {$ref: '#/components/responses/problem'}}}
     post: {operationId: release.add, tags: [release], x-right: platform_admin, summary: "Register a signed release",
       parameters: [{$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},

@@ -20,3 +20,6 @@ ALTER TABLE rap.organization_resources ADD COLUMN "legacy_rdp_allowed" bigint;
 ALTER TABLE rap.access_grants ADD COLUMN "access_rules" text;
 ALTER TABLE rap.vpn_connections ADD COLUMN "dns_servers" text;
 ALTER TABLE rap.vpn_connections ADD COLUMN "dns_domains" text;
+ALTER TABLE rap.releases ADD COLUMN "component" text;
+ALTER TABLE rap.releases ADD COLUMN "component_number" bigint;
+ALTER TABLE rap.clusters ADD COLUMN "workload_policy" text;

@@ -37,3 +37,9 @@ ALTER TABLE access_grants ADD COLUMN access_rules TEXT;
 -- Split DNS: a subnet's DNS servers and domains, as JSON arrays. Both are NULL or neither is.
 ALTER TABLE vpn_connections ADD COLUMN dns_servers TEXT;
 ALTER TABLE vpn_connections ADD COLUMN dns_domains TEXT;
+
+-- Releases of components that workloads run (nouns/deployment/component_release.h). Both columns are NULL for a release
+-- of the node's program. The workload policy is any (or NULL), or signed.
+ALTER TABLE releases ADD COLUMN component TEXT;
+ALTER TABLE releases ADD COLUMN component_number INTEGER;
+ALTER TABLE clusters ADD COLUMN workload_policy TEXT;

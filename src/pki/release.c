@@ -1,5 +1,6 @@
 #include "pki/release.h"
 
+#include "wire/component.h"
 #include "wire/node_msg.h"
 #include "wire/refusals_29.h"
 
@@ -216,4 +217,42 @@ int release_file_for(const struct release_manifest *m, const char *system, struc
         }
     }
     return -ERR_NOT_FOUND;
+}
+
+int release_check_component(const struct release_manifest *m, char ret_name[NAME_MAX_BYTES + 1],
+                            struct errmsg *em)
+{
+    struct mp_reader r;
+    struct release_file f;
+    if (!component_release_is_valid(m->component, m->version)) {
+        return errmsg_set(
+            em, -ERR_INVALID,
+            "a component is named with a-z, 0-9 and -, a version with letters, digits "
+            "and ._+-, and together they have fewer than %d characters; a channel "
+            "name is not a version",
+            NAME_MAX_BYTES);
+    }
+    if (m->downgrade != RELEASE_DOWNGRADE_ALLOWED && m->downgrade != RELEASE_DOWNGRADE_FORBIDDEN) {
+        return errmsg_set(em, -ERR_INVALID,
+                          "the release does not declare whether a downgrade is allowed");
+    }
+    bool valid = m->number <= INT64_MAX && m->floor == 0 && m->migrations.count == 0;
+    mp_reader_init(&r, m->files.raw);
+    for (uint32_t i = 0; valid && i < m->files.count; i++) {
+        valid = msg_decode(&release_file_desc, MSG_LENIENT, mp_get_bin(&r, RELEASE_MANIFEST_BYTES),
+                           &f) == 0 &&
+                f.unpacked_bytes > 0 && f.unpacked_bytes <= COMPONENT_UNPACKED_MAX;
+    }
+    mp_reader_init(&r, m->upgrade_from.raw);
+    for (uint32_t i = 0; valid && i < m->upgrade_from.count; i++) {
+        valid = component_release_is_valid(m->component, mp_get_str(&r, NAME_MAX_BYTES));
+    }
+    if (!valid) {
+        return errmsg_set(em, -ERR_INVALID,
+                          "the release has an invalid number, unpacked size or source version");
+    }
+    (void)snprintf(ret_name, NAME_MAX_BYTES + 1, "%.*s@%.*s", (int)m->component.len,
+                   (const char *)m->component.data, (int)m->version.len,
+                   (const char *)m->version.data);
+    return 0;
 }

@@ -24,5 +24,9 @@ int release_verify(struct blob in, const struct release_keys *keys, struct relea
 /* The file for a system. -ERR_NOT_FOUND. */
 int release_file_for(const struct release_manifest *m, const char *system,
                      struct release_file *ret);
+/* Checks that a manifest is a complete release of a component, and writes its name, COMPONENT@VERSION. Authorities use
+ * this function when they apply the log. -ERR_INVALID. */
+int release_check_component(const struct release_manifest *m, char ret_name[NAME_MAX_BYTES + 1],
+                            struct errmsg *em);
 
 #endif

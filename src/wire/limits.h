@@ -187,6 +187,11 @@
 #define RELEASE_SIGNED_BYTES 2000  /* in hex it is a value of the API */
 #define RELEASE_SOURCES_MAX 8      /* that a node is told of */
 #define RELEASE_PIECE_BYTES (256u << 10)
+#define COMPONENT_FILES_MAX 160    /* archives of all component releases of a cluster */
+#define COMPONENT_UNUSED_KEPT 8    /* releases of one component that no workload uses */
+#define COMPONENT_UPGRADE_FROM_MAX 8
+#define COMPONENT_UNPACKED_MAX (2048ull << 20)
+#define COMPONENT_ENTRIES_MAX 100000 /* of one archive */
 #define ROLLOUT_RINGS_MAX 16
 #define ROLLOUT_WINDOW_MIN_MS 5000
 #define ROLLOUT_WINDOW_MAX_MS (10LL * 60 * 1000)

@@ -2,6 +2,7 @@
 
 #include "base/quantity.h"
 #include "base/text.h"
+#include "wire/component.h"
 #include "wire/said.h"
 
 #include <signal.h>
@@ -37,6 +38,16 @@ static int take_image(struct reading *r, const char *text, void *out)
 {
     if (text[0] == '\0' || text[0] == '-' || strpbrk(text, " \t\r\n") != NULL) {
         return wrong(r, "image must be a name such as registry.example/nginx:1.27, not \"%.60s\"",
+                     text);
+    }
+    *(char **)out = xstrdup(text);
+    return 0;
+}
+
+static int take_release(struct reading *r, const char *text, void *out)
+{
+    if (!component_reference_is_valid(blob_str(text))) {
+        return wrong(r, "release must be a name such as shop@2.1 or shop@current, not \"%.64s\"",
                      text);
     }
     *(char **)out = xstrdup(text);
@@ -321,6 +332,8 @@ static const struct member {
 } members[] = {
     {"run", AT_(run), NULL, take_run},
     {"image", AT_(image), take_image, NULL},
+    {"release", AT_(release), take_release, NULL},
+    {"migrate", AT_(migrate), NULL, take_run},
     {"privileges", AT_(privileges), NULL, take_privileges},
     {"env", AT_(env), NULL, take_env},
     {"writes", AT_(writes), NULL, take_dirs},
@@ -342,6 +355,8 @@ static const struct member {
 const char *const workload_fields[] = {"writes",
                                        "image",
                                        "run",
+                                       "release",
+                                       "migrate",
                                        "privileges",
                                        "env",
                                        "user",
@@ -488,6 +503,15 @@ int workload_spec_parse(struct blob manifest, struct workload_spec *ret, const c
         rc = wrong(&r,
                    "the manifest needs run or image, as in `run: [/usr/bin/program, argument]`");
     }
+    if (rc == 0 && s.release != NULL && (s.image != NULL || s.dir != NULL)) {
+        r.field = "release";
+        rc = wrong(&r, "release cannot be combined with image or dir: the program starts in the "
+                       "directory of its release");
+    }
+    if (rc == 0 && s.migrate != NULL && s.release == NULL) {
+        r.field = "migrate";
+        rc = wrong(&r, "migrate requires release, because it runs once for each version");
+    }
     if (rc == 0 && s.image == NULL && s.privileges != NULL) {
         r.field = "privileges";
         rc = wrong(&r, "privileges apply only to containers: a native program has the permissions "
@@ -527,6 +551,8 @@ void workload_spec_fini(struct workload_spec *s)
     free(s->alive.path);
     free(s->user);
     free(s->image);
+    free(s->release);
+    free_list(s->migrate);
     free(s->dir);
     *s = (struct workload_spec){.run = NULL};
 }

@@ -17,5 +17,8 @@ void signers_name(const struct signers *s, const struct pki_key *root, const str
 /* A release for one system, signed by `count` of them from `from` on. */
 void signers_release(const struct signers *s, unsigned from, unsigned count, const char *version,
                      uint64_t number, uint64_t floor, struct buf *out);
+/* A component release as `m` describes it, with one archive for any system, signed by the first `count` of them. */
+void signers_component(const struct signers *s, unsigned count, const struct release_manifest *m,
+                       struct buf *out);
 
 #endif

@@ -118,6 +118,7 @@ const SAYS: Record<string, Says> = {
   membership_enabled: (s) => `enabled ${s}`,
   mesh_configured: phrase("changed the overlay network settings"),
   mfa_policy_changed: phrase("changed the MFA policy"),
+  workload_policy_changed: phrase("changed the workload policy"),
   mirror_alarm: phrase("reported a problem with the PostgreSQL mirror"),
   mirror_disabled: phrase("disabled the PostgreSQL mirror"),
   mirror_enabled: phrase("enabled the PostgreSQL mirror"),

@@ -128,6 +128,9 @@ static void take_node(struct authority *a, const struct uuid *workload, struct d
                      : blob_str("no report from the node (normal just after a leader election); "
                                 "check `rap node list`"));
     put_text(w, &d, "layers", s.layers);
+    const char *update = workload_update_word(s.update_state);
+    put_text(w, &d, "release", s.release);
+    put_text(w, &d, "update_state", blob_str(update == NULL ? "" : update));
     mp_doc_int(w, &d, "pid", (int64_t)s.pid);
     mp_doc_int(w, &d, "log_lost_bytes", (int64_t)s.log_lost_bytes);
     mp_doc_end(w, &d);

@@ -30,7 +30,8 @@ MSG_DECLARE(signed_release_keys, SIGNED_RELEASE_KEYS_FIELDS)
 #define RELEASE_FILE_FIELDS(X, T)                              \
     X(T, 1, STR, system, RELEASE_SYSTEM_MAX, MSG_REQUIRED) /* package/build.h: where it runs */ \
     X(T, 2, FIX, sha256, 32, MSG_REQUIRED)                     \
-    X(T, 3, U64, size, 0, MSG_REQUIRED)
+    X(T, 3, U64, size, 0, MSG_REQUIRED)                        \
+    X(T, 4, U64, unpacked_bytes, 0, 0) /* of a component's archive: the sum of its files */
 MSG_DECLARE(release_file, RELEASE_FILE_FIELDS)
 
 /* What a node keeps, and this release reads and brings to a newer form once everybody has it (package/build.h). */
@@ -41,15 +42,18 @@ MSG_DECLARE(release_file, RELEASE_FILE_FIELDS)
 MSG_DECLARE(release_migration, RELEASE_MIGRATION_FIELDS)
 
 #define RELEASE_MANIFEST_FIELDS(X, T)                          \
-    X(T, 1, STR, component, NAME_MAX_BYTES, MSG_REQUIRED) /* RELEASE_OF_NODE */ \
+    X(T, 1, STR, component, NAME_MAX_BYTES, MSG_REQUIRED) /* RELEASE_OF_NODE, or what workloads run */ \
     X(T, 2, STR, version, NAME_MAX_BYTES, MSG_REQUIRED)        \
     X(T, 3, U64, number, 0, MSG_REQUIRED) /* rises from release to release */ \
     X(T, 4, U64, floor, 0, 0)  /* whoever has run this goes back to none before that number */ \
     X(T, 5, I64, signed_at_ms, 0, 0)                           \
     X(T, 6, LIST, files, RELEASE_FILES_MAX, MSG_REQUIRED) /* of bin: release_file */ \
-    X(T, 7, LIST, migrations, RELEASE_STORES_MAX, 0) /* of bin: release_migration */
+    X(T, 7, LIST, migrations, RELEASE_STORES_MAX, 0) /* of bin: release_migration */ \
+    X(T, 8, U64, downgrade, 0, 0) /* enum release_downgrade; a component release must declare it */ \
+    X(T, 9, LIST, upgrade_from, COMPONENT_UPGRADE_FROM_MAX, 0) /* of str: the versions that it may replace; none: any */
 MSG_DECLARE(release_manifest, RELEASE_MANIFEST_FIELDS)
 #define RELEASE_OF_NODE "node"
+enum release_downgrade { RELEASE_DOWNGRADE_ALLOWED = 1, RELEASE_DOWNGRADE_FORBIDDEN = 2 };
 
 #define RELEASE_SIGNATURE_FIELDS(X, T)       \
     X(T, 1, FIX, key, 32, MSG_REQUIRED)      \

@@ -13,6 +13,12 @@ const char *workload_state_word(uint64_t state)
     return state < ARRAY_SIZE(words) ? words[state] : NULL;
 }
 
+const char *workload_update_word(uint64_t state)
+{
+    static const char *const words[] = {WORKLOAD_UPDATES(WORD_)};
+    return state < ARRAY_SIZE(words) ? words[state] : NULL;
+}
+
 const char *workload_exit_word(uint64_t reason)
 {
     static const char *const words[] = {WORKLOAD_EXITS(WORD_)};

@@ -14,7 +14,9 @@
     X(T, 3, STR, manifest, WORKLOAD_MANIFEST_MAX, MSG_REQUIRED)     \
     X(T, 4, FLAG, stopped, 0, 0)                                    \
     X(T, 5, U64, starts, 0, 0) /* rises when people want it to begin anew */ \
-    X(T, 6, FLAG, root_denied, 0, 0) /* it has no approval, so its `user` must not be another name for uid 0 */
+    X(T, 6, FLAG, root_denied, 0, 0) /* it has no approval, so its `user` must not be another name for uid 0 */ \
+    X(T, 7, BIN, release, RELEASE_SIGNED_BYTES, 0) /* the signed_release that the manifest names */ \
+    X(T, 8, FLAG, release_blocked, 0, 0) /* a node that does not run the release yet must not install it */
 MSG_DECLARE(config_workload, CONFIG_WORKLOAD_FIELDS)
 
 /* How a workload is on the node that reports. */
@@ -30,7 +32,9 @@ MSG_DECLARE(config_workload, CONFIG_WORKLOAD_FIELDS)
     X(T, 9, STR, detail, WORKLOAD_DETAIL_MAX, 0) /* why it is not as it should be */ \
     X(T, 10, U64, pid, 0, 0)                                        \
     X(T, 11, STR, layers, WORKLOAD_DETAIL_MAX, 0) /* what separates it from its host */  \
-    X(T, 12, U64, log_lost_bytes, 0, 0) /* that the disk did not take */
+    X(T, 12, U64, log_lost_bytes, 0, 0) /* that the disk did not take */ \
+    X(T, 13, STR, release, NAME_MAX_BYTES, 0) /* that is installed, such as shop@2.1 */ \
+    X(T, 14, U64, update_state, 0, 0) /* enum workload_update */
 MSG_DECLARE(workload_sample, WORKLOAD_SAMPLE_FIELDS)
 
 /* X(NAME, number, word): numbers are on the wire and on disk. */
@@ -50,6 +54,25 @@ enum workload_state {
 };
 /* NULL: none that this program knows. */
 const char *workload_state_word(uint64_t state);
+
+/* How far a node is with the release that the manifest names. 0: the manifest names none. */
+#define WORKLOAD_UPDATES(X)                                                                    \
+    X(DOWNLOADING, 1, "downloading")                                                           \
+    X(STAGING, 2, "staging")           /* the archive is verified and unpacked */              \
+    X(MIGRATING, 3, "migrating")       /* the data is copied, and then migrated */             \
+    X(HEALTH_CHECKING, 4, "health_checking")                                                   \
+    X(RUNNING, 5, "running")                                                                   \
+    X(ROLLING_BACK, 6, "rolling_back")                                                         \
+    X(ROLLED_BACK, 7, "rolled_back")   /* the previous version runs with its data */           \
+    X(FAILED, 8, "failed")             /* the release was not installed, and nothing changed */ \
+    X(FENCED, 9, "fenced")             /* it failed and forbids a downgrade, so nothing runs */
+enum workload_update {
+#define WORKLOAD_UPDATE_(NAME, number, word) WORKLOAD_UPDATE_##NAME = number,
+    WORKLOAD_UPDATES(WORKLOAD_UPDATE_)
+#undef WORKLOAD_UPDATE_
+};
+/* NULL: none that this program knows. */
+const char *workload_update_word(uint64_t state);
 
 #define WORKLOAD_EXITS(X)                                                       \
     X(EXITED, 1, "exited")                                                      \

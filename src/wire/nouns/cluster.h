@@ -11,6 +11,7 @@ ANSWER(cluster, KEYS(TEXT, "id name slug status region root_id metadata") KEYS(T
        KEYS(TEXT, "local_admin",
             "full, or read-only if root on an authority cannot make changes and users must sign them")
        KEYS(TEXT, "factors", "The MFA policy: optional, privileged or required")
+       KEYS(TEXT, "workloads", "The workload policy: any or signed")
        KEYS(NUMBER, "local_admin_seq", "The sequence number of the owner's last change of local_admin")
        KEYS(DOC, "nodes_by_health memberships") KEYS(DOCS, "role_coverage")
        KEYS(DOC, "quorum", "The number of authorities in contact, the number needed, and since when there are too few")
@@ -35,7 +36,9 @@ CHANGE(cluster, update, CLUSTER_UPDATE, CLUSTER_ADMIN, "PATCH", "/v1/cluster", 2
         TIME("heartbeat_sample", "T", "Interval at which a heartbeat of each node is stored (default: 15m)",
              .key = "heartbeat_sample_ms"),
         OPTION("factors", "optional|privileged|required",
-               "MFA policy: require a factor of no user, of owners and platform administrators, or of all administrators; only an owner or root on an authority can set it")},
+               "MFA policy: require a factor of no user, of owners and platform administrators, or of all administrators; only an owner or root on an authority can set it"),
+        OPTION("workloads", "any|signed",
+               "Accept any workload, or only signed releases and images with a digest; only an owner or root on an authority can set it")},
     .some = true, .done = "Updated the settings of cluster {answer.name}.")
 
 ANSWER(local_admin, KEYS(TEXT, "local_admin")
@@ -60,7 +63,7 @@ CHANGE(capability, policy, CAPABILITY_POLICY, CLUSTER_ADMIN, "POST", "/v1/cluste
     .done = "[{manual}Disabled|Enabled] automatic verification of capability {capability}.")
 
 EVENTS("certificate_issued", "clock_set_back", "cluster_admin_restored", "cluster_admin_restricted",
-       "cluster_created", "cluster_updated", "level_raised", "mfa_policy_changed")
+       "cluster_created", "cluster_updated", "level_raised", "mfa_policy_changed", "workload_policy_changed")
 /* clang-format on */
 
 #elif !defined(RAP_WIRE_NOUN_CLUSTER_H)
@@ -90,7 +93,8 @@ MSG_DECLARE(cluster_init, CLUSTER_INIT_FIELDS)
     X(T, 3, STR, metadata, FACTS_MAX_BYTES, 0) /* JSON object, as text */ \
     X(T, 4, U64, test_telemetry, 0, 0)         /* enum cmd_switch */   \
     X(T, 5, I64, heartbeat_sample_ms, 0, 0)                            \
-    X(T, 6, STR, factors, 16, MSG_SINCE(LEVEL_30)) /* the MFA policy */
+    X(T, 6, STR, factors, 16, MSG_SINCE(LEVEL_30)) /* the MFA policy */ \
+    X(T, 7, STR, workloads, 16, MSG_SINCE(LEVEL_30)) /* the workload policy */
 MSG_DECLARE(cluster_update, CLUSTER_UPDATE_FIELDS)
 
 /* Reports of this capability are verified as they come, and so are those that have come already. */

@@ -7,6 +7,7 @@ ANSWER(release, COL("VERSION", "version", TEXT)
        COL("SYSTEMS", "systems", LIST) COL("BLOCKED", "blocked", FLAG) COL("ADDED", "created_at", TIME)
        WIDE("NUMBER", "number", NUMBER, "The release number, which increases with each release") WIDE("ID", "id", ID)
        KEYS(TEXT, "cluster_id")
+       KEYS(TEXT, "component", "node, or the component that workloads run; the version is then COMPONENT@VERSION")
        KEYS(NUMBER, "floor", "A node that has run this release never rolls back below this release number"))
 ANSWER(release_keys, COL("KEY", "keys", LIST)
        COL("SIGNATURES NEEDED", "need", NUMBER, "The number of signatures that a release needs")
@@ -14,7 +15,7 @@ ANSWER(release_keys, COL("KEY", "keys", LIST)
        KEYS(NUMBER, "seq") KEYS(TIME, "named_at"))
 ANSWER(release_piece, KEYS(NUMBER, "have", "The number of bytes of the file that this node has"))
 
-QUERY(release, list, releases, AUDITOR, "/v1/releases", "List the releases that can be rolled out to nodes",
+QUERY(release, list, releases, AUDITOR, "/v1/releases", "List the releases of the node program and of workloads",
     .fields = {PAGE}, .many = true,
     .empty = "No releases found. Run `rap help release add` to see how to add a release.")
 

@@ -2,6 +2,7 @@
  * ever changes but its channel, whether it is blocked, and who has signed it. Its files are no state: nodes keep them (node/update/updates.c). */
 #include "authority/nouns/deployment/release.h"
 
+#include "authority/nouns/deployment/component_release.h"
 #include "authority/nouns/trust/trust.h"
 #include "authority/state/command.h"
 #include "pki/release.h"
@@ -9,6 +10,10 @@
 #define FSM_SQL_RELEASE                                                                       \
     "SELECT r.id, r.cluster_id, r.version, r.number, r.floor, r.systems, r.channel, r.blocked," \
     " r.created_at FROM releases r"
+#define FSM_SQL_RELEASE_30                                                                    \
+    "SELECT r.id, r.cluster_id, r.version, coalesce(r.component, 'node') AS component,"       \
+    " coalesce(r.component_number, r.number) AS number, r.floor, r.systems, substr(r.channel," \
+    " instr(r.channel, '@') + 1) AS channel, r.blocked, r.created_at FROM releases r"
 #define FSM_SQL_RELEASE_KEYS                                                                  \
     "SELECT k.cluster_id AS id, k.cluster_id, k.seq, k.need, k.keys, k.named_at FROM release_keys k"
 
@@ -78,6 +83,14 @@ int fsm_release_trust(struct fsm_ctx *x, const struct release_trust *b)
 
 /* --- what there is --- */
 
+static int put_release(struct fsm_ctx *x, const char *id)
+{
+    return fsm_doc_put(x,
+                       x->v->level >= LEVEL_30 ? FSM_SQL_RELEASE_30 " WHERE r.id = ?"
+                                               : FSM_SQL_RELEASE " WHERE r.id = ?",
+                       id);
+}
+
 static int read_release(struct fsm_ctx *x, struct blob in, struct release_manifest *ret)
 {
     struct release_keys k = {.need = 0};
@@ -116,7 +129,8 @@ static int check_new(struct fsm_ctx *x, const struct release_manifest *m)
     struct db_stmt *st = db_prepare(x->db,
                                     "SELECT 1 FROM releases WHERE version = ?1 OR number = ?2");
     if (m->number > INT64_MAX || m->floor > m->number ||
-        !blob_equal(m->component, blob_str(RELEASE_OF_NODE))) {
+        !blob_equal(m->component, blob_str(RELEASE_OF_NODE)) ||
+        (x->v->level >= LEVEL_30 && memchr(m->version.data, '@', m->version.len) != NULL)) {
         db_done(st);
         return fsm_refuse(x, -ERR_INVALID, WHY(release_manifest_invalid),
                           "the release manifest is invalid");
@@ -154,8 +168,8 @@ static int check_new(struct fsm_ctx *x, const struct release_manifest *m)
 }
 
 #define UNUSED_RELEASES                                                                    \
-    "SELECT id FROM releases WHERE channel IS NULL AND id NOT IN (SELECT release_id"       \
-    " FROM node_releases WHERE release_id IS NOT NULL UNION SELECT before_id FROM"         \
+    "SELECT id FROM releases WHERE number > 0 AND channel IS NULL AND id NOT IN (SELECT"   \
+    " release_id FROM node_releases WHERE release_id IS NOT NULL UNION SELECT before_id FROM"         \
     " node_releases WHERE before_id IS NOT NULL UNION SELECT release_id FROM rollouts"     \
     " WHERE release_id IS NOT NULL AND status <> 'ended' UNION SELECT before_id FROM"      \
     " rollouts WHERE before_id IS NOT NULL AND status <> 'ended')"                         \
@@ -177,7 +191,9 @@ static int make_room(struct fsm_ctx *x)
     if (rc == 0) {
         rc = fsm_each(x, db_prepare(x->db, UNUSED_RELEASES), "DELETE FROM releases WHERE id = ?");
     }
-    rc = rc != 0 ? rc : fsm_one_int(db_prepare(x->db, "SELECT count(*) FROM releases"), &count);
+    rc = rc != 0 ? rc
+                 : fsm_one_int(db_prepare(x->db, "SELECT count(*) FROM releases WHERE number > 0"),
+                               &count);
     return rc < 0 ? rc
            : count < RELEASES_MAX
                ? 0
@@ -212,7 +228,26 @@ static int sign_anew(struct fsm_ctx *x, const char *id, struct blob release, str
     db_bind_text(st, id);
     int rc = db_run(st);
     rc = rc != 0 ? rc : fsm_audit_simple(x, "release_added", "release", id, "version", version);
-    return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_RELEASE " WHERE r.id = ?", id);
+    return rc != 0 ? rc : put_release(x, id);
+}
+
+/* Initialises `out` with a JSON array. */
+static void list_systems(const struct release_manifest *m, struct buf *out)
+{
+    struct mp_reader r;
+    buf_init(out, 1024);
+    mp_reader_init(&r, m->files.raw);
+    for (uint32_t i = 0; i < m->files.count; i++) {
+        struct release_file f;
+        CHECK(msg_decode(&release_file_desc, MSG_LENIENT, mp_get_bin(&r, SIZE_MAX), &f) == 0);
+        buf_addf(out, "%s\"", i == 0 ? "[" : ",");
+        for (size_t k = 0; k < f.system.len; k++) { /* a word, whatever it was signed as */
+            const char c = (char)f.system.data[k];
+            buf_addf(out, "%c", c == '"' || c == '\\' ? '?' : c);
+        }
+        buf_add_str(out, "\"");
+    }
+    buf_add_str(out, "]");
 }
 
 COMMAND(release_add, IN_CLUSTER, WIDENS,
@@ -221,12 +256,17 @@ COMMAND(release_add, IN_CLUSTER, WIDENS,
 int fsm_release_add(struct fsm_ctx *x, const struct release_add *b)
 {
     struct release_manifest m;
-    struct mp_reader r;
     struct buf systems;
     char id[UUID_TEXT_MAX];
     int rc = read_release(x, b->release, &m);
     if (rc != 0) {
         return rc;
+    }
+    if (component_release_is(x, &m)) {
+        list_systems(&m, &systems);
+        rc = component_release_add(x, b, &m, buf_blob(&systems), id);
+        buf_fini(&systems);
+        return rc != 0 ? rc : put_release(x, id);
     }
     rc = find_signed_otherwise(x, b->release, m.number, id);
     if (rc == 1) {
@@ -234,22 +274,11 @@ int fsm_release_add(struct fsm_ctx *x, const struct release_add *b)
     }
     rc = rc != 0 ? rc : check_new(x, &m);
     rc = rc != 0 ? rc : make_room(x);
+    rc = rc != 0 ? rc : release_check_file_count(x, &m);
     if (rc != 0) {
         return rc;
     }
-    buf_init(&systems, 1024);
-    mp_reader_init(&r, m.files.raw);
-    for (uint32_t i = 0; i < m.files.count; i++) {
-        struct release_file f;
-        CHECK(msg_decode(&release_file_desc, MSG_LENIENT, mp_get_bin(&r, SIZE_MAX), &f) == 0);
-        buf_addf(&systems, "%s\"", i == 0 ? "[" : ",");
-        for (size_t k = 0; k < f.system.len; k++) { /* a word, whatever it was signed as */
-            const char c = (char)f.system.data[k];
-            buf_addf(&systems, "%c", c == '"' || c == '\\' ? '?' : c);
-        }
-        buf_add_str(&systems, "\"");
-    }
-    buf_add_str(&systems, "]");
+    list_systems(&m, &systems);
     struct db_stmt *st = db_prepare(x->db,
                                     "INSERT INTO releases (id, cluster_id, version, number, floor,"
                                     " systems, signed, blocked, created_at) VALUES (?, ?, ?, ?, ?,"
@@ -265,7 +294,7 @@ int fsm_release_add(struct fsm_ctx *x, const struct release_add *b)
     rc = db_run(st);
     buf_fini(&systems);
     rc = rc != 0 ? rc : fsm_audit_simple(x, "release_added", "release", id, "version", m.version);
-    return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_RELEASE " WHERE r.id = ?", id);
+    return rc != 0 ? rc : put_release(x, id);
 }
 
 /* --- what people say of them --- */
@@ -288,6 +317,7 @@ COMMAND(release_channel, IN_CLUSTER, WIDENS,
 int fsm_release_channel(struct fsm_ctx *x, const struct release_channel *b)
 {
     char id[UUID_TEXT_MAX];
+    char channel[2 * NAME_MAX_BYTES] = "";
     bool none = blob_equal(b->channel, blob_str("none"));
     int rc = must_exist(x, fsm_id(&b->release_id, id));
     if (rc == 0 && !none && !blob_equal(b->channel, blob_str("stable")) &&
@@ -296,20 +326,21 @@ int fsm_release_channel(struct fsm_ctx *x, const struct release_channel *b)
         return fsm_refuse(x, -ERR_INVALID, WHY(release_channel_invalid),
                           "the channel must be stable, current, candidate or none");
     }
+    rc = rc != 0 ? rc : component_release_channel(x, id, b->channel, channel);
     struct db_stmt *st = db_prepare(x->db, "UPDATE releases SET channel = NULL WHERE channel = ?");
-    db_bind_textn(st, (const char *)b->channel.data, b->channel.len);
+    db_bind_text(st, channel);
     rc = rc != 0 ? (db_done(st), rc) : db_run(st);
     if (rc != 0) {
         return rc;
     }
     st = db_prepare(x->db, "UPDATE releases SET channel = ? WHERE id = ?");
-    db_bind_opt(st, none ? blob_of(NULL, 0) : b->channel);
+    db_bind_opt(st, none ? blob_of(NULL, 0) : blob_str(channel));
     db_bind_text(st, id);
     rc = db_run(st);
     rc = rc != 0
              ? rc
              : fsm_audit_simple(x, "release_channel_changed", "release", id, "channel", b->channel);
-    return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_RELEASE " WHERE r.id = ?", id);
+    return rc != 0 ? rc : put_release(x, id);
 }
 
 /* Nodes that were told of it, and do not run it yet, are told otherwise. */
@@ -342,8 +373,9 @@ int fsm_release_block(struct fsm_ctx *x, const struct release_block *b)
     db_bind_text(st, id);
     rc = db_run(st);
     rc = rc != 0 ? rc : call_off(x, id);
+    rc = rc != 0 ? rc : component_release_halt_rollouts(x, id);
     rc = rc != 0 ? rc : fsm_audit_simple(x, "release_blocked", "release", id, "reason", b->reason);
-    return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_RELEASE " WHERE r.id = ?", id);
+    return rc != 0 ? rc : put_release(x, id);
 }
 
 ROWS(releases,
@@ -355,7 +387,10 @@ ROWS(releases,
               .names = "SELECT version AS name FROM releases"},
      .said = {.by_name = "SELECT id FROM releases WHERE version = ?1 OR channel = ?1",
               .by_part = PART_OF("releases", "id")},
-     .query = {{.level = LEVEL_29,
+     .query = {{.level = LEVEL_30,
+                .one = FSM_SQL_RELEASE_30 " WHERE r.id = ?",
+                .page = FSM_SQL_RELEASE_30 " WHERE r.id > ?1 ORDER BY r.id LIMIT ?2"},
+               {.level = LEVEL_29,
                 .one = FSM_SQL_RELEASE " WHERE r.id = ?",
                 .page = FSM_SQL_RELEASE " WHERE r.id > ?1 ORDER BY r.id LIMIT ?2"}});
 
@@ -369,7 +404,8 @@ ROWS(release_keys,
 
 bool release_version(struct db *db, uint64_t number, char *out, size_t size)
 {
-    struct db_stmt *st = db_prepare(db, "SELECT version FROM releases WHERE number = ?");
+    struct db_stmt *st = db_prepare(db,
+                                    "SELECT version FROM releases WHERE number = ? AND number > 0");
     db_bind_int(st, (int64_t)number);
     return fsm_one_text(st, out, size) == 1;
 }

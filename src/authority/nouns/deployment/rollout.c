@@ -11,6 +11,7 @@
 #include "authority/nouns/membership/node.h"
 #include "authority/nouns/node_config/peers.h"
 #include "authority/nouns/membership/place.h"
+#include "authority/nouns/deployment/component_release.h"
 #include "authority/nouns/deployment/release.h"
 #include "authority/nouns/deployment/rollout.h"
 #include "authority/nouns/node_config/told.h"
@@ -68,7 +69,7 @@ static int check_release(struct fsm_ctx *x, const char *id)
                                   "there is no release %s: see `rap release list`", id)
            : rc < 0  ? rc
            : blocked ? fsm_refuse(x, -ERR_DENIED, WHY(release_blocked), "this release is blocked")
-                     : 0;
+                     : component_release_refuse(x, id);
 }
 
 struct ring {

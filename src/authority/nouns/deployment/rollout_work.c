@@ -11,6 +11,7 @@
 #include "authority/nouns/deployment/release.h"
 #include "authority/nouns/deployment/rollout.h"
 #include "authority/nouns/deployment/workload.h"
+#include "authority/nouns/deployment/workload_release.h"
 
 #include "base/text.h"
 #include "wire/workload_spec.h"
@@ -371,6 +372,12 @@ static int begin_before(struct fsm_ctx *x, const struct rollout_start *b, const 
     char *manifest = xstrdup(rc == 1 ? db_col_text(st, "manifest") : "");
     db_done(st);
     rc = rc == 1 ? workload_check_room(x, workload, strlen(manifest)) : rc < 0 ? rc : -ERR_CORRUPT;
+    if (rc == 0) { /* The policy may have changed, or the release may be blocked. */
+        struct buf same;
+        buf_init(&same, WORKLOAD_MANIFEST_MAX);
+        rc = workload_release_resolve(x, blob_str(manifest), &same);
+        buf_fini(&same);
+    }
     if (rc == 0) {
         rc = begin(x, &(struct begin){.id = fsm_id(&b->rollout_id, id),
                                       .workload = workload,

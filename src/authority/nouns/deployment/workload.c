@@ -5,6 +5,7 @@
 #include "authority/nouns/membership/place.h"
 #include "authority/nouns/deployment/rollout.h"
 #include "authority/nouns/deployment/workload.h"
+#include "authority/nouns/deployment/workload_release.h"
 
 #include "authority/state/command.h"
 #include "authority/nouns/references.h"
@@ -69,6 +70,12 @@ static int judge_apply(struct prepare *p, const void *body)
     const struct workload_apply *b = body;
     struct workload_spec spec;
     int rc = workload_spec_parse(b->manifest, &spec, NULL, p->em);
+    if (rc == 0 && spec.release != NULL && fsm_level(p->fsm) < LEVEL_30) {
+        workload_spec_fini(&spec);
+        return errmsg_set(p->em, -ERR_UNSUPPORTED,
+                          "`release` requires schema level %d: upgrade all authorities first",
+                          LEVEL_30);
+    }
     if (rc == 0 && !b->rollout &&
         (b->canary.count > 0 || b->rings.count > 0 || b->at_most > 0 || b->window_ms > 0 ||
          b->watch_ms > 0)) {
@@ -249,7 +256,8 @@ COMMAND(workload_apply, IN_CLUSTER, WIDENS, .judge = judge_apply,
                         TEXT(manifest, "manifest"), LIST(nodes, "nodes"), FLAG(rollout, "rollout"),
                         LIST(canary, "canary"), LIST(rings, "ring"), NUMBER(at_most, "at_most"),
                         TIME(window_ms, "window"), TIME(watch_ms, "watch"))});
-int fsm_workload_apply(struct fsm_ctx *x, const struct workload_apply *b)
+
+static int apply_resolved(struct fsm_ctx *x, const struct workload_apply *b)
 {
     char id[UUID_TEXT_MAX];
     if (!text_is_name((const char *)b->name.data, b->name.len)) {
@@ -304,6 +312,20 @@ int fsm_workload_apply(struct fsm_ctx *x, const struct workload_apply *b)
     rc = rc != 0 ? rc : ask_approval(x, id, b->manifest, exempt);
     rc = rc != 0 ? rc : audit(x, known == 0 ? "workload_created" : "workload_changed", id, false);
     return rc != 0 ? rc : put(x, id);
+}
+
+int fsm_workload_apply(struct fsm_ctx *x, const struct workload_apply *b)
+{
+    struct workload_apply resolved = *b;
+    struct buf manifest;
+    buf_init(&manifest, WORKLOAD_MANIFEST_MAX);
+    int rc = workload_release_resolve(x, b->manifest, &manifest);
+    if (rc == 0) {
+        resolved.manifest = buf_blob(&manifest);
+        rc = apply_resolved(x, &resolved);
+    }
+    buf_fini(&manifest);
+    return rc;
 }
 
 static int must_exist(struct fsm_ctx *x, const char *id)

@@ -36,6 +36,8 @@
 /* told.c: a place leads to these nodes, a group to those inside it. */
 int fsm_workload_place_config(struct fsm_ctx *x, const char *kind, const char *ref);
 int fsm_workload_config(struct fsm_ctx *x, const char *workload_id);
+/* The same for the workloads that name this component release, or any if `version` is NULL. */
+int workload_tell_release_users(struct fsm_ctx *x, const char *version);
 
 /* The digest of what a person approves: the manifest, and where the workload runs. "": the manifest asks for no
  * privileges, and from level 30 on not for root either. */

@@ -1,5 +1,6 @@
 /* The cluster itself and its terms. */
 #include "authority/state/command.h"
+#include "authority/nouns/deployment/workload_release.h"
 #include "authority/nouns/identity/mfa.h"
 #include "authority/nouns/membership/authority.h"
 #include "authority/nouns/membership/capability.h"
@@ -154,7 +155,8 @@ int fsm_cluster_init(struct fsm_ctx *x, const struct cluster_init *b)
 static int update_widens(struct db *db, const void *body, bool *ret)
 {
     (void)db;
-    *ret = ((const struct cluster_update *)body)->factors.len > 0;
+    const struct cluster_update *b = body;
+    *ret = b->factors.len > 0 || b->workloads.len > 0;
     return 0;
 }
 
@@ -162,7 +164,8 @@ COMMAND(cluster_update, IN_CLUSTER, WIDENS_WHEN(update_widens),
         .asked = {ASKED(cluster_update, cluster, update, TEXT(name, "name"), TEXT(region, "region"),
                         TEXT(metadata, "metadata"), SWITCH(test_telemetry, "test_telemetry"),
                         TIME(heartbeat_sample_ms, "heartbeat_sample"),
-                        TEXT(factors, "factors", .since = LEVEL_30))});
+                        TEXT(factors, "factors", .since = LEVEL_30),
+                        TEXT(workloads, "workloads", .since = LEVEL_30))});
 
 int fsm_cluster_update(struct fsm_ctx *x, const struct cluster_update *b)
 {
@@ -180,6 +183,9 @@ int fsm_cluster_update(struct fsm_ctx *x, const struct cluster_update *b)
     }
     if (rc == 0 && b->factors.len > 0) {
         rc = fsm_mfa_policy_set(x, b->factors);
+    }
+    if (rc == 0 && b->workloads.len > 0) {
+        rc = workload_policy_set(x, b->workloads);
     }
     if (rc != 0) {
         return rc;
@@ -235,25 +241,27 @@ static int put_cluster(struct db_stmt *st, struct mp_writer *w, struct errmsg *e
 }
 
 /* People's computers are counted apart from hosts. */
-#define CLUSTER_WITH_POLICY(policy)                                                        \
+#define CLUSTER_WITH_POLICY(policy, workloads)                                             \
     FSM_SQL_CLUSTER_(" AND device_id IS NULL",                                             \
                      " (SELECT count(*) FROM nodes WHERE enrollment_status = 'enrolled'"   \
-                     " AND device_id IS NOT NULL) AS computers_count, " policy " AS factors,") \
+                     " AND device_id IS NOT NULL) AS computers_count, " policy " AS factors, " \
+ workloads " AS workloads,") \
     " LIMIT 1"
 
 static int query_cluster(struct db *db, const struct query_args *args, struct mp_writer *w,
                          struct errmsg *em)
 {
     (void)args;
-    return put_cluster(db_prepare(db, CLUSTER_WITH_POLICY("coalesce(c.mfa_policy, 'optional')")), w,
-                       em);
+    return put_cluster(db_prepare(db, CLUSTER_WITH_POLICY("coalesce(c.mfa_policy, 'optional')",
+                                                          "coalesce(c.workload_policy, 'any')")),
+                       w, em);
 }
 
 static int query_cluster_29(struct db *db, const struct query_args *args, struct mp_writer *w,
                             struct errmsg *em)
 {
     (void)args;
-    return put_cluster(db_prepare(db, CLUSTER_WITH_POLICY("'optional'")), w, em);
+    return put_cluster(db_prepare(db, CLUSTER_WITH_POLICY("'optional'", "'any'")), w, em);
 }
 
 static int query_cluster_before(struct db *db, const struct query_args *args, struct mp_writer *w,

@@ -3,9 +3,11 @@
 #include "authority/nouns/membership/node.h"
 #include "authority/nouns/node_config/peers.h"
 #include "authority/nouns/deployment/release.h"
+#include "authority/nouns/deployment/workload.h"
 #include "authority/nouns/node_config/told.h"
 
 #include "pki/release.h"
+#include "wire/messages/workload_msg.h"
 
 #define ROLE_KEEPERS                                                                          \
     "SELECT node_id FROM node_role_assignments WHERE role IN ('version-storage',"              \
@@ -86,11 +88,27 @@ static int put_wanted(struct db *state, const char *id, struct config_release *c
     return rc;
 }
 
+/* The section of workloads is cut before this one. */
+static bool runs_component_release(const struct config_body *body)
+{
+    struct mp_reader r;
+    struct config_workload w;
+    mp_reader_init(&r, body->workloads.raw);
+    for (uint32_t i = 0; i < body->workloads.count; i++) {
+        if (msg_decode(&config_workload_desc, MSG_LENIENT, mp_get_bin(&r, SIZE_MAX), &w) == 0 &&
+            w.release.len > 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static int cut(struct db *state, unsigned level, const char *id, struct config_body *ret,
                struct buf *raw)
 {
     struct config_release c = {.wanted = false};
     struct buf keys, release, kept, sources;
+    const bool fetches = runs_component_release(ret);
     (void)level;
     buf_init(&keys, RELEASE_SIGNED_KEYS_BYTES);
     buf_init(&release, RELEASE_SIGNED_BYTES);
@@ -107,10 +125,12 @@ static int cut(struct db *state, unsigned level, const char *id, struct config_b
         c.keys = buf_blob(&keys);
         rc = put_wanted(state, id, &c, &release);
         rc = rc != 0 ? rc : put_kept(state, id, &c, &kept);
-        rc = rc != 0 || !(c.wanted || c.kept.count > 0) ? rc : put_sources(state, id, &c, &sources);
+        rc = rc != 0 || !(c.wanted || c.kept.count > 0 || fetches)
+                 ? rc
+                 : put_sources(state, id, &c, &sources);
         rc = rc != 0 ? rc : kept.err;
     }
-    if (rc == 0 && (c.wanted || c.kept.count > 0)) {
+    if (rc == 0 && (c.wanted || c.kept.count > 0 || fetches)) {
         msg_encode(&config_release_desc, &c, raw);
         ret->release = buf_blob(raw);
     }
@@ -150,6 +170,10 @@ static int of_the_rollout(struct fsm_ctx *x, const struct told_row *v)
 static int of_the_keys(struct fsm_ctx *x, const struct told_row *v)
 {
     (void)v;
+    const int rc = workload_tell_release_users(x, NULL);
+    if (rc != 0) {
+        return rc;
+    }
     return fsm_nodes_config(x,
                             db_prepare(x->db, KEEPERS " UNION SELECT node_id FROM node_releases"));
 }

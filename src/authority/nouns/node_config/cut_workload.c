@@ -4,6 +4,7 @@
 #include "authority/nouns/deployment/rollout.h"
 #include "authority/nouns/node_config/told.h"
 #include "authority/nouns/deployment/workload.h"
+#include "authority/nouns/deployment/workload_release.h"
 
 /* A manifest may be on its way, or wait for a second person. */
 #define RUNS_NOW                                                                               \
@@ -30,12 +31,16 @@ static int put(struct db *state, struct db_stmt *row, struct buf *raw, uint32_t 
                                            db_col_int(row, "waits") != 0,
                                 .starts = (uint64_t)db_col_int(row, "starts"),
                                 .root_denied = db_col_int(row, "root_denied") != 0};
-    (void)state;
+    struct buf release;
     if (uuid_parse(db_col_text(row, "id"), &w.workload_id) != 0) {
         return -ERR_CORRUPT;
     }
+    buf_init(&release, RELEASE_SIGNED_BYTES);
+    const int rc = workload_release_find(state, w.manifest, &release, &w.release_blocked);
+    w.release = buf_blob(&release);
     msg_list_add(&config_workload_desc, &w, raw, count);
-    return 0;
+    buf_fini(&release);
+    return rc < 0 ? rc : 0;
 }
 
 static int cut(struct db *state, unsigned level, const char *id, struct config_body *ret,
@@ -107,9 +112,34 @@ static int of_the_rollouts_author(struct fsm_ctx *x, const struct told_row *v)
     return x->v->level < LEVEL_30 ? 0 : of_the_rollout(x, v);
 }
 
+/* The workloads that name a component release, in their own manifest or in that of a rollout. ?1: the release's name,
+ * or NULL for any. */
+#define RELEASE_USERS                                                                           \
+    "SELECT DISTINCT w.id FROM workloads w LEFT JOIN rollouts o ON o.workload_id = w.id JOIN"   \
+    " releases r ON r.number < 0 AND r.version = coalesce(?1, r.version) AND instr(w.manifest"  \
+    " || coalesce(o.manifest, ''), '\"' || r.version || '\"') > 0 ORDER BY w.id"
+
+int workload_tell_release_users(struct fsm_ctx *x, const char *version)
+{
+    struct node_ids all = {0};
+    int rc = node_ids_read(fsm_select(x->db, RELEASE_USERS, version), "id", &all);
+    for (size_t i = 0; rc == 0 && i < all.count; i++) {
+        rc = fsm_workload_config(x, all.id[i]);
+    }
+    node_ids_fini(&all);
+    return rc;
+}
+
+static int of_the_release(struct fsm_ctx *x, const struct told_row *v)
+{
+    char version[TOLD_TEXT_MAX + 1];
+    return workload_tell_release_users(x, told_text(v, "version", version));
+}
+
 static const struct told_way ways[] = {
     {"cluster_memberships", " node_id group_id ", of_the_grouped},
     {"node_groups", " id parent_group_id ", of_the_group},
+    {"releases", " version signed blocked ", of_the_release},
     {"rollout_nodes", " node_id rollout_id status ", of_the_node},
     {"rollouts", " id workload_id manifest status ", of_the_rollout},
     {"rollouts", " id digest applied_by ", of_the_rollouts_author},

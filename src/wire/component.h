@@ -1,0 +1,21 @@
+/* Names of component releases, such as shop@2.1, and what a workload's manifest says about them. Authorities use these
+ * functions when they apply the log, so their results must not change after a release. Pure. */
+#ifndef RAP_WIRE_COMPONENT_H
+#define RAP_WIRE_COMPONENT_H
+
+#include "base/buf.h"
+
+/* The system of an archive that runs on every node. */
+#define COMPONENT_ANY_SYSTEM "any"
+
+/* Whether the text is stable, current or candidate. */
+bool component_is_channel(struct blob text);
+/* A component is named like a node, except "node". A version consists of letters, digits and ._+-, and is not the
+ * name of a channel. COMPONENT@VERSION has at most NAME_MAX_BYTES bytes. */
+bool component_release_is_valid(struct blob component, struct blob version);
+/* Whether the text is COMPONENT@VERSION or COMPONENT@CHANNEL. */
+bool component_reference_is_valid(struct blob text);
+/* Whether the manifest names an image by its digest, or a release that contains every program that the manifest runs. */
+bool component_manifest_is_signed(struct blob manifest);
+
+#endif

@@ -1,0 +1,320 @@
+/* Component releases in the replicated state: adding, naming, blocking and pruning them, and the workload policy. */
+#include "authority/state/fsm_cut.h"
+#include "lib/fsm_fixture.h"
+#include "lib/releases.h"
+#include "wire/messages/workload_msg.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+/* after the four above */
+#include <cmocka.h>
+
+#define SHOP(version) "{\"release\": \"shop@" version "\", \"run\": [\"./shop\"]}"
+#define DIGEST "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
+#define FIRST_NUMBER 1780000000000ull
+
+struct scene {
+    struct fsm_world w;
+    struct test_ca owner;
+    struct signers signers;
+    struct uuid node;
+    struct uuid last; /* of the release that was added last */
+    uint32_t made;
+};
+
+static void trust_keys(struct scene *s, uint64_t seq, unsigned need)
+{
+    struct buf keys;
+    signers_name(&s->signers, s->owner.root_key, &s->owner.cluster_id, seq, 2, need, &keys);
+    fsm_must(&s->w,
+             fsm_do(&s->w, CMD_RELEASE_TRUST, &(struct release_trust){.keys = buf_blob(&keys)}));
+    buf_fini(&keys);
+}
+
+static int setup_at(void **state, unsigned level)
+{
+    struct scene *s = xcalloc(1, sizeof *s);
+    test_ca_init(&s->owner, 1, 2);
+    signers_init(&s->signers);
+    fsm_world_init_owned(&s->w, &s->owner);
+    fsm_world_raise_to(&s->w, level);
+    s->node = fsm_make_node(&s->w, 2, "n1");
+    trust_keys(s, 1, 1);
+    *state = s;
+    return 0;
+}
+
+static int setup(void **state)
+{
+    return setup_at(state, LEVEL_30);
+}
+
+static int setup_29(void **state)
+{
+    return setup_at(state, LEVEL_29);
+}
+
+static int teardown(void **state)
+{
+    struct scene *s = *state;
+    fsm_world_fini(&s->w);
+    test_ca_fini(&s->owner);
+    signers_fini(&s->signers);
+    free(s);
+    return 0;
+}
+
+static int add_signed(struct scene *s, struct buf *release)
+{
+    s->last = fsm_fake_id(70, ++s->made);
+    const int rc = fsm_do(
+        &s->w, CMD_RELEASE_ADD,
+        &(struct release_add){.release_id = s->last, .release = buf_blob(release)});
+    buf_fini(release);
+    return rc;
+}
+
+static int add_manifest(struct scene *s, const struct release_manifest *m, unsigned signatures)
+{
+    struct buf release;
+    signers_component(&s->signers, signatures, m, &release);
+    return add_signed(s, &release);
+}
+
+static struct release_manifest manifest_of(const struct scene *s, const char *component,
+                                           const char *version)
+{
+    return (struct release_manifest){.component = blob_str(component),
+                                     .version = blob_str(version),
+                                     .number = FIRST_NUMBER + s->made,
+                                     .downgrade = RELEASE_DOWNGRADE_ALLOWED};
+}
+
+static int add(struct scene *s, const char *component, const char *version)
+{
+    const struct release_manifest m = manifest_of(s, component, version);
+    return add_manifest(s, &m, 1);
+}
+
+static int apply_with(struct scene *s, const char *manifest, bool rollout)
+{
+    return fsm_do(&s->w, CMD_WORKLOAD_APPLY,
+                  &(struct workload_apply){.workload_id = fsm_fake_id(6, ++s->made),
+                                           .name = blob_str("shop"),
+                                           .manifest = blob_str(manifest),
+                                           .nodes = FSM_LIST("n1"),
+                                           .rollout = rollout});
+}
+
+static int apply(struct scene *s, const char *manifest)
+{
+    return apply_with(s, manifest, false);
+}
+
+static void set_channel(struct scene *s, const char *channel)
+{
+    fsm_must(&s->w, fsm_do(&s->w, CMD_RELEASE_CHANNEL,
+                           &(struct release_channel){.release_id = s->last,
+                                                     .channel = blob_str(channel)}));
+}
+
+static void block(struct scene *s, struct uuid release)
+{
+    fsm_must(&s->w,
+             fsm_do(&s->w, CMD_RELEASE_BLOCK, &(struct release_block){.release_id = release}));
+}
+
+static int set_policy(struct scene *s, const char *policy)
+{
+    return fsm_do(&s->w, CMD_CLUSTER_UPDATE,
+                  &(struct cluster_update){.workloads = blob_str(policy)});
+}
+
+static void assert_refused(struct scene *s, int rc, const char *reason)
+{
+    assert_int_not_equal(rc, 0);
+    assert_string_equal(fsm_doc_text(&s->w, "reason"), reason);
+}
+
+static void test_a_component_release_is_signed_complete_and_immutable(void **state)
+{
+    struct scene *s = *state;
+    struct release_manifest m = manifest_of(s, "shop", "2.1");
+    fsm_must(&s->w, add_manifest(s, &m, 1));
+    assert_string_equal(fsm_doc_text(&s->w, "version"), "shop@2.1");
+    assert_string_equal(fsm_doc_text(&s->w, "component"), "shop");
+    fsm_must(&s->w, add_manifest(s, &m, 2)); /* more signatures */
+    assert_refused(s, add(s, "shop", "2.1"), "component_release_already_exists");
+    m.version = blob_str("2.2");
+    assert_refused(s, add_manifest(s, &m, 1), "component_release_number_taken");
+    m.component = blob_str("blog");
+    fsm_must(&s->w, add_manifest(s, &m, 1));
+
+    assert_refused(s, add(s, "shop", "current"), "component_release_invalid");
+    assert_refused(s, add(s, "shop", "2\"1"), "component_release_invalid");
+    m = manifest_of(s, "shop", "3.0");
+    m.downgrade = 0;
+    assert_refused(s, add_manifest(s, &m, 1), "component_release_invalid");
+    trust_keys(s, 2, 2);
+    assert_int_equal(add(s, "shop", "3.0"), -ERR_BAD_SIGNATURE);
+}
+
+static void test_level_29_refuses_a_component_release(void **state)
+{
+    struct scene *s = *state;
+    assert_int_equal(add(s, "shop", "2.1"), -ERR_INVALID);
+}
+
+static void test_a_component_release_is_never_rolled_out_as_the_node_program(void **state)
+{
+    struct scene *s = *state;
+    struct buf release;
+    fsm_must(&s->w, add(s, "shop", "2.1"));
+    assert_refused(
+        s,
+        fsm_do(&s->w, CMD_ROLLOUT_START,
+               &(struct rollout_start){.rollout_id = fsm_fake_id(71, 1), .release_id = s->last}),
+        "release_is_of_component");
+    signers_release(&s->signers, 0, 1, "shop@current", 20261222184507, 0, &release);
+    assert_refused(s, add_signed(s, &release), "release_manifest_invalid");
+}
+
+static void test_a_channel_belongs_to_its_component_and_is_resolved_at_apply(void **state)
+{
+    struct scene *s = *state;
+    fsm_must(&s->w, add(s, "shop", "2.1"));
+    assert_refused(s, apply(s, SHOP("current")), "workload_release_not_found");
+    set_channel(s, "current");
+    assert_string_equal(fsm_doc_text(&s->w, "channel"), "current");
+    fsm_must(&s->w, add(s, "blog", "7"));
+    set_channel(s, "current");
+    fsm_must(&s->w, apply(s, SHOP("current")));
+    assert_string_equal(fsm_doc_text(&s->w, "manifest"), SHOP("2.1"));
+    fsm_must(&s->w, add(s, "shop", "2.2"));
+    set_channel(s, "current");
+    assert_int_equal(
+        fsm_count(&s->w, "SELECT count(*) FROM workloads WHERE manifest = '" SHOP("2.1") "'"), 1);
+    assert_refused(s, apply(s, SHOP("\\u0032.1")), "workload_release_invalid");
+}
+
+/* Returns the node's config_index. */
+static uint64_t read_config(struct scene *s, bool *ret_blocked)
+{
+    struct cut c;
+    struct mp_reader r;
+    struct config_workload w;
+    struct config_release releases;
+    struct release_manifest m;
+    cut_init(&c);
+    assert_int_equal(cut_node(fsm_db(s->w.fsm), LEVEL_30, &s->node, &c), 0);
+    mp_reader_init(&r, c.body.workloads.raw);
+    assert_int_equal(msg_decode(&config_workload_desc, MSG_STRICT, mp_get_bin(&r, SIZE_MAX), &w),
+                     0);
+    assert_int_equal(release_read(w.release, NULL, &m, NULL), 0);
+    assert_true(blob_equal(m.version, blob_str("2.1")));
+    assert_int_equal(msg_decode(&config_release_desc, MSG_STRICT, c.body.release, &releases), 0);
+    assert_true(releases.keys.len > 0 && !releases.wanted && releases.release.len == 0);
+    *ret_blocked = w.release_blocked;
+    const uint64_t index = c.config_index;
+    cut_fini(&c);
+    return index;
+}
+
+static void test_nodes_learn_of_new_keys_and_of_a_block(void **state)
+{
+    struct scene *s = *state;
+    bool blocked = true;
+    fsm_must(&s->w, add(s, "shop", "2.1"));
+    const struct uuid first = s->last;
+    fsm_must(&s->w, apply(s, SHOP("2.1")));
+    const uint64_t applied = read_config(s, &blocked);
+    assert_false(blocked);
+    trust_keys(s, 2, 1);
+    const uint64_t rekeyed = read_config(s, &blocked);
+    assert_true(rekeyed > applied);
+    block(s, first);
+    assert_true(read_config(s, &blocked) > rekeyed);
+    assert_true(blocked);
+    assert_refused(s, apply(s, SHOP("2.1")), "workload_release_blocked");
+
+    fsm_must(&s->w, add(s, "shop", "2.2"));
+    fsm_must(&s->w, apply_with(s, SHOP("2.2"), true));
+    block(s, s->last);
+    assert_int_equal(fsm_count(&s->w, "SELECT count(*) FROM rollouts WHERE status = 'halted'"), 1);
+}
+
+static void test_pruning_spares_releases_in_use_and_remembers_blocks(void **state)
+{
+    struct scene *s = *state;
+    char name[16];
+    fsm_must(&s->w, add(s, "shop", "2.1"));
+    fsm_must(&s->w, apply(s, SHOP("2.1")));
+    fsm_must(&s->w, add(s, "shop", "2.2"));
+    fsm_must(&s->w, apply_with(s, SHOP("2.2"), true));
+    fsm_must(&s->w, add(s, "shop", "2.3"));
+    set_channel(s, "stable");
+    fsm_must(&s->w, add(s, "shop", "2.4"));
+    block(s, s->last);
+    for (unsigned i = 0; i < 2 * COMPONENT_UNUSED_KEPT; i++) {
+        (void)snprintf(name, sizeof name, "3.%u", i);
+        fsm_must(&s->w, add(s, "shop", name));
+    }
+    assert_int_equal(fsm_count(&s->w, "SELECT count(*) FROM releases"), 3 + COMPONENT_UNUSED_KEPT);
+    assert_refused(s, add(s, "shop", "2.4"), "component_release_was_blocked");
+    for (unsigned i = 0; i < COMPONENT_FILES_MAX; i++) {
+        (void)snprintf(name, sizeof name, "app%u", i);
+        fsm_must(&s->w, add(s, name, "1"));
+    }
+    assert_int_equal(fsm_count(&s->w, "SELECT count(*) FROM releases"), COMPONENT_FILES_MAX);
+    assert_int_equal(fsm_count(&s->w, "SELECT count(*) FROM releases WHERE component = 'shop'"), 3);
+
+    struct buf release; /* Component releases do not count against those of the node's program. */
+    signers_release(&s->signers, 0, 1, "0.3.0", 20261222184507, 0, &release);
+    fsm_must(&s->w, add_signed(s, &release));
+    assert_int_equal(fsm_count(&s->w, "SELECT count(*) FROM releases"), COMPONENT_FILES_MAX + 1);
+}
+
+static void test_the_signed_policy_refuses_unsigned_programs(void **state)
+{
+    static const char *const refused[] = {
+        "{\"run\": [\"/bin/sleep\", \"1\"]}",
+        "{\"image\": \"nginx:1.27\"}",
+        "{\"image\": \"nginx@sha256:0123\"}",
+        "{\"release\": \"shop@2.1\", \"run\": [\"/bin/sh\"]}",
+        "{\"release\": \"shop@2.1\", \"run\": [\"./../../../bin/sh\"]}",
+        "{\"release\": \"shop@2.1\", \"run\": [\"./shop\"], \"migrate\": [\"sh\"]}",
+        "{\"release\": \"shop@2.1\", \"run\": [\"./shop\"], \"alive\": [\"/bin/sh\"]}",
+    };
+    struct scene *s = *state;
+    fsm_must(&s->w, add(s, "shop", "2.1"));
+    fsm_must(&s->w, apply(s, refused[0]));
+    assert_refused(s, set_policy(s, "signed"), "unsigned_workload_exists");
+    fsm_must(&s->w, apply(s, SHOP("2.1")));
+    fsm_must(&s->w, set_policy(s, "signed"));
+    for (size_t i = 0; i < ARRAY_SIZE(refused); i++) {
+        assert_refused(s, apply(s, refused[i]), "workload_not_signed");
+        assert_refused(s, apply_with(s, refused[i], true), "workload_not_signed");
+    }
+    fsm_must(&s->w, apply(s, "{\"image\": \"nginx@sha256:" DIGEST "\"}"));
+    assert_refused(s, set_policy(s, "none"), "workload_policy_invalid");
+    fsm_must(&s->w, set_policy(s, "any"));
+    fsm_must(&s->w, apply(s, refused[0]));
+}
+
+#define SCENE_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        SCENE_TEST(test_a_component_release_is_signed_complete_and_immutable),
+        cmocka_unit_test_setup_teardown(test_level_29_refuses_a_component_release, setup_29,
+                                        teardown),
+        SCENE_TEST(test_a_component_release_is_never_rolled_out_as_the_node_program),
+        SCENE_TEST(test_a_channel_belongs_to_its_component_and_is_resolved_at_apply),
+        SCENE_TEST(test_nodes_learn_of_new_keys_and_of_a_block),
+        SCENE_TEST(test_pruning_spares_releases_in_use_and_remembers_blocks),
+        SCENE_TEST(test_the_signed_policy_refuses_unsigned_programs),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
