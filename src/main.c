@@ -75,8 +75,8 @@ int main(int argc, char **argv)
     if (argc == 3 && strcmp(argv[1], KEEPER_COMMAND) == 0) {
         return cli_keeper_main(argv[2], &ops);
     }
-    if (argc == 5 && strcmp(argv[1], HOST_KEY_COMMAND) == 0) {
-        return host_key_main(argv[2], argv[3], argv[4]);
+    if ((argc == 5 || argc == 6) && strcmp(argv[1], HOST_KEY_COMMAND) == 0) {
+        return host_key_main(argv[2], argv[3], argv[4], argv[5]);
     }
     if (argc == 4 && strcmp(argv[1], SHELL_COMMAND) == 0) {
         return shell_main(argv[2], argv[3]);

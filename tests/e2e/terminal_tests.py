@@ -1,6 +1,7 @@
 """Who has only a browser reaches a shell."""
 
 import getpass
+import glob
 import http.client
 import os
 import socket
@@ -157,7 +158,7 @@ def test_ssh_reaches_no_host_whose_key_it_cannot_check(env):
     command = ("ssh", "somebody@web1", "-o", "BatchMode=yes", "true")
     r = ops.rap(*command)
     expect("(publickey" in r.err, "the host asks who that is", r)
-    known = os.path.join(ops.home, ".config/rap/known_hosts")
+    known, = glob.glob(os.path.join(ops.home, ".config/rap/known_hosts.*"))
     os.chmod(known, 0o600)  # as the package's service has it
     subprocess.run(["ssh-keygen", "-R", "web1", "-f", known], check=True, capture_output=True)
     r = ops.rap(*command)

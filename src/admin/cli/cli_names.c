@@ -1,6 +1,7 @@
 /* Completion of values: `rap completion values WORDS...` prints what may follow the words that stand before the
  * cursor, one a line. What is in the cluster is asked of the daemon; without one, or with a slow one, there is
  * nothing to say, and nobody is kept waiting. */
+#include "admin/cli/access/cli_contexts.h"
 #include "admin/cli/remote.h"
 #include "admin/cli/vpn/cli_keep.h"
 #include "admin/cli/client.h"
@@ -141,6 +142,7 @@ static void print_granted(struct cli *c)
     if (use_hello(c, &u) == CLI_OK && use_whoami(c, &u, &raw, &doc) == CLI_OK) {
         print_page(c, mp_find(doc, "resources"), "name");
     }
+    use_print_qualified_names(c);
     use_fini(&u);
     buf_fini(&raw);
 }

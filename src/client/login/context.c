@@ -3,6 +3,7 @@
 #include "json/json.h"
 #include "client/login/computer.h"
 #include "client/login/renewal.h"
+#include "client/login/resource_list.h"
 #include "client/login/ssh_file.h"
 #include "base/file.h"
 #include "base/text.h"
@@ -10,7 +11,6 @@
 #include <errno.h>
 #include <unistd.h>
 
-#define CONTEXTS_MAX 64
 #define FILE_MAX (1u << 20)
 
 static int path_of(const char *name, bool make, char out[DEVICE_PATH_MAX], struct errmsg *em)
@@ -222,6 +222,20 @@ int context_find(const char *name, struct context *ret, struct errmsg *em)
     return rc;
 }
 
+void context_names(struct context_names *ret)
+{
+    struct contexts all;
+    (void)load(&all, NULL); /* an unreadable file has no contexts */
+    ret->count = 0;
+    memcpy(ret->current, all.current, sizeof ret->current);
+    for (size_t i = 0; i < all.count; i++) {
+        if (text_is_name(all.list[i].name, strlen(all.list[i].name))) {
+            memcpy(ret->of[ret->count++], all.list[i].name, sizeof ret->of[0]);
+        }
+    }
+    contexts_fini(&all);
+}
+
 int context_of(const struct uuid *cluster_id, struct context *ret, struct errmsg *em)
 {
     struct contexts all;
@@ -368,6 +382,7 @@ int context_remove(const char *name, struct errmsg *em)
     char computer[DEVICE_PATH_MAX]; /* this computer is no node of it any more */
     rc = rc != 0 ? rc : forget_key(name, em);
     renewal_forget(name);
+    resource_list_remove(name);
     rc = rc != 0 || computer_dir(name, computer, em) != 0 ? rc
                                                           : computer_remove(computer, NULL, em);
     if (rc == 0) {

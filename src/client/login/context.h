@@ -7,6 +7,7 @@
 #include "pki/pki.h"
 #include "wire/mp.h"
 
+#define CONTEXTS_MAX 64
 #define CONTEXT_LOCAL "local" /* no context: the node of this host */
 #define CONTEXT_ROBOT "robot" /* of a job, for as long as it runs */
 #define CONTEXT_HOST "node.rap" /* fabric/https/https.h: who asks for it is shown the cluster's own certificate */
@@ -31,6 +32,12 @@ struct context {
 int context_all(struct buf *ret_doc, struct errmsg *em);
 /* name NULL: the one in use. -ERR_NOT_FOUND: there is none (of that name). */
 int context_find(const char *name, struct context *ret, struct errmsg *em);
+struct context_names {
+    char current[NAME_MAX_BYTES + 1]; /* "": none */
+    char of[CONTEXTS_MAX][NAME_MAX_BYTES + 1];
+    size_t count;
+};
+void context_names(struct context_names *ret);
 /* Finds a context of this cluster. */
 int context_of(const struct uuid *cluster_id, struct context *ret, struct errmsg *em);
 int context_key(const struct context *x, struct pki_key **ret, struct errmsg *em);

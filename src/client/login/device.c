@@ -6,6 +6,7 @@
 #include "base/file.h"
 #include "base/text.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <pwd.h>
@@ -84,6 +85,24 @@ static int key_path(const struct uuid *cluster_id, char out[DEVICE_PATH_MAX], st
     uuid_format(cluster_id, id);
     (void)snprintf(out + len, DEVICE_PATH_MAX - len, "/%s.key", id);
     return rc;
+}
+
+bool device_has_host_login(void)
+{
+    char path[DEVICE_PATH_MAX], id[UUID_TEXT_MAX];
+    struct uuid cluster_id;
+    bool found = false;
+    DIR *dir = device_dir_name(path, NULL) == 0 ? opendir(path) : NULL;
+    if (dir == NULL) {
+        return false;
+    }
+    for (const struct dirent *entry; !found && (entry = readdir(dir)) != NULL;) {
+        const size_t len = strcspn(entry->d_name, ".");
+        text_copy(id, sizeof id, blob_of(entry->d_name, len));
+        found = strcmp(entry->d_name + len, ".key") == 0 && uuid_parse(id, &cluster_id) == 0;
+    }
+    (void)closedir(dir);
+    return found;
 }
 
 enum { ASKS_KEY, ASKS_OPEN, ASKS_OPEN_SIGNATURE, ASKS_LATER, ASKS_LATER_SIGNATURE };

@@ -31,6 +31,8 @@ int device_lock(int *ret_fd, struct errmsg *em);
 int device_dir_name(char out[DEVICE_PATH_MAX], struct errmsg *em);
 /* 0 also when there is no key: ret->key is NULL then, and without `asks` nobody is logged in. */
 int device_load(const struct uuid *cluster_id, struct device *ret, struct errmsg *em);
+/* Whether the user has logged in at a host's node, as opposed to a context. */
+bool device_has_host_login(void);
 /* Whose browser it was that signed, by `asks` or `said`. -ERR_NOT_LOGGED_IN: nobody's. */
 int device_lent(struct device *ret, struct errmsg *em);
 /* A new key, written for good by device_keep. */

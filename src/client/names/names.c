@@ -2,6 +2,7 @@
 
 #include "client/daemon/network_namespace.h"
 #include "client/names/cache.h"
+#include "client/names/clusters.h"
 #include "client/names/door.h"
 #include "client/names/questions.h"
 #include "client/tunnel/tunnel.h"
@@ -25,10 +26,12 @@
 #define LIST_MAX (4u << 20)
 #define SESSION_IDLE_MS 30000
 #define AGAIN_MS 100
+#define NAME_TEXT_MAX 320
 #define SUFFIX "." NAMES_DOMAIN
 
 struct service {
     struct names *n;
+    struct name_cluster *cluster;
     char id[UUID_TEXT_MAX];
     char name[NAME_MAX_BYTES + 1];
     char organization[ORGANIZATION_MAX_BYTES + 1];
@@ -50,18 +53,17 @@ struct names {
     struct questions questions;
     struct redirect *redirect; /* NULL: the listeners mode, or this process has given up */
     uv_timer_t look, again;
-    bool listens, closing, looking, known, isolated;
-    bool lookups_wait; /* for the list that is being fetched */
-    int list_rc;       /* the outcome of the last request for the list */
+    struct name_cluster *clusters;
+    bool listens, closing, isolated;
     uint32_t probe_address;
-    uint64_t opened_ms, looked_ms, failed_ms, used_ms;
+    uint64_t opened_ms, used_ms;
     unsigned streams;
     struct service_list services;
 };
 
 /* --- connections --- */
 
-static void look_again(struct names *n);
+static void look_again(struct name_cluster *cluster);
 static void on_again(uv_timer_t *t);
 static void end_if_done(struct names *n);
 
@@ -96,7 +98,7 @@ static void on_session_ended(void *data, int rc, const char *detail, const struc
     (void)detail;
     (void)lease_id;
     on_quiet(&s->quiet);
-    look_again(s->n);
+    look_again(s->cluster);
 }
 
 /* `rap connect NAME` finds an offline lease only if that lease was requested by the bare name. */
@@ -105,7 +107,8 @@ static const char *resource_of(const struct service *s)
     const struct service *other;
     LIST_FOREACH(other, &s->n->services, link)
     {
-        if (other != s && other->granted && strcmp(other->name, s->name) == 0) {
+        if (other != s && other->cluster == s->cluster && other->granted &&
+            strcmp(other->name, s->name) == 0) {
             return s->id;
         }
     }
@@ -115,12 +118,13 @@ static const char *resource_of(const struct service *s)
 static void on_client(void *data, uv_stream_t *client)
 {
     struct service *s = data;
-    const struct names_config *cfg = &s->n->cfg;
+    const struct whoami *who = s->cluster->who;
     if (s->tunnel == NULL) {
-        s->tunnel = tunnel_open(&(struct tunnel_config){.loop = cfg->loop,
-                                                        .data_dir = cfg->who.data_dir,
-                                                        .device = cfg->who.device,
-                                                        .node_id = cfg->who.node_id,
+        (void)name_cluster_prepare(s->cluster); /* without a node, the tunnel fails */
+        s->tunnel = tunnel_open(&(struct tunnel_config){.loop = s->n->cfg.loop,
+                                                        .data_dir = who->data_dir,
+                                                        .device = who->device,
+                                                        .node_id = who->node_id,
                                                         .resource = resource_of(s),
                                                         .many = true,
                                                         .data = s,
@@ -152,18 +156,20 @@ static void read_service(struct blob item, struct service *ret)
 }
 
 /* What was there once stays in the list: it may come back, and something may be open through it. */
-static struct service *service_of(struct names *n, const char *id)
+static struct service *service_of(struct name_cluster *cluster, const char *id)
 {
+    struct names *n = cluster->names;
     struct service *s, *last = NULL;
     LIST_FOREACH(s, &n->services, link)
     {
-        if (strcmp(s->id, id) == 0) {
+        if (s->cluster == cluster && strcmp(s->id, id) == 0) {
             return s;
         }
         last = s;
     }
     s = xcalloc(1, sizeof *s);
     s->n = n;
+    s->cluster = cluster;
     CHECK(uv_timer_init(n->cfg.loop, &s->quiet) == 0);
     s->quiet.data = s;
     if (last == NULL) {
@@ -177,7 +183,7 @@ static struct service *service_of(struct names *n, const char *id)
 static struct door_wish wish_of(const struct service *s)
 {
     return (struct door_wish){
-        .person = s->n->cfg.who.device->public_key, .service = s->id, .port = s->port};
+        .person = s->cluster->who->device->public_key, .service = s->id, .port = s->port};
 }
 
 static struct service *service_at(const struct names *n, uint32_t address)
@@ -221,9 +227,9 @@ static bool update_rules(struct names *n)
     return applied;
 }
 
-static void take(struct names *n, const struct service *now)
+static void take(struct name_cluster *cluster, const struct service *now)
 {
-    struct service *s = service_of(n, now->id);
+    struct service *s = service_of(cluster, now->id);
     if (s->port != now->port) {
         door_close(&s->door);
     }
@@ -236,21 +242,22 @@ static void take(struct names *n, const struct service *now)
 }
 
 /* `resources` is the array of the whoami document. */
-static void take_all(struct names *n, struct blob resources)
+static void take_all(struct name_cluster *cluster, struct blob resources)
 {
+    struct names *n = cluster->names;
     struct service *s;
     struct mp_reader r;
-    n->known = true;
+    cluster->known = true;
     LIST_FOREACH(s, &n->services, link)
     {
-        s->granted = false;
+        s->granted = s->granted && s->cluster != cluster;
     }
     mp_reader_init(&r, resources);
     for (uint32_t left = mp_get_array(&r, UINT32_MAX); left > 0 && r.err == 0; left--) {
         struct service now = {.n = n};
         read_service(mp_skip(&r), &now);
         if (strcmp(now.protocol, "network") != 0) {
-            take(n, &now);
+            take(cluster, &now);
         }
     }
     LIST_FOREACH(s, &n->services, link)
@@ -259,6 +266,10 @@ static void take_all(struct names *n, struct blob resources)
             door_close(&s->door);
         }
     }
+}
+
+static void apply_rules(struct names *n)
+{
     if (n->redirect != NULL && !update_rules(n)) {
         names_give_up(n); /* an address without its rules would reach this host */
     }
@@ -283,16 +294,17 @@ static void open_listener(struct service *s)
 /* --- questions --- */
 
 /* "db1.rap", "db1.ORGANIZATION.rap": without .rap. One of no organization comes first. */
-static struct service *find(const struct names *n, const char *name)
+static struct service *find(const struct name_cluster *cluster, const char *name)
 {
     struct service *s, *found = NULL;
-    LIST_FOREACH(s, &n->services, link)
+    LIST_FOREACH(s, &cluster->names->services, link)
     {
         size_t len = strlen(s->name);
         bool whole = strcmp(s->name, name) == 0;
         bool with = strncmp(s->name, name, len) == 0 && name[len] == '.' &&
                     strcasecmp(name + len + 1, s->organization) == 0;
-        if (s->granted && (with || (whole && (found == NULL || s->organization[0] == '\0')))) {
+        if (s->cluster == cluster && s->granted &&
+            (with || (whole && (found == NULL || s->organization[0] == '\0')))) {
             found = s;
         }
     }
@@ -308,17 +320,19 @@ static void put_address(struct buf *out, uint32_t address)
     buf_add_str(out, text);
 }
 
-static void put_all(const struct names *n, struct buf *out)
+static void put_all(const struct name_cluster *cluster, bool qualified, struct buf *out)
 {
+    const struct names *n = cluster->names;
     const struct service *s;
     buf_add_str(out, n->cfg.sockets != NULL ? NAMES_MODE_NFTABLES " " : NAMES_MODE_LISTENERS " ");
     put_address(out, n->probe_address);
-    buf_addf(out, " %d\n", -n->list_rc);
+    buf_addf(out, " %d\n", -cluster->list_rc);
     LIST_FOREACH(s, &n->services, link)
     {
-        if (s->granted) {
+        if (s->cluster == cluster && s->granted) {
             const bool unused = usable_address(s) == 0 && s->why[0] == '\0';
-            buf_addf(out, "%s" SUFFIX " ", s->name);
+            buf_addf(out, "%s%s%s" SUFFIX " ", s->name, qualified ? "." : "",
+                     qualified ? cluster->context : "");
             put_address(out, usable_address(s));
             buf_addf(out, " %u %s %s\n", s->port, s->protocol,
                      unused ? "opens at the first lookup" : s->why);
@@ -327,18 +341,18 @@ static void put_all(const struct names *n, struct buf *out)
 }
 
 /* Whether a question that the present list does not answer should wait for a newer list. If so, requests that list. */
-static bool waits_for_list(struct names *n, uint64_t came_ms, uint64_t patience_ms)
+static bool waits_for_list(struct name_cluster *cluster, uint64_t came_ms, uint64_t patience_ms)
 {
     const uint64_t waited_ms = clock_mono_ms() - came_ms;
-    const bool fresh = n->looked_ms != 0 && n->looked_ms + FRESH_MS >= came_ms;
-    const bool offline = n->known && n->failed_ms >= came_ms && waited_ms >= OFFLINE_MS;
-    if (n->cfg.who.device == NULL || fresh || offline || waited_ms >= patience_ms) {
+    const bool fresh = cluster->looked_ms != 0 && cluster->looked_ms + FRESH_MS >= came_ms;
+    const bool offline = cluster->known && cluster->failed_ms >= came_ms && waited_ms >= OFFLINE_MS;
+    if (cluster->who->device == NULL || fresh || offline || waited_ms >= patience_ms) {
         return false;
     }
-    if (!n->lookups_wait) {
-        n->lookups_wait = true;
-        CHECK(uv_timer_start(&n->again, on_again, AGAIN_MS, AGAIN_MS) == 0);
-        look_again(n);
+    if (!cluster->lookups_wait) {
+        cluster->lookups_wait = true;
+        CHECK(uv_timer_start(&cluster->names->again, on_again, AGAIN_MS, AGAIN_MS) == 0);
+        look_again(cluster);
     }
     return true;
 }
@@ -346,31 +360,47 @@ static bool waits_for_list(struct names *n, uint64_t came_ms, uint64_t patience_
 static enum lookup_result look_up(struct names *n, const char *name, uint64_t came_ms,
                                   uint64_t patience_ms, uint32_t *ret)
 {
-    struct service *s = find(n, name);
+    char resource[NAME_TEXT_MAX];
     if (n->probe_address != 0 && strcmp(name, NAMES_PROBE) == 0) {
         *ret = n->probe_address;
         return LOOKUP_FOUND;
     }
-    if (s == NULL) {
-        return waits_for_list(n, came_ms, patience_ms) ? LOOKUP_PENDING
-               : n->known                              ? LOOKUP_NOT_FOUND
-                                                       : LOOKUP_FAILED;
+    text_copy(resource, sizeof resource, blob_str(name));
+    struct name_cluster *cluster = name_cluster_of_name(n->clusters, resource);
+    if (cluster == NULL) {
+        return LOOKUP_NOT_FOUND;
     }
-    if (clock_mono_ms() - n->looked_ms > OLD_MS) {
-        look_again(n);
+    struct service *s = find(cluster, resource);
+    if (s == NULL) {
+        return waits_for_list(cluster, came_ms, patience_ms) ? LOOKUP_PENDING
+               : cluster->known                              ? LOOKUP_NOT_FOUND
+                                                             : LOOKUP_FAILED;
+    }
+    if (clock_mono_ms() - cluster->looked_ms > OLD_MS) {
+        look_again(cluster);
     }
     open_listener(s);
     *ret = usable_address(s);
     return *ret != 0 ? LOOKUP_FOUND : LOOKUP_NOT_FOUND;
 }
 
+static void list_names(struct names *n, const char *context, uint64_t came_ms, struct buf *out)
+{
+    const bool qualified = context[0] != '\0';
+    struct name_cluster *cluster = qualified ? name_cluster_of_context(n->clusters, context)
+                                             : n->clusters;
+    if (cluster == NULL) {
+        buf_addf(out, NAMES_MODE_LISTENERS " - %d\n", ERR_NOT_LOGGED_IN);
+    } else if (!waits_for_list(cluster, came_ms, PATIENCE_MS)) {
+        put_all(cluster, qualified, out);
+    }
+}
+
 static void on_question(void *data, const char *line, uint64_t came_ms, struct buf *out)
 {
     uint32_t address = 0;
-    if (strcmp(line, NAMES_ALL) == 0) {
-        if (!waits_for_list(data, came_ms, PATIENCE_MS)) {
-            put_all(data, out);
-        }
+    if (strncmp(line, NAMES_ALL, strlen(NAMES_ALL)) == 0) {
+        list_names(data, line + strlen(NAMES_ALL), came_ms, out);
     } else if (look_up(data, line, came_ms, PATIENCE_MS, &address) != LOOKUP_PENDING) {
         put_address(out, address);
         buf_add_str(out, "\n");
@@ -380,7 +410,9 @@ static void on_question(void *data, const char *line, uint64_t came_ms, struct b
 /* A question that must keep waiting starts the timer again. */
 static void answer_all(struct names *n)
 {
-    n->lookups_wait = false;
+    for (struct name_cluster *cluster = n->clusters; cluster != NULL; cluster = cluster->next) {
+        cluster->lookups_wait = false;
+    }
     CHECK(uv_timer_stop(&n->again) == 0);
     questions_answer_pending(&n->questions);
     if (n->redirect != NULL) {
@@ -395,30 +427,32 @@ static void on_again(uv_timer_t *t)
 
 static void on_told(void *data, int rc, struct blob doc)
 {
-    struct names *n = data;
-    n->looking = false;
+    struct name_cluster *cluster = data;
+    struct names *n = cluster->names;
+    cluster->looking = false;
     if (!n->listens) {
         return;
     }
-    n->list_rc = rc;
+    cluster->list_rc = rc;
     if (rc != 0 && err_retryable(rc)) {
-        n->failed_ms = clock_mono_ms();
+        cluster->failed_ms = clock_mono_ms();
         return;
     }
     const struct blob resources = mp_find(doc, "resources"); /* empty for a user who is refused */
-    n->looked_ms = clock_mono_ms();
-    names_cache_write(&n->cfg.who, resources);
-    take_all(n, resources);
+    cluster->looked_ms = clock_mono_ms();
+    names_cache_write(cluster->who, resources);
+    take_all(cluster, resources);
+    apply_rules(n);
     if (n->listens) {
         answer_all(n);
     }
 }
 
-static void look_again(struct names *n)
+static void look_again(struct name_cluster *cluster)
 {
-    if (!n->looking && n->listens && n->cfg.who.device != NULL) {
-        n->looking = true;
-        whoami_ask(n->cfg.loop, &n->cfg.who, on_told, n);
+    if (!cluster->looking && cluster->names->listens && name_cluster_prepare(cluster)) {
+        cluster->looking = true;
+        whoami_ask(cluster->names->cfg.loop, cluster->who, on_told, cluster);
     }
 }
 
@@ -428,9 +462,9 @@ static bool keeps_serving(void *data)
 {
     struct names *n = data;
     const uint64_t now_ms = clock_mono_ms();
-    const bool stale = n->cfg.who.device == NULL ? now_ms - n->opened_ms >= LOGIN_RETRY_MS
-                                                 : n->cfg.may_end == NULL && n->streams == 0 &&
-                                                       now_ms - n->used_ms >= n->cfg.idle_ms;
+    const bool stale = n->cfg.retries_login ? now_ms - n->opened_ms >= LOGIN_RETRY_MS
+                                            : n->cfg.may_end == NULL && n->streams == 0 &&
+                                                  now_ms - n->used_ms >= n->cfg.idle_ms;
     n->used_ms = now_ms;
     if (stale || !n->cfg.is_current(n->cfg.data)) {
         names_give_up(n);
@@ -538,18 +572,26 @@ static void on_look(uv_timer_t *t)
     }
 }
 
-/* Starts with the saved list. Its rules replace those of the previous process, which may have served another login. */
-static void load_list(struct names *n)
+/* Starts with the saved lists. Their rules replace those of the previous process, which may have served other logins.
+ * Another context's node starts only when one of its names is used. */
+static void load_lists(struct names *n)
 {
     struct buf saved;
     buf_init(&saved, LIST_MAX);
-    if (n->cfg.who.device == NULL || names_cache_read(&n->cfg.who, &saved)) {
-        take_all(n, buf_blob(&saved));
-    } else if (n->redirect != NULL && !update_rules(n)) {
-        names_give_up(n);
+    for (struct name_cluster *cluster = n->clusters; cluster != NULL; cluster = cluster->next) {
+        const struct device *device = cluster->who->device;
+        buf_clear(&saved);
+        if (device == NULL || names_cache_read(cluster->who, &saved)) {
+            take_all(cluster, buf_blob(&saved));
+        }
+        if (device != NULL && n->probe_address == 0) {
+            n->probe_address = door_address(
+                &(struct door_wish){.person = device->public_key, .service = NAMES_PROBE}, 0);
+        }
     }
     buf_fini(&saved);
-    look_again(n);
+    apply_rules(n);
+    look_again(n->clusters);
 }
 
 struct names *names_open(const struct names_config *cfg)
@@ -560,13 +602,9 @@ struct names *names_open(const struct names_config *cfg)
                         .listens = true,
                         .isolated = !resident &&
                                     network_namespace_connectivity() != CONNECTIVITY_NETWORK,
-                        .list_rc = cfg->who.device == NULL ? -ERR_NOT_LOGGED_IN : -ERR_TIMEOUT,
                         .opened_ms = clock_mono_ms(),
                         .used_ms = clock_mono_ms()};
-    if (cfg->who.device != NULL) {
-        n->probe_address = door_address(
-            &(struct door_wish){.person = cfg->who.device->public_key, .service = NAMES_PROBE}, 0);
-    }
+    n->clusters = name_clusters_new(n, &n->cfg.who, cfg->context);
     LIST_INIT(&n->services);
     CHECK(uv_timer_init(cfg->loop, &n->look) == 0 && uv_timer_init(cfg->loop, &n->again) == 0);
     n->look.data = n->again.data = n;
@@ -577,7 +615,7 @@ struct names *names_open(const struct names_config *cfg)
         const uint64_t every_ms = resident ? RULES_RETRY_MS : cfg->idle_ms / 4 + 1;
         CHECK(uv_timer_start(&n->look, on_look, every_ms, every_ms) == 0);
     }
-    load_list(n);
+    load_lists(n);
     return n;
 }
 
@@ -605,5 +643,6 @@ void names_free(struct names *n)
         LIST_REMOVE(s, link);
         free(s);
     }
+    name_clusters_free(n->clusters);
     free(n);
 }

@@ -14,7 +14,8 @@
 
 #define NAMES_LOCK "names.lock" /* in ~/.config/rap */
 /* A request instead of a name. The first line of the answer is "MODE PROBE-ADDRESS ERROR-NUMBER", with the outcome of
- * the last request for the list. Each further line is "NAME ADDRESS PORT PROTOCOL [WHY-THERE-IS-NO-ADDRESS]". */
+ * the last request for the list. Each further line is "NAME ADDRESS PORT PROTOCOL [WHY-THERE-IS-NO-ADDRESS]".
+ * If a context's name follows the request, the answer lists that context. */
 #define NAMES_ALL "?"
 #define NAMES_MODE_NFTABLES "nftables"
 #define NAMES_MODE_LISTENERS "listeners"
@@ -23,9 +24,12 @@
 
 struct names_config {
     uv_loop_t *loop;
-    /* What it points to outlives the loop. Without a device, no name resolves, and a query a little later makes this
-     * process give up, so that a successor looks for a login again. */
+    /* What it points to outlives the loop. Without a device, no bare name resolves. */
     struct whoami who;
+    const char
+        *context; /* of `who`; "": none. The other contexts are served as NAME.CONTEXT.rap. */
+    /* A query a little later makes this process give up, so that a successor looks for the login again. */
+    bool retries_login;
     int listener;                           /* open */
     const struct redirect_sockets *sockets; /* NULL: the listeners mode */
     uint64_t idle_ms;

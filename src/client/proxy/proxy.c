@@ -5,17 +5,31 @@
 #include "client/proxy/proxy.h"
 
 #include "client/proxy/visit.h"
-#include "client/login/whoami.h"
+#include "client/login/context_access.h"
+#include "client/login/qualified_name.h"
 
 #include "base/clock.h"
+#include "base/text.h"
 #include "stream/duct.h"
 
 #include <sys/queue.h>
 
 #define LOOK_AGAIN_MS 2000
+#define HTTPS_PORT 443
+
+struct cluster {
+    struct proxy *p;
+    struct context_access access; /* of the proxy's own cluster, only `name` and `who` are set */
+    struct web_sites sites;
+    bool looking;
+    uint64_t looked_ms;
+    LIST_ENTRY(cluster) link;
+};
 
 struct session { /* at one site */
     struct proxy *p;
+    struct cluster *cluster;
+    char id[UUID_TEXT_MAX]; /* unlike the site's id, no other cluster can claim it */
     struct web_site site;
     struct tunnel *tunnel; /* NULL: none is open */
     LIST_ENTRY(session) link;
@@ -25,7 +39,7 @@ LIST_HEAD(session_list, session);
 struct visitor {
     struct proxy *p;
     struct visit *visit;
-    bool looks; /* for what there is */
+    struct cluster *awaited; /* whose list the request waits for; NULL: none */
     LIST_ENTRY(visitor) link;
 };
 LIST_HEAD(visitor_list, visitor);
@@ -33,11 +47,10 @@ LIST_HEAD(visitor_list, visitor);
 struct proxy {
     struct proxy_config cfg;
     struct port port;
-    struct web_sites sites;
+    struct cluster own;
+    LIST_HEAD(, cluster) others;
     struct session_list sessions;
     struct visitor_list visitors;
-    bool looking;
-    uint64_t looked_ms;
     bool closing;
 };
 
@@ -83,37 +96,41 @@ static void on_refused(void *data, struct visit *visit, int rc, const char *deta
     }
 }
 
-static struct session *session_at(struct proxy *p, const struct web_site *site)
+static struct session *session_at(struct cluster *cluster, const struct web_site *site)
 {
+    struct proxy *p = cluster->p;
     struct session *s;
     LIST_FOREACH(s, &p->sessions, link)
     {
-        if (strcmp(s->site.id, site->id) == 0) {
+        if (s->cluster == cluster && strcmp(s->site.id, site->id) == 0) {
             return s;
         }
     }
     s = xcalloc(1, sizeof *s);
-    *s = (struct session){.p = p, .site = *site};
+    *s = (struct session){.p = p, .cluster = cluster, .site = *site};
+    const struct uuid id = uuid_new();
+    uuid_format(&id, s->id);
     LIST_INSERT_HEAD(&p->sessions, s, link);
     return s;
 }
 
-static void pass(struct visitor *v, const struct web_site *site)
+static void pass(struct visitor *v, struct cluster *cluster, const struct web_site *site)
 {
     struct proxy *p = v->p;
-    struct session *s = session_at(p, site);
-    if (s->tunnel == NULL && !visit_is_at(v->visit, s->site.id)) {
+    const struct whoami *who = &cluster->access.who;
+    struct session *s = session_at(cluster, site);
+    if (s->tunnel == NULL && !visit_is_at(v->visit, s->id)) {
         s->tunnel = tunnel_open(&(struct tunnel_config){.loop = p->cfg.loop,
-                                                        .data_dir = p->cfg.data_dir,
-                                                        .device = p->cfg.device,
-                                                        .node_id = p->cfg.node_id,
+                                                        .data_dir = who->data_dir,
+                                                        .device = who->device,
+                                                        .node_id = who->node_id,
                                                         .resource = s->site.id,
                                                         .many = true,
                                                         .data = s,
                                                         .ended = on_session_ended,
                                                         .way = on_way});
     }
-    visit_pass(v->visit, s->tunnel, s->site.id);
+    visit_pass(v->visit, s->tunnel, s->id);
 }
 
 /* --- requests --- */
@@ -130,7 +147,7 @@ static void answer_own(struct visitor *v)
     const struct web_request *rq = visit_request(v->visit);
     bool here = strcmp(rq->host, "127.0.0.1") == 0 || strcmp(rq->host, "localhost") == 0;
     if (here && wants_pac(rq)) {
-        web_put_pac(&v->p->sites, v->p->port.text, visit_out(v->visit));
+        web_put_pac(&v->p->own.sites, v->p->port.text, visit_out(v->visit));
         visit_say(v->visit);
         return;
     }
@@ -155,14 +172,55 @@ static void refuse(struct visitor *v)
     show(v, 403, rq->host, text);
 }
 
-static bool look_again(struct proxy *p);
+static bool look_again(struct cluster *cluster);
+
+/* Returns NULL if the context is unusable. */
+static struct cluster *cluster_of_context(struct proxy *p, const char *context)
+{
+    struct cluster *cluster;
+    if (strcmp(p->own.access.name, context) == 0) {
+        return &p->own;
+    }
+    LIST_FOREACH(cluster, &p->others, link)
+    {
+        if (strcmp(cluster->access.name, context) == 0) {
+            return cluster;
+        }
+    }
+    cluster = xcalloc(1, sizeof *cluster);
+    cluster->p = p;
+    if (!context_access_init(&cluster->access, context)) {
+        free(cluster);
+        return NULL;
+    }
+    LIST_INSERT_HEAD(&p->others, cluster, link);
+    return cluster;
+}
+
+/* In the proxy's own cluster, wiki.CONTEXT may also be the host name of a site's target. */
+static const struct web_site *find_site(const struct cluster *cluster,
+                                        const struct qualified_name *name,
+                                        const struct web_request *rq)
+{
+    for (size_t i = 0; name->context[0] != '\0' && i < cluster->sites.count; i++) {
+        if (strcmp(cluster->sites.item[i].name, name->resource) == 0) {
+            return &cluster->sites.item[i];
+        }
+    }
+    return cluster == &cluster->p->own ? web_find(&cluster->sites, rq) : NULL;
+}
 
 static void answer(struct visitor *v)
 {
     const struct web_request *rq = visit_request(v->visit);
-    const struct web_site *site = rq->own ? NULL : web_find(&v->p->sites, rq);
-    v->looks = (wants_pac(rq) || (!rq->own && site == NULL)) && look_again(v->p);
-    if (v->looks) {
+    struct qualified_name name = {.context = ""};
+    const bool qualified = !rq->own && qualified_name_parse(rq->host, &name) &&
+                           name.context[0] != '\0';
+    struct cluster *cluster = qualified ? cluster_of_context(v->p, name.context) : &v->p->own;
+    const struct web_site *site = rq->own || cluster == NULL ? NULL : find_site(cluster, &name, rq);
+    const bool needs_list = wants_pac(rq) || (!rq->own && site == NULL && cluster != NULL);
+    v->awaited = needs_list && look_again(cluster) ? cluster : NULL;
+    if (v->awaited != NULL) {
         return;
     }
     if (rq->own) {
@@ -170,43 +228,48 @@ static void answer(struct visitor *v)
     } else if (site == NULL) {
         refuse(v);
     } else if (site->tls && !rq->connect) {
-        web_put_redirect(site, rq, visit_out(v->visit));
+        /* The site's own name and alias would lead to the proxy's own cluster. */
+        struct web_site target = *site;
+        if (cluster != &v->p->own) {
+            text_copy(target.alias, sizeof target.alias, blob_str(rq->host));
+            target.alias_port = HTTPS_PORT;
+        }
+        web_put_redirect(&target, rq, visit_out(v->visit));
         visit_say(v->visit);
     } else {
-        pass(v, site);
+        pass(v, cluster, site);
     }
 }
 
 static void on_looked(void *data, int rc, struct blob doc)
 {
-    struct proxy *p = data;
+    struct cluster *cluster = data;
+    struct proxy *p = cluster->p;
     struct visitor *v;
-    p->looking = false;
-    p->looked_ms = clock_mono_ms();
+    cluster->looking = false;
+    cluster->looked_ms = clock_mono_ms();
     if (rc == 0) {
-        free(p->sites.item);
-        sites_read(doc, &p->sites);
+        free(cluster->sites.item);
+        sites_read(doc, &cluster->sites);
     }
     LIST_FOREACH(v, &p->visitors, link)
     {
-        if (v->looks && !p->closing) {
+        if (v->awaited == cluster && !p->closing) {
             answer(v);
         }
     }
 }
 
-/* False: what is known is as good as new. */
-static bool look_again(struct proxy *p)
+/* False: what is known is as good as new, or the cluster's node is not enrolled yet. */
+static bool look_again(struct cluster *cluster)
 {
-    if (!p->looking && clock_mono_ms() - p->looked_ms >= LOOK_AGAIN_MS) {
-        p->looking = true;
-        whoami_ask(p->cfg.loop,
-                   &(struct whoami){.data_dir = p->cfg.data_dir,
-                                    .device = p->cfg.device,
-                                    .node_id = p->cfg.node_id},
-                   on_looked, p);
+    struct proxy *p = cluster->p;
+    if (!cluster->looking && clock_mono_ms() - cluster->looked_ms >= LOOK_AGAIN_MS &&
+        (cluster == &p->own || context_access_prepare(&cluster->access))) {
+        cluster->looking = true;
+        whoami_ask(p->cfg.loop, &cluster->access.who, on_looked, cluster);
     }
-    return p->looking;
+    return cluster->looking;
 }
 
 static void on_request(void *data, struct visit *visit)
@@ -243,7 +306,12 @@ static void on_client(void *data, uv_stream_t *client)
 int proxy_open(const struct proxy_config *cfg, struct proxy **ret, struct errmsg *em)
 {
     struct proxy *p = xcalloc(1, sizeof *p);
-    *p = (struct proxy){.cfg = *cfg, .sites = cfg->sites, .looked_ms = clock_mono_ms()};
+    *p = (struct proxy){.cfg = *cfg,
+                        .own = {.p = p, .sites = cfg->sites, .looked_ms = clock_mono_ms()}};
+    p->own.access.who = (struct whoami){
+        .data_dir = cfg->data_dir, .device = cfg->device, .node_id = cfg->node_id};
+    text_copy(p->own.access.name, sizeof p->own.access.name, blob_str(cfg->context));
+    LIST_INIT(&p->others);
     LIST_INIT(&p->visitors);
     LIST_INIT(&p->sessions);
     *ret = p;
@@ -288,6 +356,12 @@ void proxy_free(struct proxy *p)
         LIST_REMOVE(s, link);
         free(s);
     }
-    free(p->sites.item);
+    for (struct cluster *cluster = LIST_FIRST(&p->others), *next; cluster != NULL; cluster = next) {
+        next = LIST_NEXT(cluster, link);
+        context_access_fini(&cluster->access);
+        free(cluster->sites.item);
+        free(cluster);
+    }
+    free(p->own.sites.item);
     free(p);
 }

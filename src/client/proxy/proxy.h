@@ -13,6 +13,7 @@ struct proxy_config {
     const char *data_dir;
     const struct device *device;
     struct uuid node_id;    /* of this host */
+    const char *context;    /* of `device`; other contexts are reached as NAME.CONTEXT[.rap] */
     struct web_sites sites; /* of now; its items are the proxy's from here on */
     uint16_t port;
     bool or_near; /* where it is taken: port_listen_near */

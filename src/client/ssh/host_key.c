@@ -1,6 +1,7 @@
 #include "client/ssh/host_key.h"
 
 #include "client/login/device.h"
+#include "client/login/qualified_name.h"
 #include "base/file.h"
 
 #include <errno.h>
@@ -16,6 +17,19 @@ static char *note_path(void)
 {
     char dir[DEVICE_PATH_MAX];
     return device_dir_name(dir, NULL) == 0 ? xasprintf("%s/via.%ld", dir, (long)getppid()) : NULL;
+}
+
+char *host_key_file(const struct uuid *cluster_id)
+{
+    char dir[DEVICE_PATH_MAX], id[UUID_TEXT_MAX];
+    if (device_dir_name(dir, NULL) != 0) {
+        return NULL;
+    }
+    if (cluster_id == NULL) {
+        return path_join(dir, "known_hosts");
+    }
+    uuid_format(cluster_id, id);
+    return xasprintf("%s/known_hosts.%s", dir, id);
 }
 
 void host_key_note(const struct uuid *node_id)
@@ -75,15 +89,21 @@ static void believe(const char *known_hosts, const char *name, const char *type,
     }
 }
 
-int host_key_main(const char *name, const char *type, const char *key)
+int host_key_main(const char *name, const char *type, const char *key, const char *cluster)
 {
     char dir[DEVICE_PATH_MAX];
     struct buf node;
+    struct qualified_name parsed;
+    struct uuid cluster_id;
+    if (getenv(HOST_KEY_NAMED) != NULL) {
+        return 0;
+    }
     char *note = note_path();
     size_t len = strlen(name);
     const size_t suffix = sizeof SUFFIX - 1;
     const bool dotted = len > suffix && strcmp(name + len - suffix, SUFFIX) == 0;
-    if (note == NULL || device_dir(dir, NULL) != 0) {
+    if (note == NULL || device_dir(dir, NULL) != 0 || !qualified_name_parse(name, &parsed) ||
+        (cluster != NULL && uuid_parse(cluster, &cluster_id) != 0)) {
         free(note);
         return 1;
     }
@@ -93,9 +113,9 @@ int host_key_main(const char *name, const char *type, const char *key)
     if (of_several && !asks_for_order) {
         (void)unlink(note);
     }
-    char *known_hosts = path_join(dir, "known_hosts");
-    char *alias = xasprintf("%.*s%s%s", (int)(dotted ? len - suffix : len), name,
-                            of_several ? "." : "", of_several ? buf_cstr(&node) : "");
+    char *known_hosts = host_key_file(cluster == NULL ? NULL : &cluster_id);
+    char *alias = xasprintf("%s%s%s", parsed.resource, of_several ? "." : "",
+                            of_several ? buf_cstr(&node) : "");
     if (of_several || dotted) { /* else ssh finds it itself */
         unsigned known = print_known(known_hosts, alias, name);
         if (known == 0 && of_several && !asks_for_order) {

@@ -6,11 +6,18 @@
 #include "base/id.h"
 
 #define HOST_KEY_COMMAND "__hostkey"
+/* `rap ssh` sets this variable. Its options name the host key completely, and the KnownHostsCommand of the same name in
+ * ssh_config may belong to another cluster. */
+#define HOST_KEY_NAMED "RAP_HOST_KEY_NAMED"
+
+/* The path of a cluster's known_hosts file. With NULL, the file of browser terminals and of version 0.1.0. The caller frees
+ * the result, which is NULL if the user has no home directory. */
+char *host_key_file(const struct uuid *cluster_id);
 
 /* Notes that the program that started this one has a connection to that node, one of several; NULL: it has none any
  * more. */
 void host_key_note(const struct uuid *node_id);
-/* `rap __hostkey NAME TYPE KEY`: prints the keys that NAME has, for known_hosts. A first one is believed. Exit code. */
-int host_key_main(const char *name, const char *type, const char *key);
+/* `rap __hostkey NAME TYPE KEY [CLUSTER-ID]`: prints the keys that NAME has, for known_hosts. A first one is believed. Exit code. */
+int host_key_main(const char *name, const char *type, const char *key, const char *cluster);
 
 #endif

@@ -1,5 +1,5 @@
 /* A person's own computer: joins its cluster as a node in their home, and is there when a command needs it. */
-#include "admin/cli/access/cli_use.h"
+#include "admin/cli/access/cli_contexts.h"
 #include "admin/cli/remote.h"
 
 #include "client/daemon/user_service.h"
@@ -179,12 +179,11 @@ bool computer_host_is_node(const struct cli *c)
     return file_exists(path);
 }
 
-/* The context whose node is meant: one that was named, or the one in use where the host itself is no node. */
+/* The context whose node is meant: one that was named, or the one in use unless the user has logged in at this host's node. */
 static bool is_wanted(struct cli *c, struct context *ret)
 {
     const char *name = remote_chosen(c);
-    return c->own_dir &&
-           (name != NULL ? strcmp(name, CONTEXT_LOCAL) != 0 : !computer_host_is_node(c)) &&
+    return c->own_dir && (name != NULL ? strcmp(name, CONTEXT_LOCAL) != 0 : !use_prefers_host(c)) &&
            context_find(name, ret, &ERRMSG_INIT) == 0;
 }
 
@@ -203,6 +202,18 @@ int computer_begin(struct cli *c)
     struct errmsg em = ERRMSG_INIT;
     struct context at;
     int rc;
+    const char *named = cli_get(c, "context");
+    if (named != NULL && named[0] != '\0' && strcmp(named, CONTEXT_LOCAL) != 0 &&
+        cli_get(c, "data-dir") == NULL) {
+        c->own_dir = true; /* the option overrides RAP_DATA_DIR */
+    }
+    named = remote_chosen(c);
+    if (c->own_dir && named != NULL && strcmp(named, CONTEXT_LOCAL) != 0) {
+        rc = context_find(named, &at, &em);
+        if (rc != 0) {
+            return cli_fail(c, rc, NULL, "%s", em.text);
+        }
+    }
     if (is_wanted(c, &at)) {
         rc = find_dir(at.name, dir, &em);
         if (rc == 0 && (!computer_has_joined(dir) || is_due(at.name))) {

@@ -230,6 +230,15 @@ static void on_network_ended(void *data, int rc, const char *detail)
         exit(cli_fail(n->c, rc, "run `rap kept` to see its status, or `rap disconnect` to close it",
                       "%s already has a persistent connection on this host", n->resource));
     }
+    struct context_names all;
+    context_names(&all);
+    if (rc == -ERR_CONFLICT && n->device[0] == '\0' && all.count > 1 &&
+        strstr(detail, "already has a tunnel to this subnet") != NULL) {
+        exit(cli_fail(n->c, rc, "close the other tunnel first; `rap status` lists the tunnels",
+                      "cannot connect to %s in cluster %s: this host already has a tunnel to the "
+                      "same address range, which may lead to a subnet of another cluster",
+                      n->resource, n->use.cluster_name));
+    }
     exit(use_failed(n->c, rc, detail));
 }
 
@@ -278,14 +287,14 @@ static int no_network(const struct connection *n)
     char next[RESOURCE_TEXT_MAX * 2 + 128];
     const char *protocol = tunnel_protocol(n->tunnel);
     if (strcmp(protocol, "ssh") == 0) {
-        (void)snprintf(next, sizeof next, "rap ssh %s", n->resource);
+        (void)snprintf(next, sizeof next, "rap ssh %s", n->c->operands[0]);
     } else if (strcmp(protocol, "rdp") == 0 || strcmp(protocol, "vnc") == 0) {
-        (void)snprintf(next, sizeof next, "rap desktop %s", n->resource);
+        (void)snprintf(next, sizeof next, "rap desktop %s", n->c->operands[0]);
     } else {
         (void)snprintf(next, sizeof next,
                        "run `rap connect %s` to open a local port, or `rap names` to see its "
                        "permanent local name",
-                       n->resource);
+                       n->c->operands[0]);
     }
     return cli_fail(n->c, -ERR_INVALID, next,
                     "--keep applies only to subnets, and %s is a single service", n->resource);
@@ -342,7 +351,8 @@ static int listen_for_clients(struct connection *n)
 {
     struct errmsg em = ERRMSG_INIT;
     const char *path = cli_get(n->c, "socket");
-    int64_t port = port_of_resource(n->resource);
+    char typed[RESOURCE_TEXT_MAX + 1]; /* db1 and db1.prod get different ports */
+    int64_t port = port_of_resource(use_name(n->c->operands[0], typed));
     int rc = cli_get_count(n->c, "port", &port);
     if (rc != CLI_OK) {
         return rc;
@@ -427,7 +437,8 @@ static int check_keep(const struct connection *n)
 {
     static const char *const others[] = {"port", "socket", "stdio", "via", "as", "share"};
     char next[RESOURCE_TEXT_MAX + 32];
-    (void)snprintf(next, sizeof next, "rap connect %.*s --keep", RESOURCE_TEXT_MAX, n->resource);
+    (void)snprintf(next, sizeof next, "rap connect %.*s --keep", RESOURCE_TEXT_MAX,
+                   n->c->operands[0]);
     for (size_t i = 0; i < ARRAY_SIZE(others); i++) {
         if (cli_get(n->c, others[i]) != NULL) {
             return cli_usage(n->c, next,
@@ -458,8 +469,8 @@ int cli_run_connect(struct cli *c)
 
 int connect_for(struct cli *c, struct keeper *keeper)
 {
-    char name[RESOURCE_TEXT_MAX + 1];
-    struct connection n = {.c = c, .resource = use_name(c->operands[0], name)};
+    struct qualified_name name;
+    struct connection n = {.c = c, .resource = use_resource(c, c->operands[0], &name)};
     n.share = cli_get(c, "share");
     n.keeper = keeper;
     n.keep = cli_get(c, "keep") != NULL;
@@ -540,7 +551,7 @@ int connect_for(struct cli *c, struct keeper *keeper)
         .ended = on_ended,
         .at = stdio ? on_at : NULL,
         .way = on_way});
-    if (stdio && ssh_list_is_old()) {
+    if (stdio && ssh_list_is_old(c)) {
         whoami_ask(&n.loop,
                    &(struct whoami){
                        .data_dir = c->data_dir, .device = &n.use.device, .node_id = n.use.node_id},

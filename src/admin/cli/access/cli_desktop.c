@@ -1,5 +1,5 @@
 /* A desktop behind a host: a port as `rap connect` opens it, and the client of this host that speaks its protocol. */
-#include "admin/cli/access/cli_use.h"
+#include "admin/cli/access/cli_contexts.h"
 
 #include <unistd.h>
 
@@ -62,7 +62,7 @@ static int choose(struct cli *c, const char *resource, const char *protocol,
     if (!known) {
         char next[RESOURCE_TEXT_MAX + 64];
         (void)snprintf(next, sizeof next, "rap %s %s",
-                       strcmp(protocol, "ssh") == 0 ? "ssh" : "connect", resource);
+                       strcmp(protocol, "ssh") == 0 ? "ssh" : "connect", c->operands[0]);
         return cli_fail(c, -ERR_INVALID, next, "%s is not a remote desktop: its protocol is %s",
                         resource, protocol);
     }
@@ -142,8 +142,9 @@ static void find_protocol(struct blob doc, const char *resource, char ret[PROTOC
 
 int cli_run_desktop(struct cli *c)
 {
-    char name[RESOURCE_TEXT_MAX + 1];
-    const char *resource = use_name(c->operands[0], name);
+    struct qualified_name name;
+    char hint[USE_HINT_MAX];
+    const char *resource = use_resource(c, c->operands[0], &name);
     const struct client_program *program = NULL;
     struct use u;
     struct buf raw;
@@ -157,9 +158,11 @@ int cli_run_desktop(struct cli *c)
     rc = use_whoami(c, &u, &raw, &doc);
     if (rc == CLI_OK) {
         find_protocol(doc, resource, protocol);
+        const char *next = use_other_context_hint(c, hint);
         rc = protocol[0] != '\0'
                  ? choose(c, resource, protocol, &program)
-                 : cli_fail(c, -ERR_NO_GRANT, "run `rap whoami` to list your resources",
+                 : cli_fail(c, -ERR_NO_GRANT,
+                            next != NULL ? next : "run `rap whoami` to list your resources",
                             "you have no grant for \"%s\"", resource);
     }
     rc = rc != CLI_OK ? rc : run(c, &u, resource, program);

@@ -1,10 +1,12 @@
 /* `rap names`: services under names of their own, for every program of this person; and the program that holds them, which the C
  * library starts, too (nss/nss_rap.c). */
-#include "admin/cli/access/cli_use.h"
+#include "admin/cli/access/cli_contexts.h"
+#include "admin/cli/remote.h"
 
 #include "client/daemon/background.h"
 #include "client/tunnel/ending.h"
 #include "client/daemon/user_service.h"
+#include "client/login/context_access.h"
 #include "client/names/cluster_hosts.h"
 #include "client/names/names.h"
 #include "client/names/supervisor.h"
@@ -116,7 +118,11 @@ static int serve_names(struct cli *c, struct holder *h)
 {
     struct use u;
     uv_loop_t loop;
+    struct context_names contexts;
+    CHECK(unsetenv("RAP_CONTEXT") ==
+          0); /* the program that started this process does not choose the bare names */
     h->contexts = look_at_contexts(h->dir);
+    context_names(&contexts);
     (void)prctl(PR_SET_NAME, "rap-names"); /* for ps and ss, which would show "exe" */
     /* use_hello may have to reach an authority by name. */
     if (h->sockets != NULL) {
@@ -126,7 +132,7 @@ static int serve_names(struct cli *c, struct holder *h)
     if (h->sockets != NULL && logged_in) {
         cluster_hosts_announce(h->sockets->rules, c->data_dir);
     }
-    if (!logged_in && !h->supervised) {
+    if (!logged_in && !h->supervised && contexts.count == 0) {
         return CLI_FAILED;
     }
     (void)signal(SIGPIPE, SIG_IGN);
@@ -135,17 +141,21 @@ static int serve_names(struct cli *c, struct holder *h)
     for (size_t i = 0; i < ARRAY_SIZE(h->ending.signals); i++) { /* they keep no loop alive */
         uv_unref((uv_handle_t *)&h->ending.signals[i]);
     }
-    h->names = names_open(&(struct names_config){.loop = &loop,
-                                                 .who = {.data_dir = c->data_dir,
-                                                         .device = logged_in ? &u.device : NULL,
-                                                         .node_id = u.node_id},
-                                                 .listener = COMPUTER_LISTENER,
-                                                 .sockets = h->sockets,
-                                                 .idle_ms = background_idle_ms(),
-                                                 .data = h,
-                                                 .is_current = is_current,
-                                                 .may_end = h->supervised ? NULL : may_end,
-                                                 .stopped = h->supervised ? on_stopped : NULL});
+    h->names = names_open(&(struct names_config){
+        .loop = &loop,
+        .who = {.data_dir = c->data_dir,
+                .device = logged_in ? &u.device : NULL,
+                .node_id = u.node_id},
+        .context = logged_in ? use_context_name(c) : "",
+        .retries_login = !logged_in && (contexts.count == 0 || contexts.current[0] != '\0' ||
+                                        device_has_host_login()),
+        .listener = COMPUTER_LISTENER,
+        .sockets = h->sockets,
+        .idle_ms = background_idle_ms(),
+        .data = h,
+        .is_current = is_current,
+        .may_end = h->supervised ? NULL : may_end,
+        .stopped = h->supervised ? on_stopped : NULL});
     (void)uv_run(&loop, UV_RUN_DEFAULT);
     ending_close(&h->ending);
     (void)uv_run(&loop, UV_RUN_DEFAULT);
@@ -202,6 +212,12 @@ static int start_quietly(void)
                : CLI_FAILED;
 }
 
+static int prepare_context(struct cli *c, const char *context)
+{
+    use_select_context(c, context);
+    return computer_begin(c);
+}
+
 int cli_names_main(int argc, char **argv, const struct cli_ops *ops)
 {
     char program[] = "rap", command[] = "names";
@@ -211,6 +227,9 @@ int cli_names_main(int argc, char **argv, const struct cli_ops *ops)
     }
     if (strcmp(argv[2], SUPERVISOR_OPTION) == 0) {
         return supervisor_main(argv);
+    }
+    if (strncmp(argv[2], CONTEXT_PREPARE_OPTION, strlen(CONTEXT_PREPARE_OPTION)) == 0) {
+        return cli_as(2, words, ops, prepare_context, argv[2] + strlen(CONTEXT_PREPARE_OPTION));
     }
     return cli_as(2, words, ops, strcmp(argv[2], SUPERVISOR_WORKER_OPTION) == 0 ? run_worker : hold,
                   argv[2]);
@@ -333,10 +352,10 @@ static void explain(struct cli *c, const struct name_list *list, bool heard)
     }
 }
 
-/* `name` may be followed by a dot and an organization. */
+/* `name` may be followed by a dot and an organization or a context. */
 static bool is_line_of(const char *line, const char *name)
 {
-    const size_t len = strcspn(line, " ") - strlen("." NAMES_DOMAIN);
+    const size_t len = strcspn(line, ".");
     return strncmp(line, name, len) == 0 && (name[len] == '\0' || name[len] == '.');
 }
 
@@ -387,13 +406,36 @@ static int show(struct cli *c, struct name_list *list, const char *only)
     return rc;
 }
 
+/* context "": the bare names. The lookup of `only` opens its listener. */
+static int ask_for_list(const char *context, const char *only, bool is_qualified, struct buf *out,
+                        struct errmsg *em)
+{
+    char question[RESOURCE_TEXT_MAX + NAME_MAX_BYTES + 2];
+    const bool is_context = context[0] != '\0' && strcmp(context, CONTEXT_LOCAL) != 0;
+    const bool appends = is_context && !is_qualified;
+    if (only != NULL) {
+        (void)snprintf(question, sizeof question, "%s%s%s", only, appends ? "." : "",
+                       appends ? context : "");
+        const int rc = ask_names(question, out, em);
+        if (rc != 0) {
+            return rc;
+        }
+    }
+    (void)snprintf(question, sizeof question, NAMES_ALL "%s", is_context ? context : "");
+    return ask_names(question, out, em);
+}
+
 int cli_run_names(struct cli *c)
 {
     char name[RESOURCE_TEXT_MAX + 1];
     struct errmsg em = ERRMSG_INIT;
     struct buf answer;
     struct use u;
+    struct qualified_name qualified = {.context = ""};
     const char *only = c->operands[0] == NULL ? NULL : use_name(c->operands[0], name);
+    if (only != NULL) {
+        (void)use_resource(c, only, &qualified); /* only the context is needed */
+    }
     if (only != NULL && strlen(only) > RESOURCE_TEXT_MAX) {
         return cli_usage(c, NULL, "the name is longer than %d bytes", (int)RESOURCE_TEXT_MAX);
     }
@@ -407,10 +449,8 @@ int cli_run_names(struct cli *c)
         return cli_fail(c, -ERR_NOT_LOGGED_IN, NULL, "you are not logged in on this host");
     }
     buf_init(&answer, LIST_MAX);
-    rc = only == NULL ? 0 : ask_names(only, &answer, &em); /* this opens its listener */
-    if (rc == 0) {
-        rc = ask_names(NAMES_ALL, &answer, &em);
-    }
+    rc = ask_for_list(remote_chosen(c) != NULL ? use_context_name(c) : "", only,
+                      qualified.context[0] != '\0', &answer, &em);
     if (rc == 0) {
         struct name_list list = parse_list((char *)(uintptr_t)buf_cstr(&answer));
         rc = show(c, &list, only);

@@ -4,7 +4,7 @@
  * The first probe obtains the lease and sets up the path, so its time is not reported. */
 #include "admin/cli/access/cli_ping.h"
 
-#include "admin/cli/access/cli_use.h"
+#include "admin/cli/access/cli_contexts.h"
 #include "base/clock.h"
 #include "base/file.h"
 #include "client/login/computer.h"
@@ -304,9 +304,9 @@ static int measure(const struct ping *p, size_t count, int64_t lease_expires_ms)
 
 int cli_run_ping(struct cli *c)
 {
-    char name[RESOURCE_TEXT_MAX + 1];
+    struct qualified_name name;
     struct ping p = {.c = c,
-                     .name = use_name(c->operands[0], name),
+                     .name = use_resource(c, c->operands[0], &name),
                      .timeout_ms = c->timeout_given ? c->timeout_ms : REPLY_TIMEOUT_MS};
     struct probe first;
     int64_t count = COUNT_DEFAULT;

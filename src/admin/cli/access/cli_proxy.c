@@ -1,5 +1,5 @@
 /* Web pages behind hosts, for a browser on this one. */
-#include "admin/cli/access/cli_use.h"
+#include "admin/cli/access/cli_contexts.h"
 
 #include "client/tunnel/ending.h"
 #include "client/proxy/proxy.h"
@@ -62,6 +62,7 @@ static int run(struct cli *c, const struct use *u, const struct web_sites *sites
                                                .data_dir = c->data_dir,
                                                .device = &u->device,
                                                .node_id = u->node_id,
+                                               .context = use_context_name(c),
                                                .sites = *sites,
                                                .port = port,
                                                .or_near = cli_get(c, "port") == NULL,

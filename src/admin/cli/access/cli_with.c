@@ -191,12 +191,13 @@ int use_with_port(struct cli *c, const struct use *u, const struct with_port *w)
 {
     struct run r = {.c = c, .with = w};
     struct errmsg em = ERRMSG_INIT;
+    char typed[RESOURCE_TEXT_MAX + 1]; /* an RDP viewer pins a certificate to the port */
+    const uint16_t port = port_of_resource(use_name(c->operands[0], typed));
     (void)signal(SIGPIPE, SIG_IGN);
     CHECK(uv_loop_init(&r.loop) == 0);
-    int rc = port_listen_near(
-        &r.port, &r.loop,
-        &(struct port_wish){.port = port_of_resource(w->resource), .person = u->device.public_key},
-        on_client, &r, &em);
+    int rc = port_listen_near(&r.port, &r.loop,
+                              &(struct port_wish){.port = port, .person = u->device.public_key},
+                              on_client, &r, &em);
     if (rc != 0) {
         exit(cli_fail(c, rc, NULL, "%s", em.text));
     }

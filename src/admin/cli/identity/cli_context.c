@@ -1,8 +1,10 @@
 /* Clusters that are administered from here: log in over HTTPS, list, choose, forget. */
 #include "admin/cli/vpn/cli_keep.h"
 #include "admin/cli/remote.h"
+#include "admin/cli/ssh/cli_ssh.h"
 #include "client/daemon/user_service.h"
 #include "client/login/renewal.h"
+#include "client/login/resource_list.h"
 
 #include "base/clock.h"
 #include "base/quantity.h"
@@ -151,6 +153,9 @@ static void wait_known(struct cli *c)
            clock_mono_ms() - start < KNOWN_MS) {
         clock_pause_ms(20);
     }
+    if (mp_find(buf_blob(&doc), "resources").len > 0) {
+        ssh_list_save_context(c, &c->remote->at, buf_blob(&doc));
+    }
     buf_fini(&doc);
 }
 
@@ -209,6 +214,16 @@ int context_name(struct cli *c)
     return CLI_OK;
 }
 
+static void note_host_login(struct cli *c, const char *context)
+{
+    if (c->own_dir && strcmp(context, CONTEXT_LOCAL) != 0 && use_prefers_host(c)) {
+        cli_note(c,
+                 "You are also logged in at this host's node, so bare resource names belong to its "
+                 "cluster. Use NAME.%s for this context.",
+                 context);
+    }
+}
+
 int context_logged_in(struct cli *c, struct blob answer, const char *again)
 {
     struct errmsg em = ERRMSG_INIT;
@@ -217,23 +232,30 @@ int context_logged_in(struct cli *c, struct blob answer, const char *again)
     (void)snprintf(name, sizeof name, "%s", r->at.name);
     renewal_forget(name);
     mp_find_str(answer, "login", r->at.login, sizeof r->at.login);
+    (void)ssh_migrate(c, NULL); /* `rap ssh` reports a failure */
     if (context_keep(&r->at, r->key, &em) != 0) {
         return cli_fail(c, -ERR_IO, again, "%s", em.text);
     }
+    resource_list_remove(r->at.name);
     wait_known(c);
+    ssh_config_update(c);
     if (c->json) {
         out_doc(c, answer);
     }
-    const bool own = c->own_dir && !computer_host_is_node(c); /* no node of the host competes */
+    const bool own = c->own_dir && !use_prefers_host(c);
     cli_tell(c, "Logged in as %s to cluster %s.%s Run `rap whoami` to see your access.",
              r->at.login, r->at.cluster_name,
-             own ? "" : " Commands now use this context (`rap context use local` switches back).");
+             c->own_dir && !computer_host_is_node(c)
+                 ? ""
+                 : " Commands now use this context (`rap context use local` switches back).");
     if (strcmp(name, r->at.name) != 0) {
         cli_note(c,
                  "another user is still logged in to context %s, so the new context is named %s "
                  "(switch with `rap context use`)",
                  name, r->at.name);
     }
+    use_warn_of_shadowed_organizations(c, r->at.name);
+    note_host_login(c, r->at.name);
     if (own) {
         (void)computer_logged_in(c); /* or with the first use */
         user_service_refresh();
@@ -306,12 +328,15 @@ int cli_run_context_list(struct cli *c)
 int cli_run_context_use(struct cli *c)
 {
     struct errmsg em = ERRMSG_INIT;
+    (void)ssh_migrate(c, NULL); /* `rap ssh` reports a failure */
     int rc = context_use(c->operands[0], &em);
     if (rc != 0) {
         return cli_fail(c, rc, "rap context list", "%s", em.text);
     }
     user_service_refresh();
+    ssh_context_selected(c, c->operands[0]);
     cli_note(c, "switched to context %s", c->operands[0]);
+    note_host_login(c, c->operands[0]);
     return CLI_OK;
 }
 
@@ -322,6 +347,9 @@ int context_whoami(struct cli *c)
     struct mp_reader r;
     char login[160], device[NAME_MAX_BYTES + 1];
     int rc = util_fetch(c, "/v1/person", NULL, &doc);
+    if (rc == CLI_OK && c->remote != NULL) {
+        ssh_list_save_context(c, &c->remote->at, buf_blob(&doc));
+    }
     if (rc == CLI_OK && c->json) {
         out_doc(c, buf_blob(&doc));
     } else if (rc == CLI_OK) {

@@ -5,6 +5,7 @@
 
 #include "client/daemon/user_service.h"
 #include "client/login/computer.h"
+#include "client/login/resource_list.h"
 #include "base/file.h"
 #include "package/service.h"
 #include "pki/code_key.h"
@@ -41,6 +42,13 @@ static int no_node(struct cli *c, int rc, const struct errmsg *em)
                         "enroll this host with `rap join`",
                         "this host has not joined a cluster%s",
                         may_look ? " yet" : ", or its node is not running");
+    }
+    char contexts[USE_HINT_MAX];
+    if (c->own_dir && use_unselected_contexts(contexts)) {
+        return cli_fail(c, -ERR_UNREACHABLE,
+                        "select a context with `rap context use NAME`, or name a resource as "
+                        "NAME.CONTEXT",
+                        "no context is current, but you are logged in to: %s", contexts);
     }
     if (context_find(NULL, &x, NULL) == 0) {
         return cli_fail(c, -ERR_UNREACHABLE,
@@ -123,11 +131,13 @@ int use_refused(struct cli *c, const struct access_answer *a)
 
 int use_failed(struct cli *c, int rc, const char *detail)
 {
+    char hint[USE_HINT_MAX];
     return cli_fail(c, rc,
                     rc == -ERR_TARGET_UNREACHABLE
                         ? "check that the service is running, or ask an administrator to correct "
                           "its address with `rap resource set --target`"
-                        : NULL,
+                    : rc == -ERR_NO_GRANT || rc == -ERR_NOT_FOUND ? use_other_context_hint(c, hint)
+                                                                  : NULL,
                     "%s", detail[0] == '\0' ? err_text(rc) : detail);
 }
 
@@ -175,11 +185,9 @@ int use_whoami(struct cli *c, struct use *u, struct buf *raw, struct blob *ret_d
 /* Where there is a node, people ask what they may use by it, unless they say otherwise. */
 static bool as_administrator(const struct cli *c)
 {
-    char path[ACCESS_SOCKET_MAX];
-    access_socket_path(c->data_dir, path);
     return cli_get(c, "can") != NULL || cli_get(c, "context") != NULL ||
            getenv("RAP_CONTEXT") != NULL ||
-           (c->own_dir && !file_exists(path) &&
+           (c->own_dir && !use_prefers_host(c) &&
             context_find(NULL, &(struct context){.name = ""}, &ERRMSG_INIT) == 0);
 }
 
@@ -313,10 +321,14 @@ static int log_in_here(struct cli *c, const struct shown_code *code)
     struct buf raw;
     struct access_answer a;
     struct errmsg em = ERRMSG_INIT;
+    if (computer_host_is_node(c)) {
+        use_select_context(c, CONTEXT_LOCAL);
+    }
     int rc = use_hello(c, &u);
     if (rc != CLI_OK) {
         return rc;
     }
+    (void)ssh_migrate(c, NULL); /* `rap ssh` reports a failure */
     buf_init(&raw, RPC_FRAME_MAX);
     device_make(&u.cluster_id, &d);
     rc = bind_device(c, &u, code, &d, &raw, &a);
@@ -333,6 +345,8 @@ static int log_in_here(struct cli *c, const struct shown_code *code)
         cli_tell(c,
                  "Logged in as %s to cluster %s on this host. Run `rap whoami` to see your access.",
                  login, u.cluster_name);
+        resource_list_remove(CONTEXT_LOCAL);
+        ssh_config_update(c);
         if (c->own_dir) {
             user_service_refresh();
         }

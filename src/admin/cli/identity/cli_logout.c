@@ -1,11 +1,13 @@
 /* `rap logout` and `rap context remove`: revoke this device, then delete its key (decision 0115). The key is deleted
  * even if the revocation fails, and the command then succeeds with a warning. */
 #include "admin/cli/remote.h"
+#include "admin/cli/ssh/cli_ssh.h"
 #include "admin/cli/vpn/cli_keep.h"
 
 #include "base/clock.h"
 #include "client/names/cache.h"
 #include "client/login/computer.h"
+#include "client/login/resource_list.h"
 #include "pki/person.h"
 #include "wire/messages/person_msg.h"
 
@@ -206,6 +208,7 @@ static int end_login(struct logout *l, const char *context, const struct uuid *c
     if (answer != CLI_OK) {
         return answer;
     }
+    (void)ssh_migrate(l->c, NULL); /* `rap ssh` reports a failure */
     keep_logged_out(l->c, context, cluster_id);
     if (l->rc == 0) {
         revoke_device(l);
@@ -238,7 +241,13 @@ static int log_out_of_context(struct cli *c, const struct context *at)
         return cli_fail(c, rc, "rap context list", "%s", em.text);
     }
     use_names_logged_out();
+    ssh_config_update(c);
     report_outcome(&l);
+    char contexts[USE_HINT_MAX];
+    if (use_unselected_contexts(contexts)) {
+        cli_note(c, "You are still logged in to: %s. Select a context with `rap context use NAME`.",
+                 contexts);
+    }
     return CLI_OK;
 }
 
@@ -256,6 +265,8 @@ static int log_out_of_host(struct cli *c, const struct use *u)
     }
     use_names_logged_out();
     names_cache_remove();
+    resource_list_remove(CONTEXT_LOCAL);
+    ssh_config_update(c);
     report_outcome(&l);
     return CLI_OK;
 }
@@ -276,7 +287,7 @@ int cli_run_logout(struct cli *c)
     const char *chosen = remote_chosen(c);
     const bool has_context = c->own_dir && (chosen == NULL || strcmp(chosen, CONTEXT_LOCAL) != 0) &&
                              context_find(chosen, &at, NULL) == 0;
-    if (has_context && (chosen != NULL || !computer_host_is_node(c))) {
+    if (has_context && (chosen != NULL || !use_prefers_host(c))) {
         return log_out_of_context(c, &at);
     }
     int rc = use_hello(c, &u);

@@ -129,20 +129,21 @@ static void export_options(const struct cli *c)
 
 int cli_run_scp(struct cli *c)
 {
-    struct ssh_way way;
+    char program[PATH_MAX];
+    struct errmsg em = ERRMSG_INIT;
     struct word_list command, operands;
     size_t count = 0;
     while (c->rest[count] != NULL) {
         count++;
     }
-    int rc = ssh_find_way(c, &way);
-    if (rc != CLI_OK) {
-        return rc;
+    int rc = ssh_find_program(program, &em);
+    if (rc != 0) {
+        return cli_fail(c, rc, NULL, "%s", em.text);
     }
     word_list_init(&operands, count);
     word_list_init(&command, count + 3);
     word_list_add(&command, "", "scp");
-    word_list_add(&command, "-S", way.program);
+    word_list_add(&command, "-S", program);
     rc = split_arguments(c, &command, &operands);
     if (rc == CLI_OK) {
         word_list_add(&command, "", "--");

@@ -4,6 +4,7 @@
 #include "client/login/ssh_file.h"
 #include "base/clock.h"
 #include "base/file.h"
+#include "base/text.h"
 
 #include <errno.h>
 #include <pwd.h>
@@ -13,9 +14,12 @@
 #define SSH_FAILED 255 /* what ssh ends with when it got no connection */
 
 /* What ssh cannot read it takes for empty: every host would be new, and believed. */
-static int check_known_hosts(struct cli *c, const char *dir)
+static int check_known_hosts(struct cli *c, const struct uuid *cluster_id)
 {
-    char *path = path_join(dir, "known_hosts");
+    char *path = host_key_file(cluster_id);
+    if (path == NULL) {
+        return CLI_OK;
+    }
     char *next = xasprintf("sudo chown %u %s", geteuid(), path);
     bool hidden = file_exists(path) && access(path, R_OK) != 0;
     int rc = hidden ? cli_fail(c, -ERR_IO, next,
@@ -26,33 +30,41 @@ static int check_known_hosts(struct cli *c, const char *dir)
     return rc;
 }
 
-int ssh_find_way(struct cli *c, struct ssh_way *ret)
+int ssh_find_program(char ret[PATH_MAX], struct errmsg *em)
+{
+    ssize_t n = readlink("/proc/self/exe", ret, PATH_MAX - 1);
+    ret[n > 0 ? n : 0] = '\0';
+    return n > 0 ? 0 : errmsg_set(em, -ERR_IO, "/proc/self/exe: %s", strerror(errno));
+}
+
+void ssh_set_known_hosts(struct ssh_way *w, const struct uuid *cluster_id)
+{
+    struct buf escaped;
+    char *path = host_key_file(cluster_id);
+    buf_init(&escaped, sizeof w->known_hosts);
+    ssh_put_path(&escaped, path == NULL ? "/dev/null" : path);
+    text_copy(w->known_hosts, sizeof w->known_hosts, buf_blob(&escaped));
+    buf_fini(&escaped);
+    free(path);
+}
+
+/* The browser terminals of an authority belong to one cluster, and have a directory of their own. */
+static int find_way(struct cli *c, const struct use *u, struct ssh_way *ret)
 {
     struct errmsg em = ERRMSG_INIT;
     char dir[DEVICE_PATH_MAX];
-    ssize_t n = readlink("/proc/self/exe", ret->program, sizeof ret->program - 1);
-    ret->program[n > 0 ? n : 0] = '\0';
-    size_t len = 0;
-    int rc = n > 0 ? 0 : errmsg_set(&em, -ERR_IO, "/proc/self/exe: %s", strerror(errno));
+    const struct uuid *cluster_id = u->device.asks != NULL ? NULL : &u->cluster_id;
+    ret->context = NULL;
     if (realpath(c->data_dir, ret->data_dir) == NULL) {
         (void)snprintf(ret->data_dir, sizeof ret->data_dir, "%s", c->data_dir);
     }
-    /* Where nothing can be kept, ssh says that it could not, and goes on. */
-    if (device_dir(dir, NULL) != 0 && dir[0] == '\0') {
-        (void)snprintf(ret->known_hosts, sizeof ret->known_hosts, "/dev/null");
-        return rc == 0 ? CLI_OK : cli_fail(c, rc, NULL, "%s", em.text);
+    (void)device_dir(dir, NULL); /* ssh reports a key that it cannot save, and continues */
+    ssh_set_known_hosts(ret, cluster_id);
+    int rc = ssh_find_program(ret->program, &em);
+    if (rc == 0) {
+        rc = ssh_migrate(c, &em);
     }
-    for (const char *p = dir; *p != '\0'; p++) {
-        ret->known_hosts[len++] = *p;
-        if (*p == '%') {
-            ret->known_hosts[len++] = '%';
-        }
-    }
-    (void)snprintf(ret->known_hosts + len, sizeof ret->known_hosts - len, "/known_hosts");
-    if (rc != 0) {
-        return cli_fail(c, rc, NULL, "%s", em.text);
-    }
-    return check_known_hosts(c, dir);
+    return rc == 0 ? check_known_hosts(c, cluster_id) : cli_fail(c, rc, NULL, "%s", em.text);
 }
 
 /* As ssh reads it: % twice. */
@@ -142,13 +154,18 @@ void ssh_put_proxy_command(const struct ssh_way *w, const char *resource, const 
                            struct buf *out)
 {
     quote(out, w->program);
-    buf_add_str(out, " connect --stdio --as '%r' --data-dir ");
-    quote(out, w->data_dir);
+    buf_add_str(out, " connect --stdio --as '%r' ");
+    buf_add_str(out, w->context != NULL ? "--context " : "--data-dir ");
+    quote(out, w->context != NULL ? w->context : w->data_dir);
     if (node[0] != '\0') {
         buf_addf(out, " --via %s", node);
     }
     buf_add_str(out, " -- ");
-    quote(out, resource);
+    if (resource == NULL) {
+        buf_add_str(out, "'%h'");
+    } else {
+        quote(out, resource);
+    }
 }
 
 /* --- as whom --- */
@@ -284,18 +301,30 @@ bool ssh_next_own_key(size_t *nth, char ret[64])
     return false;
 }
 
+/* A host name that includes the context keeps ControlMaster from sharing a connection between two clusters. */
+static bool format_host_name(const struct cli *c, const char *resource, char *out, size_t size)
+{
+    const char *context = use_context_name(c);
+    const char *slash = strchr(resource, '/');
+    const char *name = slash == NULL ? resource : slash + 1;
+    const size_t organization_len = slash == NULL ? 0 : (size_t)(slash - resource);
+    (void)snprintf(out, size, "HostName=%s.%.*s%s%s.rap", name, (int)organization_len, resource,
+                   slash == NULL ? "" : ".", context);
+    return strcmp(context, CONTEXT_LOCAL) != 0 && text_is_name(name, strlen(name)) &&
+           (slash == NULL || text_is_login(resource, organization_len));
+}
+
 int cli_run_ssh(struct cli *c)
 {
     struct ssh_way w;
     struct buf proxy, known, alias;
     struct who_there who;
     const char *at = strrchr(c->operands[0], '@');
-    char name[RESOURCE_TEXT_MAX + 1];
-    const char *resource = use_name(at == NULL ? c->operands[0] : at + 1, name);
+    struct qualified_name name;
+    const char *resource = use_resource(c, at == NULL ? c->operands[0] : at + 1, &name);
     size_t rest = 0;
     struct there there;
     int rc = computer_begin(c); /* it starts while ssh does */
-    rc = rc != CLI_OK ? rc : ssh_find_way(c, &w);
     if (rc != CLI_OK) {
         return rc;
     }
@@ -305,7 +334,11 @@ int cli_run_ssh(struct cli *c)
     }
     struct use u;
     rc = use_hello(c, &u);
+    if (rc == CLI_OK) {
+        rc = find_way(c, &u, &w);
+    }
     if (rc != CLI_OK) {
+        use_fini(&u);
         return rc;
     }
     while (c->rest[rest] != NULL) {
@@ -327,9 +360,13 @@ int cli_run_ssh(struct cli *c)
     buf_addf(&known, "UserKnownHostsFile=\"%s\"", w.known_hosts);
     buf_addf(&alias, "HostKeyAlias=%s%s%s", there.key_name, there.node[0] == '\0' ? "" : ".",
              there.node);
-    const char *options[8] = {buf_cstr(&proxy), buf_cstr(&alias), buf_cstr(&known),
+    const char *options[9] = {buf_cstr(&proxy), buf_cstr(&alias), buf_cstr(&known),
                               "StrictHostKeyChecking=accept-new"};
     size_t options_count = 4;
+    char host_name[RESOURCE_TEXT_MAX + NAME_MAX_BYTES + 32];
+    if (format_host_name(c, resource, host_name, sizeof host_name)) {
+        options[options_count++] = host_name;
+    }
     if (who.user[0] != '\0') {
         options[options_count++] = who.user;
     }
@@ -356,6 +393,7 @@ int cli_run_ssh(struct cli *c)
     for (size_t i = 0; i < rest; i++) {
         argv[n++] = c->rest[i];
     }
+    CHECK(setenv(HOST_KEY_NAMED, "1", 1) == 0);
     (void)execvp("ssh", (char *const *)argv);
     rc = cli_fail(c, -ERR_IO, "install the OpenSSH client: apt install openssh-client", "ssh: %s",
                   strerror(errno));

@@ -1,45 +1,10 @@
-/* `rap ssh-config`: names for plain ssh. The list is a file of ours, ~/.config/rap/ssh_config, which the person's own configuration
- * includes: whoever of our programs hears what was granted writes it anew, when that is something else by now. */
+/* `rap ssh-config`: names for plain ssh. The user's own configuration includes a file that cli_ssh_files.c maintains. */
 #include "admin/cli/ssh/cli_ssh.h"
 
-#include "client/login/ssh_file.h"
-#include "base/file.h"
+#include "admin/cli/remote.h"
+#include "client/login/resource_list.h"
 
-#include <sys/stat.h>
-#include <time.h>
-
-#define CONFIG_NAME "ssh_config"
 #define CONFIG_MAX (4u << 20)
-#define OLD_S 60
-
-/* --- the list --- */
-
-/* What every host has; key: of this device, which ssh then knows beside those it looks for anyway; "": none. */
-static void put_options(const struct ssh_way *w, const char *key, struct buf *out)
-{
-    char own[64];
-    buf_add_str(out, "    KnownHostsCommand \"");
-    ssh_put_path(out, w->program);
-    buf_addf(out,
-             "\" " HOST_KEY_COMMAND " %%H %%t %%K\n    UserKnownHostsFile \"%s\"\n"
-             "    StrictHostKeyChecking accept-new\n",
-             w->known_hosts);
-    if (key[0] != '\0') {
-        buf_addf(out, "    IdentityFile \"%s\"\n", key);
-        for (size_t nth = 0; ssh_next_own_key(&nth, own);) {
-            buf_addf(out, "    %s\n", own);
-        }
-    }
-    buf_add_str(out, "\n");
-}
-
-static void put_host(const struct ssh_way *w, const char *name, const char *key, struct buf *out)
-{
-    buf_addf(out, "Host %s\n    ProxyCommand ", name);
-    ssh_put_proxy_command(w, name, "", out);
-    buf_addf(out, "\n    HostKeyAlias %s\n", name);
-    put_options(w, key, out);
-}
 
 typedef void (*each_host)(void *data, const char *name);
 
@@ -62,92 +27,6 @@ static unsigned for_each_host(struct blob doc, each_host cb, void *data)
     return count;
 }
 
-struct list {
-    const struct ssh_way *w;
-    const char *key;
-    struct buf *out;
-};
-
-static void add_host(void *data, const char *name)
-{
-    const struct list *l = data;
-    put_host(l->w, name, l->key, l->out);
-}
-
-static unsigned put_list(const struct ssh_way *w, const struct device *device, struct blob doc,
-                         struct buf *out)
-{
-    struct buf key;
-    char file[DEVICE_PATH_MAX];
-    buf_init(&key, (size_t)2 * DEVICE_PATH_MAX);
-    if (ssh_file(device, file, NULL) == 0) {
-        ssh_put_path(&key, file);
-    }
-    struct list l = {.w = w, .key = buf_cstr(&key), .out = out};
-    buf_add_str(out, "# Your SSH resources. `rap` generates this file and overwrites any "
-                     "changes.\nIgnoreUnknown KnownHostsCommand\n\n");
-    unsigned count = for_each_host(doc, add_host, &l);
-    /* What was granted since the list was made. */
-    buf_add_str(out, "Host *.rap\n    ProxyCommand ");
-    struct ssh_way any = *w;
-    ssh_put_proxy_command(&any, "", "", out);
-    out->len -= 2; /* '' */
-    buf_add_str(out, "'%h'\n");
-    put_options(w, buf_cstr(&key), out);
-    buf_fini(&key);
-    return count;
-}
-
-/* --- the file --- */
-
-static char *path_of_list(void)
-{
-    char dir[DEVICE_PATH_MAX] = "";
-    return device_dir_name(dir, NULL) == 0 ? path_join(dir, CONFIG_NAME) : NULL;
-}
-
-bool ssh_list_is_old(void)
-{
-    struct stat st;
-    char *path = path_of_list();
-    bool old = path != NULL && stat(path, &st) == 0 && time(NULL) - st.st_mtim.tv_sec >= OLD_S;
-    free(path);
-    return old;
-}
-
-/* make false: only where there is one. */
-static int keep_list(const struct ssh_way *w, const struct device *device, struct blob doc,
-                     bool make, unsigned *ret_count, struct errmsg *em)
-{
-    struct buf now, before;
-    char *path = path_of_list();
-    buf_init(&now, CONFIG_MAX);
-    buf_init(&before, CONFIG_MAX);
-    int rc = path == NULL ? -ERR_IO : file_read(path, &before, NULL);
-    if (rc == 0 || (make && path != NULL)) {
-        *ret_count = put_list(w, device, doc, &now);
-        /* Also when it is the same: then it is known to be true. */
-        rc = file_write_atomic(path, buf_blob(&now), 0600, em);
-    }
-    buf_fini(&now);
-    buf_fini(&before);
-    free(path);
-    return rc;
-}
-
-void ssh_list_keep(struct cli *c, const struct device *device, struct blob doc)
-{
-    struct ssh_way w;
-    unsigned count;
-    char *path = path_of_list();
-    if (path != NULL && file_exists(path) && device->key != NULL && ssh_find_way(c, &w) == CLI_OK) {
-        (void)keep_list(&w, device, doc, false, &count, NULL);
-    }
-    free(path);
-}
-
-/* --- the command --- */
-
 static void add_name(void *data, const char *name)
 {
     buf_addf(data, " %s", name);
@@ -160,6 +39,10 @@ static int show_for_others(struct cli *c, struct blob doc, const char *gateways)
         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_@,";
     struct buf names;
     const char *between = "";
+    const char *context = remote_chosen(c) != NULL &&
+                                  strcmp(use_context_name(c), CONTEXT_LOCAL) != 0
+                              ? use_context_name(c)
+                              : NULL;
     if (gateways[0] == '-' || strspn(gateways, letters) != strlen(gateways)) {
         return cli_usage(c, NULL,
                          "--gateway must be an SSH host name, or a list such as HOST,HOST");
@@ -171,7 +54,8 @@ static int show_for_others(struct cli *c, struct blob doc, const char *gateways)
         fprintf(c->out, "Host%s\n    ProxyCommand %s", buf_cstr(&names), several ? "sh -c \"" : "");
         for (const char *p = gateways; *p != '\0';) {
             size_t len = strcspn(p, ",");
-            fprintf(c->out, "%sssh %.*s rap connect --stdio %%h", between, (int)len, p);
+            fprintf(c->out, "%sssh %.*s rap connect --stdio %%h%s%s", between, (int)len, p,
+                    context == NULL ? "" : ".", context == NULL ? "" : context);
             between = " || ";
             p += len + (p[len] == ',');
         }
@@ -185,25 +69,58 @@ static int show_for_others(struct cli *c, struct blob doc, const char *gateways)
     return CLI_OK;
 }
 
-static int show_list(struct cli *c, const struct use *u, struct blob doc)
+/* Include takes a glob pattern. OpenSSH expands % there only from version 9.9, so neither % nor %% suits all versions. */
+static void put_include_pattern(const char *path, struct buf *out)
 {
-    struct ssh_way w;
-    struct errmsg em = ERRMSG_INIT;
-    struct buf quoted;
-    unsigned count = 0;
-    int rc = ssh_find_way(c, &w);
-    if (rc != CLI_OK) {
+    for (const char *p = path; *p != '\0'; p++) {
+        if (*p == '%') {
+            buf_add_str(out, "[$-&]");
+        } else if (strchr("*?[", *p) != NULL) {
+            buf_addf(out, "[%c]", *p);
+        } else {
+            buf_add(out, p, 1);
+        }
+    }
+}
+
+static int write_files(struct cli *c, const struct use *u, struct blob doc, struct errmsg *em)
+{
+    struct context_names all;
+    char data_dir[PATH_MAX];
+    const char *context = use_context_name(c);
+    int rc = ssh_migrate(c, em);
+    if (rc == 0) {
+        rc = resource_list_write(context, &u->cluster_id,
+                                 realpath(c->data_dir, data_dir) != NULL ? data_dir : c->data_dir,
+                                 mp_find(doc, "resources"), em);
+    }
+    if (rc != 0) {
         return rc;
     }
-    rc = keep_list(&w, &u->device, doc, true, &count, &em);
+    context_names(&all);
+    for (size_t i = 0; i < all.count; i++) {
+        if (strcmp(all.of[i], context) != 0) {
+            ssh_list_fetch(c, all.of[i]);
+        }
+    }
+    return ssh_config_write(c, em);
+}
+
+static int show_list(struct cli *c, const struct use *u, struct blob doc)
+{
+    struct errmsg em = ERRMSG_INIT;
+    struct buf quoted;
+    const int rc = write_files(c, u, doc, &em);
     if (rc != 0) {
         return cli_fail(c, rc, NULL, "%s", em.text);
     }
-    char *path = path_of_list();
-    buf_init(&quoted, (size_t)2 * DEVICE_PATH_MAX);
-    ssh_put_path(&quoted, path);
-    fprintf(c->out, "# Your SSH resources in cluster %s (`rap ssh-config`).\nInclude \"%s\"\n",
-            u->cluster_name, buf_cstr(&quoted));
+    char *path = ssh_config_path();
+    buf_init(&quoted, CONFIG_MAX);
+    const unsigned count = for_each_host(doc, add_name, &quoted);
+    buf_clear(&quoted);
+    put_include_pattern(path, &quoted);
+    fprintf(c->out, "# Your SSH resources (`rap ssh-config`).\nInclude \"%s\"\n",
+            buf_cstr(&quoted));
     cli_note(c,
              "%ssave this output with `rap ssh-config > ~/.ssh/rap.conf`, and add `Include "
              "rap.conf` as the first line of ~/.ssh/config. Then ssh, scp, rsync, git and Ansible "

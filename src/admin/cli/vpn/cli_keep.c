@@ -3,7 +3,7 @@
 
 #include "admin/cli/vpn/cli_kill_switch.h"
 #include "client/login/computer.h"
-#include "client/login/context.h"
+#include "client/login/qualified_name.h"
 #include "client/vpn/kept_unit.h"
 #include "base/clock.h"
 #include "vpn/net_helper.h"
@@ -243,6 +243,13 @@ int cli_run_disconnect(struct cli *c)
     }
     const char *resource = c->operands[0] == NULL ? NULL : use_name(c->operands[0], name);
     struct kill_switch engaged;
+    struct qualified_name qualified;
+    struct kept kept;
+    if (resource != NULL && qualified_name_parse(resource, &qualified) &&
+        kept_is_name(qualified.resource) && kept_read(qualified.resource, &kept, NULL) == 0 &&
+        strcmp(kept.context, qualified.context) == 0) {
+        resource = qualified.resource;
+    }
     if (resource == NULL) {
         kept_list(geteuid(), &names);
     } else if (kept_is_name(resource) && kept_exists(geteuid(), resource)) {

@@ -1,0 +1,141 @@
+#include "admin/cli/access/cli_contexts.h"
+
+#include "admin/cli/remote.h"
+#include "base/text.h"
+#include "client/login/computer.h"
+#include "client/login/resource_list.h"
+
+void use_select_context(struct cli *c, const char *context)
+{
+    static char selected[NAME_MAX_BYTES + 1];
+    const struct cli_opt *option = cli_find_opt(NULL, "context", strlen("context"));
+    size_t at = 0;
+    while (at < c->given_count && c->given[at].opt != option) {
+        at++;
+    }
+    CHECK(at < CLI_GIVEN_MAX);
+    text_copy(selected, sizeof selected, blob_str(context));
+    c->given[at] = (struct cli_given){.opt = option, .value = selected};
+    c->given_count += at == c->given_count;
+    if (strcmp(context, CONTEXT_LOCAL) != 0) {
+        remote_close(c);
+        c->own_dir = true;
+        c->data_dir = CLI_DATA_DIR;
+    }
+}
+
+const char *use_resource(struct cli *c, const char *typed, struct qualified_name *name)
+{
+    *name = (struct qualified_name){.context = ""};
+    if (!qualified_name_parse(typed, name)) {
+        return typed;
+    }
+    if (name->context[0] != '\0') {
+        use_select_context(c, name->context);
+    }
+    return name->resource;
+}
+
+bool use_prefers_host(const struct cli *c)
+{
+    return computer_host_is_node(c) && device_has_host_login();
+}
+
+const char *use_context_name(const struct cli *c)
+{
+    const char *slash = strrchr(c->data_dir, '/'); /* see computer_dir() */
+    return slash != NULL && computer_is(c->data_dir) ? slash + 1 : CONTEXT_LOCAL;
+}
+
+static bool lists_resource(const char *context, const char *name)
+{
+    struct resource_list list;
+    struct listed_resource resource;
+    bool found = false;
+    (void)resource_list_read(context, &list); /* a missing list is empty */
+    while (!found && resource_list_next(&list, &resource)) {
+        found = strcmp(resource.name, name) == 0;
+    }
+    resource_list_fini(&list);
+    return found;
+}
+
+const char *use_other_context_hint(const struct cli *c, char buf[USE_HINT_MAX])
+{
+    struct qualified_name name;
+    struct context_names all;
+    const char *operand = c->operands[0];
+    const char *at = operand == NULL ? NULL : strrchr(operand, '@');
+    if (operand == NULL || !qualified_name_parse(at == NULL ? operand : at + 1, &name)) {
+        return NULL;
+    }
+    context_names(&all);
+    for (size_t i = 0; i < all.count; i++) {
+        if (strcmp(all.of[i], use_context_name(c)) != 0 &&
+            lists_resource(all.of[i], name.resource)) {
+            (void)snprintf(buf, USE_HINT_MAX, "use %.63s.%s to reach the resource in context %s",
+                           name.resource, all.of[i], all.of[i]);
+            return buf;
+        }
+    }
+    return NULL;
+}
+
+void use_print_qualified_names(struct cli *c)
+{
+    struct context_names all;
+    context_names(&all);
+    if (all.count == 1 && strcmp(all.of[0], use_context_name(c)) == 0) {
+        return;
+    }
+    for (size_t i = 0; i < all.count; i++) {
+        struct resource_list list;
+        struct listed_resource resource;
+        (void)resource_list_read(all.of[i], &list); /* a missing list is empty */
+        while (resource_list_next(&list, &resource)) {
+            fprintf(c->out, "%s.%s\n", resource.name, all.of[i]);
+        }
+        resource_list_fini(&list);
+    }
+}
+
+static void warn_if_shadowed(struct cli *c, const char *context, const char *organization)
+{
+    struct resource_list list;
+    struct listed_resource resource;
+    (void)resource_list_read(context, &list); /* a missing list is empty */
+    while (resource_list_next(&list, &resource)) {
+        if (strcasecmp(resource.organization, organization) == 0) {
+            cli_note(c,
+                     "Warning: %s is both a context and an organization in context %s. NAME.%s "
+                     "means the context. Use NAME.%s.%s for the organization.",
+                     organization, context, organization, organization, context);
+            break;
+        }
+    }
+    resource_list_fini(&list);
+}
+
+void use_warn_of_shadowed_organizations(struct cli *c, const char *context)
+{
+    struct context_names all;
+    context_names(&all);
+    for (size_t i = 0; i < all.count; i++) {
+        if (strcmp(all.of[i], context) != 0) {
+            warn_if_shadowed(c, context, all.of[i]);
+            warn_if_shadowed(c, all.of[i], context);
+        }
+    }
+}
+
+bool use_unselected_contexts(char buf[USE_HINT_MAX])
+{
+    struct context_names all;
+    context_names(&all);
+    buf[0] = '\0';
+    for (size_t i = 0; i < all.count; i++) {
+        const size_t len = strlen(buf);
+        (void)snprintf(buf + len, USE_HINT_MAX - len, "%s%s", i == 0 ? "" : ", ", all.of[i]);
+    }
+    return all.count > 0 && all.current[0] == '\0';
+}

@@ -1,0 +1,101 @@
+#include "client/login/resource_list.h"
+
+#include "base/file.h"
+#include "base/text.h"
+
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#define FILE_MAX (4u << 20)
+#define OLD_S 60
+
+/* The caller frees the result. NULL: the user has no home directory. */
+static char *list_path(const char *context)
+{
+    char dir[DEVICE_PATH_MAX];
+    return device_dir_name(dir, NULL) == 0 ? xasprintf("%s/%s.resources", dir, context) : NULL;
+}
+
+bool resource_list_read(const char *context, struct resource_list *ret)
+{
+    char id[UUID_TEXT_MAX];
+    char *path = list_path(context);
+    *ret = (struct resource_list){.left = 0};
+    buf_init(&ret->file, FILE_MAX);
+    const int rc = path == NULL ? -ERR_NOT_FOUND : file_read(path, &ret->file, NULL);
+    free(path);
+    const struct blob doc = buf_blob(&ret->file);
+    mp_find_str(doc, "cluster_id", id, sizeof id);
+    if (rc != 0 || uuid_parse(id, &ret->cluster_id) != 0) {
+        return false;
+    }
+    mp_find_str(doc, "data_dir", ret->data_dir, sizeof ret->data_dir);
+    mp_reader_init(&ret->reader, mp_find(doc, "resources"));
+    ret->left = mp_get_array(&ret->reader, UINT32_MAX);
+    return true;
+}
+
+bool resource_list_next(struct resource_list *list, struct listed_resource *ret)
+{
+    while (list->left > 0 && list->reader.err == 0) {
+        const struct blob item = mp_skip(&list->reader);
+        list->left--;
+        mp_find_str(item, "name", ret->name, sizeof ret->name);
+        mp_find_str(item, "protocol", ret->protocol, sizeof ret->protocol);
+        mp_find_str(item, "organization_id", ret->organization, sizeof ret->organization);
+        if (text_is_name(ret->name, strlen(ret->name))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void resource_list_fini(struct resource_list *list)
+{
+    buf_fini(&list->file);
+}
+
+int resource_list_write(const char *context, const struct uuid *cluster_id, const char *data_dir,
+                        struct blob resources, struct errmsg *em)
+{
+    struct buf file;
+    struct mp_writer w;
+    struct mp_doc d;
+    char *path = list_path(context);
+    buf_init(&file, FILE_MAX);
+    mp_writer_init(&w, &file);
+    mp_doc_begin(&w, &d);
+    mp_doc_uuid(&w, &d, "cluster_id", cluster_id);
+    mp_doc_str(&w, &d, "data_dir", data_dir);
+    if (resources.len > 0) {
+        mp_doc_key(&w, &d, "resources");
+        mp_put_raw(&w, resources);
+    }
+    mp_doc_end(&w, &d);
+    const int rc = path == NULL || file.err != 0
+                       ? errmsg_set(em, -ERR_IO, "cannot save the list of your resources")
+                       : file_write_atomic(path, buf_blob(&file), 0600, em);
+    buf_fini(&file);
+    free(path);
+    return rc;
+}
+
+bool resource_list_is_old(const char *context)
+{
+    struct stat st;
+    char *path = list_path(context);
+    const bool old = path != NULL &&
+                     (stat(path, &st) != 0 || time(NULL) - st.st_mtim.tv_sec >= OLD_S);
+    free(path);
+    return old;
+}
+
+void resource_list_remove(const char *context)
+{
+    char *path = list_path(context);
+    if (path != NULL) {
+        (void)unlink(path); /* there may be none */
+    }
+    free(path);
+}

@@ -1,0 +1,36 @@
+/* The last known resources of each login, in ~/.config/rap/CONTEXT.resources. The lists let the SSH configuration, shell
+ * completion and hints cover every context without contacting its cluster. They grant nothing. */
+#ifndef RAP_CLIENT_LOGIN_RESOURCE_LIST_H
+#define RAP_CLIENT_LOGIN_RESOURCE_LIST_H
+
+#include "client/login/device.h"
+#include "wire/mp.h"
+
+struct resource_list {
+    struct uuid cluster_id;
+    char data_dir[DEVICE_PATH_MAX]; /* of the host's node, for CONTEXT_LOCAL */
+    struct buf file;
+    struct mp_reader reader;
+    uint32_t left;
+};
+
+struct listed_resource {
+    char name[NAME_MAX_BYTES + 1];
+    char protocol[PROTOCOL_MAX_BYTES + 1];
+    char organization[ORGANIZATION_MAX_BYTES + 1];
+};
+
+/* Returns false, with an empty list, if none is saved. The caller calls resource_list_fini in both cases. */
+bool resource_list_read(const char *context, struct resource_list *ret);
+/* Skips resources whose names are invalid, because the names end up in configuration files and shells. */
+bool resource_list_next(struct resource_list *list, struct listed_resource *ret);
+void resource_list_fini(struct resource_list *list);
+
+/* `resources` is the array of that name in a whoami document. */
+int resource_list_write(const char *context, const struct uuid *cluster_id, const char *data_dir,
+                        struct blob resources, struct errmsg *em);
+/* Whether the list is missing, or was saved more than a minute ago. */
+bool resource_list_is_old(const char *context);
+void resource_list_remove(const char *context);
+
+#endif

@@ -1,0 +1,151 @@
+"""One client device that is logged in to several clusters at once."""
+
+import getpass
+import glob
+import os
+import subprocess
+import time
+from types import SimpleNamespace
+
+from access_tests import offer
+from lib import OK, expect, free_port, wait_until
+from names_tests import Installed
+from services import Sshd, Web
+
+
+def serve_cluster(env, name, key=None):
+    """A cluster with the resources web1 and wiki. $CLUSTER in a shell on web1 is the cluster's name."""
+    a1, port = env.new_cluster(name).add("a1"), free_port()
+    a1.ok("init", "--cluster", name, "--listen", a1.address, "--name", "a1")
+    a1.start(args=("--api", f"127.0.0.1:{port}"))
+    sshd, web = Sshd(env, name=f"sshd-{name}", environ={"CLUSTER": name}, key=key), Web(env)
+    offer(a1, "web1", a1, sshd.target, "ssh")
+    offer(a1, "wiki", a1, f"127.0.0.1:{web.port}", "http")
+    return SimpleNamespace(a1=a1, port=port, sshd=sshd, web=web)
+
+
+class Laptop(Installed):
+    """The name of its home directory has a percent sign, which OpenSSH treats specially."""
+
+    def __init__(self, env, key):
+        super().__init__(env, "a%b")
+        self.files, self.config = f"{self.home}/.config/rap", f"{env.folder}/ssh_config"
+        self.options = ["-i", key, "-o", "BatchMode=yes", "-o", f"User={getpass.getuser()}"]
+
+    def write_ssh_config(self):
+        with open(self.config, "w", encoding="utf-8") as f:
+            f.write(self.ok("ssh-config").out)
+
+    def plain_ssh(self, host):
+        """The cluster that the host belongs to, or the error."""
+        return self.cluster_of(self.run("ssh", "-F", self.config, *self.options, host, "echo $CLUSTER"))
+
+    def rap_ssh(self, *args):
+        return self.cluster_of(self.run(self.program, "ssh", *self.options, *args, "echo $CLUSTER"))
+
+    @staticmethod
+    def cluster_of(done):
+        return done.stdout.strip() if done.returncode == OK and "WARNING" not in done.stderr else done.stderr
+
+    def fetches(self, *args):
+        return self.run("curl", "-fsS", "--max-time", "20", *args).returncode == OK
+
+    def running_contexts(self):
+        found = set()
+        for pid in self.nodes():
+            try:
+                with open(f"/proc/{pid}/cmdline", encoding="utf-8") as f:
+                    found.add(os.path.basename(f.read().rstrip("\0")))
+            except OSError:
+                pass
+        return found
+
+
+def check_ssh(laptop):
+    expect(laptop.rap_ssh("web1") == "staging", "a bare name means the current context")
+    for name in ("web1.prod", "WEB1.prod.rap"):
+        expect((seen := laptop.rap_ssh(name)) == "prod", f"rap ssh {name}", seen)
+    expect(laptop.rap_ssh("--context", "prod", "web1.staging") == "staging", "the name overrides the option")
+    for host, cluster in (("web1", "staging"), ("web1.rap", "staging"), ("web1.staging", "staging"), ("web1.prod", "prod"),
+                          ("web1.prod.rap", "prod")):
+        expect((seen := laptop.plain_ssh(host)) == cluster, f"ssh {host}", seen)
+    shared = ("-o", "ControlMaster=auto", "-o", f"ControlPath={laptop.env.folder}/%h", "-o", "ControlPersist=2")
+    seen = [laptop.rap_ssh(*shared, *context, "web1") for context in ((), ("--context", "prod"))]
+    expect(seen == ["staging", "prod"], "ssh shares no connection between the clusters", seen)
+    source, copy = f"{laptop.env.folder}/source", f"{laptop.env.folder}/copy"
+    with open(source, "w", encoding="ascii") as f:
+        f.write("payload")
+    for program in (("scp", "-F", laptop.config), (laptop.program, "scp")):
+        done = laptop.run(*program, *laptop.options, source, f"web1.prod:{copy}")
+        expect(done.returncode == OK and os.path.getsize(copy) == 7, "a copy to the other cluster", done)
+        os.remove(copy)
+
+
+def check_web(laptop, prod, staging):
+    expect(laptop.address("wiki.rap") == laptop.address("wiki.staging.rap") != laptop.address("wiki.prod.rap"), "addresses")
+    expect(laptop.fetches(f"http://wiki.prod.rap:{prod.web.port}/"), "curl reaches prod")
+    expect(laptop.fetches(f"http://wiki.rap:{staging.web.port}/"), "curl reaches staging")
+    listed = {n["name"] for n in laptop.ok("names", "--context", "prod", "-o", "json").json["names"]}
+    expect(listed == {"web1.prod.rap", "wiki.prod.rap", "blog.prod.rap"}, "the names of one context", listed)
+    proxy = laptop.start("proxy", "--port", free_port())
+    address = proxy.stdout.readline().decode().split("/")[2]
+    seen = [laptop.fetches("-x", address, f"http://{host}/") for host in ("blog.prod.rap", "blog.prod", "blog", "wiki.staging")]
+    expect(seen == [True, True, False, True], "the proxy serves each name from its own cluster", seen)
+    proxy.terminate()
+
+
+def check_migration(laptop, staging):
+    """Version 0.1.0 had one known_hosts file, and an ssh_config with the bare names of one cluster."""
+    for path in glob.glob(f"{laptop.files}/known_hosts.*") + glob.glob(f"{laptop.files}/*.resources"):
+        os.remove(path)
+    with open(f"{staging.sshd.key}.pub", encoding="ascii") as wrong, open(f"{laptop.files}/known_hosts", "w", encoding="ascii") as f:
+        f.write(f"web1 {wrong.read()}")
+    subprocess.run(["ssh-keygen", "-H", "-f", f"{laptop.files}/known_hosts"], check=True, capture_output=True)
+    with open(f"{laptop.files}/ssh_config", "w", encoding="ascii") as f:
+        f.write("# Your hosts.\nHost web1\n    ProxyCommand false\nHost *.rap\n    ProxyCommand false\n")
+    expect((seen := laptop.rap_ssh("--context", "prod", "web1")) == "prod", "the old keys do not go to the named context", seen)
+    for seen in (laptop.plain_ssh("web1"), laptop.plain_ssh("web1.staging.rap"), laptop.rap_ssh("web1")):
+        expect("IDENTIFICATION HAS CHANGED" in seen, "the current context checks the old key", seen)
+    for path in glob.glob(f"{laptop.files}/known_hosts.*"):
+        os.remove(path)
+
+
+def test_one_device_uses_two_clusters_at_once(env):
+    prod = serve_cluster(env, "prod")
+    staging = serve_cluster(env, "staging", key=prod.sshd.key)
+    offer(prod.a1, "blog", prod.a1, f"127.0.0.1:{Web(env).port}", "http")
+    laptop = Laptop(env, prod.sshd.key)
+    laptop.log_in(prod.a1, prod.port, "ana", "web1", "wiki", "blog").log_in(staging.a1, staging.port, "ana", "web1", "wiki")
+    laptop.write_ssh_config()
+    expect(laptop.address("wiki.rap") != "" and "prod" not in laptop.running_contexts(), "an unused context has no node")
+    check_ssh(laptop)
+    check_web(laptop, prod, staging)
+    expect("serving node of blog" in laptop.ok("ping", "blog.prod", "--count", "1").out, "rap ping")
+    refused = laptop.rap("connect", "blog")
+    expect(refused.rc != OK and "blog.prod" in refused.err, "a bare name does not reach prod, but the error points to it", refused)
+    expect({"web1", "web1.prod", "blog.prod"} <= set(laptop.ok("completion", "values", "ssh").out.split()), "completion")
+
+    for command in ("whoami", "ssh-config", "names"):
+        laptop.ok(command, "--context", "prod")
+    expect(laptop.plain_ssh("web1") == "staging" and laptop.address("blog.rap") == "", "--context moves no bare name")
+    check_migration(laptop, staging)
+    laptop.ok("context", "use", "prod")
+    expect(laptop.run("getent", "ahosts", "blog.rap", RAP_CONTEXT="staging").stdout != "", "RAP_CONTEXT moves no bare name")
+    expect([laptop.plain_ssh(host) for host in ("web1", "web1.staging")] == ["prod", "staging"], "`context use` moves them")
+
+    expect(laptop.address("wiki.staging.rap") != "", "staging's names resolve")
+    staging.a1.stop()
+    waiting = subprocess.Popen([*laptop.prefix, "getent", "ahosts", "unknown.staging.rap"], env=laptop.environ)
+    began = time.monotonic()
+    expect(laptop.fetches(f"http://wiki.prod.rap:{prod.web.port}/"), "prod works while staging is offline")
+    expect(waiting.poll() is None or time.monotonic() - began < 2, "its names do not wait for staging")
+    waiting.kill()
+    waiting.wait()
+
+    staging.a1.start()
+    expect("still logged in to: staging" in laptop.ok("logout", "--yes").err, "the logout names the remaining context")
+    expect("staging" in laptop.rap("whoami").err, "so does `rap whoami`")
+    configured = laptop.run("ssh", "-G", "-F", laptop.config, "web1").stdout
+    expect("proxycommand" not in configured, "no cluster inherits the bare names", configured)
+    wait_until(lambda: laptop.plain_ssh("web1.staging") == "staging", "qualified names to work without a current context")
+    wait_until(lambda: laptop.fetches(f"http://wiki.staging.rap:{staging.web.port}/"), "service names to work too")
