@@ -1131,7 +1131,8 @@ components:
     release_keys: {type: object, properties: {keys: {type: [array, 'null'], items: {type: string}},
       need: {type: [integer, 'null'], description: "The number of signatures that a release needs"},
       cluster_id: {type: [string, 'null']}, seq: {type: [integer, 'null']},
-      named_at: {type: [string, 'null'], format: date-time}}}
+      named_at: {type: [string, 'null'], format: date-time}, signed: {type: [string, 'null'], description: "In the
+      list only: the signed_release_keys message, in hex"}}}
     rollout: {type: object, properties: {version: {type: [string, 'null'], description: "The version that the nodes
       receive, or the workload of a manifest rollout"}, status: {type: string, description: "running, paused, halted,
       done, or ended if another rollout replaced it"}, done_count: {type: [integer, 'null']},

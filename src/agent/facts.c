@@ -3,6 +3,7 @@
 #include "base/file.h"
 #include "base/text.h"
 #include "wire/limits.h"
+#include "package/build.h"
 
 #include <sys/utsname.h>
 #include <unistd.h>
@@ -89,11 +90,16 @@ void host_facts_json(const struct host_facts *f, struct buf *out)
 }
 
 /* Every byte may come out as two: the fixed sizes keep the whole under the bound. */
-_Static_assert(2 * sizeof(struct host_facts) + 256 <= FACTS_MAX_BYTES, "facts fit");
+_Static_assert(2 * sizeof(struct host_facts) + 352 <= FACTS_MAX_BYTES, "facts fit");
 
 void agent_facts(struct buf *out)
 {
     struct host_facts f;
     host_facts_probe(&f);
     host_facts_json(&f, out);
+    if (out->err == 0) {
+        out->len--; /* The facts of the running program go before the closing brace. */
+        buf_addf(out, ",\"system\":\"%s\",\"build\":\"%llu\"}", build_own()->system,
+                 (unsigned long long)build_own()->number);
+    }
 }

@@ -109,6 +109,15 @@ bool build_find(struct blob bytes, struct build *ret)
     return false;
 }
 
+bool build_is_client(struct blob bytes)
+{
+    /* The volatile keeps the compiler from joining both parts in this program, too. */
+    const char *volatile kind = "client";
+    char marker[32];
+    const int len = snprintf(marker, sizeof marker, "rap-kind: %s\n", kind);
+    return bytes.len > 0 && memmem(bytes.data, bytes.len, marker, (size_t)len) != NULL;
+}
+
 void build_write(const struct build *b, char ret[BUILD_LINE_MAX])
 {
     (void)snprintf(ret, BUILD_LINE_MAX, "%s%s%llu version=%s system=%s forms=%u,%u,%u,%u\n", WORD_A,

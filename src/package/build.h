@@ -35,6 +35,8 @@ const char *build_version(void);
 const char *build_commit(void);
 /* Finds the build's line in bytes of a program, which may begin anywhere in the file. False: there is no such line. */
 bool build_find(struct blob bytes, struct build *ret);
+/* Whether these are the bytes of the client-only program, which src/programs/client.c marks with a line. */
+bool build_is_client(struct blob bytes);
 #define BUILD_LINE_MAX 192
 /* Writes the line that build_find reads. */
 void build_write(const struct build *b, char ret[BUILD_LINE_MAX]);

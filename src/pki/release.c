@@ -1,5 +1,6 @@
 #include "pki/release.h"
 
+#include "base/text.h"
 #include "wire/component.h"
 #include "wire/node_msg.h"
 #include "wire/refusals_29.h"
@@ -255,4 +256,39 @@ int release_check_component(const struct release_manifest *m, char ret_name[NAME
                    (const char *)m->component.data, (int)m->version.len,
                    (const char *)m->version.data);
     return 0;
+}
+
+bool release_extends(const struct release_manifest *m, const struct release_manifest *old)
+{
+    struct mp_reader r;
+    bool same = m->files.count > old->files.count && m->number == old->number &&
+                m->floor == old->floor && blob_equal(m->component, old->component) &&
+                blob_equal(m->version, old->version) &&
+                blob_equal(m->migrations.raw, old->migrations.raw);
+    mp_reader_init(&r, old->files.raw);
+    for (uint32_t i = 0; same && i < old->files.count; i++) {
+        char system[RELEASE_SYSTEM_MAX + 1];
+        struct release_file had, has;
+        if (msg_decode(&release_file_desc, MSG_LENIENT, mp_get_bin(&r, RELEASE_MANIFEST_BYTES),
+                       &had) != 0) {
+            return false;
+        }
+        text_copy(system, sizeof system, had.system);
+        same = release_file_for(m, system, &has) == 0 && has.size == had.size &&
+               blob_equal(has.sha256, had.sha256);
+    }
+    return same;
+}
+
+bool release_version_is_reserved(struct blob version)
+{
+    static const char *const words[] = {"candidate", "current", "stable",
+                                        "none",      "latest",  "packaged"};
+    for (size_t i = 0; i < ARRAY_SIZE(words); i++) {
+        if (version.len == strlen(words[i]) &&
+            strncasecmp((const char *)version.data, words[i], version.len) == 0) {
+            return true;
+        }
+    }
+    return false;
 }

@@ -28,5 +28,9 @@ int release_file_for(const struct release_manifest *m, const char *system,
  * this function when they apply the log. -ERR_INVALID. */
 int release_check_component(const struct release_manifest *m, char ret_name[NAME_MAX_BYTES + 1],
                             struct errmsg *em);
+/* Whether `m` describes the same release as `old`, with all of its files unchanged and files for more systems. */
+bool release_extends(const struct release_manifest *m, const struct release_manifest *old);
+/* Whether commands use this word in place of a version, as they do the channel names. */
+bool release_version_is_reserved(struct blob version);
 
 #endif

@@ -5,6 +5,9 @@
 #include "authority/authority.h"
 #include "authority/recovery/heal.h"
 
+/* `rap release sign` refuses a program that contains this line (build_is_client). */
+static const volatile char kind_line[] = "rap-kind: client\n";
+
 static int refuse(struct errmsg *em)
 {
     return errmsg_set(em, -ERR_UNSUPPORTED,
@@ -58,7 +61,7 @@ void kind_add_ops(struct cli_ops *ops)
     ops->restore = restore;
     ops->read_mirror = read_mirror;
     ops->check_backup = check_backup;
-    ops->client_only = true;
+    ops->client_only = kind_line[0] != '\0'; /* The read keeps the line in the program. */
 }
 
 /* --- a data directory of an authority, which somebody gave to this program --- */

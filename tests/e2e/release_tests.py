@@ -469,7 +469,7 @@ def test_release_that_nobody_could_fetch_still_goes_to_one_node_first(env):
     c.a1.ok("release", "add", signed)
     c.a1.ok("rollout", "start", "next", "--window", "5s")
     wait_until(lambda: "no node has this release file" in (row_of(c.a1, "n2")["detail"] or ""), "both to wait for it")
-    c.a1.refused(CONFLICT, "exists", "release", "add", signed, program)
+    c.a1.ok("release", "add", signed, program)
     wait_rollout(c.a1, "halted", BACK)
     tried = [name for name, n in c.nodes.items() if "trying a release" in n.log()]
     expect(len(tried) == 1, "nobody else got it", tried)

@@ -228,13 +228,13 @@ static void test_this_hosts_facts_are_json_with_all_keys(void **state)
     buf_init(&b, FACTS_MAX_BYTES);
     agent_facts(&b);
     json_t *j = parse(&b);
-    static const char *const keys[] = {"os", "kernel", "arch", "hostname"};
+    static const char *const keys[] = {"os", "kernel", "arch", "hostname", "system", "build"};
     for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
         assert_true(json_string_length(json_object_get(j, keys[i])) > 0);
     }
     assert_true(json_integer_value(json_object_get(j, "cpus")) >= 1);
     assert_true(json_integer_value(json_object_get(j, "memory_bytes")) > 1 << 20);
-    assert_int_equal(json_object_size(j), 6);
+    assert_int_equal(json_object_size(j), 8);
     json_decref(j);
     buf_fini(&b);
 }

@@ -249,11 +249,17 @@ static void test_a_release_takes_other_signatures_and_nothing_else(void **state)
     shop_init(&s);
     assert_int_equal(name_keys(&s, &s.owner, 1, 2, 1), 0);
     assert_int_equal(add(&s, 0, 1, "1.0", 100, 0, NULL), 0);
-    assert_int_equal(add(&s, 0, 1, "1.0", 100, 0, NULL), -ERR_EXISTS);
+    assert_int_equal(add(&s, 0, 1, "1.0", 100, 0, NULL), 0); /* This repairs its files. */
+    assert_int_equal(add(&s, 0, 1, "Stable", 101, 0, NULL), -ERR_INVALID);
     assert_int_equal(add(&s, 1, 1, "1.0", 100, 50, NULL), -ERR_EXISTS);
     assert_int_equal(add(&s, 2, 1, "1.0", 100, 0, NULL), -ERR_BAD_SIGNATURE);
     assert_int_equal(add(&s, 1, 1, "1.0", 100, 0, NULL), 0);
-    assert_int_equal(add(&s, 1, 1, "1.0", 100, 0, NULL), -ERR_EXISTS); /* these are kept */
+    struct buf second;
+    signers_release(&s.signers, 1, 1, "1.0", 100, 0, &second);
+    struct db_stmt *st = db_prepare(fsm_db(s.w.fsm), "SELECT 1 FROM releases WHERE signed = ?");
+    db_bind_blob(st, buf_blob(&second));
+    assert_int_equal(fsm_exists(st), 1); /* The new signatures are stored. */
+    buf_fini(&second);
     assert_int_equal(fsm_count(&s.w, "SELECT count(*) FROM releases"), 1);
     shop_fini(&s);
 }

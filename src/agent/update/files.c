@@ -88,6 +88,12 @@ out:
     return rc;
 }
 
+bool files_noexec(const char *path)
+{
+    struct statvfs v;
+    return statvfs(path, &v) == 0 && (v.f_flag & ST_NOEXEC) != 0;
+}
+
 /* `FILE --version`: a library may be missing, or the disk allow no programs. */
 static int try_to_start(const char *path, struct errmsg *em)
 {
@@ -101,6 +107,11 @@ static int try_to_start(const char *path, struct errmsg *em)
     (void)posix_spawn_file_actions_addopen(&quiet, 2, "/dev/null", O_WRONLY, 0);
     int e = posix_spawn(&pid, path, &quiet, NULL, argv, environ);
     (void)posix_spawn_file_actions_destroy(&quiet);
+    if (e != 0 && files_noexec(path)) {
+        return errmsg_set(em, -ERR_UNSUPPORTED,
+                          "the release does not start on this host: the data directory is mounted "
+                          "with noexec");
+    }
     if (e != 0) {
         return errmsg_set(em, -ERR_UNSUPPORTED, "the release does not start on this host: %s",
                           strerror(e));

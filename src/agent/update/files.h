@@ -35,6 +35,8 @@ int files_read(const char *dir, const uint8_t sha256[PKI_HASH_BYTES], uint64_t o
                struct buf *out);
 /* Checks that the disk has room for so many more bytes, and FILES_LEFT_BYTES for the host. -ERR_IO. */
 int files_room(const char *dir, uint64_t bytes, struct errmsg *em);
+/* Whether the file system of this path is mounted with noexec. */
+bool files_noexec(const char *path);
 /* Deletes the files for which `wanted` returns false. */
 void files_sweep(const char *dir, bool (*wanted)(void *data, const uint8_t sha256[PKI_HASH_BYTES]),
                  void *data);

@@ -195,6 +195,9 @@ void updates_fetch(struct node *n, const struct slot *what, uint64_t size, bool 
     struct updates *u = &n->updates;
     struct errmsg em = ERRMSG_INIT;
     const uint64_t have = files_part(u->dir, what->sha256);
+    if (memcmp(u->fetch.what.sha256, what->sha256, PKI_HASH_BYTES) != 0) {
+        u->fetch.turn = 0; /* Each file is requested from the nearest source first. */
+    }
     u->fetch.busy = true;
     u->fetch.own = own;
     u->fetch.what = *what;

@@ -12,7 +12,8 @@ ANSWER(release, COL("VERSION", "version", TEXT)
 ANSWER(release_keys, COL("KEY", "keys", LIST)
        COL("SIGNATURES NEEDED", "need", NUMBER, "The number of signatures that a release needs")
        KEYS(TEXT, "cluster_id")
-       KEYS(NUMBER, "seq") KEYS(TIME, "named_at"))
+       KEYS(NUMBER, "seq") KEYS(TIME, "named_at")
+       KEYS(TEXT, "signed", "In the list only: the signed_release_keys message, in hex"))
 ANSWER(release_piece, KEYS(NUMBER, "have", "The number of bytes of the file that this node has"))
 
 QUERY(release, list, releases, AUDITOR, "/v1/releases", "List the releases of the node program and of workloads",

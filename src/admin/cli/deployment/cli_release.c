@@ -204,10 +204,51 @@ static int read_program(struct cli *c, const char *path, struct buf *out, struct
             "specify a package built by `./dev package`, or the /usr/bin/rap binary from one", "%s",
             em.text[0] != '\0' ? em.text : "the file is not a releasable rap binary");
     }
+    if (build_is_client(buf_blob(out))) {
+        return cli_fail(c, -ERR_INVALID, "specify the package rap_*.deb, not rap-client_*.deb",
+                        "%s is the client-only program, which cannot run an authority", path);
+    }
     return CLI_OK;
 }
 
 /* --- sign --- */
+
+/* A release number has 14 digits, which is more than cli_get_count accepts. */
+static int get_floor(struct cli *c, int64_t *ret)
+{
+    const char *text = cli_get(c, "floor");
+    if (text == NULL) {
+        return CLI_OK;
+    }
+    const size_t len = strlen(text);
+    if (len == 0 || len > 18 || strspn(text, "0123456789") != len) {
+        return cli_usage(c, "run `rap release list --wide` to see the release numbers",
+                         "--floor %.32s: expected a release number", text);
+    }
+    *ret = strtoll(text, NULL, 10);
+    return CLI_OK;
+}
+
+static int check_version(struct cli *c, const char *version)
+{
+    static const char allowed[] = "0123456789abcdefghijklmnopqrstuvwxyz"
+                                  "ABCDEFGHIJKLMNOPQRSTUVWXYZ.+~_-:";
+    const size_t len = strlen(version);
+    if (len == 0 || len > NAME_MAX_BYTES || strspn(version, allowed) != len || version[0] == '-' ||
+        version[0] == '.') {
+        return cli_usage(c, "use a version such as 1.4.0",
+                         "--version \"%.70s\": expected 1 to %d letters, digits and characters of "
+                         "\".+~_-:\", without a leading period or hyphen",
+                         version, NAME_MAX_BYTES);
+    }
+    if (release_version_is_reserved(blob_str(version))) {
+        return cli_usage(c, "use a version such as 1.4.0",
+                         "--version %s: commands use this word, so a release cannot have it as "
+                         "its name",
+                         version);
+    }
+    return CLI_OK;
+}
 
 /* What it brings to a newer form is said before anybody signs; all forms before are read. */
 static void put_migrations(const struct build *b, struct buf *raw, uint32_t *count)
@@ -247,7 +288,7 @@ static int describe(struct cli *c, struct buf *files, struct buf *migrations, st
                                  .signed_at_ms = clock_wall_ms()};
     char version[NAME_MAX_BYTES + 1] = "";
     int64_t floor = 0;
-    int rc = util_get_number(c, "floor", &floor);
+    int rc = get_floor(c, &floor);
     for (size_t i = 0; rc == CLI_OK && i < programs_count(c); i++) {
         struct buf bytes;
         struct build b;
@@ -258,6 +299,12 @@ static int describe(struct cli *c, struct buf *files, struct buf *migrations, st
                            "%s is release %llu, but the previous binary is release %llu",
                            program(c, i), (unsigned long long)b.number,
                            (unsigned long long)m.number);
+        }
+        struct release_file listed;
+        m.files.raw = buf_blob(files);
+        if (rc == CLI_OK && release_file_for(&m, b.system, &listed) == 0) {
+            rc = cli_usage(c, "specify one program for each system",
+                           "%s is the second program for %s", program(c, i), b.system);
         }
         if (rc == CLI_OK) {
             m.number = b.number;
@@ -276,6 +323,10 @@ static int describe(struct cli *c, struct buf *files, struct buf *migrations, st
     }
     if (rc != CLI_OK) {
         return rc;
+    }
+    if ((uint64_t)floor > m.number) {
+        return cli_usage(c, NULL, "--floor %lld is higher than this release's own number, %llu",
+                         (long long)floor, (unsigned long long)m.number);
     }
     m.version = blob_str(cli_get(c, "version") != NULL ? cli_get(c, "version") : version);
     m.floor = (uint64_t)floor;
@@ -327,7 +378,7 @@ static int compare_options(struct cli *c, const char *path, const struct release
 {
     const char *version = cli_get(c, "version");
     int64_t floor = 0;
-    int rc = util_get_number(c, "floor", &floor);
+    int rc = get_floor(c, &floor);
     if (rc == CLI_OK && ((version != NULL && !blob_equal(m->version, blob_str(version))) ||
                          (cli_get(c, "floor") != NULL && (uint64_t)floor != m->floor))) {
         rc = cli_fail(c, -ERR_CONFLICT, "use a new file for a different release",
@@ -364,7 +415,8 @@ int cli_run_release_sign(struct cli *c)
         rc = cli_usage(c, "rap release sign next.release --key K rap_*.deb",
                        "%s does not exist: specify the binaries to create the release from", path);
     } else {
-        rc = describe(c, &files, &migrations, &manifest);
+        rc = cli_get(c, "version") == NULL ? CLI_OK : check_version(c, cli_get(c, "version"));
+        rc = rc != CLI_OK ? rc : describe(c, &files, &migrations, &manifest);
         whole.manifest = buf_blob(&manifest);
     }
     if (rc == CLI_OK && access(cli_get(c, "key"), F_OK) != 0 && errno == ENOENT) {

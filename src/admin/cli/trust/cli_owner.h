@@ -49,6 +49,11 @@ int owner_parse_hex(struct blob hex, struct pki_cert *ret);
  * passes. Returns -ERR_WRONG_CLUSTER for another root, or the error of reading root.crt. */
 int owner_check_root(struct cli *c, const struct backup_file *f, struct errmsg *em);
 
+/* cli_release_keys.c: call after a root became active. A failure is only a warning, because the rotation step is
+ * already committed. */
+void owner_resign_release_keys(struct cli *c, const struct uuid *cluster_id,
+                               const struct owner_root *previous, const struct owner_root *active);
+
 /* cli_backup_audit.c: where old events of the audit lie, beside the backup FILE. Caller frees. */
 char *backup_audit_dir(const char *file, const struct uuid *cluster_id, uint64_t epoch);
 /* Fetches those that are not there yet. made: the answer to backup.create. Exit code. */

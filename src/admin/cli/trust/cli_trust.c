@@ -372,6 +372,7 @@ static int submit(struct cli *c, struct rotation *ro, const char *done)
     }
     if (rc == CLI_OK && ro->issue_under != SIZE_MAX && !c->dry_run) {
         rc = owner_set_active(c, &ro->roots[ro->issue_under]);
+        owner_resign_release_keys(c, &ro->cluster_id, &ro->roots[1], &ro->roots[0]);
     }
     util_body_fini(&body);
     buf_fini(&path);

@@ -3,6 +3,7 @@
 #include "authority/nouns/deployment/release.h"
 
 #include "authority/nouns/deployment/component_release.h"
+#include "authority/nouns/deployment/release_check.h"
 #include "authority/nouns/trust/trust.h"
 #include "authority/state/command.h"
 #include "pki/release.h"
@@ -32,6 +33,22 @@ static int read_keys(struct fsm_ctx *x, struct blob signed_keys, struct release_
                : rc;
 }
 
+/* Returns 1 if the stored list has the same content and another signature, as after a root rotation. */
+static int is_signed_by_new_root(struct fsm_ctx *x, struct blob signed_keys)
+{
+    struct signed_release_keys stored, given;
+    struct db_stmt *st = db_prepare(x->db, "SELECT signed FROM release_keys");
+    int rc = db_step(st);
+    if (rc == 1) {
+        rc = msg_decode(&signed_release_keys_desc, MSG_LENIENT, db_col_blob(st, "signed"),
+                        &stored) == 0 &&
+             msg_decode(&signed_release_keys_desc, MSG_LENIENT, signed_keys, &given) == 0 &&
+             blob_equal(stored.keys, given.keys) && !blob_equal(stored.signature, given.signature);
+    }
+    db_done(st);
+    return rc;
+}
+
 COMMAND(release_trust, IN_CLUSTER, WIDENS, .alone = ALONE_ANYBODY,
         .asked = {ASKED(release_trust, release, trust, HEX(keys, "keys"))});
 
@@ -48,7 +65,11 @@ int fsm_release_trust(struct fsm_ctx *x, const struct release_trust *b)
     if (rc < 0) {
         return rc;
     }
-    if (k.seq != (uint64_t)seq + 1) {
+    const int resigned = x->v->level >= LEVEL_30 ? is_signed_by_new_root(x, b->keys) : 0;
+    if (resigned < 0) {
+        return resigned;
+    }
+    if (k.seq != (uint64_t)seq + 1 && resigned == 0) {
         return fsm_refuse(x, -ERR_CONFLICT, WHY(release_keys_stale),
                           "this list of release keys was already applied or has been superseded");
     }
@@ -77,6 +98,9 @@ int fsm_release_trust(struct fsm_ctx *x, const struct release_trust *b)
                  : fsm_audit_simple(x, "release_keys_named", "cluster", x->cluster_id, "keys",
                                     buf_blob(&json));
     buf_fini(&json);
+    if (rc == 0 && x->v->level >= LEVEL_30) {
+        fsm_release_warn_unsigned(x);
+    }
     return rc != 0 ? rc
                    : fsm_doc_put(x, FSM_SQL_RELEASE_KEYS " WHERE k.cluster_id = ?", x->cluster_id);
 }
@@ -126,6 +150,11 @@ static int refuse_if_blocked(struct fsm_ctx *x, const struct release_manifest *m
 static int check_new(struct fsm_ctx *x, const struct release_manifest *m)
 {
     int64_t floor = 0;
+    if (x->v->level >= LEVEL_30 && release_version_is_reserved(m->version)) {
+        return fsm_refuse(x, -ERR_INVALID, WHY_NEW(release_version_reserved),
+                          "a release cannot be named %.*s, because commands use that word",
+                          (int)m->version.len, (const char *)m->version.data);
+    }
     struct db_stmt *st = db_prepare(x->db,
                                     "SELECT 1 FROM releases WHERE version = ?1 OR number = ?2");
     if (m->number > INT64_MAX || m->floor > m->number ||
@@ -202,52 +231,77 @@ static int make_room(struct fsm_ctx *x)
                             RELEASES_MAX);
 }
 
-/* 1: the cluster has this very manifest, with other signatures. The owner may have named other keys since. */
-static int find_signed_otherwise(struct fsm_ctx *x, struct blob release, uint64_t number,
-                                 char ret_id[UUID_TEXT_MAX])
+/* Returns 1 if `release` may replace a stored release. The same manifest may have other signatures, because the owner
+ * may have registered other keys since. From level 30 the signatures may be the same, because adding a release again
+ * repairs its files, and the manifest may add programs for more systems. */
+static int find_replaceable(struct fsm_ctx *x, struct blob release, uint64_t number,
+                            char ret_id[UUID_TEXT_MAX])
 {
     struct signed_release had, now;
-    struct release_manifest m;
+    struct release_manifest old, m;
     struct db_stmt *st = db_prepare(x->db, "SELECT id, signed FROM releases WHERE number = ?");
     db_bind_int(st, (int64_t)number);
     int rc = db_step(st);
     if (rc == 1) {
         const struct blob stored = db_col_blob(st, "signed");
         (void)snprintf(ret_id, UUID_TEXT_MAX, "%s", db_col_text(st, "id"));
-        rc = !blob_equal(stored, release) && release_read(stored, &had, &m, NULL) == 0 &&
-             release_read(release, &now, &m, NULL) == 0 && blob_equal(had.manifest, now.manifest);
+        rc = release_read(stored, &had, &old, NULL) == 0 &&
+             release_read(release, &now, &m, NULL) == 0 &&
+             (x->v->level >= LEVEL_30
+                  ? blob_equal(had.manifest, now.manifest) || release_extends(&m, &old)
+                  : blob_equal(had.manifest, now.manifest) && !blob_equal(stored, release));
     }
     db_done(st);
     return rc;
 }
 
-static int sign_anew(struct fsm_ctx *x, const char *id, struct blob release, struct blob version)
-{
-    struct db_stmt *st = db_prepare(x->db, "UPDATE releases SET signed = ? WHERE id = ?");
-    db_bind_blob(st, release);
-    db_bind_text(st, id);
-    int rc = db_run(st);
-    rc = rc != 0 ? rc : fsm_audit_simple(x, "release_added", "release", id, "version", version);
-    return rc != 0 ? rc : put_release(x, id);
-}
-
-/* Initialises `out` with a JSON array. */
-static void list_systems(const struct release_manifest *m, struct buf *out)
+/* Initializes ret with a JSON array. */
+static void list_systems(const struct release_manifest *m, struct buf *ret)
 {
     struct mp_reader r;
-    buf_init(out, 1024);
+    buf_init(ret, 1024);
     mp_reader_init(&r, m->files.raw);
     for (uint32_t i = 0; i < m->files.count; i++) {
         struct release_file f;
         CHECK(msg_decode(&release_file_desc, MSG_LENIENT, mp_get_bin(&r, SIZE_MAX), &f) == 0);
-        buf_addf(out, "%s\"", i == 0 ? "[" : ",");
+        buf_addf(ret, "%s\"", i == 0 ? "[" : ",");
         for (size_t k = 0; k < f.system.len; k++) { /* a word, whatever it was signed as */
             const char c = (char)f.system.data[k];
-            buf_addf(out, "%c", c == '"' || c == '\\' ? '?' : c);
+            buf_addf(ret, "%c", c == '"' || c == '\\' ? '?' : c);
         }
-        buf_add_str(out, "\"");
+        buf_add_str(ret, "\"");
     }
-    buf_add_str(out, "]");
+    buf_add_str(ret, "]");
+}
+
+static int answer_added(struct fsm_ctx *x, const char *id, const struct release_manifest *m)
+{
+    const int rc = fsm_audit_simple(x, "release_added", "release", id, "version", m->version);
+    if (x->v->level >= LEVEL_30) {
+        fsm_release_warn_systems(x, id);
+    }
+    return rc != 0 ? rc : put_release(x, id);
+}
+
+static int replace_signed(struct fsm_ctx *x, const char *id, struct blob release,
+                          const struct release_manifest *m)
+{
+    struct buf systems;
+    const int64_t had_files = fsm_number(
+        fsm_select(x->db, "SELECT json_array_length(systems) FROM releases WHERE id = ?", id));
+    const int refused = m->files.count > had_files ? release_check_file_count(x, m) : 0;
+    if (refused != 0) {
+        return refused;
+    }
+    list_systems(m, &systems);
+    struct db_stmt *st = db_prepare(x->db,
+                                    "UPDATE releases SET signed = ?, systems = ? WHERE id = ?");
+    db_bind_blob(st, release);
+    db_bind_text(st, buf_cstr(&systems));
+    db_bind_text(st, id);
+    const int rc = db_run(st);
+    buf_fini(&systems);
+    return rc != 0 ? rc : answer_added(x, id, m);
 }
 
 COMMAND(release_add, IN_CLUSTER, WIDENS,
@@ -268,9 +322,9 @@ int fsm_release_add(struct fsm_ctx *x, const struct release_add *b)
         buf_fini(&systems);
         return rc != 0 ? rc : put_release(x, id);
     }
-    rc = find_signed_otherwise(x, b->release, m.number, id);
+    rc = find_replaceable(x, b->release, m.number, id);
     if (rc == 1) {
-        return sign_anew(x, id, b->release, m.version);
+        return replace_signed(x, id, b->release, &m);
     }
     rc = rc != 0 ? rc : check_new(x, &m);
     rc = rc != 0 ? rc : make_room(x);
@@ -293,8 +347,7 @@ int fsm_release_add(struct fsm_ctx *x, const struct release_add *b)
     db_bind_int(st, x->now_ms);
     rc = db_run(st);
     buf_fini(&systems);
-    rc = rc != 0 ? rc : fsm_audit_simple(x, "release_added", "release", id, "version", m.version);
-    return rc != 0 ? rc : put_release(x, id);
+    return rc != 0 ? rc : answer_added(x, id, &m);
 }
 
 /* --- what people say of them --- */
@@ -399,8 +452,9 @@ ROWS(release_keys,
               .reason = "release_keys_not_found",
               .list = "rap release keys"},
      .query = {{.level = LEVEL_29,
-                .page = FSM_SQL_RELEASE_KEYS " WHERE k.cluster_id > ?1 ORDER BY k.cluster_id"
-                                             " LIMIT ?2"}});
+                .page = "SELECT k.cluster_id AS id, k.cluster_id, k.seq, k.need, k.keys,"
+                        " k.named_at, lower(hex(k.signed)) AS signed FROM release_keys k WHERE"
+                        " k.cluster_id > ?1 ORDER BY k.cluster_id LIMIT ?2"}});
 
 bool release_version(struct db *db, uint64_t number, char *out, size_t size)
 {

@@ -41,12 +41,24 @@ static int put_kept(struct db *state, const char *id, struct config_release *c, 
     return rc;
 }
 
+#define SOURCES                                                                               \
+    "SELECT n.id, n.address FROM nodes n WHERE n.id <> ?1 AND n.id IN (" ROLE_KEEPERS ")"     \
+    " AND coalesce(n.address, '') <> ''"
+/* Caches in the node's region come first, and then those in its group. The random ends of the ids spread the nodes over
+ * caches that are equally near. */
+#define NEAREST_FIRST                                                                         \
+    " ORDER BY coalesce((SELECT region FROM node_mesh_settings WHERE node_id = n.id) ="       \
+    " (SELECT nullif(region, '') FROM node_mesh_settings WHERE node_id = ?1), 0) DESC,"       \
+    " coalesce((SELECT group_id FROM cluster_memberships WHERE node_id = n.id) ="             \
+    " (SELECT group_id FROM cluster_memberships WHERE node_id = ?1), 0) DESC,"                \
+    " substr(n.id, -8) < substr(?1, -8), substr(n.id, -8), n.id"
+
 /* Not the authorities, which everybody knows: they are asked when none of these has it. */
-static int put_sources(struct db *state, const char *id, struct config_release *c, struct buf *raw)
+static int put_sources(struct db *state, unsigned level, const char *id, struct config_release *c,
+                       struct buf *raw)
 {
-    struct db_stmt *st = db_prepare(
-        state, "SELECT n.id, n.address FROM nodes n WHERE n.id <> ?1 AND n.id IN (" ROLE_KEEPERS ")"
-               " AND coalesce(n.address, '') <> '' ORDER BY n.id LIMIT ?2");
+    struct db_stmt *st = db_prepare(state, level >= LEVEL_30 ? SOURCES NEAREST_FIRST " LIMIT ?2"
+                                                             : SOURCES " ORDER BY n.id LIMIT ?2");
     int rc;
     db_bind_text(st, id);
     db_bind_int(st, RELEASE_SOURCES_MAX);
@@ -109,7 +121,6 @@ static int cut(struct db *state, unsigned level, const char *id, struct config_b
     struct config_release c = {.wanted = false};
     struct buf keys, release, kept, sources;
     const bool fetches = runs_component_release(ret);
-    (void)level;
     buf_init(&keys, RELEASE_SIGNED_KEYS_BYTES);
     buf_init(&release, RELEASE_SIGNED_BYTES);
     buf_init(&kept, CONFIG_RELEASE_MAX);
@@ -127,7 +138,7 @@ static int cut(struct db *state, unsigned level, const char *id, struct config_b
         rc = rc != 0 ? rc : put_kept(state, id, &c, &kept);
         rc = rc != 0 || !(c.wanted || c.kept.count > 0 || fetches)
                  ? rc
-                 : put_sources(state, id, &c, &sources);
+                 : put_sources(state, level, id, &c, &sources);
         rc = rc != 0 ? rc : kept.err;
     }
     if (rc == 0 && (c.wanted || c.kept.count > 0 || fetches)) {
@@ -193,6 +204,21 @@ static int of_the_address(struct fsm_ctx *x, const struct told_row *v)
     return of_the_keeper(x, told_text(v, "id", id));
 }
 
+/* A node's region and group decide which caches are nearest. */
+static int of_the_location(struct fsm_ctx *x, const struct told_row *v)
+{
+    char id[TOLD_TEXT_MAX + 1];
+    if (x->v->level < LEVEL_30) {
+        return 0;
+    }
+    const int rc = fsm_exists(db_prepare(x->db, "SELECT 1 FROM release_keys"));
+    if (rc != 1) {
+        return rc;
+    }
+    const int own = fsm_node_config(x, told_text(v, "node_id", id));
+    return own != 0 ? own : of_the_keeper(x, id);
+}
+
 /* The old row too, when the role has gone already. */
 static int of_the_role(struct fsm_ctx *x, const struct told_row *v)
 {
@@ -205,6 +231,8 @@ static int of_the_role(struct fsm_ctx *x, const struct told_row *v)
 
 static const struct told_way ways[] = {
     {"cluster_authorities", " node_id status ", the_node},
+    {"cluster_memberships", " node_id group_id ", of_the_location},
+    {"node_mesh_settings", " node_id region ", of_the_location},
     {"node_releases", " node_id rollout_id release_id go ", the_node},
     {"node_role_assignments", " node_id role status ", the_node},
     {"node_role_assignments", " node_id role status ", of_the_role},
