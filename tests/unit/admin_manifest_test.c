@@ -115,6 +115,8 @@ static void test_text_that_would_be_misread_is_refused_with_line_and_cause(void 
         {"run: x >log\n", "f:3: run: > redirects"},
         {"run: x && y\n", "f:3: run: & separates commands"},
         {"run: A=1 x\n", "f:3: run: A= sets a variable"},
+        {RUN "restart: \"\\e[2J\"\n",
+         "f:4: restart must be always, on-failure or never, not \"?[2J\""},
         {"run: while x\n", "f:3: run: \"while\" is a shell keyword"},
     };
     (void)state;
@@ -123,6 +125,8 @@ static void test_text_that_would_be_misread_is_refused_with_line_and_cause(void 
             fail_msg("%s: %s", rows[i][0], em.text);
         }
     }
+    assert_int_equal(parse_file("// note\n{\"name\": \"w\"}\n"), -ERR_INVALID);
+    assert_string_equal(em.text, "f:1: a comment must start with #, not //");
 }
 
 static void test_variable_that_nothing_expands_gets_a_warning(void **state)
@@ -327,10 +331,9 @@ static void run_shell(char *const *argv, struct buf *out)
 
 static void test_run_as_text_equals_sh_or_is_refused(void **state)
 {
-    static char *argv[4 + LINES + 1] = {"sh", "-c",
-                                        "show() { for word; do printf '<%s>' \"$word\"; done; }; "
-                                        "for line; do eval \"$line\"; printf '\\0'; done",
-                                        "sh"};
+    static char script[] = "show() { for word; do printf '<%s>' \"$word\"; done; }; "
+                           "for line; do eval \"$line\"; printf '\\0'; done";
+    static char *argv[4 + LINES + 1] = {"sh", "-c", script, "sh"};
     char **lines = argv + 4;
     uint64_t seed = getenv("RAP_SEED") == NULL ? 1 : strtoull(getenv("RAP_SEED"), NULL, 10);
     struct buf ours, theirs;

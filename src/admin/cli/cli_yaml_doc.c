@@ -28,6 +28,12 @@ int yaml_wrong(const struct yaml_file *f, size_t line, const char *fmt, ...)
     va_start(ap, fmt);
     (void)vsnprintf(text, sizeof text, fmt, ap);
     va_end(ap);
+    /* The message quotes the file, whose control characters must not reach the terminal. */
+    for (char *c = text; *c != '\0'; c++) {
+        if ((unsigned char)*c < 0x20 || *c == 0x7f) {
+            *c = '?';
+        }
+    }
     (void)errmsg_set(f->em, -ERR_INVALID, "%s:%zu: %s", f->name, line, text);
     return -ERR_INVALID;
 }

@@ -105,6 +105,10 @@ static int explain_error(const struct yaml_events *s)
                           "that contain brackets, braces or a colon",
                           list ? ']' : '}', list ? "list" : "mapping", p->context_mark.line + 1);
     }
+    if (has_at(s->text, skip(s->text, 0, " \n"), "//")) {
+        return yaml_wrong(f, line_at(s->text, skip(s->text, 0, " \n")),
+                          "a comment must start with #, not //");
+    }
     /* A first line without ": " is read as text, and the error is reported on a later line. */
     const bool stray_colon = mentions(problem, "mapping values are not allowed");
     const uint8_t *colon = text.len == 0 ? NULL : memchr(text.data, ':', text.len);

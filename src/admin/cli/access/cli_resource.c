@@ -87,12 +87,30 @@ static int take_service(struct reading *r, const char *name, size_t line,
     }
     (void)snprintf(s->name, sizeof s->name, "%s%s%s", org == NULL ? "" : org,
                    org == NULL ? "" : "/", rc == 0 ? s->said[at] : "");
-    for (size_t i = 0; rc == 0 && i + 1 < r->count; i++) {
-        rc = strcmp(r->all[i].name, s->name) != 0
-                 ? 0
-                 : yaml_wrong(&r->in, line, "%s is already defined on line %zu", s->name,
-                              r->all[i].line);
+    return rc;
+}
+
+static int compare_services(const void *a, const void *b)
+{
+    const struct service *x = a, *y = b;
+    const int order = strcmp(x->name, y->name);
+    return order != 0 ? order : (x->line > y->line) - (x->line < y->line);
+}
+
+/* Sorts a copy, because a file may define too many resources to compare each pair. */
+static int check_unique(const struct reading *r)
+{
+    struct service *sorted = xcalloc(r->count, sizeof *sorted);
+    int rc = 0;
+    memcpy(sorted, r->all, r->count * sizeof *sorted);
+    qsort(sorted, r->count, sizeof *sorted, compare_services);
+    for (size_t i = 1; rc == 0 && i < r->count; i++) {
+        if (strcmp(sorted[i - 1].name, sorted[i].name) == 0) {
+            rc = yaml_wrong(&r->in, sorted[i].line, "%s is already defined on line %zu",
+                            sorted[i].name, sorted[i - 1].line);
+        }
     }
+    free(sorted);
     return rc;
 }
 
@@ -116,8 +134,9 @@ static int read_all(struct reading *r, const char *file, struct blob text, struc
     for (size_t i = 0; rc == 0 && i < r->in.documents.count; i++) {
         rc = take_document(r, r->in.documents.entries[i].value);
     }
-    if (rc == 0 && r->count == 0) {
-        rc = yaml_wrong(&r->in, 1, "the file defines no resources");
+    if (rc == 0) {
+        rc = r->count == 0 ? yaml_wrong(&r->in, 1, "the file defines no resources")
+                           : check_unique(r);
     }
     yaml_file_fini(&r->in);
     return rc;
