@@ -113,6 +113,7 @@ def test_services_are_what_their_file_says_however_often_it_is_applied(env):
                       (web + web, "services.yaml:2: web1 is already set on line 1"), ("web1: ssh\n", "expected a resource definition"),
                       (web + db + "---\n" + web, "services.yaml:7: web1 is already defined on line 1"),
                       ("web1: {protocol: ssh, node: ~}\n", "services.yaml:1: node has no value"),
+                      ("web1:\n  protocol:\n  node: n1\n", "services.yaml:2: protocol has no value"),
                       ("", "the file defines no resources"), (web + "db2: {node: n1", "services.yaml:")):
         rc, out, err = apply(text)
         expect(rc == USAGE and why in err and "nothing was applied" in err, "what is wrong is said with its line", text, rc, err)

@@ -55,7 +55,7 @@ static int take_field(struct reading *r, struct service *s, const struct yaml_en
         bool on = false;
         rc = yaml_get_flag(&r->in, key, e->value, &on);
         value = on ? "on" : "off";
-    } else if (!e->value->blank) {
+    } else if (!e->value->blank || r->m->fields[at].required) {
         rc = yaml_get_text(&r->in, key, e->value, &value);
     }
     s->said[at] = xstrdup(value);
