@@ -1,6 +1,6 @@
 /* Resolves service names for programs whose lookups the nftables rules cannot serve: on a host without those rules, and
  * on a host where libnss-resolve would hide the caller's uid. It is installed as libnss_rap.so.2, and named as
- * `rap [TRYAGAIN=return]` in the "hosts:" line of /etc/nsswitch.conf.
+ * `rap` in the "hosts:" line of /etc/nsswitch.conf.
  *
  * This code is loaded into every program of such a host. A name that does not end in .rap costs one comparison, and
  * goes on to the next source. A .rap name never goes further. It is asked of a socket of the calling user
@@ -195,9 +195,8 @@ static enum nss_status resolve(const char *name, int af, struct in_addr *a, int 
     }
     *errnop = ENOENT;
     *h_errnop = HOST_NOT_FOUND;
-    /* The status only stops the search, and callers see HOST_NOT_FOUND. NOTFOUND must not stop it: the module of
-     * release 0.1.0 returns that for every other name, and stays loaded in programs that run during an upgrade. */
-    return ours ? NSS_STATUS_TRYAGAIN : NSS_STATUS_NOTFOUND;
+    /* RETURN stops the search without an action in nsswitch.conf, and callers see HOST_NOT_FOUND. */
+    return ours ? NSS_STATUS_RETURN : NSS_STATUS_NOTFOUND;
 }
 
 static enum nss_status too_small(int *errnop, int *h_errnop)

@@ -43,7 +43,7 @@ class Installed(Computer):
         os.makedirs(f"{system}/bin")
         os.symlink(os.path.realpath(env.rap), f"{system}/bin/rap")
         with open(f"{system}/nsswitch.conf", "w", encoding="ascii") as f:
-            f.write("passwd: files\nhosts: files rap [TRYAGAIN=return]\n")
+            f.write("passwd: files\nhosts: files rap\n")
         super().__init__(env, name, prefix=["unshare", "--mount", "sh", "-euc", INSTALLED, "-", system])
         self.environ["LD_LIBRARY_PATH"] = os.path.dirname(os.path.realpath(env.rap))
 
@@ -106,6 +106,8 @@ def test_names_follow_what_is_granted(env):
     wait_until(lambda: echo.open == 0, "what is open to end", CUT_S)
     wait_until(lambda: ana.address("echo.rap") == "", "and the name to be gone", CUT_S)
     expect(list(ana.names()) == ["web1.rap"], "as the list says")
+    c.a1.ok("user", "disable", "ana", "--yes")
+    wait_until(lambda: "is disabled" in ana.rap("names").err, "the list to name the cause", CUT_S)
 
 
 def test_a_program_that_asks_for_a_name_hears_of_no_child(env):
@@ -191,7 +193,7 @@ def test_the_nss_module_passes_on_all_names_but_service_names(env):
     c, port, *_ = served(env)
     ana = Installed(env)
     with open(f"{ana.system}/nsswitch.conf", "w", encoding="ascii") as f:
-        f.write("passwd: files\nhosts: rap [TRYAGAIN=return] files\n")
+        f.write("passwd: files\nhosts: rap files\n")
     with open(f"{ana.system}/hosts", "w", encoding="ascii") as f:
         f.write("192.0.2.99 typo.rap echo.rap www.example.com\n2001:db8::99 typo.rap echo.rap\n")
     lookups = """
@@ -216,12 +218,39 @@ def test_a_lookup_from_a_sandbox_does_not_break_names_outside_it(env):
     ana = Installed(env).log_in(c.a1, port, "ana", "echo")
     expect(ana.address("echo.rap") != "", "the list is saved")
     wait_until(lambda: not ana.nodes() and not ana.holders(), "all of it to end by itself")
-    ana.run("unshare", "--net", "getent", "ahosts", "echo.rap", RAP_COMPUTER_IDLE="1m")
+    ana.run("unshare", "--net", "sh", "-c", "ip link set lo up; getent ahosts echo.rap", RAP_COMPUTER_IDLE="1m")
     expect(ana.holders() and ana.nodes(), "the sandboxed lookup started both processes")
     outside = ana.dial("echo.rap", echo.target.split(":")[1])
     expect(talk(outside) == b"hello\n", "a program outside connects by name")
     outside.communicate(timeout=30)
     expect(talk(ana.start("connect", "echo", "--stdio")) == b"hello\n", "and so does `rap connect`")
+
+
+BIND_LOW = """
+import socket, subprocess, sys
+def bound(kind, port):
+    s = socket.socket(socket.AF_INET, kind)
+    s.settimeout(10)
+    return s if subprocess.call([sys.argv[1], "127.128.0.1", str(port)], stdin=s) == 0 else None
+print("udp" if bound(socket.SOCK_DGRAM, 1021) else "no udp")
+nfs, outgoing, listener = socket.create_server(("127.0.0.1", 2049)), bound(socket.SOCK_STREAM, 1023), bound(socket.SOCK_STREAM, 80)
+outgoing.setblocking(False)
+outgoing.connect_ex(("127.0.0.1", 2049))
+ordinary = socket.create_connection(("127.0.0.1", 2049))
+print("reserved port" if nfs.accept()[1][1] == 1023 else "no reserved port")
+listener.listen()
+socket.create_connection(("127.128.0.1", 80)).send(b"listens")
+print(listener.accept()[0].recv(9).decode())
+"""
+
+
+def test_a_low_port_serves_only_for_listening(env):
+    """NFS and rpcbind take a reserved source port as proof of root."""
+    need_root()
+    helper = os.path.join(os.path.dirname(os.path.realpath(env.rap)), "bind-low")
+    done = subprocess.run(["unshare", "--net", "sh", "-ec", 'ip link set lo up; exec "$@"', "-", sys.executable, "-c", BIND_LOW, helper],
+                          capture_output=True, text=True, check=False)
+    expect(done.stdout.splitlines() == ["no udp", "no reserved port", "listens"], "the socket cannot connect", done)
 
 
 def test_the_nss_module_is_placed_before_the_sources_that_ask_the_network(env):
@@ -235,8 +264,8 @@ def test_the_nss_module_is_placed_before_the_sources_that_ask_the_network(env):
         with open(path, encoding="ascii") as f:
             return f.read().removeprefix("# hosts: dns\nhosts:  ").removesuffix("\nnetworks: dns\n")
     for line in ("files @dns", "@dns files", "mymachines @resolve [!UNAVAIL=return] files dns", "files @mdns4_minimal [NOTFOUND=return] dns"):
-        without, added = line.replace("@", ""), line.replace("@", "rap [TRYAGAIN=return] ")
+        without, added = line.replace("@", ""), line.replace("@", "rap ")
         seen = [after("add", without), after("add", added), after("add", without.replace("files", "files rap")), after("remove", added)]
         expect(seen == [added, added, added, without], "adding, adding again, upgrading and removing", line, seen)
     added = after("add", "files # dns")
-    expect(added == "files rap [TRYAGAIN=return] # dns" and after("remove", added) == "files # dns", "a comment is not a source", added)
+    expect(added == "files rap # dns" and after("remove", added) == "files # dns", "a comment is not a source", added)

@@ -12,7 +12,7 @@ from lib import NotRun, release_program, releases
 PEER = os.path.join(HERE, "../e2e/names_peer.py")
 PORTAL = "192.0.2.99"  # the network's resolver gives this address for every name
 PLAIN_HOSTS = "hosts:          files dns"
-MODULE = "rap [TRYAGAIN=return]"
+MODULE = "rap"
 
 STATIC_GLIBC = r"""
 #include <arpa/inet.h>

@@ -255,7 +255,8 @@ bool background_is_build(const char *build)
     return strcmp(own, build) == 0;
 }
 
-/* Across network namespaces, the better connected process is preferred, whatever its build. */
+/* Across network namespaces, the better connected process is preferred, whatever its build. A process that has only
+ * a loopback interface cannot serve another namespace. */
 static bool is_usable(const struct background *b, const struct sockaddr_un *at, bool any_build)
 {
     struct running r;
@@ -265,7 +266,7 @@ static bool is_usable(const struct background *b, const struct sockaddr_un *at, 
     read_running(b, &r);
     if (r.network_namespace != 0 && r.network_namespace != network_namespace_of(getpid())) {
         const long own = network_namespace_connectivity();
-        if (own != r.connectivity) {
+        if (own != r.connectivity || own != CONNECTIVITY_NETWORK) {
             return own < r.connectivity;
         }
     }
