@@ -73,9 +73,9 @@ def shortened(text, limit=1200):
     return text if len(text) <= limit else f"{text[:limit]}... ({len(text)} characters)"
 
 
-def wait_until(condition, what, limit=LIMIT, every=0.05):
+def wait_until(condition, what, limit=LIMIT, every=None):
     """Returns the first true value of condition(). Until then condition may raise Failure: its text
-    is what was last seen."""
+    is what was last seen. Without `every`, a long wait polls less often, because most polls start a process."""
     start, last = time.monotonic(), None
     while True:
         try:
@@ -87,7 +87,7 @@ def wait_until(condition, what, limit=LIMIT, every=0.05):
             last = e
         if time.monotonic() - start > limit:
             raise Failure(f"waited {limit:.0f} s for {what}; last saw: {last}")
-        time.sleep(every)
+        time.sleep(min(max((time.monotonic() - start) / 10, 0.05), 0.3) if every is None else every)
 
 
 def in_parallel(workers, items, work):

@@ -49,7 +49,7 @@ def quick(session):
 
 def new_c_files(session):
     """Needs the compilation database of the release build."""
-    session.check("clang-tidy on new files", ["tools/lint_new", "clang-tidy", "build"])
+    session.check("clang-tidy on new files", ["tools/lint_new", "clang-tidy", "build"], idle=True)
 
 
 def thorough(session):

@@ -119,8 +119,9 @@ class Session:
         return self.prepare(stage, ["nice", "-n", nice, "sh", "-c", script, "sh", preset, directory, CORES, *targets], idle=idle)
 
     def start(self, stages):
-        """Runs stages(session) beside what follows, until join()."""
+        """Runs stages(session) beside what follows, until join(). Returns a future of its result."""
         self.background.append(self.pool.submit(stages, self))
+        return self.background[-1]
 
     def join(self):
         while self.background:

@@ -16,7 +16,6 @@ def default(session):
     session.start(linters.quick)
     built = session.build("Release build", "release", "build", E2E_TARGETS)
     if built:
-        session.start(linters.new_c_files)
         session.start(smoke)
     # The smoke tests mostly wait, so the compiler runs beside them and yields to them.
     sanitized = session.build("Sanitizer build", "dev", "build-dev", ["test_programs"], nice=10)
@@ -34,9 +33,14 @@ def simulate(session, seeds, idle=False):
     session.check(f"Simulator, seeds {seeds}", ["build/tests/sim/sim", "--seeds", seeds, "--seconds", 300], idle=idle)
 
 
-def cpu_bound_stages(session):
+def build_test_programs(session):
+    return session.build("Release build of the tests", "release", "build", ["test_programs"], idle=True)
+
+
+def cpu_bound_stages(session, built):
     """These have virtual clocks or none, so they can use what the end-to-end tests leave of the CPU."""
-    if session.build("Release build of the tests", "release", "build", ["test_programs"], idle=True):
+    linters.new_c_files(session)
+    if built.result():
         session.check("Planted bugs", ["build/tests/sim/sim", "--bugs", 100], idle=True)
         session.suite("Planted bugs, found by the history checker", ["tests/sim/history_test", "build"], idle=True)
         simulate(session, SIMULATOR_SEEDS, idle=True)
@@ -47,8 +51,12 @@ def packages(session):
         session.root_suite("Package tests", ["tests/package/run", "--retry", "--jobs", 2, "--deb", "build-package"])
 
 
-def benchmarks(session):
+def beside_packages(session, built):
+    """The package tests mostly wait for hosts to boot."""
     session.suite("Benchmarks at a tiny size", ["tests/bench/smoke"])
+    if built.result():  # Optimised code shows faults that the sanitizers hide.
+        ctest.run(session, "Unit tests of the release build, at full size", "build", NOT_IN_RELEASE_BUILD, retry=True,
+                  env={"RAP_TEST_FULL": "1"})
 
 
 def rest(session):
@@ -56,15 +64,13 @@ def rest(session):
     if not session.build("Release build, remaining programs", "release", "build", [*E2E_TARGETS, "rap-portable", "benchmarks"]):
         return
     session.prepare("Builds of earlier releases", ["tools/build_releases"])
-    session.start(cpu_bound_stages)
+    built = session.start(build_test_programs)
+    session.start(lambda session: cpu_bound_stages(session, built))
     session.suite("End-to-end tests", ["tests/e2e/run", "--tier", "rest", "--retry", "--jobs", min(6 * CORES, 24)])
-    session.start(benchmarks)
+    session.start(lambda session: beside_packages(session, built))
     packages(session)
     session.root_suite("Jepsen", ["jepsen/run", "--brief"])
     session.join()
-    # Optimised code shows faults that the sanitizers hide.
-    ctest.run(session, "Unit tests of the release build, at full size", "build", NOT_IN_RELEASE_BUILD, retry=True,
-              env={"RAP_TEST_FULL": "1"})
 
 
 def unit(session, names):
