@@ -4,11 +4,13 @@
 #include "base/text.h"
 #include "wire/component.h"
 #include "wire/said.h"
+#include "wire/workload_options.h"
 
 #include <signal.h>
 
 #define STOP_MS 10000
 #define STOP_MAX_MS 600000
+#define START_TIMEOUT_MAX_MS 86400000
 #define PROBE_EVERY_MS 10000
 #define PROBE_TIMEOUT_MS 1000
 #define PROBE_FAILURES 3
@@ -27,7 +29,7 @@ struct reading {
 
 static int take_user(struct reading *r, const char *text, void *out)
 {
-    if (text[0] == '\0' || text[0] == '-' || strlen(text) > 32 || strpbrk(text, ":/ \n") != NULL) {
+    if (text[0] == '\0' || text[0] == '-' || strlen(text) > 32 || strpbrk(text, "/ \n") != NULL) {
         return wrong(r, "user must be the name of a Unix account on the host, not \"%.40s\"", text);
     }
     *(char **)out = xstrdup(text);
@@ -75,6 +77,19 @@ static int take_restart(struct reading *r, const char *text, void *out)
     return wrong(r, "restart must be always, on-failure or never, not \"%.40s\"", text);
 }
 
+static int take_pull(struct reading *r, const char *text, void *out)
+{
+    static const char *const words[] = {
+        [PULL_MISSING] = "missing", [PULL_ALWAYS] = "always", [PULL_NEVER] = "never"};
+    for (size_t i = 0; i < ARRAY_SIZE(words); i++) {
+        if (strcmp(words[i], text) == 0) {
+            *(enum workload_pull *)out = (enum workload_pull)i;
+            return 0;
+        }
+    }
+    return wrong(r, "pull must be missing, always or never, not \"%.40s\"", text);
+}
+
 static int take_signal(struct reading *r, const char *text, void *out)
 {
     static const struct {
@@ -86,6 +101,7 @@ static int take_signal(struct reading *r, const char *text, void *out)
     for (size_t i = 0; i < ARRAY_SIZE(known); i++) {
         if (strcmp(known[i].name, name) == 0) {
             *(int *)out = known[i].number;
+            r->spec->stop_signal_given = true;
             return 0;
         }
     }
@@ -108,6 +124,11 @@ static int take_time(struct reading *r, const char *text, int64_t min, int64_t m
 static int take_stop_time(struct reading *r, const char *text, void *out)
 {
     return take_time(r, text, 0, STOP_MAX_MS, out);
+}
+
+static int take_start_time(struct reading *r, const char *text, void *out)
+{
+    return take_time(r, text, 100, START_TIMEOUT_MAX_MS, out);
 }
 
 static int take_probe_time(struct reading *r, const char *text, void *out)
@@ -241,6 +262,12 @@ static int take_list(struct reading *r, struct blob raw, char ***out)
     return 0;
 }
 
+/* workload_options_check validates the entries. */
+static int take_entries(struct reading *r, struct blob raw, void *out)
+{
+    return take_list(r, raw, out);
+}
+
 static int take_run(struct reading *r, struct blob raw, void *out)
 {
     char ***list = out;
@@ -339,6 +366,13 @@ static const struct member {
     {"writes", AT_(writes), NULL, take_dirs},
     {"user", AT_(user), take_user, NULL},
     {"dir", AT_(dir), take_dir, NULL},
+    {"entrypoint", AT_(entrypoint), NULL, take_run},
+    {"pull", AT_(pull), take_pull, NULL},
+    {"mounts", AT_(mounts), NULL, take_entries},
+    {"secrets", AT_(secrets), NULL, take_entries},
+    {"secret_env", AT_(secret_env), NULL, take_entries},
+    {"files", AT_(config_files), NULL, take_entries},
+    {"start_timeout", AT_(start_timeout_ms), take_start_time, NULL},
     {"restart", AT_(restart), take_restart, NULL},
     {"stop_signal", AT_(stop_signal), take_signal, NULL},
     {"stop_timeout", AT_(stop_ms), take_stop_time, NULL},
@@ -361,6 +395,13 @@ const char *const workload_fields[] = {"writes",
                                        "env",
                                        "user",
                                        "dir",
+                                       "entrypoint",
+                                       "pull",
+                                       "mounts",
+                                       "secrets",
+                                       "secret_env",
+                                       "files",
+                                       "start_timeout",
                                        "restart",
                                        "stop_signal",
                                        "stop_timeout",
@@ -465,6 +506,12 @@ bool workload_asks_privileges(struct blob manifest)
     return said_member(manifest, "privileges", &raw) != SAID_ABSENT;
 }
 
+bool workload_asks_mounts(struct blob manifest)
+{
+    struct blob raw;
+    return said_member(manifest, "mounts", &raw) != SAID_ABSENT;
+}
+
 bool workload_asks_root(struct blob manifest)
 {
     struct blob raw;
@@ -497,6 +544,9 @@ int workload_spec_parse(struct blob manifest, struct workload_spec *ret, const c
                  : check_names(&r, manifest);
     for (size_t i = 0; rc == 0 && i < ARRAY_SIZE(members); i++) {
         rc = take_member(&r, manifest, &members[i]);
+    }
+    if (rc == 0) {
+        rc = workload_options_check(&s, &r.field, em);
     }
     if (rc == 0 && s.run == NULL && s.image == NULL) {
         r.field = "";
@@ -545,6 +595,11 @@ void workload_spec_fini(struct workload_spec *s)
     free_list(s->env);
     free_list(s->writes);
     free_list(s->privileges);
+    free_list(s->entrypoint);
+    free_list(s->mounts);
+    free_list(s->secrets);
+    free_list(s->secret_env);
+    free_list(s->config_files);
     free_list(s->ready.run);
     free_list(s->alive.run);
     free(s->ready.path);

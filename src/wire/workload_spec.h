@@ -14,6 +14,8 @@
 
 enum workload_restart { RESTART_ALWAYS, RESTART_ON_FAILURE, RESTART_NEVER };
 
+enum workload_pull { PULL_MISSING, PULL_ALWAYS, PULL_NEVER };
+
 enum workload_probe_kind { PROBE_NONE, PROBE_TCP, PROBE_HTTP, PROBE_RUN, PROBE_NOTIFY };
 /* A probe asks its own host: at 127.0.0.1, at either address, or at ::1. */
 enum workload_probe_host { PROBE_AT_IPV4, PROBE_AT_LOCALHOST, PROBE_AT_IPV6 };
@@ -36,6 +38,11 @@ struct workload_spec {
     char **writes;     /* directories, beside its own; NULL: wherever its user may */
     char *user;        /* NULL: whoever its parent is */
     char *dir;         /* NULL: one of its own */
+    char **entrypoint; /* replaces the image's ENTRYPOINT; NULL: the image's applies */
+    char **mounts, **secrets, **secret_env, **config_files; /* see workload_options.h; NULL: none */
+    enum workload_pull pull;
+    int64_t start_timeout_ms; /* until the first successful probe; 0: not set */
+    bool stop_signal_given;   /* false: a container gets its image's STOPSIGNAL */
     enum workload_restart restart;
     int stop_signal;
     int64_t stop_ms; /* then it is killed */
@@ -57,6 +64,8 @@ bool workload_asks_privileges(struct blob manifest);
 /* Whether it is a host program with `user: root`, which needs the same approval from level 30 on. This function must not change
  * either. */
 bool workload_asks_root(struct blob manifest);
+/* Whether it mounts paths of the host, which also needs approval from level 30 on. This function must not change either. */
+bool workload_asks_mounts(struct blob manifest);
 
 /* The members there are, and whether one holds a list. NULL-terminated; "stop_signal" is `signal` of `stop` for people. */
 extern const char *const workload_fields[];

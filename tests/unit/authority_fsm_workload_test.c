@@ -215,7 +215,7 @@ static void test_a_manifest_whose_nodes_went_keeps_no_other_away(void **state)
 #define ROOT_2 "{\"run\":[\"/bin/sleep\",\"2\"],\"user\":\"root\"}"
 #define UNAPPROVED "workloads WHERE digest IS NOT NULL AND approved_by IS NULL"
 
-static void test_root_on_the_host_needs_approval(void **state)
+static void test_root_and_host_mounts_need_approval(void **state)
 {
     static const struct {
         const char *manifest;
@@ -226,6 +226,7 @@ static void test_root_on_the_host_needs_approval(void **state)
                  {"{\"run\":[\"x\"],\"user\":\"root\",\"image\":null}", 1},
                  {"{\"run\":[\"x\"],\"user\":\"www\"}", 0},
                  {"{\"image\":\"nginx\",\"user\":\"root\"}", 0},
+                 {"{\"image\":\"nginx\",\"mounts\":[\"/etc:/host\"]}", 1},
                  {M1, 0}};
     struct fsm_world *w = *state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
@@ -312,7 +313,7 @@ int main(void)
         FSM_TEST_RAISED(test_privileges_on_their_way_are_approved_as_it_says),
         FSM_TEST_RAISED(test_a_way_back_needs_room_for_the_manifest_before),
         FSM_TEST_RAISED(test_a_manifest_whose_nodes_went_keeps_no_other_away),
-        FSM_TEST_RAISED(test_root_on_the_host_needs_approval),
+        FSM_TEST_RAISED(test_root_and_host_mounts_need_approval),
         FSM_TEST(test_root_workload_from_before_the_upgrade_runs_until_its_manifest_changes),
         FSM_TEST(test_respelled_manifest_keeps_its_bytes_and_approval_from_level_30),
         FSM_TEST_RAISED(test_respelled_manifest_continues_its_rollout),

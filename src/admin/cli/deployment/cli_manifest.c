@@ -54,7 +54,17 @@ static enum shape shape_of(const char *key)
 /* The program may expand the variable itself, so this is a warning. Single quotes state that the text is literal. */
 static void warn_of_variable(struct reading *r, const struct yaml_value *v)
 {
-    const struct blob variable = shell_find_variable(v->text);
+    static const char *const expanded[] = {"${RAP_DATA_DIR}", "${RAP_CONFIG_DIR}",
+                                           "${RAP_SECRETS_DIR}"};
+    struct blob variable = shell_find_variable(v->text);
+    for (size_t i = 0; i < ARRAY_SIZE(expanded);) {
+        if (blob_equal(variable, blob_str(expanded[i]))) {
+            variable = shell_find_variable((const char *)variable.data + variable.len);
+            i = 0;
+        } else {
+            i++;
+        }
+    }
     if (variable.len > 0 && !v->single_quoted && r->all->warnings_count < MANIFEST_WARNINGS_MAX) {
         r->all->warnings[r->all->warnings_count++] = xasprintf(
             "%s:%zu: %.*s is not expanded, so the program receives it as written; put the value in "
@@ -214,13 +224,12 @@ static const char *elsewhere(const char *key)
         {"cmd", "use `run: [/usr/bin/program, argument]`"},
         {"exec", "use `run: [/usr/bin/program, argument]`"},
         {"args", "use `run: [/usr/bin/program, argument]`"},
-        {"entrypoint", "use `run: [/usr/bin/program, argument]`"},
         {"environment", "use `env: {NAME: value}`"},
         {"healthcheck", "use `alive: http://127.0.0.1:PORT/PATH`"},
         {"working_dir", "use `dir: /srv/www`"},
         {"hosts", "use `nodes: [n1]`"},
         {"replicas", "use `nodes: [n1, n2]`"},
-        {"volumes", "each container has its own data directory, /data"},
+        {"volumes", "use /data for the container's data, or `mounts: [/srv/www:/www]`"},
         {"services", "define each service as a workload with a `name`, separated by `---`"},
         {"version", "this looks like a docker-compose file, but a manifest needs `name`, `run` or "
                     "`image`, and `nodes`"},

@@ -69,6 +69,11 @@ static int judge_apply(struct prepare *p, const void *body)
 {
     const struct workload_apply *b = body;
     struct workload_spec spec;
+    if (fsm_level(p->fsm) < LEVEL_30 && workload_asks_mounts(b->manifest)) {
+        return errmsg_set(p->em, -ERR_UNSUPPORTED,
+                          "mounts require an approval that authorities of release 0.1.0 do not "
+                          "enforce; upgrade all authorities first");
+    }
     int rc = workload_spec_parse(b->manifest, &spec, NULL, p->em);
     if (rc == 0 && spec.release != NULL && fsm_level(p->fsm) < LEVEL_30) {
         workload_spec_fini(&spec);
@@ -148,7 +153,8 @@ int workload_digest(struct fsm_ctx *x, const char *id, struct blob manifest,
                     char ret[WORKLOAD_DIGEST_SIZE])
 {
     const bool needed = workload_asks_privileges(manifest) ||
-                        (x->v->level >= LEVEL_30 && workload_asks_root(manifest));
+                        (x->v->level >= LEVEL_30 &&
+                         (workload_asks_root(manifest) || workload_asks_mounts(manifest)));
     ret[0] = '\0';
     return needed ? hash_manifest_and_places(x, id, manifest, ret) : 0;
 }
