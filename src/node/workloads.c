@@ -61,6 +61,7 @@ static int part_open(struct node *n, struct errmsg *em)
                                                         .dir = dir,
                                                         .spawner = spawner,
                                                         .node_name = n->member->node_name,
+                                                        .secrets_dir = n->options->secrets_dir,
                                                         .data = n,
                                                         .changed = on_changed});
     free(dir);

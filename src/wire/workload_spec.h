@@ -29,10 +29,10 @@ struct workload_probe {
 };
 
 struct workload_spec {
-    char **run;        /* ends with a NULL; so do the others. NULL: what the image says */
-    char *image;       /* a container of that; NULL: a program of the host */
-    char *release;     /* COMPONENT@VERSION: the program comes from this release; NULL: it does not */
-    char **migrate;    /* runs once before a release first starts; NULL: nothing does */
+    char **run;     /* ends with a NULL; so do the others. NULL: what the image says */
+    char *image;    /* a container of that; NULL: a program of the host */
+    char *release;  /* COMPONENT@VERSION: the program comes from this release; NULL: it does not */
+    char **migrate; /* runs once before a release first starts; NULL: nothing does */
     char **privileges; /* of the container: "NET_ADMIN", "/dev/net/tun", or "all"; NULL: none */
     char **env;        /* "NAME=value"; NULL: none */
     char **writes;     /* directories, beside its own; NULL: wherever its user may */

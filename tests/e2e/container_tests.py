@@ -9,6 +9,7 @@ import subprocess
 
 from lib import CONFLICT, DEGRADED, DENIED, OK, NotRun, expect, free_port, items, need_root, reason_of, wait_until
 from api_tests import Laptop
+from workload_runtime_tests import secret_store
 from workload_tests import QUICK, apply, cluster, end_all, manifest, on, own_folder, parents, wait_state
 
 # What a tiny system says to engines that may not raise limits, as in a container themselves.
@@ -25,6 +26,9 @@ def tiny_image(env, import_it):
     shutil.copy(shell, os.path.join(root, "bin/busybox"))
     for name in ("sh", "sleep", "echo", "cat", "touch"):
         os.symlink("busybox", os.path.join(root, "bin", name))
+    os.makedirs(os.path.join(root, "etc"))
+    with open(os.path.join(root, "etc/passwd"), "w", encoding="ascii") as f:
+        f.write("root:x:0:0::/:/bin/sh\napp:x:1234:1235::/:/bin/sh\n")
     with subprocess.Popen(["tar", "-C", root, "-c", "."], stdout=subprocess.PIPE) as tar:
         return subprocess.run(import_it, stdin=tar.stdout, capture_output=True, check=False).returncode == 0
 
@@ -116,6 +120,101 @@ def containers_run(env, engine):
     wait_until(lambda: not parents(env), "its parent to end")
     expect(not removing(was[0]), "a service manager ends what is left of a parent that is gone")
     wait_until(lambda: not names(), "nothing to be left")
+
+
+def command_lines():
+    found = b""
+    for pid in filter(str.isdigit, os.listdir("/proc")):
+        with contextlib.suppress(OSError), open(f"/proc/{pid}/cmdline", "rb") as f:
+            found += f.read()
+    return found
+
+
+def image_conventions_apply(env, engine):
+    found = engine(env)
+    if found is None:
+        raise NotRun(f"{engine.__name__} runs no container on this machine")
+    variables, command = found
+    with subprocess.Popen(["tar", "-C", os.path.join(env.folder, "image"), "-c", "."], stdout=subprocess.PIPE) as tar:
+        subprocess.run([*command, "import", "-c", "USER app", "-c", "STOPSIGNAL SIGINT", "-c", 'ENTRYPOINT ["/bin/echo"]',
+                        "-", "rap-app:1"], stdin=tar.stdout, capture_output=True, check=True)
+    password = os.urandom(12).hex()
+    store = secret_store(env, {"workloads/db/password": password.encode() + b"\n"})
+    shared = os.path.join(env.folder, "shared")
+    os.mkdir(shared)
+    os.chmod(shared, 0o777)
+    c = env.cluster(authorities=1, nodes=0, run_args=(*QUICK, "--secrets-dir", store))
+    env.at_end.append(lambda: end_all(env))
+    c.a1.stop()
+    c.a1.environment = variables
+    c.a1.start()
+    # The image is on the host, but its registry does not exist.
+    port = free_port()
+    subprocess.run([*command, "tag", "rap-tiny:1", f"127.0.0.1:{port}/tiny:1"], check=True)
+    apply(env, c.a1, f"""
+name: db
+image: rap-app:1
+entrypoint: [/bin/sh, -c]
+run:
+- |
+  trap 'echo clean shutdown; exit 0' INT
+  echo "$PASSWORD" | cat - /run/secrets/password /etc/db/key /etc/db.conf > /data/seen
+  touch /shared/new 2>/dev/null || echo read-only > /dev/stdout
+  while :; do sleep 0.1; done
+secrets: {{password: password, /etc/db/key: password}}
+secret_env: {{PASSWORD: password}}
+files: {{/etc/db.conf: 'data ${{RAP_DATA_DIR}}'}}
+mounts: ['{shared}:/shared']
+nodes: a1
+---
+name: numeric
+image: rap-tiny:1
+user: "1000:1001"
+run: [/bin/touch, /data/file]
+restart: never
+nodes: a1
+---
+name: absent
+image: localhost/absent:1
+pull: never
+restart: never
+nodes: a1
+---
+name: fresh
+image: 127.0.0.1:{port}/tiny:1
+pull: always
+run: [/bin/echo]
+restart: never
+nodes: a1
+""")
+    wait_state(c.a1, "db", "unapproved", "a1")
+    c.a1.ok("workload", "approve", "db", "--digest", c.a1.get("/v1/workloads/db")["digest"])
+    wait_until(lambda: "read-only" in c.a1.get("/v1/workloads/db/logs")["text"], "the container to start", 60)
+    folder = own_folder(c.a1, "db", c.a1)
+    with open(os.path.join(folder, "data/seen"), encoding="ascii") as f:
+        expect(f.read() == 3 * f"{password}\n" + "data /data", "the container has its secrets and its file")
+    expect(os.stat(os.path.join(folder, "data")).st_uid == 1234, "the image's user owns /data")
+    expect(os.stat(folder).st_mode & 0o7 == 0, "a host user with the same uid cannot reach the data")
+    expect(password.encode() not in command_lines(), "no command line contains the secret")
+    c.a1.ok("workload", "stop", "db")
+    seen = wait_state(c.a1, "db", "stopped", "a1")
+    expect("clean shutdown" in c.a1.get("/v1/workloads/db/logs")["text"] and not seen["detail"], "STOPSIGNAL applies", seen)
+    wait_state(c.a1, "numeric", "finished", "a1")
+    made = os.stat(os.path.join(own_folder(c.a1, "numeric", c.a1), "data/file"))
+    expect((made.st_uid, made.st_gid) == (1000, 1001), "the manifest's user writes to /data", made)
+    for name, reason in (("absent", "pull: never"), ("fresh", "cannot pull image")):
+        seen = wait_state(c.a1, name, "failed", "a1")
+        expect(reason in seen["detail"] and seen["last_exit"]["reason"] == "could not start", "the pull policy applies", seen)
+
+
+def test_workload_container_of_podman_follows_image_conventions(env):
+    need_root()
+    image_conventions_apply(env, podman)
+
+
+def test_workload_container_of_docker_follows_image_conventions(env):
+    need_root()
+    image_conventions_apply(env, docker)
 
 
 def test_workload_in_a_container_of_podman(env):

@@ -1,8 +1,11 @@
 /* What a workload's parent decides, and its logs on disk. */
 #include "agent/workload/confine.h"
+#include "agent/workload/container_image.h"
 #include "agent/workload/run.h"
 #include "agent/workload/work_log.h"
+#include "base/clock.h"
 #include "base/file.h"
+#include "base/text.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -196,6 +199,7 @@ static void test_who_was_killed_for_want_of_memory_is_told_so(void **state)
     assert_non_null(mkdtemp(dir));
     for (int short_of_it = 0; short_of_it < 2; short_of_it++) {
         struct run r = {.phase = RUN_UP, .pid = 77, .spec = &once, .group = {.path = dir}};
+        r.start.dir = -1;
         put_file(dir, "memory.events", short_of_it ? "oom_kill 1\n" : "oom_kill 0\n");
         run_reaped(&r, 77, SIGKILL, 5);
         run_counted(&r, false, 5);
@@ -226,6 +230,8 @@ static void remove_all(int dir, uint64_t last)
     char path[64], name[32];
     for (uint64_t n = 1; n <= last; n++) {
         (void)snprintf(name, sizeof name, "log.%llu", (unsigned long long)n);
+        (void)unlinkat(dir, name, 0);
+        (void)snprintf(name, sizeof name, "times.%llu", (unsigned long long)n);
         (void)unlinkat(dir, name, 0);
     }
     (void)snprintf(path, sizeof path, "/proc/self/fd/%d", dir);
@@ -316,6 +322,114 @@ static void test_last_lines_are_counted(void **state)
     remove_all(dir, 1);
 }
 
+#define HOUR_MS INT64_C(3600000)
+
+/* Checks that a line starts with a time that is `hours` ahead of the host's clock, and returns the rest. */
+static const char *after_timestamp(const char *line, int64_t hours)
+{
+    char text[CLOCK_TEXT_MAX];
+    int64_t ms;
+    const size_t len = strcspn(line, " ");
+    text_copy(text, sizeof text, blob_of(line, len));
+    assert_int_equal(clock_parse(text, &ms), 0);
+    assert_int_equal((ms - clock_host_ms() + HOUR_MS / 2) / HOUR_MS, hours);
+    return line + len + 1;
+}
+
+static void test_lines_have_the_time_of_their_first_byte_across_files(void **state)
+{
+    int dir = log_dir();
+    struct work_log l;
+    struct buf out;
+    (void)state;
+    buf_init(&out, WORKLOAD_LOG_BYTES_MAX);
+    work_log_open(&l, dir);
+    char *filling = xcalloc(1, WORK_LOG_FILE_BYTES);
+    filling[WORK_LOG_FILE_BYTES - 7] = '\n';
+    work_log_add(&l, filling, WORK_LOG_FILE_BYTES - 6);
+    free(filling);
+    clock_shift(HOUR_MS);
+    work_log_add(&l, "one\nt", 5);
+    clock_shift(2 * HOUR_MS);
+    work_log_add(&l, "wo\nthree\n", 9);
+    clock_shift(0);
+    static const char *const since[] = {"one\ntwo\nthree\n", "three\n", ""};
+    for (size_t i = 0; i < ARRAY_SIZE(since); i++) {
+        const int64_t ms = clock_host_ms() + (int64_t)i * HOUR_MS + HOUR_MS / 2;
+        (void)read_log(dir, (struct workload_log_ask){.since_ms = ms}, &out);
+        assert_string_equal(buf_cstr(&out), since[i]);
+    }
+    (void)read_log(dir, (struct workload_log_ask){.since_ms = 1, .lines = 2}, &out);
+    assert_string_equal(buf_cstr(&out), "two\nthree\n");
+    (void)read_log(dir, (struct workload_log_ask){.lines = 3, .timestamps = true}, &out);
+    const char *rest = after_timestamp(buf_cstr(&out), 1);
+    assert_memory_equal(rest, "one\n", 4);
+    rest = after_timestamp(rest + 4, 1);
+    assert_memory_equal(rest, "two\n", 4);
+    assert_string_equal(after_timestamp(rest + 4, 2), "three\n");
+    /* The rest of a line gets no second timestamp, and a log without times gets none that are made up. */
+    assert_int_equal(unlinkat(dir, "times.2", 0), 0);
+    (void)read_log(dir, (struct workload_log_ask){.file = 2, .timestamps = true}, &out);
+    assert_string_equal(buf_cstr(&out), "o\n- three\n");
+    work_log_close(&l);
+    buf_fini(&out);
+    remove_all(dir, 2);
+}
+
+static void test_timestamps_that_overflow_an_answer_lose_no_line(void **state)
+{
+    static char empty_lines[20000];
+    int dir = log_dir();
+    struct work_log l;
+    struct buf out;
+    struct workload_log at = {.file = 1, .more = true};
+    size_t lines = 0;
+    (void)state;
+    buf_init(&out, WORKLOAD_LOG_BYTES_MAX);
+    work_log_open(&l, dir);
+    memset(empty_lines, '\n', sizeof empty_lines);
+    work_log_add(&l, empty_lines, sizeof empty_lines);
+    while (at.more) {
+        at = read_log(
+            dir,
+            (struct workload_log_ask){.file = at.file, .offset = at.offset, .timestamps = true},
+            &out);
+        lines += out.len / strlen("2026-01-31T12:00:00.000Z \n");
+    }
+    assert_int_equal(lines, sizeof empty_lines);
+    work_log_close(&l);
+    buf_fini(&out);
+    remove_all(dir, 1);
+}
+
+static void test_stop_signals_of_images_are_recognized(void **state)
+{
+    (void)state;
+    assert_int_equal(container_signal_number("SIGQUIT"), SIGQUIT);
+    assert_int_equal(container_signal_number("winch"), SIGWINCH);
+    assert_int_equal(container_signal_number("2"), SIGINT);
+    assert_int_equal(container_signal_number("SIGRTMIN+3"), SIGRTMIN + 3);
+    static const char *const invalid[] = {"", "SIG", "-9", "4294967305", "RTMIN+99", "RTMIN3"};
+    for (size_t i = 0; i < ARRAY_SIZE(invalid); i++) {
+        assert_int_equal(container_signal_number(invalid[i]), 0);
+    }
+}
+
+static void test_alive_probe_waits_for_a_slow_start(void **state)
+{
+    struct workload_spec spec = {.ready = {.kind = PROBE_NOTIFY},
+                                 .alive = {.kind = PROBE_TCP, .port = 1},
+                                 .probe_every_ms = 10000,
+                                 .probe_failures = 3};
+    struct run r = {.phase = RUN_UP, .pid = INT32_MAX, .up_ms = 1000, .spec = &spec};
+    (void)state;
+    assert_int_equal(run_tick(&r, 91000), 301000);
+    spec.start_timeout_ms = HOUR_MS;
+    assert_int_equal(run_tick(&r, 400000), 1000 + HOUR_MS);
+    run_notified(&r, blob_str("READY=1"));
+    assert_int_equal(run_tick(&r, 500000), 510000);
+}
+
 static void test_character_is_not_cut_by_the_end_of_an_answer_or_of_a_file(void **state)
 {
     int dir = log_dir();
@@ -344,6 +458,10 @@ static void test_character_is_not_cut_by_the_end_of_an_answer_or_of_a_file(void 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_lines_have_the_time_of_their_first_byte_across_files),
+        cmocka_unit_test(test_timestamps_that_overflow_an_answer_lose_no_line),
+        cmocka_unit_test(test_stop_signals_of_images_are_recognized),
+        cmocka_unit_test(test_alive_probe_waits_for_a_slow_start),
         cmocka_unit_test(test_program_says_itself_that_it_is_ready),
         cmocka_unit_test(test_calls_that_nobody_needs_are_refused),
         cmocka_unit_test(test_links_and_pipes_of_a_program_are_not_read),

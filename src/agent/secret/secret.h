@@ -40,6 +40,9 @@ void secret_cancel(struct secret_ask *a);
  * user's or root's; the one nobody else may write, the other nobody else may read but a group. -ERR_NOT_FOUND, -ERR_DENIED, -ERR_IO,
  * -ERR_MALFORMED, -ERR_TOO_LARGE, -ERR_INVALID (it is empty). */
 int secret_from_file(const char *dir, const char *name, struct buf *ret, struct errmsg *em);
+/* As secret_from_file, for a file of at most max_bytes that is returned unchanged. The caller wipes ret, also on errors. */
+int secret_file_bytes(const char *dir, const char *name, size_t max_bytes, struct buf *ret,
+                      struct errmsg *em);
 /* Whether this secret may be told to this target: NAME.for beside it lists targets and ids of resources, a line each. Without
  * one it may, unless it was told `elsewhere` before. 0, -ERR_DENIED, or why the list cannot be read. */
 int secret_file_is_for(const char *dir, const char *name, const struct secret_question *q,

@@ -47,45 +47,68 @@ static int open_dir(const char *dir, int *ret, struct errmsg *em)
     return 0;
 }
 
-static int read_all(int fd, const char *path, struct buf *out, struct errmsg *em)
+static int read_all(int fd, const char *path, size_t limit, struct buf *out, struct errmsg *em)
 {
     struct stat st;
     int rc = fstat(fd, &st) != 0    ? cannot_read(path, em)
              : !S_ISREG(st.st_mode) ? errmsg_set(em, -ERR_INVALID, "%s is not a regular file", path)
                                     : judge(path, &st, S_IWGRP | S_IRWXO, em);
-    uint8_t *to = rc == 0 ? buf_grow(out, FILE_MAX) : NULL;
+    uint8_t *to = rc == 0 ? buf_grow(out, out->max) : NULL;
     size_t len = 0;
     ssize_t n = 1;
-    while (rc == 0 && n > 0 && len < FILE_MAX) {
-        n = read(fd, to + len, FILE_MAX - len);
+    while (rc == 0 && n > 0 && len < out->max) {
+        n = read(fd, to + len, out->max - len);
         len += n > 0 ? (size_t)n : 0;
         if (n < 0 && errno != EINTR) {
             rc = cannot_read(path, em);
         }
     }
     out->len = len;
-    return rc == 0 && len == FILE_MAX ? errmsg_set(em, -ERR_TOO_LARGE, "%s is larger than %d bytes",
-                                                   path, SECRET_MAX_BYTES)
-                                      : rc;
+    return rc == 0 && len == out->max
+               ? errmsg_set(em, -ERR_TOO_LARGE, "%s is larger than %zu bytes", path, limit)
+               : rc;
 }
 
-int secret_from_file(const char *dir, const char *name, struct buf *ret, struct errmsg *em)
+/* The file must be smaller than the maximum of `out`. `limit` is the size that an error reports. */
+static int read_secret_file(const char *dir, const char *name, size_t limit, struct buf *out,
+                            struct errmsg *em)
 {
-    struct buf bytes;
     int at = -1;
     int fd = -1;
     char *path = path_join(dir, name);
-    buf_init(&bytes, FILE_MAX);
-    buf_init(ret, SECRET_MAX_BYTES);
     int rc = open_dir(dir, &at, em);
     if (rc == 0) {
         fd = openat(at, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
-        rc = fd >= 0 ? read_all(fd, path, &bytes, em)
+        rc = fd >= 0 ? read_all(fd, path, limit, out, em)
              : errno == ELOOP
                  ? errmsg_set(em, -ERR_DENIED,
                               "%s is a symbolic link: replace it with a regular file", path)
                  : cannot_read(path, em);
     }
+    if (fd >= 0) {
+        close(fd);
+    }
+    if (at >= 0) {
+        close(at);
+    }
+    free(path);
+    return rc;
+}
+
+int secret_file_bytes(const char *dir, const char *name, size_t max_bytes, struct buf *ret,
+                      struct errmsg *em)
+{
+    buf_init(ret, max_bytes + 1);
+    return read_secret_file(dir, name, max_bytes, ret, em);
+}
+
+int secret_from_file(const char *dir, const char *name, struct buf *ret, struct errmsg *em)
+{
+    struct buf bytes;
+    char *path = path_join(dir, name);
+    buf_init(&bytes, FILE_MAX);
+    buf_init(ret, SECRET_MAX_BYTES);
+    int rc = read_secret_file(dir, name, SECRET_MAX_BYTES, &bytes, em);
     if (rc == 0) {
         rc = text_decode(buf_blob(&bytes), SECRET_MAX_BYTES, ret, em);
         rc = rc == 0 ? 0 : errmsg_wrap(em, rc, "%s", path);
@@ -93,12 +116,6 @@ int secret_from_file(const char *dir, const char *name, struct buf *ret, struct 
     if (rc == 0) {
         ret->len -= ret->len > 0 && ret->data[ret->len - 1] == '\n';
         rc = ret->len > 0 ? 0 : errmsg_set(em, -ERR_INVALID, "%s is empty", path);
-    }
-    if (fd >= 0) {
-        close(fd);
-    }
-    if (at >= 0) {
-        close(at);
     }
     buf_wipe(&bytes);
     free(path);

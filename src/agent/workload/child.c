@@ -2,6 +2,10 @@
 
 #include "agent/workload/confine.h"
 #include "agent/workload/container.h"
+#include "agent/workload/data_dir.h"
+#include "agent/workload/provided_files.h"
+#include "agent/workload/secret_bundle.h"
+#include "wire/workload_options.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -16,6 +20,7 @@
 #include <unistd.h>
 
 #define PATH_DEFAULT "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+#define VARIABLES_MAX (2 * WORKLOAD_WORDS_MAX + 16) /* env, secret_env and our own */
 #define FILES_DEFAULT 65536
 #define WORKLOAD_USER "rap-workload" /* of the package: nothing runs as root that does not say so */
 
@@ -164,12 +169,40 @@ static void calm_signals(void)
     (void)sigprocmask(SIG_SETMASK, &none, NULL);
 }
 
-/* When memory is short the kernel is to take the program, and not the parent, which is spared. */
-static void reset_score(void)
+/* When memory is short, the kernel must kill the program and not the protected supervisor. False: the program would keep
+ * that protection. */
+static bool reset_score(void)
 {
-    int fd = open("/proc/self/oom_score_adj", O_WRONLY);
-    (void)!write(fd, "0", 1);
+    char score[2] = "";
+    /* The /proc files of a process that is not dumpable belong to root. */
+    const bool unlock = geteuid() != 0 && prctl(PR_GET_DUMPABLE) == 0;
+    if (unlock && prctl(PR_SET_DUMPABLE, 1) != 0) {
+        return false;
+    }
+    const int fd = open("/proc/self/oom_score_adj", O_RDWR | O_CLOEXEC);
+    if ((unlock && prctl(PR_SET_DUMPABLE, 0) != 0) || fd < 0) {
+        return errno == ENOENT;
+    }
+    /* The kernel may refuse to lower a positive score, which protects nothing. */
+    const bool done = pwrite(fd, "0", 1, 0) == 1 ||
+                      (pread(fd, score, 1, 0) == 1 && score[0] != '-');
     close(fd);
+    return done;
+}
+
+/* Pulling an image may take minutes, so the supervisor must not wait for it: this closes `to` and all its other files. */
+__attribute__((noreturn)) static void become_engine(const struct child_start *c, int to)
+{
+    struct child_start own = *c;
+    own.own = 3;
+    if (dup2(c->own, own.own) < 0 || fcntl(own.own, F_SETFD, FD_CLOEXEC) != 0) {
+        fail(to, "cannot keep the data directory open");
+    }
+    closefrom(own.own + 1);
+    if (container_prepare(&own)) {
+        (void)execv(c->run[0], c->run);
+    }
+    _exit(127);
 }
 
 __attribute__((noreturn)) static void become(const struct child_start *c, const struct who *who,
@@ -187,8 +220,14 @@ __attribute__((noreturn)) static void become(const struct child_start *c, const 
     (void)umask(022);
     /* Should its parent be killed, it is no orphan that runs beside its successor. */
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-    (void)work_group_enter(c->group);
-    reset_score();
+    /* Without limits the group only helps to find processes, which the supervisor also does as their subreaper. */
+    if (c->group->path != NULL && !work_group_enter(c->group) &&
+        work_group_has_limits(c->group, s)) {
+        fail(to, "cannot enter the control group that enforces the limits");
+    }
+    if (!reset_score()) {
+        fail(to, "cannot reset the OOM score");
+    }
     bool engine = s->image != NULL; /* which sets the container's limits, and needs its rights */
     limit(RLIMIT_NOFILE, engine ? 0 : child_files(s));
     limit(RLIMIT_DATA, engine || c->group->memory ? 0 : s->memory_bytes);
@@ -198,6 +237,13 @@ __attribute__((noreturn)) static void become(const struct child_start *c, const 
     if (who->change &&
         (initgroups(who->name, who->gid) != 0 || setgid(who->gid) != 0 || setuid(who->uid) != 0)) {
         fail(to, "cannot switch to the workload's user");
+    }
+    if (!engine && (s->secrets != NULL || s->config_files != NULL) &&
+        access(c->dir_path, X_OK) != 0) {
+        tell(to, EACCES,
+             "user %s cannot reach the workload's files: set RAP_WORKLOAD_DIR in the node's "
+             "environment to a directory that all users can enter",
+             who->name);
     }
     if (s->dir != NULL && !engine && chdir(s->dir) != 0) {
         int error = errno;
@@ -219,6 +265,9 @@ __attribute__((noreturn)) static void become(const struct child_start *c, const 
     }
     (void)close_range(3, ~0u, CLOSE_RANGE_CLOEXEC);
     environ = (char **)env;
+    if (engine && !c->probe) {
+        become_engine(c, to);
+    }
     (void)execvp(c->run[0], c->run);
     tell_not_run(to, c->run[0], s->dir != NULL && !engine ? s->dir : c->own_dir, who->name);
 }
@@ -241,9 +290,9 @@ static void add_variable(char **env, char *text)
 
 static char **make_env(const struct child_start *c, const struct who *who)
 {
-    char **env = xcalloc(WORKLOAD_WORDS_MAX + 16, sizeof *env);
+    char **env = xcalloc(VARIABLES_MAX, sizeof *env);
     for (size_t i = 0; c->spec->env != NULL && c->spec->env[i] != NULL; i++) {
-        add_variable(env, xstrdup(c->spec->env[i]));
+        add_variable(env, provided_dirs_expand(c, c->spec->env[i]));
     }
     add_variable(env, xstrdup(PATH_DEFAULT));
     /* Who names no user shares one with others: each has a home of its own, where it may write. */
@@ -260,24 +309,54 @@ static char **make_env(const struct child_start *c, const struct who *who)
     }
     add_variable(env, xasprintf("RAP_WORKLOAD=%s", c->name));
     add_variable(env, xasprintf("RAP_NODE=%s", c->node_name));
+    for (size_t i = 0; provided_dir_variables[i] != NULL; i++) {
+        char *path = provided_dir(c, i);
+        add_variable(env, xasprintf("%s=%s", provided_dir_variables[i], path));
+        free(path);
+    }
     return env;
+}
+
+/* A secret replaces a default such as HOME. */
+static int add_secret_variables(const struct child_start *c, char **env, struct errmsg *em)
+{
+    for (char *const *entry = c->spec->secret_env; entry != NULL && *entry != NULL; entry++) {
+        const size_t name_len = workload_entry_key(*entry).len;
+        struct blob value;
+        const int rc = secret_bundle_find_text(buf_blob(c->secrets), workload_entry_value(*entry),
+                                               &value, em);
+        if (rc != 0) {
+            return rc;
+        }
+        size_t n = 0;
+        while (env[n] != NULL &&
+               (strncmp(env[n], *entry, name_len) != 0 || env[n][name_len] != '=')) {
+            n++;
+        }
+        free(env[n]);
+        env[n] = xasprintf("%.*s=%.*s", (int)name_len, *entry, (int)value.len,
+                           (const char *)value.data);
+    }
+    return 0;
 }
 
 static void free_env(char **env)
 {
     for (size_t i = 0; env[i] != NULL; i++) {
+        explicit_bzero(env[i], strlen(env[i]));
         free(env[i]);
     }
     free(env);
 }
 
-static void tell_layers(const struct child_start *c, const struct who *who, struct buf *out)
+static void tell_layers(const struct child_start *c, const struct who *who, pid_t pid,
+                        struct buf *out)
 {
     const struct workload_spec *s = c->spec;
     const struct work_group *g = c->group;
     buf_addf(out, "user %s, no new privileges%s%s", who->name,
              who->uid != 0 && confine_can_calls() ? ", system call filter" : "",
-             g->path != NULL ? ", control group" : "");
+             work_group_contains(g, pid) ? ", control group" : "");
     buf_addf(out, "%s%s%s%s", s->writes != NULL && confine_can() ? ", restricted writes" : "",
              s->memory_bytes == 0 ? ""
              : g->memory          ? ", memory limit"
@@ -317,8 +396,15 @@ static int start_container(const struct child_start *c, pid_t *ret, struct buf *
     struct who who;
     char **argv;
     int rc = container_argv(c, &argv, em);
-    rc = rc != 0 ? rc : find_user("root", &who, em);
     if (rc != 0) {
+        return rc;
+    }
+    rc = find_user("root", &who, em);
+    if (rc == 0 && !c->probe) {
+        rc = provided_files_create(c, who.uid, who.gid, em);
+    }
+    if (rc != 0) {
+        container_argv_free(argv);
         return rc;
     }
     /* The engine has what its user keeps for it, such as passwords of registries. */
@@ -330,14 +416,43 @@ static int start_container(const struct child_start *c, pid_t *ret, struct buf *
     one.spec = c->spec;
     rc = start(&one, &who, env, ret, em);
     if (rc == 0 && layers != NULL) {
-        buf_addf(layers, "container run by %s, no new privileges", argv[3]);
+        buf_addf(layers, "container run by %s, no new privileges", argv[0]);
         for (char **p = c->spec->privileges; p != NULL && *p != NULL; p++) {
             buf_addf(layers, "%s%s", p == c->spec->privileges ? ", approved: " : " ", *p);
         }
+        buf_add_str(layers, c->spec->mounts != NULL ? ", approved host mounts" : "");
     }
     free_env(env);
     container_argv_free(argv);
     return rc;
+}
+
+/* The log pipe must belong to the user, or the program cannot open /dev/stdout and /dev/stderr. */
+static int hand_over_to_user(const struct child_start *c, const struct who *who, struct errmsg *em)
+{
+    if (who->change && fchown(c->output, who->uid, who->gid) != 0) {
+        return errmsg_set(em, -ERR_IO, "cannot give the log pipe to user %s: %s", who->name,
+                          strerror(errno));
+    }
+    if (c->probe) {
+        return 0;
+    }
+    const int rc = who->change ? data_dir_set_owner(c->own, who->uid, who->gid, em) : 0;
+    return rc != 0 ? rc
+                   : provided_files_create(c, who->uid, who->change ? who->gid : (gid_t)-1, em);
+}
+
+static char **expand_command(const struct child_start *c)
+{
+    size_t count = 0;
+    while (c->run[count] != NULL) {
+        count++;
+    }
+    char **argv = xcalloc(count + 1, sizeof *argv);
+    for (size_t i = 0; i < count; i++) {
+        argv[i] = provided_dirs_expand(c, c->run[i]);
+    }
+    return argv;
 }
 
 int child_start(const struct child_start *c, pid_t *ret, struct buf *layers, struct errmsg *em)
@@ -356,14 +471,20 @@ int child_start(const struct child_start *c, pid_t *ret, struct buf *layers, str
                           "approval by a second administrator",
                           c->spec->user);
     }
-    if (who.change) {
-        (void)!fchown(c->own, who.uid, who.gid);
+    rc = hand_over_to_user(c, &who, em);
+    if (rc != 0) {
+        return rc;
     }
+    struct child_start expanded = *c;
+    char **argv = expand_command(c);
     char **env = make_env(c, &who);
-    rc = start(c, &who, env, ret, em);
+    expanded.run = argv;
+    rc = add_secret_variables(c, env, em);
+    rc = rc != 0 ? rc : start(&expanded, &who, env, ret, em);
     free_env(env);
+    free_env(argv);
     if (rc == 0 && layers != NULL) {
-        tell_layers(c, &who, layers);
+        tell_layers(c, &who, *ret, layers);
     }
     return rc;
 }

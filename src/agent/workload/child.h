@@ -8,16 +8,23 @@
 
 #include <sys/types.h>
 
+struct container_report;
+
 struct child_start {
     const struct workload_spec *spec;
     char *const *run; /* the program itself, or a probe */
+    bool probe;
     const char *name; /* of the workload */
     const char *node_name;
-    const char *own_dir; /* where it starts when the manifest says nothing else */
-    int own;             /* the same, open: its name may lead elsewhere by now */
-    const char *notify;  /* a socket where it says that it is ready; NULL: it does not */
-    int output;          /* its stdout and stderr */
+    const char *dir_path; /* the workload's directory, which contains own_dir */
+    int dir;              /* the same, open */
+    const char *own_dir;  /* where it starts when the manifest says nothing else */
+    int own;              /* the same, open: its name may lead elsewhere by now */
+    const char *notify;   /* a socket where it says that it is ready; NULL: it does not */
+    int output;           /* its stdout and stderr */
     const struct work_group *group;
+    const struct buf *secrets; /* secret_bundle.h */
+    struct container_report *container;
     bool root_denied; /* as in config_workload */
 };
 

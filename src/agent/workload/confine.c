@@ -8,6 +8,7 @@
 #include <linux/seccomp.h>
 #include <stddef.h>
 #include <sys/prctl.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -38,8 +39,11 @@ static bool allow_in(int rules, int dir, uint64_t what)
 
 static bool allow(int rules, const char *path, uint64_t what)
 {
-    int dir = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    bool done = dir >= 0 && allow_in(rules, dir, what);
+    const uint64_t of_files = LANDLOCK_ACCESS_FS_WRITE_FILE | ACCESS_TRUNCATE;
+    struct stat st;
+    int dir = open(path, O_PATH | O_CLOEXEC);
+    bool done = dir >= 0 && fstat(dir, &st) == 0 &&
+                allow_in(rules, dir, S_ISDIR(st.st_mode) ? what : what & of_files);
     if (dir >= 0) {
         close(dir);
     }
@@ -48,6 +52,8 @@ static bool allow(int rules, const char *path, uint64_t what)
 
 const char *confine_writes(char *const *dirs, int own)
 {
+    static const char *const devices[] = {"/dev/null",   "/dev/zero",    "/dev/full",
+                                          "/dev/random", "/dev/urandom", "/dev/tty"};
     long abi = version();
     struct landlock_ruleset_attr all = {.handled_access_fs = WRITES};
     all.handled_access_fs |= abi >= 2 ? LANDLOCK_ACCESS_FS_REFER : 0;
@@ -61,8 +67,12 @@ const char *confine_writes(char *const *dirs, int own)
             return dirs[i];
         }
     }
+    for (size_t i = 0; i < ARRAY_SIZE(devices); i++) {
+        if (!allow(rules, devices[i], LANDLOCK_ACCESS_FS_WRITE_FILE) && errno != ENOENT) {
+            return devices[i];
+        }
+    }
     if (!allow_in(rules, own, all.handled_access_fs) ||
-        !allow(rules, "/dev", LANDLOCK_ACCESS_FS_WRITE_FILE) ||
         syscall(SYS_landlock_restrict_self, rules, 0) != 0) {
         return "Landlock";
     }

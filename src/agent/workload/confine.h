@@ -6,8 +6,9 @@
 
 /* Whether this host's kernel can. */
 bool confine_can(void);
-/* From here on this process, and whatever it starts, writes below these directories only, in its own, and to devices. It must
- * have no_new_privs. NULL: done; else the directory, or the step, that failed: errno says why. */
+/* From here on this process, and whatever it starts, writes only to these paths, to its own directory, and to devices
+ * such as /dev/null. Landlock does not cover modes and owners. The process must have no_new_privs.
+ * NULL: done; else the directory, or the step, that failed: errno says why. */
 const char *confine_writes(char *const *dirs, int own);
 
 /* From now on calls that only loading modules, tracing the kernel and the like need fail with EPERM, in this process and all that it

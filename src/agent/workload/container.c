@@ -1,8 +1,14 @@
 #include "agent/workload/container.h"
 
+#include "agent/workload/container_image.h"
+#include "agent/workload/provided_files.h"
+
 #include "base/clock.h"
+#include "wire/workload_options.h"
 
 #include <fcntl.h>
+#include <signal.h>
+#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -22,7 +28,7 @@ struct args {
 
 static PRINTF_LIKE(2, 3) void add(struct args *a, const char *fmt, ...)
 {
-    char text[4096];
+    char text[4 * WORKLOAD_MANIFEST_MAX];
     va_list ap;
     va_start(ap, fmt);
     (void)vsnprintf(text, sizeof text, fmt, ap);
@@ -93,6 +99,59 @@ static void add_privileges(struct args *a, char *const *list)
     }
 }
 
+static void add_expanded(struct args *a, const struct child_start *c, const char *option,
+                         const char *text)
+{
+    char *expanded = provided_dirs_expand(c, text);
+    add(a, "%s%s", option, expanded);
+    free(expanded);
+}
+
+static void add_mounts(struct args *a, char *const *list)
+{
+    for (; list != NULL && *list != NULL; list++) {
+        struct workload_mount m;
+        CHECK(workload_mount_parse(*list, &m));
+        add(a, "--mount=type=bind,source=%.*s,destination=%.*s%s", (int)m.source.len,
+            (const char *)m.source.data, (int)m.target.len, (const char *)m.target.data,
+            m.writable ? "" : ",readonly");
+    }
+}
+
+/* kind and target are the directory of these files on the host and in the container (provided_files.h). */
+static void add_provided_files(struct args *a, const struct child_start *c, char *const *list,
+                               const char *kind, const char *target)
+{
+    if (list == NULL) {
+        return;
+    }
+    add(a, "--volume=%s/" PROVIDED_FILES "/%s:%s:ro", c->dir_path, kind, target);
+    for (size_t i = 0; list[i] != NULL; i++) {
+        if (list[i][0] == '/') {
+            add(a, "--volume=%s/" PROVIDED_FILES "/%s.%zu:%.*s:ro", c->dir_path, kind, i,
+                (int)workload_entry_key(list[i]).len, list[i]);
+        }
+    }
+}
+
+static void add_variables(struct args *a, const struct child_start *c)
+{
+    const struct workload_spec *s = c->spec;
+    add(a, "--env=RAP_WORKLOAD=%s", c->name);
+    add(a, "--env=RAP_NODE=%s", c->node_name);
+    for (size_t i = 0; provided_dir_variables[i] != NULL; i++) {
+        char *path = provided_dir(c, i);
+        add(a, "--env=%s=%s", provided_dir_variables[i], path);
+        free(path);
+    }
+    for (size_t i = 0; s->env != NULL && s->env[i] != NULL; i++) {
+        add_expanded(a, c, "--env=", s->env[i]);
+    }
+    if (s->secret_env != NULL) {
+        add(a, "--env-file=%s/" PROVIDED_FILES "/env", c->dir_path);
+    }
+}
+
 static void add_run(struct args *a, const struct child_start *c, const char *name)
 {
     const struct workload_spec *s = c->spec;
@@ -108,6 +167,9 @@ static void add_run(struct args *a, const struct child_start *c, const char *nam
     add(a, "--security-opt=no-new-privileges");
     add_privileges(a, s->privileges);
     add(a, "--volume=%s:/data", c->own_dir);
+    add_mounts(a, s->mounts);
+    add_provided_files(a, c, s->config_files, "config", CONTAINER_CONFIG_DIR);
+    add_provided_files(a, c, s->secrets, "secrets", CONTAINER_SECRETS_DIR);
     add(a, "--stop-timeout=%lld", (long long)(s->stop_ms + 999) / 1000);
     if (s->files != 0) {
         add(a, "--ulimit=nofile=%llu:%llu", (unsigned long long)s->files,
@@ -129,18 +191,19 @@ static void add_run(struct args *a, const struct child_start *c, const char *nam
     if (s->dir != NULL) {
         add(a, "--workdir=%s", s->dir);
     }
-    add(a, "--env=RAP_WORKLOAD=%s", c->name);
-    add(a, "--env=RAP_NODE=%s", c->node_name);
-    for (size_t i = 0; s->env != NULL && s->env[i] != NULL; i++) {
-        add(a, "--env=%s", s->env[i]);
+    add_variables(a, c);
+    if (s->entrypoint != NULL) {
+        add_expanded(a, c, "--entrypoint=", s->entrypoint[0]);
     }
     add(a, "%s", s->image);
+    for (size_t i = 1; s->entrypoint != NULL && s->entrypoint[i] != NULL; i++) {
+        add_expanded(a, c, "", s->entrypoint[i]);
+    }
 }
 
 int container_argv(const struct child_start *c, char ***ret, struct errmsg *em)
 {
     const char *path = engine();
-    bool probe = c->run != c->spec->run;
     struct args a = {.list = NULL};
     char name[64];
     if (path == NULL) {
@@ -153,27 +216,33 @@ int container_argv(const struct child_start *c, char ***ret, struct errmsg *em)
             child_to_be_root());
     }
     put_name(c, name);
-    if (!probe) {
-        /* One of before may be left: of a parent that was killed, or a client that had no time. */
-        add(&a, "/bin/sh");
-        add(&a, "-c");
-        add(&a, REMOVE "shift; exec \"$0\" \"$@\"");
-    }
     add(&a, "%s", path);
-    if (!probe) {
-        add(&a, "%s", name);
-    }
-    if (probe) {
+    if (c->probe) {
         add(&a, "exec");
         add(&a, "%s", name);
     } else {
         add_run(&a, c, name);
     }
     for (size_t i = 0; c->run != NULL && c->run[i] != NULL; i++) {
-        add(&a, "%s", c->run[i]);
+        add_expanded(&a, c, "", c->run[i]);
     }
     *ret = a.list;
     return 0;
+}
+
+bool container_prepare(const struct child_start *c)
+{
+    const char *path = engine();
+    char name[64];
+    put_name(c, name);
+    /* A supervisor that was killed, or a client that had no time, may have left a container of this name. */
+    const pid_t pid = path == NULL ? -1 : fork();
+    if (pid == 0) {
+        (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+        (void)execl("/bin/sh", "sh", "-c", REMOVE, path, name, (char *)NULL);
+        _exit(127);
+    }
+    return pid > 0 && waitpid(pid, NULL, 0) == pid && container_image_prepare(c, path, name);
 }
 
 void container_put_env(char **env)

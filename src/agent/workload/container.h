@@ -16,6 +16,8 @@ bool container_is_watched_by(const struct child_start *c, pid_t pid);
  * -ERR_UNSUPPORTED with the reason when this host runs none. */
 int container_argv(const struct child_start *c, char ***ret, struct errmsg *em);
 void container_argv_free(char **argv);
+/* Call in the workload's first process before it executes the engine (container_image.h). False: it must not. */
+bool container_prepare(const struct child_start *c);
 /* Variables that the engine itself looks at, such as DOCKER_HOST: added to env, which has room. */
 void container_put_env(char **env);
 /* Removes what a client without time has left, which takes a moment: what a service's first process leaves behind is killed with it. */

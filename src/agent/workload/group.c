@@ -125,6 +125,22 @@ bool work_group_enter(const struct work_group *g)
     return g->path != NULL && write_to(g->path, "cgroup.procs", "0");
 }
 
+bool work_group_contains(const struct work_group *g, pid_t pid)
+{
+    char *dir = xasprintf("/proc/%d", (int)pid);
+    char *groups = g->path == NULL ? NULL : read_from(dir, "cgroup");
+    const bool found = groups != NULL && strstr(groups, strrchr(g->path, '/')) != NULL;
+    free(groups);
+    free(dir);
+    return found;
+}
+
+bool work_group_has_limits(const struct work_group *g, const struct workload_spec *spec)
+{
+    return (g->memory && spec->memory_bytes != 0) || (g->pids && spec->processes != 0) ||
+           (g->cpu && spec->cpu_percent != 0);
+}
+
 void work_group_kill(const struct work_group *g)
 {
     if (g->path != NULL) {

@@ -20,6 +20,9 @@ void work_group_open_in(struct work_group *g, const char *own, const char *name)
 bool work_group_limit(const struct work_group *g, const struct workload_spec *spec);
 /* The calling process moves there. */
 bool work_group_enter(const struct work_group *g);
+bool work_group_contains(const struct work_group *g, pid_t pid);
+/* Whether the group enforces a limit of this manifest. */
+bool work_group_has_limits(const struct work_group *g, const struct workload_spec *spec);
 /* Kills every process in the group. */
 void work_group_kill(const struct work_group *g);
 /* Whether somebody in it was killed since this was last asked, because memory was short. */

@@ -1,7 +1,11 @@
 #include "agent/workload/parent.h"
 
 #include "agent/workload/container.h"
+#include "agent/workload/container_image.h"
+#include "agent/workload/data_dir.h"
 #include "agent/workload/parent_msg.h"
+#include "agent/workload/provided_files.h"
+#include "agent/workload/secret_bundle.h"
 #include "agent/workload/run.h"
 #include "agent/workload/work_log.h"
 
@@ -36,7 +40,8 @@ struct parent {
     int clients[CLIENTS_MAX];
     uid_t agent; /* who started us */
     struct work_log log;
-    struct buf order; /* the one in force, encoded */
+    struct buf secrets; /* secret_bundle.h: from the last order that had any */
+    struct buf order;   /* the one in force, encoded */
     struct parent_order wanted;
     struct config_workload workload;
     struct workload_spec spec;
@@ -65,16 +70,30 @@ static void put_told(struct parent *p, struct buf *out)
 }
 
 /* A full disk has no room for a new file, and that of the one before. */
-static void write_over(int dir, struct blob told)
+static bool write_over(int dir, struct blob told)
 {
     int fd = openat(dir, "state", O_WRONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+    const bool written = fd >= 0 && pwrite(fd, told.data, told.len, 0) == (ssize_t)told.len &&
+                         ftruncate(fd, (off_t)told.len) == 0 && fsync(fd) == 0;
     if (fd >= 0) {
-        if (pwrite(fd, told.data, told.len, 0) == (ssize_t)told.len) {
-            (void)!ftruncate(fd, (off_t)told.len);
-            (void)fsync(fd);
-        }
         close(fd);
     }
+    return written;
+}
+
+/* A node that is not running now reads the state from this file later. */
+static bool save_state(struct run *r)
+{
+    struct parent *p = container_of(r, struct parent, run);
+    struct buf told;
+    buf_init(&told, PARENT_MESSAGE_MAX);
+    put_told(p, &told);
+    char *path = path_join(p->path, "state");
+    const bool saved = file_write_atomic(path, buf_blob(&told), 0640, NULL) == 0 ||
+                       write_over(p->dir, buf_blob(&told));
+    free(path);
+    buf_fini(&told);
+    return saved;
 }
 
 static void tell(struct parent *p)
@@ -87,12 +106,7 @@ static void tell(struct parent *p)
             (void)send(p->clients[i], told.data, told.len, MSG_DONTWAIT | MSG_NOSIGNAL);
         }
     }
-    /* What became of it is known when nobody is there to be told. */
-    char *path = path_join(p->path, "state");
-    if (file_write_atomic(path, buf_blob(&told), 0640, NULL) != 0) {
-        write_over(p->dir, buf_blob(&told));
-    }
-    free(path);
+    (void)save_state(&p->run); /* only the record before a start is essential (run.h) */
     buf_fini(&told);
     p->run.changed = false;
 }
@@ -117,13 +131,6 @@ static int open_above(const char *path, struct errmsg *em)
         keep(dir);
     }
     return dir;
-}
-
-/* What the program itself starts in: no link to somewhere else. */
-static int open_own(int dir)
-{
-    (void)mkdirat(dir, "data", 0750);
-    return openat(dir, "data", O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
 }
 
 static int take_dir(struct parent *p, struct errmsg *em)
@@ -152,7 +159,10 @@ static int take_dir(struct parent *p, struct errmsg *em)
     if (p->lock < 0 || flock(p->lock, LOCK_EX | LOCK_NB) != 0) {
         return errmsg_set(em, -ERR_BUSY, "%s: %s", p->path, strerror(errno));
     }
-    p->run.start.own = open_own(p->dir);
+    provided_files_remove(p->dir); /* a supervisor that was killed has left them */
+    char workload[NAME_MAX_BYTES + 1];
+    text_copy(workload, sizeof workload, p->wanted.gone ? blob_str("") : p->workload.name);
+    p->run.start.own = data_dir_open(p->dir, workload);
     if (p->run.start.own < 0) {
         return errmsg_set(em, -ERR_IO, "%s/data: %s", p->path, strerror(errno));
     }
@@ -172,13 +182,16 @@ static int take_dir(struct parent *p, struct errmsg *em)
     work_log_open(&p->log, p->dir);
     work_group_open(&p->run.group, name);
     work_group_kill(&p->run.group); /* what a parent before us, which was killed, has left */
+    p->run.start.dir = p->dir;
+    p->run.start.dir_path = p->path;
     p->run.start.own_dir = path_join(p->path, "data");
     return 0;
 }
 
-/* What the program itself has put into its directory stays: it may be all there is of it. */
+/* The program's data is retained, because it may be the only copy. */
 static void remove_dir(const struct parent *p)
 {
+    data_dir_retain(p->dir);
     int fd = openat(p->dir, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     DIR *d = fd < 0 ? NULL : fdopendir(fd);
     for (struct dirent *e; d != NULL && (e = readdir(d)) != NULL;) {
@@ -189,7 +202,6 @@ static void remove_dir(const struct parent *p)
     if (d != NULL) {
         (void)closedir(d);
     }
-    (void)unlinkat(p->dir, "data", AT_REMOVEDIR);
     (void)unlinkat(p->dir, "lock", 0); /* last: the agent looks for it */
     (void)rmdir(p->path);
 }
@@ -216,6 +228,7 @@ static void go_on(struct parent *p)
     } else if (ends) {
         run_is(&p->run, WORKLOAD_STOPPED, "%s",
                p->wanted.paused ? "paused because this node is disconnected from the authorities"
+               : p->run.forced  ? p->run.detail
                                 : "");
         p->over = true;
     } else if (p->run.why == RUN_HOST) {
@@ -223,10 +236,6 @@ static void go_on(struct parent *p)
                "the workload was stopped by its host");
         p->over = true;
     } else if (p->has_spec && (p->run.why == RUN_ANEW || p->run.now.state == 0)) {
-        if (p->spec.restart == RESTART_NEVER) {
-            run_is(&p->run, WORKLOAD_STARTING, "%s", "");
-            tell(p); /* before it begins: whatever happens then, it has */
-        }
         p->other = false;
         run_start(&p->run, now_ms);
     }
@@ -360,10 +369,34 @@ static void on_signals(struct parent *p)
     reap(p);
 }
 
+/* Receives an order, and keeps the secrets that come with it. */
+static ssize_t receive_order(struct parent *p, int fd, uint8_t bytes[PARENT_MESSAGE_MAX])
+{
+    union {
+        struct cmsghdr header;
+        uint8_t space[CMSG_SPACE(sizeof(int))];
+    } control;
+    struct iovec part = {.iov_base = bytes, .iov_len = PARENT_MESSAGE_MAX};
+    struct msghdr message = {.msg_iov = &part,
+                             .msg_iovlen = 1,
+                             .msg_control = &control,
+                             .msg_controllen = CMSG_LEN(sizeof(int))};
+    const ssize_t n = recvmsg(fd, &message, MSG_DONTWAIT | MSG_CMSG_CLOEXEC);
+    const struct cmsghdr *header = n > 0 ? CMSG_FIRSTHDR(&message) : NULL;
+    if (header != NULL && header->cmsg_type == SCM_RIGHTS &&
+        header->cmsg_len == CMSG_LEN(sizeof(int))) {
+        int bundle;
+        memcpy(&bundle, CMSG_DATA(header), sizeof bundle);
+        secret_bundle_load(bundle, &p->secrets);
+        close(bundle);
+    }
+    return n;
+}
+
 static void on_client(struct parent *p, int *fd)
 {
     uint8_t bytes[PARENT_MESSAGE_MAX];
-    ssize_t n = recv(*fd, bytes, sizeof bytes, MSG_DONTWAIT);
+    ssize_t n = receive_order(p, *fd, bytes);
     if (n > 0) {
         on_order(p, blob_of(bytes, (size_t)n), *fd);
     } else if (n == 0 || errno != EAGAIN) {
@@ -401,7 +434,7 @@ static void on_notify(struct parent *p)
 
 static void turn(struct parent *p)
 {
-    struct pollfd f[4 + CLIENTS_MAX] = {{.fd = p->signals, .events = POLLIN},
+    struct pollfd f[6 + CLIENTS_MAX] = {{.fd = p->signals, .events = POLLIN},
                                         {.fd = p->log_pipe[0], .events = POLLIN},
                                         {.fd = p->listener, .events = POLLIN},
                                         {.fd = p->notify, .events = POLLIN}};
@@ -410,7 +443,14 @@ static void turn(struct parent *p)
     }
     uint64_t next = run_tick(&p->run, clock_mono_ms());
     uint64_t now = clock_mono_ms();
+    struct probe *const probes[] = {&p->run.ready, &p->run.alive};
+    struct pollfd *const probe_fds = &f[4 + CLIENTS_MAX];
+    for (size_t i = 0; i < ARRAY_SIZE(probes); i++) {
+        probe_fds[i] = (struct pollfd){.fd = probes[i]->pipe == 0 ? -1 : probes[i]->pipe,
+                                       .events = POLLIN};
+    }
     if (p->run.changed) {
+        pump(p); /* the log is complete when the exit is reported */
         tell(p);
     }
     if (p->run.ended && p->run.phase == RUN_IDLE) {
@@ -423,6 +463,11 @@ static void turn(struct parent *p)
     }
     if (f[1].revents != 0) {
         pump(p);
+    }
+    for (size_t i = 0; i < ARRAY_SIZE(probes); i++) {
+        if (probe_fds[i].revents != 0) {
+            probe_read_output(probes[i]);
+        }
     }
     if (f[0].revents != 0) {
         on_signals(p);
@@ -447,7 +492,7 @@ static int first_order(struct parent *p, struct errmsg *em)
     socklen_t len = sizeof who;
     struct pollfd f = {.fd = 0, .events = POLLIN};
     struct parent_order o;
-    ssize_t n = poll(&f, 1, FIRST_ORDER_MS) == 1 ? recv(0, bytes, sizeof bytes, 0) : 0;
+    ssize_t n = poll(&f, 1, FIRST_ORDER_MS) == 1 ? receive_order(p, 0, bytes) : 0;
     if (n <= 0 || getsockopt(0, SOL_SOCKET, SO_PEERCRED, &who, &len) != 0 ||
         msg_decode(&parent_order_desc, MSG_LENIENT, blob_of(bytes, (size_t)n), &o) != 0 ||
         msg_decode(&config_workload_desc, MSG_LENIENT, o.workload, &p->workload) != 0) {
@@ -508,6 +553,10 @@ int parent_main(void)
     p.run.start.name = name;
     p.run.start.node_name = node;
     p.run.start.output = p.log_pipe[1];
+    p.run.start.secrets = &p.secrets;
+    p.run.start.container = container_report_new();
+    p.run.log = &p.log;
+    p.run.record_start = save_state;
     while (!p.over) {
         if (p.run.phase == RUN_IDLE && (p.run.now.state == 0 || p.run.why != RUN_BY_ITSELF)) {
             read_spec(&p);
@@ -522,6 +571,7 @@ int parent_main(void)
     }
     pump(&p);
     tell(&p);
+    buf_wipe(&p.secrets);
     work_log_close(&p.log);
     work_group_close(&p.run.group);
     if (p.wanted.gone) {

@@ -9,7 +9,7 @@
 #define PARENT_MESSAGE_MAX 16384
 #define PARENT_DIR_MAX 4000
 
-/* What is wanted. The same again changes nothing. */
+/* What is wanted. The same again changes nothing. The descriptor of a secret bundle may come with it (secret_bundle.h). */
 #define PARENT_ORDER_FIELDS(X, T)                                               \
     X(T, 1, BIN, workload, PARENT_MESSAGE_MAX, MSG_REQUIRED) /* config_workload */ \
     X(T, 2, STR, dir, PARENT_DIR_MAX, MSG_REQUIRED) /* all directories of workloads are in it */ \

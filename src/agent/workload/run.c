@@ -2,11 +2,12 @@
 
 #include "agent/workload/confine.h"
 #include "agent/workload/container.h"
+#include "agent/workload/container_image.h"
+#include "agent/workload/provided_files.h"
 
 #include "base/clock.h"
 #include "base/text.h"
 
-#include <fcntl.h>
 #include <signal.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -15,7 +16,9 @@
 #define CLEAR_UP_MS 5000 /* has what watches a container */
 #define RUN_IN_BACKGROUND "the main process exited, but its child processes are still running"
 #define READY_EVERY_MS 250   /* until it is, for the first time */
-#define READY_PATIENCE_MS 60000 /* then `alive` counts all the same */
+#define READY_PATIENCE_MS 300000 /* without start_timeout: then `alive` counts all the same */
+#define ADOPTED_EVERY_MS 100 /* no signal tells a subreaper that it has adopted a process */
+#define RECORD_AGAIN_MS 5000
 
 enum workload_state run_next(enum workload_restart restart, bool good, uint64_t up_ms,
                              uint64_t *pause_ms)
@@ -72,13 +75,31 @@ static void wait_again(struct run *r, bool good, uint64_t now_ms)
     }
 }
 
+/* A run-once program whose start is not on disk would run again after a restart of the node. */
+static bool may_start(struct run *r, uint64_t now_ms)
+{
+    if (r->spec->restart != RESTART_NEVER) {
+        return true;
+    }
+    run_is(r, WORKLOAD_STARTING, "%s", "");
+    if (r->record_start(r)) {
+        return true;
+    }
+    r->up_ms = 0;
+    r->next_ms = now_ms + RECORD_AGAIN_MS;
+    run_is(r, WORKLOAD_DEGRADED,
+           "the run-once workload has not started because its state cannot be written; check the "
+           "free disk space");
+    return false;
+}
+
 void run_start(struct run *r, uint64_t now_ms)
 {
     struct errmsg em = ERRMSG_INIT;
     r->next_ms = 0;
     r->ended = false;
     r->why = RUN_BY_ITSELF;
-    r->told_others = r->in_background = false;
+    r->told_others = r->in_background = r->forced = false;
     r->left_status = 0;
     r->detached = r->spec->image != NULL && container_is_detached();
     r->status = 0;
@@ -88,11 +109,16 @@ void run_start(struct run *r, uint64_t now_ms)
     r->start.run = r->spec->run;
     r->start.group = &r->group;
     buf_clear(&r->layers);
+    *r->start.container = (struct container_report){.stop_signal = 0};
+    if (!may_start(r, now_ms)) {
+        return;
+    }
     bool limited = work_group_limit(&r->group, r->spec);
     (void)work_group_was_short(&r->group);
     int rc = child_start(&r->start, &r->pid, &r->layers, &em);
     if (rc != 0) {
         r->pid = 0;
+        provided_files_remove(r->start.dir);
         if (rc == -ERR_UNSUPPORTED) {
             r->next_ms = now_ms + RUN_PAUSE_MAX_MS; /* somebody may install what is missing */
             run_is(r, WORKLOAD_DEGRADED, "%s", em.text);
@@ -122,32 +148,11 @@ void run_start(struct run *r, uint64_t now_ms)
 
 /* --- ending --- */
 
-#define CHILDREN_MAX 1024
-
-static size_t children_of(pid_t pid, pid_t ret[CHILDREN_MAX])
-{
-    char path[64];
-    char text[8192];
-    size_t count = 0;
-    (void)snprintf(path, sizeof path, "/proc/%d/task/%d/children", (int)pid, (int)pid);
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    ssize_t n = fd < 0 ? 0 : read(fd, text, sizeof text - 1);
-    if (fd >= 0) {
-        close(fd);
-    }
-    text[n > 0 ? n : 0] = '\0';
-    char *end = text;
-    for (long one; count < CHILDREN_MAX && (one = strtol(end, &end, 10)) > 1;) {
-        ret[count++] = (pid_t)one;
-    }
-    return count;
-}
-
 /* Whoever has us as a parent: what it left behind came to us. */
 static void each_child(int sig)
 {
     pid_t ours[CHILDREN_MAX];
-    size_t n = children_of(getpid(), ours);
+    size_t n = process_children(getpid(), ours);
     for (size_t i = 0; i < n; i++) {
         (void)kill(ours[i], sig);
     }
@@ -158,9 +163,9 @@ static void each_child(int sig)
 static void each_contained(int sig, bool all)
 {
     pid_t ours[CHILDREN_MAX], theirs[CHILDREN_MAX];
-    size_t n = children_of(getpid(), ours);
+    size_t n = process_children(getpid(), ours);
     for (size_t i = 0; i < n; i++) {
-        size_t m = children_of(ours[i], theirs);
+        size_t m = process_children(ours[i], theirs);
         for (size_t k = 0; k < m; k++) {
             (void)kill(theirs[k], sig);
         }
@@ -170,13 +175,28 @@ static void each_contained(int sig, bool all)
     }
 }
 
-/* Asks what runs without its first process to end. */
-static void ask_others(const struct run *r)
+static int stop_signal_of(const struct run *r)
+{
+    const int of_image = r->start.container->stop_signal;
+    return r->spec->stop_signal_given || of_image == 0 ? r->spec->stop_signal : of_image;
+}
+
+/* Sends the stop signal to the processes whose turn has come. In a container, only the first process gets it. */
+static void send_stop_signals(struct run *r, uint64_t now_ms)
 {
     if (r->detached) {
-        each_contained(r->spec->stop_signal, false);
-    } else {
-        each_child(r->spec->stop_signal);
+        if (r->pid == 0 && !r->told_others) {
+            r->told_others = true;
+            each_contained(stop_signal_of(r), false);
+        }
+        return;
+    }
+    if (r->pid == 0) {
+        stop_signals_send_to_adopted(&r->stop);
+    }
+    if (r->signal_all_ms != 0 && now_ms >= r->signal_all_ms) {
+        r->signal_all_ms = 0;
+        stop_signals_send_to_recorded(&r->stop);
     }
 }
 
@@ -216,11 +236,27 @@ void run_end(struct run *r, enum run_why why, uint64_t now_ms)
     r->phase = RUN_ENDING;
     r->next_ms = now_ms + (uint64_t)r->spec->stop_ms;
     run_is(r, WORKLOAD_STOPPING, "%s", "");
-    if (r->pid != 0) {
-        (void)kill(r->pid, r->spec->stop_signal);
-    } else {
-        r->told_others = true;
-        ask_others(r);
+    r->signal_all_ms = now_ms + (uint64_t)r->spec->stop_ms / 2;
+    stop_signals_begin(&r->stop, r->pid, stop_signal_of(r));
+    send_stop_signals(r, now_ms);
+}
+
+/* The stop timeout may also expire while podman cleans up after a container that exited in time. */
+static bool was_killed(const struct run *r)
+{
+    return r->forced && r->spec->stop_ms > 0 &&
+           (!r->detached || WIFSIGNALED(r->status) || WEXITSTATUS(r->status) == 128 + SIGKILL);
+}
+
+static void report_kill(struct run *r)
+{
+    char text[WORKLOAD_DETAIL_MAX + 1];
+    (void)snprintf(text, sizeof text,
+                   "the workload was killed because it did not exit within the stop timeout of %gs",
+                   (double)r->spec->stop_ms / 1000);
+    work_log_note(r->log, "%s", text);
+    if (r->detail[0] == '\0') {
+        memcpy(r->detail, text, sizeof r->detail);
     }
 }
 
@@ -232,11 +268,13 @@ static void is_over(struct run *r, uint64_t now_ms)
     int sig = WIFSIGNALED(r->status) ? WTERMSIG(r->status) : 0;
     bool good = !by_us && sig == 0 && WEXITSTATUS(r->status) == 0;
     bool memory = work_group_was_short(&r->group);
-    enum workload_exit reason = r->why == RUN_PROBE ? WORKLOAD_EXIT_PROBE
-                                : by_us             ? WORKLOAD_EXIT_STOPPED
-                                : memory            ? WORKLOAD_EXIT_MEMORY
-                                : sig != 0          ? WORKLOAD_EXIT_SIGNAL
-                                                    : WORKLOAD_EXIT_EXITED;
+    const char *not_started = r->spec->image != NULL ? r->start.container->error : "";
+    enum workload_exit reason = r->why == RUN_PROBE      ? WORKLOAD_EXIT_PROBE
+                                : by_us                  ? WORKLOAD_EXIT_STOPPED
+                                : not_started[0] != '\0' ? WORKLOAD_EXIT_NOT_STARTED
+                                : memory                 ? WORKLOAD_EXIT_MEMORY
+                                : sig != 0               ? WORKLOAD_EXIT_SIGNAL
+                                                         : WORKLOAD_EXIT_EXITED;
     note_end(r, reason, sig != 0 ? (unsigned)sig : (unsigned)WEXITSTATUS(r->status));
     r->phase = RUN_IDLE;
     r->pid = 0;
@@ -244,9 +282,16 @@ static void is_over(struct run *r, uint64_t now_ms)
     r->next_ms = 0;
     if (reason == WORKLOAD_EXIT_MEMORY) {
         (void)snprintf(r->detail, sizeof r->detail, "the workload exceeded its memory limit");
+    } else if (reason == WORKLOAD_EXIT_NOT_STARTED) {
+        text_copy(r->detail, sizeof r->detail, blob_str(not_started));
     } else if (r->why != RUN_PROBE) {
         r->detail[0] = '\0';
     }
+    if (was_killed(r)) {
+        report_kill(r);
+    }
+    r->now.detail = blob_str(r->detail);
+    provided_files_remove(r->start.dir);
     r->changed = true;
     if (r->why == RUN_BY_ITSELF || r->why == RUN_PROBE) {
         wait_again(r, good, now_ms);
@@ -303,23 +348,35 @@ void run_counted(struct run *r, bool left, uint64_t now_ms)
         if (r->detail[0] == '\0') {
             run_is(r, (enum workload_state)r->now.state, "%s", RUN_IN_BACKGROUND);
         }
-    } else if (r->phase == RUN_ENDING && !r->told_others) {
-        r->told_others = true; /* a shell ends before the program that it waited for */
-        ask_others(r);
+    } else if (r->phase == RUN_ENDING) {
+        send_stop_signals(r, now_ms); /* a shell ends before the program that it waited for */
     }
 }
 
 /* --- time --- */
+
+/* The first success of `ready`, or of `alive` if there is no `ready`, ends the start. */
+static const struct probe *start_probe(const struct run *r)
+{
+    return r->spec->ready.kind != PROBE_NONE ? &r->ready : &r->alive;
+}
+
+static bool is_within_start_timeout(const struct run *r)
+{
+    return r->spec->start_timeout_ms != 0 && !start_probe(r)->passed;
+}
 
 static void ask(struct run *r, struct probe *p, const struct workload_probe *what, uint64_t now_ms)
 {
     if (p->pid != 0 && now_ms >= p->deadline_ms) {
         (void)kill(-p->pid, SIGKILL);
         (void)kill(p->pid, SIGKILL);
+        p->timed_out = true;
         p->deadline_ms = now_ms + 1000;
     } else if (p->pid == 0 && now_ms >= p->next_ms) {
-        uint64_t every = p == &r->ready && !p->passed ? READY_EVERY_MS
-                                                      : (uint64_t)r->spec->probe_every_ms;
+        uint64_t every = !p->passed && (p == &r->ready || is_within_start_timeout(r))
+                             ? READY_EVERY_MS
+                             : (uint64_t)r->spec->probe_every_ms;
         p->next_ms = now_ms + every;
         probe_begin(p, what, &r->start, now_ms);
     }
@@ -330,40 +387,80 @@ static uint64_t due(const struct probe *p)
     return p->pid != 0 ? p->deadline_ms : p->next_ms;
 }
 
+/* Whether the probe fails for a new reason. The output of a command is logged only then, and not at each attempt. */
+static bool note_new_failure(struct run *r, struct probe *p)
+{
+    const bool is_new = p->reason_changed && p->reason[0] != '\0';
+    p->reason_changed = false;
+    if (is_new && p->command && p->output_len > 0) {
+        work_log_note(r->log, "the `%s` probe failed (%s): %s", p == &r->ready ? "ready" : "alive",
+                      p->reason, p->output);
+    }
+    return is_new;
+}
+
+static void update_readiness(struct run *r)
+{
+    const bool new_failure = note_new_failure(r, &r->ready);
+    if (r->now.state == WORKLOAD_STARTING && r->ready.passed && r->ready.failed == 0) {
+        run_is(r, WORKLOAD_RUNNING, "%s", "");
+    } else if (r->now.state == WORKLOAD_RUNNING ? r->ready.failed >= r->spec->probe_failures
+                                                : new_failure) {
+        run_is(r, WORKLOAD_STARTING, "%s `ready` probe: %s",
+               r->ready.passed ? "the workload was ready, but now fails its"
+                               : "the workload fails its",
+               r->ready.reason);
+    }
+}
+
 static uint64_t look_ready(struct run *r, uint64_t now_ms)
 {
     if (r->spec->ready.kind == PROBE_NONE) {
         return UINT64_MAX;
     }
-    if (r->now.state == WORKLOAD_STARTING && r->ready.passed && r->ready.failed == 0) {
-        run_is(r, WORKLOAD_RUNNING, "%s", "");
-    } else if (r->now.state == WORKLOAD_RUNNING && r->ready.failed >= r->spec->probe_failures) {
-        run_is(r, WORKLOAD_STARTING, "the workload was ready, but now fails its `ready` probe");
-    }
+    update_readiness(r);
     if (r->spec->ready.kind == PROBE_NOTIFY) {
         return UINT64_MAX;
     }
     ask(r, &r->ready, &r->spec->ready, now_ms);
+    update_readiness(r); /* a command that cannot start fails at once */
     return due(&r->ready);
+}
+
+static uint64_t check_start_timeout(struct run *r, uint64_t now_ms)
+{
+    const uint64_t deadline_ms = r->up_ms + (uint64_t)r->spec->start_timeout_ms;
+    if (r->phase != RUN_UP || !is_within_start_timeout(r)) {
+        return UINT64_MAX;
+    }
+    if (now_ms < deadline_ms) {
+        return deadline_ms;
+    }
+    const char *reason = start_probe(r)->reason;
+    run_end(r, RUN_PROBE, now_ms);
+    run_is(r, WORKLOAD_STOPPING, "the workload was not ready within the start timeout of %gs%s%s",
+           (double)r->spec->start_timeout_ms / 1000, reason[0] == '\0' ? "" : ": ", reason);
+    return r->next_ms;
 }
 
 static uint64_t look_alive(struct run *r, uint64_t now_ms)
 {
-    bool waits = r->spec->ready.kind != PROBE_NONE && !r->ready.passed &&
-                 now_ms - r->up_ms < READY_PATIENCE_MS;
-    if (r->spec->alive.kind == PROBE_NONE) {
+    const bool starting = is_within_start_timeout(r);
+    const bool unready = r->spec->ready.kind != PROBE_NONE && !r->ready.passed;
+    if (r->spec->alive.kind == PROBE_NONE || (unready && starting)) {
         return UINT64_MAX;
     }
-    if (waits) {
+    if (unready && now_ms - r->up_ms < READY_PATIENCE_MS) {
         return r->up_ms + READY_PATIENCE_MS;
     }
+    (void)note_new_failure(r, &r->alive); /* the state changes only after repeated failures */
     if (r->alive.next_ms == 0) {
-        r->alive.next_ms = now_ms + (uint64_t)r->spec->probe_every_ms;
+        r->alive.next_ms = now_ms + (starting ? READY_EVERY_MS : (uint64_t)r->spec->probe_every_ms);
     }
-    if (r->alive.failed >= r->spec->probe_failures) {
+    if (!starting && r->alive.failed >= r->spec->probe_failures) {
         run_end(r, RUN_PROBE, now_ms);
-        run_is(r, WORKLOAD_STOPPING, "the workload failed its `alive` probe %llu times",
-               (unsigned long long)r->alive.failed);
+        run_is(r, WORKLOAD_STOPPING, "the workload failed its `alive` probe %llu times: %s",
+               (unsigned long long)r->alive.failed, r->alive.reason);
         return r->next_ms;
     }
     ask(r, &r->alive, &r->spec->alive, now_ms);
@@ -376,6 +473,7 @@ uint64_t run_tick(struct run *r, uint64_t now_ms)
         if (r->phase == RUN_IDLE) {
             run_start(r, now_ms);
         } else if (r->phase != RUN_UP) {
+            r->forced = r->forced || r->phase == RUN_ENDING;
             kill_all(r, now_ms);
         }
     }
@@ -383,7 +481,13 @@ uint64_t run_tick(struct run *r, uint64_t now_ms)
     const bool there = r->phase == RUN_UP && !(r->detached && r->pid != 0);
     uint64_t ready = there ? look_ready(r, now_ms) : UINT64_MAX;
     uint64_t alive = there ? look_alive(r, now_ms) : UINT64_MAX;
+    uint64_t start = there ? check_start_timeout(r, now_ms) : UINT64_MAX;
     uint64_t next = r->next_ms == 0 ? UINT64_MAX : r->next_ms;
+    if (r->phase == RUN_ENDING && !r->detached) {
+        send_stop_signals(r, now_ms);
+        next = now_ms + ADOPTED_EVERY_MS < next ? now_ms + ADOPTED_EVERY_MS : next;
+    }
+    next = start < next ? start : next;
     next = ready < next ? ready : next;
     next = alive < next ? alive : next;
     return next == UINT64_MAX ? 0 : next;

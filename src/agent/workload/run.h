@@ -7,6 +7,8 @@
 #define RAP_AGENT_WORK_RUN_H
 
 #include "agent/workload/probe.h"
+#include "agent/workload/stop_signals.h"
+#include "agent/workload/work_log.h"
 #include "wire/messages/workload_msg.h"
 
 enum run_phase { RUN_IDLE, RUN_UP, RUN_ENDING, RUN_KILLING };
@@ -24,9 +26,12 @@ struct run {
     struct work_group group;
     enum run_phase phase;
     enum run_why why;
-    pid_t pid;          /* its first process; 0: that ended, and what it started goes on */
-    int status;         /* of that */
-    bool told_others;   /* to end, once the first process had */
+    pid_t pid;        /* its first process; 0: that ended, and what it started goes on */
+    int status;       /* of that */
+    bool told_others; /* a detached container has received its stop signal */
+    bool forced;      /* the stop timeout expired */
+    struct stop_signals stop;
+    uint64_t signal_all_ms; /* monotonic: all processes get the stop signal then; 0: done */
     bool detached;      /* a container that is left to a process which watches it (container.h) */
     bool in_background; /* its first process ended well, and others went on */
     int left_status; /* of the last of those; of what watches a container, which ends as that did */
@@ -35,6 +40,9 @@ struct run {
     uint64_t next_ms;  /* the next try, or the end of patience; 0: none */
     uint64_t pause_ms; /* before the next try */
     struct probe ready, alive;
+    struct work_log *log; /* not owned */
+    /* Stores the state on disk before a run-once program starts. False: the program must not start. */
+    bool (*record_start)(struct run *r);
     struct workload_sample now; /* as it is told */
     char detail[WORKLOAD_DETAIL_MAX + 1];
     struct buf layers;

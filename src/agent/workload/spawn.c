@@ -86,3 +86,21 @@ int spawn_parent(const char *spawner, int *ret_fd, struct errmsg *em)
     *ret_fd = ends[0];
     return 0;
 }
+
+bool spawn_send(int fd, struct blob message, int attached_fd)
+{
+    union {
+        struct cmsghdr header;
+        uint8_t space[CMSG_SPACE(sizeof(int))];
+    } control = {.space = {0}};
+    struct iovec part = {.iov_base = (void *)(uintptr_t)message.data, .iov_len = message.len};
+    struct msghdr whole = {.msg_iov = &part, .msg_iovlen = 1};
+    if (attached_fd >= 0) {
+        control.header = (struct cmsghdr){
+            .cmsg_len = CMSG_LEN(sizeof(int)), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS};
+        memcpy(CMSG_DATA(&control.header), &attached_fd, sizeof attached_fd);
+        whole.msg_control = &control;
+        whole.msg_controllen = sizeof control;
+    }
+    return sendmsg(fd, &whole, MSG_DONTWAIT | MSG_NOSIGNAL) == (ssize_t)message.len;
+}

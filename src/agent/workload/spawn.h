@@ -2,11 +2,14 @@
 #ifndef RAP_AGENT_WORK_SPAWN_H
 #define RAP_AGENT_WORK_SPAWN_H
 
+#include "base/buf.h"
 #include "base/err.h"
 
 /* The parent that is there: a connected SOCK_SEQPACKET socket, or -1. dir: the workload's own. */
 int spawn_find(const char *dir);
 /* A new one, which waits for its first order. spawner: a socket of the service manager's; NULL: a process of ours. */
 int spawn_parent(const char *spawner, int *ret_fd, struct errmsg *em);
+/* Sends one message, with a descriptor unless attached_fd is -1. Never blocks. */
+bool spawn_send(int fd, struct blob message, int attached_fd);
 
 #endif

@@ -1,6 +1,8 @@
 #include "agent/workload/work.h"
 
+#include "agent/workload/data_dir.h"
 #include "agent/workload/parent_msg.h"
+#include "agent/workload/secret_bundle.h"
 #include "agent/workload/spawn.h"
 #include "agent/workload/work_log.h"
 
@@ -21,6 +23,7 @@
 #define AGAIN_MIN_MS 100
 #define AGAIN_MAX_MS 5000
 #define LOG_LOOK_MS 100 /* while somebody waits for a line */
+#define SECRETS_AGAIN_MS 1000
 #define ASKS_MAX 64
 
 struct item {
@@ -29,10 +32,11 @@ struct item {
     char *path;       /* its directory */
     struct buf order; /* config_workload; empty: it is to go */
     bool paused;
-    int fd;                            /* to its parent; -1: there is none */
-    uv_poll_t poll;                    /* while there is */
-    char why[WORKLOAD_DETAIL_MAX + 1]; /* there is no parent */
-    struct buf told;                   /* parent_told, the last; empty: not known */
+    int fd;                                     /* to its parent; -1: there is none */
+    uv_poll_t poll;                             /* while there is */
+    char why[WORKLOAD_DETAIL_MAX + 1];          /* there is no parent */
+    char secret_error[WORKLOAD_DETAIL_MAX + 1]; /* the order is held back; "": it is not */
+    struct buf told;                            /* parent_told, the last; empty: not known */
     bool old; /* it was told to a process before this one, which may have known less */
     uint64_t again_ms, pause_ms; /* monotonic: the next try for a parent */
     bool seen;                   /* in the configuration that is being read */
@@ -220,10 +224,46 @@ static void on_told(uv_poll_t *poll, int status, int events)
     it->work->cfg.changed(it->work->cfg.data);
 }
 
+/* Reads the secrets of a workload that is to run; *ret_fd is -1 if it needs none. False: the order must be held back, so a
+ * program that runs already is not stopped for one that cannot start. */
+static bool read_secrets(struct item *it, int *ret_fd)
+{
+    struct errmsg em = ERRMSG_INIT;
+    struct config_workload w;
+    struct workload_spec spec;
+    char name[NAME_MAX_BYTES + 1];
+    int rc = 0;
+    *ret_fd = -1;
+    /* The supervisor reports a manifest that cannot be parsed. */
+    if (!it->paused &&
+        msg_decode(&config_workload_desc, MSG_LENIENT, buf_blob(&it->order), &w) == 0 &&
+        !w.stopped && workload_spec_parse(w.manifest, &spec, NULL, NULL) == 0) {
+        text_copy(name, sizeof name, w.name);
+        rc = text_is_name(name, strlen(name))
+                 ? secret_bundle_create(it->work->cfg.secrets_dir, name, &spec, ret_fd, &em)
+                 : errmsg_set(&em, -ERR_INVALID, "the workload's name is invalid");
+        workload_spec_fini(&spec);
+    }
+    const char *error = rc == 0 ? "" : em.text;
+    if (strncmp(it->secret_error, error, sizeof it->secret_error - 1) != 0) {
+        text_copy(it->secret_error, sizeof it->secret_error, blob_str(error));
+        it->work->cfg.changed(it->work->cfg.data);
+    }
+    if (rc != 0) {
+        it->again_ms = clock_mono_ms() + SECRETS_AGAIN_MS;
+    }
+    return rc == 0;
+}
+
+/* False: the connection is broken. */
 static bool send_order(struct item *it)
 {
     struct work *w = it->work;
     struct buf bytes, gone;
+    int secrets;
+    if (!read_secrets(it, &secrets)) {
+        return true;
+    }
     buf_init(&bytes, PARENT_MESSAGE_MAX);
     buf_init(&gone, 256);
     if (it->order.len == 0) {
@@ -242,8 +282,10 @@ static bool send_order(struct item *it)
                                       .node_name = blob_str(w->node_name),
                                       .paused = it->paused},
                &bytes);
-    bool sent = bytes.err == 0 && send(it->fd, bytes.data, bytes.len,
-                                       MSG_DONTWAIT | MSG_NOSIGNAL) == (ssize_t)bytes.len;
+    bool sent = bytes.err == 0 && spawn_send(it->fd, buf_blob(&bytes), secrets);
+    if (secrets >= 0) {
+        close(secrets);
+    }
     buf_fini(&bytes);
     buf_fini(&gone);
     return sent;
@@ -264,11 +306,37 @@ static void attach(struct item *it, int fd)
 
 /* --- what is to be done about one --- */
 
+/* Whether a deleted workload of this name is still stopping. Its successor takes over its data afterwards. */
+static bool has_predecessor(const struct item *it, struct blob name)
+{
+    const struct item *other;
+    bool found = false;
+    LIST_FOREACH(other, &it->work->items, link)
+    {
+        char recorded[TEXT_NAME_MAX + 1];
+        const int dir = other == it
+                            ? -1
+                            : open(other->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
+        if (dir >= 0) {
+            found = found || (data_dir_name(dir, recorded) &&
+                              blob_equal(blob_str(recorded), name) && !is_gone(other));
+            close(dir);
+        }
+    }
+    return found;
+}
+
 static void begin(struct item *it, uint64_t now_ms)
 {
     struct errmsg em = ERRMSG_INIT;
     static struct log_limit limit;
     int fd;
+    if (!read_secrets(it, &fd)) {
+        return;
+    }
+    if (fd >= 0) {
+        close(fd);
+    }
     /* One that cannot live, such as beside another that has the lock, is not made again at once. */
     it->pause_ms = it->pause_ms == 0                 ? AGAIN_MIN_MS
                    : it->pause_ms < AGAIN_MAX_MS / 2 ? 2 * it->pause_ms
@@ -318,7 +386,10 @@ static void look(struct item *it)
     }
     CHECK(gone || msg_decode(&config_workload_desc, MSG_LENIENT, buf_blob(&it->order), &w) == 0);
     if (!gone && (w.stopped || is_done(it, &w))) {
+        it->secret_error[0] = '\0';
         it->again_ms = 0;
+    } else if (!gone && is_gone(it) && has_predecessor(it, w.name)) {
+        it->again_ms = now_ms + AGAIN_MIN_MS;
     } else if (now_ms >= it->again_ms) {
         begin(it, now_ms);
     }
@@ -461,6 +532,11 @@ int work_ask_log(struct work *w, struct blob ask, work_log_cb cb, void *data)
 
 /* --- time --- */
 
+static bool is_waiting(const struct item *it)
+{
+    return (it->fd < 0 || it->secret_error[0] != '\0') && it->again_ms != 0;
+}
+
 static void on_timer(uv_timer_t *t)
 {
     struct work *w = t->data;
@@ -473,7 +549,7 @@ static void on_timer(uv_timer_t *t)
     }
     for (it = LIST_FIRST(&w->items); it != NULL; it = next) {
         next = LIST_NEXT(it, link);
-        if (it->fd < 0 && it->again_ms != 0 && now_ms >= it->again_ms) {
+        if (is_waiting(it) && now_ms >= it->again_ms) {
             look(it);
         }
     }
@@ -489,7 +565,7 @@ static void arm(struct work *w)
     }
     LIST_FOREACH(it, &w->items, link)
     {
-        if (it->fd < 0 && it->again_ms != 0 && it->again_ms < at_ms) {
+        if (is_waiting(it) && it->again_ms < at_ms) {
             at_ms = it->again_ms;
         }
     }
@@ -517,7 +593,15 @@ static void sample_of(const struct item *it, struct workload_sample *ret)
     } else if (!stopped && t.manifest.len == 0) {
         ret->state = WORKLOAD_DEGRADED;
     } else if (stopped ? it->fd < 0 : !blob_equal(t.manifest, w.manifest) || t.starts != w.starts) {
+        ret->detail = stopped ? ret->state == WORKLOAD_STOPPED ? ret->detail : blob_str("")
+                              : blob_str(ret->state == WORKLOAD_STOPPING
+                                             ? "the previous instance is still stopping"
+                                             : "");
         ret->state = stopped ? WORKLOAD_STOPPED : WORKLOAD_STARTING;
+    }
+    if (!stopped && it->secret_error[0] != '\0') {
+        ret->state = WORKLOAD_DEGRADED;
+        ret->detail = blob_str(it->secret_error);
     }
     if (it->fd < 0 && !stopped && it->why[0] != '\0') {
         ret->state = WORKLOAD_DEGRADED;

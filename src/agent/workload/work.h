@@ -20,6 +20,7 @@ struct work_config {
     const char *dir;     /* a directory for each workload is made there */
     const char *spawner; /* a socket on which a service manager starts parents; NULL: we do */
     const char *node_name;
+    const char *secrets_dir; /* NULL: none; it must outlive the work */
     void *data;
     void (*changed)(void *data); /* something is otherwise than it was reported */
 };

@@ -13,6 +13,9 @@
 struct work_log {
     int dir; /* not owned */
     int fd;
+    int times;         /* log_times.h; -1: not open */
+    int64_t last_step; /* the time of its last record */
+    bool mid_line;
     uint64_t number;
     uint64_t size;
     uint64_t lost_bytes; /* that the disk did not take */
@@ -21,6 +24,8 @@ struct work_log {
 /* Goes on behind what is there. A disk that takes nothing loses what is written; it holds nobody up. */
 void work_log_open(struct work_log *l, int dir);
 void work_log_add(struct work_log *l, const void *data, size_t len);
+/* Adds a line of the supervisor, which starts with "rap: ". */
+void work_log_note(struct work_log *l, const char *fmt, ...) PRINTF_LIKE(2, 3);
 void work_log_close(struct work_log *l);
 
 /* To read, a file of a workload's directory, where its program may have put anything: no link is followed, no pipe waited for. -1:

@@ -4,6 +4,7 @@
 #include "authority/nouns/deployment/workload.h"
 #include "authority/node_api/reach.h"
 
+#include "base/clock.h"
 #include "base/text.h"
 
 #define WAIT_MAX_MS 2000 /* another authority that passes the question on gives up after FORWARD_TIMEOUT_MS */
@@ -16,6 +17,7 @@ struct asking {
     struct uuid node_id;
     char node_name[NAME_MAX_BYTES + 1];
     struct buf ask;
+    bool needs_times; /* a node of release 0.1.0 would ignore since and timestamps */
 };
 
 /* Bytes of a program are text for people: what is none becomes U+FFFD. */
@@ -35,6 +37,17 @@ static void put_clean(struct mp_writer *w, struct mp_doc *d, struct blob bytes)
     buf_fini(&text);
 }
 
+static void put_exact(struct mp_writer *w, struct mp_doc *d, struct blob bytes)
+{
+    struct buf encoded;
+    buf_init(&encoded, 2 * bytes.len + 8);
+    if (!text_is_utf8((const char *)bytes.data, bytes.len)) {
+        b64url_encode(bytes, &encoded);
+    }
+    mp_doc_str(w, d, "base64url", encoded.len == 0 ? NULL : buf_cstr(&encoded));
+    buf_fini(&encoded);
+}
+
 static void put_log(struct asking *q, const struct workload_log *l, struct buf *doc)
 {
     struct mp_writer w;
@@ -43,6 +56,7 @@ static void put_log(struct asking *q, const struct workload_log *l, struct buf *
     mp_writer_init(&w, doc);
     mp_doc_begin(&w, &d);
     put_clean(&w, &d, l->bytes);
+    put_exact(&w, &d, l->bytes);
     (void)snprintf(cursor, sizeof cursor, "%llu.%llu", (unsigned long long)l->file,
                    (unsigned long long)l->offset);
     mp_doc_str(&w, &d, "cursor", cursor);
@@ -61,7 +75,13 @@ static void answered(void *data, int rc, struct blob body)
     buf_init(&doc, CALL_DOC_MAX);
     if (!call_returned(q->pc)) {
         rc = rc != 0 ? rc : msg_decode(&workload_log_desc, MSG_LENIENT, body, &l);
-        if (rc == 0) {
+        if (rc == 0 && q->needs_times && l.file != 0 && !l.timed) {
+            (void)errmsg_set(&em, -ERR_UNSUPPORTED,
+                             "node %s runs a version that does not record the times of log lines; "
+                             "upgrade the node",
+                             q->node_name);
+            call_answer_text(q->pc, -ERR_UNSUPPORTED, &em);
+        } else if (rc == 0) {
             put_log(q, &l, &doc);
             call_answer(q->pc, doc.err, buf_blob(&doc));
         } else if (rc == -ERR_NO_SERVICE) {
@@ -142,6 +162,25 @@ static int read_cursor(struct blob args, struct workload_log_ask *ask, struct er
     return 0;
 }
 
+static int read_since(struct blob args, struct workload_log_ask *ask, struct errmsg *em)
+{
+    char text[64];
+    int64_t ms = 0;
+    mp_find_str(args, "since", text, sizeof text);
+    if (text[0] == '\0') {
+        return 0;
+    }
+    if (clock_parse_duration(text, &ms) == 0) {
+        ms = clock_wall_ms() - ms;
+    } else if (clock_parse(text, &ms) != 0) {
+        return errmsg_set(
+            em, -ERR_INVALID,
+            "since must be a duration such as 10m, or a UTC time such as 2026-01-31T12:00:00Z");
+    }
+    ask->since_ms = ms > 0 ? ms : 1;
+    return 0;
+}
+
 void call_workload_logs(struct pending_call *pc)
 {
     struct errmsg em = ERRMSG_INIT;
@@ -157,11 +196,14 @@ void call_workload_logs(struct pending_call *pc)
     uuid_format(&ask.workload_id, id);
     rc = rc != 0 ? rc : find_node(pc, id, q, &em);
     rc = rc != 0 ? rc : read_cursor(args, &ask, &em);
+    rc = rc != 0 ? rc : read_since(args, &ask, &em);
     if (rc == 0 && (wait_ms < 0 || wait_ms > WAIT_MAX_MS)) {
         rc = errmsg_set(&em, -ERR_INVALID, "wait must be at most 2s");
     }
     if (rc == 0) {
-        ask.lines = lines <= 0 ? LINES : (uint64_t)lines;
+        ask.lines = lines > 0 ? (uint64_t)lines : ask.since_ms > 0 ? 0 : LINES;
+        ask.timestamps = mp_find_int(args, "timestamps") != 0;
+        q->needs_times = ask.timestamps || ask.since_ms > 0;
         ask.wait_ms = (uint64_t)wait_ms;
         msg_encode(&workload_log_ask_desc, &ask, &q->ask);
         q->reach = (struct reach){.a = pc->a,

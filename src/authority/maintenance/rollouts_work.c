@@ -53,6 +53,7 @@ struct seen {
     enum well well;
     bool heard;
     char detail[WORKLOAD_DETAIL_MAX + 1];
+    struct blob not_ready; /* the node's reason; a view into its report */
 };
 
 /* How it is with the manifest that the node has to have since told_ms. */
@@ -78,6 +79,7 @@ static void look_at(struct authority *a, const struct manifest_rollout *m, const
                        (int)(s.detail.len > 300 ? 300 : s.detail.len), (const char *)s.detail.data);
     } else {
         ret->well = IS_NOT_READY;
+        ret->not_ready = s.detail;
     }
 }
 
@@ -113,7 +115,12 @@ static const char *take(struct authority *a, const struct manifest_rollout *m, s
                 (seen->heard || !m->o.rule.new_leader);
     if (told && late && seen->well != IS_WELL) {
         seen->well = IS_ILL;
-        if (seen->detail[0] == '\0') {
+        if (seen->detail[0] == '\0' && seen->not_ready.len > 0) {
+            char *text = xasprintf("the workload did not become ready in time: %.*s",
+                                   (int)seen->not_ready.len, (const char *)seen->not_ready.data);
+            text_copy(seen->detail, sizeof seen->detail, blob_str(text));
+            free(text);
+        } else if (seen->detail[0] == '\0') {
             (void)snprintf(seen->detail, sizeof seen->detail, "%s",
                            seen->heard ? "the workload did not become ready in time"
                                        : "no heartbeat since the update began");

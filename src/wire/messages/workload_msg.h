@@ -96,7 +96,9 @@ const char *workload_exit_word(uint64_t reason);
     X(T, 3, U64, offset, 0, 0)                                            \
     X(T, 4, U64, lines, 0, 0)                                             \
     X(T, 5, U64, wait_ms, 0, 0) /* for something new */                   \
-    X(T, 6, U64, max_bytes, 0, 0)
+    X(T, 6, U64, max_bytes, 0, 0) \
+    X(T, 7, I64, since_ms, 0, 0) /* with file 0: no earlier lines; `lines` may then be 0 for all */ \
+    X(T, 8, FLAG, timestamps, 0, 0) /* each line starts with its time */
 MSG_DECLARE(workload_log_ask, WORKLOAD_LOG_ASK_FIELDS)
 
 #define WORKLOAD_LOG_FIELDS(X, T)                         \
@@ -104,7 +106,8 @@ MSG_DECLARE(workload_log_ask, WORKLOAD_LOG_ASK_FIELDS)
     X(T, 2, U64, offset, 0, 0)                            \
     X(T, 3, BIN, bytes, WORKLOAD_LOG_BYTES_MAX, 0)        \
     X(T, 4, U64, skipped_bytes, 0, 0) /* before them: rotated away */ \
-    X(T, 5, FLAG, more, 0, 0)         /* there is more already */
+    X(T, 5, FLAG, more, 0, 0)         /* there is more already */ \
+    X(T, 6, FLAG, timed, 0, 0) /* the node supports since_ms and timestamps */
 MSG_DECLARE(workload_log, WORKLOAD_LOG_FIELDS)
 
 #endif

@@ -9,8 +9,8 @@ ANSWER(workload, COL("NAME", "name", TEXT) COL("STATE", "state", STATE, "The wor
        WIDE("ID", "id", ID) KEYS(TEXT, "cluster_id manifest", "The field manifest contains JSON")
        KEYS(TEXT, "desired", "running or stopped") KEYS(TIME, "created_at")
        KEYS(TEXT, "digest",
-            "For a manifest with `privileges` or `user: root`, the digest of the manifest and its placement, which a "
-            "second user approves")
+            "For a manifest with `privileges`, `mounts` or `user: root`, the digest of the manifest and its placement, "
+            "which a second user approves")
        KEYS(TEXT, "applied_by", "The user who applied the manifest")
        KEYS(TEXT, "approved_by", "The user who approved the manifest; null if it is not approved")
        KEYS(TEXT, "rollout", "The status of the last manifest rollout; null if there was none")
@@ -18,6 +18,7 @@ ANSWER(workload, COL("NAME", "name", TEXT) COL("STATE", "state", STATE, "The wor
 
 ANSWER(workload_log, KEYS(TEXT, "text node_name") KEYS(TEXT, "cursor", "The position at which the next part starts")
        KEYS(NUMBER, "skipped_bytes", "The number of bytes that were written after the cursor and are no longer stored")
+       KEYS(TEXT, "base64url", "The exact bytes if they are not valid UTF-8, which `text` cannot represent; otherwise null")
        KEYS(FLAG, "more", "Whether more data is already available"))
 
 CALL(workload, list, STALE, READ, AUDITOR, "GET", "/v1/workloads", 200, "List workloads and their states",
@@ -46,7 +47,7 @@ CHANGE(workload, apply, WORKLOAD_APPLY, PLATFORM_ADMIN, "POST", "/v1/workloads",
              .key = "watch_ms")})
 
 CHANGE(workload, approve, WORKLOAD_APPROVE, PLATFORM_ADMIN, "POST", "/v1/workloads/{id}/approve", 200,
-    "Approve a workload that runs as root or with container privileges",
+    "Approve a workload that runs as root, or with container privileges or host mounts",
     .fields = {ID("W"), NEED("digest", "D", "Digest of the manifest that you reviewed, from `rap workload show W`")},
     .done = "Approved workload {id}.")
 
@@ -64,14 +65,18 @@ CALL(workload, logs, STALE, READ, CLUSTER_ADMIN, "GET", "/v1/workloads/{id}/logs
     .fields = {
         ID("W"),
         FILTER("node", "N", "The node; required if several nodes run the workload"),
-        FILTER("lines", NULL, "Without a cursor, the number of most recent lines to return (default: 100)",
+        FILTER("lines", NULL, "Without a cursor, the number of most recent lines to return (default: 100, or all with since)",
                .type = METHOD_UINT),
+        FILTER("since", NULL, "Without a cursor, return no lines before this time (RFC 3339) or older than this duration"),
+        FILTER("timestamps", NULL, "1 to start each line with the time at which it was written", .type = METHOD_UINT),
         FILTER("cursor", NULL, "The cursor from the previous response"),
         FILTER("wait", NULL, "The time to wait for new output, at most 2s", .key = "wait_ms", .type = METHOD_DURATION)},
     .answer = "workload_log")
 
 CHANGE(workload, delete, WORKLOAD_DELETE, CLUSTER_ADMIN, "DELETE", "/v1/workloads/{id}", 200,
-    "Stop a workload and delete it with its data and logs", .fields = {ID("W")}, .done = "Deleted workload {id}.")
+    "Stop a workload and delete it with its logs; its nodes retain its data", .fields = {ID("W")},
+    .done = "Deleted workload {id}. Its nodes retain any data for the next workload of this name, by default in "
+            "/var/lib/rap-workloads/retained.")
 
 EVENTS("workload_approved", "workload_changed", "workload_created", "workload_deleted", "workload_restarted", "workload_started",
        "workload_stopped")

@@ -18,11 +18,16 @@ const struct cli_cmd cli_deployment_commands[] = {
      "If the workload has exited on any node, it is restarted on all its nodes.",
      CLI_MUTATES | CLI_FIELDS, cli_run_workload_start, {{0}}},
     {"workload", "logs", "W", "Show the logs of a workload",
-     "If several nodes run the workload, the output shows the node of each line.",
+     "If several nodes run the workload, the output shows the node of each line. With --follow, the command ends "
+     "when the workload has finished or failed on all of them.\n\n"
+     "Example: `rap workload logs web --since 10m --timestamps`",
      CLI_READS, cli_run_workload_logs,
      {{"follow", NULL, "Keep printing new output; short form: -f", false, false},
       {"node", "N", "Show only the logs of this node", false, false},
-      {"lines", "N", "Number of most recent lines to start with; short form: -n (default: 100)", false, false}}},
+      {"lines", "N", "Number of most recent lines to start with; short form: -n (default: 100, or all with --since)",
+       false, false},
+      {"since", "T", "Show no lines older than a duration (10m) or before a UTC time (2026-01-31T12:00:00Z)", false, false},
+      {"timestamps", NULL, "Start each line with the time at which it was written, in UTC", false, false}}},
 
     {"workspace", "open", "NODE KIND", "Enable browser access to the desktops that a node serves",
      "KIND is vnc or rdp. The node tests its worker from the package rap-workspace. The cluster records each "
