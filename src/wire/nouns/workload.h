@@ -32,7 +32,7 @@ CHANGE(workload, apply, WORKLOAD_APPLY, PLATFORM_ADMIN, "POST", "/v1/workloads",
     .fields = {
         NEED("name", NULL, "The name of the workload; an existing workload of this name is updated"),
         NEED("manifest", NULL,
-             "The manifest as JSON, such as {\"run\": [\"/usr/bin/program\", \"argument\"]}; see docs/workloads/README.md"),
+             "The manifest as JSON, such as {\"run\": [\"/usr/bin/program\", \"argument\"]}; see docs/workloads/manifest.md"),
         NEED("nodes", NULL, "The placement: node names, \"role:R\", \"group:G\" or \"all\"", .type = METHOD_STRS),
         FLAG("rollout",
              "Update a few nodes at a time, and roll back where the workload fails; see `rap rollout show NAME`"),

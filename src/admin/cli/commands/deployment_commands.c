@@ -10,7 +10,7 @@ const struct cli_cmd cli_deployment_commands[] = {
      "Each selected node starts the program within seconds, keeps it running, and stops it when the node is no longer "
      "selected. The exit status is 8 if a workload does not run.\n\n"
      "Other keys include image (for a container), env, user, dir, restart (always, on-failure or never), stop, ready, "
-     "alive and limits. The manual describes them in docs/workloads/README.md.",
+     "alive, limits, secrets and files. The manual describes them in docs/workloads/manifest.md.",
      CLI_MUTATES | CLI_NO_WAIT | CLI_MORE | CLI_FIELDS, cli_run_workload_apply,
      {{"file", "F|-", "File to apply, as an alternative to FILE; short form: -f", false, true}}},
     {"workload", "show", "W", NULL, NULL, CLI_READS | CLI_TABLE, cli_run_workload_show, {{0}}},
