@@ -1035,8 +1035,8 @@ components:
       JSON"}, manifest: {type: [string, 'null'], description: "The field manifest contains JSON"},
       desired: {type: [string, 'null'], description: "running or stopped"},
       created_at: {type: [string, 'null'], format: date-time}, digest: {type: [string, 'null'], description: "For a
-      manifest with `privileges` or `user: root`, the digest of the manifest and its placement, which a second user
-      approves"}, applied_by: {type: [string, 'null'], description: "The user who applied the manifest"},
+      manifest with `privileges`, `mounts` or `user: root`, the digest of the manifest and its placement, which a
+      second user approves"}, applied_by: {type: [string, 'null'], description: "The user who applied the manifest"},
       approved_by: {type: [string, 'null'], description: "The user who approved the manifest; null if it is not
       approved"}, rollout: {type: [string, 'null'], description: "The status of the last manifest rollout; null if
       there was none"}, instances: {type: [array, 'null'], items: {type: object}, description: "For a single workload,
@@ -1044,7 +1044,9 @@ components:
     workload_log: {type: object, properties: {text: {type: [string, 'null']}, node_name: {type: [string, 'null']},
       cursor: {type: [string, 'null'], description: "The position at which the next part starts"},
       skipped_bytes: {type: [integer, 'null'], description: "The number of bytes that were written after the cursor
-      and are no longer stored"}, more: {type: [boolean, 'null'], description: "Whether more data is already available"}}}
+      and are no longer stored"}, base64url: {type: [string, 'null'], description: "The exact bytes if they are not
+      valid UTF-8, which `text` cannot represent; otherwise null"}, more: {type: [boolean, 'null'], description: "Whether
+      more data is already available"}}}
     workspace: {type: object, properties: {schema_version: {type: [string, 'null']},
       sessions: {type: [array, 'null'], items: {type: object}, description: "Each session with its state, times, queue
       and counters"}, active_count: {type: [integer, 'null']}, terminal_count: {type: [integer, 'null']},
@@ -2479,7 +2481,7 @@ paths:
       requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
       required: [name, manifest, nodes], properties: {name: {type: string, description: "The name of the workload; an
       existing workload of this name is updated"}, manifest: {type: string, description: "The manifest as JSON, such
-      as {\"run\": [\"/usr/bin/program\", \"argument\"]}; see docs/workloads/README.md"}, nodes: {type: array,
+      as {\"run\": [\"/usr/bin/program\", \"argument\"]}; see docs/workloads/manifest.md"}, nodes: {type: array,
       items: {type: string}, description: "The placement: node names, \"role:R\", \"group:G\" or \"all\""}, rollout: {type: boolean,
       description: "Update a few nodes at a time, and roll back where the workload fails; see `rap rollout show NAME`"},
       canary: {type: array, items: {type: string}, description: "In a rollout, the node to update first (default: any
@@ -2497,13 +2499,13 @@ paths:
       responses: {'200': {$ref: '#/components/responses/workload'},
       default: {$ref: '#/components/responses/problem'}}}
     delete: {operationId: workload.delete, tags: [workload], x-right: cluster_admin, summary: "Stop a workload and
-      delete it with its data and logs", parameters: [{$ref: '#/components/parameters/id'},
+      delete it with its logs; its nodes retain its data", parameters: [{$ref: '#/components/parameters/id'},
       {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/workload'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/workloads/{id}/approve:
     post: {operationId: workload.approve, tags: [workload], x-right: platform_admin, summary: "Approve a workload that
-      runs as root or with container privileges", parameters: [{$ref: '#/components/parameters/id'},
+      runs as root, or with container privileges or host mounts", parameters: [{$ref: '#/components/parameters/id'},
       {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
       {$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
       content: {application/json: {schema: {type: object, additionalProperties: false, required: [digest],
@@ -2532,7 +2534,10 @@ paths:
     get: {operationId: workload.logs, tags: [workload], x-right: cluster_admin, summary: "Read the logs of a workload
       on one node", parameters: [{$ref: '#/components/parameters/id'}, {name: node, in: query, schema: {type: string},
       description: "The node; required if several nodes run the workload"}, {name: lines, in: query, schema: {type: integer,
-      minimum: 0}, description: "Without a cursor, the number of most recent lines to return (default: 100)"},
+      minimum: 0}, description: "Without a cursor, the number of most recent lines to return (default: 100, or all
+      with since)"}, {name: since, in: query, schema: {type: string}, description: "Without a cursor, return no lines
+      before this time (RFC 3339) or older than this duration"}, {name: timestamps, in: query, schema: {type: integer,
+      minimum: 0}, description: "1 to start each line with the time at which it was written"},
       {$ref: '#/components/parameters/cursor'}, {name: wait, in: query, schema: {type: string, examples: [15m]},
       description: "The time to wait for new output, at most 2s"}, {$ref: '#/components/parameters/stale'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/workload_log'},
