@@ -153,9 +153,10 @@ int access_no_egress(const struct access *a, const struct config_lease *l,
             "the serving node was revoked or no longer serves this resource: run the command again";
         return -ERR_LEASE_ENDED;
     }
-    *ret_why = l->egress.count == 0 ? "this resource has no serving node: ask an administrator to "
-                                      "assign a node with `rap resource set`"
-                                    : "the serving node is unreachable from this host: run `rap "
-                                      "doctor` to check connectivity";
+    *ret_why = l->egress.count == 0
+                   ? "this resource has no serving node: ask an administrator to "
+                     "assign a node with `rap resource set`"
+                   : "the serving node is offline or unreachable from this host: ask an "
+                     "administrator to check the node, or run `rap doctor` to check connectivity";
     return -ERR_UNREACHABLE;
 }

@@ -214,7 +214,8 @@ static int open_at(struct client *c, const struct uuid *egress)
         .frame = on_stream_frame, .closed = on_stream_closed, .drained = on_stream_drained};
     struct access *a = c->a;
     c->state = CL_OPENING;
-    c->until_ms = clock_mono_ms() + OPENING_MS;
+    c->opening_ms = clock_mono_ms();
+    c->until_ms = c->opening_ms + OPENING_MS;
     if (uuid_equal(egress, &a->node_id)) {
         drop_egress(c);
         c->link = (struct access_link){.data = c, .send = link_send, .close = link_close};
@@ -662,10 +663,12 @@ void entry_tick(struct access *a, uint64_t now_ms)
             c->stream = NULL;
             end(c);
         }
-        if (now_ms < c->until_ms) {
+        if (entry_serving_node_is_silent(c, now_ms)) {
+            fabric_stream_reset(c->stream, -ERR_CANCELED);
+            on_stream_closed(NULL, c, -ERR_UNREACHABLE);
+        } else if (now_ms < c->until_ms) {
             continue;
-        }
-        if (c->state == CL_NEW) {
+        } else if (c->state == CL_NEW) {
             refuse(c, -ERR_TIMEOUT, "the local node timed out waiting for the client's request");
         } else if (c->state == CL_WAITING) {
             refuse(c, -ERR_TIMEOUT,

@@ -12,10 +12,11 @@ struct client {
     uid_t uid;                      /* who it is on this host; -1: nobody knows */
     char login[NAME_MAX_BYTES + 9]; /* and to the cluster, once there is a lease */
     enum client_state state;
-    uint64_t until_ms;  /* monotonic: of states that have an end */
-    struct buf request; /* as it goes to the egress node */
-    struct buf held;    /* a frame that the stream had no room for */
-    struct buf back;    /* a frame that the client had no room for */
+    uint64_t until_ms;   /* monotonic: of states that have an end */
+    uint64_t opening_ms; /* monotonic: when CL_OPENING began */
+    struct buf request;  /* as it goes to the egress node */
+    struct buf held;     /* a frame that the stream had no room for */
+    struct buf back;     /* a frame that the client had no room for */
     struct uuid lease_id;
     char leased_network[VPN_NETWORK_MAX_BYTES + 1]; /* "": the lease names none */
     char *leased_dns;                               /* wire/split_dns.h; NULL: none */
@@ -45,6 +46,9 @@ int entry_check_node_quota(const struct client *c, const struct uuid *egress, st
  * relayed or local. The document names no relay. */
 void entry_encode_answer(const struct client *c, const struct access_answer *answer,
                          struct buf *out);
+/* Whether a new connection has waited too long for a session with the serving node. A slow service behind a node that
+ * answers has more time, and so has a connection that resumes. */
+bool entry_serving_node_is_silent(const struct client *c, uint64_t now_ms);
 
 /* entry_network.c. Remembers what the client's answer has to say about the lease's subnet. */
 void entry_network_use_lease(struct client *c, const struct config_lease *lease);

@@ -1,7 +1,8 @@
-/* Reports to `rap ping` which kind of path a request took to the serving node. */
+/* The path of a request to the serving node: whether there is one, and its kind for `rap ping`. */
 #include "agent/access/entry_impl.h"
 
 #define PATH_DOC_MAX 64
+#define SILENT_MS 7000
 
 struct path_search {
     const struct uuid *node_id;
@@ -24,6 +25,17 @@ static const char *path_of(const struct client *c)
     struct path_search search = {.node_id = &c->egress};
     fabric_sessions(c->a->cfg.fabric, match_session, &search);
     return search.path;
+}
+
+bool entry_serving_node_is_silent(const struct client *c, uint64_t now_ms)
+{
+    struct access_request request;
+    if (c->state != CL_OPENING || c->stream == NULL || now_ms < c->opening_ms + SILENT_MS ||
+        (fabric_stream_peer(c->stream) != NULL && fabric_stream_away_ms(c->stream) == 0)) {
+        return false;
+    }
+    CHECK(msg_decode(&access_request_desc, MSG_LENIENT, buf_blob(&c->request), &request) == 0);
+    return !request.resume;
 }
 
 void entry_encode_answer(const struct client *c, const struct access_answer *answer,

@@ -40,7 +40,8 @@ struct service {
     bool granted;     /* by the last answer */
     uint32_t address; /* in the nftables mode; 0: none */
     struct door door;
-    char why[128]; /* there is no port; "" */
+    char why[128];     /* there is no port; "" */
+    char failure[128]; /* of the last connection, whose program saw only a reset; "": none */
     struct tunnel *tunnel;
     unsigned streams;
     uv_timer_t quiet; /* runs while the session has no stream */
@@ -94,9 +95,11 @@ static void on_stream_ended(void *data, int rc, const char *detail)
 static void on_session_ended(void *data, int rc, const char *detail, const struct uuid *lease_id)
 {
     struct service *s = data;
-    (void)rc;
-    (void)detail;
     (void)lease_id;
+    if (rc == -ERR_UNREACHABLE) {
+        (void)snprintf(s->failure, sizeof s->failure, "the last connection failed: %.*s",
+                       (int)strcspn(detail, ":\n"), detail);
+    }
     on_quiet(&s->quiet);
     look_again(s->cluster);
 }
@@ -120,6 +123,7 @@ static void on_client(void *data, uv_stream_t *client)
     struct service *s = data;
     const struct whoami *who = s->cluster->who;
     if (s->tunnel == NULL) {
+        s->failure[0] = '\0';
         (void)name_cluster_prepare(s->cluster); /* without a node, the tunnel fails */
         s->tunnel = tunnel_open(&(struct tunnel_config){.loop = s->n->cfg.loop,
                                                         .data_dir = who->data_dir,
@@ -335,7 +339,9 @@ static void put_all(const struct name_cluster *cluster, bool qualified, struct b
                      qualified ? cluster->context : "");
             put_address(out, usable_address(s));
             buf_addf(out, " %u %s %s\n", s->port, s->protocol,
-                     unused ? "opens at the first lookup" : s->why);
+                     unused              ? "opens at the first lookup"
+                     : s->why[0] != '\0' ? s->why
+                                         : s->failure);
         }
     }
 }

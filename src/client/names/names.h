@@ -14,7 +14,7 @@
 
 #define NAMES_LOCK "names.lock" /* in ~/.config/rap */
 /* A request instead of a name. The first line of the answer is "MODE PROBE-ADDRESS ERROR-NUMBER", with the outcome of
- * the last request for the list. Each further line is "NAME ADDRESS PORT PROTOCOL [WHY-THERE-IS-NO-ADDRESS]".
+ * the last request for the list. Each further line is "NAME ADDRESS PORT PROTOCOL [NOTE]".
  * If a context's name follows the request, the answer lists that context. */
 #define NAMES_ALL "?"
 #define NAMES_MODE_NFTABLES "nftables"

@@ -4,9 +4,12 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
+
+#define HANGUP_GRACE_S 1
 
 static void *pump(void *arg)
 {
@@ -98,6 +101,22 @@ int stdio_open(struct stdio *s, uv_loop_t *loop, bool ends_input)
     rv = rv != 0 ? rv : uv_pipe_init(loop, &s->out, 0);
     rv = rv != 0 ? rv : uv_pipe_open(&s->in, in);
     return rv != 0 ? rv : uv_pipe_open(&s->out, out);
+}
+
+static void on_hangup(int signum)
+{
+    (void)signum;
+    (void)alarm(HANGUP_GRACE_S);
+}
+
+void stdio_delay_hangup(bool delay)
+{
+    const struct sigaction wanted = {.sa_handler = delay ? on_hangup : SIG_DFL,
+                                     .sa_flags = SA_RESTART};
+    struct sigaction was;
+    if (sigaction(SIGHUP, NULL, &was) == 0 && was.sa_handler != SIG_IGN) {
+        CHECK(sigaction(SIGHUP, &wanted, NULL) == 0);
+    }
 }
 
 void stdio_finish(struct stdio *s)

@@ -26,5 +26,8 @@ struct stdio {
 int stdio_open(struct stdio *s, uv_loop_t *loop, bool ends_input);
 /* After both streams were closed: until all output is written. */
 void stdio_finish(struct stdio *s);
+/* ssh sends SIGHUP to its ProxyCommand as soon as the pipe closes. While the signal is delayed, the process has a second
+ * to print why the connection failed. */
+void stdio_delay_hangup(bool delay);
 
 #endif

@@ -382,6 +382,7 @@ static int open_local(struct connection *n, bool stdio)
     if (!stdio) {
         return listen_for_clients(n);
     }
+    stdio_delay_hangup(true);
     int rv = stdio_open(&n->stdio, &n->loop, getenv(SHELL_OF_DESK) != NULL);
     return rv == 0 ? CLI_OK
                    : cli_fail(n->c, -ERR_IO, NULL, "standard input or output: %s", uv_strerror(rv));
@@ -391,6 +392,7 @@ static int open_local(struct connection *n, bool stdio)
 static void on_at(void *data, const struct uuid *node_id, uint64_t of)
 {
     struct connection *n = data;
+    stdio_delay_hangup(false);
     n->noted = of > 1;
     host_key_note(n->noted ? node_id : NULL); /* another program may have had this number */
 }

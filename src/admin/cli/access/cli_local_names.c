@@ -306,7 +306,7 @@ static void put_line(char *line, struct mp_writer *w, bool *all_open)
     const char *protocol = strsep(&line, " ");
     bool open = address != NULL && strcmp(address, "-") != 0;
     (void)snprintf(at, sizeof at, "%s:%s", open ? address : "", port == NULL ? "" : port);
-    *all_open = *all_open && open;
+    *all_open = *all_open && open && (line == NULL || line[0] == '\0');
     mp_doc_begin(w, &d);
     mp_doc_str(w, &d, "name", name);
     mp_doc_str(w, &d, "address", open ? at : "");

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #define SSH_FAILED 255 /* what ssh ends with when it got no connection */
+#define RETRY_WITHIN_MS 1000
 
 /* What ssh cannot read it takes for empty: every host would be new, and believed. */
 static int check_known_hosts(struct cli *c, const struct uuid *cluster_id)
@@ -127,8 +128,12 @@ static bool look_there(struct cli *c, const struct use *u, const char *resource,
                                     .ssh_key = blob_of(ssh_key, own == NULL ? 0 : sizeof ssh_key)};
     pki_key_free(own);
     device_sign_ask(&u->device, &what, &ask, signature, &rq);
+    const uint64_t began_ms = clock_mono_ms();
     int rc = ask_node(c->data_dir, &rq, USE_TIMEOUT_MS, &raw, &a, &em);
-    bool refused = rc == 0 && a.error != 0 && !err_retryable(err_from_wire(a.error));
+    /* ssh tries again after a quick failure. After a slow one, that would only double the wait. */
+    const bool offline = rc == 0 && err_from_wire(a.error) == -ERR_UNREACHABLE &&
+                         clock_mono_ms() - began_ms >= RETRY_WITHIN_MS;
+    bool refused = offline || (rc == 0 && a.error != 0 && !err_retryable(err_from_wire(a.error)));
     /* Browser terminals of all organizations share one known_hosts file, so they must use the resolved name. */
     const bool shared = u->device.asks != NULL;
     const bool unresolved = shared && (rc != 0 || a.resource.len == 0);
