@@ -955,9 +955,11 @@ components:
       setting"}, device_id: {type: [string, 'null']}, needs_code: {type: [boolean, 'null']},
       can: {type: [array, 'null'], items: {type: string}, description: "The methods that the user may call"},
       resources: {type: [array, 'null'], items: {type: object}, description: "The resources that the user may use"},
-      page: {type: [string, 'null'], description: "The URL of the answering node's web console; absent if it has none"},
-      pages: {type: [string, 'null'], description: "Through a web ingress, the domain of the web applications, such as
-      apps.example.com"}}}
+      api_addresses: {type: [array, 'null'], items: {type: string}, description: "The addresses, as HOST:PORT, at
+      which the authorities serve the API"}, api_single_authority: {type: [boolean, 'null'], description: "Whether the
+      cluster has several authorities and only one serves the API"}, page: {type: [string, 'null'], description: "The
+      URL of the answering node's web console; absent if it has none"}, pages: {type: [string, 'null'], description: "Through
+      a web ingress, the domain of the web applications, such as apps.example.com"}}}
     login: {type: object, properties: {chain: {type: [string, 'null'], description: "The certificates, in PEM format"},
       cluster_id: {type: [string, 'null']}, cluster_name: {type: [string, 'null']}, root: {type: [string, 'null']},
       proof: {type: [string, 'null']}}}

@@ -152,6 +152,8 @@ bool authority_idp_due(struct authority *a, struct uuid *ret, struct mp_writer *
                        struct mp_doc *d);
 /* What this authority found at the provider: {sign_in_url, sign_out_url, keys: [{kid, public_key}]}. */
 void authority_idp_seen(struct authority *a, const struct uuid *idp_id, struct blob doc);
+/* Writes "api_addresses" and "api_single_authority", by which clients fail over. */
+void authority_put_api_addresses(struct authority *a, struct mp_writer *w, struct mp_doc *d);
 /* Writes "cluster_id" and "cluster_name", for those who have to sign for them. */
 void authority_tell_cluster(struct authority *a, struct mp_writer *w, struct mp_doc *d);
 /* Whether a login with this code may be tried: the log is not for guesses. */

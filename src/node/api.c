@@ -163,6 +163,9 @@ int here_person_show(struct node *n, struct admin_call *c, struct mp_writer *w, 
     }
     put_can(roles, w, &d);
     put_page(n, w, &d);
+    if (n->authority != NULL && roles != 0) {
+        authority_put_api_addresses(n->authority, w, &d);
+    }
     if (c->pages[0] != '\0') {
         mp_doc_str(w, &d, "pages", c->pages);
     }

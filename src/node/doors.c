@@ -91,11 +91,54 @@ static void note_closed(void *data, const struct door *d)
     }
 }
 
+/* The address that the API listens on. For a wildcard, the host is the one that other nodes dial. */
+static void put_direct_address(const struct node *n, struct buf *facts)
+{
+    char listen[HOSTPORT_MAX + 1], advertise[HOSTPORT_MAX + 1];
+    char *host = NULL, *port = NULL, *other_port = NULL;
+    text_copy(listen, sizeof listen, blob_str(n->options->api));
+    text_copy(advertise, sizeof advertise, blob_str(n->member->address));
+    if (!addr_split(listen, &host, &port) ||
+        ((strcmp(host, "0.0.0.0") == 0 || strcmp(host, "::") == 0) &&
+         !addr_split(advertise, &host, &other_port))) {
+        return;
+    }
+    buf_addf(facts,
+             strchr(host, ':') != NULL ? ",\"api_address\":\"[%s]:%s\""
+                                       : ",\"api_address\":\"%s:%s\"",
+             host, port);
+}
+
+/* Facts are replicated, so every authority can give clients the addresses of the others. */
+static void add_api_facts(struct node *n, struct heartbeat *hb)
+{
+    struct buf facts;
+    if (n->options->api == NULL || hb->facts.len < strlen("{}")) {
+        return;
+    }
+    buf_init(&facts, sizeof n->heartbeat_facts - 1);
+    buf_add(&facts, hb->facts.data, hb->facts.len - strlen("}"));
+    put_direct_address(n, &facts);
+    if (n->options->api_url != NULL) {
+        const char *host = n->options->api_url + strlen("https://");
+        const size_t len = strcspn(host, "/");
+        buf_addf(&facts, ",\"api_url_address\":\"%.*s%s\"", (int)len, host,
+                 memchr(host, ':', len) == NULL ? ":443" : "");
+    }
+    buf_add_str(&facts, "}");
+    if (facts.err == 0) {
+        text_copy(n->heartbeat_facts, sizeof n->heartbeat_facts, buf_blob(&facts));
+        hb->facts = blob_str(n->heartbeat_facts);
+    }
+    buf_fini(&facts);
+}
+
 void node_doors_report(struct node *n, struct heartbeat *hb, struct buf *links, struct buf *routes)
 {
     struct https_shown shown;
     (void)links;
     (void)routes;
+    add_api_facts(n, hb);
     if (n->admin == NULL) {
         return;
     }

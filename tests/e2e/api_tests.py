@@ -177,6 +177,9 @@ def test_a_code_is_worth_nothing_to_another_cluster(env):
     expect(os.stat(path).st_mode & 0o777 == 0o600, "the person's alone")
     with open(path, "w", encoding="utf-8") as f:
         f.write(text.replace(str(ports[0]), str(ports[1])))
+    warned = laptop.rap("node", "list")
+    expect(warned.rc == OK and "did not prove that it is an authority" in warned.err, "the learned address answers", warned)
+    os.remove(f"{laptop.home}/.config/rap/demo.addresses")
     refused = laptop.rap("node", "list")
     expect(refused.rc != OK and "cannot verify https://" in refused.err, "another server is not believed", refused)
     laptop.ok("context", "remove", "demo")

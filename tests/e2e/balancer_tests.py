@@ -188,6 +188,7 @@ def test_a_laptop_behind_a_proxy_administers(env):
     refused = laptop.rap("login", "https://secret.test:443", "--code", "7F3K-9M2Q-XT4B-C6WP")
     expect(refused.rc != OK and "HTTP 403" in refused.err, "the proxy's refusal is told", refused)
     laptop.more = laptop.more | {"NO_PROXY": "other.test,.corp.test"}
+    os.remove(f"{laptop.home}/.config/rap/demo.addresses")  # the client would fail over to the authority's own address
     before = len(asked)
     expect(laptop.rap("node", "list", "--timeout", "3s").rc != OK and len(asked) == before, "NO_PROXY counts", asked)
     gone = f"127.0.0.1:{free_port()}"

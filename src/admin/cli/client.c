@@ -1,6 +1,6 @@
 #include "admin/cli/client.h"
 
-#include "admin/cli/remote.h"
+#include "admin/cli/failover.h"
 #include "admin/cli/identity/touch.h"
 #include "json/json.h"
 #include "client/https/https_proxy.h"
@@ -94,6 +94,8 @@ struct exchange {
     int64_t began_ms;
     bool waiting;      /* said */
     const char *proxy; /* "": none */
+    bool request_sent; /* at least in part */
+    enum remote_delivery delivery;
     CURL *curl;
     struct curl_slist *headers, *to;
     struct buf text;
@@ -119,6 +121,16 @@ static int on_progress(void *data, curl_off_t down_total, curl_off_t down, curl_
         cli_note(x->c, "waiting for the daemon to respond");
     }
     return x->c->gone != NULL && atomic_load(x->c->gone);
+}
+
+/* libcurl calls this after the TLS handshake and the check of the pinned key, just before it sends the request. */
+static int on_before_request(void *data, char *server_ip, char *local_ip, int server_port,
+                             int local_port)
+{
+    struct exchange *x = data;
+    (void)server_ip, (void)local_ip, (void)server_port, (void)local_port;
+    x->request_sent = true;
+    return CURL_PREREQFUNC_OK;
 }
 
 #define SETOPT(x, option, value) CHECK(curl_easy_setopt((x)->curl, option, value) == CURLE_OK)
@@ -153,7 +165,7 @@ static int mark_socket(void *data, curl_socket_t fd, curlsocktype purpose)
  * (greet), whose key it has to show in each handshake from then on. */
 static void go_there(struct exchange *x, const struct remote *r)
 {
-    char *to = xasprintf("::%.*s", (int)strcspn(r->at.address, ","), r->at.address);
+    char *to = xasprintf("::%s", r->via);
     const char *proxy = https_proxy_to(to + 2);
     x->proxy = proxy;
     SETOPT(x, CURLOPT_PROXY, proxy);
@@ -162,13 +174,16 @@ static void go_there(struct exchange *x, const struct remote *r)
     CHECK(x->to != NULL);
     free(to);
     SETOPT(x, CURLOPT_CONNECT_TO, x->to);
+    SETOPT(x, CURLOPT_PREREQFUNCTION, on_before_request);
+    SETOPT(x, CURLOPT_PREREQDATA, x);
     SETOPT(x, CURLOPT_SOCKOPTFUNCTION, mark_socket);
     SETOPT(x, CURLOPT_SSL_VERIFYPEER, 0L);
     SETOPT(x, CURLOPT_SSL_VERIFYHOST, 0L);
     SETOPT(x, CURLOPT_CAINFO, NULL); /* the host's, which take a while to read */
     SETOPT(x, CURLOPT_CAPATH, NULL);
     SETOPT(x, CURLOPT_SSL_SESSIONID_CACHE, 0L); /* each handshake shows who it is */
-    SETOPT(x, CURLOPT_CONNECTTIMEOUT_MS, CONNECT_MS);
+    SETOPT(x, CURLOPT_CONNECTTIMEOUT_MS,
+           r->connect_timeout_ms != 0 ? (long)r->connect_timeout_ms : CONNECT_MS);
     SETOPT(x, CURLOPT_PATH_AS_IS, 1L); /* it is signed as it is */
     SETOPT(x, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
 }
@@ -294,6 +309,10 @@ static int perform(struct exchange *x, uint32_t timeout_ms, struct buf *doc)
         (void)curl_easy_getinfo(x->curl, CURLINFO_RESPONSE_CODE, &status);
         (void)curl_easy_getinfo(x->curl, CURLINFO_OS_ERRNO, &os_errno);
         (void)curl_easy_getinfo(x->curl, CURLINFO_REQUEST_SIZE, &said);
+        /* libcurl reconnects if a reused connection closes, so a failure to connect may follow a request that was sent. */
+        x->delivery = code == CURLE_OK  ? DELIVERY_ANSWERED
+                      : x->request_sent ? DELIVERY_UNKNOWN
+                                        : DELIVERY_NOT_SENT;
         if (code == CURLE_OK) {
             return read_answer(status, &x->text, doc);
         }
@@ -356,6 +375,9 @@ static int exchange_once(struct cli *c, const char *method, const char *path, st
     }
     exchange_prepare(&x, method, buf_cstr(&url), timeout_ms);
     int rc = perform(&x, timeout_ms, doc);
+    if (c->remote != NULL) {
+        c->remote->delivery = x.delivery;
+    }
     exchange_fini(&x);
     buf_wipe(&json);
     buf_fini(&url);
@@ -409,7 +431,7 @@ static int meet(struct cli *c, uint32_t timeout_ms, struct errmsg *em)
         em, -ERR_WRONG_NODE,
         "the server at https://%s presented an authority's certificates but does not have its "
         "private key, so the connection may be intercepted. No usable credentials were sent",
-        r->at.address);
+        r->via);
 }
 
 static bool knows_somebody(const struct remote *r)
@@ -422,18 +444,30 @@ static bool knows_somebody(const struct remote *r)
     return false;
 }
 
-static int ask_there(struct cli *c, const char *method, const char *path, struct blob body,
-                     const char *key, uint32_t timeout_ms, struct buf *doc)
+static int exchange_request(struct cli *c, const struct api_request *rq, struct buf *doc)
+{
+    return exchange_once(c, rq->method, rq->path, rq->body, rq->key, rq->timeout_ms, doc);
+}
+
+static int ask_there(struct cli *c, const struct api_request *rq, struct buf *doc)
 {
     struct errmsg em = ERRMSG_INIT;
     struct remote *r = c->remote;
-    bool known = r == NULL || r->unknown || knows_somebody(r);
-    int rc = known ? exchange_once(c, method, path, body, key, timeout_ms, doc) : -ERR_WRONG_NODE;
+    buf_clear(doc);
+    r->delivery = DELIVERY_NOT_SENT;
+    int rc = r->unknown || knows_somebody(r) ? exchange_request(c, rq, doc) : -ERR_WRONG_NODE;
     /* Another key than before: another authority has that address, perhaps. */
     for (int i = 0; i <= AUTHORITIES_MAX && rc == -ERR_WRONG_NODE && doc->len == 0; i++) {
-        rc = meet(c, timeout_ms, &em);
-        rc = rc != 0 ? put_detail(doc, rc, &em)
-                     : exchange_once(c, method, path, body, key, timeout_ms, doc);
+        if (r->delivery == DELIVERY_UNKNOWN && rq->key == NULL && strcmp(rq->method, "GET") != 0) {
+            return -ERR_CLOSED; /* the previous server may have executed the request */
+        }
+        rc = meet(c, rq->timeout_ms, &em);
+        if (rc != 0) {
+            r->delivery = r->delivery == DELIVERY_ANSWERED ? DELIVERY_UNVERIFIED
+                                                           : DELIVERY_NOT_SENT;
+            return put_detail(doc, rc, &em);
+        }
+        rc = exchange_request(c, rq, doc);
     }
     return rc;
 }
@@ -441,23 +475,16 @@ static int ask_there(struct cli *c, const char *method, const char *path, struct
 int client_once(struct cli *c, const char *method, const char *path, struct blob body,
                 const char *key, uint32_t timeout_ms, struct buf *doc)
 {
-    struct remote *r = c->remote;
-    size_t tries = 0;
-    int rc = ask_there(c, method, path, body, key, timeout_ms, doc);
-    /* Nobody there was told anything: another authority of the cluster will do. */
-    for (const char *p = r == NULL ? "" : r->at.address; *p != '\0'; p++) {
-        tries += *p == ',';
+    const struct api_request rq = {
+        .method = method, .path = path, .body = body, .key = key, .timeout_ms = timeout_ms};
+    if (c->remote == NULL) {
+        return exchange_request(c, &rq, doc);
     }
-    while (rc == -ERR_UNREACHABLE && doc->len == 0 && tries-- > 0 && remote_turn(r)) {
-        rc = ask_there(c, method, path, body, key, timeout_ms, doc);
-    }
+    int rc = failover_request(c, &rq, ask_there, doc);
     /* A code or a device of this very moment: an authority that follows hears of it a little later. */
-    for (int i = 0;
-         r != NULL && i < NEWS_TRIES && (rc == -ERR_CODE_UNKNOWN || rc == -ERR_NOT_LOGGED_IN);
-         i++) {
+    for (int i = 0; i < NEWS_TRIES && (rc == -ERR_CODE_UNKNOWN || rc == -ERR_NOT_LOGGED_IN); i++) {
         clock_pause_ms(NEWS_PAUSE_MS);
-        buf_clear(doc);
-        rc = ask_there(c, method, path, body, key, timeout_ms, doc);
+        rc = ask_there(c, &rq, doc);
     }
     return rc;
 }

@@ -68,21 +68,6 @@ void remote_sign(const struct remote *r, const char *method, const char *target,
     }
 }
 
-bool remote_turn(struct remote *r)
-{
-    char first[sizeof r->at.address];
-    size_t len = strcspn(r->at.address, ",");
-    if (r->at.address[len] == '\0') {
-        return false;
-    }
-    size_t rest = strlen(r->at.address + len + 1);
-    memcpy(first, r->at.address, len);
-    memmove(r->at.address, r->at.address + len + 1, rest);
-    r->at.address[rest] = ',';
-    memcpy(r->at.address + rest + 1, first, len);
-    return true;
-}
-
 int remote_believe(struct remote *r, struct blob pem, struct errmsg *em)
 {
     struct buf der[CHAIN_MAX];
@@ -115,5 +100,5 @@ int remote_believe(struct remote *r, struct blob pem, struct errmsg *em)
     pki_trust_free(trust);
     return rc == 0 ? 0
                    : errmsg_wrap(em, rc, "cannot verify https://%s as an authority of %s",
-                                 r->at.address, r->at.cluster_name);
+                                 r->via[0] != '\0' ? r->via : r->at.address, r->at.cluster_name);
 }

@@ -8,8 +8,20 @@
 
 #define REMOTE_HOST CONTEXT_HOST
 
+/* What became of the last request. */
+enum remote_delivery {
+    DELIVERY_NOT_SENT,
+    DELIVERY_UNVERIFIED, /* not sent, because the server did not prove that it is an authority */
+    DELIVERY_UNKNOWN,    /* sent, but not answered */
+    DELIVERY_ANSWERED,
+};
+
 struct remote {
     struct context at;
+    char via[HOSTPORT_MAX + 1]; /* failover.h: the address of the last request */
+    enum remote_delivery delivery;
+    uint32_t connect_timeout_ms; /* 0: the default */
+    bool all_failed; /* no address worked once, so each gets the default time from now on */
     struct pki_key *key;
     uint8_t public_key[PKI_KEY_BYTES];
     bool learned; /* the last one who was asked is an authority that was not known */
@@ -51,9 +63,6 @@ void remote_sign(const struct remote *r, const char *method, const char *target,
 /* cli_sign_in.c: a sign-in by a provider that is half over, or ended meanwhile, lasts longer if the provider still knows them; without a
  * question, and once in hours. Exit code: it is over. */
 int context_renew(struct cli *c);
-
-/* The first address goes to the end. False: it is the only one. */
-bool remote_turn(struct remote *r);
 
 /* Who answered is an authority of the cluster by this chain (PEM, leaf first): its key is known from then on. */
 int remote_believe(struct remote *r, struct blob pem, struct errmsg *em);

@@ -4,6 +4,7 @@
 #include "authority/api/guesses.h"
 #include "authority/api/signatures.h"
 #include "authority/state/fsm_impl.h"
+#include "authority/nouns/membership/api_address.h"
 #include "authority/nouns/membership/cluster.h"
 #include "authority/nouns/identity/device.h"
 #include "authority/nouns/identity/logout.h"
@@ -300,6 +301,13 @@ void authority_tell_cluster(struct authority *a, struct mp_writer *w, struct mp_
         (void)fsm_cluster_name(state_db(a), name);
     }
     mp_doc_str(w, d, "cluster_name", name);
+}
+
+void authority_put_api_addresses(struct authority *a, struct mp_writer *w, struct mp_doc *d)
+{
+    if (state_is_known(a)) {
+        api_addresses_put(a->fsm, w, d);
+    }
 }
 
 bool authority_knows_code(struct authority *a, struct blob code_hash)

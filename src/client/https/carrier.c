@@ -8,6 +8,7 @@
 #include "client/https/carrier.h"
 
 #include "client/https/https_proxy.h"
+#include "client/login/api_addresses.h"
 #include "vpn/around.h"
 #include "base/clock.h"
 #include "base/log.h"
@@ -398,6 +399,15 @@ static void *run(void *arg)
         }
         p += len;
         p += *p == ',';
+    }
+    struct api_addresses learned;
+    const struct errmsg first_failure = c->why;
+    api_addresses_read(&c->at, &learned);
+    for (size_t i = 0; rc != 0 && i < learned.count && !is_unwanted(c); i++) {
+        if (strstr(c->at.address, learned.of[i]) == NULL) {
+            rc = try_one(w, learned.of[i], true);
+            c->why = rc == 0 ? c->why : first_failure;
+        }
     }
     if (rc != 0) {
         log_debug(LOG_ADMIN, "HTTPS fallback unavailable", "why=\"%s\"", c->why.text);

@@ -1,6 +1,7 @@
 #include "client/login/context.h"
 
 #include "json/json.h"
+#include "client/login/api_addresses.h"
 #include "client/login/computer.h"
 #include "client/login/renewal.h"
 #include "client/login/resource_list.h"
@@ -383,6 +384,7 @@ int context_remove(const char *name, struct errmsg *em)
     rc = rc != 0 ? rc : forget_key(name, em);
     renewal_forget(name);
     resource_list_remove(name);
+    api_addresses_remove(name);
     rc = rc != 0 || computer_dir(name, computer, em) != 0 ? rc
                                                           : computer_remove(computer, NULL, em);
     if (rc == 0) {

@@ -14,7 +14,7 @@
 
 struct context {
     char name[NAME_MAX_BYTES + 1];
-    /* Of the API: "HOST:PORT,...", the one that answered last first. */
+    /* Of the API: "HOST:PORT,...", as the user gave them. api_addresses.h has the learned ones. */
     char address[HOSTPORT_MAX + 1];
     struct uuid cluster_id;
     char cluster_name[NAME_MAX_BYTES + 1];

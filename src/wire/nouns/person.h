@@ -7,6 +7,8 @@ ANSWER(person, KEYS(TEXT, "login device")
        KEYS(TEXT, "local_admin", "The cluster's local_admin setting") KEYS(TEXT, "device_id") KEYS(FLAG, "needs_code")
        KEYS(LIST, "can", "The methods that the user may call")
        KEYS(DOCS, "resources", "The resources that the user may use")
+       KEYS(LIST, "api_addresses", "The addresses, as HOST:PORT, at which the authorities serve the API")
+       KEYS(FLAG, "api_single_authority", "Whether the cluster has several authorities and only one serves the API")
        KEYS(TEXT, "page", "The URL of the answering node's web console; absent if it has none")
        KEYS(TEXT, "pages", "Through a web ingress, the domain of the web applications, such as apps.example.com"))
 

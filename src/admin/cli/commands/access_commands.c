@@ -71,7 +71,8 @@ const struct cli_cmd cli_access_commands[] = {
     {"context", "list", "", "List your contexts (logins to clusters)", NULL, CLI_OFFLINE | CLI_TABLE,
      cli_run_context_list, {{0}}},
     {"context", "use", "NAME", "Select the context for later commands",
-     "The name local selects the node of this host.",
+     "The name local selects the node of this host. Bare resource names belong to the selected context. To reach a "
+     "resource of another context, write NAME.CONTEXT.",
      CLI_OFFLINE, cli_run_context_use, {{0}}},
     {"context", "remove", "NAME", "Log out of a cluster and remove its context", NULL, CLI_OFFLINE,
      cli_run_context_remove, {{0}}},

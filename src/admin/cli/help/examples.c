@@ -12,7 +12,9 @@ const struct help_example help_examples[] = {
     {"ssh",
      "# Open a shell, or run one command.\n"
      "rap ssh deploy@web1\n"
-     "rap ssh deploy@web1 uptime\n"},
+     "rap ssh deploy@web1 uptime\n"
+     "# Reach web1 of the context prod, whichever context is current.\n"
+     "rap ssh deploy@web1.prod\n"},
     {"scp",
      "# Upload a file, and download a directory.\n"
      "rap scp notes.txt deploy@web1:/tmp/\n"

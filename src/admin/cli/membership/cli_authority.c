@@ -1,3 +1,4 @@
+#include "admin/cli/failover.h"
 #include "admin/cli/trust/cli_owner.h"
 
 #include "base/clock.h"
@@ -233,6 +234,9 @@ int cli_run_authority_add(struct cli *c)
     }
     if (rc == CLI_OK) {
         out_doc(c, buf_blob(&answer));
+    }
+    if (rc == CLI_OK && !c->json) {
+        failover_warn_of_single_api(c);
     }
 out:
     buf_fini(&a.doc);

@@ -1,4 +1,5 @@
 /* `rap status` and `rap cluster show` for people: how things are, what differs from normal, and what to do. */
+#include "admin/cli/failover.h"
 #include "admin/cli/vpn/cli_keep.h"
 #include "admin/cli/vpn/cli_kill_switch.h"
 #include "admin/cli/remote.h"
@@ -336,6 +337,7 @@ int cli_run_cluster_show(struct cli *c)
         out_doc(c, buf_blob(&doc));
     } else if (rc == CLI_OK) {
         show_cluster(c, buf_blob(&doc));
+        failover_warn_of_single_api(c);
     }
     buf_fini(&doc);
     return rc;

@@ -1,0 +1,45 @@
+#include "authority/nouns/membership/api_address.h"
+
+#include "authority/state/command.h"
+#include "base/net/addr.h"
+
+/* The facts are a node's own report, and need not be JSON. */
+#define FACT(name) "CASE WHEN json_valid(n.facts) THEN json_extract(n.facts, '$." name "') END"
+
+static uint32_t put_address(struct mp_writer *w, const char *address)
+{
+    enum addr_use use = ADDR_USE_DIAL;
+    if (strlen(address) > HOSTPORT_MAX || addr_judge(address, &use, NULL) != 0) {
+        return 0;
+    }
+    mp_put_str(w, address);
+    return 1;
+}
+
+void api_addresses_put(struct fsm *f, struct mp_writer *w, struct mp_doc *d)
+{
+    struct db_stmt *st = db_prepare(
+        fsm_db(f), "SELECT CAST(coalesce(" FACT(
+                       "api_address") ", '') AS TEXT) AS direct,"
+                                      " CAST(coalesce(" FACT(
+                                          "api_url_address") ", '') AS TEXT) AS by_url"
+                                                             " FROM cluster_authorities a JOIN "
+                                                             "nodes n ON n.id = a.node_id"
+                                                             " WHERE a.status <> 'removed' ORDER "
+                                                             "BY a.status <> 'voter', n.name");
+    uint32_t count = 0, authorities = 0, serving = 0;
+    mp_doc_key(w, d, "api_addresses");
+    const size_t at = mp_list_begin(w);
+    while (db_step(st) == 1) {
+        const uint32_t added = put_address(w, db_col_text(st, "direct")) +
+                               put_address(w, db_col_text(st, "by_url"));
+        count += added;
+        serving += added > 0;
+        authorities++;
+    }
+    db_done(st);
+    mp_list_end(w, at, count);
+    /* An authority of 0.1.0 does not report its address. */
+    mp_doc_bool(w, d, "api_single_authority",
+                fsm_level(f) >= LEVEL_30 && authorities > 1 && serving == 1);
+}
