@@ -6,7 +6,7 @@ if(CMAKE_INSTALL_PREFIX STREQUAL "/usr" AND system_units)
 endif()
 set(RAP_PROGRAM "${CMAKE_INSTALL_PREFIX}/${bindir}/rap")
 set(RAP_LIBDIR "${CMAKE_INSTALL_PREFIX}/lib/rap")
-foreach(unit rap.service rap-enrol.service rap-workload@.service rap-net@.service rap-connect@.service
+foreach(unit rap.service rap@.service rap-enrol.service rap-workload@.service rap-net@.service rap-connect@.service
              rap-names.service rap-names@.service rap-names-enable@.service rap-net-wireguard@.service)
   configure_file("${source}/packaging/${unit}.in" "${root}${units}/${unit}" @ONLY)
   message(STATUS "Installing: ${root}${units}/${unit}")

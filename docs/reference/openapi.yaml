@@ -731,8 +731,10 @@ components:
       certificate_expires_at: {type: [string, 'null'], format: date-time},
       joined_at: {type: [string, 'null'], format: date-time}, last_seen_at: {type: [string, 'null'], format: date-time},
       facts: {type: [object, 'null']}, mesh: {type: [object, 'null']}, authority: {type: [boolean, 'null']},
-      test_telemetry: {type: [boolean, 'null']}, links: {type: [array, 'null'], items: {type: object}, description: "For
-      a single node, its overlay links from its last heartbeat to this leader; this data is not replicated"}}}
+      test_telemetry: {type: [boolean, 'null']}, sole_provider_of: {type: [array, 'null'], items: {type: string},
+      description: "For a single node, up to 64 roles and resources that no other active node provides, and user
+      logins"}, links: {type: [array, 'null'], items: {type: object}, description: "For a single node, its overlay
+      links from its last heartbeat to this leader; this data is not replicated"}}}
     node_count: {type: object, properties: {group_name: {type: [string, 'null'], description: "null for the nodes that
       are in no group"}, nodes: {type: [integer, 'null']}, stale: {type: [integer, 'null']},
       unhealthy: {type: [integer, 'null']}, degraded: {type: [integer, 'null']}}}
@@ -845,8 +847,9 @@ components:
       cluster_name: {type: [string, 'null']}, epoch: {type: [integer, 'null']}, voters: {type: [integer, 'null']},
       voters_in_contact: {type: [integer, 'null']}, nodes: {type: [array, 'null'], items: {type: object}},
       roles: {type: [array, 'null'], items: {type: object}}, config_version: {type: [integer, 'null'], description: "The
-      version of the configuration that is in force for every node"}, admin_name: {type: [string, 'null'],
-      description: "The authority that answered the request"}}}
+      version of the configuration that is in force for every node"}, login_nodes: {type: [integer, 'null'],
+      description: "The healthy nodes other than the seed that serve the HTTPS API or are a web ingress"},
+      admin_name: {type: [string, 'null'], description: "The authority that answered the request"}}}
     mirror: {type: object, properties: {max_lag_ms: {type: [integer, 'null']}, applied_index: {type: [integer, 'null']},
       mirror_index: {type: [integer, 'null']}, lag_ms: {type: [integer, 'null']},
       rows_per_second: {type: [integer, 'null']}, rows: {type: [integer, 'null']},
@@ -1769,7 +1772,8 @@ paths:
       {$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
       content: {application/json: {schema: {type: object, additionalProperties: false, required: [report, signature],
       properties: {report: {type: array, items: {type: string}, description: "The output of `rap split report`, in
-      parts"}, signature: {type: string, description: "The root key's signature of the end of the split, in hex"}}}}}},
+      parts"}, drop_resources: {type: boolean, description: "Proceed even if resources lose their last node"},
+      signature: {type: string, description: "The root key's signature of the end of the split, in hex"}}}}}},
       responses: {'200': {$ref: '#/components/responses/split'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/splits/{id}/cancel:
     post: {operationId: split.cancel, tags: [split], x-right: owner, summary: "Cancel a split and keep its nodes

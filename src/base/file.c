@@ -64,11 +64,19 @@ static int sync_parent(const char *path, struct errmsg *em)
     return rc;
 }
 
+/* The data directories of instances have a suffix. So has that of workloads, whose files are not the service's. */
+static bool is_in_service_dir(const char *path)
+{
+    static const char workloads[] = FILE_SERVICE_DIR "-workloads/";
+    const size_t home = strlen(FILE_SERVICE_DIR);
+    return strncmp(path, FILE_SERVICE_DIR, home) == 0 && (path[home] == '/' || path[home] == '-') &&
+           strchr(path + home, '/') != NULL && strncmp(path, workloads, strlen(workloads)) != 0;
+}
+
 void file_made(const char *path)
 {
     struct stat st;
-    size_t home = strlen(FILE_SERVICE_DIR);
-    if (geteuid() != 0 || strncmp(path, FILE_SERVICE_DIR "/", home + 1) != 0) {
+    if (geteuid() != 0 || !is_in_service_dir(path)) {
         return;
     }
     char *dir = xstrdup(path);

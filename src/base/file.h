@@ -32,8 +32,9 @@ int file_look(const char *path, struct errmsg *em);
 int file_lock(const char *path, int *ret_fd, struct errmsg *em);
 
 /* Root works in the service's data directory too (`sudo rap init`), and the service, which is a user of its own, must
- * be able to use what root made there. Call this with each file and directory that is made: below FILE_SERVICE_DIR it
- * gets the owner of the directory that it lies in. Elsewhere, and for other users than root, nothing happens. */
+ * be able to use what root made there. Call this with each file and directory that is made: below FILE_SERVICE_DIR or
+ * the data directory of an instance, it gets the owner of the directory that it lies in. Elsewhere, and for other users
+ * than root, nothing happens. */
 #define FILE_SERVICE_DIR "/var/lib/rap"
 void file_made(const char *path);
 

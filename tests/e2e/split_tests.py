@@ -169,6 +169,44 @@ def test_nodes_leave_for_a_cluster_of_their_own(env):
     new.seed.wait_ready()
 
 
+def test_a_split_strands_no_resource_and_no_administrator(env):
+    c = env.cluster(authorities=1, nodes=3)
+    c.a1.stop()
+    c.a1.start(args=("--api", f"127.0.0.1:{free_port()}"))
+    level_reached(c)
+    target = ("--protocol", "tcp", "--target", "192.0.2.5:5432")
+    for pool, members in (("leaving", ("n1", "n2")), ("mixed", ("n2", "n3"))):
+        c.a1.ok("pool", "create", pool)
+        for member in members:
+            c.a1.ok("pool", "add", pool, member)
+        c.a1.ok("resource", "create", f"in-{pool}", "--pool", pool, *target)
+    for name, node in (("db1", "n2"), ("db2", "n3")):
+        c.a1.ok("resource", "create", name, "--node", node, *target)
+    new, file = NewCluster(env, "n1"), os.path.join(c.folder, "report")
+    new.seed.stop()
+    new.seed.start(args=("--api", f"127.0.0.1:{free_port()}"))
+    begin(c, new)
+    n2 = new.grow()
+
+    def found(*more):
+        new.report(n2, file)
+        r = c.a1.cli(*finish_args(c, file, "--dry-run", *more))
+        return set() if r.rc == OK else gaps(r)
+    stranded = {("resource_stranded", "db1"), ("resource_stranded", "in-leaving")}
+    wait_until(lambda: found() == stranded | {("no_admin_ingress", "")}, "the resources and the logins to be the only gaps")
+
+    new.seed.ok("role", "assign", "n1", "relay-node")
+    new.seed.ok("resource", "create", "wiki", "--node", "n1", *target)
+    r = run_rap(env.rap, "authority", "remove", "n1", "--no-input", "--data-dir", n2.dir)
+    expect("no other node provides user logins, role relay-node, resource wiki\n" in r.err, "removing the seed lists the loss", r)
+
+    n2.stop()
+    n2.start(args=("--api", f"127.0.0.1:{free_port()}"))
+    wait_until(lambda: found() == stranded, "a second API to close the gap")
+    wait_until(lambda: expect(not (left := found("--drop-resources")), "no gap is left", left) or True, "the option to take effect")
+    expect(c.a1.ok(*finish_args(c, file, "--drop-resources"))["status"] == "finished", "the split finishes")
+
+
 def test_a_split_survives_the_leaders_of_its_steps(env):
     """Asked of followers throughout, a leader killed after the begin, the next one frozen in
     the middle of the finish: the split is the same one, and ends as a whole."""

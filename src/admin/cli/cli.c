@@ -20,6 +20,8 @@
 
 const struct cli_opt cli_common[] = {
     {"data-dir", "D", "Data directory (default: RAP_DATA_DIR, or /var/lib/rap)", false, false},
+    {"instance", "NAME", "Further cluster membership of this host, in place of --data-dir", false,
+     false},
     {"context", "NAME",
      "Context to use, from `rap context list` (default: RAP_CONTEXT, or the current context)",
      false, false},
@@ -283,6 +285,7 @@ static int take_common(struct cli *c)
 {
     const char *output = cli_get(c, "output");
     const char *data_dir = cli_get(c, "data-dir");
+    const char *instance = cli_get(c, "instance");
     const char *timeout = cli_get(c, "timeout");
     int64_t ms = DEFAULT_TIMEOUT_MS;
     output = output != NULL ? output : getenv("RAP_OUTPUT");
@@ -292,6 +295,16 @@ static int take_common(struct cli *c)
         return cli_usage(c, "use -o table or -o json", "unknown output format \"%.32s\"", output);
     }
     c->json = output != NULL && strcmp(output, "json") == 0;
+    if (instance != NULL) {
+        struct errmsg em = ERRMSG_INIT;
+        if (cli_get(c, "data-dir") != NULL || cli_get(c, "context") != NULL) {
+            return cli_usage(c, NULL, "--instance cannot be combined with --data-dir or --context");
+        }
+        if (instance_named(instance, &c->instance, &em) != 0) {
+            return cli_usage(c, NULL, "%s", em.text);
+        }
+        data_dir = c->instance.data_dir;
+    }
     c->own_dir = data_dir == NULL || data_dir[0] == '\0';
     c->data_dir = c->own_dir ? CLI_DATA_DIR : data_dir;
     if (timeout != NULL &&

@@ -172,8 +172,8 @@ struct cli_ops {
     void (*doctor)(const struct cli_doctor *o);
     /* Has the service manager start the node of the packaged data directory, now and at each boot; returns when it
      * runs. -ERR_NOT_FOUND: no such service here. NULL: as that. */
-    int (*start_service)(struct errmsg *em);
-    int (*stop_service)(struct errmsg *em);
+    int (*start_service)(const char *data_dir, struct errmsg *em);
+    int (*stop_service)(const char *data_dir, struct errmsg *em);
     /* Whether a backup holds a state, and the one that its head speaks of. */
     int (*check_backup)(const struct backup_file *f, struct errmsg *em);
     /* This is the program of the client package, so `rap help` shows the commands for users first. */

@@ -240,6 +240,7 @@ static int announce_node(struct cli *c, const char *effect, char ret_id[128])
                  fingerprint, buf_cstr(&roles));
         buf_fini(&roles);
         cli_note(c, "effect: %s", effect);
+        util_note_sole_provider(c, buf_blob(&doc));
         (void)snprintf(question, sizeof question, "%c%s this node?", toupper(c->cmd->verb[0]),
                        c->cmd->verb + 1);
         rc = cli_confirm(c, question);

@@ -233,6 +233,10 @@ int cli_complete(struct cli *c, int count, char **words)
     for (int i = 0; i < count; i++) {
         if (open != NULL) {
             data_dir = strcmp(open->name, "data-dir") == 0 ? words[i] : data_dir;
+            if (strcmp(open->name, "instance") == 0 &&
+                instance_named(words[i], &c->instance, NULL) == 0) {
+                data_dir = c->instance.data_dir;
+            }
             if (strcmp(open->name, "context") == 0) { /* the last one counts */
                 c->given[0] = (struct cli_given){.opt = open, .value = words[i]};
                 c->given_count = 1;

@@ -4,6 +4,7 @@
 #define RAP_ADMIN_CLI_PRIV_H
 
 #include "admin/cli/cli.h"
+#include "package/instance.h"
 #include "base/buf.h"
 #include "wire/mp.h"
 
@@ -110,13 +111,14 @@ struct cli {
     char **rest; /* CLI_REST, CLI_CLIENT: ends with a NULL; NULL: nothing was given */
     struct cli_given given[CLI_GIVEN_MAX];
     size_t given_count;
-    struct buf passphrase;   /* the bytes of --passphrase-file: a stream is read once */
-    const char *config;      /* the configuration file that was read; NULL: none */
-    struct remote *remote;   /* remote.h: an authority elsewhere; NULL: the node of this host */
-    bool proxy_told;         /* that it goes by a proxy, and does not arrive */
-    bool as_host;            /* no user is logged in, so requests use the host's own grants */
-    bool own_dir;            /* data_dir was not named: it is the service's, if there is one */
-    const atomic_bool *gone; /* set: whoever asked no longer waits for an answer; NULL ok */
+    struct buf passphrase;    /* the bytes of --passphrase-file: a stream is read once */
+    const char *config;       /* the configuration file that was read; NULL: none */
+    struct remote *remote;    /* remote.h: an authority elsewhere; NULL: the node of this host */
+    bool proxy_told;          /* that it goes by a proxy, and does not arrive */
+    bool as_host;             /* no user is logged in, so requests use the host's own grants */
+    bool own_dir;             /* data_dir was not named: it is the service's, if there is one */
+    struct instance instance; /* of --instance; its name is "" without that option */
+    const atomic_bool *gone;  /* set: whoever asked no longer waits for an answer; NULL ok */
     /* Hears each failure that is said, as JSON has it; NULL ok. */
     void (*failed)(void *data, const char *code, const char *detail, const char *next);
     void *failed_data;

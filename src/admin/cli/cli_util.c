@@ -180,3 +180,20 @@ const char *util_node_name(struct cli *c, char buf[TEXT_NAME_MAX + 1])
     cli_note(c, "using node name %s, derived from host name %s", buf, given);
     return buf;
 }
+
+void util_note_sole_provider(struct cli *c, struct blob node)
+{
+    struct mp_reader r;
+    struct buf text;
+    buf_init(&text, 16384);
+    mp_reader_init(&r, mp_find(node, "sole_provider_of"));
+    const uint32_t count = mp_get_array(&r, UINT16_MAX);
+    for (uint32_t i = 0; i < count && r.err == 0; i++) {
+        buf_add_str(&text, i == 0 ? "" : ", ");
+        out_cell(mp_skip(&r), OUT_TEXT, 0, &text);
+    }
+    if (text.len > 0) {
+        cli_note(c, "warning: no other node provides %s", buf_cstr(&text));
+    }
+    buf_fini(&text);
+}

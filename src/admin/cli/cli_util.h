@@ -69,4 +69,7 @@ const char *util_node_name(struct cli *c, char buf[TEXT_NAME_MAX + 1]);
 /* As cli_get_count, but 0 is a number too. */
 int util_get_number(struct cli *c, const char *name, int64_t *ret);
 
+/* Warns of what the cluster loses with the node of this document. */
+void util_note_sole_provider(struct cli *c, struct blob node);
+
 #endif

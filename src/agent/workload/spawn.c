@@ -61,6 +61,10 @@ int spawn_parent(const char *spawner, int *ret_fd, struct errmsg *em)
 {
     char *const argv[] = {(char *)(uintptr_t)"rap", (char *)(uintptr_t)PARENT_COMMAND, NULL};
     int ends[2];
+    if (spawner != NULL && strcmp(spawner, "/nonexistent") == 0) { /* as rap@.service sets it */
+        return errmsg_set(em, -ERR_UNSUPPORTED,
+                          "workloads run only in the first cluster membership of a host");
+    }
     if (spawner != NULL) {
         *ret_fd = connect_to(spawner);
         return *ret_fd >= 0 ? 0 : errmsg_set(em, -ERR_IO, "%s: %s", spawner, strerror(errno));

@@ -3,6 +3,7 @@
 #include "authority/api/call_impl.h"
 #include "authority/state/fsm_local.h"
 #include "authority/nouns/membership/cluster.h"
+#include "authority/nouns/membership/sole_provider.h"
 #include "authority/nouns/operations/cluster_health.h"
 #include "authority/node_api/serve.h"
 #include "base/clock.h"
@@ -172,6 +173,9 @@ static void put_live(struct pending_call *pc, const char *kind, struct blob row,
             mesh_node_links(a, &id, w, &d);
         }
         query_node_more(a->fsm, text, w, &d);
+        if (alone && fsm_level(a->fsm) >= LEVEL_ACCESS) {
+            sole_provider_put(state_db(a), text, w, &d);
+        }
     } else if (strcmp(kind, "splits") == 0) {
         split_put_progress(a, row, w, &d);
     } else if (strcmp(kind, "cluster") == 0) {

@@ -147,6 +147,10 @@ static int check_gaps(struct prepare *p, const struct uuid *id, struct blob repo
     }
     split_gaps_init(&gaps);
     rc = split_gaps_find(state_db(p->a), &s, report, p->now_ms, &gaps, p->em);
+    if (rc == 0) {
+        rc = split_gaps_find_stranded(state_db(p->a), &s, report,
+                                      mp_find_int(p->args, "drop_resources") != 0, &gaps);
+    }
     if (rc == 0 && gaps.items.err != 0) {
         rc = gaps.items.err;
     }

@@ -3,6 +3,7 @@
 #include "authority/api/call_impl.h"
 #include "authority/nouns/membership/cluster.h"
 #include "authority/nouns/operations/cluster_health.h"
+#include "authority/nouns/membership/sole_provider.h"
 #include "authority/nouns/membership/split.h"
 #include "authority/node_api/serve.h"
 
@@ -140,6 +141,8 @@ static int answer(struct pending_call *pc, struct buf *out, struct errmsg *em)
     mp_doc_int(&w, &d, "voters", r.status.voters);
     mp_doc_int(&w, &d, "voters_in_contact", r.status.seen);
     put_admin(&r, pc, &d);
+    const int64_t login_nodes = login_node_count(state_db(pc->a), true);
+    mp_doc_int(&w, &d, "login_nodes", login_nodes < 0 ? 0 : login_nodes);
     mp_doc_key(&w, &d, "nodes");
     int rc = put_nodes(&r, wanted, em);
     mp_doc_key(&w, &d, "roles");

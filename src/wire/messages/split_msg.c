@@ -98,6 +98,19 @@ uint32_t split_report_nodes(const struct split_report *r,
     return r->nodes.count;
 }
 
+bool split_report_lists(const struct split_report *r, struct blob role)
+{
+    struct mp_reader in;
+    struct split_report_role item;
+    mp_reader_init(&in, r->roles.raw);
+    for (uint32_t i = 0; i < r->roles.count; i++) {
+        if (role_item(&in, &item) == 0 && blob_equal(item.role, role)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 uint64_t split_report_holders(const struct split_report *r, struct blob role)
 {
     struct mp_reader in;

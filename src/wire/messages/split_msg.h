@@ -80,6 +80,10 @@ int split_report_decode(struct blob body, struct split_report *ret);
 /* The nodes of a decoded report; returns how many. */
 uint32_t split_report_nodes(const struct split_report *r,
                             struct split_report_node out[SPLIT_NODES_MAX]);
+/* The field login_nodes of the API travels as this role, because release 0.1.0 refuses a report with a new field. */
+#define SPLIT_REPORT_LOGIN_ROLE "user-login"
+/* Whether a decoded report has an entry for the role, which may have no holders. */
+bool split_report_lists(const struct split_report *r, struct blob role);
 /* Holders of a role by a decoded report. */
 uint64_t split_report_holders(const struct split_report *r, struct blob role);
 

@@ -15,6 +15,7 @@ ANSWER(split, COL("NAME", "name", TEXT, "The name of the new cluster") COL("STAT
 ANSWER(split_report, KEYS(TEXT, "cluster_id cluster_name") KEYS(NUMBER, "epoch voters voters_in_contact")
        KEYS(DOCS, "nodes roles")
        KEYS(NUMBER, "config_version", "The version of the configuration that is in force for every node")
+       KEYS(NUMBER, "login_nodes", "The healthy nodes other than the seed that serve the HTTPS API or are a web ingress")
        KEYS(TEXT, "admin_name", "The authority that answered the request"))
 
 QUERY(split, list, splits, AUDITOR, "/v1/splits", "List open and completed cluster splits", .fields = {PAGE},
@@ -40,6 +41,7 @@ CHANGE(split, finish, SPLIT_FINISH, OWNER, "POST", "/v1/splits/{id}/finish", 200
     .fields = {
         ID("ID"),
         NEED("report", NULL, "The output of `rap split report`, in parts", .type = METHOD_STRS),
+        FLAG("drop_resources", "Proceed even if resources lose their last node"),
         NEED("signature", NULL, "The root key's signature of the end of the split, in hex")})
 
 CHANGE(split, cancel, SPLIT_CANCEL, OWNER, "POST", "/v1/splits/{id}/cancel", 200,

@@ -108,7 +108,9 @@ const struct cli_cmd cli_cluster_commands[] = {
     {"join", NULL, "[TOKEN]", "Join this host to a cluster with a join token",
      "Prints the fingerprint of this host's key for the administrator who approves the request, and waits for the "
      "approval. The option --timeout limits the wait, and running the command again resumes it. After the approval, "
-     "the command starts the service as `rap init` does.",
+     "the command starts the service as `rap init` does.\n\n"
+     "To join a further cluster, add --instance NAME. The instance gets its own Unix user, data directory, UDP port "
+     "and service.",
      CLI_OFFLINE | CLI_NO_WAIT | CLI_ROLES, cli_run_join,
      {{"token-file", "F|-", "File with the token (default: standard input)", false, false},
       {"listen", "IP:PORT", "UDP address to listen on (default: 0.0.0.0:7400)", false, false},
@@ -136,8 +138,8 @@ const struct cli_cmd cli_cluster_commands[] = {
       {"webhook-key", "F", "File with the key that signs the webhook request", false, false}}},
 
     {"cluster", "memberships", "[DIR]", "List the clusters that this host is a member of",
-     "Each membership has its own data directory. The command examines --data-dir and the subdirectories of DIR. The "
-     "default for DIR is /var/lib/rap.",
+     "Each membership has its own data directory. The command examines --data-dir and the subdirectories of DIR. "
+     "Without DIR, it examines those of /var/lib/rap, and all instances.",
      CLI_OFFLINE | CLI_TABLE, cli_run_cluster_memberships, {{0}}},
 
     {"authority", "add", "N", NULL,
@@ -235,9 +237,11 @@ const struct cli_cmd cli_cluster_commands[] = {
     {"split", "finish", "NAME", NULL,
      "The command fails and lists the gaps until the new cluster is ready. The leaving nodes must be healthy there and "
      "hold their signed configurations, and their roles must be covered. The new cluster also needs an authority other "
-     "than the seed, with a working admin API. With --dry-run, the command lists the gaps and changes nothing.",
+     "than the seed, with a working admin API. No resource of this cluster may lose its last node. With --dry-run, the "
+     "command lists the gaps and changes nothing.",
      CLI_MUTATES, cli_run_split_finish,
      {{"report", "F|-", "Readiness report of the new cluster, or `-` for standard input", true, false},
+      {"drop-resources", NULL, "Proceed even if resources of this cluster lose their last node", false, false},
       OWNER_DIR, PASSPHRASE}},
     {"split", "cancel", "NAME", NULL, NULL, CLI_MUTATES | CLI_FIELDS, cli_run_split_cancel, {OWNER_DIR, PASSPHRASE}},
 

@@ -196,6 +196,9 @@ static const char *config_path(struct cli *c)
 {
     const char *named = cli_get(c, "config");
     bool service = c->own_dir || (cli_get(c, "data-dir") == NULL && getenv("RAP_SERVICE") != NULL);
+    if (named == NULL && c->instance.name[0] != '\0') {
+        return c->instance.config;
+    }
     if (named != NULL || !file_exists(CLI_SERVICE_CONFIG)) {
         return named;
     }

@@ -264,6 +264,21 @@ static struct blob look_up(struct blob list, const char *wanted, int64_t *ret_vo
     return found;
 }
 
+/* This note must not keep a cluster without a quorum from reporting its own error. */
+static void note_lost_services(struct cli *c, struct blob authority)
+{
+    char id[UUID_TEXT_MAX];
+    struct buf path, node;
+    mp_find_str(authority, "node_id", id, sizeof id);
+    util_path(&path, "/v1/nodes/", id, "");
+    buf_init(&node, CLIENT_DOC_MAX);
+    if (client_once(c, "GET", buf_cstr(&path), blob_of(NULL, 0), NULL, 2000, &node) == 0) {
+        util_note_sole_provider(c, buf_blob(&node));
+    }
+    buf_fini(&node);
+    buf_fini(&path);
+}
+
 int cli_run_authority_remove(struct cli *c)
 {
     struct buf list, path;
@@ -280,6 +295,7 @@ int cli_run_authority_remove(struct cli *c)
         show_effect(c, item, voters, voters - (strcmp(status, "voter") == 0));
         cli_note(c, "the authority can no longer issue valid certificates; nodes that it enrolled "
                     "remain members");
+        note_lost_services(c, item);
     }
     buf_fini(&list);
     rc = cli_confirm(c, "Remove this authority?");

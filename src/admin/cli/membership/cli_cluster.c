@@ -173,6 +173,20 @@ static uint32_t look_under(struct cli *c, const char *base, const char *but, str
     return n;
 }
 
+struct instance_rows {
+    struct cli *c;
+    struct mp_writer *w;
+    uint32_t count;
+};
+
+static void put_instance(const struct instance *instance, void *data)
+{
+    struct instance_rows *rows = data;
+    if (rows->count < MEMBERSHIPS_MAX && strcmp(instance->data_dir, rows->c->data_dir) != 0) {
+        rows->count += put_membership(rows->c, instance->data_dir, rows->w);
+    }
+}
+
 int cli_run_cluster_memberships(struct cli *c)
 {
     static const struct out_col cols[] = {
@@ -196,6 +210,11 @@ int cli_run_cluster_memberships(struct cli *c)
     size_t at = mp_list_begin(&w);
     uint32_t n = put_membership(c, c->data_dir, &w);
     n += look_under(c, base, c->data_dir, &w);
+    if (c->operands[0] == NULL) {
+        struct instance_rows rows = {.c = c, .w = &w, .count = n};
+        instance_list(put_instance, &rows);
+        n = rows.count;
+    }
     mp_list_end(&w, at, n);
     mp_doc_str(&w, &d, "next_cursor", NULL);
     mp_doc_end(&w, &d);

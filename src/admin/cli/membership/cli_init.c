@@ -1,6 +1,7 @@
 /* init, version: what works on this host itself. */
 #include "admin/cli/cli_util.h"
 #include "admin/cli/cli_yaml.h"
+#include "admin/cli/membership/cli_instance.h"
 
 #include "base/net/addr.h"
 #include "package/build.h"
@@ -43,6 +44,14 @@ static void say_address(struct cli *c, const char *address)
 
 /* --- --api: the service reads it from its configuration file, another node gets it on its command line --- */
 
+/* NULL: the data directory belongs to no service. */
+static const char *service_config(const struct cli *c)
+{
+    return c->instance.name[0] != '\0' ? c->instance.config
+           : c->own_dir                ? CLI_SERVICE_CONFIG
+                                       : NULL;
+}
+
 /* Exit code. ret_write: the file does not say it yet. One that says something else is somebody's decision. */
 static int look_at_api(struct cli *c, const char *api, bool *ret_write)
 {
@@ -50,7 +59,8 @@ static int look_at_api(struct cli *c, const char *api, bool *ret_write)
     struct cli_yaml file = {.count = 0};
     struct addr at;
     int rc = CLI_OK;
-    *ret_write = api != NULL && c->own_dir;
+    const char *config = service_config(c);
+    *ret_write = api != NULL && config != NULL;
     if (api == NULL) {
         return CLI_OK;
     }
@@ -58,10 +68,10 @@ static int look_at_api(struct cli *c, const char *api, bool *ret_write)
         return cli_usage(c, "for example --api 192.0.2.11:7443",
                          "--api %.64s: not a numeric IP:PORT", api);
     }
-    if (!c->own_dir || !file_exists(CLI_SERVICE_CONFIG)) {
+    if (config == NULL || !file_exists(config)) {
         return CLI_OK;
     }
-    if (cli_yaml_read(CLI_SERVICE_CONFIG, cli_find("agent", "run"), &file, &em) != 0) {
+    if (cli_yaml_read(config, cli_find("agent", "run"), &file, &em) != 0) {
         rc = cli_usage(c, "fix that line of the configuration file, then run `rap init` again",
                        "%s", em.text);
     }
@@ -70,7 +80,7 @@ static int look_at_api(struct cli *c, const char *api, bool *ret_write)
             *ret_write = false;
             if (strcmp(file.given[i].value, api) != 0) {
                 rc = cli_usage(c, "omit --api, or change that line of the configuration file",
-                               CLI_SERVICE_CONFIG ":%u already sets api: %s", file.given[i].line,
+                               "%s:%u already sets api: %s", config, file.given[i].line,
                                file.given[i].value);
             }
         }
@@ -81,7 +91,7 @@ static int look_at_api(struct cli *c, const char *api, bool *ret_write)
 
 static int write_api(struct cli *c, const char *api)
 {
-    int fd = open(CLI_SERVICE_CONFIG, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0644);
+    int fd = open(service_config(c), O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0644);
     /* An empty line does no harm, and the file's last one may have no end. */
     bool written = fd >= 0 && dprintf(fd, "\napi: %s\n", api) > 0;
     if (fd >= 0) {
@@ -89,17 +99,16 @@ static int write_api(struct cli *c, const char *api)
     }
     return written
                ? CLI_OK
-               : cli_fail(
-                     c, -ERR_IO,
-                     "add the line `api: IP:PORT` to that file, then run `systemctl restart rap`",
-                     "the cluster was created, but " CLI_SERVICE_CONFIG " cannot be written");
+               : cli_fail(c, -ERR_IO,
+                          "add the line `api: IP:PORT` to that file, then restart the service",
+                          "the cluster was created, but %s cannot be written", service_config(c));
 }
 
 static char *start_command(struct cli *c)
 {
     const char *api = cli_get(c, "api");
     char *start = service_start_command(c->data_dir);
-    if (api == NULL || c->own_dir) {
+    if (api == NULL || service_config(c) != NULL) {
         return start;
     }
     char *whole = xasprintf("%s --api %s", start, api);
@@ -109,8 +118,10 @@ static char *start_command(struct cli *c)
 
 static void show_init(struct cli *c, const struct cli_init_result *r, bool runs)
 {
-    const char *option = c->own_dir ? "" : " --data-dir ", *dir = c->own_dir ? "" : c->data_dir;
-    const char *sudo = c->own_dir && getenv("SUDO_USER") != NULL ? "sudo " : "";
+    const bool further = c->instance.name[0] != '\0';
+    const char *option = further ? " --instance " : c->own_dir ? "" : " --data-dir ";
+    const char *dir = further ? c->instance.name : c->own_dir ? "" : c->data_dir;
+    const char *sudo = service_config(c) != NULL && getenv("SUDO_USER") != NULL ? "sudo " : "";
     char *next[] = {start_command(c), xasprintf("%srap status --check%s%s", sudo, option, dir),
                     xasprintf("%srap token create%s%s", sudo, option, dir)};
     const size_t first = runs ? 1 : 0;
@@ -154,6 +165,7 @@ int cli_run_init(struct cli *c)
     char name[TEXT_NAME_MAX + 1];
     bool writes;
     int rc = look_at_api(c, cli_get(c, "api"), &writes);
+    rc = rc != CLI_OK ? rc : cli_instance_prepare(c);
     rc = rc != CLI_OK ? rc : cli_new_passphrase(c, &passphrase);
     if (rc != CLI_OK) {
         return rc;

@@ -1,5 +1,6 @@
 #include "admin/cli/cli_util.h"
 
+#include "admin/cli/membership/cli_instance.h"
 #include "package/service.h"
 #include "wire/token.h"
 
@@ -96,6 +97,13 @@ static void show(struct cli *c, const struct join_say *s, const struct join_toke
         out_doc(c, doc);
     }
     util_body_fini(&b);
+    if (runs && c->instance.name[0] != '\0') {
+        cli_tell(c,
+                 "This host joined the cluster as instance %s, which starts at boot. Check it with "
+                 "`sudo rap status --instance %s`.",
+                 c->instance.name, c->instance.name);
+        return;
+    }
     char *start = service_start_command(c->data_dir);
     cli_tell(
         c,
@@ -180,8 +188,14 @@ int cli_run_join(struct cli *c)
     char name[TEXT_NAME_MAX + 1];
     size_t n = 0;
     bool pending = false;
+    const bool further = c->instance.name[0] != '\0';
+    char listen[CLI_LISTEN_MAX] = "0.0.0.0:7400";
 
     int rc = cli_read_token(c, &parsed);
+    rc = rc != CLI_OK ? rc : cli_instance_prepare(c);
+    if (rc == CLI_OK && further && cli_get(c, "listen") == NULL) {
+        rc = cli_instance_listen(c, listen);
+    }
     if (rc != CLI_OK) {
         return rc;
     }
@@ -196,7 +210,7 @@ int cli_run_join(struct cli *c)
         .data_dir = c->data_dir,
         .token = (const char *)token.data,
         .token_len = token.len,
-        .listen = cli_get(c, "listen") == NULL ? "0.0.0.0:7400" : cli_get(c, "listen"),
+        .listen = cli_get(c, "listen") == NULL ? listen : cli_get(c, "listen"),
         .advertise = cli_get(c, "advertise"),
         .name = util_node_name(c, name),
         .roles = n == 0 ? NULL : roles,
@@ -206,8 +220,8 @@ int cli_run_join(struct cli *c)
         .progress = on_progress,
         .data = &say,
     };
-    if (o.again && c->own_dir && c->ops->stop_service != NULL) {
-        (void)c->ops->stop_service(NULL); /* one that runs on is named by the join */
+    if (o.again && (c->own_dir || further) && c->ops->stop_service != NULL) {
+        (void)c->ops->stop_service(c->data_dir, NULL); /* one that runs on is named by the join */
     }
     int err = c->ops->join(&o, &pending, &node_id, &em);
     if (err != 0) {

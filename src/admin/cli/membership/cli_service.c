@@ -3,6 +3,7 @@
 
 #include "admin/ready.h"
 #include "base/clock.h"
+#include "package/service.h"
 
 #define READY_MS 20000
 
@@ -34,17 +35,21 @@ int cli_start_service(struct cli *c, bool *ret_runs)
 {
     struct errmsg em = ERRMSG_INIT;
     *ret_runs = false;
-    if (!c->own_dir || cli_get(c, "no-service") != NULL || c->ops->start_service == NULL) {
+    if ((!c->own_dir && c->instance.name[0] == '\0') || cli_get(c, "no-service") != NULL ||
+        c->ops->start_service == NULL) {
         return CLI_OK;
     }
-    int rc = c->ops->start_service(&em);
+    int rc = c->ops->start_service(c->data_dir, &em);
     if (rc == -ERR_NOT_FOUND) {
         return CLI_OK;
     }
     if (rc != 0) {
-        return cli_fail(c, rc,
-                        "find the cause with `journalctl -u rap`, then run `systemctl restart rap`",
-                        "%s", em.text);
+        char unit[SERVICE_UNIT_MAX], next[160];
+        service_unit(c->data_dir, unit);
+        (void)snprintf(next, sizeof next,
+                       "find the cause with `journalctl -u %s`, then run `systemctl restart %s`",
+                       unit, unit);
+        return cli_fail(c, rc, next, "%s", em.text);
     }
     *ret_runs = true;
     if (!wait_ready(c)) {

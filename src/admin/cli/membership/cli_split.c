@@ -279,6 +279,11 @@ static uint32_t report_roles(struct blob doc, struct buf *out)
         };
         msg_list_add(&split_report_role_desc, &row, out, &count);
     }
+    if (mp_find(doc, "login_nodes").len > 0) {
+        const struct split_report_role row = {.role = blob_str(SPLIT_REPORT_LOGIN_ROLE),
+                                              .holders = (uint64_t)mp_find_int(doc, "login_nodes")};
+        msg_list_add(&split_report_role_desc, &row, out, &count);
+    }
     return count;
 }
 
@@ -477,6 +482,9 @@ static int post_end(struct cli *c, struct blob split, const char *verb, struct b
             size_t left = report_text.len - at;
             mp_put_strn(&body.w, (const char *)report_text.data + at, left < PIECE ? left : PIECE);
         }
+    }
+    if (cli_get(c, "drop-resources") != NULL) {
+        mp_doc_bool(&body.w, &body.d, "drop_resources", true);
     }
     if (cli_get(c, "reason") != NULL) {
         mp_doc_str(&body.w, &body.d, "reason", cli_get(c, "reason"));

@@ -307,6 +307,13 @@ int cli_run_ssh_server_on(struct cli *c)
     struct server s;
     struct sshd_says now;
     struct errmsg em = ERRMSG_INIT;
+    struct instance instance;
+    if (instance_of_dir(c->data_dir, &instance)) {
+        return cli_fail(
+            c, -ERR_UNSUPPORTED, "use SSH keys or passwords for this cluster's users",
+            "instance %s cannot offer keyless SSH, which belongs to the host's first membership",
+            instance.name);
+    }
     int rc = find_server(c, true, &s);
     if (rc != CLI_OK) {
         return rc;

@@ -1,5 +1,6 @@
 /* What a split still waits for. */
 #include "authority/nouns/membership/cluster.h"
+#include "authority/nouns/membership/sole_provider.h"
 #include "authority/nouns/membership/split_gaps.h"
 #include "wire/node_msg.h"
 #include "pki/statement.h"
@@ -301,6 +302,35 @@ int split_gaps_find(struct db *db, const struct split *s, struct blob signed_rep
         rc = check_nodes(db, s, &nodes, g);
     }
     return rc != 0 ? rc : check_roles(db, s, &r, g);
+}
+
+static int check_resources(struct db *db, const struct split *s, struct split_gaps *g)
+{
+    int rc;
+    struct db_stmt *st = split_stranded_resources(db, s->id);
+    while ((rc = db_step(st)) == 1) {
+        add(g, "resource_stranded", db_col_text(st, "name"),
+            "only leaving nodes serve this resource; move it to another node, delete it, or pass "
+            "--drop-resources");
+    }
+    db_done(st);
+    return rc;
+}
+
+int split_gaps_find_stranded(struct db *db, const struct split *s, struct blob signed_report,
+                             bool drop_resources, struct split_gaps *g)
+{
+    struct split_report r;
+    uint8_t pin[PKI_HASH_BYTES];
+    const struct blob role = blob_str(SPLIT_REPORT_LOGIN_ROLE);
+    if (split_report_verify(signed_report, &r, pin, NULL) == 0 && split_report_lists(&r, role) &&
+        split_report_holders(&r, role) == 0 && login_node_count(db, false) != 0) {
+        add(g, "no_admin_ingress", "",
+            "users can log in to this cluster, but no node of %s other than the seed serves the "
+            "HTTPS API or is a web ingress; set `api` on another authority of that cluster",
+            s->name);
+    }
+    return drop_resources ? 0 : check_resources(db, s, g);
 }
 
 /* --- the start --- */
