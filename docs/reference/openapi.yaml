@@ -667,9 +667,10 @@ components:
       health and number of open sessions"}, people: {type: [array, 'null'], items: {type: object}, description: "The
       organization's users"}, grants: {type: [array, 'null'], items: {type: object}, description: "The organization's
       grants"}, sessions: {type: [array, 'null'], items: {type: object}, description: "The open sessions"},
-      entries: {type: [array, 'null'], items: {type: object}, description: "The number of entry and serving nodes, and
-      how many of them are healthy"}, events: {type: [array, 'null'], items: {type: object}, description: "The audit
-      events, newest first"}}}
+      entries: {type: [array, 'null'], items: {type: object}, description: "The organization's pools (kind pool) and
+      the addresses at which its users enter (kind entry)"}, networks: {type: [array, 'null'], items: {type: object},
+      description: "The organization's subnets and exit nodes"}, events: {type: [array, 'null'], items: {type: object},
+      description: "The audit events, newest first"}}}
     membership: {type: object, properties: {cluster_id: {type: [string, 'null']}, node_id: {type: [string, 'null']},
       node_name: {type: [string, 'null']}, membership_status: {type: [string, 'null']},
       group_id: {type: [string, 'null']}, joined_at: {type: [string, 'null'], format: date-time},
@@ -898,10 +899,12 @@ components:
       droppable: {type: [boolean, 'null']}, configured: {type: [boolean, 'null']}}}
     pool: {type: object, properties: {name: {type: [string, 'null']},
       member_names: {type: [array, 'null'], items: {type: string}}, organization_id: {type: [string, 'null']},
-      created_at: {type: [string, 'null'], format: date-time}, id: {type: [string, 'null']},
-      cluster_id: {type: [string, 'null']}, members: {type: [array, 'null'], items: {type: string}},
-      warnings: {type: [array, 'null'], items: {type: string}, description: "After a change of a subnet's routers, the
-      problems that keep joined sites apart"}}}
+      title: {type: [string, 'null'], description: "The name that the members of the organization see"},
+      targets: {type: [array, 'null'], items: {type: string}, description: "The address ranges of self-service
+      resources; empty if the pool is not delegated"}, created_at: {type: [string, 'null'], format: date-time},
+      id: {type: [string, 'null']}, cluster_id: {type: [string, 'null']},
+      members: {type: [array, 'null'], items: {type: string}}, warnings: {type: [array, 'null'], items: {type: string},
+      description: "After a change of a subnet's routers, the problems that keep joined sites apart"}}}
     route: {type: object, properties: {destination: {type: [string, 'null']}, next_hop: {type: [string, 'null']},
       direct: {type: [boolean, 'null'], description: "Whether the next hop is the destination"},
       metric_us: {type: [integer, 'null'], description: "The latency, plus penalties for loss, load and failures"},
@@ -921,7 +924,8 @@ components:
       credential_ref: {type: [string, 'null']}, local_allowed: {type: [boolean, 'null']},
       legacy_rdp_allowed: {type: [boolean, 'null']}, updated_at: {type: [string, 'null'], format: date-time},
       node_id: {type: [string, 'null'], description: "The serving node; if this and egress_pool_id are both null, no
-      node serves the resource"}, purpose: {type: [string, 'null'], description: "A one-line description"}}}
+      node serves the resource"}, self_service: {type: [boolean, 'null'], description: "An organization administrator
+      created the resource and can change it"}, purpose: {type: [string, 'null'], description: "A one-line description"}}}
     user: {type: object, properties: {login: {type: [string, 'null']}, status: {type: string},
       roles: {type: [array, 'null'], items: {type: string}}, factor: {type: [string, 'null'], description: "passkey,
       password, both separated by a comma, provider or service-account; null if the user has none"},
@@ -1118,9 +1122,10 @@ components:
       the order of evaluation, each with cidr, action, priority and qos_class"},
       warnings: {type: [array, 'null'], items: {type: string}, description: "For a single subnet, the problems that
       block traffic to or from a joined site"}, cluster_id: {type: [string, 'null']},
-      owner_node_id: {type: [string, 'null']}, peer: {type: [string, 'null']}, credential_ref: {type: [string, 'null']},
-      desired_state: {type: [string, 'null'], description: "enabled or disabled"}, token: {type: [integer, 'null'],
-      description: "The fencing token, which increases with each change of the active router"}}}
+      organization_id: {type: [string, 'null']}, owner_node_id: {type: [string, 'null']},
+      peer: {type: [string, 'null']}, credential_ref: {type: [string, 'null']}, desired_state: {type: [string, 'null'],
+      description: "enabled or disabled"}, token: {type: [integer, 'null'], description: "The fencing token, which
+      increases with each change of the active router"}}}
     vpn_route: {type: object, properties: {name: {type: [string, 'null']}, cidr: {type: [string, 'null']},
       action: {type: [string, 'null'], description: "reach, around or refuse"}, priority: {type: [integer, 'null']},
       qos_class: {type: [string, 'null']}, created_at: {type: [string, 'null'], format: date-time},
@@ -1326,8 +1331,8 @@ paths:
       silence (default: 8h)"}}}}}}, responses: {'200': {$ref: '#/components/responses/alert'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/audit:
-    get: {operationId: audit.list, tags: [audit], x-right: auditor, summary: "List the events of the audit log",
-      parameters: [{$ref: '#/components/parameters/limit'}, {$ref: '#/components/parameters/cursor'},
+    get: {operationId: audit.list, tags: [audit], x-right: organization_admin, summary: "List the events of the audit
+      log", parameters: [{$ref: '#/components/parameters/limit'}, {$ref: '#/components/parameters/cursor'},
       {name: q, in: query, schema: {type: string}, description: "Show only entries that contain these words; -word
       excludes a word"}, {name: actor, in: query, schema: {type: string}, description: "Show only events in which this
       user is the actor"}, {name: event_type, in: query, schema: {type: string}, description: "Show only events of
@@ -1952,6 +1957,15 @@ paths:
       parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/stale'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/pool'},
       default: {$ref: '#/components/responses/problem'}}}
+    patch: {operationId: pool.set, tags: [pool], x-right: cluster_admin, summary: "Delegate a pool to an organization,
+      or change its title", parameters: [{$ref: '#/components/parameters/id'},
+      {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
+      {$ref: '#/components/parameters/timeout'}], requestBody: {required: false,
+      content: {application/json: {schema: {type: object, additionalProperties: false, properties: {organization_id: {type: string,
+      description: "Organization that owns the pool"}, targets: {type: array, items: {type: string}, description: "Address
+      range that self-service resources may connect to, or none to end the delegation"}, title: {type: string,
+      description: "Name that the members of the organization see, or none"}}}}}},
+      responses: {'200': {$ref: '#/components/responses/pool'}, default: {$ref: '#/components/responses/problem'}}}
     delete: {operationId: pool.delete, tags: [pool], x-right: cluster_admin, summary: "Delete a pool",
       parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/idempotency_key'},
       {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
@@ -1999,8 +2013,8 @@ paths:
       excludes a word"}, {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/resource_page'},
       default: {$ref: '#/components/responses/problem'}}}
-    post: {operationId: resource.create, tags: [resource], x-right: cluster_admin, summary: "Publish a service through
-      a node or pool", parameters: [{$ref: '#/components/parameters/idempotency_key'},
+    post: {operationId: resource.create, tags: [resource], x-right: organization_admin, summary: "Publish a service
+      through a node or pool", parameters: [{$ref: '#/components/parameters/idempotency_key'},
       {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
       requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
       required: [name, protocol], properties: {name: {type: string}, organization_id: {type: string, description: "Organization
@@ -2018,7 +2032,7 @@ paths:
       parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/stale'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/resource'},
       default: {$ref: '#/components/responses/problem'}}}
-    patch: {operationId: resource.set, tags: [resource], x-right: cluster_admin, summary: "Change a resource's
+    patch: {operationId: resource.set, tags: [resource], x-right: organization_admin, summary: "Change a resource's
       protocol, serving node, target or secret", parameters: [{$ref: '#/components/parameters/id'},
       {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
       {$ref: '#/components/parameters/timeout'}], requestBody: {required: false,
@@ -2031,13 +2045,13 @@ paths:
       legacy_rdp_allowed: {type: boolean, description: "Allow browsers to log in to an RDP server without TLS, which
       can expose the password"}}}}}}, responses: {'200': {$ref: '#/components/responses/resource'},
       default: {$ref: '#/components/responses/problem'}}}
-    delete: {operationId: resource.delete, tags: [resource], x-right: cluster_admin, summary: "Delete a resource and
-      its grants", parameters: [{$ref: '#/components/parameters/id'},
+    delete: {operationId: resource.delete, tags: [resource], x-right: organization_admin, summary: "Delete a resource
+      and its grants", parameters: [{$ref: '#/components/parameters/id'},
       {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/resource'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/resources/{id}/purpose:
-    post: {operationId: resource.describe, tags: [resource], x-right: cluster_admin, summary: "Set the one-line
+    post: {operationId: resource.describe, tags: [resource], x-right: organization_admin, summary: "Set the one-line
       description that users see for a resource", parameters: [{$ref: '#/components/parameters/id'},
       {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
       {$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
@@ -2647,10 +2661,10 @@ paths:
       responses: {'200': {$ref: '#/components/responses/workspace_report'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/vpn-connections:
-    get: {operationId: vpn.list, tags: [vpn], x-right: auditor, summary: "List subnets and exit nodes with their
-      active routers", parameters: [{$ref: '#/components/parameters/limit'}, {$ref: '#/components/parameters/cursor'},
-      {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
-      responses: {'200': {$ref: '#/components/responses/vpn_page'},
+    get: {operationId: vpn.list, tags: [vpn], x-right: organization_admin, summary: "List subnets and exit nodes with
+      their active routers", parameters: [{$ref: '#/components/parameters/limit'},
+      {$ref: '#/components/parameters/cursor'}, {$ref: '#/components/parameters/stale'},
+      {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/vpn_page'},
       default: {$ref: '#/components/responses/problem'}}}
     post: {operationId: vpn.create, tags: [vpn], x-right: cluster_admin, summary: "Publish a subnet or an exit node",
       parameters: [{$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
@@ -2667,10 +2681,10 @@ paths:
       credential_ref: {type: string, description: "The WireGuard private key on the nodes: file:NAME or exec:NAME"},
       dns_servers: {type: array, items: {type: string}, description: "DNS server in the subnet (at most 3)"},
       dns_domains: {type: array, items: {type: string}, description: "Domain that clients resolve with those servers
-      (at most 8)"}}}}}}, responses: {'201': {$ref: '#/components/responses/vpn'},
-      default: {$ref: '#/components/responses/problem'}}}
+      (at most 8)"}, organization_id: {type: string, description: "Organization that owns the subnet (default: none)"}}}}}},
+      responses: {'201': {$ref: '#/components/responses/vpn'}, default: {$ref: '#/components/responses/problem'}}}
   /v1/vpn-connections/{id}:
-    get: {operationId: vpn.show, tags: [vpn], x-right: auditor, summary: "Show a subnet and its state",
+    get: {operationId: vpn.show, tags: [vpn], x-right: organization_admin, summary: "Show a subnet and its state",
       parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/stale'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/vpn'},
       default: {$ref: '#/components/responses/problem'}}}

@@ -23,3 +23,6 @@ ALTER TABLE rap.vpn_connections ADD COLUMN "dns_domains" text;
 ALTER TABLE rap.releases ADD COLUMN "component" text;
 ALTER TABLE rap.releases ADD COLUMN "component_number" bigint;
 ALTER TABLE rap.clusters ADD COLUMN "workload_policy" text;
+ALTER TABLE rap.egress_pools ADD COLUMN "targets" text;
+ALTER TABLE rap.egress_pools ADD COLUMN "title" text;
+ALTER TABLE rap.organization_resources ADD COLUMN "self_service" bigint;

@@ -43,3 +43,8 @@ ALTER TABLE vpn_connections ADD COLUMN dns_domains TEXT;
 ALTER TABLE releases ADD COLUMN component TEXT;
 ALTER TABLE releases ADD COLUMN component_number INTEGER;
 ALTER TABLE clusters ADD COLUMN workload_policy TEXT;
+
+-- Delegated pools. The self-service resources behind a pool connect only to its address ranges, which spaces separate.
+ALTER TABLE egress_pools ADD COLUMN targets TEXT; -- NULL: the pool is not delegated
+ALTER TABLE egress_pools ADD COLUMN title TEXT;
+ALTER TABLE organization_resources ADD COLUMN self_service INTEGER; -- 1: an organization administrator created the resource

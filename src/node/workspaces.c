@@ -247,7 +247,7 @@ static int find_lease(struct node *n, struct blob args, struct config_lease *ret
     if (cfg != NULL && uuid_parse(text, &id) == 0) {
         config_iter_init(&it, cfg->body.leases);
         while (config_next(&it, &config_lease_desc, ret) == 1) {
-            if (uuid_equal(&ret->lease_id, &id) && ret->serves) {
+            if (uuid_equal(&ret->lease_id, &id) && config_lease_is_served(ret)) {
                 return 0;
             }
         }

@@ -69,6 +69,8 @@
 #define SELECTOR_REF_MAX 64       /* a node id, a role, a region, an organization */
 #define INTENTS_MAX 256           /* of a cluster */
 #define POOLS_MAX 64
+#define POOL_TARGETS_MAX_BYTES 320 /* the address ranges of a delegated pool, as one text */
+#define POOL_TITLE_MAX_BYTES 100
 #define POOL_MEMBERS_MAX 64
 #define ORGANIZATION_MAX_BYTES 64
 #define RESOURCES_MAX 1024        /* of a cluster */
@@ -83,6 +85,7 @@
 #define GRANTS_MAX 20000         /* of a cluster */
 /* Quotas of one organization. */
 #define ORGANIZATION_USERS_MAX 1000
+#define ORGANIZATION_RESOURCES_MAX 100
 #define ORGANIZATION_GRANTS_MAX 2000
 #define ORGANIZATION_CODES_MAX 2000
 #define ORGANIZATION_REVOKED_DEVICES_MAX 2000

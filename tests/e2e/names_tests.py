@@ -8,10 +8,11 @@ import subprocess
 import sys
 
 from access_tests import CUT_S, offer
+from api_tests import Laptop
 from computer_tests import Computer, served
 from lib import expect, free_port, in_parallel, need_root, parse_json, wait_until
 from pg import ADMIN, Postgres, binary
-from services import Web, spawn, talk
+from services import Echo, Web, spawn, talk
 
 # As the package leaves a computer: the word in nsswitch.conf, the module beside the C library, the program on its path.
 INSTALLED = """
@@ -108,6 +109,21 @@ def test_names_follow_what_is_granted(env):
     expect(list(ana.names()) == ["web1.rap"], "as the list says")
     c.a1.ok("user", "disable", "ana", "--yes")
     wait_until(lambda: "is disabled" in ana.rap("names").err, "the list to name the cause", CUT_S)
+
+
+def test_a_self_service_resource_takes_over_no_service_name(env):
+    """db.acme.rap can mean the platform's resource db.acme, or the resource db of acme."""
+    port = free_port()
+    a1, echo = env.cluster(authorities=1, nodes=0, run_args=("--api", f"127.0.0.1:{port}")).a1, Echo(env)
+    a1.ok("pool", "create", "office")
+    a1.ok("pool", "set", "office", "--org", "acme", "--targets", "10.1.0.0/16")
+    boss = Laptop(env, name="boss").log_in(a1, f"127.0.0.1:{port}", "boss", "--role", "organization_admin", "--organization", "acme")
+    boss.ok("resource", "create", "db", "--pool", "office", "--protocol", "tcp", "--target", "10.1.4.7:5432")
+    offer(a1, "db.acme", a1, echo.target)
+    ana = Installed(env).log_in(a1, port, "ana", "db.acme", "acme/db")
+    expect(ana.address("db.acme.rap") != "" and ana.address("db.rap") != "", "both names resolve")
+    names = ana.names()
+    expect(names["db.acme.rap"].startswith(ana.address("db.acme.rap") + ":"), "the name means the platform's resource", names)
 
 
 def test_a_program_that_asks_for_a_name_hears_of_no_child(env):

@@ -65,7 +65,8 @@ def test_people_of_an_organization_are_told_no_identifier_that_is_not_theirs(env
         expect(status == 200 and [r["name"] for r in panel["resources"]] == ["db-acme"] and panel["resources"][0]["works"], "its services", panel)
         expect({"user-acme", "user-both"} <= {p["login"] for p in panel["people"]}, "its people", panel["people"])
         expect([s["login"] for s in panel["sessions"]] == ["user-acme"] and panel["events"] != [], "who uses them now, and what happened", panel)
-        expect([(e["name"], e["nodes"], e["ready"]) for e in panel["entries"]] == [("pool-acme", 1, 1)], "where they come in", panel["entries"])
+        expect([(e["name"], e["works"], e["nodes"], e["ready"]) for e in panel["entries"]] == [("pool-acme", True, None, None)],
+               "its pools, without node counts", panel["entries"])
         expect(person.ask("GET", "/v1/organizations/rival/panel")[0] == 404, "another one is not there")
     expect(len(shown["organization_admin"]) > len(shown["organization_user"]) > 2, "they are answered", shown)
     session, = items(a1.cli("session", "list"))[:1]

@@ -41,7 +41,8 @@ SAID = {"read_only": False, "seq": 1, "signature": "00" * 64, "capability": "rel
 # More than a method needs, so that it is about something.
 MORE = {"cluster.update": {"region": "here"}, "group.move": {"name": "there"}, "organization.set": {"name": "New"},
         "node.mesh": {"trust": 50}, "mesh.set": {"synthetic": True}, "qos.set": {"priority": 5},
-        "resource.set": {"protocol": "ssh"}, "resource.create": {"node": "a1"}, "release.trust": {"keys": "00"},
+        "resource.set": {"protocol": "ssh"}, "resource.create": {"target_ref": "10.1.4.7:22"}, "pool.set": {"title": "New"},
+        "release.trust": {"keys": "00"},
         "vpn.route": {"action": "refuse"}, "vpn.set": {"dns_servers": ["none"]}}
 # Almost what another organization calls its own: the answer does not say what may have been meant.
 MISTYPED = {"organizations": "riva", "users": "user-riva", "resources": "db-riva", "egress-pools": "pool-riva",
@@ -94,6 +95,8 @@ class Things:
             there = [] if organization is None else ["--org", organization]
             mark = organization or NOBODYS
             self.put("egress-pools", place, admin.ok("pool", "create", f"pool-{mark}", *there))
+            if there:
+                admin.ok("pool", "set", f"pool-{mark}", "--targets", "10.1.0.0/16")
             self.put("route-intents", place, admin.ok("intent", "create", f"way-{mark}", "--policy", "avoid", "--via",
                                                       "region:far", *there))
             self.put("resources", place, admin.ok(
@@ -134,6 +137,8 @@ class Things:
             target = re.sub(r"\{\w+\}", thing, target)
         body = m.values(m.body) | MORE.get(m.name, {}) if m.name != "grant.create" else {
             "user": self.of["users"][place], "resource": self.of["resources"][place]}
+        if m.name == "resource.create":
+            body["pool"] = self.of["egress-pools"][place]
         if m.in_organization and organization is not None:
             body["organization_id"] = organization
         if m.noun == "users" and ("role" in body or m.name == "user.create"):

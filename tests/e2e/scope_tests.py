@@ -2,9 +2,13 @@
 
 import os
 import re
+import types
 import uuid
 
-from lib import expect, need_root, wait_until
+from access_tests import offer
+from computer_tests import Computer
+from lib import expect, free_port, need_root, wait_until
+from services import Echo, talk
 from workload_tests import end_all
 
 # All that people can make of a node, beside an authority. The last ones learn the ids of nodes that come to them, of any organization.
@@ -100,6 +104,32 @@ def test_a_node_holds_nothing_of_another_organization_whatever_its_role(env):
         seen = found(c.n1, marks["rival"] | ({} if role in FORWARDS else its_node))
         expect(seen == {}, f"nothing of rival is at {role}", seen)
         c.a1.ok("role", "unassign", "n1", role, "--yes")
+
+
+def test_a_tenants_laptop_holds_nothing_of_a_rivals_relay_and_entry_node(env):
+    """The same search on a client device. One entry node serves both organizations, and the rival's name sorts first."""
+    need_root()
+    port, rival = free_port(), "aaa-rival"
+    c = env.cluster(authorities=1, nodes=0, run_args=("--api", f"127.0.0.1:{port}"))
+    theirs, shared = c.enroll("theirs"), c.enroll("shared")
+    c.a1.ok("mesh", "set", "--overlay", "on", "--yes")
+    for node, role, org in ((theirs, "relay-node", rival), (theirs, "entry-node", rival), (shared, "entry-node", rival), (shared, "entry-node", "acme")):
+        c.a1.ok("role", "assign", node.name, role, "--org", org, "--yes")
+    offer(c.a1, "echo", c.a1, Echo(env).target, "tcp", "--org", "acme")
+    code = c.a1.ok("user", "create", "ana", "--role", "organization_user", "--organization", "acme", "--grant", "echo")["code"]
+    laptop = Computer(env)
+    client = types.SimpleNamespace(dir=laptop.home)
+    laptop.environ |= {"LD_PRELOAD": os.path.join(os.path.dirname(env.rap), "tests", "libheard.so"), "RAP_HEARD": heard(client)}
+    laptop.ok("login", f"https://127.0.0.1:{port}", "--code", code)
+    expect(talk(laptop.start("connect", "echo", "--stdio")) == b"hello\n", "the client works")
+    client.process = types.SimpleNamespace(pid=laptop.nodes()[0])
+
+    def marks_of(node):
+        return {f"the id of {node.name}": uuid.UUID(node.id).bytes, f"the address of {node.name}": node.address.encode()}
+    expect(len(found(client, marks_of(shared))) == 2, "the client has its own entry node")
+    expect(any(shared.address.encode() in data for _, data in of_others(client)), "the search reads what the client was sent")
+    seen = found(client, marks_of(theirs) | {"the rival's name": rival.encode()})
+    expect(seen == {}, "nothing of the rival is on the laptop", seen)
 
 
 def manifest(env, org, node):

@@ -14,15 +14,17 @@ from access_tests import offer
 from browser import Browser, QuickKey
 from computer_tests import Computer
 from console_tests import Site
-from lib import expect, free_port, items, wait_until
+from lib import OK, expect, free_port, items, wait_until
 from rights_tests import MORE, NOT_THERE, OF_CLUSTER, all_methods
 from services import Echo, Person, Sshd, talk
 from terminal_tests import ask_for_shell, say
 
 OWN, RIVAL, PLATFORM = "acme", "zqrival", "zqplatform"
 UUID = re.compile(r"[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}")
-LISTS = ("organizations", "resources", "users", "devices", "grants", "leases", "sessions", "egress-pools", "route-intents")
+LISTS = ("organizations", "resources", "users", "devices", "grants", "leases", "sessions", "egress-pools", "route-intents", "vpn-connections")
 SUBJECTS = {"user": "users", "team": "teams", "node": "nodes", "group": "groups"}
+SERVERS = {"node": "nodes", "pool": "egress-pools"}
+NAMED_IN_BODY = {"grant.create": SUBJECTS | {"resource": "resources"}, "resource.create": SERVERS, "resource.set": SERVERS}
 
 
 class Tenant(Browser):
@@ -79,6 +81,7 @@ class World:
                 row = wait_until(lambda n=noun, o=owner: self.row_of(n, f"{o}-user"), f"{noun} of {owner}")
                 name = {"users": f"{owner}-user", "devices": f"{owner}-user/{self.host.name}", "grants": f"{owner}-user/{owner}-db"}
                 self.remember(noun, owner, name.get(noun), row["id"])
+        self.create_subnets(env)
         self.entangle()
 
     def remember(self, noun, owner, name, identifier):
@@ -100,6 +103,8 @@ class World:
                       "--protocol", "postgres", "--target", self.echo.target, *there)
         # Every node may use a pool of the platform, so that name is not secret on client devices.
         self.create("egress-pools", owner, "pool", f"{owner}-pool" if there else "public-pool", *there)
+        if there:
+            self.admin.ok("pool", "set", f"{owner}-pool", "--targets", "10.1.0.0/16", "--title", f"Office of {owner}")
         self.create("route-intents", owner, "intent", f"{owner}-intent", "--policy", "avoid", "--via", f"node:{self.host.name}",
                     *(there or ["--from", f"node:{self.host.name}"]))
         person = Person(env, f"{owner}-user", self.host).log_in(self.admin, f"{owner}-db")
@@ -107,6 +112,15 @@ class World:
             self.admin.ok("user", "role", "add", person.name, "organization_user", "--organization", owner)
         expect(talk(person.start("connect", f"{owner}-db", "--stdio")) == b"hello\n", f"{person.name} has a session")
         return person
+
+    def create_subnets(self, env):
+        """Every client knows the nodes of the platform's pools, so the authority routes the platform's subnet."""
+        if any(self.admin.cli("role", "assign", name, "vpn-connector", "--yes").rc != OK for name in ("a1", self.host.name)):
+            env.skip_part("subnets of tenants", "a subnet router needs CAP_NET_ADMIN")
+            return
+        self.create("vpn-connections", PLATFORM, "vpn", "public-pool-net", "--node", "a1", "--network", "10.20.0.0/16")
+        for owner, network in ((OWN, "10.21.0.0/16"), (RIVAL, "10.22.0.0/16")):
+            self.create("vpn-connections", owner, "vpn", f"{owner}-net", "--node", self.host.name, "--network", network, "--org", owner)
 
     def entangle(self):
         """Foreign objects refer to those of OWN, and the other way round."""
@@ -181,9 +195,9 @@ def call_every_method(world, tenant):
         # A method that the role may not call at all is refused before its arguments are read: one foreign object is enough.
         for reference in world.foreign(m.noun)[:1 if status == 403 else None] if "{" in m.path else ():
             problems += distinguishes(tenant, lambda value, m=m: request(m, value), reference)
-        for key, noun in (SUBJECTS | {"resource": "resources"}).items() if m.name == "grant.create" else ():
+        for key, noun in NAMED_IN_BODY.get(m.name, {}).items():
             for reference in world.foreign(noun):
-                problems += distinguishes(tenant, lambda value, m=m, key=key: request(m, "", **{key: value}), reference)
+                problems += distinguishes(tenant, lambda value, m=m, key=key: request(m, f"{OWN}-db", **{key: value}), reference)
     return problems
 
 
@@ -201,8 +215,8 @@ def test_no_api_answer_or_error_discloses_anything_outside_the_organization(env)
     boss, member = (world.tenant(env, role) for role in ("organization_admin", "organization_user"))
     problems = call_every_method(world, boss) + call_every_method(world, member)
 
-    rows = {noun: read_every_row(boss, noun) for noun in LISTS}
-    for noun in LISTS:
+    rows = {noun: read_every_row(boss, noun) for noun in LISTS if noun in world.ids}
+    for noun in rows:
         expect(world.ids[noun][OWN] in [row["id"] for row in rows[noun]], f"the tenant's own {noun} are listed", rows[noun])
         for marker in (RIVAL, PLATFORM, world.host.id):
             status, text = boss.call("GET", f"/v1/{noun}?q={marker}")
@@ -213,6 +227,13 @@ def test_no_api_answer_or_error_discloses_anything_outside_the_organization(env)
     expect({"user", "team"} <= {row["subject_kind"] for row in who if row["login"] == f"{OWN}-user"}, "own users are listed by every grant", who)
     if boss.call("POST", "/v1/grants", {"user": "both", "resource": "shared-name"})[0] != 201:
         problems.append(f"a name that another organization also uses does not resolve: {boss.transcript[-1]}")
+
+    wanted = {"pool": f"{OWN}-pool", "protocol": "tcp", "target_ref": "10.1.4.7:22"}
+    for name in (f"{RIVAL}-db", f"{PLATFORM}-db"):
+        expect(boss.call("POST", "/v1/resources?dry_run=true", wanted | {"name": name})[0] < 300, "a foreign name is not taken", boss.transcript[-1])
+    expect(boss.call("POST", "/v1/resources", wanted | {"name": "crm"})[0] == 201, "a self-service resource", boss.transcript[-1])
+    world.admin.ok("intent", "create", f"{PLATFORM}-guard", "--policy", "deny", "--from", f"org:{OWN}", "--to", f"resource:{OWN}/crm", "--yes")
+    expect(boss.call("DELETE", "/v1/resources/crm")[0] == 409, "a routing intent of the platform keeps the resource", boss.transcript[-1])
 
     # Real changes answer with the changed object, which a dry run does not.
     for noun, http, verb in (("sessions", "POST", "/end"), ("leases", "POST", "/revoke"), ("grants", "DELETE", ""),
@@ -226,6 +247,12 @@ def test_no_api_answer_or_error_discloses_anything_outside_the_organization(env)
     boss.call("POST", "/v1/users/both/roles/remove", {"role": "organization_user", "organization_id": OWN})
     boss.call("POST", f"/v1/users/{OWN}-user/remove")
     member.call("GET", f"/v1/organizations/{OWN}/panel")
+    events = json.loads(boss.call("GET", "/v1/audit?names=true&limit=500")[1])["items"]
+    expect({"resource_created", "grant_created", "access_opened", "user_disabled"} <= {e["event_type"] for e in events},
+           "the tenant's own events are listed", {e["event_type"] for e in events})
+    for query in (f"q={RIVAL}", f"q={PLATFORM}", f"q={world.host.id}", "actor=uid:0", f"subject_id={world.ids['resources'][RIVAL]}"):
+        if json.loads(boss.call("GET", f"/v1/audit?{query}")[1])["items"]:
+            problems.append(f"the audit filter {query} matches a hidden value")
 
     problems = boss.leaks(world.markers()) + member.leaks(world.markers()) + problems
     expect(not problems, f"{len(problems)} answers disclose something", *problems[:40])

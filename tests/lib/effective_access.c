@@ -20,6 +20,16 @@
 #define LIVE_DEVICES \
     " FROM admin_devices WHERE trust_state <> 'revoked' AND coalesce(expires_at > ?1, 1)" OF_ACTIVE_USER
 #define PLATFORM(detail) "SELECT NULL AS user_id, NULL AS organization, " detail " AS detail"
+#define RESOURCE_DETAIL                                                                        \
+    "r.name || ' is ' || r.protocol || ' at ' || coalesce(r.target_ref, '') || ' via ' || n.id" \
+    " || ' with ' || coalesce(r.credential_ref, '') || ' local ' || r.local_allowed"
+#define SERVED_RESOURCES                                                                       \
+    " FROM organization_resources r JOIN nodes n ON n.id = r.node_id OR n.id IN (SELECT node_id" \
+    " FROM egress_pool_members WHERE pool_id = r.egress_pool_id)"
+#define CONFINED                                                                               \
+    "(r.self_service IS 1 AND r.node_id IS NULL AND r.credential_ref IS NULL AND NOT"          \
+    " r.local_allowed AND r.egress_pool_id IN (SELECT id FROM egress_pools WHERE"              \
+    " organization_id = r.organization_id))"
 
 /* Each statement has the columns user_id, organization and detail. ?1, where it occurs, is the time. */
 static const struct {
@@ -114,13 +124,25 @@ static const struct {
                                                                " WHERE g.subject_kind = 'network'",
      0},
     {ACCESS_PLATFORM,
-     PLATFORM("r.name || ' is ' || r.protocol || ' at ' || coalesce(r.target_ref, '') || ' via "
-              "' ||"
-              " n.id || ' with ' || coalesce(r.credential_ref, '') || ' local ' || "
-              "r.local_allowed") " FROM organization_resources r JOIN nodes n ON n.id = "
-                                 "r.node_id OR n.id IN (SELECT node_id"
-                                 " FROM egress_pool_members WHERE pool_id = r.egress_pool_id)",
+     PLATFORM(RESOURCE_DETAIL) SERVED_RESOURCES
+     " WHERE NOT EXISTS (SELECT 1 FROM pragma_table_info('organization_resources') WHERE name = "
+     "'self_service')",
      0},
+    {ACCESS_PLATFORM, PLATFORM(RESOURCE_DETAIL) SERVED_RESOURCES " WHERE NOT " CONFINED, LEVEL_30},
+    {ACCESS_SELF_SERVICE,
+     "SELECT NULL AS user_id, r.organization_id AS organization, " RESOURCE_DETAIL
+     " AS detail" SERVED_RESOURCES " WHERE " CONFINED,
+     LEVEL_30},
+    {ACCESS_PLATFORM,
+     PLATFORM(
+         "organization_id || ' may publish in ' || value || ' behind ' || p.id") " FROM "
+                                                                                 "egress_pools p, "
+                                                                                 "json_each('[\"' "
+                                                                                 "|| "
+                                                                                 "replace(targets, "
+                                                                                 "' ', '\",\"') || "
+                                                                                 "'\"]')",
+     LEVEL_30},
     {ACCESS_PLATFORM,
      PLATFORM(
          "'member ' || node_id") " FROM cluster_memberships WHERE membership_status = 'active'",

@@ -13,8 +13,9 @@ enum access_kind {
     ACCESS_CREDENTIAL,  /* a device or a one-time code */
     ACCESS_FACTOR,      /* a factor or a linked provider account, which also logs in */
     ACCESS_NO_STEP_UP,  /* an administrator or a device is not asked for a factor */
-    ACCESS_PLATFORM,    /* hosts, targets, routes, software and policies */
-    ACCESS_ROOT,        /* authorities, roots and splits, which need the root key */
+    ACCESS_SELF_SERVICE, /* a resource that is confined to the address ranges of a pool of its organization */
+    ACCESS_PLATFORM, /* hosts, targets, routes, software and policies */
+    ACCESS_ROOT,     /* authorities, roots and splits, which need the root key */
 };
 
 struct access_fact {

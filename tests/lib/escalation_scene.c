@@ -61,6 +61,19 @@ static void create_resources(struct fsm_world *w)
     for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
         fsm_request_must(w, "resource.create", "", "{%s}", rows[i]);
     }
+    if (fsm_level(w->fsm) >= LEVEL_30) {
+        fsm_request_must(w, "pool.create", "", "{\"name\":\"branch\"}");
+        fsm_request_must(w, "pool.add", "branch", "{\"node\":\"web2\"}");
+        fsm_request_must(w, "pool.set", "branch",
+                         "{\"organization_id\":\"acme\",\"targets\":[\"10.0.0.0/24\"]}");
+        fsm_request_must(w, "resource.create", "",
+                         "{\"name\":\"ledger\",\"protocol\":\"postgres\",\"pool\":\"branch\","
+                         "\"organization_id\":\"acme\",\"target_ref\":\"10.0.0.9\","
+                         "\"credential_ref\":\"file:ledger\"}");
+        fsm_request_must(w, "resource.create", "",
+                         "{\"name\":\"files\",\"protocol\":\"ssh\",\"pool\":\"branch\","
+                         "\"organization_id\":\"acme\",\"target_ref\":\"10.0.0.9\"}");
+    }
     fsm_request_must(w, "organization.set", "empty", "{\"name\":\"Empty\"}");
 }
 

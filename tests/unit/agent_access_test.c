@@ -73,6 +73,45 @@ static void test_a_target_is_where_it_says_and_never_where_it_must_not(void **st
     }
 }
 
+static void test_a_self_service_target_must_resolve_into_the_ranges_of_its_pool(void **state)
+{
+    static const struct {
+        const char *ranges, *resolved;
+        bool allowed;
+    } cases[] = {
+        {"10.1.0.0/17 fd00:1::/48", "10.1.127.255:80", true},
+        {"10.1.0.0/17 fd00:1::/48", "10.1.128.0:80", false},
+        {"10.1.0.0/17 fd00:1::/48", "[fd00:1::7]:80", true},
+        {"10.1.0.0/17 fd00:1::/48", "[fd00:1:1::7]:80", false},
+        {"10.1.0.0/17", "[::ffff:10.1.0.7]:80", true},
+        {"10.1.0.0/17", "[a01::7]:80", false}, /* the same leading bits */
+        {"::/0", "[::ffff:10.1.0.7]:80", false},
+        {"0.0.0.0/0", "127.0.0.1:80", false},
+        {"0.0.0.0/0", "192.0.2.7:80", false}, /* the serving node */
+        {"0.0.0.0/0", "224.0.0.1:80", false},
+        {"", "10.1.0.7:80", false},
+        {"unknown", "10.1.0.7:80", false},
+    };
+    struct addr own;
+    (void)state;
+    assert_int_equal(addr_parse("192.0.2.7:1", &own, NULL), 0);
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        struct errmsg em = ERRMSG_INIT;
+        struct target t;
+        struct addr to;
+        const struct config_lease lease = {.target = blob_str("app.example"),
+                                           .protocol = blob_str("http"),
+                                           .local_allowed = true,
+                                           .serves_restricted = true,
+                                           .allowed_targets = blob_str(cases[i].ranges)};
+        assert_int_equal(target_parse(&lease, &t, &em), 0);
+        assert_int_equal(addr_parse(cases[i].resolved, &to, &em), 0);
+        if ((target_admits(&t, &to, &own, 1, &em) == 0) != cases[i].allowed) {
+            fail_msg("%s in \"%s\": %s", cases[i].resolved, cases[i].ranges, em.text);
+        }
+    }
+}
+
 static void test_a_code_is_the_same_however_it_is_typed(void **state)
 {
     (void)state;
@@ -162,6 +201,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_lease_overrides_the_serving_nodes_network),
         cmocka_unit_test(test_a_target_is_where_it_says_and_never_where_it_must_not),
+        cmocka_unit_test(test_a_self_service_target_must_resolve_into_the_ranges_of_its_pool),
         cmocka_unit_test(test_a_code_is_the_same_however_it_is_typed),
         cmocka_unit_test(test_one_person_leaves_room_for_others),
         cmocka_unit_test(test_the_kernels_table_says_whose_a_connection_is),

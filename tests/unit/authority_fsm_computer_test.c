@@ -1,5 +1,7 @@
 /* Computers of people: who logged in somewhere has a node there, for themselves alone, and as long as the device lasts. */
 #include "authority/nouns/trust/trust.h"
+#include "authority/state/fsm_cut.h"
+#include "lib/fsm_request.h"
 #include "lib/fsm_people.h"
 
 #include "base/text.h"
@@ -328,9 +330,58 @@ static void test_a_client_node_does_not_inherit_the_intents_of_a_host(void **sta
     pki_key_free(ana.key);
 }
 
+/* The organizations of the entry nodes in the node's own part of its configuration. */
+static void expect_entry_nodes(struct fsm_world *w, const struct uuid *node, const char *expected)
+{
+    struct cut c;
+    struct mp_reader r;
+    struct buf seen;
+    cut_init(&c);
+    buf_init(&seen, 256);
+    assert_int_equal(cut_node(fsm_db(w->fsm), fsm_level(w->fsm), node, &c), 0);
+    mp_reader_init(&r, c.body.organization_relays.raw);
+    for (uint32_t i = 0; i < c.body.organization_relays.count; i++) {
+        struct config_relay relay;
+        assert_int_equal(
+            msg_decode(&config_relay_desc, MSG_STRICT, mp_get_bin(&r, SIZE_MAX), &relay), 0);
+        buf_add(&seen, relay.organization_id.data, relay.organization_id.len);
+    }
+    assert_string_equal(buf_cstr(&seen), expected);
+    buf_fini(&seen);
+    cut_fini(&c);
+}
+
+static void test_a_client_receives_only_the_entry_nodes_of_its_organizations(void **state)
+{
+    static const char version[] = "SELECT config_index FROM nodes WHERE name = 'ana-laptop'";
+    struct fsm_world *w = *state;
+    struct admin ana;
+    admin_make(w, 1, "ana", "organization_user", "globex", &ana);
+    const struct uuid laptop = make_computer(w, &ana, 2, "ana-laptop");
+    (void)fsm_make_node(w, 3, "shared");
+    fsm_request_must(w, "role.assign", "",
+                     "{\"node\":\"shared\",\"role\":\"entry-node\",\"organization_id\":\"acme\"}");
+    expect_entry_nodes(w, &laptop, "");
+
+    int64_t before = fsm_count(w, version);
+    fsm_request_must(
+        w, "role.assign", "",
+        "{\"node\":\"shared\",\"role\":\"entry-node\",\"organization_id\":\"globex\"}");
+    expect_entry_nodes(w, &laptop, "globex");
+    assert_true(fsm_count(w, version) > before);
+
+    before = fsm_count(w, version);
+    fsm_request_must(w, "user.role_remove", "ana",
+                     "{\"role\":\"organization_user\",\"organization_id\":\"globex\"}");
+    expect_entry_nodes(w, &laptop, "");
+    assert_true(fsm_count(w, version) > before);
+    pki_key_free(ana.key);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        FSM_TEST_RAISED(test_a_client_receives_only_the_entry_nodes_of_its_organizations),
         FSM_TEST_RAISED(test_a_device_brings_its_computer_in_and_it_serves_nobody),
         FSM_TEST_RAISED(test_it_ends_with_its_device_and_with_its_person),
         FSM_TEST_RAISED(test_what_an_administrator_disabled_stays_so_when_its_person_is_back),

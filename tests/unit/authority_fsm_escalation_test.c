@@ -117,6 +117,7 @@ static bool tenant_admin_may_give(struct episode *e, const struct access_fact *f
         case ACCESS_ROLE:
             return within && member;
         case ACCESS_APPROVED:
+        case ACCESS_SELF_SERVICE:
             return within;
         case ACCESS_CREDENTIAL:
             return within && !outsider;
@@ -202,6 +203,7 @@ static bool service_account_may_give(struct episode *e, const struct access_fact
         case ACCESS_RESOURCE:
         case ACCESS_SSH_ACCOUNT:
         case ACCESS_APPROVED:
+        case ACCESS_SELF_SERVICE:
         case ACCESS_PLATFORM:
             return true;
         case ACCESS_ROOT:

@@ -11,7 +11,6 @@
 #include "lib/msg_catalog.h"
 
 #include <setjmp.h>
-#include <sqlite3.h>
 #include <cmocka.h>
 
 #define HEX64 "00112233445566778899aabbccddeeff00112233445566778899aabbccddeeff"
@@ -101,6 +100,8 @@ static const struct row {
     {"qos.set", "bulk", "{\"rate\":100,\"life\":\"1s\",\"droppable\":false}", "", ""},
     {"qos.reset", "bulk", "", "", ""},
     {"pool.create", "", "{\"name\":\"entries\",\"organization_id\":\"acme\"}", "", "pool_id"},
+    {"pool.set", "exits",
+     "{\"organization_id\":\"acme\",\"targets\":[\"10.1.0.0/16\"],\"title\":\"Office\"}", "", ""},
     {"pool.delete", "exits", "", "", ""},
     {"pool.add", "exits", "{\"node\":\"web1\"}", "", ""},
     {"pool.remove", "exits", "{\"node\":\"web1\"}", "", ""},
@@ -266,11 +267,7 @@ struct people_world {
 
 static void run_sql(struct fsm_world *w, const char *sql)
 {
-    char *why = NULL;
-    if (sqlite3_exec(sqlite3_db_handle(db_stmt_handle(db_prepare(fsm_db(w->fsm), "SELECT 1"))), sql,
-                     NULL, NULL, &why) != SQLITE_OK) {
-        fail_msg("%s: %s", sql, why);
-    }
+    assert_int_equal(db_exec(fsm_db(w->fsm), sql, &ERRMSG_INIT), 0);
 }
 
 static void make_things(struct people_world *p)

@@ -16,6 +16,9 @@ export function whoDid(e: AuditEvent): string {
   if (e.actor_kind === "system") {
     return "the cluster";
   }
+  if (e.actor_id == null && e.hash == null) { // An organization's audit log names no actor outside the organization.
+    return "the platform";
+  }
   const person = id === "uid:0" ? "root" : id === "init" ? "rap init" : id.replace("uid:", "uid ");
   return e.actor_host == null ? person : `${person} on ${e.actor_host}`;
 }
@@ -77,6 +80,7 @@ const SAYS: Record<string, Says> = {
   device_revoked: (s) => `revoked the device ${s}`,
   device_signed_in: phrase("signed in"),
   divergence_reported: phrase("reported the divergent writes of a fenced authority"),
+  egress_pool_changed: phrase("changed a pool"),
   egress_pool_created: phrase("created a pool"),
   egress_pool_deleted: phrase("deleted a pool"),
   egress_pool_node_added: phrase("added a node to a pool"),

@@ -98,15 +98,17 @@ export type Grant = Sure<Schemas["grant"], "id" | "subject_name" | "subject_kind
 export type User = Sure<Schemas["user"], "id" | "login" | "roles" | "resources" | "devices">;
 export type Device = Sure<Schemas["device"], "id" | "name" | "created_at">;
 export type Organization = Sure<Schemas["organization"], "id">;
+export type Pool = Sure<Schemas["pool"], "id" | "name">;
 export interface Panel {
   id: string;
   name: string;
-  resources: { name: string; protocol: string; purpose: string | null; works: boolean; open: number }[];
+  resources: { name: string; protocol: string; purpose: string | null; pool: string | null; self_service: boolean; works: boolean; open: number }[];
   people: { login: string; status: string; administers: boolean }[];
   grants: { name: string | null; team: boolean; resource_name: string; expires_at: string | null; hours: string | null; approval: boolean;
     record: string | null }[];
   sessions: { id: string; login: string | null; resource_name: string; opened_at: string; recorded: boolean }[];
-  entries: { name: string; kind: string; nodes: number; ready: number }[];
+  entries: { name: string; kind: string; title: string | null; address: string | null; works: boolean }[];
+  networks: { name: string; network: string; enabled: boolean; works: boolean }[];
   events: { created_at: string; event_type: string; actor: string | null; login: string | null; resource_name: string | null }[];
 }
 export type Team = Sure<Schemas["team"], "id" | "name" | "members_count" | "resources">;

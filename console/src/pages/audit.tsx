@@ -8,6 +8,7 @@ import { number, timeAs, word } from "../base/format";
 import { Command } from "../parts/command";
 import { Choice, Filters, Search } from "../parts/filters";
 import { Empty, Head, With } from "../parts/page";
+import { usePerson } from "../parts/signed_in";
 import { Table } from "../parts/table";
 
 const CATEGORIES: [string, string][] = [
@@ -28,6 +29,7 @@ export function Audit() {
 /** Older pages are asked for one after the other, and stay. */
 function Pages({ filters }: { filters: Record<string, string> }) {
   const [cursors, setCursors] = useState([""]);
+  const { can } = usePerson();
   const words = Object.entries(filters).filter(([, value]) => value !== "")
     .map(([name, value]) => ` --${name === "q" ? "search" : name} ${word(value)}`);
   return (
@@ -51,7 +53,7 @@ function Pages({ filters }: { filters: Record<string, string> }) {
           )}
         </With>
       ))}
-      <p class="foot">Verify the audit log: <Command text="rap audit verify" /></p>
+      {can.includes("audit.verify") && <p class="foot">Verify the audit log: <Command text="rap audit verify" /></p>}
     </>
   );
 }

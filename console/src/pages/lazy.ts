@@ -1,6 +1,7 @@
 /** The pages that are downloaded on first use, in one file (parts/lazy_page.tsx). */
 export { MeshPage } from "./mesh";
 export { Networks } from "./networks";
+export { OrganizationPage } from "./organization";
 export { Releases } from "./releases";
 export { SingleSignOn } from "./sso";
 export { Tokens } from "./tokens";

@@ -15,6 +15,7 @@ export const Networks = () => (
   <With reads={{ networks: reads.networks }}>
     {({ networks: { items } }) => {
       const still = items.filter((n) => n.state !== "running");
+      const routers = items.some((n) => n.node_names != null); // An organization administrator sees no nodes.
       return (
         <>
           <Head title="Subnets" command="rap vpn list">
@@ -23,17 +24,19 @@ export const Networks = () => (
               : `No active router for ${named(still.map((n) => n.name), "subnet")}.`}
           </Head>
           <Table label="Subnets" rows={[...still, ...items.filter((n) => n.state === "running")]} id={(n) => n.id}
-            to={(n) => href("resources", n.name)} empty={<NoNetwork />} columns={[
+            to={(n) => href("resources", n.organization_id == null ? n.name : `${n.organization_id}/${n.name}`)} empty={<NoNetwork />} columns={[
               { name: "Name", cell: (n) => n.name, under: (n) => `${n.network}${n.owner_name == null ? "" : ` via ${n.owner_name}`}` },
               { name: "Address range", cell: (n) => (n.real_network == null ? n.network : `${n.real_network} as ${n.network}`) + (n.nat === "off" ? ", without NAT" : ""), wide: true },
               { name: "Split DNS", cell: (n) => n.dns_domains?.length ? `${list(n.dns_domains)} at ${list(n.dns_servers ?? [])}` : "off", wide: true },
-              { name: "Active router", cell: (n) => n.owner_name ?? "none", wide: true },
+              ...(routers ? [{ name: "Active router", cell: (n: Network) => n.owner_name ?? "none", wide: true as const }] : []),
               { name: "Status", cell: (n) => <>
                 {n.state !== "disabled" && <State of={n.state === "running" ? "healthy" : "stale"} />}{" "}
                 {n.state !== "running" && <span class="note">{n.detail ?? n.state}</span>}
               </> },
-              { name: "Standby routers", cell: (n) => list(next(n)) || "none", wide: true },
-              { name: "Last change", cell: (n) => <>{CAUSES[n.cause ?? ""] ?? n.cause} {n.owned_at != null && <Ago at={n.owned_at} />}</>, wide: true },
+              ...(routers ? [
+                { name: "Standby routers", cell: (n: Network) => list(next(n)) || "none", wide: true as const },
+                { name: "Last change", cell: (n: Network) => <>{CAUSES[n.cause ?? ""] ?? n.cause} {n.owned_at != null && <Ago at={n.owned_at} />}</>, wide: true as const },
+              ] : []),
             ]} />
         </>
       );

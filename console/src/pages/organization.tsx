@@ -1,10 +1,10 @@
 /** An organization as its own people see it: does everything work, who uses it, what happened? The server tells of no host. */
-import { endSessionOf } from "../api/acts";
+import { deleteResource, endSessionOf } from "../api/acts";
 import { optional, reads } from "../api/reads";
 import { saysOf } from "../api/says";
-import type { Panel } from "../api/types";
+import type { Panel, Pool } from "../api/types";
 import { filter, here } from "../base/address";
-import { count, duration, named, until } from "../base/format";
+import { count, duration, list, named, until } from "../base/format";
 import { Ago } from "../parts/ago";
 import { ActButton } from "../parts/deciding";
 import { Choice, Filters } from "../parts/filters";
@@ -12,6 +12,7 @@ import { Empty, Head, Section, With } from "../parts/page";
 import { usePerson } from "../parts/signed_in";
 import { State } from "../parts/state";
 import { Table } from "../parts/table";
+import { NewResource } from "./organization_resource";
 
 /** organization_admin@acme -> acme */
 const theirs = (roles: string[]): string[] => [...new Set(roles.map((r) => r.split("@")[1]).filter((o) => o !== undefined))];
@@ -30,13 +31,15 @@ export function OrganizationPage() {
 function One({ all }: { all: string[] }) {
   const wanted = here().id || filter("of");
   const id = all.includes(wanted) ? wanted : all[0]!;
+  const { roles } = usePerson();
+  const administers = roles.includes(`organization_admin@${id}`);
   return (
-    <With reads={{ panel: reads.panel(id) }}>
-      {({ panel }) => (
+    <With reads={{ panel: reads.panel(id), pools: optional(reads.pools) }}>
+      {({ panel, pools }) => (
         <>
           <Head title={panel.name} command={`rap organization panel ${id}`}>{answer(panel)}</Head>
           {all.length > 1 && <Filters><Choice name="of" label="Organization" options={all.map((o) => [o, o])} /></Filters>}
-          <Parts of={panel} />
+          <Parts of={panel} administers={administers} pools={(pools?.items ?? []).filter((p) => p.organization_id === id && (p.targets ?? []).length > 0)} />
         </>
       )}
     </With>
@@ -53,15 +56,20 @@ function answer({ resources, sessions }: Panel): string {
 const conditions = (g: Panel["grants"][number]): string => [g.approval && "approval required", g.hours,
   g.expires_at !== null && `expires in ${duration(until(g.expires_at))}`, g.record !== null && "sessions recorded"].filter(Boolean).join(", ") || "no conditions";
 
-const Parts = ({ of: p }: { of: Panel }) => (
+/** pools: the delegated ones. */
+const Parts = ({ of: p, pools, administers }: { of: Panel; pools: Pool[]; administers: boolean }) => (
   <>
     <Section title="Resources">
       <Table label="Resources" rows={p.resources} id={(r) => r.name} empty={<Empty title="No resources" />} columns={[
         { name: "Name", cell: (r) => <strong>{r.name}</strong>, under: (r) => r.purpose ?? r.protocol },
         { name: "Description", cell: (r) => r.purpose ?? r.protocol, wide: true },
+        { name: "Pool", cell: (r) => r.pool, wide: true },
         { name: "Status", cell: (r) => <State of={r.works ? "healthy" : "stale"} /> },
         { name: "Sessions", cell: (r) => r.open, end: true },
+        ...(administers && p.resources.some((r) => r.self_service)
+          ? [{ name: "Actions", cell: (r: Panel["resources"][number]) => r.self_service && <ActButton act={deleteResource(p.id, r.name)} />, end: true as const }] : []),
       ]} />
+      {administers && pools.length > 0 && <NewResource pools={pools} />}
     </Section>
     {p.sessions.length > 0 && (
       <Section title="Active sessions">
@@ -86,13 +94,10 @@ const Parts = ({ of: p }: { of: Panel }) => (
         { name: "Conditions", cell: conditions, end: true },
       ]} />
     </Section>
-    {p.entries.length > 0 && (
-      <Section title="Entry nodes and pools">
-        <ul class="lines">{p.entries.map((e) => (
-          <li key={e.name}><span><strong>{e.name}</strong></span><span class="note">{e.ready} of {e.nodes} ready</span></li>
-        ))}</ul>
-      </Section>
-    )}
+    <Places title="Subnets" what="router" rows={p.networks.map((n) => ({ ...n, note: n.enabled ? n.network : `${n.network}, disabled` }))} />
+    <Places title="Pools" rows={p.entries.filter((e) => e.kind === "pool").map((e) => (
+      { name: e.title ?? e.name, works: e.works, note: list(pools.find((pool) => pool.name === e.name)?.targets ?? []) }))} />
+    <Places title="Entry points" rows={p.entries.filter((e) => e.kind === "entry").map((e) => ({ ...e, note: "" }))} />
     <Section title="Recent activity">
       <Table label="Events" rows={p.events} id={(e) => `${e.created_at} ${e.event_type} ${e.login} ${e.resource_name}`} empty={<Empty title="No activity" />} columns={[
         { name: "Event", cell: (e) => <><strong>{e.actor ?? "The platform"}</strong> {saysOf(e.event_type, e.login, e.resource_name)}</> },
@@ -103,3 +108,12 @@ const Parts = ({ of: p }: { of: Panel }) => (
 );
 
 const role = (u: Panel["people"][number]): string => (u.administers ? "Administrator" : "Member");
+
+/** The status is that of the nodes. `what` names their function. */
+const Places = ({ title, what = "", rows }: { title: string; what?: string; rows: { name: string; note: string; works: boolean }[] }) => rows.length === 0 ? null : (
+  <Section title={title}>
+    <ul class="lines">{rows.map((r) => (
+      <li key={r.name}><span><strong>{r.name}</strong> <span class="note">{r.note}</span></span><State of={r.works ? "healthy" : "stale"} label={`${what} ${r.works ? "online" : "offline"}`.trim()} /></li>
+    ))}</ul>
+  </Section>
+);

@@ -203,6 +203,7 @@ int cli_run_resource_apply(struct cli *c);
 int cli_run_grant_create(struct cli *c);
 int cli_run_grant_named(struct cli *c);
 int cli_run_team_create(struct cli *c);
+int cli_run_organization_panel(struct cli *c);
 int cli_run_team_show(struct cli *c);
 int cli_run_robot_run(struct cli *c);
 int cli_run_idp_create(struct cli *c);

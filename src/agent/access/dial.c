@@ -167,7 +167,9 @@ static void on_looked_up(uv_getaddrinfo_t *rq, int status, struct addrinfo *list
 {
     struct dial *d = rq->data;
     d->list = d->next = list;
-    if (status != 0) {
+    if (status != 0 && d->target.restricted) {
+        d->rc = target_refuse_restricted(&d->target, &d->em);
+    } else if (status != 0) {
         d->rc = errmsg_set(&d->em, -ERR_TARGET_UNREACHABLE,
                            "the serving node cannot resolve %s: %s", d->target.host,
                            uv_strerror(status));

@@ -100,6 +100,11 @@ static void put_named_answer(const struct client *c, struct blob frame, struct b
         return;
     }
     m.resource = blob_str(c->resource);
+    if (c->self_service && m.error == ERR_NO_GRANT) {
+        m.error = ERR_TARGET_REFUSED;
+        m.detail = blob_str("the serving node's version cannot enforce the address ranges of its "
+                            "pool: ask an administrator to upgrade the node");
+    }
     lease_correct_answer(&m, c->network, blob_str(c->leased_network),
                          blob_str(entry_network_dns(c)));
     entry_encode_answer(c, &m, out);
@@ -272,7 +277,8 @@ static void open_with(struct client *c, const struct config_lease *l)
     c->request = out;
     entry_network_use_lease(c, l);
     struct uuid next;
-    c->has_next = c->network && !fixed && access_choose_egress(c->a, l, NULL, c->tries + 1, &next);
+    c->has_next = (c->network || c->self_service) && !fixed &&
+                  access_choose_egress(c->a, l, NULL, c->tries + 1, &next);
     int rc = open_at(c, &egress);
     if (rc != 0 && c->state == CL_OPENING) {
         c->tries++;

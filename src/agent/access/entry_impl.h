@@ -27,6 +27,7 @@ struct client {
     struct uuid egress;                   /* or */
     struct way *way;                      /* this one */
     uint32_t tries;                       /* egress nodes that did not answer */
+    bool self_service; /* a serving node that cannot enforce the address ranges refuses the lease */
     bool network; /* any of its nodes may be needed at once, and the client has pauses of its own */
     bool has_next; /* of a network: another node tells who leads there, should this one refuse */
     bool asked;    /* for a lease: once is enough */

@@ -59,6 +59,7 @@ static char *describe_dns(const struct access *a, const struct config_lease *lea
 
 void entry_network_use_lease(struct client *c, const struct config_lease *lease)
 {
+    c->self_service = lease->self_service;
     c->network = blob_equal(lease->protocol, blob_str("network"));
     text_copy(c->leased_network, sizeof c->leased_network, lease->network);
     free(c->leased_dns);

@@ -1,7 +1,9 @@
 #include "agent/access/target.h"
 
 #include "base/net/place.h"
+#include "base/text.h"
 #include "wire/protocol.h"
+#include "wire/target_ranges.h"
 
 int target_parse(const struct config_lease *l, struct target *ret, struct errmsg *em)
 {
@@ -9,6 +11,11 @@ int target_parse(const struct config_lease *l, struct target *ret, struct errmsg
     uint16_t port = protocol_port(l->protocol);
     (void)snprintf(text, sizeof text, "%.*s", (int)l->target.len, (const char *)l->target.data);
     *ret = (struct target){.own = text[0] == '\0', .allowed = text[0] == '\0' || l->local_allowed};
+    if (l->serves_restricted) {
+        ret->restricted = true;
+        ret->allowed = false;
+        text_copy(ret->ranges, sizeof ret->ranges, l->allowed_targets);
+    }
     char *host = text;
     char *colon = strrchr(text, ':');
     if (text[0] == '[') { /* [::1]:22, [::1] */
@@ -41,11 +48,27 @@ int target_parse(const struct config_lease *l, struct target *ret, struct errmsg
     return 0;
 }
 
+int target_refuse_restricted(const struct target *t, struct errmsg *em)
+{
+    if (t->ranges[0] == '\0') {
+        return errmsg_set(em, -ERR_TARGET_REFUSED,
+                          "the pool of this resource is no longer delegated to its organization");
+    }
+    return errmsg_set(em, -ERR_TARGET_REFUSED,
+                      "target %.100s has no address that its pool allows: ask an administrator to "
+                      "compare the target with the address ranges in `rap pool list`",
+                      t->host);
+}
+
 int target_admits(const struct target *t, const struct addr *a, const struct addr *own,
                   size_t own_count, struct errmsg *em)
 {
     char text[ADDR_TEXT_MAX];
     const enum place place = place_of(a, own, own_count);
+    if (t->restricted &&
+        (place != PLACE_ELSEWHERE || !target_ranges_contain(blob_str(t->ranges), a))) {
+        return target_refuse_restricted(t, em);
+    }
     addr_format(a, text);
     if (place == PLACE_FORBIDDEN) {
         return errmsg_set(

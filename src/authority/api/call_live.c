@@ -10,7 +10,17 @@ static int read_rows(struct pending_call *pc, const struct rows *rows, struct bu
     struct mp_writer w;
     mp_writer_init(&w, ret);
     int rc = call_read_args(pc->a, buf_blob(&pc->args), &t, &q, em);
-    return rc != 0 ? rc : query_rows(pc->a->fsm, rows, &q, &w, em);
+    if (rc != 0) {
+        return rc;
+    }
+    struct tenant_view view;
+    const struct tenant tenant = person_tenant(&pc->who, method_find(pc->method));
+    rc = tenant_view_begin(&view, pc->a->fsm, &tenant);
+    if (rc == 0) {
+        rc = query_rows(pc->a->fsm, rows, &q, &w, em);
+    }
+    tenant_view_end(&view);
+    return rc;
 }
 
 static void put_page(struct authority *a, struct blob page, struct blob items, call_put_live put,

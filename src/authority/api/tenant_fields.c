@@ -10,18 +10,23 @@ static const struct {
     const char *fields;
 } listed[] = {
     {"organization", " id cluster_id name slug status test_telemetry created_at "},
-    {"panel", /* verbatim */ " id name resources people grants sessions entries events "},
-    {"panel.resources", " name protocol purpose works open "},
+    {"panel", /* verbatim */ " id name resources people grants sessions entries networks events "},
+    {"panel.resources", " name protocol purpose pool self_service works open "},
     {"panel.people", " login status administers "},
     {"panel.grants", " name team resource_name expires_at hours approval record "},
     {"panel.sessions", " id login resource_name opened_at recorded "},
-    {"panel.entries", " name kind nodes ready "},
+    {"panel.entries", " name kind title address works "},
+    {"panel.networks", " name network enabled works "},
     {"panel.events", " created_at event_type actor login resource_name "},
     {"intent", " id cluster_id name organization_id policy from to status qos_class service_class"
                " created_at updated_at "},
-    {"pool", " id cluster_id name organization_id created_at "},
+    {"pool", " id cluster_id name organization_id targets title created_at "},
+    {"vpn", " id cluster_id name organization_id network state desired_state dns_servers"
+            " dns_domains created_at "},
+    {"audit", " seq id cluster_id organization_id event_type actor_kind actor_id subject_type"
+              " subject_id subject_name high_risk details created_at "},
     {"resource", " id cluster_id name organization_id protocol target_ref local_allowed purpose"
-                 " legacy_rdp_allowed"
+                 " legacy_rdp_allowed self_service egress_pool_id egress_pool_name"
                  " created_at updated_at "},
     {"user", " id cluster_id login status roles devices team_names resources factor created_at"
              " updated_at "},

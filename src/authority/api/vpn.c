@@ -27,7 +27,7 @@ static void put_routes(const struct vpn_routes *routes, struct mp_writer *w)
 static bool owner_is_out(struct blob row, char ret_owner[NAME_MAX_BYTES + 1])
 {
     struct mp_reader r;
-    bool out = true;
+    bool out = mp_find(row, "owner_node_id").len > 1; /* a tenant's row names no router */
     mp_find_str(row, "owner_name", ret_owner, NAME_MAX_BYTES + 1);
     mp_reader_init(&r, mp_find(row, "node_names"));
     for (uint32_t n = mp_get_array(&r, POOL_MEMBERS_MAX); n > 0; n--) {

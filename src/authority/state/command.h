@@ -65,6 +65,7 @@ struct how {
     const char *held;     /* AT, AT_TEXT: what the row has; ?1 is its id */
     const char *ended_by; /* NAMED: a member that ends what is held */
     bool keeps, inverted, query;
+    bool not_for_tenants; /* the leader refuses the member in a tenant's request */
     unsigned since;
     bool (*by)(struct said *s, const void *body);
     /* Into the command's body, texts as views into the arguments or p->memory. */
@@ -94,6 +95,7 @@ struct effect {
 struct command {
     bool self;                 /* everybody has the right, for what is theirs */
     const char *in_field, *in; /* NULL: in the cluster */
+    unsigned delegated_since;  /* below this level the command needs cluster_admin */
     struct effect effect;
     bool
         enrolls_factor; /* a newly enrolled device may ask for it although its user lacks a required factor */

@@ -103,11 +103,43 @@ static struct blob with_source(const struct fsm_ctx *x, struct blob details, str
     return buf_blob(out);
 }
 
+/* A user or device has no organization of its own. The event therefore gets the organization of the administrator who caused it, if
+ * that administrator has exactly one. */
+static int find_actors_organization(struct fsm_ctx *x, const struct fsm_audit *a,
+                                    char ret[ORGANIZATION_MAX_BYTES + 1])
+{
+    if (a->organization_id != NULL || !x->person.tenant_view ||
+        (strcmp(a->subject_type, "user") != 0 && strcmp(a->subject_type, "device") != 0)) {
+        return 0;
+    }
+    struct db_stmt *st = fsm_select(
+        x->db,
+        "SELECT min(organization_id) AS id FROM admin_role_bindings WHERE user_id = ?1 AND role ="
+        " 'organization_admin' AND ?2 IN ('', organization_id) HAVING count(*) = 1",
+        x->person.id);
+    db_bind_text(st, x->person.reach);
+    const int rc = db_step(st);
+    if (rc == 1) {
+        text_copy(ret, ORGANIZATION_MAX_BYTES + 1, blob_str(db_col_text(st, "id")));
+    }
+    db_done(st);
+    return rc < 0 ? rc : 0;
+}
+
 int fsm_audit_add(struct fsm_ctx *x, const struct fsm_audit *a, struct blob details)
 {
+    char organization[ORGANIZATION_MAX_BYTES + 1] = "";
+    struct fsm_audit event = *a;
     struct buf more;
+    int rc = find_actors_organization(x, a, organization);
+    if (rc != 0) {
+        return rc;
+    }
+    if (organization[0] != '\0') {
+        event.organization_id = organization;
+    }
     buf_init(&more, DETAILS_MAX + 640);
-    int rc = audit_insert(x, a, with_source(x, details, &more));
+    rc = audit_insert(x, &event, with_source(x, details, &more));
     buf_fini(&more);
     return rc;
 }

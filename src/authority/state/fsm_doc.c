@@ -70,6 +70,7 @@ void fsm_doc_row(struct db_stmt *st, struct mp_writer *w)
                                         "rings",
                                         "team_names",
                                         "linked_accounts",
+                                        "targets",
                                         NULL};
     static const char *const flags[] = {"authority",
                                         "high_risk",
@@ -94,6 +95,8 @@ void fsm_doc_row(struct db_stmt *st, struct mp_writer *w)
                                         "team",
                                         "recorded",
                                         "legacy_rdp_allowed",
+                                        "self_service",
+                                        "enabled",
                                         NULL};
     static const char *const times[] = {"certificate_not_before", "certificate_not_after", NULL};
     sqlite3_stmt *raw = db_stmt_handle(st);

@@ -468,6 +468,9 @@ int fsm_said_right(struct fsm_ctx *x, const void *body)
         fsm_said_is_logout(x, &((const struct device_revoke *)body)->device_id)) {
         return 0;
     }
+    if (x->v->level < c->delegated_since) {
+        return fsm_person_needs(x, RIGHT_CLUSTER_ADMIN, blob_of(NULL, 0));
+    }
     const enum method_right right = c->asked[0].method->right;
     if (c->self || c->in == NULL) {
         return c->self ? 0 : fsm_person_needs(x, right, blob_of(NULL, 0));

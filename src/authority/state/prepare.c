@@ -139,6 +139,10 @@ static int make_named(struct making *k, const char *key)
         mp_find_str(k->p->args, method_key(f), other, sizeof other);
     }
     *(struct uuid *)k->at = UUID_NIL;
+    if (k->how->not_for_tenants && k->p->tenant.user_id != NULL && text[0] != '\0') {
+        return errmsg_set(k->p->em, -ERR_DENIED, "only a cluster administrator can use --%s",
+                          k->how->key);
+    }
     if (keeps(k, text[0] != '\0' || other[0] != '\0')) {
         const char *held = db_col_text(k->held, k->how->field);
         return held[0] == '\0' ? 0 : uuid_parse(held, k->at);

@@ -43,6 +43,32 @@
             " d.user_id = t.user_id AND d.name = t.device_name AND NOT " host_named("d") ")", \
             device_name)
 
+#define RESOURCE_COLUMNS                                                                     \
+    " id cluster_id organization_id name protocol target_ref local_allowed purpose"          \
+    " legacy_rdp_allowed self_service created_at updated_at "
+
+/* A login in an audit event is visible if it belongs to a member who already existed at the time of the event. */
+#define MEMBER_NAMED(login)                                                                  \
+    "EXISTS (SELECT 1 FROM main.admin_users u WHERE u.login = " login " AND u.created_at <=" \
+    " t.created_at AND " MEMBER("u.id") ")"
+#define ACTOR_IS_MEMBER "t.actor_id GLOB 'user:*' AND " MEMBER_NAMED("substr(t.actor_id, 6)")
+#define DETAIL(key) "json_extract(t.details, '$." key "')"
+#define KEEP(key) "'" key "', " DETAIL(key) ", "
+#define KEEP_IF(condition, key) "'" key "', CASE WHEN " condition " THEN " DETAIL(key) " END, "
+/* The details of an event are rebuilt from the listed keys. json_patch drops the keys that are NULL. */
+/* clang-format off */
+#define AUDIT_DETAILS                                                                                      \
+    "json_patch('{}', json_object("                                                                        \
+    KEEP("resource") KEEP("resource_name") KEEP("protocol") KEEP("target_ref") KEEP("purpose")             \
+    KEEP("targets") KEEP("title") KEEP("network") KEEP("subject_kind") KEEP("hours") KEEP("approval")      \
+    KEEP("access_rules") KEEP("reason") KEEP("seconds") KEEP("bytes_in") KEEP("bytes_out") KEEP("role")    \
+    KEEP_IF("t.subject_type NOT IN ('user', 'device')", "name")                                            \
+    KEEP_IF("t.subject_type IN ('user', 'device') OR " MEMBER_NAMED(DETAIL("login")), "login")             \
+    KEEP_IF(DETAIL("subject_kind") " = 'user' AND " MEMBER_NAMED(DETAIL("subject_name")), "subject_name")  \
+    "'by', CASE WHEN " ACTOR_IS_MEMBER " THEN json_object(" KEEP_BY " ) END))"
+#define KEEP_BY "'login', " DETAIL("by.login") ", 'confirmed_by', " DETAIL("by.confirmed_by")
+/* clang-format on */
+
 struct column_mask {
     const char *column;
     const char *expression;
@@ -75,10 +101,17 @@ static const struct visible_table visible_tables[] = {
     {.name = "admin_factors", .rows = MEMBER("t.user_id"), .columns = " user_id kind "},
     {.name = "admin_login_codes", .rows = MEMBER("t.user_id"), .columns = " user_id robot "},
     {.name = "idps", .rows = "1", .columns = " id "},
-    {.name = "organization_resources", .rows = OWN("t.organization_id"),
-     .columns = " id cluster_id organization_id name protocol target_ref local_allowed purpose"
-                " legacy_rdp_allowed"
-                " created_at updated_at "},
+    {.name = "organization_resources", .rows = OWN("t.organization_id"), .columns = RESOURCE_COLUMNS,
+     .masks = {ONLY_IF(OWN_ROW("egress_pools", "t.egress_pool_id"), egress_pool_id)}},
+    {.name = "vpn_connections", .rows = OWN_RESOURCE("t.id"),
+     .columns = " id cluster_id desired_state dns_servers dns_domains created_at "},
+    /* Events about other types of subjects, such as the roles of a node, concern the platform's hosts. */
+    {.name = "cluster_audit_events",
+     .rows = "t.organization_id IS NOT NULL AND " OWN("t.organization_id") " AND t.subject_type IN ('organization',"
+             " 'resource', 'pool', 'vpn', 'grant', 'lease', 'session', 'user', 'device')",
+     .columns = " seq id cluster_id organization_id event_type actor_kind subject_type subject_id high_risk"
+                " created_at ",
+     .masks = {ONLY_IF(ACTOR_IS_MEMBER, actor_id), {"details", AUDIT_DETAILS}}},
     {.name = "access_grants", .since = LEVEL_29,
      .rows = OWN("t.organization_id") " OR " OWN_RESOURCE("t.resource_id"),
      .columns = GRANT_COLUMNS, .masks = {GRANT_SUBJECT}},
@@ -93,7 +126,7 @@ static const struct visible_table visible_tables[] = {
     {.name = "access_sessions", .rows = OWN_RESOURCE("t.resource_id"),
      .columns = SESSION_COLUMNS, .masks = {SESSION_MASKS(HOST_NAMED_29)}},
     {.name = "egress_pools", .rows = OWN("t.organization_id"),
-     .columns = " id cluster_id name organization_id created_at "},
+     .columns = " id cluster_id name organization_id targets title created_at "},
     {.name = "cluster_route_intents", .rows = OWN("t.organization_id"),
      .columns = " id cluster_id name organization_id service_class policy source_kind"
                 " destination_kind qos_class status created_at updated_at ",

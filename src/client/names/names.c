@@ -37,6 +37,7 @@ struct service {
     char organization[ORGANIZATION_MAX_BYTES + 1];
     char protocol[PROTOCOL_MAX_BYTES + 1];
     uint16_t port;
+    bool self_service;
     bool granted;     /* by the last answer */
     uint32_t address; /* in the nftables mode; 0: none */
     struct door door;
@@ -153,6 +154,7 @@ static void read_service(struct blob item, struct service *ret)
     mp_find_str(item, "name", ret->name, sizeof ret->name);
     mp_find_str(item, "organization_id", ret->organization, sizeof ret->organization);
     mp_find_str(item, "protocol", ret->protocol, sizeof ret->protocol);
+    ret->self_service = mp_find_bool(item, "self_service");
     int64_t port = mp_find_int(item, "port"); /* authorities of before say nothing of it */
     ret->port = port > 0 && port <= UINT16_MAX ? (uint16_t)port
                                                : protocol_port(blob_str(ret->protocol));
@@ -242,6 +244,7 @@ static void take(struct name_cluster *cluster, const struct service *now)
     memcpy(s->organization, now->organization, sizeof s->organization);
     memcpy(s->protocol, now->protocol, sizeof s->protocol);
     s->port = now->port;
+    s->self_service = now->self_service;
     s->granted = true;
 }
 
@@ -297,7 +300,8 @@ static void open_listener(struct service *s)
 
 /* --- questions --- */
 
-/* "db1.rap", "db1.ORGANIZATION.rap": without .rap. One of no organization comes first. */
+/* "db1.rap", "db1.ORGANIZATION.rap": without .rap. One of no organization comes first, and a self-service resource
+ * comes last, so that its organization cannot take over a name. */
 static struct service *find(const struct name_cluster *cluster, const char *name)
 {
     struct service *s, *found = NULL;
@@ -307,8 +311,11 @@ static struct service *find(const struct name_cluster *cluster, const char *name
         bool whole = strcmp(s->name, name) == 0;
         bool with = strncmp(s->name, name, len) == 0 && name[len] == '.' &&
                     strcasecmp(name + len + 1, s->organization) == 0;
-        if (s->cluster == cluster && s->granted &&
-            (with || (whole && (found == NULL || s->organization[0] == '\0')))) {
+        if (s->cluster != cluster || !s->granted || !(with || whole)) {
+            continue;
+        }
+        if (found == NULL ||
+            (!s->self_service && (found->self_service || with || s->organization[0] == '\0'))) {
             found = s;
         }
     }

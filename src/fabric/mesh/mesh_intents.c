@@ -66,12 +66,22 @@ static bool matches(const struct mesh_intent *i, const struct mesh_way *way)
     return false;
 }
 
+static uint32_t entry_cost_us(const struct mesh_intents *p, const struct mesh_way *way)
+{
+    bool preferred = p->preferred_count == 0 || uuid_equal(&way->next, &way->dst);
+    for (size_t i = 0; !preferred && i < p->preferred_count; i++) {
+        preferred = uuid_equal(&way->next, &p->preferred[i]);
+    }
+    return preferred ? 0 : MESH_ENTRY_COST_US;
+}
+
 struct mesh_verdict mesh_intents_judge(const struct mesh_intents *p, const struct mesh_way *way)
 {
     struct mesh_verdict v = {.intent = NULL};
-    if (p == NULL || p->count == 0 || exempt(p, &way->dst, way->dst_relays)) {
+    if (p == NULL || p->count + p->preferred_count == 0 || exempt(p, &way->dst, way->dst_relays)) {
         return v;
     }
+    v.cost_us = entry_cost_us(p, way);
     for (size_t k = 0; k < p->count; k++) {
         const struct mesh_intent *i = &p->intent[k];
         if (i->service[0] != '\0' || !is_about(i, &way->dst)) {

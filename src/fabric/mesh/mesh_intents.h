@@ -22,6 +22,9 @@
 #include "fabric/relay/overlay.h"
 
 #define MESH_INTENT_COST_US 100000
+/* A relayed path that does not begin at a preferred entry node counts as this much longer. An intent outweighs that. */
+#define MESH_ENTRY_COST_US (MESH_INTENT_COST_US / 2)
+#define MESH_PREFERRED_MAX 2
 #define MESH_INTENT_NAME_MAX 64
 
 enum mesh_intent_kind {
@@ -52,6 +55,9 @@ struct mesh_intents {
     size_t count, cap;
     struct uuid *authority; /* whom no intent is about */
     size_t authorities;
+    struct uuid
+        preferred[MESH_PREFERRED_MAX]; /* the entry nodes of a client device's organization */
+    size_t preferred_count;
 };
 
 /* A way to dst, by its next hop. */

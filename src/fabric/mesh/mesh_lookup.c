@@ -13,7 +13,7 @@ struct mesh_neighbour *mesh_find(const struct mesh *m, const struct uuid *id)
 /* Asked for every packet: without intents nothing is looked up. */
 static bool has_intents(const struct mesh *m)
 {
-    return m->policy != NULL && m->policy->count > 0;
+    return m->policy != NULL && m->policy->count + m->policy->preferred_count > 0;
 }
 
 static struct mesh_verdict judge_by_intents(const struct mesh *m, const struct uuid *dst,

@@ -168,7 +168,8 @@ static bool candidate(const struct mesh_peers *p, const struct mesh_peer *m)
 static void choose_backbone(struct mesh_peers *p)
 {
     for (size_t i = 0; i < p->count; i++) {
-        p->peer[i].backbone = false;
+        struct mesh_peer *m = &p->peer[i];
+        m->backbone = m->entry.preferred && p->kind != MESH_NODE_RELAY && candidate(p, m);
     }
     for (int k = 0; k < BACKBONE && p->kind == MESH_NODE_RELAY; k++) {
         struct mesh_peer *best = NULL;

@@ -77,6 +77,7 @@ struct mesh_directory_entry {
     bool relay;    /* has the role relay-node */
     bool core;     /* has the role core-mesh */
     bool revoked;
+    bool preferred; /* an entry node of our organization: a node that is no relay keeps its link */
 };
 
 /* What a node remembers of a peer from run to run (node.db). */

@@ -395,6 +395,11 @@ static bool takes_in_all(const struct config_relay *r)
     return (r->roles & CONFIG_ENTRY_NODE) != 0 && r->organization_id.len == 0;
 }
 
+static bool is_entry_of_organization(const struct config_relay *r)
+{
+    return (r->roles & CONFIG_ENTRY_NODE) != 0 && r->organization_id.len > 0;
+}
+
 static bool has_entry_nodes(const struct config *cfg)
 {
     struct config_iter it;
@@ -424,10 +429,21 @@ void mesh_driver_directory(struct mesh_driver *md, const struct config *cfg)
     }
     bool relays = false; /* authorities relay without the role until other nodes do */
     const bool by_entry = md->cfg.guest && has_entry_nodes(cfg);
+    struct mesh_intents policy = {.count = 0};
+    size_t preferred_count = 0;
     config_mesh(cfg, &mesh);
     config_iter_relays(&it, &cfg->body);
     while (ev.count < RELAYS_MAX && config_next(&it, &config_relay_desc, &relay) == 1) {
-        if (by_entry && !takes_in_all(&relay)) {
+        /* An organization's entry node leads only to that organization's hosts. The client devices and hosts therefore all keep links
+         * to the same first ones, and have room left for the relays of the platform. */
+        const bool preferred = is_entry_of_organization(&relay) &&
+                               preferred_count < MESH_PREFERRED_MAX;
+        const bool own_entry = md->cfg.guest && preferred;
+        preferred_count += preferred;
+        if (own_entry) {
+            policy.preferred[policy.preferred_count++] = relay.node_id;
+        } else if (by_entry ? !takes_in_all(&relay)
+                            : md->cfg.guest && is_entry_of_organization(&relay)) {
             continue;
         }
         relays = relays || uuid_equal(&relay.node_id, &md->cfg.member->node_id);
@@ -436,7 +452,8 @@ void mesh_driver_directory(struct mesh_driver *md, const struct config *cfg)
             .id = relay.node_id,
             .relay = (relay.roles & (CONFIG_RELAY_NODE | CONFIG_ENTRY_NODE)) != 0,
             .core = (relay.roles & CONFIG_CORE_MESH) != 0,
-            .scope = mesh_driver_word_hash(relay.organization_id),
+            .preferred = preferred,
+            .scope = own_entry ? 0 : mesh_driver_word_hash(relay.organization_id),
             .region = mesh_driver_word_hash(relay.region),
             .bandwidth_mbps = relay.bandwidth_mbps < BANDWIDTH_MBPS_MAX
                                   ? (uint32_t)relay.bandwidth_mbps
@@ -456,7 +473,7 @@ void mesh_driver_directory(struct mesh_driver *md, const struct config *cfg)
     md->relay = ev.own_kind == MESH_NODE_RELAY;
     struct mesh_intents before = md->policy;
     struct overlay_qos qos[OVERLAY_CLASSES];
-    md->policy = (struct mesh_intents){.count = 0};
+    md->policy = policy;
     mesh_driver_read_policy(cfg, &md->policy);
     mesh_driver_read_qos(cfg, qos);
     ev.policy = &md->policy;

@@ -10,7 +10,7 @@ ANSWER(audit, KEYS(NUMBER, "seq authority_term authority_index")
        KEYS(TEXT, "subject_name", "With names=true, the name of the subject"))
 ANSWER(verified_audit, KEYS(NUMBER, "rows") KEYS(TEXT, "head") KEYS(FLAG, "ok"))
 
-QUERY(audit, list, audit, AUDITOR, "/v1/audit", "List the events of the audit log",
+QUERY(audit, list, audit, ORGANIZATION_ADMIN, "/v1/audit", "List the events of the audit log",
     .fields = {
         PAGE,
         SEARCH,

@@ -17,7 +17,8 @@ ANSWER(panel, KEYS(TEXT, "id name")
        KEYS(DOCS, "resources", "The organization's resources, with their health and number of open sessions")
        KEYS(DOCS, "people", "The organization's users") KEYS(DOCS, "grants", "The organization's grants")
        KEYS(DOCS, "sessions", "The open sessions")
-       KEYS(DOCS, "entries", "The number of entry and serving nodes, and how many of them are healthy")
+       KEYS(DOCS, "entries", "The organization's pools (kind pool) and the addresses at which its users enter (kind entry)")
+       KEYS(DOCS, "networks", "The organization's subnets and exit nodes")
        KEYS(DOCS, "events", "The audit events, newest first"))
 
 QUERY(organization, panel, panels, ORGANIZATION_USER, "/v1/organizations/{id}/panel",

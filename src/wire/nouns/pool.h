@@ -3,7 +3,9 @@
 /* clang-format off */
 
 ANSWER(pool, COL("NAME", "name", TEXT) COL("NODES", "member_names", LIST) COL("ORGANIZATION", "organization_id", TEXT)
-       COL("CREATED", "created_at", TIME) COL("ID", "id", ID) KEYS(TEXT, "cluster_id") KEYS(LIST, "members")
+       COL("TITLE", "title", TEXT, "The name that the members of the organization see")
+       COL("TARGETS", "targets", LIST, "The address ranges of self-service resources; empty if the pool is not delegated")
+       WIDE("CREATED", "created_at", TIME) COL("ID", "id", ID) KEYS(TEXT, "cluster_id") KEYS(LIST, "members")
        KEYS(LIST, "warnings", "After a change of a subnet's routers, the problems that keep joined sites apart"))
 
 QUERY(pool, list, pools, ORGANIZATION_ADMIN, "/v1/egress-pools", "List pools", .fields = {PAGE},
@@ -18,6 +20,20 @@ CHANGE(pool, create, POOL_CREATE, CLUSTER_ADMIN, "POST", "/v1/egress-pools", 201
 
 QUERY(pool, show, pools, ORGANIZATION_ADMIN, "/v1/egress-pools/{id}", "Show a pool", .fields = {ID("P")})
 
+CHANGE(pool, set, POOL_SET, CLUSTER_ADMIN, "PATCH", "/v1/egress-pools/{id}", 200,
+    "Delegate a pool to an organization, or change its title",
+    .fields = {
+        ID("P"),
+        OPTION("organization_id", "O", "Organization that owns the pool", .option = "org"),
+        OPTION("targets", "CIDR", "Address range that self-service resources may connect to, or none to end the delegation",
+               .type = METHOD_STRS),
+        OPTION("title", "TEXT", "Name that the members of the organization see, or none")},
+    .details = "The administrators of the organization can create self-service resources behind a pool that has "
+        "targets. The serving node connects such a resource only to an address within the targets.\n\n"
+        "The option --targets replaces the whole list, and omitted settings keep their values. Narrowing the targets "
+        "closes the sessions that may be outside them.",
+    .some = true, .done = "Updated pool {id}.")
+
 CHANGE(pool, delete, POOL_DELETE, CLUSTER_ADMIN, "DELETE", "/v1/egress-pools/{id}", 200, "Delete a pool",
     .fields = {ID("P")}, .done = "Deleted pool {id}.")
 
@@ -29,7 +45,8 @@ CHANGE(pool, remove, POOL_MEMBER, CLUSTER_ADMIN, "POST", "/v1/egress-pools/{id}/
     "Remove a node from a pool, or a router from a subnet", .fields = {ID("P"), WORD("node", "N", "")},
     .done = "Removed node {node} from pool {id}.")
 
-EVENTS("egress_pool_created", "egress_pool_deleted", "egress_pool_node_added", "egress_pool_node_removed")
+EVENTS("egress_pool_changed", "egress_pool_created", "egress_pool_deleted", "egress_pool_node_added",
+       "egress_pool_node_removed")
 /* clang-format on */
 
 #elif !defined(RAP_WIRE_NOUN_POOL_H)
@@ -43,6 +60,14 @@ EVENTS("egress_pool_created", "egress_pool_deleted", "egress_pool_node_added", "
     X(T, 2, STR, name, NAME_MAX_BYTES, MSG_REQUIRED) \
     X(T, 3, STR, organization_id, 64, 0)
 MSG_DECLARE(pool_create, POOL_CREATE_FIELDS)
+
+/* An empty field keeps its value. The single word "none" removes the targets or the title. */
+#define POOL_SET_FIELDS(X, T)                                \
+    X(T, 1, ID, pool_id, 0, MSG_REQUIRED)                    \
+    X(T, 2, STR, organization_id, ORGANIZATION_MAX_BYTES, 0) \
+    X(T, 3, LIST, targets, 64, 0) /* of str */               \
+    X(T, 4, STR, title, POOL_TITLE_MAX_BYTES, 0)
+MSG_DECLARE(pool_set, POOL_SET_FIELDS)
 
 #define POOL_DELETE_FIELDS(X, T) X(T, 1, ID, pool_id, 0, MSG_REQUIRED)
 MSG_DECLARE(pool_delete, POOL_DELETE_FIELDS)

@@ -8,13 +8,14 @@ ANSWER(resource, COL("NAME", "name", TEXT) COL("PROTOCOL", "protocol", TEXT) COL
        WIDE("CREATED", "created_at", TIME) WIDE("ID", "id", ID) KEYS(TEXT, "cluster_id egress_pool_id credential_ref")
        KEYS(FLAG, "local_allowed legacy_rdp_allowed") KEYS(TIME, "updated_at")
        KEYS(TEXT, "node_id", "The serving node; if this and egress_pool_id are both null, no node serves the resource")
+       WIDE("SELF-SERVICE", "self_service", FLAG, "An organization administrator created the resource and can change it")
        KEYS(TEXT, "purpose", "A one-line description"))
 
 QUERY(resource, list, resources, ORGANIZATION_ADMIN, "/v1/resources", "List resources", .fields = {PAGE, SEARCH},
     .many = true,
     .empty = "No resources found. Run `rap resource create NAME --node N --protocol ssh` to create a resource.")
 
-CHANGE(resource, create, RESOURCE_CREATE, CLUSTER_ADMIN, "POST", "/v1/resources", 201,
+CHANGE(resource, create, RESOURCE_CREATE, ORGANIZATION_ADMIN, "POST", "/v1/resources", 201,
     "Publish a service through a node or pool",
     .fields = {
         WORD("name", "NAME", ""),
@@ -31,13 +32,15 @@ CHANGE(resource, create, RESOURCE_CREATE, CLUSTER_ADMIN, "POST", "/v1/resources"
                .option = "allow-legacy-rdp")},
     .details = "Without --target, the service is on the serving node itself, at the standard port of the protocol. "
         "Only the serving nodes receive the target's address. Users need a grant for the resource: see `rap help "
-        "grants`.",
+        "grants`.\n\n"
+        "An organization administrator creates a self-service resource, which needs --pool with a delegated pool and a "
+        "--target within the address ranges of that pool. The resource belongs to the organization of the pool.",
     .done = "Created resource {name}[ in organization {organization_id}][, served by node {node}|, served by pool "
         "{pool}].")
 
 QUERY(resource, show, resources, ORGANIZATION_ADMIN, "/v1/resources/{id}", "Show a resource", .fields = {ID("R")})
 
-CHANGE(resource, set, RESOURCE_SET, CLUSTER_ADMIN, "PATCH", "/v1/resources/{id}", 200,
+CHANGE(resource, set, RESOURCE_SET, ORGANIZATION_ADMIN, "PATCH", "/v1/resources/{id}", 200,
     "Change a resource's protocol, serving node, target or secret",
     .fields = {
         ID("R"),
@@ -55,11 +58,11 @@ CHANGE(resource, set, RESOURCE_SET, CLUSTER_ADMIN, "PATCH", "/v1/resources/{id}"
         "target closes the open sessions.",
     .some = true, .done = "Updated resource {id}.")
 
-CHANGE(resource, describe, RESOURCE_DESCRIBE, CLUSTER_ADMIN, "POST", "/v1/resources/{id}/purpose", 200,
+CHANGE(resource, describe, RESOURCE_DESCRIBE, ORGANIZATION_ADMIN, "POST", "/v1/resources/{id}/purpose", 200,
     "Set the one-line description that users see for a resource", .fields = {ID("R"), WORD("purpose", "TEXT", "")},
     .done = "Updated the description of resource {id}.")
 
-CHANGE(resource, delete, RESOURCE_DELETE, CLUSTER_ADMIN, "DELETE", "/v1/resources/{id}", 200,
+CHANGE(resource, delete, RESOURCE_DELETE, ORGANIZATION_ADMIN, "DELETE", "/v1/resources/{id}", 200,
     "Delete a resource and its grants", .fields = {ID("R")}, .done = "Deleted resource {id} and its grants.")
 
 EVENTS("resource_changed", "resource_created", "resource_deleted", "resource_described")

@@ -19,7 +19,7 @@ ANSWER(vpn, COL("NAME", "name", TEXT) COL("NETWORK", "network", TEXT)
             "For a single subnet, its route policies in the order of evaluation, each with cidr, action, priority and "
             "qos_class")
        KEYS(LIST, "warnings", "For a single subnet, the problems that block traffic to or from a joined site")
-       KEYS(TEXT, "cluster_id owner_node_id peer credential_ref") KEYS(TEXT, "desired_state", "enabled or disabled")
+       KEYS(TEXT, "cluster_id organization_id owner_node_id peer credential_ref") KEYS(TEXT, "desired_state", "enabled or disabled")
        KEYS(NUMBER, "token", "The fencing token, which increases with each change of the active router"))
 
 ANSWER(vpn_route, COL("SUBNET", "name", TEXT) COL("CIDR", "cidr", TEXT)
@@ -27,14 +27,14 @@ ANSWER(vpn_route, COL("SUBNET", "name", TEXT) COL("CIDR", "cidr", TEXT)
        COL("CLASS", "qos_class", TEXT) WIDE("CREATED", "created_at", TIME) WIDE("ID", "id", ID)
        KEYS(TEXT, "cluster_id vpn_connection_id"))
 
-CALL(vpn, list, STALE, READ, AUDITOR, "GET", "/v1/vpn-connections", 200,
+CALL(vpn, list, STALE, READ, ORGANIZATION_ADMIN, "GET", "/v1/vpn-connections", 200,
     "List subnets and exit nodes with their active routers", .fields = {PAGE},
     .many = true,
     .empty = "No subnets or exit nodes found. Run `rap vpn create NAME --network 10.20.0.0/16 --node N` to publish a "
         "subnet.")
 
-CALL(vpn, show, STALE, READ, AUDITOR, "GET", "/v1/vpn-connections/{id}", 200, "Show a subnet and its state",
-    .fields = {ID("V")})
+CALL(vpn, show, STALE, READ, ORGANIZATION_ADMIN, "GET", "/v1/vpn-connections/{id}", 200,
+    "Show a subnet and its state", .fields = {ID("V")})
 
 CHANGE(vpn, create, VPN_CREATE, CLUSTER_ADMIN, "POST", "/v1/vpn-connections", 201, "Publish a subnet or an exit node",
     .fields = {
@@ -56,7 +56,8 @@ CHANGE(vpn, create, VPN_CREATE, CLUSTER_ADMIN, "POST", "/v1/vpn-connections", 20
                .option = "credential"),
         OPTION("dns_servers", "ADDRESS", "DNS server in the subnet (at most 3)", .type = METHOD_STRS, .option = "dns"),
         OPTION("dns_domains", "DOMAIN", "Domain that clients resolve with those servers (at most 8)",
-               .type = METHOD_STRS, .option = "domain")},
+               .type = METHOD_STRS, .option = "domain"),
+        OPTION("organization_id", "O", "Organization that owns the subnet (default: none)", .option = "org")},
     .done = "Published {answer.network} as {name}. Run `rap grant create --user NAME --resource {name}` to grant access.")
 
 CHANGE(vpn, set, VPN_DNS_SET, CLUSTER_ADMIN, "POST", "/v1/vpn-connections/{id}", 200,
@@ -144,7 +145,8 @@ EVENTS("vpn_created", "vpn_deleted", "vpn_disabled", "vpn_dns_set", "vpn_enabled
     X(T, 9, STR, real_network, VPN_NETWORK_MAX_BYTES, MSG_SINCE(LEVEL_29))       \
     X(T, 10, STR, nat, 16, MSG_SINCE(LEVEL_29)) /* "off", or none */       \
     X(T, 11, LIST, dns_servers, VPN_DNS_LIST_MAX, MSG_SINCE(LEVEL_30)) /* of str */ \
-    X(T, 12, LIST, dns_domains, VPN_DNS_LIST_MAX, MSG_SINCE(LEVEL_30)) /* of str */
+    X(T, 12, LIST, dns_domains, VPN_DNS_LIST_MAX, MSG_SINCE(LEVEL_30)) /* of str */ \
+    X(T, 13, STR, organization_id, ORGANIZATION_MAX_BYTES, MSG_SINCE(LEVEL_30))
 MSG_DECLARE(vpn_create, VPN_CREATE_FIELDS)
 
 /* An empty list keeps the stored one. The single word "none" in either list removes both. */

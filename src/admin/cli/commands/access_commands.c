@@ -115,6 +115,8 @@ const struct cli_cmd cli_access_commands[] = {
     {"grant", "show", "ID|WHO/R", NULL, NULL, CLI_READS | CLI_FIELDS, cli_run_grant_named, {{0}}},
     {"grant", "delete", "ID|WHO/R", NULL, NULL, CLI_MUTATES | CLI_FIELDS, cli_run_grant_named, {{0}}},
 
+    {"organization", "panel", "O", NULL, NULL, CLI_READS, cli_run_organization_panel, {{0}}},
+
     {"team", "create", "NAME", NULL, NULL, CLI_MUTATES | CLI_FIELDS, cli_run_team_create, {{0}}},
     {"team", "show", "T", NULL, NULL, CLI_READS, cli_run_team_show, {{0}}},
 
@@ -236,8 +238,8 @@ const struct cli_cmd cli_access_commands[] = {
      "cluster_admin (nodes, node roles, networking, users, resources and grants), recovery_admin (authorities and "
      "backups), auditor (read-only access) and recording_viewer (read-only access and playback of session "
      "recordings).\n\n"
-     "With --organization, the roles are organization_admin (the organization's users, grants and sessions) and "
-     "organization_user (membership only). You cannot assign a role that exceeds your own permissions. Removing a "
+     "With --organization, the roles are organization_admin (the organization's users, grants, sessions and "
+     "self-service resources) and organization_user (membership only). You cannot assign a role that exceeds your own permissions. Removing a "
      "user's last role in an organization also deletes the user's own grants for its resources.",
      CLI_MUTATES, cli_run_user_role,
      {{"organization", "O", "Organization in which the role applies", false, false}}},
@@ -308,6 +310,7 @@ const struct cli_cmd cli_access_commands[] = {
        false, false},
       {"dns", "ADDRESS", "DNS server in the subnet (at most 3)", false, true},
       {"domain", "DOMAIN", "Domain that clients resolve with those servers (at most 8)", false, true},
+      {"org", "O", "Organization that owns the subnet (default: none)", false, false},
       {"as", "CIDR", "Publish the subnet under this range instead, if its real range overlaps another", false, false}}},
 
     {0},

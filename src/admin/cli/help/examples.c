@@ -61,6 +61,11 @@ const struct help_example help_examples[] = {
      "rap node revoke web1 --reason decommissioned\n"},
     {"role assign",
      "rap role assign n1 relay-node\n"},
+    {"pool set",
+     "# Let the administrators of acme publish services in 10.1.0.0/16.\n"
+     "rap pool set office --org acme --targets 10.1.0.0/16 --title 'Main office'\n"
+     "# End the delegation.\n"
+     "rap pool set office --targets none\n"},
     {"resource create",
      "# Publish the SSH server of a node.\n"
      "rap resource create web1 --node n1 --protocol ssh\n"

@@ -32,7 +32,7 @@ static const struct help_term user_roles[] = {
     {"recovery_admin", "Authorities, backups and partitions"},
     {"auditor", "Read-only access"},
     {"recording_viewer", "Read-only access, and playback of session recordings"},
-    {"organization_admin", "The users, grants, leases and sessions of one organization"},
+    {"organization_admin", "The users, grants, sessions and self-service resources of one organization"},
     {"organization_user", "Membership of one organization"},
     {0},
 };

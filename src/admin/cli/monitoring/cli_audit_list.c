@@ -50,7 +50,11 @@ static void person(struct blob event, const char *login, char *out, size_t size)
     struct blob by = mp_find(buf_blob(&details), "by");
     mp_find_str(by, "device", device, sizeof device);
     mp_find_str(by, "address", address, sizeof address);
-    (void)snprintf(out, size, "%.63s (%.63s, %.63s)", login, device, address);
+    if (device[0] == '\0') { /* an organization's audit log has no devices */
+        (void)snprintf(out, size, "%.63s", login);
+    } else {
+        (void)snprintf(out, size, "%.63s (%.63s, %.63s)", login, device, address);
+    }
     buf_fini(&details);
 }
 

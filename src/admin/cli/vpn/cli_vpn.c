@@ -146,6 +146,9 @@ int cli_run_vpn_create(struct cli *c)
     if (cli_get(c, "address") != NULL) {
         mp_doc_str(&body.w, &body.d, "address", cli_get(c, "address"));
     }
+    if (cli_get(c, "org") != NULL) {
+        mp_doc_str(&body.w, &body.d, "organization_id", cli_get(c, "org"));
+    }
     if (cli_get(c, "nat") != NULL) {
         mp_doc_str(&body.w, &body.d, "nat", cli_get(c, "nat"));
     }

@@ -50,6 +50,9 @@ struct leases_there {
 /* An administrator can add DNS settings to a subnet at any time, so their room is reserved. */
 #define DNS_BYTES "CASE WHEN r.protocol = 'network' AND l.entry_node_id = ?1 THEN 570 ELSE 0 END"
 _Static_assert(SPLIT_DNS_LEASE_MAX_BYTES < 570, "DNS_BYTES must cover the settings");
+/* The same holds for the address ranges of a delegated pool. */
+#define TARGETS_BYTES "CASE WHEN r.self_service THEN 330 ELSE 0 END"
+_Static_assert(POOL_TARGETS_MAX_BYTES + 8 <= 330, "TARGETS_BYTES must cover the ranges");
 #define THERE_(logins)                                                                        \
     "SELECT count(*) AS n, coalesce(sum(" logins " + 2 * length(CAST(r.name AS BLOB))"         \
     " + length(CAST(r.organization_id AS BLOB))"                                               \
@@ -62,7 +65,8 @@ static int look_there(struct fsm_ctx *x, const char *entry, const char *resource
                       struct leases_there *ret)
 {
     struct db_stmt *st = db_prepare(
-        x->db, x->v->level >= LEVEL_30   ? THERE_(LOGINS_BYTES " + " RULES_BYTES " + " DNS_BYTES)
+        x->db, x->v->level >= LEVEL_30
+                   ? THERE_(LOGINS_BYTES " + " RULES_BYTES " + " DNS_BYTES " + " TARGETS_BYTES)
                : x->v->level >= LEVEL_29 ? THERE_(LOGINS_BYTES)
                                          : THERE_("0 * ?3"));
     db_bind_text(st, entry);

@@ -10,6 +10,7 @@
 #include "authority/nouns/membership/membership.h"
 #include "authority/nouns/identity/organization.h"
 #include "authority/nouns/access/resource.h"
+#include "authority/nouns/access/self_service.h"
 #include "authority/nouns/network/vpn.h"
 #include "authority/nouns/references.h"
 #include "wire/credential.h"
@@ -19,7 +20,7 @@
 #define FSM_SQL_RESOURCE_NOW FSM_SQL_RESOURCE_("r.local_allowed, r.purpose,")
 #define FSM_SQL_RESOURCE_30 \
     FSM_SQL_RESOURCE_("r.local_allowed, r.purpose, coalesce(r.legacy_rdp_allowed, 0) AS" \
-                      " legacy_rdp_allowed,")
+                      " legacy_rdp_allowed, coalesce(r.self_service, 0) AS self_service,")
 /* more: columns that are there from some level on. */
 #define FSM_SQL_RESOURCE_(more)                                                               \
     "SELECT r.id, r.cluster_id, nullif(r.organization_id, '') AS organization_id, r.name,"     \
@@ -28,6 +29,21 @@
     " r.credential_ref, r.created_at, r.updated_at FROM organization_resources r"              \
     " LEFT JOIN nodes n ON n.id = r.node_id LEFT JOIN egress_pools p"                          \
     " ON p.id = r.egress_pool_id"
+
+#define IN_ORGANIZATION_OF_RESOURCE                                                            \
+    IN_EACH(resource_id, "SELECT organization_id FROM organization_resources WHERE id = ?1")
+#define IN_ORGANIZATION_OF_POOL                                                                \
+    IN_EACH(egress_pool_id, "SELECT organization_id FROM egress_pools WHERE id = ?1 AND"       \
+                            " organization_id IS NOT NULL")
+/* Of a resource_create or a resource_set. */
+#define SETTINGS_OF(b)                                                                         \
+    (&(const struct resource_settings){.protocol = (b)->protocol,                              \
+                                       .target = (b)->target_ref,                              \
+                                       .credential = (b)->credential_ref,                      \
+                                       .node_id = (b)->node_id,                                \
+                                       .pool_id = (b)->egress_pool_id,                         \
+                                       .local_allowed = (b)->local_allowed,                    \
+                                       .legacy_rdp_allowed = (b)->legacy_rdp_allowed})
 
 struct resource_row {
     char id[UUID_TEXT_MAX];
@@ -255,23 +271,26 @@ static int judge_create(struct prepare *p, const void *body)
         return errmsg_set(p->em, -ERR_INVALID,
                           "the organization name is empty; specify a name, or omit the option");
     }
-    int rc = protocol_judge(b->protocol, p->em);
+    int rc = self_service_judge_pool(p, &b->egress_pool_id);
+    rc = rc != 0 ? rc : protocol_judge(b->protocol, p->em);
     rc = rc != 0 ? rc : protocol_judge_target(b->target_ref, p->em);
     rc = rc != 0 ? rc : credential_judge(b->protocol, b->credential_ref, p->em);
     rc = rc != 0 ? rc : judge_legacy_rdp(p, b->protocol, b->legacy_rdp_allowed);
     return rc != 0 ? rc : judge_server(p, &b->node_id, &b->egress_pool_id);
 }
 
-COMMAND(resource_create, IN_CLUSTER, WIDENS, .judge = judge_create,
+COMMAND(resource_create, IN_ORGANIZATION_OF_POOL, WIDENS, .delegated_since = LEVEL_30,
+        .judge = judge_create,
         .asked = {ASKED(resource_create, resource, create, FRESH(resource_id),
                         TEXT(organization_id, "organization_id"), TEXT(name, "name"),
                         TEXT(protocol, "protocol"), TEXT(target_ref, "target_ref"),
-                        NAMED(node_id, "node", nodes), NAMED(egress_pool_id, "pool", pools),
+                        NAMED(node_id, "node", nodes, .not_for_tenants = true),
+                        NAMED(egress_pool_id, "pool", pools),
                         TEXT(credential_ref, "credential_ref", .none = "none"),
                         FLAG(local_allowed, "local_allowed", .since = LEVEL_ACCESS),
                         FLAG(legacy_rdp_allowed, "legacy_rdp_allowed", .since = LEVEL_30))});
 
-int fsm_resource_create(struct fsm_ctx *x, const struct resource_create *b)
+static int create_resource(struct fsm_ctx *x, const struct resource_create *b, bool self_service)
 {
     char id[UUID_TEXT_MAX];
     char node[UUID_TEXT_MAX];
@@ -307,10 +326,26 @@ int fsm_resource_create(struct fsm_ctx *x, const struct resource_create *b)
     rc = db_run(st);
     rc = rc != 0 ? rc : set_local_allowed(x, id, b->local_allowed);
     rc = rc != 0 ? rc : set_legacy_rdp_allowed(x, id, b->legacy_rdp_allowed);
+    rc = rc != 0 || !self_service ? rc : self_service_mark(x, id);
     rc = rc != 0 ? rc : fsm_organization_named(x, b->organization_id);
     rc = rc != 0 ? rc : fsm_intents_resource(x, id);
     rc = rc != 0 ? rc : audit_resource(x, "resource_created", id);
     return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_RESOURCE " WHERE r.id = ?", id);
+}
+
+int fsm_resource_create(struct fsm_ctx *x, const struct resource_create *b)
+{
+    char organization[ORGANIZATION_MAX_BYTES + 1];
+    bool self_service = false;
+    int rc = self_service_applies(x, &self_service);
+    if (rc != 0 || !self_service) {
+        return rc != 0 ? rc : create_resource(x, b, false);
+    }
+    text_copy(organization, sizeof organization, b->organization_id);
+    rc = self_service_check_new(x, b->name, SETTINGS_OF(b), organization);
+    struct resource_create owned = *b;
+    owned.organization_id = blob_str(organization);
+    return rc != 0 ? rc : create_resource(x, &owned, true);
 }
 
 #define HELD_RESOURCE "SELECT * FROM organization_resources WHERE id = ?1"
@@ -338,16 +373,17 @@ static int judge_set(struct prepare *p, const void *body)
     return rc != 0 ? rc : judge_server(p, &b->node_id, &b->egress_pool_id);
 }
 
-COMMAND(resource_set, IN_CLUSTER, WIDENS, .judge = judge_set,
-        .asked = {ASKED(
-            resource_set, resource, set, AT(resource_id, resources, .held = HELD_RESOURCE),
-            TEXT(protocol, "protocol", .keeps = true),
-            TEXT(target_ref, "target_ref", .keeps = true),
-            NAMED(node_id, "node", nodes, .keeps = true, .ended_by = "pool"),
-            NAMED(egress_pool_id, "pool", pools, .keeps = true, .ended_by = "node"),
-            TEXT(credential_ref, "credential_ref", .keeps = true, .none = "none"),
-            FLAG(local_allowed, "local_allowed", .keeps = true, .since = LEVEL_ACCESS),
-            FLAG(legacy_rdp_allowed, "legacy_rdp_allowed", .keeps = true, .since = LEVEL_30))});
+COMMAND(
+    resource_set, IN_ORGANIZATION_OF_RESOURCE, WIDENS, .delegated_since = LEVEL_30,
+    .judge = judge_set,
+    .asked = {ASKED(
+        resource_set, resource, set, AT(resource_id, resources, .held = HELD_RESOURCE),
+        TEXT(protocol, "protocol", .keeps = true), TEXT(target_ref, "target_ref", .keeps = true),
+        NAMED(node_id, "node", nodes, .keeps = true, .ended_by = "pool", .not_for_tenants = true),
+        NAMED(egress_pool_id, "pool", pools, .keeps = true, .ended_by = "node"),
+        TEXT(credential_ref, "credential_ref", .keeps = true, .none = "none"),
+        FLAG(local_allowed, "local_allowed", .keeps = true, .since = LEVEL_ACCESS),
+        FLAG(legacy_rdp_allowed, "legacy_rdp_allowed", .keeps = true, .since = LEVEL_30))});
 
 /* Who was given one thing is not connected to it by the name of another. */
 static int end_leases_elsewhere(struct fsm_ctx *x, const char *id, const struct resource_set *b)
@@ -373,10 +409,12 @@ int fsm_resource_set(struct fsm_ctx *x, const struct resource_set *b)
     char node[UUID_TEXT_MAX];
     char pool[UUID_TEXT_MAX];
     int rc = get_resource(x, &b->resource_id, &row);
+    rc = rc != 0 ? rc : self_service_check_change(x, row.id, SETTINGS_OF(b));
     rc = rc != 0 ? rc : check_protocol(x, b->protocol);
     rc = rc != 0 ? rc : fsm_vpn_is_none(x, row.id, row.name);
     rc = rc != 0 ? rc : check_server(x, &b->node_id, &b->egress_pool_id, row.organization);
     rc = rc != 0 ? rc : end_leases_elsewhere(x, row.id, b);
+    rc = rc != 0 ? rc : self_service_end_leases_if_moved(x, row.id, &b->egress_pool_id);
     rc = rc != 0 ? rc : fsm_leases_resource(x, row.id); /* who served it hears of it, too */
     if (rc != 0) {
         return rc;
@@ -400,7 +438,7 @@ int fsm_resource_set(struct fsm_ctx *x, const struct resource_set *b)
     return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_RESOURCE " WHERE r.id = ?", row.id);
 }
 
-COMMAND(resource_delete, IN_CLUSTER, NARROWS,
+COMMAND(resource_delete, IN_ORGANIZATION_OF_RESOURCE, NARROWS, .delegated_since = LEVEL_30,
         .asked = {ASKED(resource_delete, resource, delete, AT(resource_id, resources))});
 
 int fsm_resource_delete(struct fsm_ctx *x, const struct resource_delete *b)
@@ -410,7 +448,8 @@ int fsm_resource_delete(struct fsm_ctx *x, const struct resource_delete *b)
     if (rc != 0) {
         return rc;
     }
-    rc = fsm_held(x, "resource", row.id, row.name);
+    rc = self_service_check_delete(x, row.id);
+    rc = rc != 0 ? rc : fsm_held(x, "resource", row.id, row.name);
     rc = rc != 0 ? rc : fsm_intents_none_about(x, "resource", row.id, row.name);
     rc = rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_RESOURCE " WHERE r.id = ?", row.id);
     rc = rc != 0 ? rc : fsm_intents_resource(x, row.id);
@@ -454,21 +493,28 @@ static int audit_purpose(struct fsm_ctx *x, const char *id, struct blob purpose)
 {
     struct fsm_json j;
     fsm_json_begin(&j);
-    struct db_stmt *st = db_prepare(x->db, "SELECT name FROM organization_resources WHERE id = ?");
+    char organization[ORGANIZATION_MAX_BYTES + 1] = "";
+    struct db_stmt *st = db_prepare(
+        x->db, "SELECT name, organization_id FROM organization_resources WHERE id = ?");
     db_bind_text(st, id);
     if (db_step(st) == 1) {
         fsm_json_text(&j, "name", db_col_text(st, "name"));
+        text_copy(organization, sizeof organization, blob_str(db_col_text(st, "organization_id")));
     }
     db_done(st);
     fsm_json_str(&j, "purpose", purpose);
     const struct fsm_audit a = {
-        .event = "resource_described", .subject_type = "resource", .subject_id = id};
+        .event = "resource_described",
+        .subject_type = "resource",
+        .subject_id = id,
+        .organization_id = x->v->level >= LEVEL_30 && organization[0] != '\0' ? organization
+                                                                              : NULL};
     int rc = fsm_audit_add(x, &a, fsm_json_end(&j));
     fsm_json_fini(&j);
     return rc;
 }
 
-COMMAND(resource_describe, IN_CLUSTER, NEUTRAL,
+COMMAND(resource_describe, IN_ORGANIZATION_OF_RESOURCE, NEUTRAL, .delegated_since = LEVEL_30,
         .asked = {ASKED(resource_describe, resource, describe, AT(resource_id, resources),
                         TEXT(purpose, "purpose"))});
 int fsm_resource_describe(struct fsm_ctx *x, const struct resource_describe *b)
@@ -481,7 +527,8 @@ int fsm_resource_describe(struct fsm_ctx *x, const struct resource_describe *b)
         return fsm_refuse(x, -ERR_NOT_FOUND, WHY(resource_not_found, id),
                           "there is no resource %s: see `rap resource list`", id);
     }
-    if (rc < 0) {
+    rc = rc < 0 ? rc : self_service_check_change(x, id, NULL);
+    if (rc != 0) {
         return rc;
     }
     st = db_prepare(x->db,

@@ -9,13 +9,14 @@
     "coalesce((SELECT organization_id FROM admin_devices WHERE public_key = ?1) ="        \
     " r.organization_id, 1)"
 
-/* By the host of its target: of several, one that the device's person was granted. */
+/* By the host of its target: of several, one that the device's person was granted. A self-service resource has no
+ * such alias, because its organization could claim any host name. */
 bool resource_by_alias(struct prepare *p, const char *host, struct blob device_key,
                        struct uuid *ret)
 {
-#define BY_ALIAS_(granted)                                                                     \
+#define BY_ALIAS_(more, granted)                                                               \
     "SELECT r.id, r.protocol, r.target_ref FROM organization_resources r WHERE r.protocol IN"   \
-    " ('http', 'https') AND r.target_ref IS NOT NULL ORDER BY r.id IN (" granted ") DESC, r.id"
+    " ('http', 'https') AND r.target_ref IS NOT NULL" more " ORDER BY r.id IN (" granted ") DESC, r.id"
     char key[2 * PKI_KEY_BYTES + 1];
     char alias[ALIAS_MAX_BYTES + 1];
     bool found = false;
@@ -25,10 +26,13 @@ bool resource_by_alias(struct prepare *p, const char *host, struct blob device_k
     hex_encode(device_key.data, device_key.len, key);
     struct db_stmt *st = db_prepare(
         fsm_db(p->fsm),
-        fsm_level(p->fsm) >= LEVEL_29
-            ? BY_ALIAS_("SELECT r.id FROM " FSM_GRANTS_OF_USER(USER_OF_KEY))
-            : BY_ALIAS_("SELECT resource_id FROM access_grants WHERE subject_kind = 'user' AND"
-                        " subject_id = " USER_OF_KEY));
+        fsm_level(p->fsm) >= LEVEL_30
+            ? BY_ALIAS_(" AND r.self_service IS NULL",
+                        "SELECT r.id FROM " FSM_GRANTS_OF_USER(USER_OF_KEY))
+        : fsm_level(p->fsm) >= LEVEL_29
+            ? BY_ALIAS_("", "SELECT r.id FROM " FSM_GRANTS_OF_USER(USER_OF_KEY))
+            : BY_ALIAS_("", "SELECT resource_id FROM access_grants WHERE subject_kind = 'user' AND"
+                            " subject_id = " USER_OF_KEY));
 #undef BY_ALIAS_
     db_bind_text(st, key);
     while (!found && db_step(st) == 1) {
@@ -47,10 +51,19 @@ static const char *sql_by_name(struct prepare *p, const char *key)
     "SELECT r.id, r.organization_id || '/' || r.name AS whole FROM organization_resources r"    \
     " WHERE r.name = ?2 AND ?1 = ?1 AND ?3 = ?3 AND r.id IN (" granted ") ORDER BY"             \
     " r.organization_id, r.id"
+/* A self-service resource counts only if no other granted resource has the name, so an organization cannot displace a name. */
+#define SELF_SERVICE_LAST(grants)                                                              \
+    BY_NAME_("SELECT id FROM (SELECT r.id AS id, rank() OVER (ORDER BY r.self_service IS NOT NULL)" \
+             " AS place FROM " grants ") WHERE place = 1")
     struct db_stmt *st = db_prepare(fsm_db(p->fsm),
                                     "SELECT 1 FROM admin_devices WHERE public_key = ?");
     db_bind_text(st, key);
     bool person = fsm_exists(st) == 1;
+    if (fsm_level(p->fsm) >= LEVEL_30) {
+        return person ? SELF_SERVICE_LAST(FSM_GRANTS_OF_USER(
+                            USER_OF_KEY) " WHERE r.name = ?2 AND " DEVICE_MAY_USE)
+                      : SELF_SERVICE_LAST(FSM_GRANTS_OF_NODE("?3") " WHERE r.name = ?2");
+    }
     if (fsm_level(p->fsm) >= LEVEL_29) {
         return person ? BY_NAME_("SELECT r.id FROM " FSM_GRANTS_OF_USER(
                             USER_OF_KEY) " WHERE r.name = ?2 AND " DEVICE_MAY_USE)

@@ -494,6 +494,10 @@ int fsm_devices_expire(struct fsm_ctx *x, int64_t before_ms)
 
 /* --- what is told of them --- */
 
+#define TARGET_OF_RESOURCE(self_service)                                                       \
+    "SELECT protocol, coalesce(target_ref, '') AS target_ref, " self_service " AS self_service" \
+    " FROM organization_resources WHERE id = ?"
+
 /* A row of what a person may use; of a web page also where browsers look for it. */
 static void put_resource(struct db *db, struct db_stmt *row, const struct grant_rules_query *rules,
                          struct mp_writer *w)
@@ -508,8 +512,9 @@ static void put_resource(struct db *db, struct db_stmt *row, const struct grant_
     fsm_doc_row(row, &inner);
     mp_doc_begin(w, &d);
     mp_doc_copy(w, &d, buf_blob(&raw));
-    struct db_stmt *st = db_prepare(db, "SELECT protocol, coalesce(target_ref, '') AS target_ref"
-                                        " FROM organization_resources WHERE id = ?");
+    struct db_stmt *st = db_prepare(
+        db, rules != NULL /* from level 30 */ ? TARGET_OF_RESOURCE("self_service")
+                                              : TARGET_OF_RESOURCE("0"));
     db_bind_text(st, db_col_text(row, "id"));
     if (db_step(st) == 1) {
         struct blob protocol = blob_str(db_col_text(st, "protocol"));
@@ -519,9 +524,12 @@ static void put_resource(struct db *db, struct db_stmt *row, const struct grant_
             mp_doc_int(w, &d, "port", port);
         }
         port = protocol_alias(protocol, target, alias);
-        if (port != 0) {
+        if (port != 0 && db_col_int(st, "self_service") == 0) {
             mp_doc_str(w, &d, "alias", alias);
             mp_doc_int(w, &d, "alias_port", port);
+        }
+        if (db_col_int(st, "self_service") != 0) {
+            mp_doc_bool(w, &d, "self_service", true);
         }
         buf_clear(&raw);
         if (rules != NULL && blob_equal(protocol, blob_str("network")) &&

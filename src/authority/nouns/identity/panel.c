@@ -1,4 +1,4 @@
-/* An organization as its own people see it: what it has, who uses it, and whether it works. No node, relay or route is in it, and
+/* An organization as its own people see it: what it has, who uses it, and whether it works. It names no node, relay or route, and
  * nothing of anybody else's. Names are told, and ids only where they are needed to end something. */
 #include "authority/state/fsm_impl.h"
 #include "authority/state/rows.h"
@@ -13,25 +13,69 @@
     "EXISTS (SELECT 1 FROM admin_role_bindings b WHERE b.user_id = " user " AND b.organization_id" \
     " = ?1)"
 
+/* Whether a node of the pool is online. */
+#define POOL_WORKS(pool)                                                                       \
+    "EXISTS (SELECT 1 FROM egress_pool_members m JOIN nodes n ON n.id = m.node_id WHERE"       \
+    " m.pool_id = " pool " AND " IS_WELL ")"
+/* title, self_service, stranded: expressions over columns that exist from level 30. */
+#define RESOURCES(title, self_service, stranded)                                               \
+    "SELECT r.name, r.protocol, r.purpose, CASE WHEN p.organization_id = ?1 THEN coalesce("    \
+    title ", p.name) END AS pool, " self_service " AS self_service, NOT (" stranded ") AND"    \
+    " (EXISTS (SELECT 1 FROM nodes n WHERE n.id = r.node_id AND " IS_WELL ") OR "              \
+    POOL_WORKS("p.id") ") AS works, coalesce(o.n, 0) AS open FROM organization_resources r"    \
+    " LEFT JOIN egress_pools p ON p.id = r.egress_pool_id LEFT JOIN (SELECT resource_id,"      \
+    " count(*) AS n FROM access_sessions WHERE closed_at IS NULL GROUP BY resource_id) o ON"   \
+    " o.resource_id = r.id WHERE r.organization_id = ?1 ORDER BY r.name LIMIT " SHOWN_MAX
+/* The pools, except those of subnets, and the entry nodes that the organization's client devices receive. Tenants do not get the
+ * columns nodes and ready. */
+#define ENTRIES(title)                                                                         \
+    "SELECT p.name, 'pool' AS kind, " title " AS title, NULL AS address, " POOL_WORKS("p.id")  \
+    " AS works, count(m.node_id) AS nodes, coalesce(sum(" IS_WELL "), 0) AS ready FROM"        \
+    " egress_pools p LEFT JOIN egress_pool_members m ON m.pool_id = p.id LEFT JOIN nodes n ON" \
+    " n.id = m.node_id WHERE p.organization_id = ?1 AND NOT EXISTS (SELECT 1 FROM"             \
+    " organization_resources r JOIN vpn_connections v ON v.id = r.id WHERE r.egress_pool_id ="  \
+    " p.id) GROUP BY p.id UNION ALL SELECT n.address, 'entry', NULL, n.address, " IS_WELL      \
+    ", 1, " IS_WELL " FROM nodes n JOIN cluster_memberships c ON c.node_id = n.id WHERE"       \
+    " c.membership_status = 'active' AND n.address <> '' AND n.id IN (SELECT node_id FROM"     \
+    " node_role_assignments WHERE role = 'entry-node' AND status = 'active' AND"               \
+    " coalesce(organization_id, ?1) = ?1) ORDER BY 2 DESC, 1 LIMIT " SHOWN_MAX
+
+#define IF_MEMBER(login) \
+    "CASE WHEN " IS_IN("(SELECT id FROM admin_users WHERE login = " login ")") " THEN " login " END"
+#define DETAIL(key) "json_extract(e.details, '$." key "')"
+/* Role assignments concern the platform's hosts, and are left out. */
+#define EVENTS                                                                                 \
+    "SELECT e.created_at, e.event_type, CASE WHEN e.actor_id LIKE 'user:%' THEN "              \
+    IF_MEMBER("substr(e.actor_id, 6)") " END AS actor, "                                       \
+    IF_MEMBER("coalesce(" DETAIL("login") ", " DETAIL("subject_name") ")") " AS login,"        \
+    " coalesce(" DETAIL("resource_name") ", " DETAIL("resource") ", CASE WHEN e.subject_type"  \
+    " IN ('resource', 'vpn') THEN " DETAIL("name") " END) AS resource_name FROM"               \
+    " cluster_audit_events e WHERE e.organization_id = ?1 AND e.event_type NOT GLOB 'role_*'"  \
+    " ORDER BY e.seq DESC LIMIT " EVENTS_MAX
+
 static const struct {
     const char *name, *sql;
+    const char *sql_29; /* below level 30; NULL: the same */
 } parts[] = {
     {"resources",
-     "SELECT r.name, r.protocol, r.purpose, EXISTS (SELECT 1 FROM nodes n WHERE " IS_WELL
-     " AND (n.id"
-     " = r.node_id OR n.id IN (SELECT node_id FROM egress_pool_members WHERE pool_id ="
-     " r.egress_pool_id))) AS works, coalesce(o.n, 0) AS open FROM organization_resources "
-     "r LEFT"
-     " JOIN (SELECT resource_id, count(*) AS n FROM access_sessions WHERE closed_at IS "
-     "NULL GROUP BY"
-     " resource_id) o ON o.resource_id = r.id WHERE r.organization_id = ?1 ORDER BY r.name "
-     "LIMIT " SHOWN_MAX},
-    {"people", "SELECT u.login, u.status, max(b.role = 'organization_admin') AS administers FROM"
-               " admin_role_bindings b JOIN admin_users u ON u.id = b.user_id WHERE "
-               "b.organization_id = ?1"
-               " GROUP BY u.id ORDER BY u.login LIMIT " SHOWN_MAX},
-    {"grants",
-     "SELECT CASE WHEN " IS_IN(
+     RESOURCES("p.title", "coalesce(r.self_service, 0)",
+               "r.self_service IS 1 AND p.targets IS NULL"),
+     RESOURCES("NULL", "0", "0")},
+    {.name = "networks",
+     .sql = "SELECT r.name, r.target_ref AS network, v.desired_state IS NOT 'disabled' AS enabled,"
+            " v.desired_state IS NOT 'disabled' AND EXISTS (SELECT 1 FROM egress_pool_members m "
+            "JOIN nodes"
+            " n ON n.id = m.node_id WHERE m.pool_id = r.egress_pool_id AND n.id = v.owner_node_id "
+            "AND " IS_WELL
+            ") AS works FROM vpn_connections v JOIN organization_resources r ON r.id = v.id WHERE"
+            " r.organization_id = ?1 ORDER BY r.name LIMIT " SHOWN_MAX},
+    {.name = "people",
+     .sql = "SELECT u.login, u.status, max(b.role = 'organization_admin') AS administers FROM"
+            " admin_role_bindings b JOIN admin_users u ON u.id = b.user_id WHERE "
+            "b.organization_id = ?1"
+            " GROUP BY u.id ORDER BY u.login LIMIT " SHOWN_MAX},
+    {.name = "grants",
+     .sql = "SELECT CASE WHEN " IS_IN(
          "u.id") " THEN u.login END AS name, g.subject_kind = 'team'"
                  " AS team, coalesce(g.pattern, r.name) AS resource_name, g.expires_at, "
                  "g.hours, g.approval,"
@@ -41,55 +85,16 @@ static const struct {
                  "WHERE "
                  "coalesce(g.organization_id,"
                  " r.organization_id) = ?1 ORDER BY resource_name, name LIMIT " SHOWN_MAX},
-    {"sessions", "SELECT s.id, CASE WHEN " IS_IN(
-                     "s.user_id") " THEN s.login END AS login, s.resource_name,"
-                                  " s.opened_at, s.recording IS NOT NULL AS recorded FROM "
-                                  "access_sessions s JOIN"
-                                  " organization_resources r ON r.id = s.resource_id WHERE "
-                                  "r.organization_id = ?1 AND s.closed_at"
-                                  " IS NULL ORDER BY s.opened_at DESC LIMIT " SHOWN_MAX},
-    {"entries",
-     "SELECT p.name, 'pool' AS kind, count(m.node_id) AS nodes, coalesce(sum(" IS_WELL
-     "), 0) AS ready"
-     " FROM egress_pools p LEFT JOIN egress_pool_members m ON m.pool_id = p.id LEFT JOIN "
-     "nodes n ON"
-     " n.id = m.node_id WHERE p.organization_id = ?1 GROUP BY p.id UNION ALL SELECT "
-     "a.role, 'role',"
-     " count(*), coalesce(sum(" IS_WELL "), 0) FROM node_role_assignments a JOIN nodes n ON n.id ="
-     " a.node_id WHERE a.organization_id = ?1 AND a.status = 'active' GROUP BY a.role "
-     "ORDER BY 2, 1"
-     " LIMIT " SHOWN_MAX},
-    {"events", "SELECT e.created_at, e.event_type, CASE WHEN e.actor_id LIKE 'user:%' "
-               "AND " IS_IN("(SELECT id FROM admin_users WHERE login = substr(e.actor_id, "
-                            "6))") " THEN substr(e.actor_id, 6) END AS actor, CASE "
-                                   "WHEN " IS_IN("(SELECT id FROM admin_users WHERE login "
-                                                 "= coalesce(json_extract(e.details, "
-                                                 "'$.login'),"
-                                                 " json_extract(e.details, "
-                                                 "'$.subject_name')))") " THEN "
-                                                                        "coalesce(json_"
-                                                                        "extract(e.details,"
-                                                                        " '$.login'), "
-                                                                        "json_extract(e."
-                                                                        "details, "
-                                                                        "'$.subject_name'))"
-                                                                        " END AS login, "
-                                                                        "coalesce(json_"
-                                                                        "extract(e.details,"
-                                                                        " '$.resource_name'"
-                                                                        "), "
-                                                                        "json_extract(e."
-                                                                        "details,"
-                                                                        " '$.resource')) "
-                                                                        "AS resource_name "
-                                                                        "FROM "
-                                                                        "cluster_audit_"
-                                                                        "events e WHERE "
-                                                                        "e.organization_id "
-                                                                        "= ?1 ORDER"
-                                                                        " BY e.seq DESC "
-                                                                        "LIMIT"
-                                                                        " " EVENTS_MAX},
+    {.name = "sessions",
+     .sql = "SELECT s.id, CASE WHEN " IS_IN(
+         "s.user_id") " THEN s.login END AS login, s.resource_name,"
+                      " s.opened_at, s.recording IS NOT NULL AS recorded FROM "
+                      "access_sessions s JOIN"
+                      " organization_resources r ON r.id = s.resource_id WHERE "
+                      "r.organization_id = ?1 AND s.closed_at"
+                      " IS NULL ORDER BY s.opened_at DESC LIMIT " SHOWN_MAX},
+    {"entries", ENTRIES("p.title"), ENTRIES("NULL")},
+    {.name = "events", .sql = EVENTS},
 };
 
 static int put_part(struct db *db, const char *sql, const char *id, struct mp_writer *w)
@@ -107,8 +112,8 @@ static int put_part(struct db *db, const char *sql, const char *id, struct mp_wr
     return rc;
 }
 
-static int query_panel(struct db *db, const struct query_args *args, struct mp_writer *w,
-                       struct errmsg *em)
+static int query_panel(struct db *db, unsigned level, const struct query_args *args,
+                       struct mp_writer *w, struct errmsg *em)
 {
     char id[QUERY_FOUND_MAX];
     struct mp_doc d;
@@ -126,11 +131,26 @@ static int query_panel(struct db *db, const struct query_args *args, struct mp_w
     const struct db_view *view = db_set_view(db, NULL);
     for (size_t i = 0; rc == 0 && i < ARRAY_SIZE(parts); i++) {
         mp_doc_key(w, &d, parts[i].name);
-        rc = put_part(db, parts[i].sql, id, w);
+        rc = put_part(db,
+                      level < LEVEL_30 && parts[i].sql_29 != NULL ? parts[i].sql_29 : parts[i].sql,
+                      id, w);
     }
     (void)db_set_view(db, view); /* it returns the NULL that was set above */
     mp_doc_end(w, &d);
     return rc;
 }
 
-ROWS(panels, .query = {{.level = LEVEL_29, .run = query_panel}});
+static int query_panel_29(struct db *db, const struct query_args *args, struct mp_writer *w,
+                          struct errmsg *em)
+{
+    return query_panel(db, LEVEL_29, args, w, em);
+}
+
+static int query_panel_30(struct db *db, const struct query_args *args, struct mp_writer *w,
+                          struct errmsg *em)
+{
+    return query_panel(db, LEVEL_30, args, w, em);
+}
+
+ROWS(panels, .query = {{.level = LEVEL_30, .run = query_panel_30},
+                       {.level = LEVEL_29, .run = query_panel_29}});

@@ -49,6 +49,12 @@ int quota_check_login_code(struct fsm_ctx *x, const char *organization)
                        organization, ORGANIZATION_CODES_MAX, "unused login codes");
 }
 
+int quota_check_resource(struct fsm_ctx *x, const char *organization)
+{
+    return check_quota(x, "SELECT count(*) FROM organization_resources WHERE organization_id = ?1",
+                       organization, ORGANIZATION_RESOURCES_MAX, "resources");
+}
+
 int quota_check_grant(struct fsm_ctx *x, const char *resource_id)
 {
     return check_quota(x,

@@ -9,6 +9,8 @@
 int quota_charge_user(struct fsm_ctx *x, const char *user_id, struct blob organization);
 /* Refused if the organization has no room for another login code. */
 int quota_check_login_code(struct fsm_ctx *x, const char *organization);
+/* Refused if the organization has no room for another resource. */
+int quota_check_resource(struct fsm_ctx *x, const char *organization);
 /* Refused if the resource's organization has no room for another grant. */
 int quota_check_grant(struct fsm_ctx *x, const char *resource_id);
 /* Deletes the oldest revoked devices beyond the quota, among those that are limited to the organization. */

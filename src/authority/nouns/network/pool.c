@@ -10,8 +10,11 @@
 #include "authority/nouns/network/vpn.h"
 #include "authority/nouns/references.h"
 
-#define FSM_SQL_POOL                                                                          \
-    "SELECT p.id, p.cluster_id, p.name, p.organization_id,"                                    \
+#define FSM_SQL_POOL POOL_COLUMNS("")
+#define FSM_SQL_POOL_30 \
+    POOL_COLUMNS(" p.title, coalesce('[\"' || replace(p.targets, ' ', '\",\"') || '\"]', '[]') AS targets,")
+#define POOL_COLUMNS(more)                                                                     \
+    "SELECT p.id, p.cluster_id, p.name, p.organization_id," more                               \
     " (SELECT json_group_array(node_id) FROM (SELECT node_id FROM egress_pool_members"         \
     "  WHERE pool_id = p.id ORDER BY node_id)) AS members, p.created_at FROM egress_pools p"
 
@@ -234,10 +237,15 @@ int fsm_pool_forget_node(struct fsm_ctx *x, const char *node_id)
 /* --- what is told of them --- */
 
 /* With the names of its nodes. */
-#define POOLS_NAMED                                                                               \
+#define POOLS_NAMED(pools)                                                                        \
     "SELECT p.*, (SELECT json_group_array(name) FROM (SELECT coalesce(n.name, m.node_id) AS name" \
     " FROM egress_pool_members m LEFT JOIN nodes n ON n.id = m.node_id WHERE m.pool_id = p.id"    \
-    " ORDER BY 1)) AS member_names FROM (" FSM_SQL_POOL ") p"
+    " ORDER BY 1)) AS member_names FROM (" pools ") p"
+
+int fsm_pool_put(struct fsm_ctx *x, const char *pool_id)
+{
+    return fsm_doc_put(x, POOLS_NAMED(FSM_SQL_POOL_30) " WHERE p.id = ?", pool_id);
+}
 
 ROWS(pools,
      .find = {.noun = "pool",
@@ -248,6 +256,9 @@ ROWS(pools,
               .names = "SELECT name FROM egress_pools"},
      .said = {.by_name = "SELECT id FROM egress_pools WHERE name = ?1",
               .by_part = PART_OF("egress_pools", "id")},
-     .query = {{.level = LEVEL_INTENTS,
-                .one = POOLS_NAMED " WHERE p.id = ?",
-                .page = POOLS_NAMED " WHERE p.id > ?1 ORDER BY p.id LIMIT ?2"}});
+     .query = {{.level = LEVEL_30,
+                .one = POOLS_NAMED(FSM_SQL_POOL_30) " WHERE p.id = ?",
+                .page = POOLS_NAMED(FSM_SQL_POOL_30) " WHERE p.id > ?1 ORDER BY p.id LIMIT ?2"},
+               {.level = LEVEL_INTENTS,
+                .one = POOLS_NAMED(FSM_SQL_POOL) " WHERE p.id = ?",
+                .page = POOLS_NAMED(FSM_SQL_POOL) " WHERE p.id > ?1 ORDER BY p.id LIMIT ?2"}});

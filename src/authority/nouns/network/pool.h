@@ -7,5 +7,7 @@
 
 /* Takes a node out of every egress pool. */
 int fsm_pool_forget_node(struct fsm_ctx *x, const char *node_id);
+/* Answers the command with the pool and its delegation. From LEVEL_30 on. */
+int fsm_pool_put(struct fsm_ctx *x, const char *pool_id);
 
 #endif

@@ -4,6 +4,7 @@
 #include "authority/nouns/network/vpn.h"
 #include "authority/nouns/access/grants/grant.h"
 #include "authority/nouns/access/lease.h"
+#include "authority/nouns/identity/organization.h"
 #include "authority/nouns/network/vpn_sql.h"
 #include "authority/nouns/node_config/peers.h"
 
@@ -21,7 +22,7 @@ static int put(struct fsm_ctx *x, const char *id)
 
 struct vpn_row {
     char id[UUID_TEXT_MAX], name[NAME_MAX_BYTES + 1], pool[UUID_TEXT_MAX];
-    char owner[UUID_TEXT_MAX];
+    char owner[UUID_TEXT_MAX], organization[ORGANIZATION_MAX_BYTES + 1];
     bool internet;
     uint64_t token;
     int64_t owned_at;
@@ -29,16 +30,19 @@ struct vpn_row {
 
 static int get_vpn(struct fsm_ctx *x, const struct uuid *vpn_id, struct vpn_row *ret)
 {
-    struct db_stmt *st = db_prepare(
-        x->db,
-        "SELECT r.name, r.target_ref, r.egress_pool_id, v.owner_node_id, v.token, v.owned_at FROM"
-        " vpn_connections v JOIN organization_resources r ON r.id = v.id WHERE v.id = ?");
+    struct db_stmt *st = db_prepare(x->db,
+                                    "SELECT r.name, r.organization_id, r.target_ref, "
+                                    "r.egress_pool_id, v.owner_node_id, v.token,"
+                                    " v.owned_at FROM vpn_connections v JOIN "
+                                    "organization_resources r ON r.id = v.id WHERE v.id = ?");
     db_bind_text(st, fsm_id(vpn_id, ret->id));
     int rc = db_step(st);
     if (rc == 1) {
         (void)snprintf(ret->name, sizeof ret->name, "%s", db_col_text(st, "name"));
         (void)snprintf(ret->pool, sizeof ret->pool, "%s", db_col_text(st, "egress_pool_id"));
         (void)snprintf(ret->owner, sizeof ret->owner, "%s", db_col_text(st, "owner_node_id"));
+        text_copy(ret->organization, sizeof ret->organization,
+                  blob_str(db_col_text(st, "organization_id")));
         ret->internet = vpn_is_internet(blob_str(db_col_text(st, "target_ref")));
         ret->token = (uint64_t)db_col_int(st, "token");
         ret->owned_at = db_col_int(st, "owned_at");
@@ -187,51 +191,6 @@ int fsm_vpn_new_epoch(struct fsm_ctx *x)
 
 /* --- making one --- */
 
-/* Roles alone let a node have other people's packets. */
-static int check_role(struct fsm_ctx *x, const char *node_id, const char *name, bool internet)
-{
-    struct db_stmt *st = db_prepare(
-        x->db, "SELECT 1 FROM node_role_assignments a JOIN cluster_memberships m ON m.node_id ="
-               " a.node_id WHERE a.node_id = ? AND a.status = 'active' AND m.membership_status ="
-               " 'active' AND (a.role = 'vpn-exit' OR (a.role = 'vpn-connector' AND ? = 0))");
-    db_bind_text(st, node_id);
-    db_bind_int(st, internet);
-    int rc = fsm_exists(st);
-    return rc == 0
-               ? fsm_refuse(x, -ERR_CONFLICT,
-                            WHY(gateway_role_required, name, internet ? "the internet" : "networks",
-                                name, internet ? "vpn-exit" : "vpn-connector"),
-                            "node %s lacks the %s role; run `rap role assign %s %s`", name,
-                            internet ? "vpn-exit" : "vpn-connector", name,
-                            internet ? "vpn-exit" : "vpn-connector")
-           : rc < 0 ? rc
-                    : 0;
-}
-
-static int find_node(struct fsm_ctx *x, struct blob text, bool internet, struct uuid *ret)
-{
-    char id[UUID_TEXT_MAX] = "", name[NAME_MAX_BYTES + 1] = "";
-    struct db_stmt *st = db_prepare(x->db,
-                                    "SELECT id, name FROM nodes WHERE lower(?1) IN"
-                                    " (name, id) AND enrollment_status = 'enrolled' AND device_id"
-                                    " IS NULL ORDER BY id");
-    db_bind_textn(st, (const char *)text.data, text.len);
-    int rc = db_step(st);
-    if (rc == 1) {
-        (void)snprintf(id, sizeof id, "%s", db_col_text(st, "id"));
-        (void)snprintf(name, sizeof name, "%s", db_col_text(st, "name"));
-    }
-    db_done(st);
-    if (rc == 0) {
-        return fsm_refuse(x, -ERR_NOT_FOUND,
-                          WHY(node_not_found, (int)text.len, (const char *)text.data),
-                          "there is no node \"%.*s\": see `rap node list`", (int)text.len,
-                          (const char *)text.data);
-    }
-    rc = rc < 0 ? rc : check_role(x, id, name, internet);
-    return rc != 0 ? rc : uuid_parse(id, ret);
-}
-
 /* Two networks that overlap, behind the same node, would be one route there. */
 static int check_overlap(struct fsm_ctx *x, const struct vpn_network *n)
 {
@@ -278,9 +237,13 @@ static int quietly(struct fsm_ctx *x, size_t len, int rc)
 static int make_pool(struct fsm_ctx *x, const struct vpn_create *b, char first[UUID_TEXT_MAX])
 {
     const size_t len = x->doc.out->len;
+    const struct pool_create pool = {
+        .pool_id = b->pool_id, .name = b->name, .organization_id = b->organization_id};
+    char organization[ORGANIZATION_MAX_BYTES + 1];
     struct mp_reader r;
-    int rc = quietly(
-        x, len, fsm_pool_create(x, &(struct pool_create){.pool_id = b->pool_id, .name = b->name}));
+    text_copy(organization, sizeof organization, b->organization_id);
+    int rc = fsm_organization_require(x, organization);
+    rc = rc != 0 ? rc : quietly(x, len, fsm_pool_create(x, &pool));
     if (rc == 0 && b->nodes.count == 0) {
         rc = fsm_refuse(x, -ERR_INVALID, WHY(gateway_required),
                         "the subnet requires a subnet router; specify --node");
@@ -291,7 +254,8 @@ static int make_pool(struct fsm_ctx *x, const struct vpn_create *b, char first[U
         struct blob text = mp_get_str(&r, NAME_MAX_BYTES);
         rc = r.err != 0 ? fsm_refuse(x, -ERR_INVALID, WHY(gateway_name_malformed),
                                      "a node name must be a string")
-                        : find_node(x, text, vpn_is_internet(b->network), &m.node_id);
+                        : fsm_vpn_find_router(x, text, vpn_is_internet(b->network), organization,
+                                              &m.node_id);
         rc = rc != 0 ? rc : quietly(x, len, fsm_pool_member(x, &m));
         if (rc == 0 && i == 0) {
             (void)fsm_id(&m.node_id, first);
@@ -360,6 +324,7 @@ static int check_place(struct fsm_ctx *x, const struct vpn_create *b)
 static int audit(struct fsm_ctx *x, const char *event, const char *id, int64_t silent_ms)
 {
     static const char *const columns[] = {"name", "network", "owner_name", "cause"};
+    char organization[ORGANIZATION_MAX_BYTES + 1] = "";
     struct fsm_json j;
     fsm_json_begin(&j);
     struct db_stmt *st = db_prepare(x->db, ONE_VPN(x));
@@ -382,11 +347,17 @@ static int audit(struct fsm_ctx *x, const char *event, const char *id, int64_t s
         fsm_json_raw(&j, "dns_servers", db_col_text(st, "dns_servers"));
         fsm_json_raw(&j, "dns_domains", db_col_text(st, "dns_domains"));
     }
+    if (rc == 1 && x->v->level >= LEVEL_30) {
+        text_copy(organization, sizeof organization, blob_str(db_col_text(st, "organization_id")));
+    }
     if (silent_ms > 0) {
         fsm_json_int(&j, "silent_ms", silent_ms);
     }
     db_done(st);
-    const struct fsm_audit a = {.event = event, .subject_type = "vpn", .subject_id = id};
+    const struct fsm_audit a = {.event = event,
+                                .subject_type = "vpn",
+                                .subject_id = id,
+                                .organization_id = organization[0] == '\0' ? NULL : organization};
     rc = rc < 0 ? rc : fsm_audit_add(x, &a, fsm_json_end(&j));
     fsm_json_fini(&j);
     return rc;
@@ -416,7 +387,8 @@ COMMAND(vpn_create, IN_CLUSTER, WIDENS,
                         TEXT(peer, "peer"), TEXT(credential_ref, "credential_ref"),
                         TEXT(real_network, "real_network"), TEXT(nat, "nat", .none = "on"),
                         LIST(dns_servers, "dns_servers", .since = LEVEL_30),
-                        LIST(dns_domains, "dns_domains", .since = LEVEL_30))});
+                        LIST(dns_domains, "dns_domains", .since = LEVEL_30),
+                        TEXT(organization_id, "organization_id", .since = LEVEL_30))});
 int fsm_vpn_create(struct fsm_ctx *x, const struct vpn_create *b)
 {
     char id[UUID_TEXT_MAX], first[UUID_TEXT_MAX] = "";
@@ -427,6 +399,7 @@ int fsm_vpn_create(struct fsm_ctx *x, const struct vpn_create *b)
                  : quietly(x, len,
                            fsm_resource_create(
                                x, &(struct resource_create){.resource_id = b->vpn_id,
+                                                            .organization_id = b->organization_id,
                                                             .name = b->name,
                                                             .protocol = blob_str(VPN_PROTOCOL),
                                                             .target_ref = b->network,
@@ -487,7 +460,7 @@ static int check_member(struct fsm_ctx *x, const struct vpn_row *v, const struct
                             "the node is not a router for subnet %s; run `rap pool add %s NODE`",
                             v->name, v->name)
            : rc < 0 ? rc
-                    : check_role(x, id, name, v->internet);
+                    : fsm_vpn_check_router(x, id, name, v->internet, v->organization);
 }
 
 /* 1: it is. */
@@ -561,11 +534,13 @@ static int find_next(struct fsm_ctx *x, const struct vpn_row *v, char ret[UUID_T
         " cluster_memberships m ON m.node_id = n.id WHERE p.pool_id = ?1 AND m.membership_status"
         " = 'active' AND p.added_at <= max(?2, ?3) AND EXISTS (SELECT 1 FROM"
         " node_role_assignments WHERE node_id = n.id AND status = 'active' AND (role ="
-        " 'vpn-exit' OR (role = 'vpn-connector' AND ?4 = 0))) ORDER BY n.name, n.id LIMIT 1");
+        " 'vpn-exit' OR (role = 'vpn-connector' AND ?4 = 0)) AND coalesce(organization_id = ?5,"
+        " 1)) ORDER BY n.name, n.id LIMIT 1");
     db_bind_text(st, v->pool);
     db_bind_int(st, v->owned_at);
     db_bind_int(st, x->now_ms - NEW_NODE_MS);
     db_bind_int(st, v->internet);
+    db_bind_text(st, x->v->level >= LEVEL_30 ? v->organization : NULL);
     int rc = db_step(st);
     if (rc == 1) {
         (void)snprintf(ret, UUID_TEXT_MAX, "%s", db_col_text(st, "id"));

@@ -33,6 +33,13 @@ int fsm_vpn_left(struct fsm_ctx *x, const char *pool_id, const char *node_id);
 /* Adds an audit event with the network's settings, and answers with the network. */
 int fsm_vpn_report(struct fsm_ctx *x, const char *event, const char *vpn_id);
 
+/* vpn_router.c. Refuses a node that lacks the role for a subnet or exit of this organization ("": of none). */
+int fsm_vpn_check_router(struct fsm_ctx *x, const char *node_id, const char *name, bool internet,
+                         const char *organization);
+/* Finds a host by its name or id, and checks it in the same way. */
+int fsm_vpn_find_router(struct fsm_ctx *x, struct blob text, bool internet,
+                        const char *organization, struct uuid *ret);
+
 /* vpn_exit.c. Whether the network with this id or pool is a public subnet that shares a node with an exit. */
 int vpn_restricts_exit(struct db *state, const char *id, bool *ret);
 

@@ -13,7 +13,8 @@
     " LEFT JOIN nodes o ON o.id = v.owner_node_id"
 #define FSM_SQL_VPN VPN_COLUMNS("")
 #define FSM_SQL_VPN_30 \
-    VPN_COLUMNS(", coalesce(v.dns_servers, '[]') AS dns_servers, coalesce(v.dns_domains, '[]') AS dns_domains")
+    VPN_COLUMNS(", coalesce(v.dns_servers, '[]') AS dns_servers, coalesce(v.dns_domains, '[]') AS dns_domains," \
+                " nullif(r.organization_id, '') AS organization_id")
 #define ONE_VPN(x) \
     ((x)->v->level >= LEVEL_30 ? FSM_SQL_VPN_30 " WHERE v.id = ?" : FSM_SQL_VPN " WHERE v.id = ?")
 

@@ -181,14 +181,14 @@ static void cut_revocations(struct db *state, unsigned level, int64_t at_ms, str
     " AND r.status = 'active' AND n.identity_state = 'active'"                             \
     " AND coalesce(n.address, '') <> ''"
 #define RELAY_ROLES_ "'relay-node', 'core-mesh'"
-#define PLACED_(roles) PLACED_HAVING_(roles, "")
-#define PLACED_HAVING_(roles, having)                                                      \
-    RELAYS_COLUMNS_ ", max(r.role = 'entry-node') AS entry,"                               \
+#define PLACED_(roles) PLACED_WHERE_(roles, "", "max(r.role = 'entry-node')", "")
+#define PLACED_WHERE_(roles, where, entry, having)                                                  \
+    RELAYS_COLUMNS_ ", " entry " AS entry,"                               \
                     " coalesce(s.region, '') AS region,"                                   \
                     " coalesce(s.bandwidth_mbps, 0) AS bandwidth_mbps,"                    \
                     " coalesce(s.trust, 100) AS trust" RELAYS_FROM_                        \
                     " LEFT JOIN node_mesh_settings s ON s.node_id = n.id" RELAYS_WHERE_(   \
-                        roles) " AND coalesce(s.kind, 'auto') <> 'thin'"                  \
+                        roles) where " AND coalesce(s.kind, 'auto') <> 'thin'"                  \
                     " GROUP BY n.id" having " ORDER BY n.id LIMIT ?"
 #define RELAYS_ORDER_ " GROUP BY n.id ORDER BY n.id LIMIT ?"
 
@@ -239,7 +239,9 @@ static void cut_relays(struct db *state, unsigned level, struct cut *c)
     /* A thin node relays for nobody, whatever its roles. */
     struct db_stmt *st = db_prepare(
         state, level >= LEVEL_30
-                   ? PLACED_HAVING_(CUT_RELAY_ROLES, " HAVING max(r.organization_id IS NULL)")
+                   ? PLACED_WHERE_(CUT_RELAY_ROLES, "",
+                                   "max(r.role = 'entry-node' AND r.organization_id IS NULL)",
+                                   " HAVING max(r.organization_id IS NULL)")
                : level >= LEVEL_29 ? PLACED_(RELAY_ROLES_ ", 'entry-node'")
                : placed            ? PLACED_(RELAY_ROLES_)
                         : RELAYS_COLUMNS_ RELAYS_FROM_ RELAYS_WHERE_(RELAY_ROLES_) RELAYS_ORDER_);
@@ -251,28 +253,52 @@ static void cut_relays(struct db *state, unsigned level, struct cut *c)
     c->body.relays = (struct mp_list){.raw = buf_blob(&c->buf[CUT_RELAYS]), .count = count};
 }
 
-/* From level 30, a relay that serves only organizations is listed for the nodes of its organization, for other relays and for
- * authorities. Client devices have no role, and so receive none. */
+#define ROLES_OF_NODE_ " FROM node_role_assignments WHERE node_id = ?1 AND status = 'active'"
+/* The organizations of a client device's user, or the one that the device is limited to. */
+#define ORGANIZATIONS_OF_CLIENT_                                                           \
+    "SELECT b.organization_id FROM nodes c JOIN admin_devices d ON d.id = c.device_id JOIN" \
+    " admin_role_bindings b ON b.user_id = d.user_id WHERE c.id = ?1 AND b.organization_id <> ''" \
+    " AND coalesce(d.organization_id = b.organization_id, 1)"
+
+/* Returns the statement for the node's own list of relays, or NULL. Most nodes have none, and are spared the larger query. */
+static const char *organization_relays_sql(struct db *state, const char *id)
+{
+    if (fsm_exists(fsm_select(state,
+                              "SELECT 1" ROLES_OF_NODE_ " AND role IN (" CUT_RELAY_ROLES
+                              ") UNION ALL"
+                              " SELECT 1 FROM cluster_authorities WHERE node_id = ?1 AND status <>"
+                              " 'removed'",
+                              id)) == 1) {
+        return PLACED_WHERE_(CUT_RELAY_ROLES, " AND ?1 IS NOT NULL", "max(r.role = 'entry-node')",
+                             " HAVING NOT max(r.organization_id IS NULL)");
+    }
+    if (fsm_exists(fsm_select(state, "SELECT 1" ROLES_OF_NODE_ " AND organization_id IS NOT NULL",
+                              id)) == 1) {
+        return PLACED_WHERE_(CUT_RELAY_ROLES,
+                             " AND (r.organization_id IS NULL OR r.organization_id IN (SELECT"
+                             " organization_id" ROLES_OF_NODE_ "))",
+                             "max(r.role = 'entry-node')",
+                             " HAVING NOT max(r.organization_id IS NULL)");
+    }
+    if (fsm_exists(fsm_select(state, ORGANIZATIONS_OF_CLIENT_, id)) == 1) {
+        return PLACED_WHERE_("'entry-node'",
+                             " AND r.organization_id IN (" ORGANIZATIONS_OF_CLIENT_ ")", "1", "");
+    }
+    return NULL;
+}
+
+/* From level 30, a relay that serves only organizations is listed for other relays, for authorities and for the hosts of those
+ * organizations. A client device receives the entry nodes of its user's organizations. Hosts and client devices learn only the
+ * assignments for their own organizations. */
 static void cut_organization_relays(struct db *state, const char *id, struct cut *c)
 {
-#define ROLES_OF_NODE_ " FROM node_role_assignments WHERE node_id = ?1 AND status = 'active'"
+    const char *sql = organization_relays_sql(state, id);
     uint32_t count = 0;
-    struct db_stmt *st = db_prepare(state, "SELECT 1" ROLES_OF_NODE_ " UNION ALL SELECT 1 FROM"
-                                           " cluster_authorities WHERE node_id = ?1");
-    db_bind_text(st, id);
-    if (fsm_exists(st) != 1) { /* most nodes have no role, and are spared the larger query */
+    if (sql == NULL) {
         return;
     }
-    st = db_prepare(
-        state,
-        PLACED_HAVING_(CUT_RELAY_ROLES,
-                       " HAVING NOT max(r.organization_id IS NULL) AND"
-                       " (min(r.organization_id) IN (SELECT organization_id" ROLES_OF_NODE_ ")"
-                       " OR EXISTS (SELECT 1" ROLES_OF_NODE_ " AND role IN (" CUT_RELAY_ROLES "))"
-                       " OR EXISTS (SELECT 1 FROM cluster_authorities WHERE node_id = ?1 AND"
-                       " status <> 'removed'))"));
-    db_bind_text(st, id);
-    (void)put_relays(st, true, &count, &c->buf[CUT_ORGANIZATION_RELAYS]); /* none relays for all */
+    (void)put_relays(fsm_select(state, sql, id), true, &count,
+                     &c->buf[CUT_ORGANIZATION_RELAYS]); /* none relays for all */
     c->body.organization_relays = (struct mp_list){
         .raw = buf_blob(&c->buf[CUT_ORGANIZATION_RELAYS]), .count = count};
 }

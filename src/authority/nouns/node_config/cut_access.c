@@ -1,6 +1,7 @@
 /* The leases that a node is told of: those that begin there, and those whose resources it dials. */
 #include "authority/nouns/access/grants/grant.h"
 #include "authority/nouns/access/grants/grant_rules.h"
+#include "authority/nouns/access/self_service.h"
 #include "authority/nouns/access/workspace.h"
 #include "authority/nouns/network/vpn.h"
 #include "authority/state/fsm_cut.h"
@@ -73,6 +74,7 @@ static int cut_lease(struct db *state, unsigned level, struct db_stmt *row, stru
     struct buf grants;
     bool begins = db_col_int(row, "begins") != 0;
     bool serves = db_col_int(row, "serves") != 0;
+    const bool self_service = db_col_int(row, "self_service") != 0;
     struct config_lease m = {
         .device_key = blob_of(key, sizeof key),
         .resource_name = blob_str(db_col_text(row, "name")),
@@ -80,7 +82,9 @@ static int cut_lease(struct db *state, unsigned level, struct db_stmt *row, stru
         .protocol = blob_str(db_col_text(row, "protocol")),
         .login = blob_str(db_col_text(row, "login")),
         .expires_at_ms = db_col_int(row, "expires_at"),
-        .serves = serves,
+        .serves = serves && !self_service,
+        .serves_restricted = serves && self_service,
+        .self_service = begins && self_service,
         .max_session_ms = db_col_int(row, "max_session_ms"),
         .record = !begins ? RECORD_OFF : (uint64_t)db_col_int(row, "record"),
         .whole_name = begins && db_col_int(row, "by_name") == 0,
@@ -91,11 +95,13 @@ static int cut_lease(struct db *state, unsigned level, struct db_stmt *row, stru
         hex_decode(db_col_text(row, "device_key"), key, sizeof key) != 0) {
         return -ERR_CORRUPT;
     }
-    if (protocol_alias(m.protocol, blob_str(db_col_text(row, "target_ref")), alias) != 0) {
+    if (!self_service &&
+        protocol_alias(m.protocol, blob_str(db_col_text(row, "target_ref")), alias) != 0) {
         m.alias = blob_str(alias);
     }
     if (serves) {
         m.target = blob_str(db_col_text(row, "target_ref"));
+        m.allowed_targets = blob_str(db_col_text(row, "allowed_targets"));
         m.credential = blob_str(db_col_text(row, "credential_ref"));
         m.local_allowed = db_col_int(row, "local_allowed") != 0;
         m.legacy_rdp_allowed = db_col_int(row, "legacy_rdp_allowed") != 0;
@@ -107,7 +113,7 @@ static int cut_lease(struct db *state, unsigned level, struct db_stmt *row, stru
     char dns[SPLIT_DNS_TEXT_MAX_BYTES + 1] = "";
     int rc = m.network.len == 0 ? 0 : fsm_vpn_dns_text(state, db_col_text(row, "resource_id"), dns);
     m.dns = blob_str(dns);
-    if (rc == 0 && serves && level >= LEVEL_29 && blob_equal(m.protocol, blob_str("ssh"))) {
+    if (rc == 0 && m.serves && level >= LEVEL_29 && blob_equal(m.protocol, blob_str("ssh"))) {
         rc = cut_ssh_logins(state, level, db_col_text(row, "id"), &logins);
         m.ssh_logins = blob_str(logins.now);
         m.ssh_logins_ms = logins.until_ms;
@@ -134,14 +140,15 @@ static int cut_lease(struct db *state, unsigned level, struct db_stmt *row, stru
 }
 
 #define RECORD_29 "CASE g.record WHEN 'must' THEN 2 WHEN 'try' THEN 1 ELSE 0 END"
-/* by_name_, record_, legacy_rdp_: columns that came later. */
-#define LEASES_(by_name_, record_, legacy_rdp_) \
+/* by_name_, record_, legacy_rdp_, targets_: columns that came later. */
+#define LEASES_(by_name_, record_, legacy_rdp_, targets_) \
     "SELECT * FROM (SELECT l.id, l.entry_node_id, l.resource_id, l.device_key, l.expires_at," \
     " coalesce(u.login, 'node:' || e.name) AS login, r.name, r.organization_id, r.protocol," \
     " coalesce(r.target_ref, '') AS target_ref, coalesce(r.credential_ref, '') AS" \
     " credential_ref, r.local_allowed, l.entry_node_id = ?1 AS begins," \
     " coalesce(g.max_session_ms, 0) AS max_session_ms, " by_name_ " AS by_name," \
     " " record_ " AS record, " legacy_rdp_ " AS legacy_rdp_allowed," \
+    " " targets_ " AS allowed_targets, (" targets_ ") IS NOT NULL AS self_service," \
     " (coalesce(r.node_id, '') = ?1 OR EXISTS (SELECT 1 FROM egress_pool_members m WHERE" \
     "  m.pool_id = r.egress_pool_id AND m.node_id = ?1)) AS serves" \
     " FROM service_channel_leases l JOIN organization_resources r ON r.id = l.resource_id" \
@@ -156,9 +163,10 @@ static int cut_leases(struct db *state, unsigned level, const char *id, struct c
 {
     int rc;
     struct db_stmt *st = db_prepare(
-        state, level >= LEVEL_30   ? LEASES_("l.by_name", RECORD_29, "r.legacy_rdp_allowed")
-               : level >= LEVEL_29 ? LEASES_("l.by_name", RECORD_29, "0")
-                                   : LEASES_("1", "0", "0"));
+        state, level >= LEVEL_30
+                   ? LEASES_("l.by_name", RECORD_29, "r.legacy_rdp_allowed", SELF_SERVICE_TARGETS)
+               : level >= LEVEL_29 ? LEASES_("l.by_name", RECORD_29, "0", "NULL")
+                                   : LEASES_("1", "0", "0", "NULL"));
     db_bind_text(st, id);
     db_bind_int(st, 2 * LEASES_OF_NODE_MAX);
     while ((rc = db_step(st)) == 1) {

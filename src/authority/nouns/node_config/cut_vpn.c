@@ -5,7 +5,7 @@
 #include "authority/nouns/network/vpn.h"
 #include "wire/vpn_routes.h"
 
-#define LEADS_TO                                                                                  \
+#define LEADS_TO(scope)                                                                           \
     "SELECT v.id, r.name, coalesce(r.target_ref, '') AS network, coalesce(v.address, '') AS"      \
     " address, coalesce(v.peer, '') AS peer, coalesce(r.credential_ref, '') AS credential_ref,"   \
     " coalesce(v.real_network, '') AS real_network, v.nat AS nat,"                                \
@@ -13,7 +13,7 @@
     " organization_resources r ON r.id = v.id WHERE r.egress_pool_id IN (SELECT pool_id FROM"     \
     " egress_pool_members WHERE node_id = ?1) AND EXISTS (SELECT 1 FROM node_role_assignments"    \
     " WHERE node_id = ?1 AND status = 'active' AND (role = 'vpn-exit' OR (role = 'vpn-connector'" \
-    " AND r.target_ref <> '" VPN_INTERNET "'))) AND v.desired_state IS NOT 'disabled' ORDER BY v.id"
+    " AND r.target_ref <> '" VPN_INTERNET "'))" scope ") AND v.desired_state IS NOT 'disabled' ORDER BY v.id"
 
 static int put_nodes(struct db *state, const char *pool_id, struct buf *raw, struct mp_list *ret)
 {
@@ -133,8 +133,13 @@ static int put(struct db *state, struct db_stmt *row, struct buf *raw, uint32_t 
 static int cut(struct db *state, unsigned level, const char *id, struct config_body *ret,
                struct buf *raw)
 {
-    (void)level;
-    return told_rows(state, LEADS_TO, id, put, raw, &ret->vpns);
+    return told_rows(
+        state,
+        level >= LEVEL_30
+            ? LEADS_TO(
+                  " AND coalesce(node_role_assignments.organization_id = r.organization_id, 1)")
+            : LEADS_TO(""),
+        id, put, raw, &ret->vpns);
 }
 
 /* Its nodes ask each other, so one that comes or goes concerns all. */
@@ -174,7 +179,7 @@ static const struct told_way ways[] = {
     {"access_grants", " subject_kind subject_id resource_id organization_id pattern ",
      of_the_joined},
     {"egress_pool_members", " pool_id node_id ", of_the_vpns_pool},
-    {"organization_resources", " id name target_ref egress_pool_id ", of_the_vpn},
+    {"organization_resources", " id organization_id name target_ref egress_pool_id ", of_the_vpn},
     {"vpn_connection_route_policies", " vpn_connection_id cidr action priority qos_class ",
      of_the_policy},
     {"vpn_connections", " id address peer owner_node_id token desired_state real_network nat ",

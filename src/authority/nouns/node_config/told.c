@@ -98,6 +98,41 @@ static int who_obeys_about_it(struct fsm_ctx *x, const struct told_row *v)
     return fsm_intents_node(x, told_text(v, "id", id));
 }
 
+/* The client devices whose users belong to the organization of an entry node e. */
+#define CLIENTS_OF_ENTRY_NODES                                                                   \
+    "SELECT DISTINCT n.id AS node_id FROM node_role_assignments e JOIN admin_role_bindings b ON" \
+    " b.organization_id = e.organization_id JOIN admin_devices d ON d.user_id = b.user_id JOIN"  \
+    " nodes n ON n.device_id = d.id WHERE e.role = 'entry-node'"
+
+static int tell_clients_of_member(struct fsm_ctx *x, const struct told_row *v)
+{
+    char user[CELL_MAX + 1], organization[CELL_MAX + 1];
+    if (x->v->level < LEVEL_30) {
+        return 0;
+    }
+    struct db_stmt *st = fsm_select(
+        x->db,
+        "SELECT n.id AS node_id FROM admin_devices d JOIN nodes n ON n.device_id = d.id WHERE"
+        " d.user_id = ?1 AND EXISTS (SELECT 1 FROM node_role_assignments WHERE organization_id = ?2"
+        " AND role = 'entry-node')",
+        told_text(v, "user_id", user));
+    db_bind_text(st, told_text(v, "organization_id", organization));
+    return fsm_nodes_config(x, st);
+}
+
+static int tell_client_of_device(struct fsm_ctx *x, const struct told_row *v)
+{
+    char id[CELL_MAX + 1];
+    return x->v->level < LEVEL_30
+               ? 0
+               : tell_each(
+                     x,
+                     "SELECT id AS node_id FROM nodes WHERE device_id = ? AND EXISTS (SELECT 1"
+                     " FROM node_role_assignments WHERE organization_id IS NOT NULL AND role"
+                     " = 'entry-node')",
+                     told_text(v, "id", id));
+}
+
 /* Tells the nodes that have this node in their own list of relays (cut_organization_relays). */
 static int tell_users_of_relay(struct fsm_ctx *x, const char *node_id)
 {
@@ -109,6 +144,10 @@ static int tell_users_of_relay(struct fsm_ctx *x, const char *node_id)
                                    " organization_id IS NOT NULL AND role IN (" CUT_RELAY_ROLES ")",
                                    node_id));
     if (rc != 1) {
+        return rc;
+    }
+    rc = tell_each(x, CLIENTS_OF_ENTRY_NODES " AND e.node_id = ?1", node_id);
+    if (rc != 0) {
         return rc;
     }
     return tell_each(x,
@@ -184,6 +223,15 @@ static int of_the_pool(struct fsm_ctx *x, const struct told_row *v)
     char owner[CELL_MAX + 1];
     (void)told_text(v, "organization_id", owner);
     return fsm_selector_config(x, owner[0] == '\0' ? "any" : "organization", owner);
+}
+
+static int tell_pool_of_targets(struct fsm_ctx *x, const struct told_row *v)
+{
+    char id[CELL_MAX + 1];
+    return x->v->level < LEVEL_30
+               ? 0
+               : tell_each(x, "SELECT node_id FROM egress_pool_members WHERE pool_id = ?",
+                           told_text(v, "id", id));
 }
 
 static int of_the_pools_member(struct fsm_ctx *x, const struct told_row *v)
@@ -327,6 +375,8 @@ static const struct told_way ways[] = {
     {"cluster_memberships", " node_id group_id ", grant_rules_tell_node},
     {"egress_pool_members", " pool_id node_id ", grant_rules_tell_node},
     {"admin_devices", " id organization_id ", tell_device_leases},
+    {"admin_devices", " id user_id organization_id ", tell_client_of_device},
+    {"admin_role_bindings", " user_id organization_id ", tell_clients_of_member},
     {"admin_users", " id login ", of_the_user},
     {"authority_sets", " seq ", everybody}, /* how many revocations are told */
     {"banned_keys", " fingerprint not_after banned_at ", everybody},
@@ -340,6 +390,7 @@ static const struct told_way ways[] = {
     {"clusters", " id name leaf_life_ms ", everybody},
     {"egress_pool_members", " pool_id node_id ", of_the_pools_member},
     {"egress_pools", " id name organization_id ", of_the_pool},
+    {"egress_pools", " targets ", tell_pool_of_targets},
     {"fault_settings", " allowed seq ", everybody},
     {"idp_people", " user_id joined ", who_serves_the_member},
     {"mesh_settings", " overlay synthetic cut_off_after_ms ", everybody},
@@ -352,7 +403,7 @@ static const struct told_way ways[] = {
     {"nodes", " id ", who_obeys_about_it},
     {"organization_resources",
      " id organization_id name protocol target_ref credential_ref local_allowed node_id"
-     " egress_pool_id legacy_rdp_allowed ",
+     " egress_pool_id legacy_rdp_allowed self_service ",
      of_the_resource},
     {"qos_policies", " channel_class priority rate droppable floor_permille limit_kib life_ms ",
      everybody},
@@ -501,9 +552,11 @@ static int tell_rows(struct fsm_ctx *x, struct blob changes, struct blob before)
 int fsm_tell_tenant_isolation(struct fsm_ctx *x)
 {
     int rc = fsm_exists(db_prepare(
-        x->db, "SELECT 1 FROM node_role_assignments WHERE organization_id IS NOT NULL AND role IN"
-               " (" CUT_RELAY_ROLES ") UNION ALL SELECT 1 FROM service_channel_leases l JOIN"
-               " admin_devices d ON d.id = l.device_id WHERE d.organization_id IS NOT NULL"));
+        x->db,
+        "SELECT 1 FROM node_role_assignments WHERE organization_id IS NOT NULL AND role IN"
+        " (" CUT_RELAY_ROLES
+        ", 'vpn-connector', 'vpn-exit') UNION ALL SELECT 1 FROM service_channel_leases l JOIN"
+        " admin_devices d ON d.id = l.device_id WHERE d.organization_id IS NOT NULL"));
     if (rc != 1) {
         return rc;
     }
@@ -514,7 +567,7 @@ int fsm_tell_tenant_isolation(struct fsm_ctx *x)
                       "SELECT node_id FROM node_role_assignments WHERE status = 'active' UNION"
                       " SELECT node_id FROM cluster_authorities WHERE status <> 'removed' UNION"
                       " SELECT node_id FROM organization_resources WHERE node_id IS NOT NULL UNION"
-                      " SELECT node_id FROM egress_pool_members"));
+                      " SELECT node_id FROM egress_pool_members UNION " CLIENTS_OF_ENTRY_NODES));
     x->telling = false;
     return rc;
 }
