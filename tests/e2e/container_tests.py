@@ -135,9 +135,11 @@ def image_conventions_apply(env, engine):
     if found is None:
         raise NotRun(f"{engine.__name__} runs no container on this machine")
     variables, command = found
-    with subprocess.Popen(["tar", "-C", os.path.join(env.folder, "image"), "-c", "."], stdout=subprocess.PIPE) as tar:
-        subprocess.run([*command, "import", "-c", "USER app", "-c", "STOPSIGNAL SIGINT", "-c", 'ENTRYPOINT ["/bin/echo"]',
-                        "-", "rap-app:1"], stdin=tar.stdout, capture_output=True, check=True)
+    context = os.path.join(env.folder, "context")
+    os.mkdir(context)
+    with open(os.path.join(context, "Dockerfile"), "w", encoding="ascii") as f:
+        f.write('FROM rap-tiny:1\nUSER app\nSTOPSIGNAL SIGINT\nENTRYPOINT ["/bin/echo"]\n')
+    subprocess.run([*command, "build", "--force-rm", "--tag", "rap-app:1", context], capture_output=True, check=True)
     password = os.urandom(12).hex()
     store = secret_store(env, {"workloads/db/password": password.encode() + b"\n"})
     shared = os.path.join(env.folder, "shared")

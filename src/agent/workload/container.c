@@ -232,11 +232,11 @@ int container_argv(const struct child_start *c, char ***ret, struct errmsg *em)
 
 bool container_prepare(const struct child_start *c)
 {
-    const char *path = engine();
+    const char *path = c->run[0]; /* this process no longer has the variable that engine() reads */
     char name[64];
     put_name(c, name);
     /* A supervisor that was killed, or a client that had no time, may have left a container of this name. */
-    const pid_t pid = path == NULL ? -1 : fork();
+    const pid_t pid = fork();
     if (pid == 0) {
         (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
         (void)execl("/bin/sh", "sh", "-c", REMOVE, path, name, (char *)NULL);

@@ -65,8 +65,8 @@ static bool run_engine(const char *const *argv, enum engine_errors errors, struc
     const pid_t pid = fork();
     if (pid == 0) {
         (void)prctl(PR_SET_PDEATHSIG, SIGKILL); /* a stop of the workload cancels the command */
-        if (dup2(ends[1], 1) == 1 &&
-            (errors == ERRORS_TO_LOG || dup2(open("/dev/null", O_WRONLY | O_CLOEXEC), 2) == 2)) {
+        const int log = errors == ERRORS_TO_LOG ? 2 : open("/dev/null", O_WRONLY | O_CLOEXEC);
+        if (log >= 0 && dup2(log, 2) == 2 && dup2(ends[1], 1) == 1) {
             (void)execv(argv[0], (char *const *)(uintptr_t)argv);
         }
         _exit(127);

@@ -14,8 +14,8 @@ static void append_children(pid_t pid, pid_t list[CHILDREN_MAX], size_t *count)
         return;
     }
     for (const struct dirent *e = readdir(tasks); e != NULL; e = readdir(tasks)) {
-        (void)snprintf(path, sizeof path, "%s/children", e->d_name);
-        const int fd = e->d_name[0] == '.' ? -1 : openat(dirfd(tasks), path, O_RDONLY | O_CLOEXEC);
+        (void)snprintf(path, sizeof path, "/proc/%d/task/%s/children", (int)pid, e->d_name);
+        const int fd = e->d_name[0] == '.' ? -1 : open(path, O_RDONLY | O_CLOEXEC);
         if (fd < 0) {
             continue;
         }
