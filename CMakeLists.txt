@@ -48,6 +48,7 @@ pkg_check_modules(CURL REQUIRED IMPORTED_TARGET libcurl)
 pkg_check_modules(JANSSON REQUIRED IMPORTED_TARGET jansson)
 pkg_check_modules(YAML REQUIRED IMPORTED_TARGET yaml-0.1)
 pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)
+pkg_check_modules(ZLIB REQUIRED IMPORTED_TARGET zlib)
 pkg_check_modules(PQ REQUIRED IMPORTED_TARGET libpq)
 pkg_check_modules(SSL REQUIRED IMPORTED_TARGET libssl) # libpq's, asked for what it holds back
 if(RAP_BUNDLE)
@@ -114,7 +115,7 @@ set_source_files_properties(src/package/build.c PROPERTIES COMPILE_DEFINITIONS
                             "RAP_STAMPED;RAP_SYSTEM=\"${system}\";RAP_FORMS=\"${forms}\"")
 
 rap_module(base LIBS PkgConfig::SQLITE PkgConfig::UV Threads::Threads)
-rap_module(package DEPS base)
+rap_module(package DEPS base LIBS PkgConfig::ZLIB)
 add_dependencies(rap_package build_stamp)
 rap_module(stream DEPS base)
 rap_module(wire DEPS base LIBS rap_msgpack)

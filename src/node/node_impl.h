@@ -17,6 +17,7 @@
 #include "node/rights.h"
 #include "node/supervise.h"
 #include "node/update/updates.h"
+#include "node/workload_releases.h"
 #include "node/workloads.h"
 #include "node/workspaces.h"
 #include "wire/method.h"
@@ -68,6 +69,7 @@ struct node {
     struct faults faults;
     struct supervise supervise;
     struct workloads workloads;
+    struct workload_releases workload_releases;
     uv_timer_t recordings_timer;
     struct copies *copies; /* of configurations; NULL: it has no such role */
     struct workspaces workspaces;

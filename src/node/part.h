@@ -26,12 +26,13 @@ struct node;
     P(access)    /* people at services */                                                    \
     P(computer)  /* a person's own ends when nobody uses it */                        \
     P(copies)    /* configurations of others, for the time without an authority */ \
-    P(workloads) /* programs that the cluster wants to run here */                           \
     P(workspaces) /* desktops that browsers show */                                          \
     P(recordings) /* of terminals that browsers had here */                                  \
     P(vpns)      /* networks that it may lead to */                                          \
     P(joins)     /* networks that the hosts behind it reach by it */                         \
     P(updates)   /* it becomes another release */                                           \
+    P(workload_releases) /* the archives of the releases that workloads run */               \
+    P(workloads) /* programs that the cluster wants to run here */                           \
     P(calls)     /* the API, on the local socket and over HTTPS */                           \
     P(ingress)   /* people with a browser, where this node has the role for it */            \
     P(supervise) /* the service manager: last, for it hears that the node is ready */

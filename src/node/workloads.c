@@ -63,7 +63,8 @@ static int part_open(struct node *n, struct errmsg *em)
                                                         .node_name = n->member->node_name,
                                                         .secrets_dir = n->options->secrets_dir,
                                                         .data = n,
-                                                        .changed = on_changed});
+                                                        .changed = on_changed,
+                                                        .offer_release = workload_releases_offer});
     free(dir);
     buf_init(&n->workloads.samples, SAMPLES_MAX);
     fabric_serve(n->fabric, &(struct fabric_service){.name = "workload.log",

@@ -65,6 +65,8 @@ export interface Instance {
   state: string;
   restarts: number;
   detail?: string | null;
+  release?: string | null;
+  update_state?: string | null;
   last_exit?: { reason: string; code?: number; signal?: number } | null;
 }
 export type Workload = Sure<Schemas["workload"], "id" | "name" | "state" | "running_count" | "nodes_count" | "restarts" | "places",

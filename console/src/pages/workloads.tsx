@@ -43,6 +43,10 @@ const NoWorkload = () => (
   <Empty title="No workloads" command="rap workload apply -f FILE">A workload is a program that the cluster keeps running.</Empty>
 );
 
+/** The installed release, and the state of an update that is not complete. */
+const releaseOf = ({ release, update_state: update }: Instance) =>
+  (release ?? "none") + (update == null || update === "running" ? "" : ` (${update.replaceAll("_", " ")})`);
+
 /** How it is on each node, and why. */
 export function WorkloadPage() {
   const { id } = here();
@@ -60,6 +64,7 @@ export function WorkloadPage() {
           <Table label="Nodes" rows={w.instances ?? []} id={(i) => i.node_id} to={(i) => href("nodes", i.node_name ?? i.node_id)} columns={[
             { name: "Node", cell: (i: Instance) => i.node_name ?? i.node_id, under: (i) => <Words text={i.detail ?? ""} /> },
             { name: "Status", cell: (i) => i.state },
+            ...((w.instances ?? []).some((i) => i.update_state != null || i.release != null) ? [{ name: "Release", cell: releaseOf }] : []),
             { name: "Details", cell: (i) => <Words text={i.detail ?? ""} />, wide: true },
             { name: "Restarts", cell: (i) => i.restarts, end: true },
           ]} />

@@ -69,6 +69,17 @@ static int find_user(const char *name, struct who *ret, struct errmsg *em)
     return 0;
 }
 
+int child_user(const struct workload_spec *s, uid_t *ret_uid, gid_t *ret_gid, struct errmsg *em)
+{
+    struct who who;
+    const int rc = find_user(s->user, &who, em);
+    if (rc == 0) {
+        *ret_uid = who.uid;
+        *ret_gid = who.gid;
+    }
+    return rc;
+}
+
 /* --- in the new process: what goes wrong is told through a pipe that closes with exec --- */
 
 struct failure {

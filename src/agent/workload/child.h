@@ -31,6 +31,9 @@ struct child_start {
 /* Advice for when this process cannot become another user; "" where no package decides which user the process is. */
 const char *child_to_be_root(void);
 
+/* The account as which a native program runs. -ERR_NOT_FOUND, -ERR_DENIED. */
+int child_user(const struct workload_spec *s, uid_t *ret_uid, gid_t *ret_gid, struct errmsg *em);
+
 /* How many files a program of the host may have open: what its manifest says, as far as this host allows that. */
 uint64_t child_files(const struct workload_spec *s);
 

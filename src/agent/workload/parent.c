@@ -1,5 +1,6 @@
 #include "agent/workload/parent.h"
 
+#include "agent/workload/artifact.h"
 #include "agent/workload/container.h"
 #include "agent/workload/container_image.h"
 #include "agent/workload/data_dir.h"
@@ -7,6 +8,7 @@
 #include "agent/workload/provided_files.h"
 #include "agent/workload/secret_bundle.h"
 #include "agent/workload/run.h"
+#include "agent/workload/spawn.h"
 #include "agent/workload/work_log.h"
 
 #include "base/clock.h"
@@ -48,7 +50,9 @@ struct parent {
     bool has_spec;
     bool was_container; /* some time: who deletes it says so without its manifest */
     struct run run;
-    bool other; /* what is wanted is not what ran */
+    struct artifact *artifact;
+    int archive; /* came with the order that is being read; -1: none */
+    bool other;  /* what is wanted is not what ran */
     bool over;
 };
 
@@ -60,11 +64,14 @@ static void put_told(struct parent *p, struct buf *out)
     buf_init(&sample, 4096);
     p->run.now.workload_id = p->workload.workload_id;
     p->run.now.log_lost_bytes = p->log.lost_bytes;
-    msg_encode(&workload_sample_desc, &p->run.now, &sample);
+    struct workload_sample now = p->run.now;
+    artifact_report(p->artifact, &now);
+    msg_encode(&workload_sample_desc, &now, &sample);
     msg_encode(&parent_told_desc,
                &(struct parent_told){.sample = buf_blob(&sample),
                                      .manifest = p->workload.manifest,
-                                     .starts = p->workload.starts},
+                                     .starts = p->workload.starts,
+                                     .fallback = artifact_fallback(p->artifact)},
                out);
     buf_fini(&sample);
 }
@@ -185,7 +192,7 @@ static int take_dir(struct parent *p, struct errmsg *em)
     p->run.start.dir = p->dir;
     p->run.start.dir_path = p->path;
     p->run.start.own_dir = path_join(p->path, "data");
-    return 0;
+    return artifact_open(&p->run, &p->artifact, em);
 }
 
 /* The program's data is retained, because it may be the only copy. */
@@ -239,7 +246,7 @@ static void go_on(struct parent *p)
         p->other = false;
         run_start(&p->run, now_ms);
     }
-    p->over = p->over || p->run.ended;
+    p->over = p->over || (p->run.ended && !artifact_is_pending(p->artifact));
 }
 
 /* For a manifest with `ready: notify`. */
@@ -273,10 +280,9 @@ static void read_spec(struct parent *p)
     if (p->has_spec) {
         workload_spec_fini(&p->spec);
     }
-    p->has_spec = workload_spec_parse(p->workload.manifest, &p->spec, NULL, &em) == 0;
+    p->has_spec = artifact_active_spec(p->artifact, &p->spec, &em) == 0;
     p->was_container = p->was_container || (p->has_spec && p->spec.image != NULL);
     p->run.spec = &p->spec;
-    p->run.start.root_denied = p->workload.root_denied;
     if (!p->has_spec) {
         run_is(&p->run, WORKLOAD_DEGRADED, "this node cannot parse the workload's manifest: %s",
                em.text);
@@ -296,7 +302,14 @@ static void take_order(struct parent *p)
           msg_decode(&config_workload_desc, MSG_LENIENT, o.workload, &w) == 0);
     p->wanted = o;
     p->workload = w;
-    p->run.start.root_denied = w.root_denied;
+}
+
+/* True: artifact_step decides when the program is replaced. */
+static bool pass_order_on(struct parent *p)
+{
+    const int archive = p->archive;
+    p->archive = -1;
+    return artifact_order(p->artifact, &p->wanted, &p->workload, archive);
 }
 
 static bool same_program(const struct config_workload *a, const struct config_workload *b)
@@ -316,14 +329,17 @@ static void on_order(struct parent *p, struct blob bytes, int client)
     }
     bool other = !same_program(&w, &p->workload);
     bool ends = o.gone || o.paused || w.stopped;
-    p->other = p->other || other;
     buf_clear(&p->order);
     buf_add(&p->order, bytes.data, bytes.len);
     take_order(p);
+    const bool managed = pass_order_on(p);
+    p->other = p->other || (other && !managed);
     if (ends) {
         run_end(&p->run, RUN_PEOPLE, now_ms);
-    } else if (other || p->run.why == RUN_PEOPLE) {
+    } else if ((other && !managed) || p->run.why == RUN_PEOPLE) {
         run_end(&p->run, RUN_ANEW, now_ms);
+    } else if (other) {
+        p->run.changed = true;
     } else {
         struct buf told;
         buf_init(&told, PARENT_MESSAGE_MAX);
@@ -353,7 +369,9 @@ static void reap(struct parent *p)
     pid_t pid;
     int status;
     while ((pid = waitpid(-1, &status, WNOHANG)) > 0) {
-        run_reaped(&p->run, pid, status, now_ms);
+        if (!artifact_reaped(p->artifact, pid)) {
+            run_reaped(&p->run, pid, status, now_ms);
+        }
     }
     run_counted(&p->run, pid == 0, now_ms);
 }
@@ -369,26 +387,40 @@ static void on_signals(struct parent *p)
     reap(p);
 }
 
-/* Receives an order, and keeps the secrets that come with it. */
+/* Receives an order, and keeps the archive and the secrets that come with it. */
 static ssize_t receive_order(struct parent *p, int fd, uint8_t bytes[PARENT_MESSAGE_MAX])
 {
     union {
         struct cmsghdr header;
-        uint8_t space[CMSG_SPACE(sizeof(int))];
+        uint8_t space[CMSG_SPACE(SPAWN_ATTACHED_MAX * sizeof(int))];
     } control;
     struct iovec part = {.iov_base = bytes, .iov_len = PARENT_MESSAGE_MAX};
     struct msghdr message = {.msg_iov = &part,
                              .msg_iovlen = 1,
                              .msg_control = &control,
-                             .msg_controllen = CMSG_LEN(sizeof(int))};
+                             .msg_controllen = CMSG_LEN(SPAWN_ATTACHED_MAX * sizeof(int))};
     const ssize_t n = recvmsg(fd, &message, MSG_DONTWAIT | MSG_CMSG_CLOEXEC);
     const struct cmsghdr *header = n > 0 ? CMSG_FIRSTHDR(&message) : NULL;
-    if (header != NULL && header->cmsg_type == SCM_RIGHTS &&
-        header->cmsg_len == CMSG_LEN(sizeof(int))) {
-        int bundle;
-        memcpy(&bundle, CMSG_DATA(header), sizeof bundle);
-        secret_bundle_load(bundle, &p->secrets);
-        close(bundle);
+    if (p->archive >= 0) { /* of an order that was ignored */
+        close(p->archive);
+        p->archive = -1;
+    }
+    if (header == NULL || header->cmsg_type != SCM_RIGHTS) {
+        return n;
+    }
+    struct parent_order o;
+    const bool has_archive = msg_decode(&parent_order_desc, MSG_LENIENT, blob_of(bytes, (size_t)n),
+                                        &o) == 0 &&
+                             o.has_archive;
+    for (size_t i = 0; CMSG_LEN((i + 1) * sizeof(int)) <= header->cmsg_len; i++) {
+        int attached;
+        memcpy(&attached, CMSG_DATA(header) + i * sizeof(int), sizeof attached);
+        if (i == 0 && has_archive) {
+            p->archive = attached;
+        } else {
+            secret_bundle_load(attached, &p->secrets);
+            close(attached);
+        }
     }
     return n;
 }
@@ -432,7 +464,7 @@ static void on_notify(struct parent *p)
     }
 }
 
-static void turn(struct parent *p)
+static void turn(struct parent *p, const struct artifact_decision *update)
 {
     struct pollfd f[6 + CLIENTS_MAX] = {{.fd = p->signals, .events = POLLIN},
                                         {.fd = p->log_pipe[0], .events = POLLIN},
@@ -443,6 +475,9 @@ static void turn(struct parent *p)
     }
     uint64_t next = run_tick(&p->run, clock_mono_ms());
     uint64_t now = clock_mono_ms();
+    if (update->next_ms != 0 && (next == 0 || update->next_ms < next)) {
+        next = update->next_ms;
+    }
     struct probe *const probes[] = {&p->run.ready, &p->run.alive};
     struct pollfd *const probe_fds = &f[4 + CLIENTS_MAX];
     for (size_t i = 0; i < ARRAY_SIZE(probes); i++) {
@@ -453,7 +488,8 @@ static void turn(struct parent *p)
         pump(p); /* the log is complete when the exit is reported */
         tell(p);
     }
-    if (p->run.ended && p->run.phase == RUN_IDLE) {
+    if (p->run.ended && p->run.phase == RUN_IDLE && !update->hold &&
+        !artifact_is_pending(p->artifact)) {
         p->over = true;
         return;
     }
@@ -531,7 +567,7 @@ static int begin(struct parent *p, struct errmsg *em)
 int parent_main(void)
 {
     struct errmsg em = ERRMSG_INIT;
-    struct parent p = {.dir = -1, .notify = -1, .clients = {-1, -1, -1, -1}};
+    struct parent p = {.dir = -1, .notify = -1, .archive = -1, .clients = {-1, -1, -1, -1}};
     char name[NAME_MAX_BYTES + 1], node[NAME_MAX_BYTES + 1];
     (void)signal(SIGPIPE, SIG_IGN);
     (void)signal(SIGHUP, SIG_IGN);
@@ -557,13 +593,17 @@ int parent_main(void)
     p.run.start.container = container_report_new();
     p.run.log = &p.log;
     p.run.record_start = save_state;
+    (void)pass_order_on(&p); /* Nothing runs yet. */
     while (!p.over) {
-        if (p.run.phase == RUN_IDLE && (p.run.now.state == 0 || p.run.why != RUN_BY_ITSELF)) {
+        const struct artifact_decision update = artifact_step(p.artifact, clock_mono_ms());
+        p.other = p.other || update.replaced;
+        if (!update.hold && p.run.phase == RUN_IDLE &&
+            (p.run.now.state == 0 || p.run.why != RUN_BY_ITSELF)) {
             read_spec(&p);
             go_on(&p);
         }
         if (!p.over) {
-            turn(&p);
+            turn(&p, &update);
         }
     }
     if (p.was_container) {
@@ -572,6 +612,7 @@ int parent_main(void)
     pump(&p);
     tell(&p);
     buf_wipe(&p.secrets);
+    artifact_close(p.artifact, p.wanted.gone);
     work_log_close(&p.log);
     work_group_close(&p.run.group);
     if (p.wanted.gone) {

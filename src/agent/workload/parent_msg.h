@@ -3,6 +3,7 @@
 #ifndef RAP_AGENT_WORK_PARENT_MSG_H
 #define RAP_AGENT_WORK_PARENT_MSG_H
 
+#include "agent/workload/artifact_msg.h"
 #include "wire/messages/workload_msg.h"
 
 #define PARENT_COMMAND "__workload" /* argv[1] of one */
@@ -15,14 +16,17 @@
     X(T, 2, STR, dir, PARENT_DIR_MAX, MSG_REQUIRED) /* all directories of workloads are in it */ \
     X(T, 3, FLAG, gone, 0, 0)  /* it ends, and its directory with it */          \
     X(T, 4, STR, node_name, NAME_MAX_BYTES, 0)                                  \
-    X(T, 5, FLAG, paused, 0, 0) /* it ends, until the node may serve again */
+    X(T, 5, FLAG, paused, 0, 0) /* it ends, until the node may serve again */ \
+    X(T, 6, BIN, artifact, ARTIFACT_OFFER_MAX, 0) /* artifact_offer, if the manifest names a release */ \
+    X(T, 7, FLAG, has_archive, 0, 0) /* the first descriptor is that release's verified archive */
 MSG_DECLARE(parent_order, PARENT_ORDER_FIELDS)
 
 /* How it is; also the file "state" beside the logs. */
 #define PARENT_TOLD_FIELDS(X, T)                                                \
     X(T, 1, BIN, sample, 4096, MSG_REQUIRED) /* workload_sample */              \
     X(T, 2, STR, manifest, WORKLOAD_MANIFEST_MAX, 0) /* that it is of */        \
-    X(T, 3, U64, starts, 0, 0)
+    X(T, 3, U64, starts, 0, 0)                                                  \
+    X(T, 4, STR, fallback, WORKLOAD_MANIFEST_MAX, 0) /* may run instead, and needs its secrets */
 MSG_DECLARE(parent_told, PARENT_TOLD_FIELDS)
 
 #endif

@@ -108,6 +108,22 @@ int secret_bundle_create(const char *secrets_dir, const char *workload,
     return 0;
 }
 
+void secret_bundle_extend(const char *secrets_dir, const char *workload,
+                          const struct workload_spec *spec, int *fd)
+{
+    struct errmsg ignored =
+        ERRMSG_INIT; /* The supervisor reports a missing secret when it needs it. */
+    if (*fd < 0) {
+        (void)secret_bundle_create(secrets_dir, workload, spec, fd, &ignored);
+        return;
+    }
+    char *dir = xasprintf("%s/workloads/%s", secrets_dir, workload);
+    if (append_list(*fd, dir, spec, spec->secrets, &ignored) == 0) {
+        (void)append_list(*fd, dir, spec, spec->secret_env, &ignored);
+    }
+    free(dir);
+}
+
 void secret_bundle_load(int fd, struct buf *bundle)
 {
     struct stat st;

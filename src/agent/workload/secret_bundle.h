@@ -13,6 +13,9 @@
 /* Reads the secrets that the manifest names. *ret_fd is -1 if it names none. secrets_dir may be NULL. */
 int secret_bundle_create(const char *secrets_dir, const char *workload,
                          const struct workload_spec *spec, int *ret_fd, struct errmsg *em);
+/* Adds the secrets of another manifest to the bundle *fd, which may be -1. A secret that cannot be read is left out. */
+void secret_bundle_extend(const char *secrets_dir, const char *workload,
+                          const struct workload_spec *spec, int *fd);
 
 /* Replaces the content of an initialised or zeroed buffer with a copy of the bundle, and wipes the previous content. */
 void secret_bundle_load(int fd, struct buf *bundle);

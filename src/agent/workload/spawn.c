@@ -91,20 +91,29 @@ int spawn_parent(const char *spawner, int *ret_fd, struct errmsg *em)
     return 0;
 }
 
-bool spawn_send(int fd, struct blob message, int attached_fd)
+bool spawn_send(int fd, struct blob message, const int attached[SPAWN_ATTACHED_MAX])
 {
     union {
         struct cmsghdr header;
-        uint8_t space[CMSG_SPACE(sizeof(int))];
+        uint8_t space[CMSG_SPACE(SPAWN_ATTACHED_MAX * sizeof(int))];
     } control = {.space = {0}};
     struct iovec part = {.iov_base = (void *)(uintptr_t)message.data, .iov_len = message.len};
     struct msghdr whole = {.msg_iov = &part, .msg_iovlen = 1};
-    if (attached_fd >= 0) {
-        control.header = (struct cmsghdr){
-            .cmsg_len = CMSG_LEN(sizeof(int)), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS};
-        memcpy(CMSG_DATA(&control.header), &attached_fd, sizeof attached_fd);
+    int fds[SPAWN_ATTACHED_MAX];
+    size_t count = 0;
+    for (size_t i = 0; i < SPAWN_ATTACHED_MAX; i++) {
+        if (attached[i] >= 0) {
+            fds[count++] = attached[i];
+        }
+    }
+    if (count > 0) {
         whole.msg_control = &control;
-        whole.msg_controllen = sizeof control;
+        whole.msg_controllen = CMSG_SPACE(count * sizeof(int));
+        struct cmsghdr *header = CMSG_FIRSTHDR(&whole);
+        header->cmsg_len = CMSG_LEN(count * sizeof(int));
+        header->cmsg_level = SOL_SOCKET;
+        header->cmsg_type = SCM_RIGHTS;
+        memcpy(CMSG_DATA(header), fds, count * sizeof(int));
     }
     return sendmsg(fd, &whole, MSG_DONTWAIT | MSG_NOSIGNAL) == (ssize_t)message.len;
 }

@@ -9,7 +9,8 @@
 int spawn_find(const char *dir);
 /* A new one, which waits for its first order. spawner: a socket of the service manager's; NULL: a process of ours. */
 int spawn_parent(const char *spawner, int *ret_fd, struct errmsg *em);
-/* Sends one message, with a descriptor unless attached_fd is -1. Never blocks. */
-bool spawn_send(int fd, struct blob message, int attached_fd);
+#define SPAWN_ATTACHED_MAX 2
+/* Sends one message, with those of the descriptors that are not -1. Never blocks. */
+bool spawn_send(int fd, struct blob message, const int attached[SPAWN_ATTACHED_MAX]);
 
 #endif

@@ -4,6 +4,7 @@
 #include "agent/workload/parent_msg.h"
 #include "agent/workload/secret_bundle.h"
 #include "agent/workload/spawn.h"
+#include "agent/workload/work_impl.h"
 #include "agent/workload/work_log.h"
 
 #include "base/clock.h"
@@ -26,24 +27,6 @@
 #define SECRETS_AGAIN_MS 1000
 #define ASKS_MAX 64
 
-struct item {
-    struct work *work;
-    struct uuid id;
-    char *path;       /* its directory */
-    struct buf order; /* config_workload; empty: it is to go */
-    bool paused;
-    int fd;                                     /* to its parent; -1: there is none */
-    uv_poll_t poll;                             /* while there is */
-    char why[WORKLOAD_DETAIL_MAX + 1];          /* there is no parent */
-    char secret_error[WORKLOAD_DETAIL_MAX + 1]; /* the order is held back; "": it is not */
-    struct buf told;                            /* parent_told, the last; empty: not known */
-    bool old; /* it was told to a process before this one, which may have known less */
-    uint64_t again_ms, pause_ms; /* monotonic: the next try for a parent */
-    bool seen;                   /* in the configuration that is being read */
-    bool closing;                /* the poll is; then it is looked at again */
-    LIST_ENTRY(item) link;
-};
-
 struct log_ask {
     struct work *work;
     struct workload_log_ask ask;
@@ -51,17 +34,6 @@ struct log_ask {
     work_log_cb cb;
     void *data;
     LIST_ENTRY(log_ask) link;
-};
-
-struct work {
-    struct work_config cfg;
-    char *dir, *spawner, *node_name;
-    LIST_HEAD(, item) items;
-    LIST_HEAD(, log_ask) asks;
-    unsigned asks_count;
-    uv_timer_t timer;
-    unsigned handles; /* open */
-    bool closing;
 };
 
 static void look(struct item *it);
@@ -97,6 +69,13 @@ static void load_told(struct item *it)
     }
 }
 
+bool work_last_told(struct item *it, struct parent_told *ret)
+{
+    struct workload_sample s;
+    load_told(it);
+    return told_of(it, ret, &s);
+}
+
 /* Its parent ended with its program, or the host lost power: what is to run once has done so. */
 static void note_cut_short(struct item *it)
 {
@@ -105,6 +84,7 @@ static void note_cut_short(struct item *it)
     struct workload_spec spec;
     struct errmsg em = ERRMSG_INIT;
     if (!told_of(it, &t, &s) ||
+        (s.update_state != 0 && s.update_state != WORKLOAD_UPDATE_RUNNING) ||
         (s.state != WORKLOAD_STARTING && s.state != WORKLOAD_RUNNING &&
          s.state != WORKLOAD_STOPPING) ||
         workload_spec_parse(t.manifest, &spec, NULL, &em) != 0) {
@@ -146,7 +126,7 @@ static bool is_done(const struct item *it, const struct config_workload *w)
     struct workload_sample s;
     return told_of(it, &t, &s) && blob_equal(t.manifest, w->manifest) && t.starts == w->starts &&
            (s.state == WORKLOAD_FINISHED || s.state == WORKLOAD_FAILED ||
-            (s.state == WORKLOAD_DEGRADED && !it->old));
+            (s.state == WORKLOAD_DEGRADED && !it->old && s.update_state == 0));
 }
 
 /* Its parent could not even begin, and said why. */
@@ -259,13 +239,15 @@ static bool read_secrets(struct item *it, int *ret_fd)
 static bool send_order(struct item *it)
 {
     struct work *w = it->work;
-    struct buf bytes, gone;
+    struct buf bytes, gone, offer;
     int secrets;
     if (!read_secrets(it, &secrets)) {
         return true;
     }
     buf_init(&bytes, PARENT_MESSAGE_MAX);
     buf_init(&gone, 256);
+    buf_init(&offer, ARTIFACT_OFFER_MAX);
+    const int archive = work_offer_release(it, &offer, &secrets);
     if (it->order.len == 0) {
         msg_encode(&config_workload_desc,
                    &(struct config_workload){.workload_id = it->id,
@@ -280,14 +262,21 @@ static bool send_order(struct item *it)
                                       .dir = blob_str(w->dir),
                                       .gone = it->order.len == 0 && !it->paused,
                                       .node_name = blob_str(w->node_name),
-                                      .paused = it->paused},
+                                      .paused = it->paused,
+                                      .artifact = buf_blob(&offer),
+                                      .has_archive = archive >= 0},
                &bytes);
-    bool sent = bytes.err == 0 && spawn_send(it->fd, buf_blob(&bytes), secrets);
+    bool sent = bytes.err == 0 &&
+                spawn_send(it->fd, buf_blob(&bytes), (const int[]){archive, secrets});
+    if (archive >= 0) {
+        close(archive);
+    }
     if (secrets >= 0) {
         close(secrets);
     }
     buf_fini(&bytes);
     buf_fini(&gone);
+    buf_fini(&offer);
     return sent;
 }
 
@@ -483,6 +472,24 @@ void work_configure(struct work *w, const struct config *cfg, bool paused)
     w->cfg.changed(w->cfg.data);
 }
 
+void work_refresh_releases(struct work *w)
+{
+    struct item *it;
+    struct config_workload m;
+    if (w == NULL) {
+        return;
+    }
+    LIST_FOREACH(it, &w->items, link)
+    {
+        if (it->fd >= 0 &&
+            msg_decode(&config_workload_desc, MSG_LENIENT, buf_blob(&it->order), &m) == 0 &&
+            m.release.len > 0) {
+            look(it);
+        }
+    }
+    arm(w);
+}
+
 /* --- logs --- */
 
 /* True: answered. */
@@ -598,6 +605,7 @@ static void sample_of(const struct item *it, struct workload_sample *ret)
                                              ? "the previous instance is still stopping"
                                              : "");
         ret->state = stopped ? WORKLOAD_STOPPED : WORKLOAD_STARTING;
+        ret->update_state = 0;
     }
     if (!stopped && it->secret_error[0] != '\0') {
         ret->state = WORKLOAD_DEGRADED;

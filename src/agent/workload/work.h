@@ -23,11 +23,16 @@ struct work_config {
     const char *secrets_dir; /* NULL: none; it must outlive the work */
     void *data;
     void (*changed)(void *data); /* something is otherwise than it was reported */
+    /* Appends the artifact_offer for a workload that names a release. Returns its verified archive, which the caller
+     * closes, or -1. May be NULL. */
+    int (*offer_release)(void *data, const struct config_workload *workload, struct buf *offer);
 };
 
 struct work *work_open(const struct work_config *config);
 /* The configuration in force; NULL: nothing may run. paused: nothing may run for now. */
 void work_configure(struct work *w, const struct config *cfg, bool paused);
+/* Call when offer_release may have another result. w may be NULL. */
+void work_refresh_releases(struct work *w);
 /* Workloads go on. */
 void work_close(struct work *w);
 

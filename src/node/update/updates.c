@@ -294,7 +294,15 @@ static bool is_wanted(void *data, const uint8_t sha256[PKI_HASH_BYTES])
     return (s->good.is && memcmp(s->good.sha256, sha256, PKI_HASH_BYTES) == 0) ||
            (s->trial.is && memcmp(s->trial.sha256, sha256, PKI_HASH_BYTES) == 0) ||
            (s->before.is && memcmp(s->before.sha256, sha256, PKI_HASH_BYTES) == 0) ||
-           (updates_read_config(n, &c) && updates_kept_size(&c, sha256) > 0);
+           (updates_read_config(n, &c) && updates_kept_size(&c, sha256) > 0) ||
+           workload_releases_use(n, sha256);
+}
+
+void updates_sweep(struct node *n)
+{
+    if (agent_in_force(n->agent) != NULL) { /* else what it keeps for others is not known */
+        files_sweep(n->updates.dir, is_wanted, n);
+    }
 }
 
 static void look(struct node *n)
@@ -360,9 +368,7 @@ static int part_open(struct node *n, struct errmsg *em)
     CHECK(uv_timer_init(&n->loop, &u->timer) == 0);
     u->timer.data = n;
     u->open = true;
-    if (agent_in_force(n->agent) != NULL) { /* else what it keeps for others is not known */
-        files_sweep(u->dir, is_wanted, n);
-    }
+    updates_sweep(n);
     fabric_serve(n->fabric, &(struct fabric_service){.name = "release.piece",
                                                      .data = n,
                                                      .request = updates_on_piece_ask});

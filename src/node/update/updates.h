@@ -59,6 +59,8 @@ struct updates {
 void updates_say(struct node *n, enum release_state state, const char *detail);
 /* Call when something has changed that this part must look at again. */
 void updates_wake(struct node *n);
+/* Deletes the files that are older than a day and no longer needed. */
+void updates_sweep(struct node *n);
 /* False: there is no configuration, or it cannot be read. */
 bool updates_read_config(struct node *n, struct config_release *ret);
 

@@ -10,7 +10,7 @@ const struct cli_cmd cli_deployment_commands[] = {
      "Each selected node starts the program within seconds, keeps it running, and stops it when the node is no longer "
      "selected. The exit status is 8 if a workload does not run.\n\n"
      "Other keys include image (for a container), env, user, dir, restart (always, on-failure or never), stop, ready, "
-     "alive, limits, secrets and files. The manual describes them in docs/workloads/manifest.md.",
+     "alive, limits, secrets, files, release and migrate. The manual describes them in docs/workloads/manifest.md.",
      CLI_MUTATES | CLI_NO_WAIT | CLI_MORE | CLI_FIELDS, cli_run_workload_apply,
      {{"file", "F|-", "File to apply, as an alternative to FILE; short form: -f", false, true}}},
     {"workload", "show", "W", NULL, NULL, CLI_READS | CLI_TABLE, cli_run_workload_show, {{0}}},
@@ -51,11 +51,18 @@ const struct cli_cmd cli_deployment_commands[] = {
     {"release", "sign", "FILE [PROGRAM...]", "Create a signed release file, or add a signature to one",
      "PROGRAM is a package (rap_*.deb) or its /usr/bin/rap. Give one for each operating system that the nodes use. The "
      "command needs no cluster. The signers pass FILE on in turn, and each gives their own build as PROGRAM to verify "
-     "that it is identical.",
+     "that it is identical.\n\n"
+     "With --component, the release is one that workloads run, and PROGRAM is a .tar or .tar.gz archive. For several "
+     "systems, give SYSTEM=ARCHIVE, as in amd64=shop-x86.tar.gz or debian12-arm64=shop-arm.tar.gz. See "
+     "docs/workloads/releases.md.",
      CLI_OFFLINE | CLI_MORE, cli_run_release_sign,
      {{"key", "F", "Release signing key", true, false},
       PASSPHRASE,
       {"version", "V", "Version name of the release (default: the version of the program)", false, false},
+      {"component", "NAME", "Sign a release of this component instead of the node's program", false, false},
+      {"no-downgrade", NULL, "Fence a node on which the component's release fails, instead of rolling back", false, false},
+      {"upgrade-from", "V", "Version of the component that the release can replace (default: any)", false, true},
+      {"number", "N", "Position among the component's releases (default: the current time in milliseconds)", false, false},
       {"floor", "N", "Prevent nodes that have run this release from rolling back below release number N",
        false, false}}},
     {"release", "add", "FILE [PROGRAM...]", "Upload a signed release and its programs to the cluster",

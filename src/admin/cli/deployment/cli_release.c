@@ -2,6 +2,7 @@
  * the programs are named by their hashes in it. */
 #include "admin/cli/trust/cli_owner.h"
 #include "admin/cli/cli_util.h"
+#include "admin/cli/deployment/cli_component.h"
 
 #include "package/build.h"
 #include "base/clock.h"
@@ -348,6 +349,9 @@ static int compare(struct cli *c, struct blob release)
     if (rc != 0) {
         return cli_fail(c, rc, NULL, "%s", em.text);
     }
+    if (cli_is_component(&m)) {
+        return cli_component_compare_archives(c, &m);
+    }
     for (size_t i = 0; i < programs_count(c); i++) {
         struct buf bytes;
         struct build b;
@@ -386,7 +390,7 @@ static int compare_options(struct cli *c, const char *path, const struct release
                       (int)m->version.len, (const char *)m->version.data,
                       (unsigned long long)m->floor);
     }
-    return rc;
+    return rc != CLI_OK ? rc : cli_component_compare_options(c, m);
 }
 
 int cli_run_release_sign(struct cli *c)
@@ -414,6 +418,9 @@ int cli_run_release_sign(struct cli *c)
     } else if (programs_count(c) == 0) {
         rc = cli_usage(c, "rap release sign next.release --key K rap_*.deb",
                        "%s does not exist: specify the binaries to create the release from", path);
+    } else if (cli_component_is_requested(c)) {
+        rc = cli_component_describe(c, &manifest);
+        whole.manifest = buf_blob(&manifest);
     } else {
         rc = cli_get(c, "version") == NULL ? CLI_OK : check_version(c, cli_get(c, "version"));
         rc = rc != CLI_OK ? rc : describe(c, &files, &migrations, &manifest);
@@ -429,7 +436,10 @@ int cli_run_release_sign(struct cli *c)
         e = e != 0 ? e : file_write_atomic(path, buf_blob(&out), 0644, &em);
         rc = e != 0 ? cli_fail_here(c, e, NULL, "cannot sign the release", &em) : CLI_OK;
     }
-    if (rc == CLI_OK && release_read(buf_blob(&out), &whole, &m, &em) == 0) {
+    const bool done = rc == CLI_OK && release_read(buf_blob(&out), &whole, &m, &em) == 0;
+    if (done && cli_is_component(&m)) {
+        cli_component_report_signed(c, &m, whole.signatures.count);
+    } else if (done) {
         tell_migrations(c, &m);
         cli_tell(c,
                  "Signed release %.*s (signatures: %u). When it has enough signatures, run `rap "
@@ -482,7 +492,7 @@ static int send_piece(struct cli *c, const char *hash, struct blob all, uint64_t
 }
 
 /* It goes on where an earlier try ended. */
-static int send_program(struct cli *c, const char *name)
+static int send_program(struct cli *c, const char *name, bool is_archive)
 {
     struct buf bytes;
     struct build b;
@@ -490,7 +500,7 @@ static int send_program(struct cli *c, const char *name)
     char hex[2 * PKI_HASH_BYTES + 1];
     uint64_t have = UINT64_MAX;
     unsigned told = 0;
-    int rc = read_program(c, name, &bytes, &b);
+    int rc = is_archive ? cli_component_read(c, name, &bytes) : read_program(c, name, &bytes, &b);
     pki_sha256(buf_blob(&bytes), hash);
     hex_encode(hash, sizeof hash, hex);
     rc = rc != CLI_OK ? rc : send_piece(c, hex, buf_blob(&bytes), 0, &have);
@@ -526,8 +536,11 @@ int cli_run_release_add(struct cli *c)
     int e = file_read(c->operands[0], &release, &em);
     int rc = e != 0 ? cli_fail_here(c, e, NULL, "cannot add the release", &em)
                     : compare(c, buf_blob(&release));
+    struct release_manifest m;
+    const bool component = release_read(buf_blob(&release), NULL, &m, NULL) == 0 &&
+                           cli_is_component(&m);
     for (size_t i = 0; rc == CLI_OK && !c->dry_run && i < programs_count(c); i++) {
-        rc = send_program(c, program(c, i));
+        rc = send_program(c, program(c, i), component);
     }
     if (rc == CLI_OK) {
         hex_of(buf_blob(&release), &hex);
@@ -535,7 +548,9 @@ int cli_run_release_add(struct cli *c)
         struct buf doc;
         buf_init(&doc, CLIENT_DOC_MAX);
         rc = client_send(c, "POST", &path, util_body_end(&body), &doc);
-        if (rc == CLI_OK) {
+        if (rc == CLI_OK && component) {
+            cli_component_report_added(c, buf_blob(&doc));
+        } else if (rc == CLI_OK) {
             util_method_done(c, METHOD(release, add), c->operands, buf_blob(&doc));
         }
         buf_fini(&doc);

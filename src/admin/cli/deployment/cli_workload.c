@@ -314,15 +314,6 @@ static int fetch_known(struct cli *c, struct buf *doc)
 
 int cli_run_workload_show(struct cli *c)
 {
-    static const struct out_col cols[] = {{"NODE", "node_name", OUT_TEXT},
-                                          {"STATE", "state", OUT_STATE},
-                                          {"SINCE", "since", OUT_AGE},
-                                          {"RESTARTS", "restarts", OUT_TEXT},
-                                          {"LAST EXIT", "ended", OUT_TEXT},
-                                          {"NEXT RETRY", "next_try_at", OUT_AGE},
-                                          {"DETAIL", "detail", OUT_TEXT},
-                                          {"PID", "pid", OUT_TEXT | OUT_WIDE},
-                                          {"ISOLATION", "layers", OUT_TEXT | OUT_WIDE}};
     struct buf doc, rows;
     char name[64], state[32], manifest[WORKLOAD_MANIFEST_MAX + 1];
     int rc = fetch_known(c, &doc);
@@ -337,6 +328,19 @@ int cli_run_workload_show(struct cli *c)
         mp_find_str(buf_blob(&doc), "manifest", manifest, sizeof manifest);
         out_cell(mp_find(buf_blob(&doc), "places"), OUT_TEXT, 0, &places);
         fprintf(c->out, "%s: %s, on %s\n%s\n\n", name, state, buf_cstr(&places), manifest);
+        const unsigned of_release = strstr(manifest, "\"release\"") != NULL ? OUT_TEXT
+                                                                            : OUT_TEXT | OUT_WIDE;
+        const struct out_col cols[] = {{"NODE", "node_name", OUT_TEXT},
+                                       {"STATE", "state", OUT_STATE},
+                                       {"RELEASE", "release", of_release},
+                                       {"UPDATE", "update_state", of_release},
+                                       {"SINCE", "since", OUT_AGE},
+                                       {"RESTARTS", "restarts", OUT_TEXT},
+                                       {"LAST EXIT", "ended", OUT_TEXT},
+                                       {"NEXT RETRY", "next_try_at", OUT_AGE},
+                                       {"DETAIL", "detail", OUT_TEXT},
+                                       {"PID", "pid", OUT_TEXT | OUT_WIDE},
+                                       {"ISOLATION", "layers", OUT_TEXT | OUT_WIDE}};
         uint32_t n = put_rows(mp_find(buf_blob(&doc), "instances"), &rows);
         out_table(c, cols, ARRAY_SIZE(cols), buf_blob(&rows), n,
                   "The workload's placement matches no current node. A host that rejoined is a new "

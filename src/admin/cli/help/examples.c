@@ -164,6 +164,11 @@ const struct help_example help_examples[] = {
      "rap workload apply hello.yaml --rollout\n"},
     {"workload logs",
      "rap workload logs hello -n 20 -f\n"},
+    {"release sign",
+     "# Sign the node's program.\n"
+     "rap release sign next.release rap.deb --key release.key\n"
+     "# Sign an archive for workloads, whose manifests then name shop@2.1.\n"
+     "rap release sign shop.release shop.tar.gz --component shop --version 2.1 --key release.key\n"},
     {"rollout start",
      "rap rollout start 1.4.0 --canary n1 --ring group:lab --at-most 10\n"},
     {"workspace open",

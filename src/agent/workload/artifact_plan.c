@@ -1,0 +1,130 @@
+#include "agent/workload/artifact_plan.h"
+
+#include "base/text.h"
+
+static struct blob component_of(const struct artifact_version *v)
+{
+    const uint8_t *at = v->name.len == 0 ? NULL : memchr(v->name.data, '@', v->name.len);
+    return at == NULL ? blob_of(NULL, 0) : blob_of(v->name.data, (size_t)(at - v->name.data));
+}
+
+static uint64_t lowest_number(const struct artifact_journal *j)
+{
+    return j->data_number > j->floor ? j->data_number : j->floor;
+}
+
+bool artifact_needs_migration(const struct artifact_state *s, const struct artifact_version *v)
+{
+    return v->migrates && v->number > s->journal.data_number;
+}
+
+bool artifact_fits_data(const struct artifact_state *s, const struct artifact_version *v)
+{
+    return v->manifest.len > 0 && v->number >= lowest_number(&s->journal) &&
+           !artifact_needs_migration(s, v);
+}
+
+bool artifact_same_release(const struct artifact_version *a, const struct artifact_version *b)
+{
+    return blob_equal(a->name, b->name) && blob_equal(a->sha256, b->sha256);
+}
+
+uint64_t artifact_unsigned_number(const struct artifact_state *s, struct blob manifest)
+{
+    return blob_equal(manifest, s->unsigned_version.manifest) ? s->unsigned_version.number
+                                                              : lowest_number(&s->journal);
+}
+
+static bool upgrades_from_current(const struct artifact_state *s, const struct artifact_version *v,
+                                  const struct mp_list *versions)
+{
+    const struct artifact_version *from = &s->current;
+    const size_t skipped = component_of(from).len + 1;
+    struct mp_reader r;
+    if (versions->count == 0 || from->name.len < skipped || v->number <= from->number) {
+        return true;
+    }
+    mp_reader_init(&r, versions->raw);
+    for (uint32_t i = 0; i < versions->count; i++) {
+        if (blob_equal(mp_get_str(&r, NAME_MAX_BYTES),
+                       blob_of(from->name.data + skipped, from->name.len - skipped))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+int artifact_check_change(const struct artifact_state *s, const struct artifact_version *v,
+                          const struct mp_list *upgrade_from, struct errmsg *em)
+{
+    const struct artifact_journal *j = &s->journal;
+    char other[NAME_MAX_BYTES + 1];
+    if (v->name.len > 0 && lowest_number(j) > 0 && !blob_equal(component_of(v), j->component)) {
+        text_copy(other, sizeof other, j->component);
+        return errmsg_set(em, -ERR_CONFLICT, "the workload's data belongs to component %s", other);
+    }
+    if (v->number < j->floor) {
+        return errmsg_set(em, -ERR_ROLLBACK, "a newer release has run, and forbids a downgrade");
+    }
+    if (v->number < j->data_number && (!j->has_backup || v->number < j->backup_number)) {
+        return errmsg_set(em, -ERR_ROLLBACK,
+                          "a newer release has migrated the data, and no backup is old enough");
+    }
+    if (!upgrades_from_current(s, v, upgrade_from)) {
+        text_copy(other, sizeof other, s->current.name);
+        return errmsg_set(em, -ERR_CONFLICT, "the release does not support an upgrade from %s",
+                          other);
+    }
+    return 0;
+}
+
+void artifact_plan_begin(struct artifact_state *s, const struct artifact_version *v,
+                         enum artifact_phase phase)
+{
+    s->journal.phase = phase;
+    s->next = *v;
+    if (v->name.len > 0) {
+        s->journal.component = component_of(v);
+    }
+    if (v->forbids_downgrade && phase != ARTIFACT_DOWNGRADE) {
+        s->journal.floor = v->number;
+    }
+}
+
+void artifact_plan_abandon(struct artifact_state *s)
+{
+    s->journal.phase = ARTIFACT_SETTLED;
+    s->next = (struct artifact_version){.number = 0};
+}
+
+static void replace_current(struct artifact_state *s)
+{
+    if (!artifact_same_release(&s->current, &s->next)) {
+        s->previous = s->current;
+    }
+    s->current = s->next;
+    if (s->current.name.len == 0) {
+        s->unsigned_version = s->current;
+    }
+    s->journal.fenced = false;
+    s->journal.attempts = 0;
+    artifact_plan_abandon(s);
+}
+
+void artifact_plan_promote(struct artifact_state *s)
+{
+    if (artifact_needs_migration(s, &s->next)) {
+        s->journal.has_backup = true;
+        s->journal.backup_number = s->journal.data_number;
+        s->journal.data_number = s->next.number;
+    }
+    replace_current(s);
+}
+
+void artifact_plan_downgraded(struct artifact_state *s)
+{
+    s->journal.data_number = s->journal.backup_number;
+    s->journal.backup_number = 0;
+    s->journal.has_backup = false;
+    replace_current(s);
+}

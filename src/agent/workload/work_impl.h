@@ -1,0 +1,45 @@
+/* Shared by work.c and work_release.c. */
+#ifndef RAP_AGENT_WORKLOAD_WORK_IMPL_H
+#define RAP_AGENT_WORKLOAD_WORK_IMPL_H
+
+#include "agent/workload/parent_msg.h"
+#include "agent/workload/work.h"
+
+#include <sys/queue.h>
+
+struct item {
+    struct work *work;
+    struct uuid id;
+    char *path;       /* its directory */
+    struct buf order; /* config_workload; empty: it is to go */
+    bool paused;
+    int fd;                                     /* to its parent; -1: there is none */
+    uv_poll_t poll;                             /* while there is */
+    char why[WORKLOAD_DETAIL_MAX + 1];          /* there is no parent */
+    char secret_error[WORKLOAD_DETAIL_MAX + 1]; /* the order is held back; "": it is not */
+    struct buf told;                            /* parent_told, the last; empty: not known */
+    bool old; /* it was told to a process before this one, which may have known less */
+    uint64_t again_ms, pause_ms; /* monotonic: the next try for a parent */
+    bool seen;                   /* in the configuration that is being read */
+    bool closing;                /* the poll is; then it is looked at again */
+    LIST_ENTRY(item) link;
+};
+
+struct work {
+    struct work_config cfg;
+    char *dir, *spawner, *node_name;
+    LIST_HEAD(, item) items;
+    LIST_HEAD(, log_ask) asks;
+    unsigned asks_count;
+    uv_timer_t timer;
+    unsigned handles; /* open */
+    bool closing;
+};
+
+/* The supervisor's last report, from its file if this process has received none. False: there is none. */
+bool work_last_told(struct item *it, struct parent_told *ret);
+/* Appends the artifact_offer of the item's order, and extends the secret bundle *secrets, which may be -1. Returns the
+ * archive of the release, or -1. */
+int work_offer_release(struct item *it, struct buf *offer, int *secrets);
+
+#endif

@@ -1,0 +1,526 @@
+/* Workloads from releases, on one node: which archives and releases are refused, and a real supervisor that is killed at
+ * every step of an update. */
+#include "agent/workload/artifact_offer.h"
+#include "agent/workload/artifact_plan.h"
+#include "agent/workload/artifact_unpack.h"
+#include "agent/workload/parent.h"
+#include "agent/workload/parent_msg.h"
+#include "agent/workload/spawn.h"
+#include "base/file.h"
+#include "lib/raft_log_fixture.h"
+#include "lib/releases.h"
+
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <sys/file.h>
+#include <sys/mman.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+/* after the four above */
+#include <cmocka.h>
+
+#define WAIT_MS 60000
+#define ARCHIVE_MAX (1u << 20)
+
+static char folder[64];
+
+/* --- archives --- */
+
+struct member {
+    const char *path;
+    char type;        /* as in a tar header */
+    const char *text; /* the content of a file, or the target of a link */
+    unsigned mode;
+};
+
+static void pack(const struct member *members, struct buf *out)
+{
+    buf_init(out, ARCHIVE_MAX);
+    for (const struct member *m = members; m->path != NULL; m++) {
+        const bool has_content = m->type == '0' || m->type == 'x';
+        const size_t size = has_content ? strlen(m->text) : 0;
+        char *h = memset(buf_grow(out, 512), 0, 512);
+        unsigned sum = 0;
+        (void)snprintf(h, 100, "%s", m->path);
+        (void)snprintf(h + 100, 8, "%07o", m->mode == 0 ? 0755 : m->mode & 07777);
+        (void)snprintf(h + 124, 12, "%011o", (unsigned)size);
+        memset(h + 148, ' ', 8);
+        h[156] = m->type;
+        (void)snprintf(h + 157, 100, "%s", has_content || m->text == NULL ? "" : m->text);
+        for (size_t i = 0; i < 512; i++) {
+            sum += (uint8_t)h[i];
+        }
+        (void)snprintf(h + 148, 8, "%06o", sum & 0777777);
+        if (size > 0) {
+            const size_t padded = (size + 511) / 512 * 512;
+            memcpy(memset(buf_grow(out, padded), 0, padded), m->text, size);
+        }
+    }
+    memset(buf_grow(out, 1024), 0, 1024);
+}
+
+static void shell(const char *fmt, ...) PRINTF_LIKE(1, 2);
+static void shell(const char *fmt, ...)
+{
+    char command[1024];
+    va_list ap;
+    va_start(ap, fmt);
+    (void)vsnprintf(command, sizeof command, fmt, ap);
+    va_end(ap);
+    int status = -1;
+    const pid_t pid = fork();
+    if (pid == 0) {
+        _exit(chdir(folder) == 0 ? execl("/bin/sh", "sh", "-ec", command, (char *)NULL) : 1);
+    }
+    assert_int_equal(waitpid(pid, &status, 0), pid);
+    if (status != 0) {
+        fail_msg("failed: %s", command);
+    }
+}
+
+static void read_file(const char *name, struct buf *ret)
+{
+    char *path = path_join(folder, name);
+    buf_init(ret, ARCHIVE_MAX);
+    assert_int_equal(file_read(path, ret, NULL), 0);
+    free(path);
+}
+
+static int unpack_into(const char *name, struct blob archive, uint64_t max_bytes, struct errmsg *em)
+{
+    char *path = path_join(folder, name);
+    assert_int_equal(mkdir(path, 0700), 0);
+    const int dir = open(path, O_RDONLY | O_DIRECTORY);
+    const int rc = artifact_unpack(archive, max_bytes, dir, em);
+    close(dir);
+    free(path);
+    return rc;
+}
+
+static void test_archives_of_gnu_tar_are_unpacked_read_only(void **state)
+{
+    static const char *const formats[] = {"gnu", "posix"};
+    (void)state;
+    shell("long=tree/lib/$(printf %%0120d 0); mkdir -p tree/bin tree/empty $long;"
+          "seq 40000 > $long/data; echo 'echo hi' > tree/bin/run; chmod 750 tree/bin/run;"
+          "ln -s ../${long#tree/}/data tree/bin/link; ln $long/data tree/hard; : > tree/nothing");
+    for (size_t i = 0; i < ARRAY_SIZE(formats); i++) {
+        struct errmsg em = ERRMSG_INIT;
+        struct buf archive;
+        shell("tar --format=%s -czf a.tgz -C tree .", formats[i]);
+        read_file("a.tgz", &archive);
+        assert_int_equal(unpack_into(formats[i], buf_blob(&archive), ARCHIVE_MAX, &em), 0);
+        shell("diff -r tree %s; cd %s; test -z \"$(find . ! -type l -perm /222)\";"
+              "test $(stat -c %%a bin/run)$(stat -c %%a%%h hard) = 5554442;"
+              "test $(stat -c %%Y hard) = $(stat -c %%Y ../tree/hard)",
+              formats[i], formats[i]);
+        archive.data[archive.len - 6] ^= 1; /* the checksum of gzip */
+        assert_int_equal(unpack_into(i == 0 ? "a" : "b", buf_blob(&archive), ARCHIVE_MAX, &em),
+                         -ERR_MALFORMED);
+        buf_fini(&archive);
+    }
+}
+
+static void test_unsafe_archives_are_refused(void **state)
+{
+    static const struct {
+        const char *reason;
+        struct member members[5];
+    } cases[] = {
+        {"absolute", {{"/nonexistent/outside", '0', "x", 0}}},
+        {"\"..\"", {{"a/../../outside", '0', "x", 0}}},
+        {"\"..\"", {{"pax", 'x', "19 path=../outside\n", 0}, {"a", '0', "x", 0}}},
+        {"lead out", {{"a", '2', "/nonexistent", 0}}},
+        {"lead out", {{"a/b", '2', "../../outside", 0}}},
+        {"lead out", {{"self", '2', ".", 0}, {"up", '2', "self/..", 0}}},
+        {"lead out", {{"a", '1', "../outside", 0}}},
+        {"below a link", {{"d", '5', NULL, 0}, {"l", '2', "d", 0}, {"l/a", '0', "x", 0}}},
+        {"links to", {{"a/b/l", '2', "../..", 0}, {"moved", '1', "a/b/l", 0}}},
+        {"twice", {{"a", '2', "b", 0}, {"a", '0', "x", 0}}},
+        {"not a regular file", {{"null", '3', NULL, 0}}},
+        {"not a regular file", {{"pipe", '6', NULL, 0}}},
+        {"setuid", {{"a", '0', "x", 04755}}},
+        {"setuid", {{"a", '0', "x", 02755}}},
+        {"more than 10 bytes", {{"a", '0', "123456", 0}, {"b", '0', "123456", 0}}},
+        {"extended header", {{"pax", 'x', "99 path=a\n", 0}, {"a", '0', "x", 0}}},
+    };
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        char name[16];
+        struct errmsg em = ERRMSG_INIT;
+        struct buf archive;
+        (void)snprintf(name, sizeof name, "case%zu", i);
+        pack(cases[i].members, &archive);
+        if (unpack_into(name, buf_blob(&archive), 10, &em) != -ERR_MALFORMED ||
+            strstr(em.text, cases[i].reason) == NULL) {
+            fail_msg("case %zu: expected \"%s\", got \"%s\"", i, cases[i].reason, em.text);
+        }
+        buf_fini(&archive);
+    }
+    shell("test ! -e outside");
+}
+
+/* --- what the node accepts from its authorities --- */
+
+static int verify(const struct signers *signers, unsigned signatures, const char *version,
+                  bool blocked)
+{
+    struct buf release;
+    struct buf raw;
+    struct mp_writer w;
+    struct artifact_offer offer;
+    uint64_t size = 0;
+    buf_init(&raw, RELEASE_KEYS_BYTES);
+    mp_writer_init(&w, &raw);
+    mp_put_bin(&w, blob_of(signers->public[0], PKI_KEY_BYTES));
+    mp_put_bin(&w, blob_of(signers->public[1], PKI_KEY_BYTES));
+    const struct release_keys keys = {.need = 2, .keys = {.raw = buf_blob(&raw), .count = 2}};
+    signers_component(signers, signatures,
+                      &(struct release_manifest){.component = blob_str("shop"),
+                                                 .version = blob_str(version),
+                                                 .number = 1780000000000,
+                                                 .downgrade = RELEASE_DOWNGRADE_ALLOWED},
+                      &release);
+    const struct config_workload workload = {.manifest = blob_str("{\"release\": \"shop@2.1\"}"),
+                                             .release = buf_blob(&release),
+                                             .release_blocked = blocked};
+    const int rc = artifact_offer_verify(&workload, &keys, "debian12-amd64", &offer, &size, NULL);
+    buf_fini(&release);
+    buf_fini(&raw);
+    return rc;
+}
+
+static void test_the_node_verifies_a_release_for_itself(void **state)
+{
+    struct signers signers;
+    (void)state;
+    signers_init(&signers);
+    assert_int_equal(verify(&signers, 2, "2.1", false), 0);
+    assert_int_equal(verify(&signers, 1, "2.1", false), -ERR_BAD_SIGNATURE);
+    assert_int_equal(verify(&signers, 2, "2.0", false), -ERR_CONFLICT);
+    assert_int_equal(verify(&signers, 2, "2.1", true), -ERR_DENIED);
+    signers_fini(&signers);
+}
+
+static struct artifact_version version_of(const char *name, uint64_t number)
+{
+    return (struct artifact_version){
+        .manifest = blob_str(name), .name = blob_str(name), .number = number, .migrates = true};
+}
+
+static int check_change(const struct artifact_state *s, const char *name, uint64_t number,
+                        const char *from)
+{
+    struct buf raw;
+    struct mp_writer w;
+    const struct artifact_version v = version_of(name, number);
+    buf_init(&raw, 100);
+    mp_writer_init(&w, &raw);
+    mp_put_str(&w, from);
+    const int rc = artifact_check_change(
+        s, &v, &(struct mp_list){.raw = buf_blob(&raw), .count = from[0] != '\0'}, NULL);
+    buf_fini(&raw);
+    return rc;
+}
+
+static void test_a_version_is_refused_unless_data_for_it_exists(void **state)
+{
+    static const char *const names[] = {"shop@1", "shop@2", "shop@3"};
+    struct artifact_state s = {.journal = {.phase = ARTIFACT_SETTLED}};
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+        const struct artifact_version v = version_of(names[i], i + 1);
+        artifact_plan_begin(&s, &v, ARTIFACT_TRIAL);
+        artifact_plan_promote(&s);
+    }
+    assert_int_equal(check_change(&s, "shop@2", 2, ""), 0);
+    assert_int_equal(check_change(&s, "shop@1", 1, ""), -ERR_ROLLBACK);
+    assert_int_equal(check_change(&s, "blog@9", 9, ""), -ERR_CONFLICT);
+    assert_int_equal(check_change(&s, "shop@5", 5, "4"), -ERR_CONFLICT);
+    assert_int_equal(check_change(&s, "shop@4", 4, "3"), 0);
+    s.journal.floor = 3;
+    assert_int_equal(check_change(&s, "shop@2", 2, ""), -ERR_ROLLBACK);
+}
+
+/* --- crashes: these functions replace the C library's in the supervisor and its helpers --- */
+
+static struct crash {
+    int steps_left; /* 0: no crash */
+    pid_t supervisor;
+    bool happened;
+} *crash;
+
+static void step(void)
+{
+    if (crash != NULL && crash->steps_left > 0 && --crash->steps_left == 0) {
+        crash->happened = true;
+        (void)kill(crash->supervisor, SIGKILL);
+        (void)raise(SIGKILL);
+    }
+}
+
+/* Every change of the journal and of the directories is a rename. The status file is not part of an update. */
+int renameat(int from_dir, const char *from, int to_dir, const char *to)
+{
+    const char *base = strrchr(to, '/');
+    if ((base == NULL || strcmp(base, "/state") != 0) && faccessat(from_dir, from, F_OK, 0) == 0) {
+        step();
+    }
+    return (int)syscall(SYS_renameat2, from_dir, from, to_dir, to, 0);
+}
+
+int rename(const char *from, const char *to)
+{
+    return renameat(AT_FDCWD, from, AT_FDCWD, to);
+}
+
+/* A killed process loses nothing that it has written, so the test need not wait for the disk. */
+int syncfs(int fd)
+{
+    (void)fd;
+    step();
+    return 0;
+}
+
+struct release {
+    unsigned number;
+    int migration_status, program_status;
+    bool forbids_downgrade;
+};
+
+/* The migration appends the release's number to the data, and the program records the data that it finds. */
+static int open_archive(const struct release *r)
+{
+    struct buf archive;
+    char *migrate = xasprintf("#!/bin/sh\nprintf %u >> $RAP_DATA_DIR/schema\nexit %d\n", r->number,
+                              r->migration_status);
+    char *run = xasprintf(
+        "#!/bin/sh\nread s < $RAP_DATA_DIR/schema\necho %u:$s >> %s/starts\nexit %d\n", r->number,
+        folder, r->program_status);
+    pack((struct member[]){{"migrate", '0', migrate, 0}, {"run", '0', run, 0}, {0}}, &archive);
+    const int fd = memfd_create("archive", MFD_CLOEXEC);
+    assert_int_equal(write(fd, archive.data, archive.len), archive.len);
+    buf_fini(&archive);
+    free(migrate);
+    free(run);
+    return fd;
+}
+
+static void send_order(int supervisor, const struct release *r, bool gone)
+{
+    const uint8_t hash[32] = {(uint8_t)r->number};
+    struct buf workload;
+    struct buf offer;
+    struct buf order;
+    char *dir = path_join(folder, "workloads");
+    char *manifest = xasprintf("{\"release\": \"shop@%u\", \"run\": [\"./run\"], \"migrate\": "
+                               "[\"./migrate\"], \"restart\": \"on-failure\"}",
+                               r->number);
+    buf_init(&workload, PARENT_MESSAGE_MAX);
+    buf_init(&offer, PARENT_MESSAGE_MAX);
+    buf_init(&order, PARENT_MESSAGE_MAX);
+    msg_encode(&config_workload_desc,
+               &(struct config_workload){
+                   .workload_id = {{1}}, .name = blob_str("shop"), .manifest = blob_str(manifest)},
+               &workload);
+    msg_encode(&artifact_offer_desc,
+               &(struct artifact_offer){.sha256 = blob_of(hash, sizeof hash),
+                                        .number = r->number,
+                                        .unpacked_bytes = 1000,
+                                        .forbids_downgrade = r->forbids_downgrade},
+               &offer);
+    msg_encode(&parent_order_desc,
+               &(struct parent_order){.workload = buf_blob(&workload),
+                                      .dir = blob_str(dir),
+                                      .gone = gone,
+                                      .artifact = buf_blob(&offer),
+                                      .has_archive = true},
+               &order);
+    const int archive = open_archive(r);
+    assert_true(spawn_send(supervisor, buf_blob(&order), (const int[]){archive, -1}));
+    close(archive);
+    buf_fini(&workload);
+    buf_fini(&offer);
+    buf_fini(&order);
+    free(manifest);
+    free(dir);
+}
+
+/* Returns the state of the update when it has come to rest, or 0 if the supervisor has exited before. */
+static uint64_t await_outcome(int supervisor)
+{
+    for (;;) {
+        uint8_t bytes[PARENT_MESSAGE_MAX];
+        struct parent_told told;
+        struct workload_sample s;
+        assert_int_equal(poll(&(struct pollfd){.fd = supervisor, .events = POLLIN}, 1, WAIT_MS), 1);
+        const ssize_t len = recv(supervisor, bytes, sizeof bytes, 0);
+        if (len <= 0) {
+            return 0;
+        }
+        assert_int_equal(
+            msg_decode(&parent_told_desc, MSG_STRICT, blob_of(bytes, (size_t)len), &told), 0);
+        assert_int_equal(msg_decode(&workload_sample_desc, MSG_STRICT, told.sample, &s), 0);
+        const bool fell_back = s.update_state == WORKLOAD_UPDATE_ROLLED_BACK && s.pid == 0 &&
+                               s.exit_reason == WORKLOAD_EXIT_EXITED && s.exit_code == 0;
+        if (s.state == WORKLOAD_FINISHED || fell_back || s.update_state == WORKLOAD_UPDATE_FENCED ||
+            s.update_state == WORKLOAD_UPDATE_FAILED) {
+            return s.update_state;
+        }
+    }
+}
+
+/* Runs a supervisor until the update has come to rest, or for `steps` steps if that is not 0. */
+static uint64_t supervise(const struct release *r, int steps, bool gone)
+{
+    int ends[2];
+    assert_int_equal(socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends), 0);
+    *crash = (struct crash){.steps_left = steps};
+    const pid_t pid = fork();
+    if (pid == 0) {
+        crash->supervisor = getpid();
+        close(ends[0]);
+        _exit(dup2(ends[1], STDIN_FILENO) == 0 && close(ends[1]) == 0 ? parent_main() : 1);
+    }
+    close(ends[1]);
+    send_order(ends[0], r, gone);
+    const uint64_t outcome = await_outcome(ends[0]);
+    (void)kill(pid, SIGTERM);
+    assert_int_equal(waitpid(pid, NULL, 0), pid);
+    close(ends[0]);
+    crash->steps_left = 0;
+    char *path = path_join(folder, "workloads/01000000-0000-0000-0000-000000000000/lock");
+    const int lock = open(path, O_RDONLY | O_CLOEXEC);
+    if (lock >= 0) { /* A helper holds the lock until it has exited. */
+        assert_int_equal(flock(lock, LOCK_EX), 0);
+        close(lock);
+    }
+    free(path);
+    return outcome;
+}
+
+static const struct release first = {.number = 1}, second = {.number = 2};
+
+static void install_first(void)
+{
+    shell("chmod -R u+w .; rm -rf workloads; mkdir -m 755 workloads; : > starts; chmod 666 starts");
+    assert_int_equal(supervise(&first, 0, false), WORKLOAD_UPDATE_RUNNING);
+}
+
+/* `data`: what the data must be in the end. No version may ever have started with the data of another one. */
+static void crash_at_every_step(const struct release *from, const struct release *to,
+                                uint64_t outcome, const char *data)
+{
+    int steps = 0;
+    for (bool crashed = true; crashed;) {
+        install_first();
+        if (from != &first) {
+            assert_int_equal(supervise(from, 0, false), WORKLOAD_UPDATE_RUNNING);
+        }
+        const uint64_t undisturbed = supervise(to, ++steps, false);
+        crashed = crash->happened;
+        assert_int_equal(crashed ? supervise(to, 0, false) : undisturbed, outcome);
+        shell("test $(cat workloads/*/data/schema) = %s && ! grep -vxE '1:1|2:12' starts && "
+              "test $(tail -n 1 starts | cut -d: -f2) = %s # after step %d",
+              data, data, steps);
+    }
+    assert_true(steps > 4);
+}
+
+static void test_an_update_survives_a_crash_at_every_step(void **state)
+{
+    (void)state;
+    crash_at_every_step(&first, &second, WORKLOAD_UPDATE_RUNNING, "12");
+}
+
+static void test_a_failed_migration_is_undone_after_a_crash_at_every_step(void **state)
+{
+    (void)state;
+    crash_at_every_step(&first, &(struct release){.number = 2, .migration_status = 3},
+                        WORKLOAD_UPDATE_ROLLED_BACK, "1");
+}
+
+static void test_a_failed_start_is_undone_after_a_crash_at_every_step(void **state)
+{
+    (void)state;
+    crash_at_every_step(&first, &(struct release){.number = 2, .program_status = 3},
+                        WORKLOAD_UPDATE_ROLLED_BACK, "1");
+}
+
+static void test_a_downgrade_survives_a_crash_at_every_step(void **state)
+{
+    (void)state;
+    crash_at_every_step(&second, &first, WORKLOAD_UPDATE_RUNNING, "1");
+    shell("test $(cat workloads/*/backups/replaced/schema) = 12");
+}
+
+static void test_a_release_that_forbids_a_downgrade_fences_the_workload(void **state)
+{
+    const struct release failures[] = {
+        {.number = 2, .migration_status = 3, .forbids_downgrade = true},
+        {.number = 2, .program_status = 3, .forbids_downgrade = true}};
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(failures); i++) {
+        install_first();
+        assert_int_equal(supervise(&failures[i], 0, false), WORKLOAD_UPDATE_FENCED);
+        shell(": > starts");
+        assert_int_equal(supervise(&failures[i], 0, false), WORKLOAD_UPDATE_FENCED);
+        assert_int_equal(supervise(&first, 0, false), WORKLOAD_UPDATE_FENCED);
+        assert_int_equal(supervise(&(struct release){.number = 3}, 0, false),
+                         WORKLOAD_UPDATE_RUNNING);
+        shell("test \"$(xargs < starts)\" = '%s'", i == 0 ? "3:13" : "3:123");
+    }
+}
+
+static void test_retained_data_keeps_its_version(void **state)
+{
+    (void)state;
+    install_first();
+    assert_int_equal(supervise(&second, 0, false), WORKLOAD_UPDATE_RUNNING);
+    assert_int_equal(supervise(&second, 0, true), 0);
+    shell("test $(ls workloads) = retained; : > starts");
+    assert_int_equal(supervise(&first, 0, false), WORKLOAD_UPDATE_FAILED);
+    assert_int_equal(supervise(&second, 0, false), WORKLOAD_UPDATE_RUNNING);
+    shell("test \"$(xargs < starts)\" = 2:12");
+}
+
+static int setup(void **state)
+{
+    (void)state;
+    sync_gate_skip();
+    (void)snprintf(folder, sizeof folder, "/tmp/rap-artifact-XXXXXX");
+    crash = mmap(NULL, sizeof *crash, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    return crash != MAP_FAILED && mkdtemp(folder) != NULL ? chmod(folder, 0755) : -1;
+}
+
+static int teardown(void **state)
+{
+    (void)state;
+    shell("chmod -R u+w .; rm -rf %s", folder);
+    return 0;
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_archives_of_gnu_tar_are_unpacked_read_only),
+        cmocka_unit_test(test_unsafe_archives_are_refused),
+        cmocka_unit_test(test_the_node_verifies_a_release_for_itself),
+        cmocka_unit_test(test_a_version_is_refused_unless_data_for_it_exists),
+        cmocka_unit_test(test_an_update_survives_a_crash_at_every_step),
+        cmocka_unit_test(test_a_failed_migration_is_undone_after_a_crash_at_every_step),
+        cmocka_unit_test(test_a_failed_start_is_undone_after_a_crash_at_every_step),
+        cmocka_unit_test(test_a_downgrade_survives_a_crash_at_every_step),
+        cmocka_unit_test(test_a_release_that_forbids_a_downgrade_fences_the_workload),
+        cmocka_unit_test(test_retained_data_keeps_its_version),
+    };
+    return cmocka_run_group_tests(tests, setup, teardown);
+}
