@@ -8,9 +8,10 @@ import time
 from types import SimpleNamespace
 
 from access_tests import offer
-from lib import OK, expect, free_port, wait_until
+from computer_tests import Computer
+from lib import OK, expect, free_port, need_root, wait_until
 from names_tests import Installed
-from services import Sshd, Web
+from services import Echo, Sshd, Web
 
 
 def serve_cluster(env, name, key=None):
@@ -149,3 +150,33 @@ def test_one_device_uses_two_clusters_at_once(env):
     expect("proxycommand" not in configured, "no cluster inherits the bare names", configured)
     wait_until(lambda: laptop.plain_ssh("web1.staging") == "staging", "qualified names to work without a current context")
     wait_until(lambda: laptop.fetches(f"http://wiki.staging.rap:{staging.web.port}/"), "service names to work too")
+
+
+AS_NODE = 'mount -t tmpfs tmpfs /var/lib && ln -s "$1" /var/lib/rap && shift && exec "$@"'
+
+
+def test_names_on_a_host_that_is_a_node_and_has_contexts(env):
+    """The host is a node of prod. An organization in prod has the name of the other context."""
+    need_root()
+    prod = serve_cluster(env, "prod")
+    staging = serve_cluster(env, "staging", key=prod.sshd.key)
+    offer(prod.a1, "db1", prod.a1, Echo(env).target, "tcp", "--org", "staging")
+    host = Computer(env, prefix=["unshare", "--mount", "sh", "-euc", AS_NODE, "-", prod.a1.dir])
+
+    def shell(name):
+        done = host.rap("ssh", "-i", prod.sshd.key, "-o", "BatchMode=yes", f"{getpass.getuser()}@{name}", "echo $CLUSTER")
+        return done.out.strip() or done.err
+    host.log_in(prod.a1, prod.port, "ana", "web1", "staging/db1")
+    expect((seen := shell("web1")) == "prod", "a login by URL counts on a node", seen)
+    code = staging.a1.ok("user", "create", "ana", "--grant", "web1")["code"]
+    login = host.ok("login", f"https://127.0.0.1:{staging.port}", "--code", code)
+    expect("NAME.staging.prod" in login.err, "the login warns of the shadowed organization", login)
+    expect(host.rap("connect", "db1.staging", "--stdio", stdin="hi").out == "", "the label means the context")
+    expect(host.ok("connect", "db1.staging.prod", "--stdio", stdin="hi").out == "hi", "the organization stays reachable")
+    expect((seen := shell("web1")) == "staging", "bare names follow the login", seen)
+    expect("does not exist" in host.rap("connect", "web1", "--context", "typo").err, "a wrong context is not the host's node")
+
+    host.ok("login", "--code", prod.a1.ok("user", "code", "ana")["code"])
+    expect([shell("web1"), shell("web1.staging")] == ["prod", "staging"], "a login at the host's node has the bare names")
+    prod.a1.stop()
+    expect("not running" in (seen := shell("web1")), "they do not move while that node is stopped", seen)

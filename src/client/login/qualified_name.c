@@ -22,6 +22,12 @@ static void remove_suffix(char *name, const char *suffix)
 
 bool qualified_name_parse(const char *text, struct qualified_name *ret)
 {
+    return qualified_name_split(text, context_for_label, ret);
+}
+
+bool qualified_name_split(const char *text, bool (*is_context)(const char *label),
+                          struct qualified_name *ret)
+{
     char name[TEXT_MAX + 1];
     struct qualified_name parsed = {.context = ""};
     if (strlen(text) > TEXT_MAX) {
@@ -31,7 +37,7 @@ bool qualified_name_parse(const char *text, struct qualified_name *ret)
     remove_suffix(name, ".");
     remove_suffix(name, SUFFIX);
     char *last_dot = strrchr(name, '.');
-    if (last_dot != NULL && last_dot != name && context_for_label(last_dot + 1)) {
+    if (last_dot != NULL && last_dot != name && is_context(last_dot + 1)) {
         text_copy(parsed.context, sizeof parsed.context, blob_str(last_dot + 1));
         *last_dot = '\0';
     }

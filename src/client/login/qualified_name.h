@@ -15,5 +15,8 @@ bool context_for_label(const char *label);
 
 /* Splits a name. Letter case, a final dot and ".rap" do not matter. Returns false if the name is too long. */
 bool qualified_name_parse(const char *text, struct qualified_name *ret);
+/* The same, with another test than context_for_label. Pure. */
+bool qualified_name_split(const char *text, bool (*is_context)(const char *label),
+                          struct qualified_name *ret);
 
 #endif

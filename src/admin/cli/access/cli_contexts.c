@@ -1,6 +1,7 @@
 #include "admin/cli/access/cli_contexts.h"
 
 #include "admin/cli/remote.h"
+#include "base/file.h"
 #include "base/text.h"
 #include "client/login/computer.h"
 #include "client/login/resource_list.h"
@@ -38,7 +39,11 @@ const char *use_resource(struct cli *c, const char *typed, struct qualified_name
 
 bool use_prefers_host(const struct cli *c)
 {
-    return computer_host_is_node(c) && device_has_host_login();
+    /* Bare names must not move to a context while the host's node is stopped. */
+    char *membership = path_join(c->data_dir, "member");
+    const bool is_node = computer_host_is_node(c) || file_exists(membership);
+    free(membership);
+    return is_node && device_has_host_login();
 }
 
 const char *use_context_name(const struct cli *c)

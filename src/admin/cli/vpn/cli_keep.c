@@ -230,6 +230,13 @@ static int not_kept(struct cli *c, const char *resource)
                     user_name(geteuid()));
 }
 
+static bool is_kept_for_another_context(const struct qualified_name *name)
+{
+    struct kept kept;
+    return name->context[0] != '\0' && kept_is_name(name->resource) &&
+           kept_read(name->resource, &kept, NULL) == 0 && strcmp(kept.context, name->context) != 0;
+}
+
 int cli_run_disconnect(struct cli *c)
 {
     char name[RESOURCE_TEXT_MAX + 1];
@@ -244,10 +251,8 @@ int cli_run_disconnect(struct cli *c)
     const char *resource = c->operands[0] == NULL ? NULL : use_name(c->operands[0], name);
     struct kill_switch engaged;
     struct qualified_name qualified;
-    struct kept kept;
     if (resource != NULL && qualified_name_parse(resource, &qualified) &&
-        kept_is_name(qualified.resource) && kept_read(qualified.resource, &kept, NULL) == 0 &&
-        strcmp(kept.context, qualified.context) == 0) {
+        !is_kept_for_another_context(&qualified)) {
         resource = qualified.resource;
     }
     if (resource == NULL) {
