@@ -10,6 +10,7 @@ from types import SimpleNamespace
 from access_tests import offer
 from computer_tests import Computer
 from lib import OK, expect, free_port, need_root, wait_until
+from names_rules_tests import HTTPS, Workstation
 from names_tests import Installed
 from services import Echo, Sshd, Web
 
@@ -180,3 +181,16 @@ def test_names_on_a_host_that_is_a_node_and_has_contexts(env):
     expect([shell("web1"), shell("web1.staging")] == ["prod", "staging"], "a login at the host's node has the bare names")
     prod.a1.stop()
     expect("not running" in (seen := shell("web1")), "they do not move while that node is stopped", seen)
+
+
+def test_names_of_other_contexts_work_in_the_nftables_mode(env):
+    w = Workstation(env)
+    w.log_in("ana", "db1")
+    first = wait_until(lambda: w.address("ana", "db1.rap"), "the name to resolve")
+    code = w.a1.ok("user", "create", "other")["code"]
+    login = w.run("ana", "rap", "login", f"https://{w.resolver}:{HTTPS}", "--code", code, "--context", "second")
+    expect(login.rc == OK, "a second login, without grants", login)
+    wait_until(lambda: w.greeting("ana", first) == "remote", "a remembered address to keep its service")
+    expect(w.address("ana", "db1.demo.rap") == first and w.greeting("ana", "db1.demo.rap") == "remote", "the qualified name")
+    expect(w.address("ana", "db1.rap") == "" and w.address("eve", "db1.demo.rap") == "", "no bare name, and no other user")
+    w.expect_no_leak()
