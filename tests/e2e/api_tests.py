@@ -150,7 +150,7 @@ def test_who_administers_an_organization_sees_and_changes_what_is_its_own(env):
     for what in (("grant", "create", "--user", "clerk-north", "--resource", resource), ("user", "disable", "clerk-south")):
         refused = boss.rap(*what)
         expect(refused.rc == NOT_FOUND, f"{what} refers to an object outside the organization", refused)
-    for what in (("node", "list"), ("token", "create"), ("audit", "list"), ("user", "role", "add", "clerk-north", "auditor")):
+    for what in (("node", "list"), ("token", "create"), ("audit", "verify"), ("user", "role", "add", "clerk-north", "auditor")):
         refused = boss.rap(*what)
         expect(refused.rc == DENIED, f"{what} is not theirs", refused)
 
