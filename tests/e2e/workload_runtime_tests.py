@@ -7,7 +7,8 @@ import tempfile
 import types
 
 from lib import OK, NotRun, clean_env, expect, need_root, run_rap, wait_until
-from workload_tests import QUICK, Spawner, alive, apply, cluster, end_all, on, own_folder, wait_state
+from upgrading import make_leader, old_cluster, upgrade
+from workload_tests import QUICK, Spawner, alive, apply, cluster, end_all, manifest, on, own_folder, wait_state
 
 
 def write_secret(store, name, content):
@@ -242,3 +243,11 @@ def test_workload_with_new_fields_is_refused_by_an_old_supervisor(env):
     seen = wait_detail(c.a1, "app", '"secrets"')
     expect(seen["state"] == "degraded" and not seen["pid"], "the program does not run without its secret", seen)
     spawner.close(env)
+
+
+def test_workload_mounts_are_refused_while_an_old_authority_would_not_require_approval(env):
+    c = old_cluster(env, "c5a8116a", authorities=3, nodes=0)
+    upgrade(c.a1)
+    make_leader(c, c.a1)
+    refused = c.a1.cli("workload", "apply", manifest(env, "name: box\nimage: x\nmounts: [/etc:/host]\nnodes: a1\n"))
+    expect(refused.rc != OK and "mounts require an approval" in refused.err, "the leader refuses the manifest", refused)
