@@ -389,6 +389,20 @@ components:
       {type: object, required: [items, next_cursor],
       properties: {items: {type: array, items: {$ref: '#/components/schemas/idp_key'}},
       next_cursor: {type: [string, 'null']}}}}}}
+    peer_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+      Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
+      {type: object, required: [items, next_cursor],
+      properties: {items: {type: array, items: {$ref: '#/components/schemas/peer'}},
+      next_cursor: {type: [string, 'null']}}}}}}
+    peer: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+      Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
+      {$ref: '#/components/schemas/peer'}}}}
+    peer_offer: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+      Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
+      {$ref: '#/components/schemas/peer_offer'}}}}
+    peer_poll: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+      Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
+      {$ref: '#/components/schemas/peer_poll'}}}}
     person: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/person'}}}}
@@ -956,6 +970,26 @@ components:
     idp_key: {type: object, properties: {kid: {type: [string, 'null']},
       node_names: {type: [array, 'null'], items: {type: string}}, seen_at: {type: [string, 'null'], format: date-time},
       state: {type: string}, public_key: {type: [string, 'null'], description: "The key, as DER in hex"}}}
+    peer: {type: object, properties: {name: {type: [string, 'null']}, side: {type: [string, 'null'], description: "home
+      if this cluster exports its users to the peer, host if it has guests"}, users_count: {type: [integer, 'null']},
+      team_names: {type: [array, 'null'], items: {type: string}},
+      synced_at: {type: [string, 'null'], format: date-time}, expires_at: {type: [string, 'null'], format: date-time},
+      state: {type: string, description: "offered, pending, active, unreachable, broken, stale, expired or ended"},
+      url: {type: [string, 'null']}, detail: {type: [string, 'null'], description: "The cause of the last failure"},
+      id: {type: [string, 'null']}, cluster_id: {type: [string, 'null']}, peer_cluster_id: {type: [string, 'null']},
+      role: {type: [string, 'null']}, created_by_user_id: {type: [string, 'null']},
+      created_at: {type: [string, 'null'], format: date-time}, stale_at: {type: [string, 'null'], format: date-time,
+      description: "When the guests lose access unless the host reaches the home cluster"},
+      omitted_count: {type: [integer, 'null'], description: "The number of users that the home cluster omits because
+      of a limit"}, root_records_behind: {type: [integer, 'null'], description: "The number of this home cluster's
+      root CA changes that the host lacks"}}}
+    peer_offer: {type: object, properties: {id: {type: [string, 'null']}, name: {type: [string, 'null']},
+      cluster_id: {type: [string, 'null']}, expires_at: {type: [string, 'null'], format: date-time},
+      root: {type: [string, 'null'], description: "The home cluster's root certificate and authority set, in hex"},
+      authority_set: {type: [string, 'null'], description: "The home cluster's root certificate and authority set, in
+      hex"}, trust_seq: {type: [integer, 'null']}}}
+    peer_poll: {type: object, properties: {sealed: {type: [string, 'null'], description: "The response, encrypted for
+      the caller's node key, in Base64url"}}}
     person: {type: object, properties: {login: {type: [string, 'null']}, device: {type: [string, 'null']},
       roles: {type: [array, 'null'], items: {type: string}, description: "The user's roles; a role in an organization
       has the form ROLE@ORGANIZATION"}, local_admin: {type: [string, 'null'], description: "The cluster's local_admin
@@ -964,9 +998,11 @@ components:
       resources: {type: [array, 'null'], items: {type: object}, description: "The resources that the user may use"},
       api_addresses: {type: [array, 'null'], items: {type: string}, description: "The addresses, as HOST:PORT, at
       which the authorities serve the API"}, api_single_authority: {type: [boolean, 'null'], description: "Whether the
-      cluster has several authorities and only one serves the API"}, page: {type: [string, 'null'], description: "The
-      URL of the answering node's web console; absent if it has none"}, pages: {type: [string, 'null'], description: "Through
-      a web ingress, the domain of the web applications, such as apps.example.com"}}}
+      cluster has several authorities and only one serves the API"},
+      peers: {type: [array, 'null'], items: {type: object}, description: "The clusters to which the user is exported:
+      name, state, url, cluster_id and root"}, page: {type: [string, 'null'], description: "The URL of the answering
+      node's web console; absent if it has none"}, pages: {type: [string, 'null'], description: "Through a web
+      ingress, the domain of the web applications, such as apps.example.com"}}}
     login: {type: object, properties: {chain: {type: [string, 'null'], description: "The certificates, in PEM format"},
       cluster_id: {type: [string, 'null']}, cluster_name: {type: [string, 'null']}, root: {type: [string, 'null']},
       proof: {type: [string, 'null']}}}
@@ -2241,6 +2277,48 @@ paths:
       properties: {sign_in_url: {type: string, description: "The provider's login URL"}, keys: {type: array,
       items: {type: string}, description: "For each key, its key id, a space, and the key as DER in hex"}}}}}},
       responses: {'200': {$ref: '#/components/responses/idp'}, default: {$ref: '#/components/responses/problem'}}}
+  /v1/peers:
+    get: {operationId: peer.list, tags: [peer], x-right: auditor, summary: "List the clusters that this cluster is
+      peered with", parameters: [{$ref: '#/components/parameters/limit'}, {$ref: '#/components/parameters/cursor'},
+      {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
+      responses: {'200': {$ref: '#/components/responses/peer_page'},
+      default: {$ref: '#/components/responses/problem'}}}
+    post: {operationId: peer.accept, tags: [peer], x-right: platform_admin, summary: "Accept another cluster's offer
+      and admit its users as guests", parameters: [{$ref: '#/components/parameters/idempotency_key'},
+      {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
+      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
+      required: [terms, signature, claim], properties: {terms: {type: string, description: "The terms of the peering,
+      in hex"}, signature: {type: string, description: "The signature of the terms by the root key, in hex"}, claim: {type: string,
+      description: "This cluster's identity, signed with the offer's secret, in hex"}}}}}},
+      responses: {'201': {$ref: '#/components/responses/peer'}, default: {$ref: '#/components/responses/problem'}}}
+  /v1/peers/{id}:
+    get: {operationId: peer.show, tags: [peer], x-right: auditor, summary: "Show a peer",
+      parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/stale'},
+      {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/peer'},
+      default: {$ref: '#/components/responses/problem'}}}
+    delete: {operationId: peer.remove, tags: [peer], x-right: cluster_admin, summary: "End a peering and close the
+      sessions of its guests", parameters: [{$ref: '#/components/parameters/id'},
+      {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
+      {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/peer'},
+      default: {$ref: '#/components/responses/problem'}}}
+  /v1/peer-offers:
+    post: {operationId: peer.offer, tags: [peer], x-right: platform_admin, summary: "Offer to export teams to another
+      cluster", parameters: [{$ref: '#/components/parameters/idempotency_key'},
+      {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
+      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
+      required: [name, teams, offer_key], properties: {name: {type: string}, teams: {type: array,
+      items: {type: string}, description: "The names of the teams to export"}, offer_key: {type: string, description:
+      "The public key of the offer's secret, in hex"}}}}}},
+      responses: {'201': {$ref: '#/components/responses/peer_offer'},
+      default: {$ref: '#/components/responses/problem'}}}
+  /v1/login/peer:
+    post: {operationId: login.peer, tags: [login], x-right: self, summary: "Wait for changes to the users that this
+      cluster exports; only a peer's authority may call this (HTTPS only)",
+      parameters: [{$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
+      content: {application/json: {schema: {type: object, additionalProperties: false, required: [request],
+      properties: {request: {type: array, items: {type: string}, description: "The signed request in Base64url, cut
+      into pieces"}}}}}}, responses: {'200': {$ref: '#/components/responses/peer_poll'},
+      default: {$ref: '#/components/responses/problem'}}}
   /v1/person:
     get: {operationId: person.show, tags: [person], x-right: self, summary: "Show the calling user, their roles and
       the methods that they may call", parameters: [{name: logout, in: query, schema: {type: string}, description: "If

@@ -26,3 +26,53 @@ ALTER TABLE rap.clusters ADD COLUMN "workload_policy" text;
 ALTER TABLE rap.egress_pools ADD COLUMN "targets" text;
 ALTER TABLE rap.egress_pools ADD COLUMN "title" text;
 ALTER TABLE rap.organization_resources ADD COLUMN "self_service" bigint;
+
+
+
+-- Peering.
+ALTER TABLE rap.admin_devices ADD COLUMN "home_expires_at" bigint;
+ALTER TABLE rap.admin_users ADD COLUMN "peer_id" text;
+CREATE TABLE rap.cluster_peer_teams (
+    "cluster_id" text COLLATE "C" NOT NULL,
+    "peer_id" text COLLATE "C" NOT NULL,
+    "team_id" text COLLATE "C" NOT NULL,
+    PRIMARY KEY ("cluster_id", "peer_id", "team_id")
+);
+SELECT rap.protect('cluster_peer_teams');
+CREATE TABLE rap.cluster_peers (
+    "cluster_id" text COLLATE "C" NOT NULL,
+    "id" text COLLATE "C" NOT NULL,
+    "name" text,
+    "side" text,
+    "state" text,
+    "detail" text,
+    "url" text,
+    "peer_cluster_id" text,
+    "root" bytea,
+    "trust_record" bytea,
+    "trust_seq" bigint,
+    "expires_at" bigint,
+    "synced_at" bigint,
+    "list" bytea,
+    "list_epoch" bigint,
+    "list_index" bigint,
+    "offer_key" bytea,
+    "offer_expires_at" bigint,
+    "users_count" bigint,
+    "omitted_count" bigint,
+    "acked_trust_seq" bigint,
+    "claim" bytea,
+    "authority_set" bytea,
+    "shard_hashes" bytea,
+    "signed_at" bigint,
+    "fresh_at" bigint,
+    "stale_after_ms" bigint,
+    "role" text,
+    "local_allowed" bigint,
+    "created_by_user_id" text,
+    "created_at" bigint,
+    "updated_at" bigint,
+    PRIMARY KEY ("cluster_id", "id")
+);
+SELECT rap.protect('cluster_peers');
+ALTER TABLE rap.teams ADD COLUMN "peer_id" text;

@@ -48,3 +48,50 @@ ALTER TABLE clusters ADD COLUMN workload_policy TEXT;
 ALTER TABLE egress_pools ADD COLUMN targets TEXT; -- NULL: the pool is not delegated
 ALTER TABLE egress_pools ADD COLUMN title TEXT;
 ALTER TABLE organization_resources ADD COLUMN self_service INTEGER; -- 1: an organization administrator created the resource
+
+-- Peering (decision 0126). `side` is this cluster's part. Both clusters use the same id. A removed peer keeps its row,
+-- without a name, until the other cluster has had time to learn of the removal.
+CREATE TABLE cluster_peers (
+    id TEXT PRIMARY KEY NOT NULL,
+    cluster_id TEXT NOT NULL,
+    name TEXT UNIQUE,
+    side TEXT NOT NULL CHECK (side IN ('home', 'host')),
+    state TEXT NOT NULL,
+    detail TEXT,
+    url TEXT,               -- this column and the next four describe the other cluster
+    peer_cluster_id TEXT,
+    root BLOB,
+    trust_record BLOB,
+    trust_seq INTEGER,
+    expires_at INTEGER,
+    synced_at INTEGER,
+    list BLOB,              -- a peer_list: the current one at home, the last verified one at the host
+    list_epoch INTEGER,
+    list_index INTEGER,
+    offer_key BLOB,         -- home: the key of an unused offer
+    offer_expires_at INTEGER,
+    users_count INTEGER,    -- home
+    omitted_count INTEGER,  -- home
+    acked_trust_seq INTEGER, -- home: the last of this cluster's trust records that the host has
+    claim BLOB,             -- this column and the following ones up to local_allowed are the host's
+    authority_set BLOB,
+    shard_hashes BLOB,      -- of the shards that are applied
+    signed_at INTEGER,      -- when the home cluster's quorum signed `list`
+    fresh_at INTEGER,       -- the signing time from which the guests' devices expire
+    stale_after_ms INTEGER,
+    role TEXT,
+    local_allowed INTEGER,
+    created_by_user_id TEXT,
+    created_at INTEGER NOT NULL,
+    updated_at INTEGER NOT NULL -- of the last offer, terms, end or removal
+) STRICT;
+CREATE TABLE cluster_peer_teams (
+    peer_id TEXT NOT NULL,
+    team_id TEXT NOT NULL,
+    cluster_id TEXT NOT NULL,
+    PRIMARY KEY (peer_id, team_id)
+) STRICT, WITHOUT ROWID;
+ALTER TABLE admin_users ADD COLUMN peer_id TEXT;
+ALTER TABLE teams ADD COLUMN peer_id TEXT;
+ALTER TABLE admin_devices ADD COLUMN home_expires_at INTEGER; -- of a guest's device in its home cluster
+CREATE INDEX admin_users_by_peer ON admin_users (peer_id, id) WHERE peer_id IS NOT NULL;

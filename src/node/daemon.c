@@ -273,6 +273,7 @@ static int run_once(const struct cli_run *o, struct over *ret, struct errmsg *em
     CHECK(uv_loop_close(&n.loop) == 0 || rc != 0);
     node_telling_free(&n);
     node_idps_free(&n);
+    free(n.peerings);
     authority_free(n.authority); /* the fabric could call it until it was closed */
     heal_free(n.heal);
     pki_trust_free(n.trust);

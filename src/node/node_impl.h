@@ -74,13 +74,14 @@ struct node {
     struct copies *copies; /* of configurations; NULL: it has no such role */
     struct workspaces workspaces;
     struct updates updates;
-    struct vpns *vpns;       /* NULL: closed */
-    uint32_t vpn_authority;  /* whose turn it is to be asked */
-    uint64_t vpn_owed_ms;    /* monotonic: since when that one owes an answer; 0: it does not */
-    struct telling *telling; /* alerts.c */
-    struct joins *joins;     /* joins.c */
-    struct idps *idps;       /* idps.c */
-    struct ingress *ingress; /* ingress.c */
+    struct vpns *vpns;         /* NULL: closed */
+    uint32_t vpn_authority;    /* whose turn it is to be asked */
+    uint64_t vpn_owed_ms;      /* monotonic: since when that one owes an answer; 0: it does not */
+    struct telling *telling;   /* alerts.c */
+    struct joins *joins;       /* joins.c */
+    struct idps *idps;         /* idps.c */
+    struct peerings *peerings; /* peering.c */
+    struct ingress *ingress;   /* ingress.c */
     bool overlay_on, synthetic_on; /* by options, whatever the configuration of the cluster says */
     struct route_id routes[ROUTE_IDS_MAX];
     unsigned pings; /* under way */

@@ -22,6 +22,7 @@ struct node;
     P(overlay)   /* ways over relays */                                                      \
     P(alerts)    /* people are told what wants attention */                                  \
     P(idps)      /* people sign in by their company's provider */                            \
+    P(peering)   /* polls home clusters, and answers the polls of hosts */                   \
     P(authority) /* on nodes that are one; or what heals its log */                          \
     P(access)    /* people at services */                                                    \
     P(computer)  /* a person's own ends when nobody uses it */                        \

@@ -155,6 +155,12 @@
     X(ENTRY_SKIPPED, 125, entry_skipped, 1, LEVEL_29, CMD_BY_OWNER) \
     X(CLOCK_SET, 130, clock_set, 0, LEVEL_29, CMD_BY_SYSTEM) \
     X(AUDIT_SEAL, 135, audit_seal, 0, LEVEL_29, CMD_BY_SYSTEM) \
+    X(PEER_OFFER, 136, peer_offer, 1, LEVEL_30, CMD_BY_PEOPLE) \
+    X(PEER_ACCEPT, 137, peer_accept, 1, LEVEL_30, CMD_BY_PEOPLE) \
+    X(PEER_REMOVE, 138, peer_remove, 1, LEVEL_30, CMD_BY_PEOPLE) \
+    X(PEER_CONTACT, 139, peer_contact, 0, LEVEL_30, CMD_BY_SYSTEM) \
+    X(PEER_SYNC, 140, peer_sync, 0, LEVEL_30, CMD_BY_SYSTEM) \
+    X(PEER_STATUS, 141, peer_status, 0, LEVEL_30, CMD_BY_SYSTEM) \
     X(COMPUTER_ADMIT, 155, computer_admit, 0, LEVEL_29, CMD_BY_ADMIN) \
     X(WORKLOAD_APPLY, 156, workload_apply, 1, LEVEL_29, CMD_BY_PEOPLE) \
     X(WORKLOAD_SET, 157, workload_set, 0, LEVEL_29, CMD_BY_PEOPLE) \

@@ -24,7 +24,7 @@ NOBODYS = "common"  # in the names of what is of none
 # Things that no organization has, by what a path begins with. What nobody has made is asked for by an id that there is not.
 NOT_THERE = str(uuid.uuid4())
 OF_CLUSTER = {"nodes": "a1", "authorities": "a1", "groups": "site", "teams": "crew", "qos": "bulk", "routes": "a1", "configs": "a1"} | dict.fromkeys(
-    ("requests", "backups", "faults", "partitions", "divergence", "splits", "factors", "audit", "workloads", "alerts", "vpn-connections", "idps",
+    ("requests", "backups", "faults", "partitions", "divergence", "splits", "factors", "audit", "workloads", "alerts", "vpn-connections", "idps", "peers",
      "remote-workspace", "workspace-checks", "workspace-reports", "releases", "rollouts"),
     NOT_THERE)
 # What bodies and queries say, by name; what is an organization's is in Things.
@@ -37,6 +37,7 @@ SAID = {"read_only": False, "seq": 1, "signature": "00" * 64, "capability": "rel
         "manifest": '{"run": ["/bin/true"]}', "network": "10.20.0.0/16",
         "client_id": "rap", "idp": "corp", "code": "x", "verifier": "x", "redirect": "https://rap.example/", "login": "new",
         "sign_in_url": "https://rap.example/", "keys": ["k1 00"], "refresh": "x", "action": "close", "lease_id": NOT_THERE, "channel": "stable",
+        "teams": ["crew"], "offer_key": "00" * 32, "terms": "00", "claim": "00", "request": ["AA"],
         "gate": "probe", "release": "1.2.3", "sha256": "00" * 32, "copies": 2, "digest": "00" * 32}
 # More than a method needs, so that it is about something.
 MORE = {"cluster.update": {"region": "here"}, "group.move": {"name": "there"}, "organization.set": {"name": "New"},

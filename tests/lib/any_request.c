@@ -18,6 +18,7 @@ static const struct {
     {"fault.", "kind", "pause"},
     {"qos.", "id", "bulk|interactive"},
     {"organization.", "id", "acme|globex|empty"},
+    {"peer.", "teams", "dba|dba|partner:ops"},
     {"team.create", "group", "staff|admins"},
     {"grant.", "resource", "*|acme/*|web*"},
     {"grant.", "login", "root|ops|none"},

@@ -107,6 +107,27 @@ static const struct {
      " GROUP BY user_id HAVING count(organization_id) = count(*)",
      0},
     {ACCESS_ROOT,
+     PLATFORM(
+         "'guests of ' || name || ' until ' || coalesce(expires_at, '')") " FROM cluster_peers "
+                                                                          "WHERE side = 'host' AND "
+                                                                          "name IS NOT NULL",
+     LEVEL_30},
+    /* Only the terms that the owner signed give a guest a role, and nothing gives a guest a local credential. */
+    {ACCESS_ROOT,
+     PLATFORM("u.login || ' has ' || x.what") " FROM admin_users u JOIN (SELECT user_id, role AS "
+                                              "what FROM admin_role_bindings UNION SELECT"
+                                              " user_id, id FROM admin_login_codes UNION SELECT "
+                                              "user_id, id FROM admin_factors UNION SELECT"
+                                              " user_id, id FROM admin_devices UNION SELECT "
+                                              "user_id, subject FROM idp_people) x ON"
+                                              " x.user_id = u.id WHERE u.peer_id IS NOT NULL",
+     LEVEL_30},
+    {ACCESS_PLATFORM,
+     PLATFORM("'peer ' || p.peer_id || ' admits ' || m.user_id") " FROM cluster_peer_teams p JOIN "
+                                                                 "team_members m ON m.team_id = "
+                                                                 "p.team_id",
+     LEVEL_30},
+    {ACCESS_ROOT,
      "SELECT NULL AS user_id, NULL AS organization, 'authority ' || node_id || ' since ' ||"
      " coalesce(issuer_renewed_at, added_at) AS detail FROM cluster_authorities"
      " WHERE status <> 'removed'"

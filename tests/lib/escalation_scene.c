@@ -1,5 +1,6 @@
 #include "lib/escalation_scene.h"
 
+#include "lib/peer_fixture.h"
 #include "authority/state/fsm_impl.h"
 #include "lib/fsm_request.h"
 
@@ -112,6 +113,18 @@ static void create_users(struct fsm_world *w)
     }
 }
 
+/* The attacker may be the guest. */
+static void create_peer(struct fsm_world *w)
+{
+    struct admin guest;
+    if (fsm_count(w, "SELECT count(*) FROM cluster_peers") == 0) {
+        admin_make(w, 30, "gus", "", "", &guest);
+        peer_fixture_make_guest(w, fsm_fake_id(92, 2), &guest);
+        pki_key_free(guest.key);
+    }
+    fsm_request_must(w, "grant.create", "", "{\"team\":\"partner:ops\",\"resource\":\"db\"}");
+}
+
 static void create_reported_rows(struct fsm_world *w)
 {
     run_sql(
@@ -136,5 +149,8 @@ void scene_create_platform(struct fsm_world *w)
 void scene_create_users(struct fsm_world *w)
 {
     create_users(w);
+    if (fsm_level(w->fsm) >= LEVEL_30) {
+        create_peer(w);
+    }
     create_reported_rows(w);
 }

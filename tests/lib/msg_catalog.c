@@ -4,6 +4,7 @@
 #include "base/crc32c.h"
 #include "wire/messages/access_msg.h"
 #include "wire/messages/copy_msg.h"
+#include "wire/messages/peer_msg.h"
 #include "wire/messages/witness_msg.h"
 
 /* Declared where nobody else sees them; the description is all that is needed here. */
@@ -27,6 +28,17 @@ const struct msg_catalog_entry msg_catalog[] = {
     {&trust_record_desc, false},
     {&trust_signature_desc, false},
     {&signed_trust_desc, false},
+    {&peer_anchor_desc, false},
+    {&peer_token_desc, false},
+    {&peer_terms_desc, false},
+    {&peer_claim_desc, false},
+    {&signed_peer_claim_desc, false},
+    {&peer_poll_desc, false},
+    {&peer_request_desc, false},
+    {&peer_response_desc, false},
+    {&peer_list_desc, false},
+    {&peer_team_desc, false},
+    {&peer_proof_desc, false},
     {&enroll_request_desc, false},
     {&enroll_status_desc, false},
     {&heartbeat_desc, false},

@@ -1,5 +1,6 @@
 #include "lib/root_key_request.h"
 
+#include "lib/peer_fixture.h"
 #include "pki/statement.h"
 #include "pki/witness.h"
 #include "wire/node_msg.h"
@@ -279,6 +280,11 @@ static int cancel_split(const struct signing *s)
     return apply_as_owner(s, CMD_SPLIT_CANCEL, &body);
 }
 
+static int accept_peer(const struct signing *s)
+{
+    return peer_fixture_accept_any(s->w, s->signer->root_key, &s->keys->split);
+}
+
 /* --- the methods --- */
 
 static const struct generator {
@@ -288,7 +294,7 @@ static const struct generator {
     {METHOD(authority, add), add_candidate},     {METHOD(authority, renew), renew_second_authority},
     {METHOD(authority, anchor), anchor_seed},    {METHOD(trust, rotate), prepare_forged_root},
     {METHOD(split, begin), split_candidate_off}, {METHOD(split, finish), finish_split},
-    {METHOD(split, cancel), cancel_split},
+    {METHOD(split, cancel), cancel_split},       {METHOD(peer, accept), accept_peer},
 };
 
 static const struct generator *find_generator(const struct method *m)

@@ -7,6 +7,7 @@
 #include "lib/any_request.h"
 #include "lib/effective_access.h"
 #include "lib/escalation_scene.h"
+#include "lib/peer_fixture.h"
 #include "lib/root_key_request.h"
 #include "lib/soft_provider.h"
 #include "lib/test_size.h"
@@ -212,6 +213,14 @@ static bool service_account_may_give(struct episode *e, const struct access_fact
     return false;
 }
 
+static void create_guest(struct episode *e)
+{
+    e->role = RIGHT_AUDITOR;
+    admin_make(&e->w, 1, "gus", "auditor", "", &e->devices[0]);
+    peer_fixture_make_guest(&e->w, fsm_fake_id(92, 2), &e->devices[0]);
+}
+
+static const struct attacker guest = {"a guest's key", create_guest, may_give_nothing, false, 2, 1};
 static const struct attacker stolen_device = {"an administrator's device key without its factor",
                                               create_stolen_device,
                                               may_give_nothing,
@@ -380,13 +389,13 @@ static bool is_generated(const struct method *m)
            m == METHOD(login, provider) || m == METHOD(login, factor);
 }
 
-/* The methods that an attacker calls, in a random order. */
+/* The methods that an attacker calls, in a random order. The leader refuses those of a higher level at once. */
 static size_t shuffle_methods(struct episode *e, const struct method *ret[METHODS_MAX])
 {
     size_t count = 0;
     for (const struct method *m = methods; m->name != NULL; m++) {
         CHECK(m - methods < METHODS_MAX);
-        if (is_generated(m)) {
+        if (is_generated(m) && cmd_kind_level(op_kind(m->name)) <= fsm_level(e->w.fsm)) {
             const size_t at = prng_below(&e->rng, count + 1);
             ret[count] = m;
             ret[count] = ret[at];
@@ -521,7 +530,7 @@ static bool needs_no_generator(const struct method *m)
         /* This starts a new log on one authority, with a statement of the owner (authority_fsm_recovery_test). */
         "partition.promote",
         /* These do not change the access in the replicated state. */
-        "authority.prepare", "authority.transfer", "backup.create", "login.root", "mirror.verify", "node.ping",
+        "authority.prepare", "authority.transfer", "backup.create", "login.root", "login.peer", "mirror.verify", "node.ping",
         "partition.probe", "person.terminal", "release.put", "route.close", "route.open", "workspace.control",
         "workspace.forget", "workspace.mailbox", "workspace.probe"};
     /* clang-format on */
@@ -659,10 +668,17 @@ static void test_level_29_lets_a_service_account_escalate(void **state)
     check_holes_at_level_29(&service_account, holes);
 }
 
+static void test_a_guest_widens_nothing(void **state)
+{
+    (void)state;
+    check_no_escalation(&guest);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_every_method_that_changes_the_state_is_generated),
+        cmocka_unit_test(test_a_guest_widens_nothing),
         cmocka_unit_test(test_the_forged_commands_lack_only_the_root_key),
         cmocka_unit_test(test_a_device_key_without_its_factor_widens_nothing),
         cmocka_unit_test(test_an_organization_administrator_gives_only_within_the_organization),

@@ -1,6 +1,7 @@
 /* Every reference in the state has a rule, and a new object inherits nothing from a deleted one of the same name. */
 #include "lib/fsm_people.h"
 
+#include "lib/peer_fixture.h"
 #include "authority/nouns/references.h"
 #include "wire/messages/access_msg.h"
 
@@ -159,6 +160,15 @@ static void apply_workload(struct scene *s, struct uuid id, const char *manifest
          .manifest = blob_str(manifest), .nodes = FSM_LIST("n1", "group:west"), .rollout = rollout);
 }
 
+static void create_peer(struct scene *s, struct uuid id)
+{
+    struct admin guest;
+    admin_make(s->w, 200 + s->serial, "gus", "", "", &guest);
+    peer_fixture_make_guest(s->w, id, &guest);
+    (void)grant(s, "user", guest.user, "");
+    pki_key_free(guest.key);
+}
+
 /* Creates the object of this kind, always under the same name. */
 static void create_object(struct scene *s, enum object_kind kind)
 {
@@ -186,6 +196,9 @@ static void create_object(struct scene *s, enum object_kind kind)
         case OBJECT_IDP:
             MUST(s, IDP_CREATE, idp_create, .idp_id = id, .name = blob_str("corp"),
                  .issuer = blob_str(ISSUER), .client_id = blob_str("rap"));
+            break;
+        case OBJECT_PEER:
+            create_peer(s, id);
             break;
         case OBJECT_NODE:
             id = fsm_make_node(s->w, 100 + s->serial, "n1");
@@ -253,6 +266,11 @@ static int delete_object(struct scene *s, enum object_kind kind)
             return TRY(s, TEAM_DELETE, team_delete, .team_id = id);
         case OBJECT_IDP:
             return TRY(s, IDP_DELETE, idp_delete, .idp_id = id);
+        case OBJECT_PEER:
+            MUST(s, PEER_REMOVE, peer_remove, .peer_id = id);
+            s->w->now_ms += PEER_TOMBSTONE_MS;
+            return as_system(s->w, CMD_PEER_STATUS,
+                             &(struct peer_status){.peer_id = id, .state = blob_str("removed")});
         case OBJECT_NODE:
             (void)TRY(s, NODE_REVOKE, node_revoke, .node_id = id, .reason = blob_str("retired"),
                       .force = true); /* It is refused the second time. */
@@ -476,10 +494,13 @@ static void list_inherited_by_all_kinds(unsigned level, bool raise, struct buf *
         struct fsm_world w;
         struct scene s;
         char id[ID_MAX];
-        if (kind == OBJECT_FAULT) {
+        if (kind == OBJECT_FAULT || (kind == OBJECT_PEER && level < LEVEL_30)) {
             continue;
         }
         scene_init(&s, &w, level);
+        if (kind == OBJECT_PEER) {
+            create_object(&s, kind);
+        }
         attach_everything(&s, kind, id_text(&s, kind, id));
         unblock(&s, kind);
         fsm_must(&w, delete_object(&s, kind));

@@ -1,6 +1,8 @@
 /* What every replica enforces for an organization administrator, even if the leader proposes the command regardless. */
 #include "lib/fsm_request.h"
 
+#include "authority/state/tenant_view.h"
+#include "lib/peer_fixture.h"
 #include "authority/state/fsm_cut.h"
 #include "authority/state/fsm_impl.h"
 #include "wire/messages/access_msg.h"
@@ -474,9 +476,39 @@ static void test_an_organization_at_its_quota_evicts_no_access_request_of_anothe
     tenants_fini(&t);
 }
 
+static void test_a_tenant_neither_sees_nor_controls_guests_and_peers(void **state)
+{
+    struct tenants t;
+    struct admin guest;
+    struct tenant_view view;
+    char boss[UUID_TEXT_MAX];
+    tenants_init(&t, *state);
+    admin_make(t.w, 4, "gus", "", "", &guest);
+    peer_fixture_make_guest(t.w, fresh_id(&t), &guest);
+    platform_grants(&t, &guest, ACME_DB, "");
+    assert_int_not_equal(boss_grants_db(&t, "user", guest.user), 0);
+    assert_int_not_equal(fsm_request(t.w, &t.boss, "user.disable", "partner:gus", "{}"), 0);
+    expect_refusal(&t, fsm_request(t.w, &t.boss, "peer.remove", "partner", ""), "role_required");
+    expect_refusal(&t,
+                   fsm_request(t.w, NULL, "user.role_add", "partner:gus",
+                               "{\"role\":\"organization_user\",\"organization_id\":\"acme\"}"),
+                   "user_is_guest");
+    const struct tenant tenant = {.user_id = fsm_id(&t.boss.user, boss),
+                                  .device_organization = "",
+                                  .right = RIGHT_ORGANIZATION_ADMIN};
+    assert_int_equal(tenant_view_begin(&view, t.w->fsm, &tenant), 0);
+    assert_int_equal(fsm_count(t.w, "SELECT count(*) FROM admin_users WHERE login GLOB '*:*'"), 0);
+    assert_int_equal(fsm_count(t.w, "SELECT count(*) FROM cluster_peers"), 0);
+    assert_int_equal(fsm_count(t.w, "SELECT count(*) FROM admin_users"), 2);
+    tenant_view_end(&view);
+    pki_key_free(guest.key);
+    tenants_fini(&t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        FSM_TEST_RAISED(test_a_tenant_neither_sees_nor_controls_guests_and_peers),
         FSM_TEST_RAISED(test_a_grant_subject_outside_the_organization_does_not_exist),
         FSM_TEST_RAISED(test_a_cluster_administrators_disable_is_final),
         FSM_TEST_RAISED(test_enabling_restores_no_access_that_could_not_be_granted),

@@ -9,6 +9,7 @@
 #include "fabric/relay/overlay.h"
 #include "lib/fsm_people.h"
 #include "lib/msg_catalog.h"
+#include "lib/said_rows.h"
 
 #include <setjmp.h>
 #include <cmocka.h>
@@ -16,7 +17,6 @@
 #define HEX64 "00112233445566778899aabbccddeeff00112233445566778899aabbccddeeff"
 #define HEX128 HEX64 HEX64
 #define CODE "\"code_hash\":\"" HEX64 "\",\"ttl\":\"2h\""
-#define FRESH_ID "11111111-1111-7111-8111-11111111111"
 
 /* free: the fields that the leader chooses, or that the owner's signature beside them is of. What stands here is what a stolen
  * leader decides. */
@@ -240,6 +240,10 @@ static const struct row {
     {"user.unlink", "ana", "{\"provider\":\"corp\"}", "", ""},
     {"vpn.set", "db1", "{\"dns_servers\":[\"10.20.0.2\"],\"dns_domains\":[\"corp.example\"]}", "",
      ""},
+    {"peer.offer", "", "{\"name\":\"b\",\"teams\":[\"dev\"],\"offer_key\":\"" HEX64 "\"}", "",
+     "peer_id"},
+    {"peer.accept", "", "{\"terms\":\"01\",\"signature\":\"" HEX128 "\",\"claim\":\"03\"}", "", ""},
+    {"peer.remove", "hq", "", "", ""},
 };
 
 union body {
@@ -307,40 +311,7 @@ static void make_things(struct people_world *p)
                                               .subject_kind = blob_str("user"),
                                               .subject_id = p->ana.user,
                                               .resource_id = fsm_fake_id(26, 1)}));
-    run_sql(
-        w,
-        "INSERT INTO node_join_tokens (id, cluster_id, token_hash, scope, expires_at, max_uses, "
-        "used_count,"
-        " created_at) VALUES ('" FRESH_ID "4', '', 'x', '{}', 1, 1, 0, 1);"
-        "INSERT INTO cluster_faults (id, cluster_id, kind, amount, one_way, begins_at, ends_at) "
-        "VALUES"
-        " ('" FRESH_ID "5', '', 'pause', 0, 0, 1, 2);"
-        "INSERT INTO admin_factors (id, cluster_id, user_id, kind, name, public_key, last_step, "
-        "created_at)"
-        " VALUES ('" FRESH_ID "6', '', '', 'passkey', '', '', 0, 1);"
-        "INSERT INTO service_channel_leases (id, cluster_id, organization_id, resource_id, "
-        "service_class,"
-        " entry_node_id, grant_id, device_key, status, issued_at, expires_at) VALUES ('" FRESH_ID
-        "7', '', '',"
-        " '', '', '', '', '', 'active', 1, 2);"
-        "INSERT INTO access_sessions (id, cluster_id, lease_id, resource_id, resource_name, login,"
-        " entry_node_id, egress_node_id, opened_at, bytes_in, bytes_out) VALUES ('" FRESH_ID
-        "8', '',"
-        " '" FRESH_ID "7', '', '', '', '', '', 1, 0, 0);"
-        "INSERT INTO cluster_splits (id, cluster_id, name, new_cluster_id, root_pin, seed_node_id, "
-        "status,"
-        " begun_at) VALUES ('" FRESH_ID "a', '', 'lab-2', '', '', '', 'open', 1);"
-        "INSERT INTO workloads (id, cluster_id, name, manifest, desired, starts, created_at,"
-        " updated_at) VALUES ('" FRESH_ID "b', '', 'hello', '{}', 'running', 1, 1, 1);"
-        "INSERT INTO releases (id, cluster_id, version, number, floor, systems, signed, blocked,"
-        " created_at) VALUES ('" FRESH_ID "d', '', '1.0', 1, 0, '[]', x'', 0, 1);"
-        "INSERT INTO cluster_alerts (id, cluster_id, kind, subject_id, subject_name, severity, "
-        "title,"
-        " detail, next, began_at) VALUES ('" FRESH_ID
-        "c', '', 'disk', '', '', 'bad', '', '', '', 1);"
-        "INSERT INTO vpn_connections (id, cluster_id, owner_node_id, token, owned_at, cause, "
-        "created_at)"
-        " SELECT id, '', '', 1, 1, 'created', 1 FROM organization_resources WHERE name = 'db1';");
+    run_sql(w, said_rows_sql);
 }
 
 static void by_hand(struct people_world *p, const struct row *r, struct made *m)

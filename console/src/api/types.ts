@@ -57,6 +57,7 @@ export type JoinRequest = Sure<Schemas["request"], "id" | "node_name" | "node_fi
   "reported_capabilities" | "created_at", { reported_facts: { os?: string; hostname?: string } | null }>;
 export type Token = Sure<Schemas["token"], "id">;
 export type IdentityProvider = Sure<Schemas["idp"], "id" | "name" | "issuer">;
+export type Peer = Sure<Schemas["peer"], "id" | "name" | "side" | "state" | "users_count" | "team_names">;
 
 export type RoleKind = Sure<Schemas["role_kind"], "role" | "purpose" | "capability" | "required" | "assigned" | "effective">;
 export interface Instance {

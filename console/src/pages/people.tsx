@@ -9,6 +9,7 @@ import { Command } from "../parts/command";
 import { ActButton } from "../parts/deciding";
 import { Choice, Filters, matches, Search } from "../parts/filters";
 import { Empty, Head, Section, With } from "../parts/page";
+import { GuestMark, homeOf } from "../parts/peers";
 import { Table, type Column } from "../parts/table";
 
 const NEW = "rap user create NAME --grant RESOURCE";
@@ -51,7 +52,7 @@ function UserList() {
           <Filters><Search label="Search users" /><View /></Filters>
           <Table label="Users" rows={items} id={(u) => u.id} to={(u) => href("people", u.login)}
             empty={<Empty title="No users match" command={NEW}>This command creates a user and prints an invite link.</Empty>} columns={[
-              { name: "Name", cell: (u) => <>{u.login}{isDisabled(u) && <span class="note"> disabled</span>}</>, under: may },
+              { name: "Name", cell: (u) => <>{u.login}<GuestMark name={u.login} />{isDisabled(u) && <span class="note"> disabled</span>}</>, under: may },
               { name: "Access", cell: may, wide: true },
               { name: "MFA", cell: factor },
               { name: "Devices", cell: (u) => u.devices.length, end: true },
@@ -72,16 +73,16 @@ export function PersonPage() {
           <p class="path"><a href={href("people")}>Users</a></p>
           <Head title={user.login} command={`rap user show ${user.login}`} acts={<>
             {isDisabled(user) ? <ActButton act={enableUser(user)} /> : <ActButton act={disableUser(user)} />}
-            <ActButton act={removeUser(user)} />
+            {homeOf(user.login) === null && <ActButton act={removeUser(user)} />}
           </>}>
             {isDisabled(user) ? "This user is disabled and has no access." : user.roles.length + user.resources.length === 0 ? "This user has no roles or grants." : `Access: ${may(user)}.`}
-            {" "}MFA factor: {factor(user)}.
+            {homeOf(user.login) === null ? ` MFA factor: ${factor(user)}.` : ` This user is a guest from the peer ${homeOf(user.login)}.`}
           </Head>
           <Devices of={user} all={(devices?.items ?? []).filter((d) => d.user_id === user.id)} />
           {(user.linked_accounts ?? []).length > 0 && (
             <p class="foot">Linked accounts that also log in as this user: {user.linked_accounts?.join(", ")}. <Command text={`rap user unlink ${user.login}`} /></p>
           )}
-          <p class="foot">Create an invite code for a new device: <Command text={codeFor(user)} /></p>
+          {homeOf(user.login) === null && <p class="foot">Create an invite code for a new device: <Command text={codeFor(user)} /></p>}
           <p class="foot"><a href={href("audit", "", { actor: user.login })}>Audit events of {user.login}</a></p>
         </>
       )}
@@ -105,6 +106,7 @@ const DEVICE_COLUMNS: Column<Device>[] = [
 const Devices = ({ of: user, all }: { of: User; all: Device[] }) => (
   <Section title="Devices">
     <Table label={`Devices of ${user.login}`} rows={all} id={(d) => d.id} columns={DEVICE_COLUMNS}
-      empty={<Empty title="No devices" command={codeFor(user)}>Create an invite code so that the user can sign in.</Empty>} />
+      empty={homeOf(user.login) !== null ? <Empty title="No devices">A guest logs in at the home cluster.</Empty>
+        : <Empty title="No devices" command={codeFor(user)}>Create an invite code so that the user can sign in.</Empty>} />
   </Section>
 );

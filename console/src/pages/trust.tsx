@@ -1,9 +1,10 @@
 /** What does everybody's trust stand on, and what runs out? */
-import { reads } from "../api/reads";
+import { optional, reads } from "../api/reads";
 import type { Certificate, Cluster } from "../api/types";
 import { count, duration, exact, until } from "../base/format";
 import { Command } from "../parts/command";
 import { Head, Section, With } from "../parts/page";
+import { PeersTable } from "../parts/peers";
 import { State } from "../parts/state";
 import { Table } from "../parts/table";
 
@@ -19,8 +20,8 @@ const answer = ([first]: Row[]): string => first === undefined ? "No CA certific
   : until(first.expires_at) < 0 ? `${first.called} has expired.` : `${first.called} expires in ${left(first)}. Renewal requires the root CA key.`;
 
 export const Trust = () => (
-  <With reads={{ trust: reads.trust, cluster: reads.cluster }}>
-    {({ trust, cluster }) => {
+  <With reads={{ trust: reads.trust, cluster: reads.cluster, peers: optional(reads.peers) }}>
+    {({ trust, cluster, peers }) => {
       const rows: Row[] = [
         ...trust.roots.filter((r) => r.status !== "retired").map((r) => ({ ...r, called: `Root CA${r.status === "active" ? "" : ` (${r.status})`}`,
           command: "rap trust rotate prepare --owner-dir DIR" })),
@@ -44,6 +45,7 @@ export const Trust = () => (
               ))}</ul>
             </Section>
           )}
+          {peers !== null && <Section title="Peers"><PeersTable peers={peers.items} /></Section>}
           <Section title="Chain of trust"><Chain cluster={cluster} /></Section>
         </>
       );

@@ -10,6 +10,7 @@
 #include "authority/nouns/identity/logout.h"
 #include "authority/nouns/identity/user.h"
 #include "authority/nouns/identity/user_role.h"
+#include "authority/nouns/peering/peer.h"
 #include "authority/node_api/serve.h"
 #include "authority/api/calls.h"
 #include "base/text.h"
@@ -335,6 +336,30 @@ static void put_resources(struct authority *a, struct blob device_key, struct mp
     buf_fini(&doc);
 }
 
+/* A client creates its contexts for other clusters from this list. A user who is not exported sees no such field. */
+static void put_peers(struct authority *a, struct blob device_key, struct mp_writer *w,
+                      struct mp_doc *d)
+{
+    char key[HEX32];
+    uint32_t count = 0;
+    size_t at = 0;
+    if (fsm_level(a->fsm) < LEVEL_30) {
+        return;
+    }
+    struct db_stmt *st = peering_hosts_of_device(state_db(a), fsm_hex(device_key, key));
+    for (; db_step(st) == 1; count++) {
+        if (count == 0) {
+            mp_doc_key(w, d, "peers");
+            at = mp_list_begin(w);
+        }
+        fsm_doc_row(st, w);
+    }
+    db_done(st);
+    if (count > 0) {
+        mp_list_end(w, at, count);
+    }
+}
+
 unsigned authority_roles(struct authority *a, struct blob person, struct mp_writer *w,
                          struct mp_doc *d)
 {
@@ -369,5 +394,6 @@ unsigned authority_roles(struct authority *a, struct blob person, struct mp_writ
     db_done(st);
     mp_doc_str(w, d, "local_admin", fsm_local_read_only(a->fsm) ? "read-only" : "full");
     put_resources(a, c.device_key, w, d);
+    put_peers(a, c.device_key, w, d);
     return roles;
 }

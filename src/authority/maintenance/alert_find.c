@@ -416,6 +416,7 @@ void alert_find(struct authority *a, struct findings *ret)
     find_certificates(a, ret);
     find_mirror(a, ret);
     find_gaps(a, ret);
+    alert_find_peers(a, ret);
     find_faults(a, ret);
     find_rollouts(a, ret);
     find_waiting(a, ret);

@@ -25,6 +25,10 @@ struct findings {
 
 /* As the leader sees it. */
 void alert_find(struct authority *a, struct findings *ret);
+/* alert_peers.c: the findings about all peerings, and about one. */
+struct peering;
+void alert_find_peers(struct authority *a, struct findings *f);
+void alert_find_peering(const struct peering *p, int64_t now_ms, struct findings *f);
 /* For an open alert that was not found again: whether its cause lasts among too many to be named, or nobody can know
  * yet. */
 bool alert_lasts(struct authority *a, const char *kind, const char *subject_id);

@@ -63,6 +63,8 @@ TAILQ_HEAD(waiting_list, waiting);
 struct witnessing {
     struct collection statement, set;
     struct witnessed done;
+    uint64_t collected_ms;       /* monotonic; when the collection of `done` began */
+    bool resign;                 /* a peer waits for new signatures */
     struct waiting_list waiting; /* others' questions about what is not applied here yet */
     size_t waiting_count;
     bool set_busy; /* the command that changes the set is under way */

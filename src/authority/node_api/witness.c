@@ -96,6 +96,8 @@ static void finish_statement(struct authority *a, struct collection *c)
     d->what = c->what;
     d->signed_at_ms = oldest;
     d->have = true;
+    a->serve->witness.resign = false;
+    a->serve->witness.collected_ms = c->began_ms;
     a->push_wanted = true;
     a->joins_dirty = true;
     a->applied_dirty = true;
@@ -260,7 +262,8 @@ static void collect_statement(struct authority *a)
     if (c->active && c->what.set_seq == last.set_seq && now - c->began_ms < AGAIN_MS) {
         return;
     }
-    if (d->have && d->what.index == last.index && d->what.set_seq == last.set_seq &&
+    if (d->have && !a->serve->witness.resign && d->what.index == last.index &&
+        d->what.set_seq == last.set_seq &&
         llabs(authority_now_ms(a) - d->signed_at_ms) <
             RESIGN_MS) { /* a clock may have been set back */
         c->active = false;
@@ -357,6 +360,10 @@ static int sign_statement(struct authority *a, uint64_t index, struct blob state
     }
     uint8_t signature[PKI_SIG_BYTES];
     int64_t at_ms = authority_now_ms(a);
+    /* A peer takes the time as proof that its list was current then. */
+    if (mine.outdated_at_ms != 0 && mine.outdated_at_ms < at_ms) {
+        at_ms = mine.outdated_at_ms;
+    }
     witness_sign(a->cfg.node_key, at_ms, statement, signature);
     answer_signed(rq, signature, at_ms);
     return 0;

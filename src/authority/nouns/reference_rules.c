@@ -107,6 +107,16 @@ static int detach_teams(struct fsm_ctx *x, const struct reference_end *e)
     return fsm_teams_forget_idp(x, e->id);
 }
 
+static int delete_guests(struct fsm_ctx *x, const struct reference_end *e)
+{
+    return fsm_objects_delete(x, OBJECT_USER, ids_of(x, e), e->reason);
+}
+
+static int delete_guest_teams(struct fsm_ctx *x, const struct reference_end *e)
+{
+    return fsm_objects_delete(x, OBJECT_TEAM, ids_of(x, e), e->reason);
+}
+
 static int close_sessions(struct fsm_ctx *x, const struct reference_end *e)
 {
     return fsm_sessions_forget_node(x, e->id, e->reason);
@@ -177,6 +187,12 @@ const struct reference reference_rules[] = {
 
     RULE(TEAM, "access_grants", "subject_id", CALL, KEEP, .call = end_grants, .only = "subject_kind = 'team'"),
     RULE(TEAM, "team_members", "team_id", DELETE, KEEP, ),
+    RULE(TEAM, "cluster_peer_teams", "team_id", DELETE, KEEP, ),
+
+    /* These rules apply when a peering ends. The peer's own row stays longer, to inform the other cluster. */
+    RULE(PEER, "admin_users", "peer_id", CALL, KEEP, .call = delete_guests),
+    RULE(PEER, "teams", "peer_id", CALL, KEEP, .call = delete_guest_teams),
+    RULE(PEER, "cluster_peer_teams", "peer_id", DELETE, KEEP, ),
 
     /* Accounts and bans belong to the issuer and outlive the provider (identity/oidc/account.h). */
     RULE(IDP, "admin_devices", "idp_id", CALL, KEEP, .call = end_sso_logins),
@@ -292,6 +308,7 @@ const struct reference reference_rules[] = {
     KEPT(OTHER, NULL, "request_id", ),
     KEPT(OTHER, "admin_factors", "credential_id", ),
     KEPT(OTHER, "admin_login_codes", "code_id", ),
+    KEPT(OTHER, "cluster_peers", "peer_cluster_id", ),
     KEPT(OTHER, "cluster_splits", "new_cluster_id", ),
     KEPT(OTHER, "idps", "client_id", ),
     KEPT(OTHER, "organization_resources", "credential_ref", ),

@@ -15,6 +15,7 @@
     X(DEVICE, "device", "admin_devices")               \
     X(TEAM, "team", "teams")                           \
     X(IDP, "provider", "idps")                         \
+    X(PEER, "peer", "cluster_peers")                   \
     X(NODE, "node", "nodes")                           \
     X(GROUP, "group", "node_groups")                   \
     X(POOL, "pool", "egress_pools")                    \

@@ -1,5 +1,6 @@
 #include "authority/recovery/recover.h"
 
+#include "authority/nouns/peering/peer.h"
 #include "authority/consensus/core.h"
 #include "authority/state/fsm_impl.h"
 #include "authority/consensus/raft_image.h"
@@ -302,6 +303,22 @@ static void put_names(const struct recovery_plan *p, struct mp_writer *w, struct
     mp_doc_str(w, doc, "node_name", name);
 }
 
+static void put_peers(const struct recovery_plan *p, struct mp_writer *w, struct mp_doc *doc)
+{
+    uint32_t count = 0;
+    if (fsm_level(p->fsm) < LEVEL_30) {
+        return;
+    }
+    mp_doc_key(w, doc, "peer_names");
+    const size_t at = mp_list_begin(w);
+    struct db_stmt *st = peerings_listed(p->fsm->db);
+    for (; db_step(st) == 1; count++) {
+        mp_put_str(w, db_col_text(st, "name"));
+    }
+    db_done(st);
+    mp_list_end(w, at, count);
+}
+
 int recovery_plan_doc(const struct recovery_plan *p, const struct recovery_terms *t,
                       struct mp_writer *w)
 {
@@ -321,6 +338,7 @@ int recovery_plan_doc(const struct recovery_plan *p, const struct recovery_terms
     mp_doc_int(w, &d, "log_term", (int64_t)p->log.term);
     mp_doc_time(w, &d, "last_stamp_at", p->fsm->vars.time_ms);
     put_authorities(p, w, &d);
+    put_peers(p, w, &d);
     if (t->address != NULL) {
         mp_doc_str(w, &d, "address", t->address);
         mp_doc_hex(w, &d, "issuer_key", t->issuer_key);

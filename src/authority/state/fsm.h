@@ -158,6 +158,8 @@ struct fsm_witness {
     uint8_t audit_head[32];
     uint8_t history[32];
     uint64_t set_seq;
+    int64_t
+        outdated_at_ms; /* when a later entry changed a peer's list; 0: none has. It is not signed. */
 };
 /* The newest, and one of the last 256 since start or restore. */
 bool fsm_witness_last(const struct fsm *f, struct fsm_witness *ret);

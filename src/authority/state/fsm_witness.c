@@ -5,6 +5,7 @@
 #include "authority/state/command.h"
 
 #include "authority/state/fsm_cut.h"
+#include "pki/peering.h"
 
 /* Rows of these tables are what one node's part is cut from. */
 static const struct {
@@ -90,6 +91,32 @@ static struct merkle *put_node(struct fsm *f, struct merkle *t, const struct uui
     return t;
 }
 
+/* Puts the list of each peer to which this cluster exports users. Returns the index of the newest change to a list. */
+static uint64_t put_peer_lists(struct fsm *f, struct merkle **t)
+{
+    uint64_t newest = 0;
+    if (f->vars.level < LEVEL_30) {
+        return 0;
+    }
+    struct db_stmt *st = db_prepare(f->db,
+                                    "SELECT id, peer_cluster_id, list, list_index FROM"
+                                    " cluster_peers WHERE side = 'home' AND list IS NOT NULL");
+    while (db_step(st) == 1) {
+        uint8_t key[PKI_HASH_BYTES], value[PKI_HASH_BYTES];
+        struct uuid id, host;
+        const uint64_t index = (uint64_t)db_col_int(st, "list_index");
+        newest = index > newest ? index : newest;
+        if (t != NULL && uuid_parse(db_col_text(st, "id"), &id) == 0 &&
+            uuid_parse(db_col_text(st, "peer_cluster_id"), &host) == 0) {
+            peering_item_key(&host, &id, key);
+            pki_sha256(db_col_blob(st, "list"), value);
+            *t = merkle_put(*t, key, value);
+        }
+    }
+    db_done(st);
+    return newest;
+}
+
 /* -ERR_CORRUPT: rows that no command makes; an image of somebody else's may have them. */
 static int build(struct fsm *f, struct merkle **ret)
 {
@@ -106,6 +133,7 @@ static int build(struct fsm *f, struct merkle **ret)
         t = put_node(f, t, &id, &index);
     }
     db_done(st);
+    (void)put_peer_lists(f, &t);
     *ret = t;
     return rc;
 }
@@ -212,7 +240,9 @@ static uint64_t last_change(struct fsm *f)
     int64_t nodes = 0;
     (void)fsm_one_int(db_prepare(f->db, "SELECT coalesce(max(config_index), 0) FROM nodes"),
                       &nodes);
-    return (uint64_t)nodes > f->vars.config_index ? (uint64_t)nodes : f->vars.config_index;
+    const uint64_t lists = put_peer_lists(f, NULL);
+    const uint64_t last = (uint64_t)nodes > lists ? (uint64_t)nodes : lists;
+    return last > f->vars.config_index ? last : f->vars.config_index;
 }
 
 int fsm_witness_load(struct fsm *f)
@@ -291,6 +321,7 @@ struct follow {
     struct uuid last; /* done already: several rows of one node come together */
     bool changed;     /* somebody's configuration did at this index */
     bool new_set;
+    bool peer_changed, peer_deleted;
 };
 
 static void follow_row(struct follow *w, struct blob table, struct blob row)
@@ -322,6 +353,24 @@ static void follow_row(struct follow *w, struct blob table, struct blob row)
     w->last = id;
 }
 
+static void follow_peers(struct follow *w)
+{
+    struct fsm *f = w->f;
+    if (w->peer_deleted) { /* This is rare, and only the deleted row had the key of its item. */
+        merkle_unref(f->tree);
+        CHECK(build(f, &f->tree) == 0);
+    }
+    if (put_peer_lists(f, &f->tree) != w->index) {
+        return;
+    }
+    w->changed = true;
+    for (size_t i = 0; i < f->witness_count; i++) {
+        if (f->witnesses[i].outdated_at_ms == 0) {
+            f->witnesses[i].outdated_at_ms = f->vars.time_ms;
+        }
+    }
+}
+
 void fsm_witness_follow(struct fsm *f, uint64_t index)
 {
     if (f->vars.level < LEVEL_WITNESS) {
@@ -332,6 +381,10 @@ void fsm_witness_follow(struct fsm *f, uint64_t index)
     struct fsm_change c;
     while (fsm_change_next(&changes, &c)) {
         follow_row(&w, c.table, c.row);
+        if (blob_equal(c.table, blob_str("cluster_peers"))) {
+            w.peer_changed = true;
+            w.peer_deleted = w.peer_deleted || c.op == 'D';
+        }
     }
     if (w.new_set && !f->set.known) {
         CHECK(fsm_witness_load(f) == 0);
@@ -347,6 +400,9 @@ void fsm_witness_follow(struct fsm *f, uint64_t index)
     if (f->vars.config_index == index) {
         f->tree = put_cluster(f, f->tree);
         w.changed = true;
+    }
+    if (w.peer_changed) {
+        follow_peers(&w);
     }
     if (w.changed) {
         record(f, index);

@@ -322,7 +322,7 @@ int context_free_name(const char *name, const struct uuid *cluster_id, char ret[
     return rc;
 }
 
-int context_keep(struct context *x, const struct pki_key *key, struct errmsg *em)
+static int store(struct context *x, const struct pki_key *key, bool select, struct errmsg *em)
 {
     char path[DEVICE_PATH_MAX];
     struct contexts all;
@@ -338,14 +338,26 @@ int context_keep(struct context *x, const struct pki_key *key, struct errmsg *em
     }
     rc = rc != 0 ? rc : key_path(x->name, true, path, em);
     rc = rc != 0 ? rc : pki_key_save(key, path, NULL, em);
-    if (rc == 0) {
+    if (rc == 0 && select) {
         (void)snprintf(all.current, sizeof all.current, "%s", x->name);
+    }
+    if (rc == 0) {
         at = at == NULL ? &all.list[all.count++] : at;
         *at = *x;
         rc = save(&all, em);
     }
     contexts_fini(&all);
     return rc;
+}
+
+int context_keep(struct context *x, const struct pki_key *key, struct errmsg *em)
+{
+    return store(x, key, true, em);
+}
+
+int context_add(struct context *x, const struct pki_key *key, struct errmsg *em)
+{
+    return store(x, key, false, em);
 }
 
 void context_learned(const struct context *x)

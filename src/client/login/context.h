@@ -47,6 +47,8 @@ int context_free_name(const char *name, const struct uuid *cluster_id, char ret[
 /* With its key, and it is in use from now on. It takes the place of the one of that name; when that is another cluster's by
  * now, or another person's, x has another name afterwards. */
 int context_keep(struct context *x, const struct pki_key *key, struct errmsg *em);
+/* As context_keep, but the current context does not change. */
+int context_add(struct context *x, const struct pki_key *key, struct errmsg *em);
 /* False: it is known already. */
 bool context_add_server(struct context *x, const uint8_t key[PKI_HASH_BYTES], int64_t until_ms);
 /* Keeps what x has learned of its cluster, which spares a question the next time. Where it cannot be written, the

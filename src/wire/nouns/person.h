@@ -9,6 +9,7 @@ ANSWER(person, KEYS(TEXT, "login device")
        KEYS(DOCS, "resources", "The resources that the user may use")
        KEYS(LIST, "api_addresses", "The addresses, as HOST:PORT, at which the authorities serve the API")
        KEYS(FLAG, "api_single_authority", "Whether the cluster has several authorities and only one serves the API")
+       KEYS(DOCS, "peers", "The clusters to which the user is exported: name, state, url, cluster_id and root")
        KEYS(TEXT, "page", "The URL of the answering node's web console; absent if it has none")
        KEYS(TEXT, "pages", "Through a web ingress, the domain of the web applications, such as apps.example.com"))
 

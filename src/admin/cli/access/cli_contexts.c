@@ -1,5 +1,6 @@
 #include "admin/cli/access/cli_contexts.h"
 
+#include "admin/cli/access/cli_guest.h"
 #include "admin/cli/remote.h"
 #include "base/file.h"
 #include "base/text.h"
@@ -28,6 +29,7 @@ void use_select_context(struct cli *c, const char *context)
 const char *use_resource(struct cli *c, const char *typed, struct qualified_name *name)
 {
     *name = (struct qualified_name){.context = ""};
+    guest_context_prepare(c, typed);
     if (!qualified_name_parse(typed, name)) {
         return typed;
     }
@@ -83,7 +85,7 @@ const char *use_other_context_hint(const struct cli *c, char buf[USE_HINT_MAX])
             return buf;
         }
     }
-    return NULL;
+    return guest_context_hint();
 }
 
 void use_print_qualified_names(struct cli *c)

@@ -1,5 +1,6 @@
 /* The commands for logins, users, resources and subnets. */
 #include "admin/cli/commands/commands.h"
+#include "admin/cli/identity/cli_peer.h"
 #include "admin/cli/access/cli_ping.h"
 #include "admin/cli/ssh/cli_scp.h"
 #include "admin/cli/ssh/ssh_server.h"
@@ -152,6 +153,30 @@ const struct cli_cmd cli_access_commands[] = {
      CLI_OFFLINE, cli_run_idp_ask,
      {{"issuer", "URL", "OIDC issuer URL of the provider", false, false},
       {"ca", "FILE", "CA certificate of the provider, if this host does not trust it", false, false}}},
+
+    {"peer", "offer", "NAME", NULL,
+     "Run this command on the home cluster, where the users log in. It prints a token for `rap peer accept` on the host "
+     "cluster. The users then reach the host's resources as RESOURCE.NAME.\n\n"
+     "With the name of an existing peer, the command replaces the exported teams at once and prints a token that renews "
+     "the peering.",
+     CLI_MUTATES, cli_run_peer_offer,
+     {{"team", "T", "Team whose members are exported", true, true},
+      {"url", "URL", "HTTPS address of this cluster that the host cluster's authorities can reach", true, false}}},
+    {"peer", "accept", "NAME TOKEN", NULL,
+     "Run this command on the host cluster. It needs the root key. The exported users become the guests NAME:USER in "
+     "the teams NAME:TEAM, and have no access until you grant it. With - as the TOKEN, the token is read from standard "
+     "input.\n\n"
+     "With the name of an existing peer, the command renews the peering and keeps the grants.",
+     CLI_MUTATES, cli_run_peer_accept,
+     {{"url", "URL", "HTTPS address of this cluster that the guests can reach", true, false},
+      {"for", "T", "Lifetime of the peering (default: 365d)", false, false},
+      {"stale-after", "T", "How long guests keep access without the home cluster, 5m to 7d (default: 24h)", false, false},
+      {"role", "auditor", "Give every guest read access to this cluster", false, false},
+      {"allow-local", NULL, "Allow a home cluster that runs on an authority's own host", false, false},
+      OWNER_DIR, PASSPHRASE}},
+    {"peer", "poll", "", "Poll a home cluster once; the leader runs this command",
+     "The request goes through the proxy in the authority's https_proxy variable.",
+     CLI_OFFLINE, cli_run_peer_poll, {{0}}},
 
     {"ssh-server", "on", "", "Enable keyless SSH on this host",
      "A user with a grant for a resource on this host can then log in to the Unix accounts that the grant lists, "

@@ -114,6 +114,8 @@ const struct help_example help_examples[] = {
      "rap team create dev --from corp --group developers\n"},
     {"team add",
      "rap team add ops ana ben\n"},
+    {"peer offer", "rap peer offer site-b --team ops --url https://rap.hq.example\n"},
+    {"peer accept", "rap peer accept hq rapp1_... --url https://rap.b.example\n"},
     {"idp create",
      "rap idp create corp --issuer https://login.corp.example --client-id rap\n"},
     {"vpn create",

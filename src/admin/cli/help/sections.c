@@ -7,7 +7,7 @@ const struct help_section help_sections[] = {
       "names", "kept", "disconnect", "ping", "status", "doctor"}},
     {"Your account", {"factor", "context", "ui"}},
     {"Resources and access", {"resource", "grant", "lease", "session", "ssh-server"}},
-    {"Users and identity", {"user", "team", "device", "idp", "robot", "organization"}},
+    {"Users and identity", {"user", "team", "device", "idp", "peer", "robot", "organization"}},
     {"Nodes and enrolment", {"init", "join", "token", "request", "node", "group", "role", "agent"}},
     {"Cluster status and monitoring", {"cluster", "alert", "audit"}},
     {"Subnets and exit nodes", {"vpn"}},

@@ -1,5 +1,6 @@
 /* Clusters that are administered from here: log in over HTTPS, list, choose, forget. */
 #include "admin/cli/vpn/cli_keep.h"
+#include "admin/cli/access/cli_guest.h"
 #include "admin/cli/remote.h"
 #include "admin/cli/ssh/cli_ssh.h"
 #include "client/daemon/user_service.h"
@@ -154,6 +155,7 @@ static void wait_known(struct cli *c)
         clock_pause_ms(20);
     }
     if (mp_find(buf_blob(&doc), "resources").len > 0) {
+        guest_contexts_create(&c->remote->at, buf_blob(&doc));
         ssh_list_save_context(c, &c->remote->at, buf_blob(&doc));
     }
     buf_fini(&doc);

@@ -1,6 +1,7 @@
 /* `rap logout` and `rap context remove`: revoke this device, then delete its key (decision 0115). The key is deleted
  * even if the revocation fails, and the command then succeeds with a warning. */
 #include "admin/cli/remote.h"
+#include "admin/cli/access/cli_guest.h"
 #include "admin/cli/ssh/cli_ssh.h"
 #include "admin/cli/vpn/cli_keep.h"
 
@@ -218,8 +219,27 @@ static int end_login(struct logout *l, const char *context, const struct uuid *c
 
 /* --- the commands --- */
 
+/* The device belongs to the home cluster. Revoking it on the host would lock it out of the host permanently. */
+static int remove_guest_context(struct cli *c, const struct context *at)
+{
+    struct errmsg em = ERRMSG_INIT;
+    keep_logged_out(c, at->name, &at->cluster_id);
+    const int rc = context_remove(at->name, &em);
+    if (rc != 0) {
+        return cli_fail(c, rc, "rap context list", "%s", em.text);
+    }
+    use_names_logged_out();
+    ssh_config_update(c);
+    cli_tell(c, "Removed guest context %s. To revoke this device, log out of its home cluster.",
+             at->name);
+    return CLI_OK;
+}
+
 static int log_out_of_context(struct cli *c, const struct context *at)
 {
+    if (context_is_guest(at)) {
+        return remove_guest_context(c, at);
+    }
     struct errmsg em = ERRMSG_INIT;
     struct logout l = {.c = c};
     struct pki_key *key = NULL;
@@ -236,6 +256,7 @@ static int log_out_of_context(struct cli *c, const struct context *at)
     if (answer != CLI_OK) {
         return answer;
     }
+    guest_contexts_remove(c, at);
     const int rc = context_remove(at->name, &em);
     if (rc != 0) {
         return cli_fail(c, rc, "rap context list", "%s", em.text);

@@ -46,6 +46,19 @@ static void show_others(struct cli *c, struct blob doc, const char *own)
     }
 }
 
+static void show_peers(struct cli *c, struct blob doc)
+{
+    struct mp_reader r;
+    mp_reader_init(&r, mp_find(doc, "peer_names"));
+    for (uint32_t left = mp_get_array(&r, UINT32_MAX); left > 0 && r.err == 0; left--) {
+        const struct blob name = mp_get_str(&r, NAME_MAX_BYTES);
+        cli_note(c,
+                 "  peer %.*s: the peering continues from that entry. Guests who lost access since "
+                 "then may regain it, so repeat those changes",
+                 (int)name.len, (const char *)name.data);
+    }
+}
+
 static void show_plan(struct cli *c, struct blob doc)
 {
     char own[64], name[64], cluster[64], kind[32], stamp[64];
@@ -62,6 +75,7 @@ static void show_plan(struct cli *c, struct blob doc)
              name[0] == '\0' ? "this host" : name, own, (long long)mp_find_int(doc, "base_index"),
              (long long)mp_find_int(doc, "base_term"), stamp[0] == '\0' ? "-" : stamp);
     show_others(c, doc, own);
+    show_peers(c, doc);
     cli_note(
         c,
         "  may be lost: changes that the other authorities committed after that entry without this "

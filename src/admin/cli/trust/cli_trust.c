@@ -158,6 +158,29 @@ static int plan_activate(struct cli *c, struct rotation *ro)
     return plan_switch(c, ro, TRUST_ROOT_RETIRING);
 }
 
+static void warn_of_lagging_peers(struct cli *c)
+{
+    char name[NAME_MAX_BYTES + 1];
+    struct buf doc;
+    struct mp_reader r;
+    buf_init(&doc, CLIENT_DOC_MAX);
+    /* A cluster of an older version has no peers, and answers with an error. */
+    (void)client_once(c, "GET", "/v1/peers", blob_of(NULL, 0), NULL, c->timeout_ms, &doc);
+    mp_reader_init(&r, mp_find(buf_blob(&doc), "items"));
+    for (uint32_t left = mp_get_array(&r, UINT32_MAX); left > 0 && r.err == 0; left--) {
+        const struct blob peer = mp_skip(&r);
+        mp_find_str(peer, "name", name, sizeof name);
+        if (mp_find_int(peer, "root_records_behind") > 0) {
+            cli_note(
+                c,
+                "Warning: peer %s has not received the new root CA, and trusts the old root CA "
+                "until it reaches this cluster.",
+                name);
+        }
+    }
+    buf_fini(&doc);
+}
+
 static int plan_retire(struct cli *c, struct rotation *ro)
 {
     if (!ro->retiring) {
@@ -167,6 +190,7 @@ static int plan_retire(struct cli *c, struct rotation *ro)
              "effect: root %.16s and all certificates under it are no longer trusted. This cannot "
              "be undone",
              ro->other);
+    warn_of_lagging_peers(c);
     return add_root(c, ro, ro->active, TRUST_ROOT_ACTIVE);
 }
 

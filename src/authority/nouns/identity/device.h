@@ -17,8 +17,11 @@ int fsm_device_signed_in(struct fsm_ctx *x, const char *user_id, const struct pe
  * SIGN_IN_LIFE_MS. */
 int fsm_device_vouched(struct fsm_ctx *x, const char *id, const char *idp_id, int64_t at_ms);
 /* SQL: true for a device whose sign-in ended SIGN_IN_KEPT_MS ago. A sign-in by a provider is kept three days longer, so
- * that it can be prolonged after a long weekend. From LEVEL_29 on. */
-#define DEVICE_FORGOTTEN(before) "expires_at <= " before " - iif(idp_id IS NULL, 0, 259200000)"
+ * that it can be prolonged after a long weekend.
+ * A guest, whose login has a colon, keeps a device for as long as the home cluster lists it. From LEVEL_29 on. */
+#define DEVICE_FORGOTTEN(before)                                                        \
+    "expires_at <= " before " - iif(idp_id IS NULL, 0, 259200000) AND NOT EXISTS (SELECT 1" \
+    " FROM admin_users u WHERE u.id = user_id AND instr(u.login, ':') > 0)"
 /* Limits the device to one organization, because the code or factor by which its person signed in had that limit. */
 int fsm_device_reaches(struct fsm_ctx *x, const char *id, const char *organization);
 /* Ends the devices in the statement's column id, and all that is open by them. Takes over the statement. */

@@ -1,6 +1,7 @@
 /* Factors: further keys of a person, which confirm what a device of theirs signed. The state has public halves only, so no
  * authority can confirm anything in a person's place. */
 #include "authority/state/command.h"
+#include "authority/nouns/peering/peer.h"
 #include "authority/nouns/identity/factor.h"
 #include "authority/state/step_up.h"
 #include "authority/state/touch.h"
@@ -228,6 +229,7 @@ int fsm_factor_add(struct fsm_ctx *x, const struct factor_add *b)
 {
     struct new_factor f = {.kind = FACTOR_PASSKEY};
     int rc = need_person(x);
+    rc = rc != 0 ? rc : fsm_guest_refuse(x, x->person.id, "add an MFA factor for");
     rc = rc != 0 ? rc : need_no_robot(x);
     rc = rc != 0 ? rc : read_factor(x, &f);
     /* A new password takes the place of the old one: what confirmed it was the old one, or another factor. */
@@ -351,6 +353,7 @@ int fsm_factor_codes(struct fsm_ctx *x, const struct factor_codes *b)
     size_t count = 0;
     int more = 1;
     int rc = need_person(x);
+    rc = rc != 0 ? rc : fsm_guest_refuse(x, x->person.id, "add an MFA factor for");
     rc = rc != 0 ? rc : need_no_robot(x);
     rc = rc != 0 ? rc : drop_kind(x, FACTOR_RECOVERY);
     while (rc == 0 && count <= RECOVERY_CODES &&

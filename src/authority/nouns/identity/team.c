@@ -1,5 +1,6 @@
 /* Teams: people who are granted things together. Whoever leaves one loses what they had by it alone. */
 #include "authority/state/command.h"
+#include "authority/nouns/peering/peer.h"
 #include "authority/nouns/access/grants/grant.h"
 #include "authority/nouns/access/lease.h"
 #include "authority/nouns/identity/team.h"
@@ -190,6 +191,7 @@ int fsm_team_member(struct fsm_ctx *x, const struct team_member *b)
     struct team t;
     char user[UUID_TEXT_MAX];
     int rc = get_team(x, &b->team_id, &t);
+    rc = rc != 0 ? rc : fsm_guest_team_refuse(x, t.id);
     if (rc != 0) {
         return rc;
     }
@@ -216,6 +218,24 @@ int fsm_team_member(struct fsm_ctx *x, const struct team_member *b)
     }
     rc = b->removed ? leave(x, &t, user) : join(x, &t, user, false);
     return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_TEAM " WHERE t.id = ?", t.id);
+}
+
+int fsm_team_set_member(struct fsm_ctx *x, const char *team_id, const char *user_id, bool member)
+{
+    struct team t;
+    struct db_stmt *st = fsm_select(
+        x->db,
+        "SELECT name FROM teams WHERE id = ?1 AND ?3 <> EXISTS (SELECT 1 FROM team_members WHERE"
+        " team_id = ?1 AND user_id = ?2)",
+        team_id);
+    db_bind_text(st, user_id);
+    db_bind_int(st, member);
+    const int rc = fsm_one_text(st, t.name, sizeof t.name);
+    if (rc <= 0) {
+        return rc;
+    }
+    text_copy(t.id, sizeof t.id, blob_str(team_id));
+    return member ? join(x, &t, user_id, false) : leave(x, &t, user_id);
 }
 
 int fsm_teams_forget_user(struct fsm_ctx *x, const char *user_id)
@@ -335,6 +355,7 @@ int fsm_team_delete(struct fsm_ctx *x, const struct team_delete *b)
 {
     struct team t;
     int rc = get_team(x, &b->team_id, &t);
+    rc = rc != 0 ? rc : fsm_guest_team_refuse(x, t.id);
     rc = rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_TEAM " WHERE t.id = ?", t.id);
     if (rc == 0 && x->v->level >= LEVEL_30) {
         rc = fsm_object_delete(x, OBJECT_TEAM, t.id, "team_deleted");

@@ -5,6 +5,8 @@
 #include "authority/state/fsm_impl.h"
 #include "authority/state/rows.h"
 
+/* Adds or removes the user, unless the team does not exist or nothing would change. */
+int fsm_team_set_member(struct fsm_ctx *x, const char *team_id, const char *user_id, bool member);
 /* Takes a user who is gone out of every team. */
 int fsm_teams_forget_user(struct fsm_ctx *x, const char *user_id);
 /* Whether one of these groups of the provider (each with a NUL behind it) puts its people into a team. */

@@ -1,6 +1,7 @@
 /* People, and the keys of their devices. A one-time code binds a key to its user: the code is shown to who
  * made the user, the key never leaves the device. */
 #include "authority/state/command.h"
+#include "authority/nouns/peering/peer.h"
 #include "authority/state/fsm_person.h"
 #include "authority/state/step_up.h"
 #include "authority/nouns/membership/computer.h"
@@ -132,7 +133,8 @@ static int insert_code(struct fsm_ctx *x, const struct user_row *u, struct blob 
         return fsm_refuse(x, -ERR_INVALID, WHY(login_code_ttl_invalid),
                           "--ttl of an invite code must be a positive duration of at most 30 days");
     }
-    int rc = find_reach(x, u, organization, reach);
+    int rc = fsm_guest_refuse(x, u->id, "create an invite code for");
+    rc = rc != 0 ? rc : find_reach(x, u, organization, reach);
     rc = rc != 0 ? rc : quota_check_login_code(x, reach);
     if (rc != 0) {
         return rc;
@@ -418,6 +420,7 @@ int fsm_user_remove(struct fsm_ctx *x, const struct user_remove *b)
         {"SELECT id FROM admin_users WHERE id = ?", "DELETE FROM admin_users WHERE id = ?"}};
     struct user_row u;
     int rc = get_user(x, &b->user_id, &u);
+    rc = rc != 0 ? rc : fsm_guest_refuse(x, u.id, "remove");
     rc = rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_USER " WHERE u.id = ?", u.id);
     if (rc == 0 && x->v->level >= LEVEL_30) {
         rc = fsm_object_delete(x, OBJECT_USER, u.id, "user_removed");

@@ -1,5 +1,6 @@
 /* What a person may do besides using services, in the cluster or in one organization. */
 #include "authority/state/command.h"
+#include "authority/nouns/peering/peer.h"
 #include "authority/state/step_up.h"
 #include "authority/nouns/access/grants/grant.h"
 #include "authority/nouns/identity/organization.h"
@@ -230,6 +231,7 @@ int fsm_user_role(struct fsm_ctx *x, const struct user_role *b)
     }
     if (!uuid_is_nil(&b->binding_id)) {
         rc = may_take_in(x, id);
+        rc = rc != 0 ? rc : fsm_guest_refuse(x, id, "add a role to");
         rc = rc != 0 ? rc : fsm_role_bind(x, id, b);
         return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_USER " WHERE u.id = ?", id);
     }
@@ -241,8 +243,9 @@ int fsm_user_role(struct fsm_ctx *x, const struct user_role *b)
                       : fsm_refuse(x, -ERR_NOT_FOUND, WHY(user_role_not_assigned),
                                    "the user does not have this role");
     }
+    rc = fsm_guest_refuse(x, id, "remove a role from");
     /* The result comes first, because the user may leave the caller's view together with the role. */
-    rc = fsm_doc_put(x, FSM_SQL_USER " WHERE u.id = ?", id);
+    rc = rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_USER " WHERE u.id = ?", id);
     if (rc != 0) {
         return rc;
     }

@@ -8,6 +8,7 @@
  * tests/unit/authority_fsm_told_test.c holds the list below against the columns that cut.c reads, and the tree that is
  * kept against one made anew. */
 #include "authority/nouns/access/grants/grant.h"
+#include "authority/nouns/peering/peer.h"
 #include "authority/nouns/access/grants/grant_rules.h"
 #include "authority/state/fsm_impl.h"
 #include "authority/state/fsm_cut.h"
@@ -607,5 +608,11 @@ int fsm_tell(struct fsm *f, bool *config_changed)
     return rc;
 }
 
+static int finish_entry(struct fsm *f, bool *config_changed)
+{
+    const int rc = fsm_peering_lists_update(f);
+    return rc != 0 ? rc : fsm_tell(f, config_changed);
+}
+
 const struct fsm_telling fsm_telling = {
-    .cut_node = cut_node, .cut_cluster = cut_cluster, .changed = fsm_tell};
+    .cut_node = cut_node, .cut_cluster = cut_cluster, .changed = finish_entry};

@@ -23,11 +23,11 @@
     FSM_GRANT_COVERS
 
 /* SQL: the account that a person gets on a host when no grant names one, which is the person's own login. A person whom
- * a provider named has none, because people may choose their name at a provider. `user` is an expression that gives the
- * person's id. */
+ * a provider named has none, because people may choose their name at a provider. Neither has a guest, whose login has a
+ * colon. `user` is an expression that gives the person's id. */
 #define OWN_SSH_LOGIN(user)                                                                    \
     "(SELECT nullif(login, 'root') FROM admin_users WHERE id = " user " AND id NOT IN (SELECT" \
-    " user_id FROM idp_people WHERE joined = 0))"
+    " user_id FROM idp_people WHERE joined = 0) AND instr(login, ':') = 0)"
 /* The accounts that the host of a resource opens to the person who comes by a lease: "dev,root", or "" for none. From
  * LEVEL_29 on. */
 struct ssh_logins {

@@ -1,6 +1,7 @@
 /* Somebody signs in by their company's provider: the provider's token names the new device's key, the device signs the request, and
  * every authority sees both. No authority can sign anybody in. */
 #include "authority/nouns/membership/computer.h"
+#include "authority/nouns/peering/peer.h"
 #include "authority/nouns/identity/device.h"
 #include "authority/nouns/identity/oidc/idp.h"
 #include "authority/nouns/identity/team.h"
@@ -155,6 +156,7 @@ static int join(struct fsm_ctx *x, const struct person_proof *p, const struct vo
     char id[UUID_TEXT_MAX] = "", key[HEX32];
     struct user_row u;
     int rc = find_user(x, v->joins, &u);
+    rc = rc != 0 ? rc : fsm_guest_refuse(x, u.id, "link an SSO account to");
     if (rc == 0 && x->v->level >= LEVEL_30) {
         rc = refuse_service_account(x, &u);
     }

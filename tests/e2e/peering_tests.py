@@ -1,0 +1,204 @@
+"""Trust between clusters: the users of a home cluster are guests of a host cluster. authority_fsm_peering_test covers
+forged and reordered lists."""
+
+import getpass
+import json
+import os
+import urllib.request
+
+from access_tests import offer
+from clock_tests import Clock
+from computer_tests import Computer
+from lib import DENIED, OK, expect, free_port, wait_until
+from model_tests import rotate, rotate_confirmed
+from recovery_tests import restore
+from services import Echo, Sshd, talk
+
+
+def start_cluster(env, name, clock=None):
+    c, port = env.new_cluster(name), free_port()
+    c.metrics = f"127.0.0.1:{free_port()}"
+    a1 = c.add("a1")
+    a1.ok("init", "--cluster", name, "--listen", a1.address, "--name", "a1")
+    a1.run_args = ["--api", f"127.0.0.1:{port}", "--metrics", c.metrics]
+    a1.environment = clock.environment if clock else {}
+    a1.start()
+    c.api_port, c.url = port, f"https://127.0.0.1:{port}"
+    return c
+
+
+def start_home(env, clock=None):
+    """The cluster hq has the empty team ops, and the user ben, who is in no team."""
+    hq = start_cluster(env, "hq", clock)
+    hq.a1.ok("user", "create", "ben")
+    hq.a1.ok("team", "create", "ops")
+    return hq
+
+
+def make_offer(hq, url):
+    return hq.a1.ok("peer", "offer", "site-b", "--team", "ops", "--url", url)["token"]
+
+
+def accept(site, token, *more):
+    return site.a1.cli("peer", "accept", "hq", token, "--url", site.url, "--allow-local", *more)
+
+
+def state(node, name):
+    return node.get(f"/v1/peers/{name}")["state"]
+
+
+def events(node):
+    return node.get("/v1/audit?limit=500")["items"]
+
+
+def open_session(laptop):
+    """Waits until the guest has access."""
+    def attempt():
+        session = laptop.start("connect", "echo.site-b", "--stdio")
+        try:
+            return session if talk(session) == b"hello\n" else None
+        except BrokenPipeError:
+            return None
+    return wait_until(attempt, "a session of the guest")
+
+
+def expect_closed(session, limit, cause):
+    wait_until(lambda: session.poll() is not None, f"the session to close after {cause}", limit=limit)
+
+
+def test_guests_use_granted_resources_of_a_peer_with_one_login(env):
+    hq = start_home(env)
+    ana = Computer(env).log_in(hq.a1, hq.api_port, "ana")
+    hq.a1.ok("team", "add", "ops", "ana")
+    site, sshd, echo = start_cluster(env, "site-b"), Sshd(env), Echo(env)
+    offer(site.a1, "web1", site.a1, sshd.target, "ssh")
+    offer(site.a1, "echo", site.a1, echo.target)
+
+    def shell():
+        return ana.rap("ssh", f"{getpass.getuser()}@web1.site-b", "-i", sshd.key, "echo $((6 * 7))")
+
+    def expect_refused(missing):
+        seen = shell()
+        expect(seen.rc != OK and missing in seen.err, f"the refusal names `{missing}`", seen)
+
+    expect_refused("rap peer offer site-b")
+    follower, api = hq.enroll("a2"), f"127.0.0.1:{free_port()}"
+    token = make_offer(hq, f"https://127.0.0.1:{free_port()},{api}")  # nothing listens at the first address
+    follower.stop()
+    hq.promote(follower.start(args=("--api", api)))  # the token now has an older authority set
+    expect_refused("rap peer accept")
+    seen = site.a1.cli("peer", "accept", "hq", token, "--url", site.url)
+    expect(seen.rc == DENIED and "--allow-local" in seen.err, "a loopback address needs consent", seen)
+    seen = accept(site, token)
+    expect(seen.rc == OK and seen.json["team_names"] == ["hq:ops"], "the offer is accepted", seen)
+    expect([u["login"] for u in site.a1.ok("user", "list")["items"]] == ["hq:ana"], "only the exported user is a guest")
+    expect_refused("rap grant create --user hq:ana")
+    site.a1.ok("grant", "create", "--team", "hq:ops", "--resource", "*")
+    seen = shell()
+    expect(seen.out == "42\n", "a shell on the host cluster", seen)
+    expect(ana.ok("whoami", "-o", "json").json["login"] == "ana", "the current context has not changed")
+    expect(ana.rap("node", "list", "--context", "site-b").rc == DENIED, "a guest has no role")
+    leases = [json.dumps(e) for e in events(site.a1) if e["event_type"] == "lease_issued"]
+    device = hq.a1.ok("device", "list")["items"][0]["name"]
+    expect("hq:ana" in leases[0] and device in leases[0], "the audit log names the guest and the device", leases)
+    own = {n["id"] for n in hq.a1.ok("node", "list")["items"]}
+    sessions = json.dumps(site.a1.ok("fabric", "sessions"))
+    expect(not any(node in sessions for node in own), "no session joins the two clusters", sessions)
+
+    for revocation, undo in ((("user", "disable", "ana"), ("user", "enable", "ana")),
+                             (("team", "remove", "ops", "ana"), ("team", "add", "ops", "ana"))):
+        session = open_session(ana)
+        hq.a1.ok(*revocation, "--yes")
+        expect_closed(session, 10, revocation)
+        hq.a1.ok(*undo)
+    session = open_session(ana)
+    hq.a1.ok("device", "revoke", f"ana/{device}", "--yes")
+    expect_closed(session, 10, "the device's revocation")
+    ana.ok("login", hq.url, "--code", hq.a1.ok("user", "code", "ana")["code"])
+
+    session = open_session(ana)
+    hq.a1.stop()
+    site.a1.ok("peer", "remove", "hq", "--yes")
+    expect_closed(session, 5, "the removal of the peer")
+    expect(site.a1.ok("grant", "list")["items"] == [], "the grants are gone")
+    hq.a1.start()
+    wait_until(lambda: state(hq.a1, "site-b") == "ended", "the home cluster to learn of the removal")
+    for node, wanted in ((hq.a1, {"peer_offered", "peer_connected", "peer_ended"}),
+                         (site.a1, {"peer_accepted", "peer_removed"})):
+        seen = {e["event_type"] for e in events(node)}
+        expect(wanted <= seen, "both audit logs have the beginning and the end", seen)
+    ana.ok("logout", "--yes")
+    expect(not [f for f in os.listdir(f"{ana.home}/.config/rap") if f.endswith(".key")], "a logout deletes every copy of the key")
+
+
+def test_a_peering_outlasts_an_outage_a_root_rotation_and_a_restore(env):
+    clock = Clock(env, os.path.join(env.folder, "clock"))
+    clock.ahead(0)
+    hq = start_home(env, clock)
+    site, echo = start_cluster(env, "site-b", clock), Echo(env)
+    offer(site.a1, "echo", site.a1, echo.target)
+    expect(accept(site, make_offer(hq, hq.url), "--stale-after", "5m", "--role", "auditor").rc == OK, "the offer is accepted")
+    site.a1.ok("grant", "create", "--team", "hq:ops", "--resource", "echo")
+
+    def expect_in_sync(login, home):
+        home.ok("user", "create", login)
+        home.ok("team", "add", "ops", login)
+        wait_until(lambda: site.a1.api("GET", f"/v1/users/hq:{login}")[0] == 200, f"{login} to become a guest")
+
+    site.a1.freeze()
+    for phase in ("prepare", "activate"):
+        rotate_confirmed(hq, phase)
+    seen = hq.a1.cli("trust", "rotate", "retire", "--owner-dir", hq.owner_dir(), "--dry-run")
+    expect("peer site-b has not received" in seen.err, "a warning names the peer that is behind", seen)
+    rotate_confirmed(hq, "retire")
+    site.a1.thaw()
+    expect_in_sync("cy", hq.a1)
+    rotate(site, "prepare")
+    rotate_confirmed(site, "activate")
+    expect_in_sync("di", hq.a1)
+
+    backup, owner = os.path.join(env.folder, "backup"), hq.owner_dir()
+    hq.a1.ok("authority", "backup", backup)
+    expect_in_sync("eva", hq.a1)
+    lost = hq.nodes.pop("a1")
+    lost.stop()
+    plan = hq.add("plan").cli("authority", "restore", backup, "--listen", lost.address, "--owner-dir", owner, "--as", "a1",
+                              "--dry-run")
+    expect(plan.json["peer_names"] == ["site-b"], "the plan of a restore names the peers", plan)
+    restored = restore(hq, "a9", backup, owner, "--as", "a1", port=lost.port)
+    restored.stop()
+    restored.run_args, restored.environment = lost.run_args, lost.environment
+    restored.start()
+    expect_in_sync("flo", restored)
+    expect(site.a1.api("GET", "/v1/users/hq:eva")[0] == 404, "the restored list replaces the newer one")
+
+    ana = Computer(env)
+    ana.environ |= clock.environment
+    ana.log_in(restored, hq.api_port, "ana")
+    restored.ok("team", "add", "ops", "ana")
+    session = open_session(ana)
+    ana.ok("node", "list", "--context", "site-b")
+    with urllib.request.urlopen(f"http://{site.metrics}/metrics", timeout=10) as response:
+        metrics = response.read().decode()
+    expect('rap_peer_users{peer="hq"} 4' in metrics, "the metrics count the guests", metrics)
+
+    def alerts():
+        return {(a["kind"], a["severity"]) for a in site.a1.get("/v1/alerts?status=open")["items"]}
+
+    restored.stop()
+    clock.ahead(160)
+    wait_until(lambda: ("peer_stale", "warn") in alerts(), "the alert at half of the period")
+    expect(talk(session) == b"hello\n", "an open session continues without the home cluster")
+    open_session(ana)
+    clock.ahead(310)
+    expect_closed(session, 15, "the end of the period")
+    wait_until(lambda: state(site.a1, "hq") == "stale", "the state to show it")
+    seen = ana.rap("connect", "echo.site-b", "--stdio")
+    expect(seen.rc != OK and "out of date" in seen.err, "a new session is refused", seen)
+    restored.start()
+    session = open_session(ana)
+    wait_until(lambda: state(site.a1, "hq") == "active" and not any(k == "peer_stale" for k, _ in alerts()), "the recovery")
+
+    restored.ok("peer", "remove", "site-b", "--yes")
+    wait_until(lambda: state(site.a1, "hq") == "ended", "the host to learn of the removal", limit=10)
+    expect(site.a1.ok("user", "list")["items"] == [], "the guests are gone")

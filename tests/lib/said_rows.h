@@ -1,0 +1,41 @@
+/* The rows that the requests of authority_said_test name, where a command would need too much preparation. */
+#ifndef TESTS_LIB_SAID_ROWS_H
+#define TESTS_LIB_SAID_ROWS_H
+
+#define FRESH_ID "11111111-1111-7111-8111-11111111111"
+
+static const char said_rows_sql[] =
+    "INSERT INTO node_join_tokens (id, cluster_id, token_hash, scope, expires_at, max_uses, "
+    "used_count,"
+    " created_at) VALUES ('" FRESH_ID "4', '', 'x', '{}', 1, 1, 0, 1);"
+    "INSERT INTO cluster_faults (id, cluster_id, kind, amount, one_way, begins_at, ends_at) "
+    "VALUES"
+    " ('" FRESH_ID "5', '', 'pause', 0, 0, 1, 2);"
+    "INSERT INTO admin_factors (id, cluster_id, user_id, kind, name, public_key, last_step, "
+    "created_at)"
+    " VALUES ('" FRESH_ID "6', '', '', 'passkey', '', '', 0, 1);"
+    "INSERT INTO service_channel_leases (id, cluster_id, organization_id, resource_id, "
+    "service_class,"
+    " entry_node_id, grant_id, device_key, status, issued_at, expires_at) VALUES ('" FRESH_ID
+    "7', '', '',"
+    " '', '', '', '', '', 'active', 1, 2);"
+    "INSERT INTO access_sessions (id, cluster_id, lease_id, resource_id, resource_name, login,"
+    " entry_node_id, egress_node_id, opened_at, bytes_in, bytes_out) VALUES ('" FRESH_ID "8', '',"
+    " '" FRESH_ID "7', '', '', '', '', '', 1, 0, 0);"
+    "INSERT INTO cluster_splits (id, cluster_id, name, new_cluster_id, root_pin, seed_node_id, "
+    "status,"
+    " begun_at) VALUES ('" FRESH_ID "a', '', 'lab-2', '', '', '', 'open', 1);"
+    "INSERT INTO cluster_peers (id, cluster_id, name, side, state, created_at, updated_at)"
+    " VALUES ('" FRESH_ID "e', '', 'hq', 'host', 'active', 1, 1);"
+    "INSERT INTO workloads (id, cluster_id, name, manifest, desired, starts, created_at,"
+    " updated_at) VALUES ('" FRESH_ID "b', '', 'hello', '{}', 'running', 1, 1, 1);"
+    "INSERT INTO releases (id, cluster_id, version, number, floor, systems, signed, blocked,"
+    " created_at) VALUES ('" FRESH_ID "d', '', '1.0', 1, 0, '[]', x'', 0, 1);"
+    "INSERT INTO cluster_alerts (id, cluster_id, kind, subject_id, subject_name, severity, "
+    "title,"
+    " detail, next, began_at) VALUES ('" FRESH_ID "c', '', 'disk', '', '', 'bad', '', '', '', 1);"
+    "INSERT INTO vpn_connections (id, cluster_id, owner_node_id, token, owned_at, cause, "
+    "created_at)"
+    " SELECT id, '', '', 1, 1, 'created', 1 FROM organization_resources WHERE name = 'db1';";
+
+#endif
