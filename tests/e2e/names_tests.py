@@ -112,18 +112,17 @@ def test_names_follow_what_is_granted(env):
 
 
 def test_a_self_service_resource_takes_over_no_service_name(env):
-    """db.acme.rap can mean the platform's resource db.acme, or the resource db of acme."""
+    """The self-service resource is the older one, and would otherwise come first."""
     port = free_port()
     a1, echo = env.cluster(authorities=1, nodes=0, run_args=("--api", f"127.0.0.1:{port}")).a1, Echo(env)
     a1.ok("pool", "create", "office")
     a1.ok("pool", "set", "office", "--org", "acme", "--targets", "10.1.0.0/16")
     boss = Laptop(env, name="boss").log_in(a1, f"127.0.0.1:{port}", "boss", "--role", "organization_admin", "--organization", "acme")
     boss.ok("resource", "create", "db", "--pool", "office", "--protocol", "tcp", "--target", "10.1.4.7:5432")
-    offer(a1, "db.acme", a1, echo.target)
-    ana = Installed(env).log_in(a1, port, "ana", "db.acme", "acme/db")
-    expect(ana.address("db.acme.rap") != "" and ana.address("db.rap") != "", "both names resolve")
-    names = ana.names()
-    expect(names["db.acme.rap"].startswith(ana.address("db.acme.rap") + ":"), "the name means the platform's resource", names)
+    offer(a1, "db", a1, echo.target, "tcp", "--org", "globex")
+    ana = Installed(env).log_in(a1, port, "ana", "acme/db", "globex/db")
+    bare, acme, globex = (ana.address(name) for name in ("db.rap", "db.acme.rap", "db.globex.rap"))
+    expect(bare == globex != "" and acme not in ("", globex), "the bare name means the managed resource", bare, acme, globex)
 
 
 def test_a_program_that_asks_for_a_name_hears_of_no_child(env):
