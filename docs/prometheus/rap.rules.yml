@@ -185,6 +185,60 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: the relay is dropping invalid packets"
           action: "Run rap route list -o json on the relay to find the sender."
+      - alert: RapRoleGap
+        expr: |
+          rap_role_gap == 1
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "No node performs the role {{ $labels.role }}"
+          action: "Run rap role kinds, then rap node services for a node with the role."
+      - alert: RapWorkloadShort
+        expr: |
+          rap_workload_instances{state="degraded"} > 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Workload {{ $labels.workload_id }} is short of instances"
+          action: "Run rap workload show with this id."
+      - alert: RapResourceCheckFailing
+        expr: |
+          rap_resource_check_failing > 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The health check of resource {{ $labels.resource_id }} is failing"
+          action: "Run rap resource show with this id."
+      - alert: RapConfigCopiesMissing
+        expr: |
+          rap_config_copies_missing > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }}: some nodes have fewer configuration copies than requested"
+          action: "Run rap config placement."
+      - alert: RapAlertDeliveryFailing
+        expr: |
+          rap_alert_channel_failing == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }}: alert notifications by {{ $labels.channel }} are failing"
+          action: "Read the authority's log, and test the destination with rap alert send."
+      - alert: RapApprovalWaiting
+        expr: |
+          rap_approvals_pending > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "An approval is pending: {{ $labels.kind }}"
+          action: "Run rap lease list --status pending, or rap workload list."
       - alert: RapMemory
         expr: |
           process_resident_memory_bytes{job="rap"} > 2e9

@@ -561,6 +561,11 @@ components:
       {type: object, required: [items, next_cursor],
       properties: {items: {type: array, items: {$ref: '#/components/schemas/leak'}},
       next_cursor: {type: [string, 'null']}}}}}}
+    config_placement_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+      Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
+      {type: object, required: [items, next_cursor],
+      properties: {items: {type: array, items: {$ref: '#/components/schemas/config_placement'}},
+      next_cursor: {type: [string, 'null']}}}}}}
     config_copies: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/config_copies'}}}}
@@ -654,6 +659,10 @@ components:
       read-only if root on an authority cannot make changes and users must sign them"},
       factors: {type: [string, 'null'], description: "The MFA policy: optional, privileged or required"},
       workloads: {type: [string, 'null'], description: "The workload policy: any or signed"},
+      capabilities: {type: [string, 'null'], description: "The capabilities that roles need: reported or verified"},
+      workload_health: {type: [object, 'null'], description: "The number of workloads that should run (total), and of
+      those that lack instances (short) or reports (unknown)"}, config_copies: {type: [object, 'null'], description: "The
+      number of configuration copies requested, and the lowest number that a node has"},
       local_admin_seq: {type: [integer, 'null'], description: "The sequence number of the owner's last change of
       local_admin"}, nodes_by_health: {type: [object, 'null']}, memberships: {type: [object, 'null']},
       role_coverage: {type: [array, 'null'], items: {type: object}}, quorum: {type: [object, 'null'], description: "The
@@ -770,15 +779,21 @@ components:
       observed_at: {type: [string, 'null'], format: date-time}, node_id: {type: [string, 'null']}}}
     requirement: {type: object, properties: {role: {type: [string, 'null']}, required: {type: [boolean, 'null']}}}
     role_kind: {type: object, properties: {role: {type: [string, 'null']}, assigned: {type: [integer, 'null']},
-      effective: {type: [integer, 'null'], description: "The number of healthy nodes that have the role and report its
-      capability"}, required: {type: [boolean, 'null']}, purpose: {type: [string, 'null']},
+      running: {type: [integer, 'null'], description: "The number of nodes that report the role's service as running"},
+      state: {type: string, description: "covered, degraded, gap, unknown or unused"},
+      effective: {type: [integer, 'null'], description: "The number of healthy nodes with the role whose service is
+      running or unknown"}, degraded: {type: [integer, 'null']}, unknown: {type: [integer, 'null']},
+      gap: {type: [boolean, 'null']}, detail: {type: [string, 'null'], description: "The reason that one node does not
+      perform the role"}, required: {type: [boolean, 'null']}, purpose: {type: [string, 'null']},
       runs: {type: [string, 'null'], description: "built in, or the recommended form of a workload for the role:
       container or native"}, capability: {type: [string, 'null'], description: "The capability that a node must report"}}}
     role: {type: object, properties: {node_name: {type: [string, 'null']}, node_id: {type: [string, 'null']},
       role: {type: [string, 'null']}, state: {type: string}, organization_id: {type: [string, 'null']},
       assigned_by_user_id: {type: [string, 'null']}, assigned_at: {type: [string, 'null'], format: date-time},
-      status: {type: string}, id: {type: [string, 'null']}, cluster_id: {type: [string, 'null']},
-      policy: {type: [string, 'null']}, authority_index: {type: [integer, 'null']}}}
+      status: {type: string}, disabled_reason: {type: [string, 'null'], description: "For a disabled assignment:
+      administrator, or unverified if the role waits for verification"}, id: {type: [string, 'null']},
+      cluster_id: {type: [string, 'null']}, policy: {type: [string, 'null']},
+      authority_index: {type: [integer, 'null']}}}
     authority: {type: object, properties: {name: {type: [string, 'null']}, node_id: {type: [string, 'null']},
       status: {type: string}, signs: {type: [boolean, 'null']}, leader: {type: [boolean, 'null']},
       in_contact: {type: [boolean, 'null'], description: "Whether the authority answers the leader; null if unknown
@@ -932,8 +947,11 @@ components:
       it is used"}}}
     resource: {type: object, properties: {name: {type: [string, 'null']}, protocol: {type: [string, 'null']},
       node_name: {type: [string, 'null']}, egress_pool_name: {type: [string, 'null']},
-      target_ref: {type: [string, 'null']}, organization_id: {type: [string, 'null'], description: "null if the
-      resource belongs to no organization"}, created_at: {type: [string, 'null'], format: date-time},
+      target_ref: {type: [string, 'null']}, health: {type: string, description: "The result of the health check:
+      healthy, degraded, unhealthy or unknown"}, health_detail: {type: [string, 'null'], description: "The reason that
+      the resource is not healthy"}, check_interval_ms: {type: [integer, 'null'], description: "The interval of the
+      health check; null if the resource has no check"}, organization_id: {type: [string, 'null'], description: "null
+      if the resource belongs to no organization"}, created_at: {type: [string, 'null'], format: date-time},
       id: {type: [string, 'null']}, cluster_id: {type: [string, 'null']}, egress_pool_id: {type: [string, 'null']},
       credential_ref: {type: [string, 'null']}, local_allowed: {type: [boolean, 'null']},
       legacy_rdp_allowed: {type: [boolean, 'null']}, updated_at: {type: [string, 'null'], format: date-time},
@@ -1202,6 +1220,11 @@ components:
     leak: {type: object, properties: {what: {type: [string, 'null']}, name: {type: [string, 'null']},
       why: {type: [string, 'null']}, fields: {type: [string, 'null'], description: "The complete entry, as the node
       stores it"}}}
+    config_placement: {type: object, properties: {node_name: {type: [string, 'null']}, state: {type: string,
+      description: "complete, short, unknown or none"}, available: {type: [integer, 'null']},
+      requested: {type: [integer, 'null']}, keepers: {type: [array, 'null'], items: {type: string}, description: "Each
+      storage node, with the state of its copy in parentheses unless the copy is current"},
+      node_id: {type: [string, 'null']}}}
     config_copies: {type: object, properties: {copies: {type: [integer, 'null']}}}
 paths:
   /livez:
@@ -1248,12 +1271,13 @@ paths:
       properties: {name: {type: string, description: "Name of the cluster"}, region: {type: string, description: "Region
       of the cluster"}, metadata: {type: string, description: "Your own metadata, as a JSON object"}, test_telemetry: {type: boolean,
       description: "Mark the cluster's telemetry as test data"}, heartbeat_sample: {type: string, examples: [15m],
-      description: "Interval at which a heartbeat of each node is stored (default: 15m)"}, factors: {type: string,
-      enum: ["optional", "privileged", "required"], description: "MFA policy: require a factor of no user, of owners
-      and platform administrators, or of all administrators; only an owner or root on an authority can set it"},
-      workloads: {type: string, enum: ["any", "signed"], description: "Accept any workload, or only signed releases
-      and images with a digest; only an owner or root on an authority can set it"}}}}}},
-      responses: {'200': {$ref: '#/components/responses/cluster'},
+      description: "Interval at which a heartbeat of each node is stored (default: 15m)"}, capabilities: {type: string,
+      enum: ["reported", "verified"], description: "With verified, a role has no effect until the capability that it
+      needs is verified (default: reported)"}, factors: {type: string, enum: ["optional", "privileged", "required"],
+      description: "MFA policy: require a factor of no user, of owners and platform administrators, or of all
+      administrators; only an owner or root on an authority can set it"}, workloads: {type: string, enum: ["any",
+      "signed"], description: "Accept any workload, or only signed releases and images with a digest; only an owner or
+      root on an authority can set it"}}}}}}, responses: {'200': {$ref: '#/components/responses/cluster'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/cluster/leftovers:
     get: {operationId: cluster.leftovers, tags: [cluster], x-right: auditor, summary: "List roles, grants and users
@@ -1600,6 +1624,22 @@ paths:
       {$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
       content: {application/json: {schema: {type: object, additionalProperties: false, required: [node, role],
       properties: {node: {type: string}, role: {type: string}, organization_id: {type: string, description: "Remove
+      the assignment for this organization"}}}}}}, responses: {'200': {$ref: '#/components/responses/role'},
+      default: {$ref: '#/components/responses/problem'}}}
+  /v1/roles/disable:
+    post: {operationId: role.disable, tags: [role], x-right: cluster_admin, summary: "Stop a node from performing a
+      role, and keep the assignment", parameters: [{$ref: '#/components/parameters/idempotency_key'},
+      {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
+      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
+      required: [node, role], properties: {node: {type: string}, role: {type: string}, organization_id: {type: string,
+      description: "Disable the assignment for this organization"}}}}}},
+      responses: {'200': {$ref: '#/components/responses/role'}, default: {$ref: '#/components/responses/problem'}}}
+  /v1/roles/enable:
+    post: {operationId: role.enable, tags: [role], x-right: cluster_admin, summary: "Enable a disabled role of a node",
+      parameters: [{$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
+      {$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
+      content: {application/json: {schema: {type: object, additionalProperties: false, required: [node, role],
+      properties: {node: {type: string}, role: {type: string}, organization_id: {type: string, description: "Enable
       the assignment for this organization"}}}}}}, responses: {'200': {$ref: '#/components/responses/role'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/authorities:
@@ -2093,6 +2133,15 @@ paths:
       {$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
       content: {application/json: {schema: {type: object, additionalProperties: false, required: [purpose],
       properties: {purpose: {type: string}}}}}}, responses: {'200': {$ref: '#/components/responses/resource'},
+      default: {$ref: '#/components/responses/problem'}}}
+  /v1/resources/{id}/check:
+    post: {operationId: resource.check, tags: [resource], x-right: cluster_admin, summary: "Turn the health check of a
+      resource on or off", parameters: [{$ref: '#/components/parameters/id'},
+      {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
+      {$ref: '#/components/parameters/timeout'}], requestBody: {required: false,
+      content: {application/json: {schema: {type: object, additionalProperties: false, properties: {every: {type: string,
+      examples: [15m], description: "Interval between checks, from 2s to 1h (default: 30s)"}, off: {type: boolean,
+      description: "Remove the health check"}}}}}}, responses: {'200': {$ref: '#/components/responses/resource'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/users:
     get: {operationId: user.list, tags: [user], x-right: organization_admin, summary: "List users",
@@ -2954,6 +3003,13 @@ paths:
       {$ref: '#/components/parameters/limit'}, {$ref: '#/components/parameters/cursor'},
       {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/leak_page'},
+      default: {$ref: '#/components/responses/problem'}}}
+  /v1/config-placements:
+    get: {operationId: config.placement, tags: [config], x-right: auditor, summary: "List the nodes that keep a copy
+      of each node's configuration", parameters: [{$ref: '#/components/parameters/limit'},
+      {$ref: '#/components/parameters/cursor'}, {$ref: '#/components/parameters/stale'},
+      {$ref: '#/components/parameters/timeout'}],
+      responses: {'200': {$ref: '#/components/responses/config_placement_page'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/configs:
     patch: {operationId: config.copies, tags: [config], x-right: cluster_admin, summary: "Set the number of cached

@@ -76,3 +76,8 @@ CREATE TABLE rap.cluster_peers (
 );
 SELECT rap.protect('cluster_peers');
 ALTER TABLE rap.teams ADD COLUMN "peer_id" text;
+
+-- Observed health.
+ALTER TABLE rap.node_role_assignments ADD COLUMN "disabled_reason" text;
+ALTER TABLE rap.clusters ADD COLUMN "capabilities_enforced" bigint;
+ALTER TABLE rap.organization_resources ADD COLUMN "check_interval_ms" bigint;

@@ -95,3 +95,9 @@ ALTER TABLE admin_users ADD COLUMN peer_id TEXT;
 ALTER TABLE teams ADD COLUMN peer_id TEXT;
 ALTER TABLE admin_devices ADD COLUMN home_expires_at INTEGER; -- of a guest's device in its home cluster
 CREATE INDEX admin_users_by_peer ON admin_users (peer_id, id) WHERE peer_id IS NOT NULL;
+
+-- Disabled roles, enforced capability verification, and health checks of resources.
+ALTER TABLE node_role_assignments ADD COLUMN disabled_reason TEXT; -- 'administrator' or 'unverified'
+ALTER TABLE clusters ADD COLUMN capabilities_enforced INTEGER;     -- 1: a role waits until its capability is verified
+ALTER TABLE organization_resources ADD COLUMN check_interval_ms INTEGER; -- NULL: no health check
+CREATE INDEX organization_resources_checked ON organization_resources (id) WHERE check_interval_ms IS NOT NULL;

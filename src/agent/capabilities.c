@@ -8,12 +8,13 @@
  *   can_egress_private_network  a route into 10/8, 172.16/12, 192.168/16 or fc00::/7, the same way
  *   can_run_vpn_exit,
  *   can_run_vpn_connector       /dev/net/tun exists and CAP_NET_ADMIN is effective
- *   can_run_rdp_worker          podman or docker, or xfreerdp, xfreerdp3 or wlfreerdp in PATH
- *   can_run_vnc_worker          podman or docker, or vncviewer in PATH
+ *   can_run_rdp_worker          the product's RDP worker is installed
+ *   can_run_vnc_worker          the product's VNC worker is installed
  *   can_run_video_relay         podman or docker, or ffmpeg or gst-launch-1.0 in PATH
  *   can_run_file_cache,
  *   can_run_update_cache        1 GiB free (for us) on the data directory's file system */
 #include "agent/agent.h"
+#include "agent/desktop/launch.h"
 #include "agent/host.h"
 #include "base/file.h"
 #include "vpn/net_helper.h"
@@ -189,8 +190,6 @@ static bool any_in_path(const char *const *programs)
 void host_probe(const char *data_dir, struct host *ret)
 {
     static const char *const runtimes[] = {"podman", "docker", NULL};
-    static const char *const rdp[] = {"xfreerdp", "xfreerdp3", "wlfreerdp", NULL};
-    static const char *const vnc[] = {"vncviewer", NULL};
     static const char *const video[] = {"ffmpeg", "gst-launch-1.0", NULL};
     struct buf text;
     buf_init(&text, 1 << 20);
@@ -210,8 +209,9 @@ void host_probe(const char *data_dir, struct host *ret)
         ret->tun = ret->net_admin = true;
     }
     ret->containers = any_in_path(runtimes);
-    ret->rdp_client = any_in_path(rdp);
-    ret->vnc_client = any_in_path(vnc);
+    char program[4096];
+    ret->rdp_worker = launch_program("rdp", program);
+    ret->vnc_worker = launch_program("vnc", program);
     ret->video_tools = any_in_path(video);
 
     struct statvfs fs;
@@ -234,8 +234,8 @@ void host_capabilities(const struct host *h, struct buf *raw, uint32_t *count)
         {"can_route_mesh", h->udp},
         {"can_egress_internet", h->default_route},
         {"can_egress_private_network", h->private_route},
-        {"can_run_rdp_worker", h->containers || h->rdp_client},
-        {"can_run_vnc_worker", h->containers || h->vnc_client},
+        {"can_run_rdp_worker", h->rdp_worker},
+        {"can_run_vnc_worker", h->vnc_worker},
         {"can_run_vpn_exit", vpn},
         {"can_run_vpn_connector", vpn},
         {"can_run_file_cache", cache},

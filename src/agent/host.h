@@ -12,7 +12,7 @@ struct host {
     bool tun;           /* /dev/net/tun is there */
     bool net_admin;     /* CAP_NET_ADMIN is effective */
     bool containers;    /* podman or docker */
-    bool rdp_client, vnc_client, video_tools;
+    bool rdp_worker, vnc_worker, video_tools;
     uint64_t free_bytes; /* of the data directory's file system */
 };
 

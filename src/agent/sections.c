@@ -22,6 +22,7 @@ const struct config_section config_sections[] = {
     ROWS(organization_relays, config_relay),
     ROWS(leases, config_lease),
     ROWS(workspaces, config_workspace),
+    ROWS(checks, config_check),
     ROWS(qos, config_qos),
     ROWS(resources, config_resource),
     ROWS_WITH(intents, config_intent, destinations),

@@ -272,5 +272,8 @@ struct authority_stats {
     uint64_t mirror_index, mirror_lag_entries, mirror_lag_ms, mirror_rows;
 };
 void authority_stats(struct authority *a, struct authority_stats *ret);
+/* Writes the metrics about roles, workloads, health checks, configuration copies and approvals. Call it only on the leader. */
+struct prom;
+void authority_health_metrics(struct authority *a, struct prom *p);
 
 #endif

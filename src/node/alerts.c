@@ -59,6 +59,7 @@ struct lane {
     uint64_t by_ms;      /* then the process is ended */
     unsigned open;       /* handles of the process */
     bool ok;
+    uint64_t sent, failed; /* attempts since the start */
 };
 struct telling {
     struct node *n;
@@ -66,6 +67,7 @@ struct telling {
     size_t count;
     uv_timer_t timer;
     struct lane lanes[WAYS];
+    char failing_channels[32]; /* for the heartbeat */
     bool closing;
 };
 
@@ -121,6 +123,8 @@ static void ended(struct lane *l)
     l->now = NULL;
     e->tried = true;
     e->done = l->ok;
+    l->sent += l->ok;
+    l->failed += !l->ok;
     if (l->ok) {
         TAILQ_FOREACH(m, &t->queue, link)
         {
@@ -477,6 +481,49 @@ enum disk_room node_disk(const char *dir, uint64_t *ret_left_bytes, unsigned *re
                                                                           : DISK_ROOM_GOOD;
 }
 
+/* A channel fails while it has a notification that was attempted and is not delivered. */
+static bool is_failing(const struct telling *t, enum way w)
+{
+    const struct message *m;
+    TAILQ_FOREACH(m, &t->queue, link)
+    {
+        if (m->by[w].tried && !m->by[w].done) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static struct blob list_failing_channels(struct telling *t)
+{
+    size_t len = 0;
+    for (enum way w = 0; w < WAYS; w++) {
+        if (is_failing(t, w)) {
+            len += (size_t)snprintf(t->failing_channels + len, sizeof t->failing_channels - len,
+                                    "%s%s", len == 0 ? "" : ", ", way_names[w]);
+        }
+    }
+    return blob_of(t->failing_channels, len);
+}
+
+static void put_metrics(struct node *n, struct prom *p)
+{
+    const struct telling *t = n->telling;
+    prom_family(p, PROM_GAUGE, "rap_alert_channel_failing",
+                "1 while a notification channel has an alert that it failed to deliver.");
+    for (enum way w = 0; w < WAYS; w++) {
+        prom_labelled(p, "channel", way_names[w], is_failing(t, w));
+    }
+    prom_family(p, PROM_COUNTER, "rap_alert_notifications_total",
+                "Attempts to deliver an alert notification, by channel and outcome.");
+    for (enum way w = 0; w < WAYS; w++) {
+        prom_label(p, "channel", way_names[w]);
+        prom_labelled(p, "outcome", "sent", t->lanes[w].sent);
+        prom_label(p, "channel", way_names[w]);
+        prom_labelled(p, "outcome", "failed", t->lanes[w].failed);
+    }
+}
+
 static void report(struct node *n, struct heartbeat *hb, struct buf *links, struct buf *routes)
 {
     uint64_t left = 0;
@@ -485,6 +532,9 @@ static void report(struct node *n, struct heartbeat *hb, struct buf *links, stru
     (void)routes;
     hb->disk = node_disk(n->options->data_dir, &left, &permille);
     hb->disk_left_mib = left >> 20;
+    if (n->telling != NULL) {
+        hb->failing_channels = list_failing_channels(n->telling);
+    }
 }
 
 static void on_timer_closed(uv_handle_t *h)
@@ -519,4 +569,5 @@ void node_telling_free(struct node *n)
     }
 }
 
-const struct part alerts_part = {.open = part_open, .report = report, .close = part_close};
+const struct part alerts_part = {
+    .open = part_open, .report = report, .metrics = put_metrics, .close = part_close};

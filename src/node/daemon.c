@@ -149,6 +149,16 @@ void node_report(void *data, struct heartbeat *hb, struct buf *links, struct buf
     }
 }
 
+void node_report_soon(struct node *n)
+{
+    if (n->agent != NULL) {
+        agent_report_soon(n->agent);
+    }
+    if (n->authority != NULL) {
+        authority_report_soon(n->authority);
+    }
+}
+
 static int open_agent(struct node *n, struct errmsg *em)
 {
     return agent_open(&(struct agent_config){.loop = &n->loop,

@@ -82,6 +82,8 @@ struct node {
     struct idps *idps;         /* idps.c */
     struct peerings *peerings; /* peering.c */
     struct ingress *ingress;   /* ingress.c */
+    struct resource_checks *resource_checks; /* health/resource_checks.c */
+    struct services *services;               /* health/services.c */
     bool overlay_on, synthetic_on; /* by options, whatever the configuration of the cluster says */
     struct route_id routes[ROUTE_IDS_MAX];
     unsigned pings; /* under way */
@@ -104,12 +106,17 @@ struct node {
 void node_configure(struct node *n);
 /* What the parts have for a heartbeat. data: the node. */
 void node_report(void *data, struct heartbeat *hb, struct buf *links, struct buf *routes);
+/* Sends the next heartbeat early. */
+void node_report_soon(struct node *n);
 /* Begins to stop the node; once. */
 void node_stop(struct node *n);
 
 /* --- workspaces.c --- */
 /* access_config.desk. data: the node. */
 int workspaces_open(void *data, const char *kind, struct errmsg *em);
+/* The state of the worker for "vnc" or "rdp". Also repeats a check that failed. */
+enum service_state workspaces_service_state(struct node *n, const char *kind,
+                                            const char **ret_detail);
 /* authority_config.recording. data: the node. */
 int recordings_read(void *data, struct blob ask, struct buf *answer);
 /* authority_config.workspace_check. data: the node. */

@@ -34,6 +34,8 @@ struct node;
     P(updates)   /* it becomes another release */                                           \
     P(workload_releases) /* the archives of the releases that workloads run */               \
     P(workloads) /* programs that the cluster wants to run here */                           \
+    P(resource_checks) /* health checks of the resources that this node serves */            \
+    P(services)  /* the state of the built-in roles, for heartbeats */                       \
     P(calls)     /* the API, on the local socket and over HTTPS */                           \
     P(ingress)   /* people with a browser, where this node has the role for it */            \
     P(supervise) /* the service manager: last, for it hears that the node is ready */

@@ -4,11 +4,13 @@
 #include "agent/access/desk_pin.h"
 #include "agent/desktop/adapter.h"
 #include "agent/desktop/check.h"
+#include "agent/desktop/launch.h"
 #include "base/clock.h"
 #include "base/log.h"
 
 #define WAIT_MAX_MS 10000
 #define LOOK_MS 100
+#define RECHECK_MS 300000 /* of a worker that failed its check */
 #define CONTROL_SCHEMA "rap.remote_workspace_adapter_session_control.v1"
 #define DELIVERY_SCHEMA "rap.remote_workspace_frame_batch_delivery.v1"
 #define SERVICE_CLASS "remote_workspace"
@@ -342,6 +344,7 @@ static void on_checked(void *data, const struct check_result *r)
         return;
     }
     k->checked = true;
+    k->checked_ms = clock_mono_ms();
     (void)snprintf(k->detail, sizeof k->detail, "%s", r->detail);
     if (k->detail[0] != '\0') {
         log_warn(LOG_AGENT, "browser desktops are unavailable", "kind=%s why=\"%s\"", k->kind,
@@ -391,6 +394,33 @@ int workspaces_open(void *data, const char *kind, struct errmsg *em)
                    : 0;
     }
     return errmsg_set(em, -ERR_UNSUPPORTED, "%s is not a desktop protocol", kind);
+}
+
+enum service_state workspaces_service_state(struct node *n, const char *kind,
+                                            const char **ret_detail)
+{
+    char program[4096];
+    struct workspace_kind *k = &n->workspaces.kinds[strcmp(n->workspaces.kinds[0].kind, kind) != 0];
+    *ret_detail = "";
+    if (!k->enabled) {
+        *ret_detail = "browser desktops are not enabled; run `rap workspace open`";
+        return SERVICE_STOPPED;
+    }
+    if (!k->checked) {
+        return SERVICE_STARTING;
+    }
+    if (k->detail[0] != '\0') {
+        if (k->checking == NULL && !n->stopping && clock_mono_ms() - k->checked_ms >= RECHECK_MS) {
+            k->checking = check_worker(&n->loop, k->kind, on_checked, k);
+        }
+        *ret_detail = k->detail;
+        return SERVICE_DEGRADED;
+    }
+    if (!launch_program(kind, program)) {
+        *ret_detail = "the desktop worker is not installed; install the package rap-workspace";
+        return SERVICE_DEGRADED;
+    }
+    return SERVICE_RUNNING;
 }
 
 struct workspace_question {

@@ -13,6 +13,7 @@ struct workspace_kind {
     struct node *node;
     char kind[WORKSPACE_KIND_MAX + 1];
     bool enabled, checked;
+    uint64_t checked_ms;    /* monotonic */
     struct check *checking; /* under way */
     char detail[160];       /* why its worker is not used; "": it is */
 };

@@ -97,6 +97,9 @@
     X(MEMBERSHIP_SET, 50, membership_set, 1, LEVEL_MEMBERS, CMD_BY_PEOPLE) \
     X(CLUSTER_UPDATE, 51, cluster_update, 0, LEVEL_MEMBERS, CMD_BY_PEOPLE) \
     X(NODE_UPDATE, 52, node_update, 0, LEVEL_MEMBERS, CMD_BY_PEOPLE)     \
+    X(ROLE_DISABLE, 150, role_disable, 1, LEVEL_30, CMD_BY_PEOPLE) \
+    X(ROLE_ENABLE, 151, role_enable, 1, LEVEL_30, CMD_BY_PEOPLE) \
+    X(RESOURCE_CHECK, 152, resource_check, 0, LEVEL_30, CMD_BY_PEOPLE) \
     X(ROLE_REQUIRE, 53, role_require, 0, LEVEL_MEMBERS, CMD_BY_PEOPLE)   \
     X(GROUP_CREATE, 54, group_create, 0, LEVEL_MEMBERS, CMD_BY_PEOPLE)   \
     X(GROUP_MOVE, 55, group_move, 0, LEVEL_MEMBERS, CMD_BY_PEOPLE)       \

@@ -25,6 +25,7 @@
 
 #include "wire/limits.h"
 #include "wire/msg.h"
+#include "wire/messages/health_msg.h"
 #include "wire/messages/person_msg.h"
 #include "wire/messages/recovery_msg.h"
 #include "wire/messages/release_msg.h"
@@ -95,7 +96,10 @@ MSG_DECLARE(clock_answer, CLOCK_ANSWER_FIELDS)
     X(T, 19, STR, ingress, INGRESS_MAX_BYTES, 0) /* with that role: "open", or what is missing */ \
     X(T, 20, BIN, release, RELEASE_REPORT_MAX, 0) /* release_report */ \
     X(T, 21, STR, door, INGRESS_MAX_BYTES, 0) /* one that is closed, and why */ \
-    X(T, 22, I64, page_ends_ms, 0, 0)    /* of the certificate in api-cert */
+    X(T, 22, I64, page_ends_ms, 0, 0)    /* of the certificate in api-cert */ \
+    X(T, 50, LIST, services, SERVICE_SAMPLES_MAX, 0) /* of bin: service_sample (wire/messages/health_msg.h) */ \
+    X(T, 51, LIST, checks, RESOURCES_MAX, 0) /* of bin: check_sample */ \
+    X(T, 52, STR, failing_channels, 32, 0) /* of alert notifications, such as "mail, webhook" */
 MSG_DECLARE(heartbeat, HEARTBEAT_FIELDS)
 enum disk_room { DISK_ROOM_UNKNOWN, DISK_ROOM_GOOD, DISK_ROOM_LOW, DISK_ROOM_NONE };
 
@@ -196,6 +200,7 @@ MSG_DECLARE(op_request, OP_REQUEST_FIELDS)
     X(T, 17, STR, membership_status, 16, 0)                                         \
     X(T, 18, LIST, retired_issuers, 1024, 0)   /* of bin 32: CAs of removed authorities */ \
     X(T, 30, BIN, recovery, SIGNED_RECOVERY_MAX, 0) /* signed_recovery: after the first epoch */ \
+    X(T, 37, LIST, checks, RESOURCES_MAX, 0)   /* of bin: config_check (wire/messages/health_msg.h) */ \
     X(T, 40, BIN, mesh, 256, 0)                /* config_own_mesh */ \
     X(T, 41, LIST, intents, INTENTS_MAX, 0)    /* of bin: config_intent, for nodes like this one */   \
     X(T, 42, LIST, pools, POOLS_MAX, 0)        /* of bin: config_pool, that it may use */   \

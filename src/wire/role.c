@@ -10,8 +10,10 @@ const struct role_kind role_kinds[] = {
      NULL},
     {"relay-node", "can_route_mesh", "forwards for nodes that cannot reach each other",
      ROLE_SCOPE_RELAY, NULL},
-    {"rdp-worker", "can_run_rdp_worker", FOR_WORKLOADS, ROLE_SCOPE_EGRESS, "container"},
-    {"vnc-worker", "can_run_vnc_worker", FOR_WORKLOADS, ROLE_SCOPE_EGRESS, "container"},
+    {"rdp-worker", "can_run_rdp_worker", "serves RDP desktops to browsers", ROLE_SCOPE_EGRESS,
+     NULL},
+    {"vnc-worker", "can_run_vnc_worker", "serves VNC desktops to browsers", ROLE_SCOPE_EGRESS,
+     NULL},
     {"vpn-exit", "can_run_vpn_exit", "acts as an exit node to the internet", ROLE_SCOPE_EGRESS,
      NULL},
     {"vpn-connector", "can_run_vpn_connector", "acts as a subnet router for a private network",
@@ -34,6 +36,7 @@ const struct role_kind role_kinds[] = {
      ROLE_SCOPE_AUTHORITY, NULL},
     {0},
 };
+_Static_assert(ARRAY_SIZE(role_kinds) == ROLE_KINDS_COUNT + 1, "ROLE_KINDS_COUNT is out of date");
 
 const char *const capability_names[] = {
     "can_accept_client_ingress",
@@ -95,4 +98,11 @@ const char *role_capability(struct blob role)
 {
     const struct role_kind *k = find(role);
     return k == NULL ? "" : k->capability;
+}
+
+const char *role_desktop_kind(struct blob role)
+{
+    return blob_equal(role, blob_str("vnc-worker"))   ? "vnc"
+           : blob_equal(role, blob_str("rdp-worker")) ? "rdp"
+                                                      : NULL;
 }

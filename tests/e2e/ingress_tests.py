@@ -94,7 +94,7 @@ def test_people_come_in_at_a_node_and_an_authority_dies(env):
     laptop = Laptop(env, name="ops").log_in(c.a1, f"127.0.0.1:{site.port}", "ops", "--role", "cluster_admin")
     laptop.ok("node", "list")
     kinds = items(c.a1.cli("role", "kinds"))
-    expect("rdp-worker" in [k["role"] for k in kinds], "an unassigned role for workloads is listed too", kinds)
+    expect("video-relay" in [k["role"] for k in kinds], "an unassigned role for workloads is listed too", kinds)
     offered = [k for k in kinds if k["role"] == "web-ingress"]
     expect(offered[0]["runs"] == "built in" and "console" in offered[0]["purpose"], "the role needs no workload", offered)
     for authority in c.authorities():

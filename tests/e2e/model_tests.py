@@ -352,12 +352,12 @@ def test_what_is_known_of_a_host_is_what_it_is(env):
         return [x if isinstance(x, str) else x["capability"] for x in c.a1.ok("node", "show", "a1")["capabilities"]]
     programs = os.path.join(env.folder, "bin")
     os.mkdir(programs)
-    shutil.copy("/bin/true", os.path.join(programs, "xfreerdp"))
+    shutil.copy("/bin/true", os.path.join(programs, "ffmpeg"))
     for path, there in ((programs, True), (env.folder, False)):  # whatever this machine has
         c.a1.stop()
         c.a1.environment["PATH"] = path
         c.a1.start()
-        wait_until(lambda there=there: ("can_run_rdp_worker" in can()) == there, "what it can do to be recorded")
+        wait_until(lambda there=there: ("can_run_video_relay" in can()) == there, "what it can do to be recorded")
 
 
 def test_groups_are_folders_and_nothing_else(env):
@@ -428,6 +428,7 @@ def test_cluster_shows_gaps_and_takes_a_name(env):
         return next((r for r in c.a1.ok("cluster", "show")["role_coverage"] if r["role"] == role),
                     None)
     expect(coverage("relay-node") is None, "nobody asked for a relay yet")
+    c.a1.ok("mesh", "set", "--overlay", "on", "--yes")
     c.a1.ok("cluster", "require", "relay-node")
     expect(coverage("relay-node")["gap"] and c.a1.ok("cluster", "show")["health"] == "degraded",
            "required, and nobody has it")

@@ -176,12 +176,12 @@ def test_a_program_that_was_installed_while_the_only_authority_was_off_is_known(
     c.a1.environment = {"PATH": programs}
 
     def can():
-        return "can_run_rdp_worker" in str(show(c, "a1"))
+        return "can_run_video_relay" in str(show(c, "a1"))
     for installed in (False, True, False):
         c.a1.stop()
         if installed:
-            os.symlink("/bin/true", f"{programs}/xfreerdp")
-        elif os.path.lexists(f"{programs}/xfreerdp"):
-            os.unlink(f"{programs}/xfreerdp")
+            os.symlink("/bin/true", f"{programs}/ffmpeg")
+        elif os.path.lexists(f"{programs}/ffmpeg"):
+            os.unlink(f"{programs}/ffmpeg")
         c.a1.start()
         wait_until(lambda: can() is installed, f"the state to say {installed}")  # pylint: disable=cell-var-from-loop

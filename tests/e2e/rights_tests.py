@@ -49,7 +49,7 @@ MORE = {"cluster.update": {"region": "here"}, "group.move": {"name": "there"}, "
 MISTYPED = {"organizations": "riva", "users": "user-riva", "resources": "db-riva", "egress-pools": "pool-riva",
             "route-intents": "way-riva"}
 # What these look for there is not: whoever may ask is told so.
-FINDS_NOTHING = {"role.unassign", "user.role_remove", "authority.transfer", "partition.merge", "mirror.disable", "login.provider", "rollout.start", "rollout.back", "workspace.probe",
+FINDS_NOTHING = {"role.unassign", "role.disable", "role.enable", "user.role_remove", "authority.transfer", "partition.merge", "mirror.disable", "login.provider", "rollout.start", "rollout.back", "workspace.probe",
                  "login.token", "user.readmit", "user.unlink", "session.watch", "session.recording"}
 
 

@@ -10,8 +10,11 @@ import subprocess
 import xml.etree.ElementTree
 
 import prom
+from access_tests import offer
 from lib import Cluster, DENIED, Failure, OK, USAGE, expect, wait_until
 from pg import postgres
+from services import Echo
+from workload_tests import apply
 
 DOCS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "docs")
 
@@ -158,6 +161,12 @@ TROUBLE = {
     "RapRefusals": {"^rap_refusals_total{": "0+120x60"},
     "RapHandshakesFail": {"^rap_fabric_handshakes_failed_total{": "0+600x60"},
     "RapRelayDrops": {"^rap_relay_dropped_total{": "0+120x60"},
+    "RapRoleGap": {"^rap_role_gap{": "1x60"},
+    "RapWorkloadShort": {'^rap_workload_instances{.*state="degraded"': "1x60"},
+    "RapResourceCheckFailing": {"^rap_resource_check_failing{": "1x60"},
+    "RapConfigCopiesMissing": {"^rap_config_copies_missing{": "1x60"},
+    "RapAlertDeliveryFailing": {"^rap_alert_channel_failing{": "1x60"},
+    "RapApprovalWaiting": {"^rap_approvals_pending{": "1x60"},
     "RapMemory": {"^process_resident_memory_bytes{": "3000000000x60"},
     "RapFilesRunOut": {"^process_open_fds{": "1000x60", "^process_max_fds{": "1024x60"},
     "RapLoopBlocked": {"^rap_loop_turn_longest_seconds{": "1x60"},
@@ -172,6 +181,10 @@ def test_dashboard_and_rules_say_something_of_a_real_cluster(env):
     pg = postgres(env)
     pg.prepare(c.a1)
     c.a1.ok("mirror", "enable", "--dsn", pg.dsn())
+    apply(env, c.a1, "name: shop\nnodes: [n1]\nrun: sleep 1000\n")
+    offer(c.a1, "db", c.n1, Echo(env).target)
+    c.a1.ok("resource", "check", "db")
+    wait_until(lambda: c.a1.ok("resource", "show", "db")["health"] == "healthy", "a result of the health check")
 
     def complete():
         scrapes = {n.name: scrape(n)[0] for n in (c.a1, c.a2, c.n1)}

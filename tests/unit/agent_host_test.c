@@ -43,6 +43,8 @@ static void test_bare_host_reports_nothing_full_host_reports_all_known(void **st
                              .tun = true,
                              .net_admin = true,
                              .containers = true,
+                             .rdp_worker = true,
+                             .vnc_worker = true,
                              .free_bytes = HOST_CACHE_MIN_BYTES};
     for (size_t i = 0; capability_names[i] != NULL; i++) {
         assert_false(reports(&none, capability_names[i]));
@@ -94,10 +96,10 @@ static void test_each_capability_needs_just_its_own_evidence(void **state)
         {{.low_ports = true}, "can_accept_client_ingress", "can_accept_node_ingress"},
         {{.default_route = true}, "can_egress_internet", "can_egress_private_network"},
         {{.private_route = true}, "can_egress_private_network", "can_egress_internet"},
-        {{.rdp_client = true}, "can_run_rdp_worker", "can_run_vnc_worker"},
-        {{.vnc_client = true}, "can_run_vnc_worker", "can_run_rdp_worker"},
+        {{.rdp_worker = true}, "can_run_rdp_worker", "can_run_vnc_worker"},
+        {{.vnc_worker = true}, "can_run_vnc_worker", "can_run_rdp_worker"},
         {{.video_tools = true}, "can_run_video_relay", "can_run_rdp_worker"},
-        {{.containers = true}, "can_run_rdp_worker", "can_run_vpn_exit"},
+        {{.containers = true}, "can_run_video_relay", "can_run_rdp_worker"},
         {{.tun = true, .net_admin = true}, "can_run_vpn_exit", "can_run_file_cache"},
         {{.free_bytes = HOST_CACHE_MIN_BYTES}, "can_run_update_cache", "can_run_vpn_connector"},
     };

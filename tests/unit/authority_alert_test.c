@@ -2,6 +2,8 @@
 #include "authority/authority_impl.h"
 #include "authority/node_api/serve.h"
 #include "authority/maintenance/alerts.h"
+#include "authority/node_api/observation.h"
+#include "authority/nouns/operations/cluster_health.h"
 #include "lib/fsm_fixture.h"
 
 #include <setjmp.h>
@@ -128,12 +130,306 @@ static void test_many_with_the_same_trouble_are_one_alert_under_any_leader(void 
     fsm_world_fini(&w);
 }
 
+/* --- observed health --- */
+
+/* A leader with the nodes n0 and n1, which have not reported yet. */
+struct leader {
+    struct fsm_world w;
+    struct serving serve;
+    struct authority a;
+    struct live_node nodes[2];
+    struct buf doc; /* of the cluster */
+};
+
+static int leader_setup(void **state)
+{
+    struct leader *l = *state = xcalloc(1, sizeof *l);
+    fsm_world_init(&l->w);
+    fsm_world_raise(&l->w);
+    l->a.fsm = l->w.fsm;
+    l->a.serve = &l->serve;
+    l->serve.members_known = true;
+    buf_init(&l->doc, RPC_FRAME_MAX);
+    for (uint32_t i = 0; i < ARRAY_SIZE(l->nodes); i++) {
+        struct live_node *n = &l->nodes[i];
+        n->node_id = fsm_make_node(&l->w, 20 + i, i == 0 ? "n0" : "n1");
+        fsm_must(&l->w, fsm_do(&l->w, CMD_NODE_HEALTH,
+                               &(struct node_health){.node_id = n->node_id,
+                                                     .health = blob_str("healthy"),
+                                                     .address = blob_str(i == 0 ? "192.0.2.1:7400"
+                                                                                : "192.0.2.2:7400"),
+                                                     .capabilities = fsm_list(capability_names)}));
+        HASH_ADD(hh, l->serve.live, node_id, sizeof n->node_id, n);
+    }
+    return 0;
+}
+
+static int leader_teardown(void **state)
+{
+    struct leader *l = *state;
+    HASH_CLEAR(hh, l->serve.live);
+    for (size_t i = 0; i < ARRAY_SIZE(l->nodes); i++) {
+        service_report_fini(&l->nodes[i].services);
+        buf_fini(&l->nodes[i].work.raw);
+    }
+    buf_fini(&l->doc);
+    fsm_world_fini(&l->w);
+    free(l);
+    return 0;
+}
+
+/* The node sends a heartbeat with one sample, or without any if desc is NULL. */
+static void report(struct live_node *n, const struct msg_desc *desc, const void *sample)
+{
+    struct heartbeat hb = {.epoch = 1};
+    struct buf raw;
+    struct mp_list *list = desc == &workload_sample_desc ? &hb.workloads
+                           : desc == &check_sample_desc  ? &hb.checks
+                                                         : &hb.services;
+    buf_init(&raw, 4096);
+    if (desc != NULL) {
+        msg_list_add(desc, sample, &raw, &list->count);
+        list->raw = buf_blob(&raw);
+    }
+    n->heard = true;
+    n->observed_ms = n->heard_ms = FSM_T0;
+    service_report_store(&n->services, &hb);
+    work_report_take(&n->work, &hb);
+    buf_fini(&raw);
+}
+
+/* Returns the cluster's health, and leaves the answer of `cluster show` in l->doc. */
+static const char *cluster_health(struct leader *l)
+{
+    static char health[16];
+    struct buf observed;
+    struct mp_writer w;
+    struct mp_doc d;
+    struct observation *o = observation_acquire(&l->a);
+    buf_init(&observed, RPC_FRAME_MAX);
+    mp_writer_init(&w, &observed);
+    observation_put_cluster(o, &w);
+    observation_release(&l->a, o);
+    buf_clear(&l->doc);
+    mp_writer_init(&w, &l->doc);
+    mp_doc_begin(&w, &d);
+    query_cluster_more(
+        l->w.fsm, &(struct query_live){.quorum = true, .observed = buf_blob(&observed)}, &w, &d);
+    mp_doc_end(&w, &d);
+    buf_fini(&observed);
+    mp_find_str(buf_blob(&l->doc), "health", health, sizeof health);
+    return health;
+}
+
+static void assign(struct leader *l, uint32_t id, size_t node, const char *role)
+{
+    fsm_must(&l->w, fsm_do(&l->w, CMD_ROLE_ASSIGN,
+                           &(struct role_assign){.assignment_id = fsm_fake_id(5, id),
+                                                 .node_id = l->nodes[node].node_id,
+                                                 .role = blob_str(role)}));
+}
+
+static struct uuid apply_workload(struct leader *l, uint32_t id, const char *name,
+                                  struct mp_list places)
+{
+    fsm_must(&l->w,
+             fsm_do(&l->w, CMD_WORKLOAD_APPLY,
+                    &(struct workload_apply){.workload_id = fsm_fake_id(6, id),
+                                             .name = blob_str(name),
+                                             .manifest = blob_str("{\"run\": [\"/bin/true\"]}"),
+                                             .nodes = places}));
+    return fsm_fake_id(6, id);
+}
+
+static void report_role(struct leader *l, const struct role_kind *k, struct uuid workload,
+                        bool works)
+{
+    struct live_node *n = &l->nodes[0];
+    if (k->workload != NULL) {
+        report(n, &workload_sample_desc,
+               &(struct workload_sample){.workload_id = workload,
+                                         .state = works ? WORKLOAD_RUNNING : WORKLOAD_FAILED,
+                                         .detail = blob_str(works ? "" : "broken")});
+    } else if (strcmp(k->name, "web-ingress") == 0) {
+        report(n, NULL, NULL);
+        (void)snprintf(n->ingress, sizeof n->ingress, "%s", works ? "open" : "broken");
+    } else {
+        report(n, &service_sample_desc,
+               &(struct service_sample){.name = blob_str(k->name),
+                                        .state = works ? SERVICE_RUNNING : SERVICE_DEGRADED,
+                                        .detail = blob_str(works ? "" : "broken")});
+    }
+}
+
+static void check_role(struct leader *l, const struct role_kind *k, uint32_t number)
+{
+    char place[64];
+    struct finding one = {.hold_ms = 0};
+    struct service_status status;
+    struct errmsg em = ERRMSG_INIT;
+    const bool authority = strcmp(k->name, "authority") == 0;
+    if (authority) { /* only the root key assigns it, so the first authority's row moves */
+        assert_int_equal(db_exec(fsm_db(l->w.fsm),
+                                 "UPDATE node_role_assignments SET node_id = (SELECT id FROM nodes "
+                                 "WHERE name = 'n0') WHERE role = 'authority'",
+                                 &em),
+                         0);
+    } else {
+        assign(l, number, 0, k->name);
+    }
+    fsm_must(&l->w, fsm_do(&l->w, CMD_ROLE_REQUIRE,
+                           &(struct role_require){.role = blob_str(k->name), .required = true}));
+    (void)snprintf(place, sizeof place, "role:%s", k->name);
+    struct uuid workload = UUID_NIL;
+    if (k->workload != NULL) {
+        assert_int_equal(found(&l->a, "role_gap", &one), 1); /* no workload implements the role */
+        assert_non_null(one.severity);
+        workload = apply_workload(l, number, k->name, FSM_LIST(place));
+    }
+
+    l->nodes[0].heard = false; /* a new leader neither raises nor resolves the alert */
+    assert_string_equal(cluster_health(l), "healthy");
+    assert_int_equal(found(&l->a, "role_gap", &one), 1);
+    assert_null(one.severity);
+
+    report(&l->nodes[0], NULL, NULL); /* release 0.1.0 sends no sample */
+    assert_string_equal(cluster_health(l), "healthy");
+    assert_int_equal(found(&l->a, "role_gap", &one), 0);
+
+    report_role(l, k, workload, false);
+    service_live_role(&l->a, &l->nodes[0].node_id, k, &status);
+    assert_int_equal(status.state, SERVICE_DEGRADED);
+    assert_string_equal(cluster_health(l), "degraded");
+    assert_int_equal(mp_find_int(buf_blob(&l->doc), "role_gaps"), 1);
+    assert_int_equal(found(&l->a, "role_gap", &one), 1);
+    assert_string_equal(one.subject_id, k->name);
+    assert_non_null(strstr(one.detail, "node n0: broken"));
+
+    report_role(l, k, workload, true);
+    assert_string_equal(cluster_health(l), "healthy");
+    assert_int_equal(found(&l->a, "role_gap", &one), 0);
+    assert_false(alert_lasts(&l->a, "role_gap", k->name));
+    fsm_must(&l->w,
+             fsm_do(&l->w, CMD_ROLE_REQUIRE, &(struct role_require){.role = blob_str(k->name)}));
+}
+
+static void test_each_role_is_a_gap_while_its_service_is_broken(void **state)
+{
+    struct leader *l = *state;
+    fsm_must(&l->w, fsm_do(&l->w, CMD_CONFIG_COPIES, &(struct config_copies){.copies = 0}));
+    for (uint32_t i = 0; i < ROLE_KINDS_COUNT; i++) {
+        check_role(l, &role_kinds[i], i + 1);
+    }
+}
+
+static void test_a_workload_is_short_in_every_phase_of_a_crash_loop(void **state)
+{
+    static const struct {
+        struct workload_sample sample;
+        bool is_short;
+    } cases[] = {
+        {{.state = WORKLOAD_RUNNING}, false},
+        {{.state = WORKLOAD_FINISHED}, false},
+        {{.state = WORKLOAD_STARTING, .since_ms = FSM_T0 - 1000}, false},
+        {{.state = WORKLOAD_STARTING, .since_ms = FSM_T0 - 90000}, true},
+        {{.state = WORKLOAD_WAITING, .restarts = 7}, true},
+        {{.state = WORKLOAD_STARTING, .restarts = 7, .since_ms = FSM_T0}, true},
+        {{.state = WORKLOAD_RUNNING, .restarts = 7, .exited_ms = FSM_T0 - 8000}, true},
+        {{.state = WORKLOAD_RUNNING, .restarts = 7, .exited_ms = FSM_T0 - 90000}, false},
+        {{.state = WORKLOAD_DEGRADED}, true},
+    };
+    struct leader *l = *state;
+    struct finding one = {.hold_ms = 0};
+    char id[UUID_TEXT_MAX];
+    const struct uuid shop = apply_workload(l, 1, "shop", FSM_LIST("n0", "n1"));
+    uuid_format(&shop, id);
+    assert_true(alert_lasts(&l->a, "workload_short", id)); /* under a new leader */
+    report(&l->nodes[1], &workload_sample_desc,
+           &(struct workload_sample){.workload_id = shop, .state = WORKLOAD_RUNNING});
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        struct workload_sample sample = cases[i].sample;
+        sample.workload_id = shop;
+        report(&l->nodes[0], &workload_sample_desc, &sample);
+        assert_int_equal(found(&l->a, "workload_short", &one), cases[i].is_short);
+        assert_int_equal(alert_lasts(&l->a, "workload_short", id), cases[i].is_short);
+        assert_string_equal(cluster_health(l), cases[i].is_short ? "degraded" : "healthy");
+    }
+    assert_string_equal(one.severity, "warn");
+    assert_int_equal(one.hold_ms, 60000);
+    (void)snprintf(l->nodes[1].committed, sizeof l->nodes[1].committed, "stale");
+    assert_int_equal(found(&l->a, "workload_short", &one), 1);
+    assert_string_equal(one.severity, "bad");
+}
+
+static void test_too_few_copies_and_failed_notifications_are_alerts(void **state)
+{
+    struct leader *l = *state;
+    struct finding one = {.hold_ms = 0};
+    struct service_sample storage = {.name = blob_str("config-storage"), .state = SERVICE_RUNNING};
+    assert_int_equal(found(&l->a, "config_copies", &one), 0); /* the cluster uses no copies */
+    assign(l, 1, 0, "config-storage");
+    report(&l->nodes[0], &service_sample_desc, &storage);
+    assert_int_equal(found(&l->a, "config_copies", &one), 1);
+    assert_non_null(strstr(one.detail, "Node n1 has 1 of 2 copies"));
+    assert_string_equal(cluster_health(l), "degraded");
+    fsm_must(&l->w, fsm_do(&l->w, CMD_CONFIG_COPIES, &(struct config_copies){.copies = 1}));
+    assert_int_equal(found(&l->a, "config_copies", &one), 0);
+    storage.state = SERVICE_DEGRADED;
+    report(&l->nodes[0], &service_sample_desc, &storage);
+    assert_int_equal(found(&l->a, "config_copies", &one), 1);
+    assert_non_null(strstr(one.detail, "0 of 1"));
+
+    assert_int_equal(found(&l->a, "alert_delivery", &one), 0);
+    service_report_store(&l->nodes[0].services,
+                         &(struct heartbeat){.failing_channels = blob_str("webhook")});
+    assert_int_equal(found(&l->a, "alert_delivery", &one), 1);
+    assert_non_null(strstr(one.detail, "webhook"));
+}
+
+static void test_many_failing_checks_are_one_alert(void **state)
+{
+    struct leader *l = *state;
+    struct finding one = {.hold_ms = 0};
+    struct heartbeat hb = {.epoch = 1};
+    struct buf raw;
+    buf_init(&raw, 8192);
+    l->nodes[0].heard = true;
+    for (uint32_t i = 1; i <= FINDINGS_NAMED_MAX + 1; i++) {
+        char name[16];
+        const struct uuid id = fsm_fake_id(8, 100 - i);
+        (void)snprintf(name, sizeof name, "db%u", i);
+        fsm_must(&l->w, fsm_do(&l->w, CMD_RESOURCE_CREATE,
+                               &(struct resource_create){.resource_id = id,
+                                                         .name = blob_str(name),
+                                                         .protocol = blob_str("postgres"),
+                                                         .node_id = l->nodes[0].node_id}));
+        msg_list_add(&check_sample_desc, &(struct check_sample){.resource_id = id, .failing = true},
+                     &raw, &hb.checks.count);
+        hb.checks.raw = buf_blob(&raw);
+        service_report_store(&l->nodes[0].services, &hb);
+        service_report_store(&l->nodes[1].services, &hb);
+        assert_int_equal(found(&l->a, "resource_check", &one),
+                         i - 1); /* a sample without a check counts for nothing */
+        fsm_must(&l->w,
+                 fsm_do(&l->w, CMD_RESOURCE_CHECK, &(struct resource_check){.resource_id = id}));
+        assert_int_equal(found(&l->a, "resource_check", &one), i <= FINDINGS_NAMED_MAX ? i : 1);
+    }
+    assert_string_equal(one.title, "21 resources fail their health check");
+    buf_fini(&raw);
+}
+
+#define LEADER_TEST(name) cmocka_unit_test_setup_teardown(name, leader_setup, leader_teardown)
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_disk_is_full_until_its_node_says_otherwise),
         cmocka_unit_test(test_a_node_is_silent_among_any_number_of_others),
         cmocka_unit_test(test_many_with_the_same_trouble_are_one_alert_under_any_leader),
+        LEADER_TEST(test_each_role_is_a_gap_while_its_service_is_broken),
+        LEADER_TEST(test_a_workload_is_short_in_every_phase_of_a_crash_loop),
+        LEADER_TEST(test_too_few_copies_and_failed_notifications_are_alerts),
+        LEADER_TEST(test_many_failing_checks_are_one_alert),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -244,6 +244,9 @@ static const struct row {
      "peer_id"},
     {"peer.accept", "", "{\"terms\":\"01\",\"signature\":\"" HEX128 "\",\"claim\":\"03\"}", "", ""},
     {"peer.remove", "hq", "", "", ""},
+    {"role.disable", "", "{\"node\":\"web1\",\"role\":\"relay-node\"}", "", ""},
+    {"role.enable", "", "{\"node\":\"web1\",\"role\":\"relay-node\"}", "", ""},
+    {"resource.check", "db1", "{\"every\":\"10s\"}", "", ""},
 };
 
 union body {

@@ -218,11 +218,165 @@ static void test_who_carries_is_known_by_one_list(void **state)
     }
 }
 
+/* --- what makes a role take effect --- */
+
+/* The number of rows in one list of the node's configuration. */
+#define CONFIGURED(w, id, list) configured(w, id, offsetof(struct config_body, list))
+static uint32_t configured(struct fsm_world *w, struct uuid id, size_t offset)
+{
+    struct cut c;
+    cut_init(&c);
+    assert_int_equal(cut_node(fsm_db(w->fsm), fsm_level(w->fsm), &id, &c), 0);
+    const uint32_t count = ((const struct mp_list *)((const char *)&c.body + offset))->count;
+    cut_fini(&c);
+    return count;
+}
+
+static void verify(struct fsm_world *w, struct uuid id, bool verified)
+{
+    fsm_must(w, fsm_do(w, CMD_CAPABILITY_VERIFY,
+                       &(struct capability_verify){.node_id = id,
+                                                   .capability = blob_str("can_route_mesh"),
+                                                   .verified = verified}));
+}
+
+static int set_capabilities(struct fsm_world *w, const char *mode)
+{
+    return fsm_do(w, CMD_CLUSTER_UPDATE, &(struct cluster_update){.capabilities = blob_str(mode)});
+}
+
+static void test_a_role_needs_to_be_enabled_and_where_enforced_verified(void **state)
+{
+    struct fsm_world *w = *state;
+    const struct uuid n = node(w, 20, "own", OWN);
+    const struct role_disable off = {.node_id = n, .role = blob_str("relay-node")};
+    const struct role_enable on = {.node_id = n, .role = blob_str("relay-node")};
+    assert_int_equal(fsm_do(w, CMD_ROLE_DISABLE, &off), -ERR_NOT_FOUND);
+    assign(w, 1, n, "relay-node", "");
+    assert_int_equal(CONFIGURED(w, n, roles), 1);
+    assert_int_equal(set_capabilities(w, "strict"), -ERR_INVALID);
+    fsm_must(w, set_capabilities(w, "verified"));
+    assign(w, 2, n, "core-mesh", "");
+    assert_int_equal(CONFIGURED(w, n, roles), 0);
+    fsm_must(w, fsm_do(w, CMD_ROLE_DISABLE, &off));
+    assert_int_equal(fsm_do(w, CMD_ROLE_DISABLE, &off), -ERR_DECIDED);
+    verify(w, n, true);
+    assert_int_equal(CONFIGURED(w, n, roles), 1); /* verification does not undo `role disable` */
+    verify(w, n, false);
+    fsm_must(w, fsm_do(w, CMD_ROLE_ENABLE, &on));
+    assert_int_equal(CONFIGURED(w, n, roles), 0); /* and `role enable` does not skip verification */
+    fsm_must(w, set_capabilities(w, "reported"));
+    assert_int_equal(CONFIGURED(w, n, roles), 2);
+    fsm_must(w, set_capabilities(w, "verified"));
+    fsm_must(w, fsm_do(w, CMD_CAPABILITY_POLICY,
+                       &(struct capability_policy){.capability = blob_str("can_route_mesh"),
+                                                   .automatic = true}));
+    assert_int_equal(CONFIGURED(w, n, roles), 2);
+    fsm_must(w, fsm_do(w, CMD_NODE_HEALTH,
+                       &(struct node_health){.node_id = n,
+                                             .health = blob_str("healthy"),
+                                             .capabilities = FSM_LIST("can_run_file_cache")}));
+    assert_int_equal(CONFIGURED(w, n, roles), 2); /* a node cannot shed a role by its own report */
+}
+
+static void open_desktops(struct fsm_world *w, struct uuid id, uint32_t first_id)
+{
+    static const char *const gates[] = {
+#define GATE_NAME(name) #name,
+        WORKSPACE_GATES(GATE_NAME)
+#undef GATE_NAME
+    };
+    for (uint32_t i = 0; i < ARRAY_SIZE(gates); i++) {
+        fsm_must(w, fsm_do(w, CMD_WORKSPACE_GATE,
+                           &(struct workspace_gate){.gate_id = fsm_fake_id(9, first_id + i),
+                                                    .node_id = id,
+                                                    .kind = blob_str("vnc"),
+                                                    .gate = blob_str(gates[i]),
+                                                    .evidence = blob_str("checked"),
+                                                    .enables = i + 1 == ARRAY_SIZE(gates)}));
+    }
+}
+
+static void test_desktops_are_open_only_while_the_node_has_the_role(void **state)
+{
+    struct fsm_world *w = *state;
+    const struct blob role = blob_str("vnc-worker");
+    fsm_world_raise_to(w, LEVEL_29);
+    const struct uuid n = node(w, 20, "own", OWN);
+    open_desktops(w, n, 10);
+    assert_int_equal(CONFIGURED(w, n, roles), 0);
+    fsm_world_raise(w);
+    assert_int_equal(CONFIGURED(w, n, roles), 1);
+    assert_int_equal(CONFIGURED(w, n, workspaces), 1);
+    fsm_must(w, fsm_do(w, CMD_ROLE_DISABLE, &(struct role_disable){.node_id = n, .role = role}));
+    assert_int_equal(CONFIGURED(w, n, workspaces), 0);
+    fsm_must(w, fsm_do(w, CMD_ROLE_ENABLE, &(struct role_enable){.node_id = n, .role = role}));
+    assert_int_equal(CONFIGURED(w, n, workspaces), 1);
+    fsm_must(w, fsm_do(w, CMD_ROLE_UNASSIGN, &(struct role_unassign){.node_id = n, .role = role}));
+    assert_int_equal(CONFIGURED(w, n, workspaces), 0);
+    open_desktops(w, n, 20);
+    assert_int_equal(CONFIGURED(w, n, roles), 1);
+    assert_int_equal(CONFIGURED(w, n, workspaces), 1);
+}
+
+static void test_a_workload_does_not_select_a_role_of_one_organization(void **state)
+{
+    struct fsm_world *w = *state;
+    fsm_world_raise_to(w, LEVEL_29);
+    const struct uuid earlier = node(w, 20, "earlier", OWN);
+    assign(w, 1, earlier, "audit-sink", "acme");
+    fsm_world_raise(w);
+    const struct uuid later = node(w, 21, "later", "192.0.2.2:7400");
+    assign(w, 2, later, "audit-sink", "acme");
+    fsm_must(w, fsm_do(w, CMD_WORKLOAD_APPLY,
+                       &(struct workload_apply){.workload_id = fsm_fake_id(6, 1),
+                                                .name = blob_str("sink"),
+                                                .manifest = blob_str("{\"run\": [\"/bin/sink\"]}"),
+                                                .nodes = FSM_LIST("role:audit-sink")}));
+    assert_int_equal(CONFIGURED(w, later, workloads), 0);
+    assert_int_equal(CONFIGURED(w, earlier, workloads), 1); /* an upgrade stops no workload */
+    assign(w, 3, later, "audit-sink", "");
+    assert_int_equal(CONFIGURED(w, later, workloads), 1);
+}
+
+static void test_the_check_of_a_self_service_resource_has_the_ranges_of_its_pool(void **state)
+{
+    struct fsm_world *w = *state;
+    struct errmsg em = ERRMSG_INIT;
+    struct config_check check;
+    struct mp_reader r;
+    struct cut c;
+    const struct uuid n = node(w, 20, "acme", OWN);
+    furnish(w, 1, "acme", n);
+    fsm_must(w, fsm_do(w, CMD_POOL_MEMBER,
+                       &(struct pool_member){.pool_id = fsm_fake_id(7, 1), .node_id = n}));
+    fsm_must(w, fsm_do(w, CMD_RESOURCE_CHECK,
+                       &(struct resource_check){.resource_id = fsm_fake_id(8, 1)}));
+    assert_int_equal(
+        db_exec(
+            fsm_db(w->fsm),
+            "UPDATE egress_pools SET targets = '10.1.0.0/16'; UPDATE organization_resources"
+            " SET self_service = 1, node_id = NULL, egress_pool_id = (SELECT id FROM egress_pools)",
+            &em),
+        0);
+    cut_init(&c);
+    assert_int_equal(cut_node(fsm_db(w->fsm), fsm_level(w->fsm), &n, &c), 0);
+    mp_reader_init(&r, c.body.checks.raw);
+    assert_int_equal(msg_decode(&config_check_desc, MSG_STRICT, mp_get_bin(&r, SIZE_MAX), &check),
+                     0);
+    assert_true(check.restricted && blob_equal(check.allowed_targets, blob_str("10.1.0.0/16")));
+    cut_fini(&c);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_each_role_is_told_what_its_scope_says),
         cmocka_unit_test(test_who_carries_is_known_by_one_list),
+        FSM_TEST_RAISED(test_a_role_needs_to_be_enabled_and_where_enforced_verified),
+        FSM_TEST_RAISED(test_the_check_of_a_self_service_resource_has_the_ranges_of_its_pool),
+        FSM_TEST(test_desktops_are_open_only_while_the_node_has_the_role),
+        FSM_TEST(test_a_workload_does_not_select_a_role_of_one_organization),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -25,6 +25,7 @@ struct copies {
     struct db *db;
     struct fabric_stream *stream;
     int64_t turn; /* of the authority's telling: what an earlier one brought may be out of date */
+    int store_rc; /* of the last write */
     uv_timer_t timer;
 };
 
@@ -103,6 +104,7 @@ static void on_frame(struct fabric_stream *s, void *data, struct blob frame)
     struct config_copy m;
     int rc = msg_decode(&config_copy_desc, MSG_LENIENT, frame, &m);
     rc = rc != 0 ? rc : uuid_is_nil(&m.node_id) ? store_held(c, &m) : store(c, &m);
+    c->store_rc = rc;
     if (rc != 0) {
         if (log_allow(&limit, 1)) {
             log_warn(LOG_AGENT, "cannot cache the configurations of other nodes",
@@ -193,6 +195,11 @@ void copies_counts(struct copies *c, uint64_t *ret_count, uint64_t *ret_version)
         *ret_version = (uint64_t)db_col_int(st, "version");
     }
     db_done(st);
+}
+
+int copies_error(const struct copies *c)
+{
+    return c->store_rc;
 }
 
 /* --- open and close --- */

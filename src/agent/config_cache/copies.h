@@ -23,5 +23,7 @@ void copies_delete(const char *path);
 void copies_answer(struct copies *c, struct fabric_request *rq, struct blob body);
 /* How many there are, and up to which version an authority has told all of them. */
 void copies_counts(struct copies *c, uint64_t *ret_count, uint64_t *ret_version);
+/* The error of the last attempt to store a copy, or 0. */
+int copies_error(const struct copies *c);
 
 #endif

@@ -35,6 +35,9 @@ int vpns_join(struct vpns *v, const struct config_lease *l, struct duct_plug **r
               struct errmsg *em);
 /* As vswitch_class (agent/vpn/switch.h). */
 unsigned vpns_class(const struct vpns *v, const struct uuid *entry_node_id);
+/* The state of this node as an exit node, or as a subnet router. An active gateway and a ready standby both count as running. */
+enum service_state vpns_service_state(const struct vpns *v, bool exit_node,
+                                      const char **ret_detail);
 void vpns_counts(const struct vpns *v, uint32_t *ret_all, uint32_t *ret_running);
 /* Says that it stops, so that another node can begin at once. cb on a later turn. */
 void vpns_close(struct vpns *v, void (*cb)(void *data), void *data);

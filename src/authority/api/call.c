@@ -48,9 +48,7 @@ static void read_index_answered(struct fabric_call *call, int rc, struct blob bo
         call_wait_leader(pc);
         return;
     }
-    struct blob seen = mp_find(body, "seen");
-    buf_clear(&pc->seen);
-    buf_add(&pc->seen, seen.data, seen.len);
+    call_store_seen(pc, body);
     pc->state = CALL_WAIT_APPLIED;
     pc->read = (struct core_read){.data = pc};
     rc = core_wait_applied(pc->a->core, &pc->read, (uint64_t)mp_find_int(body, "index"),
@@ -627,6 +625,7 @@ void authority_call(struct authority *a, const struct authority_call *call)
         person_find(a, buf_blob(&pc->person), &pc->who);
     }
     buf_init(&pc->seen, RPC_FRAME_MAX);
+    buf_init(&pc->observed, RPC_FRAME_MAX);
     call_begin_prepared(&pc->prep);
     pc->request_id = !uuid_is_nil(&call->request_id) ? call->request_id
                      : pc->person.len > 0            ? person_request(buf_blob(&pc->person))

@@ -28,6 +28,7 @@ static void release(struct pending_call *pc)
     buf_wipe(&pc->args);
     buf_wipe(&pc->person);
     buf_fini(&pc->seen);
+    buf_fini(&pc->observed);
     call_forget_prepared(&pc->prep);
     free(pc);
 }

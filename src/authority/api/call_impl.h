@@ -78,6 +78,7 @@ struct pending_call {
     void (*decided)(struct pending_call *pc, struct blob doc);
     struct uuid node_id; /* authority.*: the node asked */
     struct buf seen;     /* a read of nodes: what call_put_seen wrote, on the leader */
+    struct buf observed; /* the leader's observation for this read (call_observe); empty: none */
     LIST_ENTRY(pending_call) link;
 };
 
@@ -115,7 +116,23 @@ bool call_audit_list(struct pending_call *pc);
 /* The leader alone hears when a node was last seen. A follower that reads nodes sends it the arguments when it
  * asks for the index to read at; the leader adds the time of each node that they name, by id, as "seen". For the cluster that is where people come in. */
 struct blob call_seen_args(const struct pending_call *pc);
-void call_put_seen(struct authority *a, struct blob args, struct mp_writer *w, struct mp_doc *d);
+void call_put_seen(
+    struct authority *a, struct blob args, struct mp_writer *w,
+    struct mp_doc
+        *d); /* On the follower: keeps what call_put_seen wrote into the leader's answer. */
+void call_store_seen(struct pending_call *pc, struct blob answer);
+
+/* observed.c. A follower receives the leader's observation together with the index to read at. */
+enum observed_topic { OBSERVED_NOTHING, OBSERVED_CLUSTER, OBSERVED_CHECKS };
+/* Writes the document of observation_put_cluster or observation_put_checks. */
+void observed_put(struct authority *a, enum observed_topic topic, struct mp_writer *w);
+/* Returns that document: this leader's own, or the one that the leader sent. It is empty in a stale read on a follower. */
+struct blob call_observe(struct pending_call *pc, enum observed_topic topic);
+/* Add the observed fields to a row of the lists role_kinds and resources. */
+void observed_put_role(struct pending_call *pc, struct blob row, struct mp_writer *w,
+                       struct mp_doc *d);
+void observed_put_resource(struct pending_call *pc, struct blob row, struct mp_writer *w,
+                           struct mp_doc *d);
 
 /* fault.c. On whoever is asked to clear faults: tells those in reach, whatever the majority says. */
 void fault_clear_in_reach(struct pending_call *pc);

@@ -135,6 +135,7 @@ static void put_cluster(const struct pending_call *pc, struct mp_writer *w, stru
                                                                .ahead_ms = wrong[i].ahead_ms};
         }
     }
+    live.observed = buf_blob(&pc->observed);
     query_cluster_more(a->fsm, &live, w, d);
 }
 
@@ -186,7 +187,16 @@ static void put_live(struct pending_call *pc, const char *kind, struct blob row,
         char role[ROLE_MAX_BYTES + 1];
         mp_find_str(row, "node_id", text, sizeof text);
         mp_find_str(row, "role", role, sizeof role);
-        mp_doc_str(w, &d, "state", query_role_state(state_db(a), text, role));
+        char reason[16];
+        mp_find_str(row, "disabled_reason", reason, sizeof reason);
+        mp_doc_str(w, &d, "state",
+                   strcmp(reason, "administrator") == 0 ? "disabled"
+                   : reason[0] != '\0'                  ? "awaiting_verification"
+                                       : query_role_state(state_db(a), text, role));
+    } else if (strcmp(kind, "role_kinds") == 0) {
+        observed_put_role(pc, row, w, &d);
+    } else if (strcmp(kind, "resources") == 0) {
+        observed_put_resource(pc, row, w, &d);
     }
     mp_doc_end(w, &d);
 }
@@ -216,8 +226,8 @@ static void put_live_page(struct pending_call *pc, const char *kind, struct blob
 
 static bool is_overlaid(const char *kind)
 {
-    static const char *const kinds[] = {"authorities", "nodes",  "cluster",
-                                        "roles",       "splits", "memberships"};
+    static const char *const kinds[] = {"authorities", "nodes",       "cluster",    "roles",
+                                        "splits",      "memberships", "role_kinds", "resources"};
     for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
         if (strcmp(kind, kinds[i]) == 0) {
             return true;
@@ -296,13 +306,38 @@ static int run_read(struct pending_call *pc, const char *kind, struct buf *out, 
 }
 
 static const uint8_t of_cluster[] = {0xc3}; /* "true": in place of arguments, which are a map */
+static const uint8_t of_checks[] = {0xc2};  /* "false" */
+
+static enum observed_topic topic_of(const char *method)
+{
+    const char *kind = call_query(method);
+    if (kind != NULL && (strcmp(kind, "cluster") == 0 || strcmp(kind, "role_kinds") == 0)) {
+        return OBSERVED_CLUSTER;
+    }
+    return kind != NULL && strcmp(kind, "resources") == 0 ? OBSERVED_CHECKS : OBSERVED_NOTHING;
+}
 
 struct blob call_seen_args(const struct pending_call *pc)
 {
-    if (strcmp(pc->method, "cluster.show") == 0) {
-        return blob_of(of_cluster, sizeof of_cluster);
+    switch (topic_of(pc->method)) {
+        case OBSERVED_CLUSTER:
+            return blob_of(of_cluster, sizeof of_cluster);
+        case OBSERVED_CHECKS:
+            return blob_of(of_checks, sizeof of_checks);
+        case OBSERVED_NOTHING:
+            break;
     }
     return is_of_nodes(pc->method) ? buf_blob(&pc->args) : blob_of(NULL, 0);
+}
+
+void call_store_seen(struct pending_call *pc, struct blob answer)
+{
+    const struct blob seen = mp_find(answer, "seen");
+    const struct blob observed = mp_find(answer, "observed");
+    buf_clear(&pc->seen);
+    buf_add(&pc->seen, seen.data, seen.len);
+    buf_clear(&pc->observed);
+    buf_add(&pc->observed, observed.data, observed.len);
 }
 
 static void put_seen(struct authority *a, struct blob row, struct mp_writer *w, struct mp_doc *d)
@@ -322,6 +357,13 @@ void call_put_seen(struct authority *a, struct blob args, struct mp_writer *w, s
     if (blob_equal(args, blob_of(of_cluster, sizeof of_cluster))) {
         mp_doc_key(w, d, "seen");
         put_ingress(a, w);
+        mp_doc_key(w, d, "observed");
+        observed_put(a, OBSERVED_CLUSTER, w);
+        return;
+    }
+    if (blob_equal(args, blob_of(of_checks, sizeof of_checks))) {
+        mp_doc_key(w, d, "observed");
+        observed_put(a, OBSERVED_CHECKS, w);
         return;
     }
     buf_init(&page, CALL_DOC_MAX);
@@ -390,6 +432,7 @@ void call_answer_read(struct pending_call *pc)
         return;
     }
     buf_init(&body, CALL_DOC_MAX);
+    (void)call_observe(pc, topic_of(pc->method)); /* before the tenant view hides the nodes */
     int rc = run_read_in_view(pc, kind, &body, &em);
     if (rc == -ERR_NOT_FOUND && pc->who.scoped) { /* whether or not others have it */
         const int noun = (int)strcspn(pc->method, ".");

@@ -29,6 +29,7 @@ const struct leak_list leak_lists[] = {
     {"leases", &config_lease_desc, "session",
      "the node accepts or forwards this session's connections"},
     {"lease_peers", &config_peer_desc, "node", "sessions run between the two nodes"},
+    {"checks", &config_check_desc, "health check", "the node checks this resource's target"},
     {"workloads", &config_workload_desc, "workload", "the node runs this workload"},
     {"vpns", &config_vpn_desc, "network",
      "the node is an active or standby router for this subnet"},

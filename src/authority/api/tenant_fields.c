@@ -27,6 +27,7 @@ static const struct {
               " subject_id subject_name high_risk details created_at "},
     {"resource", " id cluster_id name organization_id protocol target_ref local_allowed purpose"
                  " legacy_rdp_allowed self_service egress_pool_id egress_pool_name"
+                 " check_interval_ms health"
                  " created_at updated_at "},
     {"user", " id cluster_id login status roles devices team_names resources factor created_at"
              " updated_at "},

@@ -2,6 +2,7 @@
  * which desktops are open there, for the report. */
 #include "authority/api/call_impl.h"
 #include "authority/nouns/access/workspace.h"
+#include "authority/nouns/membership/role.h"
 #include "authority/node_api/reach.h"
 #include "authority/state/rows.h"
 
@@ -32,6 +33,13 @@ static void put_report(const struct asking *q, int rc, struct blob body, struct 
     const bool answers = rc == 0 && is_document(body);
     if (answers) {
         mp_find_str(mp_find(body, WORKSPACE_FAULTS), q->kind, fault, sizeof fault);
+    }
+    char role[ROLE_MAX_BYTES + 1];
+    (void)snprintf(role, sizeof role, "%s-worker", q->kind);
+    if (fsm_level(q->pc->a->fsm) >= LEVEL_30 &&
+        !node_has_role(state_db(q->pc->a), q->node_id, role)) {
+        (void)snprintf(fault, sizeof fault,
+                       "enablement: the role %s is not in effect; see `rap role list`", role);
     }
     mp_writer_init(&w, doc);
     mp_doc_begin(&w, &d);

@@ -4,9 +4,7 @@
 
 #include "authority/mirror/mirror.h"
 #include "authority/nouns/operations/alert.h"
-#include "authority/nouns/membership/capability.h"
 #include "authority/nouns/membership/cluster.h"
-#include "authority/nouns/operations/cluster_health.h"
 #include "authority/nouns/operations/fault.h"
 #include "authority/nouns/membership/node.h"
 #include "authority/nouns/membership/request.h"
@@ -198,6 +196,20 @@ static void say_page(const struct hearing *h, const struct live_node *n, struct 
         over ? "The certificate expired at" : "The certificate expires at", when);
 }
 
+static bool is_delivery_failing(const struct hearing *h, const struct live_node *n)
+{
+    (void)h;
+    return n->services.failing_channels[0] != '\0';
+}
+
+static void say_delivery(const struct hearing *h, const struct live_node *n, struct finding *one)
+{
+    (void)h;
+    say(one->title, "Alert notifications from %s are failing", one->subject_name);
+    say(one->detail, "These channels fail: %s. The authority keeps retrying, and logs the cause.",
+        n->services.failing_channels);
+}
+
 static const struct trouble {
     const char *kind;
     bool (*has)(const struct hearing *h, const struct live_node *n);
@@ -209,6 +221,8 @@ static const struct trouble {
     {"disk", is_disk_low, say_disk, "a nearly full disk", "du -xh /var/lib/rap", 0, false},
     {"clock", is_clock_wrong, say_clock, "an incorrect clock", "timedatectl", 30000, false},
     {"door", is_door_closed, say_door, "a listener that is down", "rap doctor", 3000, true},
+    {"alert_delivery", is_delivery_failing, say_delivery, "failing alert notifications",
+     "journalctl -u rap", 300000, false},
     {"page_certificate", is_page_ending, say_page, "an expiring HTTPS certificate", "rap doctor", 0,
      false}};
 
@@ -358,31 +372,6 @@ static void find_rollouts(struct authority *a, struct findings *f)
     db_done(st);
 }
 
-static void find_gaps(struct authority *a, struct findings *f)
-{
-    struct db_stmt *st = roles_required(state_db(a));
-    char roles[32][ROLE_MAX_BYTES + 1];
-    size_t count = 0;
-    while (count < ARRAY_SIZE(roles) && db_step(st) == 1) {
-        (void)snprintf(roles[count++], sizeof roles[0], "%s", db_col_text(st, "role"));
-    }
-    db_done(st);
-    for (size_t i = 0; i < count; i++) {
-        int64_t assigned, effective;
-        query_role_holders(state_db(a), roles[i], &assigned, &effective);
-        if (effective == 0) {
-            struct finding *one = add(f, "role_gap", roles[i], roles[i], "warn");
-            one->hold_ms = 5000;
-            say(one->title, "No healthy node has the role %s", roles[i]);
-            say(one->detail, assigned == 0
-                                 ? "The role is required, but is not assigned to any node."
-                                 : "All nodes that have the role are unhealthy or offline.");
-            say(one->next, assigned == 0 ? "rap role assign NODE %s" : "rap node list --role %s",
-                roles[i]);
-        }
-    }
-}
-
 static void find_mirror(struct authority *a, struct findings *f)
 {
     struct mirror_stats m;
@@ -415,7 +404,7 @@ void alert_find(struct authority *a, struct findings *ret)
     }
     find_certificates(a, ret);
     find_mirror(a, ret);
-    find_gaps(a, ret);
+    alert_find_observed(a, ret);
     alert_find_peers(a, ret);
     find_faults(a, ret);
     find_rollouts(a, ret);
@@ -467,5 +456,5 @@ bool alert_lasts(struct authority *a, const char *kind, const char *subject_id)
             return heartbeat_lasts(a, subject_id, &troubles[i]);
         }
     }
-    return false;
+    return alert_observed_lasts(a, kind, subject_id);
 }

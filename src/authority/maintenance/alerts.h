@@ -33,4 +33,8 @@ void alert_find_peering(const struct peering *p, int64_t now_ms, struct findings
  * yet. */
 bool alert_lasts(struct authority *a, const char *kind, const char *subject_id);
 
+/* alert_observed.c: the same two functions for roles, workloads, health checks, configuration copies and access requests. */
+void alert_find_observed(struct authority *a, struct findings *f);
+bool alert_observed_lasts(struct authority *a, const char *kind, const char *subject_id);
+
 #endif

@@ -3,6 +3,7 @@
 #include "authority/nouns/membership/heartbeat.h"
 #include "authority/nouns/membership/membership.h"
 #include "authority/authority_impl.h"
+#include "authority/node_api/observation.h"
 #include "authority/node_api/serve.h"
 
 #include "base/log.h"
@@ -45,6 +46,7 @@ static void drop(struct authority *a, struct live_node *n)
     HASH_DEL(a->serve->live, n);
     free(n->mesh);
     buf_fini(&n->work.raw);
+    service_report_fini(&n->services);
     free(n->twins);
     free(n);
 }
@@ -189,6 +191,7 @@ void health_seen(struct authority *a, const struct heartbeat *hb)
         n->heard = true;
         keep_mesh(n, hb);
         work_report_take(&n->work, hb);
+        service_report_store(&n->services, hb);
         release_seen_take(&n->release, hb);
         n->observed_ms = hb->sent_at_ms;
         n->heard_ms = n->seen_ms;
@@ -449,6 +452,7 @@ void health_fini(struct authority *a)
     {
         drop(a, n);
     }
+    observation_forget(a);
 }
 
 /* --- the service --- */

@@ -7,6 +7,7 @@
 #include "authority/node_api/mesh_live.h"
 #include "authority/node_api/refusals.h"
 #include "authority/node_api/release_live.h"
+#include "authority/node_api/service_live.h"
 #include "authority/node_api/twins.h"
 #include "authority/node_api/work_live.h"
 
@@ -111,6 +112,7 @@ struct live_node {
     int64_t mesh_ms;
     bool mesh_changed; /* since it was compared with the state */
     struct work_report work;
+    struct service_report services;
     struct release_seen release;
     struct uuid process;
     struct twins *twins;     /* NULL: no other process was heard */
@@ -140,9 +142,10 @@ struct serving {
     /* Who is heard (health.c, call_nodes.c) */
     struct live_node *live;
     struct vpn_live *vpns;
-    bool members_known;  /* `live` has all of them */
-    bool sampling;       /* a heartbeat_log is under way */
-    unsigned node_calls; /* under way */
+    struct observation *observation; /* cached in large clusters; NULL: none */
+    bool members_known;              /* `live` has all of them */
+    bool sampling;                   /* a heartbeat_log is under way */
+    unsigned node_calls;             /* under way */
     uint64_t nodes_called_ms;
     /* Our own heartbeat to the leader */
     struct fabric_call self_call;

@@ -45,7 +45,7 @@
 
 #define RESOURCE_COLUMNS                                                                     \
     " id cluster_id organization_id name protocol target_ref local_allowed purpose"          \
-    " legacy_rdp_allowed self_service created_at updated_at "
+    " legacy_rdp_allowed check_interval_ms self_service created_at updated_at "
 
 /* A login in an audit event is visible if it belongs to a member who already existed at the time of the event. */
 #define MEMBER_NAMED(login)                                                                  \

@@ -203,4 +203,7 @@ void node_authority_metrics(struct node *n, struct prom *p)
         put_counts(p, &s);
         put_mirror(p, &s);
     }
+    if (s.state_known && s.leads) {
+        authority_health_metrics(n->authority, p);
+    }
 }

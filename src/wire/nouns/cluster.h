@@ -12,6 +12,9 @@ ANSWER(cluster, KEYS(TEXT, "id name slug status region root_id metadata") KEYS(T
             "full, or read-only if root on an authority cannot make changes and users must sign them")
        KEYS(TEXT, "factors", "The MFA policy: optional, privileged or required")
        KEYS(TEXT, "workloads", "The workload policy: any or signed")
+       KEYS(TEXT, "capabilities", "The capabilities that roles need: reported or verified")
+       KEYS(DOC, "workload_health", "The number of workloads that should run (total), and of those that lack instances (short) or reports (unknown)")
+       KEYS(DOC, "config_copies", "The number of configuration copies requested, and the lowest number that a node has")
        KEYS(NUMBER, "local_admin_seq", "The sequence number of the owner's last change of local_admin")
        KEYS(DOC, "nodes_by_health memberships") KEYS(DOCS, "role_coverage")
        KEYS(DOC, "quorum", "The number of authorities in contact, the number needed, and since when there are too few")
@@ -35,6 +38,8 @@ CHANGE(cluster, update, CLUSTER_UPDATE, CLUSTER_ADMIN, "PATCH", "/v1/cluster", 2
         SWITCH("test_telemetry", "Mark the cluster's telemetry as test data"),
         TIME("heartbeat_sample", "T", "Interval at which a heartbeat of each node is stored (default: 15m)",
              .key = "heartbeat_sample_ms"),
+        OPTION("capabilities", "reported|verified",
+               "With verified, a role has no effect until the capability that it needs is verified (default: reported)"),
         OPTION("factors", "optional|privileged|required",
                "MFA policy: require a factor of no user, of owners and platform administrators, or of all administrators; only an owner or root on an authority can set it"),
         OPTION("workloads", "any|signed",
@@ -63,7 +68,8 @@ CHANGE(capability, policy, CAPABILITY_POLICY, CLUSTER_ADMIN, "POST", "/v1/cluste
     .done = "[{manual}Disabled|Enabled] automatic verification of capability {capability}.")
 
 EVENTS("certificate_issued", "clock_set_back", "cluster_admin_restored", "cluster_admin_restricted",
-       "cluster_created", "cluster_updated", "level_raised", "mfa_policy_changed", "workload_policy_changed")
+       "cluster_created", "cluster_updated", "level_raised", "mfa_policy_changed", "workload_policy_changed",
+       "capability_enforcement_changed")
 /* clang-format on */
 
 #elif !defined(RAP_WIRE_NOUN_CLUSTER_H)
@@ -94,7 +100,8 @@ MSG_DECLARE(cluster_init, CLUSTER_INIT_FIELDS)
     X(T, 4, U64, test_telemetry, 0, 0)         /* enum cmd_switch */   \
     X(T, 5, I64, heartbeat_sample_ms, 0, 0)                            \
     X(T, 6, STR, factors, 16, MSG_SINCE(LEVEL_30)) /* the MFA policy */ \
-    X(T, 7, STR, workloads, 16, MSG_SINCE(LEVEL_30)) /* the workload policy */
+    X(T, 7, STR, workloads, 16, MSG_SINCE(LEVEL_30)) /* the workload policy */ \
+    X(T, 9, STR, capabilities, 16, MSG_SINCE(LEVEL_30)) /* reported, verified */
 MSG_DECLARE(cluster_update, CLUSTER_UPDATE_FIELDS)
 
 /* Reports of this capability are verified as they come, and so are those that have come already. */

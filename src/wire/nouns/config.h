@@ -12,6 +12,16 @@ CALL(config, leak, INDEX, READ, AUDITOR, "GET", "/v1/configs/{id}/leak", 200,
         "invalidates the key.",
     .many = true, .answer = "leak", .empty = "The node's configuration discloses no entries.")
 
+ANSWER(config_placement, COL("NODE", "node_name", TEXT) COL("STATE", "state", STATE, "complete, short, unknown or none")
+       COL("COPIES", "available", NUMBER) COL("REQUESTED", "requested", NUMBER)
+       COL("KEPT BY", "keepers", LIST, "Each storage node, with the state of its copy in parentheses unless the copy is current")
+       WIDE("ID", "node_id", ID))
+
+CALL(config, placement, STALE, READ, AUDITOR, "GET", "/v1/config-placements", 200,
+    "List the nodes that keep a copy of each node's configuration", .fields = {PAGE},
+    .details = "Nodes with the role config-storage keep the copies. Authorities and client devices have none.",
+    .many = true, .answer = "config_placement", .empty = "No nodes found.")
+
 ANSWER(config_copies, KEYS(NUMBER, "copies"))
 
 CHANGE(config, copies, CONFIG_COPIES, CLUSTER_ADMIN, "PATCH", "/v1/configs", 200,

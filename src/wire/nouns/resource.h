@@ -4,6 +4,9 @@
 
 ANSWER(resource, COL("NAME", "name", TEXT) COL("PROTOCOL", "protocol", TEXT) COL("NODE", "node_name", TEXT)
        COL("POOL", "egress_pool_name", TEXT) COL("TARGET", "target_ref", TEXT)
+       COL("HEALTH", "health", STATE, "The result of the health check: healthy, degraded, unhealthy or unknown")
+       KEYS(TEXT, "health_detail", "The reason that the resource is not healthy")
+       KEYS(NUMBER, "check_interval_ms", "The interval of the health check; null if the resource has no check")
        WIDE("ORGANIZATION", "organization_id", TEXT, "null if the resource belongs to no organization")
        WIDE("CREATED", "created_at", TIME) WIDE("ID", "id", ID) KEYS(TEXT, "cluster_id egress_pool_id credential_ref")
        KEYS(FLAG, "local_allowed legacy_rdp_allowed") KEYS(TIME, "updated_at")
@@ -62,10 +65,20 @@ CHANGE(resource, describe, RESOURCE_DESCRIBE, ORGANIZATION_ADMIN, "POST", "/v1/r
     "Set the one-line description that users see for a resource", .fields = {ID("R"), WORD("purpose", "TEXT", "")},
     .done = "Updated the description of resource {id}.")
 
+CHANGE(resource, check, RESOURCE_CHECK, CLUSTER_ADMIN, "POST", "/v1/resources/{id}/check", 200,
+    "Turn the health check of a resource on or off",
+    .fields = {
+        ID("R"),
+        TIME("every", "T", "Interval between checks, from 2s to 1h (default: 30s)", .key = "every_ms"),
+        FLAG("off", "Remove the health check")},
+    .details = "Each serving node opens a TCP connection to the target and closes it. The check fails after two "
+        "failed attempts in a row. `rap resource list` shows the result, and a failing check raises an alert.",
+    .done = "[{off}Removed|Enabled] the health check of resource {id}.")
+
 CHANGE(resource, delete, RESOURCE_DELETE, ORGANIZATION_ADMIN, "DELETE", "/v1/resources/{id}", 200,
     "Delete a resource and its grants", .fields = {ID("R")}, .done = "Deleted resource {id} and its grants.")
 
-EVENTS("resource_changed", "resource_created", "resource_deleted", "resource_described")
+EVENTS("resource_changed", "resource_check_set", "resource_created", "resource_deleted", "resource_described")
 /* clang-format on */
 
 #elif !defined(RAP_WIRE_NOUN_RESOURCE_H)
@@ -104,6 +117,12 @@ MSG_DECLARE(resource_set, RESOURCE_SET_FIELDS)
 
 #define RESOURCE_DELETE_FIELDS(X, T) X(T, 1, ID, resource_id, 0, MSG_REQUIRED)
 MSG_DECLARE(resource_delete, RESOURCE_DELETE_FIELDS)
+
+#define RESOURCE_CHECK_FIELDS(X, T)                          \
+    X(T, 1, ID, resource_id, 0, MSG_REQUIRED)                \
+    X(T, 2, I64, interval_ms, 0, 0) /* 0: the default */     \
+    X(T, 3, FLAG, off, 0, 0)
+MSG_DECLARE(resource_check, RESOURCE_CHECK_FIELDS)
 
 #define PURPOSE_MAX_BYTES 200
 #define RESOURCE_DESCRIBE_FIELDS(X, T)        \

@@ -5,9 +5,13 @@
 ANSWER(role, COL("NODE", "node_name|node_id", TEXT) COL("ROLE", "role", TEXT) COL("STATE", "state", STATE)
        COL("ORGANIZATION", "organization_id", TEXT) COL("ASSIGNED BY", "assigned_by_user_id", TEXT)
        COL("ASSIGNED", "assigned_at", TIME) WIDE("STATUS", "status", STATE) WIDE("NODE ID", "node_id", ID)
+       KEYS(TEXT, "disabled_reason", "For a disabled assignment: administrator, or unverified if the role waits for verification")
        KEYS(TEXT, "id cluster_id policy") KEYS(NUMBER, "authority_index"))
 ANSWER(role_kind, COL("ROLE", "role", TEXT) COL("NODES", "assigned", NUMBER)
-       COL("READY", "effective", NUMBER, "The number of healthy nodes that have the role and report its capability")
+       COL("RUNNING", "running", NUMBER, "The number of nodes that report the role's service as running")
+       COL("STATE", "state", STATE, "covered, degraded, gap, unknown or unused")
+       KEYS(NUMBER, "effective", "The number of healthy nodes with the role whose service is running or unknown")
+       KEYS(NUMBER, "degraded unknown") KEYS(FLAG, "gap") KEYS(TEXT, "detail", "The reason that one node does not perform the role")
        COL("REQUIRED", "required", FLAG) COL("PURPOSE", "purpose", TEXT)
        WIDE("RUNTIME", "runs", TEXT, "built in, or the recommended form of a workload for the role: container or native")
        KEYS(TEXT, "capability", "The capability that a node must report"))
@@ -33,8 +37,9 @@ CHANGE(role, assign, ROLE_ASSIGN, CLUSTER_ADMIN, "POST", "/v1/roles", 201, "Assi
         WORD("role", "ROLE", ""),
         OPTION("organization_id", "O", "Assign the role for this organization only", .option = "org")},
     .details = "A node role enables a function on a node. For the roles of users, see `rap help user role`.",
-    .done = "Assigned role {role} to node {node}[ for organization {organization_id}]. The node applies the role "
-        "with its next configuration.")
+    .done = "Assigned role {role} to node {node}[ for organization {organization_id}]. [The role has no effect "
+        "while its capability is {answer.disabled_reason}: see `rap help node verify`.|The node applies the role "
+        "with its next configuration.]")
 
 CHANGE(role, unassign, ROLE_UNASSIGN, CLUSTER_ADMIN, "POST", "/v1/roles/unassign", 200, "Remove a role from a node",
     .fields = {
@@ -43,7 +48,24 @@ CHANGE(role, unassign, ROLE_UNASSIGN, CLUSTER_ADMIN, "POST", "/v1/roles/unassign
         OPTION("organization_id", "O", "Remove the assignment for this organization", .option = "org")},
     .done = "Removed role {role} from node {node}[ for organization {organization_id}].")
 
-EVENTS("role_assigned", "role_removed")
+CHANGE(role, disable, ROLE_DISABLE, CLUSTER_ADMIN, "POST", "/v1/roles/disable", 200,
+    "Stop a node from performing a role, and keep the assignment",
+    .fields = {
+        WORD("node", "N", "", .key = "id"),
+        WORD("role", "ROLE", ""),
+        OPTION("organization_id", "O", "Disable the assignment for this organization", .option = "org")},
+    .details = "A disabled role has the same effect as a removed one, until `rap role enable`.",
+    .done = "Disabled role {role} on node {node}[ for organization {organization_id}].")
+
+CHANGE(role, enable, ROLE_ENABLE, CLUSTER_ADMIN, "POST", "/v1/roles/enable", 200, "Enable a disabled role of a node",
+    .fields = {
+        WORD("node", "N", "", .key = "id"),
+        WORD("role", "ROLE", ""),
+        OPTION("organization_id", "O", "Enable the assignment for this organization", .option = "org")},
+    .done = "Enabled role {role} on node {node}[ for organization {organization_id}].[ The role has no effect while "
+        "its capability is {answer.disabled_reason}: see `rap help node verify`.]")
+
+EVENTS("role_assigned", "role_disabled", "role_enabled", "role_removed")
 /* clang-format on */
 
 #elif !defined(RAP_WIRE_NOUN_ROLE_H)
@@ -65,6 +87,17 @@ MSG_DECLARE(role_assign, ROLE_ASSIGN_FIELDS)
     X(T, 2, STR, role, ROLE_MAX_BYTES, MSG_REQUIRED)               \
     X(T, 3, STR, organization_id, 64, 0)
 MSG_DECLARE(role_unassign, ROLE_UNASSIGN_FIELDS)
+
+#define ROLE_DISABLE_FIELDS(X, T) ROLE_UNASSIGN_FIELDS(X, T)
+MSG_DECLARE(role_disable, ROLE_DISABLE_FIELDS)
+#define ROLE_ENABLE_FIELDS(X, T) ROLE_UNASSIGN_FIELDS(X, T)
+MSG_DECLARE(role_enable, ROLE_ENABLE_FIELDS)
+
+/* The policy of an organization's assignment from level 30 on. Workloads do not select such an assignment, and a release cache serves
+ * only the organization. Earlier assignments lack the policy, so that an upgrade stops no workload. */
+#define ROLE_POLICY_RESTRICTED "{\"restricted\":true}"
+/* SQL: a workload's `role:` selects the assignment r. */
+#define ROLE_SELECTS_WORKLOADS "r.status = 'active' AND r.policy IS NOT '" ROLE_POLICY_RESTRICTED "'"
 
 /* The roles and capabilities there are, and which capability a role needs ("" = none). */
 bool role_is_known(struct blob role);
@@ -92,7 +125,10 @@ struct role_kind {
 #define ROLES_THAT_CARRY                                                          \
     "'entry-node', 'relay-node', 'video-relay', 'core-mesh', 'web-ingress',"       \
     " 'config-storage', 'version-storage'"
+#define ROLE_KINDS_COUNT 16
 extern const struct role_kind role_kinds[];
+/* "vnc" for vnc-worker, "rdp" for rdp-worker, and NULL for all other roles. */
+const char *role_desktop_kind(struct blob role);
 extern const char *const capability_names[]; /* NULL-terminated */
 
 /* Whether the cluster needs a node with this role: if there is none, the cluster shows a gap. */

@@ -66,6 +66,12 @@ const struct help_example help_examples[] = {
      "rap pool set office --org acme --targets 10.1.0.0/16 --title 'Main office'\n"
      "# End the delegation.\n"
      "rap pool set office --targets none\n"},
+    {"role disable",
+     "rap role disable n1 relay-node\n"
+     "rap role enable n1 relay-node\n"},
+    {"resource check",
+     "rap resource check db1 --every 10s\n"
+     "rap resource check db1 --off\n"},
     {"resource create",
      "# Publish the SSH server of a node.\n"
      "rap resource create web1 --node n1 --protocol ssh\n"

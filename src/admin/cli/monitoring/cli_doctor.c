@@ -414,10 +414,24 @@ static void look_at_role(struct doctor_run *r, struct blob role)
                             : "no node has the required role %s",
                    name);
     (void)snprintf(next, sizeof next,
-                   somebody ? "find the nodes with `rap role list`, and run `rap doctor` on each"
-                            : "rap role assign NODE %s",
+                   somebody
+                       ? "find the nodes with `rap role list`, and run `rap node services` for each"
+                       : "rap role assign NODE %s",
                    name);
     tell(r, "roles", CLI_CHECK_WARN, "role_gap", text, next);
+}
+
+static void check_observed(struct doctor_run *r, struct blob cluster)
+{
+    const struct blob copies = mp_find(cluster, "config_copies");
+    if (mp_find_int(mp_find(cluster, "workload_health"), "short") > 0) {
+        tell(r, "workloads", CLI_CHECK_WARN, "workload_short",
+             "some workloads of the cluster are short of instances", "rap workload list");
+    }
+    if (mp_find_int(copies, "lowest") < mp_find_int(copies, "requested")) {
+        tell(r, "copies", CLI_CHECK_WARN, "config_copies_short",
+             "some nodes have fewer configuration copies than requested", "rap config placement");
+    }
 }
 
 /* What the cluster has decided, or lacks, and hosts feel. */
@@ -431,6 +445,7 @@ static void check_cluster(struct doctor_run *r)
         for (uint32_t n = mp_peek(&in) == MP_ARRAY ? mp_get_array(&in, 64) : 0; n > 0; n--) {
             look_at_role(r, mp_skip(&in));
         }
+        check_observed(r, buf_blob(&doc));
     }
     buf_clear(&doc);
     if (client_once(r->c, "GET", "/v1/mesh", blob_of(NULL, 0), NULL, ASK_MS, &doc) == 0 &&
@@ -557,6 +572,10 @@ static void check_daemon_status(struct doctor_run *r)
     check_faults(r, doc);
     check_twin(r, doc);
     check_doors(r, doc);
+    if (mp_find_int(doc, "workloads_well") < mp_find_int(doc, "workloads")) {
+        tell(r, "workloads", CLI_CHECK_WARN, "workload_not_running",
+             "a workload on this node is not running", "rap workload list");
+    }
     check_version(r, doc);
 }
 

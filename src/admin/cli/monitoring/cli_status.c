@@ -192,6 +192,11 @@ static void show_host(struct cli *c, struct blob doc)
         row(c, "expiry", "%s %s%s", what, when,
             strcmp(what, "certificate") == 0 ? " (renewed automatically)" : "");
     }
+    if (mp_find_int(doc, "workloads_well") < mp_find_int(doc, "workloads")) {
+        row(c, "workloads", "%lld of %lld are not running",
+            (long long)(mp_find_int(doc, "workloads") - mp_find_int(doc, "workloads_well")),
+            (long long)mp_find_int(doc, "workloads"));
+    }
     row(c, "version", "%s", version);
     fprintf(c->out, "\n  next        %s\n", next_command(c, &h, ready));
 }
@@ -320,6 +325,11 @@ static void show_cluster(struct cli *c, struct blob doc)
     if (mp_find_int(doc, "faults_on") > 0) {
         row(c, "faults", "%lld injected      rap fault list",
             (long long)mp_find_int(doc, "faults_on"));
+    }
+    const struct blob workloads = mp_find(doc, "workload_health");
+    if (mp_find_int(workloads, "short") > 0) {
+        row(c, "workloads", "%lld of %lld short of instances      rap workload list",
+            (long long)mp_find_int(workloads, "short"), (long long)mp_find_int(workloads, "total"));
     }
     if (mp_find_int(doc, "role_gaps") > 0) {
         row(c, "roles", "%lld with too few nodes      rap role list",

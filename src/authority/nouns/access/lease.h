@@ -55,6 +55,8 @@ int fsm_lease_recorded(struct fsm_ctx *x, const char *entry, const char *resourc
                        const char *name);
 /* Returns 1 when the lease's next grant demands a recording and its present grant does not. What is open may then be
  * unrecorded, so the lease has to end and be opened anew. */
+/* The access requests that wait for approval: id, login, and the name of the resource. */
+struct db_stmt *leases_pending(struct db *db, int64_t now_ms);
 struct grant_found;
 int fsm_lease_unrecorded(struct fsm_ctx *x, const struct grant_found *next, const char *id);
 /* Whether lease_expire would find something: a lease, a grant, a one-time code or a sign-in that is over. */

@@ -26,3 +26,14 @@ int fsm_lease_own_grant(struct fsm_ctx *x, const char *lease_id, const char *use
     return fsm_grant_find_by_id(x, x->v->level >= LEVEL_30 ? grant_id : NULL, user_id, entry,
                                 resource, ret, ret_why);
 }
+
+struct db_stmt *leases_pending(struct db *db, int64_t now_ms)
+{
+    struct db_stmt *st = db_prepare(
+        db,
+        "SELECT l.id, coalesce(u.login, 'A node') AS login, r.name FROM service_channel_leases l"
+        " JOIN organization_resources r ON r.id = l.resource_id LEFT JOIN admin_users u ON"
+        " u.id = l.user_id WHERE l.status = 'pending' AND l.expires_at > ? ORDER BY l.id");
+    db_bind_int(st, now_ms);
+    return st;
+}

@@ -20,7 +20,8 @@
 #define FSM_SQL_RESOURCE_NOW FSM_SQL_RESOURCE_("r.local_allowed, r.purpose,")
 #define FSM_SQL_RESOURCE_30 \
     FSM_SQL_RESOURCE_("r.local_allowed, r.purpose, coalesce(r.legacy_rdp_allowed, 0) AS" \
-                      " legacy_rdp_allowed, coalesce(r.self_service, 0) AS self_service,")
+                      " legacy_rdp_allowed, coalesce(r.self_service, 0) AS self_service," \
+                      " r.check_interval_ms,")
 /* more: columns that are there from some level on. */
 #define FSM_SQL_RESOURCE_(more)                                                               \
     "SELECT r.id, r.cluster_id, nullif(r.organization_id, '') AS organization_id, r.name,"     \

@@ -1,6 +1,7 @@
 /* Desktops open in browsers behind a node once somebody has passed all gates there (WORKSPACE_GATES), and wants it. A chain for each node
  * and kind says who did, when and why, each row with the digest of the one before; rows are only added. */
 #include "authority/nouns/membership/node.h"
+#include "authority/nouns/membership/role.h"
 #include "authority/nouns/node_config/told.h"
 #include "authority/nouns/access/workspace.h"
 
@@ -249,12 +250,99 @@ static int audit(struct fsm_ctx *x, const struct workspace_gate *b, const char *
     return rc;
 }
 
+/* --- the roles vnc-worker and rdp-worker --- */
+
+#define IS_OPEN                                                                                 \
+    "g.gate = 'enablement' AND g.result = 'passed' AND g.place = (SELECT max(place) FROM"       \
+    " workspace_gates WHERE node_id = g.node_id AND kind = g.kind)"
+#define ROLE_OF_GATE                                                                            \
+    "SELECT 1 FROM node_role_assignments r WHERE r.node_id = g.node_id AND r.role = g.kind ||"  \
+    " '-worker' AND r.organization_id IS NULL"
+
+/* Assigns the role for an enablement gate, unless the node has the role. The assignment takes the id of the gate. */
+static int assign_role(struct fsm_ctx *x, const char *gate_id)
+{
+    char node[UUID_TEXT_MAX] = "", role[ROLE_MAX_BYTES + 1] = "";
+    struct db_stmt *st = fsm_select(
+        x->db,
+        "SELECT g.node_id, g.kind FROM workspace_gates g JOIN nodes n ON n.id = g.node_id"
+        " WHERE g.id = ?1 AND n.enrollment_status = 'enrolled' AND n.device_id IS NULL"
+        " AND NOT EXISTS (" ROLE_OF_GATE " AND r.status <> 'removed')"
+        " AND NOT EXISTS (SELECT 1 FROM node_role_assignments WHERE id = ?1)"
+        " AND (SELECT count(*) FROM node_role_assignments WHERE node_id = g.node_id"
+        " AND status <> 'removed') < ?2",
+        gate_id);
+    db_bind_int(st, ROLES_MAX);
+    int rc = db_step(st);
+    if (rc == 1) {
+        (void)snprintf(node, sizeof node, "%s", db_col_text(st, "node_id"));
+        (void)snprintf(role, sizeof role, "%s-worker", db_col_text(st, "kind"));
+    }
+    db_done(st);
+    if (rc != 1) {
+        return rc;
+    }
+    const struct blob none = blob_of(NULL, 0);
+    rc = fsm_role_insert(x, gate_id, node, blob_str(role), none, none);
+    if (rc == 0) {
+        rc = fsm_role_hold_if_unverified(x, gate_id, blob_str(role));
+    }
+    return rc != 0 ? rc : fsm_role_audit(x, "role_assigned", node, blob_str(role), none);
+}
+
+int fsm_workspace_roles_upgrade(struct fsm_ctx *x)
+{
+    struct node_ids open = {0};
+    int rc = node_ids_read(
+        db_prepare(x->db, "SELECT g.id FROM workspace_gates g WHERE " IS_OPEN " ORDER BY g.id"),
+        "id", &open);
+    for (size_t i = 0; rc == 0 && i < open.count; i++) {
+        rc = assign_role(x, open.id[i]);
+    }
+    node_ids_fini(&open);
+    return rc;
+}
+
+static int add_gate(struct fsm_ctx *x, const struct workspace_gate *b);
+
+int fsm_workspace_role_removed(struct fsm_ctx *x, const struct uuid *node_id, struct blob role,
+                               const char *assignment_id)
+{
+    char node[UUID_TEXT_MAX];
+    uint8_t hash[PKI_HASH_BYTES];
+    const char *kind = role_desktop_kind(role);
+    if (x->v->level < LEVEL_30 || kind == NULL ||
+        workspace_next_gate(x->db, fsm_id(node_id, node), kind)[0] != '\0') {
+        return 0;
+    }
+    struct workspace_gate b = {
+        .node_id = *node_id,
+        .kind = blob_str(kind),
+        .gate = blob_str("enablement"),
+        .evidence = blob_str(/* verbatim */ "the role was removed from the node"),
+        .stopped = true};
+    pki_sha256(blob_str(assignment_id), hash); /* every replica derives the same id */
+    memcpy(b.gate_id.b, hash, sizeof b.gate_id.b);
+    return add_gate(x, &b);
+}
+
 COMMAND(workspace_gate, IN_CLUSTER, WIDENS_IF(enables), TAKES_AWAY_IF(stopped),
         .asked = {ASKED(workspace_gate, workspace, gate, FRESH(gate_id),
                         NAMED(node_id, "node", nodes), TEXT(kind, "kind"), TEXT(gate, "gate"),
                         TEXT(evidence, "evidence"), FLAG(stopped, "stop"),
                         FLAG(enables, "enable"))});
 int fsm_workspace_gate(struct fsm_ctx *x, const struct workspace_gate *b)
+{
+    char id[UUID_TEXT_MAX];
+    (void)fsm_id(&b->gate_id, id);
+    int rc = add_gate(x, b);
+    if (rc == 0 && b->enables && x->v->level >= LEVEL_30) {
+        rc = assign_role(x, id);
+    }
+    return rc != 0 ? rc : fsm_doc_put(x, GATE " WHERE g.id = ?", id);
+}
+
+static int add_gate(struct fsm_ctx *x, const struct workspace_gate *b)
 {
     char id[UUID_TEXT_MAX], node[UUID_TEXT_MAX], by[160], digest[DIGEST_TEXT];
     struct last l;
@@ -287,8 +375,7 @@ int fsm_workspace_gate(struct fsm_ctx *x, const struct workspace_gate *b)
     db_bind_text(st, l.digest);
     db_bind_text(st, digest);
     rc = db_run(st);
-    rc = rc != 0 ? rc : audit(x, b, node, digest);
-    return rc != 0 ? rc : fsm_doc_put(x, GATE " WHERE g.id = ?", id);
+    return rc != 0 ? rc : audit(x, b, node, digest);
 }
 
 ROWS(workspace_gates,
@@ -343,10 +430,10 @@ int fsm_clipboard_shut(struct db *state, const char *lease_id, uint64_t *ret)
 
 /* --- what the node is told --- */
 
-#define OPEN_HERE                                                                                \
-    "SELECT g.kind, g.digest FROM workspace_gates g WHERE g.node_id = ?1 AND g.gate = 'enablement'" \
-    " AND g.result = 'passed' AND g.place = (SELECT max(place) FROM workspace_gates WHERE node_id" \
-    " = ?1 AND kind = g.kind) ORDER BY g.kind"
+#define OPEN_HERE_(more) \
+    "SELECT g.kind, g.digest FROM workspace_gates g WHERE g.node_id = ?1 AND " IS_OPEN more " ORDER BY g.kind"
+#define OPEN_HERE OPEN_HERE_("")
+#define OPEN_HERE_30 OPEN_HERE_(" AND EXISTS (" ROLE_OF_GATE " AND r.status = 'active')")
 
 static int put(struct db *state, struct db_stmt *row, struct buf *raw, uint32_t *count)
 {
@@ -364,8 +451,8 @@ static int put(struct db *state, struct db_stmt *row, struct buf *raw, uint32_t 
 static int cut(struct db *state, unsigned level, const char *id, struct config_body *ret,
                struct buf *raw)
 {
-    (void)level;
-    return told_rows(state, OPEN_HERE, id, put, raw, &ret->workspaces);
+    return told_rows(state, level >= LEVEL_30 ? OPEN_HERE_30 : OPEN_HERE, id, put, raw,
+                     &ret->workspaces);
 }
 
 static int of_the_gate(struct fsm_ctx *x, const struct told_row *v)

@@ -473,12 +473,24 @@ ROWS(workloads,
                 .one = FSM_SQL_WORKLOAD " WHERE w.id = ?",
                 .page = FSM_SQL_WORKLOAD " WHERE w.id > ?1 ORDER BY w.id LIMIT ?2"}});
 
-struct db_stmt *workloads_of_role(struct db *db, const char *role)
+struct db_stmt *workloads_of_role(struct db *db, const char *role, const char *node_id)
 {
-    return fsm_select(db,
-                      "SELECT w.id, w.name, w.manifest FROM workloads w JOIN workload_places p ON"
-                      " p.workload_id = w.id WHERE p.kind = 'role' AND p.ref = ? ORDER BY w.name",
-                      role);
+    struct db_stmt *st = fsm_select(
+        db,
+        "SELECT w.id, w.name, w.manifest FROM workloads w JOIN workload_places p ON"
+        " p.workload_id = w.id WHERE p.kind = 'role' AND p.ref = ?1 AND EXISTS (SELECT 1 FROM"
+        " node_role_assignments r WHERE r.node_id = ?2 AND r.role = ?1 AND " ROLE_SELECTS_WORKLOADS
+        ") ORDER BY w.name",
+        role);
+    db_bind_text(st, node_id);
+    return st;
+}
+
+struct db_stmt *workloads_wanted(struct db *db)
+{
+    return db_prepare(db,
+                      "SELECT id, name, digest IS NOT NULL AND approved_by IS NULL AS unapproved"
+                      " FROM workloads WHERE desired = 'running' ORDER BY name");
 }
 
 struct db_stmt *workload_nodes(struct db *db, const char *id)

@@ -24,7 +24,7 @@
     "EXISTS (SELECT 1 FROM workload_places WHERE workload_id = ?1 AND kind = 'all')"                  \
     " OR n.id IN (SELECT ref FROM workload_places WHERE workload_id = ?1 AND kind = 'node')"         \
     " OR n.id IN (SELECT r.node_id FROM workload_places p JOIN node_role_assignments r ON r.role ="  \
-    " p.ref AND r.status = 'active' WHERE p.workload_id = ?1 AND p.kind = 'role')"                   \
+    " p.ref AND " ROLE_SELECTS_WORKLOADS " WHERE p.workload_id = ?1 AND p.kind = 'role')"                   \
     " OR m.group_id IN (WITH RECURSIVE inside (id) AS (SELECT ref FROM workload_places WHERE"        \
     " workload_id = ?1 AND kind = 'group' UNION SELECT g.id FROM node_groups g JOIN inside i ON"     \
     " g.parent_group_id = i.id) SELECT id FROM inside)) ORDER BY n.name, n.id"
@@ -48,8 +48,12 @@ struct blob workload_applied_by(const struct fsm_ctx *x, bool needs_approval);
 
 /* Whether a manifest of so many bytes has room beside those of all others. */
 int workload_check_room(struct fsm_ctx *x, const char *id, size_t len);
-/* The workloads that run where this role is, by name: id, name, manifest. */
-struct db_stmt *workloads_of_role(struct db *db, const char *role);
+/* The workloads that this role places on the node, by name: id, name, manifest. */
+struct db_stmt *workloads_of_role(struct db *db, const char *role, const char *node_id);
+/* The workloads that are placed on a node: id, name, manifest. Needs level 29. */
+struct db_stmt *workloads_of_node(struct db *db, const char *node_id);
+/* The workloads that should run, by name: id, name, and unapproved (the workload waits for a second administrator). */
+struct db_stmt *workloads_wanted(struct db *db);
 /* The hosts that are to run this workload, with the columns of FSM_SQL_WORKLOAD_NODES. */
 struct db_stmt *workload_nodes(struct db *db, const char *id);
 

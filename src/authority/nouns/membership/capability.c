@@ -3,6 +3,7 @@
 #include "authority/nouns/membership/capability.h"
 #include "authority/nouns/membership/membership.h"
 #include "authority/nouns/membership/node.h"
+#include "authority/nouns/membership/role.h"
 
 /* A word in or out of a one-column table. Refused when it is so already. */
 struct membership_of_set {
@@ -96,7 +97,14 @@ static int judge_capability(struct prepare *p, const void *body)
                             near == NULL ? "" : "?)");
 }
 
-COMMAND(capability_verify, IN_CLUSTER, WIDENS_IF(verified), TAKES_AWAY_UNLESS(verified),
+/* Where verification is enforced, a withdrawal disables roles, and so lifts the deny intents for them. */
+static int verify_widens(struct db *db, const void *body, bool *ret)
+{
+    *ret = ((const struct capability_verify *)body)->verified || capabilities_are_enforced(db);
+    return 0;
+}
+
+COMMAND(capability_verify, IN_CLUSTER, WIDENS_WHEN(verify_widens), TAKES_AWAY_UNLESS(verified),
         .judge = judge_capability,
         .asked = {ASKED(capability_verify, node, verify, AT(node_id, nodes),
                         TEXT(capability, "capability"),
@@ -123,6 +131,9 @@ int fsm_capability_verify(struct fsm_ctx *x, const struct capability_verify *b)
                               (const char *)b->capability.data),
                           "node %s does not report the capability %.*s, so it cannot be verified",
                           n.name, (int)b->capability.len, (const char *)b->capability.data);
+    }
+    if (rc == 0) {
+        rc = b->verified ? fsm_roles_release(x, n.id) : fsm_roles_hold(x, n.id, b->capability);
     }
     if (rc == 0) {
         rc = fsm_audit_simple(x, b->verified ? "capability_verified" : "capability_unverified",
@@ -162,6 +173,9 @@ int fsm_capability_policy(struct fsm_ctx *x, const struct capability_policy *b)
         rc = db_run(st);
     }
     if (rc == 0) {
+        rc = fsm_roles_release(x, NULL);
+    }
+    if (rc == 0) {
         rc = fsm_audit_simple(
             x, b->automatic ? "capability_policy_automatic" : "capability_policy_manual", "cluster",
             x->cluster_id, "capability", b->capability);
@@ -182,7 +196,8 @@ int fsm_capabilities_by_policy(struct fsm_ctx *x, const char *node_id)
                " AND verified = 0 AND capability IN (SELECT capability FROM capability_policies)");
     db_bind_int(st, x->now_ms);
     db_bind_text(st, node_id);
-    return db_run(st);
+    int rc = db_run(st);
+    return rc != 0 || db_changes(x->db) == 0 ? rc : fsm_roles_release(x, node_id);
 }
 
 int fsm_capabilities_set(struct fsm_ctx *x, const char *node_id, const struct mp_list *list,
@@ -246,7 +261,7 @@ bool capabilities_are(struct db *db, const char *node_id, const struct mp_list *
     return same && count == list->count;
 }
 
-struct db_stmt *roles_required(struct db *db)
+bool role_is_required(struct db *db, const char *role)
 {
-    return db_prepare(db, "SELECT role FROM required_roles ORDER BY role");
+    return fsm_exists(fsm_select(db, "SELECT 1 FROM required_roles WHERE role = ?", role)) == 1;
 }

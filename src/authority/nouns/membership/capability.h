@@ -11,7 +11,6 @@ int fsm_capabilities_set(struct fsm_ctx *x, const char *node_id, const struct mp
 int fsm_capabilities_by_policy(struct fsm_ctx *x, const char *node_id);
 /* Whether the node has the listed capabilities, and no others. */
 bool capabilities_are(struct db *db, const char *node_id, const struct mp_list *list);
-/* The roles that the cluster needs somebody for, in the column role. */
-struct db_stmt *roles_required(struct db *db);
+bool role_is_required(struct db *db, const char *role);
 
 #endif

@@ -8,6 +8,7 @@
 #include "authority/nouns/membership/cluster.h"
 #include "authority/nouns/membership/membership.h"
 #include "authority/nouns/membership/node.h"
+#include "authority/nouns/membership/role.h"
 
 int fsm_node_name(struct db *db, const char *node_id, char out[NAME_MAX_BYTES + 1])
 {
@@ -156,7 +157,7 @@ static int update_widens(struct db *db, const void *body, bool *ret)
 {
     (void)db;
     const struct cluster_update *b = body;
-    *ret = b->factors.len > 0 || b->workloads.len > 0;
+    *ret = b->factors.len > 0 || b->workloads.len > 0 || b->capabilities.len > 0;
     return 0;
 }
 
@@ -165,7 +166,8 @@ COMMAND(cluster_update, IN_CLUSTER, WIDENS_WHEN(update_widens),
                         TEXT(metadata, "metadata"), SWITCH(test_telemetry, "test_telemetry"),
                         TIME(heartbeat_sample_ms, "heartbeat_sample"),
                         TEXT(factors, "factors", .since = LEVEL_30),
-                        TEXT(workloads, "workloads", .since = LEVEL_30))});
+                        TEXT(workloads, "workloads", .since = LEVEL_30),
+                        TEXT(capabilities, "capabilities", .since = LEVEL_30))});
 
 int fsm_cluster_update(struct fsm_ctx *x, const struct cluster_update *b)
 {
@@ -180,6 +182,9 @@ int fsm_cluster_update(struct fsm_ctx *x, const struct cluster_update *b)
          b->heartbeat_sample_ms > HEARTBEAT_SAMPLE_MAX_MS)) {
         rc = fsm_refuse(x, -ERR_INVALID, WHY(heartbeat_sample_interval_invalid),
                         "the heartbeat sampling interval must be between 1s and 24h");
+    }
+    if (rc == 0 && b->capabilities.len > 0) {
+        rc = fsm_capability_enforcement_set(x, b->capabilities);
     }
     if (rc == 0 && b->factors.len > 0) {
         rc = fsm_mfa_policy_set(x, b->factors);

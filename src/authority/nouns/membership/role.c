@@ -1,17 +1,12 @@
 /* Roles: explicit, per cluster, never above what the node reports it can do. */
 #include "authority/state/command.h"
-#include "authority/nouns/operations/cluster_health.h"
+#include "authority/nouns/access/workspace.h"
 #include "authority/nouns/membership/computer.h"
 #include "authority/nouns/membership/membership.h"
 #include "authority/nouns/membership/node.h"
 #include "authority/nouns/identity/organization.h"
 #include "authority/nouns/node_config/peers.h"
 #include "authority/nouns/membership/role.h"
-
-#define FSM_SQL_ROLE                                                                           \
-    "SELECT a.id, a.cluster_id, a.node_id, n.name AS node_name, a.role, a.organization_id,"    \
-    " a.status, a.assigned_by_user_id, a.assigned_at, a.policy, a.authority_index"             \
-    " FROM node_role_assignments a LEFT JOIN nodes n ON n.id = a.node_id"
 
 int fsm_role_insert(struct fsm_ctx *x, const char *id, const char *node_id, struct blob role,
                     struct blob organization, struct blob policy)
@@ -100,8 +95,8 @@ static void note_relay(struct fsm_ctx *x, struct blob role)
     x->config_changed = x->config_changed || (relays && x->v->level >= LEVEL_RELAYS);
 }
 
-static int audit_role(struct fsm_ctx *x, const char *event, const char *node_id, struct blob role,
-                      struct blob organization)
+int fsm_role_audit(struct fsm_ctx *x, const char *event, const char *node_id, struct blob role,
+                   struct blob organization)
 {
     char org[65];
     (void)snprintf(org, sizeof org, "%.*s", (int)organization.len,
@@ -123,7 +118,15 @@ static int audit_role(struct fsm_ctx *x, const char *event, const char *node_id,
 
 static int judge_assign(struct prepare *p, const void *body)
 {
-    return role_check(((const struct role_assign *)body)->role, p->em);
+    const struct role_assign *b = body;
+    if (b->organization_id.len > 0 &&
+        (blob_equal(b->role, blob_str("web-ingress")) || role_desktop_kind(b->role) != NULL)) {
+        return errmsg_set(
+            p->em, -ERR_INVALID,
+            "the role %.*s serves all organizations and cannot be restricted to one; omit --org",
+            (int)b->role.len, (const char *)b->role.data);
+    }
+    return role_check(b->role, p->em);
 }
 
 COMMAND(role_assign, IN_CLUSTER, WIDENS, .judge = judge_assign,
@@ -140,8 +143,9 @@ int fsm_role_assign(struct fsm_ctx *x, const struct role_assign *b)
         rc = role_checks(x, b, &n);
     }
     if (rc == 0) {
+        const bool restricted = x->v->level >= LEVEL_30 && b->organization_id.len > 0;
         rc = fsm_role_insert(x, fsm_id(&b->assignment_id, id), n.id, b->role, b->organization_id,
-                             b->policy);
+                             restricted ? blob_str(ROLE_POLICY_RESTRICTED) : b->policy);
     }
     if (rc == 0) {
         rc = fsm_node_config(x, n.id);
@@ -151,9 +155,16 @@ int fsm_role_assign(struct fsm_ctx *x, const struct role_assign *b)
     }
     if (rc == 0) {
         note_relay(x, b->role);
-        rc = audit_role(x, "role_assigned", n.id, b->role, b->organization_id);
+        rc = fsm_role_audit(x, "role_assigned", n.id, b->role, b->organization_id);
     }
-    return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_ROLE " WHERE a.id = ?", id);
+    if (rc == 0) {
+        rc = fsm_role_hold_if_unverified(x, id, b->role);
+    }
+    return rc != 0 ? rc
+                   : fsm_doc_put(x,
+                                 x->v->level >= LEVEL_30 ? FSM_SQL_ROLE_30 " WHERE a.id = ?"
+                                                         : FSM_SQL_ROLE " WHERE a.id = ?",
+                                 id);
 }
 
 static int judge_unassign(struct prepare *p, const void *body)
@@ -211,15 +222,22 @@ int fsm_role_unassign(struct fsm_ctx *x, const struct role_unassign *b)
     }
     if (rc == 0) {
         note_relay(x, b->role);
-        rc = audit_role(x, "role_removed", n.id, b->role, b->organization_id);
+        rc = fsm_role_audit(x, "role_removed", n.id, b->role, b->organization_id);
+    }
+    if (rc == 0 && b->organization_id.len == 0) {
+        rc = fsm_workspace_role_removed(x, &b->node_id, b->role, id);
     }
     return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_ROLE " WHERE a.id = ?", id);
 }
 
 /* --- what is told of them --- */
 
-static int query_roles(struct db *db, const struct query_args *args, struct mp_writer *w,
-                       struct errmsg *em)
+#define ROLES_AFTER(select) select " WHERE a.id > ?1 AND a.status <> 'removed' ORDER BY a.id LIMIT ?2"
+#define ROLES_OF_NODE_AFTER(select) \
+    select " WHERE a.id > ?1 AND a.status <> 'removed' AND a.node_id = ?3 ORDER BY a.id LIMIT ?2"
+
+static int put_roles(struct db *db, const char *all, const char *of_node,
+                     const struct query_args *args, struct mp_writer *w, struct errmsg *em)
 {
     char node_id[QUERY_FOUND_MAX];
     struct query_page p = {.cursor_column = "id"};
@@ -230,49 +248,46 @@ static int query_roles(struct db *db, const struct query_args *args, struct mp_w
     if (rc != 0) {
         return rc;
     }
-    struct db_stmt *st;
-    if (args->node == NULL) {
-        st = query_begin_page(db,
-                              FSM_SQL_ROLE " WHERE a.id > ?1 AND a.status <> 'removed'"
-                                           " ORDER BY a.id LIMIT ?2",
-                              args, p.limit);
-    } else {
-        st = query_begin_page(db,
-                              FSM_SQL_ROLE " WHERE a.id > ?1 AND a.status <> 'removed'"
-                                           " AND a.node_id = ?3 ORDER BY a.id LIMIT ?2",
-                              args, p.limit);
+    struct db_stmt *st = query_begin_page(db, args->node == NULL ? all : of_node, args, p.limit);
+    if (args->node != NULL) {
         db_bind_text(st, node_id);
     }
     return query_put_page(&p, st, w, em);
 }
 
-ROWS(roles, .query = {{.run = query_roles}});
+static int query_roles(struct db *db, const struct query_args *args, struct mp_writer *w,
+                       struct errmsg *em)
+{
+    return put_roles(db, ROLES_AFTER(FSM_SQL_ROLE_30), ROLES_OF_NODE_AFTER(FSM_SQL_ROLE_30), args,
+                     w, em);
+}
 
-/* Lists every node role, including those that only select nodes for workloads. */
+static int query_roles_29(struct db *db, const struct query_args *args, struct mp_writer *w,
+                          struct errmsg *em)
+{
+    return put_roles(db, ROLES_AFTER(FSM_SQL_ROLE), ROLES_OF_NODE_AFTER(FSM_SQL_ROLE), args, w, em);
+}
+
+ROWS(roles, .query = {{.level = LEVEL_30, .run = query_roles}, {.run = query_roles_29}});
+
+/* Lists every node role, including those that only select nodes for workloads. The caller adds the coverage. */
 static int query_role_kinds(struct db *db, const struct query_args *args, struct mp_writer *w,
                             struct errmsg *em)
 {
     struct mp_doc d, row;
     uint32_t count = 0;
+    (void)db;
     (void)args;
     (void)em;
     mp_doc_begin(w, &d);
     mp_doc_key(w, &d, "items");
     size_t at = mp_list_begin(w);
     for (const struct role_kind *k = role_kinds; k->name != NULL; k++) {
-        int64_t assigned, effective;
-        query_role_holders(db, k->name, &assigned, &effective);
-        struct db_stmt *st = db_prepare(db, "SELECT 1 FROM required_roles WHERE role = ?");
-        db_bind_text(st, k->name);
-        bool required = fsm_exists(st) == 1;
         mp_doc_begin(w, &row);
         mp_doc_str(w, &row, "role", k->name);
         mp_doc_str(w, &row, "purpose", k->purpose);
         mp_doc_str(w, &row, "capability", k->capability);
         mp_doc_str(w, &row, "runs", k->workload == NULL ? "built in" : k->workload);
-        mp_doc_bool(w, &row, "required", required);
-        mp_doc_int(w, &row, "assigned", assigned);
-        mp_doc_int(w, &row, "effective", effective);
         mp_doc_end(w, &row);
         count++;
     }
@@ -303,6 +318,34 @@ bool member_has_role(struct db *db, const char *node_id, const char *role)
         " m.node_id = r.node_id WHERE r.node_id = ?1 AND r.role = ?2 AND r.status ="
         " 'active' AND m.membership_status = 'active'",
         node_id);
+    db_bind_text(st, role);
+    return fsm_exists(st) == 1;
+}
+
+struct db_stmt *role_holders(struct db *db, const char *role)
+{
+    /* The checks of `rap workspace open` test a desktop worker itself, and release 0.1.0 reports other evidence. */
+    const bool desktop = role_desktop_kind(blob_str(role)) != NULL;
+    struct db_stmt *st = fsm_select(
+        db,
+        "SELECT r.node_id, n.name, max(m.membership_status = 'active' AND r.status = 'active'"
+        " AND n.health_status NOT IN ('stale', 'unhealthy') AND (?2 = '' OR EXISTS"
+        " (SELECT 1 FROM node_capabilities c WHERE c.node_id = r.node_id"
+        " AND c.capability = ?2))) AS eligible"
+        " FROM node_role_assignments r JOIN nodes n ON n.id = r.node_id"
+        " JOIN cluster_memberships m ON m.node_id = r.node_id"
+        " WHERE r.role = ?1 AND r.status <> 'removed' GROUP BY r.node_id",
+        role);
+    db_bind_text(st, desktop ? "" : role_capability(blob_str(role)));
+    return st;
+}
+
+bool node_has_disabled_role(struct db *db, const char *node_id, const char *role)
+{
+    struct db_stmt *st = fsm_select(db,
+                                    "SELECT 1 FROM node_role_assignments WHERE node_id = ? AND "
+                                    "role = ? AND status = 'disabled'",
+                                    node_id);
     db_bind_text(st, role);
     return fsm_exists(st) == 1;
 }

@@ -44,6 +44,11 @@ static int put_kept(struct db *state, const char *id, struct config_release *c, 
 #define SOURCES                                                                               \
     "SELECT n.id, n.address FROM nodes n WHERE n.id <> ?1 AND n.id IN (" ROLE_KEEPERS ")"     \
     " AND coalesce(n.address, '') <> ''"
+/* A cache that is restricted to an organization is listed only for that organization's nodes. */
+#define MAY_USE                                                                               \
+    " AND n.id IN (" ROLE_KEEPERS " AND (policy IS NOT '" ROLE_POLICY_RESTRICTED "' OR"       \
+    " organization_id IN (SELECT organization_id FROM node_role_assignments WHERE node_id ="  \
+    " ?1 AND status = 'active')))"
 /* Caches in the node's region come first, and then those in its group. The random ends of the ids spread the nodes over
  * caches that are equally near. */
 #define NEAREST_FIRST                                                                         \
@@ -57,7 +62,8 @@ static int put_kept(struct db *state, const char *id, struct config_release *c, 
 static int put_sources(struct db *state, unsigned level, const char *id, struct config_release *c,
                        struct buf *raw)
 {
-    struct db_stmt *st = db_prepare(state, level >= LEVEL_30 ? SOURCES NEAREST_FIRST " LIMIT ?2"
+    struct db_stmt *st = db_prepare(state, level >= LEVEL_30 ? SOURCES MAY_USE NEAREST_FIRST
+                                               " LIMIT ?2"
                                                              : SOURCES " ORDER BY n.id LIMIT ?2");
     int rc;
     db_bind_text(st, id);
@@ -234,8 +240,8 @@ static const struct told_way ways[] = {
     {"cluster_memberships", " node_id group_id ", of_the_location},
     {"node_mesh_settings", " node_id region ", of_the_location},
     {"node_releases", " node_id rollout_id release_id go ", the_node},
-    {"node_role_assignments", " node_id role status ", the_node},
-    {"node_role_assignments", " node_id role status ", of_the_role},
+    {"node_role_assignments", " node_id role status organization_id policy ", the_node},
+    {"node_role_assignments", " node_id role status organization_id policy ", of_the_role},
     {"nodes", " id address ", of_the_address},
     {"release_keys", " signed ", of_the_keys},
     {"releases", " id number signed blocked ", of_the_release},

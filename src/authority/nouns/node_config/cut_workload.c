@@ -18,10 +18,15 @@
 #define RUNS_HERE_                                                                             \
     " WHERE EXISTS (SELECT 1 FROM nodes WHERE id = ?1 AND device_id IS NULL) AND w.id IN (SELECT workload_id FROM"    \
     " workload_places WHERE kind = 'all' OR (kind = 'node' AND ref = ?1) OR (kind = 'role' AND" \
-    " ref IN (SELECT role FROM node_role_assignments WHERE node_id = ?1 AND status = 'active'))" \
+    " ref IN (SELECT role FROM node_role_assignments r WHERE node_id = ?1 AND " ROLE_SELECTS_WORKLOADS "))" \
     " OR (kind = 'group' AND ref IN (WITH RECURSIVE up (id) AS (SELECT group_id FROM"          \
     " cluster_memberships WHERE node_id = ?1 UNION SELECT g.parent_group_id FROM node_groups g" \
     " JOIN up ON g.id = up.id) SELECT id FROM up WHERE id IS NOT NULL))) ORDER BY w.id"
+
+struct db_stmt *workloads_of_node(struct db *db, const char *node_id)
+{
+    return fsm_select(db, "SELECT w.id, w.name, w.manifest FROM workloads w" RUNS_HERE_, node_id);
+}
 
 static int put(struct db *state, struct db_stmt *row, struct buf *raw, uint32_t *count)
 {

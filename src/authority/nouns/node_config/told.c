@@ -56,6 +56,14 @@ const char *told_text(const struct told_row *v, const char *column, char ret[CEL
     return ret;
 }
 
+bool told_is_null(const struct told_row *v, const char *column)
+{
+    struct mp_reader r;
+    const struct blob value = cell(v, column);
+    mp_reader_init(&r, value);
+    return value.len == 0 || mp_peek(&r) == MP_NIL;
+}
+
 static int tell_each(struct fsm_ctx *x, const char *sql, const char *id)
 {
     struct db_stmt *st = db_prepare(x->db, sql);
@@ -397,7 +405,7 @@ static const struct told_way ways[] = {
     {"mesh_settings", " overlay synthetic cut_off_after_ms ", everybody},
     {"node_mesh_settings", " node_id overlay synthetic kind region bandwidth_mbps trust ",
      of_the_settings},
-    {"node_role_assignments", " id node_id role organization_id status ", of_the_role},
+    {"node_role_assignments", " id node_id role organization_id status policy ", of_the_role},
     {"nodes", " id name fingerprint device_id ", the_node},
     {"nodes", " id name fingerprint ", who_knows_it},
     {"nodes", " id address identity_state ", who_reaches_it},

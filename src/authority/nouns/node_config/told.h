@@ -7,13 +7,14 @@
 
 /* What one noun tells nodes: its section of their configuration, and who is told when a row changes that the section is cut from.
  * To add one: a `const struct telling NAME_telling` in the noun's file, and its name here. */
-#define TELLINGS(T) T(workload) T(workspace) T(vpn) T(config) T(release)
+#define TELLINGS(T) T(workload) T(workspace) T(vpn) T(config) T(release) T(resource_check)
 
 /* One version of a row that changed. */
 struct told_row;
 #define TOLD_TEXT_MAX (SELECTOR_REF_MAX + ORGANIZATION_MAX_BYTES)
 /* The text of a column of the changed row; "" for NULL. */
 const char *told_text(const struct told_row *v, const char *column, char ret[TOLD_TEXT_MAX + 1]);
+bool told_is_null(const struct told_row *v, const char *column);
 
 struct told_way {
     const char *table;   /* NULL: the list ends */

@@ -1,6 +1,8 @@
 /* What is laid over rows of the state from other rows: whose capability is verified, what became of a
  * role, what a cluster lacks. Derived each time, never stored. */
+#include "authority/nouns/membership/capability.h"
 #include "authority/nouns/membership/cluster.h"
+#include "authority/nouns/membership/role.h"
 #include "authority/nouns/operations/cluster_health.h"
 #include "authority/nouns/network/mesh.h"
 #include "base/clock.h"
@@ -114,63 +116,66 @@ static int64_t put_health(struct fsm *f, struct mp_writer *w)
 void query_role_holders(struct db *db, const char *role, int64_t *ret_assigned,
                         int64_t *ret_effective)
 {
-    const char *capability = role_capability(blob_str(role));
-    struct db_stmt *st = db_prepare(
-        db, "SELECT count(DISTINCT r.node_id) AS assigned,"
-            " count(DISTINCT CASE WHEN m.membership_status = 'active' AND r.status = 'active'"
-            "  AND n.health_status NOT IN ('stale', 'unhealthy') AND (?2 = '' OR EXISTS"
-            "  (SELECT 1 FROM node_capabilities c WHERE c.node_id = r.node_id"
-            "   AND c.capability = ?2)) THEN r.node_id END) AS effective"
-            " FROM node_role_assignments r JOIN nodes n ON n.id = r.node_id"
-            " JOIN cluster_memberships m ON m.node_id = r.node_id"
-            " WHERE r.role = ?1 AND r.status <> 'removed'");
-    db_bind_text(st, role);
-    db_bind_text(st, capability);
+    struct db_stmt *st = role_holders(db, role);
     *ret_assigned = *ret_effective = 0;
-    if (db_step(st) == 1) {
-        *ret_assigned = db_col_int(st, "assigned");
-        *ret_effective = db_col_int(st, "effective");
+    while (db_step(st) == 1) {
+        (*ret_assigned)++;
+        *ret_effective += db_col_int(st, "eligible");
     }
     db_done(st);
 }
 
-static bool is_required(struct fsm *f, const char *role)
+void query_role_coverage(struct fsm *f, struct blob observed, const char *role,
+                         struct role_coverage *ret)
 {
-    if (fsm_level(f) < LEVEL_MEMBERS) {
-        return false;
-    }
-    struct db_stmt *st = db_prepare(fsm_db(f),
-                                    "SELECT 1 AS yes FROM required_roles WHERE role = ?");
-    db_bind_text(st, role);
-    bool required = db_step(st) == 1;
-    db_done(st);
-    return required;
+    const struct blob reports = mp_find(mp_find(observed, "roles"), role);
+    *ret = (struct role_coverage){.required = fsm_level(f) >= LEVEL_MEMBERS &&
+                                              role_is_required(fsm_db(f), role),
+                                  .running = mp_find_int(reports, "running"),
+                                  .degraded = mp_find_int(reports, "degraded")};
+    mp_find_str(reports, "detail", ret->detail, sizeof ret->detail);
+    query_role_holders(fsm_db(f), role, &ret->assigned, &ret->eligible);
+    const int64_t silent = ret->eligible - ret->running - ret->degraded -
+                           mp_find_int(reports, "idle");
+    ret->unknown = silent > 0 ? silent : 0;
+    ret->gap = ret->required ? ret->eligible == 0 || ret->running + ret->unknown == 0
+                             : ret->assigned > 0 && ret->eligible == 0;
+    ret->state = ret->gap            ? "gap"
+                 : ret->degraded > 0 ? "degraded"
+                 : ret->running > 0  ? "covered"
+                 : ret->unknown > 0  ? "unknown"
+                                     : "unused";
 }
 
-/* A gap: somebody should do it and nobody can. */
-static uint32_t put_coverage(struct fsm *f, struct mp_writer *w)
+void role_coverage_put(const struct role_coverage *c, struct mp_writer *w, struct mp_doc *d)
+{
+    mp_doc_bool(w, d, "required", c->required);
+    mp_doc_int(w, d, "assigned", c->assigned);
+    mp_doc_int(w, d, "effective", c->running + c->unknown);
+    mp_doc_bool(w, d, "gap", c->gap);
+    mp_doc_str(w, d, "state", c->state);
+    mp_doc_int(w, d, "running", c->running);
+    mp_doc_int(w, d, "degraded", c->degraded);
+    mp_doc_int(w, d, "unknown", c->unknown);
+    mp_doc_str(w, d, "detail", c->detail[0] == '\0' ? NULL : c->detail);
+}
+
+/* Returns the number of gaps. */
+static uint32_t put_coverage(const struct role_coverage *roles, struct mp_writer *w)
 {
     uint32_t gaps = 0;
     uint32_t rows = 0;
     size_t at = mp_list_begin(w);
-    for (const struct role_kind *k = role_kinds; k->name != NULL; k++) {
-        int64_t assigned;
-        int64_t effective;
+    for (size_t i = 0; i < ROLE_KINDS_COUNT; i++) {
         struct mp_doc d;
-        bool required = is_required(f, k->name);
-        query_role_holders(fsm_db(f), k->name, &assigned, &effective);
-        if (assigned == 0 && !required) {
+        if (roles[i].assigned == 0 && !roles[i].required) {
             continue;
         }
-        bool gap = effective == 0;
         mp_doc_begin(w, &d);
-        mp_doc_str(w, &d, "role", k->name);
-        mp_doc_bool(w, &d, "required", required);
-        mp_doc_int(w, &d, "assigned", assigned);
-        mp_doc_int(w, &d, "effective", effective);
-        mp_doc_bool(w, &d, "gap", gap);
+        mp_doc_str(w, &d, "role", role_kinds[i].name);
+        role_coverage_put(&roles[i], w, &d);
         mp_doc_end(w, &d);
-        gaps += gap;
+        gaps += roles[i].gap;
         rows++;
     }
     mp_list_end(w, at, rows);
@@ -197,7 +202,7 @@ struct reasons {
 static void add_reason(struct reasons *r, const char *fmt, ...) PRINTF_LIKE(2, 3);
 static void add_reason(struct reasons *r, const char *fmt, ...)
 {
-    char text[256];
+    char text[512];
     va_list ap;
     va_start(ap, fmt);
     (void)vsnprintf(text, sizeof text, fmt, ap);
@@ -237,20 +242,48 @@ static void add_unwell_nodes(struct db *db, struct reasons *r, int64_t unwell)
     }
 }
 
-static void add_role_gaps(struct fsm *f, struct reasons *r)
+static void add_role_gaps(const struct role_coverage *roles, struct reasons *r)
 {
-    for (const struct role_kind *k = role_kinds; k->name != NULL; k++) {
-        int64_t assigned;
-        int64_t effective;
-        query_role_holders(fsm_db(f), k->name, &assigned, &effective);
-        if (effective > 0 || (assigned == 0 && !is_required(f, k->name))) {
+    for (size_t i = 0; i < ROLE_KINDS_COUNT; i++) {
+        const char *name = role_kinds[i].name;
+        if (!roles[i].gap) {
             continue;
         }
-        if (assigned == 0) {
-            add_reason(r, "no node has the required role %s", k->name);
+        if (roles[i].assigned == 0) {
+            add_reason(r, "no node has the required role %s", name);
+        } else if (roles[i].eligible == 0) {
+            add_reason(r, "no healthy node has the role %s: run `rap role list`", name);
         } else {
-            add_reason(r, "no healthy node has the role %s: run `rap role list`", k->name);
+            add_reason(r, "no node performs the required role %s (%s)", name, roles[i].detail);
         }
+    }
+}
+
+/* Adds the reasons that the leader derived from the reports of nodes. With r NULL, only counts them. */
+static uint32_t add_observed(struct blob observed, struct reasons *r)
+{
+    struct mp_reader in;
+    const struct blob list = mp_find(observed, "reasons");
+    mp_reader_init(&in, list);
+    const uint32_t n = list.len == 0 ? 0 : mp_get_array(&in, PAGE_MAX);
+    for (uint32_t i = 0; r != NULL && i < n; i++) {
+        const struct blob text = mp_get_str(&in, SIZE_MAX);
+        if (in.err == 0) {
+            add_reason(r, "%.*s", (int)text.len, (const char *)text.data);
+        }
+    }
+    return n;
+}
+
+static void put_observed(struct blob observed, const char *key, struct mp_writer *w,
+                         struct mp_doc *d)
+{
+    const struct blob value = mp_find(observed, key);
+    mp_doc_key(w, d, key);
+    if (value.len == 0) {
+        mp_put_nil(w);
+    } else {
+        mp_put_raw(w, value);
     }
 }
 
@@ -274,8 +307,9 @@ static void add_clocks(struct fsm *f, struct reasons *r, const struct query_live
     }
 }
 
-static void put_reasons(struct fsm *f, const struct query_live *live, int64_t unwell,
-                        int64_t partitions, int64_t alarms, struct mp_writer *w)
+static void put_reasons(struct fsm *f, const struct query_live *live,
+                        const struct role_coverage *roles, int64_t unwell, int64_t partitions,
+                        int64_t alarms, struct mp_writer *w)
 {
     struct reasons r = {.w = w};
     size_t at = mp_list_begin(w);
@@ -283,7 +317,8 @@ static void put_reasons(struct fsm *f, const struct query_live *live, int64_t un
         add_reason(&r, "the cluster has no quorum: run `rap authority list --stale`");
     }
     add_unwell_nodes(fsm_db(f), &r, unwell);
-    add_role_gaps(f, &r);
+    add_role_gaps(roles, &r);
+    (void)add_observed(live->observed, &r);
     if (partitions > 0) {
         add_reason(&r, "some authorities are unreachable: run `rap partition list`");
     }
@@ -308,8 +343,16 @@ void query_cluster_more(struct fsm *f, const struct query_live *live, struct mp_
     put_counts(w, db_prepare(db, "SELECT membership_status AS word, count(*) AS n"
                                  " FROM cluster_memberships GROUP BY membership_status"
                                  " ORDER BY membership_status"));
+    struct role_coverage roles[ROLE_KINDS_COUNT];
+    for (size_t i = 0; i < ROLE_KINDS_COUNT; i++) {
+        query_role_coverage(f, live->observed, role_kinds[i].name, &roles[i]);
+    }
     mp_doc_key(w, d, "role_coverage");
-    uint32_t gaps = put_coverage(f, w);
+    uint32_t gaps = put_coverage(roles, w);
+    put_observed(live->observed, "workload_health", w, d);
+    put_observed(live->observed, "config_copies", w, d);
+    mp_doc_str(w, d, "capabilities",
+               fsm_level(f) >= LEVEL_30 && capabilities_are_enforced(db) ? "verified" : "reported");
     int64_t partitions = fsm_level(f) < LEVEL_RECOVERY
                              ? 0
                              : count(db, "SELECT count(*) AS n FROM cluster_partitions"
@@ -324,13 +367,10 @@ void query_cluster_more(struct fsm *f, const struct query_live *live, struct mp_
                !live->quorum    ? "no_quorum"
                : partitions > 0 ? "partitioned"
                : gaps > 0 || alarms > 0 || unwell > 0 || live->clocks_count > 0 ||
+                       add_observed(live->observed, NULL) > 0 ||
                        live->log_ahead_ms >= CLOCK_LEAP_MAX_MS
                    ? "degraded"
                    : "healthy");
     mp_doc_key(w, d, "reasons");
-    put_reasons(f, live, unwell, partitions, alarms, w);
+    put_reasons(f, live, roles, unwell, partitions, alarms, w);
 }
-
-/* --- splits --- */
-
-/* --- organizations --- */

@@ -16,9 +16,25 @@ struct query_live {
     int64_t log_ahead_ms;             /* the log's time, of a majority's clocks */
     const struct query_clock *clocks; /* that are wrong */
     size_t clocks_count;
+    struct blob
+        observed; /* written by observation_put_cluster on the leader; empty: every report is unknown */
 };
 void query_cluster_more(struct fsm *f, const struct query_live *live, struct mp_writer *w,
                         struct mp_doc *d);
+
+/* A required role is a gap if it is known that no node performs it. Any other role is a gap if it is assigned and no node is eligible. */
+struct role_coverage {
+    bool required, gap;
+    int64_t assigned, eligible;         /* see role_holders */
+    int64_t running, degraded, unknown; /* of the eligible nodes; the rest has no work */
+    const char *state;                  /* covered, degraded, gap, unknown or unused */
+    char detail[320];                   /* why one node does not perform the role */
+};
+/* observed: as in struct query_live. */
+void query_role_coverage(struct fsm *f, struct blob observed, const char *role,
+                         struct role_coverage *ret);
+void role_coverage_put(const struct role_coverage *c, struct mp_writer *w, struct mp_doc *d);
+
 /* Counts the nodes that have the role, and those among them that are well and can do it now. */
 void query_role_holders(struct db *db, const char *role, int64_t *ret_assigned,
                         int64_t *ret_effective);

@@ -251,3 +251,21 @@ struct db_stmt *copies_due(struct db *db, const char *after, int64_t since, size
     db_bind_int(st, (int64_t)max);
     return st;
 }
+
+int64_t copies_requested(struct db *db)
+{
+    return fsm_number(db_prepare(db, "SELECT config_copies FROM clusters"));
+}
+
+struct db_stmt *copies_owners(struct db *db, const char *after, size_t max)
+{
+    struct db_stmt *st = fsm_select(db,
+                                    "SELECT n.id, n.name, n.config_index FROM nodes n JOIN "
+                                    "cluster_memberships m ON m.node_id = n.id"
+                                    " WHERE n.id > ?1 AND m.membership_status = 'active' AND "
+                                    "n.device_id IS NULL AND n.id NOT" IS_AUTHORITY_
+                                    " ORDER BY n.id LIMIT ?2",
+                                    after);
+    db_bind_int(st, (int64_t)max);
+    return st;
+}

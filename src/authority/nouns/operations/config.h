@@ -18,5 +18,9 @@ struct keepers {
 int keepers_of(struct db *state, unsigned level, const char *node_id, struct keepers *ret);
 /* The hosts behind the id `after` whose configuration changed after index `since` (-1: all), in the order of ids: id, public_key. */
 struct db_stmt *copies_due(struct db *db, const char *after, int64_t since, size_t max);
+/* These two need level 29. */
+int64_t copies_requested(struct db *db);
+/* The active hosts after the id `after` that can have copies, in the order of ids: id, name, config_index. */
+struct db_stmt *copies_owners(struct db *db, const char *after, size_t max);
 
 #endif

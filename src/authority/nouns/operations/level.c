@@ -3,6 +3,7 @@
 #include "authority/nouns/node_config/told.h"
 #include "authority/nouns/node_config/peers.h"
 #include "authority/nouns/identity/user.h"
+#include "authority/nouns/access/workspace.h"
 #include "authority/nouns/references.h"
 #include "authority/nouns/identity/oidc/account.h"
 
@@ -93,6 +94,7 @@ int fsm_level_raise(struct fsm_ctx *x, const struct level_raise *b)
     if (rc == 0 && from < LEVEL_30 && b->level >= LEVEL_30) {
         rc = fsm_accounts_upgrade(x);
         rc = rc != 0 ? rc : fsm_references_repair(x);
+        rc = rc != 0 ? rc : fsm_workspace_roles_upgrade(x);
     }
     if (rc != 0) {
         return rc;

@@ -1,0 +1,28 @@
+#include "agent/vpn/vpn_impl.h"
+
+enum service_state vpns_service_state(const struct vpns *v, bool exit_node, const char **ret_detail)
+{
+    const struct vpn *n;
+    bool any = false;
+    *ret_detail = "";
+    LIST_FOREACH(n, &v->all, link)
+    {
+        if ((strcmp(n->text, "0.0.0.0/0") == 0) != exit_node) {
+            continue;
+        }
+        any = true;
+        if (!n->valid || n->why[0] != '\0') {
+            *ret_detail = n->valid ? n->why : VPN_NO_SENSE;
+            return SERVICE_DEGRADED;
+        }
+    }
+    if (!any) {
+        *ret_detail = "no network uses this node; run `rap vpn create`";
+        return SERVICE_STOPPED;
+    }
+    if (v->helper >= 0) {
+        return SERVICE_RUNNING;
+    }
+    *ret_detail = v->why;
+    return v->why[0] == '\0' ? SERVICE_STARTING : SERVICE_DEGRADED;
+}

@@ -1,0 +1,132 @@
+/* The parts of API answers that come from the leader's observation (node_api/observation.h). */
+#include "authority/api/call_impl.h"
+#include "authority/node_api/observation.h"
+#include "authority/nouns/operations/cluster_health.h"
+#include "authority/nouns/operations/config.h"
+
+void observed_put(struct authority *a, enum observed_topic topic, struct mp_writer *w)
+{
+    struct observation *o = observation_acquire(a);
+    if (topic == OBSERVED_CHECKS) {
+        observation_put_checks(o, w);
+    } else {
+        observation_put_cluster(o, w);
+    }
+    observation_release(a, o);
+}
+
+struct blob call_observe(struct pending_call *pc, enum observed_topic topic)
+{
+    struct core_status s;
+    struct mp_writer w;
+    if (topic == OBSERVED_NOTHING) {
+        return blob_of(NULL, 0);
+    }
+    core_status(pc->a->core, &s);
+    if (s.role == CORE_LEADER) {
+        buf_clear(&pc->observed);
+        mp_writer_init(&w, &pc->observed);
+        observed_put(pc->a, topic, &w);
+    }
+    return buf_blob(&pc->observed);
+}
+
+void observed_put_role(struct pending_call *pc, struct blob row, struct mp_writer *w,
+                       struct mp_doc *d)
+{
+    char role[ROLE_MAX_BYTES + 1];
+    struct role_coverage coverage;
+    mp_find_str(row, "role", role, sizeof role);
+    query_role_coverage(pc->a->fsm, buf_blob(&pc->observed), role, &coverage);
+    role_coverage_put(&coverage, w, d);
+}
+
+void observed_put_resource(struct pending_call *pc, struct blob row, struct mp_writer *w,
+                           struct mp_doc *d)
+{
+    char id[UUID_TEXT_MAX];
+    const bool checked = mp_find_int(row, "check_interval_ms") != 0;
+    mp_find_str(row, "id", id, sizeof id);
+    const struct blob result = checked ? mp_find(buf_blob(&pc->observed), id) : blob_of(NULL, 0);
+    if (result.len > 0) {
+        mp_doc_copy(w, d, result);
+        return;
+    }
+    mp_doc_str(w, d, "health", "unknown");
+    mp_doc_str(w, d, "health_detail",
+               checked ? "this authority has no result of the check"
+                       : "the resource has no health check");
+}
+
+/* --- rap config placement --- */
+
+static void put_placement(struct authority *a, struct db_stmt *node, struct mp_writer *w)
+{
+    struct copy_status s;
+    struct mp_doc d;
+    copy_status_read(a, db_col_text(node, "id"), (uint64_t)db_col_int(node, "config_index"), &s);
+    mp_doc_begin(w, &d);
+    mp_doc_str(w, &d, "node_id", db_col_text(node, "id"));
+    mp_doc_str(w, &d, "node_name", db_col_text(node, "name"));
+    mp_doc_str(w, &d, "state",
+               s.keepers_count == 0        ? "none"
+               : s.available < s.requested ? "short"
+               : s.unknown > 0             ? "unknown"
+                                           : "complete");
+    mp_doc_int(w, &d, "available", s.available);
+    mp_doc_int(w, &d, "requested", s.requested);
+    mp_doc_key(w, &d, "keepers");
+    mp_put_array(w, (uint32_t)s.keepers_count);
+    for (size_t i = 0; i < s.keepers_count; i++) {
+        char text[NAME_MAX_BYTES + 16];
+        (void)snprintf(text, sizeof text, "%s (%s)", s.keepers[i].name, s.keepers[i].state);
+        mp_put_str(w, strcmp(s.keepers[i].state, "current") == 0 ? s.keepers[i].name : text);
+    }
+    mp_doc_end(w, &d);
+}
+
+static int put_placements(struct pending_call *pc, struct buf *out, struct errmsg *em)
+{
+    struct call_texts texts;
+    struct query_args args;
+    struct mp_writer w;
+    struct mp_doc d;
+    char last[UUID_TEXT_MAX] = "";
+    uint32_t limit = 0, count = 0;
+    if (fsm_level(pc->a->fsm) < LEVEL_29) {
+        return errmsg_set(em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(pc->a->fsm),
+                          "config placement", (unsigned)LEVEL_29);
+    }
+    int rc = call_read_args(pc->a, buf_blob(&pc->args), &texts, &args, em);
+    if (rc == 0) {
+        rc = query_page_limit(&args, &limit, em);
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    mp_writer_init(&w, out);
+    mp_doc_begin(&w, &d);
+    mp_doc_key(&w, &d, "items");
+    const size_t at = mp_list_begin(&w);
+    struct db_stmt *st = copies_owners(state_db(pc->a), args.cursor == NULL ? "" : args.cursor,
+                                       (size_t)limit + 1);
+    for (; (rc = db_step(st)) == 1 && count < limit; count++) {
+        put_placement(pc->a, st, &w);
+        (void)snprintf(last, sizeof last, "%s", db_col_text(st, "id"));
+    }
+    db_done(st);
+    mp_list_end(&w, at, count);
+    mp_doc_str(&w, &d, "next_cursor", rc == 1 ? last : NULL);
+    mp_doc_end(&w, &d);
+    return rc < 0 ? rc : out->err;
+}
+
+void call_config_placement(struct pending_call *pc)
+{
+    struct errmsg em = ERRMSG_INIT;
+    struct buf doc;
+    buf_init(&doc, CALL_DOC_MAX);
+    const int rc = put_placements(pc, &doc, &em);
+    call_answer_state(pc, rc, buf_blob(&doc), &em);
+    buf_fini(&doc);
+}

@@ -1,0 +1,102 @@
+/* Metrics from the leader's observation (node_api/observation.h). Like all metrics, they identify objects by id. */
+#include "authority/authority_impl.h"
+#include "authority/node_api/observation.h"
+#include "authority/nouns/access/lease.h"
+#include "authority/nouns/operations/cluster_health.h"
+#include "base/metrics/prom.h"
+
+static void put_states(struct prom *p, const char *label, const char *value, const struct tally *t)
+{
+    const struct {
+        const char *state;
+        uint32_t count;
+    } states[] = {{"running", t->running},
+                  {"degraded", t->degraded},
+                  {"stopped", t->idle},
+                  {"unknown", t->nodes - t->running - t->degraded - t->idle}};
+    for (size_t i = 0; i < ARRAY_SIZE(states); i++) {
+        prom_label(p, label, value);
+        prom_labelled(p, "state", states[i].state, states[i].count);
+    }
+}
+
+static void put_roles(struct authority *a, const struct observation *o, struct prom *p)
+{
+    struct buf observed;
+    struct mp_writer w;
+    prom_family(p, PROM_GAUGE, "rap_role_nodes",
+                "Nodes with a role, by the state of the role's service. Reported by the leader.");
+    for (const struct tally *t = o->roles; t < o->roles + ROLE_KINDS_COUNT; t++) {
+        if (t->nodes > 0) {
+            put_states(p, "role", t->name, t);
+        }
+    }
+    buf_init(&observed, RPC_FRAME_MAX);
+    mp_writer_init(&w, &observed);
+    observation_put_cluster(o, &w);
+    prom_family(
+        p, PROM_GAUGE, "rap_role_gap",
+        "1 while no node performs a role that is required or assigned. Reported by the leader.");
+    for (const struct role_kind *k = role_kinds; k->name != NULL; k++) {
+        struct role_coverage c;
+        query_role_coverage(a->fsm, buf_blob(&observed), k->name, &c);
+        prom_labelled(p, "role", k->name, c.gap);
+    }
+    buf_fini(&observed);
+}
+
+static void put_workloads(const struct observation *o, struct prom *p)
+{
+    prom_family(p, PROM_GAUGE, "rap_workload_instances",
+                "Instances of each workload that should run, by state. Reported by the leader.");
+    for (size_t i = 0; i < o->workloads.count; i++) {
+        put_states(p, "workload_id", o->workloads.all[i].id, &o->workloads.all[i]);
+    }
+}
+
+static void put_checks(const struct observation *o, struct prom *p)
+{
+    prom_family(p, PROM_GAUGE, "rap_resource_check_failing",
+                "Serving nodes on which a resource's health check fails. Absent while the result "
+                "is unknown. Reported by the leader.");
+    for (size_t i = 0; i < o->checks.count; i++) {
+        const struct tally *t = &o->checks.all[i];
+        if (t->running + t->degraded > 0) {
+            prom_labelled(p, "resource_id", t->id, t->degraded);
+        }
+    }
+}
+
+static void put_approvals(struct authority *a, const struct observation *o, struct prom *p)
+{
+    uint64_t requests = 0, workloads = 0;
+    for (size_t i = 0; i < o->workloads.count; i++) {
+        workloads += o->workloads.all[i].unapproved;
+    }
+    struct db_stmt *st = leases_pending(state_db(a), authority_now_ms(a));
+    while (db_step(st) == 1) {
+        requests++;
+    }
+    db_done(st);
+    prom_family(p, PROM_GAUGE, "rap_approvals_pending",
+                "Access requests and workloads that wait for an approver. Reported by the leader.");
+    prom_labelled(p, "kind", "access_request", requests);
+    prom_labelled(p, "kind", "workload", workloads);
+}
+
+void authority_health_metrics(struct authority *a, struct prom *p)
+{
+    if (fsm_level(a->fsm) < LEVEL_29) {
+        return;
+    }
+    struct observation *o = observation_acquire(a);
+    put_roles(a, o, p);
+    put_workloads(o, p);
+    put_checks(o, p);
+    put_approvals(a, o, p);
+    prom_gauge(
+        p, "rap_config_copies_missing",
+        "Requested configuration copies that the worst-off node lacks. Reported by the leader.",
+        o->copies.requested - o->copies.lowest);
+    observation_release(a, o);
+}

@@ -1,0 +1,249 @@
+/* Alerts about what nodes report (node_api/observation.h), and about requests that wait for an approver. */
+#include "authority/maintenance/alerts.h"
+#include "authority/node_api/observation.h"
+#include "authority/nouns/access/lease.h"
+#include "authority/nouns/operations/alert.h"
+#include "authority/nouns/operations/cluster_health.h"
+
+#define BRIEF_HOLD_MS 5000
+#define WORKLOAD_HOLD_MS 60000
+#define COPIES_HOLD_MS 60000
+#define SET_TEXT(field, ...) (void)snprintf(field, sizeof(field), __VA_ARGS__)
+
+/* Returns NULL if the list is full. A finding without a severity keeps its alert as it is. */
+static struct finding *add_finding(struct findings *f, const char *kind, const char *subject_id,
+                                   const char *name, uint32_t hold_ms)
+{
+    if (f->count == FINDINGS_MAX) {
+        return NULL;
+    }
+    struct finding *ret = &f->all[f->count++];
+    *ret = (struct finding){.hold_ms = hold_ms};
+    const char *slash = strchr(name, '/');
+    SET_TEXT(ret->kind, "%s", kind);
+    SET_TEXT(ret->subject_id, "%s", subject_id);
+    SET_TEXT(ret->subject_name, "%.*s", NAME_MAX_BYTES, slash == NULL ? name : slash + 1);
+    return ret;
+}
+
+static void describe_gap(const struct role_coverage *c, const struct tally *t, struct finding *one)
+{
+    one->severity = "warn";
+    if (c->eligible > 0) {
+        SET_TEXT(one->title, "No node performs the role %s", t->name);
+        SET_TEXT(one->detail, "The role is required, but its service is not running (%s).",
+                 t->detail);
+        SET_TEXT(one->next, "rap node services %s", t->node_name);
+        return;
+    }
+    SET_TEXT(one->title, "No healthy node has the role %s", t->name);
+    if (c->assigned == 0) {
+        SET_TEXT(one->detail, "The role is required, but is not assigned to any node.");
+        SET_TEXT(one->next, "rap role assign NODE %s", t->name);
+    } else {
+        SET_TEXT(one->detail, "On every node that has the role, the node is unhealthy or offline, "
+                              "or the role is disabled.");
+        SET_TEXT(one->next, "rap role list");
+    }
+}
+
+static void find_role_gaps(struct authority *a, const struct observation *o, struct findings *f)
+{
+    struct buf observed;
+    struct mp_writer w;
+    buf_init(&observed, RPC_FRAME_MAX);
+    mp_writer_init(&w, &observed);
+    observation_put_cluster(o, &w);
+    for (const struct tally *t = o->roles; t < o->roles + ROLE_KINDS_COUNT; t++) {
+        struct role_coverage c;
+        query_role_coverage(a->fsm, buf_blob(&observed), t->name, &c);
+        if (c.required && (c.gap || (t->running == 0 && t->awaited > 0))) {
+            struct finding *one = add_finding(f, "role_gap", t->name, t->name, BRIEF_HOLD_MS);
+            if (one != NULL && c.gap) {
+                describe_gap(&c, t, one);
+            }
+        }
+    }
+    buf_fini(&observed);
+}
+
+/* --- workloads and health checks --- */
+
+static bool is_degraded(const struct tally *t)
+{
+    return t->degraded > 0;
+}
+
+static bool is_unapproved(const struct tally *t)
+{
+    return t->unapproved;
+}
+
+static void describe_workload(const struct tally *t, struct finding *one)
+{
+    one->severity = t->degraded == t->nodes ? "bad" : "warn";
+    SET_TEXT(one->title, "Workload %s is short of instances", t->name);
+    SET_TEXT(one->detail, "The workload runs on %u of %u nodes (%s).", t->running, t->nodes,
+             t->detail);
+    SET_TEXT(one->next, "rap workload show %s", t->name);
+}
+
+static void describe_approval(const struct tally *t, struct finding *one)
+{
+    one->severity = "warn";
+    SET_TEXT(one->title, "Workload %s is waiting for approval", t->name);
+    SET_TEXT(one->detail,
+             "The manifest requests privileges, which a second administrator must approve.");
+    SET_TEXT(one->next, "rap workload show %s", t->name);
+}
+
+static void describe_check(const struct tally *t, struct finding *one)
+{
+    one->severity = t->running == 0 ? "bad" : "warn";
+    SET_TEXT(one->title, "The health check of resource %s is failing", t->name);
+    SET_TEXT(one->detail, "The check fails on %u of %u serving nodes (%s).", t->degraded, t->nodes,
+             t->detail);
+    SET_TEXT(one->next, "rap resource show %s", t->name);
+}
+
+static const struct condition {
+    const char *kind;
+    bool of_checks; /* otherwise of workloads */
+    bool (*holds)(const struct tally *t);
+    void (*describe)(const struct tally *t, struct finding *one);
+    const char *plural, *list_command;
+    uint32_t hold_ms;
+} conditions[] = {
+    {"workload_short", false, is_degraded, describe_workload, "workloads are short of instances",
+     "rap workload list", WORKLOAD_HOLD_MS},
+    {"workload_approval", false, is_unapproved, describe_approval,
+     "workloads are waiting for approval", "rap workload list", BRIEF_HOLD_MS},
+    {"resource_check", true, is_degraded, describe_check, "resources fail their health check",
+     "rap resource list", BRIEF_HOLD_MS},
+};
+
+static void add_summary(struct findings *f, const char *kind, size_t count, const char *plural,
+                        const char *command, uint32_t hold_ms)
+{
+    struct finding *all = add_finding(f, kind, "", "", hold_ms);
+    if (all != NULL) {
+        all->severity = "warn";
+        SET_TEXT(all->title, "%zu %s", count, plural);
+        SET_TEXT(all->next, "%s", command);
+    }
+}
+
+static void find_condition(struct authority *a, const struct observation *o,
+                           const struct condition *c, struct findings *f)
+{
+    const struct tallies *list = c->of_checks ? &o->checks : &o->workloads;
+    size_t count = 0, awaited = 0;
+    for (size_t i = 0; i < list->count; i++) {
+        count += c->holds(&list->all[i]);
+        awaited += !c->holds(&list->all[i]) && list->all[i].awaited > 0;
+    }
+    if (count > FINDINGS_NAMED_MAX) {
+        add_summary(f, c->kind, count, c->plural, c->list_command, c->hold_ms);
+        return;
+    }
+    if (count + awaited > FINDINGS_NAMED_MAX && alert_is_open_for_many(state_db(a), c->kind)) {
+        (void)add_finding(f, c->kind, "", "", 0); /* a new leader still lacks reports */
+        return;
+    }
+    for (size_t i = 0; i < list->count; i++) {
+        const struct tally *t = &list->all[i];
+        struct finding *one = c->holds(t) ? add_finding(f, c->kind, t->id, t->name, c->hold_ms)
+                                          : NULL;
+        if (one != NULL) {
+            c->describe(t, one);
+        }
+    }
+}
+
+/* --- other conditions --- */
+
+static void find_copies(const struct observation *o, struct findings *f)
+{
+    const bool is_short = o->copies.lowest < o->copies.requested;
+    struct finding *one = is_short || o->copies.awaited
+                              ? add_finding(f, "config_copies", "", "", COPIES_HOLD_MS)
+                              : NULL;
+    if (one != NULL && is_short) {
+        one->severity = "warn";
+        SET_TEXT(one->title, "There are fewer configuration copies than requested");
+        SET_TEXT(one->detail,
+                 "Node %s has %u of %u copies. Repair or add nodes with the role config-storage, "
+                 "or request fewer copies with `rap config copies`.",
+                 o->copies.node_name, o->copies.lowest, o->copies.requested);
+        SET_TEXT(one->next, "rap config placement");
+    }
+}
+
+static void find_access_requests(struct authority *a, struct findings *f)
+{
+    const size_t first = f->count;
+    size_t count = 0;
+    struct db_stmt *st = leases_pending(state_db(a), authority_now_ms(a));
+    while (db_step(st) == 1) {
+        const char *id = db_col_text(st, "id"), *resource = db_col_text(st, "name");
+        struct finding *one = ++count > FINDINGS_NAMED_MAX
+                                  ? NULL
+                                  : add_finding(f, "access_request", id, resource, BRIEF_HOLD_MS);
+        if (one != NULL) {
+            one->severity = "warn";
+            SET_TEXT(one->title, "%s is waiting for access to %s", db_col_text(st, "login"),
+                     resource);
+            SET_TEXT(one->detail, "Approve or deny the access request before it expires.");
+            SET_TEXT(one->next, "rap lease show %s", id);
+        }
+    }
+    db_done(st);
+    if (count > FINDINGS_NAMED_MAX) {
+        f->count = first;
+        add_summary(f, "access_request", count, "access requests are waiting for approval",
+                    "rap lease list --status pending", BRIEF_HOLD_MS);
+    }
+}
+
+void alert_find_observed(struct authority *a, struct findings *f)
+{
+    struct observation *o = observation_acquire(a);
+    find_role_gaps(a, o, f);
+    for (size_t i = 0; i < ARRAY_SIZE(conditions); i++) {
+        find_condition(a, o, &conditions[i], f);
+    }
+    find_copies(o, f);
+    observation_release(a, o);
+    find_access_requests(a, f);
+}
+
+static bool condition_lasts(struct authority *a, const struct condition *c, const char *subject_id)
+{
+    struct observation *o = observation_acquire(a);
+    const struct tallies *list = c->of_checks ? &o->checks : &o->workloads;
+    bool lasts = false;
+    for (size_t i = 0; i < list->count; i++) {
+        const struct tally *t = &list->all[i];
+        lasts = lasts || (strcmp(t->id, subject_id) == 0 && (c->holds(t) || t->awaited > 0));
+    }
+    observation_release(a, o);
+    return lasts;
+}
+
+bool alert_observed_lasts(struct authority *a, const char *kind, const char *subject_id)
+{
+    bool pending = false;
+    for (size_t i = 0; i < ARRAY_SIZE(conditions); i++) {
+        if (strcmp(conditions[i].kind, kind) == 0) {
+            return condition_lasts(a, &conditions[i], subject_id);
+        }
+    }
+    if (strcmp(kind, "access_request") == 0) {
+        struct db_stmt *st = leases_pending(state_db(a), authority_now_ms(a));
+        while (!pending && db_step(st) == 1) {
+            pending = strcmp(db_col_text(st, "id"), subject_id) == 0;
+        }
+        db_done(st);
+    }
+    return pending;
+}

@@ -1,0 +1,242 @@
+#include "authority/node_api/service_live.h"
+
+#include "authority/node_api/serve.h"
+#include "authority/nouns/deployment/workload.h"
+#include "base/text.h"
+
+#define SERVICES_MAX_BYTES (16u << 10)
+#define CRASH_LOOP_MS 30000  /* after a repeated crash, an instance must run this long to count */
+#define SLOW_START_MS 60000
+
+/* --- storing reports --- */
+
+static int by_resource(const void *a, const void *b)
+{
+    return memcmp(a, b, sizeof(struct uuid));
+}
+
+void service_report_fini(struct service_report *r)
+{
+    buf_fini(&r->services);
+    for (uint32_t i = 0; i < r->checks_count; i++) {
+        free(r->checks[i].failure);
+    }
+    free(r->checks);
+    *r = (struct service_report){.checks = NULL};
+}
+
+static void store_checks(struct service_report *r, const struct mp_list *list)
+{
+    struct mp_reader in;
+    mp_reader_init(&in, list->raw);
+    r->checks = xcalloc(list->count, sizeof *r->checks);
+    for (uint32_t i = 0; i < list->count; i++) {
+        struct check_sample s;
+        char detail[HEALTH_DETAIL_MAX + 1];
+        const struct blob one = mp_get_bin(&in, SIZE_MAX);
+        if (in.err == 0 && msg_decode(&check_sample_desc, MSG_LENIENT, one, &s) == 0) {
+            health_detail_copy(detail, s.detail);
+            r->checks[r->checks_count++] = (struct check_outcome){
+                .resource_id = s.resource_id, .failure = s.failing ? xstrdup(detail) : NULL};
+        }
+    }
+    qsort(r->checks, r->checks_count, sizeof *r->checks, by_resource);
+}
+
+void service_report_store(struct service_report *r, const struct heartbeat *hb)
+{
+    service_report_fini(r);
+    buf_init(&r->services, SERVICES_MAX_BYTES);
+    buf_add(&r->services, hb->services.raw.data, hb->services.raw.len);
+    r->services_count = r->services.err == 0 ? hb->services.count : 0;
+    text_copy(r->failing_channels, sizeof r->failing_channels, hb->failing_channels);
+    if (hb->checks.count > 0) {
+        store_checks(r, &hb->checks);
+    }
+}
+
+/* --- reading them --- */
+
+static void set_status(struct service_status *s, enum service_state state, const char *detail)
+{
+    s->state = state;
+    health_detail_copy(s->detail, blob_str(detail));
+}
+
+/* Initializes ret. Returns NULL if the node has no current report. */
+static const struct live_node *reporting_node(const struct authority *a, const struct uuid *id,
+                                              struct service_status *ret)
+{
+    const struct live_node *n;
+    HASH_FIND(hh, a->serve->live, id, sizeof *id, n);
+    *ret = (struct service_status){.offline = n != NULL && strcmp(n->committed, "stale") == 0};
+    ret->awaited = !ret->offline && (n == NULL || !n->heard);
+    if (ret->offline || ret->awaited) {
+        set_status(ret, SERVICE_UNKNOWN,
+                   ret->offline ? "the node is offline"
+                                : "the node has not reported to this leader yet");
+        return NULL;
+    }
+    return n;
+}
+
+static bool find_sample(const struct service_report *r, const char *name,
+                        struct service_sample *ret)
+{
+    struct mp_reader in;
+    mp_reader_init(&in, buf_blob(&r->services));
+    for (uint32_t i = 0; i < r->services_count; i++) {
+        const struct blob one = mp_get_bin(&in, SIZE_MAX);
+        if (in.err == 0 && msg_decode(&service_sample_desc, MSG_LENIENT, one, ret) == 0 &&
+            blob_equal(ret->name, blob_str(name))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void service_live_builtin(const struct authority *a, const struct uuid *node_id, const char *name,
+                          struct service_status *ret)
+{
+    struct service_sample s;
+    const struct live_node *n = reporting_node(a, node_id, ret);
+    if (n == NULL) {
+        return;
+    }
+    if (find_sample(&n->services, name, &s)) {
+        ret->state = s.state <= SERVICE_STOPPED ? (enum service_state)s.state : SERVICE_UNKNOWN;
+        ret->config_version = s.config_version;
+        health_detail_copy(ret->detail, s.detail);
+    } else if (strcmp(name, "web-ingress") == 0 && n->ingress[0] != '\0') {
+        const bool open = strcmp(n->ingress, "open") == 0;
+        set_status(ret, open ? SERVICE_RUNNING : SERVICE_DEGRADED, open ? "" : n->ingress);
+    } else if (strcmp(name, SERVICE_OVERLAY) == 0 && n->mesh != NULL) {
+        ret->state = SERVICE_RUNNING;
+    } else {
+        set_status(ret, SERVICE_UNKNOWN,
+                   n->services.services_count == 0
+                       ? "the node's version does not report this service"
+                       : "the node has not applied the role yet");
+    }
+}
+
+static enum service_state instance_state(const struct workload_sample *s, int64_t node_now_ms)
+{
+    switch ((enum workload_state)s->state) {
+        case WORKLOAD_RUNNING:
+            return s->restarts > 1 && s->exited_ms > node_now_ms - CRASH_LOOP_MS ? SERVICE_DEGRADED
+                                                                                 : SERVICE_RUNNING;
+        case WORKLOAD_FINISHED:
+            return SERVICE_RUNNING;
+        case WORKLOAD_STARTING:
+        case WORKLOAD_STOPPING:
+            return s->restarts > 0 ||
+                           (s->since_ms != 0 && s->since_ms < node_now_ms - SLOW_START_MS)
+                       ? SERVICE_DEGRADED
+                       : SERVICE_STARTING;
+        case WORKLOAD_STOPPED:
+            return SERVICE_STOPPED;
+        case WORKLOAD_WAITING:
+        case WORKLOAD_FAILED:
+        case WORKLOAD_DEGRADED:
+            return SERVICE_DEGRADED;
+    }
+    return SERVICE_UNKNOWN;
+}
+
+void service_live_workload(const struct authority *a, const struct uuid *node_id,
+                           const struct uuid *workload_id, struct service_status *ret)
+{
+    struct workload_sample s;
+    bool heard;
+    const struct live_node *n = reporting_node(a, node_id, ret);
+    if (n == NULL) {
+        return;
+    }
+    if (!work_live_find(a, node_id, workload_id, &s, &heard)) {
+        set_status(ret, SERVICE_STARTING, "the node has not reported on this workload yet");
+        return;
+    }
+    /* The sample's times are by the node's clock, which a node may report as any number. */
+    ret->state = instance_state(&s, n->observed_ms > 0 ? n->observed_ms : 0);
+    if (s.detail.len > 0) {
+        health_detail_copy(ret->detail, s.detail);
+    } else if (ret->state == SERVICE_DEGRADED && s.restarts > 0) {
+        (void)snprintf(ret->detail, sizeof ret->detail,
+                       "the program keeps exiting (restarts: %llu)",
+                       (unsigned long long)s.restarts);
+    } else if (ret->state != SERVICE_RUNNING && workload_state_word(s.state) != NULL) {
+        (void)snprintf(ret->detail, sizeof ret->detail, "the instance's state is %s",
+                       workload_state_word(s.state));
+    }
+}
+
+/* A higher number decides the state of a role with several workloads. */
+static int precedence(enum service_state state)
+{
+    switch (state) {
+        case SERVICE_RUNNING:
+            return 4;
+        case SERVICE_UNKNOWN:
+        case SERVICE_STARTING:
+            return 3;
+        case SERVICE_DEGRADED:
+            return 2;
+        case SERVICE_STOPPED:
+            break;
+    }
+    return 1;
+}
+
+void service_live_role(struct authority *a, const struct uuid *node_id,
+                       const struct role_kind *role, struct service_status *ret)
+{
+    char id[UUID_TEXT_MAX];
+    bool any = false;
+    if (role->workload == NULL) {
+        service_live_builtin(a, node_id, role->name, ret);
+        return;
+    }
+    *ret = (struct service_status){.state = SERVICE_STOPPED};
+    set_status(ret, SERVICE_STOPPED, "no workload implements this role");
+    if (fsm_level(a->fsm) < LEVEL_29) {
+        return;
+    }
+    uuid_format(node_id, id);
+    struct db_stmt *st = workloads_of_role(state_db(a), role->name, id);
+    while (db_step(st) == 1) {
+        struct service_status one;
+        struct uuid workload_id;
+        if (uuid_parse(db_col_text(st, "id"), &workload_id) == 0) {
+            service_live_workload(a, node_id, &workload_id, &one);
+            if (!any || precedence(one.state) > precedence(ret->state)) {
+                *ret = one;
+            }
+            any = true;
+        }
+    }
+    db_done(st);
+}
+
+void service_live_check(const struct authority *a, const struct uuid *node_id,
+                        const struct uuid *resource_id, struct service_status *ret)
+{
+    const struct live_node *n = reporting_node(a, node_id, ret);
+    if (n == NULL) {
+        return;
+    }
+    const struct service_report *r = &n->services;
+    const struct check_outcome *found = r->checks_count == 0
+                                            ? NULL
+                                            : bsearch(resource_id, r->checks, r->checks_count,
+                                                      sizeof *r->checks, by_resource);
+    if (found == NULL) {
+        set_status(ret, SERVICE_UNKNOWN,
+                   r->services_count == 0 ? "the node's version does not run health checks"
+                                          : "the check has no result yet");
+    } else if (found->failure != NULL) {
+        set_status(ret, SERVICE_DEGRADED, found->failure);
+    } else {
+        ret->state = SERVICE_RUNNING;
+    }
+}

@@ -1,0 +1,45 @@
+/* The state of one service, workload instance or health check on one node, according to the node's last heartbeat. Only the leader has
+ * these reports. */
+#ifndef RAP_AUTHORITY_SERVICE_LIVE_H
+#define RAP_AUTHORITY_SERVICE_LIVE_H
+
+#include "wire/node_msg.h"
+
+struct authority;
+struct role_kind;
+
+struct service_report {
+    struct buf services; /* encoded service_samples */
+    uint32_t services_count;
+    uint32_t checks_count;
+    struct check_outcome {
+        struct uuid resource_id;
+        char *failure; /* NULL: the check passes */
+    } *checks;         /* sorted by id */
+    char failing_channels[33];
+};
+
+void service_report_store(struct service_report *r, const struct heartbeat *hb);
+void service_report_fini(struct service_report *r);
+
+struct service_status {
+    enum service_state state;
+    /* Both imply SERVICE_UNKNOWN. awaited: the node has not reported to this leader yet. */
+    bool awaited, offline;
+    uint64_t config_version; /* see service_sample */
+    char detail[HEALTH_DETAIL_MAX + 1];
+};
+
+/* name is a built-in role or SERVICE_OVERLAY. */
+void service_live_builtin(const struct authority *a, const struct uuid *node_id, const char *name,
+                          struct service_status *ret);
+/* A role without a built-in function runs if one of the workloads that select it runs. */
+void service_live_role(struct authority *a, const struct uuid *node_id,
+                       const struct role_kind *role, struct service_status *ret);
+/* For an instance that should run. An instance that has finished counts as running, and one that crashes repeatedly as degraded. */
+void service_live_workload(const struct authority *a, const struct uuid *node_id,
+                           const struct uuid *workload_id, struct service_status *ret);
+void service_live_check(const struct authority *a, const struct uuid *node_id,
+                        const struct uuid *resource_id, struct service_status *ret);
+
+#endif

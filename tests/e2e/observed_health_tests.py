@@ -1,0 +1,82 @@
+"""Cluster health, alerts and metrics follow what nodes report."""
+
+import contextlib
+import os
+import socket
+
+from access_tests import offer
+from lib import USAGE, UnixConnection, expect, free_port, items, run_rap, wait_until
+from workload_tests import apply
+
+
+def test_health_follows_what_nodes_report(env):
+    """A relay, a workload and a resource's target fail and recover. Every query goes to a follower."""
+    c = env.cluster(authorities=2, nodes=2, run_args=("--agent-heartbeat", "1s", "--alert-program", "/bin/false"))
+    leader = c.wait_leader()
+    admin = c.a2 if leader is c.a1 else c.a1
+
+    def firing():
+        return sorted((a["kind"], a["subject_name"]) for a in items(admin.cli("alert", "list", "--status", "open")))
+
+    def service(name):
+        return next((s for s in items(admin.cli("node", "services", "n1")) if s["service_type"] == name), {})
+
+    def relays():
+        return next(r for r in items(admin.cli("role", "kinds")) if r["role"] == "relay-node")
+
+    def health():
+        return {r["name"]: r["health"] for r in items(admin.cli("resource", "list"))}
+
+    def metrics():
+        with contextlib.closing(UnixConnection(os.path.join(leader.dir, "rap.sock"), 10)) as connection:
+            connection.request("GET", "/v1/metrics")
+            return connection.getresponse().read().decode()
+
+    admin.ok("mesh", "set", "--overlay", "off", "--yes")
+    admin.ok("role", "assign", "n1", "relay-node")
+    admin.ok("cluster", "require", "relay-node")
+    admin.refused(USAGE, "invalid", "role", "assign", "n1", "web-ingress", "--org", "acme")
+    admin.ok("role", "assign", "n2", "config-storage")
+    port = free_port()
+    offer(admin, "db", c.n1, f"localhost:{port}")
+    offer(admin, "unchecked", c.n1, f"localhost:{port}")
+    admin.refused(USAGE, "invalid", "resource", "check", "db", "--every", "1s")
+    admin.ok("resource", "check", "db", "--every", "2s")
+    apply(env, admin, "name: shop\nnodes: [n1]\nrun: [/bin/false]\nrestart: never\n")
+
+    wait_until(lambda: firing() == [("resource_check", "db"), ("role_gap", "relay-node")], "one alert for each fault")
+    expect(service("relay-node")["reported_state"] == "degraded" and "overlay is off" in service("relay-node")["detail"],
+           "the node reports why it does not relay", service("relay-node"))
+    expect(service("workload:shop")["reported_state"] == "degraded", "a workload placed by name", service("workload:shop"))
+    expect(relays()["gap"] and relays()["degraded"] == 1, "the required role is a gap", relays())
+    expect(health() == {"db": "unhealthy", "unchecked": "unknown"}, "only a check gives a result", health())
+    expect("connection refused" in admin.ok("resource", "show", "db")["health_detail"], "the cause is shown")
+    shown = admin.ok("cluster", "show")
+    expect(shown["health"] == "degraded" and shown["workload_health"]["short"] == 1 and
+           shown["config_copies"] == {"requested": 2, "lowest": 1} and len(shown["reasons"]) == 3, "all causes", shown)
+    placement = {r["node_name"]: (r["state"], r["keepers"]) for r in items(admin.cli("config", "placement"))}
+    expect(placement["n1"] == ("short", ["n2"]), "the storage node of each copy", placement)
+    doctor = admin.cli("doctor").out + c.n1.cli("doctor").out
+    expect(all(code in doctor for code in ("role_gap", "workload_short", "config_copies_short", "workload_not_running")),
+           "doctor names each fault", doctor)
+    status = run_rap(env.rap, "status", "--data-dir", c.n1.dir, "-o", "table")
+    expect("1 of 1 are not running" in status.out, "status names the workload", status)
+    wait_until(lambda: 'rap_alert_channel_failing{channel="program"} 1' in metrics(), "the failed notification")
+    expect('rap_role_gap{role="relay-node"} 1' in metrics() and "rap_config_copies_missing 1" in metrics(), "metrics")
+
+    with socket.create_server(("127.0.0.1", port)):
+        admin.ok("mesh", "set", "--overlay", "on", "--yes")
+        admin.ok("config", "copies", "1")
+        apply(env, admin, "name: shop\nnodes: [n1]\nrun: sleep 1000\n")
+        wait_until(lambda: firing() == [] and admin.ok("cluster", "show")["health"] == "healthy", "the alerts to resolve")
+        expect(health()["db"] == "healthy" and relays()["state"] == "covered", "both work", health(), relays())
+        admin.ok("resource", "set", "db", "--allow-local", "off")
+        wait_until(lambda: health()["db"] == "unhealthy", "the check to obey the rules for targets")
+    admin.ok("resource", "check", "db", "--off")
+    expect(health()["db"] == "unknown", "no result without a check", health())
+
+    admin.ok("role", "disable", "n1", "relay-node", "--yes")
+    wait_until(lambda: "relay-node" not in c.n1.roles(), "the node to lose the disabled role")
+    expect(relays()["gap"] and service("relay-node")["reported_state"] == "stopped", "a disabled role covers nothing")
+    admin.ok("role", "enable", "n1", "relay-node", "--yes")
+    wait_until(lambda: relays()["state"] == "covered", "the node to relay again")
