@@ -193,7 +193,7 @@ function useBadges(): Badges {
   if (answers === null || answers instanceof Problem) {
     return {};
   }
-  const open = (answers.alerts?.items ?? []).filter((a) => a.kind !== "host_waits");
+  const open = (answers.alerts?.items ?? []).filter((a) => a.kind !== "host_waits" && a.kind !== "access_request");
   return {
     requests: { count: answers.cluster?.pending_requests_count ?? 0, bad: false },
     sessions: { count: answers.waiting?.items.length ?? 0, bad: false },

@@ -39,6 +39,12 @@ await run(async (given, browser) => {
   await page.getByRole("dialog", { name: `Assign the role relay-node to ${given.well}` }).getByText("forwards for nodes").waitFor();
   await decide("Assign");
   await page.getByText(`You assigned the role relay-node to ${given.well}.`).waitFor();
+  await page.getByRole("button", { name: "Disable the role relay-node" }).click();
+  await decide("Disable role");
+  await page.getByText("the role is disabled or awaits verification").waitFor(); // in the list of services
+  await page.getByRole("button", { name: "Enable the role relay-node" }).click();
+  await decide("Enable role");
+  await page.getByText(`You enabled the role relay-node on ${given.well}.`).waitFor();
 
   await go(page, "My services");
   const terminal = await opened(own, () => page.getByRole("link", { name: `Open terminal on ${given.shell}` }).click());

@@ -34,9 +34,13 @@ export type Person = Sure<Schemas["person"], "login" | "device" | "roles" | "can
 export interface RoleCoverage {
   role: string;
   gap: boolean;
+  state: string;
+  running: number;
+  assigned: number;
 }
 export type Cluster = Sure<Schemas["cluster"], "name" | "health" | "reasons" | "nodes_count" | "authorities_count" |
   "pending_requests_count", { nodes_by_health: Record<string, number>; role_coverage: RoleCoverage[];
+    workload_health?: { total: number; short: number; unknown: number } | null;
     quorum?: { seen: number; needed: number; lost_at: string | null } | null }>;
 
 export interface NodeLink {
@@ -59,7 +63,9 @@ export type Token = Sure<Schemas["token"], "id">;
 export type IdentityProvider = Sure<Schemas["idp"], "id" | "name" | "issuer">;
 export type Peer = Sure<Schemas["peer"], "id" | "name" | "side" | "state" | "users_count" | "team_names">;
 
-export type RoleKind = Sure<Schemas["role_kind"], "role" | "purpose" | "capability" | "required" | "assigned" | "effective">;
+export type RoleKind = Sure<Schemas["role_kind"], "role" | "purpose" | "capability" | "required" | "assigned" | "running" | "gap" | "state">;
+export type RoleAssignment = Sure<Schemas["role"], "id" | "node_id" | "role" | "state">;
+export type NodeService = Sure<Schemas["service"], "service_type" | "reported_state">;
 export interface Instance {
   node_id: string;
   node_name: string | null;

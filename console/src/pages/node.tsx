@@ -11,6 +11,7 @@ import { Command } from "../parts/command";
 import { ActButton } from "../parts/deciding";
 import { Desktops, isDesktop } from "../parts/desktops";
 import { Empty, Head, Section, With } from "../parts/page";
+import { Services } from "../parts/services";
 import { isUnwell, State } from "../parts/state";
 import { Timeline } from "../parts/timeline";
 import { Words } from "../parts/words";
@@ -23,9 +24,10 @@ export function NodePage() {
   return (
     <With missing={<NotFound name={id} />} reads={{
       node: reads.node(id), audit: reads.audit({ node: id }),
+      roles: reads.roles({ node: id }), services: reads.services(id), organizations: optional(reads.organizations),
       kinds: reads.roleKinds, alerts: optional(reads.alerts("open")), resources: optional(reads.resources), open: optional(reads.open),
     }}>
-      {({ node, audit, kinds, alerts, resources, open }) => {
+      {({ node, audit, roles, services, organizations, kinds, alerts, resources, open }) => {
         const leadsTo = (resources?.items ?? []).filter((r) => r.node_id === node.id);
         const used = (open?.items ?? []).filter((s) => [s.egress_node_id, s.entry_node_id].includes(node.id));
         const group = node.group_name;
@@ -40,7 +42,9 @@ export function NodePage() {
             <div class="columns">
               <div>
                 <Section title="Health"><ChecksOf node={node} audit={audit} /></Section>
-                <Section title="Roles and resources"><Does node={node} kinds={kinds.items} resources={leadsTo} sessions={used} />
+                <Section title="Services and workloads"><Services services={services.items} /></Section>
+                <Section title="Roles and resources">
+                  <Does node={node} kinds={kinds.items} roles={roles.items} organizations={organizations?.items ?? []} resources={leadsTo} sessions={used} />
                   {[...new Set(leadsTo.map((r) => r.protocol).filter(isDesktop))].map((kind) => <Desktops key={kind} node={node} kind={kind} />)}</Section>
               </div>
               <div>

@@ -1,27 +1,35 @@
 /** What one node does: its roles, the services it leads to, and who uses those now. */
-import { assignRole, unassignRole } from "../api/acts";
-import type { Node, Resource, RoleKind, Session } from "../api/types";
+import { useState } from "preact/hooks";
+import { assignRole } from "../api/acts";
+import type { Node, Organization, Resource, RoleAssignment, RoleKind, Session } from "../api/types";
 import { href } from "../base/address";
-import { ActButton, useDecide } from "../parts/deciding";
+import { useDecide } from "../parts/deciding";
 import { OpenSessions } from "../parts/open_sessions";
+import { AssignmentActs, assignmentProblem } from "../parts/services";
+
+const UNRESTRICTABLE = ["web-ingress", "rdp-worker", "vnc-worker"];
 
 interface Props {
   node: Node;
   kinds: RoleKind[];
+  roles: RoleAssignment[];
+  organizations: Organization[];
   resources: Resource[];
   sessions: Session[];
 }
 
-export function Does({ node, kinds, resources, sessions }: Props) {
+export function Does({ node, kinds, roles, organizations, resources, sessions }: Props) {
   const kind = (role: string) => kinds.find((r) => r.role === role);
-  const roles = [...(node.authority === true && !node.roles.includes("authority") ? ["authority"] : []), ...node.roles];
   return (
     <>
       <ul class="lines">
-        {roles.map((role) => (
-          <li key={role}>
-            <span><a href={href("roles", role)}><strong>{role}</strong></a> {kind(role)?.purpose.split(";")[0]}</span>
-            {role !== "authority" && <ActButton act={unassignRole(node, role, (kind(role)?.assigned ?? 1) - 1)} />}
+        {roles.map((a) => (
+          <li key={a.id}>
+            <span>
+              <a href={href("roles", a.role)}><strong>{a.role}</strong></a> {assignmentProblem(a) ?? kind(a.role)?.purpose.split(";")[0]}
+              {a.organization_id != null && <span class="note"> (only for {a.organization_id})</span>}
+            </span>
+            <AssignmentActs assignment={a} others={(kind(a.role)?.assigned ?? 1) - 1} />
           </li>
         ))}
         {resources.map((r) => (
@@ -32,30 +40,40 @@ export function Does({ node, kinds, resources, sessions }: Props) {
         ))}
         {roles.length + resources.length === 0 && <li class="none">This node has no roles and serves no resources.</li>}
       </ul>
-      <GiveRole node={node} kinds={kinds} />
+      <GiveRole node={node} kinds={kinds} roles={roles} organizations={organizations} />
       {sessions.length > 0 && <><h3>Active sessions</h3><OpenSessions sessions={sessions} /></>}
     </>
   );
 }
 
 /** Only what is not there yet; an authority is made with the owner's key, elsewhere. */
-function GiveRole({ node, kinds }: { node: Node; kinds: RoleKind[] }) {
+function GiveRole({ node, kinds, roles, organizations }: Omit<Props, "resources" | "sessions">) {
   const decide = useDecide();
-  const free = kinds.filter((r) => r.role !== "authority" && !node.roles.includes(r.role));
+  const [organization, setOrganization] = useState("");
+  const free = kinds.filter((r) => r.role !== "authority" && (organization === "" || !UNRESTRICTABLE.includes(r.role)) &&
+    !roles.some((a) => a.role === r.role && (a.organization_id ?? "") === organization));
   const choose = (e: Event) => {
     const list = e.currentTarget as HTMLSelectElement;
     const kind = free.find((r) => r.role === list.value)!;
     list.value = "";
-    decide(assignRole(node, kind.role, kind.purpose));
+    decide(assignRole(node, kind.role, kind.purpose, organization));
   };
   return node.membership_status !== "active" ? null : (
-    <select class="give" aria-label="Assign a role" value="" onChange={choose}>
-      <option value="">Assign a role…</option>
-      {free.map((r) => {
-        const can = r.capability === "" || node.capabilities.includes(r.capability);
-        const says = can ? r.purpose : `requires the capability ${r.capability}`;
-        return <option key={r.role} value={r.role} disabled={!can}>{r.role}: {says}</option>;
-      })}
-    </select>
+    <>
+      {organizations.length > 0 && (
+        <select class="give" aria-label="Scope of a new role" value={organization} onChange={(e) => setOrganization(e.currentTarget.value)}>
+          <option value="">For the whole cluster</option>
+          {organizations.map((o) => <option key={o.id} value={o.id}>Only for {o.id}</option>)}
+        </select>
+      )}{" "}
+      <select class="give" aria-label="Assign a role" value="" onChange={choose}>
+        <option value="">Assign a role…</option>
+        {free.map((r) => {
+          const can = r.capability === "" || node.capabilities.includes(r.capability);
+          const says = can ? r.purpose : `requires the capability ${r.capability}`;
+          return <option key={r.role} value={r.role} disabled={!can}>{r.role}: {says}</option>;
+        })}
+      </select>
+    </>
   );
 }

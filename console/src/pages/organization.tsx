@@ -64,7 +64,7 @@ const Parts = ({ of: p, pools, administers }: { of: Panel; pools: Pool[]; admini
         { name: "Name", cell: (r) => <strong>{r.name}</strong>, under: (r) => r.purpose ?? r.protocol },
         { name: "Description", cell: (r) => r.purpose ?? r.protocol, wide: true },
         { name: "Pool", cell: (r) => r.pool, wide: true },
-        { name: "Status", cell: (r) => <State of={r.works ? "healthy" : "stale"} /> },
+        { name: "Status", cell: (r) => r.works ? <State of="unknown" label="online" /> : <State of="stale" /> },
         { name: "Sessions", cell: (r) => r.open, end: true },
         ...(administers && p.resources.some((r) => r.self_service)
           ? [{ name: "Actions", cell: (r: Panel["resources"][number]) => r.self_service && <ActButton act={deleteResource(p.id, r.name)} />, end: true as const }] : []),

@@ -9,14 +9,15 @@ import { Fleet } from "../parts/fleet";
 import { Alerts, Reasons, WaitingHosts, WaitingPeople } from "../parts/matters";
 import { OpenSessions } from "../parts/open_sessions";
 import { Head, Section, With } from "../parts/page";
+import { Coverage } from "../parts/services";
 import { Mark, markOf } from "../parts/state";
 import { Timeline } from "../parts/timeline";
 
 const DECISIONS_SHOWN = 6;
 const UNWELL_SHOWN = "100";
 
-/** Hosts that wait have a line of their own. */
-const isWrong = (a: Alert): boolean => a.kind !== "host_waits";
+/** Hosts and users that wait have lines of their own. */
+const isWrong = (a: Alert): boolean => a.kind !== "host_waits" && a.kind !== "access_request";
 
 function headline({ health }: Cluster, firing: Alert[]): string {
   const status = health === "no_quorum" ? "Cluster has no quorum" : `Cluster is ${health}`;
@@ -58,6 +59,7 @@ export const Overview = () => (
             </div>
             <div>
               <Section title="Nodes" note={<a href={href("mesh")}>Mesh</a>}><Fleet counts={counts.items} unwell={unwell.items} /></Section>
+              <Section title="Workloads and roles"><Coverage cluster={cluster} /></Section>
               {open !== null && open.items.length > 0 && (
                 <Section title="Active sessions" note={<a href={href("sessions")}>All sessions</a>}><OpenSessions sessions={open.items} /></Section>
               )}

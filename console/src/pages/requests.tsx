@@ -107,7 +107,7 @@ function Request({ request: r, kinds }: { request: JoinRequest; kinds: RoleKind[
               <div class="acts">
                 {compared ? <ActButton act={approveHost(r)} primary /> : <button type="button" disabled>Verify the fingerprint to approve</button>}
                 <ActButton act={rejectHost(r)} />
-                {found.some((f) => f.odd) && r.join_token_id != null && <ActButton act={revokeToken(r, r.join_token_id)} />}
+                {r.join_token_id != null && <ActButton act={revokeToken(r, r.join_token_id)} />}
               </div>
             </>
           );

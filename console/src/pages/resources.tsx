@@ -1,31 +1,41 @@
 /** What can people reach, through whom, and can they reach it now? */
 import { optional, reads } from "../api/reads";
-import type { Node, Resource } from "../api/types";
+import type { Health, Node, Resource } from "../api/types";
 import { fullName } from "../api/ways";
 import { filter, href } from "../base/address";
 import { count, named, word } from "../base/format";
 import { Filters, Search } from "../parts/filters";
 import { Empty, Head, With } from "../parts/page";
-import { State } from "../parts/state";
+import { isUnwell, State } from "../parts/state";
 import { Table } from "../parts/table";
 
 /** Of a pool any node will do. */
 const isAway = (r: Resource, silent: Node[]): boolean => r.node_id != null && silent.some((n) => n.id === r.node_id);
 const isServed = (r: Resource): boolean => r.node_id != null || r.egress_pool_id != null;
 
+const healthOf = (r: Resource): Health => (r.health ?? "unknown") as Health;
+
+/** Only a health check shows that a target works. */
+function checkSummary(resources: Resource[]): string {
+  const failing = resources.filter((r) => isUnwell(healthOf(r))).map((r) => r.name);
+  const unknown = resources.filter((r) => healthOf(r) === "unknown").length;
+  return failing.length > 0 ? ` Failing health checks: ${named(failing, "resource")}.`
+    : unknown > 0 ? ` The health of ${unknown} is unknown.` : " All health checks pass.";
+}
+
 export function Resources() {
   const q = filter("q");
   return (
     <With reads={{ resources: reads.resourcesLike(q), open: reads.open, silent: optional(reads.nodes({ health: "stale" })) }}>
       {({ resources: { items, next_cursor }, open, silent }) => {
-        // An organization administrator cannot see nodes, so the status is on the Organization page instead.
+        // An organization administrator cannot see nodes, so the Organization page shows which are offline.
         const away = silent === null ? [] : items.filter((r) => isAway(r, silent.items) || !isServed(r));
         const openOn = (r: Resource) => open.items.filter((s) => s.resource_id === r.id).length;
         return (
           <>
             <Head title="Resources" command={q === "" ? "rap resource list" : `rap resource list --search ${word(q)}`}>
               {items.length === 0 ? "A resource is a service that users reach through a node."
-                : away.length === 0 ? `${count(items.length, "resource")}${next_cursor === null ? "" : " shown"}${silent === null ? "" : ", all reachable"}.`
+                : away.length === 0 ? `${count(items.length, "resource")}${next_cursor === null ? "" : " shown"}.${checkSummary(items)}`
                 : `Offline: ${named(away.map((r) => r.name), "resource")}.`}
             </Head>
             <Filters><Search label="Search resources" /></Filters>
@@ -36,8 +46,8 @@ export function Resources() {
                 { name: "Protocol", cell: (r) => r.protocol, wide: true },
                 ...(silent === null ? [] : [
                   { name: "Serving node", cell: (r: Resource) => r.node_name ?? r.egress_pool_name ?? "none", wide: true },
-                  { name: "Status", cell: (r: Resource) => <State of={away.includes(r) ? "stale" : "healthy"} /> },
                 ]),
+                { name: "Status", cell: (r) => <span title={r.health_detail ?? undefined}><State of={away.includes(r) ? "stale" : healthOf(r)} /></span> },
                 { name: "Sessions", cell: (r) => openOn(r) || <span class="note">0</span>, end: true },
               ]} />
           </>

@@ -1,31 +1,34 @@
 /** One role: who has it? */
-import { unassignRole } from "../api/acts";
 import { reads } from "../api/reads";
 import type { RoleKind } from "../api/types";
 import { href } from "../base/address";
 import { count, number } from "../base/format";
-import { ActButton } from "../parts/deciding";
+import { Ago } from "../parts/ago";
 import { Empty, Head, With } from "../parts/page";
-import { State } from "../parts/state";
+import { AssignmentActs, assignmentProblem, Observed } from "../parts/services";
 import { Table } from "../parts/table";
 import { Words } from "../parts/words";
 
-export const RolePage = ({ kind: { role, purpose, capability, assigned } }: { kind: RoleKind }) => (
-  <With reads={{ nodes: reads.nodes({ role }) }}>
-    {({ nodes: { items, next_cursor } }) => (
+export const RolePage = ({ kind: { role, purpose, capability, assigned, running, state, detail } }: { kind: RoleKind }) => (
+  <With reads={{ all: reads.roles() }}>
+    {({ all: { items, next_cursor } }) => (
       <>
         <p class="path"><a href={href("roles")}>Node roles</a></p>
         <Head title={role} command={`rap node list --role ${role}`}>
-          A node with this role <Words text={purpose} />. The role is assigned to {count(assigned, "node")}.
+          A node with this role <Words text={purpose} />. The role is assigned to {count(assigned, "node")}, and runs on {number(running)}.
         </Head>
-        <Table label={`Nodes with the role ${role}`} rows={items} id={(n) => n.id} to={(n) => href("nodes", n.name)}
-          empty={<Nobody role={role} capability={capability} />} columns={[
-            { name: "Node", cell: (n) => n.name, under: (n) => n.group_name },
-            { name: "Status", cell: (n) => n.membership_status === "active" ? <State of={n.health_status} /> : n.membership_status },
-            { name: "Group", cell: (n) => n.group_name, wide: true },
-            { name: "Actions", end: true, cell: (n) => role !== "authority" && <ActButton act={unassignRole(n, role, assigned - 1)} /> },
+        {state !== "unused" && <p><Observed state={state} /> {detail != null && <Words text={detail} />}</p>}
+        <Table label={`Nodes with the role ${role}`} rows={items.filter((a) => a.role === role)} id={(a) => a.id}
+          to={(a) => href("nodes", a.node_name ?? a.node_id)} empty={<Nobody role={role} capability={capability} />} columns={[
+            { name: "Node", cell: (a) => a.node_name, under: (a) => a.organization_id },
+            { name: "Assignment", cell: (a) => assignmentProblem(a) ?? "enabled" },
+            { name: "Organization", cell: (a) => a.organization_id ?? <span class="note">all</span>, wide: true },
+            { name: "Assigned", cell: (a) => a.assigned_at != null && <Ago at={a.assigned_at} />, wide: true },
+            { name: "Actions", end: true, cell: (a) => <AssignmentActs assignment={a} others={assigned - 1} /> },
           ]} />
-        {next_cursor !== null && <p class="foot">Showing the first {items.length} of {number(assigned)} nodes.</p>}
+        <p class="foot">
+          {next_cursor !== null && "The list is incomplete. "}<a href={href("audit", "", { q: role })}>Audit log of this role</a>
+        </p>
       </>
     )}
   </With>

@@ -4,7 +4,7 @@ import type { RoleKind } from "../api/types";
 import { here, href } from "../base/address";
 import { list, number } from "../base/format";
 import { Empty, Head, With } from "../parts/page";
-import { State } from "../parts/state";
+import { Observed } from "../parts/services";
 import { Table } from "../parts/table";
 import { Words } from "../parts/words";
 import { RolePage } from "./role";
@@ -21,24 +21,22 @@ export const Roles = () => (
   </With>
 );
 
-/** Somebody should do it, and nobody can. */
-const isGap = (r: RoleKind): boolean => r.effective === 0 && (r.required || r.assigned > 0);
-
 function RoleList({ kinds }: { kinds: RoleKind[] }) {
-  const gaps = kinds.filter(isGap);
-  const held = kinds.filter((r) => !isGap(r) && r.assigned > 0);
-  const free = kinds.filter((r) => !isGap(r) && r.assigned === 0);
+  const gaps = kinds.filter((r) => r.gap);
+  const held = kinds.filter((r) => !r.gap && r.assigned > 0);
+  const free = kinds.filter((r) => !r.gap && r.assigned === 0);
   return (
     <>
       <Head title="Node roles" command="rap role kinds">
-        {gaps.length === 0 ? "Every required role has an available node."
+        {gaps.length === 0 ? "No role has a coverage gap."
           : `No node is available for ${list(gaps.map((r) => r.role))}.`}
       </Head>
       <Table label="Node roles" rows={[...gaps, ...held, ...free]} id={(r) => r.role} to={(r) => href("roles", r.role)}
         columns={[
-          { name: "Role", cell: (r) => <>{r.role}{isGap(r) && <> <State of="degraded" label="unavailable" /></>}</>, under: (r) => <Words text={r.purpose} /> },
+          { name: "Role", cell: (r) => r.role, under: (r) => <Words text={r.purpose} /> },
           { name: "Description", cell: (r) => <Words text={r.purpose} />, wide: true },
           { name: "Required", cell: (r) => r.required || r.role === "authority" ? "yes" : <span class="note">no</span>, wide: true },
+          { name: "Status", cell: (r) => r.state === "unused" ? <span class="note">unused</span> : <Observed state={r.state} /> },
           { name: "Nodes", cell: (r) => r.assigned === 0 ? <span class="note">0</span> : number(r.assigned), end: true },
         ]} />
     </>

@@ -53,17 +53,17 @@ export const Checks = ({ node, changes }: { node: Node; changes: AuditEvent[] })
   </>
 );
 
-/** The worst of each half hour, from the changes that the audit has, the newest first. */
+/** The worst of each half hour, from the changes that the audit has, the newest first. The time before the node joined is unknown. */
 function dayOf(node: Node, changes: AuditEvent[]): Health[] {
   const now = Date.now();
-  const bars: Health[] = Array.from({ length: BARS }, () => "healthy");
+  const bars: Health[] = Array.from({ length: BARS }, () => "unknown");
   let until = now;
   let health: Health = node.health_status;
   const cover = (from: number) => {
     const first = Math.max(0, Math.floor(((from - (now - DAY_MS)) / DAY_MS) * BARS));
     const last = Math.min(BARS - 1, Math.floor(((until - (now - DAY_MS)) / DAY_MS) * BARS));
     for (let i = first; i <= last; i++) {
-      bars[i] = isUnwell(health) && bars[i] !== "stale" ? health : bars[i]!;
+      bars[i] = bars[i] === "unknown" || (isUnwell(health) && bars[i] !== "stale") ? health : bars[i]!;
     }
   };
   for (const e of changes.filter((c) => c.event_type === "health_changed")) {
