@@ -9,6 +9,7 @@ import urllib.request
 from access_tests import offer
 from clock_tests import Clock
 from computer_tests import Computer
+from console_tests import Site
 from lib import DENIED, OK, expect, free_port, wait_until
 from model_tests import rotate, rotate_confirmed
 from recovery_tests import restore
@@ -176,8 +177,9 @@ def test_a_peering_outlasts_an_outage_a_root_rotation_and_a_restore(env):
     ana.environ |= clock.environment
     ana.log_in(restored, hq.api_port, "ana")
     restored.ok("team", "add", "ops", "ana")
+    ana.ok("whoami")  # creates the context
+    wait_until(lambda: ana.rap("node", "list", "--context", "site-b").rc == OK, "the guest to have the role auditor")
     session = open_session(ana)
-    ana.ok("node", "list", "--context", "site-b")
     with urllib.request.urlopen(f"http://{site.metrics}/metrics", timeout=10) as response:
         metrics = response.read().decode()
     expect('rap_peer_users{peer="hq"} 4' in metrics, "the metrics count the guests", metrics)
@@ -202,3 +204,15 @@ def test_a_peering_outlasts_an_outage_a_root_rotation_and_a_restore(env):
     restored.ok("peer", "remove", "site-b", "--yes")
     wait_until(lambda: state(site.a1, "hq") == "ended", "the host to learn of the removal", limit=10)
     expect(site.a1.ok("user", "list")["items"] == [], "the guests are gone")
+
+
+def test_the_console_lists_peers_and_marks_guests(env):
+    hq, site = start_home(env), Site(env)
+    a1 = site.cluster.a1
+    hq.a1.ok("team", "add", "ops", "ben")
+    a1.ok("peer", "accept", "hq", make_offer(hq, hq.url), "--url", site.url, "--allow-local", "--owner-dir", site.cluster.owner_dir())
+    code = a1.ok("user", "create", "boss", "--role", "cluster_admin")["code"]
+    seen = site.browse("peers", link=f"{site.url}/#code={code}")
+    expect("Hosts guests in hq:ops" in seen["Certificates"] and "active" in seen["Certificates"], "the peer", seen)
+    expect("hq:ops guest" in seen["Teams"] and "hq:ben guest" in seen["Users"] and "boss guest" not in seen["Users"], "the marks", seen)
+    expect("guest from the peer hq" in seen["guest"] and "rap user code" not in seen["guest"], "the guest's page", seen)

@@ -350,6 +350,7 @@ int context_whoami(struct cli *c)
     char login[160], device[NAME_MAX_BYTES + 1];
     int rc = util_fetch(c, "/v1/person", NULL, &doc);
     if (rc == CLI_OK && c->remote != NULL) {
+        guest_contexts_create(&c->remote->at, buf_blob(&doc));
         ssh_list_save_context(c, &c->remote->at, buf_blob(&doc));
     }
     if (rc == CLI_OK && c->json) {

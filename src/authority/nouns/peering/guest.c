@@ -351,7 +351,7 @@ static int find_guest(struct fsm_ctx *x, const char *id_or_login, struct guest *
         ret->disabled = strcmp(db_col_text(st, "status"), "active") != 0;
     }
     db_done(st);
-    return rc;
+    return rc < 0 ? rc : rc == 1;
 }
 
 /* Returns 1 if the guest's row exists afterwards. A new user with an old login inherits nothing but a disabling. */

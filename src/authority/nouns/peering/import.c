@@ -43,7 +43,7 @@ static int read_terms(struct fsm_ctx *x, const struct peer_accept *b, struct acc
         return rc;
     }
     if (pki_verify(key, PEER_TERMS_DOMAIN, b->terms, b->signature) != 0) {
-        return fsm_refuse(x, -ERR_DENIED, WHY_NEW(peer_terms_signature_invalid),
+        return fsm_refuse(x, -ERR_BAD_SIGNATURE, WHY_NEW(peer_terms_signature_invalid),
                           "only the owner can accept a peer, and the terms are not signed with the "
                           "cluster's root key");
     }

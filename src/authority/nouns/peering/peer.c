@@ -95,7 +95,7 @@ int peering_get(struct db *db, const char *id, struct peering *ret)
         rc = -ERR_CORRUPT;
     }
     db_done(st);
-    return rc;
+    return rc < 0 ? rc : rc == 1;
 }
 
 int peering_get_by_id(struct db *db, const struct uuid *id, struct peering *ret)
