@@ -157,7 +157,7 @@ static bool add_address(const char *text, size_t len, struct buf *out)
 bool peer_url_addresses(struct blob url, char ret[PEER_ADDRESSES_MAX + 1])
 {
     static const char scheme[] = "https://";
-    char text[PEER_URL_MAX + 1];
+    char text[PEER_URL_MAX + 1] = "";
     struct buf list;
     text_copy(text, sizeof text, url);
     if (strlen(text) != url.len || strncmp(text, scheme, sizeof scheme - 1) != 0) {
