@@ -43,7 +43,7 @@ int authority_peer_waiter_new(struct authority *a, struct blob request, struct p
 /* Appends the encrypted response, or nothing if the poll has to wait. With `last` it never has to. */
 int authority_peer_waiter_answer(struct authority *a, struct peer_waiter *w, bool last,
                                  struct buf *out, struct errmsg *em);
-const struct uuid *peer_waiter_id(const struct peer_waiter *w);
-void peer_waiter_free(struct peer_waiter *w);
+const struct uuid *authority_peer_waiter_id(const struct peer_waiter *w);
+void authority_peer_waiter_free(struct peer_waiter *w);
 
 #endif

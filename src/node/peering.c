@@ -264,7 +264,7 @@ static void try_answer(struct node *n, struct held_poll *h, bool last)
     }
     if (rc != 0 || sealed.len > 0) {
         LIST_REMOVE(h, link);
-        peer_waiter_free(h->waiter);
+        authority_peer_waiter_free(h->waiter);
         free(h);
     }
     buf_fini(&sealed);
@@ -286,7 +286,8 @@ static void limit_held(struct peerings *all, const struct uuid *peer_id)
     unsigned count = 0;
     for (struct held_poll *h = LIST_FIRST(&all->held); h != NULL; h = next) {
         next = LIST_NEXT(h, link);
-        if (uuid_equal(peer_waiter_id(h->waiter), peer_id) && ++count >= WAITERS_PER_PEER) {
+        if (uuid_equal(authority_peer_waiter_id(h->waiter), peer_id) &&
+            ++count >= WAITERS_PER_PEER) {
             try_answer(all->n, h, true);
         }
     }
@@ -328,7 +329,7 @@ int here_login_peer(struct node *n, struct admin_call *c, struct mp_writer *w, s
     if (rc != 0) {
         return rc;
     }
-    limit_held(n->peerings, peer_waiter_id(waiter));
+    limit_held(n->peerings, authority_peer_waiter_id(waiter));
     struct held_poll *h = xcalloc(1, sizeof *h);
     h->call = c;
     h->waiter = waiter;

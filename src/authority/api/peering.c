@@ -294,7 +294,7 @@ struct peer_waiter {
     struct errmsg commit_error;
 };
 
-void peer_waiter_free(struct peer_waiter *w)
+void authority_peer_waiter_free(struct peer_waiter *w)
 {
     if (w != NULL && w->committing) {
         w->abandoned = true;
@@ -304,7 +304,7 @@ void peer_waiter_free(struct peer_waiter *w)
     }
 }
 
-const struct uuid *peer_waiter_id(const struct peer_waiter *w)
+const struct uuid *authority_peer_waiter_id(const struct peer_waiter *w)
 {
     return &w->verified.peering.id;
 }
@@ -316,7 +316,7 @@ static void on_contact_committed(void *data, int rc, struct blob doc)
     w->commit_rc = rc;
     mp_find_str(doc, "detail", w->commit_error.text, sizeof w->commit_error.text);
     if (w->abandoned) {
-        peer_waiter_free(w);
+        authority_peer_waiter_free(w);
     }
 }
 
@@ -347,7 +347,7 @@ int authority_peer_waiter_new(struct authority *a, struct blob request, struct p
                         "the peer has made too many changes in a short time");
     }
     if (rc != 0) {
-        peer_waiter_free(w);
+        authority_peer_waiter_free(w);
         return rc;
     }
     w->committing = w->is_news;
