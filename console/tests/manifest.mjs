@@ -11,6 +11,7 @@ await run(async (given, browser) => {
   await rollout.getByText("The rollout is in progress.").waitFor();
   await rollout.getByRole("row", { name: new RegExp(`^${given.canary}`) }).getByText("new").waitFor();
   await rollout.getByRole("row", { name: new RegExp(`^${given.other}`) }).getByText("waits for its turn").waitFor();
+  await page.getByRole("cell", { name: "shop@2.1", exact: true }).waitFor();
   const found = await inspect(page, given, "manifest");
   await button(page, "Pause the rollout of web").click();
   await page.getByRole("dialog").getByText("rap rollout pause --workload web").waitFor();

@@ -233,7 +233,9 @@ static void configure(struct node *n, const struct config *cfg, const struct con
     }
     r->count = kept;
     wake(n);
-    pki_sha256(c.keys, keys_hash);
+    uint8_t root[PKI_KEY_BYTES] = {0};
+    const size_t root_len = pki_trust_root_key(n->trust, root) ? sizeof root : 0;
+    pki_sha256_parts((const struct blob[]){c.keys, blob_of(root, root_len)}, 2, keys_hash);
     if (memcmp(keys_hash, r->keys_hash, sizeof keys_hash) != 0) {
         memcpy(r->keys_hash, keys_hash, sizeof keys_hash);
         work_refresh_releases(n->workloads.work);

@@ -23,7 +23,7 @@ struct workload_archive {
 struct workload_releases {
     struct workload_archive *archives;
     size_t count;
-    uint8_t keys_hash[PKI_HASH_BYTES]; /* of the signing keys with which the offers were made */
+    uint8_t keys_hash[PKI_HASH_BYTES]; /* of the signing keys and the root with which the offers were made */
     uint64_t sweep_ms;                 /* monotonic */
     uv_timer_t timer;
 };

@@ -18,6 +18,7 @@ from lib import CONFLICT, DENIED, NOT_FOUND, Failure, expect, free_port, items, 
 from releasing import Signers, bad, number_of, packed, patched
 from services import Echo, Person, talk
 from storage_tests import FailingDisk, file_of, form_of
+from workload_release_tests import archive
 from workload_tests import apply, end_all, manifest, wait_state
 
 QUICK = ("--agent-heartbeat", "1s")
@@ -371,7 +372,9 @@ def test_release_the_console_shows_a_new_manifest_on_its_way_and_stops_it(env):
     env.at_end.append(lambda: end_all(env))
     via = site.cluster.a1
     apply(env, via, "name: web\nrun: sleep 5001\nnodes: all\n")
-    via.ok("workload", "apply", manifest(env, "name: web\nrun: sleep 5002\nnodes: all\n"), "--rollout", "--canary", "n1", "--watch", "1h")
+    Signers(env, site.cluster, count=1, need=1).release(archive(env, "2.1"), "2.1", "--component", "shop")
+    via.ok("workload", "apply", manifest(env, "name: web\nrelease: shop@2.1\nrun: ./bin/shop\nnodes: all\n"),
+           "--rollout", "--canary", "n1", "--watch", "1h")
     wait_until(lambda: via.get("/v1/rollouts/web")["done_count"] == 1, "the canary to be well", 60)
     code = via.ok("user", "create", "ops", "--role", "cluster_admin")["code"]
     site.browse("manifest", link=f"{site.url}/#code={code}", canary="n1", other="a1")

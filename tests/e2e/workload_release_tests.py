@@ -9,6 +9,7 @@ import tempfile
 import types
 
 from lib import CONFLICT, DEGRADED, NOT_FOUND, OK, expect, need_root, reason_of, run_rap, wait_until
+from recovery_tests import backup, owner_copy
 from releasing import Signers
 from workload_tests import QUICK, alive, apply, cluster, end_all, manifest, on, parents
 
@@ -111,6 +112,8 @@ def test_workload_release_runs_on_three_nodes_from_a_cache_and_only_if_signed(en
     c.a1.ok("release", "block", "shop@2.2", "--reason", "broken")
     r = c.a1.cli("workload", "apply", manifest(env, SHOP % ("2.2", "all")))
     expect(reason_of(r) == "workload_release_blocked", "a blocked release is not applied", r)
+    events = c.a1.get("/v1/audit?names=true&order=newest")["items"]
+    expect([e["subject_name"] for e in events if e["event_type"] == "release_blocked"] == ["shop@2.2"], "the audit log", events)
     c.a1.ok("node", "group", "n3", "shops")
     refused = wait_until(lambda: (i := on(c.a1, "shop", "n3")).get("update_state") == "failed" and i, "n3 to refuse")
     expect("the release is blocked" in refused["detail"], "the reason is reported", refused)
@@ -171,6 +174,20 @@ def test_workload_release_is_migrated_rolled_back_and_fenced(env):
     apply(env, c.a1, SHOP % ("5", "n1"))
     wait_log(c.a1, "shop@5 has [1][3][4][5]")
     wait_log(c.a1, "shop@3 has [1][3]")
+
+    # A backup has the releases, but an archive must be uploaded again.
+    release(signers, "6")
+    file, owner = os.path.join(env.folder, "backup"), owner_copy(c)
+    backup(c.a1, file)
+    c.a1.kill9()
+    shutil.rmtree(c.a1.dir)
+    c.a1.ok("authority", "restore", file, "--listen", c.a1.address, "--owner-dir", owner, "--as", "a1", "--yes")
+    c.a1.start()
+    apply(env, c.a1, SHOP % ("6", "n1"))
+    waiting = wait_until(lambda: (i := wait_update(c.a1, "downloading", "5"))["detail"] and i, "the node to miss the archive")
+    expect("no node has this release file" in waiting["detail"] and alive(waiting["pid"]), "version 5 keeps running", waiting)
+    c.a1.ok("release", "add", os.path.join(env.folder, "6.release"), os.path.join(env.folder, "shop-6.tar.gz"))
+    wait_log(c.a1, "shop@6 has [1][3][4][5][6]")
 
 
 def ancestors(pid):

@@ -7,6 +7,7 @@
 #include "agent/workload/parent_msg.h"
 #include "agent/workload/spawn.h"
 #include "base/file.h"
+#include "base/text.h"
 #include "lib/raft_log_fixture.h"
 #include "lib/releases.h"
 
@@ -15,6 +16,7 @@
 #include <signal.h>
 #include <sys/file.h>
 #include <sys/mman.h>
+#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -31,6 +33,7 @@
 #define ARCHIVE_MAX (1u << 20)
 
 static char folder[64];
+static char last_detail[WORKLOAD_DETAIL_MAX + 1]; /* that a supervisor has reported */
 
 /* --- archives --- */
 
@@ -140,7 +143,7 @@ static void test_unsafe_archives_are_refused(void **state)
         {"\"..\"", {{"pax", 'x', "19 path=../outside\n", 0}, {"a", '0', "x", 0}}},
         {"lead out", {{"a", '2', "/nonexistent", 0}}},
         {"lead out", {{"a/b", '2', "../../outside", 0}}},
-        {"lead out", {{"self", '2', ".", 0}, {"up", '2', "self/..", 0}}},
+        {"lead out", {{"d/top", '2', "..", 0}, {"d/up", '2', "top/..", 0}}},
         {"lead out", {{"a", '1', "../outside", 0}}},
         {"below a link", {{"d", '5', NULL, 0}, {"l", '2', "d", 0}, {"l/a", '0', "x", 0}}},
         {"links to", {{"a/b/l", '2', "../..", 0}, {"moved", '1', "a/b/l", 0}}},
@@ -260,7 +263,11 @@ static struct crash {
 
 static void step(void)
 {
-    if (crash != NULL && crash->steps_left > 0 && --crash->steps_left == 0) {
+    if (crash == NULL || crash->steps_left == 0) {
+        return;
+    }
+    crash->steps_left--;
+    if (crash->steps_left == 0) {
         crash->happened = true;
         (void)kill(crash->supervisor, SIGKILL);
         (void)raise(SIGKILL);
@@ -268,18 +275,18 @@ static void step(void)
 }
 
 /* Every change of the journal and of the directories is a rename. The status file is not part of an update. */
-int renameat(int from_dir, const char *from, int to_dir, const char *to)
+int renameat(int oldfd, const char *old, int newfd, const char *new)
 {
-    const char *base = strrchr(to, '/');
-    if ((base == NULL || strcmp(base, "/state") != 0) && faccessat(from_dir, from, F_OK, 0) == 0) {
+    const char *base = strrchr(new, '/');
+    if ((base == NULL || strcmp(base, "/state") != 0) && faccessat(oldfd, old, F_OK, 0) == 0) {
         step();
     }
-    return (int)syscall(SYS_renameat2, from_dir, from, to_dir, to, 0);
+    return (int)syscall(SYS_renameat2, oldfd, old, newfd, new, 0);
 }
 
-int rename(const char *from, const char *to)
+int rename(const char *old, const char *new)
 {
-    return renameat(AT_FDCWD, from, AT_FDCWD, to);
+    return renameat(AT_FDCWD, old, AT_FDCWD, new);
 }
 
 /* A killed process loses nothing that it has written, so the test need not wait for the disk. */
@@ -293,7 +300,7 @@ int syncfs(int fd)
 struct release {
     unsigned number;
     int migration_status, program_status;
-    bool forbids_downgrade;
+    bool forbids_downgrade, exceeds_disk;
 };
 
 /* The migration appends the release's number to the data, and the program records the data that it finds. */
@@ -334,7 +341,7 @@ static void send_order(int supervisor, const struct release *r, bool gone)
     msg_encode(&artifact_offer_desc,
                &(struct artifact_offer){.sha256 = blob_of(hash, sizeof hash),
                                         .number = r->number,
-                                        .unpacked_bytes = 1000,
+                                        .unpacked_bytes = r->exceeds_disk ? 1ull << 60 : 1000,
                                         .forbids_downgrade = r->forbids_downgrade},
                &offer);
     msg_encode(&parent_order_desc,
@@ -369,6 +376,7 @@ static uint64_t await_outcome(int supervisor)
         assert_int_equal(
             msg_decode(&parent_told_desc, MSG_STRICT, blob_of(bytes, (size_t)len), &told), 0);
         assert_int_equal(msg_decode(&workload_sample_desc, MSG_STRICT, told.sample, &s), 0);
+        text_copy(last_detail, sizeof last_detail, s.detail);
         const bool fell_back = s.update_state == WORKLOAD_UPDATE_ROLLED_BACK && s.pid == 0 &&
                                s.exit_reason == WORKLOAD_EXIT_EXITED && s.exit_code == 0;
         if (s.state == WORKLOAD_FINISHED || fell_back || s.update_state == WORKLOAD_UPDATE_FENCED ||
@@ -387,6 +395,7 @@ static uint64_t supervise(const struct release *r, int steps, bool gone)
     const pid_t pid = fork();
     if (pid == 0) {
         crash->supervisor = getpid();
+        (void)prctl(PR_SET_PDEATHSIG, SIGKILL); /* A failed test leaves no supervisor. */
         close(ends[0]);
         _exit(dup2(ends[1], STDIN_FILENO) == 0 && close(ends[1]) == 0 ? parent_main() : 1);
     }
@@ -480,6 +489,16 @@ static void test_a_release_that_forbids_a_downgrade_fences_the_workload(void **s
     }
 }
 
+static void test_a_node_without_disk_space_keeps_its_version(void **state)
+{
+    (void)state;
+    install_first();
+    assert_int_equal(supervise(&(struct release){.number = 2, .exceeds_disk = true}, 0, false),
+                     WORKLOAD_UPDATE_FAILED);
+    shell("test $(cat workloads/*/data/schema) = 1; test ! -e workloads/*/releases/shop@2*");
+    assert_non_null(strstr(last_detail, "cannot install shop@2: not enough disk space"));
+}
+
 static void test_retained_data_keeps_its_version(void **state)
 {
     (void)state;
@@ -490,6 +509,21 @@ static void test_retained_data_keeps_its_version(void **state)
     assert_int_equal(supervise(&first, 0, false), WORKLOAD_UPDATE_FAILED);
     assert_int_equal(supervise(&second, 0, false), WORKLOAD_UPDATE_RUNNING);
     shell("test \"$(xargs < starts)\" = 2:12");
+}
+
+static void test_root_does_not_fall_back_to_a_manifest_that_another_user_wrote(void **state)
+{
+    (void)state;
+    if (geteuid() != 0) {
+        skip();
+    }
+    install_first();
+    shell("chown 65534 workloads/*/release-journal; : > starts");
+    assert_int_equal(supervise(&(struct release){.number = 2, .migration_status = 3}, 0, false),
+                     WORKLOAD_UPDATE_FAILED);
+    shell("test ! -s starts");
+    assert_int_equal(supervise(&first, 0, false), WORKLOAD_UPDATE_RUNNING);
+    shell("test $(cat starts) = 1:1");
 }
 
 static int setup(void **state)
@@ -520,7 +554,9 @@ int main(void)
         cmocka_unit_test(test_a_failed_start_is_undone_after_a_crash_at_every_step),
         cmocka_unit_test(test_a_downgrade_survives_a_crash_at_every_step),
         cmocka_unit_test(test_a_release_that_forbids_a_downgrade_fences_the_workload),
+        cmocka_unit_test(test_a_node_without_disk_space_keeps_its_version),
         cmocka_unit_test(test_retained_data_keeps_its_version),
+        cmocka_unit_test(test_root_does_not_fall_back_to_a_manifest_that_another_user_wrote),
     };
     return cmocka_run_group_tests(tests, setup, teardown);
 }

@@ -145,6 +145,7 @@ static void test_a_component_release_is_signed_complete_and_immutable(void **sta
     assert_string_equal(fsm_doc_text(&s->w, "version"), "shop@2.1");
     assert_string_equal(fsm_doc_text(&s->w, "component"), "shop");
     fsm_must(&s->w, add_manifest(s, &m, 2)); /* more signatures */
+    fsm_must(&s->w, add_manifest(s, &m, 2)); /* again, as when a lost archive is uploaded */
     assert_refused(s, add(s, "shop", "2.1"), "component_release_already_exists");
     m.version = blob_str("2.2");
     assert_refused(s, add_manifest(s, &m, 1), "component_release_number_taken");

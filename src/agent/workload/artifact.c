@@ -146,7 +146,8 @@ bool artifact_reaped(struct artifact *a, pid_t pid)
 
 /* --- status --- */
 
-static enum workload_update describe(const struct artifact *a, struct errmsg *detail)
+/* Returns an enum workload_update, or 0. */
+static uint64_t describe(const struct artifact *a, struct errmsg *detail)
 {
     const struct artifact_journal *j = &a->store.state.journal;
     const bool fenced = j->fenced || a->store.state.current.number < j->floor;
@@ -185,7 +186,7 @@ static void update_status(struct artifact *a)
 {
     char detail[sizeof a->detail];
     struct errmsg text = ERRMSG_INIT;
-    const enum workload_update update = describe(a, &text);
+    const uint64_t update = describe(a, &text);
     text_copy(detail, sizeof detail, blob_str(text.text));
     if (!text_is_clean(detail, strlen(detail))) {
         (void)snprintf(detail, sizeof detail, "the update failed");

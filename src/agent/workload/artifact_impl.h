@@ -34,7 +34,7 @@ struct artifact {
     uint64_t active_starts;
     bool active_root_denied;
     uint64_t healthy_since_ms, restarts_before_trial;
-    enum workload_update update;
+    uint64_t update; /* enum workload_update; 0: none */
     char detail[WORKLOAD_DETAIL_MAX + 1];
 };
 

@@ -231,7 +231,8 @@ static int stage(const struct artifact_job_input *in, int result_fd, struct errm
 
 static int back_up(const struct artifact_job_input *in, struct errmsg *em)
 {
-    static char *const command[] = {"cp", "-a", "--reflink=auto", ".", "../" COPYING "/", NULL};
+    static char target[] = "../" COPYING "/";
+    static char *const command[] = {"cp", "-a", "--reflink=auto", ".", target, NULL};
     char path[STORE_PATH_MAX];
     const struct workload_spec spec = {.user = in->start->spec->user};
     struct child_start start = *in->start;

@@ -4,6 +4,7 @@
 #include "agent/workload/work_log.h"
 #include "base/file.h"
 #include "base/text.h"
+#include "wire/component.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -48,7 +49,8 @@ static const char *next_name(DIR *listing)
 static bool decode_version(struct blob bytes, struct artifact_version *ret)
 {
     *ret = (struct artifact_version){.number = 0};
-    return bytes.len == 0 || msg_decode(&artifact_version_desc, MSG_LENIENT, bytes, ret) == 0;
+    return bytes.len == 0 || (msg_decode(&artifact_version_desc, MSG_LENIENT, bytes, ret) == 0 &&
+                              (ret->name.len == 0 || component_reference_is_valid(ret->name)));
 }
 
 static bool decode(struct blob bytes, struct artifact_state *ret)
@@ -151,6 +153,8 @@ int artifact_store_open(struct artifact_store *s, int dir, const char *path, str
     const int fd = work_open_plain(dir, JOURNAL);
     uint8_t *room = buf_grow(&s->bytes, ARTIFACT_JOURNAL_MAX);
     const ssize_t len = fd < 0 ? -1 : read(fd, room, ARTIFACT_JOURNAL_MAX);
+    struct stat st;
+    const bool is_ours = fd >= 0 && fstat(fd, &st) == 0 && st.st_uid == geteuid();
     if (fd >= 0) {
         close(fd);
     }
@@ -159,6 +163,9 @@ int artifact_store_open(struct artifact_store *s, int dir, const char *path, str
         return errmsg_set(em, -ERR_CORRUPT,
                           "the version of the data is unknown, because %s/" JOURNAL " is damaged",
                           path);
+    }
+    if (!is_ours) { /* Supervisors have become root, and must not run what a workload may have written. */
+        s->state.current.manifest = s->state.next.manifest = blob_of(NULL, 0);
     }
     s->exists = true;
     return 0;
@@ -235,10 +242,12 @@ static int remove_tree(int parent, const char *name, dev_t device, unsigned dept
     if (listing == NULL) {
         return errno;
     }
+    const int dir = dirfd(listing);
+    CHECK(dir >= 0);
     int error = 0;
     for (const char *entry = next_name(listing); entry != NULL && error == 0;
          entry = next_name(listing)) {
-        error = remove_tree(dirfd(listing), entry, device, depth + 1);
+        error = remove_tree(dir, entry, device, depth + 1);
     }
     (void)closedir(listing);
     if (error == 0 && unlinkat(parent, name, AT_REMOVEDIR) != 0) {
@@ -252,6 +261,10 @@ int artifact_store_remove(const struct artifact_store *s, const char *path, stru
 {
     char doomed[STORE_PATH_MAX + NAME_MAX];
     struct stat st;
+    text_copy(doomed, sizeof doomed, blob_of(path, strcspn(path, "/")));
+    if (fstatat(s->dir, doomed, &st, AT_SYMLINK_NOFOLLOW) == 0 && S_ISLNK(st.st_mode)) {
+        return errmsg_set(em, -ERR_IO, "%s/%s is a symbolic link", s->path, doomed);
+    }
     (void)snprintf(doomed, sizeof doomed, "%s.removed", path);
     int error = fstat(s->dir, &st) == 0 ? remove_tree(s->dir, doomed, st.st_dev, 0) : errno;
     if (error == 0 && renameat(s->dir, path, s->dir, doomed) != 0 && errno != ENOENT) {

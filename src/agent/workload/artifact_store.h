@@ -7,7 +7,7 @@
  *   ID/backups/replaced         the data that the last downgrade replaced
  *   retained/NAME.journal       the version of retained data (data_dir.h)
  *
- * No function follows a link that the workload may have created. */
+ * No function follows a link inside a release or the data. */
 #ifndef RAP_AGENT_WORKLOAD_ARTIFACT_STORE_H
 #define RAP_AGENT_WORKLOAD_ARTIFACT_STORE_H
 

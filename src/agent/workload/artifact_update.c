@@ -33,6 +33,14 @@ static bool program_is_stopped(const struct artifact *a)
     return a->active.len == 0 && a->run->phase == RUN_IDLE;
 }
 
+/* A block or a change of keys does not affect the release that is already installed. */
+static bool is_refused(const struct artifact *a)
+{
+    const struct artifact_version v = artifact_wanted_version(a);
+    return a->offer.refusal.len > 0 && !(artifact_same_release(&v, &a->store.state.current) &&
+                                         artifact_store_has(&a->store, &v));
+}
+
 static void start_job(struct artifact *a, enum artifact_job_kind kind,
                       const struct artifact_version *v)
 {
@@ -257,7 +265,7 @@ static bool watch_trial(struct artifact *a, uint64_t now_ms)
         r->now.state == 0) {
         return false; /* The new version has not started, or is being stopped. */
     }
-    if (a->offer.refusal.len > 0) {
+    if (is_refused(a)) {
         text_copy(failure.text, sizeof failure.text, a->offer.refusal);
     }
     if (failure.text[0] != '\0' || find_trial_failure(a, now_ms, &failure)) {
@@ -291,6 +299,7 @@ static bool finish_job(struct artifact *a, uint64_t now_ms)
         s.journal.attempts = 0;
         artifact_store_note(&a->store, &s);
     } else if (job->cancelled) {
+        a->attempt.staged = false;
         artifact_store_sweep(&a->store);
     } else if (job->rc == -ERR_CANCELED) {
         /* When the program exits, the supervisor kills all its children, including a helper that unpacks. */
@@ -319,8 +328,7 @@ static bool is_acceptable(struct artifact *a, const struct artifact_version *v)
     *em = ERRMSG_INIT;
     if (!a->parsed) {
         (void)errmsg_set(em, 0, "this node cannot parse the workload's manifest");
-    } else if (a->offer.refusal.len > 0 &&
-               !(artifact_same_release(v, &s->current) && artifact_store_has(&a->store, v))) {
+    } else if (is_refused(a)) {
         text_copy(em->text, sizeof em->text, a->offer.refusal);
     } else if (v->name.len > 0 && v->sha256.len == 0) {
         (void)errmsg_set(em, 0, "the node's daemon does not support releases");
@@ -389,7 +397,7 @@ bool artifact_advance(struct artifact *a, uint64_t now_ms)
         if (a->job.kind == JOB_MIGRATE && now_ms >= a->job_deadline_ms && !a->job.cancelled) {
             a->attempt.timed_out = true;
         }
-        if (artifact_is_ending(a) || a->attempt.timed_out || a->offer.refusal.len > 0) {
+        if (artifact_is_ending(a) || a->attempt.timed_out || is_refused(a)) {
             artifact_job_cancel(&a->job);
         }
         return false;

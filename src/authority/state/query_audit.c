@@ -133,6 +133,9 @@ static int find_subject(struct db *db, const char *text, char ret[QUERY_FOUND_MA
     " coalesce((SELECT name FROM nodes WHERE id = q.subject_id),"                         \
     "  (SELECT node_name FROM node_join_requests WHERE id = q.subject_id),"               \
     "  (SELECT name FROM clusters WHERE id = q.subject_id),"                              \
+    "  CASE q.subject_type WHEN 'release' THEN (SELECT json_extract(a.details, '$.version')" \
+    "   FROM cluster_audit_events a WHERE a.subject_id = q.subject_id AND"                \
+    "   a.event_type = 'release_added' LIMIT 1) END,"                                     \
     "  json_extract(q.details, '$.login') || ' ' || json_extract(q.details, '$.resource')," \
     "  json_extract(q.details, '$.subject_name') || '/' ||"                               \
     "   json_extract(q.details, '$.resource_name'),"                                      \

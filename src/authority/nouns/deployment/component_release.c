@@ -86,7 +86,7 @@ static int make_room(struct fsm_ctx *x, const struct release_manifest *m)
     return rc != 0 ? rc : release_check_file_count(x, m);
 }
 
-/* 1: the cluster had this manifest with other signatures, which are now replaced. 0: the name is free. */
+/* 1: the cluster had this manifest, whose signatures are now replaced. 0: the name is free. */
 static int replace_signatures(struct fsm_ctx *x, const char *name, struct blob release,
                               char ret_id[UUID_TEXT_MAX])
 {
@@ -100,7 +100,7 @@ static int replace_signatures(struct fsm_ctx *x, const char *name, struct blob r
     if (rc == 1) {
         const struct blob bytes = db_col_blob(st, "signed");
         (void)snprintf(ret_id, UUID_TEXT_MAX, "%s", db_col_text(st, "id"));
-        same = !blob_equal(bytes, release) && release_read(bytes, &stored, &ignored, NULL) == 0 &&
+        same = release_read(bytes, &stored, &ignored, NULL) == 0 &&
                release_read(release, &given, &ignored, NULL) == 0 &&
                blob_equal(stored.manifest, given.manifest);
     }
