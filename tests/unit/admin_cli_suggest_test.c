@@ -45,7 +45,7 @@ static const char *const guesses[][2] = {
     {"rollout undo", "rollout back"}, {"rollout status", "rollout show"}, {"rollout history", "rollout list"},
     /* netbird and wg */
     {"routes", "route list"}, {"routes add", "vpn create"}, {"networks list", "vpn list"},
-    {"networks select office", "connect"}, {"peers", "node list"}, {"policy", "grant list"},
+    {"networks select office", "connect"}, {"peers", "peer list"}, {"policy", "grant list"},
     {"policies add", "grant create"}, {"setup-keys create", "token create"}, {"service start", "agent run"},
     {"debug bundle", "doctor"}, {"profile list", "context list"}, {"show", "status"},
     {"showconf", "config show"}, {"wireguard", "vpn create"}, {"vpn up office", "connect"},

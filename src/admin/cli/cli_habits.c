@@ -72,7 +72,7 @@ const struct cli_habit cli_habits[] = {
     {"org|tenant|namespace|ns", {"organization list"}},
 
     /* Nodes and networks */
-    {"peer|machine|host|server|inventory", {"node list"}},
+    {"machine|host|server|inventory", {"node list"}},
     {"authkey|auth-key|setup-key|key", {"token create", "token list"}},
     {"node add|node create|node invite|enrol|enroll|register", {"token create", "join"}},
     {"node approve", {"request approve"}},
