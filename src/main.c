@@ -3,6 +3,7 @@
 #include "admin/server/terminal/shell.h"
 #include "agent/access/keep.h"
 #include "agent/join.h"
+#include "agent/update/launcher.h"
 #include "agent/workload/parent.h"
 #include "agent/workload/parent_msg.h"
 #include "base/base.h"
@@ -52,6 +53,8 @@ int main(int argc, char **argv)
     struct cli_ops ops = {
         .run = node_run,
         .check = node_check,
+        .check_with_release = launcher_check,
+        .launch_release = launcher_run,
         .join = join,
         .doctor = node_doctor,
         .start_service = service_start,

@@ -545,14 +545,25 @@ components:
     release_keys: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/release_keys'}}}}
+    release_description: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+      Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
+      {$ref: '#/components/schemas/release_description'}}}}
+    rollout: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+      Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
+      {$ref: '#/components/schemas/rollout'}}}}
+    channel_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+      Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
+      {type: object, required: [items, next_cursor],
+      properties: {items: {type: array, items: {$ref: '#/components/schemas/channel'}},
+      next_cursor: {type: [string, 'null']}}}}}}
+    channel_follower: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+      Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
+      {$ref: '#/components/schemas/channel_follower'}}}}
     rollout_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {type: object, required: [items, next_cursor],
       properties: {items: {type: array, items: {$ref: '#/components/schemas/rollout'}},
       next_cursor: {type: [string, 'null']}}}}}}
-    rollout: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
-      Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
-      {$ref: '#/components/schemas/rollout'}}}}
     rollout_pin: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/rollout_pin'}}}}
@@ -592,11 +603,12 @@ components:
       state_digest: {type: [string, 'null']}, membership_status: {type: [string, 'null']},
       health: {type: [string, 'null']}, connected_to: {type: [string, 'null']}, contact_error: {type: [string, 'null']},
       next_expiry_of: {type: [string, 'null']}, listen: {type: [string, 'null']}, version: {type: [string, 'null']},
-      roles: {type: [array, 'null'], items: {type: string}}, quorum: {type: [boolean, 'null']},
-      ready: {type: [boolean, 'null']}, degraded: {type: [boolean, 'null']}, connected: {type: [boolean, 'null']},
-      cut_off: {type: [boolean, 'null']}, epoch: {type: [integer, 'null']}, term: {type: [integer, 'null']},
-      index: {type: [integer, 'null']}, commit_index: {type: [integer, 'null']}, voters: {type: [integer, 'null']},
-      needed: {type: [integer, 'null']}, config_version: {type: [integer, 'null']},
+      release_name: {type: [string, 'null'], description: "The version name of the release that the daemon runs;
+      absent for the package's program"}, roles: {type: [array, 'null'], items: {type: string}},
+      quorum: {type: [boolean, 'null']}, ready: {type: [boolean, 'null']}, degraded: {type: [boolean, 'null']},
+      connected: {type: [boolean, 'null']}, cut_off: {type: [boolean, 'null']}, epoch: {type: [integer, 'null']},
+      term: {type: [integer, 'null']}, index: {type: [integer, 'null']}, commit_index: {type: [integer, 'null']},
+      voters: {type: [integer, 'null']}, needed: {type: [integer, 'null']}, config_version: {type: [integer, 'null']},
       certificate_alarms: {type: [integer, 'null']}, pid: {type: [integer, 'null']},
       epoch_base_index: {type: [integer, 'null']}, epoch_base_term: {type: [integer, 'null']},
       divergence_rows: {type: [integer, 'null']}, last_contact_at: {type: [string, 'null'], format: date-time},
@@ -746,7 +758,8 @@ components:
       address: {type: [string, 'null']}, last_heartbeat_at: {type: [string, 'null'], format: date-time, description: "The
       time of the last heartbeat; null if the current leader has received none, or in a stale read on another
       authority"}, id: {type: [string, 'null']}, group_name: {type: [string, 'null']}, identity_state: {type: string},
-      agent_version: {type: [string, 'null']}, fingerprint: {type: [string, 'null']},
+      agent_version: {type: [string, 'null']}, release: {type: [string, 'null'], description: "The release that the
+      node runs; null if its program is not a known release"}, fingerprint: {type: [string, 'null']},
       enrollment_status: {type: [string, 'null']}, certificate_serial: {type: [string, 'null']},
       group_id: {type: [string, 'null']}, capabilities: {type: [array, 'null'], items: {type: string}},
       unverified_capabilities: {type: [array, 'null'], items: {type: string}},
@@ -1185,13 +1198,13 @@ components:
       qos_class: {type: [string, 'null']}, created_at: {type: [string, 'null'], format: date-time},
       id: {type: [string, 'null']}, cluster_id: {type: [string, 'null']}, vpn_connection_id: {type: [string, 'null']}}}
     release: {type: object, properties: {version: {type: [string, 'null']}, channel: {type: [string, 'null'],
-      description: "current, candidate, or stable for the previous release"},
-      systems: {type: [array, 'null'], items: {type: string}}, blocked: {type: [boolean, 'null']},
-      created_at: {type: [string, 'null'], format: date-time}, number: {type: [integer, 'null'], description: "The
-      release number, which increases with each release"}, id: {type: [string, 'null']},
-      cluster_id: {type: [string, 'null']}, component: {type: [string, 'null'], description: "node, or the component
-      that workloads run; the version is then COMPONENT@VERSION"}, floor: {type: [integer, 'null'], description: "A
-      node that has run this release never rolls back below this release number"}}}
+      description: "candidate, current or stable"}, systems: {type: [array, 'null'], items: {type: string}},
+      blocked: {type: [boolean, 'null']}, created_at: {type: [string, 'null'], format: date-time},
+      number: {type: [integer, 'null'], description: "The release number, which increases with each release"},
+      id: {type: [string, 'null']}, cluster_id: {type: [string, 'null']}, component: {type: [string, 'null'],
+      description: "node, or the component that workloads run; the version is then COMPONENT@VERSION"},
+      floor: {type: [integer, 'null'], description: "A node that has run this release never rolls back below this
+      release number"}}}
     release_piece: {type: object, properties: {have: {type: [integer, 'null'], description: "The number of bytes of
       the file that this node has"}}}
     release_keys: {type: object, properties: {keys: {type: [array, 'null'], items: {type: string}},
@@ -1199,9 +1212,12 @@ components:
       cluster_id: {type: [string, 'null']}, seq: {type: [integer, 'null']},
       named_at: {type: [string, 'null'], format: date-time}, signed: {type: [string, 'null'], description: "In the
       list only: the signed_release_keys message, in hex"}}}
+    release_description: {type: object, properties: {id: {type: [string, 'null']}, version: {type: [string, 'null']},
+      signed: {type: [string, 'null'], description: "The signed_release message, in hex"}}}
     rollout: {type: object, properties: {version: {type: [string, 'null'], description: "The version that the nodes
-      receive, or the workload of a manifest rollout"}, status: {type: string, description: "running, paused, halted,
-      done, or ended if another rollout replaced it"}, done_count: {type: [integer, 'null']},
+      receive, or the workload of a manifest rollout"}, scope: {type: [string, 'null'], description: "cluster,
+      channel:NAME or node:NAME; null for a manifest rollout"}, status: {type: string, description: "running, paused,
+      halted, done, or ended if the rollout was replaced or canceled"}, done_count: {type: [integer, 'null']},
       failed_count: {type: [integer, 'null']}, detail: {type: [string, 'null']},
       created_at: {type: [string, 'null'], format: date-time}, at_most: {type: [integer, 'null'], description: "The
       maximum number of nodes that are updated at once"}, id: {type: [string, 'null']},
@@ -1215,6 +1231,16 @@ components:
       canary: {type: [array, 'null'], items: {type: string}}, rings: {type: [array, 'null'], items: {type: string}},
       nodes: {type: [array, 'null'], items: {type: object}, description: "For a single rollout, the version and
       progress of each node"}}}
+    channel: {type: object, properties: {id: {type: [string, 'null'], description: "candidate, current or stable"},
+      version: {type: [string, 'null'], description: "The node release in the channel; null if the channel is empty"},
+      group_names: {type: [array, 'null'], items: {type: string}, description: "The node groups that follow the
+      channel"}, nodes_count: {type: [integer, 'null'], description: "The number of nodes that follow the channel and
+      are not pinned"}, rollout_version: {type: [string, 'null'], description: "The release of the channel's last
+      rollout"}, rollout_status: {type: string, description: "The state of the channel's last rollout"},
+      rollout_id: {type: [string, 'null']}}}
+    channel_follower: {type: object, properties: {group_id: {type: [string, 'null']},
+      group_name: {type: [string, 'null']}, channel: {type: [string, 'null'], description: "The channel that is set on
+      the group itself, or null"}}}
     rollout_pin: {type: object, properties: {node_id: {type: [string, 'null']}, node_name: {type: [string, 'null']},
       pinned: {type: [boolean, 'null']}}}
     leak: {type: object, properties: {what: {type: [string, 'null']}, name: {type: [string, 'null']},
@@ -2925,6 +2951,26 @@ paths:
       required: [channel], properties: {channel: {type: string, enum: ["stable", "current", "candidate", "none"]}}}}}},
       responses: {'200': {$ref: '#/components/responses/release'},
       default: {$ref: '#/components/responses/problem'}}}
+  /v1/releases/{id}/description:
+    get: {operationId: release.inspect, tags: [release], x-right: auditor, summary: "Get the signed description of a
+      release", parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/stale'},
+      {$ref: '#/components/parameters/timeout'}],
+      responses: {'200': {$ref: '#/components/responses/release_description'},
+      default: {$ref: '#/components/responses/problem'}}}
+  /v1/releases/{id}/promote:
+    post: {operationId: release.promote, tags: [release], x-right: platform_admin, summary: "Move a release to the
+      next channel", parameters: [{$ref: '#/components/parameters/id'},
+      {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
+      {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/release'},
+      default: {$ref: '#/components/responses/problem'}}}
+  /v1/releases/{id}/pins:
+    post: {operationId: release.pin, tags: [release], x-right: platform_admin, summary: "Pin a node to a release",
+      parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/idempotency_key'},
+      {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
+      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false,
+      required: [node], properties: {node: {type: string}}}}}},
+      responses: {'201': {$ref: '#/components/responses/rollout'},
+      default: {$ref: '#/components/responses/problem'}}}
   /v1/releases/{id}/block:
     post: {operationId: release.block, tags: [release], x-right: cluster_admin, summary: "Block a release from further
       rollout", parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/idempotency_key'},
@@ -2932,6 +2978,35 @@ paths:
       requestBody: {required: false, content: {application/json: {schema: {type: object, additionalProperties: false,
       properties: {reason: {type: string, description: "Reason to record in the audit log"}}}}}},
       responses: {'200': {$ref: '#/components/responses/release'},
+      default: {$ref: '#/components/responses/problem'}}}
+  /v1/releases/{id}/unblock:
+    post: {operationId: release.unblock, tags: [release], x-right: platform_admin, summary: "Allow a blocked release
+      again", parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/idempotency_key'},
+      {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
+      requestBody: {required: false, content: {application/json: {schema: {type: object, additionalProperties: false,
+      properties: {reason: {type: string, description: "Reason to record in the audit log"}}}}}},
+      responses: {'200': {$ref: '#/components/responses/release'},
+      default: {$ref: '#/components/responses/problem'}}}
+  /v1/channels:
+    get: {operationId: channel.list, tags: [channel], x-right: auditor, summary: "List the release channels and the
+      groups that follow them", parameters: [{$ref: '#/components/parameters/limit'},
+      {$ref: '#/components/parameters/cursor'}, {$ref: '#/components/parameters/stale'},
+      {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/channel_page'},
+      default: {$ref: '#/components/responses/problem'}}}
+  /v1/channel-followers/{id}:
+    post: {operationId: channel.follow, tags: [channel], x-right: platform_admin, summary: "Make a node group follow a
+      release channel", parameters: [{$ref: '#/components/parameters/id'},
+      {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
+      {$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
+      content: {application/json: {schema: {type: object, additionalProperties: false, required: [channel],
+      properties: {channel: {type: string, enum: ["candidate", "current", "stable"]}}}}}},
+      responses: {'200': {$ref: '#/components/responses/channel_follower'},
+      default: {$ref: '#/components/responses/problem'}}}
+    delete: {operationId: channel.unfollow, tags: [channel], x-right: platform_admin, summary: "Stop a node group from
+      following a release channel", parameters: [{$ref: '#/components/parameters/id'},
+      {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
+      {$ref: '#/components/parameters/timeout'}],
+      responses: {'200': {$ref: '#/components/responses/channel_follower'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/rollouts:
     get: {operationId: rollout.list, tags: [rollout], x-right: auditor, summary: "List rollouts, oldest first",
@@ -2950,7 +3025,8 @@ paths:
       (default: 5)"}, failures: {type: integer, minimum: 0, description: "Number of failed nodes to tolerate before
       the rollout halts (default: 0)"}, window: {type: string, examples: [15m], description: "Time that a node has to
       become healthy before it rolls back (default: 40s)"}, watch: {type: string, examples: [15m], description: "Soak
-      time after the canaries, and again after the last node (default: 2m)"}}}}}},
+      time after the canaries, and again after the last node (default: 2m)"}, channel: {type: string, description: "Put
+      the release into this channel, and upgrade only the nodes that follow it"}}}}}},
       responses: {'201': {$ref: '#/components/responses/rollout'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/rollouts/{id}:
@@ -2965,8 +3041,8 @@ paths:
       {$ref: '#/components/parameters/timeout'}], requestBody: {required: false,
       content: {application/json: {schema: {type: object, additionalProperties: false, properties: {reason: {type: string,
       description: "Reason to record in the audit log"}, workload: {type: string, description: "Pause the rollout of
-      this workload instead of the release rollout"}}}}}},
-      responses: {'200': {$ref: '#/components/responses/rollout'},
+      this workload instead of the release rollout"}, channel: {type: string, description: "Pause the rollout of this
+      channel instead of the cluster rollout"}}}}}}, responses: {'200': {$ref: '#/components/responses/rollout'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/rollouts/resume:
     post: {operationId: rollout.resume, tags: [rollout], x-right: cluster_admin, summary: "Resume a rollout and reset
@@ -2974,7 +3050,8 @@ paths:
       {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
       requestBody: {required: false, content: {application/json: {schema: {type: object, additionalProperties: false,
       properties: {reason: {type: string, description: "Reason to record in the audit log"}, workload: {type: string,
-      description: "Resume the rollout of this workload instead of the release rollout"}}}}}},
+      description: "Resume the rollout of this workload instead of the release rollout"}, channel: {type: string,
+      description: "Resume the rollout of this channel instead of the cluster rollout"}}}}}},
       responses: {'200': {$ref: '#/components/responses/rollout'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/rollouts/back:
@@ -2984,7 +3061,17 @@ paths:
       requestBody: {required: false, content: {application/json: {schema: {type: object, additionalProperties: false,
       properties: {at_most: {type: integer, minimum: 0, description: "Maximum number of nodes to roll back at once
       (default: 5)"}, workload: {type: string, description: "Roll back the manifest of this workload instead of the
-      release"}}}}}}, responses: {'201': {$ref: '#/components/responses/rollout'},
+      release"}, channel: {type: string, description: "Roll back the nodes that follow this channel instead of the
+      rest of the cluster"}}}}}}, responses: {'201': {$ref: '#/components/responses/rollout'},
+      default: {$ref: '#/components/responses/problem'}}}
+  /v1/rollouts/cancel:
+    post: {operationId: rollout.cancel, tags: [rollout], x-right: cluster_admin, summary: "End an unfinished rollout
+      of a release", parameters: [{$ref: '#/components/parameters/idempotency_key'},
+      {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
+      requestBody: {required: false, content: {application/json: {schema: {type: object, additionalProperties: false,
+      properties: {reason: {type: string, description: "Reason to record in the audit log"}, channel: {type: string,
+      description: "Cancel the rollout of this channel instead of the cluster rollout"}}}}}},
+      responses: {'200': {$ref: '#/components/responses/rollout'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/rollouts/pins/{id}:
     post: {operationId: rollout.pin, tags: [rollout], x-right: cluster_admin, summary: "Exclude a node from rollouts,

@@ -81,3 +81,13 @@ ALTER TABLE rap.teams ADD COLUMN "peer_id" text;
 ALTER TABLE rap.node_role_assignments ADD COLUMN "disabled_reason" text;
 ALTER TABLE rap.clusters ADD COLUMN "capabilities_enforced" bigint;
 ALTER TABLE rap.organization_resources ADD COLUMN "check_interval_ms" bigint;
+CREATE TABLE rap.group_channels (
+    "cluster_id" text COLLATE "C" NOT NULL,
+    "group_id" text COLLATE "C" NOT NULL,
+    "channel" text,
+    PRIMARY KEY ("cluster_id", "group_id")
+);
+SELECT rap.protect('group_channels');
+ALTER TABLE rap.rollouts ADD COLUMN "failure_limit" bigint;
+ALTER TABLE rap.rollouts ADD COLUMN "resumed_at" bigint;
+ALTER TABLE rap.admin_devices ADD COLUMN "ended_early" bigint;

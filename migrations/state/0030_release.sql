@@ -101,3 +101,15 @@ ALTER TABLE node_role_assignments ADD COLUMN disabled_reason TEXT; -- 'administr
 ALTER TABLE clusters ADD COLUMN capabilities_enforced INTEGER;     -- 1: a role waits until its capability is verified
 ALTER TABLE organization_resources ADD COLUMN check_interval_ms INTEGER; -- NULL: no health check
 CREATE INDEX organization_resources_checked ON organization_resources (id) WHERE check_interval_ms IS NOT NULL;
+
+-- Release channels. A subgroup without a row inherits the channel of its parent.
+CREATE TABLE group_channels (
+    group_id TEXT PRIMARY KEY NOT NULL,
+    cluster_id TEXT NOT NULL,
+    channel TEXT NOT NULL      -- candidate, current, stable
+) STRICT, WITHOUT ROWID;
+ALTER TABLE rollouts ADD COLUMN failure_limit INTEGER; -- `failures` as it was before the first resume
+ALTER TABLE rollouts ADD COLUMN resumed_at INTEGER;    -- the last start or resume
+
+-- 1: a command ended the login before its time, so it stays ended when the log's time is set back.
+ALTER TABLE admin_devices ADD COLUMN ended_early INTEGER;

@@ -243,6 +243,9 @@ struct authority_counts {
         AUTHORITY_HEALTHS(AUTHORITY_COUNT_)
     } nodes; /* enrolled ones by health */
 #undef AUTHORITY_COUNT_
+    struct {
+        uint64_t running, paused, halted, failed_nodes, blocked_releases;
+    } rollouts;
 };
 
 /* Numbers for whoever watches. Views are valid until the next turn of the loop. */

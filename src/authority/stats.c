@@ -1,4 +1,5 @@
 /* What an authority says of itself: looks, changes nothing but what it remembers of the scans. */
+#include "authority/nouns/deployment/rollout.h"
 #include "authority/nouns/trust/trust.h"
 #include "authority/nouns/membership/authority.h"
 #include "authority/authority_impl.h"
@@ -51,6 +52,22 @@ static void count_nodes(struct authority *a)
     db_done(st);
 }
 
+static void count_rollouts(struct authority *a)
+{
+    if (fsm_level(a->fsm) < LEVEL_29) {
+        return;
+    }
+    struct db_stmt *st = rollout_counts(state_db(a));
+    if (db_step(st) == 1) {
+        a->counts.rollouts.running = (uint64_t)db_col_int(st, "running");
+        a->counts.rollouts.paused = (uint64_t)db_col_int(st, "paused");
+        a->counts.rollouts.halted = (uint64_t)db_col_int(st, "halted");
+        a->counts.rollouts.failed_nodes = (uint64_t)db_col_int(st, "failed_nodes");
+        a->counts.rollouts.blocked_releases = (uint64_t)db_col_int(st, "blocked_releases");
+    }
+    db_done(st);
+}
+
 static void count(struct authority *a)
 {
     uint64_t now = authority_mono_ms();
@@ -62,6 +79,7 @@ static void count(struct authority *a)
         a->counts = (struct authority_counts){0};
         count_joins(a);
         count_nodes(a);
+        count_rollouts(a);
     }
 }
 

@@ -153,7 +153,7 @@ int release_sign(const struct pki_key *key, const struct signed_release *in, str
                : 0;
 }
 
-static bool has_signed(const struct signed_release *w, struct blob key)
+bool release_is_signed_by(const struct signed_release *w, struct blob key)
 {
     struct release_signature s;
     struct mp_reader r;
@@ -192,7 +192,7 @@ int release_verify(struct blob in, const struct release_keys *keys, struct relea
         for (uint32_t i = 0; i < count; i++) {
             again = again || blob_equal(seen[i], key);
         }
-        if (!again && has_signed(&whole, key)) {
+        if (!again && release_is_signed_by(&whole, key)) {
             seen[count++] = key;
         }
     }

@@ -21,6 +21,8 @@ int release_read(struct blob in, struct signed_release *ret_whole, struct releas
 /* Checks that as many of these keys signed the release as have to. -ERR_MALFORMED, -ERR_BAD_SIGNATURE. */
 int release_verify(struct blob in, const struct release_keys *keys, struct release_manifest *ret,
                    struct errmsg *em);
+/* Whether the release has a valid signature of this public key. */
+bool release_is_signed_by(const struct signed_release *w, struct blob key);
 /* The file for a system. -ERR_NOT_FOUND. */
 int release_file_for(const struct release_manifest *m, const char *system,
                      struct release_file *ret);

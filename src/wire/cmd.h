@@ -204,6 +204,11 @@
     X(ROLLOUT_SET, 215, rollout_set, 0, LEVEL_29, CMD_BY_PEOPLE) \
     X(ROLLOUT_STEP, 216, rollout_step, 0, LEVEL_29, CMD_BY_SYSTEM) \
     X(ROLLOUT_PIN, 217, rollout_pin, 0, LEVEL_29, CMD_BY_PEOPLE) \
+    X(RELEASE_UNBLOCK, 218, release_unblock, 1, LEVEL_30, CMD_BY_PEOPLE) \
+    X(RELEASE_PROMOTE, 219, release_promote, 1, LEVEL_30, CMD_BY_PEOPLE) \
+    X(CHANNEL_FOLLOW, 221, channel_follow, 1, LEVEL_30, CMD_BY_PEOPLE) \
+    X(ROLLOUT_CANCEL, 222, rollout_cancel, 0, LEVEL_30, CMD_BY_PEOPLE) \
+    X(RELEASE_PIN, 223, release_pin, 1, LEVEL_30, CMD_BY_PEOPLE) \
     X(SESSION_WATCH, 220, session_watch, 0, LEVEL_29, CMD_BY_PEOPLE)
 
 enum cmd_kind {

@@ -195,6 +195,7 @@
 #define COMPONENT_UPGRADE_FROM_MAX 8
 #define COMPONENT_UNPACKED_MAX (2048ull << 20)
 #define COMPONENT_ENTRIES_MAX 100000 /* of one archive */
+#define RELEASE_PINS_MAX 64        /* nodes that are pinned to a chosen release */
 #define ROLLOUT_RINGS_MAX 16
 #define ROLLOUT_WINDOW_MIN_MS 5000
 #define ROLLOUT_WINDOW_MAX_MS (10LL * 60 * 1000)

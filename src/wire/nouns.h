@@ -40,5 +40,6 @@
 #include "wire/nouns/workspace.h"
 #include "wire/nouns/vpn.h"
 #include "wire/nouns/release.h"
+#include "wire/nouns/channel.h"
 #include "wire/nouns/rollout.h"
 #include "wire/nouns/config.h"

@@ -362,8 +362,13 @@ def test_release_the_console_shows_where_it_runs_and_stops_it(env):
     signers.release(good, "next")
     c.a1.ok("rollout", "start", "next", "--canary", "n1", "--watch", "1h")
     wait_until(lambda: rollout(c.a1)["done_count"] == 1, "the canary to be well", 60)
+    c.a1.ok("group", "create", "lab")
+    c.a1.ok("channel", "follow", "lab", "stable")
+    c.a1.ok("release", "channel", "next", "stable")
+    c.n2.stop()  # A pin needs no running node.
+    c.a1.ok("release", "pin", "next", "n2")
     code = c.a1.ok("user", "create", "ops", "--role", "cluster_admin")["code"]
-    site.browse("releases", link=f"{site.url}/#code={code}", version="next", canary="n1", other="n2")
+    site.browse("releases", link=f"{site.url}/#code={code}", version="next", canary="n1", other="a1", pinned="n2")
     expect(rollout(c.a1)["status"] == "paused", "it is paused", rollout(c.a1))
 
 
@@ -533,9 +538,14 @@ def test_release_from_a_laptop_outlives_a_change_of_its_keys(env):
     laptop.ok("rollout", "start", "next", *SOON)
     wait_rollout(c.a1, "done", 60)
     others = Signers(env, c, count=2, need=1)
-    wait_until(lambda: "of the trusted release keys, but requires" in (row_of(c.a1, "a1")["detail"] or ""), "it to say that nobody vouches for what it runs")
+
+    def alerts():
+        return [a["kind"] for a in items(c.a1.cli("alert", "list"))]
+    wait_until(lambda: "release_unsigned" in alerts() and "of the trusted release keys, but requires" in c.a1.log(),
+               "an alert about the signatures of the running release")
+    expect(row_of(c.a1, "a1")["state"] == "done", "a change of keys is no failure of the node", rollout(c.a1))
     laptop.ok("release", "add", others.sign(good, "next"))
-    wait_until(lambda: row_of(c.a1, "a1")["state"] == "done" and runs(c.a1) == number, "the release to count again")
+    wait_until(lambda: "release_unsigned" not in alerts() and runs(c.a1) == number, "the release to count again")
 
 
 def test_release_changes_no_form_until_all_have_it_and_does_before_the_next(env):

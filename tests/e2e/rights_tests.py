@@ -23,7 +23,8 @@ NOBODYS = "common"  # in the names of what is of none
 
 # Things that no organization has, by what a path begins with. What nobody has made is asked for by an id that there is not.
 NOT_THERE = str(uuid.uuid4())
-OF_CLUSTER = {"nodes": "a1", "authorities": "a1", "groups": "site", "teams": "crew", "qos": "bulk", "routes": "a1", "configs": "a1"} | dict.fromkeys(
+OF_CLUSTER = {"nodes": "a1", "authorities": "a1", "groups": "site", "channel-followers": "site",
+              "teams": "crew", "qos": "bulk", "routes": "a1", "configs": "a1"} | dict.fromkeys(
     ("requests", "backups", "faults", "partitions", "divergence", "splits", "factors", "audit", "workloads", "alerts", "vpn-connections", "idps", "peers",
      "remote-workspace", "workspace-checks", "workspace-reports", "releases", "rollouts"),
     NOT_THERE)

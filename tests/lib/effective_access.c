@@ -210,6 +210,8 @@ static const struct {
      PLATFORM("'workload ' || name || ' runs ' || manifest") " FROM workloads WHERE desired ="
                                                              " 'running'",
      0},
+    {ACCESS_PLATFORM, PLATFORM("group_id || ' follows ' || channel") " FROM group_channels",
+     LEVEL_30},
     {ACCESS_PLATFORM,
      PLATFORM("id || iif(id IN (SELECT node_id FROM rollout_pins), ' keeps its release',"
               " ' follows rollouts')") " FROM nodes WHERE enrollment_status = 'enrolled'",

@@ -3,6 +3,7 @@
 #include "lib/peer_fixture.h"
 #include "authority/state/fsm_impl.h"
 #include "lib/fsm_request.h"
+#include "lib/releases.h"
 
 #include <setjmp.h>
 
@@ -127,9 +128,6 @@ static void create_peer(struct fsm_world *w)
 
 static void create_reported_rows(struct fsm_world *w)
 {
-    run_sql(
-        w, "INSERT INTO releases (id, cluster_id, version, number, floor, systems, signed, blocked,"
-           " created_at) SELECT id, id, '1.0', 1, 0, '[]', x'', 0, 1 FROM clusters");
     run_sql(w,
             "INSERT INTO cluster_alerts (id, cluster_id, kind, subject_id, subject_name, severity,"
             " title, detail, next, began_at) SELECT id, id, 'disk', '', '', 'bad', '', '', '', 1"
@@ -153,4 +151,25 @@ void scene_create_users(struct fsm_world *w)
         create_peer(w);
     }
     create_reported_rows(w);
+}
+
+void scene_create_releases(struct fsm_world *w, const struct test_ca *owner)
+{
+    static const char *const versions[] = {"1.0", "1.1"};
+    struct signers signers;
+    struct buf bytes;
+    signers_init(&signers);
+    signers_name(&signers, owner->root_key, &owner->cluster_id, 1, 1, 1, &bytes);
+    fsm_must(w, fsm_do(w, CMD_RELEASE_TRUST, &(struct release_trust){.keys = buf_blob(&bytes)}));
+    buf_fini(&bytes);
+    for (uint32_t i = 0; i < ARRAY_SIZE(versions); i++) {
+        signers_release(&signers, 0, 1, versions[i], i + 1, 0, &bytes);
+        fsm_must(w, fsm_do(w, CMD_RELEASE_ADD,
+                           &(struct release_add){.release_id = fsm_fake_id(70, i + 1),
+                                                 .release = buf_blob(&bytes)}));
+        buf_fini(&bytes);
+    }
+    signers_fini(&signers);
+    fsm_request_must(w, "release.block", "1.1", "{}");
+    fsm_request_must(w, "rollout.start", "", "{\"release\":\"1.0\"}");
 }

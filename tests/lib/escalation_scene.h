@@ -10,5 +10,7 @@
 void scene_create_platform(struct fsm_world *w);
 /* Creates the other users with their grants, access requests and sessions. */
 void scene_create_users(struct fsm_world *w);
+/* A release with a running rollout, and a blocked release. */
+void scene_create_releases(struct fsm_world *w, const struct test_ca *owner);
 
 #endif

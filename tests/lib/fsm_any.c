@@ -232,6 +232,9 @@ static void fill(struct fsm_any *a, const struct msg_desc *d, void *body)
         if (strncmp(f->name, "idp_", 4) == 0) { /* a provider's word is what people sign in with */
             continue;
         }
+        if (strncmp(d->name, "rollout_", 8) == 0 && strcmp(f->name, "channel") == 0) {
+            continue; /* No group follows a channel here; authority_fsm_channel_test covers them. */
+        }
         switch ((enum msg_type)f->type) {
             case MSG_U64:
                 *(uint64_t *)p = numbers[below(a, ARRAY_SIZE(numbers))];

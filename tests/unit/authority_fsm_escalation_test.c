@@ -442,6 +442,7 @@ static void run_episode(const struct attacker *attacker, unsigned level, uint64_
     root_key_world_init(&e->w, &root_keys, level);
     soft_provider_register(&e->w, &provider);
     scene_create_platform(&e->w);
+    scene_create_releases(&e->w, &root_keys.owner);
     attacker->create(e);
     scene_create_users(&e->w);
     uuid_format(&e->devices[0].user, e->user_id);

@@ -369,9 +369,12 @@ static void scene_init(struct scene *s, struct fsm_world *w, unsigned level)
         "INSERT INTO admin_factors (id, cluster_id, user_id, kind, name, public_key, last_step,"
         " created_at, organization_id) VALUES ('f', '', '%s', 'password', '', '', 0, 1, 'acme')",
         user);
+    MUST(s, ROLLOUT_PIN, rollout_pin, .node_id = s->id[OBJECT_NODE], .pinned = true);
     if (level >= LEVEL_30) {
         run_sql(w, "UPDATE idp_people SET issuer = '" ISSUER "'");
         run_sql(w, "UPDATE admin_users SET quota_organization_id = 'acme'");
+        MUST(s, CHANNEL_FOLLOW, channel_follow, .group_id = s->id[OBJECT_GROUP],
+             .channel = blob_str("stable"));
         MUST(s, GRANT_CREATE, grant_create, .grant_id = fresh_id(s),
              .subject_kind = blob_str("user"), .subject_id = s->ana.user,
              .resource_id = s->id[OBJECT_NETWORK], .access_rules = FSM_LIST("10.20.3.0/24:22"));

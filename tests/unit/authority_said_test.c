@@ -247,6 +247,13 @@ static const struct row {
     {"role.disable", "", "{\"node\":\"web1\",\"role\":\"relay-node\"}", "", ""},
     {"role.enable", "", "{\"node\":\"web1\",\"role\":\"relay-node\"}", "", ""},
     {"resource.check", "db1", "{\"every\":\"10s\"}", "", ""},
+    {"release.unblock", "1.0", "{\"reason\":\"it was the host\"}", "", ""},
+    {"release.promote", "1.0", "", "", ""},
+    {"release.pin", "1.0", "{\"node\":\"web1\"}", "", ""},
+    {"channel.follow", "west", "{\"channel\":\"stable\"}", "", ""},
+    {"channel.unfollow", "west", "", "", ""},
+    {"rollout.cancel", "", "{\"channel\":\"stable\",\"reason\":\"odd\"}", "", ""},
+    {"rollout.pause", "", "{\"channel\":\"stable\"}", "", ""},
 };
 
 union body {

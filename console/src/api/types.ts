@@ -88,6 +88,8 @@ export interface NodeRelease {
   state: string;
   detail: string | null;
 }
+export type Release = Sure<Schemas["release"], "id" | "version" | "systems">;
+export type Channel = Sure<Schemas["channel"], "id" | "group_names" | "nodes_count">;
 export type Rollout = Sure<Schemas["rollout"], "id" | "version" | "status" | "done_count", { nodes: NodeRelease[] }>;
 /** As the node itself tells of them; null when it does not answer. */
 export interface DesktopSession {

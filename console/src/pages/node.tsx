@@ -103,7 +103,7 @@ const WhatHelps = ({ alerts }: { alerts: Alert[] }) => (
 const Facts = ({ node }: { node: Node }) => (
   <dl class="facts">
     <div><dt>Address</dt><dd><code>{node.address}</code></dd></div>
-    <div><dt>System</dt><dd>{[node.facts?.os, `rap ${node.agent_version}`].filter(Boolean).join(", ")}</dd></div>
+    <div><dt>System</dt><dd>{[node.facts?.os, `rap ${node.agent_version}`, node.release && `release ${node.release}`].filter(Boolean).join(", ")}</dd></div>
     <div><dt>Capabilities</dt><dd>{node.capabilities.map((c) => c.replace("can_", "").replaceAll("_", " ")).join(", ")}</dd></div>
     {node.joined_at != null && <div><dt>Joined</dt><dd>{exact(node.joined_at)}</dd></div>}
     <div><dt>Fingerprint</dt><dd><code>{blocks((node.fingerprint ?? "").slice(0, 16)).join(" ")}</code></dd></div>

@@ -86,7 +86,7 @@ function NodeTable({ nodes, grouped }: { nodes: Node[]; grouped: boolean }) {
         { name: "Status", cell: (n) => n.membership_status === "active" ? <State of={n.health_status} /> : n.membership_status },
         { name: "Roles", cell: (n) => n.roles.join(", "), wide: true },
         { name: "Address", cell: (n) => <code>{n.address}</code>, wide: true },
-        { name: "Version", cell: (n) => <span class="note">{n.agent_version}</span>, wide: true },
+        { name: "Version", cell: (n) => <span class="note">{n.release ?? n.agent_version}</span>, wide: true },
         { name: "Last seen", cell: (n) => n.last_heartbeat_at == null ? <span class="note">unknown</span> : <Ago at={n.last_heartbeat_at} />,
           end: true },
       ]} />

@@ -161,6 +161,9 @@ struct cli_ops {
     int (*migrate)(const struct cli_migrate *o, struct cli_migrated *ret, struct errmsg *em);
     /* Returns when the daemon has stopped cleanly (0) or could not start. */
     int (*run)(const struct cli_run *o, struct errmsg *em);
+    /* launcher_check and launcher_run of agent/update/launcher.h. Both may be NULL. */
+    int (*check_with_release)(const char *data_dir, const char *(*become_owner)(const char *dir));
+    int (*launch_release)(const char *data_dir);
     /* Opens all doors that `run` would open, and closes them. */
     void (*check)(const struct cli_run *o, cli_door_closed closed, void *data);
     int (*join)(const struct cli_join *o, bool *ret_pending, struct uuid *ret_node_id,

@@ -251,6 +251,7 @@ int cli_run_workload_logs(struct cli *c);
 int cli_run_workspace_open(struct cli *c);
 int cli_run_workspace_close(struct cli *c);
 int cli_run_release_keys(struct cli *c);
+int cli_run_release_inspect(struct cli *c);
 int cli_run_release_sign(struct cli *c);
 int cli_run_release_add(struct cli *c);
 int cli_run_rollout_show(struct cli *c);

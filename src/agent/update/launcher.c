@@ -79,7 +79,7 @@ static char **read_argv(struct buf *text)
     for (size_t i = 0; i < text->len; i++) {
         n += text->data[i] == '\0';
     }
-    char **argv = xcalloc(n + 1, sizeof *argv);
+    char **argv = xcalloc(n + 2, sizeof *argv);
     char *at = (char *)text->data;
     for (size_t i = 0; i < n; i++) {
         argv[i] = at;
@@ -97,8 +97,22 @@ void launcher_again(void)
     buf_fini(&text);
 }
 
-static void become(int fd, const struct slot *s, bool trial, pid_t parent, const sigset_t *before)
+/* read_argv leaves room for one more argument. */
+static void add_check_option(char **argv)
 {
+    static char option[] = "--check";
+    while (*argv != NULL && strcmp(*argv, option) != 0) {
+        argv++;
+    }
+    *argv = option;
+}
+
+enum run_as { RUN_AS_GOOD, RUN_AS_TRIAL, RUN_AS_CHECK };
+
+static void become(int fd, const struct slot *s, enum run_as as, pid_t parent,
+                   const sigset_t *before)
+{
+    const bool trial = as == RUN_AS_TRIAL;
     char hex[2 * PKI_HASH_BYTES + 1], pid[24], package[BUILD_LINE_MAX];
     struct buf text;
     hex_encode(s->sha256, PKI_HASH_BYTES, hex);
@@ -120,6 +134,9 @@ static void become(int fd, const struct slot *s, bool trial, pid_t parent, const
     }
     (void)sigprocmask(SIG_SETMASK, before, NULL);
     char **argv = read_argv(&text);
+    if (as == RUN_AS_CHECK) {
+        add_check_option(argv);
+    }
     (void)fexecve(fd, argv, environ);
     _exit(NOT_STARTED);
 }
@@ -215,7 +232,7 @@ static void run(const char *dir, const struct slots *slots, const struct slot *s
     (void)sigprocmask(SIG_BLOCK, &heard, &before);
     pid_t pid = fork();
     if (pid == 0) {
-        become(fd, s, trial, own, &before);
+        become(fd, s, trial ? RUN_AS_TRIAL : RUN_AS_GOOD, own, &before);
     }
     (void)close(fd);
     if (pid < 0) {
@@ -288,8 +305,13 @@ static enum slots_run choose(const char *dir, const char *boot, const char *ende
     slots_read(dir, &before);
     *ret = before;
     enum slots_run what = slots_next(ret, build_own(), boot, ended);
-    if (slots_watched(&before) && save(dir, ret) != 0 && what == RUN_TRIAL) {
+    const bool counted = !slots_watched(&before) || save(dir, ret) == 0;
+    if (!counted && what == RUN_TRIAL) {
         ret->trial = (struct slot){.is = false};
+        what = slots_next(ret, build_own(), boot, ended);
+    } else if (!counted && ret->proving && ended[0] != '\0') {
+        /* The next crash could not be counted either, so the release would restart forever. */
+        slots_fail(ret, ended);
         what = slots_next(ret, build_own(), boot, ended);
     }
     const struct slot *was = before.trial.is && !before.waits ? &before.trial : &before.good;
@@ -340,6 +362,49 @@ static int run_slots(const char *dir)
             return -1;
         }
     }
+}
+
+/* Runs in the child. The file belongs to the node's user, so it must not run with the rights of another user. */
+static void exec_check(const char *dir, const struct slot *s, pid_t parent)
+{
+    struct stat st;
+    sigset_t mask;
+    if (stat(dir, &st) != 0 || (st.st_uid != geteuid() && st.st_uid != 0)) {
+        _exit(NOT_STARTED);
+    }
+    const int fd = files_open(dir, s->sha256);
+    (void)sigprocmask(SIG_BLOCK, NULL, &mask);
+    if (fd >= 0) {
+        become(fd, s, RUN_AS_CHECK, parent, &mask);
+    }
+    _exit(NOT_STARTED);
+}
+
+int launcher_check(const char *data_dir, const char *(*become_owner)(const char *data_dir))
+{
+    struct slots s;
+    char boot[40];
+    int status = 0;
+    if (getenv(ENV_HASH) != NULL || self.launched) {
+        return -1;
+    }
+    char *dir = launcher_dir(data_dir);
+    slots_read(dir, &s);
+    launcher_boot(boot);
+    const enum slots_run what = slots_next(&s, build_own(), boot, "");
+    const struct slot *release = what == RUN_TRIAL ? &s.trial : &s.good;
+    const pid_t own = getpid();
+    const pid_t pid = what == RUN_PACKAGED || release->packaged ? -1 : fork();
+    if (pid == 0) {
+        (void)become_owner(data_dir); /* exec_check verifies the result. */
+        exec_check(dir, release, own);
+    }
+    free(dir);
+    if (pid < 0 || waitpid(pid, &status, 0) != pid || !WIFEXITED(status) ||
+        WEXITSTATUS(status) == NOT_STARTED) {
+        return -1;
+    }
+    return WEXITSTATUS(status);
 }
 
 int launcher_run(const char *data_dir)

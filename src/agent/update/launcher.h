@@ -13,6 +13,9 @@ char *launcher_dir(const char *data_dir);
  * that program ends by itself. Returns the program's exit code, or -1 when this very process is to be the node. A node
  * that a launcher started gets -1 at once. */
 int launcher_run(const char *data_dir);
+/* Runs the installed release with the command line of this process and --check, after `become_owner` has dropped root's
+ * rights in the child. Returns its exit code, or -1 if no release is installed or this process is that release. */
+int launcher_check(const char *data_dir, const char *(*become_owner)(const char *data_dir));
 /* Whether a launcher waits for this process to end. */
 bool launcher_waits(void);
 /* The hash of the release that this node was started as; NULL for the package's program. */

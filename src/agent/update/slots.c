@@ -6,6 +6,7 @@
 
 #include <fcntl.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #define FILE_MAX 8192
@@ -16,7 +17,8 @@
     X(T, 2, U64, number, 0, 0)            \
     X(T, 3, STR, system, BUILD_SYSTEM_MAX, 0) \
     X(T, 4, FLAG, packaged, 0, 0)             \
-    X(T, 5, U64, floor, 0, 0)
+    X(T, 5, U64, floor, 0, 0)                 \
+    X(T, 6, STR, name, NAME_MAX_BYTES, 0)
 MSG_DECLARE(slot_kept, SLOT_KEPT_FIELDS)
 MSG_DEFINE(slot_kept, SLOT_KEPT_FIELDS)
 
@@ -65,6 +67,7 @@ static int get_slot(struct blob in, struct slot *ret)
         ret->number = k.number;
         memcpy(ret->sha256, k.sha256.data, sizeof ret->sha256);
         text_copy(ret->system, sizeof ret->system, k.system);
+        text_copy(ret->name, sizeof ret->name, k.name);
     }
     return rc;
 }
@@ -126,11 +129,33 @@ static void put_slot(const struct slot *s, struct buf *out)
                                 .number = s->number,
                                 .system = blob_str(s->system),
                                 .packaged = s->packaged,
-                                .floor = s->floor};
+                                .floor = s->floor,
+                                .name = blob_str(s->name)};
     buf_init(out, 200);
     if (s->is) {
         msg_encode(&slot_kept_desc, &k, out);
     }
+}
+
+/* The last resort on a full disk. The file fits into the block that it already has. If a power cut damages the file, the
+ * package's program runs. */
+static bool overwrite(const char *path, struct blob bytes)
+{
+    const int fd = open(path, O_WRONLY | O_CLOEXEC | O_NOFOLLOW);
+    if (fd < 0) {
+        return false;
+    }
+    const bool written = pwrite(fd, bytes.data, bytes.len, 0) == (ssize_t)bytes.len &&
+                         ftruncate(fd, (off_t)bytes.len) == 0 && fsync(fd) == 0;
+    (void)close(fd);
+    return written;
+}
+
+static bool is_disk_full(const char *dir)
+{
+    struct statvfs v;
+    return statvfs(dir, &v) == 0 &&
+           ((uint64_t)v.f_bavail * v.f_frsize < FILE_MAX || (v.f_files > 0 && v.f_favail == 0));
 }
 
 int slots_write(const char *dir, const struct slots *s, struct errmsg *em)
@@ -169,6 +194,9 @@ int slots_write(const char *dir, const struct slots *s, struct errmsg *em)
     if (rc != 0) { /* the disk may be full */
         slots_release(dir);
         rc = file_write_atomic(path, buf_blob(&all), 0600, em);
+    }
+    if (rc != 0 && is_disk_full(dir) && overwrite(path, buf_blob(&all))) {
+        rc = 0;
     }
     buf_fini(&good);
     buf_fini(&trial);

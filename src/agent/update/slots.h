@@ -21,6 +21,7 @@
 #include "package/build.h"
 #include "base/id.h"
 #include "pki/pki.h"
+#include "wire/limits.h"
 
 #define SLOTS_CRASHES 3 /* starts of a trial, and then again until it is settled */
 #define SLOTS_CUTS 10   /* and those after another boot: a power cut says nothing about a program */
@@ -34,7 +35,8 @@ struct slot {
     uint8_t sha256[PKI_HASH_BYTES];
     uint64_t number;
     char system[BUILD_SYSTEM_MAX + 1];
-    uint64_t floor; /* once it is settled, nothing older is run any more */
+    char name[NAME_MAX_BYTES + 1]; /* the release's version; an older launcher drops it */
+    uint64_t floor;                /* once it is settled, nothing older is run any more */
 };
 
 struct slots {
@@ -60,7 +62,7 @@ struct slots {
 /* --- on disk: dir is the data directory's `update` --- */
 /* A missing or damaged file reads as all zero, which means the package's program. */
 void slots_read(const char *dir, struct slots *ret);
-/* On a full disk the room that slots_reserve kept is used. */
+/* On a full disk the room that slots_reserve kept is used. Without that room, the file is overwritten in place. */
 int slots_write(const char *dir, const struct slots *s, struct errmsg *em);
 /* Keeps room on the disk, so that a node can still go back when a bad release has filled the disk. */
 int slots_reserve(const char *dir, struct errmsg *em);

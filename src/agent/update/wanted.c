@@ -1,5 +1,6 @@
 #include "agent/update/wanted.h"
 
+#include "base/text.h"
 #include "wire/messages/release_msg.h"
 
 /* Before a program replaces another one that has brought what it keeps to a newer form. */
@@ -74,6 +75,7 @@ int wanted_release(const struct config_release *c, const struct wanted_by *by, s
     *ret = (struct slot){.is = true, .number = m.number, .floor = m.floor};
     memcpy(ret->sha256, f.sha256.data, sizeof ret->sha256);
     (void)snprintf(ret->system, sizeof ret->system, "%s", by->own->system);
+    text_copy(ret->name, sizeof ret->name, m.version);
     *ret_size = f.size;
     return 0;
 }

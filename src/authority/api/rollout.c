@@ -15,7 +15,7 @@ static bool holds(struct authority *a, struct blob row, struct db_stmt *st, cons
     mp_find_str(row, "id", rollout, sizeof rollout);
     mp_find_str(row, "status", running, sizeof running);
     const bool canary = rollout_is_canary(state_db(a), rollout, db_col_text(st, "id"));
-    return strcmp(running, "running") == 0 && db_col_int(st, "pinned") == 0 &&
+    return strcmp(running, "running") == 0 && db_col_int(st, "excluded") == 0 &&
            (status[0] == '\0' ? canary && done + failed == 0
                               : strcmp(status, "done") == 0 && (canary || done == 1) &&
                                     said_ms < mp_find_int(row, "watch_ms"));
@@ -59,6 +59,9 @@ static void put_node(struct authority *a, struct blob row, struct db_stmt *st, s
         status = release_state_word(seen.state) == NULL ? status : release_state_word(seen.state);
         detail = seen.detail;
     }
+    const bool excluded = db_col_int(st, "excluded") != 0;
+    const bool pinned = strncmp(db_col_text(st, "scope"), ROLLOUT_NODE_PREFIX,
+                                strlen(ROLLOUT_NODE_PREFIX)) == 0;
     if (!heard) {
         call_nodes_unheard(a, &id);
     }
@@ -71,10 +74,10 @@ static void put_node(struct authority *a, struct blob row, struct db_stmt *st, s
     mp_doc_str(w, &d, "version", seen.number == 0 ? NULL : version);
     mp_doc_bool(w, &d, "packaged", seen.packaged);
     mp_doc_str(w, &d, "state",
-               db_col_int(st, "pinned") != 0 ? "pinned"
-               : status[0] != '\0'           ? status
-               : heard                       ? "waits for its turn"
-                                             : "away");
+               excluded            ? (pinned ? "pinned" : "follows a channel")
+               : status[0] != '\0' ? status
+               : heard             ? "waits for its turn"
+                                   : "away");
     const char *wait = why_others_wait(a, row, st, &id, status, heard);
     char *why = xasprintf("%s%s%s", detail, detail[0] != '\0' && wait != NULL ? "; " : "",
                           wait == NULL ? "" : wait);
@@ -185,9 +188,16 @@ static void put_rollout(struct authority *a, struct blob row, bool alone, struct
         mp_doc_key(w, &d, "nodes");
         size_t at = mp_list_begin(w);
         if (!put_manifest_nodes(a, id, w, &count)) {
-            struct db_stmt *st = rollout_nodes(state_db(a), id);
-            for (; db_step(st) == 1; count++) {
-                put_node(a, row, st, w);
+            char scope[NAME_MAX_BYTES + 16];
+            mp_find_str(row, "scope", scope, sizeof scope);
+            /* A cluster rollout lists every node, and says why it skips some. */
+            const bool all = strcmp(scope, "cluster") == 0;
+            struct db_stmt *st = rollout_nodes(a->fsm, id);
+            while (db_step(st) == 1) {
+                if (all || db_col_int(st, "excluded") == 0) {
+                    put_node(a, row, st, w);
+                    count++;
+                }
             }
             db_done(st);
         }

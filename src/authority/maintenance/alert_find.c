@@ -408,6 +408,7 @@ void alert_find(struct authority *a, struct findings *ret)
     alert_find_peers(a, ret);
     find_faults(a, ret);
     find_rollouts(a, ret);
+    release_alerts_find(a, ret);
     find_waiting(a, ret);
     for (size_t i = 0; i < ARRAY_SIZE(unwell); i++) {
         find_nodes(a, ret, unwell[i].health, unwell[i].kind, unwell[i].is);

@@ -31,7 +31,7 @@ static bool must_wait(const struct rollout_node *nodes, size_t count, size_t at,
         const bool together = n->authority ? other->authority
                                            : n->ring == RING_RELAYS && other->ring == RING_RELAYS &&
                                                  strcmp(n->region, other->region) == 0;
-        if (i != at && together && (busy || (n->authority && !other->heard))) {
+        if (i != at && together && (busy || other->busy || (n->authority && !other->heard))) {
             return true;
         }
     }
@@ -127,4 +127,31 @@ void rollout_next(const struct rollout_node *nodes, size_t count, const struct r
             return;
         }
     }
+}
+
+const char *rollout_dead_end(const struct rollout_node *nodes, size_t count,
+                             const struct rollout_rule *rule,
+                             const struct rollout_progress *progress)
+{
+    const struct tally t = count_all(nodes, count);
+    size_t failed = 0, involved = 0;
+    if (rule->told_all || rule->new_leader) {
+        return NULL;
+    }
+    for (size_t i = 0; i < count; i++) {
+        const struct rollout_node *n = &nodes[i];
+        failed += !n->left_out && n->turn == TURN_FAILED;
+        involved += !n->left_out && (n->heard || n->turn > TURN_TOLD);
+    }
+    /* A rollback first reaches every node that it can reach. */
+    if (rule->back && failed > 0 && t.ring == UINT32_MAX) {
+        return "the rollback failed on some nodes; run `rap rollout show` for the cause";
+    }
+    /* The nodes of a channel or pin that are all offline upgrade when they return. */
+    if (progress->scoped && involved == 0) {
+        return NULL;
+    }
+    return progress->idle_ms > progress->watch_ms + ROLLOUT_STALL_WINDOWS * progress->window_ms
+               ? "no node has made progress for too long; run `rap rollout show` for the cause"
+               : NULL;
 }

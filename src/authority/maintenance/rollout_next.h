@@ -23,7 +23,8 @@ struct rollout_node {
     unsigned ring; /* 0: a canary */
     enum rollout_turn turn;
     bool heard;    /* lately */
-    bool left_out; /* pinned: nobody waits for it */
+    bool left_out; /* it is in another scope, so nobody waits for it */
+    bool busy;     /* it is on trial in the rollout of another scope */
     bool stuck;    /* it was told, and has no room or no file: others wait only for a canary */
     bool asks;     /* whether to begin */
     bool watched;  /* it has it, and may still go back */
@@ -47,5 +48,19 @@ struct rollout_next {
 /* Decides one step. The caller asks again once that step is taken. */
 void rollout_next(const struct rollout_node *nodes, size_t count, const struct rollout_rule *rule,
                   struct rollout_next *ret);
+
+/* A rollout has stalled after its soak time and this many windows without a step. */
+#define ROLLOUT_STALL_WINDOWS 30
+
+struct rollout_progress {
+    int64_t idle_ms; /* since the last step, start or resume */
+    int64_t window_ms, watch_ms;
+    bool scoped; /* of a channel or a pinned node */
+};
+
+/* Why a running release rollout must halt although it has not exceeded its failure limit. NULL: it continues. */
+const char *rollout_dead_end(const struct rollout_node *nodes, size_t count,
+                             const struct rollout_rule *rule,
+                             const struct rollout_progress *progress);
 
 #endif

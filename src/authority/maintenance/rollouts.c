@@ -54,9 +54,9 @@ bool rollout_is_watched(const struct authority *a, const struct rollout *o, cons
            authority_now_ms(a) - since_ms < o->watch_ms + grace_ms;
 }
 
-static bool read_rollout(struct authority *a, struct rollout *ret)
+/* Reads the next row of rollouts_live. */
+static bool read_rollout(struct authority *a, struct db_stmt *st, struct rollout *ret)
 {
-    struct db_stmt *st = rollout_latest(state_db(a));
     bool any = db_step(st) == 1;
     if (any) {
         const char *status = db_col_text(st, "status");
@@ -69,9 +69,10 @@ static bool read_rollout(struct authority *a, struct rollout *ret)
         ret->rule.new_leader = rollouts_new_leader(a);
         ret->window_ms = db_col_int(st, "window_ms");
         ret->watch_ms = ret->rule.back ? 0 : db_col_int(st, "watch_ms");
+        ret->scoped = db_col_text(st, "scope")[0] != '\0';
+        ret->running_since_ms = db_col_int(st, "running_since");
         any = uuid_parse(ret->text, &ret->id) == 0;
     }
-    db_done(st);
     return any;
 }
 
@@ -115,7 +116,10 @@ static void take(struct authority *a, const struct rollout *o, struct rolling *a
     const struct uuid *id = &parsed;
     struct rollout_node *n = rolling_add(all, id);
     *n = (struct rollout_node){.authority = db_col_int(st, "authority") != 0,
-                               .left_out = db_col_int(st, "pinned") != 0};
+                               .left_out = db_col_int(st, "excluded") != 0,
+                               .busy = db_col_int(st, "busy") != 0};
+    const int64_t step_ms = db_col_int(st, db_col_is_null(st, "ended_at") ? "told_at" : "ended_at");
+    all->last_step_ms = step_ms > all->last_step_ms ? step_ms : all->last_step_ms;
     n->ring = n->authority                   ? (is_leader(a, id) ? RING_LEADER : RING_AUTHORITIES)
               : db_col_int(st, "relay") != 0 ? RING_RELAYS
                                              : RING_REST;
@@ -182,13 +186,30 @@ void rolling_set_rings(struct authority *a, const struct rollout *o, struct roll
     }
 }
 
+static const char *find_dead_end(struct authority *a, const struct rollout *o,
+                                 const struct rolling *all)
+{
+    const bool began_later = o->running_since_ms > all->last_step_ms;
+    const int64_t idle_ms = authority_now_ms(a) -
+                            (began_later ? o->running_since_ms : all->last_step_ms);
+    /* The time without a leader is not the rollout's fault. */
+    const int64_t leading_ms = (int64_t)(authority_mono_ms() - a->leader_since_ms);
+    const struct rollout_progress progress = {.idle_ms = o->running_since_ms == 0 ? 0
+                                                         : idle_ms < leading_ms   ? idle_ms
+                                                                                  : leading_ms,
+                                              .window_ms = o->window_ms,
+                                              .watch_ms = o->watch_ms,
+                                              .scoped = o->scoped};
+    return rollout_dead_end(all->nodes, all->count, &o->rule, &progress);
+}
+
 static void look(struct authority *a, const struct rollout *o)
 {
     struct rolling all = {.count = 0};
     struct release_seen seen, news_seen = {.number = 0};
     struct rollout_next next;
     size_t news_at = SIZE_MAX;
-    struct db_stmt *st = rollout_nodes(state_db(a), o->text);
+    struct db_stmt *st = rollout_nodes(a->fsm, o->text);
     while (db_step(st) == 1) {
         bool news = false;
         take(a, o, &all, st, &seen, &news);
@@ -204,8 +225,15 @@ static void look(struct authority *a, const struct rollout *o)
     } else if (o->running) {
         rolling_set_rings(a, o, &all);
         rollout_next(all.nodes, all.count, &o->rule, &next);
+        const char *dead_end = find_dead_end(a, o, &all);
+        if (dead_end != NULL && next.what == NEXT_DONE && o->rule.back) {
+            next.what = NEXT_WAIT;
+        }
         switch (next.what) {
             case NEXT_WAIT:
+                if (dead_end != NULL) {
+                    rollout_step_ask(a, o, NULL, NULL, "halted", dead_end);
+                }
                 break;
             case NEXT_TELL:
                 rollout_step_ask(a, o, &all.ids[next.node], NULL, "told", "");
@@ -230,15 +258,22 @@ static void look(struct authority *a, const struct rollout *o)
 
 void rollouts_tick(struct authority *a)
 {
-    struct rollout o;
+    struct rollout live[RELEASE_PINS_MAX + 4]; /* The cluster and each channel have one, too. */
     const uint64_t now = authority_mono_ms();
     if (fsm_level(a->fsm) < LEVEL_29 || a->upkeep->rollout_busy ||
         now - a->upkeep->rollouts_looked_ms < LOOK_MS) {
         return;
     }
     a->upkeep->rollouts_looked_ms = now;
-    if (read_rollout(a, &o)) {
-        look(a, &o);
+    /* The list is read first, because a step may change the state. */
+    size_t count = 0;
+    struct db_stmt *st = rollouts_live(a->fsm);
+    while (count < ARRAY_SIZE(live) && read_rollout(a, st, &live[count])) {
+        count++;
+    }
+    db_done(st);
+    for (size_t i = 0; i < count && !a->upkeep->rollout_busy; i++) {
+        look(a, &live[i]);
     }
     if (!a->upkeep->rollout_busy) {
         rollouts_work_look(a);

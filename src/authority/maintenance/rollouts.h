@@ -12,12 +12,16 @@ struct rollout {
     struct rollout_rule rule;
     int64_t window_ms, watch_ms;
     bool running;
+    /* These two are set only for releases. */
+    bool scoped;
+    int64_t running_since_ms; /* 0: not known */
 };
 
 struct rolling {
     struct rollout_node *nodes;
     struct uuid *ids;
     size_t count, size;
+    int64_t last_step_ms; /* set only for releases */
 };
 /* Adds a node, all zeros. The pointer is valid until another node is added. */
 struct rollout_node *rolling_add(struct rolling *all, const struct uuid *id);

@@ -6,6 +6,8 @@
 #include "authority/nouns/access/lease.h"
 #include "authority/nouns/access/resource.h"
 #include "authority/nouns/access/session.h"
+#include "authority/nouns/deployment/channel.h"
+#include "authority/nouns/deployment/rollout.h"
 #include "authority/nouns/identity/device.h"
 #include "authority/nouns/identity/factor.h"
 #include "authority/nouns/identity/oidc/account.h"
@@ -137,6 +139,18 @@ static int delete_rollouts(struct fsm_ctx *x, const struct reference_end *e)
     return fsm_objects_delete(x, OBJECT_ROLLOUT, ids_of(x, e), e->reason);
 }
 
+static int unpin_node(struct fsm_ctx *x, const struct reference_end *e)
+{
+    const int rc = fsm_release_pin_cancel(x, e->id, "the node left the cluster");
+    return rc != 0 ? rc
+                   : db_run(fsm_select(x->db, "DELETE FROM rollout_pins WHERE node_id = ?", e->id));
+}
+
+static int unfollow_channel(struct fsm_ctx *x, const struct reference_end *e)
+{
+    return fsm_channel_forget_group(x, e->id);
+}
+
 /* clang-format off */
 #define RULE(object_, table_, column_, on_delete_, on_revoke_, ...)                              \
     {.table = table_, .column = column_, .object = OBJECT_##object_,                             \
@@ -226,7 +240,7 @@ const struct reference reference_rules[] = {
     RULE(NODE, "workload_places", "ref", DELETE, KEEP, .only = "kind = 'node'"),
     RULE(NODE, "node_releases", "node_id", DELETE, KEEP, ),
     RULE(NODE, "rollout_nodes", "node_id", DELETE, KEEP, ),
-    RULE(NODE, "rollout_pins", "node_id", DELETE, KEEP, ),
+    RULE(NODE, "rollout_pins", "node_id", CALL, CALL, .call = unpin_node),
     KEPT(NODE, "vpn_connections", "owner_node_id", ), /* until a standby fails over */
     KEPT(NODE, "idp_sightings", "node_id", ),         /* counts only while the node is a voter */
     KEPT(NODE, "node_heartbeats", "node_id", ),       /* until the sweep */
@@ -245,6 +259,7 @@ const struct reference reference_rules[] = {
     BLOCKS(GROUP, "workload_places", "ref", "workload", "(SELECT name FROM workloads WHERE id = r.workload_id)",
            "rap workload delete", .only = "kind = 'group'"),
     RULE(GROUP, "access_grants", "subject_id", CALL, KEEP, .call = end_grants, .only = "subject_kind = 'group'"),
+    RULE(GROUP, "group_channels", "group_id", CALL, KEEP, .call = unfollow_channel),
 
     INTENT_BLOCKS(POOL, "destination_ref", .only = "destination_kind = 'pool'"),
     BLOCKS(POOL, "organization_resources", "egress_pool_id", "resource", "r.name", "rap resource delete", ),

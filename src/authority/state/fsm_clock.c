@@ -24,6 +24,32 @@ static int move_ends(struct fsm_ctx *x)
     return rc;
 }
 
+/* Events that happened while the time was ahead stay in the past. Otherwise an ended login would work again, and a
+ * rollout would wait for the wrong time to come. */
+static int keep_past(struct fsm_ctx *x, int64_t was_ms)
+{
+    static const char *const steps[][2] = {
+        {"SELECT id FROM admin_devices WHERE ended_early AND expires_at > ?1 AND expires_at <= ?2"
+         " ORDER BY id",
+         "UPDATE admin_devices SET expires_at = (SELECT set_at FROM cluster_clock) WHERE id = ?"},
+        {"SELECT id FROM rollouts WHERE resumed_at BETWEEN ?1 AND ?2 ORDER BY id",
+         "UPDATE rollouts SET resumed_at = (SELECT set_at FROM cluster_clock) WHERE id = ?"},
+        {"SELECT node_id AS id FROM node_releases WHERE max(told_at, coalesce(ended_at, 0))"
+         " BETWEEN ?1 AND ?2 ORDER BY node_id",
+         "UPDATE node_releases SET (told_at, ended_at) = (SELECT min(told_at, set_at),"
+         " min(ended_at, set_at) FROM cluster_clock) WHERE node_id = ?"}};
+    for (size_t i = 0; i < ARRAY_SIZE(steps); i++) {
+        struct db_stmt *st = db_prepare(x->db, steps[i][0]);
+        db_bind_int(st, x->now_ms);
+        db_bind_int(st, was_ms);
+        const int rc = fsm_each(x, st, steps[i][1]);
+        if (rc != 0) {
+            return rc;
+        }
+    }
+    return 0;
+}
+
 COMMAND_OF_NOBODY(clock_set);
 
 int fsm_clock_set(struct fsm_ctx *x, const struct clock_set *b)
@@ -48,6 +74,7 @@ int fsm_clock_set(struct fsm_ctx *x, const struct clock_set *b)
     db_bind_int(st, b->to_ms);
     db_bind_int(st, ahead_ms);
     rc = db_run(st);
+    rc = rc != 0 || x->v->level < LEVEL_30 ? rc : keep_past(x, b->to_ms + ahead_ms);
     rc = rc != 0 ? rc : move_ends(x);
     x->config_changed = true;
     struct fsm_json j;

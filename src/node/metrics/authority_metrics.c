@@ -147,6 +147,21 @@ static void put_counts(struct prom *p, const struct authority_stats *s)
 #undef PUT_
 }
 
+static void put_rollouts(struct prom *p, const struct authority_stats *s)
+{
+    prom_family(p, PROM_GAUGE, "rap_rollouts",
+                "Number of unfinished rollouts of releases and manifests, by status. Updated at "
+                "most every 5 s.");
+    prom_labelled(p, "status", "running", s->counts.rollouts.running);
+    prom_labelled(p, "status", "paused", s->counts.rollouts.paused);
+    prom_labelled(p, "status", "halted", s->counts.rollouts.halted);
+    prom_gauge(p, "rap_release_failed_nodes",
+               "Number of nodes that failed in a release rollout that has not ended.",
+               s->counts.rollouts.failed_nodes);
+    prom_gauge(p, "rap_releases_blocked", "Number of blocked releases.",
+               s->counts.rollouts.blocked_releases);
+}
+
 static void put_mirror(struct prom *p, const struct authority_stats *s)
 {
     prom_gauge(p, "rap_mirror_enabled", "1 when the PostgreSQL mirror is enabled.",
@@ -201,6 +216,7 @@ void node_authority_metrics(struct node *n, struct prom *p)
     put_state(p, &s);
     if (s.state_known) {
         put_counts(p, &s);
+        put_rollouts(p, &s);
         put_mirror(p, &s);
     }
     if (s.state_known && s.leads) {

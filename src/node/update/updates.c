@@ -147,6 +147,7 @@ static void ask_to_begin(struct node *n, const struct slot *what, const struct c
     } else if (forms_are_due(n, what)) { /* in its turn, for an authority is away meanwhile */
         log_info(LOG_BASE, "restarting", "why=\"%s\"",
                  "migrating this node's data to the new storage format");
+        updates_say(n, RELEASE_MIGRATING, "");
         n->restart = true;
         node_stop(n);
     } else {
@@ -168,6 +169,7 @@ static void look_at_trial(struct node *n)
         struct slots next = u->slots;
         slots_lose(&next);
         if (save(n, &next)) {
+            updates_say(n, RELEASE_ROLLING_BACK, "");
             begin_anew(n);
         }
         return;
@@ -227,6 +229,16 @@ static void want_packaged(struct node *n, const struct wanted_by *by,
     }
 }
 
+/* Whether this process is the release's program, whoever has signed the release. */
+static bool is_running(struct blob release, struct release_manifest *ret)
+{
+    struct release_file f;
+    const uint8_t *runs = launcher_release();
+    return runs != NULL && release_read(release, NULL, ret, NULL) == 0 &&
+           release_file_for(ret, build_own()->system, &f) == 0 &&
+           memcmp(runs, f.sha256.data, PKI_HASH_BYTES) == 0;
+}
+
 static void want(struct node *n, const struct config_release *c)
 {
     struct updates *u = &n->updates;
@@ -246,7 +258,9 @@ static void want(struct node *n, const struct config_release *c)
         return;
     }
     if (rc != 0) {
-        updates_say(n, RELEASE_REFUSED, em.text);
+        /* A change of keys is no failure of a node that verified the release when it installed it. */
+        struct release_manifest m;
+        updates_say(n, is_running(c->release, &m) ? RELEASE_RUNNING : RELEASE_REFUSED, em.text);
         return;
     }
     if (c->release.len == 0) {
@@ -387,9 +401,47 @@ static void part_close(struct node *n)
     }
 }
 
+/* The version name of the release that runs; "" for the package's program. */
+static void running_name(struct node *n, char ret[NAME_MAX_BYTES + 1])
+{
+    const struct slots *s = &n->updates.slots;
+    const struct slot *const slots[] = {&s->good, &s->trial, &s->before};
+    const uint8_t *runs = launcher_release();
+    struct release_manifest m;
+    struct config_release c;
+    ret[0] = '\0';
+    if (updates_read_config(n, &c) && is_running(c.release, &m)) {
+        text_copy(ret, NAME_MAX_BYTES + 1, m.version);
+        return;
+    }
+    for (size_t i = 0; runs != NULL && i < ARRAY_SIZE(slots); i++) {
+        if (slots[i]->is && memcmp(slots[i]->sha256, runs, PKI_HASH_BYTES) == 0) {
+            (void)snprintf(ret, NAME_MAX_BYTES + 1, "%s", slots[i]->name);
+        }
+    }
+}
+
+static void metrics(struct node *n, struct prom *p)
+{
+    char name[NAME_MAX_BYTES + 1];
+    running_name(n, name);
+    prom_family(
+        p, PROM_GAUGE, "rap_release_info",
+        "Always 1. The label has the running release, and is empty for the package's program.");
+    prom_labelled(p, "release", name, 1);
+    prom_family(p, PROM_GAUGE, "rap_release_state", "1 for the current update state of this node.");
+    for (uint64_t state = 0; release_state_word(state) != NULL; state++) {
+        prom_labelled(p, "state", release_state_word(state), state == n->updates.state);
+    }
+}
+
 static void document(struct node *n, struct mp_writer *w, struct mp_doc *doc)
 {
-    char number[24];
+    char number[24], name[NAME_MAX_BYTES + 1];
+    running_name(n, name);
+    if (launcher_release() != NULL) {
+        mp_doc_str(w, doc, "release_name", name[0] == '\0' ? build_version() : name);
+    }
     (void)snprintf(number, sizeof number, "%llu", (unsigned long long)build_own()->number);
     mp_doc_str(w, doc, "package_version", launcher_package()->version);
     mp_doc_str(w, doc, "release", number);
@@ -400,4 +452,5 @@ const struct part updates_part = {.open = part_open,
                                   .configure = configure,
                                   .report = report,
                                   .document = document,
+                                  .metrics = metrics,
                                   .close = part_close};

@@ -92,7 +92,7 @@ void updates_begin_job(struct node *n, enum file_job job, const uint8_t sha256[P
     f->em = ERRMSG_INIT;
     f->work.data = n;
     if (own) {
-        updates_say(n, RELEASE_VERIFYING, "");
+        updates_say(n, job == JOB_PREPARE ? RELEASE_STAGING : RELEASE_VERIFYING, "");
     }
     CHECK(uv_queue_work(&n->loop, &f->work, work, worked) == 0);
 }

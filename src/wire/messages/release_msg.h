@@ -41,6 +41,7 @@ MSG_DECLARE(release_file, RELEASE_FILE_FIELDS)
     X(T, 3, U64, to, 0, MSG_REQUIRED)
 MSG_DECLARE(release_migration, RELEASE_MIGRATION_FIELDS)
 
+#define RELEASE_SOURCE_MAX 160
 #define RELEASE_MANIFEST_FIELDS(X, T)                          \
     X(T, 1, STR, component, NAME_MAX_BYTES, MSG_REQUIRED) /* RELEASE_OF_NODE, or what workloads run */ \
     X(T, 2, STR, version, NAME_MAX_BYTES, MSG_REQUIRED)        \
@@ -50,7 +51,8 @@ MSG_DECLARE(release_migration, RELEASE_MIGRATION_FIELDS)
     X(T, 6, LIST, files, RELEASE_FILES_MAX, MSG_REQUIRED) /* of bin: release_file */ \
     X(T, 7, LIST, migrations, RELEASE_STORES_MAX, 0) /* of bin: release_migration */ \
     X(T, 8, U64, downgrade, 0, 0) /* enum release_downgrade; a component release must declare it */ \
-    X(T, 9, LIST, upgrade_from, COMPONENT_UPGRADE_FROM_MAX, 0) /* of str: the versions that it may replace; none: any */
+    X(T, 9, LIST, upgrade_from, COMPONENT_UPGRADE_FROM_MAX, 0) /* of str: the versions that it may replace; none: any */ \
+    X(T, 10, STR, source, RELEASE_SOURCE_MAX, 0) /* provenance: where the files were built from */
 MSG_DECLARE(release_manifest, RELEASE_MANIFEST_FIELDS)
 #define RELEASE_OF_NODE "node"
 enum release_downgrade { RELEASE_DOWNGRADE_ALLOWED = 1, RELEASE_DOWNGRADE_FORBIDDEN = 2 };
@@ -102,7 +104,10 @@ MSG_DECLARE(release_report, RELEASE_REPORT_FIELDS)
     X(ROLLED_BACK, 6, "rolled_back")       /* it did not do, and the one before runs */    \
     X(WAITING, 7, "waiting")               /* for room, or somebody who has the file */   \
     X(REFUSED, 8, "refused")               /* nobody signed it, or it is too old */       \
-    X(READY, 9, "ready")                   /* it has the file, and asks whether to begin */
+    X(READY, 9, "ready")                   /* it has the file, and asks whether to begin */ \
+    X(STAGING, 10, "staging")              /* it tests that the program starts, and makes a spare copy */ \
+    X(MIGRATING, 11, "migrating")          /* it restarts to migrate its data before the upgrade */ \
+    X(ROLLING_BACK, 12, "rolling_back")    /* the trial was called off */
 enum release_state {
 #define RELEASE_STATE_(NAME, number, word) RELEASE_##NAME = number,
     RELEASE_STATES(RELEASE_STATE_)

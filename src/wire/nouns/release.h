@@ -3,7 +3,7 @@
 /* clang-format off */
 
 ANSWER(release, COL("VERSION", "version", TEXT)
-       COL("CHANNEL", "channel", TEXT, "current, candidate, or stable for the previous release")
+       COL("CHANNEL", "channel", TEXT, "candidate, current or stable")
        COL("SYSTEMS", "systems", LIST) COL("BLOCKED", "blocked", FLAG) COL("ADDED", "created_at", TIME)
        WIDE("NUMBER", "number", NUMBER, "The release number, which increases with each release") WIDE("ID", "id", ID)
        KEYS(TEXT, "cluster_id")
@@ -14,6 +14,7 @@ ANSWER(release_keys, COL("KEY", "keys", LIST)
        KEYS(TEXT, "cluster_id")
        KEYS(NUMBER, "seq") KEYS(TIME, "named_at")
        KEYS(TEXT, "signed", "In the list only: the signed_release_keys message, in hex"))
+ANSWER(release_description, KEYS(TEXT, "id version") KEYS(TEXT, "signed", "The signed_release message, in hex"))
 ANSWER(release_piece, KEYS(NUMBER, "have", "The number of bytes of the file that this node has"))
 
 QUERY(release, list, releases, AUDITOR, "/v1/releases", "List the releases of the node program and of workloads",
@@ -43,18 +44,40 @@ CHANGE(release, trust, RELEASE_TRUST, CLUSTER_ADMIN, "POST", "/v1/release-keys",
 
 QUERY(release, show, releases, AUDITOR, "/v1/releases/{id}", "Show a release", .fields = {ID("VERSION")})
 
+QUERY(release, inspect, release_descriptions, AUDITOR, "/v1/releases/{id}/description",
+    "Get the signed description of a release", .fields = {ID("VERSION")}, .answer = "release_description")
+
 CHANGE(release, channel, RELEASE_CHANNEL, PLATFORM_ADMIN, "PATCH", "/v1/releases/{id}", 200,
     "Set the channel of a release", .fields = {ID("VERSION"), WORD("channel", "stable|current|candidate|none", "")},
-    .details = "Rollouts set the channels automatically. A release is candidate during its rollout, and current when "
-        "all nodes have it. The previous release is then stable.",
+    .details = "The groups that follow the channel install the release. While no group follows any channel, cluster "
+        "rollouts set the channels automatically: a release is candidate during its rollout, and current when all "
+        "nodes have it. The previous release is then stable.",
     .done = "Set the channel of release {id} to {channel}.")
+
+CHANGE(release, promote, RELEASE_PROMOTE, PLATFORM_ADMIN, "POST", "/v1/releases/{id}/promote", 200,
+    "Move a release to the next channel", .fields = {ID("VERSION")},
+    .details = "A release without a channel becomes candidate, then current, then stable. The groups that follow the "
+        "new channel install the release in a staged rollout. A release cannot be promoted while its rollout in its "
+        "present channel is halted.",
+    .done = "Promoted release {id} to channel {answer.channel}. Run `rap channel list` to see the rollouts.")
+
+CHANGE(release, pin, RELEASE_PIN, PLATFORM_ADMIN, "POST", "/v1/releases/{id}/pins", 201,
+    "Pin a node to a release", .fields = {ID("VERSION"), WORD("node", "N", "")},
+    .details = "The node installs the release, even while another rollout is paused or halted. Other rollouts skip the "
+        "node until you run `rap rollout unpin`.", .answer = "rollout",
+    .done = "Pinned node {node} to release {id}. Run `rap rollout show --node {node}` to see the progress.")
 
 CHANGE(release, block, RELEASE_BLOCK, CLUSTER_ADMIN, "POST", "/v1/releases/{id}/block", 200,
     "Block a release from further rollout", .fields = {ID("VERSION"), REASON},
     .details = "A rollout of the release is halted. Nodes that already run the release keep it until you run `rap "
         "rollout back`.", .done = "Blocked release {id} from further rollout.")
 
-EVENTS("release_added", "release_blocked", "release_channel_changed", "release_keys_named")
+CHANGE(release, unblock, RELEASE_UNBLOCK, PLATFORM_ADMIN, "POST", "/v1/releases/{id}/unblock", 200,
+    "Allow a blocked release again", .fields = {ID("VERSION"), REASON},
+    .details = "A rollout that the block halted stays halted until you run `rap rollout resume`. The release does not "
+        "return to its channel.", .done = "Unblocked release {id}.")
+
+EVENTS("release_unblocked", "release_added", "release_blocked", "release_channel_changed", "release_keys_named")
 /* clang-format on */
 
 #elif !defined(RAP_WIRE_NOUN_RELEASE_H)
@@ -81,5 +104,18 @@ MSG_DECLARE(release_channel, RELEASE_CHANNEL_FIELDS)
     X(T, 1, ID, release_id, 0, MSG_REQUIRED)  \
     X(T, 2, STR, reason, REASON_MAX_BYTES, 0)
 MSG_DECLARE(release_block, RELEASE_BLOCK_FIELDS)
+
+#define RELEASE_UNBLOCK_FIELDS(X, T)          \
+    X(T, 1, ID, release_id, 0, MSG_REQUIRED)  \
+    X(T, 2, STR, reason, REASON_MAX_BYTES, 0)
+MSG_DECLARE(release_unblock, RELEASE_UNBLOCK_FIELDS)
+
+#define RELEASE_PROMOTE_FIELDS(X, T) X(T, 1, ID, release_id, 0, MSG_REQUIRED)
+MSG_DECLARE(release_promote, RELEASE_PROMOTE_FIELDS)
+
+#define RELEASE_PIN_FIELDS(X, T)              \
+    X(T, 1, ID, release_id, 0, MSG_REQUIRED)  \
+    X(T, 2, ID, node_id, 0, MSG_REQUIRED)
+MSG_DECLARE(release_pin, RELEASE_PIN_FIELDS)
 
 #endif

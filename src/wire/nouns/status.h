@@ -4,6 +4,7 @@
 
 ANSWER(status, KEYS(TEXT, "node_id node_name cluster_id cluster_name authority_state leader raft_role state_digest")
        KEYS(TEXT, "membership_status health connected_to contact_error next_expiry_of listen version")
+       KEYS(TEXT, "release_name", "The version name of the release that the daemon runs; absent for the package's program")
        KEYS(LIST, "roles") KEYS(FLAG, "quorum ready degraded connected cut_off")
        KEYS(NUMBER, "epoch term index commit_index voters needed config_version certificate_alarms pid")
        KEYS(NUMBER, "epoch_base_index epoch_base_term divergence_rows")

@@ -63,17 +63,25 @@ const struct cli_cmd cli_deployment_commands[] = {
       {"no-downgrade", NULL, "Fence a node on which the component's release fails, instead of rolling back", false, false},
       {"upgrade-from", "V", "Version of the component that the release can replace (default: any)", false, true},
       {"number", "N", "Position among the component's releases (default: the current time in milliseconds)", false, false},
+      {"source", "TEXT", "Origin of the programs, such as a repository and commit; part of what is signed",
+       false, false},
       {"floor", "N", "Prevent nodes that have run this release from rolling back below release number N",
        false, false}}},
+    {"release", "inspect", "VERSION|FILE", "Show the source, signers, files and storage formats of a release",
+     "A release file is read without a cluster. The signers are the keys with a valid signature, whether or not a "
+     "cluster has registered them.",
+     CLI_READS, cli_run_release_inspect, {{0}}},
     {"release", "add", "FILE [PROGRAM...]", "Upload a signed release and its programs to the cluster",
      "The node that receives the upload stores the programs, and the authorities fetch them from it. An interrupted "
      "upload resumes where it stopped.",
      CLI_MUTATES | CLI_MORE, cli_run_release_add, {{0}}},
 
     {"rollout", "show", "[ID]", "Show the progress of a rollout on each node",
-     "Without ID, the command shows the last rollout of a release. For the rollout of a manifest, give the name of the "
+     "Without ID, the command shows the last cluster rollout. For the rollout of a manifest, give the name of the "
      "workload.",
-     CLI_READS | CLI_TABLE, cli_run_rollout_show, {{0}}},
+     CLI_READS | CLI_TABLE, cli_run_rollout_show,
+     {{"channel", "C", "Show the last rollout of this channel", false, false},
+      {"node", "N", "Show the rollout that pins this node to a release", false, false}}},
 
     {"mesh", "map", "", "Draw the overlay's nodes, links and routes",
      "The map groups the nodes by kind and region, and shows what they reported in their last heartbeats. The command "

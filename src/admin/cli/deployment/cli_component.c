@@ -221,6 +221,7 @@ int cli_component_describe(struct cli *c, struct buf *manifest)
         rc = put_archives(c, &m, &files);
     }
     if (rc == CLI_OK) {
+        m.source = blob_str(cli_get(c, "source") == NULL ? "" : cli_get(c, "source"));
         msg_encode(&release_manifest_desc, &m, manifest);
     }
     if (rc == CLI_OK && manifest->err != 0) {

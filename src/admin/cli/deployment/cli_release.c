@@ -283,6 +283,17 @@ static void tell_migrations(struct cli *c, const struct release_manifest *m)
     buf_fini(&text);
 }
 
+static bool is_valid_source(const char *source)
+{
+    const size_t len = source == NULL ? 0 : strlen(source);
+    for (size_t i = 0; i < len; i++) {
+        if (source[i] < ' ' || source[i] > '~') {
+            return false;
+        }
+    }
+    return len <= RELEASE_SOURCE_MAX;
+}
+
 static int describe(struct cli *c, struct buf *files, struct buf *migrations, struct buf *manifest)
 {
     struct release_manifest m = {.component = blob_str(RELEASE_OF_NODE),
@@ -330,6 +341,7 @@ static int describe(struct cli *c, struct buf *files, struct buf *migrations, st
                          (long long)floor, (unsigned long long)m.number);
     }
     m.version = blob_str(cli_get(c, "version") != NULL ? cli_get(c, "version") : version);
+    m.source = blob_str(cli_get(c, "source") == NULL ? "" : cli_get(c, "source"));
     m.floor = (uint64_t)floor;
     m.files.raw = buf_blob(files);
     m.migrations.raw = buf_blob(migrations);
@@ -390,6 +402,11 @@ static int compare_options(struct cli *c, const char *path, const struct release
                       (int)m->version.len, (const char *)m->version.data,
                       (unsigned long long)m->floor);
     }
+    if (rc == CLI_OK && cli_get(c, "source") != NULL &&
+        !blob_equal(m->source, blob_str(cli_get(c, "source")))) {
+        rc = cli_fail(c, -ERR_CONFLICT, "see the source with `rap release inspect FILE`",
+                      "%s already describes a release from another source", path);
+    }
     return rc != CLI_OK ? rc : cli_component_compare_options(c, m);
 }
 
@@ -418,6 +435,9 @@ int cli_run_release_sign(struct cli *c)
     } else if (programs_count(c) == 0) {
         rc = cli_usage(c, "rap release sign next.release --key K rap_*.deb",
                        "%s does not exist: specify the binaries to create the release from", path);
+    } else if (!is_valid_source(cli_get(c, "source"))) {
+        rc = cli_usage(c, NULL, "--source: expected at most %d printable ASCII characters",
+                       RELEASE_SOURCE_MAX);
     } else if (cli_component_is_requested(c)) {
         rc = cli_component_describe(c, &manifest);
         whole.manifest = buf_blob(&manifest);

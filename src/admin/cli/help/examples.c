@@ -177,6 +177,9 @@ const struct help_example help_examples[] = {
      "rap release sign next.release rap.deb --key release.key\n"
      "# Sign an archive for workloads, whose manifests then name shop@2.1.\n"
      "rap release sign shop.release shop.tar.gz --component shop --version 2.1 --key release.key\n"},
+    {"release promote", "rap release promote 1.4.0\n"},
+    {"release pin", "rap release pin 1.3.2 web1\n"},
+    {"channel follow", "rap channel follow lab candidate\n"},
     {"rollout start",
      "rap rollout start 1.4.0 --canary n1 --ring group:lab --at-most 10\n"},
     {"workspace open",

@@ -12,7 +12,7 @@ const struct help_section help_sections[] = {
     {"Cluster status and monitoring", {"cluster", "alert", "audit"}},
     {"Subnets and exit nodes", {"vpn"}},
     {"Overlay network", {"mesh", "pool", "intent", "route", "qos", "fabric"}},
-    {"Workloads and upgrades", {"workload", "release", "rollout"}},
+    {"Workloads and upgrades", {"workload", "release", "channel", "rollout"}},
     {"Browser desktops", {"workspace"}},
     {"Control plane and recovery",
      {"authority", "trust", "config", "mirror", "partition", "divergence", "split"}},

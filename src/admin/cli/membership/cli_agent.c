@@ -378,6 +378,26 @@ static int check(struct cli *c, const struct cli_run *o)
     return CLI_DEGRADED;
 }
 
+/* A release may know options and values that the package's program rejects, so the release judges such a configuration.
+ * It does so before it starts, because a typing error must not count as a crash of the release. Returns the exit code,
+ * or -1 if this program continues. */
+static int defer_to_release(struct cli *c, struct agent_run *a)
+{
+    struct cli_reloaded unused;
+    struct errmsg em = ERRMSG_INIT;
+    struct stat st;
+    /* A pipe cannot be read twice. */
+    if (c->config == NULL || stat(c->config, &st) != 0 || !S_ISREG(st.st_mode) ||
+        c->ops->check_with_release == NULL || reload(a, &unused, &em) == 0) {
+        return -1;
+    }
+    const int code = c->ops->check_with_release(c->data_dir, become_owner);
+    if (cli_get(c, "check") != NULL || (code != CLI_OK && code != CLI_DEGRADED)) {
+        return code;
+    }
+    return c->ops->launch_release(c->data_dir);
+}
+
 int cli_run_agent(struct cli *c)
 {
     struct agent_run a = {.file = {.count = 0}};
@@ -386,6 +406,10 @@ int cli_run_agent(struct cli *c)
     log_detect_journal();
     c->config = config_path(c);
     a.typed = *c;
+    const int deferred = defer_to_release(c, &a);
+    if (deferred >= 0) {
+        return deferred;
+    }
     int err = c->config == NULL ? 0 : cli_yaml_read(c->config, c->cmd, &a.file, &em);
     if (err != 0) {
         cli_yaml_fini(&a.file);

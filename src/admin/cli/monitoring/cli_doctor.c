@@ -485,7 +485,8 @@ static void check_doors(struct doctor_run *r, struct blob doc)
 
 static void check_version(struct doctor_run *r, struct blob doc)
 {
-    char version[64], text[480], waits[200];
+    char version[64], text[480], waits[200], release[NAME_MAX_BYTES + 1];
+    mp_find_str(doc, "release_name", release, sizeof release);
     /* After a rollout the daemon runs a release, and this command is still the program of the package. */
     mp_find_str(doc, "package_version", version, sizeof version);
     if (version[0] == '\0') {
@@ -515,6 +516,13 @@ static void check_version(struct doctor_run *r, struct blob doc)
                        (long long)level, (long long)known);
         tell(r, "version", CLI_CHECK_WARN, "version_skew", text,
              "upgrade the other authorities, or run `rap doctor` on each");
+    } else if (release[0] != '\0') {
+        (void)snprintf(text, sizeof text,
+                       "the daemon runs release %s, but this command, rap-net, rap-workload and "
+                       "the desktop workers are those of the older package (version %s)",
+                       release, version);
+        tell(r, "version", CLI_CHECK_WARN, "package_behind", text,
+             "install the packages of that release to update these programs");
     } else {
         tell(r, "version", CLI_CHECK_PASS, "ok",
              "the daemon and this command have the same version", "");

@@ -198,6 +198,10 @@ static void show_host(struct cli *c, struct blob doc)
             (long long)mp_find_int(doc, "workloads"));
     }
     row(c, "version", "%s", version);
+    mp_find_str(doc, "release_name", version, sizeof version);
+    if (version[0] != '\0') {
+        row(c, "release", "%s", version);
+    }
     fprintf(c->out, "\n  next        %s\n", next_command(c, &h, ready));
 }
 

@@ -3,6 +3,7 @@
 #include "authority/nouns/deployment/release.h"
 
 #include "authority/nouns/deployment/component_release.h"
+#include "authority/nouns/deployment/channel.h"
 #include "authority/nouns/deployment/release_check.h"
 #include "authority/nouns/trust/trust.h"
 #include "authority/state/command.h"
@@ -11,7 +12,7 @@
 #define FSM_SQL_RELEASE                                                                       \
     "SELECT r.id, r.cluster_id, r.version, r.number, r.floor, r.systems, r.channel, r.blocked," \
     " r.created_at FROM releases r"
-#define FSM_SQL_RELEASE_30                                                                    \
+#define FSM_SQL_RELEASE_30                                                                         \
     "SELECT r.id, r.cluster_id, r.version, coalesce(r.component, 'node') AS component,"       \
     " coalesce(r.component_number, r.number) AS number, r.floor, r.systems, substr(r.channel," \
     " instr(r.channel, '@') + 1) AS channel, r.blocked, r.created_at FROM releases r"
@@ -107,7 +108,7 @@ int fsm_release_trust(struct fsm_ctx *x, const struct release_trust *b)
 
 /* --- what there is --- */
 
-static int put_release(struct fsm_ctx *x, const char *id)
+int fsm_release_answer(struct fsm_ctx *x, const char *id)
 {
     return fsm_doc_put(x,
                        x->v->level >= LEVEL_30 ? FSM_SQL_RELEASE_30 " WHERE r.id = ?"
@@ -280,7 +281,7 @@ static int answer_added(struct fsm_ctx *x, const char *id, const struct release_
     if (x->v->level >= LEVEL_30) {
         fsm_release_warn_systems(x, id);
     }
-    return rc != 0 ? rc : put_release(x, id);
+    return rc != 0 ? rc : fsm_release_answer(x, id);
 }
 
 static int replace_signed(struct fsm_ctx *x, const char *id, struct blob release,
@@ -320,7 +321,7 @@ int fsm_release_add(struct fsm_ctx *x, const struct release_add *b)
         list_systems(&m, &systems);
         rc = component_release_add(x, b, &m, buf_blob(&systems), id);
         buf_fini(&systems);
-        return rc != 0 ? rc : put_release(x, id);
+        return rc != 0 ? rc : fsm_release_answer(x, id);
     }
     rc = find_replaceable(x, b->release, m.number, id);
     if (rc == 1) {
@@ -379,6 +380,10 @@ int fsm_release_channel(struct fsm_ctx *x, const struct release_channel *b)
         return fsm_refuse(x, -ERR_INVALID, WHY(release_channel_invalid),
                           "the channel must be stable, current, candidate or none");
     }
+    if (rc == 0 && !none && x->v->level >= LEVEL_30) {
+        rc = fsm_channel_assign(x, id, b->channel);
+        return rc != 0 ? rc : fsm_release_answer(x, id);
+    }
     rc = rc != 0 ? rc : component_release_channel(x, id, b->channel, channel);
     struct db_stmt *st = db_prepare(x->db, "UPDATE releases SET channel = NULL WHERE channel = ?");
     db_bind_text(st, channel);
@@ -393,7 +398,7 @@ int fsm_release_channel(struct fsm_ctx *x, const struct release_channel *b)
     rc = rc != 0
              ? rc
              : fsm_audit_simple(x, "release_channel_changed", "release", id, "channel", b->channel);
-    return rc != 0 ? rc : put_release(x, id);
+    return rc != 0 ? rc : fsm_release_answer(x, id);
 }
 
 /* Nodes that were told of it, and do not run it yet, are told otherwise. */
@@ -428,7 +433,7 @@ int fsm_release_block(struct fsm_ctx *x, const struct release_block *b)
     rc = rc != 0 ? rc : call_off(x, id);
     rc = rc != 0 ? rc : component_release_halt_rollouts(x, id);
     rc = rc != 0 ? rc : fsm_audit_simple(x, "release_blocked", "release", id, "reason", b->reason);
-    return rc != 0 ? rc : put_release(x, id);
+    return rc != 0 ? rc : fsm_release_answer(x, id);
 }
 
 ROWS(releases,
@@ -446,6 +451,17 @@ ROWS(releases,
                {.level = LEVEL_29,
                 .one = FSM_SQL_RELEASE " WHERE r.id = ?",
                 .page = FSM_SQL_RELEASE " WHERE r.id > ?1 ORDER BY r.id LIMIT ?2"}});
+
+static int query_description(struct db *db, const struct query_args *args, struct mp_writer *w,
+                             struct errmsg *em)
+{
+    return query_one(db, &rows_releases.find,
+                     "SELECT id, version, lower(hex(signed)) AS signed FROM releases WHERE id = ?",
+                     args->id, w, em);
+}
+
+ROWS(release_descriptions, .find = {.noun = "release"},
+     .query = {{.level = LEVEL_29, .run = query_description}});
 
 ROWS(release_keys,
      .find = {.noun = "list of release keys",

@@ -2,6 +2,7 @@
 #ifndef RAP_AUTHORITY_NOUN_ROLLOUT_H
 #define RAP_AUTHORITY_NOUN_ROLLOUT_H
 
+#include "authority/nouns/deployment/rollout_scope.h"
 #include "authority/state/fsm_impl.h"
 #include "authority/state/prepare.h"
 #include "wire/nouns.h"
@@ -18,6 +19,13 @@ int rollout_judge(struct prepare *p, uint64_t window_ms, uint64_t watch_ms,
                   const struct mp_list *canary, const struct mp_list *rings);
 int rollout_put_places(struct fsm_ctx *x, const char *id, const struct mp_list *canary,
                        const struct mp_list *rings);
+
+/* Starts a rollout that follows from another command, such as a promotion, and replaces the scope's last rollout. Only
+ * the limits and times of `options` count. From level 30. */
+int fsm_rollout_begin_implied(struct fsm_ctx *x, const char *scope, const char *release_id,
+                              const struct rollout_start *options);
+/* release_override.c: ends the rollout that holds a node at a chosen release. From level 30. */
+int fsm_release_pin_cancel(struct fsm_ctx *x, const char *node_id, const char *reason);
 
 /* --- of manifests --- */
 /* On the leader: refuses when the manifest that nodes would go back to is to run once, because it would run again.
@@ -43,15 +51,26 @@ struct db_stmt *rollouts_halted(struct fsm *f);
 bool rollout_is_canary(struct db *db, const char *rollout, const char *node);
 /* The id of the workload whose manifest the rollout brings; "" when the rollout brings a release. */
 void rollout_workload(struct db *db, const char *id, char ret[UUID_TEXT_MAX]);
-/* The nodes of a release's rollout by name, and how far each is: id, name, config_index, status, detail, go, told_at,
- * ended_at, authority, relay, region, pinned. People's computers are left out: no rollout replaces their program. */
-struct db_stmt *rollout_nodes(struct db *db, const char *id);
+/* The nodes by name, and how far each is in a release's rollout: id, name, config_index, status, detail, go, told_at,
+ * ended_at, authority, relay, region, scope (the node's own), excluded (the node is in another scope than the rollout)
+ * and busy (the node is on trial in another rollout). Client devices are left out, because no rollout upgrades them.
+ * For the rollout of a pinned node, only that node and the authorities are listed. */
+struct db_stmt *rollout_nodes(struct fsm *f, const char *id);
 /* The nodes of a manifest's rollout by name, and how far each is: id, name, config_index, status, detail, told_at,
  * ended_at. */
 struct db_stmt *rollout_work_nodes(struct db *db, const char *id, const char *workload);
-/* The last rollout of a release: id, status, back, at_most, failures, window_ms, watch_ms. */
-struct db_stmt *rollout_latest(struct db *db);
-/* The first open rollout after the id `after` whose workload is to run: the columns of rollout_latest, workload_id, and
+/* The release rollouts that have not ended, pinned nodes first: id, status, back, at_most, failures, window_ms, watch_ms,
+ * scope, and running_since (the time of the last start or resume; 0 if unknown). */
+struct db_stmt *rollouts_live(struct fsm *f);
+/* The halted rollouts of channels and pinned nodes: id, kind ("channel" or "node"), name, detail. */
+struct db_stmt *rollouts_halted_in_scopes(struct db *db);
+/* The complete rollouts in whose scope nodes have failed: id, version, nodes (a count), example (a name). From level 30. */
+struct db_stmt *rollout_nodes_left_behind(struct db *db);
+/* The releases of the rollouts that have not ended: id, version. */
+struct db_stmt *rollout_releases_in_use(struct db *db);
+/* One row with the counts running, paused and halted (of rollouts), failed_nodes and blocked_releases. */
+struct db_stmt *rollout_counts(struct db *db);
+/* The first open rollout after the id `after` whose workload is to run: id, status, back, the limits and times, workload_id, and
  * the workload's updated_at. */
 struct db_stmt *rollout_work_after(struct db *db, const char *after);
 /* The places that people named, from the last ring to the canaries, which are ring 0: ring, kind, ref. */

@@ -110,6 +110,15 @@ static int end_at(struct fsm_ctx *x, const char *id, int64_t ends_at_ms)
     return db_run(st);
 }
 
+static int end_now(struct fsm_ctx *x, const char *id)
+{
+    const int rc = end_at(x, id, x->now_ms);
+    if (rc != 0 || x->v->level < LEVEL_30) {
+        return rc;
+    }
+    return db_run(fsm_select(x->db, "UPDATE admin_devices SET ended_early = 1 WHERE id = ?", id));
+}
+
 /* Browsers forget their keys, and robots begin on an empty machine: the oldest sign-in ends, as if its time were over, and when
  * none has an end, the oldest of the others. */
 static int make_room(struct fsm_ctx *x, const char *user_id, const char *login)
@@ -139,7 +148,7 @@ static int make_room(struct fsm_ctx *x, const char *user_id, const char *login)
                                    "list` and revoke a device first",
                                    login, DEVICES_MAX_BEFORE_29);
     }
-    rc = end_at(x, id, x->now_ms);
+    rc = end_now(x, id);
     return rc != 0 ? rc : fsm_access_end(x, "device", id, "device_replaced");
 }
 
@@ -220,7 +229,7 @@ int fsm_devices_end(struct fsm_ctx *x, struct db_stmt *ids, const char *reason)
     struct node_ids all = {0};
     int rc = node_ids_read(ids, "id", &all);
     for (size_t i = 0; rc == 0 && i < all.count; i++) {
-        rc = end_at(x, all.id[i], x->now_ms);
+        rc = end_now(x, all.id[i]);
         rc = rc != 0 ? rc : fsm_access_end(x, "device", all.id[i], reason);
     }
     node_ids_fini(&all);

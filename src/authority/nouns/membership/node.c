@@ -490,7 +490,7 @@ static int query_node_page(struct db *db, const struct query_args *args, struct 
         return rc;
     }
     query_search_read(args->q, &s);
-    struct db_stmt *st = list_nodes(db, FSM_SQL_NODE_NOW, " ORDER BY n.id LIMIT ?2",
+    struct db_stmt *st = list_nodes(db, FSM_SQL_NODE_WITH_RELEASE, " ORDER BY n.id LIMIT ?2",
                                     args->group != NULL, &s);
     db_bind_text(st, args->cursor == NULL ? "" : args->cursor);
     db_bind_int(st, (int64_t)p.limit + 1);
@@ -553,9 +553,10 @@ ROWS(node_counts, .query = {{.level = LEVEL_29, .run = query_node_counts}});
 static int query_nodes(struct db *db, const struct query_args *args, struct mp_writer *w,
                        struct errmsg *em)
 {
-    return args->id != NULL ? query_one(db, &rows_nodes.find, FSM_SQL_NODE_NOW " WHERE n.id = ?",
-                                        args->id, w, em)
-                            : query_node_page(db, args, w, em);
+    return args->id != NULL
+               ? query_one(db, &rows_nodes.find, FSM_SQL_NODE_WITH_RELEASE " WHERE n.id = ?",
+                           args->id, w, em)
+               : query_node_page(db, args, w, em);
 }
 
 static int query_nodes_before(struct db *db, const struct query_args *args, struct mp_writer *w,

@@ -22,9 +22,14 @@
 #define FSM_SQL_NODE FSM_SQL_NODE_("n.health_status,")
 /* For queries. Answers to commands are state, and keep FSM_SQL_NODE. The health of a node that is not active is
  * 'unknown', because nobody listens to such a node. */
-#define FSM_SQL_NODE_NOW                                                                       \
-    FSM_SQL_NODE_("CASE m.membership_status WHEN 'active' THEN n.health_status"                \
-                  " ELSE 'unknown' END AS health_status,")
+#define FSM_SQL_NODE_HEALTH_NOW_ \
+    "CASE m.membership_status WHEN 'active' THEN n.health_status ELSE 'unknown' END AS health_status,"
+#define FSM_SQL_NODE_NOW FSM_SQL_NODE_(FSM_SQL_NODE_HEALTH_NOW_)
+/* From level 29: also the name of the release whose number the node has reported. */
+#define FSM_SQL_NODE_WITH_RELEASE                                                              \
+    FSM_SQL_NODE_(FSM_SQL_NODE_HEALTH_NOW_ " (SELECT version FROM releases WHERE number > 0"   \
+                  " AND number = CASE WHEN json_valid(n.facts) THEN"                           \
+                  " CAST(json_extract(n.facts, '$.build') AS INTEGER) END) AS \"release\",")
 
 /* Notes that a node's own configuration changed, for example its roles or its name. From LEVEL_29 on the changed rows
  * decide who is told (told.c), and what a command notes by this function has no effect. */
