@@ -6,6 +6,7 @@
  * The same sequences run at level 29, whose rules have known holes. They must find those holes. */
 #include "lib/any_request.h"
 #include "lib/effective_access.h"
+#include "lib/escalation_exemptions.h"
 #include "lib/escalation_scene.h"
 #include "lib/peer_fixture.h"
 #include "lib/root_key_request.h"
@@ -520,46 +521,11 @@ static const struct method *first_unexercised(const struct findings *findings)
     return NULL;
 }
 
-static bool needs_no_generator(const struct method *m)
-{
-    /* clang-format off */
-    static const char *const actions[] = {
-        /* use_code calls this after each request that has created a code. */
-        "login.device",
-        /* These need a token of the identity provider for a user, which no attacker has. */
-        "login.token", "login.renew",
-        /* This starts a new log on one authority, with a statement of the owner (authority_fsm_recovery_test). */
-        "partition.promote",
-        /* These do not change the access in the replicated state. */
-        "authority.prepare", "authority.transfer", "backup.create", "login.root", "login.peer", "mirror.verify", "node.ping",
-        "partition.probe", "person.terminal", "release.put", "route.close", "route.open", "workspace.control",
-        "workspace.forget", "workspace.mailbox", "workspace.probe"};
-    /* clang-format on */
-    switch (m->kind) {
-        case METHOD_READ:
-        case METHOD_LIVE:
-        case METHOD_TEXT:
-        case METHOD_READY:
-            return true;
-        case METHOD_CHANGE:
-            return false;
-        case METHOD_ACTION:
-        case METHOD_SOCKET:
-            break;
-    }
-    for (size_t i = 0; i < ARRAY_SIZE(actions); i++) {
-        if (strcmp(m->name, actions[i]) == 0) {
-            return op_kind(m->name) == 0;
-        }
-    }
-    return false;
-}
-
 static void test_every_method_that_changes_the_state_is_generated(void **state)
 {
     (void)state;
     for (const struct method *m = methods; m->name != NULL; m++) {
-        if (!is_generated(m) && !needs_no_generator(m)) {
+        if (!is_generated(m) && !escalation_is_exempt(m)) {
             fail_msg("no attacker calls %s: add it to lib/fsm_request.c or lib/root_key_request.c",
                      m->name);
         }
