@@ -1,6 +1,6 @@
 #include "lib/escalation_exemptions.h"
 
-#include "authority/state/prepare.h"
+#include "authority/api/calls.h"
 
 bool escalation_is_exempt(const struct method *m)
 {
