@@ -4,6 +4,7 @@
 #include "base/text.h"
 #include "wire/limits.h"
 #include "package/build.h"
+#include "pki/pki.h"
 
 #include <sys/utsname.h>
 #include <unistd.h>
@@ -90,7 +91,25 @@ void host_facts_json(const struct host_facts *f, struct buf *out)
 }
 
 /* Every byte may come out as two: the fixed sizes keep the whole under the bound. */
-_Static_assert(2 * sizeof(struct host_facts) + 352 <= FACTS_MAX_BYTES, "facts fit");
+_Static_assert(2 * sizeof(struct host_facts) + 384 <= FACTS_MAX_BYTES, "facts fit");
+
+/* Lets a client recognise one host in several clusters. machine-id(5) requires a keyed hash, because the id itself is
+ * confidential. Clones of an image can share the id, so the fact is for display only. */
+static void add_host_id(struct buf *out)
+{
+    enum { MACHINE_ID_DIGITS = 32, HOST_ID_BYTES = 8 };
+    uint8_t mac[PKI_HASH_BYTES];
+    char hex[2 * HOST_ID_BYTES + 1];
+    struct buf id;
+    buf_init(&id, 256);
+    if (file_read("/etc/machine-id", &id, NULL) == 0 &&
+        strspn(buf_cstr(&id), "0123456789abcdef") == MACHINE_ID_DIGITS) {
+        pki_hmac_sha256(blob_of(id.data, MACHINE_ID_DIGITS), blob_str("rap-host"), mac);
+        hex_encode(mac, HOST_ID_BYTES, hex);
+        buf_addf(out, ",\"host\":\"%s\"", hex);
+    }
+    buf_fini(&id);
+}
 
 void agent_facts(struct buf *out)
 {
@@ -99,6 +118,7 @@ void agent_facts(struct buf *out)
     host_facts_json(&f, out);
     if (out->err == 0) {
         out->len--; /* The facts of the running program go before the closing brace. */
+        add_host_id(out);
         buf_addf(out, ",\"system\":\"%s\",\"build\":\"%llu\"}", build_own()->system,
                  (unsigned long long)build_own()->number);
     }

@@ -3,6 +3,7 @@
 #include "authority/node_api/observation.h"
 #include "authority/nouns/access/lease.h"
 #include "authority/nouns/operations/cluster_health.h"
+#include "authority/nouns/operations/cluster_summary.h"
 #include "base/metrics/prom.h"
 
 static void put_states(struct prom *p, const char *label, const char *value, const struct tally *t)
@@ -84,6 +85,28 @@ static void put_approvals(struct authority *a, const struct observation *o, stru
     prom_labelled(p, "kind", "workload", workloads);
 }
 
+static void put_used(void *data, const char *name, int64_t used, int64_t limit)
+{
+    (void)limit;
+    prom_labelled(data, "limit", name, (uint64_t)used);
+}
+
+static void put_limit(void *data, const char *name, int64_t used, int64_t limit)
+{
+    (void)used;
+    prom_labelled(data, "limit", name, (uint64_t)limit);
+}
+
+static void put_capacity(struct authority *a, struct prom *p)
+{
+    prom_family(p, PROM_GAUGE, "rap_capacity_used",
+                "Objects that count against each cluster-wide limit. Reported by the leader.");
+    cluster_capacity(a->fsm, put_used, p);
+    prom_family(p, PROM_GAUGE, "rap_capacity_limit",
+                "The value of each cluster-wide limit. Reported by the leader.");
+    cluster_capacity(a->fsm, put_limit, p);
+}
+
 void authority_health_metrics(struct authority *a, struct prom *p)
 {
     if (fsm_level(a->fsm) < LEVEL_29) {
@@ -94,6 +117,7 @@ void authority_health_metrics(struct authority *a, struct prom *p)
     put_workloads(o, p);
     put_checks(o, p);
     put_approvals(a, o, p);
+    put_capacity(a, p);
     prom_gauge(
         p, "rap_config_copies_missing",
         "Requested configuration copies that the worst-off node lacks. Reported by the leader.",

@@ -84,6 +84,7 @@ struct node {
     struct ingress *ingress;   /* ingress.c */
     struct resource_checks *resource_checks; /* health/resource_checks.c */
     struct services *services;               /* health/services.c */
+    struct node_load *load;                  /* health/load.c; NULL on a client device */
     bool overlay_on, synthetic_on; /* by options, whatever the configuration of the cluster says */
     struct route_id routes[ROUTE_IDS_MAX];
     unsigned pings; /* under way */

@@ -36,6 +36,7 @@ struct node;
     P(workloads) /* programs that the cluster wants to run here */                           \
     P(resource_checks) /* health checks of the resources that this node serves */            \
     P(services)  /* the state of the built-in roles, for heartbeats */                       \
+    P(load)      /* CPU, memory, connections and traffic, for heartbeats */                  \
     P(calls)     /* the API, on the local socket and over HTTPS */                           \
     P(ingress)   /* people with a browser, where this node has the role for it */            \
     P(supervise) /* the service manager: last, for it hears that the node is ready */

@@ -176,6 +176,7 @@
     X(ALERT_OVER, 188, alert_over, 0, LEVEL_29, CMD_BY_SYSTEM) \
     X(ALERT_TELL, 189, alert_tell, 0, LEVEL_29, CMD_BY_SYSTEM) \
     X(ALERT_MUTE, 190, alert_mute, 0, LEVEL_29, CMD_BY_PEOPLE) \
+    X(CLUSTER_VIEWED, 193, cluster_viewed, 0, LEVEL_30, CMD_BY_SYSTEM) \
     X(TEAM_CREATE, 166, team_create, 0, LEVEL_29, CMD_BY_PEOPLE) \
     X(TEAM_MEMBER, 167, team_member, 1, LEVEL_29, CMD_BY_PEOPLE) \
     X(TEAM_DELETE, 168, team_delete, 1, LEVEL_29, CMD_BY_PEOPLE) \

@@ -26,6 +26,7 @@
 #include "wire/limits.h"
 #include "wire/msg.h"
 #include "wire/messages/health_msg.h"
+#include "wire/messages/load_msg.h"
 #include "wire/messages/person_msg.h"
 #include "wire/messages/recovery_msg.h"
 #include "wire/messages/release_msg.h"
@@ -97,6 +98,7 @@ MSG_DECLARE(clock_answer, CLOCK_ANSWER_FIELDS)
     X(T, 20, BIN, release, RELEASE_REPORT_MAX, 0) /* release_report */ \
     X(T, 21, STR, door, INGRESS_MAX_BYTES, 0) /* one that is closed, and why */ \
     X(T, 22, I64, page_ends_ms, 0, 0)    /* of the certificate in api-cert */ \
+    X(T, 40, BIN, load, LOAD_REPORT_MAX, 0) /* load_report */ \
     X(T, 50, LIST, services, SERVICE_SAMPLES_MAX, 0) /* of bin: service_sample (wire/messages/health_msg.h) */ \
     X(T, 51, LIST, checks, RESOURCES_MAX, 0) /* of bin: check_sample */ \
     X(T, 52, STR, failing_channels, 32, 0) /* of alert notifications, such as "mail, webhook" */

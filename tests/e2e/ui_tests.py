@@ -40,6 +40,7 @@ def test_one_page_says_in_which_cluster_somebody_is_needed(env):
     url = ui.stdout.readline().decode().strip()
     seen = site.browse("ui", page=url)
     expect("1 join request awaits approval." in seen["text"], "it says where", seen["text"])
+    expect({"QUORUM", "3/3", "1/1"} <= set(seen["text"].split()), "it draws the table of `cluster list`", seen["text"])
     expect(f"{site.url}/" in seen["links"], "and leads there", seen["links"])
     expect(all(context in seen["text"].split() for context in told), "two of one name are told apart", seen["text"])
     with socket.create_connection(("127.0.0.1", urllib.parse.urlsplit(url).port), 30) as early:
@@ -57,6 +58,6 @@ def test_one_page_says_in_which_cluster_somebody_is_needed(env):
     wait_until(lambda: not items(other.a1.cli("alert", "list", "--status", "open")), "it to be over")
     seen = says()
     expect(seen[there] == ("well", "The cluster is healthy."), "what is over needs nobody", seen)
-    expect(seen[here] == ("bad", "The cluster has no quorum and cannot commit changes."), "one that decides nothing", seen)
+    expect(seen[here][0] == "bad" and seen[here][1].startswith("The cluster has no quorum"), "one that decides nothing", seen)
     other.a1.kill9()
     expect([state for state, _ in says().values()] == ["bad", "bad"], "one that does not answer", says())

@@ -82,6 +82,7 @@ const struct msg_catalog_entry msg_catalog[] = {
     {&service_sample_desc, false},
     {&config_check_desc, false},
     {&check_sample_desc, false},
+    {&load_report_desc, false},
     {&workload_log_ask_desc, false},
     {&workload_log_desc, false},
     {&release_keys_desc, false},

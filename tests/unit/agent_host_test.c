@@ -1,5 +1,6 @@
 /* What the host reports: capabilities by rule, facts as bounded JSON. */
 #include "agent/agent.h"
+#include "base/file.h"
 #include "agent/host.h"
 #include "base/text.h"
 #include "wire/cmd.h"
@@ -236,7 +237,15 @@ static void test_this_hosts_facts_are_json_with_all_keys(void **state)
     }
     assert_true(json_integer_value(json_object_get(j, "cpus")) >= 1);
     assert_true(json_integer_value(json_object_get(j, "memory_bytes")) > 1 << 20);
-    assert_int_equal(json_object_size(j), 8);
+    struct buf machine_id;
+    buf_init(&machine_id, 256);
+    const bool has_id = file_read("/etc/machine-id", &machine_id, NULL) == 0 && machine_id.len > 32;
+    assert_int_equal(json_object_size(j), 8 + has_id);
+    if (has_id) {
+        assert_int_equal(json_string_length(json_object_get(j, "host")), 16);
+        assert_null(strstr(buf_cstr(&machine_id), json_string_value(json_object_get(j, "host"))));
+    }
+    buf_fini(&machine_id);
     json_decref(j);
     buf_fini(&b);
 }

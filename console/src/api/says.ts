@@ -31,7 +31,8 @@ export function byWhat(e: AuditEvent): string {
 
 /** People decide, and whoever has the root key. Certificates follow from what is told already. */
 export const isDecision = (e: AuditEvent): boolean =>
-  ["admin", "owner"].includes(e.actor_kind) && !["certificate_issued", "certificate_rotated", "certificate_revoked"].includes(e.event_type);
+  ["admin", "owner"].includes(e.actor_kind) &&
+  !["certificate_issued", "certificate_rotated", "certificate_revoked", "cluster_viewed"].includes(e.event_type);
 
 type Says = (about: string, d: (key: string) => string) => string;
 
@@ -73,6 +74,7 @@ const SAYS: Record<string, Says> = {
   cluster_admin_restricted: phrase("made the local admin socket read-only"),
   cluster_created: (s) => `created the cluster ${s}`,
   cluster_updated: phrase("changed the cluster settings"),
+  cluster_viewed: phrase("viewed the cluster summary"),
   command_refused: (_, d) => `was refused the operation “${d("command").replaceAll("_", " ")}”`,
   config_copies_set: (_, d) => `set the number of cached copies of each node configuration to ${d("copies")}`,
   device_accredited: phrase("marked a device as trusted"),

@@ -43,6 +43,16 @@ export type Cluster = Sure<Schemas["cluster"], "name" | "health" | "reasons" | "
     workload_health?: { total: number; short: number; unknown: number } | null;
     quorum?: { seen: number; needed: number; lost_at: string | null } | null }>;
 
+/** Of a node or a cluster. A value that is unknown is null. */
+export interface Load {
+  cpus: number | null;
+  cpu_percent: number | null;
+  memory_bytes: number | null;
+  memory_used_bytes: number | null;
+  connections: number;
+  received_bytes_per_second: number | null;
+  sent_bytes_per_second: number | null;
+}
 export interface NodeLink {
   peer_id: string;
   peer_name?: string | null;
@@ -53,7 +63,7 @@ export interface NodeLink {
 }
 export type Node = Sure<Schemas["node"], "id" | "name" | "roles" | "capabilities" | "membership_status",
   { health_status: Health; facts: { os?: string; hostname?: string; kernel?: string } | null; links?: NodeLink[] | null;
-    disabled_reason?: string }>;
+    disabled_reason?: string; load?: Load | null }>;
 export type NodeCount = Sure<Schemas["node_count"], "nodes" | "stale" | "unhealthy" | "degraded">;
 export type Heartbeat = Sure<Schemas["heartbeat"], "received_at", { health: Health }>;
 

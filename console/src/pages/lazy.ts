@@ -1,4 +1,5 @@
 /** The pages that are downloaded on first use, in one file (parts/lazy_page.tsx). */
+export { Clusters } from "./clusters";
 export { MeshPage } from "./mesh";
 export { Networks } from "./networks";
 export { OrganizationPage } from "./organization";

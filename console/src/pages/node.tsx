@@ -10,6 +10,7 @@ import { Checks } from "../parts/checks";
 import { Command } from "../parts/command";
 import { ActButton } from "../parts/deciding";
 import { Desktops, isDesktop } from "../parts/desktops";
+import { LoadFacts } from "../parts/load";
 import { Empty, Head, Section, With } from "../parts/page";
 import { Services } from "../parts/services";
 import { isUnwell, State } from "../parts/state";
@@ -51,6 +52,7 @@ export function NodePage() {
                 <Section title="Recent activity" note={<a href={href("audit", "", { node: node.name })}>Audit log</a>}>
                   <Timeline events={audit.items.filter((e) => e.event_type !== "health_changed").slice(0, EVENTS_SHOWN)} />
                 </Section>
+                <Section title="Load"><LoadFacts load={node.load} /></Section>
                 <Section title="Details"><Facts node={node} /></Section>
               </div>
             </div>

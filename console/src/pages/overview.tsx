@@ -1,7 +1,7 @@
 /** Is all well, and if not, what is it? */
 import { reads, optional } from "../api/reads";
 import { isDecision } from "../api/says";
-import type { Alert, Cluster } from "../api/types";
+import type { Alert, Cluster, Peer } from "../api/types";
 import { href } from "../base/address";
 import { count } from "../base/format";
 import { Ago } from "../parts/ago";
@@ -19,6 +19,10 @@ const UNWELL_SHOWN = "100";
 /** Hosts and users that wait have lines of their own. */
 const isWrong = (a: Alert): boolean => a.kind !== "host_waits" && a.kind !== "access_request";
 
+/** Two clusters can be peered in both directions, and an open offer has no cluster yet. */
+const countPeerClusters = (peers: Peer[]): number =>
+  new Set(peers.filter((p) => !["ended", "expired"].includes(p.state)).flatMap((p) => p.peer_cluster_id ?? [])).size;
+
 function headline({ health }: Cluster, firing: Alert[]): string {
   const status = health === "no_quorum" ? "Cluster has no quorum" : `Cluster is ${health}`;
   return firing.length === 0 ? status : `${status}, ${count(firing.length, "alert")} firing`;
@@ -28,8 +32,9 @@ export const Overview = () => (
   <With reads={{
     cluster: reads.cluster, alerts: reads.alerts("open"), counts: reads.nodeCounts(), unwell: reads.nodes({ health: "unwell", limit: UNWELL_SHOWN }),
     authorities: reads.authorities, waiting: optional(reads.waiting), open: optional(reads.open), audit: reads.audit({}),
+    peers: optional(reads.peers),
   }}>
-    {({ cluster, alerts, counts, unwell, authorities, waiting, open, audit }) => {
+    {({ cluster, alerts, counts, unwell, authorities, waiting, open, audit, peers }) => {
       const decisions = audit.items.filter(isDecision);
       const leader = authorities.items.find((a) => a.leader);
       const wrong = alerts.items.filter(isWrong);
@@ -38,7 +43,7 @@ export const Overview = () => (
       return (
         <>
           <Head command="rap cluster show" title={<span class="headline"><Mark of={markOf(cluster.health)} />{headline(cluster, wrong)}</span>}>
-            {count(cluster.nodes_count, "node")}, {count(authorities.items.length, "authority", "authorities")}. Leader: {leader?.name ?? "none"}.
+            <a href={href("clusters")}>{count(1 + countPeerClusters(peers?.items ?? []), "cluster")}</a>, {count(cluster.nodes_count, "node")}, {count(authorities.items.length, "authority", "authorities")}. Leader: {leader?.name ?? "none"}.
             {decisions[0] !== undefined && <> Last change: <Ago at={decisions[0].created_at} />.</>}
           </Head>
           <div class="columns">

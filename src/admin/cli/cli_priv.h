@@ -262,6 +262,7 @@ int cli_run_fault_clear(struct cli *c);
 int cli_run_fault_check(struct cli *c);
 int cli_run_cluster_update(struct cli *c);
 int cli_run_cluster_show(struct cli *c);
+int cli_run_cluster_list(struct cli *c);
 int cli_run_proxy(struct cli *c);
 int cli_run_names(struct cli *c);
 int cli_run_desktop(struct cli *c);

@@ -1,6 +1,7 @@
 #include "admin/cli/out.h"
 
 #include "admin/cli/client.h"
+#include "admin/cli/out_load.h"
 #include "json/json.h"
 #include "base/clock.h"
 
@@ -166,7 +167,7 @@ static void rename_state(const char *key, struct buf *cell)
         {"state", "away", "offline"},    {"state", "waits for its turn", "queued"},
         {"state", "told", "notified"},   {"severity", "bad", "critical"},
         {"severity", "warn", "warning"}, {"status", "on", "active"},
-        {"status", "over", "expired"},
+        {"status", "over", "expired"},   {"state", "no_quorum", "no quorum"},
     };
     for (size_t i = 0; i < ARRAY_SIZE(states); i++) {
         if (strcmp(states[i].key, key) == 0 &&
@@ -182,8 +183,8 @@ static const char *state_colour(const char *state)
 {
     static const char *const good[] = {"healthy", "active", "voter",  "approved",
                                        "ready",   "yes",    "covered"};
-    static const char *const bad[] = {"gap",     "revoked", "unhealthy", "rejected",
-                                      "expired", "no",      "offline",   "critical"};
+    static const char *const bad[] = {"gap", "revoked", "unhealthy", "rejected", "expired",
+                                      "no",  "offline", "critical",  "no quorum"};
     static const char *const wait[] = {"pending", "joining", "standby", "degraded", "warning"};
     for (size_t i = 0; i < ARRAY_SIZE(good); i++) {
         if (strcmp(state, good[i]) == 0) {
@@ -238,6 +239,10 @@ void out_col_cell(struct cli *c, const struct out_col *col, struct blob doc, int
         format = OUT_ID;
     }
     buf_clear(ret);
+    if (strcmp(key, "load") == 0) {
+        out_load(value, ret);
+        return;
+    }
     out_cell(value, format == OUT_ID && c->wide ? OUT_TEXT : format, now, ret);
     if (format == OUT_STATE) {
         rename_state(key, ret);

@@ -134,6 +134,11 @@ void observed_put_role(struct pending_call *pc, struct blob row, struct mp_write
 void observed_put_resource(struct pending_call *pc, struct blob row, struct mp_writer *w,
                            struct mp_doc *d);
 
+/* Appends the document of cluster.show. */
+int call_read_cluster(struct pending_call *pc, struct buf *out, struct errmsg *em);
+/* summary.c. Writes the part of the summary that only the leader knows. */
+void summary_put_live(struct authority *a, struct mp_writer *w);
+
 /* fault.c. On whoever is asked to clear faults: tells those in reach, whatever the majority says. */
 void fault_clear_in_reach(struct pending_call *pc);
 /* "faults_allowed", "faults_seq", "faults_on" of the cluster. */

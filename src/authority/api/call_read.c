@@ -39,6 +39,17 @@ static int64_t last_seen(const struct pending_call *pc, const struct uuid *id, c
     return pc->seen.len > 0 ? mp_find_int(buf_blob(&pc->seen), text) : health_last_seen(pc->a, id);
 }
 
+static void put_load(const struct pending_call *pc, const struct uuid *id, const char *text,
+                     struct mp_writer *w)
+{
+    const struct blob from_leader = mp_find(buf_blob(&pc->observed), text);
+    if (from_leader.len > 0) {
+        mp_put_raw(w, from_leader);
+    } else {
+        load_put_node(pc->a, id, w);
+    }
+}
+
 /* Null is what this authority does not know. */
 static void put_contact(const struct core_status *s, const struct core_member *m,
                         struct mp_writer *w, struct mp_doc *d)
@@ -170,6 +181,10 @@ static void put_live(struct pending_call *pc, const char *kind, struct blob row,
         }
     } else if (strcmp(kind, "nodes") == 0) {
         mp_doc_time(w, &d, "last_heartbeat_at", seen_ms);
+        if (has_id) {
+            mp_doc_key(w, &d, "load");
+            put_load(pc, &id, text, w);
+        }
         if (alone) {
             mesh_node_links(a, &id, w, &d);
         }
@@ -305,8 +320,15 @@ static int run_read(struct pending_call *pc, const char *kind, struct buf *out, 
     return rc;
 }
 
+int call_read_cluster(struct pending_call *pc, struct buf *out, struct errmsg *em)
+{
+    (void)call_observe(pc, OBSERVED_CLUSTER); /* fills pc->observed */
+    return run_read(pc, "cluster", out, em);
+}
+
 static const uint8_t of_cluster[] = {0xc3}; /* "true": in place of arguments, which are a map */
 static const uint8_t of_checks[] = {0xc2};  /* "false" */
+static const uint8_t of_summary[] = {0xc0}; /* "nil" */
 
 static enum observed_topic topic_of(const char *method)
 {
@@ -319,6 +341,9 @@ static enum observed_topic topic_of(const char *method)
 
 struct blob call_seen_args(const struct pending_call *pc)
 {
+    if (strcmp(pc->method, "cluster.summary") == 0) {
+        return blob_of(of_summary, sizeof of_summary);
+    }
     switch (topic_of(pc->method)) {
         case OBSERVED_CLUSTER:
             return blob_of(of_cluster, sizeof of_cluster);
@@ -340,21 +365,43 @@ void call_store_seen(struct pending_call *pc, struct blob answer)
     buf_add(&pc->observed, observed.data, observed.len);
 }
 
-static void put_seen(struct authority *a, struct blob row, struct mp_writer *w, struct mp_doc *d)
+static void put_last_seen(struct authority *a, const struct uuid *id, struct mp_writer *w)
 {
-    struct uuid id;
-    char text[UUID_TEXT_MAX];
-    mp_find_str(row, "id", text, sizeof text);
-    if (uuid_parse(text, &id) == 0) {
-        mp_doc_int(w, d, text, health_last_seen(a, &id));
+    mp_put_i64(w, health_last_seen(a, id));
+}
+
+/* Writes a map from the id of each node in a page, or of a single node, to the value that `put` writes. */
+static void put_by_node(struct authority *a, struct blob page,
+                        void (*put)(struct authority *a, const struct uuid *id,
+                                    struct mp_writer *w),
+                        struct mp_writer *w)
+{
+    const struct blob items = mp_find(page, "items");
+    struct mp_reader r;
+    struct mp_doc d;
+    mp_reader_init(&r, items.len == 0 ? page : items);
+    mp_doc_begin(w, &d);
+    for (uint32_t n = items.len == 0 ? 1 : mp_get_array(&r, PAGE_MAX); n > 0; n--) {
+        struct uuid id;
+        char text[UUID_TEXT_MAX];
+        mp_find_str(mp_skip(&r), "id", text, sizeof text);
+        if (uuid_parse(text, &id) == 0) {
+            mp_doc_key(w, &d, text);
+            put(a, &id, w);
+        }
     }
+    mp_doc_end(w, &d);
 }
 
 void call_put_seen(struct authority *a, struct blob args, struct mp_writer *w, struct mp_doc *d)
 {
     struct buf page;
-    struct mp_doc seen;
-    if (blob_equal(args, blob_of(of_cluster, sizeof of_cluster))) {
+    const bool summary = blob_equal(args, blob_of(of_summary, sizeof of_summary));
+    if (summary) {
+        mp_doc_key(w, d, "summary");
+        summary_put_live(a, w);
+    }
+    if (summary || blob_equal(args, blob_of(of_cluster, sizeof of_cluster))) {
         mp_doc_key(w, d, "seen");
         put_ingress(a, w);
         mp_doc_key(w, d, "observed");
@@ -368,18 +415,10 @@ void call_put_seen(struct authority *a, struct blob args, struct mp_writer *w, s
     }
     buf_init(&page, CALL_DOC_MAX);
     if (args.len > 0 && run_query(a, "nodes", args, &page, NULL) == 0) {
-        struct blob items = mp_find(buf_blob(&page), "items");
-        struct mp_reader r;
-        mp_reader_init(&r, items);
         mp_doc_key(w, d, "seen");
-        mp_doc_begin(w, &seen);
-        for (uint32_t n = items.len == 0 ? 0 : mp_get_array(&r, PAGE_MAX); n > 0; n--) {
-            put_seen(a, mp_skip(&r), w, &seen);
-        }
-        if (items.len == 0) {
-            put_seen(a, buf_blob(&page), w, &seen);
-        }
-        mp_doc_end(w, &seen);
+        put_by_node(a, buf_blob(&page), put_last_seen, w);
+        mp_doc_key(w, d, "observed");
+        put_by_node(a, buf_blob(&page), load_put_node, w);
     }
     buf_fini(&page);
 }

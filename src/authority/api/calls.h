@@ -17,6 +17,13 @@ struct split_tries {
     size_t next; /* the place of the next split, in a ring */
 };
 
+/* A device that viewed the cluster's summary through this authority (summary.c). The times are monotonic. */
+struct recent_view {
+    struct uuid subject_id;
+    char actor[128];
+    uint64_t seen_ms, propose_after_ms, log_after_ms;
+};
+
 struct calling {
     struct mirror_attempt *mirror_attempt; /* mirror_enable.c; NULL: none is under way */
     struct {
@@ -29,6 +36,7 @@ struct calling {
     LIST_HEAD(, pending_call) calls;
     struct question_round *round; /* unanswered.c; NULL: none is under way */
     struct split_tries split_tries;
+    struct recent_view views[64];
     struct person_memory *persons; /* api/person.h; NULL: nobody asked yet */
     struct {
         char id[UUID_TEXT_MAX];

@@ -141,6 +141,7 @@ static const struct op {
     {"alert.set", OP_BY_LEADER, NULL, CMD_ALERT_SET},
     {"alert.over", OP_BY_LEADER, NULL, CMD_ALERT_OVER},
     {"alert.tell", OP_BY_MEMBER, NULL, CMD_ALERT_TELL},
+    {"cluster.viewed", OP_BY_MEMBER, NULL, CMD_CLUSTER_VIEWED},
     {"rollout.step", OP_BY_LEADER, NULL, CMD_ROLLOUT_STEP},
     {"vpn.take", OP_BY_LEADER, NULL, CMD_VPN_TAKE},
     {"audit.seal", OP_BY_LEADER, NULL, CMD_AUDIT_SEAL},

@@ -193,6 +193,7 @@ void health_seen(struct authority *a, const struct heartbeat *hb)
         work_report_take(&n->work, hb);
         service_report_store(&n->services, hb);
         release_seen_take(&n->release, hb);
+        load_seen_store(&n->load, hb, n->seen_mono_ms);
         n->observed_ms = hb->sent_at_ms;
         n->heard_ms = n->seen_ms;
         n->disk = hb->disk;

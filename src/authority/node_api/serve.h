@@ -4,6 +4,7 @@
 
 #include "authority/authority_impl.h"
 #include "authority/node_api/vpn_serve.h"
+#include "authority/node_api/load_live.h"
 #include "authority/node_api/mesh_live.h"
 #include "authority/node_api/refusals.h"
 #include "authority/node_api/release_live.h"
@@ -113,6 +114,7 @@ struct live_node {
     bool mesh_changed; /* since it was compared with the state */
     struct work_report work;
     struct service_report services;
+    struct load_seen load;
     struct release_seen release;
     struct uuid process;
     struct twins *twins;     /* NULL: no other process was heard */

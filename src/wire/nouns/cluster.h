@@ -24,6 +24,23 @@ ANSWER(cluster, KEYS(TEXT, "id name slug status region root_id metadata") KEYS(T
 
 QUERY(cluster, show, cluster, AUDITOR, "/v1/cluster", "Show the cluster's health, uncovered roles and alarms")
 
+ANSWER(cluster_summary, KEYS(DOC, "cluster", "The response of GET /v1/cluster")
+       KEYS(FLAG, "live", "Whether the leader supplied the load and the observed state of roles and workloads")
+       KEYS(DOCS, "voters", "name, leader and in_contact of each voter; in_contact is null if it is unknown")
+       KEYS(DOC, "load", "The load of the nodes that report it; null if it is unknown")
+       KEYS(DOCS, "nodes_by_region nodes_by_version", "name, nodes and healthy, for the 64 largest groups of active nodes")
+       KEYS(DOCS, "resources_by_protocol") KEYS(NUMBER, "open_sessions pending_access_requests")
+       KEYS(DOC, "alerts", "The numbers of critical alerts and warnings that are firing, and the first title")
+       KEYS(TIME, "ca_expires_at", "The earliest expiry of a root CA or an issuing CA")
+       KEYS(DOCS, "peers", "The items of GET /v1/peers")
+       KEYS(DOCS, "capacity", "name, used and limit of each cluster-wide limit")
+       KEYS(DOCS, "workloads", "name, desired, places, and the assigned, running and degraded instances, or null"))
+
+CALL(cluster, summary, LOCAL, READ, AUDITOR, "GET", "/v1/cluster/summary", 200,
+    "Summarize the cluster's health, nodes, capacity and load, also without a quorum",
+    .fields = {FILTER("quorum", "required", "Fail at once with no_quorum if this authority has no quorum")},
+    .bare = true, .answer = "cluster_summary")
+
 ANSWER(leftover, COL("KIND", "kind", TEXT) COL("DETAIL", "detail", TEXT) COL("FIX", "next", TEXT) KEYS(TEXT, "id"))
 
 QUERY(cluster, leftovers, leftovers, AUDITOR, "/v1/cluster/leftovers",
@@ -68,7 +85,8 @@ CHANGE(capability, policy, CAPABILITY_POLICY, CLUSTER_ADMIN, "POST", "/v1/cluste
     .done = "[{manual}Disabled|Enabled] automatic verification of capability {capability}.")
 
 EVENTS("certificate_issued", "clock_set_back", "cluster_admin_restored", "cluster_admin_restricted",
-       "cluster_created", "cluster_updated", "level_raised", "mfa_policy_changed", "workload_policy_changed",
+       "cluster_created", "cluster_updated", "cluster_viewed",
+       "level_raised", "mfa_policy_changed", "workload_policy_changed",
        "capability_enforcement_changed")
 /* clang-format on */
 
@@ -103,6 +121,13 @@ MSG_DECLARE(cluster_init, CLUSTER_INIT_FIELDS)
     X(T, 7, STR, workloads, 16, MSG_SINCE(LEVEL_30)) /* the workload policy */ \
     X(T, 9, STR, capabilities, 16, MSG_SINCE(LEVEL_30)) /* reported, verified */
 MSG_DECLARE(cluster_update, CLUSTER_UPDATE_FIELDS)
+
+/* An authority reports that it served the cluster's summary. */
+#define CLUSTER_VIEWED_FIELDS(X, T)                                                           \
+    X(T, 1, ID, subject_id, 0, MSG_REQUIRED) /* the device, or the authority whose socket was used */ \
+    X(T, 2, STR, actor_id, 128, MSG_REQUIRED)                                                 \
+    X(T, 3, STR, device_name, NAME_MAX_BYTES, 0) /* absent for the local socket */
+MSG_DECLARE(cluster_viewed, CLUSTER_VIEWED_FIELDS)
 
 /* Reports of this capability are verified as they come, and so are those that have come already. */
 #define CAPABILITY_POLICY_FIELDS(X, T)                     \

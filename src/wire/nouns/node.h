@@ -10,6 +10,9 @@ ANSWER(node, COL("NAME", "name", TEXT) COL("MEMBER", "membership_status", STATE)
        COL("ID", "id", ID) WIDE("GROUP", "group_name", TEXT) WIDE("IDENTITY", "identity_state", STATE)
        WIDE("VERSION", "agent_version", TEXT)
        WIDE("RELEASE", "release", TEXT, "The release that the node runs; null if its program is not a known release")
+       WIDE("LOAD", "load", DOC,
+            "cpus, cpu_percent, memory_bytes, memory_used_bytes, connections, received_bytes_per_second and "
+            "sent_bytes_per_second from the last heartbeat; an unknown value, or an unknown load, is null")
        KEYS(TEXT, "fingerprint enrollment_status certificate_serial group_id")
        KEYS(LIST, "capabilities unverified_capabilities")
        KEYS(TIME, "certificate_not_before certificate_not_after certificate_expires_at joined_at last_seen_at")

@@ -64,9 +64,8 @@ const struct cli_cmd cli_access_commands[] = {
      {{"can", NULL, "List the API methods that you may call as an administrator", false, false}}},
 
     {"ui", NULL, "", "Open an overview of your clusters in the browser",
-     "The page lists every cluster in `rap context list`, shows which ones need attention, and links to their web "
-     "consoles. Other users of this computer cannot open the page. With -o json, the command prints the same "
-     "information once and exits.",
+     "The page shows the table of `rap cluster list`, and links to the web console of each cluster. Other users of this "
+     "computer cannot open the page. With -o json, the command prints the state of each cluster once and exits.",
      CLI_OFFLINE, cli_run_ui, {{0}}},
 
     {"context", "list", "", "List your contexts (logins to clusters)", NULL, CLI_OFFLINE | CLI_TABLE,

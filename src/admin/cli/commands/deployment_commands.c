@@ -90,6 +90,18 @@ const struct cli_cmd cli_deployment_commands[] = {
      {{"svg", "F|-", "Write the map to this SVG file", false, false}}},
 
     {"cluster", "show", "", NULL, NULL, CLI_READS, cli_run_cluster_show, {{0}}},
+    {"cluster", "list", "", "Compare the health, capacity and load of all your clusters",
+     "The command queries every context in parallel, and lists the clusters with the worst state first. It exits with 8 "
+     "if a cluster is not healthy. A cluster that does not respond within 2.5 seconds is offline; --timeout changes "
+     "that limit.\n\n"
+     "Details require the auditor role or a higher one. Each cluster records the view in its audit log, once per device "
+     "and hour. With --data-dir, or without any context, the command shows the cluster of the local authority.",
+     CLI_OFFLINE | CLI_TABLE, cli_run_cluster_list,
+     {{"roles", NULL, "Show the running and assigned nodes of each role", false, false},
+      {"workloads", NULL, "Show the running and assigned instances of each workload", false, false},
+      {"nodes", NULL, "Show the number of nodes by health, region and version", false, false},
+      {"capacity", NULL, "Show the use of each limit", false, false},
+      {"hosts", NULL, "Show the nodes that each host runs in each cluster", false, false}}},
     {"cluster", "update", "", "Change the cluster's settings, such as its MFA policy",
      "The option --faults allow needs the root key, and lets administrators inject faults: see `rap help fault "
      "inject`.\n\n"

@@ -142,6 +142,11 @@ const struct help_example help_examples[] = {
      "rap vpn join office lab\n"},
     {"intent create",
      "rap intent create no-lab --policy avoid --via node:lab-relay\n"},
+    {"cluster list",
+     "# Find the clusters that need attention.\n"
+     "rap cluster list\n"
+     "# Compare role coverage, with one column per cluster.\n"
+     "rap cluster list --roles\n"},
     {"cluster update",
      "# Require MFA of all administrators.\n"
      "rap cluster update --factors required\n"},

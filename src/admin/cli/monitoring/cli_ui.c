@@ -1,192 +1,51 @@
-/* `rap ui`: a page on this computer with every cluster that somebody has a key for here, and where they are needed. Clusters know nothing
- * of each other, and a page of one may not read another: so this program asks each of them, as any other command does. */
+/* `rap ui`: the table of `rap cluster list` as a page on this computer. The web console of one cluster may not read
+ * another cluster, so this program queries each of them. */
 #include "admin/cli/cli_util.h"
 
-#include "json/json.h"
-#include "client/login/context.h"
+#include "admin/cli/monitoring/cluster_table.h"
 #include "base/clock.h"
 #include "base/rng.h"
 #include "pki/pki.h"
 
 #include <arpa/inet.h>
-#include <fcntl.h>
+#include <ctype.h>
 #include <netinet/in.h>
-#include <poll.h>
 #include <signal.h>
 #include <spawn.h>
 #include <sys/socket.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
-#define CLUSTERS_MAX 64
-#define ANSWER_MAX (4u << 20)
 #define PAGE_BYTES_MAX (1u << 20)
 #define FRESH_MS 5000
 #define REQUEST_MAX 8192
 #define KEY_BYTES 16
 
-struct known {
-    char name[NAME_MAX_BYTES + 1], cluster[NAME_MAX_BYTES + 1], login[NAME_MAX_BYTES + 9];
-    char page[512], says[300];
-    const char *how; /* bad, warn, well */
-    int pipe;        /* from the process that asks; -1: none */
-    pid_t pid;
-};
-
-/* --- asking --- */
-
-/* Three documents, each with a NUL behind it; an empty one for what they may not see. With --stale an authority
- * answers also when it has no majority, which is when somebody is needed most. */
-static _Noreturn void ask(const struct cli *c, const char *context, int to)
+/* The `state` of the JSON output, which is also the row's class: bad, warn or well. */
+static const char *urgency(const struct surveyed_cluster *k)
 {
-    static const char *const words[][6] = {{"whoami"},
-                                           {"cluster", "show", "--stale"},
-                                           {"alert", "list", "--stale", "--status", "open"}};
-    FILE *out = fdopen(to, "w"), *nobody = fopen("/dev/null", "r+");
-    for (size_t i = 0; out != NULL && nobody != NULL && i < ARRAY_SIZE(words); i++) {
-        char *args[16] = {(char *)(uintptr_t)"rap"};
-        int n = 1;
-        for (size_t k = 0; words[i][k] != NULL; k++) {
-            args[n++] = (char *)(uintptr_t)words[i][k];
-        }
-        static const char *const more[] = {"-o", "json",       "--timeout",
-                                           "5s", "--no-input", "--context"};
-        for (size_t k = 0; k < ARRAY_SIZE(more); k++) {
-            args[n++] = (char *)(uintptr_t)more[k];
-        }
-        args[n++] = (char *)(uintptr_t)context;
-        (void)cli_main_on(n, args, c->ops, nobody, out, nobody);
-        (void)fputc('\0', out);
-        (void)fflush(out);
+    struct buf attention;
+    if (k->state <= CLUSTER_UNKNOWN || mp_find_int(mp_find(k->summary, "alerts"), "critical") > 0) {
+        return "bad";
     }
-    _exit(0);
+    buf_init(&attention, CLUSTER_CELL_MAX);
+    cluster_attention(k, &attention);
+    const bool warn = k->state < CLUSTER_HEALTHY || attention.len > 0;
+    buf_fini(&attention);
+    return warn ? "warn" : "well";
 }
 
-static void begin(const struct cli *c, struct known *k)
+static void add_sentence(const struct surveyed_cluster *k, struct buf *out)
 {
-    int ends[2];
-    k->pipe = -1;
-    if (pipe2(ends, O_CLOEXEC) != 0) {
-        return;
+    cluster_attention(k, out);
+    if (out->len == 0) {
+        buf_add_str(out, k->state == CLUSTER_RESTRICTED
+                             ? "You are logged in to this cluster as a regular user"
+                         : k->state == CLUSTER_HEALTHY ? "The cluster is healthy"
+                                                       : "The cluster is not healthy");
+    } else if (strncmp(buf_cstr(out), "https:", 6) != 0) {
+        out->data[0] = (uint8_t)toupper(out->data[0]);
     }
-    k->pid = fork();
-    if (k->pid == 0) {
-        close(ends[0]);
-        ask(c, k->name, ends[1]);
-    }
-    close(ends[1]);
-    k->pipe = ends[0];
-}
-
-static void read_all(struct known *k, struct buf *out)
-{
-    uint8_t bytes[16384];
-    ssize_t n;
-    while (k->pipe >= 0 && out->err == 0 && (n = read(k->pipe, bytes, sizeof bytes)) > 0) {
-        buf_add(out, bytes, (size_t)n);
-    }
-    if (k->pipe >= 0) {
-        close(k->pipe);
-        (void)waitpid(k->pid, NULL, 0);
-    }
-}
-
-static unsigned count_of(struct blob alerts, const char *severity)
-{
-    char text[8];
-    struct mp_reader r;
-    unsigned count = 0;
-    struct blob items = mp_find(alerts, "items");
-    mp_reader_init(&r, items);
-    for (uint32_t n = items.len == 0 ? 0 : mp_get_array(&r, UINT32_MAX); n > 0 && r.err == 0; n--) {
-        mp_find_str(mp_skip(&r), "severity", text, sizeof text);
-        count += strcmp(text, severity) == 0;
-    }
-    return count;
-}
-
-/* What needs somebody most comes first. */
-static void judge(struct known *k, const struct buf doc[3])
-{
-    char health[16];
-    const unsigned bad = count_of(buf_blob(&doc[2]), "bad"),
-                   warn = count_of(buf_blob(&doc[2]), "warn");
-    const int64_t waiting = mp_find_int(buf_blob(&doc[1]), "pending_requests_count");
-    mp_find_str(buf_blob(&doc[0]), "page", k->page, sizeof k->page);
-    mp_find_str(buf_blob(&doc[1]), "health", health, sizeof health);
-    const bool alone = strcmp(health, "no_quorum") == 0;
-    k->how = doc[0].len == 0 || alone || bad > 0 ? "bad"
-             : waiting > 0 || warn > 0           ? "warn"
-                                                 : "well";
-    if (doc[0].len == 0) {
-        (void)snprintf(k->says, sizeof k->says,
-                       "The cluster is unreachable, or no longer accepts this device.");
-    } else if (alone) {
-        (void)snprintf(k->says, sizeof k->says,
-                       "The cluster has no quorum and cannot commit changes.");
-    } else if (bad > 0) {
-        (void)snprintf(k->says, sizeof k->says, "%u critical %s firing.", bad,
-                       bad == 1 ? "alert is" : "alerts are");
-    } else if (waiting > 0) {
-        (void)snprintf(k->says, sizeof k->says, "%lld %s approval.", (long long)waiting,
-                       waiting == 1 ? "join request awaits" : "join requests await");
-    } else if (warn > 0) {
-        (void)snprintf(k->says, sizeof k->says, "%u %s firing.", warn,
-                       warn == 1 ? "warning is" : "warnings are");
-    } else {
-        (void)snprintf(k->says, sizeof k->says, "%s",
-                       doc[1].len == 0 ? "You are logged in to this cluster as a regular user."
-                                       : "The cluster is healthy.");
-    }
-}
-
-static void hear(struct known *k)
-{
-    struct buf all, doc[3];
-    struct errmsg em = ERRMSG_INIT;
-    buf_init(&all, 3 * ANSWER_MAX);
-    read_all(k, &all);
-    const char *text = buf_cstr(&all), *end = text + all.len;
-    for (size_t i = 0; i < ARRAY_SIZE(doc); i++) {
-        const size_t len = text < end ? strlen(text) : 0;
-        buf_init(&doc[i], ANSWER_MAX);
-        if (len == 0 || json_to_doc(blob_of(text, len), &doc[i], &em) != 0) {
-            buf_clear(&doc[i]);
-        }
-        text += len + (text + len < end);
-    }
-    judge(k, doc);
-    for (size_t i = 0; i < ARRAY_SIZE(doc); i++) {
-        buf_fini(&doc[i]);
-    }
-    buf_fini(&all);
-}
-
-static int look(struct cli *c, struct known *list, size_t *ret_count)
-{
-    struct buf doc;
-    struct errmsg em = ERRMSG_INIT;
-    struct mp_reader r;
-    buf_init(&doc, 1u << 20);
-    int rc = context_all(&doc, &em);
-    struct blob all = mp_find(buf_blob(&doc), "contexts");
-    mp_reader_init(&r, all);
-    uint32_t n = rc != 0 || all.len == 0 ? 0 : mp_get_array(&r, CLUSTERS_MAX);
-    *ret_count = 0;
-    for (; n > 0 && r.err == 0; n--) {
-        struct known *k = &list[(*ret_count)++];
-        struct blob one = mp_skip(&r);
-        *k = (struct known){.pipe = -1};
-        mp_find_str(one, "name", k->name, sizeof k->name);
-        mp_find_str(one, "cluster_name", k->cluster, sizeof k->cluster);
-        mp_find_str(one, "login", k->login, sizeof k->login);
-        begin(c, k);
-    }
-    buf_fini(&doc);
-    for (size_t i = 0; i < *ret_count; i++) {
-        hear(&list[i]);
-    }
-    return rc != 0 ? cli_fail(c, rc, NULL, "%s", em.text) : CLI_OK;
+    buf_add_str(out, ".");
 }
 
 /* --- the page --- */
@@ -208,12 +67,13 @@ static const char style[] =
     "dark;--ink:light-dark(#17201f,#e7eceb);--quiet:light-dark(#55615f,#a0adab);"
     "--line:light-dark(#dde2e1,#2b3534);--bad:light-dark(#b42318,#f97066);--warn:light-dark(#"
     "8a5a00,#f5b544)}"
-    "body{margin:0 auto;max-width:46rem;padding:2rem 1rem;font:1rem/1.5 system-ui,sans-serif;"
-    "color:var(--ink);background:light-dark(#fff,#121617)}ul{list-style:none;padding:0}"
-    "li{display:flex;flex-wrap:wrap;gap:.25rem 1rem;align-items:baseline;padding:.75rem 0;"
-    "border-top:1px solid var(--line)}li p{margin:0;flex:1 1 16rem}a{color:inherit}"
-    "small{color:var(--quiet)}.bad p{color:var(--bad)}.warn p{color:var(--warn)}"
-    "strong{flex:0 1 12rem;overflow-wrap:anywhere}";
+    "body{margin:0 auto;max-width:64rem;padding:2rem 1rem;font:1rem/1.5 system-ui,sans-serif;"
+    "color:var(--ink);background:light-dark(#fff,#121617)}section{overflow-x:auto}"
+    "table{border-collapse:collapse;width:100%}tbody{border-top:1px solid var(--line)}"
+    "th,td{padding:.5rem 1rem .25rem 0;text-align:left;white-space:nowrap}"
+    "thead th{font-size:.75rem;color:var(--quiet)}a{color:inherit}"
+    "td[colspan]{padding:0 0 .75rem;white-space:normal;color:var(--quiet)}"
+    ".bad td:first-of-type{color:var(--bad)}.warn td:first-of-type{color:var(--warn)}";
 /* Only what is new is drawn: nobody loses their place. What is old does not stay. */
 static const char script[] =
     "setInterval(async()=>{if(document.visibilityState!=='visible')return;try{"
@@ -238,46 +98,84 @@ static void put_hash(struct buf *out, const char *text)
     buf_add_str(out, "='");
 }
 
-static void put_page(const struct known *list, size_t count, struct buf *out)
+static void put_name(const struct surveyed_cluster *k, struct buf *out)
+{
+    const bool has_console = strncmp(k->console_url, "https://", 8) == 0;
+    buf_add_str(out, "<th scope=\"row\">");
+    if (has_console) {
+        buf_add_str(out, "<a target=\"_blank\" rel=\"noopener\" href=\"");
+        put_text(out, k->console_url);
+        buf_add_str(out, "\">");
+    }
+    put_text(out, k->context); /* two clusters may have one name, two contexts not */
+    buf_add_str(out, has_console ? "</a></th>" : "</th>");
+}
+
+static void put_cluster(struct cli *c, const struct surveyed_cluster *k, const struct out_col *cols,
+                        size_t count, struct buf *out)
+{
+    struct buf row, text;
+    struct mp_writer w;
+    buf_init(&row, CLIENT_DOC_MAX);
+    buf_init(&text, CLUSTER_CELL_MAX);
+    mp_writer_init(&w, &row);
+    cluster_table_row(k, &w);
+    buf_addf(out, "<tbody class=\"%s\"><tr>", urgency(k));
+    put_name(k, out);
+    for (size_t i = 1; i < count; i++) {
+        out_col_cell(c, &cols[i], buf_blob(&row), clock_wall_ms(), &text);
+        buf_add_str(out, "<td>");
+        put_text(out, buf_cstr(&text));
+        buf_add_str(out, "</td>");
+    }
+    buf_clear(&text);
+    add_sentence(k, &text);
+    buf_addf(out, "</tr><tr><td colspan=\"%zu\">", count);
+    put_text(out, buf_cstr(&text));
+    buf_add_str(out, "</td></tr></tbody>");
+    buf_fini(&row);
+    buf_fini(&text);
+}
+
+static void put_table(struct cli *c, const struct survey *survey, struct buf *out)
+{
+    struct out_col cols[OUT_COLS_MAX];
+    size_t count = cluster_table_columns(cols);
+    while ((cols[count - 1].format & OUT_WIDE) != 0) {
+        count--;
+    }
+    buf_add_str(out, "<section tabindex=\"0\" aria-label=\"Clusters\"><table><thead><tr>");
+    for (size_t i = 0; i < count; i++) {
+        buf_addf(out, "<th scope=\"col\">%s</th>", cols[i].title);
+    }
+    buf_add_str(out, "</tr></thead>");
+    for (size_t i = 0; i < survey->count; i++) {
+        put_cluster(c, &survey->clusters[i], cols, count, out);
+    }
+    buf_add_str(out, "</table></section>");
+}
+
+static void put_page(struct cli *c, const struct survey *survey, struct buf *out)
 {
     size_t needed = 0;
-    char text[80];
-    for (size_t i = 0; i < count; i++) {
-        needed += strcmp(list[i].how, "well") != 0;
+    for (size_t i = 0; i < survey->count; i++) {
+        needed += strcmp(urgency(&survey->clusters[i]), "well") != 0;
     }
     buf_add_str(out, head);
     buf_add_str(out, style);
     buf_add_str(out, "</style></head><body><main><h1>Clusters</h1>");
-    (void)snprintf(text, sizeof text, "<p>Clusters that need attention: %zu of %zu.</p><ul>",
-                   needed, count);
-    buf_add_str(out, count == 0 ? "<p>This device is not logged in to any cluster. Run <code>rap "
-                                  "login https://HOST:PORT --code CODE</code>.</p><ul>"
-                     : needed == 0 ? "<p>No cluster needs attention.</p><ul>"
-                                   : text);
-    for (int well = 0; well <= 1; well++) { /* where somebody is needed comes first */
-        for (size_t i = 0; i < count; i++) {
-            const struct known *k = &list[i];
-            if ((strcmp(k->how, "well") == 0) != (well != 0)) {
-                continue;
-            }
-            const bool has_page = strncmp(k->page, "https://", 8) == 0;
-            buf_add_str(out, "<li class=\"");
-            buf_add_str(out, k->how);
-            buf_add_str(out, "\"><strong>");
-            if (has_page) {
-                buf_add_str(out, "<a target=\"_blank\" rel=\"noopener\" href=\"");
-                put_text(out, k->page);
-                buf_add_str(out, "\">");
-            }
-            put_text(out, k->name); /* two clusters may have one name, two contexts not */
-            buf_add_str(out, has_page ? "</a></strong><p>" : "</strong><p>");
-            put_text(out, k->says);
-            buf_add_str(out, "</p><small>");
-            put_text(out, k->login);
-            buf_add_str(out, "</small></li>");
-        }
+    if (survey->count == 0) {
+        buf_add_str(out, "<p>This device is not logged in to any cluster. Run <code>rap login "
+                         "https://HOST:PORT --code CODE</code>.</p>");
+    } else if (needed == 0) {
+        buf_add_str(out, "<p>No cluster needs attention.</p>");
+    } else {
+        buf_addf(out, "<p>Clusters that need attention: %zu of %zu.</p>", needed, survey->count);
     }
-    buf_add_str(out, "</ul></main><script>");
+    if (survey->count > 0) {
+        put_table(c, survey, out);
+    }
+    buf_add_str(out, "</main><script>");
     buf_add_str(out, script);
     buf_add_str(out, "</script></body></html>");
 }
@@ -344,14 +242,13 @@ static void open_page(const struct cli *c, const char *url)
     }
 }
 
-static int serve(struct cli *c, struct known *list)
+static int serve(struct cli *c, struct survey *survey)
 {
     uint8_t secret[KEY_BYTES];
     char key[2 * KEY_BYTES + 1], url[96];
     struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
     socklen_t len = sizeof at;
     uint64_t seen_ms = 0;
-    size_t count = 0;
     int door = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (door < 0 || bind(door, (struct sockaddr *)&at, sizeof at) != 0 || listen(door, 8) != 0 ||
         getsockname(door, (struct sockaddr *)&at, &len) != 0) {
@@ -370,11 +267,13 @@ static int serve(struct cli *c, struct known *list)
         if (asked == ASKED_PAGE) {
             struct buf page;
             if (seen_ms == 0 || clock_mono_ms() - seen_ms > FRESH_MS) {
-                (void)look(c, list, &count);
+                survey_fini(survey);
+                /* An error is printed, and the page then has no clusters. */
+                (void)survey_run(c, &(struct survey_options){.only = NULL}, survey);
                 seen_ms = clock_mono_ms();
             }
             buf_init(&page, PAGE_BYTES_MAX);
-            put_page(list, count, &page);
+            put_page(c, survey, &page);
             answer(fd, "200 OK", buf_blob(&page));
             buf_fini(&page);
         } else if (asked == ASKED_OTHER) {
@@ -386,41 +285,49 @@ static int serve(struct cli *c, struct known *list)
     }
 }
 
-static void put_list(struct cli *c, const struct known *list, size_t count)
+static void put_list(struct cli *c, const struct survey *survey)
 {
-    struct util_body b;
-    util_body_begin(&b);
-    mp_doc_key(&b.w, &b.d, "clusters");
-    size_t at = mp_list_begin(&b.w);
-    for (size_t i = 0; i < count; i++) {
-        struct mp_doc d;
-        mp_doc_begin(&b.w, &d);
-        mp_doc_str(&b.w, &d, "context", list[i].name);
-        mp_doc_str(&b.w, &d, "cluster_name", list[i].cluster);
-        mp_doc_str(&b.w, &d, "state", list[i].how);
-        mp_doc_str(&b.w, &d, "says", list[i].says);
-        mp_doc_str(&b.w, &d, "page", list[i].page[0] == '\0' ? NULL : list[i].page);
-        mp_doc_end(&b.w, &d);
+    struct buf doc, sentence;
+    struct mp_writer w;
+    struct mp_doc all, d;
+    buf_init(&doc, PAGE_BYTES_MAX);
+    buf_init(&sentence, CLUSTER_CELL_MAX);
+    mp_writer_init(&w, &doc);
+    mp_doc_begin(&w, &all);
+    mp_doc_key(&w, &all, "clusters");
+    mp_put_array(&w, (uint32_t)survey->count);
+    for (size_t i = 0; i < survey->count; i++) {
+        const struct surveyed_cluster *k = &survey->clusters[i];
+        buf_clear(&sentence);
+        add_sentence(k, &sentence);
+        mp_doc_begin(&w, &d);
+        mp_doc_str(&w, &d, "context", k->context);
+        mp_doc_str(&w, &d, "cluster_name", k->cluster_name);
+        mp_doc_str(&w, &d, "state", urgency(k));
+        mp_doc_str(&w, &d, "says", buf_cstr(&sentence));
+        mp_doc_str(&w, &d, "page", k->console_url[0] == '\0' ? NULL : k->console_url);
+        mp_doc_end(&w, &d);
     }
-    mp_list_end(&b.w, at, (uint32_t)count);
-    out_doc(c, util_body_end(&b));
-    util_body_fini(&b);
+    mp_doc_end(&w, &all);
+    out_doc(c, buf_blob(&doc));
+    buf_fini(&doc);
+    buf_fini(&sentence);
 }
 
 int cli_run_ui(struct cli *c)
 {
-    struct known *list = xcalloc(CLUSTERS_MAX, sizeof *list);
-    size_t count = 0;
+    struct survey *survey = xcalloc(1, sizeof *survey);
     int rc;
     (void)signal(SIGPIPE, SIG_IGN);
     if (c->json) {
-        rc = look(c, list, &count);
+        rc = survey_run(c, &(struct survey_options){.only = NULL}, survey);
         if (rc == CLI_OK) {
-            put_list(c, list, count);
+            put_list(c, survey);
         }
     } else {
-        rc = serve(c, list);
+        rc = serve(c, survey);
     }
-    free(list);
+    survey_fini(survey);
+    free(survey);
     return rc;
 }
