@@ -562,6 +562,8 @@ void requests_check(struct world *w, struct node *n);
 /* What a retry must repeat: the document of a success, or the reason of a refusal. Below level 30 a repeated refusal has no
  * reason, and its sum is 0. */
 uint64_t answer_sum(const struct fsm_result *r);
+/* audit_rows.c */
+uint64_t audit_rows(uint64_t kind, int rc);
 /* The cluster, and every host of the owner's as an authority of it. */
 void cluster_init_encode(struct world *w, struct buf *out);
 
