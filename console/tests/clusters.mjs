@@ -1,5 +1,5 @@
-/** The Clusters page and a node's load, as an auditor sees them. */
-import { inspect, run } from "./browser.mjs";
+/** The Clusters page and a node's load, as an auditor sees them. every_page.mjs checks their accessibility. */
+import { run } from "./browser.mjs";
 import { arrived, go, signIn } from "./steps.mjs";
 
 await run(async (given, browser) => {
@@ -9,7 +9,6 @@ await run(async (given, browser) => {
   const overview = await page.innerText("main header");
   await go(page, "Clusters");
   await page.getByText(/% of \d+ CPU/).waitFor();
-  const found = await inspect(page, given, "clusters");
   const sections = {};
   for (const section of await page.locator("main section").all()) {
     sections[await section.getAttribute("aria-label")] = (await section.innerText()).replaceAll(/\s+/g, " ");
@@ -17,5 +16,5 @@ await run(async (given, browser) => {
   await page.getByRole("region", { name: "Quorum" }).getByRole("link", { name: "a1" }).click();
   await page.getByText(/% of \d+ CPU/).waitFor();
   await page.getByRole("heading", { name: "a1" }).waitFor();
-  return { found, errors, overview, sections, node: await page.getByRole("region", { name: "Load", exact: true }).innerText() };
+  return { found: [], errors, overview, sections, node: await page.getByRole("region", { name: "Load", exact: true }).innerText() };
 });

@@ -33,9 +33,9 @@ def test_one_page_says_in_which_cluster_somebody_is_needed(env):
     host.join_start(other.token("--uses", "1")[0])
     request = other.pending("web1")
 
-    told = {c["context"]: c for c in laptop.ok("ui")["clusters"]}
+    told = {c["context"]: c for c in laptop.ok("ui", "--timeout", "30s")["clusters"]}
     expect(len(told) == 2 and sorted(c["state"] for c in told.values())[0] == "warn", "a host waits in one of them", told)
-    ui = spawn(env, [env.rap, "ui"], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL,
+    ui = spawn(env, [env.rap, "ui", "--timeout", "30s"], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL,
                env=clean_env() | {"HOME": laptop.home})
     url = ui.stdout.readline().decode().strip()
     seen = site.browse("ui", page=url)
@@ -49,7 +49,7 @@ def test_one_page_says_in_which_cluster_somebody_is_needed(env):
     expect(status == 404 and "web" not in text, "nobody else finds it", status, text)
 
     def says():
-        return {c["page"]: (c["state"], c["says"]) for c in laptop.ok("ui")["clusters"]}
+        return {c["page"]: (c["state"], c["says"]) for c in laptop.ok("ui", "--timeout", "30s")["clusters"]}
     here, there = f"{site.url}/", next(page for page in says() if page != f"{site.url}/")
     wait_until(lambda: items(other.a1.cli("alert", "list")), "an alert")
     other.a1.ok("request", "reject", request["id"], "--reason", "not ours", "--yes")

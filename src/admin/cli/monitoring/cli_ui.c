@@ -17,6 +17,7 @@
 
 #define PAGE_BYTES_MAX (1u << 20)
 #define FRESH_MS 5000
+#define TIMEOUT_DEFAULT_MS 5000
 #define REQUEST_MAX 8192
 #define KEY_BYTES 16
 
@@ -319,6 +320,10 @@ int cli_run_ui(struct cli *c)
     struct survey *survey = xcalloc(1, sizeof *survey);
     int rc;
     (void)signal(SIGPIPE, SIG_IGN);
+    if (!c->timeout_given) {
+        c->timeout_given = true;
+        c->timeout_ms = TIMEOUT_DEFAULT_MS;
+    }
     if (c->json) {
         rc = survey_run(c, &(struct survey_options){.only = NULL}, survey);
         if (rc == CLI_OK) {
