@@ -5,6 +5,7 @@ export { Networks } from "./networks";
 export { OrganizationPage } from "./organization";
 export { Releases } from "./releases";
 export { SingleSignOn } from "./sso";
+export { TeamPage, Teams } from "./teams";
 export { Tokens } from "./tokens";
 export { Trust } from "./trust";
 export { WorkloadPage, Workloads } from "./workloads";
