@@ -155,6 +155,11 @@ uint64_t audit_rows(uint64_t kind, int rc)
         case CMD_PEER_CONTACT:
         case CMD_PEER_SYNC:
         case CMD_PEER_STATUS:
+        case CMD_RELEASE_UNBLOCK:
+        case CMD_RELEASE_PROMOTE:
+        case CMD_CHANNEL_FOLLOW:
+        case CMD_ROLLOUT_CANCEL:
+        case CMD_RELEASE_PIN:
         case CMD_CLUSTER_VIEWED:
             return 0;
     }
