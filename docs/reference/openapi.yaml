@@ -106,6 +106,9 @@ components:
     cluster: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/cluster'}}}}
+    cluster_summary: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+      Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
+      {$ref: '#/components/schemas/cluster_summary'}}}}
     leftover_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {type: object, required: [items, next_cursor],
@@ -683,6 +686,22 @@ components:
       open\", or what the node lacks to serve browsers"}, health: {type: [string, 'null'], description: "healthy,
       degraded, partitioned or no_quorum"}, reasons: {type: [array, 'null'], items: {type: string}, description: "The
       reasons that the cluster is not healthy, one sentence each"}}}
+    cluster_summary: {type: object, properties: {cluster: {type: [object, 'null'], description: "The response of GET
+      /v1/cluster"}, live: {type: [boolean, 'null'], description: "Whether the leader supplied the load and the
+      observed state of roles and workloads"}, voters: {type: [array, 'null'], items: {type: object}, description: "name,
+      leader and in_contact of each voter; in_contact is null if it is unknown"}, load: {type: [object, 'null'],
+      description: "The load of the nodes that report it; null if it is unknown"},
+      nodes_by_region: {type: [array, 'null'], items: {type: object}, description: "name, nodes and healthy, for the
+      64 largest groups of active nodes"}, nodes_by_version: {type: [array, 'null'], items: {type: object},
+      description: "name, nodes and healthy, for the 64 largest groups of active nodes"},
+      resources_by_protocol: {type: [array, 'null'], items: {type: object}}, open_sessions: {type: [integer, 'null']},
+      pending_access_requests: {type: [integer, 'null']}, alerts: {type: [object, 'null'], description: "The numbers
+      of critical alerts and warnings that are firing, and the first title"},
+      ca_expires_at: {type: [string, 'null'], format: date-time, description: "The earliest expiry of a root CA or an
+      issuing CA"}, peers: {type: [array, 'null'], items: {type: object}, description: "The items of GET /v1/peers"},
+      capacity: {type: [array, 'null'], items: {type: object}, description: "name, used and limit of each cluster-wide
+      limit"}, workloads: {type: [array, 'null'], items: {type: object}, description: "name, desired, places, and the
+      assigned, running and degraded instances, or null"}}}
     leftover: {type: object, properties: {kind: {type: [string, 'null']}, detail: {type: [string, 'null']},
       next: {type: [string, 'null']}, id: {type: [string, 'null']}}}
     local_admin: {type: object, properties: {local_admin: {type: [string, 'null']},
@@ -759,7 +778,9 @@ components:
       time of the last heartbeat; null if the current leader has received none, or in a stale read on another
       authority"}, id: {type: [string, 'null']}, group_name: {type: [string, 'null']}, identity_state: {type: string},
       agent_version: {type: [string, 'null']}, release: {type: [string, 'null'], description: "The release that the
-      node runs; null if its program is not a known release"}, fingerprint: {type: [string, 'null']},
+      node runs; null if its program is not a known release"}, load: {type: [object, 'null'], description: "cpus,
+      cpu_percent, memory_bytes, memory_used_bytes, connections, received_bytes_per_second and sent_bytes_per_second
+      from the last heartbeat; an unknown value, or an unknown load, is null"}, fingerprint: {type: [string, 'null']},
       enrollment_status: {type: [string, 'null']}, certificate_serial: {type: [string, 'null']},
       group_id: {type: [string, 'null']}, capabilities: {type: [array, 'null'], items: {type: string}},
       unverified_capabilities: {type: [array, 'null'], items: {type: string}},
@@ -1304,6 +1325,13 @@ paths:
       administrators; only an owner or root on an authority can set it"}, workloads: {type: string, enum: ["any",
       "signed"], description: "Accept any workload, or only signed releases and images with a digest; only an owner or
       root on an authority can set it"}}}}}}, responses: {'200': {$ref: '#/components/responses/cluster'},
+      default: {$ref: '#/components/responses/problem'}}}
+  /v1/cluster/summary:
+    get: {operationId: cluster.summary, tags: [cluster], x-right: auditor, summary: "Summarize the cluster's health,
+      nodes, capacity and load, also without a quorum", parameters: [{name: quorum, in: query, schema: {type: string},
+      description: "Fail at once with no_quorum if this authority has no quorum"},
+      {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
+      responses: {'200': {$ref: '#/components/responses/cluster_summary'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/cluster/leftovers:
     get: {operationId: cluster.leftovers, tags: [cluster], x-right: auditor, summary: "List roles, grants and users
