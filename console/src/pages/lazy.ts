@@ -1,4 +1,7 @@
 /** The pages that are downloaded on first use, in one file (parts/lazy_page.tsx). */
+export { Roles } from "./roles";
+export { Alerts } from "./alerts";
+export { WhoMay } from "./who";
 export { Clusters } from "./clusters";
 export { MeshPage } from "./mesh";
 export { Networks } from "./networks";
