@@ -56,6 +56,8 @@ void agent_close(struct agent *a, void (*cb)(void *data), void *data);
 bool agent_is_revoked(const struct agent *a);
 /* The configuration in force; NULL when none was ever received. */
 const struct config *agent_in_force(const struct agent *a);
+/* Looks up the host name that the configuration lists for a node. Does nothing if that address is numeric. */
+void agent_resolve_peer(struct agent *a, const struct uuid *id);
 /* What a configuration is checked against now: everything but held, again and allow_expired. Valid as long
  * as nothing newer is in force. */
 void agent_expect(const struct agent *a, struct config_expect *ret);

@@ -2,7 +2,7 @@
  *
  *   directory_apply / directory_refresh -> lookup_start -> (pool) -> on_lookup -> fabric_peer_set
  *   closing: directory_cancel -> on_lookup with UV_ECANCELED -> agent_maybe_closed
- *   failing: logged, the directory keeps what it had; the uplink's next attempt asks again */
+ *   failing: logged, the directory keeps what it had; the next attempt to connect asks again */
 #include "agent/agent_impl.h"
 
 #include <netinet/in.h>
@@ -64,6 +64,9 @@ static void on_lookup(uv_getaddrinfo_t *req, int status, struct addrinfo *list)
         log_warn(LOG_AGENT, "peer address does not resolve", "peer=%s error=\"%s\"", id,
                  uv_strerror(status));
     }
+    if (!a->closing) {
+        fabric_peer_resolving(a->fabric, &l->id, false);
+    }
     uv_freeaddrinfo(list);
     lookup_free(l);
     agent_maybe_closed(a);
@@ -101,6 +104,7 @@ static void lookup_start(struct agent *a, const struct uuid *id, const char *tex
     l->next = a->lookups;
     a->lookups = l;
     a->lookups_count++;
+    fabric_peer_resolving(a->fabric, id, true);
 }
 
 static void set_peer(struct agent *a, const struct uuid *id, struct blob address)
@@ -199,6 +203,14 @@ void directory_refresh(struct agent *a, const struct uuid *id)
     struct blob address;
     if (directory_stated(a, id, &address)) {
         set_peer(a, id, address);
+    }
+}
+
+void agent_resolve_peer(struct agent *a, const struct uuid *id)
+{
+    struct addr numeric;
+    if (!a->closing && !directory_address(a, id, &numeric)) {
+        directory_refresh(a, id);
     }
 }
 

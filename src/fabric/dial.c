@@ -227,7 +227,7 @@ static void relayed_failed(struct peer *p, bool bulk, int rc)
     struct race *r = &p->race[bulk];
     r->next_relayed_ns = p->f->now_ns + pause_ns(p, r->relayed_failures++);
     resume_refused(p, bulk, rc);
-    if (!runs_direct(r)) {
+    if (!runs_direct(r) && !(bulk && p->resolving && peer_addresses(p) == 0)) {
         dial_fail_waiting(p, bulk, rc);
     }
 }

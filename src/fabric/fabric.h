@@ -140,6 +140,9 @@ void fabric_local_addr(const struct fabric *f, struct addr *ret);
 /* --- directory and sessions --- */
 /* Where a peer listens; replaces what was known. Nothing is dialled until it is needed. */
 void fabric_peer_set(struct fabric *f, const struct uuid *id, const struct addr *addrs, size_t n);
+/* Whether the peer's host name is being looked up. Meanwhile, bulk streams wait for an address instead of failing. Other
+ * streams and calls still fail at once, so that their callers can try another peer. */
+void fabric_peer_resolving(struct fabric *f, const struct uuid *id, bool resolving);
 /* Closes the peer's sessions and forgets its addresses. */
 void fabric_peer_forget(struct fabric *f, const struct uuid *id);
 /* Keeps a session to the peer open, reconnecting with jittered exponential back-off (100 ms - 5 s). */

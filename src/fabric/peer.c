@@ -94,7 +94,7 @@ bool peer_is_kept_at(const struct fabric *f, const struct addr *from)
 void peer_release(struct peer *p)
 {
     bool used = !uuid_is_nil(&p->pin) || p->keep != 0 || p->addr_count > 0 ||
-                p->waiting_count > 0 || p->parted_count > 0;
+                p->waiting_count > 0 || p->parted_count > 0 || p->resolving;
     for (int k = 0; k < 2; k++) {
         used = used || p->up[k][0] != NULL || p->up[k][1] != NULL || dial_is_busy(p, k != 0);
     }
@@ -474,6 +474,19 @@ void fabric_peer_set(struct fabric *f, const struct uuid *id, const struct addr 
             peer_want(p, k != 0);
         }
     }
+    peer_release(p);
+}
+
+void fabric_peer_resolving(struct fabric *f, const struct uuid *id, bool resolving)
+{
+    if (f->closing || (f->has_identity && uuid_equal(id, &f->node_id))) {
+        return;
+    }
+    struct peer *p = peer_get(f, id);
+    if (!resolving && peer_addresses(p) == 0 && !dial_is_busy(p, true) && !peer_has_relay(p)) {
+        dial_fail_waiting(p, true, -ERR_UNREACHABLE);
+    }
+    p->resolving = resolving;
     peer_release(p);
 }
 

@@ -51,6 +51,7 @@ struct peer {
     uint64_t anew_pause_ns;    /* ... and after the next time for so long */
     bool carries;              /* it brings us relayed packets: keep a data connection to it */
     bool eager;                /* a stream to it is, or was until lately: fabric_stream_to */
+    bool resolving;            /* fabric_peer_resolving */
 };
 
 enum peer_keep { KEEP_USER = 1, KEEP_OVERLAY = 2 };

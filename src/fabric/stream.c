@@ -479,7 +479,7 @@ int stream_start(struct fabric_stream *s, const struct uuid *to)
         stream_bind(s, ss);
         return 0;
     }
-    if (peer_addresses(p) == 0 && !peer_has_relay(p)) {
+    if (peer_addresses(p) == 0 && !peer_has_relay(p) && !(s->bulk && p->resolving)) {
         peer_release(p);
         return -ERR_UNREACHABLE;
     }

@@ -31,6 +31,14 @@ static bool on_cut_off(void *data)
     return node_rights(n).cut_off || s.behind;
 }
 
+static void on_resolve(void *data, const struct uuid *node_id)
+{
+    const struct node *n = data;
+    if (n->agent != NULL) {
+        agent_resolve_peer(n->agent, node_id);
+    }
+}
+
 /* --- asking an authority --- */
 
 struct question {
@@ -155,6 +163,7 @@ static int part_open(struct node *n, struct errmsg *em)
                                                .ask = on_ask,
                                                .cut_off = on_cut_off,
                                                .denies = on_denies,
+                                               .resolve = on_resolve,
                                                .desk = workspaces_open,
                                                .network = vpns_let_in},
                        &n->access, em);

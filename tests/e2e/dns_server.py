@@ -1,12 +1,14 @@
 """A DNS server for tests: dns_server.py ADDRESS ANSWER LOG
 
 Every A query gets the address ANSWER, over UDP and TCP. Names that begin with "missing" do not exist. Names that begin with
-"big" have 60 records, which need TCP. LOG gets a line with the name of each query."""
+"big" have 60 records, which need TCP. Names that begin with "slow" take half a second.
+LOG gets a line with the name of each query."""
 
 import socket
 import struct
 import sys
 import threading
+import time
 
 TYPE_A, TRUNCATED, NXDOMAIN = 1, 0x0200, 3
 
@@ -20,7 +22,9 @@ def respond(query, tcp):
     with open(sys.argv[3], "a", encoding="ascii") as log:
         log.write(name + "\n")
     flags, count = 0x8180, int(kind == TYPE_A)
-    if name.startswith("missing"):
+    if name.startswith("slow"):
+        time.sleep(0.5)
+    elif name.startswith("missing"):
         flags, count = flags | NXDOMAIN, 0
     elif name.startswith("big") and count:
         flags, count = (flags, 60) if tcp else (flags | TRUNCATED, 0)

@@ -38,6 +38,8 @@ struct access_config {
     bool (*cut_off)(void *data);
     /* Whether an intent keeps this node from that class of services behind the node `node_id`. NULL: no intent does. */
     bool (*denies)(void *data, const struct uuid *node_id, const char *service_class);
+    /* Looks up the host name of the node `node_id` again, if it advertises one. May be NULL. */
+    void (*resolve)(void *data, const struct uuid *node_id);
     /* Whether desktops of this kind open in browsers behind this node: 0, or why not. */
     int (*desk)(void *data, const char *kind, struct errmsg *em);
     /* Whoever has this lease comes into a whole network: what their stream is to be plugged into, at once

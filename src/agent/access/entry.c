@@ -234,13 +234,7 @@ static int open_at(struct client *c, const struct uuid *egress)
     struct fabric_stream *before = c->stream; /* of ask_anew: while there is one the way is kept */
     c->stream = NULL;
     c->egress = *egress;
-    int rc = fabric_stream_open(a->cfg.fabric,
-                                &(struct fabric_stream_to){.node_id = *egress,
-                                                           .service = ACCESS_SERVICE,
-                                                           .bulk = true,
-                                                           .eager = c->network,
-                                                           .frame_max_bytes = ACCESS_FRAME_MAX},
-                                &vtab, c, &c->stream);
+    int rc = entry_open_stream(c, &vtab);
     if (before != NULL) {
         fabric_stream_close(before);
     }

@@ -43,6 +43,9 @@ int entry_check_host_quota(const struct client *c, struct errmsg *em);
 /* Returns -ERR_BUSY unless the RAP user of c may have another stream to that node. Connections and
  * control streams have separate quotas, so that a session does not take the place of a connection. */
 int entry_check_node_quota(const struct client *c, const struct uuid *egress, struct errmsg *em);
+/* Opens c->stream to c->egress. Without a session, it also looks up that node's host name again, because the previous
+ * lookup may have failed, or the address may have changed. */
+int entry_open_stream(struct client *c, const struct fabric_stream_vtab *vtab);
 /* Appends the serving node's answer for the client. The answer to a `look` gets the document {path}, which is direct,
  * relayed or local. The document names no relay. */
 void entry_encode_answer(const struct client *c, const struct access_answer *answer,

@@ -27,6 +27,24 @@ static const char *path_of(const struct client *c)
     return search.path;
 }
 
+int entry_open_stream(struct client *c, const struct fabric_stream_vtab *vtab)
+{
+    const struct access_config *cfg = &c->a->cfg;
+    const struct fabric_stream_to to = {.node_id = c->egress,
+                                        .service = ACCESS_SERVICE,
+                                        .bulk = true,
+                                        .eager = c->network,
+                                        .frame_max_bytes = ACCESS_FRAME_MAX};
+    const int rc = fabric_stream_open(cfg->fabric, &to, vtab, c, &c->stream);
+    const bool has_no_session = rc == 0 ? fabric_stream_peer(c->stream) == NULL
+                                        : rc == -ERR_UNREACHABLE;
+    if (!has_no_session || cfg->resolve == NULL) {
+        return rc;
+    }
+    cfg->resolve(cfg->data, &c->egress);
+    return rc == 0 ? 0 : fabric_stream_open(cfg->fabric, &to, vtab, c, &c->stream);
+}
+
 bool entry_serving_node_is_silent(const struct client *c, uint64_t now_ms)
 {
     struct access_request request;
