@@ -12,10 +12,19 @@ from lib import OK, expect, items, wait_until
 from namespace_sockets import UDP, connect
 from net_helper_argument_tests import UNKNOWN, host_with_list
 from netns import ip
-from network_peer import PORT
 from network_tests import FAR, HERE, Site, internet, reaches
 
 LOCAL, OFFICE, LAB, PUBLIC = "192.0.2.1", "192.0.2.2", "192.0.2.3", "192.0.2.4"
+GO_LOOKUP = """
+package main
+import ("net"; "os")
+func main() {
+    for _, name := range os.Args[1:] {
+        found, _ := net.LookupHost(name)
+        os.Stdout.WriteString(append(found, "none")[0] + "\\n")
+    }
+}
+"""
 
 
 class Server:
@@ -33,7 +42,7 @@ class Server:
             return set(f.read().split())
 
 
-def set_resolvers(c, host, *servers):
+def set_resolvers(c, host, *servers, search="lan"):
     """The first call must come before the host's programs start."""
     folder = f"/etc/netns/{c.net.space_of(host)}"
     if not os.path.isdir(folder):
@@ -43,7 +52,7 @@ def set_resolvers(c, host, *servers):
             f.write("passwd: files\ngroup: files\nhosts: files dns\n")
     with open(f"{folder}/resolv.conf", "w", encoding="ascii") as f:
         time.sleep(1.2)  # a slow writer: the file is empty for longer than the interval at which RAP reads it
-        f.write("".join(f"nameserver {s}\n" for s in servers) + "search lan\n")
+        f.write("".join(f"nameserver {s}\n" for s in servers) + f"search {search}\n")
 
 
 def lookup(c, name, tcp=False):
@@ -116,6 +125,22 @@ def check_every_kind_of_resolver(c, resolvers):
         expect_answer(c, "missing.corp.example", None, "a missing name is not retried with the search domain")
 
 
+def check_static_go_program(c):
+    """Go's own resolver reads resolv.conf without the C library. A name that begins with "big" makes it use TCP."""
+    source, program = os.path.join(c.env.folder, "lookup.go"), os.path.join(c.env.folder, "lookup")
+    if shutil.which("go") is None:
+        c.env.skip_part("static Go", "`go` is not available")
+        return
+    with open(source, "w", encoding="ascii") as f:
+        f.write(GO_LOOKUP)
+    subprocess.run(["go", "build", "-o", program, source], check=True,
+                   env=os.environ | {"CGO_ENABLED": "0", "GOCACHE": os.path.join(c.env.folder, "go-cache")})
+    answers = {"wiki.corp.example": OFFICE, "big.corp.example": OFFICE, "missing.corp.example": "none", "www.example.com": LOCAL,
+               "big.example.com": LOCAL}
+    seen = subprocess.run([*c.n1.prefix, program, *answers], capture_output=True, text=True, check=True, timeout=60).stdout.split()
+    expect(seen == list(answers.values()), "a static Go program gets the same answers", seen)
+
+
 def check_second_subnet(c):
     ip("-n", c.lan, "address", "add", "10.30.0.9/16", "dev", "sw0")
     ip("-n", c.net.space_of("n5"), "address", "add", "10.30.0.15/16", "dev", "lan")
@@ -146,6 +171,8 @@ def test_split_dns_sends_each_name_to_its_own_server_only(env):
     wait_until(lambda: lookup(c, "wiki.corp.example") == OFFICE, "the subnet's names to resolve")
     expect(f"names in corp.example are resolved by 10.20.0.77, {FAR}" in notes(), "rap connect reports the settings", notes())
     check_every_kind_of_resolver(c, resolvers)
+    if env.long:  # Go compiles its standard library first
+        check_static_go_program(c)
     check_second_subnet(c)
     with contextlib.ExitStack() as idle:
         for _ in range(220):  # more than the forwarder's limit
@@ -175,8 +202,13 @@ def test_split_dns_sends_each_name_to_its_own_server_only(env):
 
     c.a1.ok("vpn", "set", "office", "--dns", "none")
     wait_until(lambda: lookup(c, "www.new.example") == LOCAL, "split DNS to be off")
-    c.a1.ok("vpn", "set", "office", "--dns", FAR, "--domain", "corp.example")
-    wait_until(lambda: "rap_dns" in c.looks("n1"), "split DNS to be on again")
+    expect("no DNS server" not in notes(), "one responding server is enough", notes())
+    c.a1.ok("vpn", "set", "office", "--dns", "10.20.0.15", "--domain", "corp.example")
+    wait_until(lambda: "no DNS server of the subnet responds" in notes(), "rap connect to warn of the missing server")
+    Server(env, c.net.space_of("n5"), "10.20.0.15", OFFICE)
+    wait_until(lambda: "now responds" in notes() and "rap_dns" in c.looks("n1"), "split DNS to be on again")
+    set_resolvers(c, "n1", c.gateway, search=" ".join(f"s{n}.test" for n in range(16)))
+    wait_until(lambda: lookup(c, "wiki.corp.example.s15.test.") is None, "retries with the last search domain to be answered locally")
     expect(reaches(c) and "lost the path" not in notes(), "the changes did not interrupt the tunnel", notes())
     p.kill()
     wait_until(lambda: c.looks("n1") == before, "n1 to be as before")
@@ -193,21 +225,41 @@ def test_subnet_does_not_take_the_clients_dns_server_or_the_clusters_names(env):
         set_resolvers(c, host, "10.20.0.53")
     c.net.inside(c.net.space_of("n1"), "sysctl", "-q", "-w", "net.ipv4.conf.all.rp_filter=1")
     c.n5.stop()
-    c.n5.run_args = (*c.n5.run_args, "--advertise", f"n5.corp.example:{c.n5.port}")
+    c.n5.run_args = (*c.n5.run_args, "--advertise", f"slow.corp.example:{c.n5.port}")
     c.n5.start()
     c.a1.ok("role", "assign", "n5", "vpn-connector", "--yes")
     publish(c, "office", "10.20.0.0/16", "--dns", FAR, "--domain", "corp.example")
-    c.a1.ok("resource", "create", "web", "--node", "n5", "--protocol", "tcp", "--target", f"{FAR}:{PORT}")
-    c.a1.ok("grant", "create", "--node", "n1", "--resource", "web")
-    wait_until(lambda: c.n1.cli("ping", "web").rc == OK, "n1 to resolve the name of n5")
-    notes = notes_of(c.connect())
+    notes = notes_of(c.connect())  # the lease arrives before n1 has resolved the name of n5
     expect_answer(c, "www.example.com", local, "the local server still answers")
     wait_until(lambda: lookup(c, "wiki.corp.example") == OFFICE, "the subnet's names to resolve")
     wait_until(lambda: "10.20.0.53 stays outside the tunnel" in notes(), "rap connect to report the server")
-    expect_answer(c, "n5.corp.example", local, "the gateway's own name resolves outside the tunnel")
+    expect_answer(c, "slow.corp.example", local, "the gateway's own name resolves outside the tunnel")
     set_resolvers(c, "n1", FAR)
     wait_until(lambda: "rap" in ip("-n", c.net.space_of("n1"), "route", "get", "10.20.0.53"), "the previous server to be in the tunnel")
     wait_until(lambda: lookup(c, "www.example.com") == OFFICE, "a server that answers in the subnet to be used there")
+
+
+def test_serving_nodes_name_is_looked_up_again_after_a_failure_or_a_change(env):
+    c = start_site(env)
+    c.n5.stop()
+    c.n5.run_args = (*c.n5.run_args, "--advertise", f"slow.example:{c.n5.port}")
+    c.n5.start()
+    c.a1.ok("mesh", "set", "--overlay", "off", "--yes")  # a relay would need no address
+    c.a1.ok("resource", "create", "web", "--node", "n5", "--protocol", "tcp", "--target", f"{FAR}:80")
+    c.a1.ok("grant", "create", "--node", "n1", "--resource", "web")
+
+    def fails_in_one_configuration():  # a new configuration would start a lookup too
+        before = c.n1.get("/v1/config")["issued_at"]
+        expect((r := c.n1.cli("ping", "web", "--timeout", "1s")).rc != OK, "n5 is unreachable without a DNS server", r)
+        return c.n1.get("/v1/config")["issued_at"] == before
+    wait_until(fails_in_one_configuration, "the configuration to settle")
+    outdated = Server(env, c.net.space_of("n1"), "127.0.0.1", LOCAL)
+    expect(c.n1.cli("ping", "web", "--timeout", "1s").rc != OK, "n5 is unreachable at an outdated address")
+    wait_until(lambda: "slow.example" in outdated.names(), "that attempt to look the name up")
+    outdated.process.kill()
+    outdated.process.wait()
+    Server(env, c.net.space_of("n1"), "127.0.0.1", c.net.addresses["n5"])
+    wait_until(lambda: c.n1.cli("ping", "web").rc == OK, "n1 to use the new address")
 
 
 def test_dns_through_an_exit_node_works_with_any_resolver(env):
@@ -248,7 +300,7 @@ def test_rap_net_checks_dns_requests(env):
                             ("dns 0 10.20.0.2 corp.example", UNKNOWN), ("resolvers x", UNKNOWN), ("exit-dns 5300", UNKNOWN),
                             ("dns 5300 10.20.0.2 bank.example", "/etc/rap/networks"),
                             ("dns 5300 10.20.0.2 " + " ".join(f"{c * 50}.corp.example" for c in "abcdefgh") + f" !{'x' * 62}.{'a' * 50}.corp.example"
-                             + "".join(f" ~s{n}.lan" for n in range(6)), "ok dns"), ("dns 0", "ok dns")):
+                             + "".join(f" ~s{n}.lan" for n in range(16)), "ok dns"), ("dns 0", "ok dns")):
         client.send(request.encode())
         expect(answer in (seen := client.recv(500).decode()), "the answer of rap-net", request, seen)
     for fd in tunnels:

@@ -17,6 +17,7 @@
 #define WATCH_MS 1000
 #define PROBE_TIMEOUT_MS 2000
 #define PROBE_INTERVAL_MS 5000
+#define PROBES_BEFORE_WARNING 2 /* the router's firewall may be a moment behind its node */
 #define HELPER_WAIT_MS 10000
 #define NOTE_MAX_BYTES 1024
 
@@ -30,6 +31,14 @@ struct overlap {
     uint64_t probe_at_ms;
 };
 
+/* Whether a server of the split DNS settings has responded since they last changed. */
+struct server_check {
+    bool responded;
+    unsigned failures;
+    struct dns_exchange *probe;
+    uint64_t probe_at_ms;
+};
+
 struct network_dns {
     struct network_dns_config cfg;
     struct dns_forwarder *forwarder;
@@ -39,6 +48,7 @@ struct network_dns {
     char leased[SPLIT_DNS_TEXT_MAX_BYTES + 1];
     char requested[SPLIT_DNS_TEXT_MAX_BYTES + 1];
     struct split_dns split; /* in force */
+    struct server_check check;
     struct overlap overlaps[DNS_SERVERS_MAX];
     uv_timer_t watch;
 };
@@ -205,6 +215,50 @@ static void note_settings(const struct network_dns *d)
     buf_fini(&text);
 }
 
+static void reset_server_check(struct network_dns *d)
+{
+    dns_exchange_free(d->check.probe);
+    d->check = (struct server_check){.responded = false};
+}
+
+static void on_servers_probed(void *data, struct blob response, const struct addr *server)
+{
+    struct network_dns *d = data;
+    struct server_check *check = &d->check;
+    (void)server;
+    check->responded = response.len > 0;
+    dns_exchange_free(check->probe);
+    check->probe = NULL;
+    if (check->responded && check->failures >= PROBES_BEFORE_WARNING) {
+        d->cfg.note(d->cfg.note_data, "a DNS server of the subnet now responds");
+    } else if (!check->responded && d->split.domain_count > 0 &&
+               ++check->failures == PROBES_BEFORE_WARNING) {
+        note(d, xasprintf("warning: no DNS server of the subnet responds, so lookups in %s fail; "
+                          "ask an administrator to check the servers, and that your grant allows "
+                          "port 53",
+                          d->split.domains[0].text));
+    }
+    if (check->failures >= PROBES_BEFORE_WARNING) {
+        check->probe_at_ms = uv_now(d->cfg.loop) + PROBE_INTERVAL_MS;
+    }
+}
+
+static void probe_servers(struct network_dns *d)
+{
+    uint8_t query[DNS_MESSAGE_MAX];
+    uint16_t id;
+    struct dns_route route = {.hop_limit = 0};
+    if (d->split.domain_count == 0 || d->check.responded || d->check.probe != NULL ||
+        uv_now(d->cfg.loop) < d->check.probe_at_ms || d->cfg.gateway(d->cfg.data) == GATEWAY_NONE) {
+        return;
+    }
+    rng_bytes(&id, sizeof id);
+    route_to_subnet(d, false, &route);
+    const size_t size = dns_build_query(id, d->split.domains[0].text, query);
+    d->check.probe = dns_exchange_start(d->cfg.loop, &route, false, blob_of(query, size), d,
+                                        on_servers_probed);
+}
+
 /* Entries that are no names, or that exceed the limits, are left out. */
 static void add_local_names(const struct network_dns *d, struct split_dns *split)
 {
@@ -258,6 +312,7 @@ static void apply_split_dns(struct network_dns *d)
     const bool changed = !same_subnet_settings(&wanted, &d->split);
     d->split = wanted;
     if (changed) {
+        reset_server_check(d);
         note_settings(d);
     }
     if (changed && em.text[0] != '\0') {
@@ -395,6 +450,7 @@ static void on_watch(uv_timer_t *timer)
     }
     update_overlaps(d);
     apply_split_dns(d);
+    probe_servers(d);
     for (size_t i = 0; i < DNS_SERVERS_MAX; i++) {
         probe_overlap(d, &d->overlaps[i]);
     }

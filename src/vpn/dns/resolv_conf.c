@@ -68,6 +68,10 @@ static void parse_line(char *line, struct resolv_conf *conf)
              word = strtok_r(NULL, SPACE, &rest)) {
             (void)snprintf(conf->search[conf->search_count++], sizeof conf->search[0], "%s", word);
         }
+    } else if (strcmp(keyword, "options") == 0) {
+        for (; word != NULL; word = strtok_r(NULL, SPACE, &rest)) {
+            conf->use_vc = conf->use_vc || strcmp(word, "use-vc") == 0;
+        }
     }
 }
 

@@ -6,7 +6,7 @@
 
 #define DNS_PORT 53
 #define DNS_SERVERS_MAX 6
-#define RESOLV_CONF_SEARCH_MAX 6
+#define RESOLV_CONF_SEARCH_MAX 16
 
 struct dns_servers {
     size_t count;
@@ -17,6 +17,7 @@ struct resolv_conf {
     struct dns_servers servers;
     size_t search_count;
     char search[RESOLV_CONF_SEARCH_MAX][256];
+    bool use_vc; /* the C library sends every query over TCP */
 };
 
 /* Skips invalid lines, and entries beyond the limits. */
