@@ -69,6 +69,9 @@ bool around_find(const char *routes, uint32_t to, char ret[AROUND_DEVICE_MAX])
 {
     struct route_line r, tunnel = {.mask = 0}, other = {.mask = 0};
     bool has_exit = false; /* its routes are in another table, which precedes all of these */
+    if (to >> IN_CLASSA_NSHIFT == IN_LOOPBACKNET) {
+        return false; /* the local table has this route, and `routes` does not list it */
+    }
     while (routes_next(&routes, &r)) {
         has_exit = has_exit || (is_tunnel(r.device) && r.mask == 0);
         struct route_line *best = is_tunnel(r.device) ? &tunnel : &other;

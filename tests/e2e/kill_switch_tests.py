@@ -2,6 +2,7 @@
 
 import contextlib
 import ipaddress
+import json
 import os
 import shutil
 import signal
@@ -225,6 +226,8 @@ def test_kill_switch_lets_nothing_leak_until_disconnect(env):
 
     c.a1.ok("role", "unassign", "n5", "vpn-exit", "--yes")
     expect_blocked("while the exit is blocked")
+    found = {check["code"] for check in json.loads(rap("doctor", "-o", "json").stdout)["items"]}
+    expect("kill_switch_blocking" in found and not found & {"udp_blocked", "tunnel_bypassed"}, "`rap doctor` names the kill switch", found)
     client.kill()
     client.wait()
     wait_until(lambda: "rap0" not in ip("-n", space, "link"), "the tunnel to close")

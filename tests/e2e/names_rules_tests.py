@@ -123,6 +123,20 @@ def say(process, line):
     return process.stdout.readline().strip()
 
 
+def check_doctor(w):
+    def codes(user):
+        return [check["code"] for check in w.run(user, "rap", "doctor", "-o", "json").json["items"] if check["check"] == "names"]
+    w.run("root", "install", "-D", "/dev/null", "/run/nscd/socket")
+    expect(codes("ana") == [], "`rap doctor` does not blame an nscd that leaves the names alone")
+    w.write("nsswitch.conf", "passwd: files\nhosts: files\n")  # the lookup fails, as it does through nscd
+    expect(codes("ana") == ["names_nscd"], "`rap doctor` names nscd")
+    w.write("nsswitch.conf", "passwd: files\nhosts: files dns\n")
+    w.run("root", "rm", "-r", "/run/nscd")
+    w.write("resolv.conf", "nameserver 127.0.0.1\noptions edns0 use-vc\n")
+    expect((codes("ana"), codes("eve")) == (["names_use_vc"], []), "`rap doctor` names use-vc to the user who has names")
+    w.write("resolv.conf", f"nameserver {w.resolver}\nsearch lan\n")
+
+
 def test_service_names_take_no_port_and_never_reach_the_local_host(env):
     w = Workstation(env)
     w.serve_remotely("remote shell", 22)
@@ -145,6 +159,7 @@ def test_service_names_take_no_port_and_never_reach_the_local_host(env):
     expect(listed["mode"] == "nftables" and listed["heard"] and listed["names"][0]["address"] == f"{address}:5432", "the list", listed)
     expect("Mode: nftables" in w.run("ana", "rap", "names").err, "the table is followed by the mode")
     expect("rap_names" in w.run("root", "nft", "list", "ruleset").out, "nft prints the rules")
+    check_doctor(w)
 
     grant, = [g for g in w.a1.ok("grant", "list")["items"] if g["resource_name"] == "db1"]
     w.a1.ok("grant", "delete", grant["id"], "--yes")

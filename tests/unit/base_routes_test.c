@@ -61,6 +61,17 @@ static void test_node_that_leads_to_a_network_has_nothing_to_go_around(void **st
                                "rap0\t000012C6\t00000000\t0001\t0\t0\t7400\t0000FEFF\t0\t0\t0\n"));
 }
 
+static void test_loopback_is_not_bound_to_the_uplink_beside_an_exit_node(void **state)
+{
+    static const char routes[] =
+        "eth0\t00000000\t0100000A\t0003\t0\t0\t100\t00000000\t0\t0\t0\n"
+        "rap0\t00000000\t00000000\t0001\t0\t0\t7400\t00000000\t0\t0\t0\n";
+    char device[AROUND_DEVICE_MAX] = "";
+    (void)state;
+    assert_true(around_find(routes, 0xc000020a, device)); /* 192.0.2.10 */
+    assert_false(around_find(routes, 0x7f000001, device));
+}
+
 static void test_way_to_a_partner_does_not_take_the_nodes_own_packets(void **state)
 {
     static const char routes[] =
@@ -69,7 +80,7 @@ static void test_way_to_a_partner_does_not_take_the_nodes_own_packets(void **sta
     char device[AROUND_DEVICE_MAX] = "";
     (void)state;
     assert_true(around_covers(routes));
-    assert_true(around_find(routes, 0x0a320007, device)); /* 10.50.0.7 */
+    assert_true(around_find(routes, 0x0a320007, device));  /* 10.50.0.7 */
     assert_string_equal(device, "eth0");
 }
 
@@ -80,6 +91,7 @@ int main(void)
         cmocka_unit_test(test_nearer_way_is_found_and_the_tunnels_own_is_none),
         cmocka_unit_test(test_way_around_a_tunnel_is_the_one_without_it),
         cmocka_unit_test(test_node_that_leads_to_a_network_has_nothing_to_go_around),
+        cmocka_unit_test(test_loopback_is_not_bound_to_the_uplink_beside_an_exit_node),
         cmocka_unit_test(test_way_to_a_partner_does_not_take_the_nodes_own_packets),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -2,6 +2,7 @@
  * read the firewall's rules. */
 #include "base/file.h"
 #include "base/net/routes.h"
+#include "client/vpn/kill_switch.h"
 #include "node/doctor/doctor_path.h"
 #include "vpn/bypass.h"
 #include "wire/messages/vpn_msg.h"
@@ -273,8 +274,21 @@ static void check_tunnels(const char *routes, void (*found)(void *data, const st
     }
 }
 
+/* A user who may not ask rap-net cannot verify the rules, and relies on the record. */
+static bool is_kill_switch_in_force(struct kill_switch *ret)
+{
+    if (!kill_switch_read(ret)) {
+        return false;
+    }
+    const int rc = kill_switch_verify(&ERRMSG_INIT);
+    return rc == 0 || rc == -ERR_DENIED;
+}
+
 static void check_bypass(void (*found)(void *data, const struct cli_check *), void *data)
 {
+    struct kill_switch kill_switch;
+    const bool engaged = is_kill_switch_in_force(&kill_switch);
+    bool uses_exit = false;
     struct if_nameindex *all = if_nameindex();
     for (const struct if_nameindex *i = all; i != NULL && i->if_name != NULL; i++) {
         struct bypass_report report;
@@ -283,6 +297,10 @@ static void check_bypass(void (*found)(void *data, const struct cli_check *), vo
         if (!bypass_is_tunnel(i->if_name) || bypass_check(i->if_name, &report) != 0) {
             continue;
         }
+        if (engaged && report.exit_node && report.bypassed == report.checked) {
+            continue; /* the traffic is blocked, and does not bypass the tunnel */
+        }
+        uses_exit = uses_exit || report.exit_node;
         if (bypass_found(&report)) {
             bypass_describe(&report, i->if_name, text, next);
             doctor_check_set(&c, "network", CLI_CHECK_WARN, "tunnel_bypassed", "%s", text);
@@ -297,6 +315,18 @@ static void check_bypass(void (*found)(void *data, const struct cli_check *), vo
     }
     if (all != NULL) {
         if_freenameindex(all);
+    }
+    if (engaged && !uses_exit) {
+        struct cli_check c = {.check = NULL};
+        doctor_check_set(&c, "network", CLI_CHECK_WARN, "kill_switch_blocking",
+                         "the kill switch blocks internet traffic and DNS queries, because the "
+                         "exit node %s is not in use",
+                         kill_switch.resource);
+        (void)snprintf(c.next, sizeof c.next,
+                       "restore the connection to the exit node, or run `rap disconnect %s` to "
+                       "send traffic directly",
+                       kill_switch.resource);
+        found(data, &c);
     }
 }
 

@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "base/rng.h"
 #include "fabric/fabric.h"
+#include "vpn/around.h"
 #include "wire/node_msg.h"
 
 #include <errno.h>
@@ -32,6 +33,16 @@ static void note_errno(struct doctor_path *ret)
     ret->denied = ret->denied || errno == EPERM || errno == EACCES;
     ret->no_route = ret->no_route || errno == ENETUNREACH || errno == EHOSTUNREACH;
     ret->refused = ret->refused || errno == ECONNREFUSED;
+}
+
+/* Probes take the path of the node's own packets, which bypass tunnels and pass the kill switch. */
+static int open_socket(const struct addr *to, int type)
+{
+    const int fd = socket(to->ss.ss_family, type | SOCK_CLOEXEC, 0);
+    if (fd >= 0) {
+        around_tunnels(fd, to);
+    }
+    return fd;
 }
 
 static bool readable(int fd, int events, int ms)
@@ -79,7 +90,7 @@ static void forbid_fragments(int fd, int family)
 
 static void probe_udp(const struct addr *to, struct doctor_path *ret)
 {
-    int fd = socket(to->ss.ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    int fd = open_socket(to, SOCK_DGRAM);
     if (fd < 0) {
         return;
     }
@@ -100,7 +111,7 @@ static void probe_udp(const struct addr *to, struct doctor_path *ret)
  * was told. The program that asks most often hears the next refusal, so this one asks often. */
 static void await_refusal(const struct addr *to, struct doctor_path *ret)
 {
-    int fd = socket(to->ss.ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    int fd = open_socket(to, SOCK_DGRAM);
     if (fd < 0) {
         return;
     }
@@ -119,7 +130,7 @@ static bool tcp_answers(const struct addr *to)
 {
     int error = 0;
     socklen_t len = sizeof error;
-    int fd = socket(to->ss.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    int fd = open_socket(to, SOCK_STREAM | SOCK_NONBLOCK);
     if (fd < 0) {
         return false;
     }

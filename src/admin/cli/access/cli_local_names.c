@@ -12,6 +12,7 @@
 #include "client/names/supervisor.h"
 #include "client/daemon/computer.h"
 #include "base/file.h"
+#include "vpn/dns/resolv_conf.h"
 
 #include <arpa/inet.h>
 #include <fcntl.h>
@@ -25,6 +26,7 @@
 
 #define LIST_MAX (1u << 20)
 #define START_S 15
+#define NSCD_SOCKET "/var/run/nscd/socket"
 
 /* --- who holds them --- */
 
@@ -459,4 +461,43 @@ int cli_run_names(struct cli *c)
     }
     buf_fini(&answer);
     return rc;
+}
+
+/* --- `rap doctor` --- */
+
+bool use_names_check(struct cli *c, struct cli_check *ret)
+{
+    struct errmsg em = ERRMSG_INIT;
+    struct resolv_conf resolver;
+    struct context context;
+    struct buf answer;
+    resolv_conf_read(&resolver);
+    const bool nscd = access(NSCD_SOCKET, F_OK) == 0;
+    if ((!resolver.use_vc && !nscd) || !c->own_dir ||
+        (context_find(NULL, &context, NULL) != 0 && !device_has_host_login())) {
+        return false;
+    }
+    /* Neither setting is always harmful: the NSS module answers before DNS, and nscd may not cache hosts. */
+    bool fails = false, by_tcp = false;
+    buf_init(&answer, LIST_MAX);
+    if (ask_names(NAMES_ALL, &answer, &em) == 0) {
+        const struct name_list list = parse_list((char *)(uintptr_t)buf_cstr(&answer));
+        by_tcp = resolver.use_vc && strcmp(list.mode, NAMES_MODE_NFTABLES) == 0;
+        fails = (by_tcp || nscd) && list.lines != NULL && list.lines[0] != '\0' &&
+                !is_heard(NAMES_PROBE "." NAMES_DOMAIN, list.probe_address);
+    }
+    buf_fini(&answer);
+    if (!fails) {
+        return false;
+    }
+    *ret = (struct cli_check){
+        .check = "names", .result = CLI_CHECK_WARN, .code = by_tcp ? "names_use_vc" : "names_nscd"};
+    (void)snprintf(ret->text, sizeof ret->text, "programs cannot resolve .rap names: %s",
+                   by_tcp ? "`options use-vc` in /etc/resolv.conf sends the queries over TCP to "
+                            "the network's DNS server"
+                          : "nscd is running, and does not know your names");
+    (void)snprintf(ret->next, sizeof ret->next, "%s, or use `rap connect NAME -- PROGRAM`",
+                   by_tcp ? "remove `use-vc` from /etc/resolv.conf"
+                          : "set `enable-cache hosts no` in /etc/nscd.conf and restart nscd");
+    return true;
 }

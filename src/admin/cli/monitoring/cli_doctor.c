@@ -658,6 +658,10 @@ int cli_run_doctor(struct cli *c)
     if (!has_token && sshd_check(c, &server) == 1) {
         take(&r, &server);
     }
+    struct cli_check names;
+    if (!has_token && use_names_check(c, &names)) {
+        take(&r, &names);
+    }
     finish(&r);
     buf_fini(&r.rows);
     buf_fini(&r.status);
