@@ -93,6 +93,12 @@ def test_mirror_follows_the_log(env):
                 "qos_policies", "cluster_route_intents")), "and what is wanted of the mesh", by_name)
     expect(all(t["state_digest"] == t["mirror_digest"] for t in answer["tables"]),
            "equal digests", answer["tables"])
+    c.a1.ok("role", "assign", "n1", "vpn-connector", "--yes")
+    c.a1.ok("vpn", "create", "office", "--network", "10.20.0.0/16", "--node", "n1", "--dns", "10.20.0.2", "--domain", "corp.example")
+    c.a1.ok("grant", "create", "--node", "n2", "--resource", "office", "--to", "10.20.3.0/24:22")
+    caught_up(c.a1)
+    subnet = pg.value("SELECT dns_servers || dns_domains || access_rules FROM rap.vpn_connections, rap.access_grants")
+    expect(subnet == '["10.20.0.2"]["corp.example"]10.20.3.0/24:22', "the mirror has split DNS settings and access rules", subnet)
     # S20: nor is there a secret in it, however it is written down.
     path, _ = c.token("--uses", "1")
     c.enroll("n3", token_file=path)
