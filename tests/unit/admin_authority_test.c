@@ -17,10 +17,12 @@ static void test_authority_remove_counts_voters(void **state)
                     "{\"node_id\":\"x2\",\"name\":\"a2\",\"status\":\"voter\"},"
                     "{\"node_id\":\"x3\",\"name\":\"a3\",\"status\":\"voter\"}]}",
                     0);
+    fake_admin_rule(fake, "node.show", 0, "{\"sole_provider_of\":[\"role relay-node\"]}", 0);
     fake_admin_rule(fake, "authority.remove", 0, "{}", 0);
     assert_int_equal(rap("authority remove a1 --reason old\x1fhost --yes"), 0);
     contains(o.err, "voters 3 -> 2, tolerated failures 1 -> 0");
-    call_is(1, "authority.remove {\"id\":\"a1\",\"reason\":\"old host\"}");
+    contains(o.err, "no other node provides role relay-node");
+    call_is(2, "authority.remove {\"id\":\"a1\",\"reason\":\"old host\"}");
 }
 
 #define DEMOTED(status, signs)                                                  \
