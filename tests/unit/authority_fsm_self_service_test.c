@@ -242,8 +242,9 @@ static void test_a_delegation_is_validated_and_passes_to_no_other_organization(v
     expect_refusal(&s, set_pool(&s, "office", "{\"organization_id\":\"globex\"}"),
                    "pool_used_by_others");
     fsm_request_must(s.w, "resource.delete", "crm", "%s", "");
+    fsm_must(s.w, set_pool(&s, "office", "{\"title\":\"Acme headquarters\"}"));
     fsm_must(s.w, set_pool(&s, "office", "{\"organization_id\":\"globex\"}"));
-    assert_int_equal(fsm_count(s.w, "SELECT count(targets) FROM egress_pools"), 0);
+    assert_int_equal(fsm_count(s.w, "SELECT count(targets) + count(title) FROM egress_pools"), 0);
     scene_fini(&s);
 }
 
@@ -311,6 +312,38 @@ static void test_a_router_role_for_one_organization_routes_only_its_subnets(void
     scene_fini(&s);
 }
 
+static void test_the_upgrade_keeps_the_routers_of_existing_subnets(void **state)
+{
+    static const char assign[] = "{\"node\":\"%s\",\"role\":\"%s\",\"organization_id\":\"%s\"}";
+    static const char subnet[] = "{\"name\":\"%s\",\"network\":\"%s\",\"nodes\":[\"gw\"]}";
+    static const char unrestricted[] = "SELECT count(*) FROM node_role_assignments WHERE role GLOB"
+                                       " 'vpn-*' AND organization_id IS NULL";
+    struct scene s;
+    fsm_world_raise_to(*state, LEVEL_29);
+    scene_init(&s, *state);
+    (void)fsm_make_node(s.w, 3, "idle");
+    run_sql(s.w, "UPDATE node_capabilities SET capability = 'can_run_vpn_connector'"
+                 " WHERE capability = 'can_accept_client_ingress'");
+    fsm_request_must(s.w, "role.assign", "", assign, "gw", "vpn-connector", "acme");
+    fsm_request_must(s.w, "role.assign", "", assign, "gw", "vpn-connector", "globex");
+    fsm_request_must(s.w, "role.assign", "", assign, "idle", "vpn-connector", "acme");
+    run_sql(s.w, "UPDATE node_capabilities SET capability = 'can_run_vpn_exit'"
+                 " WHERE capability = 'can_run_vpn_connector'");
+    fsm_request_must(s.w, "role.assign", "", assign, "gw", "vpn-exit", "acme");
+    fsm_request_must(s.w, "vpn.create", "", subnet, "lab", "10.20.0.0/16");
+    fsm_request_must(s.w, "vpn.create", "", subnet, "plant", "10.30.0.0/16");
+    fsm_request_must(s.w, "vpn.create", "", subnet, "out", "internet");
+    assert_int_equal(count_subnets(&s), 3);
+
+    fsm_world_raise_to(s.w, LEVEL_30);
+    assert_int_equal(count_subnets(&s), 3);
+    assert_int_equal(fsm_count(s.w, unrestricted), 1);
+    assert_int_equal(fsm_count(s.w, "SELECT count(*) FROM cluster_audit_events WHERE event_type ="
+                                    " 'role_assigned' AND details LIKE '%upgrade%'"),
+                     1);
+    scene_fini(&s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -322,6 +355,7 @@ int main(void)
         FSM_TEST_RAISED(test_a_delegation_is_validated_and_passes_to_no_other_organization),
         FSM_TEST_RAISED(test_an_organization_has_a_quota_of_resources),
         FSM_TEST(test_below_level_30_resources_need_a_cluster_administrator),
+        FSM_TEST(test_the_upgrade_keeps_the_routers_of_existing_subnets),
         FSM_TEST_RAISED(test_a_router_role_for_one_organization_routes_only_its_subnets),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

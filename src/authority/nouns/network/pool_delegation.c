@@ -53,10 +53,13 @@ static int parse_targets(struct mp_list list, char ret[POOL_TARGETS_MAX_BYTES + 
     return rc;
 }
 
-/* Applies the command to the settings. A delegation does not pass to another organization. */
+/* Applies the command to the settings. Neither a delegation nor a title passes to another organization. */
 static int change_settings(const struct pool_set *b, struct pool_settings *s, struct errmsg *em)
 {
     if (b->organization_id.len > 0 && !blob_equal(b->organization_id, blob_str(s->organization))) {
+        if (s->organization[0] != '\0') {
+            s->title[0] = '\0';
+        }
         text_copy(s->organization, sizeof s->organization, b->organization_id);
         s->targets[0] = '\0';
     }

@@ -39,6 +39,9 @@ int fsm_vpn_check_router(struct fsm_ctx *x, const char *node_id, const char *nam
 /* Finds a host by its name or id, and checks it in the same way. */
 int fsm_vpn_find_router(struct fsm_ctx *x, struct blob text, bool internet,
                         const char *organization, struct uuid *ret);
+/* At the raise to level 30: a router whose role is restricted to an organization also gets that role without the restriction,
+ * because the existing subnets belong to no organization. */
+int fsm_vpn_keep_routers(struct fsm_ctx *x);
 
 /* vpn_exit.c. Whether the network with this id or pool is a public subnet that shares a node with an exit. */
 int vpn_restricts_exit(struct db *state, const char *id, bool *ret);

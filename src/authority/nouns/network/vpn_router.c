@@ -1,6 +1,10 @@
 /* Which nodes may route a subnet. */
 #include "authority/nouns/network/vpn.h"
 
+#include "authority/nouns/membership/role.h"
+#include "authority/nouns/node_config/peers.h"
+#include "wire/messages/vpn_msg.h"
+
 /* Roles alone let a node have other people's packets. */
 static int check_role(struct fsm_ctx *x, const char *node_id, const char *name, bool internet)
 {
@@ -71,4 +75,69 @@ int fsm_vpn_find_router(struct fsm_ctx *x, struct blob text, bool internet,
     }
     rc = rc < 0 ? rc : fsm_vpn_check_router(x, id, name, internet, organization);
     return rc != 0 ? rc : uuid_parse(id, ret);
+}
+
+/* --- the upgrade to level 30 --- */
+
+/* A role that lets its node route a subnet only because level 29 ignores the role's organization. Exits come first, because the role
+ * vpn-exit also covers the node's other subnets. */
+static const char restricted_role_sql[] =
+    "SELECT a.id, a.node_id, a.role FROM vpn_connections v"
+    " JOIN organization_resources r ON r.id = v.id"
+    " JOIN egress_pool_members m ON m.pool_id = r.egress_pool_id"
+    " JOIN node_role_assignments a ON a.node_id = m.node_id AND a.status = 'active'"
+    " WHERE a.role IN ('vpn-exit', iif(r.target_ref = ?1, NULL, 'vpn-connector'))"
+    " AND NOT EXISTS (SELECT 1 FROM node_role_assignments b WHERE b.node_id = a.node_id"
+    "  AND b.status <> 'removed' AND b.organization_id IS NULL"
+    "  AND b.role IN ('vpn-exit', iif(r.target_ref = ?1, NULL, 'vpn-connector')))"
+    " AND (SELECT count(*) FROM node_role_assignments c WHERE c.node_id = a.node_id"
+    "  AND c.status <> 'removed') < ?2"
+    " ORDER BY r.target_ref <> ?1, a.role, a.id LIMIT 1";
+
+static int assign_unrestricted(struct fsm_ctx *x, const char *restricted_id, const char *node_id,
+                               const char *role)
+{
+    char id[UUID_TEXT_MAX];
+    uint8_t hash[PKI_HASH_BYTES];
+    pki_sha256(blob_str(restricted_id), hash); /* every replica must choose the same id */
+    const struct uuid assignment_id = uuid_make(x->now_ms, hash);
+    int rc = fsm_role_insert(x, fsm_id(&assignment_id, id), node_id, blob_str(role),
+                             blob_of(NULL, 0), blob_of(NULL, 0));
+    if (rc == 0) {
+        rc = fsm_peers_changed(x, node_id);
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    struct fsm_json j;
+    fsm_json_begin(&j);
+    fsm_json_text(&j, "role", role);
+    fsm_json_text(&j, "reason", "upgrade");
+    const struct fsm_audit a = {
+        .event = "role_assigned", .subject_type = "node", .subject_id = node_id};
+    rc = fsm_audit_add(x, &a, fsm_json_end(&j));
+    fsm_json_fini(&j);
+    return rc;
+}
+
+int fsm_vpn_keep_routers(struct fsm_ctx *x)
+{
+    for (;;) {
+        char id[UUID_TEXT_MAX], node_id[UUID_TEXT_MAX], role[NAME_MAX_BYTES + 1];
+        struct db_stmt *st = fsm_select(x->db, restricted_role_sql, VPN_INTERNET);
+        db_bind_int(st, ROLES_MAX);
+        int rc = db_step(st);
+        if (rc != 1) {
+            db_done(st);
+            return rc;
+        }
+        text_copy(id, sizeof id, blob_str(db_col_text(st, "id")));
+        text_copy(node_id, sizeof node_id, blob_str(db_col_text(st, "node_id")));
+        text_copy(role, sizeof role, blob_str(db_col_text(st, "role")));
+        db_done(st);
+        rc = assign_unrestricted(x, id, node_id, role);
+        if (rc != 0) {
+            return rc;
+        }
+    }
 }
