@@ -9,7 +9,7 @@ from access_tests import CUT_S
 from api_tests import Laptop
 from computer_tests import Computer
 from console_tests import Site
-from lib import DENIED, OK, expect, need_root, reason_of, wait_until
+from lib import DENIED, OK, expect, free_port, need_root, reason_of, wait_until
 from netns import NetCluster, ip
 from services import spawn, talk
 
@@ -189,3 +189,23 @@ def test_an_organization_administrator_creates_and_deletes_a_resource_in_the_con
            "the page has the pool's title, the subnet and the entry point", shown)
     events = [(e["event_type"], e["actor_id"]) for e in ok("audit", "list", "--search", "crm")["items"]]
     expect(events == [("resource_created", "user:boss"), ("resource_deleted", "user:boss")], "both changes were made", events)
+
+
+def test_a_new_organization_sees_no_events_of_a_deleted_one_with_its_name(env):
+    c = env.cluster(authorities=1, nodes=0)
+    ok, port = c.a1.ok, free_port()
+    c.a1.stop()
+    c.a1.start(args=("--api", f"127.0.0.1:{port}"))
+
+    def publish(name):
+        ok("resource", "create", name, "--org", "acme", "--node", "a1", "--protocol", "ssh")
+    publish("former")
+    ok("resource", "delete", "former", "--yes")
+    ok("organization", "delete", "acme", "--yes")
+    publish("present")
+    boss = Computer(env)
+    code = ok("user", "create", "boss", "--role", "organization_admin", "--organization", "acme")["code"]
+    boss.ok("login", f"https://127.0.0.1:{port}", "--code", code)
+    for command in (("audit", "list"), ("organization", "panel", "acme")):
+        events = boss.ok(*command, "-o", "json").out
+        expect("present" in events and "former" not in events and "organization_deleted" not in events, f"rap {command[0]}", events)

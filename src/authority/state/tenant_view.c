@@ -105,10 +105,12 @@ static const struct visible_table visible_tables[] = {
      .masks = {ONLY_IF(OWN_ROW("egress_pools", "t.egress_pool_id"), egress_pool_id)}},
     {.name = "vpn_connections", .rows = OWN_RESOURCE("t.id"),
      .columns = " id cluster_id desired_state dns_servers dns_domains created_at "},
-    /* Events about other types of subjects, such as the roles of a node, concern the platform's hosts. */
+    /* Events about other types of subjects, such as the roles of a node, concern the platform's hosts. Events from before
+     * the organization was created belong to a deleted organization of the same name. */
     {.name = "cluster_audit_events",
      .rows = "t.organization_id IS NOT NULL AND " OWN("t.organization_id") " AND t.subject_type IN ('organization',"
-             " 'resource', 'pool', 'vpn', 'grant', 'lease', 'session', 'user', 'device')",
+             " 'resource', 'pool', 'vpn', 'grant', 'lease', 'session', 'user', 'device') AND NOT EXISTS (SELECT 1 FROM"
+             " main.organizations o WHERE o.id = t.organization_id AND o.created_at > t.created_at)",
      .columns = " seq id cluster_id organization_id event_type actor_kind subject_type subject_id high_risk"
                 " created_at ",
      .masks = {ONLY_IF(ACTOR_IS_MEMBER, actor_id), {"details", AUDIT_DETAILS}}},

@@ -43,7 +43,7 @@
 #define IF_MEMBER(login) \
     "CASE WHEN " IS_IN("(SELECT id FROM admin_users WHERE login = " login ")") " THEN " login " END"
 #define DETAIL(key) "json_extract(e.details, '$." key "')"
-/* Role assignments concern the platform's hosts, and are left out. */
+/* Role assignments concern the platform's hosts, and are left out. So are the events of a deleted organization of the same name. */
 #define EVENTS                                                                                 \
     "SELECT e.created_at, e.event_type, CASE WHEN e.actor_id LIKE 'user:%' THEN "              \
     IF_MEMBER("substr(e.actor_id, 6)") " END AS actor, "                                       \
@@ -51,6 +51,7 @@
     " coalesce(" DETAIL("resource_name") ", " DETAIL("resource") ", CASE WHEN e.subject_type"  \
     " IN ('resource', 'vpn') THEN " DETAIL("name") " END) AS resource_name FROM"               \
     " cluster_audit_events e WHERE e.organization_id = ?1 AND e.event_type NOT GLOB 'role_*'"  \
+    " AND e.created_at >= (SELECT created_at FROM organizations WHERE id = ?1)"                \
     " ORDER BY e.seq DESC LIMIT " EVENTS_MAX
 
 static const struct {
