@@ -148,6 +148,15 @@ static bool has_answer(const struct race *r)
     return false;
 }
 
+bool fabric_stream_is_connecting(const struct fabric_stream *s)
+{
+    if (s->peer == NULL) {
+        return false;
+    }
+    const struct race *r = &s->peer->race[s->bulk];
+    return has_answer(r) || (r->relayed != NULL && r->relayed->bytes_in > 0);
+}
+
 /* Whether another address may be dialled at next_ns. */
 static bool has_next(struct peer *p, bool bulk)
 {

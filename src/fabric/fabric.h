@@ -261,6 +261,8 @@ void fabric_stream_reset(struct fabric_stream *s, int rc);
 void fabric_stream_pause(struct fabric_stream *s, bool paused);
 /* Who is, or was, at the other end: in every callback until closed() has returned. NULL until the session is up. */
 const struct fabric_peer *fabric_stream_peer(const struct fabric_stream *s);
+/* Whether the stream waits for a handshake that its peer has begun to answer. */
+bool fabric_stream_is_connecting(const struct fabric_stream *s);
 /* For how long the stream has been waiting for its peer's next session; 0: it has one. */
 uint32_t fabric_stream_away_ms(const struct fabric_stream *s);
 /* During closed() with -ERR_RATE_LIMITED: in how many milliseconds to try again; else 0. */

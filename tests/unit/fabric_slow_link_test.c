@@ -119,6 +119,24 @@ static void test_healthy_slow_link_keeps_its_path(void **state)
     assert_stays_direct(s);
 }
 
+/* An entry node gives up early on a serving node that is offline, but not on one whose handshake is slow. */
+static void test_answered_handshake_differs_from_silence(void **state)
+{
+    struct scene *s = *state;
+    bool connecting = false;
+    add_delay(s, 600);
+    open_stream(s, &s->tunnel, (struct fabric_stream_to){.eager = true});
+    run_ms(s, 300);
+    assert_false(fabric_stream_is_connecting(s->tunnel.s));
+    for (int i = 0; i < 1000 && s->tunnel.got == 0; i++) {
+        connecting = connecting || fabric_stream_is_connecting(s->tunnel.s);
+        run_ms(s, 10);
+    }
+    assert_true(connecting);
+    assert_int_equal(s->tunnel.got, 1);
+    assert_false(fabric_stream_is_connecting(s->tunnel.s));
+}
+
 static void test_slow_link_settles_after_a_stall(void **state)
 {
     struct scene *s = *state;
@@ -214,6 +232,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
 #define TEST(t) cmocka_unit_test_setup_teardown(t, setup, teardown)
         TEST(test_healthy_slow_link_keeps_its_path),
+        TEST(test_answered_handshake_differs_from_silence),
         TEST(test_slow_link_settles_after_a_stall),
         TEST(test_fast_link_fails_over_within_1500_ms),
         TEST(test_slow_link_fails_over_within_ten_round_trips),

@@ -50,8 +50,8 @@ int entry_open_stream(struct client *c, const struct fabric_stream_vtab *vtab);
  * relayed or local. The document names no relay. */
 void entry_encode_answer(const struct client *c, const struct access_answer *answer,
                          struct buf *out);
-/* Whether a new connection has waited too long for a session with the serving node. A slow service behind a node that
- * answers has more time, and so has a connection that resumes. */
+/* Whether a new connection has waited too long for a session with the serving node. A node that answers has more time,
+ * for a handshake on a lossy link or for a slow service. So has a connection that resumes. */
 bool entry_serving_node_is_silent(const struct client *c, uint64_t now_ms);
 
 /* entry_network.c. Remembers what the client's answer has to say about the lease's subnet. */

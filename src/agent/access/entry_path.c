@@ -49,6 +49,7 @@ bool entry_serving_node_is_silent(const struct client *c, uint64_t now_ms)
 {
     struct access_request request;
     if (c->state != CL_OPENING || c->stream == NULL || now_ms < c->opening_ms + SILENT_MS ||
+        fabric_stream_is_connecting(c->stream) ||
         (fabric_stream_peer(c->stream) != NULL && fabric_stream_away_ms(c->stream) == 0)) {
         return false;
     }
