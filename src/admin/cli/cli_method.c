@@ -249,6 +249,17 @@ static int announce_node(struct cli *c, const char *effect, char ret_id[128])
     return rc;
 }
 
+/* Every answer must fit a table, with room for one column that a command adds. */
+#define COL(...) +1
+#define WIDE(...) +1
+#define KEYS(...)
+#define ANSWER(name, ...) \
+    _Static_assert((0 __VA_ARGS__) < OUT_COLS_MAX, "the answer " #name " needs a larger OUT_COLS_MAX");
+#include "wire/method_rows.h"
+#undef COL
+#undef WIDE
+#undef KEYS
+
 size_t cli_method_cols(const struct method *m, struct out_col ret[OUT_COLS_MAX])
 {
     static const enum out_format formats[] = {

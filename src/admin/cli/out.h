@@ -16,7 +16,7 @@ enum out_format {
 /* A column that is shown with --wide only: the others fit a terminal of 80 columns. */
 #define OUT_WIDE 64u
 
-#define OUT_COLS_MAX 16
+#define OUT_COLS_MAX 32
 struct out_col {
     const char *title;
     const char *key; /* "name|id": the id, when there is no name */
