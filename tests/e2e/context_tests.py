@@ -153,7 +153,7 @@ def test_one_device_uses_two_clusters_at_once(env):
     wait_until(lambda: laptop.fetches(f"http://wiki.staging.rap:{staging.web.port}/"), "service names to work too")
 
 
-AS_NODE = 'mount -t tmpfs tmpfs /var/lib && ln -s "$1" /var/lib/rap && shift && exec "$@"'
+AS_NODE = 'mount -t tmpfs tmpfs /var/lib && ln -s "$1" /var/lib/rap && ln -s "$1" /var/lib/rap-b && shift && exec "$@"'
 
 
 def test_names_on_a_host_that_is_a_node_and_has_contexts(env):
@@ -162,7 +162,8 @@ def test_names_on_a_host_that_is_a_node_and_has_contexts(env):
     prod = serve_cluster(env, "prod")
     staging = serve_cluster(env, "staging", key=prod.sshd.key)
     offer(prod.a1, "db1", prod.a1, Echo(env).target, "tcp", "--org", "staging")
-    host = Computer(env, prefix=["unshare", "--mount", "sh", "-euc", AS_NODE, "-", prod.a1.dir])
+    as_root = ["unshare", "--mount", "sh", "-euc", AS_NODE, "-", prod.a1.dir]
+    host = Computer(env, prefix=[*as_root, "unshare", "--map-user=1", "--map-group=1"])
 
     def shell(name):
         done = host.rap("ssh", "-i", prod.sshd.key, "-o", "BatchMode=yes", f"{getpass.getuser()}@{name}", "echo $CLUSTER")
@@ -176,6 +177,13 @@ def test_names_on_a_host_that_is_a_node_and_has_contexts(env):
     expect(host.ok("connect", "db1.staging.prod", "--stdio", stdin="hi").out == "hi", "the organization stays reachable")
     expect((seen := shell("web1")) == "staging", "bare names follow the login", seen)
     expect("does not exist" in host.rap("connect", "web1", "--context", "typo").err, "a wrong context is not the host's node")
+
+    root = Computer(env, "root", prefix=as_root)
+    prod.a1.ok("grant", "create", "--node", "a1", "--resource", "staging/db1")
+    root.log_in(staging.a1, staging.port, "ben", "web1")
+    expect(root.ok("connect", "db1", "--stdio", stdin="hi").out == "hi", "root's bare names keep using the host's grants")
+    root.environ["RAP_CONTEXT"] = "staging"
+    expect("prod" in root.ok("cluster", "show", "--instance", "b").out, "--instance overrides RAP_CONTEXT")
 
     host.ok("login", "--code", prod.a1.ok("user", "code", "ana")["code"])
     expect([shell("web1"), shell("web1.staging")] == ["prod", "staging"], "a login at the host's node has the bare names")

@@ -7,7 +7,9 @@
 const char *remote_chosen(const struct cli *c)
 {
     const char *name = cli_get(c, "context");
-    name = name != NULL ? name : getenv("RAP_CONTEXT");
+    if (name == NULL && c->instance.name[0] == '\0') { /* --instance overrides the environment */
+        name = getenv("RAP_CONTEXT");
+    }
     return name != NULL && name[0] == '\0' ? NULL : name;
 }
 

@@ -7,6 +7,8 @@
 #include "client/login/computer.h"
 #include "client/login/resource_list.h"
 
+#include <unistd.h>
+
 void use_select_context(struct cli *c, const char *context)
 {
     static char selected[NAME_MAX_BYTES + 1];
@@ -39,13 +41,25 @@ const char *use_resource(struct cli *c, const char *typed, struct qualified_name
     return name->resource;
 }
 
+/* Also while the node is stopped, because bare names must not move to a context then. */
+static bool has_node(const char *data_dir)
+{
+    char socket[ACCESS_SOCKET_MAX];
+    char *membership = path_join(data_dir, "member");
+    access_socket_path(data_dir, socket);
+    const bool found = file_exists(socket) || file_exists(membership);
+    free(membership);
+    return found;
+}
+
+bool use_is_root_of_node(void)
+{
+    return geteuid() == 0 && has_node(CLI_DATA_DIR);
+}
+
 bool use_prefers_host(const struct cli *c)
 {
-    /* Bare names must not move to a context while the host's node is stopped. */
-    char *membership = path_join(c->data_dir, "member");
-    const bool is_node = computer_host_is_node(c) || file_exists(membership);
-    free(membership);
-    return is_node && device_has_host_login();
+    return use_is_root_of_node() || (has_node(c->data_dir) && device_has_host_login());
 }
 
 const char *use_context_name(const struct cli *c)

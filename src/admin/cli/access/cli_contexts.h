@@ -11,7 +11,9 @@ void use_select_context(struct cli *c, const char *context);
  * which points into `name`, or `typed` if that is too long to be a name. */
 const char *use_resource(struct cli *c, const char *typed, struct qualified_name *name);
 
-/* Whether bare names lead to this host's node although a context is current: the user has also logged in at that node. */
+/* Whether the user is root on a host that is a node. Root's scripts may rely on the host's own grants. */
+bool use_is_root_of_node(void);
+/* Whether bare names lead to this host's node although a context is current: the user is root, or has also logged in at that node. */
 bool use_prefers_host(const struct cli *c);
 /* The context of the node in c->data_dir, or CONTEXT_LOCAL. Call it after use_hello. */
 const char *use_context_name(const struct cli *c);

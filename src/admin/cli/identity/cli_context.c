@@ -220,9 +220,9 @@ static void note_host_login(struct cli *c, const char *context)
 {
     if (c->own_dir && strcmp(context, CONTEXT_LOCAL) != 0 && use_prefers_host(c)) {
         cli_note(c,
-                 "You are also logged in at this host's node, so bare resource names belong to its "
-                 "cluster. Use NAME.%s for this context.",
-                 context);
+                 "You are %s this host's node, so bare resource names belong to its cluster. Use "
+                 "NAME.%s for this context.",
+                 device_has_host_login() ? "also logged in at" : "root on", context);
     }
 }
 

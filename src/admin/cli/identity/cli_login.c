@@ -186,7 +186,7 @@ int use_whoami(struct cli *c, struct use *u, struct buf *raw, struct blob *ret_d
 static bool as_administrator(const struct cli *c)
 {
     return cli_get(c, "can") != NULL || cli_get(c, "context") != NULL ||
-           getenv("RAP_CONTEXT") != NULL ||
+           (getenv("RAP_CONTEXT") != NULL && c->instance.name[0] == '\0') ||
            (c->own_dir && !use_prefers_host(c) &&
             context_find(NULL, &(struct context){.name = ""}, &ERRMSG_INIT) == 0);
 }

@@ -308,7 +308,7 @@ int cli_run_logout(struct cli *c)
     const char *chosen = remote_chosen(c);
     const bool has_context = c->own_dir && (chosen == NULL || strcmp(chosen, CONTEXT_LOCAL) != 0) &&
                              context_find(chosen, &at, NULL) == 0;
-    if (has_context && (chosen != NULL || !use_prefers_host(c))) {
+    if (has_context && (chosen != NULL || !use_prefers_host(c) || !device_has_host_login())) {
         return log_out_of_context(c, &at);
     }
     int rc = use_hello(c, &u);

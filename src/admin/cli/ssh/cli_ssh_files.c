@@ -95,6 +95,9 @@ static bool find_host_login(const struct cli *c, struct login *ret)
 
 static bool find_default_login(const struct cli *c, struct login *ret)
 {
+    if (use_is_root_of_node()) {
+        return find_host_login(c, ret);
+    }
     return (device_has_host_login() && find_host_login(c, ret)) || find_context_login(NULL, ret) ||
            find_host_login(c, ret);
 }
