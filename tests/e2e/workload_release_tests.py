@@ -222,7 +222,7 @@ def test_workload_release_of_another_user_rolls_back_with_its_secrets(env):
     apply(env, c.a1, SHOP % ("1", "n1") + "user: nobody\nsecret_env: {KEY: new}\n")
     wait_log(c.a1, "old secret [0][0]")
     log = c.a1.get("/v1/workloads/shop/logs")["text"]
-    for line in ("shop@1 has [0][1]", "nobody with new secret", "'file': Permission denied", "owner nobody"):
+    for line in ("shop@1 has [0][1]", "nobody with new secret", "'file': Permission denied", "owner root"):
         expect(line in log, "the release ran as its user, in a read-only directory", line, log)
 
 

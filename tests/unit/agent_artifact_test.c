@@ -300,7 +300,7 @@ int syncfs(int fd)
 struct release {
     unsigned number;
     int migration_status, program_status;
-    bool forbids_downgrade, exceeds_disk;
+    bool forbids_downgrade, exceeds_disk, as_nobody;
 };
 
 /* The migration appends the release's number to the data, and the program records the data that it finds. */
@@ -329,8 +329,8 @@ static void send_order(int supervisor, const struct release *r, bool gone)
     struct buf order;
     char *dir = path_join(folder, "workloads");
     char *manifest = xasprintf("{\"release\": \"shop@%u\", \"run\": [\"./run\"], \"migrate\": "
-                               "[\"./migrate\"], \"restart\": \"on-failure\"}",
-                               r->number);
+                               "[\"./migrate\"], \"restart\": \"on-failure\"%s}",
+                               r->number, r->as_nobody ? ", \"user\": \"nobody\"" : "");
     buf_init(&workload, PARENT_MESSAGE_MAX);
     buf_init(&offer, PARENT_MESSAGE_MAX);
     buf_init(&order, PARENT_MESSAGE_MAX);
@@ -386,8 +386,7 @@ static uint64_t await_outcome(int supervisor)
     }
 }
 
-/* Runs a supervisor until the update has come to rest, or for `steps` steps if that is not 0. */
-static uint64_t supervise(const struct release *r, int steps, bool gone)
+static pid_t start_supervisor(int steps, int *ret_socket)
 {
     int ends[2];
     assert_int_equal(socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends), 0);
@@ -400,11 +399,16 @@ static uint64_t supervise(const struct release *r, int steps, bool gone)
         _exit(dup2(ends[1], STDIN_FILENO) == 0 && close(ends[1]) == 0 ? parent_main() : 1);
     }
     close(ends[1]);
-    send_order(ends[0], r, gone);
-    const uint64_t outcome = await_outcome(ends[0]);
+    *ret_socket = ends[0];
+    return pid;
+}
+
+static uint64_t finish_supervisor(pid_t pid, int supervisor)
+{
+    const uint64_t outcome = await_outcome(supervisor);
     (void)kill(pid, SIGTERM);
     assert_int_equal(waitpid(pid, NULL, 0), pid);
-    close(ends[0]);
+    close(supervisor);
     crash->steps_left = 0;
     char *path = path_join(folder, "workloads/01000000-0000-0000-0000-000000000000/lock");
     const int lock = open(path, O_RDONLY | O_CLOEXEC);
@@ -414,6 +418,15 @@ static uint64_t supervise(const struct release *r, int steps, bool gone)
     }
     free(path);
     return outcome;
+}
+
+/* Runs a supervisor until the update has come to rest, or for `steps` steps if that is not 0. */
+static uint64_t supervise(const struct release *r, int steps, bool gone)
+{
+    int supervisor = -1;
+    const pid_t pid = start_supervisor(steps, &supervisor);
+    send_order(supervisor, r, gone);
+    return finish_supervisor(pid, supervisor);
 }
 
 static const struct release first = {.number = 1}, second = {.number = 2};
@@ -526,6 +539,96 @@ static void test_root_does_not_fall_back_to_a_manifest_that_another_user_wrote(v
     shell("test $(cat starts) = 1:1");
 }
 
+static void send_manifest(int supervisor, const char *manifest, bool stopped)
+{
+    struct buf workload;
+    struct buf order;
+    char *dir = path_join(folder, "workloads");
+    buf_init(&workload, PARENT_MESSAGE_MAX);
+    buf_init(&order, PARENT_MESSAGE_MAX);
+    msg_encode(&config_workload_desc,
+               &(struct config_workload){.workload_id = {{1}},
+                                         .name = blob_str("shop"),
+                                         .manifest = blob_str(manifest),
+                                         .stopped = stopped},
+               &workload);
+    msg_encode(&parent_order_desc,
+               &(struct parent_order){.workload = buf_blob(&workload), .dir = blob_str(dir)},
+               &order);
+    assert_true(spawn_send(supervisor, buf_blob(&order), (const int[]){-1, -1}));
+    buf_fini(&workload);
+    buf_fini(&order);
+    free(dir);
+}
+
+/* Returns the pid of the program when the supervisor reports an update. */
+static pid_t await_update(int supervisor)
+{
+    struct workload_sample s = {.update_state = 0};
+    while (s.update_state == 0) {
+        uint8_t bytes[PARENT_MESSAGE_MAX];
+        struct parent_told told;
+        assert_int_equal(poll(&(struct pollfd){.fd = supervisor, .events = POLLIN}, 1, WAIT_MS), 1);
+        const ssize_t len = recv(supervisor, bytes, sizeof bytes, 0);
+        assert_true(len > 0);
+        assert_int_equal(
+            msg_decode(&parent_told_desc, MSG_STRICT, blob_of(bytes, (size_t)len), &told), 0);
+        assert_int_equal(msg_decode(&workload_sample_desc, MSG_STRICT, told.sample, &s), 0);
+    }
+    assert_true(s.pid > 1);
+    return (pid_t)s.pid;
+}
+
+/* A node receives a manifest that waits for approval as a stopped workload. The first program ignores its stop signal,
+ * so the same supervisor also receives the release. */
+static void test_a_failed_release_does_not_fall_back_to_an_unapproved_manifest(void **state)
+{
+    int supervisor = -1;
+    (void)state;
+    shell("chmod -R u+w .; rm -rf workloads; mkdir -m 755 workloads");
+    const pid_t pid = start_supervisor(0, &supervisor);
+    send_manifest(supervisor,
+                  "{\"run\": [\"/bin/sleep\", \"600\"], \"stop_signal\": \"WINCH\", "
+                  "\"stop_timeout\": \"60s\"}",
+                  false);
+    send_manifest(supervisor, "{\"run\": [\"touch\", \"unapproved\"], \"restart\": \"on-failure\"}",
+                  true);
+    send_order(supervisor, &(struct release){.number = 1, .migration_status = 3}, false);
+    assert_int_equal(kill(await_update(supervisor), SIGKILL), 0);
+    const uint64_t outcome = finish_supervisor(pid, supervisor);
+    shell("test -z \"$(find workloads -name unapproved)\"");
+    assert_int_equal(outcome, WORKLOAD_UPDATE_FAILED);
+}
+
+/* A later manifest may run the same release as root. */
+static void test_a_workload_cannot_change_the_release_that_root_runs(void **state)
+{
+    (void)state;
+    if (geteuid() != 0) {
+        skip();
+    }
+    install_first();
+    assert_int_equal(supervise(&(struct release){.number = 2, .as_nobody = true}, 0, false),
+                     WORKLOAD_UPDATE_RUNNING);
+    shell("test -z \"$(find workloads/*/releases ! -user root)\"");
+    /* An unprivileged supervisor leaves files that belong to the workload's user. */
+    shell("cd workloads/*/releases/shop@2-*; chown -R nobody .; echo '#!/bin/true' > run");
+    shell(": > starts");
+    assert_int_equal(supervise(&second, 0, false), WORKLOAD_UPDATE_RUNNING);
+    shell("test \"$(cat starts)\" = 2:12");
+}
+
+static void test_a_downgrade_is_refused_if_its_backup_was_deleted(void **state)
+{
+    (void)state;
+    install_first();
+    assert_int_equal(supervise(&second, 0, false), WORKLOAD_UPDATE_RUNNING);
+    shell("rm -r workloads/*/backups/before-2");
+    assert_int_equal(supervise(&first, 0, false), WORKLOAD_UPDATE_FAILED);
+    assert_int_equal(supervise(&second, 0, false), WORKLOAD_UPDATE_RUNNING);
+    shell("test $(cat workloads/*/data/schema) = 12");
+}
+
 static int setup(void **state)
 {
     (void)state;
@@ -557,6 +660,9 @@ int main(void)
         cmocka_unit_test(test_a_node_without_disk_space_keeps_its_version),
         cmocka_unit_test(test_retained_data_keeps_its_version),
         cmocka_unit_test(test_root_does_not_fall_back_to_a_manifest_that_another_user_wrote),
+        cmocka_unit_test(test_a_failed_release_does_not_fall_back_to_an_unapproved_manifest),
+        cmocka_unit_test(test_a_workload_cannot_change_the_release_that_root_runs),
+        cmocka_unit_test(test_a_downgrade_is_refused_if_its_backup_was_deleted),
     };
     return cmocka_run_group_tests(tests, setup, teardown);
 }

@@ -253,7 +253,8 @@ struct artifact_decision artifact_step(struct artifact *a, uint64_t now_ms)
     return d;
 }
 
-/* The program that runs without a release becomes the version to which the first release can roll back. */
+/* The program that runs without a release becomes the version to which the first release can roll back. A stopped
+ * workload must not, because its manifest may be waiting for approval. */
 static void adopt_running_program(struct artifact *a)
 {
     struct artifact_state s = a->store.state;
@@ -269,12 +270,14 @@ static void adopt_running_program(struct artifact *a)
     a->active_starts = a->attempted_starts;
 }
 
-static void read_wanted_manifest(struct artifact *a)
+static void read_wanted_manifest(struct artifact *a, bool was_stopped)
 {
     struct workload_spec spec = {.release = NULL};
     const bool parsed = workload_spec_parse(a->workload.manifest, &spec, NULL, NULL) == 0;
     if (!a->managed && spec.release != NULL) {
-        adopt_running_program(a);
+        if (!was_stopped) {
+            adopt_running_program(a);
+        }
         a->managed = true;
     }
     a->parsed = parsed;
@@ -287,6 +290,7 @@ static void read_wanted_manifest(struct artifact *a)
 bool artifact_order(struct artifact *a, const struct parent_order *order,
                     const struct config_workload *workload, int archive)
 {
+    const bool was_stopped = a->workload.stopped;
     a->order = *order;
     a->workload = *workload;
     if (msg_decode(&artifact_offer_desc, MSG_LENIENT, order->artifact, &a->offer) != 0) {
@@ -298,7 +302,7 @@ bool artifact_order(struct artifact *a, const struct parent_order *order,
     a->archive = archive;
     if (!blob_equal(workload->manifest, buf_blob(&a->attempted)) ||
         workload->starts != a->attempted_starts) {
-        read_wanted_manifest(a);
+        read_wanted_manifest(a, was_stopped);
         buf_clear(&a->attempted);
         buf_add(&a->attempted, workload->manifest.data, workload->manifest.len);
         a->attempted_starts = workload->starts;

@@ -1,6 +1,7 @@
 #include "agent/workload/artifact_job.h"
 
 #include "agent/workload/artifact_unpack.h"
+#include "agent/workload/data_dir.h"
 #include "agent/workload/provided_files.h"
 #include "agent/workload/stop_signals.h"
 #include "base/file.h"
@@ -97,23 +98,25 @@ static int fail(const char *action, struct errmsg *em)
     return errmsg_set(em, -ERR_IO, "cannot %s: %s", action, strerror(errno));
 }
 
-/* Creates the empty directory `path` for the workload's user. That user can pass through `folder`, but not list it. */
-static int create_partial(const struct artifact_job_input *in, const char *folder, const char *path,
-                          struct errmsg *em)
+/* Creates the empty directory `path` for the workload's user. `path` is `top` or lies directly below it. That user can
+ * pass through `folder`, but not list it. */
+static int create_partial(const struct artifact_job_input *in, const char *folder, const char *top,
+                          const char *path, struct errmsg *em)
 {
     const int dir = in->store->dir;
     uid_t uid = 0;
     gid_t gid = 0;
     int rc = child_user(in->start->spec, &uid, &gid, em);
     if (rc == 0) {
-        rc = artifact_store_remove(in->store, path, em);
+        rc = artifact_store_remove(in->store, top, em);
     }
     if (rc != 0) {
         return rc;
     }
     if ((mkdirat(dir, folder, 0700) != 0 && errno != EEXIST) ||
         (geteuid() == 0 && fchownat(dir, folder, 0, (gid_t)-1, AT_SYMLINK_NOFOLLOW) != 0) ||
-        fchmodat(dir, folder, 0711, AT_SYMLINK_NOFOLLOW) != 0 || mkdirat(dir, path, 0700) != 0 ||
+        fchmodat(dir, folder, 0711, AT_SYMLINK_NOFOLLOW) != 0 || mkdirat(dir, top, 0700) != 0 ||
+        (strcmp(top, path) != 0 && mkdirat(dir, path, 0700) != 0) ||
         (uid != geteuid() && fchownat(dir, path, uid, gid, AT_SYMLINK_NOFOLLOW) != 0)) {
         return fail("create a directory for the update", em);
     }
@@ -180,6 +183,25 @@ static int check_disk(const struct artifact_job_input *in, bool unpacks, struct 
 
 /* --- in the helper: the jobs --- */
 
+/* Root unpacks below a directory that only root can enter, so that no running program of the workload's user can change
+ * the files before root takes them over. */
+static const char *staging_path(void)
+{
+    return geteuid() == 0 ? STAGING "/files" : STAGING;
+}
+
+/* A later manifest may run the same files as another user, or as root. */
+static int give_to_root(const struct artifact_job_input *in, struct errmsg *em)
+{
+    const int dir = openat(in->store->dir, staging_path(), OPEN_DIRECTORY);
+    if (dir < 0) {
+        return fail("open the unpacked release", em);
+    }
+    const int rc = data_dir_set_owner(dir, 0, 0, NULL);
+    close(dir);
+    return rc == 0 ? 0 : errmsg_set(em, rc, "cannot make root the owner of the unpacked release");
+}
+
 static int unpack_as_user(const struct artifact_job_input *in, struct errmsg *em)
 {
     struct stat st;
@@ -189,7 +211,7 @@ static int unpack_as_user(const struct artifact_job_input *in, struct errmsg *em
     if (rc != 0) {
         return rc;
     }
-    const int dir = openat(in->store->dir, STAGING, OPEN_DIRECTORY);
+    const int dir = openat(in->store->dir, staging_path(), OPEN_DIRECTORY);
     if (dir < 0 || fstat(in->archive, &st) != 0 || st.st_size > (off_t)RELEASE_FILE_BYTES_MAX) {
         return fail("open the archive", em);
     }
@@ -212,7 +234,7 @@ static int stage(const struct artifact_job_input *in, int result_fd, struct errm
     if (rc != 0 || !unpacks) {
         return rc;
     }
-    rc = create_partial(in, STORE_RELEASES, STAGING, em);
+    rc = create_partial(in, STORE_RELEASES, STAGING, staging_path(), em);
     if (rc != 0) {
         return rc;
     }
@@ -226,7 +248,13 @@ static int stage(const struct artifact_job_input *in, int result_fd, struct errm
     }
     rc = pid < 0 ? fail("start a process", em) : wait_for(pid, "unpacking", em);
     artifact_release_path(in->version, path);
-    return publish(in, rc, STAGING, path, em);
+    if (rc == 0 && geteuid() == 0) {
+        rc = give_to_root(in, em);
+    }
+    if (rc == 0) { /* An unprivileged supervisor may have left this release. */
+        rc = artifact_store_remove(in->store, path, em);
+    }
+    return publish(in, rc, staging_path(), path, em);
 }
 
 static int back_up(const struct artifact_job_input *in, struct errmsg *em)
@@ -244,7 +272,7 @@ static int back_up(const struct artifact_job_input *in, struct errmsg *em)
         rc = artifact_store_remove(in->store, STORE_FAILED, em);
     }
     if (rc == 0) {
-        rc = create_partial(in, STORE_BACKUPS, COPYING, em);
+        rc = create_partial(in, STORE_BACKUPS, COPYING, COPYING, em);
     }
     if (rc != 0) {
         return rc;

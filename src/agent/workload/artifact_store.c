@@ -196,8 +196,22 @@ void artifact_backup_path(uint64_t number, char ret[STORE_PATH_MAX])
 bool artifact_store_has(const struct artifact_store *s, const struct artifact_version *v)
 {
     char path[STORE_PATH_MAX];
+    struct stat st;
+    if (v->name.len == 0) {
+        return true;
+    }
     artifact_release_path(v, path);
-    return v->name.len == 0 || exists(s->dir, path);
+    if (fstatat(s->dir, path, &st, AT_SYMLINK_NOFOLLOW) != 0) {
+        return errno != ENOENT;
+    }
+    return geteuid() != 0 || st.st_uid == 0;
+}
+
+bool artifact_store_has_backup(const struct artifact_store *s, uint64_t number)
+{
+    char path[STORE_PATH_MAX];
+    artifact_backup_path(number, path);
+    return exists(s->dir, path);
 }
 
 int artifact_store_restore(const struct artifact_store *s, uint64_t backup_number,

@@ -45,8 +45,9 @@ void artifact_store_note(struct artifact_store *s, const struct artifact_state *
 
 void artifact_release_path(const struct artifact_version *v, char ret[STORE_PATH_MAX]);
 void artifact_backup_path(uint64_t number, char ret[STORE_PATH_MAX]);
-/* True also for a version without a release. */
+/* True also for a version without a release. For root, a release that another user could have changed is absent. */
 bool artifact_store_has(const struct artifact_store *s, const struct artifact_version *v);
+bool artifact_store_has_backup(const struct artifact_store *s, uint64_t number);
 
 /* Moves the data to `aside`, and the backup into its place. An interrupted call may be repeated. `aside` must not have
  * existed when the backup was chosen. */

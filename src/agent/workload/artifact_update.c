@@ -323,7 +323,7 @@ static bool finish_job(struct artifact *a, uint64_t now_ms)
 /* Fills attempt.error if the wanted version cannot be installed. */
 static bool is_acceptable(struct artifact *a, const struct artifact_version *v)
 {
-    const struct artifact_state *s = &a->store.state;
+    struct artifact_state s = a->store.state;
     struct errmsg *em = &a->attempt.error;
     *em = ERRMSG_INIT;
     if (!a->parsed) {
@@ -333,7 +333,10 @@ static bool is_acceptable(struct artifact *a, const struct artifact_version *v)
     } else if (v->name.len > 0 && v->sha256.len == 0) {
         (void)errmsg_set(em, 0, "the node's daemon does not support releases");
     } else {
-        return artifact_check_change(s, v, &a->offer.upgrade_from, em) == 0;
+        /* The operator may have deleted the backup, and a downgrade cannot be abandoned once it has begun. */
+        s.journal.has_backup = s.journal.has_backup &&
+                               artifact_store_has_backup(&a->store, s.journal.data_number);
+        return artifact_check_change(&s, v, &a->offer.upgrade_from, em) == 0;
     }
     return false;
 }
