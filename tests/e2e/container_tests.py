@@ -176,6 +176,12 @@ run: [/bin/touch, /data/file]
 restart: never
 nodes: a1
 ---
+name: device
+image: rap-tiny:1
+run: [/bin/busybox, mknod, /data/null, c, "1", "3"]
+restart: never
+nodes: a1
+---
 name: absent
 image: localhost/absent:1
 pull: never
@@ -204,6 +210,8 @@ nodes: a1
     wait_state(c.a1, "numeric", "finished", "a1")
     made = os.stat(os.path.join(own_folder(c.a1, "numeric", c.a1), "data/file"))
     expect((made.st_uid, made.st_gid) == (1000, 1001), "the manifest's user writes to /data", made)
+    ended = wait_until(lambda: on(c.a1, "device", "a1")["last_exit"], "mknod to exit", 60)
+    expect(ended["code"] == 1, "a container without privileges cannot create a device file", ended)
     for name, reason in (("absent", "pull: never"), ("fresh", "cannot pull image")):
         seen = wait_state(c.a1, name, "failed", "a1")
         expect(reason in seen["detail"] and seen["last_exit"]["reason"] == "could not start", "the pull policy applies", seen)

@@ -90,12 +90,20 @@ bool container_is_watched_by(const struct child_start *c, pid_t pid)
 /* Only what somebody approved is told to a node at all. */
 static void add_privileges(struct args *a, char *const *list)
 {
+    bool may_create_devices = false;
     for (; list != NULL && *list != NULL; list++) {
+        const char *capability = *list + (strncmp(*list, "CAP_", 4) == 0 ? 4 : 0);
+        may_create_devices = may_create_devices || strcmp(capability, "MKNOD") == 0 ||
+                             strcasecmp(capability, "all") == 0;
         if (strcmp(*list, "all") == 0) {
             add(a, "--privileged");
         } else {
             add(a, "%s=%s", (*list)[0] == '/' ? "--device" : "--cap-add", *list);
         }
+    }
+    /* Engines may grant it by default. A native program that inherits /data could open a device file there. */
+    if (!may_create_devices) {
+        add(a, "--cap-drop=MKNOD");
     }
 }
 
