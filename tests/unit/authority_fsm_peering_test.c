@@ -198,6 +198,27 @@ static void test_the_decisions_of_the_host_outlast_every_list(void **state)
     assert_int_equal(pair_host_count(p, "access_grants WHERE subject_kind = 'user'"), 0);
 }
 
+static void test_a_revoked_key_stays_revoked_for_a_new_user_with_the_same_login(void **state)
+{
+    struct pair *p = *state;
+    struct fsm_world *home = &p->home.w;
+    char key[HEX32];
+    fsm_request_must(&p->host.w, "device.revoke", "hq:ana%2Flaptop", "{}");
+    fsm_request_must(home, "user.remove", "ana", "%s", "");
+    pair_add_user(p, "ana", "dev");
+    assert_int_equal(
+        db_run(fsm_select(fsm_db(home->fsm),
+                          "UPDATE admin_devices SET public_key = ? WHERE user_id = (SELECT id FROM"
+                          " admin_users WHERE login = 'ana')",
+                          fsm_hex(blob_of(p->ana.public_key, PKI_KEY_BYTES), key))),
+        0);
+    fsm_request_must(home, "team.add", "ops", "{\"user\":\"ana\"}");
+    pair_synchronize(p, &p->host);
+    assert_int_equal(pair_ana_asks(p), -ERR_REVOKED);
+    assert_int_equal(pair_host_count(p, "admin_devices d JOIN admin_users u ON u.id = d.user_id"),
+                     1);
+}
+
 static void test_a_list_cannot_take_over_a_local_device(void **state)
 {
     struct pair *p = *state;
@@ -547,6 +568,7 @@ int main(void)
         PAIR_TEST(test_an_offer_admits_one_new_cluster_once),
         PAIR_TEST(test_a_guest_gets_nothing_but_grants),
         PAIR_TEST(test_the_decisions_of_the_host_outlast_every_list),
+        PAIR_TEST(test_a_revoked_key_stays_revoked_for_a_new_user_with_the_same_login),
         PAIR_TEST(test_a_list_cannot_take_over_a_local_device),
         PAIR_TEST(test_access_ends_when_the_copy_is_stale_or_the_peering_expires),
         PAIR_TEST(test_a_removed_and_added_peer_starts_without_grants),

@@ -354,7 +354,26 @@ static int find_guest(struct fsm_ctx *x, const char *id_or_login, struct guest *
     return rc < 0 ? rc : rc == 1;
 }
 
-/* Returns 1 if the guest's row exists afterwards. A new user with an old login inherits nothing but a disabling. */
+static int move_revoked_devices(struct fsm_ctx *x, const char *from_id, const char *to_id)
+{
+    struct node_ids revoked = {0};
+    int rc = node_ids_read(fsm_select(x->db,
+                                      "SELECT id FROM admin_devices WHERE user_id = ? AND"
+                                      " trust_state = 'revoked' ORDER BY id",
+                                      from_id),
+                           "id", &revoked);
+    for (size_t i = 0; rc == 0 && i < revoked.count; i++) {
+        struct db_stmt *st = fsm_select(x->db, "UPDATE admin_devices SET user_id = ? WHERE id = ?",
+                                        to_id);
+        db_bind_text(st, revoked.id[i]);
+        rc = db_run(st);
+    }
+    node_ids_fini(&revoked);
+    return rc;
+}
+
+/* Returns 1 if the guest's row exists afterwards. A new user with an old login inherits only a disabling and the
+ * revoked devices. */
 static int ensure_guest(struct fsm_ctx *x, const struct peering *p, const struct peer_user *u,
                         struct guest *g)
 {
@@ -364,8 +383,12 @@ static int ensure_guest(struct fsm_ctx *x, const struct peering *p, const struct
     if (rc == 1 && strcmp(held.id, g->id) == 0) {
         return 1;
     }
-    rc = rc == 1 ? delete_guest(x, &held) : rc;
-    rc = rc != 0 ? rc : is_full(x, "SELECT count(*) FROM admin_users", USERS_MAX, &full);
+    if (rc == 1) {
+        rc = move_revoked_devices(x, held.id, g->id);
+        rc = rc != 0 ? rc : delete_guest(x, &held);
+    } else if (rc == 0) {
+        rc = is_full(x, "SELECT count(*) FROM admin_users", USERS_MAX, &full);
+    }
     if (rc != 0 || full) {
         return rc != 0 ? rc : audit_skipped(x, p, u->login, "the user limit is reached");
     }
