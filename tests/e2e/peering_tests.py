@@ -2,18 +2,23 @@
 forged and reordered lists."""
 
 import getpass
+import http.server
 import json
 import os
+import ssl
+import subprocess
+import sys
+import threading
 import urllib.request
 
 from access_tests import offer
 from clock_tests import Clock
 from computer_tests import Computer
 from console_tests import Site
-from lib import DENIED, OK, expect, free_port, wait_until
+from lib import DENIED, OK, expect, free_port, need_root, wait_until
 from model_tests import rotate, rotate_confirmed
 from recovery_tests import restore
-from services import Echo, Sshd, talk
+from services import Echo, Sshd, Web, talk
 
 
 def start_cluster(env, name, clock=None):
@@ -204,6 +209,78 @@ def test_a_peering_outlasts_an_outage_a_root_rotation_and_a_restore(env):
     restored.ok("peer", "remove", "site-b", "--yes")
     wait_until(lambda: state(site.a1, "hq") == "ended", "the host to learn of the removal", limit=10)
     expect(site.a1.ok("user", "list")["items"] == [], "the guests are gone")
+
+
+def failing_server(env, detail):
+    """Answers every request with an error. Returns its URL."""
+    class Handler(http.server.BaseHTTPRequestHandler):
+        def do_POST(self):  # pylint: disable=invalid-name
+            self.rfile.read(int(self.headers["Content-Length"]))
+            body = json.dumps({"code": "busy", "detail": detail}).encode()
+            self.send_response(503)
+            self.send_header("Content-Type", "application/problem+json")
+            self.send_header("Content-Length", str(len(body)))
+            self.end_headers()
+            self.wfile.write(body)
+
+        def log_message(self, *_):  # pylint: disable=arguments-differ
+            pass
+    certificate, tls = Web(env, "failing.test").ca, ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    tls.load_cert_chain(certificate, f"{certificate}.key")
+    server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
+    server.socket = tls.wrap_socket(server.socket, server_side=True)
+    env.at_end.append(server.shutdown)
+    threading.Thread(target=server.serve_forever, daemon=True).start()
+    return f"https://127.0.0.1:{server.server_port}"
+
+
+def test_a_peer_takes_over_no_organization_and_cannot_hide_a_failure(env):
+    hq, site = start_home(env), start_cluster(env, "site-b")
+    ana = Computer(env).log_in(hq.a1, hq.api_port, "ana")
+    hq.a1.ok("team", "add", "ops", "ana")
+    expect(accept(site, make_offer(hq, hq.url)).rc == OK, "the offer is accepted")
+    offer(hq.a1, "db", hq.a1, Echo(env).target, "tcp", "--org", "site-b")
+    hq.a1.ok("user", "role", "add", "ana", "organization_user", "--organization", "site-b")
+    hq.a1.ok("grant", "create", "--user", "ana", "--resource", "site-b/db")
+    expect([p["state"] for p in ana.ok("whoami", "-o", "json").json["peers"]] == ["active"], "the client learns of the peer")
+    seen = ana.ok("context", "list").out
+    expect("site-b" not in seen, "db.site-b still means the organization", seen)
+
+    accept(site, make_offer(hq, failing_server(env, "down for\nmaintenance")))
+    wait_until(lambda: "down for" in (site.a1.get("/v1/peers/hq")["detail"] or ""), "the cause of the failure", limit=10)
+    expect(state(site.a1, "hq") == "unreachable", "the state stays with the failure")
+
+
+# Runs a command, and prints which of two listeners the command connected to.
+LISTENERS = """
+import select, socket, subprocess, sys
+names = {socket.create_server(("127.0.0.1", 3128)): "proxy", socket.create_server(("192.0.2.1", 443)): "home"}
+poll = subprocess.Popen(sys.argv[1:], stdout=subprocess.PIPE)
+ready = select.select([*names, poll.stdout], [], [])[0][0]
+print(names.get(ready) or poll.stdout.read())
+poll.kill()
+poll.wait()
+"""
+
+
+def test_a_poll_obeys_no_proxy_and_the_address_rules(env):
+    need_root()
+    hosts = os.path.join(env.folder, "hosts")
+    with open(hosts, "w", encoding="ascii") as f:
+        f.write("192.0.2.1 hq.corp.test\n")
+    setup = f'ip link set lo up && ip address add 192.0.2.1/32 dev lo && mount --bind {hosts} /etc/hosts && exec "$@"'
+
+    def outcome(address, local_allowed, no_proxy):
+        request = (b"\x83\xa7address" + bytes([0xa0 + len(address)]) + address + b"\xadlocal_allowed" +
+                   bytes([0xc2 + local_allowed]) + b"\xa7request\xc4\x01x")
+        environ = {"PATH": os.environ["PATH"], "https_proxy": "http://127.0.0.1:3128", "no_proxy": no_proxy}
+        command = ["unshare", "-nm", "sh", "-c", setup, "sh", sys.executable, "-c", LISTENERS, env.rap, "peer", "poll"]
+        return subprocess.run(command, input=request, env=environ, capture_output=True, check=True, timeout=60).stdout.strip()
+
+    seen = [outcome(b"hq.corp.test:443", True, ""), outcome(b"hq.corp.test:443", True, ".corp.test"),
+            outcome(b"192.0.2.1:443", False, "")]
+    expect(seen[:2] == [b"proxy", b"home"], "a name goes to the proxy unless it is in no_proxy", seen)
+    expect(b"--allow-local" in seen[2], "a proxy does not lift the rules for a numeric address", seen)
 
 
 def test_the_console_lists_peers_and_marks_guests(env):

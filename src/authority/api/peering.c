@@ -22,9 +22,11 @@ static bool has_peerings(const struct authority *a)
 static void report(struct authority *a, const struct peering *p, enum peering_state state,
                    const char *detail)
 {
-    struct peer_status body = {.peer_id = p->id, .state = blob_str(peering_state_name(state))};
-    if (text_is_clean(detail, strlen(detail))) {
-        body.detail = blob_str(detail);
+    struct peer_status body = {
+        .peer_id = p->id, .state = blob_str(peering_state_name(state)), .detail = blob_str(detail)};
+    /* A remote server chooses the end of the text. The start must stay, because a row without a detail has no failure. */
+    while (!text_is_clean(detail, body.detail.len)) {
+        body.detail.len--;
     }
     call_system(a, "peer.status", &peer_status_desc, &body, call_ignore, NULL);
 }

@@ -127,6 +127,39 @@ static bool next_peer(struct mp_reader *r, uint32_t *left, struct blob *ret, cha
     return true;
 }
 
+/* Whether the name means something in the home cluster, as NAME.ORGANIZATION or as a name with a dot. */
+static bool is_local_name(const char *context, const char *name, const char *label)
+{
+    struct resource_list list;
+    struct listed_resource resource;
+    bool found = false;
+    (void)resource_list_read(context, &list); /* a missing list is empty */
+    while (!found && resource_list_next(&list, &resource)) {
+        found = strcmp(resource.name, name) == 0 || strcasecmp(resource.organization, label) == 0;
+    }
+    resource_list_fini(&list);
+    return found;
+}
+
+/* A context hides an organization of the same name. `person` is newer than the saved list of its context. */
+static bool is_organization(struct blob person, const char *name)
+{
+    char organization[ORGANIZATION_MAX_BYTES + 1];
+    struct context_names all;
+    struct mp_reader r;
+    bool found = false;
+    mp_reader_init(&r, mp_find(person, "resources"));
+    for (uint32_t left = mp_get_array(&r, UINT32_MAX); !found && left > 0 && r.err == 0; left--) {
+        mp_find_str(mp_skip(&r), "organization_id", organization, sizeof organization);
+        found = strcasecmp(organization, name) == 0;
+    }
+    context_names(&all);
+    for (size_t i = 0; !found && i < all.count; i++) {
+        found = is_local_name(all.of[i], "", name);
+    }
+    return found;
+}
+
 void guest_contexts_create(const struct context *home, struct blob person)
 {
     char name[NAME_MAX_BYTES + 1], state[NAME_MAX_BYTES + 1];
@@ -136,7 +169,8 @@ void guest_contexts_create(const struct context *home, struct blob person)
     mp_reader_init(&r, mp_find(person, "peers"));
     uint32_t left = context_is_guest(home) ? 0 : mp_get_array(&r, PEERINGS_MAX);
     while (next_peer(&r, &left, &peer, name, state)) {
-        if (strcmp(state, "active") == 0 && context_find(name, &existing, NULL) != 0) {
+        if (strcmp(state, "active") == 0 && context_find(name, &existing, NULL) != 0 &&
+            !is_organization(person, name)) {
             (void)create_context(home, peer, &ERRMSG_INIT); /* the first use reports a failure */
         }
     }
@@ -286,20 +320,6 @@ static void use_guest_context(struct cli *c, const struct context *guest)
     }
 }
 
-/* Whether the name means something in the home cluster, as NAME.ORGANIZATION or as a name with a dot. */
-static bool is_local_name(const char *context, const char *name, const char *label)
-{
-    struct resource_list list;
-    struct listed_resource resource;
-    bool found = false;
-    (void)resource_list_read(context, &list); /* a missing list is empty */
-    while (!found && resource_list_next(&list, &resource)) {
-        found = strcmp(resource.name, name) == 0 || strcasecmp(resource.organization, label) == 0;
-    }
-    resource_list_fini(&list);
-    return found;
-}
-
 void guest_context_prepare(struct cli *c, const char *operand)
 {
     struct qualified_name name;
@@ -318,6 +338,7 @@ void guest_context_prepare(struct cli *c, const char *operand)
                !is_local_name(context.name, name.resource, dot + 1) &&
                learn_from_home(c, &context, dot + 1)) {
         (void)check_with_host(c, dot + 1); /* the command reports a refusal */
+        use_warn_of_shadowed_organizations(c, dot + 1);
         ssh_config_update(c);
     }
 }

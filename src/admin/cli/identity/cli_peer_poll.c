@@ -40,10 +40,14 @@ static int choose_addresses(const char *address, bool local_allowed, char ret[HO
 {
     struct addr found[ADDR_RESOLVE_MAX];
     size_t count = 0, len = 0;
-    if (https_proxy_to(address)[0] != '\0') { /* the proxy resolves the name */
+    if (https_proxy_to(address)[0] != '\0') { /* the proxy resolves a name */
         text_copy(ret, HOSTPORT_MAX + 1, blob_str(address));
-        return 0;
+        return addr_parse(address, &found[0], NULL) != 0
+                   ? 0
+                   : check_place(&found[0], address, local_allowed, em);
     }
+    /* A name in no_proxy does not match the addresses that replace it. */
+    CHECK(setenv("no_proxy", "*", 1) == 0);
     int rc = addr_resolve_all(address, found, &count, em);
     for (size_t i = 0; rc == 0 && i < count; i++) {
         char text[ADDR_TEXT_MAX];
