@@ -72,7 +72,7 @@ static void put_approvals(struct authority *a, const struct observation *o, stru
 {
     uint64_t requests = 0, workloads = 0;
     for (size_t i = 0; i < o->workloads.count; i++) {
-        workloads += o->workloads.all[i].unapproved;
+        workloads += o->workloads.all[i].unapproved || o->workloads.all[i].rollout_unapproved;
     }
     struct db_stmt *st = leases_pending(state_db(a), authority_now_ms(a));
     while (db_step(st) == 1) {

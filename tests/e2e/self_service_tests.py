@@ -98,6 +98,15 @@ def test_a_tenant_publishes_within_the_targets_of_a_delegated_pool(env):
     errors = {office.refusal(name).replace(name, "NAME") for name in ("elsewhere", "itself", "missing")}
     expect(len(errors) == 1 and "has no address that its pool allows" in str(errors), "one refusal, without an address", errors)
 
+    def expect_health(**wanted):
+        wait_until(lambda: {name: boss.ok("resource", "show", name)["health"] for name in wanted} == wanted, f"the results {wanted}")
+
+    for name in ("crm", "six", "elsewhere"):
+        ok("resource", "check", name, "--every", "2s")
+    expect_health(crm="healthy", six="healthy", elsewhere="unhealthy")  # the service also listens outside the targets
+    shown = boss.rap("resource", "show", "elsewhere", "-o", "json").out
+    expect(OUTSIDE not in shown and "node n1" not in shown, "a result reveals no address and no node", shown)
+
     panel = boss.rap("organization", "panel", "acme").out
     expect(any(line.split()[:4] == ["crm", "tcp", "Main", "office"] for line in panel.splitlines()) and "{" not in panel and "n1" not in panel,
            "the panel is a table with the pool's title", panel)
@@ -122,6 +131,7 @@ def test_a_tenant_publishes_within_the_targets_of_a_delegated_pool(env):
         session.wait(CUT_S)
     expect(talk(crm) == b"hello\n", "a session within the narrower targets stays open")
     expect(all("has no address" in office.refusal(name) for name in ("six", "several")), "existing resources obey the narrower targets")
+    expect_health(crm="healthy", six="unhealthy")
     ok("pool", "set", "office", "--targets", "none")
     crm.wait(CUT_S)
     expect("no longer delegated" in office.refusal("crm"), "the delegation has ended")

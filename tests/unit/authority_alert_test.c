@@ -5,6 +5,7 @@
 #include "authority/node_api/observation.h"
 #include "authority/nouns/operations/cluster_health.h"
 #include "lib/fsm_fixture.h"
+#include "lib/fsm_request.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -418,6 +419,74 @@ static void test_many_failing_checks_are_one_alert(void **state)
     buf_fini(&raw);
 }
 
+/* Approves the manifest that waits in the only row of `table`. */
+static void approve_manifest(struct leader *l, struct uuid workload, const char *table)
+{
+    char digest[HEX32];
+    const char *sql = strcmp(table, "rollouts") == 0 ? "SELECT digest FROM rollouts"
+                                                     : "SELECT digest FROM workloads";
+    assert_int_equal(fsm_one_text(db_prepare(fsm_db(l->w.fsm), sql), digest, sizeof digest), 1);
+    fsm_must(&l->w, fsm_do(&l->w, CMD_WORKLOAD_APPROVE,
+                           &(struct workload_approve){.workload_id = workload,
+                                                      .digest = blob_str(digest)}));
+}
+
+static void test_a_manifest_is_an_alert_until_it_is_approved(void **state)
+{
+    struct leader *l = *state;
+    struct finding one = {.hold_ms = 0};
+    char id[UUID_TEXT_MAX];
+    const struct uuid shop = fsm_fake_id(6, 1);
+    struct workload_apply apply = {
+        .workload_id = shop,
+        .name = blob_str("shop"),
+        .manifest = blob_str("{\"run\": [\"/bin/true\"], \"user\": \"root\"}"),
+        .nodes = FSM_LIST("n0")};
+    uuid_format(&shop, id);
+    fsm_must(&l->w, fsm_do(&l->w, CMD_WORKLOAD_APPLY, &apply));
+    report(&l->nodes[0], &workload_sample_desc,
+           &(struct workload_sample){.workload_id = shop, .state = WORKLOAD_FAILED});
+    assert_int_equal(found(&l->a, "workload_approval", &one), 1);
+    assert_string_equal(one.next, "rap workload show shop");
+    assert_true(alert_lasts(&l->a, "workload_approval", id));
+    assert_int_equal(found(&l->a, "workload_short", &one), 0);
+    approve_manifest(l, shop, "workloads");
+    assert_int_equal(found(&l->a, "workload_approval", &one), 0);
+    assert_false(alert_lasts(&l->a, "workload_approval", id));
+
+    /* While a rollout waits, the approved manifest still has to run. */
+    apply.workload_id = fsm_fake_id(6, 2);
+    apply.manifest = blob_str("{\"run\": [\"/bin/false\"], \"user\": \"root\"}");
+    apply.rollout = true;
+    fsm_must(&l->w, fsm_do(&l->w, CMD_WORKLOAD_APPLY, &apply));
+    assert_int_equal(found(&l->a, "workload_approval", &one), 1);
+    assert_string_equal(one.next, "rap rollout show shop");
+    assert_int_equal(found(&l->a, "workload_short", &one), 1);
+    approve_manifest(l, shop, "rollouts");
+    assert_int_equal(found(&l->a, "workload_approval", &one), 0);
+}
+
+static void test_an_access_request_is_an_alert_until_it_is_approved(void **state)
+{
+    struct leader *l = *state;
+    struct finding one = {.hold_ms = 0};
+    struct admin ana;
+    admin_make(&l->w, 1, "ana", "", "", &ana);
+    fsm_make_resource(&l->w, 1, "db", l->nodes[0].node_id);
+    fsm_request_must(&l->w, "grant.create", "",
+                     "{\"user\":\"ana\",\"resource\":\"db\",\"approval\":true}");
+    l->w.now_ms = authority_now_ms(&l->a); /* the leader judges the expiry by its own clock */
+    assert_int_equal(found(&l->a, "access_request", &one), 0);
+    fsm_must(&l->w, fsm_request_lease(&l->w, &ana, "db"));
+    assert_int_equal(found(&l->a, "access_request", &one), 1);
+    assert_string_equal(one.title, "ana is waiting for access to db");
+    assert_true(alert_lasts(&l->a, "access_request", one.subject_id));
+    fsm_request_must(&l->w, "lease.approve", one.subject_id, "{}");
+    assert_false(alert_lasts(&l->a, "access_request", one.subject_id));
+    assert_int_equal(found(&l->a, "access_request", &one), 0);
+    pki_key_free(ana.key);
+}
+
 #define LEADER_TEST(name) cmocka_unit_test_setup_teardown(name, leader_setup, leader_teardown)
 
 int main(void)
@@ -430,6 +499,8 @@ int main(void)
         LEADER_TEST(test_a_workload_is_short_in_every_phase_of_a_crash_loop),
         LEADER_TEST(test_too_few_copies_and_failed_notifications_are_alerts),
         LEADER_TEST(test_many_failing_checks_are_one_alert),
+        LEADER_TEST(test_a_manifest_is_an_alert_until_it_is_approved),
+        LEADER_TEST(test_an_access_request_is_an_alert_until_it_is_approved),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -76,7 +76,7 @@ static bool is_degraded(const struct tally *t)
 
 static bool is_unapproved(const struct tally *t)
 {
-    return t->unapproved;
+    return t->unapproved || t->rollout_unapproved;
 }
 
 static void describe_workload(const struct tally *t, struct finding *one)
@@ -94,7 +94,7 @@ static void describe_approval(const struct tally *t, struct finding *one)
     SET_TEXT(one->title, "Workload %s is waiting for approval", t->name);
     SET_TEXT(one->detail,
              "The manifest requests privileges, which a second administrator must approve.");
-    SET_TEXT(one->next, "rap workload show %s", t->name);
+    SET_TEXT(one->next, "rap %s show %s", t->rollout_unapproved ? "rollout" : "workload", t->name);
 }
 
 static void describe_check(const struct tally *t, struct finding *one)

@@ -171,6 +171,7 @@ static struct observation *observe(struct authority *a)
     while (db_step(st) == 1) {
         struct tally *t = tally_begin(&o->workloads, st);
         t->unapproved = db_col_int(st, "unapproved") != 0;
+        t->rollout_unapproved = db_col_int(st, "rollout_unapproved") != 0;
         observe_workload(a, t);
     }
     db_done(st);

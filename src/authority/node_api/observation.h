@@ -14,6 +14,7 @@ struct tally {
     uint32_t running, degraded, idle;
     uint32_t awaited;                   /* nodes that have not reported to this leader yet */
     bool unapproved;                    /* a workload waits for a second administrator */
+    bool rollout_unapproved;            /* its next manifest does */
     char node_name[NAME_MAX_BYTES + 1]; /* of one node that is not running */
     char detail[NAME_MAX_BYTES + HEALTH_DETAIL_MAX + 16]; /* "node N: why" */
 };

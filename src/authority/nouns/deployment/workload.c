@@ -489,8 +489,9 @@ struct db_stmt *workloads_of_role(struct db *db, const char *role, const char *n
 struct db_stmt *workloads_wanted(struct db *db)
 {
     return db_prepare(db,
-                      "SELECT id, name, digest IS NOT NULL AND approved_by IS NULL AS unapproved"
-                      " FROM workloads WHERE desired = 'running' ORDER BY name");
+                      "SELECT id, name, digest IS NOT NULL AND approved_by IS NULL AS unapproved,"
+                      " id IN (SELECT workload_id FROM rollouts WHERE status = 'unapproved') AS"
+                      " rollout_unapproved FROM workloads WHERE desired = 'running' ORDER BY name");
 }
 
 struct db_stmt *workload_nodes(struct db *db, const char *id)

@@ -52,7 +52,8 @@ int workload_check_room(struct fsm_ctx *x, const char *id, size_t len);
 struct db_stmt *workloads_of_role(struct db *db, const char *role, const char *node_id);
 /* The workloads that are placed on a node: id, name, manifest. Needs level 29. */
 struct db_stmt *workloads_of_node(struct db *db, const char *node_id);
-/* The workloads that should run, by name: id, name, and unapproved (the workload waits for a second administrator). */
+/* The workloads that should run, by name: id, name, unapproved (the workload waits for a second administrator) and
+ * rollout_unapproved (its rollout does). */
 struct db_stmt *workloads_wanted(struct db *db);
 /* The hosts that are to run this workload, with the columns of FSM_SQL_WORKLOAD_NODES. */
 struct db_stmt *workload_nodes(struct db *db, const char *id);
