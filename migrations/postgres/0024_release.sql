@@ -91,3 +91,25 @@ SELECT rap.protect('group_channels');
 ALTER TABLE rap.rollouts ADD COLUMN "failure_limit" bigint;
 ALTER TABLE rap.rollouts ADD COLUMN "resumed_at" bigint;
 ALTER TABLE rap.admin_devices ADD COLUMN "ended_early" bigint;
+ALTER TABLE rap.rollouts ADD COLUMN "restart" bigint;
+CREATE TABLE rap.workload_node_starts (
+    "cluster_id" text COLLATE "C" NOT NULL,
+    "node_id" text COLLATE "C" NOT NULL,
+    "workload_id" text COLLATE "C" NOT NULL,
+    "starts" bigint,
+    PRIMARY KEY ("cluster_id", "node_id", "workload_id")
+);
+SELECT rap.protect('workload_node_starts');
+CREATE TABLE rap.workload_revisions (
+    "cluster_id" text COLLATE "C" NOT NULL,
+    "workload_id" text COLLATE "C" NOT NULL,
+    "revision" bigint NOT NULL,
+    "manifest" text,
+    "places" text,
+    "changed" text,
+    "cause" text,
+    "applied_by" text,
+    "created_at" bigint,
+    PRIMARY KEY ("cluster_id", "workload_id", "revision")
+);
+SELECT rap.protect('workload_revisions');

@@ -113,3 +113,27 @@ ALTER TABLE rollouts ADD COLUMN resumed_at INTEGER;    -- the last start or resu
 
 -- 1: a command ended the login before its time, so it stays ended when the log's time is set back.
 ALTER TABLE admin_devices ADD COLUMN ended_early INTEGER;
+
+-- The latest revisions of each workload (nouns/deployment/workload_history.h).
+CREATE TABLE workload_revisions (
+    workload_id TEXT NOT NULL,
+    revision INTEGER NOT NULL,
+    cluster_id TEXT NOT NULL,
+    manifest TEXT NOT NULL,
+    places TEXT NOT NULL,      -- a JSON list, with the names that nodes and groups had at the time
+    changed TEXT,              -- the fields that differ from the previous revision
+    cause TEXT NOT NULL,       -- apply, rollout, revert, upgrade
+    applied_by TEXT,
+    created_at INTEGER NOT NULL,
+    PRIMARY KEY (workload_id, revision)
+) STRICT, WITHOUT ROWID;
+
+-- Rolling restarts (nouns/deployment/workload_restart.h). A node's start counter is the sum of both `starts` columns.
+ALTER TABLE rollouts ADD COLUMN restart INTEGER; -- 1: the rollout restarts a workload and changes no manifest
+CREATE TABLE workload_node_starts (
+    node_id TEXT NOT NULL,
+    workload_id TEXT NOT NULL,
+    cluster_id TEXT NOT NULL,
+    starts INTEGER NOT NULL,
+    PRIMARY KEY (node_id, workload_id)
+) STRICT, WITHOUT ROWID;

@@ -169,6 +169,9 @@
     X(WORKLOAD_SET, 157, workload_set, 0, LEVEL_29, CMD_BY_PEOPLE) \
     X(WORKLOAD_DELETE, 158, workload_delete, 0, LEVEL_29, CMD_BY_PEOPLE) \
     X(WORKLOAD_APPROVE, 230, workload_approve, 1, LEVEL_29, CMD_BY_PEOPLE) \
+    X(WORKLOAD_APPLY_BATCH, 237, workload_apply_batch, 1, LEVEL_30, CMD_BY_PEOPLE) \
+    X(WORKLOAD_REVERT, 238, workload_revert, 1, LEVEL_30, CMD_BY_PEOPLE) \
+    X(WORKLOAD_ROLLING_RESTART, 239, workload_rolling_restart, 0, LEVEL_30, CMD_BY_PEOPLE) \
     X(CONFIG_COPIES, 159, config_copies, 0, LEVEL_29, CMD_BY_PEOPLE) \
     X(WORKSPACE_GATE, 205, workspace_gate, 1, LEVEL_29, CMD_BY_PEOPLE) \
     X(RESOURCE_DESCRIBE, 186, resource_describe, 0, LEVEL_29, CMD_BY_PEOPLE) \

@@ -165,6 +165,8 @@
 #define WORKLOAD_MANIFEST_MAX 4000
 #define WORKLOADS_BYTES_MAX (96u << 10) /* all manifests together: one node may run them all, and is told them */
 #define WORKLOAD_PLACES_MAX 64
+#define WORKLOAD_BATCH_MAX 64      /* manifests in one command */
+#define WORKLOAD_REVISIONS_KEPT 10 /* per workload */
 #define WORKLOAD_WORDS_MAX 64      /* of a command line, and variables */
 #define WORKLOAD_DETAIL_MAX 200
 #define WORKLOAD_LOG_BYTES_MAX (128u << 10) /* in one answer */

@@ -118,4 +118,4 @@ def test_services_are_what_their_file_says_however_often_it_is_applied(env):
         rc, out, err = apply(text)
         expect(rc == USAGE and why in err and "nothing was applied" in err, "what is wrong is said with its line", text, rc, err)
     rc, out, err = apply("new1: {protocol: ssh, node: n1}\nnew2: {protocol: ssh, node: n9}\nnew3: {protocol: ssh, node: n1}\n")
-    expect(rc != OK and "n9" in err and "stopped at resource new2" in err and set(there()) == {"web1", "db1", "new1"}, "where it stopped", rc, err)
+    expect(rc != OK and "n9" in err and "services.yaml:2) was refused" in err and set(there()) == {"web1", "db1"}, "nothing was applied", rc, err)

@@ -35,6 +35,7 @@ SAID = {"read_only": False, "seq": 1, "signature": "00" * 64, "capability": "rel
         "id": NOT_THERE, "cluster_id": NOT_THERE, "root_pin": "00" * 32, "seed": "a1", "report": ["00"], "offset": 0,
         "leaf_lifetime": "30d", "record": "00", "dsn": "host=/nowhere", "policy": "deny", "to": "node:a1", "protocol": "tcp",
         "code_hash": "00" * 32, "secret_hash": "00" * 32, "code_id": "00" * 32, "public_key": "00" * 32, "public_keys": ["00" * 32] * 10,
+        "names": ["new"], "manifests": ['{"run": ["/bin/true"]}'], "placements": ['["a1"]'],
         "manifest": '{"run": ["/bin/true"]}', "network": "10.20.0.0/16",
         "client_id": "rap", "idp": "corp", "code": "x", "verifier": "x", "redirect": "https://rap.example/", "login": "new",
         "sign_in_url": "https://rap.example/", "keys": ["k1 00"], "refresh": "x", "action": "close", "lease_id": NOT_THERE, "channel": "stable",

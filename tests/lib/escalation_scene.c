@@ -48,6 +48,9 @@ static void create_hosts(struct fsm_world *w)
     fsm_request_must(w, "workload.apply", "",
                      "{\"name\":\"job\",\"manifest\":\"{\\\"run\\\":[\\\"/bin/true\\\"]}\","
                      "\"nodes\":[\"web2\"]}");
+    fsm_request_must(w, "workload.apply", "",
+                     "{\"name\":\"job\",\"manifest\":\"{\\\"run\\\":[\\\"/bin/false\\\"]}\","
+                     "\"nodes\":[\"web2\"]}");
     fsm_request_must(w, "workload.stop", "job", "{}");
     fsm_request_must(w, "rollout.pin", "web2", "{}");
 }

@@ -113,6 +113,9 @@ uint64_t audit_rows(uint64_t kind, int rc)
         case CMD_COMPUTER_ADMIT:
         case CMD_CONFIG_COPIES:
         case CMD_WORKLOAD_APPLY:
+        case CMD_WORKLOAD_APPLY_BATCH:
+        case CMD_WORKLOAD_REVERT:
+        case CMD_WORKLOAD_ROLLING_RESTART:
         case CMD_WORKLOAD_APPROVE:
         case CMD_WORKLOAD_SET:
         case CMD_WORKLOAD_DELETE:

@@ -1,5 +1,6 @@
 /* Workloads in the replicated state: whose privileges run, and which manifest is whose while another one is on its way. */
 #include "lib/fsm_fixture.h"
+#include "lib/fsm_request.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -303,6 +304,147 @@ static void test_respelled_manifest_continues_its_rollout(void **state)
     assert_int_equal(has(w, "rollouts WHERE manifest = '" M2 "'"), 1);
 }
 
+/* --- batches, history and rolling restarts --- */
+
+static int apply_two(struct fsm_world *w, const char *second_name, const char *second_placement)
+{
+    struct workload_apply_batch b = {.batch_id = fsm_fake_id(8, 1)};
+    const char *const texts[3][2] = {
+        {"box", second_name}, {M2, M3}, {"[\"all\"]", second_placement}};
+    struct mp_list *const lists[] = {&b.names, &b.manifests, &b.placements};
+    struct buf storage[3];
+    for (size_t i = 0; i < 3; i++) {
+        struct mp_writer out;
+        buf_init(&storage[i], 1024);
+        mp_writer_init(&out, &storage[i]);
+        mp_put_str(&out, texts[i][0]);
+        mp_put_str(&out, texts[i][1]);
+        *lists[i] = (struct mp_list){.count = 2, .raw = buf_blob(&storage[i])};
+    }
+    const int rc = fsm_do(w, CMD_WORKLOAD_APPLY_BATCH, &b);
+    for (size_t i = 0; i < 3; i++) {
+        buf_fini(&storage[i]);
+    }
+    return rc;
+}
+
+static int revert(struct fsm_world *w, uint64_t revision)
+{
+    return fsm_do(
+        w, CMD_WORKLOAD_REVERT,
+        &(struct workload_revert){.workload_id = fsm_fake_id(6, 1), .revision = revision});
+}
+
+static int stop(struct fsm_world *w)
+{
+    return fsm_do(w, CMD_WORKLOAD_SET,
+                  &(struct workload_set){.workload_id = fsm_fake_id(6, 1), .stopped = true});
+}
+
+static int restart_rolling(struct fsm_world *w, uint32_t number)
+{
+    return fsm_do(w, CMD_WORKLOAD_ROLLING_RESTART,
+                  &(struct workload_rolling_restart){.workload_id = fsm_fake_id(6, 1),
+                                                     .rollout_id = fsm_fake_id(7, number)});
+}
+
+static void test_refused_manifest_undoes_its_batch(void **state)
+{
+    struct fsm_world *w = *state;
+    fsm_must(w, apply(w, M1));
+    assert_int_equal(apply_two(w, "two", "[\"nowhere\"]"), -ERR_NOT_FOUND);
+    assert_memory_equal(fsm_doc_text(w, "detail"), "workload two: ", 14);
+    assert_int_equal(apply_two(w, "box", "[\"all\"]"), -ERR_INVALID);
+    assert_int_equal(apply_two(w, "two", "[]"), -ERR_INVALID);
+    assert_int_equal(apply_two(w, "two", "[\"all\""), -ERR_INVALID);
+    assert_int_equal(has(w, "workloads WHERE manifest <> '" M1 "'"), 0);
+    assert_int_equal(has(w, "workload_revisions"), 1);
+    fsm_must(w, apply_two(w, "two", "[\"all\"]"));
+    assert_int_equal(has(w, "workloads WHERE manifest <> '" M1 "'"), 2);
+}
+
+static void test_unchanged_manifest_leaves_a_workload_stopped_from_level_30(void **state)
+{
+    struct fsm_world *w = *state;
+    fsm_world_raise_to(w, LEVEL_29);
+    fsm_must(w, apply(w, M1));
+    fsm_must(w, stop(w));
+    fsm_must(w, apply(w, M1));
+    assert_string_equal(fsm_doc_text(w, "desired"), "running");
+    fsm_world_raise(w);
+    fsm_must(w, stop(w));
+    fsm_must(w, apply(w, M1));
+    assert_string_equal(fsm_doc_text(w, "desired"), "stopped");
+    fsm_must(w, apply(w, M2));
+    assert_string_equal(fsm_doc_text(w, "desired"), "running");
+    /* The manifest from before the upgrade is the first revision. */
+    fsm_must(w, revert(w, 0));
+    assert_string_equal(fsm_doc_text(w, "manifest"), M1);
+}
+
+static void test_history_is_bounded_and_ends_with_its_workload(void **state)
+{
+    struct fsm_world *w = *state;
+    const struct uuid n2 = fsm_make_node(w, 2, "n2");
+    fsm_must(w, apply(w, M1));
+    assert_int_equal(revert(w, 0), -ERR_NOT_FOUND);
+    fsm_must(w, roll(w, 1, M2, 0));
+    assert_int_equal(revert(w, 0), -ERR_CONFLICT);
+    fsm_must(w, step(w, 1, n2, "told"));
+    fsm_must(w, step(w, 1, n2, "done"));
+    assert_int_equal(has(w, "workload_revisions"), 1);
+    fsm_must(w, step(w, 1, UUID_NIL, "done"));
+    assert_int_equal(has(w, "workload_revisions WHERE cause = 'rollout' AND changed = 'run'"), 1);
+    for (int i = 0; i < WORKLOAD_REVISIONS_KEPT; i++) {
+        fsm_must(w, revert(w, 0));
+        assert_string_equal(fsm_doc_text(w, "manifest"), i % 2 == 0 ? M1 : M2);
+    }
+    assert_int_equal(has(w, "workload_revisions"), WORKLOAD_REVISIONS_KEPT);
+    assert_int_equal(revert(w, 2), -ERR_NOT_FOUND);
+    fsm_must(w, fsm_do(w, CMD_WORKLOAD_DELETE,
+                       &(struct workload_delete){.workload_id = fsm_fake_id(6, 1)}));
+    assert_int_equal(has(w, "workload_revisions"), 0);
+}
+
+static void test_revert_obeys_approval_and_the_signature_policy(void **state)
+{
+    struct fsm_world *w = *state;
+    char digest[80];
+    fsm_must(w, apply(w, ROOT));
+    (void)snprintf(digest, sizeof digest, "%s", fsm_doc_text(w, "digest"));
+    fsm_must(w, approve(w, digest, 32));
+    fsm_must(w, apply(w, M1));
+    fsm_must(w, revert(w, 0));
+    assert_int_equal(has(w, UNAPPROVED), 1);
+    assert_int_equal(restart_rolling(w, 1), -ERR_CONFLICT);
+    fsm_must(w, apply(w, "{\"image\":\"x@sha256:"
+                         "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef\"}"));
+    fsm_request_must(w, "cluster.update", "", "{\"workloads\":\"signed\"}");
+    assert_int_equal(revert(w, 2), -ERR_DENIED);
+    assert_string_equal(fsm_doc_text(w, "reason"), "workload_not_signed");
+}
+
+static void test_rolling_restart_restarts_each_node_once_and_keeps_the_manifest(void **state)
+{
+    struct fsm_world *w = *state;
+    const struct uuid n2 = fsm_make_node(w, 2, "n2"), n3 = fsm_make_node(w, 3, "n3");
+    fsm_must(w, apply(w, M1));
+    fsm_must(w, restart_rolling(w, 1));
+    assert_int_equal(restart_rolling(w, 2), -ERR_CONFLICT);
+    fsm_must(w, step(w, 1, n2, "told"));
+    fsm_must(w, step(w, 1, n2, "done"));
+    fsm_must(w, step(w, 1, n2, "told")); /* no longer ready */
+    fsm_must(w, apply(w, M1));           /* a periodic apply does not end the restart */
+    fsm_must(w, step(w, 1, n3, "told"));
+    fsm_must(w, step(w, 1, UUID_NIL, "done"));
+    assert_int_equal(has(w, "workload_node_starts WHERE starts = 1"), 2);
+    assert_int_equal(has(w, "workloads WHERE applied_by IS NOT NULL"), 1);
+    assert_int_equal(has(w, "workload_revisions"), 1);
+    assert_int_equal(back(w, 3, 0), -ERR_NOT_FOUND);
+    fsm_must(w, roll(w, 4, M2, 0));
+    assert_int_equal(restart_rolling(w, 5), -ERR_CONFLICT);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -318,6 +460,11 @@ int main(void)
         FSM_TEST(test_respelled_manifest_keeps_its_bytes_and_approval_from_level_30),
         FSM_TEST_RAISED(test_respelled_manifest_continues_its_rollout),
         FSM_TEST(test_root_workload_from_before_the_upgrade_needs_approval_on_other_nodes),
+        FSM_TEST_RAISED(test_refused_manifest_undoes_its_batch),
+        FSM_TEST(test_unchanged_manifest_leaves_a_workload_stopped_from_level_30),
+        FSM_TEST_RAISED(test_history_is_bounded_and_ends_with_its_workload),
+        FSM_TEST_RAISED(test_revert_obeys_approval_and_the_signature_policy),
+        FSM_TEST_RAISED(test_rolling_restart_restarts_each_node_once_and_keeps_the_manifest),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

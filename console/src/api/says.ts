@@ -233,6 +233,8 @@ const SAYS: Record<string, Says> = {
   workload_created: (s) => `created the workload ${s}`,
   workload_deleted: (s) => `deleted the workload ${s}`,
   workload_restarted: (s) => `restarted ${s}`,
+  workload_reverted: (s, d) => `reverted ${s} to revision ${d("revision")}`,
+  workload_rolling_restart_started: (s) => `started a rolling restart of ${s}`,
   workload_started: (s) => `started ${s}`,
   workload_stopped: (s) => `stopped ${s}`,
   workspace_gate_passed: phrase("passed a check for browser desktop access"),

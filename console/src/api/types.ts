@@ -88,6 +88,7 @@ export interface Instance {
 }
 export type Workload = Sure<Schemas["workload"], "id" | "name" | "state" | "running_count" | "nodes_count" | "restarts" | "places",
   { instances?: Instance[] }>;
+export type WorkloadRevision = Sure<Schemas["workload_revision"], "revision" | "created_at" | "cause">;
 export type WorkloadLog = Sure<Schemas["workload_log"], "text">;
 /** Behind nodes, of which one leads there. */
 export type Network = Sure<Schemas["vpn"], "id" | "name" | "network" | "state">;

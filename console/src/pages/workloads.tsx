@@ -70,6 +70,7 @@ export function WorkloadPage() {
           ]} />
           {w.rollout != null && w.rollout !== "ended" && <OnItsWay workload={w} />}
           <Log workload={w} />
+          <History workload={w} />
         </>
       )}
     </With>
@@ -92,6 +93,21 @@ const OnItsWay = ({ workload: { name } }: { workload: Workload }) => (
           <div class="acts">{(r.status === "unapproved" ? [] : acts(r)).map((act) => <ActButton key={act.verb} act={act} />)}</div>
         </>
       )}
+    </With>
+  </Section>
+);
+
+/** The latest revisions, newest first. */
+const History = ({ workload: { id, name } }: { workload: Workload }) => (
+  <Section title="History" note={`rap workload history ${name}`}>
+    <With reads={{ history: optional(reads.workloadHistory(id)) }}>
+      {({ history }) => history === null || history.items.length === 0 ? <p class="note">No revisions are recorded.</p>
+        : <Table label="Revisions" rows={history.items} id={(r) => String(r.revision)} columns={[
+          { name: "Revision", cell: (r) => `${r.revision} (${r.cause})`, under: (r) => r.changed },
+          { name: "Changed", cell: (r) => r.changed, wide: true },
+          { name: "Applied by", cell: (r) => r.applied_by?.replace(/^user:/, "").replace(/^uid:0$/, "root"), wide: true },
+          { name: "Applied", cell: (r) => <Ago at={r.created_at} />, end: true },
+        ]} />}
     </With>
   </Section>
 );

@@ -122,6 +122,9 @@ struct cli {
     /* Hears each failure that is said, as JSON has it; NULL ok. */
     void (*failed)(void *data, const char *code, const char *detail, const char *next);
     void *failed_data;
+    /* Returns a new string that replaces the detail of an API error; NULL ok. */
+    char *(*reword)(void *data, const char *detail);
+    void *reword_data;
 };
 
 /* cli_main on given streams. */
@@ -243,6 +246,9 @@ int cli_run_vpn_show(struct cli *c);
 int cli_run_vpn_join(struct cli *c);
 int cli_run_vpn_fence(struct cli *c);
 int cli_run_workload_apply(struct cli *c);
+int cli_run_workload_history(struct cli *c);
+int cli_run_workload_revert(struct cli *c);
+int cli_run_workload_restart(struct cli *c);
 int cli_run_workload_show(struct cli *c);
 int cli_run_workload_start(struct cli *c);
 int cli_run_session_watch(struct cli *c);

@@ -441,7 +441,7 @@ static int no_daemon(struct cli *c, int rc)
     return cli_fail(c, rc, NULL, "the request to the daemon failed: %s", err_text(rc));
 }
 
-int cli_problem(struct cli *c, int rc, struct blob doc)
+static int print_problem(struct cli *c, int rc, struct blob doc)
 {
     char detail[512];
     mp_find_str(doc, "detail", detail, sizeof detail);
@@ -476,6 +476,37 @@ int cli_problem(struct cli *c, int rc, struct blob doc)
     fprintf(c->err, "  next: %s\n", next);
     free(with_hint);
     return err_exit(rc);
+}
+
+int cli_problem(struct cli *c, int rc, struct blob doc)
+{
+    char detail[512];
+    mp_find_str(doc, "detail", detail, sizeof detail);
+    if (c->reword == NULL || detail[0] == '\0') {
+        return print_problem(c, rc, doc);
+    }
+    struct buf reworded;
+    struct mp_reader r;
+    struct mp_writer w;
+    char *text = c->reword(c->reword_data, detail);
+    buf_init(&reworded, doc.len + strlen(text) + 16);
+    mp_reader_init(&r, doc);
+    mp_writer_init(&w, &reworded);
+    const uint32_t count = mp_get_map(&r, UINT32_MAX);
+    mp_put_map(&w, count);
+    for (uint32_t i = 0; i < count && r.err == 0; i++) {
+        const struct blob key = mp_get_str(&r, SIZE_MAX), value = mp_skip(&r);
+        mp_put_strn(&w, (const char *)key.data, key.len);
+        if (blob_equal(key, blob_str("detail"))) {
+            mp_put_str(&w, text);
+        } else {
+            mp_put_raw(&w, value);
+        }
+    }
+    const int code = print_problem(c, rc, buf_blob(&reworded));
+    buf_fini(&reworded);
+    free(text);
+    return code;
 }
 
 int cli_confirm(struct cli *c, const char *question)

@@ -600,10 +600,10 @@ static void sample_of(const struct item *it, struct workload_sample *ret)
     } else if (!stopped && t.manifest.len == 0) {
         ret->state = WORKLOAD_DEGRADED;
     } else if (stopped ? it->fd < 0 : !blob_equal(t.manifest, w.manifest) || t.starts != w.starts) {
-        ret->detail = stopped ? ret->state == WORKLOAD_STOPPED ? ret->detail : blob_str("")
-                              : blob_str(ret->state == WORKLOAD_STOPPING
-                                             ? "the previous instance is still stopping"
-                                             : "");
+        ret->detail = stopped
+                          ? ret->state == WORKLOAD_STOPPED ? ret->detail : blob_str("")
+                          : blob_str(ret->state == WORKLOAD_STOPPING ? WORKLOAD_PREVIOUS_STOPPING
+                                                                     : "");
         ret->state = stopped ? WORKLOAD_STOPPED : WORKLOAD_STARTING;
         ret->update_state = 0;
     }

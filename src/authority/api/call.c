@@ -333,22 +333,19 @@ static void encode_command(const struct pending_call *pc, const struct uuid *req
     buf_fini(&proof);
 }
 
-int call_would(struct pending_call *pc, struct errmsg *em)
+int call_would_result(struct pending_call *pc, struct buf *doc, struct errmsg *em)
 {
     struct uuid other = uuid_new();
     struct buf command;
-    struct buf doc;
     int result = 0;
     encode_command(pc, &other, &command);
-    buf_init(&doc, CALL_DOC_MAX);
     int rc = command.err != 0 ? command.err
-                              : fsm_would(pc->a->fsm, buf_blob(&command), &result, &doc, em);
+                              : fsm_would(pc->a->fsm, buf_blob(&command), &result, doc, em);
     if (rc == 0 && result != 0) {
-        mp_find_str(buf_blob(&doc), "detail", em->text, sizeof em->text);
-        mp_find_str(buf_blob(&doc), "reason", em->reason, sizeof em->reason);
+        mp_find_str(buf_blob(doc), "detail", em->text, sizeof em->text);
+        mp_find_str(buf_blob(doc), "reason", em->reason, sizeof em->reason);
     }
     buf_fini(&command);
-    buf_fini(&doc);
     return rc != 0 ? rc : result;
 }
 
@@ -359,12 +356,15 @@ static void try_command(struct pending_call *pc, const char *method)
     if (!is_confirmed(pc)) {
         return;
     }
-    int rc = call_would(pc, &em);
+    struct buf doc;
+    buf_init(&doc, CALL_DOC_MAX);
+    int rc = call_would_result(pc, &doc, &em);
     if (rc != 0) {
         call_refuse(pc, rc, &em);
     } else {
-        call_answer_dry_run(pc, method);
+        call_answer_dry_run_with(pc, method, buf_blob(&doc));
     }
+    buf_fini(&doc);
 }
 
 bool call_answer_again(struct pending_call *pc)

@@ -212,17 +212,41 @@ void call_answer_timeout(struct pending_call *pc)
                            "committed nor queued");
 }
 
+int call_would(struct pending_call *pc, struct errmsg *em)
+{
+    struct buf doc;
+    buf_init(&doc, CALL_DOC_MAX);
+    const int rc = call_would_result(pc, &doc, em);
+    buf_fini(&doc);
+    return rc;
+}
+
+/* The CLI makes a plan from the result of these commands. */
+static bool has_plan(uint64_t kind)
+{
+    return kind == CMD_WORKLOAD_APPLY || kind == CMD_WORKLOAD_APPLY_BATCH ||
+           kind == CMD_WORKLOAD_REVERT;
+}
+
 void call_answer_dry_run(struct pending_call *pc, const char *method)
+{
+    call_answer_dry_run_with(pc, method, blob_of(NULL, 0));
+}
+
+void call_answer_dry_run_with(struct pending_call *pc, const char *method, struct blob result)
 {
     struct buf doc;
     struct mp_writer w;
     struct mp_doc d;
-    buf_init(&doc, 4096);
+    buf_init(&doc, 4096 + result.len);
     mp_writer_init(&w, &doc);
     mp_doc_begin(&w, &d);
     mp_doc_bool(&w, &d, "dry_run", true);
     mp_doc_str(&w, &d, "method", method);
     mp_doc_str(&w, &d, "command", cmd_kind_name(pc->prep.kind));
+    if (result.len > 0 && has_plan(pc->prep.kind)) {
+        mp_doc_copy(&w, &d, result);
+    }
     mp_doc_end(&w, &d);
     call_answer(pc, 0, buf_blob(&doc));
     buf_fini(&doc);

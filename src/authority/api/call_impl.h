@@ -155,6 +155,8 @@ void call_answer(struct pending_call *pc, int rc, struct blob doc);
 void call_answer_text(struct pending_call *pc, int rc, const struct errmsg *em);
 /* Answers that the call was checked, and would be done. */
 void call_answer_dry_run(struct pending_call *pc, const char *method);
+/* The same, with the members of the document `result` if the command has a plan. */
+void call_answer_dry_run_with(struct pending_call *pc, const char *method, struct blob result);
 /* Answers with what `make` writes, or with its refusal. */
 void call_answer_made(struct pending_call *pc,
                       int (*make)(struct pending_call *pc, struct buf *out, struct errmsg *em));
@@ -182,6 +184,8 @@ void call_execute_with(struct pending_call *pc, const char *key, const char *tex
 void call_propose(struct pending_call *pc, uint64_t kind, const void *body);
 /* For what the command that is prepared would be refused now; 0: it would not be. */
 int call_would(struct pending_call *pc, struct errmsg *em);
+/* The same, and appends the result of the command to `doc`. */
+int call_would_result(struct pending_call *pc, struct buf *doc, struct errmsg *em);
 /* door.c. A node speaks for whoever works there. So a command that would be refused costs no entry of the log, and
  * all others have a budget. False: the call is answered, or will be. */
 bool call_enters(struct pending_call *pc);

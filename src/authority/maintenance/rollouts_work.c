@@ -2,6 +2,7 @@
  * new one, and rollout_next, which is the releases' too, who is next. */
 #include "authority/nouns/deployment/rollout.h"
 #include "authority/nouns/deployment/workload.h"
+#include "authority/nouns/deployment/workload_restart.h"
 #include "authority/node_api/serve.h"
 #include "authority/maintenance/rollouts.h"
 
@@ -115,7 +116,11 @@ static const char *take(struct authority *a, const struct manifest_rollout *m, s
                 (seen->heard || !m->o.rule.new_leader);
     if (told && late && seen->well != IS_WELL) {
         seen->well = IS_ILL;
-        if (seen->detail[0] == '\0' && seen->not_ready.len > 0) {
+        if (blob_equal(seen->not_ready, blob_str(WORKLOAD_PREVIOUS_STOPPING))) {
+            (void)snprintf(seen->detail, sizeof seen->detail, "%s",
+                           "the previous instance did not stop in time, so the new one was not "
+                           "started; use a --window that is longer than the stop timeout");
+        } else if (seen->detail[0] == '\0' && seen->not_ready.len > 0) {
             char *text = xasprintf("the workload did not become ready in time: %.*s",
                                    (int)seen->not_ready.len, (const char *)seen->not_ready.data);
             text_copy(seen->detail, sizeof seen->detail, blob_str(text));
@@ -154,7 +159,9 @@ static void go_on(struct authority *a, const struct manifest_rollout *m, struct 
         case NEXT_HALT:
             rollout_step_ask(
                 a, o, NULL, NULL, "halted",
-                "the workload failed, and the node rolled back to the previous manifest");
+                workload_restart_is(state_db(a), fsm_level(a->fsm), o->text) == 1
+                    ? "an instance did not become ready after its restart"
+                    : "the workload failed, and the node rolled back to the previous manifest");
             break;
     }
 }

@@ -238,6 +238,7 @@ const struct reference reference_rules[] = {
     RULE(NODE, "cluster_memberships", "node_id", DELETE, KEEP, ),
     RULE(NODE, "node_mesh_settings", "node_id", DELETE, KEEP, ),
     RULE(NODE, "workload_places", "ref", DELETE, KEEP, .only = "kind = 'node'"),
+    RULE(NODE, "workload_node_starts", "node_id", DELETE, KEEP, ),
     RULE(NODE, "node_releases", "node_id", DELETE, KEEP, ),
     RULE(NODE, "rollout_nodes", "node_id", DELETE, KEEP, ),
     RULE(NODE, "rollout_pins", "node_id", CALL, CALL, .call = unpin_node),
@@ -278,6 +279,8 @@ const struct reference reference_rules[] = {
     RULE(GRANT, "service_channel_leases", "grant_id", CALL, CALL, .call = move_leases),
 
     RULE(WORKLOAD, "rollouts", "workload_id", CALL, KEEP, .call = delete_rollouts),
+    RULE(WORKLOAD, "workload_revisions", "workload_id", DELETE, KEEP, ),
+    RULE(WORKLOAD, "workload_node_starts", "workload_id", DELETE, KEEP, ),
     RULE(WORKLOAD, "workload_places", "workload_id", DELETE, KEEP, ),
 
     RULE(ROLLOUT, "rollout_nodes", "rollout_id", DELETE, KEEP, ),

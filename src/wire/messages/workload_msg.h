@@ -37,6 +37,9 @@ MSG_DECLARE(config_workload, CONFIG_WORKLOAD_FIELDS)
     X(T, 14, U64, update_state, 0, 0) /* enum workload_update */
 MSG_DECLARE(workload_sample, WORKLOAD_SAMPLE_FIELDS)
 
+/* The detail of a workload that is starting, while the instance that it replaces has not exited. */
+#define WORKLOAD_PREVIOUS_STOPPING "the previous instance is still stopping"
+
 /* X(NAME, number, word): numbers are on the wire and on disk. */
 #define WORKLOAD_STATES(X)                                                        \
     X(STARTING, 1, "starting") /* it runs, and is not ready yet */                \

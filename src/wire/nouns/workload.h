@@ -14,7 +14,16 @@ ANSWER(workload, COL("NAME", "name", TEXT) COL("STATE", "state", STATE, "The wor
        KEYS(TEXT, "applied_by", "The user who applied the manifest")
        KEYS(TEXT, "approved_by", "The user who approved the manifest; null if it is not approved")
        KEYS(TEXT, "rollout", "The status of the last manifest rollout; null if there was none")
+       KEYS(LIST, "node_names", "In a dry run, the nodes that the placement selects")
+       KEYS(TEXT, "rollout_manifest", "In a dry run, the manifest of an unfinished rollout; null if there is none")
        KEYS(DOCS, "instances", "For a single workload, its state on each node"))
+
+ANSWER(workload_batch, KEYS(DOCS, "workloads", "The workloads, in the order of the request"))
+
+ANSWER(workload_revision, COL("REVISION", "revision", NUMBER) COL("APPLIED", "created_at", TIME)
+       COL("BY", "applied_by", TEXT) COL("CAUSE", "cause", TEXT, "apply, rollout, revert, or upgrade for a manifest from release 0.1.0")
+       COL("CHANGED", "changed", TEXT, "The fields that differ from the previous revision; null for the first revision")
+       WIDE("PLACEMENT", "places", LIST) KEYS(TEXT, "workload_name manifest", "The field manifest contains JSON"))
 
 ANSWER(workload_log, KEYS(TEXT, "text node_name") KEYS(TEXT, "cursor", "The position at which the next part starts")
        KEYS(NUMBER, "skipped_bytes", "The number of bytes that were written after the cursor and are no longer stored")
@@ -45,6 +54,37 @@ CHANGE(workload, apply, WORKLOAD_APPLY, PLATFORM_ADMIN, "POST", "/v1/workloads",
              .key = "window_ms"),
         TIME("watch", "T", "Soak time after the canaries, and again after the last node (default: 2m)",
              .key = "watch_ms")})
+
+CHANGE(workload, apply_batch, WORKLOAD_APPLY_BATCH, PLATFORM_ADMIN, "POST", "/v1/workload-batches", 200,
+    "Create or update several workloads, or none of them if one is refused", .bare = true, .answer = "workload_batch",
+    .fields = {
+        NEED("names", NULL, "The name of each workload", .type = METHOD_STRS),
+        NEED("manifests", NULL, "The manifest of each workload, as in workload.apply", .type = METHOD_STRS),
+        NEED("placements", NULL, "The placement of each workload as a JSON list, such as [\"n1\", \"group:G\"]", .type = METHOD_STRS),
+        FLAG("rollout", "Start a rollout of each manifest; the remaining fields are those of workload.apply"),
+        OPTION("canary", NULL, "In a rollout, the node to update first", .type = METHOD_STRS),
+        OPTION("ring", NULL, "In a rollout, the places to update after the canaries", .type = METHOD_STRS),
+        NUMBER("at_most", NULL, "Maximum number of nodes to update at once"),
+        TIME("window", NULL, "Time that a workload has to become ready", .key = "window_ms"),
+        TIME("watch", NULL, "Soak time after the canaries, and again after the last node", .key = "watch_ms")})
+
+QUERY(workload, history, workload_revisions, AUDITOR, "/v1/workloads/{id}/revisions",
+    "List the revisions of a workload, newest first", .fields = {ID("W")}, .many = true, .answer = "workload_revision",
+    .empty = "No revisions found. The history begins with the next `rap workload apply`.")
+
+CHANGE(workload, revert, WORKLOAD_REVERT, PLATFORM_ADMIN, "POST", "/v1/workloads/{id}/revert", 200,
+    "Apply the manifest and placement of an earlier revision",
+    .fields = {ID("W"), NUMBER("revision", "REVISION", "Revision from `rap workload history W` (default: the previous revision)",
+                               .option = "to")},
+    .done = "Reverted workload {id}.")
+
+CHANGE(workload, rolling_restart, WORKLOAD_ROLLING_RESTART, CLUSTER_ADMIN, "POST", "/v1/workloads/{id}/rolling-restart", 200,
+    "Restart a workload node by node, and halt if an instance does not become ready", .bare = true,
+    .fields = {
+        ID("W"),
+        NUMBER("at_most", "N", "Maximum number of nodes to restart at once (default: 1)"),
+        TIME("window", "T", "Time that an instance has to become ready (default: 5m)", .key = "window_ms"),
+        TIME("watch", "T", "Soak time after the first node, and again after the last node (default: 10s)", .key = "watch_ms")})
 
 CHANGE(workload, approve, WORKLOAD_APPROVE, PLATFORM_ADMIN, "POST", "/v1/workloads/{id}/approve", 200,
     "Approve a workload that runs as root, or with container privileges or host mounts",
@@ -78,8 +118,8 @@ CHANGE(workload, delete, WORKLOAD_DELETE, CLUSTER_ADMIN, "DELETE", "/v1/workload
     .done = "Deleted workload {id}. Its nodes retain any data for the next workload of this name, by default in "
             "/var/lib/rap-workloads/retained.")
 
-EVENTS("workload_approved", "workload_changed", "workload_created", "workload_deleted", "workload_restarted", "workload_started",
-       "workload_stopped")
+EVENTS("workload_approved", "workload_changed", "workload_created", "workload_deleted", "workload_restarted", "workload_reverted",
+       "workload_rolling_restart_started", "workload_started", "workload_stopped")
 /* clang-format on */
 
 #elif !defined(RAP_WIRE_NOUN_WORKLOAD_H)
@@ -101,6 +141,33 @@ EVENTS("workload_approved", "workload_changed", "workload_created", "workload_de
     X(T, 9, U64, window_ms, 0, MSG_SINCE(LEVEL_29))                                     \
     X(T, 10, U64, watch_ms, 0, MSG_SINCE(LEVEL_29))
 MSG_DECLARE(workload_apply, WORKLOAD_APPLY_FIELDS)
+
+/* Several workload_apply commands in one transaction. The three lists are parallel. */
+#define WORKLOAD_APPLY_BATCH_FIELDS(X, T)                                                    \
+    X(T, 1, ID, batch_id, 0, MSG_REQUIRED) /* the ids of new rows are derived from it */     \
+    X(T, 2, LIST, names, WORKLOAD_BATCH_MAX, MSG_REQUIRED)                                   \
+    X(T, 3, LIST, manifests, WORKLOAD_BATCH_MAX, MSG_REQUIRED)                               \
+    X(T, 4, LIST, placements, WORKLOAD_BATCH_MAX, MSG_REQUIRED) /* of JSON lists of texts */ \
+    X(T, 5, FLAG, rollout, 0, 0)                                                             \
+    X(T, 6, LIST, canary, ROLLOUT_RINGS_MAX, 0)                                              \
+    X(T, 7, LIST, rings, ROLLOUT_RINGS_MAX, 0)                                               \
+    X(T, 8, U64, at_most, 0, 0)                                                              \
+    X(T, 9, U64, window_ms, 0, 0)                                                            \
+    X(T, 10, U64, watch_ms, 0, 0)
+MSG_DECLARE(workload_apply_batch, WORKLOAD_APPLY_BATCH_FIELDS)
+
+#define WORKLOAD_REVERT_FIELDS(X, T)          \
+    X(T, 1, ID, workload_id, 0, MSG_REQUIRED) \
+    X(T, 2, U64, revision, 0, 0) /* 0: the previous one */
+MSG_DECLARE(workload_revert, WORKLOAD_REVERT_FIELDS)
+
+#define WORKLOAD_ROLLING_RESTART_FIELDS(X, T) \
+    X(T, 1, ID, workload_id, 0, MSG_REQUIRED) \
+    X(T, 2, ID, rollout_id, 0, MSG_REQUIRED)  \
+    X(T, 3, U64, at_most, 0, 0)               \
+    X(T, 4, U64, window_ms, 0, 0)             \
+    X(T, 5, U64, watch_ms, 0, 0)
+MSG_DECLARE(workload_rolling_restart, WORKLOAD_ROLLING_RESTART_FIELDS)
 
 /* A container gets the privileges of its manifest: it is that one that was looked at. */
 #define WORKLOAD_APPROVE_FIELDS(X, T)             \

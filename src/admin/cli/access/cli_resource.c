@@ -188,7 +188,20 @@ static size_t put_changes(const struct method *m, const struct service *s, struc
     return count;
 }
 
-static int apply(struct cli *c, const struct method *m, const struct service *s, bool *ret_made)
+/* A dry run that prints only errors. */
+static int check_change(struct cli *c, const char *http, struct buf *path, struct blob body)
+{
+    struct buf doc;
+    buf_init(&doc, CLIENT_DOC_MAX);
+    c->dry_run = true;
+    const int rc = client_send(c, http, path, body, &doc);
+    c->dry_run = false;
+    buf_fini(&doc);
+    return rc;
+}
+
+static int apply(struct cli *c, const struct method *m, const struct service *s, bool check_only,
+                 bool *ret_made)
 {
     struct util_body body;
     struct buf path, now;
@@ -211,6 +224,11 @@ static int apply(struct cli *c, const struct method *m, const struct service *s,
     if (rc == CLI_OK && !there) {
         buf_fini(&path);
         util_path(&path, "/v1/resources", NULL, "");
+    }
+    if (rc == CLI_OK && check_only) {
+        rc = there && changes == 0 ? CLI_OK
+                                   : check_change(c, there ? "PATCH" : "POST", &path, bytes);
+    } else if (rc == CLI_OK && !there) {
         rc = util_mutate(c, "POST", &path, bytes, "Created resource %s.", s->name);
         *ret_made = true;
     } else if (rc == CLI_OK && changes > 0) {
@@ -255,7 +273,14 @@ int cli_run_resource_apply(struct cli *c)
                                  "nothing was applied", &em);
     for (size_t i = 0; rc == CLI_OK && i < r.count; i++) {
         mean_local(r.m, &r.all[i]);
-        rc = apply(c, r.m, &r.all[i], &made);
+        rc = c->dry_run || r.count == 1 ? CLI_OK : apply(c, r.m, &r.all[i], true, &made);
+        if (rc != CLI_OK) {
+            cli_note(c, "resource %s (%s:%zu) was refused, so nothing was applied", r.all[i].name,
+                     shown, r.all[i].line);
+        }
+    }
+    for (size_t i = 0; rc == CLI_OK && i < r.count; i++) {
+        rc = apply(c, r.m, &r.all[i], false, &made);
         if (rc != CLI_OK) {
             cli_note(c, "stopped at resource %s (%s:%zu); the resources before it were applied",
                      r.all[i].name, shown, r.all[i].line);

@@ -8,12 +8,25 @@ const struct cli_cmd cli_deployment_commands[] = {
      "manifest needs three lines, such as `name: hello`, `run: [/usr/bin/python3, -m, http.server, \"8600\"]` and "
      "`nodes: [n1]`. To select many nodes, use `nodes: all`, `role: R` or `group: G`.\n\n"
      "Each selected node starts the program within seconds, keeps it running, and stops it when the node is no longer "
-     "selected. The exit status is 8 if a workload does not run.\n\n"
+     "selected. If the cluster refuses one manifest, none is applied. The option --dry-run prints a plan.\n\n"
+     "The command waits until --timeout (default: 10s) for the workloads to become ready. The exit status is 7 if a "
+     "workload is still starting, and 8 if it has failed or cannot start.\n\n"
      "Other keys include image (for a container), env, user, dir, restart (always, on-failure or never), stop, ready, "
      "alive, limits, secrets, files, release and migrate. The manual describes them in docs/workloads/manifest.md.",
      CLI_MUTATES | CLI_NO_WAIT | CLI_MORE | CLI_FIELDS, cli_run_workload_apply,
      {{"file", "F|-", "File to apply, as an alternative to FILE; short form: -f", false, true}}},
     {"workload", "show", "W", NULL, NULL, CLI_READS | CLI_TABLE, cli_run_workload_show, {{0}}},
+    {"workload", "history", "W", NULL, NULL, CLI_READS | CLI_TABLE, cli_run_workload_history,
+     {{"export", "REVISION", "Print this revision as a file for `rap workload apply`", false, false}}},
+    {"workload", "revert", "W", NULL,
+     "The revision is applied as a new revision, under the same rules for approval and signed releases as any manifest. "
+     "The command waits as `rap workload apply` does.",
+     CLI_MUTATES | CLI_NO_WAIT | CLI_FIELDS, cli_run_workload_revert, {{0}}},
+    {"workload", "restart", "W", NULL, NULL, CLI_MUTATES, cli_run_workload_restart,
+     {{"rolling", NULL, "Restart node by node, and halt if an instance does not become ready", false, false},
+      {"at-most", "N", "With --rolling, the number of nodes to restart at once (default: 1)", false, false},
+      {"window", "T", "With --rolling, the time that an instance has to become ready (default: 5m)", false, false},
+      {"watch", "T", "With --rolling, the soak time after the first and the last node (default: 10s)", false, false}}},
     {"workload", "start", "W", NULL,
      "If the workload has exited on any node, it is restarted on all its nodes.",
      CLI_MUTATES | CLI_FIELDS, cli_run_workload_start, {{0}}},

@@ -28,6 +28,7 @@ static const struct {
 };
 
 struct reading {
+    const char *file;
     struct yaml_file in;
     struct manifests *all;
     struct manifest *out;
@@ -480,7 +481,7 @@ static int take_document(struct reading *r, const struct yaml_value *root, struc
                           MANIFESTS_MAX);
     }
     r->out = &all->all[all->count++];
-    *r->out = (struct manifest){.name = ""};
+    *r->out = (struct manifest){.origin = xasprintf("%s:%zu", r->file, root->line)};
     r->places = r->keys_count = 0;
     buf_init(&r->out->spec, WORKLOAD_MANIFEST_MAX);
     buf_add_str(&r->out->spec, "{");
@@ -494,7 +495,7 @@ static int take_document(struct reading *r, const struct yaml_value *root, struc
 
 int manifests_parse(const char *file, struct blob text, struct manifests *ret, struct errmsg *em)
 {
-    struct reading r = {.all = ret};
+    struct reading r = {.all = ret, .file = file};
     int rc = yaml_file_parse(file, text, &r.in, em);
     if (rc == 0 && r.in.documents.count == 0) {
         rc = yaml_wrong(&r.in, 1, "the file defines no workloads");
@@ -518,6 +519,7 @@ void manifests_fini(struct manifests *m)
 {
     for (size_t i = 0; i < m->count; i++) {
         buf_fini(&m->all[i].spec);
+        free(m->all[i].origin);
         for (size_t k = 0; m->all[i].places[k] != NULL; k++) {
             free(m->all[i].places[k]);
         }

@@ -13,6 +13,7 @@
 struct manifest {
     char name[NAME_MAX_BYTES + 1];
     char *places[WORKLOAD_PLACES_MAX + 1]; /* NULL-terminated: "n1", "role:R", "group:G", "all" */
+    char *origin;                          /* "FILE:LINE" */
     struct buf spec;                       /* wire/workload_spec.h */
 };
 struct manifests {

@@ -1,5 +1,7 @@
 /* `rap workload`: what does more than its method. */
 #include "admin/cli/deployment/cli_manifest.h"
+#include "admin/cli/deployment/cli_workload_plan.h"
+#include "admin/cli/deployment/cli_workload_send.h"
 #include "admin/cli/cli_util.h"
 
 #include "base/clock.h"
@@ -8,7 +10,7 @@
 
 #define FILE_MAX 262144
 #define LOOK_MS 200 /* between questions */
-#define SETTLES_MS 10000
+#define SETTLES_MS 10000 /* without --timeout */
 #define LINE_SHOWN 400
 #define FIRST_MOMENT_MS 700
 
@@ -39,68 +41,25 @@ static bool waits_for(struct cli *c)
            cli_get(c, "rollout") == NULL;
 }
 
-/* Below level 30 the authorities store the bytes that they receive, and other bytes restart the workload. */
-static int keep_stored_spelling(struct cli *c, struct manifest *m)
-{
-    char stored[WORKLOAD_MANIFEST_MAX + 1];
-    struct buf path, doc;
-    util_path(&path, "/v1/workloads/", m->name, "");
-    buf_init(&doc, CLIENT_DOC_MAX);
-    int rc = client_once(c, "GET", buf_cstr(&path), blob_of(NULL, 0), NULL, c->timeout_ms, &doc);
-    if (rc != 0 && rc != -ERR_NOT_FOUND && rc != -ERR_DENIED && rc != -ERR_INVALID) {
-        buf_clear(&doc);
-        rc = client_get(c, &path, &doc); /* retries, and reports the error */
-    } else {
-        rc = CLI_OK;
-    }
-    mp_find_str(buf_blob(&doc), "manifest", stored, sizeof stored);
-    manifest_keep_stored_spelling(m, blob_str(stored));
-    buf_fini(&doc);
-    buf_fini(&path);
-    return rc;
-}
-
-static int send_one(struct cli *c, const struct manifest *m)
-{
-    struct util_body body;
-    struct buf path;
-    uint32_t n = 0;
-    util_path(&path, "/v1/workloads", NULL, "");
-    util_body_begin(&body);
-    mp_doc_str(&body.w, &body.d, "name", m->name);
-    mp_doc_key(&body.w, &body.d, "manifest");
-    mp_put_strn(&body.w, (const char *)m->spec.data, m->spec.len);
-    mp_doc_key(&body.w, &body.d, "nodes");
-    size_t at = mp_list_begin(&body.w);
-    for (; m->places[n] != NULL; n++) {
-        mp_put_str(&body.w, m->places[n]);
-    }
-    mp_list_end(&body.w, at, n);
-    struct buf doc;
-    buf_init(&doc, CLIENT_DOC_MAX);
-    int rc = util_put_options(c, METHOD(workload, apply), &body);
-    rc = rc != CLI_OK ? rc : client_send(c, "POST", &path, util_body_end(&body), &doc);
-    if (rc == CLI_OK && !waits_for(c)) {
-        util_done(c, buf_blob(&doc),
-                  cli_get(c, "rollout") == NULL
-                      ? "Applied workload %s. Run `rap workload show %s` to see its state."
-                      : "Started the rollout of workload %s. Run `rap rollout show %s` to see the "
-                        "progress.",
-                  m->name, m->name);
-    }
-    buf_fini(&doc);
-    util_body_fini(&body);
-    buf_fini(&path);
-    return rc;
-}
-
 struct settling {
     struct buf well; /* "n1, n2" */
     struct buf ill;  /* a line each */
     char wrote[NAME_MAX_BYTES +
-               1]; /* the first of these that began, so there may be something to read; "" none */
-    bool done;     /* some ended as programs do that have done their work */
+               1];  /* the first of these that began, so there may be something to read; "" none */
+    bool done;      /* some ended as programs do that have done their work */
+    char since[32]; /* the time of the change, in RFC 3339 */
+    bool broken;    /* an instance has failed, or cannot start */
 };
+
+/* Whether the program has exited by itself since the change. It is then starting again, and not just slow. */
+static bool has_crashed(struct blob instance, const char *since)
+{
+    char at[32], reason[40];
+    mp_find_str(mp_find(instance, "last_exit"), "at", at, sizeof at);
+    mp_find_str(mp_find(instance, "last_exit"), "reason", reason, sizeof reason);
+    return mp_find_int(instance, "restarts") > 0 && strcmp(reason, "stopped") != 0 &&
+           strcmp(at, since) >= 0;
+}
 
 /* False: some are on their way. */
 static bool read_settled(struct blob instances, struct settling *s)
@@ -112,7 +71,7 @@ static bool read_settled(struct blob instances, struct settling *s)
     buf_clear(&s->well);
     buf_clear(&s->ill);
     s->wrote[0] = '\0';
-    s->done = false;
+    s->done = s->broken = false;
     mp_reader_init(&r, instances);
     for (uint32_t n = instances.len == 0 ? 0 : mp_get_array(&r, UINT32_MAX); n > 0; n--) {
         struct blob one = mp_skip(&r);
@@ -125,6 +84,11 @@ static bool read_settled(struct blob instances, struct settling *s)
         bool moves = strcmp(state, moving[0]) == 0 || strcmp(state, moving[1]) == 0;
         settled = settled &&
                   (strcmp(state, "unknown") == 0 || (!moves && mp_find_bool(one, "current")));
+        /* A node that lacks the new configuration still reports on the previous manifest. */
+        s->broken = s->broken || strcmp(state, "unknown") == 0 ||
+                    strcmp(state, "unapproved") == 0 ||
+                    (!is_good && mp_find_bool(one, "current") &&
+                     (!moves || has_crashed(one, s->since)));
         if (is_good) {
             buf_addf(&s->well, "%s%s", s->well.len == 0 ? "" : ", ", node);
         } else {
@@ -165,10 +129,12 @@ static void print_last_line(struct cli *c, const char *name, const char *node)
 
 /* People want to know whether it runs, and not that it was noted. Looked at a moment after it was sent, too: a wrong argument or a
  * port that is taken ends a program when it has begun. */
-static int wait_for(struct cli *c, const char *name, uint64_t sent_ms)
+static int wait_for(struct cli *c, const char *name, uint64_t sent_ms, int *ret_outcome)
 {
     uint64_t now_ms = clock_mono_ms();
-    const uint64_t until_ms = now_ms + SETTLES_MS, moment_ms = sent_ms + LOOK_MS + FIRST_MOMENT_MS;
+    const uint64_t until_ms = c->timeout_given ? sent_ms + c->timeout_ms : now_ms + SETTLES_MS;
+    const uint64_t moment_ms = sent_ms + LOOK_MS + FIRST_MOMENT_MS;
+    char desired[16] = "";
     struct buf doc, path;
     struct settling s;
     bool settled = false;
@@ -177,23 +143,32 @@ static int wait_for(struct cli *c, const char *name, uint64_t sent_ms)
     buf_init(&doc, CLIENT_DOC_MAX);
     buf_init(&s.well, CLIENT_DOC_MAX);
     buf_init(&s.ill, CLIENT_DOC_MAX);
-    while (rc == CLI_OK && (!settled || now_ms < moment_ms) && now_ms < until_ms) {
+    do {
         clock_pause_ms(settled ? (uint32_t)(moment_ms - now_ms) : LOOK_MS);
         now_ms = clock_mono_ms(); /* before it is asked: what it says is not older */
         buf_clear(&doc);
         rc = client_get(c, &path, &doc);
+        mp_find_str(buf_blob(&doc), "desired", desired, sizeof desired);
+        mp_find_str(buf_blob(&doc), "updated_at", s.since, sizeof s.since);
         settled = rc == CLI_OK && read_settled(mp_find(buf_blob(&doc), "instances"), &s);
-    }
-    if (rc == CLI_OK) {
+    } while (rc == CLI_OK && strcmp(desired, "stopped") != 0 && (!settled || now_ms < moment_ms) &&
+             now_ms < until_ms);
+    if (rc == CLI_OK && strcmp(desired, "stopped") == 0) {
+        fprintf(c->out, "%s: stays stopped; run `rap workload start %s` to start it\n", name, name);
+    } else if (rc == CLI_OK) {
         fprintf(c->out, "%s: %s%s\n%s", name,
                 s.well.len > 0 ? "runs on " : "not running on any node yet", buf_cstr(&s.well),
                 buf_cstr(&s.ill));
-        rc = s.ill.len > 0 ? CLI_DEGRADED : CLI_OK;
-        if (rc != CLI_OK && s.wrote[0] != '\0') {
+        *ret_outcome = s.broken ? CLI_DEGRADED : settled ? CLI_OK : CLI_TIMED_OUT;
+        if (*ret_outcome == CLI_TIMED_OUT) {
+            cli_note(c, "workload %s is applied but not ready yet; use --timeout to wait longer",
+                     name);
+        }
+        if (s.wrote[0] != '\0') {
             print_last_line(c, name, s.wrote);
             cli_note(c, "run `rap workload logs %s` to see its output", name);
         }
-        if (rc != CLI_OK && s.done) {
+        if (s.done) {
             cli_note(c, "the program exits successfully and is restarted each time; to run it "
                         "once, set `restart: never` or `restart: on-failure` in the manifest");
         }
@@ -259,20 +234,79 @@ int cli_run_workload_apply(struct cli *c)
     for (size_t i = 0; rc == CLI_OK && i < all.warnings_count; i++) {
         cli_note(c, "%s", all.warnings[i]);
     }
-    for (size_t i = 0; rc == CLI_OK && i < all.count; i++) {
-        rc = keep_stored_spelling(c, &all.all[i]);
-    }
-    for (size_t i = 0; rc == CLI_OK && i < all.count; i++) {
-        rc = send_one(c, &all.all[i]);
-    }
+    rc = rc != CLI_OK ? rc : workload_send_all(c, &all, waits);
     const uint64_t sent_ms = clock_mono_ms();
     for (size_t i = 0; rc == CLI_OK && waits && i < all.count; i++) {
-        int one = wait_for(c, all.all[i].name, sent_ms);
-        worst = one == CLI_OK ? worst : one;
-        rc = one == CLI_DEGRADED ? CLI_OK : one;
+        int outcome = CLI_OK;
+        rc = wait_for(c, all.all[i].name, sent_ms, &outcome);
+        worst = outcome == CLI_OK || worst == CLI_DEGRADED ? worst : outcome;
     }
     manifests_fini(&all);
     return rc != CLI_OK ? rc : worst;
+}
+
+/* --- revert and restart --- */
+
+static int post_method(struct cli *c, const struct method *m, const char *suffix, struct buf *doc)
+{
+    struct util_body body;
+    struct buf path;
+    util_path(&path, "/v1/workloads/", c->operands[0], suffix);
+    util_body_begin(&body);
+    int rc = util_put_options(c, m, &body);
+    rc = rc != CLI_OK ? rc : client_send(c, "POST", &path, util_body_end(&body), doc);
+    util_body_fini(&body);
+    buf_fini(&path);
+    return rc;
+}
+
+int cli_run_workload_revert(struct cli *c)
+{
+    struct buf before, doc;
+    int64_t revision = 0;
+    int outcome = CLI_OK;
+    int rc = cli_get_count(c, "to", &revision); /* 0 would select the previous revision */
+    if (rc != CLI_OK) {
+        return rc;
+    }
+    buf_init(&doc, CLIENT_DOC_MAX);
+    rc = util_fetch(c, "/v1/workloads/", c->operands[0], &before);
+    rc = rc != CLI_OK ? rc : post_method(c, METHOD(workload, revert), "/revert", &doc);
+    if (rc == CLI_OK && c->dry_run) {
+        workload_plan_print(c, buf_blob(&before), buf_blob(&doc));
+        cli_note(c, "dry run: nothing was changed");
+    } else if (rc == CLI_OK) {
+        util_method_done(c, METHOD(workload, revert), c->operands, buf_blob(&doc));
+        if (!c->json && cli_get(c, "no-wait") == NULL) {
+            rc = wait_for(c, c->operands[0], clock_mono_ms(), &outcome);
+        }
+    }
+    buf_fini(&before);
+    buf_fini(&doc);
+    return rc != CLI_OK ? rc : outcome;
+}
+
+int cli_run_workload_restart(struct cli *c)
+{
+    if (cli_get(c, "rolling") == NULL) {
+        if (cli_get(c, "at-most") != NULL || cli_get(c, "window") != NULL ||
+            cli_get(c, "watch") != NULL) {
+            return cli_usage(c, "add --rolling", "%s",
+                             "--at-most, --window and --watch control a rolling restart");
+        }
+        return cli_run_method(c);
+    }
+    struct buf doc;
+    buf_init(&doc, CLIENT_DOC_MAX);
+    const int rc = post_method(c, METHOD(workload, rolling_restart), "/rolling-restart", &doc);
+    if (rc == CLI_OK) {
+        util_done(c, buf_blob(&doc),
+                  "Started the rolling restart of workload %s. Run `rap rollout show %s` to see "
+                  "the progress.",
+                  c->operands[0], c->operands[0]);
+    }
+    buf_fini(&doc);
+    return rc;
 }
 
 /* --- show --- */

@@ -175,6 +175,14 @@ const struct help_example help_examples[] = {
      "rap workload apply hello.yaml\n"
      "# Update one canary node first.\n"
      "rap workload apply hello.yaml --rollout\n"},
+    {"workload history",
+     "rap workload history hello\n"
+     "rap workload history hello --export 2\n"},
+    {"workload revert",
+     "rap workload revert hello --dry-run\n"
+     "rap workload revert hello --to 2\n"},
+    {"workload restart",
+     "rap workload restart hello --rolling\n"},
     {"workload logs",
      "rap workload logs hello -n 20 -f\n"},
     {"release sign",

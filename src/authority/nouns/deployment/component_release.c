@@ -9,6 +9,9 @@
     " WHERE instr(w.manifest, " QUOTED_VERSION ") > 0) AND NOT EXISTS (SELECT 1 FROM rollouts o" \
     " WHERE o.status <> 'ended' AND (instr(o.manifest, " QUOTED_VERSION ") > 0 OR"               \
     " instr(o.manifest_before, " QUOTED_VERSION ") > 0))"
+/* Such a release is kept for `rap workload revert`, until the limit of archives is reached. */
+#define IN_HISTORY \
+    "EXISTS (SELECT 1 FROM workload_revisions v WHERE instr(v.manifest, " QUOTED_VERSION ") > 0)"
 
 bool component_release_is(const struct fsm_ctx *x, const struct release_manifest *m)
 {
@@ -63,7 +66,8 @@ static int make_room(struct fsm_ctx *x, const struct release_manifest *m)
     int64_t files = 0;
     bool pruned = false;
     struct db_stmt *st = db_prepare(x->db, "SELECT id FROM releases r WHERE r.component = ? AND"
-                                           " " IS_UNUSED " ORDER BY number LIMIT -1 OFFSET ?");
+                                           " " IS_UNUSED " AND NOT " IN_HISTORY
+                                           " ORDER BY number LIMIT -1 OFFSET ?");
     db_bind_opt(st, m->component);
     db_bind_int(st, COMPONENT_UNUSED_KEPT - 1);
     int rc = prune(x, st, &pruned);
@@ -74,7 +78,7 @@ static int make_room(struct fsm_ctx *x, const struct release_manifest *m)
         }
         rc = prune(x,
                    db_prepare(x->db, "SELECT id FROM releases r WHERE " IS_UNUSED
-                                     " ORDER BY number DESC LIMIT 1"),
+                                     " ORDER BY " IN_HISTORY ", number DESC LIMIT 1"),
                    &pruned);
         if (rc == 0 && !pruned) {
             return fsm_refuse(x, -ERR_TOO_LARGE, WHY_NEW(component_archive_limit_reached),

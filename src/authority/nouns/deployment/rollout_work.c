@@ -11,7 +11,9 @@
 #include "authority/nouns/deployment/release.h"
 #include "authority/nouns/deployment/rollout.h"
 #include "authority/nouns/deployment/workload.h"
+#include "authority/nouns/deployment/workload_history.h"
 #include "authority/nouns/deployment/workload_release.h"
+#include "authority/nouns/deployment/workload_restart.h"
 
 #include "base/text.h"
 #include "wire/workload_spec.h"
@@ -248,8 +250,11 @@ static int begin(struct fsm_ctx *x, const struct begin *b)
 int rollout_work_brought(struct fsm_ctx *x, const char *workload, struct blob manifest)
 {
     struct db_stmt *st = db_prepare(
-        x->db, "SELECT 1 FROM rollouts o JOIN workloads w ON w.id = o.workload_id WHERE w.id = ?1"
-               " AND o.status = 'done' AND w.manifest = ?2");
+        x->db, x->v->level < LEVEL_30
+                   ? "SELECT 1 FROM rollouts o JOIN workloads w ON w.id = o.workload_id WHERE"
+                     " w.id = ?1 AND o.status = 'done' AND w.manifest = ?2"
+                   : "SELECT 1 FROM rollouts o JOIN workloads w ON w.id = o.workload_id WHERE"
+                     " w.id = ?1 AND (o.status = 'done' OR o.restart = 1) AND w.manifest = ?2");
     db_bind_text(st, workload);
     db_bind_textn(st, (const char *)manifest.data, manifest.len);
     return fsm_exists(st);
@@ -279,7 +284,11 @@ int rollout_work_begin(struct fsm_ctx *x, const struct workload_apply *b, const 
     if (rc != 0) {
         return rc < 0 ? rc : 0;
     }
-    if (is_open(&last) && last.have > 0) {
+    const int restart = workload_restart_is(x->db, x->v->level, last.id);
+    if (restart < 0) {
+        return restart;
+    }
+    if (is_open(&last) && last.have > 0 && restart == 0) {
         return fsm_refuse(x, -ERR_CONFLICT,
                           WHY(rollout_in_progress, (long long)last.have, (int)b->name.len,
                               (const char *)b->name.data),
@@ -397,15 +406,20 @@ int rollout_work_back(struct fsm_ctx *x, const struct rollout_start *b)
     if (rc < 0) {
         return rc;
     }
-    if (strcmp(w.status, "done") == 0) {
+    const int restart = workload_restart_is(x->db, x->v->level, w.id);
+    if (restart < 0) {
+        return restart;
+    }
+    const bool done = strcmp(w.status, "done") == 0;
+    if (done && restart == 0) {
         return begin_before(x, b, workload, w.id);
     }
-    if (w.status[0] == '\0' || strcmp(w.status, "ended") == 0) {
+    if (done || w.status[0] == '\0' || strcmp(w.status, "ended") == 0) {
         return fsm_refuse(
             x, -ERR_NOT_FOUND, WHY_VARIANT(rollout_not_found, 2),
             "the current manifest was not applied by a rollout, so it cannot be rolled back");
     }
-    bool left = is_open(&w) && w.have > 0;
+    bool left = is_open(&w) && w.have > 0 && restart == 0;
     struct db_stmt *st = db_prepare(x->db,
                                     "UPDATE rollouts SET back = 1, at_most = ? WHERE id = ?");
     db_bind_int(st, rollout_at_most(b->at_most));
@@ -440,6 +454,10 @@ static int step_node(struct fsm_ctx *x, const struct rollout_step *b, const char
         return rc < 0 ? rc
                       : fsm_refuse(x, -ERR_NOT_FOUND, WHY_VARIANT(node_not_found, 2),
                                    "the node does not exist");
+    }
+    rc = workload_restart_step(x, b);
+    if (rc != 0) {
+        return rc;
     }
     /* Since when it has another manifest, and since when it is well with it. */
     bool turns = blob_equal(b->status, blob_str("told")) || blob_equal(b->status, blob_str("back"));
@@ -477,6 +495,21 @@ static int promote(struct fsm_ctx *x, const char *id)
     db_bind_text(st, id);
     db_bind_int(st, x->now_ms);
     return rc != 0 ? (db_done(st), rc) : db_run(st);
+}
+
+/* A rolling restart has no manifest to promote. */
+static int finish(struct fsm_ctx *x, const char *id)
+{
+    char workload[UUID_TEXT_MAX];
+    int rc = workload_restart_is(x->db, x->v->level, id);
+    if (rc == 0) {
+        rc = fsm_one_text(fsm_select(x->db, "SELECT workload_id FROM rollouts WHERE id = ?", id),
+                          workload, sizeof workload);
+        rc = rc < 0 ? rc : workload_history_begin(x, workload);
+        rc = rc != 0 ? rc : promote(x, id);
+        rc = rc != 0 ? rc : workload_history_add(x, workload, "rollout", false);
+    }
+    return rc < 0 ? rc : 0;
 }
 
 /* The leader asks for a step by what it sees, and people may have said otherwise since. What is a fact is noted all the same. */
@@ -532,7 +565,7 @@ int rollout_work_step(struct fsm_ctx *x, const struct rollout_step *b, const cha
     } else {
         bool done = blob_equal(b->status, blob_str("done"));
         bool halted = blob_equal(b->status, blob_str("halted"));
-        rc = done ? promote(x, id) : 0;
+        rc = done ? finish(x, id) : 0;
         rc = rc != 0 ? rc : set_status(x, id, b->status, b->detail, !halted);
         rc = rc != 0 ? rc
                      : fsm_audit_simple(x, halted ? "rollout_halted" : "rollout_done", "rollout",

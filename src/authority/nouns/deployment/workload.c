@@ -5,6 +5,7 @@
 #include "authority/nouns/membership/place.h"
 #include "authority/nouns/deployment/rollout.h"
 #include "authority/nouns/deployment/workload.h"
+#include "authority/nouns/deployment/workload_history.h"
 #include "authority/nouns/deployment/workload_release.h"
 
 #include "authority/state/command.h"
@@ -65,7 +66,7 @@ int workload_check_room(struct fsm_ctx *x, const char *id, size_t len)
 /* --- what the leader refuses before there is an entry --- */
 
 /* A later release may know manifests that this one does not: so no handler judges them. */
-static int judge_apply(struct prepare *p, const void *body)
+int workload_judge_apply(struct prepare *p, const void *body)
 {
     const struct workload_apply *b = body;
     struct workload_spec spec;
@@ -205,9 +206,23 @@ static int ask_approval(struct fsm_ctx *x, const char *id, struct blob manifest,
     return db_run(st);
 }
 
-static int put(struct fsm_ctx *x, const char *id)
+int workload_put(struct fsm_ctx *x, const char *id)
 {
     return fsm_doc_put(x, FSM_SQL_WORKLOAD " WHERE w.id = ?", id);
+}
+
+/* A dry run also reports what a plan needs. Its result is not stored. */
+static int put_applied(struct fsm_ctx *x, const char *id)
+{
+    if (!x->dry) {
+        return workload_put(x, id);
+    }
+    return fsm_doc_put(x,
+                       "SELECT v.*, (SELECT json_group_array(name) FROM (" FSM_SQL_WORKLOAD_NODES
+                       ")) AS node_names, (SELECT manifest FROM rollouts WHERE workload_id = ?1 AND"
+                       " back = 0 AND status IN (" ROLLOUT_OPEN ", 'unapproved')) AS"
+                       " rollout_manifest FROM (" FSM_SQL_WORKLOAD ") v WHERE v.id = ?1",
+                       id);
 }
 
 /* What is run there, and where, is in the audit for good. on_its_way: of the manifest that a rollout brings. */
@@ -257,13 +272,49 @@ static int keep_stored_spelling(struct fsm_ctx *x, const char *id, struct worklo
     return rc;
 }
 
-COMMAND(workload_apply, IN_CLUSTER, WIDENS, .judge = judge_apply,
+COMMAND(workload_apply, IN_CLUSTER, WIDENS, .judge = workload_judge_apply,
         .asked = {ASKED(workload_apply, workload, apply, FRESH(workload_id), TEXT(name, "name"),
                         TEXT(manifest, "manifest"), LIST(nodes, "nodes"), FLAG(rollout, "rollout"),
                         LIST(canary, "canary"), LIST(rings, "ring"), NUMBER(at_most, "at_most"),
                         TIME(window_ms, "window"), TIME(watch_ms, "watch"))});
 
-static int apply_resolved(struct fsm_ctx *x, const struct workload_apply *b)
+static int replace_places(struct fsm_ctx *x, char *id, const struct mp_list *nodes, bool *ret_moved)
+{
+    char before[WORKLOAD_DIGEST_SIZE], after[WORKLOAD_DIGEST_SIZE];
+    int rc = hash_manifest_and_places(x, id, blob_str("{}"), before);
+    rc = rc != 0 ? rc : write_places(x, id, nodes);
+    rc = rc != 0 ? rc : hash_manifest_and_places(x, id, blob_str("{}"), after);
+    if (rc == 0) {
+        *ret_moved = strcmp(before, after) != 0;
+    }
+    return rc;
+}
+
+static int has_manifest(struct fsm_ctx *x, const char *id, struct blob manifest)
+{
+    struct db_stmt *st = fsm_select(x->db, "SELECT 1 FROM workloads WHERE id = ? AND manifest = ?",
+                                    id);
+    db_bind_textn(st, (const char *)manifest.data, manifest.len);
+    return fsm_exists(st);
+}
+
+static int write_workload(struct fsm_ctx *x, const struct workload_apply *b, const char *id,
+                          bool is_new)
+{
+    struct db_stmt *st = db_prepare(
+        x->db, is_new ? "INSERT INTO workloads (id, cluster_id, name, manifest, desired, starts,"
+                        " created_at, updated_at) VALUES (?1, ?2, ?3, ?4, 'running', 1, ?5, ?5)"
+                      : "UPDATE workloads SET manifest = ?4, desired = 'running', updated_at = ?5"
+                        " WHERE id = ?1 AND ?2 <> ?3");
+    db_bind_text(st, id);
+    db_bind_text(st, x->cluster_id);
+    db_bind_textn(st, (const char *)b->name.data, b->name.len);
+    db_bind_textn(st, (const char *)b->manifest.data, b->manifest.len);
+    db_bind_int(st, x->now_ms);
+    return db_run(st);
+}
+
+static int apply_resolved(struct fsm_ctx *x, const struct workload_apply *b, const char *cause)
 {
     char id[UUID_TEXT_MAX];
     if (!text_is_name((const char *)b->name.data, b->name.len)) {
@@ -293,7 +344,7 @@ static int apply_resolved(struct fsm_ctx *x, const struct workload_apply *b)
                                      "manifest to roll back to; apply it without a rollout first",
                                      (int)b->name.len, (const char *)b->name.data)
                         : rollout_work_begin(x, b, id);
-        return rc != 0 ? rc : put(x, id);
+        return rc != 0 ? rc : put_applied(x, id);
     }
     rc = rc != 0 ? rc : rollout_work_brought(x, id, b->manifest);
     rc = rc == 0 ? rollout_work_forget(x, id) : rc;
@@ -302,25 +353,32 @@ static int apply_resolved(struct fsm_ctx *x, const struct workload_apply *b)
     if (rc < 0) {
         return rc;
     }
-    struct db_stmt *st = db_prepare(
-        x->db, known == 0
-                   ? "INSERT INTO workloads (id, cluster_id, name, manifest, desired, starts,"
-                     " created_at, updated_at) VALUES (?1, ?2, ?3, ?4, 'running', 1, ?5, ?5)"
-                   : "UPDATE workloads SET manifest = ?4, desired = 'running', updated_at = ?5"
-                     " WHERE id = ?1 AND ?2 <> ?3");
-    db_bind_text(st, id);
-    db_bind_text(st, x->cluster_id);
-    db_bind_textn(st, (const char *)b->name.data, b->name.len);
-    db_bind_textn(st, (const char *)b->manifest.data, b->manifest.len);
-    db_bind_int(st, x->now_ms);
-    rc = db_run(st);
-    rc = rc != 0 ? rc : write_places(x, id, &b->nodes);
-    rc = rc != 0 ? rc : ask_approval(x, id, b->manifest, exempt);
-    rc = rc != 0 ? rc : audit(x, known == 0 ? "workload_created" : "workload_changed", id, false);
-    return rc != 0 ? rc : put(x, id);
+    bool moved = true;
+    rc = 0;
+    if (known > 0 && x->v->level >= LEVEL_30) {
+        rc = workload_history_begin(x, id);
+        rc = rc != 0 ? rc : replace_places(x, id, &b->nodes, &moved);
+        rc = rc != 0 || moved ? rc : has_manifest(x, id, b->manifest);
+    }
+    /* An unchanged workload keeps its author and stays stopped. */
+    if (rc == 0) {
+        rc = write_workload(x, b, id, known == 0);
+        if (rc == 0 && (known == 0 || x->v->level < LEVEL_30)) {
+            rc = write_places(x, id, &b->nodes);
+        }
+        rc = rc != 0 ? rc : ask_approval(x, id, b->manifest, exempt);
+        rc = rc != 0 ? rc : workload_history_add(x, id, cause, moved);
+    }
+    rc = rc < 0 ? rc : audit(x, known == 0 ? "workload_created" : "workload_changed", id, false);
+    return rc != 0 ? rc : put_applied(x, id);
 }
 
 int fsm_workload_apply(struct fsm_ctx *x, const struct workload_apply *b)
+{
+    return workload_apply_one(x, b, "apply");
+}
+
+int workload_apply_one(struct fsm_ctx *x, const struct workload_apply *b, const char *cause)
 {
     struct workload_apply resolved = *b;
     struct buf manifest;
@@ -328,13 +386,13 @@ int fsm_workload_apply(struct fsm_ctx *x, const struct workload_apply *b)
     int rc = workload_release_resolve(x, b->manifest, &manifest);
     if (rc == 0) {
         resolved.manifest = buf_blob(&manifest);
-        rc = apply_resolved(x, &resolved);
+        rc = apply_resolved(x, &resolved, cause);
     }
     buf_fini(&manifest);
     return rc;
 }
 
-static int must_exist(struct fsm_ctx *x, const char *id)
+int workload_must_exist(struct fsm_ctx *x, const char *id)
 {
     struct db_stmt *st = db_prepare(x->db, "SELECT 1 FROM workloads WHERE id = ?");
     db_bind_text(st, id);
@@ -395,7 +453,7 @@ COMMAND(workload_approve, IN_CLUSTER, WIDENS,
 int fsm_workload_approve(struct fsm_ctx *x, const struct workload_approve *b)
 {
     char id[UUID_TEXT_MAX];
-    int rc = must_exist(x, fsm_id(&b->workload_id, id));
+    int rc = workload_must_exist(x, fsm_id(&b->workload_id, id));
     rc = rc != 0 ? rc : check_approval(x, b, id);
     if (rc != 0) {
         return rc;
@@ -410,7 +468,7 @@ int fsm_workload_approve(struct fsm_ctx *x, const struct workload_approve *b)
     }
     rc = rc > 0 ? 0 : rc;
     rc = rc != 0 ? rc : audit(x, "workload_approved", id, on_its_way);
-    return rc != 0 ? rc : put(x, id);
+    return rc != 0 ? rc : workload_put(x, id);
 }
 
 COMMAND(workload_set, IN_CLUSTER, WIDENS_UNLESS(stopped), TAKES_AWAY_IF(stopped),
@@ -423,7 +481,7 @@ COMMAND(workload_set, IN_CLUSTER, WIDENS_UNLESS(stopped), TAKES_AWAY_IF(stopped)
 int fsm_workload_set(struct fsm_ctx *x, const struct workload_set *b)
 {
     char id[UUID_TEXT_MAX];
-    int rc = must_exist(x, fsm_id(&b->workload_id, id));
+    int rc = workload_must_exist(x, fsm_id(&b->workload_id, id));
     if (rc != 0) {
         return rc;
     }
@@ -441,7 +499,7 @@ int fsm_workload_set(struct fsm_ctx *x, const struct workload_set *b)
                          : b->anew  ? "workload_restarted"
                                     : "workload_started",
                          id, false);
-    return rc != 0 ? rc : put(x, id);
+    return rc != 0 ? rc : workload_put(x, id);
 }
 
 COMMAND(workload_delete, IN_CLUSTER, NARROWS, TAKES_AWAY,
@@ -449,8 +507,8 @@ COMMAND(workload_delete, IN_CLUSTER, NARROWS, TAKES_AWAY,
 int fsm_workload_delete(struct fsm_ctx *x, const struct workload_delete *b)
 {
     char id[UUID_TEXT_MAX];
-    int rc = must_exist(x, fsm_id(&b->workload_id, id));
-    rc = rc != 0 ? rc : put(x, id);
+    int rc = workload_must_exist(x, fsm_id(&b->workload_id, id));
+    rc = rc != 0 ? rc : workload_put(x, id);
     rc = rc != 0 ? rc : audit(x, "workload_deleted", id, false);
     if (rc == 0 && x->v->level >= LEVEL_30) {
         return fsm_object_delete(x, OBJECT_WORKLOAD, id, "workload_deleted");

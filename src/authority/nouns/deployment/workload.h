@@ -3,6 +3,7 @@
 #define RAP_AUTHORITY_FSM_WORKLOAD_H
 
 #include "authority/state/fsm_impl.h"
+#include "authority/state/prepare.h"
 #include "authority/state/rows.h"
 #include "pki/pki.h"
 
@@ -45,6 +46,13 @@ int workload_digest(struct fsm_ctx *x, const char *id, struct blob manifest,
                     char ret[WORKLOAD_DIGEST_SIZE]);
 /* The value of the column applied_by. From level 30 on it is always set, so NULL marks a manifest from before the upgrade. */
 struct blob workload_applied_by(const struct fsm_ctx *x, bool needs_approval);
+
+/* The leader's check of one manifest. */
+int workload_judge_apply(struct prepare *p, const void *body);
+/* Applies one manifest and appends the workload's document to the result. cause: for the history. */
+int workload_apply_one(struct fsm_ctx *x, const struct workload_apply *b, const char *cause);
+int workload_must_exist(struct fsm_ctx *x, const char *id);
+int workload_put(struct fsm_ctx *x, const char *id);
 
 /* Whether a manifest of so many bytes has room beside those of all others. */
 int workload_check_room(struct fsm_ctx *x, const char *id, size_t len);

@@ -7,12 +7,13 @@
 #include "authority/nouns/deployment/workload_release.h"
 
 /* A manifest may be on its way, or wait for a second person. */
-#define RUNS_NOW                                                                               \
-    "SELECT w.id, w.name, coalesce(o.manifest, w.manifest) AS manifest, w.desired, w.starts, o.id IS" \
+#define RUNS_NOW(starts, rollouts)                                                                      \
+    "SELECT w.id, w.name, coalesce(o.manifest, w.manifest) AS manifest, w.desired, " starts " AS starts, o.id IS" \
     " NULL AND w.digest IS NOT NULL AND w.approved_by IS NULL AS waits,"                             \
     " iif(o.id IS NULL, w.digest IS NULL AND w.applied_by IS NOT NULL, o.digest IS NULL AND"         \
     " o.applied_by IS NOT NULL) AS root_denied FROM workloads w LEFT JOIN"                           \
-    " rollouts o ON o.workload_id = w.id AND o.status IN (" ROLLOUT_OPEN ") AND EXISTS (SELECT 1"    \
+    " rollouts o ON o.workload_id = w.id AND o.status IN (" ROLLOUT_OPEN ")" rollouts                \
+    " AND EXISTS (SELECT 1"                                                                          \
     " FROM rollout_nodes r WHERE r.node_id = ?1 AND r.rollout_id = o.id AND r.status IN ('told',"    \
     " 'done'))" RUNS_HERE_
 #define RUNS_HERE_                                                                             \
@@ -51,8 +52,12 @@ static int put(struct db *state, struct db_stmt *row, struct buf *raw, uint32_t 
 static int cut(struct db *state, unsigned level, const char *id, struct config_body *ret,
                struct buf *raw)
 {
-    (void)level;
-    return told_rows(state, RUNS_NOW, id, put, raw, &ret->workloads);
+    const char *sql = level < LEVEL_30
+                          ? RUNS_NOW("w.starts", "")
+                          : RUNS_NOW("w.starts + coalesce((SELECT starts FROM workload_node_starts"
+                                     " WHERE node_id = ?1 AND workload_id = w.id), 0)",
+                                     " AND o.restart IS NULL");
+    return told_rows(state, sql, id, put, raw, &ret->workloads);
 }
 
 static int of_the_workload(struct fsm_ctx *x, const struct told_row *v)
@@ -147,7 +152,8 @@ static const struct told_way ways[] = {
     {"releases", " version signed blocked ", of_the_release},
     {"rollout_nodes", " node_id rollout_id status ", of_the_node},
     {"rollouts", " id workload_id manifest status ", of_the_rollout},
-    {"rollouts", " id digest applied_by ", of_the_rollouts_author},
+    {"rollouts", " id digest applied_by restart ", of_the_rollouts_author},
+    {"workload_node_starts", " node_id workload_id starts ", of_the_node},
     {"workload_places", " workload_id kind ref ", of_the_place},
     {"workloads", " id name manifest desired starts digest approved_by ", of_the_workload},
     {"workloads", " id applied_by ", of_the_workloads_author},
