@@ -245,6 +245,27 @@ static void test_nodes_learn_of_new_keys_and_of_a_block(void **state)
     assert_int_equal(fsm_count(&s->w, "SELECT count(*) FROM rollouts WHERE status = 'halted'"), 1);
 }
 
+static void test_history_keeps_a_release_and_a_revert_obeys_its_block(void **state)
+{
+    struct scene *s = *state;
+    char name[16];
+    fsm_must(&s->w, add(s, "shop", "2.1"));
+    const struct uuid first = s->last;
+    fsm_must(&s->w, apply(s, SHOP("2.1")));
+    struct workload_revert revert = {.revision = 1};
+    assert_int_equal(uuid_parse(fsm_doc_text(&s->w, "id"), &revert.workload_id), 0);
+    fsm_must(&s->w, add(s, "shop", "2.2"));
+    fsm_must(&s->w, apply(s, SHOP("2.2")));
+    for (unsigned i = 0; i <= COMPONENT_UNUSED_KEPT; i++) {
+        (void)snprintf(name, sizeof name, "3.%u", i);
+        fsm_must(&s->w, add(s, "shop", name));
+    }
+    fsm_must(&s->w, fsm_do(&s->w, CMD_WORKLOAD_REVERT, &revert));
+    fsm_must(&s->w, apply(s, SHOP("2.2")));
+    block(s, first);
+    assert_refused(s, fsm_do(&s->w, CMD_WORKLOAD_REVERT, &revert), "workload_release_blocked");
+}
+
 static void test_pruning_spares_releases_in_use_and_remembers_blocks(void **state)
 {
     struct scene *s = *state;
@@ -314,6 +335,7 @@ int main(void)
         SCENE_TEST(test_a_component_release_is_never_rolled_out_as_the_node_program),
         SCENE_TEST(test_a_channel_belongs_to_its_component_and_is_resolved_at_apply),
         SCENE_TEST(test_nodes_learn_of_new_keys_and_of_a_block),
+        SCENE_TEST(test_history_keeps_a_release_and_a_revert_obeys_its_block),
         SCENE_TEST(test_pruning_spares_releases_in_use_and_remembers_blocks),
         SCENE_TEST(test_the_signed_policy_refuses_unsigned_programs),
     };
