@@ -480,6 +480,14 @@ components:
     workload: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/workload'}}}}
+    workload_batch: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+      Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
+      {$ref: '#/components/schemas/workload_batch'}}}}
+    workload_revision_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+      Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
+      {type: object, required: [items, next_cursor],
+      properties: {items: {type: array, items: {$ref: '#/components/schemas/workload_revision'}},
+      next_cursor: {type: [string, 'null']}}}}}}
     workload_log: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {$ref: '#/components/schemas/workload_log'}}}}
@@ -1136,8 +1144,20 @@ components:
       second user approves"}, applied_by: {type: [string, 'null'], description: "The user who applied the manifest"},
       approved_by: {type: [string, 'null'], description: "The user who approved the manifest; null if it is not
       approved"}, rollout: {type: [string, 'null'], description: "The status of the last manifest rollout; null if
-      there was none"}, instances: {type: [array, 'null'], items: {type: object}, description: "For a single workload,
-      its state on each node"}}}
+      there was none"}, node_names: {type: [array, 'null'], items: {type: string}, description: "In a dry run, the
+      nodes that the placement selects"}, rollout_manifest: {type: [string, 'null'], description: "In a dry run, the
+      manifest of an unfinished rollout; null if there is none"},
+      instances: {type: [array, 'null'], items: {type: object}, description: "For a single workload, its state on each
+      node"}}}
+    workload_batch: {type: object, properties: {workloads: {type: [array, 'null'], items: {type: object}, description:
+      "The workloads, in the order of the request"}}}
+    workload_revision: {type: object, properties: {revision: {type: [integer, 'null']},
+      created_at: {type: [string, 'null'], format: date-time}, applied_by: {type: [string, 'null']},
+      cause: {type: [string, 'null'], description: "apply, rollout, revert, or upgrade for a manifest from release
+      0.1.0"}, changed: {type: [string, 'null'], description: "The fields that differ from the previous revision; null
+      for the first revision"}, places: {type: [array, 'null'], items: {type: string}},
+      workload_name: {type: [string, 'null'], description: "The field manifest contains JSON"},
+      manifest: {type: [string, 'null'], description: "The field manifest contains JSON"}}}
     workload_log: {type: object, properties: {text: {type: [string, 'null']}, node_name: {type: [string, 'null']},
       cursor: {type: [string, 'null'], description: "The position at which the next part starts"},
       skipped_bytes: {type: [integer, 'null'], description: "The number of bytes that were written after the cursor
@@ -2703,6 +2723,49 @@ paths:
       delete it with its logs; its nodes retain its data", parameters: [{$ref: '#/components/parameters/id'},
       {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
       {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/workload'},
+      default: {$ref: '#/components/responses/problem'}}}
+  /v1/workload-batches:
+    post: {operationId: workload.apply_batch, tags: [workload], x-right: platform_admin, summary: "Create or update
+      several workloads, or none of them if one is refused",
+      parameters: [{$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
+      {$ref: '#/components/parameters/timeout'}], requestBody: {required: true,
+      content: {application/json: {schema: {type: object, additionalProperties: false, required: [names, manifests,
+      placements], properties: {names: {type: array, items: {type: string}, description: "The name of each workload"},
+      manifests: {type: array, items: {type: string}, description: "The manifest of each workload, as in
+      workload.apply"}, placements: {type: array, items: {type: string}, description: "The placement of each workload
+      as a JSON list, such as [\"n1\", \"group:G\"]"}, rollout: {type: boolean, description: "Start a rollout of each
+      manifest; the remaining fields are those of workload.apply"}, canary: {type: array, items: {type: string},
+      description: "In a rollout, the node to update first"}, ring: {type: array, items: {type: string}, description:
+      "In a rollout, the places to update after the canaries"}, at_most: {type: integer, minimum: 0, description: "Maximum
+      number of nodes to update at once"}, window: {type: string, examples: [15m], description: "Time that a workload
+      has to become ready"}, watch: {type: string, examples: [15m], description: "Soak time after the canaries, and
+      again after the last node"}}}}}}, responses: {'200': {$ref: '#/components/responses/workload_batch'},
+      default: {$ref: '#/components/responses/problem'}}}
+  /v1/workloads/{id}/revisions:
+    get: {operationId: workload.history, tags: [workload], x-right: auditor, summary: "List the revisions of a
+      workload, newest first", parameters: [{$ref: '#/components/parameters/id'},
+      {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
+      responses: {'200': {$ref: '#/components/responses/workload_revision_page'},
+      default: {$ref: '#/components/responses/problem'}}}
+  /v1/workloads/{id}/revert:
+    post: {operationId: workload.revert, tags: [workload], x-right: platform_admin, summary: "Apply the manifest and
+      placement of an earlier revision", parameters: [{$ref: '#/components/parameters/id'},
+      {$ref: '#/components/parameters/idempotency_key'}, {$ref: '#/components/parameters/dry_run'},
+      {$ref: '#/components/parameters/timeout'}], requestBody: {required: false,
+      content: {application/json: {schema: {type: object, additionalProperties: false, properties: {revision: {type: integer,
+      minimum: 0, description: "Revision from `rap workload history W` (default: the previous revision)"}}}}}},
+      responses: {'200': {$ref: '#/components/responses/workload'},
+      default: {$ref: '#/components/responses/problem'}}}
+  /v1/workloads/{id}/rolling-restart:
+    post: {operationId: workload.rolling_restart, tags: [workload], x-right: cluster_admin, summary: "Restart a
+      workload node by node, and halt if an instance does not become ready",
+      parameters: [{$ref: '#/components/parameters/id'}, {$ref: '#/components/parameters/idempotency_key'},
+      {$ref: '#/components/parameters/dry_run'}, {$ref: '#/components/parameters/timeout'}],
+      requestBody: {required: false, content: {application/json: {schema: {type: object, additionalProperties: false,
+      properties: {at_most: {type: integer, minimum: 0, description: "Maximum number of nodes to restart at once
+      (default: 1)"}, window: {type: string, examples: [15m], description: "Time that an instance has to become ready
+      (default: 5m)"}, watch: {type: string, examples: [15m], description: "Soak time after the first node, and again
+      after the last node (default: 10s)"}}}}}}, responses: {'200': {$ref: '#/components/responses/workload'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/workloads/{id}/approve:
     post: {operationId: workload.approve, tags: [workload], x-right: platform_admin, summary: "Approve a workload that

@@ -173,14 +173,6 @@ static const struct row {
     {"workload.start", "hello", "", "", ""},
     {"workload.stop", "hello", "", "", ""},
     {"workload.restart", "hello", "", "", ""},
-    {"workload.rolling_restart", "hello", "{\"at_most\":2,\"window\":\"30s\",\"watch\":\"1m\"}", "",
-     "rollout_id"},
-    {"workload.revert", "hello", "{\"revision\":2}", "", ""},
-    {"workload.apply_batch", "",
-     "{\"names\":[\"hello\"],\"manifests\":[\"{\\\"run\\\": [\\\"y\\\"]}\"],\"placements\":"
-     "[\"[\\\"web1\\\"]\"],\"rollout\":true,\"canary\":[\"web1\"],\"ring\":[\"group:west\"],"
-     "\"at_most\":3,\"window\":\"30s\",\"watch\":\"1m\"}",
-     "", "batch_id"},
     {"workload.delete", "hello", "", "", ""},
     {"workspace.gate", "",
      "{\"node\":\"web1\",\"kind\":\"vnc\",\"gate\":\"enablement\",\"evidence\":\"tried\","
@@ -262,6 +254,14 @@ static const struct row {
     {"channel.unfollow", "west", "", "", ""},
     {"rollout.cancel", "", "{\"channel\":\"stable\",\"reason\":\"odd\"}", "", ""},
     {"rollout.pause", "", "{\"channel\":\"stable\"}", "", ""},
+    {"workload.rolling_restart", "hello", "{\"at_most\":2,\"window\":\"30s\",\"watch\":\"1m\"}", "",
+     "rollout_id"},
+    {"workload.revert", "hello", "{\"revision\":2}", "", ""},
+    {"workload.apply_batch", "",
+     "{\"names\":[\"hello\"],\"manifests\":[\"{\\\"run\\\": [\\\"y\\\"]}\"],\"placements\":"
+     "[\"[\\\"web1\\\"]\"],\"rollout\":true,\"canary\":[\"web1\"],\"ring\":[\"group:west\"],"
+     "\"at_most\":3,\"window\":\"30s\",\"watch\":\"1m\"}",
+     "", "batch_id"},
 };
 
 union body {
