@@ -135,10 +135,10 @@ enum access_record { RECORD_OFF = 0, RECORD_TRY = 1, RECORD_MUST = 2 };
     X(T, 30, STR, network, VPN_NETWORK_MAX_BYTES, 0) /* for the entry node, from level 30: the subnet, or "internet" */ \
     X(T, 31, FLAG, legacy_rdp_allowed, 0, 0) /* with `serves`: the worker may log in without TLS */ \
     X(T, 32, FLAG, serves_restricted, 0, 0) /* replaces `serves` if `grants` or `allowed_targets` apply, so that an older node refuses the lease */ \
+    X(T, 33, FLAG, self_service, 0, 0) /* for the entry node: the serving nodes get `allowed_targets` */ \
     X(T, 40, STR, ssh_login_ends, SSH_LOGINS_MAX_BYTES, 0) /* beside ssh_logins_after, each until its time: "ops=1780003600000" */ \
     X(T, 41, STR, dns, SPLIT_DNS_LEASE_MAX_BYTES, 0) /* with `network`: its servers and domains (wire/split_dns.h) */ \
     X(T, 42, STR, allowed_targets, POOL_TARGETS_MAX_BYTES, 0) /* with `serves_restricted`, unless of a subnet: wire/target_ranges.h */ \
-    X(T, 43, FLAG, self_service, 0, 0) /* for the entry node: the serving nodes get `allowed_targets` */ \
     X(T, 45, LIST, grants, LEASE_GRANTS_MAX, 0) /* with `serves_restricted`, of bin: lease_grant */
 MSG_DECLARE(config_lease, CONFIG_LEASE_FIELDS)
 
