@@ -1,7 +1,9 @@
 /* What a workload's parent decides, and its logs on disk. */
 #include "agent/workload/confine.h"
 #include "agent/workload/container_image.h"
+#include "agent/workload/parent_msg.h"
 #include "agent/workload/run.h"
+#include "agent/workload/work.h"
 #include "agent/workload/work_log.h"
 #include "base/clock.h"
 #include "base/file.h"
@@ -14,8 +16,10 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <sys/prctl.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
+#include <sys/un.h>
 #include <sys/wait.h>
 #include <unistd.h>
 /* after the four above */
@@ -455,6 +459,79 @@ static void test_character_is_not_cut_by_the_end_of_an_answer_or_of_a_file(void 
     remove_all(dir, 2);
 }
 
+static void ignore_change(void *data)
+{
+    (void)data;
+}
+
+static void report_state(int node, const char *manifest, uint64_t state)
+{
+    struct buf sample;
+    struct buf told;
+    buf_init(&sample, PARENT_MESSAGE_MAX);
+    buf_init(&told, PARENT_MESSAGE_MAX);
+    msg_encode(&workload_sample_desc,
+               &(struct workload_sample){.workload_id = {{1}}, .state = state}, &sample);
+    msg_encode(&parent_told_desc,
+               &(struct parent_told){.manifest = blob_str(manifest), .sample = buf_blob(&sample)},
+               &told);
+    assert_int_equal(send(node, told.data, told.len, 0), told.len);
+    buf_fini(&sample);
+    buf_fini(&told);
+}
+
+/* The test plays the service manager, and a supervisor whose job finishes just before the node sends a new offer. */
+static void test_an_offer_to_an_exited_supervisor_loses_no_report(void **state)
+{
+    static const char manifest[] = "{\"run\": [\"x\"], \"restart\": \"never\"}";
+    struct sockaddr_un address = {.sun_family = AF_UNIX};
+    char folder[] = "/tmp/rap-work-XXXXXX";
+    struct config cfg = {0};
+    struct buf workloads;
+    uv_loop_t loop;
+    (void)state;
+    assert_non_null(mkdtemp(folder));
+    (void)snprintf(address.sun_path, sizeof address.sun_path, "%s/spawner", folder);
+    const int listener = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK, 0);
+    assert_int_equal(bind(listener, (const struct sockaddr *)&address, sizeof address), 0);
+    assert_int_equal(listen(listener, 4), 0);
+    assert_int_equal(uv_loop_init(&loop), 0);
+    struct work *work = work_open(&(struct work_config){.loop = &loop,
+                                                        .dir = folder,
+                                                        .spawner = address.sun_path,
+                                                        .node_name = "n1",
+                                                        .changed = ignore_change});
+    buf_init(&workloads, PARENT_MESSAGE_MAX);
+    msg_list_add(&config_workload_desc,
+                 &(struct config_workload){.workload_id = {{1}},
+                                           .name = blob_str("shop"),
+                                           .manifest = blob_str(manifest),
+                                           .release = blob_str("signatures")},
+                 &workloads, &cfg.body.workloads.count);
+    cfg.body.workloads.raw = buf_blob(&workloads);
+    work_configure(work, &cfg, false);
+    const int node = accept(listener, NULL, NULL);
+    report_state(node, manifest, WORKLOAD_RUNNING);
+    (void)uv_run(&loop, UV_RUN_NOWAIT);
+    report_state(node, manifest, WORKLOAD_FINISHED);
+    close(node);
+    clock_pause_ms(200); /* The delay before the next supervisor must have expired. */
+    work_refresh_releases(work);
+    (void)alarm(10); /* A loop that spins on its timers never returns. */
+    (void)uv_run(&loop, UV_RUN_NOWAIT);
+    (void)alarm(0);
+    uint32_t all = 0;
+    uint32_t healthy = 0;
+    work_counts(work, &all, &healthy);
+    assert_int_equal(healthy, 1);
+    work_close(work);
+    assert_int_equal(uv_run(&loop, UV_RUN_DEFAULT), 0);
+    assert_int_equal(uv_loop_close(&loop), 0);
+    close(listener);
+    assert_int_equal(unlink(address.sun_path) + rmdir(folder), 0);
+    buf_fini(&workloads);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -474,6 +551,7 @@ int main(void)
         cmocka_unit_test(test_last_lines_are_counted),
         cmocka_unit_test(test_character_is_not_cut_by_the_end_of_an_answer_or_of_a_file),
         cmocka_unit_test(test_container_is_not_asked_before_it_is_there),
+        cmocka_unit_test(test_an_offer_to_an_exited_supervisor_loses_no_report),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

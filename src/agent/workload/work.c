@@ -2,7 +2,6 @@
 
 #include "agent/workload/data_dir.h"
 #include "agent/workload/parent_msg.h"
-#include "agent/workload/secret_bundle.h"
 #include "agent/workload/spawn.h"
 #include "agent/workload/work_impl.h"
 #include "agent/workload/work_log.h"
@@ -23,8 +22,8 @@
 
 #define AGAIN_MIN_MS 100
 #define AGAIN_MAX_MS 5000
+#define LAST_REPORTS_MAX 1024 /* more than a socket holds */
 #define LOG_LOOK_MS 100 /* while somebody waits for a line */
-#define SECRETS_AGAIN_MS 1000
 #define ASKS_MAX 64
 
 struct log_ask {
@@ -173,11 +172,35 @@ static void on_poll_closed(uv_handle_t *h)
     } else {
         look(it);
         arm(w);
+        w->cfg.changed(w->cfg.data);
+    }
+}
+
+static void keep_report(struct item *it, const uint8_t *bytes, size_t len)
+{
+    buf_clear(&it->told);
+    buf_add(&it->told, bytes, len);
+    it->pause_ms = has_begun(it) ? 0 : it->pause_ms;
+    it->old = false;
+}
+
+/* A supervisor can exit while an order is on its way. Its last reports are then still in the socket, behind an ECONNRESET. */
+static void read_last_reports(struct item *it)
+{
+    uint8_t bytes[PARENT_MESSAGE_MAX];
+    for (unsigned i = 0; i < LAST_REPORTS_MAX; i++) {
+        const ssize_t n = recv(it->fd, bytes, sizeof bytes, MSG_DONTWAIT);
+        if (n > 0) {
+            keep_report(it, bytes, (size_t)n);
+        } else if (n == 0 || errno != ECONNRESET) {
+            return;
+        }
     }
 }
 
 static void hang_up(struct item *it)
 {
+    read_last_reports(it);
     close(it->fd);
     it->fd = -1;
     it->closing = true;
@@ -194,45 +217,11 @@ static void on_told(uv_poll_t *poll, int status, int events)
         return;
     }
     if (n > 0) {
-        buf_clear(&it->told);
-        buf_add(&it->told, bytes, (size_t)n);
-        it->pause_ms = has_begun(it) ? 0 : it->pause_ms;
-        it->old = false;
+        keep_report(it, bytes, (size_t)n);
     } else {
         hang_up(it);
     }
     it->work->cfg.changed(it->work->cfg.data);
-}
-
-/* Reads the secrets of a workload that is to run; *ret_fd is -1 if it needs none. False: the order must be held back, so a
- * program that runs already is not stopped for one that cannot start. */
-static bool read_secrets(struct item *it, int *ret_fd)
-{
-    struct errmsg em = ERRMSG_INIT;
-    struct config_workload w;
-    struct workload_spec spec;
-    char name[NAME_MAX_BYTES + 1];
-    int rc = 0;
-    *ret_fd = -1;
-    /* The supervisor reports a manifest that cannot be parsed. */
-    if (!it->paused &&
-        msg_decode(&config_workload_desc, MSG_LENIENT, buf_blob(&it->order), &w) == 0 &&
-        !w.stopped && workload_spec_parse(w.manifest, &spec, NULL, NULL) == 0) {
-        text_copy(name, sizeof name, w.name);
-        rc = text_is_name(name, strlen(name))
-                 ? secret_bundle_create(it->work->cfg.secrets_dir, name, &spec, ret_fd, &em)
-                 : errmsg_set(&em, -ERR_INVALID, "the workload's name is invalid");
-        workload_spec_fini(&spec);
-    }
-    const char *error = rc == 0 ? "" : em.text;
-    if (strncmp(it->secret_error, error, sizeof it->secret_error - 1) != 0) {
-        text_copy(it->secret_error, sizeof it->secret_error, blob_str(error));
-        it->work->cfg.changed(it->work->cfg.data);
-    }
-    if (rc != 0) {
-        it->again_ms = clock_mono_ms() + SECRETS_AGAIN_MS;
-    }
-    return rc == 0;
 }
 
 /* False: the connection is broken. */
@@ -241,7 +230,7 @@ static bool send_order(struct item *it)
     struct work *w = it->work;
     struct buf bytes, gone, offer;
     int secrets;
-    if (!read_secrets(it, &secrets)) {
+    if (!work_read_secrets(it, &secrets)) {
         return true;
     }
     buf_init(&bytes, PARENT_MESSAGE_MAX);
@@ -320,7 +309,7 @@ static void begin(struct item *it, uint64_t now_ms)
     struct errmsg em = ERRMSG_INIT;
     static struct log_limit limit;
     int fd;
-    if (!read_secrets(it, &fd)) {
+    if (!work_read_secrets(it, &fd)) {
         return;
     }
     if (fd >= 0) {
@@ -539,9 +528,11 @@ int work_ask_log(struct work *w, struct blob ask, work_log_cb cb, void *data)
 
 /* --- time --- */
 
+/* An item that is closing waits for on_poll_closed. An expired timer for it would run again and again, and libuv would never
+ * reach that callback. */
 static bool is_waiting(const struct item *it)
 {
-    return (it->fd < 0 || it->secret_error[0] != '\0') && it->again_ms != 0;
+    return !it->closing && (it->fd < 0 || it->secret_error[0] != '\0') && it->again_ms != 0;
 }
 
 static void on_timer(uv_timer_t *t)

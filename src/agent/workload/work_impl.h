@@ -42,4 +42,8 @@ bool work_last_told(struct item *it, struct parent_told *ret);
  * archive of the release, or -1. */
 int work_offer_release(struct item *it, struct buf *offer, int *secrets);
 
+/* Reads the secrets of a workload that is to run; *ret_fd is -1 if it needs none. False: the order must be held back, so a
+ * program that runs already is not stopped for one that cannot start. */
+bool work_read_secrets(struct item *it, int *ret_fd);
+
 #endif
