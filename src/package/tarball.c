@@ -215,7 +215,7 @@ static bool normalize(char *path, size_t *ret_depth)
 {
     size_t out = 0;
     *ret_depth = 0;
-    if (path[0] == '/') {
+    if (path[0] == '/' && path[1] != '\0') { /* Python's tarfile can name the top directory "/". */
         return false;
     }
     for (const char *part = path; *part != '\0';) {
@@ -291,6 +291,9 @@ static const char *describe_entry(struct reading *r, const struct header *h, uin
     uint64_t mode = 0;
     uint64_t modified_s = 0;
     size_t depth = 0;
+    if (h->type == 'S') {
+        return "is a sparse file: create the archive without --sparse";
+    }
     if (!type_of(h->type, &ret->type)) {
         return "is not a regular file, a directory or a link";
     }

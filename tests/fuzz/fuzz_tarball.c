@@ -1,6 +1,7 @@
 #include "fuzz/fuzz.h"
 
 #include "package/tarball.h"
+#include "package/tarball_check.h"
 
 #define BYTES_MAX (1u << 20)
 
@@ -54,6 +55,7 @@ static void read_archive(struct blob in)
                                           .data = &total};
     const int rc = tarball_read(&reader, in, &reported, &em);
     CHECK(rc == 0 ? reported == total : rc == -ERR_MALFORMED && em.text[0] != '\0');
+    CHECK(tarball_check(in, BYTES_MAX, 100, &reported, &em) != 0 || rc == 0);
 }
 
 /* A mutated header has a wrong checksum, so the input is also read with the checksums of its headers repaired. */

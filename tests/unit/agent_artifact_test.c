@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "lib/raft_log_fixture.h"
 #include "lib/releases.h"
+#include "package/tarball_check.h"
 
 #include <fcntl.h>
 #include <poll.h>
@@ -132,6 +133,24 @@ static void test_archives_of_gnu_tar_are_unpacked_read_only(void **state)
     }
 }
 
+static void test_repeated_paths_and_a_top_directory_named_slash_are_accepted(void **state)
+{
+    struct buf archives[2];
+    uint64_t bytes = 0;
+    (void)state;
+    shell("mkdir -p listed/bin; cd listed; echo hi > bin/run; ln -s run bin/link;"
+          "ln bin/run bin/hard; find . | tar -cf ../listed.tar -T -");
+    read_file("listed.tar", &archives[0]);
+    pack((const struct member[]){{"/", '5', NULL, 0}, {"a", '0', "x", 0}, {0}}, &archives[1]);
+    for (size_t i = 0; i < ARRAY_SIZE(archives); i++) {
+        const struct blob archive = buf_blob(&archives[i]);
+        assert_int_equal(tarball_check(archive, 10, 100, &bytes, NULL), 0);
+        assert_int_equal(unpack_into(i == 0 ? "repeated" : "slash", archive, bytes, NULL), 0);
+        buf_fini(&archives[i]);
+    }
+    shell("diff -r --no-dereference listed repeated; test -f slash/a");
+}
+
 static void test_unsafe_archives_are_refused(void **state)
 {
     static const struct {
@@ -146,6 +165,12 @@ static void test_unsafe_archives_are_refused(void **state)
         {"lead out", {{"d/top", '2', "..", 0}, {"d/up", '2', "top/..", 0}}},
         {"lead out", {{"a", '1', "../outside", 0}}},
         {"below a link", {{"d", '5', NULL, 0}, {"l", '2', "d", 0}, {"l/a", '0', "x", 0}}},
+        {"below a link", {{"f", '0', "x", 0}, {"f/a", '0', "x", 0}}},
+        {"twice", {{"a", '0', "x", 0}, {"./a", '0', "y", 0}}},
+        {"twice", {{"a/b", '0', "x", 0}, {"a", '0', "y", 0}}},
+        {"missing file", {{"a", '1', "a", 0}}},
+        {"absolute", {{"/", '0', "x", 0}}},
+        {"--sparse", {{"a", 'S', NULL, 0}}},
         {"links to", {{"a/b/l", '2', "../..", 0}, {"moved", '1', "a/b/l", 0}}},
         {"twice", {{"a", '2', "b", 0}, {"a", '0', "x", 0}}},
         {"not a regular file", {{"null", '3', NULL, 0}}},
@@ -165,6 +190,10 @@ static void test_unsafe_archives_are_refused(void **state)
         if (unpack_into(name, buf_blob(&archive), 10, &em) != -ERR_MALFORMED ||
             strstr(em.text, cases[i].reason) == NULL) {
             fail_msg("case %zu: expected \"%s\", got \"%s\"", i, cases[i].reason, em.text);
+        }
+        uint64_t bytes = 0;
+        if (tarball_check(buf_blob(&archive), 10, 100, &bytes, &em) != -ERR_MALFORMED) {
+            fail_msg("case %zu can be signed", i);
         }
         buf_fini(&archive);
     }
@@ -649,6 +678,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_archives_of_gnu_tar_are_unpacked_read_only),
+        cmocka_unit_test(test_repeated_paths_and_a_top_directory_named_slash_are_accepted),
         cmocka_unit_test(test_unsafe_archives_are_refused),
         cmocka_unit_test(test_the_node_verifies_a_release_for_itself),
         cmocka_unit_test(test_a_version_is_refused_unless_data_for_it_exists),

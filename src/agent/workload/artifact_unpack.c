@@ -71,13 +71,20 @@ static int open_parent(struct unpacking *u, const char *path, const char **ret_n
     return dir;
 }
 
-/* A hard link to a symbolic link would move that link's target. */
+/* A hard link to a symbolic link would move that link's target. GNU tar stores a path that it is given twice as a
+ * hard link, which then exists already. */
 static bool create_hard_link(struct unpacking *u, const char *target, int dir, const char *name)
 {
     struct stat st;
+    struct stat existing;
     const char *target_name = "";
     const int from = open_parent(u, target, &target_name);
     bool done = from >= 0 && fstatat(from, target_name, &st, AT_SYMLINK_NOFOLLOW) == 0;
+    if (done && fstatat(dir, name, &existing, AT_SYMLINK_NOFOLLOW) == 0 &&
+        existing.st_ino == st.st_ino) {
+        close(from);
+        return true;
+    }
     if (done && !S_ISREG(st.st_mode)) {
         errno = ENOENT;
         done = false;

@@ -2,7 +2,7 @@
 
 #include "base/clock.h"
 #include "base/file.h"
-#include "package/tarball.h"
+#include "package/tarball_check.h"
 #include "pki/release.h"
 #include "wire/component.h"
 #include "wire/node_msg.h"
@@ -58,20 +58,21 @@ int cli_component_read(struct cli *c, const char *operand, struct buf *out)
         return cli_fail(c, rc, NULL, "archive %s exceeds the limit of %u MiB", path,
                         RELEASE_FILE_BYTES_MAX >> 20);
     }
-    return rc == 0 ? CLI_OK : cli_fail_here(c, rc, NULL, "cannot read the archive", &em);
+    return rc == 0 ? CLI_OK
+                   : cli_fail_here(c, rc, "specify a readable .tar or .tar.gz file",
+                                   "cannot read the archive", &em);
 }
 
 static int describe_archive(struct cli *c, const char *operand, uint8_t hash[PKI_HASH_BYTES],
                             struct release_file *ret)
 {
-    const struct tarball_reader reader = {.max_bytes = COMPONENT_UNPACKED_MAX,
-                                          .max_entries = COMPONENT_ENTRIES_MAX};
     struct errmsg em = ERRMSG_INIT;
     struct buf bytes;
     *ret = (struct release_file){.sha256 = blob_of(hash, PKI_HASH_BYTES)};
     const char *path = split_operand(operand, &ret->system);
     int rc = cli_component_read(c, operand, &bytes);
-    if (rc == CLI_OK && (tarball_read(&reader, buf_blob(&bytes), &ret->unpacked_bytes, &em) != 0 ||
+    if (rc == CLI_OK && (tarball_check(buf_blob(&bytes), COMPONENT_UNPACKED_MAX,
+                                       COMPONENT_ENTRIES_MAX, &ret->unpacked_bytes, &em) != 0 ||
                          ret->unpacked_bytes == 0)) {
         rc = cli_fail(c, -ERR_MALFORMED, "create the archive with `tar -czf FILE -C DIRECTORY .`",
                       "cannot use %s: %s", path,
