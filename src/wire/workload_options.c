@@ -84,10 +84,11 @@ static int check_targets(const struct workload_spec *s, char *const *list, struc
         const struct blob target = workload_entry_key(list[i]);
         const bool in_container = s->image != NULL && target.len > 1 && is_mount_path(target);
         if (!in_container && !is_file_name(target)) {
-            return errmsg_set(em, -ERR_INVALID,
-                              "invalid file name \"%.*s\": use letters, digits, ., - and _, or an "
-                              "absolute path if the workload is a container",
-                              (int)(target.len < 60 ? target.len : 60), list[i]);
+            return errmsg_set(
+                em, -ERR_INVALID,
+                "invalid file name \"%.*s\": use letters, digits, ., - and _ without a "
+                "leading dot, or an absolute path if the workload is a container",
+                (int)(target.len < 60 ? target.len : 60), list[i]);
         }
         if (has_key(list, i, target) ||
             (in_container && list != s->secrets && has_key(s->secrets, SIZE_MAX, target))) {

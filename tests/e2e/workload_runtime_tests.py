@@ -161,6 +161,8 @@ def test_workload_logs_have_times_and_data_survives_a_delete(env):
     time, line = logs("--timestamps", "--since", "1h").decode(errors="replace").splitlines()[0].split(" ")
     expect(line == "one" and logs("--since", time) == b"one\n\xfftwo\n", "a printed time works with --since", time)
     expect(logs("--since", "2200-01-01T00:00:00Z") == b"", "older lines are left out")
+    expect(logs("--since", "1h30m") == logs("--since", time[:-1] + "+09:00") == b"one\n\xfftwo\n", "other spellings work")
+    expect(logs("--since", time[:-1] + "-00:30") == b"", "an offset west of UTC is a later time")
     refused = run_rap(env.rap, "workload", "logs", "job", "--since", "yesterday", "--data-dir", c.a1.dir)
     expect(refused.rc != OK and "such as 10m" in refused.err, "an invalid time is refused", refused)
 

@@ -150,7 +150,9 @@ int fsm_rollout_cancel(struct fsm_ctx *x, const struct rollout_cancel *b)
     }
     if (!rollout_record_is_open(&last)) {
         return fsm_refuse(x, -ERR_CONFLICT, WHY_NEW(rollout_not_open),
-                          "no rollout is running, paused or halted: see `rap rollout list`");
+                          "no %s is running, paused or halted: see `rap rollout list`%s",
+                          scope[0] == '\0' ? "cluster rollout" : "rollout of this channel",
+                          scope[0] == '\0' ? ", and add --channel for a channel's rollout" : "");
     }
     rc = fsm_rollout_scope_cancel(x, scope, b->reason.len > 0 ? b->reason : blob_str("canceled"));
     return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_SCOPED_ROLLOUT " WHERE o.id = ?", last.id);
