@@ -121,6 +121,7 @@ def test_guests_use_granted_resources_of_a_peer_with_one_login(env):
     hq.a1.ok("device", "revoke", f"ana/{device}", "--yes")
     expect_closed(session, 10, "the device's revocation")
     ana.ok("login", hq.url, "--code", hq.a1.ok("user", "code", "ana")["code"])
+    wait_until(lambda: ana.rap("whoami", "--context", "site-b").rc == OK, "the guest context to use the key of the new login")
 
     session = open_session(ana)
     hq.a1.stop()
@@ -133,6 +134,9 @@ def test_guests_use_granted_resources_of_a_peer_with_one_login(env):
                          (site.a1, {"peer_accepted", "peer_removed"})):
         seen = {e["event_type"] for e in events(node)}
         expect(wanted <= seen, "both audit logs have the beginning and the end", seen)
+    seen = ana.rap("cluster", "list", "--timeout", "30s")
+    expect("rap context remove site-b" in seen.out, "the list explains the refusal of a guest", seen)
+    ana.ok("login", hq.url, "--code", hq.a1.ok("user", "code", "ana")["code"])  # the guest context keeps the previous key
     ana.ok("logout", "--yes")
     expect(not [f for f in os.listdir(f"{ana.home}/.config/rap") if f.endswith(".key")], "a logout deletes every copy of the key")
 

@@ -4,6 +4,7 @@
 #include "admin/cli/remote.h"
 #include "admin/cli/ssh/cli_ssh.h"
 #include "admin/cli/vpn/cli_keep.h"
+#include "base/clock.h"
 #include "base/file.h"
 #include "client/login/computer.h"
 #include "client/login/resource_list.h"
@@ -176,20 +177,6 @@ void guest_contexts_create(const struct context *home, struct blob person)
     }
 }
 
-void guest_contexts_remove(struct cli *c, const struct context *home)
-{
-    struct context_names all;
-    struct context guest;
-    context_names(&all);
-    for (size_t i = 0; i < all.count && !context_is_guest(home); i++) {
-        if (context_find(all.of[i], &guest, NULL) == 0 && context_is_guest(&guest) &&
-            share_key(home, &guest)) {
-            keep_logged_out(c, guest.name, &guest.cluster_id);
-            (void)context_remove(guest.name, &ERRMSG_INIT); /* the key is revoked in any case */
-        }
-    }
-}
-
 /* --- using a context --- */
 
 /* Returns whether the context was created or updated. */
@@ -340,5 +327,51 @@ void guest_context_prepare(struct cli *c, const char *operand)
         (void)check_with_host(c, dot + 1); /* the command reports a refusal */
         use_warn_of_shadowed_organizations(c, dot + 1);
         ssh_config_update(c);
+    }
+}
+
+/* --- logins and logouts of the home context --- */
+
+/* A guest context may still have the key of an earlier login. */
+static bool find_guest_of(const struct context *home, const char *name, struct context *ret)
+{
+    struct context owner;
+    bool same_key = false;
+    return !context_is_guest(home) && context_find(name, ret, NULL) == 0 && context_is_guest(ret) &&
+           (share_key(home, ret) ||
+            (find_home(ret, &owner, &same_key) && strcmp(owner.name, home->name) == 0));
+}
+
+void guest_contexts_follow_login(struct cli *c, const struct context *home)
+{
+    char dir[DEVICE_PATH_MAX];
+    struct context_names all;
+    struct context guest;
+    const uint64_t deadline_ms = clock_mono_ms() + ASK_MS;
+    context_names(&all);
+    for (size_t i = 0; i < all.count; i++) {
+        if (!find_guest_of(home, all.of[i], &guest) || share_key(home, &guest) ||
+            !learn_from_home(c, home, guest.name) || computer_dir(guest.name, dir, NULL) != 0 ||
+            !computer_has_joined(dir)) {
+            continue;
+        }
+        /* The host learns the key from its next poll. After a failure, the next use of the context tries again. */
+        while (check_with_host(c, guest.name) == -ERR_NOT_LOGGED_IN &&
+               clock_mono_ms() < deadline_ms) {
+            clock_pause_ms(100);
+        }
+    }
+}
+
+void guest_contexts_remove(struct cli *c, const struct context *home)
+{
+    struct context_names all;
+    struct context guest;
+    context_names(&all);
+    for (size_t i = 0; i < all.count; i++) {
+        if (find_guest_of(home, all.of[i], &guest)) {
+            keep_logged_out(c, guest.name, &guest.cluster_id);
+            (void)context_remove(guest.name, &ERRMSG_INIT); /* `rap context list` shows a failure */
+        }
     }
 }

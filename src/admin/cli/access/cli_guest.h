@@ -14,7 +14,9 @@ void guest_context_prepare(struct cli *c, const char *operand);
 const char *guest_context_hint(void);
 /* Creates the guest contexts for the active peers in `person`, which is the home cluster's answer to person.show. */
 void guest_contexts_create(const struct context *home, struct blob person);
-/* Removes the guest contexts that use the key of this context. */
+/* Gives the guest contexts of this context the key of its new login. */
+void guest_contexts_follow_login(struct cli *c, const struct context *home);
+/* Removes the guest contexts of this context, also those that have the key of an earlier login. */
 void guest_contexts_remove(struct cli *c, const struct context *home);
 
 #endif

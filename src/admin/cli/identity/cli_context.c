@@ -262,6 +262,9 @@ int context_logged_in(struct cli *c, struct blob answer, const char *again)
         (void)computer_logged_in(c); /* or with the first use */
         user_service_refresh();
     }
+    if (c->own_dir) {
+        guest_contexts_follow_login(c, &r->at);
+    }
     keep_logged_in(&r->at.cluster_id);
     return CLI_OK;
 }
