@@ -16,7 +16,7 @@ from clock_tests import Clock
 from computer_tests import Computer
 from console_tests import Site
 from lib import DENIED, OK, expect, free_port, need_root, wait_until
-from model_tests import rotate, rotate_confirmed
+from model_tests import level_reached, rotate, rotate_confirmed
 from recovery_tests import restore
 from services import Echo, Sshd, Web, talk
 
@@ -29,6 +29,7 @@ def start_cluster(env, name, clock=None):
     a1.run_args = ["--api", f"127.0.0.1:{port}", "--metrics", c.metrics]
     a1.environment = clock.environment if clock else {}
     a1.start()
+    level_reached(c)
     c.api_port, c.url = port, f"https://127.0.0.1:{port}"
     return c
 
