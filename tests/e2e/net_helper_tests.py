@@ -27,7 +27,11 @@ class Host:
         fault = [] if rejected_expression is None else [
             "env", f"LD_PRELOAD={os.path.dirname(env.rap)}/tests/libnftfault.so", f"RAP_NFT_FAULT={rejected_expression}"]
         env.helpers.append(subprocess.Popen([*self.prefix, *fault, self.program, "--listen", self.path], preexec_fn=env.child_setup))
-        wait_until(lambda: os.path.exists(self.path), "rap-net to listen")
+        wait_until(self.is_listening, "rap-net to listen")
+
+    def is_listening(self):
+        with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as s:
+            return s.connect_ex(self.path) == 0
 
     def ask(self, *lines, kept=None):
         """A connection that has said this, and what the last line was answered. kept: gets its tunnel, which else ends."""

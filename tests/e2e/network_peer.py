@@ -54,6 +54,9 @@ def reach(host, size):
         sys.exit(1)
 
 
+DNS_QUERY = b"\0\7\1\0\0\1" + bytes(6) + b"\4wiki\7example\0\0\1\0\1"  # an exit node forwards only lookups
+
+
 def who():
     def answer_at(port):
         s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
@@ -70,7 +73,7 @@ def ask(host, port):
     s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
     s.settimeout(1)
     with contextlib.suppress(OSError):
-        s.sendto(b"?", (host, int(port)))
+        s.sendto(DNS_QUERY if int(port) == 53 else b"?", (host, int(port)))
         print(s.recv(64).decode())
 
 

@@ -540,7 +540,7 @@ def test_release_from_a_laptop_outlives_a_change_of_its_keys(env):
     others = Signers(env, c, count=2, need=1)
 
     def alerts():
-        return [a["kind"] for a in items(c.a1.cli("alert", "list"))]
+        return [a["kind"] for a in items(c.a1.cli("alert", "list", "--status", "open"))]
     wait_until(lambda: "release_unsigned" in alerts() and "of the trusted release keys, but requires" in c.a1.log(),
                "an alert about the signatures of the running release")
     expect(row_of(c.a1, "a1")["state"] == "done", "a change of keys is no failure of the node", rollout(c.a1))

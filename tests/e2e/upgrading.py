@@ -96,6 +96,13 @@ def echo_on(node):
     return in_parallel(1, [None], listen)[0]  # A separate thread, because setns affects the calling thread.
 
 
+def is_kept(before, now):
+    """A nested object may have new fields too."""
+    if isinstance(before, dict) and isinstance(now, dict):
+        return all(k in now and is_kept(v, now[k]) for k, v in before.items())
+    return before == now
+
+
 class Deployment:
     """The objects that a release created in a cluster, as far as it has them, and the checks that they still work.
 
@@ -161,7 +168,7 @@ class Deployment:
             expect(before, f"the release listed a {noun}")
             expect(noun in but or len(now) == len(before), f"the same number of {noun} objects", before, now)
             for was in before:
-                changes = min(({k: (v, row.get(k)) for k, v in was.items() if k not in row or row[k] != v}
+                changes = min(({k: (v, row.get(k)) for k, v in was.items() if k not in row or not is_kept(v, row[k])}
                                for row in now), key=len, default=was)
                 expect(not changes, f"every field of a {noun} is kept", changes, was)
         expect(audit_hashes(via)[:len(self.audit)] == self.audit, "the same audit events, and more")

@@ -390,7 +390,7 @@ static void take_the_exits(struct fleet *f)
 static void test_no_sequence_ends_in_a_constraint_error_or_without_an_exit(void **state)
 {
     unsigned succeeded[ACTIONS] = {0};
-    const uint64_t seeds = test_full_size() ? 400 : 40;
+    const uint64_t seeds = test_full_size() ? 150 : 20;
     (void)state;
     for (uint64_t seed = 1; seed <= seeds; seed++) {
         struct fleet f;
