@@ -134,8 +134,7 @@ def use_desktops(env, c, folder, screen):
         r = ops.rap("connect", name, "--stdio", stdin="")
         expect(r.rc == DENIED and "administrator" in r.err and "secrets" not in r.err and "gone" not in r.err,
                "the person hears no details", r)
-        with open(c.n2.log_path, encoding="utf-8") as f:
-            expect(why in (said := f.read()), "the node's operator hears all", said[-1000:])
+        wait_until(lambda why=why: why in c.n2.log(), "the node to log the cause")
 
     def told():
         seen = [(e["event_type"], d["login"], d["resource"], d["credential"], d.get("reason"))

@@ -21,6 +21,7 @@ static size_t channel_index(struct blob name)
 
 static void channel_scope(size_t channel, char ret[ROLLOUT_SCOPE_MAX])
 {
+    CHECK(channel < CHANNELS);
     (void)snprintf(ret, ROLLOUT_SCOPE_MAX, ROLLOUT_CHANNEL_PREFIX "%s", channels[channel]);
 }
 

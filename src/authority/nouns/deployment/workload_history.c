@@ -165,7 +165,7 @@ int fsm_workload_revert(struct fsm_ctx *x, const struct workload_revert *b)
     if (rc == 0) {
         rc = find_revision(x, id, b->revision, &r);
     }
-    if (rc == 0) {
+    if (r.name != NULL) {
         rc = apply_revision(x, b, &r);
     }
     free(r.name);
