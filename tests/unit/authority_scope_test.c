@@ -315,6 +315,7 @@ static void test_desktops_are_open_only_while_the_node_has_the_role(void **state
     fsm_must(w, fsm_do(w, CMD_ROLE_UNASSIGN, &(struct role_unassign){.node_id = n, .role = role}));
     assert_int_equal(CONFIGURED(w, n, workspaces), 0);
     open_desktops(w, n, 20);
+    assign(w, 9, n, "vnc-worker", ""); /* as a script for release 0.1.0 does */
     assert_int_equal(CONFIGURED(w, n, roles), 1);
     assert_int_equal(CONFIGURED(w, n, workspaces), 1);
 }

@@ -129,6 +129,23 @@ static int judge_assign(struct prepare *p, const void *body)
     return role_check(b->role, p->em);
 }
 
+/* Opening desktops assigns their role, and scripts may assign it afterwards. Returns 1 if the node has the role. */
+static int find_desktop_role(struct fsm_ctx *x, const struct role_assign *b, const char *node_id,
+                             char ret_id[UUID_TEXT_MAX])
+{
+    if (x->v->level < LEVEL_30 || role_desktop_kind(b->role) == NULL ||
+        b->organization_id.len > 0) {
+        return 0;
+    }
+    struct db_stmt *st = fsm_select(
+        x->db,
+        "SELECT id FROM node_role_assignments WHERE node_id = ? AND role = ?"
+        " AND coalesce(organization_id, '') = '' AND status = 'active'",
+        node_id);
+    db_bind_opt(st, b->role);
+    return fsm_one_text(st, ret_id, UUID_TEXT_MAX);
+}
+
 COMMAND(role_assign, IN_CLUSTER, WIDENS, .judge = judge_assign,
         .asked = {ASKED(role_assign, role, assign, FRESH(assignment_id),
                         NAMED(node_id, "node", nodes), TEXT(role, "role"),
@@ -139,6 +156,12 @@ int fsm_role_assign(struct fsm_ctx *x, const struct role_assign *b)
     char id[UUID_TEXT_MAX];
     struct fsm_node n;
     int rc = fsm_node_get_host(x, &b->node_id, &n);
+    if (rc == 0) {
+        rc = find_desktop_role(x, b, n.id, id);
+    }
+    if (rc == 1) {
+        return fsm_doc_put(x, FSM_SQL_ROLE_30 " WHERE a.id = ?", id);
+    }
     if (rc == 0) {
         rc = role_checks(x, b, &n);
     }
