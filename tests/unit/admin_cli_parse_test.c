@@ -44,7 +44,10 @@ static int fake_run(const struct cli_run *in, struct errmsg *em)
 static int fake_join(const struct cli_join *in, bool *ret_pending, struct uuid *ret_node_id,
                      struct errmsg *em)
 {
+    static char listen[64];
+    (void)snprintf(listen, sizeof listen, "%s", in->listen);
     last_join = *in;
+    last_join.listen = listen; /* the caller's text ends with the command */
     (void)snprintf(seen, sizeof seen, "%.*s", (int)in->token_len, in->token);
     in->progress(in->data, CLI_JOIN_CONNECTING, "", "", "h:1");
     in->progress(in->data, CLI_JOIN_SUBMITTED, "0123456789abcdef0123", "jid", NULL);
