@@ -5,12 +5,27 @@
 #include <errno.h>
 #include <linux/filter.h>
 #include <netinet/tcp.h>
+#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #define TCP_FLAGS_OFFSET 13
+
+/* Recent kernels reserve filters on TCP sockets for CAP_NET_ADMIN. The caller cannot influence a new socket. */
+static bool kernel_allows_filter(const struct sock_fprog *program)
+{
+    const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    if (fd < 0) {
+        return true;
+    }
+    const bool refused = setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, program, sizeof *program) !=
+                             0 &&
+                         errno == EPERM;
+    (void)close(fd);
+    return !refused;
+}
 
 /* NFS and rpcbind take a reserved source port as proof of root. A locked filter that drops SYN-ACK segments keeps the
  * socket, and the sockets that it accepts, from ever completing an outgoing connection. Returns 0 or an errno. */
@@ -27,6 +42,9 @@ static int allow_only_listening(int fd)
     socklen_t len = sizeof protocol;
     if (getsockopt(fd, SOL_SOCKET, SO_PROTOCOL, &protocol, &len) != 0 || protocol != IPPROTO_TCP) {
         return EPROTOTYPE;
+    }
+    if (!kernel_allows_filter(&program)) {
+        return 0;
     }
     /* The caller shares the socket, and can replace the filter until it is locked. */
     struct sock_filter locked[sizeof code / sizeof code[0]] = {{0}};
