@@ -16,15 +16,17 @@ struct workload_archive {
     uint64_t retry_ms; /* monotonic */
     char delay[WORKLOAD_DETAIL_MAX + 1];
     bool no_space;
-    bool was_stored; /* a stored file is being checked; if it is damaged, the download begins immediately */
+    bool
+        was_stored; /* a stored file is being checked; if it is damaged, the download begins immediately */
     bool named; /* by the configuration that is being read */
 };
 
 struct workload_releases {
     struct workload_archive *archives;
     size_t count;
-    uint8_t keys_hash[PKI_HASH_BYTES]; /* of the signing keys and the root with which the offers were made */
-    uint64_t sweep_ms;                 /* monotonic */
+    uint8_t keys_hash
+        [PKI_HASH_BYTES]; /* of the signing keys and the root with which the offers were made */
+    uint64_t sweep_ms;    /* monotonic */
     uv_timer_t timer;
 };
 

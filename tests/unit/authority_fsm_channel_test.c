@@ -147,7 +147,8 @@ static void test_setting_the_time_back_hides_no_rollout_and_revives_no_login(voi
                      0);
     /* The user becomes a service account, whose logins end when it is disabled. */
     MUST(&f, "user.code", "job", "{\"code_hash\":\"%064d\"}", 7);
-    assert_int_equal(db_run(db_prepare(fsm_db(f.w.fsm), "UPDATE admin_login_codes SET robot = 1")), 0);
+    assert_int_equal(db_run(db_prepare(fsm_db(f.w.fsm), "UPDATE admin_login_codes SET robot = 1")),
+                     0);
     f.w.now_ms += FSM_HOUR;
     MUST(&f, "rollout.start", "", "{\"release\":\"1.1\"}");
     MUST(&f, "user.disable", "job", "{\"reason\":\"incident\"}");
@@ -216,8 +217,11 @@ static void test_nodes_ask_the_nearest_of_many_caches_first(void **state)
         char name[16];
         (void)snprintf(name, sizeof name, "cache%u", i);
         caches[i] = fsm_make_node(&f.w, 20 + i, name);
-        assert_int_equal(db_run(db_prepare(fsm_db(f.w.fsm),
-                                           "UPDATE node_capabilities SET capability = 'can_run_update_cache' WHERE capability = 'can_accept_client_ingress'")), 0);
+        assert_int_equal(
+            db_run(db_prepare(fsm_db(f.w.fsm),
+                              "UPDATE node_capabilities SET capability = 'can_run_update_cache' "
+                              "WHERE capability = 'can_accept_client_ingress'")),
+            0);
         MUST(&f, "role.assign", "", "{\"node\":\"%s\",\"role\":\"update-cache\"}", name);
         MUST(&f, "node.mesh", name, "{\"region\":\"region%u\"}", i);
     }

@@ -63,9 +63,8 @@ static void test_node_that_leads_to_a_network_has_nothing_to_go_around(void **st
 
 static void test_loopback_is_not_bound_to_the_uplink_beside_an_exit_node(void **state)
 {
-    static const char routes[] =
-        "eth0\t00000000\t0100000A\t0003\t0\t0\t100\t00000000\t0\t0\t0\n"
-        "rap0\t00000000\t00000000\t0001\t0\t0\t7400\t00000000\t0\t0\t0\n";
+    static const char routes[] = "eth0\t00000000\t0100000A\t0003\t0\t0\t100\t00000000\t0\t0\t0\n"
+                                 "rap0\t00000000\t00000000\t0001\t0\t0\t7400\t00000000\t0\t0\t0\n";
     char device[AROUND_DEVICE_MAX] = "";
     (void)state;
     assert_true(around_find(routes, 0xc000020a, device)); /* 192.0.2.10 */
@@ -80,7 +79,7 @@ static void test_way_to_a_partner_does_not_take_the_nodes_own_packets(void **sta
     char device[AROUND_DEVICE_MAX] = "";
     (void)state;
     assert_true(around_covers(routes));
-    assert_true(around_find(routes, 0x0a320007, device));  /* 10.50.0.7 */
+    assert_true(around_find(routes, 0x0a320007, device)); /* 10.50.0.7 */
     assert_string_equal(device, "eth0");
 }
 

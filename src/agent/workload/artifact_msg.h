@@ -34,8 +34,9 @@ MSG_DECLARE(artifact_version, ARTIFACT_VERSION_FIELDS)
 
 /* The numbers are on disk. artifact_update.c has the transitions. */
 enum artifact_phase {
-    ARTIFACT_SETTLED = 0,   /* the data belongs to `current` */
-    ARTIFACT_UNDECIDED = 1, /* the data belongs to no version, unless a migration is running and succeeds */
+    ARTIFACT_SETTLED = 0, /* the data belongs to `current` */
+    ARTIFACT_UNDECIDED =
+        1, /* the data belongs to no version, unless a migration is running and succeeds */
     ARTIFACT_TRIAL = 2,     /* the data belongs to `next`, which has not been healthy yet */
     ARTIFACT_DOWNGRADE = 3, /* the backup is replacing the data, for `next` */
 };
