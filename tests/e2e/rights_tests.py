@@ -210,7 +210,7 @@ def row(m, places, may):
             return "."
         return {(): "-", IN_ORGANIZATION[:1]: "admin", IN_ORGANIZATION: "both"}.get(
             tuple(r for r in IN_ORGANIZATION if (m.name, place) in may[r]), "user")
-    return f"{m.name:24}{cell('own'):8}{cell('other'):8}{cell('none')}"
+    return f"{m.name:23} {cell('own'):8}{cell('other'):8}{cell('none')}"
 
 
 def check_organizations(now):

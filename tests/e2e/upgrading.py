@@ -15,7 +15,7 @@ FIRST_RELEASE = {"node": "9e0db4a", "token": "9e0db4a", "role": "9e0db4a", "grou
                  "organization": "9e0db4a", "resource": "9e0db4a", "user": "abb2254", "device": "abb2254",
                  "grant": "abb2254", "team": "c5a8116a", "workload": "c5a8116a", "vpn": "c5a8116a"}
 # Fields that change when a process restarts or a subnet's standby gateway takes over.
-VOLATILE = {"node": {"last_seen_at", "last_heartbeat_at", "health_status", "agent_version"},
+VOLATILE = {"node": {"last_seen_at", "last_heartbeat_at", "health_status", "agent_version", "load"},
             "workload": {"state", "running_count"},
             "vpn": {"owner_node_id", "owner_name", "token", "owned_at", "cause"}}
 
