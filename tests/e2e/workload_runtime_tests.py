@@ -205,7 +205,7 @@ nodes: a1
 """)
             wait_until(lambda count=count: log_of(c.a1, "job").endswith(f"runs: {count}\n"), f"the job to run as {user}")
         expect(os.stat(shared.name).st_uid == 0, "a change of owner follows no link")
-        if "restricted writes" not in on(c.a1, "job", "a1")["layers"]:
+        if "restricted writes" not in wait_until(lambda: on(c.a1, "job", "a1")["layers"], "the node to report the sandbox"):
             env.skip_part("writes below /dev", "this kernel has no Landlock")
             return
         expect(shared.read() == b"", "`writes` covers /dev/shm")
