@@ -118,7 +118,7 @@ struct cli {
     bool as_host;             /* no user is logged in, so requests use the host's own grants */
     bool own_dir;             /* data_dir was not named: it is the service's, if there is one */
     struct instance instance; /* of --instance; its name is "" without that option */
-    const atomic_bool *gone;  /* set: whoever asked no longer waits for an answer; NULL ok */
+    const atomic_bool *gone;  /* true once the caller has stopped waiting; may be NULL */
     /* Hears each failure that is said, as JSON has it; NULL ok. */
     void (*failed)(void *data, const char *code, const char *detail, const char *next);
     void *failed_data;

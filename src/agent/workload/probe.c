@@ -25,7 +25,7 @@ static int dial(const struct sockaddr *at, socklen_t len)
     return fd;
 }
 
-/* 0: somebody listens there. HTTP: and answers 2xx or 3xx. Otherwise the reason is written to `output`. */
+/* Returns 0 if the port accepts a connection and, for HTTP, answers 2xx or 3xx. Otherwise writes the reason to `output`. */
 static int ask(const struct workload_probe *what, int output)
 {
     const struct sockaddr_in four = {.sin_family = AF_INET,

@@ -23,7 +23,7 @@ struct rollout_node {
     unsigned ring; /* 0: a canary */
     enum rollout_turn turn;
     bool heard;    /* lately */
-    bool left_out; /* it is in another scope, so nobody waits for it */
+    bool left_out; /* the node is in another scope, so this rollout skips it */
     bool busy;     /* it is on trial in the rollout of another scope */
     bool stuck;    /* it was told, and has no room or no file: others wait only for a canary */
     bool asks;     /* whether to begin */

@@ -229,7 +229,7 @@ static void want_packaged(struct node *n, const struct wanted_by *by,
     }
 }
 
-/* Whether this process is the release's program, whoever has signed the release. */
+/* Whether this process is the release's program. The signatures are not checked. */
 static bool is_running(struct blob release, struct release_manifest *ret)
 {
     struct release_file f;

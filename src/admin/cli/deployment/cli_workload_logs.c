@@ -57,7 +57,8 @@ static void print_named(struct cli *c, struct source *s, struct blob text)
     }
 }
 
-/* alone: there is nothing else to do than to wait for it. Else a node that is silent, or runs it no more, is told once, and noted in s. */
+/* With `alone`, waits for this node. Otherwise a node that is unreachable or no longer runs the workload is reported
+ * once, and marked in `s`. */
 static int ask(struct cli *c, struct source *s, bool alone, struct buf *path, struct buf *doc)
 {
     const size_t len = path->len;

@@ -12,7 +12,7 @@
 struct ssh_way {
     char program[PATH_MAX];
     char known_hosts[2 * DEVICE_PATH_MAX + 128]; /* as ssh reads it: % twice */
-    char data_dir[PATH_MAX];                     /* for whoever stands in another directory */
+    char data_dir[PATH_MAX];                     /* independent of the working directory */
     const char *context;                         /* replaces data_dir; may be NULL */
 };
 int ssh_find_program(char ret[PATH_MAX], struct errmsg *em);

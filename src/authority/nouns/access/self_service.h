@@ -1,7 +1,7 @@
 /* Self-service resources: the resources that an organization administrator creates behind a delegated pool (decision 0132).
  *
- * Such a resource never has a serving node, a credential or a local target, whoever changes it. It connects only to the address
- * ranges of its pool. An organization administrator changes no other resource. */
+ * Such a resource never has a serving node, a credential or a local target, and no administrator can add one.
+ * It connects only to the address ranges of its pool. An organization administrator changes no other resource. */
 #ifndef RAP_AUTHORITY_NOUN_SELF_SERVICE_H
 #define RAP_AUTHORITY_NOUN_SELF_SERVICE_H
 
