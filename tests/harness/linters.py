@@ -37,10 +37,31 @@ def c_files():
     return [path for path, _ in files() if re.fullmatch(r"(src|tests)/.*\.[ch]", path)]
 
 
+def latest_release():
+    with open("tests/e2e/OLD_VERSION", encoding="utf-8") as f:
+        return re.findall(r"^\w+", f.read(), re.M)[-1]
+
+
+def changed_c_files():
+    """The C files that differ from the latest release, whose files all passed. Without its history, all C files."""
+    listings = [subprocess.run(["git", *command], capture_output=True, text=True, check=False)
+                for command in (["diff", "-z", "--name-only", "--no-renames", latest_release(), "--"],
+                                ["ls-files", "-z", "--others", "--exclude-standard"])]
+    changed = {path for listed in listings for path in listed.stdout.split("\0")}
+    if any(listed.returncode != 0 for listed in listings) or ".clang-format" in changed:
+        return c_files()
+    return [path for path in c_files() if path in changed]
+
+
+def check_format(session, stage, sources):
+    if sources:
+        session.check(stage, ["clang-format-19", "--dry-run", "--Werror", *sources])
+
+
 def quick(session):
     python = [path for path, first in files() if path.endswith(".py") or re.match(r"#!.*python3", first)]
     shell = [path for path, first in files() if re.match(r"#!.*\b(ba)?sh$", first.strip())]
-    session.check("clang-format", ["clang-format-19", "--dry-run", "--Werror", *c_files()])
+    check_format(session, "clang-format on changed files", changed_c_files())
     session.check("shellcheck", ["shellcheck", *shell])
     session.check("pyflakes", ["pyflakes3", *python])
     session.check("mypy on new files", ["tools/lint_new", "mypy"])
@@ -49,10 +70,12 @@ def quick(session):
 
 def new_c_files(session):
     """Needs the compilation database of the release build."""
-    session.check("clang-tidy on new files", ["tools/lint_new", "clang-tidy", "build"], idle=True)
+    session.check("clang-tidy on new and changed files", ["tools/lint_new", "clang-tidy", "build", "--since", latest_release()],
+                  idle=True)
 
 
 def thorough(session):
+    check_format(session, "clang-format on all files", c_files())
     # Without these bounds, gcc 12's analyzer takes more than ten minutes for a file of 400 lines. It reports what a
     # uthash table holds as leaked; LeakSanitizer finds real leaks in every unit test.
     flags = (f"-O1 -fanalyzer -Wno-analyzer-malloc-leak {PLAIN_HASH} --param=analyzer-max-enodes-per-program-point=2"
