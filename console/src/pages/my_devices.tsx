@@ -1,6 +1,6 @@
 /** The user's own WireGuard devices, and the access requests that their connections wait for. */
 import { accessOf, reviewersOf } from "../api/access";
-import { act, at, type Act } from "../api/acts";
+import { act, at, REVOCATION_TIME, type Act } from "../api/acts";
 import { reads } from "../api/reads";
 import type { AccessRequest, Health, WireguardDevice, WireguardGateway } from "../api/types";
 import { href } from "../base/address";
@@ -21,7 +21,7 @@ const MARKS: Record<string, Health> = { active: "healthy", expired: "degraded", 
 const revoke = (d: WireguardDevice): Act => act("device.remove", "self", {
   verb: "Revoke",
   title: `Revoke ${d.name}`,
-  effects: ["The device's connections close within 5 seconds, and its configuration file stops working permanently.",
+  effects: [`The device's connections close ${REVOCATION_TIME}, and its configuration file stops working permanently.`,
     "Turn the tunnel off in the WireGuard app, or the device may be unable to resolve any name."],
   command: command("device remove", [d.name]),
   ask: ["DELETE", at("person/devices", d.id)],

@@ -110,7 +110,8 @@ const struct help_topic help_topics[] = {
          "With --reviewers or --approval, the user requests access with a reason and a duration, and waits. A member "
          "of the reviewers' team or an administrator approves or denies the access request. An approval creates a "
          "temporary grant.\n\n"
-         "Deleting a grant closes the sessions that depend on it within five seconds.",
+         "Deleting a grant closes the sessions that depend on it. Like every revocation, this takes seconds on a node "
+         "that can reach an authority. If neither end of a session can, the session continues until its lease expires.",
      .terms_label = "Terms",
      .terms = access_objects,
      .examples =
@@ -134,7 +135,7 @@ const struct help_topic help_topics[] = {
          "First register RAP at the provider as a public client that uses the authorization code flow with PKCE. The "
          "redirect URI is the address of the web console. Then run the commands below.\n\n"
          "An SSO login is valid for 12 hours, and the CLI renews it with a refresh token. A user who is deactivated "
-         "at the provider loses access within 12 hours. To revoke access immediately, run `rap user disable NAME`.",
+         "at the provider loses access within 12 hours. To revoke access sooner, run `rap user disable NAME`.",
      .examples =
          "# Add the provider and test a login.\n"
          "rap idp create corp --type keycloak --issuer https://login.corp.example --client-id rap\n"
