@@ -61,7 +61,7 @@ export function Sessions() {
           <>
             <Head title="Sessions" command="rap session list">
               {open.items.length === 0 ? "No sessions are active." : `${count(open.items.length, "session is", "sessions are")} active.`}
-              {" "}Sessions are encrypted end to end, except in a browser, where the authority can read them.
+              {" "}An authority can read browser sessions and recordings, and a WireGuard gateway can read the traffic of its devices.
             </Head>
             <Filters>
               <Search label="Search sessions" />
