@@ -1,5 +1,5 @@
-/* rap-net: what a node, or the program of somebody who connects, needs of this host's network, and nothing else. It is the only
- * program of RAP with CAP_NET_ADMIN, and reads no packet.
+/* rap-net: what a node, or the program of somebody who connects, needs of this host's network, and nothing else. It has
+ * CAP_NET_ADMIN, and reads no packet.
  *
  *   rap-net                 by systemd, for one connection on standard input
  *   rap-net --listen PATH   on a host without it

@@ -112,6 +112,7 @@ static int read_trailer(struct reading *r)
 
 /* --- headers --- */
 
+/* Changes *ret on failure too. */
 static bool parse_octal(const char *field, size_t len, uint64_t *ret)
 {
     size_t i = 0;

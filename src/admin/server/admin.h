@@ -1,6 +1,6 @@
 /* The edge of a node: HTTP on <data-dir>/rap.sock. It runs on a thread and loop of its own and
  * hands each request to the core loop as a call with a msgpack document; answers come back the same
- * way. JSON exists only on this side of that line.
+ * way. A user's signed request also crosses that line unchanged, as JSON (wire/said.h).
  *
  * A call is a row of wire/method.h: its name, and a document with the keys of its fields.
  */

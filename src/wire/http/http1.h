@@ -32,7 +32,7 @@ struct http1_head { /* views into what was read */
     bool websocket; /* asks for one, or answers that it is one */
 };
 
-/* 1: the head is whole; 0: more of it has to come; -ERR_MALFORMED. */
+/* 1: the head is whole; 0: more of it has to come; -ERR_MALFORMED. May change *ret in every case. */
 int http1_read_request(struct blob in, struct http1_head *ret);
 /* method: of the request that it answers. */
 int http1_read_answer(struct blob in, struct blob method, struct http1_head *ret);
