@@ -1,5 +1,5 @@
 /** Forms that create and edit grants. */
-import { at } from "../api/acts";
+import { at, REVOCATION_TIME } from "../api/acts";
 import { optional, reads } from "../api/reads";
 import type { Grant, Person, Resource, Team } from "../api/types";
 import { fullName } from "../api/ways";
@@ -156,7 +156,7 @@ export const editGrant = (g: Grant) => form({
           input.changed("for") && `The grant expires ${input.text("for")} from now.`,
           input.isOn("permanent") && "The grant no longer expires.",
           (input.changed("resource") || input.changed("labels")) && coverageEffect(input, coveredBy(input, resources.items)),
-          "A session stays open if the new terms or another grant allow it, and otherwise closes within seconds."),
+          `A session stays open if the new terms or another grant allow it, and otherwise closes ${REVOCATION_TIME}.`),
         steps: words.length === 0 ? [] : [{ command: command("grant set", [g.name ?? g.id], words), request: ["PATCH", at("grants", g.id), body] }],
         did: `changed the grant of ${g.subject_name}`, about: g.subject_name,
       };

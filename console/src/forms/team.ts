@@ -1,5 +1,5 @@
 /** Forms and actions that create teams and change their members. */
-import { act, at, type Act } from "../api/acts";
+import { act, at, REVOCATION_TIME, type Act } from "../api/acts";
 import { optional, reads } from "../api/reads";
 import type { Team } from "../api/types";
 import { count, named } from "../base/format";
@@ -69,7 +69,7 @@ export const editTeam = (team: Team) => form({
 export const removeMember = (team: Team, login: string): Act => act("team.remove", "cluster_admin", {
   verb: "Remove",
   title: `Remove ${login} from ${team.name}`,
-  effects: sentences(`${login} leaves the team, which has ${teamAccess(team)}.`, "Sessions that depend only on the team's grants close within seconds.",
+  effects: sentences(`${login} leaves the team, which has ${teamAccess(team)}.`, `Sessions that depend only on the team's grants close ${REVOCATION_TIME}.`,
     (team.fed_by ?? "") !== "" && `If the user belongs to ${team.fed_by}, the identity provider adds the user again.`),
   command: command("team remove", [team.name, login]),
   ask: ["POST", at("teams", team.id, "/members/remove")], body: { user: login },
@@ -80,7 +80,7 @@ export const deleteTeam = (team: Team): Act => act("team.delete", "cluster_admin
   verb: "Delete",
   title: `Delete the team ${team.name}`,
   effects: [`The team has ${count(team.members_count, "member")} and ${teamAccess(team)}.`,
-    "The team's grants are deleted. Sessions that depend only on these grants close within seconds."],
+    `The team's grants are deleted. Sessions that depend only on these grants close ${REVOCATION_TIME}.`],
   command: command("team delete", [team.name]),
   ask: ["DELETE", at("teams", team.id)],
   about: team.name, did: `deleted the team ${team.name}`, danger: true,

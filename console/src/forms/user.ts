@@ -1,5 +1,5 @@
 /** Forms that invite users, issue invite links, and change roles and teams. */
-import { at } from "../api/acts";
+import { at, REVOCATION_TIME } from "../api/acts";
 import { optional, reads } from "../api/reads";
 import type { Person, Team, User } from "../api/types";
 import { hex } from "../base/bytes";
@@ -134,7 +134,7 @@ export const resetUser = ({ id, login }: User) => form({
     fields: () => [{ ...lifetime(false), advanced: false }],
     plan: async (input) => ({
       effects: [`All devices, invite codes, MFA factors and linked SSO accounts of ${login} are revoked.`,
-        "The user's sessions close within seconds. The user's roles and grants are kept.", inviteEffect(input, login)],
+        `The user's sessions close ${REVOCATION_TIME}. The user's roles and grants are kept.`, inviteEffect(input, login)],
       steps: [await inviteStep(input, person, "reset", login, at("users", id, "/reset"))],
       did: `reset the credentials of ${login}`, about: login, next: inviteAdvice(input, login), danger: true,
     }),

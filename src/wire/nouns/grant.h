@@ -86,8 +86,9 @@ CHANGE(grant, set, GRANT_SET, ORGANIZATION_ADMIN, "PATCH", "/v1/grants/{id}", 20
                .type = METHOD_STRS)},
     .details = "GRANT is the grant's name, its ID, or SUBJECT/RESOURCE. Omitted options keep their values. The subject of "
         "a grant cannot change.\n\n"
-        "A session stays open if the new terms or another grant allow it, and otherwise closes within seconds. A "
-        "session that was not approved or not recorded closes when the grant starts to require that.",
+        "A session stays open if the new terms or another grant allow it, and otherwise closes within seconds on "
+        "nodes that can reach an authority. A session that was not approved or not recorded closes when the grant "
+        "starts to require that.",
     .some = true, .done = "Updated grant [{answer.name}|{answer.subject_name}/{answer.resource_name}|{id}].")
 
 QUERY(grant, show, grants, ORGANIZATION_ADMIN, "/v1/grants/{id}", "Show a grant", .fields = {ID("GRANT")})

@@ -102,7 +102,7 @@ CHANGE(resource, label, RESOURCE_LABEL, CLUSTER_ADMIN, "POST", "/v1/resources/{i
         FLAG("replace", "Remove all labels that the command does not set")},
     .details = "KEY=VALUE sets a label, and KEY- removes it. Grants with --label cover the resources that have all of "
         "their labels, so this command changes who has access. A session that no grant covers any more closes within "
-        "seconds.",
+        "seconds on nodes that can reach an authority.",
     .done = "Updated the labels of resource {id}.")
 
 CHANGE(resource, check, RESOURCE_CHECK, CLUSTER_ADMIN, "POST", "/v1/resources/{id}/check", 200,

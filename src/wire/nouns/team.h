@@ -38,7 +38,7 @@ CHANGE(team, add, TEAM_MEMBER, CLUSTER_ADMIN, "POST", "/v1/teams/{id}/members", 
 
 CHANGE(team, remove, TEAM_MEMBER, CLUSTER_ADMIN, "POST", "/v1/teams/{id}/members/remove", 200,
     "Remove users from a team", .fields = {ID("T"), WORD("user", "U", "")},
-    .details = "Sessions that depend only on the team's grants close within seconds.",
+    .details = "Sessions that depend only on the team's grants close within seconds on nodes that can reach an authority.",
     .done = "Removed {user} from team {id}. Sessions that depend only on the team's grants close within seconds.")
 
 CHANGE(team, delete, TEAM_DELETE, CLUSTER_ADMIN, "DELETE", "/v1/teams/{id}", 200, "Delete a team and its grants",

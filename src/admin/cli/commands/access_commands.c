@@ -360,7 +360,8 @@ const struct cli_cmd cli_access_commands[] = {
 
     {"user", "reset", "U", NULL,
      "Revokes all of the user's devices, invite codes, MFA factors and linked SSO accounts. The user's sessions close "
-     "within seconds. Use this command for a user who has lost every device, password and passkey.",
+     "within seconds on nodes that can reach an authority. Use this command for a user who has lost every device, "
+     "password and passkey.",
      CLI_MUTATES, cli_run_user_reset,
      {{"ttl", "T", "Lifetime of the new invite code (default: 1d)", false, false}}},
 
