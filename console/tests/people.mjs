@@ -29,7 +29,7 @@ await run(async (given, browser) => {
   await go(page, "Organization");
   await page.getByRole("group", { name: "Organization" }).getByRole("button", { name: "acme" }).click();
   await page.getByRole("heading", { name: "Acme" }).waitFor();
-  await decide("End dev's session on wiki", "End", "The session closes within 5 seconds", "ended the session of dev on wiki");
+  await decide("End dev's session on wiki", "End", "The session closes within 5 seconds on nodes that can reach an authority", "ended the session of dev on wiki");
   await page.getByText("No sessions are active.").waitFor();
   await page.getByRole("group", { name: "Organization" }).getByRole("button", { name: "rival" }).click();
   await page.getByText("This organization has no resources.").waitFor();

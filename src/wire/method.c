@@ -12,6 +12,8 @@
 #define TIME(name, word, ...) FIELD_(name, word, __VA_ARGS__, .type = METHOD_DURATION)
 #define FLAG(name, ...) FIELD_(name, NULL, __VA_ARGS__, .type = METHOD_BOOL)
 #define SWITCH(name, ...) FIELD_(name, "on|off", __VA_ARGS__, .type = METHOD_BOOL)
+/* A node learns of a revocation from an authority: docs/reference/limits.md#revocation. */
+#define REVOCATION_TIME "within seconds on nodes that can reach an authority"
 #define REASON OPTION("reason", "TEXT", "Reason to record in the audit log")
 /* An option of the command, and of the query. */
 #define FILTER(name, word, ...) FIELD_(name, word, __VA_ARGS__, .in = METHOD_QUERY)

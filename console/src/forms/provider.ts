@@ -1,5 +1,5 @@
 /** Forms and actions for OIDC identity providers. */
-import { act, at, type Act } from "../api/acts";
+import { act, at, REVOCATION_TIME, type Act } from "../api/acts";
 import { Problem } from "../api/problem";
 import type { IdentityProvider } from "../api/types";
 import { count } from "../base/format";
@@ -114,7 +114,7 @@ export const editProvider = (p: IdentityProvider) => form({
 export const deleteProvider = (p: IdentityProvider): Act => act("idp.delete", "platform_admin", {
   verb: "Delete",
   title: `Delete ${p.name}`,
-  effects: [`The provider has ${count(p.people_count ?? 0, "user")}. Logins through the provider end within seconds.`],
+  effects: [`The provider has ${count(p.people_count ?? 0, "user")}. Logins through the provider end ${REVOCATION_TIME}.`],
   command: command("idp delete", [p.name]),
   ask: ["DELETE", at("idps", p.id)],
   about: p.name, did: `deleted the identity provider ${p.name}`, danger: true,

@@ -70,7 +70,7 @@ CHANGE(access, revoke, ACCESS_REQUEST_END, SELF, "POST", "/v1/access-requests/{i
     "End approved access early and close its sessions",
     .fields = {ID("ID"), OPTION("reason", "TEXT", "Reason for the revocation, which the requester sees")},
     .done = "Revoked access request {id} of {answer.login} for {answer.resource_name}. Sessions that depend on it "
-        "close within seconds.")
+        "close " REVOCATION_TIME ".")
 
 CHANGE(access, cancel, ACCESS_REQUEST_END, SELF, "POST", "/v1/access-requests/{id}/cancel", 200,
     "Withdraw your own access request, or give up its access early", .fields = {ID("ID"), REASON},

@@ -16,7 +16,7 @@ QUERY(device, show, devices, ORGANIZATION_ADMIN, "/v1/devices/{id}", "Show a dev
 
 CHANGE(device, revoke, DEVICE_REVOKE, ORGANIZATION_ADMIN, "POST", "/v1/devices/{id}/revoke", 200,
     "Revoke a lost or stolen device and close its sessions", .fields = {ID("ID|USER/HOST"), REASON},
-    .done = "Revoked device [{answer.login}/{answer.name}|{id}]. The device's sessions close within seconds.")
+    .done = "Revoked device [{answer.login}/{answer.name}|{id}]. The device's sessions close " REVOCATION_TIME ".")
 
 CHANGE(device, accredit, DEVICE_ACCREDIT, ORGANIZATION_ADMIN, "POST", "/v1/devices/{id}/accredit", 200,
     "Mark a device as trusted, which skips step-up authentication", .fields = {ID("ID|USER/HOST")},
@@ -47,7 +47,7 @@ CHANGE(device, renew, WIREGUARD_RENEW, SELF, "POST", "/v1/person/devices/{id}/re
 
 CHANGE(device, remove, WIREGUARD_REMOVE, SELF, "DELETE", "/v1/person/devices/{id}", 200,
     "Revoke one of your WireGuard devices", .fields = {ID("NAME")}, .answer = "wireguard_device",
-    .done = "Revoked WireGuard device {id}. The device's sessions close within seconds.")
+    .done = "Revoked WireGuard device {id}. The device's sessions close " REVOCATION_TIME ".")
 
 CALL(device, mine, INDEX, READ, SELF, "GET", "/v1/person/devices", 200, "List your WireGuard devices", .many = true,
     .answer = "wireguard_device", .empty = "No WireGuard devices found. Run `rap device add NAME --wireguard` to add one.")

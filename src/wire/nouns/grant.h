@@ -96,7 +96,7 @@ QUERY(grant, show, grants, ORGANIZATION_ADMIN, "/v1/grants/{id}", "Show a grant"
 CHANGE(grant, delete, GRANT_DELETE, ORGANIZATION_ADMIN, "DELETE", "/v1/grants/{id}", 200,
     "Delete a grant and close the sessions that depend on it", .fields = {ID("GRANT")},
     .done = "Deleted grant [{answer.name}|{answer.subject_name}/{answer.resource_name}|{id}]. Sessions that depend on the grant "
-        "close within seconds.")
+        "close " REVOCATION_TIME ".")
 
 ANSWER(who, COL("USER", "login", TEXT) COL("TEAM", "team_name", TEXT) COL("RESOURCE", "resource_name", TEXT)
        COL("LOGINS", "ssh_logins", TEXT) COL("EXPIRES", "expires_at", TIME) COL("SCHEDULE", "hours", TEXT)

@@ -88,7 +88,7 @@ CHANGE(idp, keys_confirm, IDP_CONFIRM, PLATFORM_ADMIN, "POST", "/v1/idps/{id}/ke
 
 CHANGE(idp, delete, IDP_DELETE, PLATFORM_ADMIN, "DELETE", "/v1/idps/{id}", 200,
     "Delete an identity provider and end the logins made through it", .fields = {ID("P")},
-    .done = "Deleted identity provider {id}. Logins through this provider end within seconds.")
+    .done = "Deleted identity provider {id}. Logins through this provider end " REVOCATION_TIME ".")
 
 EVENTS("idp_changed", "idp_created", "idp_deleted", "idp_groups_missing", "idp_joined", "idp_keys_confirmed",
        "idp_unlinked")

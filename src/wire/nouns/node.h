@@ -58,7 +58,7 @@ CHANGE(node, revoke, NODE_REVOKE, CLUSTER_ADMIN, "POST", "/v1/nodes/{id}/revoke"
         ID("N"),
         NEED("reason", "TEXT", "Reason to record in the audit log"),
         FLAG("force", "Proceed even if the node is the seed of an open split")}, .done = "Revoked node {id}.",
-    .effect = "the node's key is banned permanently, its sessions close within seconds, and its roles have no "
+    .effect = "the node's key is banned permanently, its sessions close " REVOCATION_TIME ", and its roles have no "
         "effect; to rejoin, the host needs a new key and a new join request")
 
 CHANGE(node, remove, NODE_REMOVE, CLUSTER_ADMIN, "DELETE", "/v1/nodes/{id}", 200,

@@ -38,12 +38,12 @@ CHANGE(team, add, TEAM_MEMBER, CLUSTER_ADMIN, "POST", "/v1/teams/{id}/members", 
 
 CHANGE(team, remove, TEAM_MEMBER, CLUSTER_ADMIN, "POST", "/v1/teams/{id}/members/remove", 200,
     "Remove users from a team", .fields = {ID("T"), WORD("user", "U", "")},
-    .details = "Sessions that depend only on the team's grants close within seconds on nodes that can reach an authority.",
-    .done = "Removed {user} from team {id}. Sessions that depend only on the team's grants close within seconds.")
+    .details = "Sessions that depend only on the team's grants close " REVOCATION_TIME ".",
+    .done = "Removed {user} from team {id}. Sessions that depend only on the team's grants close " REVOCATION_TIME ".")
 
 CHANGE(team, delete, TEAM_DELETE, CLUSTER_ADMIN, "DELETE", "/v1/teams/{id}", 200, "Delete a team and its grants",
     .fields = {ID("T")},
-    .done = "Deleted team {id} and its grants. Sessions that depend only on these grants close within seconds.")
+    .done = "Deleted team {id} and its grants. Sessions that depend only on these grants close " REVOCATION_TIME ".")
 
 EVENTS("team_changed", "team_created", "team_deleted", "team_joined", "team_left")
 /* clang-format on */

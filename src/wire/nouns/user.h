@@ -66,20 +66,20 @@ CHANGE(user, role_remove, USER_ROLE, ORGANIZATION_ADMIN, "POST", "/v1/users/{id}
 
 CHANGE(user, disable, USER_SET, ORGANIZATION_ADMIN, "POST", "/v1/users/{id}/disable", 200,
     "Suspend a user and close their sessions", .fields = {ID("U"), REASON},
-    .done = "Disabled user {id}. The user's sessions close within seconds.")
+    .done = "Disabled user {id}. The user's sessions close " REVOCATION_TIME ".")
 
 CHANGE(user, enable, USER_SET, ORGANIZATION_ADMIN, "POST", "/v1/users/{id}/enable", 200, "Enable a disabled user",
     .fields = {ID("U"), REASON}, .done = "Enabled user {id}.")
 
 CHANGE(user, remove, USER_REMOVE, ORGANIZATION_ADMIN, "POST", "/v1/users/{id}/remove", 200,
     "Delete a user with their devices and grants", .fields = {ID("U"), REASON},
-    .done = "Removed user {id} with their devices and grants. The user's sessions close within seconds.")
+    .done = "Removed user {id} with their devices and grants. The user's sessions close " REVOCATION_TIME ".")
 
 CHANGE(user, unlink, USER_UNLINK, CLUSTER_ADMIN, "POST", "/v1/users/{id}/unlink", 200,
     "Remove the SSO accounts that are linked to a user",
     .fields = {ID("U"), OPTION("provider", "P", "Remove only the accounts at this identity provider")},
     .done = "Unlinked the SSO accounts of user {id}[ at identity provider {provider}]. The logins and team "
-        "memberships from these accounts end within seconds.")
+        "memberships from these accounts end " REVOCATION_TIME ".")
 
 CHANGE(user, readmit, USER_READMIT, CLUSTER_ADMIN, "POST", "/v1/users/readmit", 200,
     "Allow a removed user to log in through SSO again, as a new user",
