@@ -1,6 +1,6 @@
 """The packages and the archive carry the licence notice of everything that they bundle.
 
-The tests do not share a list with packaging/notices. They ask Ninja and esbuild what went into each program."""
+The tests do not share a list with packaging/components.py. They ask Ninja and esbuild what went into each program."""
 
 import functools
 import gzip

@@ -1,0 +1,133 @@
+"""Finds the third-party components of the programs, for the licence notices and the bill of materials.
+
+The facts come from the Debian and npm packages that the build used. tests/e2e/notices_tests.py fails when the build bundles
+a component that is missing here."""
+
+import base64
+import json
+import platform
+import re
+import subprocess
+import textwrap
+import unicodedata
+from pathlib import Path
+from typing import NamedTuple
+from urllib.parse import quote
+
+SOURCE = Path(__file__).resolve().parent.parent
+# The CMake variables of the libraries that RAP_BUNDLE links statically, by package.
+STATIC_LIBRARIES: dict[str, list[str]] = {
+    "rap": ["RAP_raft", "RAP_ngtcp2", "RAP_ngtcp2_crypto_gnutls"],
+    "rap-client": ["RAP_ngtcp2", "RAP_ngtcp2_crypto_gnutls"],
+    "rap-workspace": [],
+}
+PACKAGES_WITH_CONSOLE = {"rap", "rap-client"}
+
+
+class MissingNotice(Exception):
+    """A bundled component has no notice on this machine."""
+
+
+class Component(NamedTuple):
+    name: str
+    version: str
+    usage: str  # how a program contains or needs the component
+    origin: str  # empty for code that is not a package of its own
+    notice: str
+    supplier: str = ""
+    purl: str = ""  # the package URL, by which vulnerability databases identify a package
+    licence: str = ""  # an SPDX expression, if the package declares one
+    sha512: str = ""
+
+
+DEBIAN_ORIGIN = "Debian source package"
+
+
+def read(path: Path) -> str:
+    try:
+        return path.read_text(encoding="utf-8")
+    except OSError as e:
+        raise MissingNotice(f"cannot read {path}: {e.strerror}") from e
+
+
+def debian_component(package: str, usage: str) -> Component:
+    fields = "-f=${Package} ${Version} ${Architecture} ${source:Package} ${source:Version}"
+    name, version, architecture, source, source_version = subprocess.run(
+        ["dpkg-query", "-W", fields, package], capture_output=True, text=True, check=True).stdout.split()
+    distribution = "debian-" + platform.freedesktop_os_release().get("VERSION_ID", "sid")
+    upstream = source if source_version == version else f"{source}@{source_version}"
+    purl = (f"pkg:deb/debian/{quote(name)}@{quote(version, safe=':')}"
+            f"?arch={architecture}&distro={distribution}&upstream={quote(upstream, safe=':')}")
+    return Component(source, source_version, usage, DEBIAN_ORIGIN, read(Path("/usr/share/doc", name, "copyright")), "Debian", purl)
+
+
+def debian_components(paths: list[Path], usage: str) -> list[Component]:
+    """Returns the Debian package that owns each file."""
+    if not paths:
+        return []
+    # dpkg lists a file under /lib or under /usr/lib, whichever its package uses. One query serves all files, because
+    # each query reads the whole package database. It exits with 1 for the spellings that no package uses.
+    real = [str(path.resolve()) for path in paths]
+    query = ["dpkg-query", "-S", *real, *(name.removeprefix("/usr") for name in real)]
+    lines = subprocess.run(query, capture_output=True, text=True, check=False).stdout.splitlines()
+    owners = {name.removeprefix("/usr"): package for package, _, name in (line.rpartition(": ") for line in lines)}
+    components = []
+    for name in real:
+        package = owners.get(name.removeprefix("/usr"))
+        if package is None:
+            raise MissingNotice(f"{name} does not belong to a Debian package, so its licence is unknown")
+        components.append(debian_component(package, usage))
+    return components
+
+
+def extract(path: Path, pattern: str) -> str:
+    found = re.search(pattern, read(path), re.MULTILINE | re.DOTALL)
+    if found is None:
+        raise MissingNotice(f"{path} does not contain the expected notice")
+    return found[1]
+
+
+def queue_macros() -> Component:
+    """<sys/queue.h> comes with the C library, but consists of macros under a licence of its own."""
+    for header in sorted(Path("/usr/include").glob("*/sys/queue.h")):
+        comment = extract(header, r"\A/\*\n(.*?Copyright.*?)^ \*/")
+        return Component("BSD sys/queue.h", "", "header-only", "", re.sub(r"(?m)^ \* ?", "", comment), "Debian")
+    raise MissingNotice("there is no sys/queue.h below /usr/include")
+
+
+def unicode_data() -> Component:
+    """Python's package lacks the licence of its Unicode data. perl-base has it, and is on every Debian system."""
+    text = extract(Path("/usr/share/doc/perl-base/copyright"), r"^License: Unicode\n((?: [^\n]*\n){10,})")
+    notice = ("The programs contain modified Unicode data files: tables for text normalization that are derived\n"
+              "from them. The data files are copyright Unicode, Inc.\n\n" + re.sub(r"(?m)^\.$", "", textwrap.dedent(text)))
+    return Component("Unicode Character Database", unicodedata.unidata_version, "compiled in", "", notice, "Unicode, Inc.")
+
+
+def console_libraries() -> list[Component]:
+    components = []
+    for folder, entry in json.loads(read(SOURCE / "console/package-lock.json"))["packages"].items():
+        if folder == "" or entry.get("dev"):
+            continue
+        files = sorted(path for path in (SOURCE / "console" / folder).glob("*")
+                       if re.match(r"licen[sc]e|copying|notice", path.name, re.IGNORECASE))
+        if not files:
+            raise MissingNotice(f"console/{folder} has no licence file; `./dev deps` installs the console's libraries")
+        name, version = folder.rpartition("node_modules/")[2], entry["version"]
+        algorithm, _, digest = entry.get("integrity", "").partition("-")
+        components.append(Component(name, version, "in the web console", "npm package", "\n".join(map(read, files)),
+                                    purl=f"pkg:npm/{quote(name)}@{quote(version)}", licence=entry.get("license", ""),
+                                    sha512=base64.b64decode(digest).hex() if algorithm == "sha512" else ""))
+    return components
+
+
+def compiled_into(package: str, build: Path) -> list[Component]:
+    """Returns the components whose code is in the programs of a package."""
+    cache = dict(re.findall(r"(?m)^(\w+):\w+=(.*)$", read(build / "CMakeCache.txt")))
+    bundled = cache["RAP_BUNDLE"].upper() in ("ON", "1", "TRUE", "YES", "Y")
+    components = debian_components([Path(cache[name]) for name in STATIC_LIBRARIES[package] if bundled], "linked statically")
+    header_only = [Path(cache["MSGPACK_INCLUDE_DIR"], "msgpack/pack.h"), Path("/usr/include/uthash.h")]
+    components += debian_components(header_only, "header-only")
+    components += [queue_macros(), unicode_data()]
+    if package in PACKAGES_WITH_CONSOLE:
+        components += console_libraries()
+    return components
