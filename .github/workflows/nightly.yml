@@ -1,0 +1,40 @@
+name: Nightly soak
+
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  soak:
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [lint, sim, long, release, torture, memory, tsan, fuzz, packages]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 240
+    container: # ci.yml explains the container and its preparation.
+      image: debian:12
+      options: --privileged --init --volume /tmp --sysctl net.ipv6.conf.all.disable_ipv6=0
+    steps:
+      - name: Prepare the container
+        run: |
+          apt-get update
+          apt-get install -y --no-install-recommends ca-certificates git procps
+          git config --system --add safe.directory "$GITHUB_WORKSPACE"
+          sysctl -w vm.mmap_rnd_bits=28 fs.inotify.max_user_instances=1024
+          sysctl -e -w kernel.apparmor_restrict_unprivileged_userns=0
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - run: ./dev soak ${{ matrix.part }}
+      - if: failure()
+        uses: actions/upload-artifact@v5
+        with:
+          name: logs-${{ matrix.part }}
+          path: build-logs
+          retention-days: 14
