@@ -33,6 +33,8 @@ def lists(node, *args):
 
 
 def wait_state(node, state):
+    """The state "fenced" lasts only if the authority has a write that the new epoch lacks. Otherwise the authority
+    rejoins within a second, and a poll can miss the state."""
     return wait_until(lambda: node.status()["authority_state"] == state and node.status(),
                       f"{node.name} to be {state}")
 
@@ -281,6 +283,7 @@ def test_cluster_goes_on_from_a_backup_on_a_new_host(env):
     _, kept = c.token("--uses", "3")
     made = backup(c.others(c.wait_leader())[0], file)
     _, later = c.token("--uses", "3")
+    c.settle()  # a quorum may not include the authority that returns below
     checked = c.a1.ok("authority", "verify", file, "--owner-dir", owner)
     expect(checked["ok"] and checked["index"] == made["index"] and checked["epoch"] == 1,
            "the backup is good", checked)
@@ -332,6 +335,7 @@ def test_bad_backups_are_refused_with_clear_words(env):
     owner = owner_copy(c)
     file = os.path.join(env.folder, "backup")
     backup(c.a1, file)
+    c.a1.ok("group", "create", "apart")  # this write keeps a1 fenced
     with open(file, "rb") as f:
         good = f.read()
 
@@ -383,6 +387,25 @@ def test_bad_backups_are_refused_with_clear_words(env):
     c.a1.start(wait=False)
     wait_state(c.a1, "fenced")
     c.a1.refused(CONFLICT, "fenced", "token", "create")
+
+
+def test_authority_without_writes_since_the_backup_rejoins_the_restored_cluster(env):
+    c = env.cluster(authorities=1, nodes=0)
+    owner = owner_copy(c)
+    file = os.path.join(env.folder, "backup")
+    backup(c.a1, file)
+    new = restore(c, "a9", file, owner, "--name", "a9")
+    epoch = new.status()["epoch"]
+
+    def rejoined():
+        s = c.a1.status()
+        expect(s["epoch"] == epoch and s["authority_state"] == "healthy", "a1 is healthy in the new epoch", s)
+        return True
+    wait_until(rejoined, "a1 to rejoin")
+    reports = [(r["node_id"], r["status"]) for r in lists(new, "partition", "reports")]
+    expect(reports == [(c.a1.id, "reported")], "a1 was fenced, and needed no merge", reports)
+    token = c.a1.ok("token", "create")["id"]
+    expect(token in [t["id"] for t in all_items(new, "token")], "a write through a1 reaches the restored authority")
 
 
 def test_removal_that_survives_less_is_refused_without_force(env):
@@ -635,6 +658,11 @@ def test_two_recoveries_of_one_epoch_are_told_and_settled_by_the_next(env):
         expect(status["epoch"] == 2 and status["authority_state"] == "healthy" and
                status["voters"] == 1, f"{a.name} goes on by itself", status)
     one.stop()
+    # Both sides use the same terms, so only a write past the end of the kept log is sure to keep `two` fenced.
+    kept_index = one.ok("authority", "recover", "--owner-dir", owner, "--dry-run")["base_index"]
+    while two.status()["index"] <= kept_index:
+        two.ok("token", "create")
+    two.ok("group", "create", "apart")
     recover(one, owner)
     one.start()
     wait_state(two, "fenced")

@@ -41,9 +41,13 @@ def test_cluster_is_rebuilt_from_postgresql_alone(env):
     before = c.a1.ok("audit", "verify")
     cluster_id = c.a1.status()["cluster_id"]
     lost, place, port = c.authorities(), c.a1, c.a1.port
+    pg.stop()
+    c.a1.ok("group", "create", "apart")  # the mirror lacks this write, which keeps a returning authority fenced
+    c.settle()
     for a in lost:
         a.kill9()
         del c.nodes[a.name]
+    pg.start()
     claim, _ = pg.position(cluster_id)
     new = c.add("a9", port)
     checked = audit_of(new, pg, "--owner-dir", owner)
