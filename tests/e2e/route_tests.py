@@ -33,21 +33,41 @@ def overlay_cluster(env, nodes, relays):
     return c
 
 
+def wait_links(c, relays):
+    """Waits until n1 and n2 can fail over: each relay has its role and a link to both. A node that starts before it
+    has received the roles needs the authority for that."""
+    def linked():
+        expect(all(r.ok("route", "list")["relay"] for r in relays), "the relays know their role")
+        for leaf in (c.n1, c.n2):
+            links = leaf.ok("route", "list")["links"]
+            expect({link["node_id"] for link in links if link["state"] == "up" and link["relay"]} ==
+                   {r.id for r in relays}, f"{leaf.name} has a link to each relay", links)
+        return True
+    wait_until(linked, "links to both relays to be up")
+
+
+def destinations(node):
+    return {i["destination"] for i in node.ok("route", "list")["items"] if i["next_hop"]}
+
+
 def test_leaves_reach_each_other_over_relays_and_lose_one_and_the_authority(env):
     """Two relays, two ordinary nodes that know nothing of each other."""
     c = overlay_cluster(env, 4, ["n3", "n4"])
     relays = [c.n3, c.n4]
+    unasked = c.enroll("n5")
+    wait_links(c, relays)
+    wait_until(lambda: all(unasked.id in destinations(r) for r in relays), "both relays to have a route to n5")
     first = leads(c.n1, c.n2, relays)
     leads(c.n2, c.n1, relays)
     listing = c.n1.ok("route", "list")
     expect(not listing["relay"], "an ordinary node is no relay", listing)
     expect(listing["counters"]["drop_role"] == 0 and listing["counters"]["probes_out"] > 0,
            "probes go out, nothing is refused", listing["counters"])
-    wait_until(lambda: {link["node_id"] for link in c.n1.ok("route", "list")["links"] if link["state"] == "up"} >=
-               {r.id for r in relays}, "links to both relays to be up")
-    # An ordinary node learns what it asks for, nothing else: topology stays hidden.
+    # An ordinary node learns what it asks for, nothing else: topology stays hidden. It asks for a route to the
+    # authority by itself if the direct handshake is slow.
     known = {i["destination"] for i in listing["items"]}
-    expect(known <= {c.n2.id, c.n3.id, c.n4.id}, "it knows relays and what it asked for", known)
+    expect(known <= {c.a1.id, c.n2.id, c.n3.id, c.n4.id}, "it knows relays and what it asked for, and not n5", known)
+    unasked.stop()
 
     c.a1.stop()  # routing needs no authority
     other = relays[1] if first is relays[0] else relays[0]
@@ -83,6 +103,7 @@ def test_a_role_that_ends_takes_the_routes_with_it(env):
 def test_a_revoked_relay_is_left_within_5s(env):
     """Also as a next hop."""
     c = overlay_cluster(env, 4, ["n3", "n4"])
+    wait_links(c, [c.n3, c.n4])
     first = leads(c.n1, c.n2, [c.n3, c.n4])
     other = c.n4 if first is c.n3 else c.n3
     c.a1.ok("node", "revoke", first.name, "--reason", "stolen", "--yes")
