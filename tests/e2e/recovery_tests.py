@@ -561,9 +561,8 @@ def test_voter_restored_from_an_old_disk_is_not_believed(env):
     expect(len(events(leader, "authority_fenced")) == 1, "once")
 
 
-def test_only_authority_put_back_from_a_snapshot_is_told_by_its_nodes(env):
-    """Of a virtual machine, say: nothing that it decides arrives, until the owner says that it goes on from there."""
-    from doctor_tests import doctor
+def put_back_cluster(env):
+    """The only authority is stopped, and its directory lacks changes that n1 has seen."""
     c = env.cluster(authorities=1, nodes=1, run_args=("--agent-heartbeat", "1s"))
     c.a1.stop()
     week_ago = os.path.join(env.folder, "snapshot")
@@ -576,6 +575,13 @@ def test_only_authority_put_back_from_a_snapshot_is_told_by_its_nodes(env):
     c.a1.stop()
     shutil.rmtree(c.a1.dir)
     shutil.copytree(week_ago, c.a1.dir)
+    return c
+
+
+def test_only_authority_put_back_from_a_snapshot_is_told_by_its_nodes(env):
+    """Of a virtual machine, say: nothing that it decides arrives, until the owner says that it goes on from there."""
+    from doctor_tests import doctor
+    c = put_back_cluster(env)
     c.a1.start()
     wait_until(lambda: [r for r in c.a1.ok("cluster", "show")["reasons"] if "n1 is degraded" in r], "the authority to say so")
     failed, checks = doctor(c.n1)
@@ -589,6 +595,18 @@ def test_only_authority_put_back_from_a_snapshot_is_told_by_its_nodes(env):
     recover(c.a1, c.owner_dir())
     c.a1.start()
     wait_until(lambda: c.n1.roles() == ["version-storage"] and not doctor(c.n1)[0], "n1 to follow")
+
+
+def test_reads_do_not_hide_that_the_only_authority_was_put_back(env):
+    """Each consistent read adds an entry to the Raft log, so the log can pass the index of a node that connects late."""
+    c = put_back_cluster(env)
+    seen = c.n1.get("/v1/config")["config_version"]
+    c.n1.freeze()
+    c.a1.start()
+    wait_until(lambda: c.a1.get("/v1/cluster") and c.a1.status()["index"] > seen, "reads to fill the log", every=0)
+    c.n1.thaw()
+    wait_until(lambda: c.n1.status().get("contact_error") == "history_rewritten", "n1 to learn of the loss")
+    wait_until(lambda: "committed changes have been lost" in c.a1.log(), "the authority to log the loss")
 
 
 def test_recovery_killed_at_any_moment_is_done_or_not_begun(env):

@@ -460,17 +460,21 @@ void health_fini(struct authority *a)
 /* --- the service --- */
 
 /* A node's configuration is made of what a majority decided, which whoever leads has: unless authorities were put
- * back from snapshots of their machines. */
+ * back from snapshots of their machines. Reads add entries to the Raft log, which soon hides the loss there, but they add
+ * no audit events. */
 static bool has_lost(const struct authority *a, const struct core_status *s,
                      const struct heartbeat *hb)
 {
     static struct log_limit limit;
+    struct fsm_position pos;
+    fsm_position(a->fsm, &pos);
+    const bool lacks_events = hb->config_version <= pos.index && hb->audit_seq > pos.audit_seq;
     const bool lost = authority_is_current(a) && hb->epoch == authority_epoch(a) &&
-                      hb->config_version > s->last_index;
+                      (hb->config_version > s->last_index || lacks_events);
     if (lost && log_allow(&limit, 1)) {
         log_error(LOG_AUTHORITY, "committed changes have been lost",
-                  "here=%llu a_node_has=%llu why=\"a node has seen a later Raft log index than "
-                  "this authority has\" next=\"run rap doctor on a degraded node\"",
+                  "here=%llu a_node_has=%llu why=\"a node has seen Raft log entries or audit "
+                  "events that this authority lacks\" next=\"run rap doctor on a degraded node\"",
                   (unsigned long long)s->last_index, (unsigned long long)hb->config_version);
     }
     return lost;
