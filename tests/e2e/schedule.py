@@ -24,8 +24,9 @@ def lines_of(path):
         return [line for line in (raw.partition("#")[0].strip() for raw in f) if line]
 
 
-def smoke_tests():
-    return lines_of(os.path.join(HERE, "smoke.txt"))
+def listed_tests(tier):
+    """The tests in smoke.txt or soak.txt."""
+    return lines_of(os.path.join(HERE, f"{tier}.txt"))
 
 
 def read_durations():

@@ -4,10 +4,12 @@ import glob
 import os
 import subprocess
 
-from harness import linters, tiers
+from harness import ctest, linters, tiers
 
 SIMULATOR_SEEDS = 1000
 FUZZ_SECONDS = 60  # for each target
+# These are no C code, or run at a larger size in the part `sim`, so the release build does not repeat them.
+NOT_IN_RELEASE_BUILD = ["-E", "^sim_", "-LE", "^tools$"]
 TORTURE = {"kill_torture": [], "transfer_torture": [], "mirror_torture": [], "endure": [], "guess": [],
            "crowd": ["--seconds", 600]}
 
@@ -22,7 +24,9 @@ def new_seeds(count):
 
 
 def simulators(session):
-    if session.build("Build of the simulators", "release", "build", ["sim", "sim_mesh", "sim_stolen"]):
+    if session.build("Build of the simulators", "release", "build", ["rap", "sim", "sim_mesh", "sim_stolen"]):
+        session.check("Planted bugs", ["build/tests/sim/sim", "--bugs", 100])
+        session.suite("Planted bugs, found by the history checker", ["tests/sim/history_test", "build"])
         tiers.simulate(session, new_seeds(SIMULATOR_SEEDS))
         for name, program, count in (("Overlay", "mesh/sim_mesh", 200), ("Compromised authority", "stolen/sim_stolen", 20)):
             seeds = new_seeds(count)
@@ -38,6 +42,15 @@ def long_forms(session):
         session.prepare("Builds of earlier releases", ["tools/build_releases"])
         session.suite("Long end-to-end tests", ["tests/e2e/run", "--tier", "long", "--long", "--retry"])
         session.root_suite("Jepsen", ["jepsen/run"])
+
+
+def release(session):
+    """Optimised code shows faults that the sanitizers hide."""
+    if session.build("Release build of the tests", "release", "build", ["test_programs", "installed", "benchmarks"]):
+        ctest.run(session, "Unit tests of the release build, at full size", "build", NOT_IN_RELEASE_BUILD, retry=True,
+                  env={"RAP_TEST_FULL": "1"})
+        session.suite("Benchmarks at a tiny size", ["tests/bench/smoke"])
+    session.check("Two releases of one commit are identical", ["tests/soak/reproducible"])
 
 
 def torture(session):
@@ -82,5 +95,5 @@ def packages(session):
                            ["tests/package/run", "--retry", "--jobs", 2, "--deb", out, "--root", root.last_line()])
 
 
-PARTS = {"lint": linters.thorough, "sim": simulators, "long": long_forms, "torture": torture, "memory": memory,
-         "tsan": thread_sanitizer, "fuzz": fuzz, "packages": packages}
+PARTS = {"lint": linters.thorough, "sim": simulators, "long": long_forms, "release": release, "torture": torture,
+         "memory": memory, "tsan": thread_sanitizer, "fuzz": fuzz, "packages": packages}

@@ -4,10 +4,8 @@ from harness import ctest, linters
 from harness.session import CORES, UsageError
 
 E2E_TARGETS = ["e2e_programs"]
-SIMULATOR_SEEDS = "1-200"  # fixed, so that a commit fails only for a fault that it introduces
-# These are no C code, or run at a larger size in the full tier, so the release build does not repeat them.
-NOT_IN_RELEASE_BUILD = ["-E", "^sim_", "-LE", "^tools$"]
-# The search for planted bugs takes minutes under the sanitizers, so the full tier does it with the release build.
+SIMULATOR_SEEDS = "1-40"  # fixed, so that a commit fails only for a fault that it introduces
+# The search for planted bugs takes minutes under the sanitizers, so the soak does it with the release build.
 NOT_UNDER_SANITIZERS = ["-E", "^sim_bugs$"]
 
 
@@ -33,17 +31,10 @@ def simulate(session, seeds, idle=False):
     session.check(f"Simulator, seeds {seeds}", ["build/tests/sim/sim", "--seeds", seeds, "--seconds", 300], idle=idle)
 
 
-def build_test_programs(session):
-    return session.build("Release build of the tests", "release", "build", ["test_programs"], idle=True)
-
-
-def cpu_bound_stages(session, built):
+def cpu_bound_stages(session):
     """These have virtual clocks or none, so they can use what the end-to-end tests leave of the CPU."""
     linters.new_c_files(session)
-    if built.result():
-        session.check("Planted bugs", ["build/tests/sim/sim", "--bugs", 100], idle=True)
-        session.suite("Planted bugs, found by the history checker", ["tests/sim/history_test", "build"], idle=True)
-        simulate(session, SIMULATOR_SEEDS, idle=True)
+    simulate(session, SIMULATOR_SEEDS, idle=True)
 
 
 def packages(session):
@@ -51,23 +42,13 @@ def packages(session):
         session.root_suite("Package tests", ["tests/package/run", "--retry", "--jobs", 2, "--deb", "build-package"])
 
 
-def beside_packages(session, built):
-    """The package tests mostly wait for hosts to boot."""
-    session.suite("Benchmarks at a tiny size", ["tests/bench/smoke"])
-    if built.result():  # Optimised code shows faults that the sanitizers hide.
-        ctest.run(session, "Unit tests of the release build, at full size", "build", NOT_IN_RELEASE_BUILD, retry=True,
-                  env={"RAP_TEST_FULL": "1"})
-
-
 def rest(session):
     """The full tier without the default tier."""
-    if not session.build("Release build, remaining programs", "release", "build", [*E2E_TARGETS, "rap-portable", "benchmarks"]):
+    if not session.build("Release build, remaining programs", "release", "build", [*E2E_TARGETS, "rap-portable", "sim"]):
         return
     session.prepare("Builds of earlier releases", ["tools/build_releases"])
-    built = session.start(build_test_programs)
-    session.start(lambda session: cpu_bound_stages(session, built))
+    session.start(cpu_bound_stages)
     session.suite("End-to-end tests", ["tests/e2e/run", "--tier", "rest", "--retry", "--jobs", min(6 * CORES, 24)])
-    session.start(lambda session: beside_packages(session, built))
     packages(session)
     session.root_suite("Jepsen", ["jepsen/run", "--brief"])
     session.join()
