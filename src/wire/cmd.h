@@ -47,10 +47,10 @@
 #define LEVEL_RIGHTS 23
 #define LEVEL_LOCAL_ADMIN 24
 #define LEVEL_FACTORS 25
-/* From here on, each release adds one level. The numbers 26 to 28 are not levels: their migrations run as part of
- * the raise to level 29 (decision 0005). */
+/* From here on, each release adds one level. The numbers 26 to 28 are not levels (decision 0005). */
 #define LEVEL_29 29
 #define LEVEL_30 30
+#define LEVEL_31 31
 
 /*   X(NAME, number, lower-case name, high risk, level, who) : numbers are never reused.
  * The struct of the body is called name, its handler fsm_name. level: the state's schema level (migrations/state)

@@ -127,7 +127,7 @@ static void expect_accounts(struct scene *s, const char *now, const char *after)
             db_prepare(db, "SELECT id FROM service_channel_leases WHERE status = 'active'"), lease,
             sizeof lease),
         1);
-    assert_int_equal(fsm_ssh_logins(db, LEVEL_30, lease, &logins), 0);
+    assert_int_equal(fsm_ssh_logins(db, fsm_levels(), lease, &logins), 0);
     assert_string_equal(logins.now, now);
     assert_string_equal(logins.after, after);
 }

@@ -181,8 +181,8 @@ static void play(unsigned level, uint64_t seed, uint64_t rounds, struct counts *
 static void test_whatever_is_committed_replicas_agree_and_go_on(void **state)
 {
     (void)state;
-    static const unsigned levels[] = {1, LEVEL_SIGNED, LEVEL_ORGANIZATIONS, LEVEL_FACTORS,
-                                      LEVEL_29};
+    const unsigned levels[] = {1,        LEVEL_SIGNED, LEVEL_ORGANIZATIONS, LEVEL_FACTORS,
+                               LEVEL_29, fsm_levels()};
     uint64_t seed = number_of("RAP_SEED", 20261222);
     struct counts total = {0};
     print_message("RAP_SEED=%llu\n", (unsigned long long)seed);

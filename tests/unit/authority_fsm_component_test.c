@@ -47,7 +47,7 @@ static int setup_at(void **state, unsigned level)
 
 static int setup(void **state)
 {
-    return setup_at(state, LEVEL_30);
+    return setup_at(state, fsm_levels());
 }
 
 static int setup_29(void **state)
@@ -208,7 +208,7 @@ static uint64_t read_config(struct scene *s, bool *ret_blocked)
     struct config_release releases;
     struct release_manifest m;
     cut_init(&c);
-    assert_int_equal(cut_node(fsm_db(s->w.fsm), LEVEL_30, &s->node, &c), 0);
+    assert_int_equal(cut_node(fsm_db(s->w.fsm), fsm_levels(), &s->node, &c), 0);
     mp_reader_init(&r, c.body.workloads.raw);
     assert_int_equal(msg_decode(&config_workload_desc, MSG_STRICT, mp_get_bin(&r, SIZE_MAX), &w),
                      0);

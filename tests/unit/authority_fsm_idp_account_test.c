@@ -132,7 +132,7 @@ static void test_a_reset_ends_a_linked_account_and_keeps_a_primary_one(void **st
 {
     struct company c;
     struct admin own;
-    begin_linked(&c, *state, LEVEL_30, &own);
+    begin_linked(&c, *state, fsm_levels(), &own);
     expect_login_as(&c, "own");
     reset(&c, own.user);
     assert_int_equal(fsm_count(c.w, "SELECT count(*) FROM team_members"), 0);
@@ -152,7 +152,7 @@ static void test_unlinking_ends_the_logins_of_the_account_and_no_others(void **s
 {
     struct company c;
     struct admin own;
-    begin_linked(&c, *state, LEVEL_30, &own);
+    begin_linked(&c, *state, fsm_levels(), &own);
     expect_login_as(&c, "own");
     fsm_must(c.w, fsm_do(c.w, CMD_USER_UNLINK,
                          &(struct user_unlink){.user_id = own.user, .idp_id = c.idp}));
@@ -168,7 +168,7 @@ static void test_the_unlinked_account_of_a_disabled_user_is_banned(void **state)
 {
     struct company c;
     struct admin own;
-    begin_linked(&c, *state, LEVEL_30, &own);
+    begin_linked(&c, *state, fsm_levels(), &own);
     disable(&c, own.user);
     reset(&c, own.user);
     fsm_check_refused(c.w, "as a new user", log_in_on_new_device(&c), -ERR_DENIED);
@@ -245,7 +245,7 @@ static void test_the_groups_of_a_linked_account_count_only_during_its_login(void
 {
     struct company c;
     struct admin own;
-    begin_linked(&c, *state, LEVEL_30, &own);
+    begin_linked(&c, *state, fsm_levels(), &own);
     assert_int_equal(fsm_count(c.w, "SELECT count(*) FROM team_members"), 0);
     expect_login_as(&c, "own");
     assert_int_equal(fsm_count(c.w, "SELECT count(*) FROM team_members"), 1);

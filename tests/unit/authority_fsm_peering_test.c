@@ -349,7 +349,7 @@ static void test_a_split_warns_that_peers_stay_behind(void **state)
     struct fsm_world w;
     (void)state;
     root_keys_init(&keys);
-    root_key_world_init(&w, &keys, LEVEL_30);
+    root_key_world_init(&w, &keys, fsm_levels());
     fsm_must(&w, root_key_request(&w, &keys, &keys.owner, METHOD(peer, accept)));
     fsm_must(&w, fsm_do(&w, CMD_FEED_CREATE,
                         &(struct feed_create){.feed_id = fsm_fake_id(61, 1),

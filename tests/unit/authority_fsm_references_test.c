@@ -577,7 +577,7 @@ static void expect_inherited(unsigned level, bool raise, const char *want)
 static void test_a_new_object_inherits_nothing_from_one_of_the_same_name(void **state)
 {
     (void)state;
-    expect_inherited(LEVEL_30, false, "");
+    expect_inherited(fsm_levels(), false, "");
 }
 
 static void test_the_property_fails_under_the_rules_of_level_29(void **state)
@@ -609,7 +609,7 @@ static void test_every_refusing_rule_blocks_the_deletion(void **state)
         if (r->on_delete != REFERENCE_REFUSE) {
             continue;
         }
-        scene_init(&s, &w, LEVEL_30);
+        scene_init(&s, &w, fsm_levels());
         unblock(&s, r->object);
         attach_filler_row(&s, r, id_text(&s, r->object, id));
         if (strcmp(r->table, "cluster_split_nodes") == 0) {
@@ -633,7 +633,7 @@ static void test_a_reset_ends_every_credential_and_keeps_the_rights(void **state
     char id[ID_MAX];
     uint8_t hash[32] = {9};
     (void)state;
-    scene_init(&s, &w, LEVEL_30);
+    scene_init(&s, &w, fsm_levels());
     attach_everything(&s, OBJECT_USER, id_text(&s, OBJECT_USER, id));
     run_sql(&w, "UPDATE access_requests SET temporary_grant_id = NULL, status = 'pending'");
     MUST(&s, USER_RESET, user_reset, .user_id = s.ana.user, .code_id = fresh_id(&s),
@@ -658,7 +658,7 @@ static void test_a_pattern_grant_creates_its_organization_or_is_refused(void **s
     struct fsm_world w;
     struct scene s;
     (void)state;
-    scene_init(&s, &w, LEVEL_30);
+    scene_init(&s, &w, fsm_levels());
     (void)grant(&s, "user", s.ana.user, "globex/*");
     assert_int_equal(fsm_count(&w, "SELECT count(*) FROM organizations WHERE id = 'globex'"), 1);
     assert_int_equal(TRY(&s, GRANT_CREATE, grant_create, .grant_id = fresh_id(&s),

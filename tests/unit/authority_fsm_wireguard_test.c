@@ -103,7 +103,7 @@ static unsigned listed(struct scene *s)
     struct mp_reader r;
     unsigned count = 0;
     cut_init(&c);
-    assert_int_equal(cut_node(fsm_db(s->w->fsm), LEVEL_30, &s->gateway, &c), 0);
+    assert_int_equal(cut_node(fsm_db(s->w->fsm), fsm_levels(), &s->gateway, &c), 0);
     if (c.body.wireguard.len > 0) {
         assert_int_equal(msg_decode(&config_wireguard_desc, MSG_STRICT, c.body.wireguard, &config),
                          0);
@@ -128,7 +128,7 @@ static unsigned leases_with_ssh_logins(struct scene *s)
     struct mp_reader r;
     unsigned count = 0;
     cut_init(&c);
-    assert_int_equal(cut_node(fsm_db(s->w->fsm), LEVEL_30, &s->other, &c), 0);
+    assert_int_equal(cut_node(fsm_db(s->w->fsm), fsm_levels(), &s->other, &c), 0);
     mp_reader_init(&r, c.body.leases.raw);
     for (uint32_t i = 0; i < c.body.leases.count; i++) {
         assert_int_equal(
@@ -357,7 +357,7 @@ static bool router_leases_contain(struct scene *s, const char *text)
 {
     struct cut c;
     cut_init(&c);
-    assert_int_equal(cut_node(fsm_db(s->w->fsm), LEVEL_30, &s->other, &c), 0);
+    assert_int_equal(cut_node(fsm_db(s->w->fsm), fsm_levels(), &s->other, &c), 0);
     const struct blob raw = c.body.leases.raw;
     const bool found = memmem(raw.data, raw.len, text, strlen(text)) != NULL;
     cut_fini(&c);

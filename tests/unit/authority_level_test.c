@@ -9,8 +9,8 @@
 #include <stdlib.h>
 
 /* Versions of the program: the product, at its highest level, and one that knows a level more. */
-static struct db_migration knows_one[32];
-static struct db_migration knows_two[32];
+static struct db_migration knows_one[64];
+static struct db_migration knows_two[64];
 static unsigned one, two;
 
 static int set_up(void **state)
@@ -18,6 +18,7 @@ static int set_up(void **state)
     (void)state;
     one = (unsigned)db_migrations_count(migrations_state);
     two = one + 1;
+    CHECK(two < ARRAY_SIZE(knows_two));
     for (unsigned i = 0; i < one; i++) {
         knows_one[i] = knows_two[i] = migrations_state[i];
     }

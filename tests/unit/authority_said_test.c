@@ -541,7 +541,7 @@ static void test_a_signed_request_is_its_own_command_alone(void **state)
     struct people_world *p = *state;
     for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
         const struct made *asked = &p->made[i];
-        const unsigned level = cmd_kind_level(asked->kind) >= LEVEL_30 ? LEVEL_30 : LEVEL_29;
+        const unsigned level = cmd_kind_level(asked->kind) >= LEVEL_30 ? fsm_levels() : LEVEL_29;
         if (!passes(p, asked, asked->kind, &asked->body, level)) {
             fail_msg("%s %s %s is not the command made of it", asked->method->http, asked->target,
                      asked->json);
@@ -621,7 +621,7 @@ static void test_each_field_of_a_command_is_what_was_signed(void **state)
         for (size_t k = 0; k < d->count; k++) {
             union body body = asked->body;
             alter(&d->fields[k], &body, memory);
-            bool passed = passes(p, asked, asked->kind, &body, LEVEL_30);
+            bool passed = passes(p, asked, asked->kind, &body, fsm_levels());
             if (passed != is_free(rows[i].free, d->fields[k].name)) {
                 fail_msg("%s %s: %s of %s %s", asked->method->name, asked->json, d->fields[k].name,
                          d->name, passed ? "is the leader's to choose" : "is not free");
