@@ -35,7 +35,9 @@ int workload_prefix_refusal(struct fsm_ctx *x, int rc, const char *prefix)
 {
     if (rc != 0 && x->refusal.reason != NULL) {
         char *text = xasprintf("%s: %s", prefix, x->refusal.text);
-        text_copy(x->refusal.text, sizeof x->refusal.text, blob_str(text));
+        char cut[sizeof x->refusal.text];
+        text_copy(cut, sizeof cut, blob_str(text));
+        (void)fsm_refuse_text(x, "%s", cut);
         free(text);
     }
     return rc;
