@@ -291,6 +291,15 @@ static void test_a_cluster_of_c5a8116a_gets_the_same_answers(void **state)
     }
 }
 
+/* This file has only clusters at level 30, which store the reason of a refusal. */
+static void test_a_cluster_of_87c776b1_gets_the_same_answers(void **state)
+{
+    struct reader r = {.file = GOLDEN("87c776b1")};
+    (void)state;
+    replay(&r);
+    assert_true(r.new_refusals > 100);
+}
+
 /* Records with the real texts, so that the garbled replay fails if one of them reaches the state. */
 static void record_again(const char *file)
 {
@@ -322,6 +331,7 @@ int main(void)
         cmocka_unit_test(test_a_cluster_of_9e0db4a_gets_the_same_answers),
         cmocka_unit_test(test_a_cluster_of_abb2254_gets_the_same_answers),
         cmocka_unit_test(test_a_cluster_of_c5a8116a_gets_the_same_answers),
+        cmocka_unit_test(test_a_cluster_of_87c776b1_gets_the_same_answers),
         cmocka_unit_test(test_the_unreleased_level_gets_the_recorded_answers),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
