@@ -66,14 +66,27 @@ target_link_libraries(fuzz_seeds PRIVATE ${RAP_LIBS})
 if(RAP_TESTS)
   file(GLOB unit_sources CONFIGURE_DEPENDS unit/*_test.c)
   list(FILTER unit_sources EXCLUDE REGEX ${without})
+  # This library holds the options of the unit tests and their precompiled header. It has no code.
+  file(CONFIGURE OUTPUT unit_tests.c CONTENT "")
+  add_library(unit_tests OBJECT ${CMAKE_CURRENT_BINARY_DIR}/unit_tests.c)
+  target_include_directories(unit_tests PUBLIC . ${CMAKE_BINARY_DIR})
+  target_compile_definitions(unit_tests PUBLIC RAP_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
+  # The code under test is optimised. The tests themselves compile twice as fast without.
+  target_compile_options(unit_tests PUBLIC -O0 -g1 -U_FORTIFY_SOURCE)
+  target_link_libraries(unit_tests PUBLIC ${RAP_LIBS} PkgConfig::CMOCKA PkgConfig::JANSSON)
+  if(RAP_SANITIZE) # The release build has none, so it still finds a missing #include.
+    target_precompile_headers(unit_tests PRIVATE <errno.h> <fcntl.h> <unistd.h> <uv.h> <base/clock.h> <base/file.h>
+                              <base/log.h> <base/text.h> <pki/pki.h> <wire/cmd.h>)
+  endif()
+  # These define a function such as `send` or `revoke`, which the precompiled header declares.
+  set(with_a_system_calls_name "^(agent_join_prepare|authority_fsm_(factor|held|person)|worker_screen)_test$")
   foreach(src ${unit_sources})
     get_filename_component(name ${src} NAME_WE)
     add_executable(${name} ${src})
-    target_include_directories(${name} PRIVATE . ${CMAKE_BINARY_DIR})
-    target_compile_definitions(${name} PRIVATE RAP_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
-    # The code under test is optimised. The tests themselves compile twice as fast without.
-    target_compile_options(${name} PRIVATE -O0 -g1 -U_FORTIFY_SOURCE)
-    target_link_libraries(${name} PRIVATE ${RAP_LIBS} PkgConfig::CMOCKA PkgConfig::JANSSON)
+    target_link_libraries(${name} PRIVATE unit_tests)
+    if(RAP_SANITIZE AND NOT name MATCHES ${with_a_system_calls_name})
+      target_precompile_headers(${name} REUSE_FROM unit_tests)
+    endif()
     add_test(NAME ${name} COMMAND ${name})
     set_tests_properties(${name} PROPERTIES TIMEOUT 900) # for a test that hangs: a busy machine may take minutes
     if(name STREQUAL agent_update_test) # it notes what is done to the disk
