@@ -7,9 +7,12 @@ import subprocess
 
 import bench_lib as b
 import lib
+import peer_versions
 
 TUNNEL = {"n1": "192.168.77.1", "b1": "192.168.77.2"}
 BEHIND = "10.20.0.0/16"  # the tunnels lead there, too, by b1
+
+peer_versions.prefer_unpacked()
 
 
 class Sides:
@@ -99,7 +102,7 @@ cipher: aes
 tun: {{dev: neb, mtu: 1300, unsafe_routes: [{routes}]}}
 firewall:
   outbound: [{{port: any, proto: any, host: any}}]
-  inbound: [{{port: any, proto: any, host: any}}]
+  inbound: [{{port: any, proto: any, host: any, local_cidr: 0.0.0.0/0}}]
 """)
         processes.append(s.start(name, "nebula", "-config", f"{at}.yml"))
     return processes
@@ -121,6 +124,9 @@ def wireguard(s, folder):
             processes.append(s.start(name, "wireguard-go", "--foreground", device))
             lib.wait_until(lambda d=device: os.path.exists(f"/var/run/wireguard/{d}.sock"),
                            "wireguard-go to start")
+            peer_versions.report_process(processes[-1].pid)
+        else:
+            peer_versions.report_kernel("WireGuard")
         s.run(name, "wg", "set", device, "listen-port", "51820", "private-key", keys[name][0],
               "peer", keys[other][1], "allowed-ips", f"{TUNNEL[other]}/32,{BEHIND}", "endpoint",
               f"{s.net.addresses[other]}:51820")
@@ -139,6 +145,8 @@ def tunnel_round(net, env, start, seconds, where="b1", address=TUNNEL["b1"]):
         processes = start(s, folder)
         lib.wait_until(lambda: attempt(lambda: s.run("n1", "ping", "-c", "1", "-W", "1", address)),
                        f"{start.__name__} to work", 20)
+        for p in processes:
+            peer_versions.report_process(p.pid)
         rtt = ping_ms(s, address)
         before = [b.cpu_seconds(p.pid) for p in processes]
         rate = iperf(s, address, seconds, where)
