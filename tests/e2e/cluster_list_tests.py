@@ -150,7 +150,7 @@ def test_cluster_list_shows_the_worst_cluster_first_and_is_audited_once(env):
     expect((local["context"], local["state"]) == ("local", "no_quorum"), "--data-dir selects the local cluster", local)
 
 
-def test_cluster_list_has_a_row_for_a_cluster_of_the_last_release(env):
+def test_cluster_list_has_a_row_for_a_cluster_of_c5a8116a(env):
     old = old_cluster(env, "c5a8116a", 1, 1)
     laptop = Laptop(env).log_in(old.a1, serve_api(old, "old"), "ops", "--role", "auditor")
     wait_until(lambda: table(laptop)["old"]["NODES"] == "2/2", "both nodes to be healthy")

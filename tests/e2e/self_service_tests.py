@@ -138,7 +138,7 @@ def test_a_tenant_publishes_within_the_targets_of_a_delegated_pool(env):
     boss.ok("resource", "delete", "crm", "--yes")
 
 
-def test_a_node_of_the_last_release_serves_no_self_service_resource(env):
+def test_a_node_of_c5a8116a_serves_no_self_service_resource(env):
     program = env.release(RELEASE)
     office = Office(env)
     c = office.c

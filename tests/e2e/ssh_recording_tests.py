@@ -16,7 +16,7 @@ import time
 
 from access_tests import offer
 from audit_query_tests import metrics_text
-from lib import LIMIT, OK, expect, items, releases, wait_until
+from lib import LIMIT, OK, expect, items, wait_until
 from services import Person, make_key, spawn
 from ssh_server_tests import Host
 from upgrading import old_cluster, upgrade, wait_for_the_level
@@ -408,8 +408,8 @@ def test_an_ssh_recording_waits_for_its_authority_and_for_storage(env):
     wait_until(lambda: client.ssh("db1", SECRET).out == "42secret\n", "new sessions to be allowed again")
 
 
-def test_a_serving_node_of_the_last_release_refuses_ssh_that_must_be_recorded(env):
-    c = old_cluster(env, releases()[-1], authorities=1, nodes=2)
+def test_a_serving_node_of_c5a8116a_refuses_ssh_that_must_be_recorded(env):
+    c = old_cluster(env, "c5a8116a", authorities=1, nodes=2)
     a1, host = c.a1, recording_host(env, c.n2)
     host.turn("on")
     upgrade(a1)

@@ -183,7 +183,7 @@ def test_a_web_application_gets_a_verifiable_identity_on_every_path(env):
     expect(a1.ok("resource", "jwks", "app") == {"keys": []}, "a revoked node's key leaves the set")
 
 
-def test_a_node_of_the_last_release_serves_no_resource_with_identity_headers(env):
+def test_a_node_of_c5a8116a_serves_no_resource_with_identity_headers(env):
     """That node would pass a user's forged headers on."""
     c, app = env.cluster(1, 0), Recorder(env)
     with using_release(env, "c5a8116a"):

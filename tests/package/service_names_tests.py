@@ -7,7 +7,7 @@ import subprocess
 import sys
 
 from hosts import HERE, die_with_parent, expect, in_parallel, init, reboot, wait_until
-from lib import NotRun, release_program, releases
+from lib import NotRun, release_program
 
 PEER = os.path.join(HERE, "../e2e/names_peer.py")
 PORTAL = "192.0.2.99"  # the network's resolver gives this address for every name
@@ -243,7 +243,7 @@ def test_service_names_fall_back_to_listeners_without_nftables(t):
 
 
 def test_service_names_survive_the_upgrade_from_the_nss_module(t):
-    old = glob.glob(os.path.join(os.path.dirname(release_program(releases()[-1])), "rap_0.1.*+" + t.deb.rpartition("+")[2]))
+    old = glob.glob(os.path.join(os.path.dirname(release_program("c5a8116a")), "rap_0.1.*+" + t.deb.rpartition("+")[2]))
     if not old:
         raise NotRun("the package of release 0.1.0 is not built for this Debian version")
     s = Site(t, old[0])
