@@ -13,11 +13,15 @@ CLONE_NEWNET = 0x40000000
 # The first release that has each kind of object, by the noun of its `list` command.
 FIRST_RELEASE = {"node": "9e0db4a", "token": "9e0db4a", "role": "9e0db4a", "group": "9e0db4a",
                  "organization": "9e0db4a", "resource": "9e0db4a", "user": "abb2254", "device": "abb2254",
-                 "grant": "abb2254", "team": "c5a8116a", "workload": "c5a8116a", "vpn": "c5a8116a"}
+                 "grant": "abb2254", "team": "c5a8116a", "workload": "c5a8116a", "vpn": "c5a8116a",
+                 "peer": "87c776b1", "feed": "87c776b1", "access": "87c776b1", "release": "87c776b1"}
 # Fields that change when a process restarts or a subnet's standby gateway takes over.
 VOLATILE = {"node": {"last_seen_at", "last_heartbeat_at", "health_status", "agent_version", "load"},
             "workload": {"state", "running_count"},
-            "vpn": {"owner_node_id", "owner_name", "token", "owned_at", "cause"}}
+            "vpn": {"owner_node_id", "owner_name", "token", "owned_at", "cause"},
+            "device": {"last_handshake_at", "last_endpoint"},
+            "peer": {"synced_at", "stale_at", "state", "detail"},
+            "feed": {"sent_seq", "sent_at", "behind"}}
 
 
 def has(commit, noun):
@@ -123,6 +127,7 @@ class Deployment:
                 apply(env, c.a1, f"name: worker\nrun: [/bin/sh, -c, 'echo started; exec sleep 1000']\n"
                                  f"nodes: [{server.name}]\n")
                 self.pid = wait_state(c.a1, "worker", "running", server.name)["pid"]
+            self.create_more()
         self.objects = {noun: self.listed(c.a1, noun) for noun in FIRST_RELEASE if has(commit, noun)}
         self.audit = audit_hashes(c.a1)
 
@@ -153,6 +158,25 @@ class Deployment:
             a1.ok("team", "add", "dev", "carl")
             a1.ok("grant", "create", "--team", "dev", "--resource", "ec*")
 
+    def create_more(self):
+        """A subclass creates its objects here."""
+
+    def open_sessions(self):
+        """Returns the sessions that must survive a rolling upgrade, by description. Each echoes its input."""
+        return {"Ana's session": self.ana.start("connect", "echo", "--stdio")}
+
+    def install(self, node, program):
+        """Puts a version on the host of a stopped node."""
+        node.rap = program
+
+    def upgrade(self, node):
+        node.stop()
+        self.install(node, self.env.rap)
+        node.start()
+
+    def restored(self, lost_dir):
+        """Is called after a1 was restored on a new host. `lost_dir` is its previous data directory."""
+
     @staticmethod
     def listed(via, noun):
         return [{k: v for k, v in row.items() if k not in VOLATILE.get(noun, ())} for row in all_items(via, noun)]
@@ -162,6 +186,7 @@ class Deployment:
         row, = [n for n in self.objects["node"] if n["name"] == node.name]
         for field in [k for k in row if k in ("fingerprint", "address") or k.startswith("certificate_")]:
             del row[field]
+        (row.get("facts") or {}).pop("jwt_key", None)
 
     def expect_unchanged(self, via, but=()):
         """The objects and the audit log are as the release listed them. Objects may have new fields. `but` names the

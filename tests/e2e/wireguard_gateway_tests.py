@@ -119,6 +119,11 @@ class Device:
                        for name, *more in map(str.split, grants)}
         path = os.path.join(self.laptop.home, "phone.conf")
         self.laptop.ok("device", "add", "phone", "--wireguard", "--file", path, "--password-file", c.password)
+        self.bring_up(c.env, path)
+
+    def bring_up(self, env, path):
+        """Starts WireGuard in the device's namespace with this configuration file."""
+        prefix = ["ip", "netns", "exec", self.space]
         with open(path, encoding="ascii") as f:
             settings = dict(line.strip().split(" = ") for line in f if " = " in line)
         self.address = settings["Address"].split("/")[0]
@@ -128,8 +133,8 @@ class Device:
              grep -Ev '^(Address|DNS|MTU) ' {path} | wg setconf wg0 /dev/stdin; echo ready >&3) &
             exec wireguard-go -f wg0 3>&-"""
         process = subprocess.Popen([*prefix, "unshare", "--mount", "sh", "-c", f"exec 3>&1 >/dev/null 2>&1; {script}"],
-                                   stdout=subprocess.PIPE, preexec_fn=c.env.child_setup)
-        c.env.helpers.append(process)
+                                   stdout=subprocess.PIPE, preexec_fn=env.child_setup)
+        env.helpers.append(process)
         expect(process.stdout.readline() == b"ready\n", "the device's WireGuard started")
         ip("-n", self.space, "address", "add", settings["Address"], "dev", "wg0")
         ip("-n", self.space, "link", "set", "wg0", "mtu", settings["MTU"], "up")
