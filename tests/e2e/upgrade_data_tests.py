@@ -8,15 +8,16 @@ from mirror_tests import caught_up, enable, verified
 from pg import ADMIN, postgres
 from recovery_tests import backup, owner_copy
 from upgrading import Deployment, audit_hashes, expect_replicas_agree, old_cluster, upgrade, wait_for_the_level
+from upgrading_features import deploy
 
 
 def open_directories(env, commit, authorities):
     """All hosts stop, and start with the new version. The rolling upgrades open more directories of authorities."""
     c = old_cluster(env, commit, authorities, nodes=2)
-    d = Deployment(env, commit, c, c.n2)
+    d = deploy(env, commit, c)
     c.stop_all()
     for n in c.nodes.values():
-        n.rap = env.rap
+        d.install(n, env.rap)
     c.start_all()
     wait_for_the_level(c.a1)
     d.expect_unchanged(c.a1)
@@ -36,6 +37,10 @@ def test_upgrade_opens_data_directories_of_c5a8116a(env):
     open_directories(env, "c5a8116a", authorities=1)
 
 
+def test_upgrade_opens_data_directories_of_87c776b1(env):
+    open_directories(env, "87c776b1", authorities=1)
+
+
 def replace_authority(d, program, file):
     """The only authority is lost, and `program` restores it on a new host."""
     c = d.c
@@ -49,12 +54,13 @@ def replace_authority(d, program, file):
     epoch = lost.status()["epoch"]
     for node in (c.n1, c.n2):
         wait_until(lambda node=node: node.get("/v1/config")["epoch"] == epoch, f"{node.name} to follow the new epoch")
+    d.restored(f"{lost.dir}.lost")
 
 
 def restore_backup(env, commit):
     """The new version restores the release's backup. The nodes still run the release."""
     c = old_cluster(env, commit, authorities=1, nodes=2)
-    d, file = Deployment(env, commit, c, c.n2), os.path.join(env.folder, "backup")
+    d, file = deploy(env, commit, c), os.path.join(env.folder, "backup")
     backup(c.a1, file)
     replace_authority(d, env.rap, file)
     wait_for_the_level(c.a1)
@@ -74,6 +80,10 @@ def test_upgrade_restores_a_backup_of_c5a8116a(env):
     restore_backup(env, "c5a8116a")
 
 
+def test_upgrade_restores_a_backup_of_87c776b1(env):
+    restore_backup(env, "87c776b1")
+
+
 def migrate_mirror(env, commit):
     """The schema is migrated first, as the manual says, and both versions write to it. Before that, the new version
     restores a cluster from the schema as the release left it."""
@@ -81,7 +91,7 @@ def migrate_mirror(env, commit):
     pg = postgres(env)
     schema = pg.prepare(c.a1)["schema_to"]
     enable(c, pg, "--mode", "required")
-    d = Deployment(env, commit, c, c.n2)
+    d = deploy(env, commit, c)
     caught_up(c.a1)
 
     copy = env.new_cluster("copy").add("a1")
@@ -99,9 +109,11 @@ def migrate_mirror(env, commit):
     d.expect_working(c.a1)
     verified(c.a1)
 
-    # The copy starts last, when it can reach neither the database nor a node.
-    c.stop_all()
+    # The copy starts last, when it can reach neither the database, a node nor a peer.
+    for cluster in env.clusters:
+        cluster.stop_all()
     pg.stop()
+    copy.run_args = c.a1.run_args
     copy.start(wait=False)
     wait_for_the_level(copy)
     d.forget_key_of(copy)
@@ -118,6 +130,10 @@ def test_upgrade_migrates_a_postgresql_mirror_of_abb2254(env):
 
 def test_upgrade_migrates_a_postgresql_mirror_of_c5a8116a(env):
     migrate_mirror(env, "c5a8116a")
+
+
+def test_upgrade_migrates_a_postgresql_mirror_of_87c776b1(env):
+    migrate_mirror(env, "87c776b1")
 
 
 def test_upgrade_archives_a_long_audit_log_of_abb2254(env):

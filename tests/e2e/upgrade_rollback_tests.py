@@ -2,14 +2,17 @@
 
 import contextlib
 import os
+import shutil
 
 from lib import expect, items, releases, wait_until
 from storage_tests import FailingDisk
-from upgrading import old_cluster, upgrade, wait_for_the_level
+from upgrade_data_tests import replace_authority
+from upgrading import old_cluster, upgrade, using_release, wait_for_the_level
+from upgrading_features import deploy
 
 # The releases that a host can go back to. The oldest release had no package.
 TARGETS = releases()[1:]
-LEVELS = {"9e0db4a": 19, "abb2254": 25, "c5a8116a": 29}  # The schema level of each release.
+LEVELS = {"9e0db4a": 19, "abb2254": 25, "c5a8116a": 29, "87c776b1": 30}  # The schema level of each release.
 
 
 def test_rollback_without_the_old_data_is_refused_with_the_reason(env):
@@ -97,3 +100,28 @@ def test_rollback_of_a_cluster(env):
         wait_until(lambda c=c: c.n1.is_ready() and c.n1.roles() == ["relay-node"], f"n1 to have its roles of {commit}")
         c.a1.ok("token", "create")
         c.stop_all()
+
+
+def test_rollback_to_87c776b1_and_a_second_upgrade_keep_every_object_working(env):
+    """The restore leaves a Raft snapshot, so the second upgrade starts from a snapshot that the release wrote."""
+    commit = "87c776b1"
+    c = old_cluster(env, commit, authorities=1, nodes=2)
+    d = deploy(env, commit, c)
+    for node in c.nodes.values():
+        d.upgrade(node)
+    expect(wait_for_the_level(c.a1) > LEVELS[commit], "the level rises")
+    c.a1.ok("group", "create", "lost")
+    for node in (c.n1, c.n2):
+        put_back(node, commit)
+        d.install(node, node.rap)
+        node.start()
+    replace_authority(d, env.release(commit), shutil.copy(os.path.join(c.a1.dir, "member", "state.before"), env.folder))
+    expect(wait_for_the_level(c.a1) == LEVELS[commit], "the cluster is at the level of the release")
+    d.expect_unchanged(c.a1)
+    with using_release(env, commit):
+        d.expect_access()
+    for node in c.nodes.values():
+        d.upgrade(node)
+    wait_for_the_level(c.a1)
+    d.expect_unchanged(c.a1)
+    d.expect_working(c.a1)

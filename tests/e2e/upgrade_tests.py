@@ -15,22 +15,25 @@ from split_tests import NewCluster, begin
 from stolen_tests import let_idle
 from upgrading import (Deployment, expect_replicas_agree, has, make_leader, old_cluster, upgrade, using_release,
                        wait_for_the_level)
+from upgrading_features import deploy
 from witness_tests import believes
 
 
-def rolling_upgrade(d, nodes, upgrade_node=upgrade, check=lambda: None):
-    """Upgrades the authorities and then the nodes, one at a time. A session that the release opened stays open
+def rolling_upgrade(d, nodes, upgrade_node=None, check=lambda: None):
+    """Upgrades the authorities and then the nodes, one at a time. The sessions that the release opened stay open
     throughout. `check` runs after each step."""
     env, c = d.env, d.c
     with using_release(env, d.commit):
-        session = d.ana.start("connect", "echo", "--stdio")
-    expect(talk(session) == b"hello\n", "the session is open")
+        sessions = d.open_sessions()
+    for what, session in sessions.items():
+        expect(talk(session) == b"hello\n", f"{what} is open")
     connections, level, enrolled = d.echo.total, c.a1.status()["level"], []
 
     def after(node):
         nonlocal connections
         text = f"after the upgrade of {node.name}\n".encode()
-        expect(talk(session, text) == text, f"the session survives the upgrade of {node.name}", session.poll())
+        for what, session in sessions.items():
+            expect(talk(session, text) == text, f"{what} survives the upgrade of {node.name}", session.poll())
         expect(d.echo.total == connections, "the service kept its connection", d.echo.total, connections)
         with using_release(env, d.commit):
             d.expect_access()
@@ -47,9 +50,9 @@ def rolling_upgrade(d, nodes, upgrade_node=upgrade, check=lambda: None):
             c.enroll(enrolled[-1], via=leader).stop()
         expect_replicas_agree(c)
         after(node)
-    wait_for_the_level(c.a1)
+    expect(wait_for_the_level(c.a1) > level, "the level rises after the last authority")
     for node in nodes:
-        upgrade_node(node)
+        (upgrade_node or d.upgrade)(node)
         after(node)
 
     d.expect_unchanged(c.a2, but=("node", "token"))
@@ -57,7 +60,7 @@ def rolling_upgrade(d, nodes, upgrade_node=upgrade, check=lambda: None):
     expect(seen >= set(enrolled), "every host that was approved during the upgrade is a member", seen)
     d.expect_working(c.a3)
     c.a1.ok("grant", "delete", d.anas_grant["id"], "--yes")
-    wait_until(lambda: session.poll() is not None and d.echo.open == 0, "the session to end with its grant")
+    wait_until(lambda: sessions["Ana's session"].poll() is not None and d.echo.open == 0, "the session to end with its grant")
     expect_replicas_agree(c)
     for node in c.authorities():
         expect(node.ok("audit", "verify")["ok"] is True, f"the audit chain verifies on {node.name}")
@@ -95,6 +98,13 @@ def test_rolling_upgrade_from_c5a8116a(env):
     tunnel.wait()
     c.connect()
     wait_until(lambda: reaches(c), "the new client to reach the subnet")
+
+
+def test_rolling_upgrade_from_87c776b1_keeps_open_sessions_and_loses_nothing(env):
+    """Three authorities with every kind of object. A user, a guest and a requester have open sessions, and a shell is
+    being recorded."""
+    c = old_cluster(env, "87c776b1", authorities=3, nodes=2)
+    rolling_upgrade(deploy(env, "87c776b1", c), (c.n2, c.n1))
 
 
 def use_old_client(env, commit):
@@ -141,6 +151,10 @@ def test_upgraded_cluster_serves_a_client_of_abb2254(env):
 
 def test_upgraded_cluster_serves_a_client_of_c5a8116a(env):
     use_old_client(env, "c5a8116a")
+
+
+def test_upgraded_cluster_serves_a_client_of_87c776b1(env):
+    use_old_client(env, "87c776b1")
 
 
 # What would end the cluster, or the test, when it is not refused.
@@ -194,6 +208,10 @@ def test_upgrade_from_abb2254_goes_on_after_refusals(env):
 
 def test_upgrade_from_c5a8116a_goes_on_after_refusals(env):
     upgrade_after_refusals(env, "c5a8116a")
+
+
+def test_upgrade_from_87c776b1_goes_on_after_refusals(env):
+    upgrade_after_refusals(env, "87c776b1")
 
 
 def test_upgrade_replaces_a_leader_that_does_not_raise_the_level(env):
