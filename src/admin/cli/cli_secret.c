@@ -7,6 +7,8 @@
 #include "wire/token.h"
 
 #include <ctype.h>
+#include <errno.h>
+#include <poll.h>
 #include <signal.h>
 #include <sys/stat.h>
 #include <termios.h>
@@ -71,6 +73,19 @@ static void on_stop(int signal_number)
     stopped_by = signal_number;
 }
 
+/* Returns false at the end of the input and after a signal. The caller blocks the signals, and `open_mask` admits them
+ * only during the wait, so one that arrives just before the wait still ends it. */
+static bool read_typed_byte(int fd, const sigset_t *open_mask, uint8_t *ret)
+{
+    struct pollfd input = {.fd = fd, .events = POLLIN};
+    while (stopped_by == 0) {
+        if (ppoll(&input, 1, NULL, open_mask) > 0 || errno != EINTR) {
+            return read(fd, ret, 1) == 1;
+        }
+    }
+    return false;
+}
+
 /* One line. Ctrl-C ends the program only once the terminal shows again what is typed. */
 static void read_hidden(struct cli *c, const char *prompt, struct buf *ret)
 {
@@ -78,22 +93,25 @@ static void read_hidden(struct cli *c, const char *prompt, struct buf *ret)
     struct sigaction before[ARRAY_SIZE(signals)], stop = {.sa_handler = on_stop};
     struct termios old, quiet;
     int fd = fileno(c->in);
-    int ch = EOF;
+    uint8_t byte;
+    sigset_t blocked, open_mask;
     stopped_by = 0;
+    sigemptyset(&blocked);
     for (size_t i = 0; i < ARRAY_SIZE(signals); i++) {
+        sigaddset(&blocked, signals[i]);
         (void)sigaction(signals[i], NULL, &before[i]);
         if (before[i].sa_handler != SIG_IGN) {
             (void)sigaction(signals[i], &stop, NULL);
         }
     }
+    (void)pthread_sigmask(SIG_BLOCK, &blocked, &open_mask);
     (void)tcgetattr(fd, &old);
     quiet = old;
     quiet.c_lflag &= ~(tcflag_t)ECHO;
     (void)tcsetattr(fd, TCSAFLUSH, &quiet); /* before anybody answers: it drops what was typed */
     fputs(prompt, c->err);
     fflush(c->err);
-    while (stopped_by == 0 && ret->err == 0 && (ch = fgetc(c->in)) != EOF && ch != '\n') {
-        uint8_t byte = (uint8_t)ch;
+    while (ret->err == 0 && read_typed_byte(fd, &open_mask, &byte) && byte != '\n') {
         buf_add(ret, &byte, 1);
     }
     (void)tcsetattr(fd, TCSAFLUSH, &old);
@@ -101,6 +119,7 @@ static void read_hidden(struct cli *c, const char *prompt, struct buf *ret)
     for (size_t i = 0; i < ARRAY_SIZE(signals); i++) {
         (void)sigaction(signals[i], &before[i], NULL);
     }
+    (void)pthread_sigmask(SIG_SETMASK, &open_mask, NULL);
     if (stopped_by != 0) {
         (void)raise(stopped_by);
     }
