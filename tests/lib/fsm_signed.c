@@ -20,7 +20,7 @@ int fsm_signed_setup(void **state)
     test_ca_init(&x->ca, 1, 2);
     assert_int_equal(pki_cert_parse(buf_blob(&x->ca.root_der), &root, NULL), 0);
     memcpy(x->root_key, root.public_key, sizeof x->root_key);
-    x->key = pki_key_generate();
+    x->key = test_key_borrow();
     x->self.node_id = x->ca.authority_id;
     pki_key_public(x->key, x->self.public_key);
     pki_fingerprint(x->self.public_key, x->self.fingerprint);
@@ -58,7 +58,7 @@ int fsm_signed_setup(void **state)
 int fsm_signed_teardown(void **state)
 {
     struct fsm_signed *x = *state;
-    pki_key_free(x->key);
+    test_key_return(x->key);
     test_ca_fini(&x->ca);
     fsm_world_fini(&x->w);
     free(x);

@@ -21,6 +21,34 @@ void test_serial(uint8_t out[PKI_SERIAL_BYTES])
     memcpy(out + 4, &last, sizeof last);
 }
 
+static struct {
+    struct pki_key *key;
+    bool borrowed;
+} lent[16];
+
+struct pki_key *test_key_borrow(void)
+{
+    for (size_t i = 0; i < ARRAY_SIZE(lent); i++) {
+        if (!lent[i].borrowed) {
+            lent[i].key = lent[i].key != NULL ? lent[i].key : pki_key_generate();
+            lent[i].borrowed = true;
+            return lent[i].key;
+        }
+    }
+    return pki_key_generate();
+}
+
+void test_key_return(struct pki_key *key)
+{
+    for (size_t i = 0; key != NULL && i < ARRAY_SIZE(lent); i++) {
+        if (lent[i].key == key) {
+            lent[i].borrowed = false;
+            return;
+        }
+    }
+    pki_key_free(key);
+}
+
 static void issue(struct pki_cert *spec, const struct pki_key *key, struct blob issuer,
                   struct buf *out)
 {
@@ -51,9 +79,10 @@ void test_ca_init(struct test_ca *ca, uint8_t cluster, uint8_t authority)
                             .cluster_id = ca->cluster_id,
                             .not_before_ms = TEST_NOW_MS - PKI_BACKDATE_MS,
                             .not_after_ms = TEST_NOW_MS + PKI_ROOT_LIFE_MS};
-    ca->root_key = pki_key_generate();
-    test_serial(spec.serial);
+    ca->root_key = test_key_borrow();
     pki_key_public(ca->root_key, spec.public_key);
+    spec.serial[0] = 0x12;
+    memcpy(spec.serial + 1, spec.public_key, PKI_SERIAL_BYTES - 1);
     issue(&spec, ca->root_key, blob_of(NULL, 0), &ca->root_der);
     make_issuer(ca);
 }
@@ -70,7 +99,7 @@ void test_ca_init_second(struct test_ca *ca, const struct test_ca *first, uint8_
 
 void test_ca_fini(struct test_ca *ca)
 {
-    pki_key_free(ca->root_key);
+    test_key_return(ca->root_key);
     pki_key_free(ca->issuer_key);
     buf_fini(&ca->root_der);
     buf_fini(&ca->issuer_der);

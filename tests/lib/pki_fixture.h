@@ -19,7 +19,12 @@ struct uuid test_uuid(uint8_t n);
 /* A serial that no other call returned. */
 void test_serial(uint8_t out[PKI_SERIAL_BYTES]);
 
-/* One cluster with one authority; ids from test_uuid. */
+/* A key that nobody else holds now. Successive test cases get the same keys, so their clusters begin with the same rows,
+ * and lib/ready_schema.c runs the migrations only once. */
+struct pki_key *test_key_borrow(void);
+void test_key_return(struct pki_key *key);
+
+/* One cluster with one authority; ids from test_uuid. The root key is borrowed. */
 void test_ca_init(struct test_ca *ca, uint8_t cluster, uint8_t authority);
 /* Another authority of the same cluster: same root key, its own issuing CA. */
 void test_ca_init_second(struct test_ca *ca, const struct test_ca *first, uint8_t authority);

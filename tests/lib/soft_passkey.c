@@ -7,12 +7,25 @@
 #include <openssl/rsa.h>
 #include <openssl/x509.h>
 
+/* OpenSSL takes about a second for a key of two primes. The public key of three primes has the same form. */
+static EVP_PKEY *generate_rsa(void)
+{
+    EVP_PKEY *key = NULL;
+    EVP_PKEY_CTX *ctx = EVP_PKEY_CTX_new_from_name(NULL, "RSA", NULL);
+    CHECK(ctx != NULL && EVP_PKEY_keygen_init(ctx) == 1);
+    CHECK(EVP_PKEY_CTX_set_rsa_keygen_bits(ctx, 2048) == 1);
+    CHECK(EVP_PKEY_CTX_set_rsa_keygen_primes(ctx, 3) == 1);
+    CHECK(EVP_PKEY_generate(ctx, &key) == 1);
+    EVP_PKEY_CTX_free(ctx);
+    return key;
+}
+
 void soft_passkey_init(struct soft_passkey *p, enum soft_passkey_kind kind)
 {
     unsigned char *der = NULL;
     p->key = kind == SOFT_P256      ? EVP_EC_gen("P-256")
              : kind == SOFT_ED25519 ? EVP_PKEY_Q_keygen(NULL, NULL, "ED25519")
-                                    : EVP_RSA_gen(2048);
+                                    : generate_rsa();
     CHECK(p->key != NULL);
     rng_bytes(p->credential_id, sizeof p->credential_id);
     int len = i2d_PUBKEY(p->key, &der);
