@@ -31,6 +31,9 @@ if(RAP_SANITIZE)
   add_compile_definitions(RAP_PLANTED_BUGS) # tests/sim has them, and nobody but tests runs this build
   add_compile_options(-fsanitize=${RAP_SANITIZE} -fno-omit-frame-pointer -fno-sanitize-recover=all)
   add_link_options(-fsanitize=${RAP_SANITIZE})
+  # The sanitizers' tables would need 10 MB of relocations in each position-independent test program.
+  add_compile_options($<$<NOT:$<STREQUAL:$<TARGET_PROPERTY:TYPE>,MODULE_LIBRARY>>:-fno-pie>)
+  add_link_options($<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:-no-pie>)
 endif()
 if(RAP_HARDEN)
   include(cmake/harden.cmake)
