@@ -1,6 +1,9 @@
-# Compiles the C files of a folder in batches, which tools/batch_sources chooses. The sanitizer builds include this file,
-# and so do the builds of earlier releases (CMAKE_PROJECT_INCLUDE). The release build compiles each file alone, so it
-# still finds a missing #include.
+# Compiles the C files of a folder in batches, which tools/batch_sources chooses. The presets, the packages and the
+# builds of earlier releases include this file (CMAKE_PROJECT_INCLUDE).
+#
+# A batch hides a missing #include, so the target `single_files` parses each member alone. That target also puts the
+# members into compile_commands.json, for clangd and clang-tidy.
+add_custom_target(single_files)
 find_program(RAP_PYTHON python3 REQUIRED)
 find_program(RAP_CTAGS ctags-universal)
 if(NOT RAP_CTAGS)
@@ -36,10 +39,20 @@ function(rap_batch_target target)
     if(batch)
       list(REMOVE_ITEM sources ${members})
       list(APPEND sources ${batch})
+      list(APPEND batched ${members})
       set_property(SOURCE ${batch} TARGET_DIRECTORY ${target} PROPERTY COMPILE_OPTIONS ${options})
     endif()
   endforeach()
   set_property(TARGET ${target} PROPERTY SOURCES ${sources})
+  if(batched)
+    add_library(${target}_single OBJECT EXCLUDE_FROM_ALL ${batched})
+    foreach(property INCLUDE_DIRECTORIES COMPILE_DEFINITIONS COMPILE_OPTIONS)
+      set_property(TARGET ${target}_single PROPERTY ${property} $<TARGET_PROPERTY:${target},${property}>)
+    endforeach()
+    target_compile_options(${target}_single PRIVATE -fsyntax-only -Werror=implicit-function-declaration)
+    add_dependencies(${target}_single ${target}) # for its generated headers
+    add_dependencies(single_files ${target}_single)
+  endif()
 endfunction()
 
 function(rap_batch_directory directory)
