@@ -66,6 +66,10 @@ def exactly(names):
     return ["-R", f"^({'|'.join(map(re.escape, names))})$"]
 
 
+def all_but(names):
+    return ["-E", exactly(names)[1]]
+
+
 def run(session, stage, directory, selection, retry=False, env=None):
     """selection holds options of ctest. With retry, failed tests run once more, alone."""
     results, details = attempt(session, stage, directory, selection, 2 * CORES, env)

@@ -4,22 +4,30 @@ from harness import ctest, linters
 from harness.session import CORES, UsageError
 
 E2E_TARGETS = ["e2e_programs"]
+BUSY_LOCK = "build-logs/end-to-end.lock"  # The end-to-end tests hold it, so that a failed package test is retried after them.
 SIMULATOR_SEEDS = "1-40"  # fixed, so that a commit fails only for a fault that it introduces
-# The search for planted bugs takes minutes under the sanitizers, so the soak does it with the release build.
-NOT_UNDER_SANITIZERS = ["-E", "^sim_bugs$"]
+# These searches take minutes under the sanitizers, so the soak does them with the release build.
+PLANTED_BUG_SEARCHES = ["sim_bugs", "sim_mesh_bugs", "sim_stolen_bugs"]
+# The full tier runs these in the release build, because their short forms skip attacks or recorded answers.
+AT_FULL_SIZE = ["authority_answers_test", "authority_fsm_escalation_test"]
+# The full tier runs these under the sanitizers. Each takes more than five seconds there, or tests only a tool.
+SLOW = ["agent_artifact_test", "authority_core_level_test", "authority_fsm_channel_test", "authority_fsm_escalation_test",
+        "authority_fsm_peering_test", "authority_fsm_references_test", "authority_level_test", "authority_policy_test",
+        "fabric_outage_test", "fabric_relay_test", "sim_replay", "sim_stolen_seeds",
+        "check_refusals_test", "check_tree_test", "harness_test", "lint_new_test", "release_test"]
 
 
 def default(session):
     """Nothing runs at idle priority here, so that this tier also finishes on a busy machine. Nothing is retried."""
     session.start(linters.quick)
-    built = session.build("Release build", "release", "build", E2E_TARGETS)
-    if built:
+    if session.build("Release build", "release", "build", E2E_TARGETS):
         session.start(smoke)
     # The smoke tests mostly wait, so the compiler runs beside them and yields to them.
     sanitized = session.build("Sanitizer build", "dev", "build-dev", ["test_programs"], nice=10)
     session.join()
     if sanitized:
-        ctest.run(session, "Unit tests under ASan and UBSan", "build-dev", NOT_UNDER_SANITIZERS)
+        ctest.run(session, "Unit tests under ASan and UBSan", "build-dev",
+                  ctest.all_but(PLANTED_BUG_SEARCHES + AT_FULL_SIZE + SLOW))
 
 
 def smoke(session):
@@ -33,30 +41,45 @@ def simulate(session, seeds, idle=False):
 
 def cpu_bound_stages(session):
     """These have virtual clocks or none, so they can use what the end-to-end tests leave of the CPU."""
+    session.check("Each C file compiles alone", ["ninja", "-C", "build", "-j", CORES, "single_files"], idle=True)
     linters.new_c_files(session)
     simulate(session, SIMULATOR_SEEDS, idle=True)
 
 
-def packages(session):
-    if session.prepare("Packaging", ["packaging/build", "build-package", "build"]):
-        session.root_suite("Package tests", ["tests/package/run", "--retry", "--jobs", 2, "--deb", "build-package"])
+def slow_unit_tests(session):
+    ctest.run(session, "Upgrade and escalation tests at full size", "build", ctest.exactly(AT_FULL_SIZE), env={"RAP_TEST_FULL": "1"})
+    if session.build("Sanitizer build, remaining programs", "dev", "build-dev", ["test_programs"]):
+        ctest.run(session, "Slow unit tests under ASan and UBSan", "build-dev", ctest.exactly(SLOW), retry=True)
+
+
+def tests_with_own_hosts(session):
+    """These mostly wait, like the end-to-end tests, and use no port of this host."""
+    session.root_suite("Jepsen", ["jepsen/run", "--brief"])
+    # Each test host would have to decompress the packages.
+    if session.prepare("Packaging", ["packaging/build", "build-package", "build"], env={"DPKG_DEB_COMPRESSOR_TYPE": "none"}):
+        session.root_suite("Package tests", ["tests/package/run", "--retry", "--retry-lock", BUSY_LOCK, "--jobs", 2,
+                                             "--deb", "build-package"])
 
 
 def rest(session):
     """The full tier without the default tier."""
-    if not session.build("Release build, remaining programs", "release", "build", [*E2E_TARGETS, "rap-portable", "sim"]):
+    targets = [*E2E_TARGETS, "rap-portable", "sim", *AT_FULL_SIZE]
+    if not session.build("Release build, remaining programs", "release", "build", targets):
         return
+    # Each of the two has steps that use only one core.
+    session.start(slow_unit_tests)
     session.prepare("Builds of earlier releases", ["tools/build_releases"])
+    session.join()
     session.start(cpu_bound_stages)
-    session.suite("End-to-end tests", ["tests/e2e/run", "--tier", "rest", "--retry", "--jobs", min(6 * CORES, 24)])
-    packages(session)
-    session.root_suite("Jepsen", ["jepsen/run", "--brief"])
+    session.start(tests_with_own_hosts)
+    session.suite("End-to-end tests", ["flock", "--no-fork", BUSY_LOCK,
+                                       "tests/e2e/run", "--tier", "rest", "--retry", "--jobs", min(8 * CORES, 24)])
     session.join()
 
 
 def unit(session, names):
     """The tests whose name contains one of names, or all of them, under the sanitizers."""
-    stage, selection, targets = "Unit tests under ASan and UBSan", NOT_UNDER_SANITIZERS, ["test_programs"]
+    stage, selection, targets = "Unit tests under ASan and UBSan", ctest.all_but(PLANTED_BUG_SEARCHES), ["test_programs"]
     if names:
         if not session.prepare("Configure", ["cmake", "--preset", "dev"]):
             return

@@ -1,5 +1,6 @@
 """Runs package tests side by side, each in a process of its own, because hosts end with the process that booted them."""
 
+import fcntl
 import json
 import os
 import signal
@@ -80,8 +81,9 @@ def report(results, name, result):
         results.announce_failed(name, result["why"])
 
 
-def run_all(tests, new_fixture, jobs, retry_logs=None):
-    """With retry_logs, a directory, each failed test runs once more, alone, and its first failure is kept there."""
+def run_all(tests, new_fixture, jobs, retry_logs=None, retry_lock=None):
+    """With retry_logs, a directory, each failed test runs once more, alone, and its first failure is kept there. The
+    retries wait until no other process has locked the file retry_lock."""
     results, first_attempts = Results(), {}
     for name, result in attempts(tests, new_fixture, jobs):
         if retry_logs and result["outcome"] == "failed":
@@ -91,6 +93,9 @@ def run_all(tests, new_fixture, jobs, retry_logs=None):
                 f.write(result["why"])
         else:
             report(results, name, result)
+    if first_attempts and retry_lock:
+        with open(retry_lock, "a", encoding="ascii") as f:
+            fcntl.flock(f, fcntl.LOCK_EX)
     for name, result in attempts({name: tests[name] for name in first_attempts}, new_fixture, 1):
         if result["outcome"] == "skipped":
             result = {"outcome": "failed", "why": f"see {first_attempts[name]}"}
