@@ -10,8 +10,13 @@ if(NOT RAP_CTAGS)
   message(STATUS "Compiling one file at a time, which is slower: universal-ctags is missing")
   return()
 endif()
+# The linker takes a batch whole. The client must not get the files of src/node that call an authority.
+set(unbatched src/node)
+if(RAP_HARDEN) # The workload supervisor and the desktop workers ship with only the files that they call.
+  list(APPEND unbatched src/base src/package src/wire src/pki src/desktop_worker src/agent/workload src/agent/secret)
+endif()
 execute_process(COMMAND ${RAP_PYTHON} ${CMAKE_CURRENT_LIST_DIR}/../tools/batch_sources ${CMAKE_SOURCE_DIR}
-                        ${CMAKE_BINARY_DIR}/batches
+                        ${CMAKE_BINARY_DIR}/batches ${unbatched}
                 OUTPUT_VARIABLE lines OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
 string(REPLACE ";" "|" lines "${lines}")
 string(REPLACE "\n" ";" lines "${lines}")

@@ -27,7 +27,6 @@ def simulators(session):
     if session.build("Build of the simulators", "release", "build", ["rap", "sim", "sim_mesh", "sim_stolen"]):
         session.check("Planted bugs", ["build/tests/sim/sim", "--bugs", 100])
         session.check("Planted bugs of the overlay", ["build/tests/sim/mesh/sim_mesh", "--bugs", 200])
-        session.check("Planted bugs of a compromised authority", ["build/tests/sim/stolen/sim_stolen", "--bugs", 1])
         session.suite("Planted bugs, found by the history checker", ["tests/sim/history_test", "build"])
         tiers.simulate(session, new_seeds(SIMULATOR_SEEDS))
         for name, program, count in (("Overlay", "mesh/sim_mesh", 200), ("Compromised authority", "stolen/sim_stolen", 20)):

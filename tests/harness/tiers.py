@@ -6,12 +6,12 @@ from harness.session import CORES, UsageError
 E2E_TARGETS = ["e2e_programs"]
 BUSY_LOCK = "build-logs/end-to-end.lock"  # The end-to-end tests hold it, so that a failed package test is retried after them.
 SIMULATOR_SEEDS = "1-40"  # fixed, so that a commit fails only for a fault that it introduces
-# These searches take minutes under the sanitizers, so the soak does them with the release build.
+# These searches take minutes under the sanitizers, so the full tier or the soak does them with the release build.
 PLANTED_BUG_SEARCHES = ["sim_bugs", "sim_mesh_bugs", "sim_stolen_bugs"]
-# The full tier runs these in the release build, because their short forms skip attacks or recorded answers.
+# The full tier also runs these in the release build, because their short forms skip attacks or recorded answers.
 AT_FULL_SIZE = ["authority_answers_test", "authority_fsm_escalation_test"]
 # The full tier runs these under the sanitizers. Each takes more than five seconds there, or tests only a tool.
-SLOW = ["agent_artifact_test", "authority_core_level_test", "authority_fsm_channel_test", "authority_fsm_escalation_test",
+SLOW = [*AT_FULL_SIZE, "agent_artifact_test", "authority_core_level_test", "authority_fsm_channel_test",
         "authority_fsm_peering_test", "authority_fsm_references_test", "authority_level_test", "authority_policy_test",
         "fabric_outage_test", "fabric_relay_test", "sim_replay", "sim_stolen_seeds",
         "check_refusals_test", "check_tree_test", "harness_test", "lint_new_test", "release_test"]
@@ -27,11 +27,12 @@ def default(session):
     session.join()
     if sanitized:
         ctest.run(session, "Unit tests under ASan and UBSan", "build-dev",
-                  ctest.all_but(PLANTED_BUG_SEARCHES + AT_FULL_SIZE + SLOW))
+                  ctest.all_but(PLANTED_BUG_SEARCHES + SLOW))
 
 
 def smoke(session):
     session.check("Hardening of the binary", ["tools/check_hardening", "build/rap"])
+    session.check("Libraries of the small programs", ["tests/tools/small_programs", "build"])
     session.suite("End-to-end smoke tests", ["tests/e2e/run", "--tier", "smoke", "--jobs", min(3 * CORES, 8)])
 
 
@@ -44,6 +45,7 @@ def cpu_bound_stages(session):
     session.check("Each C file compiles alone", ["ninja", "-C", "build", "-j", CORES, "single_files"], idle=True)
     linters.new_c_files(session)
     simulate(session, SIMULATOR_SEEDS, idle=True)
+    session.check("Planted bugs of a compromised authority", ["build/tests/sim/stolen/sim_stolen", "--bugs", 1], idle=True)
 
 
 def slow_unit_tests(session):
@@ -63,7 +65,7 @@ def tests_with_own_hosts(session):
 
 def rest(session):
     """The full tier without the default tier."""
-    targets = [*E2E_TARGETS, "rap-portable", "sim", *AT_FULL_SIZE]
+    targets = [*E2E_TARGETS, "rap-portable", "sim", "sim_stolen", *AT_FULL_SIZE]
     if not session.build("Release build, remaining programs", "release", "build", targets):
         return
     # Each of the two has steps that use only one core.
