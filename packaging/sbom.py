@@ -4,6 +4,7 @@ import datetime
 import filecmp
 import hashlib
 import json
+import platform
 import re
 import subprocess
 import uuid
@@ -70,6 +71,7 @@ def render(artifacts: list[Artifact], tools: list[Component], version: str, comm
     """The document depends only on the arguments. Its serial number is derived from its content."""
     artifacts = sorted(artifacts, key=lambda artifact: artifact.path.name)
     components = {reference(component): component for artifact in artifacts for component in artifact.components}
+    system = platform.freedesktop_os_release()  # Vulnerability scanners ignore Debian's packages without it.
     body = {
         "metadata": {
             "timestamp": datetime.datetime.fromtimestamp(commit_time, datetime.UTC).strftime("%Y-%m-%dT%H:%M:%SZ"),
@@ -78,7 +80,9 @@ def render(artifacts: list[Artifact], tools: list[Component], version: str, comm
             "component": {"type": "application", "bom-ref": "rap", "name": "rap", "version": version, "licenses": OWN_LICENCE,
                           "properties": [{"name": "rap:commit", "value": commit}]}},
         "components": [*(artifact_entry(artifact.path, version) for artifact in artifacts),
-                       *(component_entry(components[name]) for name in sorted(components))],
+                       *(component_entry(components[name]) for name in sorted(components)),
+                       {"type": "operating-system", "bom-ref": "system", "name": system["ID"],
+                        "version": system.get("VERSION_ID", "unstable")}],
         "dependencies": [{"ref": "rap", "dependsOn": [artifact.path.name for artifact in artifacts]},
                          *({"ref": artifact.path.name, "dependsOn": sorted(set(map(reference, artifact.components)))}
                            for artifact in artifacts)],
