@@ -64,6 +64,8 @@ def main(command):
     if command[0] == "--idle":
         become_idle()
         command = command[1:]
+    elif signal.getsignal(signal.SIGHUP) == signal.SIG_IGN:
+        os.setpgid(0, 0)  # Under nohup, the shell's hangup must not reach tests that handle the signal themselves.
     child, stopped = None, False
 
     def stop(*_):
