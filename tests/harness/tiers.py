@@ -6,28 +6,23 @@ from harness.session import CORES, UsageError
 E2E_TARGETS = ["e2e_programs"]
 BUSY_LOCK = "build-logs/end-to-end.lock"  # The end-to-end tests hold it, so that a failed package test is retried after them.
 SIMULATOR_SEEDS = "1-40"  # fixed, so that a commit fails only for a fault that it introduces
-# These searches take minutes under the sanitizers, so the full tier or the soak does them with the release build.
+# These searches take long, so the full tier or the soak does them, with the release build.
 PLANTED_BUG_SEARCHES = ["sim_bugs", "sim_mesh_bugs", "sim_stolen_bugs"]
-# The full tier also runs these in the release build, because their short forms skip attacks or recorded answers.
+# The full tier runs these at full size, because their short forms skip attacks or recorded answers.
 AT_FULL_SIZE = ["authority_answers_test", "authority_fsm_escalation_test"]
-# The full tier runs these under the sanitizers. Each takes more than five seconds there, or tests only a tool.
-SLOW = [*AT_FULL_SIZE, "agent_artifact_test", "authority_core_level_test", "authority_fsm_channel_test",
-        "authority_fsm_peering_test", "authority_fsm_references_test", "authority_level_test", "authority_policy_test",
-        "fabric_outage_test", "fabric_relay_test", "sim_replay", "sim_stolen_seeds",
-        "check_refusals_test", "check_tree_test", "harness_test", "lint_new_test", "release_test"]
 
 
 def default(session):
     """Nothing runs at idle priority here, so that this tier also finishes on a busy machine. Nothing is retried."""
     session.start(linters.quick)
-    if session.build("Release build", "release", "build", E2E_TARGETS):
-        session.start(smoke)
+    if not session.build("Release build", "release", "build", E2E_TARGETS):
+        return
+    session.start(smoke)
     # The smoke tests mostly wait, so the compiler runs beside them and yields to them.
-    sanitized = session.build("Sanitizer build", "dev", "build-dev", ["test_programs"], nice=10)
+    built = session.build("Build of the unit tests", "release", "build", ["test_programs"], nice=10)
     session.join()
-    if sanitized:
-        ctest.run(session, "Unit tests under ASan and UBSan", "build-dev",
-                  ctest.all_but(PLANTED_BUG_SEARCHES + SLOW))
+    if built:
+        ctest.run(session, "Unit tests", "build", ctest.all_but(PLANTED_BUG_SEARCHES + AT_FULL_SIZE))
 
 
 def smoke(session):
@@ -48,10 +43,14 @@ def cpu_bound_stages(session):
     session.check("Planted bugs of a compromised authority", ["build/tests/sim/stolen/sim_stolen", "--bugs", 1], idle=True)
 
 
-def slow_unit_tests(session):
+def sanitizers(session):
+    if session.build("Sanitizer build", "dev", "build-dev", ["test_programs"]):
+        ctest.run(session, "Unit tests under ASan and UBSan", "build-dev", [*ctest.all_but(PLANTED_BUG_SEARCHES), "-LE", "^tools$"])
+
+
+def preparations(session):
+    session.prepare("Builds of earlier releases", ["tools/build_releases"])
     ctest.run(session, "Upgrade and escalation tests at full size", "build", ctest.exactly(AT_FULL_SIZE), env={"RAP_TEST_FULL": "1"})
-    if session.build("Sanitizer build, remaining programs", "dev", "build-dev", ["test_programs"]):
-        ctest.run(session, "Slow unit tests under ASan and UBSan", "build-dev", ctest.exactly(SLOW), retry=True)
 
 
 def tests_with_own_hosts(session):
@@ -69,13 +68,13 @@ def rest(session):
     if not session.build("Release build, remaining programs", "release", "build", targets):
         return
     # Each of the two has steps that use only one core.
-    session.start(slow_unit_tests)
-    session.prepare("Builds of earlier releases", ["tools/build_releases"])
+    session.start(preparations)
+    sanitizers(session)
     session.join()
     session.start(cpu_bound_stages)
     session.start(tests_with_own_hosts)
     session.suite("End-to-end tests", ["flock", "--no-fork", BUSY_LOCK,
-                                       "tests/e2e/run", "--tier", "rest", "--retry", "--jobs", min(8 * CORES, 24)])
+                                       "tests/e2e/run", "--tier", "rest", "--retry", "--jobs", min(6 * CORES, 24)])
     session.join()
 
 
