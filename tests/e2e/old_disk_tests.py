@@ -100,3 +100,17 @@ def test_reads_do_not_hide_that_the_only_authority_was_put_back(env):
     c.n1.thaw()
     wait_until(lambda: c.n1.status().get("contact_error") == "history_rewritten", "n1 to learn of the loss")
     wait_until(lambda: "committed changes have been lost" in c.a1.log(), "the authority to log the loss")
+
+
+def test_later_audit_events_do_not_hide_that_the_only_authority_was_put_back(env):
+    """These changes do not concern n1, so the authority has no new configuration that n1 could reject."""
+    c = put_back_cluster(env)
+    seen = c.n1.get("/v1/config")["config_version"]
+    c.n1.freeze()
+    c.a1.start()
+    for _ in range(20):
+        c.token("--uses", "1")
+    wait_until(lambda: c.a1.get("/v1/cluster") and c.a1.status()["index"] > seen, "reads to fill the log", every=0)
+    c.n1.thaw()
+    wait_until(lambda: "committed changes have been lost" in c.a1.log(), "the authority to log the loss")
+    wait_until(lambda: c.n1.status().get("contact_error") == "history_rewritten", "n1 to learn of the loss")

@@ -461,7 +461,7 @@ void health_fini(struct authority *a)
 
 /* A node's configuration is made of what a majority decided, which whoever leads has: unless authorities were put
  * back from snapshots of their machines. Reads add entries to the Raft log, which soon hides the loss there, but they add
- * no audit events. */
+ * no audit events. Later changes add other events, with other hashes. */
 static bool has_lost(const struct authority *a, const struct core_status *s,
                      const struct heartbeat *hb)
 {
@@ -470,7 +470,8 @@ static bool has_lost(const struct authority *a, const struct core_status *s,
     fsm_position(a->fsm, &pos);
     const bool lacks_events = hb->config_version <= pos.index && hb->audit_seq > pos.audit_seq;
     const bool lost = authority_is_current(a) && hb->epoch == authority_epoch(a) &&
-                      (hb->config_version > s->last_index || lacks_events);
+                      (hb->config_version > s->last_index || lacks_events ||
+                       fsm_audit_differs(a->fsm, hb->audit_seq, hb->audit_head));
     if (lost && log_allow(&limit, 1)) {
         log_error(LOG_AUTHORITY, "committed changes have been lost",
                   "here=%llu a_node_has=%llu why=\"a node has seen Raft log entries or audit "

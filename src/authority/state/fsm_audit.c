@@ -248,3 +248,17 @@ int fsm_audit_cert(struct fsm_ctx *x, const char *event, const char *node_id,
     fsm_json_fini(&j);
     return rc;
 }
+
+bool fsm_audit_differs(struct fsm *f, uint64_t seq, struct blob head)
+{
+    char hex[HEX32];
+    if (head.len != sizeof f->vars.audit_head) {
+        return false;
+    }
+    struct db_stmt *st = db_prepare(f->db, "SELECT hash FROM cluster_audit_events WHERE seq = ?");
+    db_bind_int(st, (int64_t)seq);
+    const bool differs = db_step(st) == 1 &&
+                         strcmp(db_col_text(st, "hash"), fsm_hex(head, hex)) != 0;
+    db_done(st);
+    return differs;
+}
