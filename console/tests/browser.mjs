@@ -2,7 +2,7 @@
  *
  * A test is run by tests/e2e/console_tests.py, which says in its one argument, JSON, where the page is and what waits there.
  * What it returns is printed as JSON. */
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { mkdir, mkdtemp, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -23,8 +23,15 @@ async function storeNothing(profile) {
   await writeFile(join(profile, "Default/Preferences"), JSON.stringify({ profile: { default_content_setting_values: { cookies: 2 } } }));
 }
 
+/** The headless shell has Chromium's engine and needs far less CPU. It has no windows, site settings or certificate
+ * warnings. A test that needs the warning page sets given.warns. */
+function chromiumFor(given) {
+  const shell = `${given.chromium}-headless-shell`;
+  return !given.display && given.stores !== false && !given.warns && existsSync(shell) ? shell : given.chromium;
+}
+
 const launchChromium = (given, profile) => chromium.launchPersistentContext(profile, {
-  executablePath: given.chromium,
+  executablePath: chromiumFor(given),
   args: ["--no-sandbox", `--host-resolver-rules=MAP ${new URL(given.url).hostname} 127.0.0.1, MAP *.apps.test 127.0.0.1`],
   env: { ...process.env, HOME: given.home, DISPLAY: given.display },
   headless: !given.display,

@@ -24,6 +24,7 @@ await run(async (given, browser) => {
     await closed;
   };
 
+  page.setDefaultTimeout(60_000); // The approval waits through the inspection and both windows.
   const deciding = approve(page, given.host);
   await once.waitFor();
   const found = await inspect(page, given, "by-company");

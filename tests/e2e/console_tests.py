@@ -9,6 +9,7 @@ import re
 import shutil
 import ssl
 import subprocess
+import sys
 import threading
 
 from api_tests import Laptop
@@ -28,6 +29,13 @@ def tool(*args, **kw):
         raise Failure(f"{' '.join(args[:2])} did not finish within {e.timeout} s") from None
     expect(done.returncode == 0, f"{args[0]}: exit {done.returncode}", done.stdout, done.stderr[-1100:])
     return done.stdout
+
+
+def in_browser(test, given):
+    """The supervisor waits for the browser's own processes, so that the test's CPU time includes theirs."""
+    script = os.path.join(HERE, f"../../console/tests/{test}.mjs")
+    return tool(sys.executable, "-B", os.path.join(HERE, "../harness/supervisor.py"), "timeout", "400", "node", script,
+                json.dumps(given)).partition("\nKilled process")[0]
 
 
 class Site:
@@ -66,7 +74,7 @@ class Site:
         expect(chromium and os.path.isdir(libraries), "Chromium and playwright-core: `./dev deps test` brings them")
         given |= {"url": self.url, "home": self.home, "folder": self.env.folder, "chromium": chromium,
                   "pictures": os.environ.get("RAP_TEST_PICTURES")}
-        seen = parse_json(tool("node", os.path.join(HERE, f"../../console/tests/{test}.mjs"), json.dumps(given)))
+        seen = parse_json(in_browser(test, given))
         expect(seen["found"] == [], "everybody can use it, light and dark", seen["found"])
         expect(seen["errors"] == [], "the browser has nothing to complain about", seen["errors"])
         return seen

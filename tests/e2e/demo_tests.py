@@ -102,7 +102,7 @@ def test_the_demo_link_signs_a_browser_in(env):
     expect(chromium, "Chromium is installed")
     demo = Demo(env)
     link = demo.line("https://")
-    given = {"link": link, "url": link, "home": env.folder, "folder": env.folder, "chromium": chromium,
+    given = {"link": link, "url": link, "home": env.folder, "folder": env.folder, "chromium": chromium, "warns": True,
              "pictures": os.environ.get("RAP_TEST_PICTURES")}
     seen = json.loads(demo.run("node", SOURCE / "console/tests/demo.mjs", json.dumps(given)))
     expect("ERR_CERT_AUTHORITY_INVALID" in seen["warning"], "the browser warns, as the demo says", seen["warning"])
