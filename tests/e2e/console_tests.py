@@ -32,7 +32,8 @@ def tool(*args, **kw):
 
 
 def in_browser(test, given):
-    """The supervisor waits for the browser's own processes, so that the test's CPU time includes theirs."""
+    """The supervisor waits for the browser's own processes, so that the test's CPU time includes theirs. Its report
+    of processes that it had to kill follows the script's JSON, and is cut off."""
     script = os.path.join(HERE, f"../../console/tests/{test}.mjs")
     return tool(sys.executable, "-B", os.path.join(HERE, "../harness/supervisor.py"), "timeout", "400", "node", script,
                 json.dumps(given)).partition("\nKilled process")[0]

@@ -56,7 +56,7 @@ def preparations(session):
 def tests_with_own_hosts(session):
     """These mostly wait, like the end-to-end tests, and use no port of this host."""
     session.root_suite("Jepsen", ["jepsen/run", "--brief"])
-    # Each test host would have to decompress the packages.
+    # The packages are not compressed, which saves time on every test host.
     if session.prepare("Packaging", ["packaging/build", "build-package", "build"], env={"DPKG_DEB_COMPRESSOR_TYPE": "none"}):
         session.root_suite("Package tests", ["tests/package/run", "--retry", "--retry-lock", BUSY_LOCK, "--jobs", 2,
                                              "--deb", "build-package"])
@@ -67,7 +67,7 @@ def rest(session):
     targets = [*E2E_TARGETS, "rap-portable", "sim", "sim_stolen", *AT_FULL_SIZE]
     if not session.build("Release build, remaining programs", "release", "build", targets):
         return
-    # Each of the two has steps that use only one core.
+    # These builds run side by side, because each has steps that use only one core.
     session.start(preparations)
     sanitizers(session)
     session.join()

@@ -73,7 +73,7 @@ struct fsm_position {
     uint8_t audit_head[32];
 };
 void fsm_position(const struct fsm *f, struct fsm_position *ret);
-/* Whether the audit event `seq` has another hash than `head`. An event that the state does not hold never differs. */
+/* Whether the hash of audit event `seq` differs from `head`. Returns false if that event is archived or does not exist. */
 bool fsm_audit_differs(struct fsm *f, uint64_t seq, struct blob head);
 /* The digest at an earlier index, if it is among the last 4096 applied since start or restore. */
 bool fsm_digest_at(const struct fsm *f, uint64_t index, uint8_t ret[32]);
