@@ -581,18 +581,19 @@ def test_two_recoveries_of_one_epoch_are_told_and_settled_by_the_next(env):
                             f"{a.name} to notice")
         expect(status["epoch"] == 2 and status["authority_state"] == "healthy" and
                status["voters"] == 1, f"{a.name} goes on by itself", status)
+    apart = two.ok("token", "create")["id"]
+    end = two.status()["index"] + 10
+    while one.status()["index"] < end:  # The kept log also has an entry at the index of that token.
+        one.ok("token", "create")
     one.stop()
-    # Both sides use the same terms, so only a write past the end of the kept log is sure to keep `two` fenced.
-    kept_index = one.ok("authority", "recover", "--owner-dir", owner, "--dry-run")["base_index"]
-    while two.status()["index"] <= kept_index:
-        two.ok("token", "create")
-    two.ok("group", "create", "apart")
     recover(one, owner)
     one.start()
     wait_state(two, "fenced")
     expect(one.status()["epoch"] == 3 and "epoch_rival" not in one.status(), "settled", one.status())
     wait_until(lambda: [r for r in lists(one, "partition", "reports") if r["status"] == "reported"],
                "the report")
+    rows = lists(one, "partition", "divergence", two.name)
+    expect(apart in [r["subject_id"] for r in rows], "the report lists the token that only a2 created", rows)
     one.ok("partition", "merge", "a2", "--owner-dir", owner, "--yes")
     wait_voters(c, one, two)
     c.settle([one, two])

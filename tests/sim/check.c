@@ -287,12 +287,12 @@ void check_role(struct node *n)
     if (s.role != CORE_LEADER) {
         return;
     }
-    if (s.term >= ARRAY_SIZE(n->oracle->leader_of)) {
+    struct oracle *o = n->oracle;
+    if (s.term - o->first_term >= ARRAY_SIZE(o->leader_of)) {
         violate(w, "L4: term %llu", (unsigned long long)s.term);
         return;
     }
-    struct oracle *o = n->oracle;
-    int *leader = &o->leader_of[s.term];
+    int *leader = &o->leader_of[s.term - o->first_term];
     if (*leader == n->i + 1) {
         return;
     }

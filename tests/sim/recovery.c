@@ -248,6 +248,7 @@ static void begin_history(struct node *n, struct blob statement, uint64_t end,
     const struct oracle *from = n->oracle;
     n->oracle = w->newest + 1;
     w->newest = n->oracle;
+    n->oracle->first_term = n->disk.term;
     buf_add(&n->oracle->statement, statement.data, statement.len);
     w->stats.recoveries++;
     members_survivor(w, n->i);

@@ -235,7 +235,8 @@ struct oracle {
     size_t log_count;
     struct request_row *rows; /* open addressing */
     size_t rows_cap, rows_count;
-    int leader_of[4096]; /* by term; node + 1 */
+    uint64_t first_term; /* of the epoch; 0 in the first one */
+    int leader_of[4096]; /* by term, from first_term; node + 1 */
     uint64_t max_acked_index;
     struct uuid last_acked_id;
     uint8_t last_acked_hash[32];

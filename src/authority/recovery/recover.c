@@ -483,13 +483,24 @@ static int rehearse(const struct recovery_plan *p, uint64_t term, struct blob en
     return rc;
 }
 
+/* divergence.c takes two entries with the same index and term to be the same entry. The other side
+ * of a partition may elect leaders or be recovered too, so the next term may be in use there. Each
+ * recovery therefore skips up to 2^24 terms, by a number that depends on its signed statement. */
+static uint64_t first_term(const struct recovery_plan *p, struct blob statement)
+{
+    uint8_t hash[PKI_HASH_BYTES];
+    pki_sha256(statement, hash);
+    uint64_t skipped = (uint64_t)hash[0] << 16 | (uint64_t)hash[1] << 8 | hash[2];
+    return (p->log.term > p->base_term ? p->log.term : p->base_term) + 1 + skipped;
+}
+
 static int go_on(const struct recovery_plan *p, const struct recovery_statement *s,
                  const struct epoch_start *start, recovery_write_fn write, void *data,
                  struct errmsg *em)
 {
     char address[UUID_TEXT_MAX];
     struct buf entry;
-    uint64_t term = (p->log.term > p->base_term ? p->log.term : p->base_term) + 1;
+    uint64_t term = first_term(p, start->statement);
     uuid_format(&p->node_id, address);
     buf_init(&entry, ENTRY_MAX_BYTES);
     first_entry(p, s, start, term, &entry);
