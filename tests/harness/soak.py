@@ -65,6 +65,10 @@ def memory(session):
         session.suite("Memory watch", ["tests/soak/memory"])
 
 
+def address_sanitizer(session):
+    tiers.unit(session, tiers.AT_FULL_SIZE)
+
+
 def thread_sanitizer(session):
     if session.prepare("Configure for ThreadSanitizer", ["cmake", "--preset", "tsan"]):
         session.suite("ThreadSanitizer", ["tests/soak/tsan", "build-tsan"])
@@ -97,4 +101,4 @@ def packages(session):
 
 
 PARTS = {"lint": linters.thorough, "sim": simulators, "long": long_forms, "release": release, "torture": torture,
-         "memory": memory, "tsan": thread_sanitizer, "fuzz": fuzz, "packages": packages}
+         "memory": memory, "asan": address_sanitizer, "tsan": thread_sanitizer, "fuzz": fuzz, "packages": packages}

@@ -8,7 +8,8 @@ BUSY_LOCK = "build-logs/end-to-end.lock"  # The end-to-end tests hold it, so tha
 SIMULATOR_SEEDS = "1-40"  # fixed, so that a commit fails only for a fault that it introduces
 # These searches take long, so the full tier or the soak does them, with the release build.
 PLANTED_BUG_SEARCHES = ["sim_bugs", "sim_mesh_bugs", "sim_stolen_bugs"]
-# The full tier runs these at full size, because their short forms skip attacks or recorded answers.
+# The full tier runs these at full size, because their short forms skip attacks or recorded answers. Under the sanitizers
+# they take minutes, so the soak runs them there.
 AT_FULL_SIZE = ["authority_answers_test", "authority_fsm_escalation_test"]
 
 
@@ -45,7 +46,8 @@ def cpu_bound_stages(session):
 
 def sanitizers(session):
     if session.build("Sanitizer build", "dev", "build-dev", ["test_programs"]):
-        ctest.run(session, "Unit tests under ASan and UBSan", "build-dev", [*ctest.all_but(PLANTED_BUG_SEARCHES), "-LE", "^tools$"])
+        ctest.run(session, "Unit tests under ASan and UBSan", "build-dev",
+                  [*ctest.all_but(PLANTED_BUG_SEARCHES + AT_FULL_SIZE), "-LE", "^tools$"])
 
 
 def preparations(session):
