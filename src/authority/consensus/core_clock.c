@@ -91,6 +91,9 @@ static unsigned voters_clocks(const struct core *c, int64_t ret[RAFT_MSG_SERVERS
 {
     unsigned n = 0;
     *ret_voters = 0;
+    if (!c->started || c->closing) {
+        return 0; /* libraft frees its configuration when it closes. */
+    }
     for (unsigned i = 0; i < c->raft.configuration.n && *ret_voters < RAFT_MSG_SERVERS_MAX; i++) {
         const struct raft_server *s = &c->raft.configuration.servers[i];
         int64_t at_ms;
@@ -112,7 +115,7 @@ static bool majority_ms(const struct core *c, int64_t *ret)
 {
     int64_t at[RAFT_MSG_SERVERS_MAX];
     unsigned voters;
-    unsigned n = c->started ? voters_clocks(c, at, &voters) : 0;
+    unsigned n = voters_clocks(c, at, &voters);
     if (n == 0 || n < voters / 2 + 1) {
         return false;
     }
@@ -161,7 +164,7 @@ bool core_clocks_agree(const struct core *c)
     int64_t at[RAFT_MSG_SERVERS_MAX];
     unsigned voters, near = 0;
     const int64_t now_ms = core_now_ms(c);
-    unsigned n = c->started ? voters_clocks(c, at, &voters) : 0;
+    unsigned n = voters_clocks(c, at, &voters);
     for (unsigned i = 0; i < n; i++) {
         near += llabs(at[i] - now_ms) <= CLOCK_LEAP_MAX_MS / 2;
     }
