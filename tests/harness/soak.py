@@ -35,7 +35,7 @@ def simulators(session):
 
 
 def build_release(session, part):
-    return session.build(f"Release build for {part}", "release", "build", tiers.E2E_TARGETS)
+    return session.build(f"Release build for {part}", "release", "build", [*tiers.E2E_TARGETS, "rap-portable"])
 
 
 def long_forms(session):
