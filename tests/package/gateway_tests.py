@@ -69,6 +69,8 @@ class Deployment:
         """The packaged CLI, with a home directory and a network namespace of its own."""
         program = os.path.join(self.t.folder, "rap")
         shutil.copy(f"/proc/{self.a1.pid}/root/usr/bin/rap", program)
+        if self.t.root and subprocess.run([program, "version"], capture_output=True, check=False).returncode != 0:
+            raise NotRun("its client runs on this machine, which lacks the libraries of that Debian version")
         os.chmod(program, 0o755)
         return DeviceOwner(types.SimpleNamespace(rap=program, folder=self.t.folder), ["ip", "netns", "exec", self.t.fleet.net.host("laptop")])
 

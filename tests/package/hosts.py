@@ -130,10 +130,11 @@ class Host:
     # --- commands ---
     def run(self, *command, check=True, stdin=None, user=None, timeout=120):
         as_user = ["setpriv", f"--reuid={user}", f"--regid={user}", "--init-groups"] if user else []
+        home = "/root" if user in (None, "root") else f"/home/{user}"
         try:
             done = subprocess.run(
                 ["nsenter", "-t", self.pid, "-m", "-p", "-u", "-i", "-n", "-C", "-r", "-w", "env", "-i",
-                 "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL=C", "HOME=/root", "DEBIAN_FRONTEND=noninteractive",
+                 "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL=C", f"HOME={home}", "DEBIAN_FRONTEND=noninteractive",
                  *as_user, *map(str, command)],
                 capture_output=True, text=True, check=False, timeout=timeout, input=stdin,
                 stdin=subprocess.DEVNULL if stdin is None else None)
