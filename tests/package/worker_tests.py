@@ -3,10 +3,13 @@
 import os
 
 from hosts import expect, init, newest_deb, wait_until
+from lib import NotRun
 
 
 def test_workers_of_desktops_pass_their_gates_as_installed(t):
     """Each is shut in by its unit, and shuts itself in there."""
+    if t.root is not None:
+        raise NotRun("a fresh system lacks the libraries of rap-workspace, and test hosts cannot download them")
     a1, = t.boot("a1")
     a1.install(t.deb)
     init(a1)
