@@ -158,7 +158,7 @@ class Host:
 
     def install(self, deb):
         self.copy_in(deb, "/root/rap.deb")
-        return self.run("apt-get", "-q", "-y", "install", "/root/rap.deb")
+        return self.run("apt-get", "-q", "-y", "-o", "Dpkg::Options::=--force-confold", "install", "/root/rap.deb")
 
     def healthy(self):
         r = self.rap("status", "--check", check=False)
