@@ -144,6 +144,31 @@ static void test_leaf_asks_a_new_relay_again_when_it_has_a_way_already(void **st
     assert_true(counters(w, 0).requests_out - asked <= 2 * ROUTE_WANT_TRIES); /* two relays */
 }
 
+static void test_leaf_that_keeps_sending_finds_a_better_relay_minutes_later(void **state)
+{
+    struct net *w = *state;
+    const struct route_event want = {.kind = ROUTE_WANT, .dst = id_of(3)};
+    int renewals = 0;
+    w->relay[0] = w->relay[3] = false;
+    start(w, 4);
+    link_nodes(w, 0, 1, 50000);
+    link_nodes(w, 1, 3, 1000);
+    link_nodes(w, 2, 3, 1000);
+    step(w, 0, want);
+    for (int second = 0; second < 160; second++) {
+        run(w, 1000);
+        if (route_want_is_due(w->t[0], &want.dst)) {
+            step(w, 0, want);
+            renewals++;
+        }
+    }
+    link_nodes(w, 0, 2, 1000);
+    run(w, 1500);
+    assert_int_equal(next_hop(w, 0, 3), 2);
+    assert_int_equal(renewals, 5);
+    assert_false(route_want_is_due(w->t[1], &want.dst)); /* A relay learns all routes. */
+}
+
 static void test_leaf_that_advertises_others_is_ignored_and_counted(void **state)
 {
     struct net *w = *state;
@@ -503,6 +528,7 @@ int main(void)
         T(test_lost_messages_are_repeated),
         T(test_leaf_asks_and_learns_and_is_told_no_more),
         T(test_leaf_asks_a_new_relay_again_when_it_has_a_way_already),
+        T(test_leaf_that_keeps_sending_finds_a_better_relay_minutes_later),
         T(test_leaf_that_advertises_others_is_ignored_and_counted),
         T(test_leaf_does_not_forward),
         T(test_packets_never_go_back),

@@ -489,6 +489,12 @@ bool route_told(const struct route_table *t, const struct uuid *dst)
     return d != NULL && d->count > 0;
 }
 
+bool route_want_is_due(const struct route_table *t, const struct uuid *dst)
+{
+    const struct route_destination *d = t->cfg.relay ? NULL : route_destination_find(t, dst);
+    return d != NULL && d->want_until_ms <= t->now_ms + ROUTE_WANT_MS / 2;
+}
+
 uint64_t route_generation(const struct route_table *t)
 {
     return t->generation;

@@ -168,6 +168,8 @@ enum route_refusal route_next_hop(const struct route_table *t, const struct uuid
 bool route_has(const struct route_table *t, const struct uuid *dst);
 /* Whether a neighbour tells a way to dst, usable or not. */
 bool route_told(const struct route_table *t, const struct uuid *dst);
+/* Whether a leaf that still sends to dst must repeat ROUTE_WANT. Without it, the leaf does not ask new relays. */
+bool route_want_is_due(const struct route_table *t, const struct uuid *dst);
 /* Rises when any next hop may have changed, or the way behind one. */
 uint64_t route_generation(const struct route_table *t);
 /* The destination whose next hop, or way behind it, made this generation; NULL: too long ago to tell. */

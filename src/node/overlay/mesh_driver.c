@@ -336,6 +336,9 @@ static int next_hop(void *data, const struct uuid *to, enum overlay_class class,
             if (avoid != NULL && uuid_equal(&next, avoid)) {
                 return uuid_equal(to, avoid) ? way_around(md, to, ret) : -ERR_UNREACHABLE;
             }
+            if (!uuid_equal(&next, to) && route_want_is_due(mesh_routes(md->mesh), to)) {
+                want(md, to);
+            }
             *ret = next;
             return 0;
         case ROUTE_REVOKED:
