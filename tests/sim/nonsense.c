@@ -43,14 +43,18 @@ static void put_one(struct world *w, const struct node *n, struct any_command *a
     }
 }
 
-/* Below LEVEL_29 nothing holds the log's time to a majority's clocks: whoever leads can end every ban by a date. */
+/* Below LEVEL_29 nothing holds the log's time to a majority's clocks: whoever leads can end every ban by a date.
+ * One of two voters can also commit a future date alone, if it then removes the other voter. Standbys refuse such a
+ * log and cannot converge, so this fault is not injected. */
 static bool is_dated_well(const struct node *n, struct blob command)
 {
     struct fsm_command c;
     fsm_command_read(command, &c);
     int64_t ahead_ms = c.cmd.time_ms - node_wall_ms(n);
-    return fsm_level(n->fsm) >= LEVEL_29 || c.cmd.time_ms == 0 ||
-           (ahead_ms < 3600 * 1000 && ahead_ms > -3600 * 1000);
+    if (fsm_level(n->fsm) >= LEVEL_29) {
+        return ahead_ms <= 0 || __builtin_popcount(members_voters(n)) != 2;
+    }
+    return c.cmd.time_ms == 0 || (ahead_ms < 3600 * 1000 && ahead_ms > -3600 * 1000);
 }
 
 static void pass_on(struct world *w, struct node *n)
