@@ -158,9 +158,15 @@ int sshd_recording_verify(const char *config, struct buf *out, struct errmsg *em
     struct buf excluded;
     const struct passwd *p;
     int rc = verify_account(config, "nobody", &all, em);
-    FILE *accounts = rc == 0 ? fopen("/etc/passwd", "re") : NULL;
+    if (rc != 0) {
+        return rc;
+    }
+    FILE *accounts = fopen("/etc/passwd", "re");
+    if (accounts == NULL) {
+        return file_errno("read", "/etc/passwd", em);
+    }
     buf_init(&excluded, FILE_MAX);
-    while (accounts != NULL && rc == 0 && (p = fgetpwent(accounts)) != NULL) {
+    while (rc == 0 && (p = fgetpwent(accounts)) != NULL) {
         if (!sshd_account_logs_in(p)) {
             continue;
         }
@@ -169,9 +175,7 @@ int sshd_recording_verify(const char *config, struct buf *out, struct errmsg *em
             buf_addf(&excluded, "%s%s", excluded.len > 0 ? "," : "", p->pw_name);
         }
     }
-    if (accounts != NULL) {
-        (void)fclose(accounts);
-    }
+    (void)fclose(accounts);
     if (rc == 0) {
         buf_addf(out, SSHD_RECORDED_PORTS "%s" SSHD_EXCLUDED_ACCOUNTS "%s\n", all.ports,
                  all.forced ? "*" : buf_cstr(&excluded));
