@@ -78,7 +78,7 @@ static bool is_among(const char *alternatives, const char *first, const char *se
         const size_t len = strcspn(p, "|"), first_len = strcspn(p, "| ");
         const bool two_words = first_len < len;
         if (two_words == (second != NULL) && is_word(first, p, first_len) &&
-            (!two_words || is_word(second, p + first_len + 1, len - first_len - 1))) {
+            (second == NULL || is_word(second, p + first_len + 1, len - first_len - 1))) {
             return true;
         }
         p += len;

@@ -106,7 +106,7 @@ void entry_paths_document(const struct client *asker, struct buf *doc)
         uint32_t rows = 0;
         mp_doc_key(&w, &d, "paths");
         const size_t at = mp_list_begin(&w);
-        for (size_t first = 0, end = 1; first < count; end++) {
+        for (size_t first = 0, end = 1; end <= count; end++) {
             if (end == count || strcmp(list[end]->resource, list[first]->resource) != 0) {
                 rows += put_resource(list + first, end - first, &w);
                 first = end;

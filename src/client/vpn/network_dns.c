@@ -429,7 +429,9 @@ static void update_overlaps(struct network_dns *d)
         uint32_t address;
         if (addr_ipv4(&d->host.servers.at[i], &address) &&
             vpn_network_has(&d->cfg.network, address) && find_overlap(d, address) == NULL) {
-            *find_overlap(d, 0) = (struct overlap){.dns = d, .address = address};
+            struct overlap *unused = find_overlap(d, 0);
+            CHECK(unused != NULL); /* There is a slot for each server. */
+            *unused = (struct overlap){.dns = d, .address = address};
             changed = true;
         }
     }

@@ -57,12 +57,12 @@ static const char *describe(unsigned status)
 static int check_chain(gnutls_x509_crt_t *chain, unsigned count, struct errmsg *em)
 {
     static char purpose[] = GNUTLS_KP_TLS_WWW_SERVER;
-    gnutls_typed_vdata_st data = {.type = GNUTLS_DT_KEY_PURPOSE_OID,
-                                  .data = (unsigned char *)purpose};
+    gnutls_typed_vdata_st usage = {.type = GNUTLS_DT_KEY_PURPOSE_OID,
+                                   .data = (unsigned char *)purpose};
     unsigned status = 0;
     CHECK(pthread_mutex_lock(&trusted.lock) == 0);
     int rc = load_trusted(em);
-    if (rc == 0 && (gnutls_x509_trust_list_verify_crt2(trusted.list, chain, count, &data, 1, 0,
+    if (rc == 0 && (gnutls_x509_trust_list_verify_crt2(trusted.list, chain, count, &usage, 1, 0,
                                                        &status, NULL) != 0 ||
                     status != 0)) {
         rc = errmsg_set(em, -ERR_BAD_CERT, "%s", describe(status));

@@ -171,7 +171,7 @@ void devices_put_peers(const struct gateway *g, struct buf *out)
 /* The columns are the key, the preshared key, the endpoint, the allowed addresses and the time of the handshake. */
 static void note_handshake(struct gateway *g, char *line)
 {
-    char *columns[5];
+    char *columns[5] = {NULL};
     uint8_t key[WIREGUARD_KEY_BYTES];
     struct addr now, before;
     struct gateway_device *d;

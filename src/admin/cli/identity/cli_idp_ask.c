@@ -48,7 +48,7 @@ static void answer_question(struct blob question, struct buf *out)
     static const char *const keys[COUNT] = {"issuer",   "client_id", "code",
                                             "verifier", "redirect",  "secret_file",
                                             "refresh",  "ca",        "groups_claim"};
-    char *text[COUNT];
+    char *text[COUNT] = {NULL};
     struct errmsg em = ERRMSG_INIT;
     struct buf secret;
     for (size_t i = 0; i < COUNT; i++) {

@@ -266,6 +266,7 @@ static _Noreturn void run_query(struct cli *c, const char *context, bool nodes,
         mp_doc_str(&q.w, &q.d, "code", err_slug(rc));
         mp_doc_str(&q.w, &q.d, "error", q.error[0] == '\0' ? err_text(rc) : q.error);
     }
+    c->failed_data = NULL;
     mp_doc_end(&q.w, &q.d);
     for (size_t at = 0; q.reply.err == 0 && at < q.reply.len;) {
         const ssize_t n = write(STDOUT_FILENO, q.reply.data + at, q.reply.len - at);

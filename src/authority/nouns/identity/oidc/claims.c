@@ -257,7 +257,7 @@ int idp_vouches(struct db *db, unsigned level, const char *cluster_id, int64_t n
     struct buf key;
     *ret = (struct vouched){.groups_claim = "groups"};
     buf_init(&ret->groups, ID_TOKEN_MAX);
-    int rc = (renews ? find_device : find_idp)(db, p, &idp, ret, em);
+    int rc = renews ? find_device(db, p, &idp, ret, em) : find_idp(db, p, &idp, ret, em);
     if (rc == 0 && !renews && find_joining(db, p, now_ms, ret) != 0) {
         rc = errmsg_set_old(em, -ERR_CORRUPT, OLD_TEXT(idp_vouches_1), "cannot read the state");
     }
