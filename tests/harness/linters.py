@@ -4,6 +4,7 @@ import os
 import re
 import subprocess
 
+from harness import findings
 from harness.session import CORES
 
 # uthash's own hash function is a switch of twelve cases that fall through, and an analyzer follows each path at every
@@ -82,14 +83,15 @@ def thorough(session):
              " --param=analyzer-bb-explosion-factor=2")
     configure = ["cmake", "-S", ".", "-G", "Ninja", "-DCMAKE_BUILD_TYPE=Debug"]
     if session.prepare("Configure for gcc's analyzer",
-                       [*configure, "-B", "build-lint", f"-DCMAKE_C_FLAGS={flags}", "-DRAP_WERROR=ON", "-DRAP_TESTS=OFF"]):
-        session.check("gcc's analyzer", ["ninja", "-C", "build-lint", "-j", CORES, "-k", "0"])
+                       [*configure, "-B", "build-lint", f"-DCMAKE_C_FLAGS={flags}", "-DRAP_WERROR=OFF", "-DRAP_TESTS=OFF"]):
+        # An incremental build would not repeat the warnings of an earlier run.
+        findings.check(session, "gcc's analyzer", ["cmake", "--build", "build-lint", "--clean-first", "-j", CORES])
     # clang rejects gcc's analyzer flags, so clang-tidy has a compilation database of its own.
     if session.prepare("Configure for clang-tidy", [*configure, "-B", "build-lint/tidy"]):
-        session.check("clang-tidy on all files",
-                      ["tools/tidy", "build-lint/tidy", CORES, *(path for path in c_files() if path.endswith(".c"))])
+        sources = [path for path in c_files() if path.endswith(".c")]
+        findings.check(session, "clang-tidy on all files", ["tools/tidy", "build-lint/tidy", CORES, *sources], status_with_findings=1)
     # cppcheck does not read system headers, and cannot parse the macros of these three without them.
     multiarch = subprocess.run(["gcc", "-print-multiarch"], stdout=subprocess.PIPE, text=True, check=True).stdout.strip()
     headers = [f"--include=/usr/include/{name}" for name in ("uthash.h", "utlist.h", f"{multiarch}/sys/queue.h")]
-    session.check("cppcheck", ["cppcheck", "--quiet", "--std=c11", "--enable=warning,performance,portability", *headers,
-                               "--error-exitcode=1", "-j", CORES, "-I", "src", "-D_GNU_SOURCE", "src"])
+    findings.check(session, "cppcheck", ["cppcheck", "--quiet", "--std=c11", "--enable=warning,performance,portability",
+                                         *headers, "-j", CORES, "-I", "src", "-D_GNU_SOURCE", "src"])
