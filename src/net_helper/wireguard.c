@@ -256,7 +256,7 @@ static bool start_service(const char *path, unsigned number, const char *conf, c
                       connect(fd, (const struct sockaddr *)&to, sizeof to) == 0 &&
                       send(fd, text, strlen(text), MSG_NOSIGNAL) > 0;
     explicit_bzero(text, sizeof text);
-    const ssize_t n = sent ? recv(fd, text, sizeof text - 1, 0) : -1;
+    const ssize_t n = sent ? TEMP_FAILURE_RETRY(recv(fd, text, sizeof text - 1, 0)) : -1;
     if (n > 0 && strcmp(text, "ok") == 0) {
         services[number] = fd;
         return true;

@@ -70,7 +70,7 @@ static ssize_t receive(int fd, char *text, size_t size, int flags, int *ret_fd)
                        .msg_iovlen = 1,
                        .msg_control = &control,
                        .msg_controllen = sizeof control};
-    ssize_t n = recvmsg(fd, &m, MSG_CMSG_CLOEXEC | flags);
+    ssize_t n = TEMP_FAILURE_RETRY(recvmsg(fd, &m, MSG_CMSG_CLOEXEC | flags));
     struct cmsghdr *c = n < 0 ? NULL : CMSG_FIRSTHDR(&m);
     if (c != NULL && c->cmsg_type == SCM_RIGHTS) {
         int got;
@@ -90,7 +90,7 @@ static int take_answer(int fd, int flags, int *ret_fd, char *ret, size_t size, s
     char text[512];
     int got = -1;
     ssize_t n = receive(fd, text, sizeof text, flags, &got);
-    if (n < 0 && (flags & MSG_DONTWAIT) != 0 && (errno == EAGAIN || errno == EINTR)) {
+    if (n < 0 && (flags & MSG_DONTWAIT) != 0 && errno == EAGAIN) {
         return 0;
     }
     if (n <= 0) {

@@ -178,7 +178,8 @@ static int take_batch(int from, int fds[BATCH])
                        .msg_iovlen = 1,
                        .msg_control = control.bytes,
                        .msg_controllen = sizeof control.bytes};
-    if (recvmsg(from, &m, MSG_CMSG_CLOEXEC | MSG_WAITALL) != (ssize_t)sizeof n) {
+    if (TEMP_FAILURE_RETRY(recvmsg(from, &m, MSG_CMSG_CLOEXEC | MSG_WAITALL)) !=
+        (ssize_t)sizeof n) {
         return -1;
     }
     n = be32toh(n);

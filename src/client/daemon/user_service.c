@@ -176,7 +176,7 @@ static char send_request(const struct sockaddr_un *at, int type, struct blob req
                          setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout) == 0 &&
                          connect(fd, (const struct sockaddr *)at, sizeof *at) == 0 &&
                          send(fd, request.data, request.len, MSG_NOSIGNAL) > 0 &&
-                         recv(fd, &reply, 1, 0) == 1;
+                         TEMP_FAILURE_RETRY(recv(fd, &reply, 1, 0)) == 1;
     close(fd);
     return replied ? reply : (char)0;
 }

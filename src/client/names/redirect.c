@@ -50,7 +50,7 @@ static bool receive_sockets(struct redirect_sockets *s)
                              .msg_iovlen = 1,
                              .msg_control = &control,
                              .msg_controllen = CMSG_LEN(sizeof s->fds)};
-    if (recvmsg(s->rules, &message, MSG_CMSG_CLOEXEC) != 1 ||
+    if (TEMP_FAILURE_RETRY(recvmsg(s->rules, &message, MSG_CMSG_CLOEXEC)) != 1 ||
         control.header.cmsg_len < CMSG_LEN(sizeof(int) * NAMES_UDP6)) {
         return false;
     }

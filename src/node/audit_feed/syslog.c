@@ -82,7 +82,8 @@ static int connect_server(const struct feed_url *url, bool local_allowed, int *r
 static int write_plain(int fd, struct blob bytes, struct errmsg *em)
 {
     for (size_t at = 0; at < bytes.len;) {
-        const ssize_t n = send(fd, bytes.data + at, bytes.len - at, MSG_NOSIGNAL);
+        const ssize_t n = TEMP_FAILURE_RETRY(
+            send(fd, bytes.data + at, bytes.len - at, MSG_NOSIGNAL));
         if (n < 0) {
             return fail("cannot send", em);
         }
@@ -109,7 +110,7 @@ static int wait_for_close(int fd, struct errmsg *em)
     /* After TLS's close_notify the server may have closed already. A reset shows in recv. */
     (void)shutdown(fd, SHUT_WR);
     do {
-        n = recv(fd, ignored, sizeof ignored, 0);
+        n = TEMP_FAILURE_RETRY(recv(fd, ignored, sizeof ignored, 0));
     } while (n > 0);
     if (n < 0) {
         return fail("the server did not confirm the end of the connection", em);

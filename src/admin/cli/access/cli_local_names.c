@@ -251,7 +251,7 @@ static void ask(const struct sockaddr_un *at, const char *question, struct buf *
     if (fd >= 0 && connect(fd, (const struct sockaddr *)at, sizeof *at) == 0 &&
         send(fd, out->data, out->len, MSG_NOSIGNAL) == (ssize_t)out->len) {
         buf_clear(out);
-        while ((n = recv(fd, part, sizeof part, 0)) > 0) {
+        while ((n = TEMP_FAILURE_RETRY(recv(fd, part, sizeof part, 0))) > 0) {
             buf_add(out, part, (size_t)n);
         }
     }

@@ -135,7 +135,7 @@ static int hear_browser(const struct waiting *w, struct idp_code *ret)
     }
     (void)setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit);
     do {
-        n = recv(fd, request + len, sizeof request - 1 - len, 0);
+        n = TEMP_FAILURE_RETRY(recv(fd, request + len, sizeof request - 1 - len, 0));
         len += n > 0 ? (size_t)n : 0;
         request[len] = '\0';
     } while (n > 0 && strstr(request, "\r\n\r\n") == NULL && len < sizeof request - 1);

@@ -222,7 +222,7 @@ static enum asked read_asked(int fd, const char *key)
     (void)setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
     (void)setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof patience);
     while (strstr(got, "\r\n\r\n") == NULL && len + 1 < sizeof got) {
-        ssize_t n = recv(fd, got + len, sizeof got - 1 - len, 0);
+        ssize_t n = TEMP_FAILURE_RETRY(recv(fd, got + len, sizeof got - 1 - len, 0));
         if (n <= 0) {
             return ASKED_NOTHING;
         }

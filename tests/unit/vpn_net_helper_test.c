@@ -1,0 +1,58 @@
+/* Requests to the network helper, which the test plays on a socket pair. */
+#include "vpn/net_helper.h"
+
+#include <signal.h>
+#include <sys/socket.h>
+#include <sys/time.h>
+#include <unistd.h>
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+static int helper_end = -1;
+
+/* Replies only after the request has arrived, and only after a further signal has interrupted the wait. */
+static void on_alarm(int number)
+{
+    static volatile sig_atomic_t asked;
+    char request[16];
+    (void)number;
+    if (asked) {
+        (void)!send(helper_end, "ok rap0", 7, MSG_NOSIGNAL);
+    }
+    asked = recv(helper_end, request, sizeof request, MSG_DONTWAIT) > 0;
+}
+
+/* The kernel never restarts a call on a socket with a timeout, even with SA_RESTART. */
+static void test_request_survives_an_interrupted_wait(void **state)
+{
+    const struct sigaction action = {.sa_handler = on_alarm, .sa_flags = SA_RESTART};
+    const struct itimerval often = {{.tv_usec = 10000}, {.tv_usec = 10000}}, never = {{0}, {0}};
+    const struct timeval timeout = {.tv_sec = 60};
+    struct errmsg em;
+    char reply[16] = "";
+    int ends[2];
+    (void)state;
+    assert_int_equal(socketpair(AF_UNIX, SOCK_SEQPACKET, 0, ends), 0);
+    helper_end = ends[1];
+    assert_int_equal(setsockopt(ends[0], SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout), 0);
+    assert_int_equal(sigaction(SIGALRM, &action, NULL), 0);
+    assert_int_equal(setitimer(ITIMER_REAL, &often, NULL), 0);
+    const int rc = net_helper_ask(ends[0], "device", NULL, reply, sizeof reply, &em);
+    assert_int_equal(setitimer(ITIMER_REAL, &never, NULL), 0);
+    assert_int_equal(rc, 0);
+    assert_string_equal(reply, "rap0");
+    close(ends[0]);
+    close(ends[1]);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_request_survives_an_interrupted_wait),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
