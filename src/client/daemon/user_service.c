@@ -3,6 +3,7 @@
 #include "base/file.h"
 #include "wire/service_names.h"
 
+#include <errno.h>
 #include <glob.h>
 #include <limits.h>
 #include <pwd.h>

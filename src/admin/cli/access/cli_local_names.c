@@ -15,6 +15,7 @@
 #include "vpn/dns/resolv_conf.h"
 
 #include <arpa/inet.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <netdb.h>
 #include <signal.h>
