@@ -36,12 +36,17 @@ long long links_now_ms(void)
     return t.tv_sec * 1000ll + t.tv_nsec / 1000000;
 }
 
+/* The device of the latest links_tun. When it ends, the kernel gives its name to the next tunnel, but not its index. */
+static char own_tun[IF_NAMESIZE];
+static unsigned own_tun_index;
+
 /* if_nametoindex and its like ask by a socket of IPv4, which the service may not have; any kind will do. */
 unsigned links_index(const char *device)
 {
     struct ifreq r = {.ifr_ifindex = 0};
     (void)snprintf(r.ifr_name, sizeof r.ifr_name, "%s", device);
-    return ioctl(netlink, SIOCGIFINDEX, &r) == 0 ? (unsigned)r.ifr_ifindex : 0;
+    const unsigned index = ioctl(netlink, SIOCGIFINDEX, &r) == 0 ? (unsigned)r.ifr_ifindex : 0;
+    return strcmp(device, own_tun) == 0 && index != own_tun_index ? 0 : index;
 }
 
 int links_name(unsigned index, char ret[IF_NAMESIZE])
@@ -107,7 +112,13 @@ static int tell(struct request *q)
 
 int links_tun(char ret_name[IF_NAMESIZE])
 {
-    return links_named_tun("rap%d", ret_name);
+    own_tun[0] = '\0';
+    const int fd = links_named_tun("rap%d", ret_name);
+    if (fd >= 0) {
+        own_tun_index = links_index(ret_name);
+        memcpy(own_tun, ret_name, IF_NAMESIZE);
+    }
+    return fd;
 }
 
 int links_named_tun(const char *name, char ret_name[IF_NAMESIZE])

@@ -18,7 +18,7 @@ long long links_now_ms(void);
 int links_tun(char ret_name[IF_NAMESIZE]);
 /* The same, with a name or a pattern such as "rap%d". */
 int links_named_tun(const char *name, char ret_name[IF_NAMESIZE]);
-/* The number of a device; 0: there is none of that name. */
+/* The number of a device; 0: there is none of that name, or another tunnel has taken over the name from links_tun. */
 unsigned links_index(const char *device);
 int links_name(unsigned index, char ret[IF_NAMESIZE]);
 int links_up(const char *device);
