@@ -55,7 +55,9 @@ class LoopbackCluster(Cluster):
 def old_cluster(env, commit, authorities, nodes):
     """A running cluster that the release created."""
     with using_release(env, commit):
-        return LoopbackCluster(env, commit).bootstrap(authorities, nodes)
+        c = LoopbackCluster(env, commit).bootstrap(authorities, nodes)
+        wait_for_the_level(c.a1)  # a new cluster of an older release starts at a lower level
+        return c
 
 
 def upgrade(node):
