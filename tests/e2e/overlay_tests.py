@@ -70,10 +70,11 @@ class Transfer(threading.Thread):
         return self.result.json
 
 
-def wait_busy(node, packets=2000):
-    """Until it has forwarded so many more packets."""
-    start = overlay(node)["forwarded"]
-    wait_until(lambda: overlay(node)["forwarded"] > start + packets, f"{node.name} to relay")
+def wait_busy(*relays, packets=2000):
+    """Returns the first of the relays that has forwarded so many more packets."""
+    start = [overlay(relay)["forwarded"] for relay in relays]
+    return wait_until(lambda: next((r for r, n in zip(relays, start) if overlay(r)["forwarded"] > n + packets), None),
+                      f"{' or '.join(relay.name for relay in relays)} to relay")
 
 
 def report(what, result):
@@ -131,13 +132,10 @@ def test_transfer_survives_what_happens_to_its_relay(env):
     c.net.slow(c.b1, 50)  # a transfer lasts for seconds, whatever this host can do
     gaps = {}
 
-    def active():
-        return {r.id: r for r in (c.r1, c.r2)}[pinged(c.n1, c.b1)["via"]]
-
     def during(what, hurt, heal):
-        relay = active()
+        pinged(c.n1, c.b1)
         t = Transfer(c.n1, c.b1, 24 * MIB)
-        wait_busy(relay)
+        relay = wait_busy(c.r1, c.r2)  # the route can still move to a relay that has just returned
         hurt(relay)
         result = t.finish()
         report(what, result)
