@@ -2,6 +2,7 @@
 #include "vpn/net_helper.h"
 
 #include <signal.h>
+#include <stdlib.h>
 #include <sys/socket.h>
 #include <sys/time.h>
 #include <unistd.h>
@@ -20,8 +21,8 @@ static void on_alarm(int number)
     static volatile sig_atomic_t asked;
     char request[16];
     (void)number;
-    if (asked) {
-        (void)!send(helper_end, "ok rap0", 7, MSG_NOSIGNAL);
+    if (asked && send(helper_end, "ok rap0", 7, MSG_NOSIGNAL) != 7) {
+        abort(); /* The request would wait forever, and a signal handler cannot use an assertion. */
     }
     asked = recv(helper_end, request, sizeof request, MSG_DONTWAIT) > 0;
 }
