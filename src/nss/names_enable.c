@@ -2,6 +2,7 @@
  * as root, without capabilities, for each connection to NAMES_ENABLE_SOCKET. */
 #include "wire/service_names.h"
 
+#include <errno.h>
 #include <pwd.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -45,7 +46,7 @@ int main(void)
     char request = 0, unit[48];
     if (getsockopt(STDIN_FILENO, SOL_SOCKET, SO_PEERCRED, &caller, &len) != 0 ||
         setsockopt(STDIN_FILENO, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout) != 0 ||
-        recv(STDIN_FILENO, &request, 1, 0) != 1 ||
+        TEMP_FAILURE_RETRY(recv(STDIN_FILENO, &request, 1, 0)) != 1 ||
         (request != NAMES_ENABLE && request != NAMES_DISABLE)) {
         (void)fputs("names-enable: invalid request to enable or disable service names\n", stderr);
         return 1;

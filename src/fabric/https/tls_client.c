@@ -72,10 +72,10 @@ int tls_client_write(struct tls_client *t, struct blob bytes, struct errmsg *em)
 {
     for (size_t at = 0; at < bytes.len;) {
         const ssize_t n = gnutls_record_send(t->session, bytes.data + at, bytes.len - at);
-        if (n < 0) {
+        if (n < 0 && n != GNUTLS_E_INTERRUPTED) {
             return fail("cannot send", (int)n, em);
         }
-        at += (size_t)n;
+        at += n < 0 ? 0 : (size_t)n;
     }
     return 0;
 }
@@ -83,7 +83,10 @@ int tls_client_write(struct tls_client *t, struct blob bytes, struct errmsg *em)
 int tls_client_finish(struct tls_client *t, struct errmsg *em)
 {
     char ignored[4096];
-    const int rv = gnutls_bye(t->session, GNUTLS_SHUT_WR);
+    int rv;
+    do {
+        rv = gnutls_bye(t->session, GNUTLS_SHUT_WR);
+    } while (rv == GNUTLS_E_INTERRUPTED);
     if (rv != 0) {
         return fail("cannot end the TLS session", rv, em);
     }
@@ -91,7 +94,7 @@ int tls_client_finish(struct tls_client *t, struct errmsg *em)
     ssize_t n;
     do { /* GNUTLS_E_AGAIN follows a session ticket. */
         n = gnutls_record_recv(t->session, ignored, sizeof ignored);
-    } while (n > 0 || n == GNUTLS_E_AGAIN);
+    } while (n > 0 || n == GNUTLS_E_AGAIN || n == GNUTLS_E_INTERRUPTED);
     /* Many servers close the socket without a close_notify of their own. */
     return n == 0 || n == GNUTLS_E_PREMATURE_TERMINATION
                ? 0
