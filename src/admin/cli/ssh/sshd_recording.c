@@ -175,6 +175,9 @@ int sshd_recording_verify(const char *config, struct buf *out, struct errmsg *em
             buf_addf(&excluded, "%s%s", excluded.len > 0 ? "," : "", p->pw_name);
         }
     }
+    if (rc == 0 && ferror(accounts)) {
+        rc = file_errno("read", "/etc/passwd", em);
+    }
     (void)fclose(accounts);
     if (rc == 0) {
         buf_addf(out, SSHD_RECORDED_PORTS "%s" SSHD_EXCLUDED_ACCOUNTS "%s\n", all.ports,
