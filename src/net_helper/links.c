@@ -36,7 +36,7 @@ long long links_now_ms(void)
     return t.tv_sec * 1000ll + t.tv_nsec / 1000000;
 }
 
-/* The device of the latest links_tun. When it ends, the kernel gives its name to the next tunnel, but not its index. */
+/* The device that links_tun created last. The kernel reuses the name of a deleted device, but not its index. */
 static char own_tun[IF_NAMESIZE];
 static unsigned own_tun_index;
 

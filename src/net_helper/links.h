@@ -18,7 +18,8 @@ long long links_now_ms(void);
 int links_tun(char ret_name[IF_NAMESIZE]);
 /* The same, with a name or a pattern such as "rap%d". */
 int links_named_tun(const char *name, char ret_name[IF_NAMESIZE]);
-/* The number of a device; 0: there is none of that name, or another tunnel has taken over the name from links_tun. */
+/* Returns the index of a device, or 0 if it does not exist. The name from links_tun refers only to the device that
+ * this process created, even if a newer device has that name. */
 unsigned links_index(const char *device);
 int links_name(unsigned index, char ret[IF_NAMESIZE]);
 int links_up(const char *device);
