@@ -1,5 +1,7 @@
 /* Quotas keep one organization from using up a limit that the whole cluster shares. They bind delegated administrators only, so a
- * cluster administrator can exceed them. They apply from level 30. */
+ * cluster administrator can exceed them. They apply from level 30.
+ *
+ * `person.delegated` is also set for a user without any role. Call these functions only for a caller who acts as an administrator. */
 #ifndef RAP_AUTHORITY_NOUN_QUOTA_H
 #define RAP_AUTHORITY_NOUN_QUOTA_H
 

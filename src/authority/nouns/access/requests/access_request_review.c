@@ -125,15 +125,16 @@ static int check_approval(struct fsm_ctx *x, const struct request_row *r, int64_
     return require_status(x, r, "pending");
 }
 
-static int check_grant_limits(struct fsm_ctx *x, const char *resource_id)
+static int check_grant_limits(struct fsm_ctx *x, const struct request_row *r)
 {
     int64_t count = 0;
     const int rc = fsm_one_int(db_prepare(x->db, "SELECT count(*) FROM access_grants"), &count);
     if (rc < 0) {
         return rc;
     }
+    const bool has_quota = x->v->level < LEVEL_31 || r->relation == RELATION_ORGANIZATION_ADMIN;
     return count < GRANTS_MAX
-               ? quota_check_grant(x, resource_id)
+               ? (has_quota ? quota_check_grant(x, r->resource_id) : 0)
                : fsm_refuse(x, -ERR_TOO_LARGE, WHY_NEW(temporary_grant_limit_reached),
                             "an approval creates a temporary grant, and the limit of %d grants is "
                             "reached; ask an administrator to delete a grant",
@@ -190,7 +191,7 @@ static int approve_with_grant(struct fsm_ctx *x, const struct request_row *r, in
                                    "the grant of this access request is not valid at this time");
     }
     until_ms = parent.until_ms < until_ms ? parent.until_ms : until_ms;
-    rc = check_grant_limits(x, r->resource_id);
+    rc = check_grant_limits(x, r);
     if (rc == 0) {
         rc = access_request_mark_approved(x, r->id, until_ms, reason);
     }
