@@ -167,7 +167,7 @@ enum access_record { RECORD_OFF = 0, RECORD_TRY = 1, RECORD_MUST = 2 };
     X(T, 40, STR, ssh_login_ends, SSH_LOGINS_MAX_BYTES, 0) /* beside ssh_logins_after, each until its time: "ops=1780003600000" */ \
     X(T, 41, STR, dns, SPLIT_DNS_LEASE_MAX_BYTES, 0) /* with `network`: its servers and domains (wire/split_dns.h) */ \
     X(T, 42, STR, allowed_targets, POOL_TARGETS_MAX_BYTES, 0) /* with `serves_restricted`, unless of a subnet: wire/target_ranges.h */ \
-    X(T, 45, LIST, grants, LEASE_GRANTS_MAX, 0) /* with `serves_restricted`, of bin: lease_grant */ \
+    X(T, 45, LIST, grants, LEASE_GRANTS_MAX, 0) /* for the serving nodes, of bin: lease_grant */ \
     X(T, 46, U64, serves_if, 0, 0)      /* enum lease_feature: replaces `serves`, so that a node without one of them refuses the lease */ \
     X(T, 47, U64, features, 0, 0)       /* for the entry node: the `serves_if` of the serving nodes */ \
     X(T, 48, U64, ssh_record, 0, 0)     /* enum access_record, for both ends: the serving node records native SSH sessions */ \
@@ -185,12 +185,18 @@ void config_lease_require(struct config_lease *lease, bool is_entry_node,
 /* Whether this node is a serving node of the lease, and has every feature that the lease requires. */
 bool config_lease_is_served(const struct config_lease *lease);
 
-/* The access rules that one grant adds to a lease, and when they apply. Decoded strictly, because an unknown field may be a condition. */
+/* What one grant allows under a lease, and when. Decoded strictly, because an unknown field may be a condition.
+ *
+ * If a lease lists grants, a session stays open while one of them applies, and each account has the conditions of the grants that name
+ * it. The list then replaces max_session_ms, ssh_record and the ssh_logins fields for the serving node. Those fields allow no more than
+ * the list, because a node of release 0.2.0 reads the list only for a subnet with `serves_restricted`. */
 #define LEASE_GRANT_FIELDS(X, T)                                                                \
-    X(T, 1, STR, access_rules, GRANT_RULES_MAX_BYTES, MSG_REQUIRED) /* wire/access_rules.h */   \
-    X(T, 2, I64, expires_at_ms, 0, 0)                               /* 0: with the lease */     \
-    X(T, 3, I64, max_session_ms, 0, 0)                              /* 0: no limit */           \
-    X(T, 4, STR, hours, GRANT_HOURS_MAX_BYTES, 0)                   /* wire/grant_hours.h */
+    X(T, 1, STR, access_rules, GRANT_RULES_MAX_BYTES, 0) /* of a subnet: wire/access_rules.h */ \
+    X(T, 2, I64, expires_at_ms, 0, 0)                    /* 0: with the lease */                \
+    X(T, 3, I64, max_session_ms, 0, 0)                   /* from the session's start; 0: no limit */ \
+    X(T, 4, STR, hours, GRANT_HOURS_MAX_BYTES, 0)        /* wire/grant_hours.h */               \
+    X(T, 5, STR, ssh_logins, SSH_LOGINS_MAX_BYTES, 0)    /* of an SSH resource: "dev,root" */   \
+    X(T, 6, U64, ssh_record, 0, 0)                       /* of an SSH resource: enum access_record */
 MSG_DECLARE(lease_grant, LEASE_GRANT_FIELDS)
 
 /* The identity of a lease's user, which is sent to a web application that has --identity. */
