@@ -1,23 +1,7 @@
 /* As whom a host lets in who holds a lease: the users that its grants name. */
 #include "authority/nouns/access/grants/grant.h"
 
-/* Each once, and none that does not fit whole. */
-static void add_logins(char *all, size_t room, const char *more)
-{
-    for (const char *from = more; *from != '\0';) {
-        size_t len = strcspn(from, ",");
-        size_t at = strlen(all);
-        bool there = false;
-        for (const char *p = all; *p != '\0' && !there;
-             p += strcspn(p, ",") + (p[strcspn(p, ",")] != '\0')) {
-            there = strcspn(p, ",") == len && strncmp(p, from, len) == 0;
-        }
-        if (!there && at + (at > 0) + len <= room) {
-            (void)snprintf(all + at, room + 1 - at, "%s%.*s", at > 0 ? "," : "", (int)len, from);
-        }
-        from += len + (from[len] != '\0');
-    }
-}
+#include "authority/nouns/access/grants/evaluate.h"
 
 #define OF_LEASE_(column) "(SELECT " column " FROM service_channel_leases WHERE id = ?1)"
 #define BESIDE_LEASE                                                                              \
@@ -53,7 +37,7 @@ static void add_ends(struct ssh_logins *all, const char *logins, int64_t ends_ms
         char entry[SSH_LOGINS_MAX_BYTES + 24];
         const size_t len = strcspn(from, ",");
         (void)snprintf(entry, sizeof entry, "%.*s=%lld", (int)len, from, (long long)ends_ms);
-        add_logins(all->ends, room, entry);
+        accounts_add(all->ends, room, entry);
         from += len + (from[len] != '\0');
     }
 }
@@ -93,9 +77,9 @@ int fsm_ssh_logins(struct db *state, unsigned level, const char *lease_id, struc
         if (strcmp(logins, "none") == 0 || (!named && strlen(logins) > login_max)) {
             continue;
         }
-        add_logins(ret->now, room, logins);
+        accounts_add(ret->now, room, logins);
         if (ends == 0 || ends >= db_col_int(st, "lease_ends_at")) {
-            add_logins(ret->after, room, logins);
+            accounts_add(ret->after, room, logins);
         } else {
             ret->until_ms = ret->until_ms == 0 || ends < ret->until_ms ? ends : ret->until_ms;
         }

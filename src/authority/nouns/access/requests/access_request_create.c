@@ -11,24 +11,6 @@ struct request_terms {
     char account[SSH_LOGINS_MAX_BYTES + 1];
 };
 
-bool accounts_include(const char *allowed, const char *wanted)
-{
-    for (const char *account = wanted; *account != '\0';) {
-        const size_t len = strcspn(account, ",");
-        bool found = false;
-        for (const char *other = allowed; *other != '\0' && !found;) {
-            const size_t other_len = strcspn(other, ",");
-            found = other_len == len && memcmp(other, account, len) == 0;
-            other += other_len + (other[other_len] == ',');
-        }
-        if (!found) {
-            return false;
-        }
-        account += len + (account[len] == ',');
-    }
-    return true;
-}
-
 int access_request_check_reason(struct fsm_ctx *x, struct blob reason)
 {
     bool plain = text_is_clean((const char *)reason.data, reason.len);

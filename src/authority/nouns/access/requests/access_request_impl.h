@@ -2,6 +2,7 @@
 #ifndef RAP_AUTHORITY_NOUN_ACCESS_REQUEST_IMPL_H
 #define RAP_AUTHORITY_NOUN_ACCESS_REQUEST_IMPL_H
 
+#include "authority/nouns/access/grants/evaluate.h"
 #include "authority/nouns/access/grants/grant.h"
 #include "authority/nouns/access/requests/access_request.h"
 
@@ -31,8 +32,6 @@ int access_request_mark_approved(struct fsm_ctx *x, const char *id, int64_t unti
 /* The caller ends an open request with this status, and the request's lease or temporary grant ends too. */
 int access_request_close(struct fsm_ctx *x, const char *id, const char *status, struct blob reason);
 
-/* Whether every account of the comma-separated list `wanted` is in the list `allowed`. */
-bool accounts_include(const char *allowed, const char *wanted);
 /* Refuses a reason that could change how the text around it is displayed. */
 int access_request_check_reason(struct fsm_ctx *x, struct blob reason);
 

@@ -1,0 +1,391 @@
+#include "authority/nouns/access/grants/evaluate.h"
+
+#include "wire/grant_hours.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+/* Of an encoded lease_grant, without its texts. */
+#define LEASE_GRANT_FIXED_BYTES 40
+/* Schedules that alternate could otherwise extend a long lease in very many steps. */
+#define SUCCESSORS_MAX 16
+
+static int64_t earlier(int64_t a, int64_t b)
+{
+    return a < b ? a : b;
+}
+
+/* --- lists of accounts --- */
+
+static bool has_account(const char *list, const char *account, size_t len)
+{
+    while (*list != '\0') {
+        const size_t other_len = strcspn(list, ",");
+        if (other_len == len && memcmp(list, account, len) == 0) {
+            return true;
+        }
+        list += other_len + (list[other_len] == ',');
+    }
+    return false;
+}
+
+bool accounts_include(const char *allowed, const char *wanted)
+{
+    while (*wanted != '\0') {
+        const size_t len = strcspn(wanted, ",");
+        if (!has_account(allowed, wanted, len)) {
+            return false;
+        }
+        wanted += len + (wanted[len] == ',');
+    }
+    return true;
+}
+
+void accounts_add(char *all, size_t room, const char *more)
+{
+    while (*more != '\0') {
+        const size_t len = strcspn(more, ","), at = strlen(all);
+        if (!has_account(all, more, len) && at + (at > 0) + len <= room) {
+            (void)snprintf(all + at, room + 1 - at, "%s%.*s", at > 0 ? "," : "", (int)len, more);
+        }
+        more += len + (more[len] == ',');
+    }
+}
+
+/* --- each grant on its own --- */
+
+/* An organization administrator can log in with a code that they made for a user, but cannot grant SSH accounts. A device that is
+ * limited to an organization therefore opens none. Nor does a WireGuard device, whose gateway could put its own SSH key into the
+ * request. */
+static const char *accounts_of(const struct access_case *c, const struct access_device *device,
+                               const struct access_grant *g)
+{
+    if (c->resource.kind != RESOURCE_SSH || c->resource.self_service ||
+        device->organization[0] != '\0' || device->kind == DEVICE_WIREGUARD ||
+        strcmp(g->ssh_logins, "none") == 0) {
+        return "";
+    }
+    return g->ssh_logins[0] != '\0' ? g->ssh_logins : c->subject.own_account;
+}
+
+static enum access_record record_of(const struct access_resource *r, const struct access_grant *g)
+{
+    const enum access_record stricter = g->record > r->record ? g->record : r->record;
+    const bool recordable = r->kind == RESOURCE_SSH || r->kind == RESOURCE_DESKTOP;
+    return recordable || stricter == RECORD_MUST ? stricter : RECORD_OFF;
+}
+
+/* When the grant stops applying, if it applies at at_ms. Otherwise the result is not after at_ms. */
+static int64_t end_from(const struct grant_part *p, const struct access_question *q, int64_t at_ms)
+{
+    int64_t span_ends_ms = ACCESS_NEVER;
+    if (p->grant->hours[0] != '\0' && !q->ignore_hours &&
+        grant_hours_joined(blob_str(p->grant->hours), at_ms, &span_ends_ms) != 1) {
+        return at_ms;
+    }
+    return earlier(p->expires_at_ms, span_ends_ms);
+}
+
+static bool can_record(enum resource_kind resource, enum device_kind device)
+{
+    switch (resource) {
+        case RESOURCE_SSH:
+            return device != DEVICE_WIREGUARD; /* recording needs a keyless login */
+        case RESOURCE_DESKTOP:
+            return true;
+        case RESOURCE_SUBNET:
+        case RESOURCE_OTHER:
+            break;
+    }
+    return false;
+}
+
+static enum grant_state state_of(const struct access_case *c, const struct access_question *q,
+                                 const struct grant_part *p, bool approved)
+{
+    if (p->expires_at_ms <= q->now_ms) {
+        return GRANT_EXPIRED;
+    }
+    if (p->grant->excludes_wireguard && q->device.kind == DEVICE_WIREGUARD) {
+        return GRANT_EXCLUDES_DEVICE;
+    }
+    if (p->record == RECORD_MUST && !can_record(c->resource.kind, q->device.kind)) {
+        return GRANT_CANNOT_RECORD;
+    }
+    if (c->resource.kind == RESOURCE_DESKTOP && q->device.kind != DEVICE_BROWSER &&
+        (p->record == RECORD_MUST || p->clipboard_shut != 0)) {
+        return GRANT_REQUIRES_BROWSER;
+    }
+    if (p->ends_ms <= q->now_ms) {
+        return GRANT_OUTSIDE_HOURS;
+    }
+    return p->grant->approval && !approved ? GRANT_REQUESTABLE : GRANT_ADDS;
+}
+
+static bool is_held(const struct access_question *q, const struct access_grant *g)
+{
+    return q->held_grant_id != NULL && strcmp(q->held_grant_id, g->id) == 0;
+}
+
+int64_t grant_lease_life_ms(const struct access_grant *g)
+{
+    return g->max_session_ms == ACCESS_NEVER ? LEASE_LIFE_MS : g->max_session_ms;
+}
+
+static struct grant_part part_of(const struct access_case *c, const struct access_question *q,
+                                 const struct access_grant *g)
+{
+    const bool approved = g->approval && is_held(q, g) && q->approved_until_ms > q->now_ms;
+    struct grant_part p = {
+        .grant = g,
+        .accounts = accounts_of(c, &q->device, g),
+        .record = record_of(&c->resource, g),
+        .clipboard_shut = c->resource.kind == RESOURCE_DESKTOP ? g->clipboard_shut : 0,
+        .expires_at_ms = g->expires_at_ms};
+    if (approved) {
+        const int64_t longest_ms = q->now_ms + grant_lease_life_ms(g);
+        p.expires_at_ms = earlier(p.expires_at_ms, earlier(q->approved_until_ms, longest_ms));
+    }
+    p.ends_ms = end_from(&p, q, q->now_ms);
+    p.state = state_of(c, q, &p, approved);
+    return p;
+}
+
+/* --- the order of grants --- */
+
+static int compare_parts(const void *a, const void *b)
+{
+    const struct grant_part *const parts[] = {a, b};
+    enum { KEYS = 11 };
+    int64_t keys[2][KEYS];
+    for (size_t i = 0; i < 2; i++) {
+        const struct grant_part *p = parts[i];
+        const struct access_grant *g = p->grant;
+        const int64_t lower_first[KEYS] = {
+            g->approval,
+            g->temporary &&
+                p->accounts[0] != '\0', /* an account has its own terms under any lease */
+            p->record == RECORD_MUST,
+            __builtin_popcount(p->clipboard_shut),
+            g->temporary,
+            -g->max_session_ms,
+            p->record,
+            g->hours[0] != '\0',
+            -g->expires_at_ms,
+            g->access_rules[0] != '\0',
+            g->of_team,
+        };
+        memcpy(keys[i], lower_first, sizeof lower_first);
+    }
+    for (size_t k = 0; k < KEYS; k++) {
+        if (keys[0][k] != keys[1][k]) {
+            return keys[0][k] < keys[1][k] ? -1 : 1;
+        }
+    }
+    return strcmp(parts[0]->grant->id, parts[1]->grant->id);
+}
+
+/* The held grant if it has this state, and otherwise the first that has it. */
+static struct grant_part *prefer_held(const struct access_decision *d,
+                                      const struct access_question *q, enum grant_state state,
+                                      const char *account)
+{
+    struct grant_part *first = NULL;
+    for (struct grant_part *p = d->parts; p < d->parts + d->count; p++) {
+        if (p->state == state && accounts_include(p->accounts, account) &&
+            (first == NULL || is_held(q, p->grant))) {
+            first = p;
+        }
+    }
+    return first;
+}
+
+/* --- the grants that add up in one lease --- */
+
+static bool is_absent_or_same(const char *restriction, const char *other)
+{
+    return restriction[0] == '\0' || strcmp(restriction, other) == 0;
+}
+
+/* Whether `a` allows all that `b` allows, at every time. */
+static bool includes(const struct grant_part *a, const struct grant_part *b)
+{
+    return a->expires_at_ms >= b->expires_at_ms &&
+           a->grant->max_session_ms >= b->grant->max_session_ms && a->record <= b->record &&
+           is_absent_or_same(a->grant->hours, b->grant->hours) &&
+           is_absent_or_same(a->grant->access_rules, b->grant->access_rules) &&
+           accounts_include(a->accounts, b->accounts);
+}
+
+static size_t bytes_in_lease(const struct grant_part *p)
+{
+    return LEASE_GRANT_FIXED_BYTES + strlen(p->accounts) + strlen(p->grant->hours) +
+           strlen(p->grant->access_rules);
+}
+
+struct lease_members {
+    const struct grant_part *parts[LEASE_GRANTS_MAX]; /* the chosen grant is the first */
+    size_t count, bytes;
+};
+
+static enum grant_state state_beside(const struct lease_members *lease, enum resource_kind kind,
+                                     const struct grant_part *p)
+{
+    const struct grant_part *chosen = lease->parts[0];
+    if (kind == RESOURCE_DESKTOP &&
+        (p->record > chosen->record || (p->clipboard_shut & ~chosen->clipboard_shut) != 0)) {
+        return GRANT_SHADOWED;
+    }
+    for (size_t i = 0; i < lease->count; i++) {
+        if (includes(lease->parts[i], p)) {
+            return GRANT_REDUNDANT;
+        }
+    }
+    return lease->count == LEASE_GRANTS_MAX ||
+                   lease->bytes + bytes_in_lease(p) > LEASE_RULES_MAX_BYTES
+               ? GRANT_NO_ROOM
+               : GRANT_ADDS;
+}
+
+static void add_member(struct lease_members *lease, struct grant_part *p)
+{
+    p->in_lease = true;
+    lease->parts[lease->count++] = p;
+    lease->bytes += bytes_in_lease(p);
+}
+
+static void add_other_grants(struct access_decision *d, enum resource_kind kind,
+                             struct lease_members *lease)
+{
+    for (struct grant_part *p = d->parts; p < d->parts + d->count; p++) {
+        const bool later = p->state == GRANT_OUTSIDE_HOURS && !p->grant->approval;
+        if (p->state == GRANT_ADDS || later) {
+            const enum grant_state state = state_beside(lease, kind, p);
+            if (state == GRANT_ADDS) {
+                add_member(lease, p);
+            }
+            p->state = later ? p->state : state;
+        }
+    }
+}
+
+/* A serving node closes a client's unrecorded SSH sessions once only recorded grants remain, but leaves an authority's open. */
+bool access_requires_new_lease(const struct access_device *device, enum access_record from,
+                               enum access_record to)
+{
+    return to == RECORD_MUST && from != RECORD_MUST && device->kind == DEVICE_BROWSER;
+}
+
+/* A lease lasts while its grants follow each other without a gap. */
+static int64_t lease_end(const struct lease_members *lease, const struct access_question *q)
+{
+    const struct grant_part *chosen = lease->parts[0];
+    const int64_t longest_ms = q->now_ms + grant_lease_life_ms(chosen->grant);
+    if (chosen->ends_ms > longest_ms) {
+        return longest_ms;
+    }
+    int64_t until_ms = chosen->ends_ms, gap_ms = 0;
+    for (size_t step = 0; step < SUCCESSORS_MAX && until_ms > gap_ms; step++) {
+        gap_ms = until_ms;
+        for (size_t i = 1; i < lease->count; i++) {
+            const struct grant_part *p = lease->parts[i];
+            const int64_t ends_ms = earlier(end_from(p, q, gap_ms),
+                                            q->now_ms + grant_lease_life_ms(p->grant));
+            if (ends_ms > until_ms &&
+                !access_requires_new_lease(&q->device, chosen->record, p->record)) {
+                until_ms = ends_ms;
+            }
+        }
+    }
+    return until_ms;
+}
+
+static void build_lease(struct access_decision *d, const struct access_case *c,
+                        const struct access_question *q)
+{
+    struct lease_members lease = {.count = 0};
+    struct grant_part *chosen = prefer_held(d, q, GRANT_ADDS, "");
+    if (chosen == NULL) {
+        return;
+    }
+    chosen->state = GRANT_CHOSEN;
+    add_member(&lease, chosen);
+    add_other_grants(d, c->resource.kind, &lease);
+    d->chosen = chosen;
+    d->until_ms = earlier(lease_end(&lease, q),
+                          q->device.ends_ms == 0 ? ACCESS_NEVER : q->device.ends_ms);
+}
+
+/* --- the verdict --- */
+
+static enum access_reason check_subject(const struct access_case *c,
+                                        const struct access_question *q)
+{
+    if (c->subject.disabled) {
+        return ACCESS_USER_DISABLED;
+    }
+    if (q->device.ends_ms != 0 && q->device.ends_ms <= q->now_ms) {
+        return ACCESS_LOGIN_EXPIRED;
+    }
+    if (!is_absent_or_same(q->device.organization, c->resource.organization)) {
+        return ACCESS_OTHER_ORGANIZATION;
+    }
+    return ACCESS_BY_GRANT;
+}
+
+static enum access_verdict verdict_of(enum grant_state state)
+{
+    switch (state) {
+        case GRANT_CHOSEN:
+        case GRANT_ADDS:
+        case GRANT_REDUNDANT:
+            return ACCESS_ALLOW;
+        case GRANT_REQUESTABLE:
+            return ACCESS_REQUEST;
+        case GRANT_SHADOWED:
+        case GRANT_NO_ROOM:
+        case GRANT_OUTSIDE_HOURS:
+        case GRANT_REQUIRES_BROWSER:
+        case GRANT_CANNOT_RECORD:
+        case GRANT_EXCLUDES_DEVICE:
+        case GRANT_EXPIRED:
+            break;
+    }
+    return ACCESS_DENY;
+}
+
+bool grant_applies(const struct grant_part *p)
+{
+    return verdict_of(p->state) == ACCESS_ALLOW;
+}
+
+void access_decide(const struct access_case *c, const struct access_question *q,
+                   struct access_decision *ret)
+{
+    *ret = (struct access_decision){.verdict = ACCESS_DENY,
+                                    .reason = check_subject(c, q),
+                                    .parts = xcalloc(c->count + 1, sizeof *ret->parts),
+                                    .count = c->count};
+    for (size_t i = 0; i < c->count; i++) {
+        ret->parts[i] = part_of(c, q, &c->grants[i]);
+    }
+    qsort(ret->parts, ret->count, sizeof *ret->parts, compare_parts);
+    build_lease(ret, c, q);
+    for (unsigned state = GRANT_CHOSEN; state <= GRANT_EXPIRED && ret->decisive == NULL; state++) {
+        ret->decisive = prefer_held(ret, q, (enum grant_state)state,
+                                    q->account == NULL ? "" : q->account);
+    }
+    if (ret->reason != ACCESS_BY_GRANT) {
+        ret->chosen = NULL;
+    } else if (ret->decisive == NULL) {
+        ret->reason = c->count == 0 ? ACCESS_NO_GRANT : ACCESS_NO_ACCOUNT;
+    } else {
+        ret->verdict = verdict_of(ret->decisive->state);
+    }
+}
+
+void access_decision_fini(struct access_decision *d)
+{
+    free(d->parts);
+    d->parts = NULL;
+}

@@ -1,0 +1,151 @@
+/* The access rule: may this subject, on this device, use this resource and account at this time, and on which terms?
+ *
+ * access_decide is pure. It reads no clock, database or schema level, so replicas, queries and plans get the same answer.
+ * candidates.h loads its input. docs/access/grants.md states the rule for users. */
+#ifndef RAP_AUTHORITY_NOUN_EVALUATE_H
+#define RAP_AUTHORITY_NOUN_EVALUATE_H
+
+#include "base/id.h"
+#include "wire/messages/access_msg.h"
+
+#define ACCESS_NEVER INT64_MAX
+
+/* --- the facts --- */
+
+struct access_subject {
+    /* The account that a grant without --login opens; "" if the subject has none. */
+    char own_account[NAME_MAX_BYTES + 1];
+    bool disabled;
+};
+
+enum resource_kind { RESOURCE_SSH, RESOURCE_DESKTOP, RESOURCE_SUBNET, RESOURCE_OTHER };
+
+struct access_resource {
+    char id[UUID_TEXT_MAX];
+    char organization[ORGANIZATION_MAX_BYTES + 1];
+    enum resource_kind kind;
+    enum access_record record;
+    bool self_service;
+};
+
+/* A row of access_grants. No string is NULL, and "" stands for an option that is not set. */
+struct access_grant {
+    const char *id, *subject_id, *reviewers_team_id;
+    const char *hours, *ssh_logins, *access_rules;
+    char *memory;           /* of those strings, if the grant owns them */
+    int64_t expires_at_ms;  /* or ACCESS_NEVER */
+    int64_t max_session_ms; /* or ACCESS_NEVER */
+    enum access_record record;
+    unsigned clipboard_shut; /* enum batch_way */
+    bool of_team;
+    bool temporary; /* an approved access request created it */
+    bool approval, excludes_wireguard;
+};
+
+/* The grants of one subject that cover one resource, in any order. */
+struct access_case {
+    struct access_subject subject;
+    struct access_resource resource;
+    const struct access_grant *grants;
+    size_t count;
+};
+
+/* --- the question --- */
+
+enum device_kind {
+    DEVICE_BROWSER, /* enters at an authority, which can record desktops and restrict their clipboard */
+    DEVICE_CLIENT,
+    DEVICE_WIREGUARD,
+};
+
+/* A zeroed device has no limits. */
+struct access_device {
+    enum device_kind kind;
+    char organization[ORGANIZATION_MAX_BYTES + 1]; /* the only one that it can use; "": all */
+    int64_t ends_ms;                               /* of its login; 0: never */
+};
+
+struct access_question {
+    struct access_device device;
+    int64_t now_ms;
+    bool ignore_hours; /* as if every schedule were open */
+    const char *
+        account; /* NULL or "": the resource itself. Of a list "dev,root", one grant must open all. */
+    /* The grant of an existing lease or request, or NULL. It is preferred for as long as it applies. */
+    const char *held_grant_id;
+    int64_t approved_until_ms; /* the held grant needs no further approval before this time */
+};
+
+/* --- the answer --- */
+
+enum access_verdict { ACCESS_DENY, ACCESS_REQUEST, ACCESS_ALLOW };
+
+enum access_reason {
+    ACCESS_BY_GRANT, /* the state of the decisive grant explains the verdict, also a denial */
+    ACCESS_NO_GRANT,
+    ACCESS_NO_ACCOUNT, /* grants cover the resource, but none has the account */
+    ACCESS_USER_DISABLED,
+    ACCESS_LOGIN_EXPIRED,
+    ACCESS_OTHER_ORGANIZATION, /* the device is limited to another one */
+};
+
+/* In the order in which a grant is likely to interest a user. */
+enum grant_state {
+    GRANT_CHOSEN,    /* the lease is issued under it */
+    GRANT_ADDS,      /* it adds accounts, access rules or time to the lease */
+    GRANT_REDUNDANT, /* it applies, but another grant allows all that it does */
+    GRANT_REQUESTABLE,
+    GRANT_SHADOWED, /* a desktop has one recording mode and one clipboard setting, and the chosen grant's differ */
+    GRANT_NO_ROOM, /* the lease has reached its limit of grants */
+    GRANT_OUTSIDE_HOURS,
+    GRANT_REQUIRES_BROWSER,
+    GRANT_CANNOT_RECORD,
+    GRANT_EXCLUDES_DEVICE,
+    GRANT_EXPIRED,
+};
+
+/* What one grant means for this subject, device and resource. */
+struct grant_part {
+    const struct access_grant *grant;
+    enum grant_state state;
+    const char *accounts;      /* "dev,root", or "" */
+    enum access_record record; /* includes what the resource requires */
+    unsigned clipboard_shut;
+    int64_t expires_at_ms; /* the grant's expiry, or the end of its approval */
+    int64_t ends_ms;       /* the same, or the end of the current span of its schedule */
+    /* The serving node gets the grant with its conditions. That includes a grant whose schedule begins later. */
+    bool in_lease;
+};
+
+struct access_decision {
+    enum access_verdict verdict;
+    enum access_reason reason;
+    /* The grant that allows the account, that a request would be for, or that comes closest. NULL if there is none. */
+    const struct grant_part *decisive;
+    /* The grant of the lease, whatever the account. NULL if there can be no active lease. */
+    const struct grant_part *chosen;
+    int64_t
+        until_ms; /* with `chosen`: the end of a lease that is issued now, which other grants can extend */
+    struct grant_part *parts; /* one for each grant, the most permissive first */
+    size_t count;
+};
+
+/* The decision points into the case. */
+void access_decide(const struct access_case *c, const struct access_question *q,
+                   struct access_decision *ret);
+void access_decision_fini(struct access_decision *d);
+
+/* Whether the grant gives access now, without a request. */
+bool grant_applies(const struct grant_part *p);
+/* Whether a lease must end, because its open sessions may be unrecorded and its next grant requires a recording. */
+bool access_requires_new_lease(const struct access_device *device, enum access_record from,
+                               enum access_record to);
+/* The longest that a lease or an approval lasts under this grant. */
+int64_t grant_lease_life_ms(const struct access_grant *g);
+
+/* Lists of accounts have the form "dev,root". Every list includes the empty one. */
+bool accounts_include(const char *allowed, const char *wanted);
+/* Appends the accounts that `all` lacks, except those that would make it longer than `room`. `all` has room + 1 bytes. */
+void accounts_add(char *all, size_t room, const char *more);
+
+#endif
