@@ -37,13 +37,15 @@
     " p.subject_id = w.id AND p.pattern IS NOT NULL)"
 #define FSM_GRANTS_OF_USER_FOR(user, resources) \
     FSM_GRANTS_OF_USER_FOR_(user, resources, FSM_GRANT_COVERS)
-/* SQL for a FROM: the grants g of a node, of the node's group, and of the networks that the node may lead to. */
-#define FSM_GRANTS_OF_NODE_(node, covers)                                                     \
-    "(SELECT 'node' AS kind, " node " AS id UNION ALL SELECT 'group', group_id FROM"           \
-    " cluster_memberships WHERE node_id = " node " UNION ALL SELECT 'network', v.id FROM"      \
-    " egress_pool_members m JOIN organization_resources v ON v.egress_pool_id = m.pool_id"     \
-    " WHERE m.node_id = " node ") w JOIN access_grants g ON"                                    \
-    " g.subject_kind = w.kind AND g.subject_id = w.id JOIN organization_resources r ON " covers
+/* SQL for a FROM: the subjects w whose grants a node has, which are the node, its group, and the subnets that it may route. */
+#define FSM_SUBJECTS_OF_NODE(node)                                                         \
+    "(SELECT 'node' AS kind, " node " AS id UNION ALL SELECT 'group', group_id FROM"       \
+    " cluster_memberships WHERE node_id = " node " UNION ALL SELECT 'network', v.id FROM"  \
+    " egress_pool_members m JOIN organization_resources v ON v.egress_pool_id = m.pool_id" \
+    " WHERE m.node_id = " node ") w"
+#define FSM_GRANTS_OF_NODE_(node, covers)                                     \
+    FSM_SUBJECTS_OF_NODE(node) " JOIN access_grants g ON " FSM_GRANT_OF_SUBJECT \
+    " JOIN organization_resources r ON " covers
 #define FSM_GRANTS_OF_NODE(node) FSM_GRANTS_OF_NODE_(node, FSM_GRANT_COVERS)
 #define FSM_GRANTS_OF_NODE_29(node) FSM_GRANTS_OF_NODE_(node, FSM_GRANT_COVERS_29)
 /* SQL, from level 30: the target of grant g as listings show it: "db1", "web-*", "env=prod" or "web-* env=prod". r is the

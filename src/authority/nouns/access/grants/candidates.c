@@ -1,0 +1,202 @@
+#include "authority/nouns/access/grants/candidates.h"
+
+#include "authority/nouns/access/grants/grant.h"
+#include "base/text.h"
+#include "wire/workspace_batch.h"
+
+#include <stdlib.h>
+
+/* --- rows --- */
+
+static enum access_record read_record(struct db_stmt *row, const char *column)
+{
+    const char *mode = db_col_text(row, column);
+    return strcmp(mode, "must") == 0  ? RECORD_MUST
+           : strcmp(mode, "try") == 0 ? RECORD_TRY
+                                      : RECORD_OFF;
+}
+
+static unsigned read_clipboard_shut(struct db_stmt *row)
+{
+    const char *allowed = db_col_text(row, "clipboard");
+    return strcmp(allowed, "in") == 0     ? BATCH_TO_PAGE
+           : strcmp(allowed, "out") == 0  ? BATCH_TO_WORKER
+           : strcmp(allowed, "none") == 0 ? BATCH_BOTH
+                                          : BATCH_NO_WAY;
+}
+
+static int64_t read_limit(struct db_stmt *row, const char *column)
+{
+    const int64_t ms = db_col_int(row, column);
+    return ms == 0 ? ACCESS_NEVER : ms;
+}
+
+#define GRANT_COLUMNS                                                                            \
+    "g.id, g.subject_kind, g.subject_id, g.reviewers_team_id, g.hours, g.ssh_logins,"             \
+    " g.access_rules, g.expires_at, g.max_session_ms, g.record, g.clipboard, g.parent_grant_id," \
+    " g.approval, g.wireguard"
+
+static void read_grant(struct db_stmt *row, struct access_grant *ret)
+{
+    *ret = (struct access_grant){.expires_at_ms = read_limit(row, "expires_at"),
+                                 .max_session_ms = read_limit(row, "max_session_ms"),
+                                 .record = read_record(row, "record"),
+                                 .clipboard_shut = read_clipboard_shut(row),
+                                 .of_team = strcmp(db_col_text(row, "subject_kind"), "team") == 0,
+                                 .temporary = !db_col_is_null(row, "parent_grant_id"),
+                                 .approval = db_col_int(row, "approval") != 0,
+                                 .excludes_wireguard = !db_col_is_null(row, "wireguard")};
+    const struct {
+        const char **field, *value;
+    } texts[] = {{&ret->id, db_col_text(row, "id")},
+                 {&ret->subject_id, db_col_text(row, "subject_id")},
+                 {&ret->reviewers_team_id, db_col_text(row, "reviewers_team_id")},
+                 {&ret->hours, db_col_text(row, "hours")},
+                 {&ret->ssh_logins, db_col_text(row, "ssh_logins")},
+                 {&ret->access_rules, db_col_text(row, "access_rules")}};
+    size_t size = 0;
+    for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {
+        size += strlen(texts[i].value) + 1;
+    }
+    char *at = ret->memory = xcalloc(size, 1);
+    for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {
+        const size_t len = strlen(texts[i].value) + 1;
+        *texts[i].field = memcpy(at, texts[i].value, len);
+        at += len;
+    }
+}
+
+static enum resource_kind read_resource_kind(struct db_stmt *row)
+{
+    const char *protocol = db_col_text(row, "protocol");
+    return strcmp(protocol, "ssh") == 0                                   ? RESOURCE_SSH
+           : strcmp(protocol, "vnc") == 0 || strcmp(protocol, "rdp") == 0 ? RESOURCE_DESKTOP
+           : strcmp(protocol, "network") == 0                             ? RESOURCE_SUBNET
+                                                                          : RESOURCE_OTHER;
+}
+
+/* --- one subject and one resource --- */
+
+static int load_resource(struct db *db, const char *id, struct access_resource *ret)
+{
+    struct db_stmt *st = fsm_select(db,
+                                    "SELECT organization_id, protocol, record, self_service FROM"
+                                    " organization_resources WHERE id = ?",
+                                    id);
+    const int rc = db_step(st);
+    if (rc == 1) {
+        text_copy(ret->id, sizeof ret->id, blob_str(id));
+        text_copy(ret->organization, sizeof ret->organization,
+                  blob_str(db_col_text(st, "organization_id")));
+        ret->kind = read_resource_kind(st);
+        ret->record = read_record(st, "record");
+        ret->self_service = db_col_int(st, "self_service") != 0;
+    }
+    db_done(st);
+    return rc < 0 ? rc : 0;
+}
+
+static int load_user(struct db *db, const char *id, struct access_subject *ret)
+{
+    struct db_stmt *st = fsm_select(
+        db, "SELECT status, " OWN_SSH_LOGIN("?1") " AS account FROM admin_users WHERE id = ?1", id);
+    const int rc = db_step(st);
+    if (rc == 1) {
+        text_copy(ret->own_account, sizeof ret->own_account, blob_str(db_col_text(st, "account")));
+        ret->disabled = strcmp(db_col_text(st, "status"), "disabled") == 0;
+    }
+    db_done(st);
+    return rc < 0 ? rc : 0;
+}
+
+/* ?1 is the subject, and ?2 the resource. Each subject w costs one probe for single resources and one range of its patterns. */
+#define CANDIDATES(subjects)                                                                      \
+    "SELECT " GRANT_COLUMNS " FROM " subjects " CROSS JOIN access_grants g ON "                   \
+    FSM_GRANT_OF_SUBJECT " AND g.resource_id = ?2 AND g.pattern IS NULL UNION ALL SELECT "        \
+    GRANT_COLUMNS " FROM organization_resources r CROSS JOIN " subjects " CROSS JOIN"             \
+    " access_grants g ON " FSM_GRANT_OF_SUBJECT " AND g.pattern IS NOT NULL AND r.name GLOB"      \
+    " g.pattern AND +g.organization_id = r.organization_id AND (g.selector IS NULL OR "           \
+    SQL_LABELS_MATCH("r.labels", "g.selector") ") WHERE r.id = ?2"
+
+static int load_grants(struct db *db, const char *sql, const struct access_pair *pair,
+                       struct access_result *r)
+{
+    int rc;
+    struct db_stmt *st = fsm_select(db, sql, pair->subject_id);
+    db_bind_text(st, pair->resource_id);
+    while ((rc = db_step(st)) == 1) {
+        if (r->facts.count == r->capacity) {
+            r->capacity = r->capacity == 0 ? 4 : 2 * r->capacity;
+            r->facts.grants = r->grants = xrealloc(r->grants, r->capacity * sizeof *r->grants);
+        }
+        read_grant(st, &r->grants[r->facts.count++]);
+    }
+    db_done(st);
+    return rc;
+}
+
+static int load_subject(struct db *db, const struct access_pair *pair, struct access_result *r)
+{
+    struct access_subject *subject = &r->facts.subject;
+    int rc = 0;
+    switch (pair->kind) {
+        case SUBJECT_USER:
+            rc = load_user(db, pair->subject_id, subject);
+            return rc != 0 ? rc : load_grants(db, CANDIDATES(FSM_SUBJECTS_OF_USER("?1")), pair, r);
+        case SUBJECT_TEAM:
+            text_copy(subject->own_account, sizeof subject->own_account,
+                      blob_str(ACCOUNT_OF_MEMBER));
+            return load_grants(db, CANDIDATES("(SELECT 'team' AS kind, ?1 AS id) w"), pair, r);
+        case SUBJECT_NODE:
+            return load_grants(db, CANDIDATES(FSM_SUBJECTS_OF_NODE("?1")), pair, r);
+    }
+    return -ERR_INVALID;
+}
+
+int access_evaluate(struct db *db, const struct access_pair *pair, const struct access_question *q,
+                    struct access_result *ret)
+{
+    *ret = (struct access_result){.capacity = 0};
+    int rc = load_resource(db, pair->resource_id, &ret->facts.resource);
+    if (rc == 0) {
+        rc = load_subject(db, pair, ret);
+    }
+    if (rc == 0) {
+        access_decide(&ret->facts, q, &ret->decision);
+    }
+    return rc;
+}
+
+void access_result_fini(struct access_result *r)
+{
+    access_decision_fini(&r->decision);
+    for (size_t i = 0; i < r->facts.count; i++) {
+        free(r->grants[i].memory);
+    }
+    free(r->grants);
+    *r = (struct access_result){.capacity = 0};
+}
+
+int access_device_load(struct db *db, const char *device_id, const char *entry_node_id,
+                       struct access_device *ret)
+{
+    struct db_stmt *st = fsm_select(
+        db,
+        "SELECT d.organization_id, d.expires_at, d.gateway_node_id, EXISTS (SELECT 1 FROM"
+        " cluster_authorities WHERE node_id = ?2 AND status <> 'removed') AS at_authority FROM"
+        " (SELECT 1) LEFT JOIN admin_devices d ON d.id = ?1",
+        device_id);
+    db_bind_text(st, entry_node_id);
+    const int rc = db_step(st);
+    if (rc == 1) {
+        *ret = (struct access_device){.kind = !db_col_is_null(st, "gateway_node_id")
+                                                  ? DEVICE_WIREGUARD
+                                              : db_col_int(st, "at_authority") != 0 ? DEVICE_BROWSER
+                                                                                    : DEVICE_CLIENT,
+                                      .ends_ms = db_col_int(st, "expires_at")};
+        text_copy(ret->organization, sizeof ret->organization,
+                  blob_str(db_col_text(st, "organization_id")));
+    }
+    db_done(st);
+    return rc < 0 ? rc : 0;
+}
