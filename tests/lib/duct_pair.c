@@ -8,7 +8,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-uint64_t duct_pair_next(struct pair *p)
+uint64_t duct_pair_next(struct duct_pair *p)
 {
     p->random = p->random * 6364136223846793005ULL + 1442695040888963407ULL;
     return p->random >> 33;
@@ -44,7 +44,7 @@ static void on_ended(void *data, int rc, const char *why)
     e->rc = rc;
 }
 
-void begin_duct(struct pair *p, struct end *e)
+void begin_duct(struct duct_pair *p, struct end *e)
 {
     duct_init(&e->duct, &(struct duct_config){.loop = &p->loop,
                                               .data = e,
@@ -75,7 +75,7 @@ static void connected(bool tcp, int fds[2])
     close(l);
 }
 
-static void attach(struct pair *p, struct end *e, int fd)
+static void attach(struct duct_pair *p, struct end *e, int fd)
 {
     if (p->tcp) {
         assert_int_equal(uv_tcp_init(&p->loop, &e->local.tcp), 0);
@@ -87,7 +87,7 @@ static void attach(struct pair *p, struct end *e, int fd)
     duct_attach(&e->duct, &e->local.stream, &e->local.stream);
 }
 
-void open_end(struct pair *p, struct end *e, uint64_t to_write)
+void open_end(struct duct_pair *p, struct end *e, uint64_t to_write)
 {
     int fds[2];
     connected(p->tcp, fds);
@@ -101,7 +101,7 @@ static uint8_t byte_at(uint64_t n)
     return (uint8_t)(n * 2654435761u >> 11);
 }
 
-void work(struct pair *p, struct end *e, const struct end *other)
+void work(struct duct_pair *p, struct end *e, const struct end *other)
 {
     uint8_t buf[8192];
     size_t n = duct_pair_next(p) % sizeof buf;
@@ -150,7 +150,7 @@ void drop(struct end *e)
     duct_unlink(&e->duct);
 }
 
-void link_up(struct pair *p)
+void link_up(struct duct_pair *p)
 {
     uint64_t a = p->a.duct.received;
     uint64_t b = p->b.duct.received;
@@ -159,7 +159,7 @@ void link_up(struct pair *p)
     assert_int_equal(duct_link(&p->b.duct, a, p->speaks), 0);
 }
 
-bool replace(struct pair *p, struct end *e)
+bool replace(struct duct_pair *p, struct end *e)
 {
     struct duct_saved s;
     struct buf kept;
@@ -183,7 +183,7 @@ bool replace(struct pair *p, struct end *e)
     return true;
 }
 
-void finish(struct pair *p)
+void finish(struct duct_pair *p)
 {
     close(p->a.fd);
     close(p->b.fd);

@@ -34,7 +34,7 @@ struct end {
     uint64_t to_write;
     bool eof, broke; /* the program read an end, or an error */
 };
-struct pair {
+struct duct_pair {
     uv_loop_t loop;
     struct end a, b;
     uint64_t random;
@@ -43,19 +43,19 @@ struct pair {
     uint64_t speaks; /* both ends, to duct_link */
 };
 
-uint64_t duct_pair_next(struct pair *p);
+uint64_t duct_pair_next(struct duct_pair *p);
 /* Without a program. */
-void begin_duct(struct pair *p, struct end *e);
-void open_end(struct pair *p, struct end *e, uint64_t to_write);
+void begin_duct(struct duct_pair *p, struct end *e);
+void open_end(struct duct_pair *p, struct end *e, uint64_t to_write);
 /* The program at one end: writes, reads, and looks at every byte. */
-void work(struct pair *p, struct end *e, const struct end *other);
+void work(struct duct_pair *p, struct end *e, const struct end *other);
 /* Frames of `from`, at most so many. */
 void deliver(struct end *from, struct end *to, size_t max);
 void drop(struct end *e);
 /* A new way: each tells what it has. What was on the old one is lost. */
-void link_up(struct pair *p);
+void link_up(struct duct_pair *p);
 /* The process at this end stops, and the next one goes on with its socket. The way is gone. */
-bool replace(struct pair *p, struct end *e);
-void finish(struct pair *p);
+bool replace(struct duct_pair *p, struct end *e);
+void finish(struct duct_pair *p);
 
 #endif

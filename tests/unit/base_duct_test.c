@@ -11,8 +11,8 @@
 static unsigned run(uint64_t seed, uint64_t speaks, bool tcp)
 {
     unsigned replaced = 0;
-    struct pair *p = xcalloc(1, sizeof *p);
-    *p = (struct pair){.random = seed * 77, .speaks = speaks, .tcp = tcp, .offers = seed > 20};
+    struct duct_pair *p = xcalloc(1, sizeof *p);
+    *p = (struct duct_pair){.random = seed * 77, .speaks = speaks, .tcp = tcp, .offers = seed > 20};
     assert_int_equal(uv_loop_init(&p->loop), 0);
     open_end(p, &p->a, duct_pair_next(p) % 3000000);
     open_end(p, &p->b, seed % 5 == 0 ? 0 : duct_pair_next(p) % 3000000);
@@ -70,7 +70,7 @@ static void test_every_byte_arrives_once_however_often_the_way_breaks(void **sta
     assert_true(replaced > 20);
 }
 
-static void settle(struct pair *p, int turns)
+static void settle(struct duct_pair *p, int turns)
 {
     for (int i = 0; i < turns; i++) {
         (void)uv_run(&p->loop, UV_RUN_NOWAIT);
@@ -79,10 +79,10 @@ static void settle(struct pair *p, int turns)
     }
 }
 
-static struct pair *pair_new(bool tcp)
+static struct duct_pair *pair_new(bool tcp)
 {
-    struct pair *p = xcalloc(1, sizeof *p);
-    *p = (struct pair){.random = 1, .speaks = DUCT_EXACT, .tcp = tcp};
+    struct duct_pair *p = xcalloc(1, sizeof *p);
+    *p = (struct duct_pair){.random = 1, .speaks = DUCT_EXACT, .tcp = tcp};
     assert_int_equal(uv_loop_init(&p->loop), 0);
     open_end(p, &p->a, UINT64_MAX);
     open_end(p, &p->b, UINT64_MAX);
@@ -90,7 +90,7 @@ static struct pair *pair_new(bool tcp)
     return p;
 }
 
-static void pair_end(struct pair *p)
+static void pair_end(struct duct_pair *p)
 {
     duct_end(&p->a.duct, -ERR_CLOSED, "");
     duct_end(&p->b.duct, -ERR_CLOSED, "");
@@ -105,7 +105,7 @@ static void pair_end(struct pair *p)
 static void test_a_reader_that_rests_survives_any_number_of_breaks(void **state)
 {
     (void)state;
-    struct pair *p = pair_new(false);
+    struct duct_pair *p = pair_new(false);
     uint8_t buf[8192] = {0};
     for (int breaks = 0; breaks < 6; breaks++) {
         for (int idle = 0; idle < 50; idle++) {
@@ -125,7 +125,7 @@ static void test_a_frame_that_is_missing_or_comes_twice_is_an_error(void **state
 {
     (void)state;
     for (int twice = 0; twice < 2; twice++) {
-        struct pair *p = pair_new(false);
+        struct duct_pair *p = pair_new(false);
         settle(p, 3);
         assert_int_equal(write(p->a.fd, "one", 3), 3);
         while (p->a.queued == 0) {
@@ -152,7 +152,7 @@ static void test_a_frame_that_is_missing_or_comes_twice_is_an_error(void **state
 static void test_what_was_said_before_a_reset_arrives_and_then_the_reset(void **state)
 {
     (void)state;
-    struct pair *p = pair_new(true);
+    struct duct_pair *p = pair_new(true);
     const struct linger now = {.l_onoff = 1};
     uint8_t buf[4096];
     size_t got = 0;
@@ -183,7 +183,7 @@ static void test_what_was_said_before_a_reset_arrives_and_then_the_reset(void **
 static void test_a_reset_right_behind_the_last_bytes_is_no_end(void **state)
 {
     (void)state;
-    struct pair *p = pair_new(true);
+    struct duct_pair *p = pair_new(true);
     const struct linger now = {.l_onoff = 1};
     char c;
     ssize_t n = -1;
@@ -204,7 +204,7 @@ static void test_a_reset_right_behind_the_last_bytes_is_no_end(void **state)
 static void test_who_is_left_in_the_middle_reads_a_reset(void **state)
 {
     (void)state;
-    struct pair *p = pair_new(true);
+    struct duct_pair *p = pair_new(true);
     char c;
     assert_int_equal(write(p->a.fd, "part", 4), 4);
     settle(p, 50);
@@ -225,7 +225,7 @@ static void test_who_is_left_in_the_middle_reads_a_reset(void **state)
 static void test_who_does_not_read_holds_up_who_writes(void **state)
 {
     (void)state;
-    struct pair *p = xcalloc(1, sizeof *p);
+    struct duct_pair *p = xcalloc(1, sizeof *p);
     uint8_t buf[8192] = {0};
     assert_int_equal(uv_loop_init(&p->loop), 0);
     open_end(p, &p->a, UINT64_MAX);
@@ -256,9 +256,9 @@ static void test_who_does_not_read_holds_up_who_writes(void **state)
 static void test_socket_is_not_read_while_the_link_refuses_data(void **state)
 {
     static uint8_t bytes[DUCT_FIRST];
-    struct pair *p = xcalloc(1, sizeof *p);
+    struct duct_pair *p = xcalloc(1, sizeof *p);
     (void)state;
-    *p = (struct pair){.speaks = DUCT_EXACT, .offers = true};
+    *p = (struct duct_pair){.speaks = DUCT_EXACT, .offers = true};
     assert_int_equal(uv_loop_init(&p->loop), 0);
     open_end(p, &p->a, UINT64_MAX);
     open_end(p, &p->b, UINT64_MAX);
@@ -287,7 +287,7 @@ static void test_nonsense_from_the_other_end_is_refused(void **state)
         const char *bytes;
         size_t len;
     } bad[] = {{"", 0}, {"z", 1}, {"d", 1}, {"a123", 4}, {"a\0\0\0\0\0\0\1\0", 9}, {"x", 1}};
-    struct pair *p = xcalloc(1, sizeof *p);
+    struct duct_pair *p = xcalloc(1, sizeof *p);
     assert_int_equal(uv_loop_init(&p->loop), 0);
     open_end(p, &p->a, 0);
     open_end(p, &p->b, 0);
@@ -310,7 +310,7 @@ static void test_nonsense_from_the_other_end_is_refused(void **state)
 static void test_somebody_else_may_answer_before_the_local_side_is_there(void **state)
 {
     (void)state;
-    struct pair *p = xcalloc(1, sizeof *p);
+    struct duct_pair *p = xcalloc(1, sizeof *p);
     struct buf heard;
     char said[8] = "";
     int fds[2];
@@ -354,7 +354,7 @@ static void test_somebody_else_may_answer_before_the_local_side_is_there(void **
 static void test_more_than_can_be_heard_is_refused(void **state)
 {
     (void)state;
-    struct pair *p = xcalloc(1, sizeof *p);
+    struct duct_pair *p = xcalloc(1, sizeof *p);
     struct buf heard;
     buf_init(&heard, 8);
     assert_int_equal(uv_loop_init(&p->loop), 0);

@@ -47,7 +47,7 @@ static void on_ended(void *data)
     ((struct side *)data)->ended++;
 }
 
-static void plug(struct pair *p, struct end *e, struct side *s)
+static void plug(struct duct_pair *p, struct end *e, struct side *s)
 {
     e->fd = -1;
     begin_duct(p, e);
@@ -70,7 +70,7 @@ static bool send_next(struct side *s, size_t *len)
     return sent;
 }
 
-static void end_all(struct pair *p, struct side *a, struct side *b)
+static void end_all(struct duct_pair *p, struct side *a, struct side *b)
 {
     packets_fini(&a->packets);
     deliver(&p->a, &p->b, SIZE_MAX);
@@ -87,11 +87,11 @@ static void end_all(struct pair *p, struct side *a, struct side *b)
 static void test_packets_arrive_whole_and_who_sends_too_much_hears_of_room(void **state)
 {
     (void)state;
-    struct pair *p = xcalloc(1, sizeof *p);
+    struct duct_pair *p = xcalloc(1, sizeof *p);
     struct side a = {.next = 0}, b = {.next = 0};
     size_t len = 0;
     unsigned sent = 0, crowded = 0, lost = 0;
-    *p = (struct pair){.random = 4711, .speaks = DUCT_EXACT};
+    *p = (struct duct_pair){.random = 4711, .speaks = DUCT_EXACT};
     assert_int_equal(uv_loop_init(&p->loop), 0);
     plug(p, &p->a, &a);
     plug(p, &p->b, &b);
@@ -132,11 +132,11 @@ static void test_packets_arrive_whole_and_who_sends_too_much_hears_of_room(void 
 static void test_a_stream_that_is_cut_anywhere_has_the_same_packets(void **state)
 {
     (void)state;
-    struct pair *p = xcalloc(1, sizeof *p);
+    struct duct_pair *p = xcalloc(1, sizeof *p);
     struct side a = {.next = 0}, b = {.next = 0};
     struct buf all;
     size_t len = 0;
-    *p = (struct pair){.random = 815, .speaks = DUCT_EXACT};
+    *p = (struct duct_pair){.random = 815, .speaks = DUCT_EXACT};
     assert_int_equal(uv_loop_init(&p->loop), 0);
     plug(p, &p->a, &a);
     plug(p, &p->b, &b);
@@ -242,7 +242,7 @@ static void test_only_tcp_is_sent_again_if_both_ends_have_datagrams(void **state
 {
     (void)state;
     for (uint64_t speaks = DUCT_EXACT; speaks <= DUCT_DATAGRAMS; speaks++) {
-        struct pair *p = xcalloc(1, sizeof *p);
+        struct duct_pair *p = xcalloc(1, sizeof *p);
         struct side a = {0}, b = {0};
         p->speaks = speaks;
         assert_int_equal(uv_loop_init(&p->loop), 0);
