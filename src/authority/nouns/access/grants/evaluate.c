@@ -7,8 +7,6 @@
 
 /* Of an encoded lease_grant, without its texts. */
 #define LEASE_GRANT_FIXED_BYTES 40
-/* Schedules that alternate could otherwise extend a long lease in very many steps. */
-#define SUCCESSORS_MAX 16
 
 static int64_t earlier(int64_t a, int64_t b)
 {
@@ -178,8 +176,9 @@ static int compare_parts(const void *a, const void *b)
         memcpy(keys[i], lower_first, sizeof lower_first);
     }
     for (size_t k = 0; k < KEYS; k++) {
-        if (keys[0][k] != keys[1][k]) {
-            return keys[0][k] < keys[1][k] ? -1 : 1;
+        const int order = (keys[0][k] > keys[1][k]) - (keys[0][k] < keys[1][k]);
+        if (order != 0) {
+            return order;
         }
     }
     return strcmp(parts[0]->grant->id, parts[1]->grant->id);
@@ -285,15 +284,14 @@ static int64_t lease_end(const struct lease_members *lease, const struct access_
         return longest_ms;
     }
     int64_t until_ms = chosen->ends_ms, gap_ms = 0;
-    for (size_t step = 0; step < SUCCESSORS_MAX && until_ms > gap_ms; step++) {
+    while (until_ms != gap_ms) {
         gap_ms = until_ms;
-        for (size_t i = 1; i < lease->count; i++) {
+        for (size_t i = 0; i < lease->count; i++) {
             const struct grant_part *p = lease->parts[i];
             const int64_t ends_ms = earlier(end_from(p, q, gap_ms),
                                             q->now_ms + grant_lease_life_ms(p->grant));
-            if (ends_ms > until_ms &&
-                !access_requires_new_lease(&q->device, chosen->record, p->record)) {
-                until_ms = ends_ms;
+            if (!access_requires_new_lease(&q->device, chosen->record, p->record)) {
+                until_ms = ends_ms > until_ms ? ends_ms : until_ms;
             }
         }
     }
