@@ -1,0 +1,240 @@
+#include "lib/access_model.h"
+
+#include <stdio.h>
+
+/* What a grant takes of the room in a lease, in addition to its accounts, schedule and access rules. */
+#define GRANT_BYTES 40
+
+const struct model_schedule model_schedules[MODEL_SCHEDULES] = {
+    {"08:00-16:00", "MTWTFSS", 8, 8, 0},
+    {"16:00-24:00", "MTWTFSS", 16, 8, 0},
+    {"22:00-06:00 -02:00", "MTWTFSS", 22, 8, -2},
+    {"mon-fri 08:00-18:00 +01:00", "MTWTF--", 8, 10, 1},
+    {"mon-fri 00:00-24:00", "MTWTF--", 0, 24, 0},
+    {"fri-sun 20:00-09:00", "----FSS", 20, 13, 0},
+    {"00:00-24:00", "MTWTFSS", 0, 24, 0},
+};
+
+bool model_is_open(const char *schedule, int64_t at_ms)
+{
+    for (const struct model_schedule *s = model_schedules; schedule[0] != '\0'; s++) {
+        CHECK(s < model_schedules + MODEL_SCHEDULES);
+        if (strcmp(s->text, schedule) == 0) {
+            const int64_t hour = at_ms / MODEL_HOUR_MS + s->utc_offset_hours - s->from_hour;
+            const int64_t weekday = (hour / 24 + 3) % 7; /* 1970 began on a Thursday */
+            return hour % 24 < s->hours && s->days[weekday] != '-';
+        }
+    }
+    return true;
+}
+
+bool model_has_accounts(const char *list, const char *wanted)
+{
+    char all[SSH_LOGINS_MAX_BYTES + 3], first[sizeof all];
+    if (wanted[0] == '\0') {
+        return true;
+    }
+    const char *comma = strchr(wanted, ',');
+    (void)snprintf(all, sizeof all, ",%s,", list);
+    (void)snprintf(first, sizeof first, ",%.*s,", (int)strcspn(wanted, ","), wanted);
+    return strstr(all, first) != NULL && (comma == NULL || model_has_accounts(list, comma + 1));
+}
+
+int64_t model_lease_life_ms(const struct access_grant *g)
+{
+    return g->max_session_ms != ACCESS_NEVER ? g->max_session_ms : 8 * MODEL_HOUR_MS;
+}
+
+static int64_t least(int64_t a, int64_t b)
+{
+    return b < a ? b : a;
+}
+
+/* Walks through the next week. Returns the first time from from_ms on at which the grant does not apply. */
+static int64_t find_end(const struct grant_part *p, const struct access_question *q,
+                        int64_t from_ms)
+{
+    int64_t at_ms = from_ms;
+    if (p->grant->hours[0] == '\0' || q->ignore_hours) {
+        return p->expires_at_ms;
+    }
+    while (model_is_open(p->grant->hours, at_ms) && at_ms <= from_ms + MODEL_WEEK_MS) {
+        at_ms += MODEL_HOUR_MS - at_ms % MODEL_HOUR_MS;
+    }
+    return least(at_ms, p->expires_at_ms);
+}
+
+static bool is_held_grant(const struct access_question *q, const struct grant_part *p)
+{
+    return q->held_grant_id != NULL && strcmp(p->grant->id, q->held_grant_id) == 0;
+}
+
+static void judge_grant(const struct access_case *c, const struct access_question *q,
+                        const struct access_grant *g, struct grant_part *p)
+{
+    const bool ssh = c->resource.kind == RESOURCE_SSH,
+               desktop = c->resource.kind == RESOURCE_DESKTOP;
+    const bool wireguard = q->device.kind == DEVICE_WIREGUARD;
+    const bool must = g->record == RECORD_MUST || c->resource.record == RECORD_MUST;
+    const bool tries = g->record == RECORD_TRY || c->resource.record == RECORD_TRY;
+    const bool keyless = ssh && !c->resource.self_service && !wireguard &&
+                         q->device.organization[0] == '\0';
+    *p = (struct grant_part){.grant = g, .accounts = "", .expires_at_ms = g->expires_at_ms};
+    if (keyless && strcmp(g->ssh_logins, "none") != 0) {
+        p->accounts = g->ssh_logins[0] == '\0' ? c->subject.own_account : g->ssh_logins;
+    }
+    p->record = must ? RECORD_MUST : tries && (ssh || desktop) ? RECORD_TRY : RECORD_OFF;
+    p->clipboard_shut = desktop ? g->clipboard_shut : 0;
+    const bool approved = g->approval && is_held_grant(q, p) && q->now_ms < q->approved_until_ms;
+    if (approved) {
+        p->expires_at_ms = least(least(q->approved_until_ms, q->now_ms + model_lease_life_ms(g)),
+                                 g->expires_at_ms);
+    }
+    p->ends_ms = find_end(p, q, q->now_ms);
+    const bool needs_browser = desktop && (must || p->clipboard_shut != 0);
+    p->state = q->now_ms >= g->expires_at_ms                             ? GRANT_EXPIRED
+               : wireguard && g->excludes_wireguard                      ? GRANT_EXCLUDES_DEVICE
+               : must && !desktop && !(ssh && !wireguard)                ? GRANT_CANNOT_RECORD
+               : needs_browser && q->device.kind != DEVICE_BROWSER       ? GRANT_REQUIRES_BROWSER
+               : !q->ignore_hours && !model_is_open(g->hours, q->now_ms) ? GRANT_OUTSIDE_HOURS
+               : g->approval && !approved                                ? GRANT_REQUESTABLE
+                                                                         : GRANT_ADDS;
+}
+
+#define PREFER_LOWER(a_value, b_value)     \
+    if ((a_value) != (b_value)) {          \
+        return (a_value) < (b_value);      \
+    }
+
+static bool comes_before(const struct grant_part *a, const struct grant_part *b)
+{
+    static const int blocked_directions[] = {0, 1, 1, 2};
+    const struct access_grant *x = a->grant, *y = b->grant;
+    PREFER_LOWER(x->approval, y->approval)
+    PREFER_LOWER(x->temporary && a->accounts[0] != '\0', y->temporary && b->accounts[0] != '\0')
+    PREFER_LOWER(a->record == RECORD_MUST, b->record == RECORD_MUST)
+    PREFER_LOWER(blocked_directions[a->clipboard_shut], blocked_directions[b->clipboard_shut])
+    PREFER_LOWER(x->temporary, y->temporary)
+    PREFER_LOWER(y->max_session_ms, x->max_session_ms)
+    PREFER_LOWER(a->record, b->record)
+    PREFER_LOWER(x->hours[0] != '\0', y->hours[0] != '\0')
+    PREFER_LOWER(y->expires_at_ms, x->expires_at_ms)
+    PREFER_LOWER(x->access_rules[0] != '\0', y->access_rules[0] != '\0')
+    PREFER_LOWER(x->of_team, y->of_team)
+    return strcmp(x->id, y->id) < 0;
+}
+
+static bool adds_something(const struct grant_part *p, const struct grant_part *to)
+{
+    const struct access_grant *g = p->grant, *other = to->grant;
+    return p->expires_at_ms > to->expires_at_ms || g->max_session_ms > other->max_session_ms ||
+           p->record < to->record || !model_has_accounts(to->accounts, p->accounts) ||
+           (other->hours[0] != '\0' && strcmp(g->hours, other->hours) != 0) ||
+           (other->access_rules[0] != '\0' && strcmp(g->access_rules, other->access_rules) != 0);
+}
+
+static enum grant_state join_lease(const struct access_case *c, const struct access_decision *d,
+                                   const struct grant_part *p)
+{
+    size_t grants = 0, bytes = 0;
+    if (c->resource.kind == RESOURCE_DESKTOP &&
+        (p->record > d->chosen->record ||
+         (p->clipboard_shut | d->chosen->clipboard_shut) != d->chosen->clipboard_shut)) {
+        return GRANT_SHADOWED;
+    }
+    for (const struct grant_part *m = d->parts; m < d->parts + d->count; m++) {
+        if (m->in_lease && !adds_something(p, m)) {
+            return GRANT_REDUNDANT;
+        }
+        if (m->in_lease || m == p) {
+            grants++;
+            bytes += GRANT_BYTES + strlen(m->accounts) + strlen(m->grant->hours) +
+                     strlen(m->grant->access_rules);
+        }
+    }
+    return grants <= LEASE_GRANTS_MAX && bytes <= LEASE_RULES_MAX_BYTES ? GRANT_ADDS
+                                                                        : GRANT_NO_ROOM;
+}
+
+static int64_t find_lease_end(const struct access_decision *d, const struct access_question *q)
+{
+    int64_t until_ms = d->chosen->ends_ms;
+    if (until_ms > q->now_ms + model_lease_life_ms(d->chosen->grant)) {
+        return q->now_ms + model_lease_life_ms(d->chosen->grant);
+    }
+    for (size_t i = 0; i < d->count;) {
+        const struct grant_part *p = &d->parts[i++];
+        const bool starts_recording = q->device.kind == DEVICE_BROWSER &&
+                                      p->record == RECORD_MUST && d->chosen->record != RECORD_MUST;
+        const int64_t end_ms = least(find_end(p, q, until_ms),
+                                     q->now_ms + model_lease_life_ms(p->grant));
+        if (p->in_lease && !starts_recording && end_ms > until_ms) {
+            until_ms = end_ms;
+            i = 0;
+        }
+    }
+    return until_ms;
+}
+
+/* Of the grants that open the account, those with the best state; of those, the held one or the first. */
+static struct grant_part *find_best(const struct access_decision *d,
+                                    const struct access_question *q, const char *account)
+{
+    struct grant_part *best = NULL;
+    for (struct grant_part *p = d->parts; p < d->parts + d->count; p++) {
+        if (model_has_accounts(p->accounts, account) &&
+            (best == NULL || p->state < best->state ||
+             (p->state == best->state && is_held_grant(q, p)))) {
+            best = p;
+        }
+    }
+    return best;
+}
+
+void model_decide(const struct access_case *c, const struct access_question *q,
+                  struct model_answer *ret)
+{
+    struct access_decision *d = &ret->decision;
+    CHECK(c->count <= MODEL_GRANTS_MAX);
+    *d = (struct access_decision){.parts = ret->parts, .count = c->count};
+    for (size_t i = 0; i < c->count; i++) {
+        struct grant_part p;
+        size_t at = i;
+        judge_grant(c, q, &c->grants[i], &p);
+        for (; at > 0 && comes_before(&p, &d->parts[at - 1]); at--) {
+            d->parts[at] = d->parts[at - 1];
+        }
+        d->parts[at] = p;
+    }
+    struct grant_part *first = find_best(d, q, "");
+    if (first != NULL && first->state == GRANT_ADDS) {
+        first->state = GRANT_CHOSEN;
+        first->in_lease = true;
+        d->chosen = first;
+        for (struct grant_part *p = d->parts; p < d->parts + d->count; p++) {
+            if (p->state == GRANT_ADDS) {
+                p->state = join_lease(c, d, p);
+                p->in_lease = p->state == GRANT_ADDS;
+            } else if (p->state == GRANT_OUTSIDE_HOURS && !p->grant->approval) {
+                p->in_lease = join_lease(c, d, p) == GRANT_ADDS;
+            }
+        }
+        d->until_ms = least(find_lease_end(d, q),
+                            q->device.ends_ms != 0 ? q->device.ends_ms : ACCESS_NEVER);
+    }
+    d->decisive = find_best(d, q, q->account != NULL ? q->account : "");
+    const char *only = q->device.organization;
+    const bool foreign = only[0] != '\0' && strcmp(only, c->resource.organization) != 0;
+    const bool logged_out = q->device.ends_ms != 0 && q->now_ms >= q->device.ends_ms;
+    d->reason = c->subject.disabled   ? ACCESS_USER_DISABLED
+                : logged_out          ? ACCESS_LOGIN_EXPIRED
+                : foreign             ? ACCESS_OTHER_ORGANIZATION
+                : c->count == 0       ? ACCESS_NO_GRANT
+                : d->decisive == NULL ? ACCESS_NO_ACCOUNT
+                                      : ACCESS_BY_GRANT;
+    d->chosen = c->subject.disabled || logged_out || foreign ? NULL : d->chosen;
+    d->verdict = d->reason != ACCESS_BY_GRANT              ? ACCESS_DENY
+                 : d->decisive->state <= GRANT_REDUNDANT   ? ACCESS_ALLOW
+                 : d->decisive->state == GRANT_REQUESTABLE ? ACCESS_REQUEST
+                                                           : ACCESS_DENY;
+}

@@ -1,0 +1,34 @@
+/* A slow and simple model of the rule in docs/access/grants.md. It uses the types of the evaluator, but none of its code and none
+ * of wire/grant_hours.c. */
+#ifndef TESTS_LIB_ACCESS_MODEL_H
+#define TESTS_LIB_ACCESS_MODEL_H
+
+#include "authority/nouns/access/grants/evaluate.h"
+
+#define MODEL_GRANTS_MAX 96
+#define MODEL_HOUR_MS (3600LL * 1000)
+#define MODEL_WEEK_MS (7 * 24 * MODEL_HOUR_MS)
+
+/* The only schedules that the model knows. Each span begins and ends on the hour. */
+struct model_schedule {
+    const char *text;
+    const char *days; /* on which a span begins, from Monday */
+    int from_hour, hours, utc_offset_hours;
+};
+enum { MODEL_SCHEDULES = 7 };
+extern const struct model_schedule model_schedules[MODEL_SCHEDULES];
+
+/* `decision` points into `parts`, so the struct cannot be copied. */
+struct model_answer {
+    struct access_decision decision;
+    struct grant_part parts[MODEL_GRANTS_MAX];
+};
+void model_decide(const struct access_case *c, const struct access_question *q,
+                  struct model_answer *ret);
+
+/* Whether the list "dev,root" has every account of the list `wanted`. */
+bool model_has_accounts(const char *list, const char *wanted);
+bool model_is_open(const char *schedule, int64_t at_ms);
+int64_t model_lease_life_ms(const struct access_grant *g);
+
+#endif
