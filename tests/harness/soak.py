@@ -8,6 +8,7 @@ from harness import ctest, linters, tiers
 from harness.session import CORES
 
 SIMULATOR_SEEDS = 1000
+ACCESS_SEEDS = 300
 FUZZ_SECONDS = 60  # for each target
 # These are no C code, or run at a larger size in the part `sim`, so the release build does not repeat them.
 NOT_IN_RELEASE_BUILD = ["-E", "^sim_", "-LE", "^tools$"]
@@ -33,6 +34,14 @@ def simulators(session):
         for name, program, count in (("Overlay", "mesh/sim_mesh", 200), ("Compromised authority", "stolen/sim_stolen", 20)):
             seeds = new_seeds(count)
             session.check(f"{name} simulator, seeds {seeds}", [f"build/tests/sim/{program}", "--seeds", seeds])
+
+
+def access(session):
+    program = "authority_access_property_test"
+    if session.build("Build of the access property test", "release", "build", [program]):
+        seeds = new_seeds(ACCESS_SEEDS)
+        session.check(f"Access property test, seeds {seeds}", ["env", f"RAP_ACCESS_SEEDS={seeds}", f"build/tests/{program}"])
+        session.check("Mutants of the access evaluator", ["tests/soak/mutate_evaluator", "build"])
 
 
 def build_release(session, part):
@@ -122,6 +131,6 @@ def clients(session):
         session.suite("The client's tests with the POSIX build", ["tests/e2e/run", "--posix", "--retry", "--jobs", 3 * CORES])
 
 
-PARTS = {"lint": linters.thorough, "sim": simulators, "long": long_forms, "release": release, "torture": torture,
-         "memory": memory, "asan": address_sanitizer, "tsan": thread_sanitizer, "fuzz": fuzz, "packages": packages,
-         "arm64": arm64, "clients": clients}
+PARTS = {"lint": linters.thorough, "sim": simulators, "access": access, "long": long_forms, "release": release,
+         "torture": torture, "memory": memory, "asan": address_sanitizer, "tsan": thread_sanitizer, "fuzz": fuzz,
+         "packages": packages, "arm64": arm64, "clients": clients}
