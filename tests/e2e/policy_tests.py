@@ -91,10 +91,14 @@ def test_a_plan_shows_what_a_revert_restores_and_what_it_does_not(env):
     a1.ok("team", "create", "oncall")
     a1.ok("team", "add", "oncall", "bob")
     a1.ok("peer", "offer", "site-b", "--team", "ops", "--url", "https://rap.hq.example")
+    write(path, "version: 1\npolicy: prod\n")
+    refused = run_rap(env.rap, "apply", "-f", path, "--prune", "--yes", "--data-dir", a1.dir)
+    expect(refused.rc == CONFLICT and "the export to peer site-b" in refused.err, "a plan ends no export", refused)
+    deleted = run_rap(env.rap, "team", "delete", "ops", "--data-dir", a1.dir)
+    expect(deleted.rc == OK and "also ends the export to peer site-b" in deleted.err, "the command reports the export", deleted)
     text, plan = apply("")
-    lost = "the export of team ops to peer site-b"
-    expect("teams: -oncall" in text and f"will not restore:\n  {lost}\n" in text, "the text of the plan", text)
-    expect(plan["changes"][-1]["settings"] == {"teams": {"added": [], "removed": ["oncall"]}} and plan["not_restorable"] == [lost],
+    expect("teams: -oncall" in text, "the text of the plan", text)
+    expect(plan["changes"][-1]["settings"] == {"teams": {"added": [], "removed": ["oncall"]}} and plan["not_restorable"] == [],
            "the JSON of the plan", plan)
     text, plan = apply(earlier)
     expect("teams: +oncall" in text and plan["changes"][0]["settings"]["teams"]["added"] == ["oncall"], "the plan of the revert", text, plan)
@@ -102,8 +106,10 @@ def test_a_plan_shows_what_a_revert_restores_and_what_it_does_not(env):
 
     a1.ok("user", "create", "carl")
     a1.ok("team", "add", "ops", "carl")
+    lost = "the changes to team ops that were made outside the policy"
+    text = run_rap(env.rap, "apply", "-f", path, "--overwrite", "--dry-run", "--data-dir", a1.dir).out
     plan = a1.ok("apply", "-f", path, "--overwrite", "--dry-run")
-    expect(plan["not_restorable"] == ["the changes to team ops that were made outside the policy"], "a manual change", plan)
+    expect(plan["not_restorable"] == [lost] and f"will not restore:\n  {lost}\n" in text, "a manual change", text, plan)
 
 
 def test_a_plan_is_applied_once_although_its_leader_is_killed(env):

@@ -1,7 +1,9 @@
-/* What a plan must leave alone: open sessions and the reviewers of grants. */
+/* What a plan must leave alone: open sessions, the reviewers of grants, and the exports of teams. */
 #include "lib/escalation_scene.h"
 #include "lib/fsm_request.h"
 #include "lib/policy_fixture.h"
+
+#include "authority/nouns/references.h"
 
 #include <setjmp.h>
 
@@ -93,6 +95,54 @@ static void test_a_plan_does_not_remove_reviewers_as_a_side_effect(void **state)
     apply(w, HEAD "grants: {g: {user: dev, resource: db, approval: true}}\n");
 }
 
+static void test_a_plan_does_not_end_the_export_of_a_team(void **state)
+{
+    static const char cause[] = "the export to peer east and the export to peer west";
+    struct fsm_world *w = *state;
+    fsm_request_must(
+        w, "idp.create", "",
+        "{\"name\":\"corp\",\"issuer\":\"https://login.corp.example\",\"client_id\":\"rap\"}");
+    apply(w, HEAD "teams: {ops: {}, other: {}}\n");
+    fsm_request_must(w, "peer.offer", "",
+                     "{\"name\":\"west\",\"teams\":[\"ops\"],\"offer_key\":\"%064x\"}", 1);
+    fsm_request_must(w, "peer.offer", "",
+                     "{\"name\":\"east\",\"teams\":[\"ops\"],\"offer_key\":\"%064x\"}", 2);
+    expect_refusal(w, HEAD "teams: {ops: {from: corp}}\n", -ERR_CONFLICT, cause);
+    expect_refusal(w, HEAD "teams: {renamed: {}}\n", -ERR_CONFLICT, cause);
+    assert_string_equal(fsm_doc_text(w, "reason"), "policy_object_in_use");
+    apply(w, HEAD "teams: {ops: {notify: 'file:ops'}}\n");
+    assert_int_equal(fsm_count(w, "SELECT count(*) FROM cluster_peer_teams"), 2);
+
+    fsm_request_must(w, "team.delete", "ops", "%s", "");
+    const struct blob warnings = mp_find(buf_blob(&w->doc), "warnings");
+    assert_non_null(memmem(warnings.data, warnings.len, cause, strlen(cause)));
+    apply(w, HEAD);
+}
+
+/* If this fails, give the rule a `loss`, or make plans account for the table and list it here. */
+static void test_plans_account_for_every_row_that_ends_with_an_object(void **state)
+{
+    static const char accounted[] =
+        " egress_pool_members vpn_connection_route_policies" /* keys of the object */
+        " access_grants service_channel_leases"              /* conflicts and access changes */
+        " team_members policy_former_members access_requests " /* policy/losses.c */;
+    (void)state;
+    for (const struct reference *r = reference_rules; r->column != NULL; r++) {
+        enum policy_kind kind;
+        if ((r->on_delete != REFERENCE_DELETE && r->on_delete != REFERENCE_CALL) ||
+            !policy_kind_parse(blob_str(object_noun(r->object)), &kind) ||
+            policy_schema_of(kind)->remove == NULL) {
+            continue;
+        }
+        char *word = xasprintf(" %s ", r->table);
+        if (r->loss == NULL && strstr(accounted, word) == NULL) {
+            fail_msg("a plan that deletes a %s silently ends rows of %s", object_noun(r->object),
+                     r->table);
+        }
+        free(word);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -100,6 +150,8 @@ int main(void)
         FSM_TEST_RAISED(test_only_a_recorded_lease_moves_to_a_grant_that_requires_recording),
         FSM_TEST_RAISED(test_the_adoption_of_a_grant_costs_one_audit_event),
         FSM_TEST_RAISED(test_a_plan_does_not_remove_reviewers_as_a_side_effect),
+        FSM_TEST_RAISED(test_a_plan_does_not_end_the_export_of_a_team),
+        cmocka_unit_test(test_plans_account_for_every_row_that_ends_with_an_object),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -131,8 +131,6 @@ static const struct {
 } outside[] = {
     {"team_members", "|staff|ana|",
      "the membership of user ana in team staff from the identity provider"},
-    {"cluster_peer_teams", "|ops|", "the export of team ops to peer partner"},
-    {"cluster_peers", "|partner|", "the export of team ops to peer partner"},
     {"access_requests", "|pending|", "the pending access request of ana for desk"},
     {"access_requests", "|approved|", "the approved access request of ana for box"},
     {"access_grants", "|user|ana|box|", "the approved access request of ana for box"},
@@ -301,8 +299,6 @@ static void create_scene(struct fsm_world *w, const char *policy)
     fsm_request_must(w, "team.add", "oncall", "{\"user\":\"ana\"}");
     fsm_request_must(w, "team.add", "oncall", "{\"user\":\"ben\"}");
     fsm_request_must(w, "grant.create", "", "{\"user\":\"ben\",\"resource\":\"db\"}");
-    fsm_request_must(w, "peer.offer", "",
-                     "{\"name\":\"partner\",\"teams\":[\"ops\"],\"offer_key\":\"%064x\"}", 1);
     fsm_request_must(w, "vpn.disable", "far", "{}");
     fsm_request_must(w, "role.disable", "", "{\"node\":\"web1\",\"role\":\"relay-node\"}");
     request_access(w, &ana, "desk");

@@ -225,7 +225,8 @@ const struct reference reference_rules[] = {
     RULE(TEAM, "access_grants", "subject_id", CALL, KEEP, .call = end_grants, .only = "subject_kind = 'team'"),
     RULE(TEAM, "access_grants", "reviewers_team_id", CALL, KEEP, .call = forget_reviewers),
     RULE(TEAM, "team_members", "team_id", DELETE, KEEP, ),
-    RULE(TEAM, "cluster_peer_teams", "team_id", DELETE, KEEP, ),
+    RULE(TEAM, "cluster_peer_teams", "team_id", DELETE, KEEP,
+         .loss = "'the export to peer ' || (SELECT name FROM cluster_peers WHERE id = r.peer_id)"),
     RULE(TEAM, "policy_former_members", "team_id", DELETE, KEEP, .since = LEVEL_31),
 
     /* These rules apply when a peering ends. The peer's own row stays longer, to inform the other cluster. */

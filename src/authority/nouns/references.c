@@ -67,6 +67,36 @@ int reference_next_dangling(struct db *db, const struct reference *rule,
     return fsm_one_text(st, id, ORGANIZATION_MAX_BYTES + 1);
 }
 
+int fsm_references_losses(struct fsm_ctx *x, enum object_kind kind, const char *id,
+                          char ret[REFERENCE_LOSSES_MAX])
+{
+    const size_t listed_max = REFERENCE_LOSSES_MAX - sizeof " and 4294967295 more";
+    size_t len = 0;
+    unsigned omitted = 0;
+    int rc = 0;
+    ret[0] = '\0';
+    for (const struct reference *rule = reference_rules; rc == 0 && rule->column != NULL; rule++) {
+        if (rule->object != kind || rule->loss == NULL || rule->since > x->v->level) {
+            continue;
+        }
+        struct db_stmt *st = reference_rows(x->db, rule, rule->loss, id);
+        while ((rc = db_step(st)) == 1) {
+            const char *separator = len == 0 ? "" : " and ", *text = db_col_text(st, "id");
+            if (len + strlen(separator) + strlen(text) > listed_max) {
+                omitted++;
+            } else {
+                len += (size_t)snprintf(ret + len, REFERENCE_LOSSES_MAX - len, "%s%s", separator,
+                                        text);
+            }
+        }
+        db_done(st);
+    }
+    if (omitted > 0) {
+        (void)snprintf(ret + len, REFERENCE_LOSSES_MAX - len, " and %u more", omitted);
+    }
+    return rc;
+}
+
 /* The columns of the table's primary key, separated by commas. */
 static int read_primary_key(struct db *db, const char *table, char ret[KEY_MAX])
 {

@@ -69,6 +69,9 @@ struct reference {
     int (*call)(struct fsm_ctx *x, const struct reference_end *e);
     /* With REFERENCE_REFUSE: the noun of the row, an SQL expression for its name, and the command that removes it. */
     const char *noun, *name, *command;
+    /* An SQL expression that describes a row whose deletion has effects outside this cluster's access policy. A policy
+     * plan does not delete such a row, and a single command reports it. */
+    const char *loss;
 };
 /* Rules apply in this order. The last element has no column. */
 extern const struct reference reference_rules[];
@@ -83,6 +86,10 @@ int reference_next_dangling(struct db *db, const struct reference *rule,
 
 /* The functions below need LEVEL_30. */
 
+/* Describes the rows with a `loss` that end with the object, as "A and B"; "" if there is none. */
+#define REFERENCE_LOSSES_MAX 200
+int fsm_references_losses(struct fsm_ctx *x, enum object_kind kind, const char *id,
+                          char ret[REFERENCE_LOSSES_MAX]);
 /* Applies the rules of an event to the rows that refer to the object. The object's own row does not change. */
 int fsm_references_end(struct fsm_ctx *x, enum object_kind kind, enum object_event event,
                        const char *id, const char *reason);

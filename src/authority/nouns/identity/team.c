@@ -390,6 +390,16 @@ int fsm_teams_forget_idp(struct fsm_ctx *x, const char *idp_id)
     return rc != 0 ? rc : db_run(st);
 }
 
+static int warn_of_losses(struct fsm_ctx *x, const struct team *t)
+{
+    char losses[REFERENCE_LOSSES_MAX];
+    const int rc = fsm_references_losses(x, OBJECT_TEAM, t->id, losses);
+    if (rc == 0 && losses[0] != '\0') {
+        fsm_warn(x, "deleting team %s also ends %s", t->name, losses);
+    }
+    return rc;
+}
+
 COMMAND(team_delete, IN_CLUSTER, NARROWS, TAKES_AWAY,
         .asked = {ASKED(team_delete, team, delete, AT(team_id, teams))});
 
@@ -400,7 +410,8 @@ int fsm_team_delete(struct fsm_ctx *x, const struct team_delete *b)
     rc = rc != 0 ? rc : fsm_guest_team_refuse(x, t.id);
     rc = rc != 0 ? rc : fsm_team_put(x, t.id);
     if (rc == 0 && x->v->level >= LEVEL_30) {
-        rc = fsm_object_delete(x, OBJECT_TEAM, t.id, "team_deleted");
+        rc = warn_of_losses(x, &t);
+        rc = rc != 0 ? rc : fsm_object_delete(x, OBJECT_TEAM, t.id, "team_deleted");
         return rc != 0
                    ? rc
                    : fsm_audit_simple(x, "team_deleted", "team", t.id, "name", blob_str(t.name));

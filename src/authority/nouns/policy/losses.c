@@ -31,9 +31,6 @@ static const struct loss_kind loss_kinds[] = {
      .after = MEMBER_KEYS("team_members") " ORDER BY 1",
      .after_31 = MEMBER_KEYS("team_members") " UNION " MEMBER_KEYS("policy_former_members") " ORDER BY 1"},
     {.before = MEMBERSHIPS(" from the identity provider", "m.by_idp")},
-    {.before = "SELECT e.peer_id || e.team_id AS key, 'the export of team ' || t.name || ' to peer ' || p.name AS text"
-               " FROM cluster_peer_teams e JOIN teams t ON t.id = e.team_id JOIN cluster_peers p ON p.id = e.peer_id"
-               " ORDER BY 1"},
     {.before = "SELECT id AS key, 'the ' || status || ' access request of ' || login || ' for ' || resource_name AS text"
                " FROM access_requests WHERE " SQL_REQUEST_IS_OPEN " ORDER BY 1"},
     {.before = "SELECT id AS key, 'grant ' || coalesce(name, id) || ', which belongs to no policy' AS text"

@@ -2,7 +2,9 @@
 
 #include "authority/nouns/access/requests/access_request.h"
 #include "authority/nouns/policy/access.h"
+#include "authority/nouns/references.h"
 #include "authority/state/command.h"
+#include "authority/state/fsm_entry.h"
 
 #define DOC_MAX_BYTES (4u << 20)
 
@@ -64,6 +66,33 @@ static int prepare_request(struct simulation *s, const struct method *m,
     return rc;
 }
 
+/* Only the leader checks this, as it does the policy tests. s->body is the command, whose first field is the id. */
+static int check_deletion(struct simulation *s, const struct policy_schema *schema)
+{
+    char id[UUID_TEXT_MAX], losses[REFERENCE_LOSSES_MAX];
+    const struct msg_desc *d = cmd_body_desc(policy_command_kind(schema->remove));
+    struct fsm_command c;
+    enum object_kind kind = OBJECT_OTHER + 1;
+    while (strcmp(object_noun(kind), schema->noun) != 0) {
+        kind++;
+    }
+    CHECK(d->fields[0].type == MSG_ID);
+    int rc = msg_decode(d, MSG_STRICT, buf_blob(&s->body), &c.body);
+    if (rc == 0) {
+        rc = fsm_references_losses(&s->x, kind, fsm_id(command_field(d, 0, &c.body), id), losses);
+    }
+    if (rc != 0 || losses[0] == '\0') {
+        return rc;
+    }
+    const char *method = schema->remove->name;
+    rc = errmsg_set(&s->refusal, -ERR_CONFLICT,
+                    "deleting or replacing the %s would end %s, which the files cannot restore; to "
+                    "accept that, run `rap %.*s delete` first",
+                    schema->noun, losses, (int)strcspn(method, "."), method);
+    errmsg_set_reason(&s->refusal, "policy_object_in_use");
+    return rc;
+}
+
 static int next_prepared(struct policy_run *run, struct fsm_ctx *x, const struct policy_request *rq,
                          struct blob *ret_body)
 {
@@ -72,7 +101,11 @@ static int next_prepared(struct policy_run *run, struct fsm_ctx *x, const struct
     struct mp_writer w;
     (void)x;
     buf_clear(&s->body);
-    const int rc = prepare_request(s, policy_method_find(rq->method, &kind), rq);
+    const struct method *m = policy_method_find(rq->method, &kind);
+    int rc = prepare_request(s, m, rq);
+    if (rc == 0 && m == policy_schema_of(kind)->remove) {
+        rc = check_deletion(s, policy_schema_of(kind));
+    }
     mp_writer_init(&w, &s->commands);
     mp_put_bin(&w, buf_blob(&s->body));
     *ret_body = buf_blob(&s->body);
