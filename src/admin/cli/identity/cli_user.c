@@ -142,6 +142,7 @@ static int send_for_code(struct cli *c, const char *prefix, const char *value, c
         cli_note(c, "dry run: no invite code was created");
     } else if (rc == CLI_OK) {
         show_with_code(c, buf_blob(&answer), code);
+        util_warnings(c, buf_blob(&answer));
     }
     explicit_bzero(code, sizeof code);
     buf_fini(&path);

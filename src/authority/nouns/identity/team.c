@@ -6,6 +6,7 @@
 #include "authority/nouns/access/lease.h"
 #include "authority/nouns/identity/team.h"
 #include "authority/nouns/identity/user.h"
+#include "authority/nouns/identity/user_origin.h"
 #include "authority/nouns/policy/policy.h"
 #include "authority/nouns/references.h"
 
@@ -238,6 +239,7 @@ int fsm_team_member(struct fsm_ctx *x, const struct team_member *b)
             "the user is %s team %s", b->removed ? "not in" : "already in", t.name);
     }
     rc = b->removed ? leave(x, &t, user) : join(x, &t, user, false);
+    rc = rc != 0 || b->removed ? rc : fsm_user_warn_of_origin(x, user);
     return rc != 0 ? rc : fsm_team_put(x, t.id);
 }
 

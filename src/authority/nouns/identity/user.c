@@ -13,6 +13,7 @@
 #include "authority/nouns/access/lease.h"
 #include "authority/nouns/identity/team.h"
 #include "authority/nouns/identity/user.h"
+#include "authority/nouns/identity/user_origin.h"
 #include "authority/nouns/identity/user_role.h"
 #include "authority/nouns/identity/mfa.h"
 #include "authority/nouns/references.h"
@@ -136,6 +137,7 @@ static int insert_code(struct fsm_ctx *x, const struct user_row *u, struct blob 
     int rc = fsm_guest_refuse(x, u->id, "create an invite code for");
     rc = rc != 0 ? rc : find_reach(x, u, organization, reach);
     rc = rc != 0 ? rc : quota_check_login_code(x, reach);
+    rc = rc != 0 ? rc : fsm_user_warn_of_origin(x, u->id);
     if (rc != 0) {
         return rc;
     }
@@ -265,6 +267,25 @@ static int make_binding(struct prepare *p, void *body)
     return 0;
 }
 
+static int refuse_taken_name(struct fsm_ctx *x, const char *login)
+{
+    char origin[USER_ORIGIN_MAX], advice[USER_ORIGIN_MAX + 64];
+    const int rc = fsm_user_origin(x, login, origin);
+    if (rc != 0) {
+        return rc;
+    }
+    if (origin[0] != '\0') {
+        (void)snprintf(advice, sizeof advice, " and is %s; choose another name for another user",
+                       origin);
+    } else {
+        (void)snprintf(advice, sizeof advice,
+                       "; run `rap user code %s` to create an invite code for another device",
+                       login);
+    }
+    return fsm_refuse(x, -ERR_NAME_TAKEN, WHY(user_name_taken, login, login),
+                      "user %s already exists%s", login, advice);
+}
+
 COMMAND(user_create, IN_EACH(organization_id, "SELECT ?1 AS organization_id"), WIDENS,
         .about_people = true, .judge = judge_create,
         .asked = {ASKED(user_create, user, create, FRESH(user_id), TEXT(login, "name"),
@@ -291,10 +312,7 @@ int fsm_user_create(struct fsm_ctx *x, const struct user_create *b)
             u.login);
     }
     if (rc == 1) {
-        return fsm_refuse(x, -ERR_NAME_TAKEN, WHY(user_name_taken, u.login, u.login),
-                          "user %s already exists; run `rap user code %s` to create an invite code "
-                          "for another device",
-                          u.login, u.login);
+        return refuse_taken_name(x, u.login);
     }
     (void)fsm_id(&b->user_id, u.id);
     rc = rc < 0 ? rc : insert_user(x, &u);

@@ -6,6 +6,7 @@
 #include "authority/nouns/access/grants/grant.h"
 #include "authority/nouns/identity/organization.h"
 #include "authority/nouns/identity/user.h"
+#include "authority/nouns/identity/user_origin.h"
 #include "authority/nouns/identity/user_role.h"
 #include "wire/right.h"
 
@@ -234,6 +235,7 @@ int fsm_user_role(struct fsm_ctx *x, const struct user_role *b)
         rc = may_take_in(x, id);
         rc = rc != 0 ? rc : fsm_guest_refuse(x, id, "add a role to");
         rc = rc != 0 ? rc : fsm_role_bind(x, id, b);
+        rc = rc != 0 ? rc : fsm_user_warn_of_origin(x, id);
         return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_USER " WHERE u.id = ?", id);
     }
     rc = check_role(x, b);

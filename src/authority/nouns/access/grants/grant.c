@@ -7,6 +7,7 @@
 #include "authority/nouns/access/lease.h"
 #include "authority/nouns/identity/delegation.h"
 #include "authority/nouns/identity/quota.h"
+#include "authority/nouns/identity/user_origin.h"
 #include "authority/nouns/network/vpn.h"
 #include "authority/nouns/access/workspace.h"
 #include "authority/nouns/references.h"
@@ -292,6 +293,9 @@ int fsm_grant_create(struct fsm_ctx *x, const struct grant_create *b)
     rc = db_run(st);
     rc = rc != 0 ? rc : grant_terms_store(x, b, &terms, id);
     rc = rc != 0 ? rc : audit_grant(x, "grant_created", id, NULL);
+    if (rc == 0 && blob_equal(b->subject_kind, blob_str("user"))) {
+        rc = fsm_user_warn_of_origin(x, subject);
+    }
     if (rc != 0 || !blob_equal(b->subject_kind, blob_str("network"))) {
         return rc != 0 ? rc : fsm_doc_put(x, sql_grant(x), id);
     }
