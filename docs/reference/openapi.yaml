@@ -1148,8 +1148,8 @@ components:
       linked_accounts: {type: [array, 'null'], items: {type: string}, description: "The identity provider accounts
       that also log in as this user, as PROVIDER:SUBJECT"}, policy_name: {type: [string, 'null'], description: "The
       policy that owns the user (see `rap help apply`); null if there is none"},
-      warnings: {type: [array, 'null'], items: {type: string}, description: "After a change, a notice if a policy owns
-      the user"}}}
+      warnings: {type: [array, 'null'], items: {type: string}, description: "After a change, notices about the user's
+      policy and SSO account"}}}
     team: {type: object, properties: {name: {type: [string, 'null']}, members_count: {type: [integer, 'null']},
       resources: {type: [array, 'null'], items: {type: string}, description: "The targets of the team's grants; at
       most 1,024"}, created_at: {type: [string, 'null'], format: date-time}, id: {type: [string, 'null']},
@@ -1159,7 +1159,7 @@ components:
       member_names: {type: [array, 'null'], items: {type: string}, description: "For a single team, the names of its
       members"}, policy_name: {type: [string, 'null'], description: "The policy that owns the team (see `rap help
       apply`); null if there is none"}, warnings: {type: [array, 'null'], items: {type: string}, description: "After a
-      change, a notice if a policy owns the team"}}}
+      change, notices about its policy, its ended exports or a new member's account"}}}
     idp: {type: object, properties: {name: {type: [string, 'null']}, type: {type: [string, 'null']},
       issuer: {type: [string, 'null']}, client_id: {type: [string, 'null']},
       group_names: {type: [array, 'null'], items: {type: string}, description: "The teams whose members come from this
@@ -1266,10 +1266,10 @@ components:
       spaces; null allows all of it"}, id: {type: [string, 'null']}, cluster_id: {type: [string, 'null']},
       subject_id: {type: [string, 'null']}, resource_id: {type: [string, 'null']}, protocol: {type: [string, 'null']},
       organization_id: {type: [string, 'null']}, created_by_user_id: {type: [string, 'null']},
-      warnings: {type: [array, 'null'], items: {type: string}, description: "For a new site-to-site grant, the
-      problems that keep the subnet's hosts from the other subnet"}, reviewers: {type: [string, 'null'], description:
-      "The team that reviews access requests under this grant"}, pattern: {type: [string, 'null'], description: "The
-      wildcard that the name of a resource must match; null for one resource"},
+      warnings: {type: [array, 'null'], items: {type: string}, description: "For a new grant, the SSO account of its
+      user, or the problems that keep a subnet's hosts from the other subnet"}, reviewers: {type: [string, 'null'],
+      description: "The team that reviews access requests under this grant"}, pattern: {type: [string, 'null'],
+      description: "The wildcard that the name of a resource must match; null for one resource"},
       labels: {type: [array, 'null'], items: {type: string}, description: "The labels that a resource must have, as
       KEY=VALUE"}, parent_grant_id: {type: [string, 'null'], description: "For a temporary grant, the grant under
       which it was requested"}, max_session_ms: {type: [integer, 'null']},
@@ -1301,8 +1301,9 @@ components:
     policy: {type: object, properties: {revision: {type: [integer, 'null'], description: "The number of commands that
       have changed the objects of a policy"}, objects: {type: [array, 'null'], items: {type: object}, description: "Each
       has kind, name, id and settings. An object that a policy owns also has policy_name and applied, the digest of
-      its settings at the last apply. A user whom a policy has released has former_policy_name and former_teams. The
-      flags deleted, implicit and external appear when they are true"}}}
+      its settings at the last apply. A user whom a policy has released has former_policy_name and former_teams. A
+      user whom an SSO login or an organization created has origin, a description, and an SSO user has sso_accounts.
+      The flags deleted, implicit, external and name_reused appear when they are true"}}}
     policy_upload: {type: object, properties: {received: {type: [integer, 'null'], description: "The number of bytes
       of the plan that the leader has"}}}
     policy_preview: {type: object, properties: {audit_events: {type: [integer, 'null']},

@@ -11,7 +11,7 @@ ANSWER(grant, COL("NAME", "name", TEXT) COL("SUBJECT", "subject_name", TEXT) COL
        COL("TO", "access_rules", TEXT, "The access rules for a subnet, separated by spaces; null allows all of it")
        COL("ID", "id", ID) KEYS(TEXT, "cluster_id subject_id resource_id protocol organization_id created_by_user_id")
        KEYS(LIST, "warnings",
-            "For a new site-to-site grant, the problems that keep the subnet's hosts from the other subnet")
+            "For a new grant, the SSO account of its user, or the problems that keep a subnet's hosts from the other subnet")
        WIDE("REVIEWERS", "reviewers", TEXT, "The team that reviews access requests under this grant")
        KEYS(TEXT, "pattern", "The wildcard that the name of a resource must match; null for one resource")
        KEYS(LIST, "labels", "The labels that a resource must have, as KEY=VALUE")

@@ -10,7 +10,7 @@ ANSWER(team, COL("NAME", "name", TEXT) COL("MEMBERS", "members_count", NUMBER)
        KEYS(TEXT, "cluster_id created_by_user_id")
        KEYS(LIST, "member_names", "For a single team, the names of its members")
        WIDE("POLICY", "policy_name", TEXT, "The policy that owns the team (see `rap help apply`); null if there is none")
-       KEYS(LIST, "warnings", "After a change, a notice if a policy owns the team"))
+       KEYS(LIST, "warnings", "After a change, notices about its policy, its ended exports or a new member's account"))
 
 QUERY(team, list, teams, AUDITOR, "/v1/teams", "List teams", .fields = {PAGE},
     .many = true, .empty = "No teams found. Run `rap team create NAME` to create a team.")

@@ -13,7 +13,7 @@ ANSWER(user, COL("NAME", "login", TEXT) COL("STATUS", "status", STATE) COL("ROLE
        KEYS(LIST, "linked_accounts",
             "The identity provider accounts that also log in as this user, as PROVIDER:SUBJECT")
        WIDE("POLICY", "policy_name", TEXT, "The policy that owns the user (see `rap help apply`); null if there is none")
-       KEYS(LIST, "warnings", "After a change, a notice if a policy owns the user"))
+       KEYS(LIST, "warnings", "After a change, notices about the user's policy and SSO account"))
 
 QUERY(user, list, users, ORGANIZATION_ADMIN, "/v1/users", "List users", .fields = {PAGE, SEARCH},
     .many = true, .empty = "No users found. Run `rap user create NAME --grant RESOURCE` to create a user.")

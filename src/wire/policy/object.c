@@ -3,6 +3,7 @@
 #include "base/text.h"
 
 #define VALUE_MAX_BYTES (4u << 20)
+#define POLICY_ORIGIN_MAX 1024
 
 /* --- sets --- */
 
@@ -75,6 +76,11 @@ const char *policy_value(const struct policy_object *o, const char *key)
 {
     const int index = policy_key_find(o->kind, key);
     return index < 0 || o->values[index] == NULL ? "" : o->values[index];
+}
+
+const char *policy_named_users(const struct policy_object *o)
+{
+    return policy_value(o, o->kind == POLICY_TEAM ? "members" : "user");
 }
 
 void policy_value_set(struct policy_object *o, size_t key, const char *text)
@@ -208,6 +214,8 @@ void policy_objects_fini(struct policy_objects *all)
             free(all->items[i].values[key]);
         }
         free(all->items[i].name);
+        free(all->items[i].sso);
+        free(all->items[i].origin);
         free(all->items[i].owner);
         free(all->items[i].former_owner);
         free(all->items[i].former_teams);
@@ -278,6 +286,14 @@ void policy_objects_encode(const struct policy_objects *all, struct mp_writer *w
             mp_doc_key(w, &d, "former_teams");
             encode_set(w, o->former_teams);
         }
+        if (o->origin != NULL) {
+            mp_doc_str(w, &d, "origin", o->origin);
+        }
+        if (o->sso != NULL) {
+            mp_doc_key(w, &d, "sso_accounts");
+            encode_set(w, o->sso);
+        }
+        encode_flag(w, &d, "name_reused", o->name_reused);
         encode_flag(w, &d, "deleted", o->deleted);
         encode_flag(w, &d, "implicit", o->implicit);
         encode_flag(w, &d, "external", o->external);
@@ -323,25 +339,35 @@ static int decode_settings(struct blob settings, struct policy_object *o, struct
     return rc != 0 ? rc : r.err;
 }
 
-static void decode_former_owner(struct blob doc, struct policy_object *o)
+/* Returns NULL if the document has no such list, or an empty one. */
+static char *decode_set(struct blob doc, const char *key)
 {
-    char policy[NAME_MAX_BYTES + 1];
     struct mp_reader r;
-    struct buf teams;
-    mp_find_str(doc, "former_policy_name", policy, sizeof policy);
-    if (policy[0] == '\0') {
-        return;
-    }
-    buf_init(&teams, VALUE_MAX_BYTES);
-    mp_reader_init(&r, mp_find(doc, "former_teams"));
+    struct buf set;
+    buf_init(&set, VALUE_MAX_BYTES);
+    mp_reader_init(&r, mp_find(doc, key));
     for (uint32_t left = mp_get_array(&r, UINT32_MAX); r.err == 0 && left > 0; left--) {
-        const struct blob name = mp_get_str(&r, POLICY_NAME_MAX_BYTES);
-        buf_add(&teams, name.data, name.len);
-        buf_add_str(&teams, left > 1 ? "\n" : "");
+        const struct blob item = mp_get_str(&r, VALUE_MAX_BYTES);
+        buf_add(&set, item.data, item.len);
+        buf_add_str(&set, left > 1 ? "\n" : "");
     }
-    o->former_owner = xstrdup(policy);
-    o->former_teams = xstrdup(buf_cstr(&teams));
-    buf_fini(&teams);
+    char *copy = set.len == 0 ? NULL : xstrdup(buf_cstr(&set));
+    buf_fini(&set);
+    return copy;
+}
+
+static void decode_user(struct blob doc, struct policy_object *o)
+{
+    char text[POLICY_ORIGIN_MAX];
+    mp_find_str(doc, "former_policy_name", text, sizeof text);
+    if (text[0] != '\0') {
+        o->former_owner = xstrdup(text);
+        o->former_teams = decode_set(doc, "former_teams");
+    }
+    mp_find_str(doc, "origin", text, sizeof text);
+    o->origin = text[0] == '\0' ? NULL : xstrdup(text);
+    o->sso = decode_set(doc, "sso_accounts");
+    o->name_reused = mp_find_bool(doc, "name_reused");
 }
 
 static int decode_object(struct blob doc, struct policy_objects *all, struct errmsg *em)
@@ -358,7 +384,9 @@ static int decode_object(struct blob doc, struct policy_objects *all, struct err
     o->deleted = mp_find_bool(doc, "deleted");
     o->implicit = mp_find_bool(doc, "implicit");
     o->external = mp_find_bool(doc, "external");
-    decode_former_owner(doc, o);
+    if (kind == POLICY_USER) {
+        decode_user(doc, o);
+    }
     mp_find_str(doc, "policy_name", text, sizeof text);
     if (text[0] != '\0') {
         o->owner = xstrdup(text);

@@ -9,6 +9,9 @@
 struct policy_object {
     char *name;                    /* "" for a grant without a name */
     char *values[POLICY_KEYS_MAX]; /* by the index of the key; NULL: the default */
+    /* Of a user, as PROVIDER:SUBJECT: the account that a file expects, or the set of accounts that created the user.
+     * NULL: none. This is not a value, because a plan cannot change it and the digest does not cover it. */
+    char *sso;
 
     /* From a file: */
     const char *file;
@@ -19,12 +22,15 @@ struct policy_object {
     char *former_owner; /* of a user: the policy that released the user; NULL: none */
     char *
         former_teams; /* with former_owner: the set of teams from which that policy removed the user */
+    char *
+        origin; /* of a user whose name no cluster administrator chose: what follows "user NAME is" */
     enum policy_kind kind;
     uint8_t applied[POLICY_DIGEST_BYTES]; /* with an owner: the digest at the last apply */
     char id[UUID_TEXT_MAX];
     bool deleted;  /* only the record of its ownership is left */
     bool implicit; /* a node or an SSO user without roles, which no administrator has configured */
-    bool external; /* a host, a tenant, a peer, a subnet or an access request manages it */
+    bool name_reused; /* with an origin: the owner applied an earlier user of this name */
+    bool external;    /* a host, a tenant, a peer, a subnet or an access request manages it */
 };
 
 struct policy_objects {
@@ -50,6 +56,8 @@ int policy_objects_decode(struct blob doc, struct policy_objects *ret, struct er
 
 /* The value of a key that the kind may or may not have; "" for the default. */
 const char *policy_value(const struct policy_object *o, const char *key);
+/* The set of users to whom a team or a grant gives rights. */
+const char *policy_named_users(const struct policy_object *o);
 /* Replaces a value with a copy of the text, which is in canonical spelling but for the order of a set. */
 void policy_value_set(struct policy_object *o, size_t key, const char *text);
 bool policy_value_equal(const struct policy_object *a, const struct policy_object *b, size_t key);

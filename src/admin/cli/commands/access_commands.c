@@ -169,7 +169,7 @@ const struct cli_cmd cli_access_commands[] = {
      {{"file", "DIR|F|-", "Directory of *.yaml files, or one file; short form: -f", true, false},
       {"prune", NULL, "Delete the objects that the policy owns and the files no longer define", false, false},
       {"disown", NULL, "Keep those objects, and release them from the policy", false, false},
-      {"adopt", NULL, "Take over existing objects that belong to no policy", false, false},
+      {"adopt", NULL, "Take over existing objects that belong to no policy, and accept SSO users by name", false, false},
       {"overwrite", NULL, "Undo manual changes to the policy's objects", false, false},
       {"replace", NULL, "Delete and create an object whose change is not possible in place", false, false},
       {"check", NULL, "Change nothing, and exit with 8 if the cluster differs from the files", false, false},

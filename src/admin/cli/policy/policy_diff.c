@@ -1,5 +1,6 @@
 #include "admin/cli/policy/policy_diff.h"
 
+#include "admin/cli/policy/policy_accounts.h"
 #include "pki/policy_digest.h"
 #include "base/text.h"
 #include "wire/node_msg.h"
@@ -46,18 +47,24 @@ static bool is_own(const struct planner *p, const struct policy_object *o)
     return o->owner != NULL && strcmp(o->owner, p->source->policy) == 0;
 }
 
-static bool was_changed_manually(const struct policy_object *owned)
+/* Of an owned object: whether more than the record of its ownership is left to the policy. */
+static bool is_managed(const struct policy_object *o)
+{
+    return !o->deleted && !o->external && !o->name_reused;
+}
+
+bool policy_was_changed_manually(const struct policy_object *owned)
 {
     uint8_t digest[PKI_HASH_BYTES];
     policy_object_digest(owned, digest);
-    return owned->deleted || memcmp(digest, owned->applied, sizeof owned->applied) != 0;
+    return owned->deleted || owned->name_reused ||
+           memcmp(digest, owned->applied, sizeof owned->applied) != 0;
 }
 
-static bool has_expired(const struct planner *p, const struct policy_object *wanted)
+bool policy_has_expired(const struct policy_object *wanted, int64_t now_ms)
 {
     int64_t until_ms = 0;
-    return clock_parse(policy_value(wanted, "until"), &until_ms) == 0 &&
-           until_ms <= p->options->now_ms;
+    return clock_parse(policy_value(wanted, "until"), &until_ms) == 0 && until_ms <= now_ms;
 }
 
 static void put_name(struct buf *out, const struct policy_object *o)
@@ -65,19 +72,19 @@ static void put_name(struct buf *out, const struct policy_object *o)
     buf_addf(out, "%s %s", noun_of(o), o->name[0] != '\0' ? o->name : o->id);
 }
 
-PRINTF_LIKE(3, 4)
-static void add_conflict(struct planner *p, const struct policy_object *o, const char *fmt, ...)
+void policy_diff_add_conflict(struct policy_diff *d, const struct policy_object *o, const char *fmt,
+                              ...)
 {
-    char text[512];
+    char text[2048];
     va_list ap;
     va_start(ap, fmt);
     (void)vsnprintf(text, sizeof text, fmt, ap);
     va_end(ap);
     if (o->file != NULL) {
-        buf_addf(&p->diff->conflicts, "%s:%zu: ", o->file, o->line);
+        buf_addf(&d->conflicts, "%s:%zu: ", o->file, o->line);
     }
-    put_name(&p->diff->conflicts, o);
-    buf_addf(&p->diff->conflicts, " %s\n", text);
+    put_name(&d->conflicts, o);
+    buf_addf(&d->conflicts, " %s\n", text);
 }
 
 /* The requests that follow belong to this change. */
@@ -121,7 +128,7 @@ static int compare_unnamed(const void *a, const void *b)
 static void match(struct planner *p, size_t index, const struct policy_object *current)
 {
     const struct policy_object *wanted = &p->source->objects.items[index];
-    if (has_expired(p, wanted)) {
+    if (policy_has_expired(wanted, p->options->now_ms)) {
         fate_of(p, current)->expired = true;
     } else {
         p->matches[index] = current;
@@ -135,7 +142,8 @@ static void match_unnamed_grants(struct planner *p, const struct unnamed_grant *
 {
     for (size_t i = 0; i < p->source->objects.count; i++) {
         const struct policy_object *wanted = &p->source->objects.items[i];
-        if (wanted->kind != POLICY_GRANT || p->matches[i] != NULL || has_expired(p, wanted)) {
+        if (wanted->kind != POLICY_GRANT || p->matches[i] != NULL ||
+            policy_has_expired(wanted, p->options->now_ms)) {
             continue;
         }
         struct unnamed_grant key = {.identity = identity_of(wanted)};
@@ -185,7 +193,7 @@ static void decide_fates(struct planner *p)
         struct fate *fate = &p->fates[i];
         fate->replaced = fate->wanted != NULL && !o->deleted && !o->external &&
                          policy_fixed_key(o, fate->wanted) != NULL;
-        fate->deleted = fate->wanted == NULL && is_own(p, o) && !o->deleted && !o->external &&
+        fate->deleted = fate->wanted == NULL && is_own(p, o) && is_managed(o) &&
                         (p->options->prune || fate->expired);
     }
 }
@@ -259,10 +267,11 @@ static void check_reviewers(struct planner *p, const struct policy_object *curre
                            fate_of(p, current)->replaced ||
                            find_ending_parent(p, current, true) != NULL;
     if (fate_of(p, team)->deleted || (fate_of(p, team)->replaced && !set_again)) {
-        add_conflict(p, grant,
-                     "would lose its reviewers by the change of team %s; give the grant other "
-                     "reviewers, or none",
-                     name);
+        policy_diff_add_conflict(
+            p->diff, grant,
+            "would lose its reviewers by the change of team %s; give the grant other "
+            "reviewers, or none",
+            name);
     }
 }
 
@@ -279,10 +288,11 @@ static void check_dependent_grant(struct planner *p, const struct policy_object 
         parent = find_ending_parent(p, grant, true);
     }
     if (parent != NULL) {
-        add_conflict(p, grant, "would be deleted by the change of %s %s; %s", noun_of(parent),
-                     parent->name,
-                     fate->wanted != NULL ? "remove the grant from the files"
-                                          : "delete the grant first, or add it to the files");
+        policy_diff_add_conflict(p->diff, grant, "would be deleted by the change of %s %s; %s",
+                                 noun_of(parent), parent->name,
+                                 fate->wanted != NULL
+                                     ? "remove the grant from the files"
+                                     : "delete the grant first, or add it to the files");
     } else {
         check_reviewers(p, current, grant);
     }
@@ -376,21 +386,24 @@ static bool check_claim(struct planner *p, const struct policy_object *current,
                         const struct policy_object *wanted)
 {
     if (wanted->kind == POLICY_NODE && (current == NULL || current->deleted)) {
-        add_conflict(p, wanted, "does not exist, and a policy cannot create a node");
+        policy_diff_add_conflict(p->diff, wanted,
+                                 "does not exist, and a policy cannot create a node");
         return false;
     }
     if (current != NULL && current->external) {
-        add_conflict(p, wanted,
-                     "is outside the policy, because a host, a subnet, an organization or a peer "
-                     "manages it");
+        policy_diff_add_conflict(
+            p->diff, wanted,
+            "is outside the policy, because a host, a subnet, an organization or a peer "
+            "manages it");
         return false;
     }
     if (current != NULL && current->owner != NULL && !is_own(p, current)) {
-        add_conflict(p, wanted, "belongs to policy %s", current->owner);
+        policy_diff_add_conflict(p->diff, wanted, "belongs to policy %s", current->owner);
         return false;
     }
     if (current != NULL && needs_adoption(p, current) && !p->options->adopt) {
-        add_conflict(p, wanted, "already exists outside the policy; add --adopt to take it over");
+        policy_diff_add_conflict(p->diff, wanted,
+                                 "already exists outside the policy; add --adopt to take it over");
     }
     return true;
 }
@@ -407,22 +420,23 @@ static void check_manual_change(struct planner *p, const struct policy_object *c
                                 const struct policy_object *wanted)
 {
     if (current != NULL && is_own(p, current) && !p->options->overwrite &&
-        was_changed_manually(current)) {
-        add_conflict(p, wanted != NULL ? wanted : current,
-                     "was %s manually after the last apply; make the same change in the files, or "
-                     "add --overwrite",
-                     current->deleted ? "deleted" : "changed");
+        policy_was_changed_manually(current)) {
+        policy_diff_add_conflict(
+            p->diff, wanted != NULL ? wanted : current,
+            "was %s manually after the last apply; make the same change in the files, or "
+            "add --overwrite",
+            current->deleted ? "deleted" : "changed");
     }
 }
 
 static void plan_wanted(struct planner *p, const struct policy_object *current,
                         const struct policy_object *wanted)
 {
-    if (has_expired(p, wanted) || !check_claim(p, current, wanted)) {
+    if (policy_has_expired(wanted, p->options->now_ms) || !check_claim(p, current, wanted)) {
         return;
     }
     if (is_unchanged(p, current, wanted)) {
-        if (current->owner != NULL && was_changed_manually(current)) {
+        if (current->owner != NULL && policy_was_changed_manually(current)) {
             add_change(p, ACTION_ACCEPT, current, wanted);
         }
         return; /* plan_adoptions adopts it */
@@ -438,9 +452,10 @@ static void plan_wanted(struct planner *p, const struct policy_object *current,
         policy_request_create(&p->requests, wanted);
     } else if (fate_of(p, current)->replaced) {
         if (wanted->kind != POLICY_GRANT && !p->options->replace) {
-            add_conflict(p, wanted,
-                         "cannot change its key %s in place; add --replace to delete and create it",
-                         policy_fixed_key(current, wanted));
+            policy_diff_add_conflict(
+                p->diff, wanted,
+                "cannot change its key %s in place; add --replace to delete and create it",
+                policy_fixed_key(current, wanted));
         }
         add_change(p, ACTION_REPLACE, current, wanted);
         policy_request_replace(&p->requests, current, wanted);
@@ -467,6 +482,9 @@ static void plan_adoptions(struct planner *p, size_t other_bytes)
         const struct policy_object *wanted = &p->source->objects.items[i], *current = p->matches[i];
         if (!is_unchanged(p, current, wanted) || current->owner != NULL || current->external) {
             continue;
+        }
+        if (wanted->sso != NULL && current->implicit && !was_released(p, current)) {
+            continue; /* The entry only identifies the user, which several policies may do. */
         }
         if (p->diff->change_count >= POLICY_CHANGES_MAX ||
             p->requests.count >= POLICY_CHANGES_MAX ||
@@ -502,7 +520,7 @@ static void plan_unwanted(struct planner *p, const struct policy_object *o)
         if (o->kind != POLICY_GRANT || find_ending_parent(p, o, true) == NULL) {
             policy_request_delete(&p->requests, o);
         }
-    } else if (!o->deleted && !o->external) {
+    } else if (is_managed(o)) {
         if (options->disown) {
             add_change(p, ACTION_DISOWN, o, NULL);
         } else {
@@ -587,6 +605,7 @@ static void plan_changes(struct planner *p, size_t other_bytes)
 {
     match_objects(p);
     decide_fates(p);
+    policy_accounts_check(p->source, p->current, p->matches, p->options, p->diff);
     for (size_t i = 0; i < p->source->objects.count; i++) {
         plan_wanted(p, p->matches[i], &p->source->objects.items[i]);
     }
@@ -614,6 +633,7 @@ void policy_diff_make(const struct policy_source *source, const struct policy_ob
     *ret = (struct policy_diff){
         .changes = xcalloc(source->objects.count + current->count + 1, sizeof *ret->changes)};
     buf_init(&ret->conflicts, TEXT_MAX_BYTES);
+    buf_init(&ret->accounts, TEXT_MAX_BYTES);
     buf_init(&ret->leftovers, TEXT_MAX_BYTES);
     buf_init(&ret->unowned, TEXT_MAX_BYTES);
     buf_init(&ret->plan, POLICY_PLAN_MAX_BYTES);
@@ -650,6 +670,7 @@ void policy_diff_fini(struct policy_diff *d)
     }
     free(d->changes);
     buf_fini(&d->conflicts);
+    buf_fini(&d->accounts);
     buf_fini(&d->leftovers);
     buf_fini(&d->unowned);
     buf_fini(&d->plan);

@@ -34,6 +34,7 @@ struct policy_diff {
     size_t change_count;
     /* Texts, each followed by a line break: */
     struct buf conflicts; /* the reasons that the plan may not be applied */
+    struct buf accounts;  /* with `adopt`: the users whom only their self-chosen name identifies */
     struct buf leftovers; /* owned objects that the files do not define */
     struct buf unowned;   /* with `strict`: objects that belong to no policy */
     size_t postponed;     /* adoptions that do not fit into this plan */
@@ -48,5 +49,11 @@ void policy_diff_make(const struct policy_source *source, const struct policy_ob
 /* Whether the cluster differs from the files. */
 bool policy_diff_has_drift(const struct policy_diff *d);
 void policy_diff_fini(struct policy_diff *d);
+
+/* For the parts of the planner. The text of a conflict follows the object's position, kind and name. */
+void policy_diff_add_conflict(struct policy_diff *d, const struct policy_object *o, const char *fmt,
+                              ...) PRINTF_LIKE(3, 4);
+bool policy_was_changed_manually(const struct policy_object *owned);
+bool policy_has_expired(const struct policy_object *wanted, int64_t now_ms);
 
 #endif

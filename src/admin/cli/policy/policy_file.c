@@ -33,6 +33,7 @@ static int refuse_key(const struct reader *r, const struct policy_object *o,
     for (size_t i = 0; i < s->key_count; i++) {
         known[i] = s->keys[i].name;
     }
+    known[s->key_count] = o->kind == POLICY_USER ? "sso" : NULL;
     (void)snprintf(where, sizeof where, "%s %s", s->noun, o->name);
     return policy_unknown_key(&r->in, e, where, known);
 }
@@ -49,8 +50,30 @@ static bool may_be_empty(enum policy_kind kind, const struct policy_key *key)
            (policy_type_is_set(key->type) || key->update == POLICY_BY_DESCRIBE);
 }
 
+static int read_account(struct reader *r, struct policy_object *o, const struct yaml_entry *e)
+{
+    buf_clear(&r->value);
+    const int rc = e->value->kind != YAML_TEXT || is_empty(e->value)
+                       ? 0
+                       : policy_value_read(&r->in, e, POLICY_TEXT, &r->value);
+    if (rc != 0) {
+        return rc;
+    }
+    const char *text = buf_cstr(&r->value), *colon = strchr(text, ':');
+    if (colon == NULL || colon == text || colon[1] == '\0') {
+        return yaml_wrong(&r->in, e->line,
+                          "sso must be PROVIDER:SUBJECT, such as \"corp:00u1a2b3c\"; `rap export "
+                          "-o json` lists the accounts as sso_accounts");
+    }
+    o->sso = xstrdup(text);
+    return 0;
+}
+
 static int read_setting(struct reader *r, struct policy_object *o, const struct yaml_entry *e)
 {
+    if (o->kind == POLICY_USER && strcmp(e->key, "sso") == 0) {
+        return read_account(r, o, e);
+    }
     const int key = policy_key_find(o->kind, e->key);
     if (key < 0) {
         return refuse_key(r, o, e);

@@ -110,7 +110,8 @@ static void print_change(struct printer *p, const struct policy_difference *chan
              change->adopted && change->action != ACTION_ADOPT ? "adopt and " : "",
              stays ? "clear" : actions[change->action].name, s->noun, o->name);
     if (change->action == ACTION_ACCEPT) {
-        buf_add_str(&p->line, o->deleted ? " as deleted" : " as changed manually");
+        buf_add_str(&p->line,
+                    o->deleted || o->name_reused ? " as deleted" : " as changed manually");
     }
     if (o->file != NULL) {
         buf_addf(&p->line, " (%s:%zu)", o->file, o->line);
@@ -281,6 +282,7 @@ void policy_report_text(struct cli *c, const struct policy_report *r)
     print_list(
         &p, "Not in the files (--prune deletes these, and --disown releases them):", &d->leftovers);
     print_list(&p, "Owned by no policy:", &d->unowned);
+    print_list(&p, "Accepted by name alone, because of --adopt:", &d->accounts);
     print_list(&p, "Conflicts:", &d->conflicts);
     if (mp_find(r->preview, "access_changes").len > 0) {
         print_preview(&p, r);
@@ -415,6 +417,7 @@ void policy_report_json(struct cli *c, const struct policy_report *r)
     mp_doc_int(&w, &d, "postponed_adoptions", (int64_t)diff->postponed);
     put_lines(&w, &d, "leftovers", &diff->leftovers);
     put_lines(&w, &d, "unowned", &diff->unowned);
+    put_lines(&w, &d, "accepted_accounts", &diff->accounts);
     put_lines(&w, &d, "conflicts", &diff->conflicts);
     put_preview(&w, &d, r);
     mp_doc_end(&w, &d);

@@ -184,6 +184,13 @@ static void put_object(struct buf *out, const struct policy_object *o, bool flow
     buf_add_str(out, "  ");
     put_scalar(out, blob_str(o->name));
     buf_add_str(out, flow ? ": {" : ":");
+    struct blob account;
+    const char *accounts = o->sso;
+    if (policy_set_next(&accounts, &account)) {
+        buf_add_str(out, flow ? "sso: " : "\n    sso: ");
+        put_scalar(out, account);
+        separator = ", ";
+    }
     for (size_t key = 0; key < s->key_count; key++) {
         const char *value = value_to_write(o, key);
         if (value != NULL) {
@@ -203,10 +210,29 @@ static bool belongs_in_file(const struct policy_object *o, const char *policy)
     return o->owner != NULL ? strcmp(o->owner, policy) == 0 : !o->implicit;
 }
 
+/* An SSO user without roles needs an entry if a team or a grant in the file names the user. */
+static void list_named_accounts(struct policy_objects *all, const char *policy)
+{
+    char name[POLICY_NAME_MAX_BYTES + 1];
+    struct blob login;
+    for (size_t i = 0; i < all->count; i++) {
+        const struct policy_object *o = &all->items[i];
+        for (const char *rest = belongs_in_file(o, policy) ? policy_named_users(o) : NULL;
+             policy_set_next(&rest, &login);) {
+            text_copy(name, sizeof name, login);
+            struct policy_object *user = policy_objects_find(all, POLICY_USER, name);
+            if (user != NULL && user->sso != NULL) {
+                user->implicit = false;
+            }
+        }
+    }
+}
+
 void policy_write(struct policy_objects *all, const char *policy, struct buf *out)
 {
     const char *section = "";
     name_grants(all);
+    list_named_accounts(all, policy);
     buf_add_str(out, "version: 1\npolicy: ");
     put_scalar(out, blob_str(policy));
     buf_add_str(out, "\n");

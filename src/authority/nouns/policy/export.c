@@ -2,6 +2,7 @@
  * Without such a column, it is in the column that is named like the command's field for the option. */
 #include "authority/nouns/policy/policy.h"
 
+#include "authority/nouns/identity/user_origin.h"
 #include "authority/state/command.h"
 #include "base/quantity.h"
 
@@ -166,10 +167,27 @@ static int read_kind(struct db *db, enum policy_kind kind, struct policy_objects
     return rc;
 }
 
+static int read_origins(struct db *db, struct policy_objects *all)
+{
+    struct db_stmt *st = user_origins(db);
+    int rc;
+    while ((rc = db_step(st)) == 1) {
+        struct policy_object *o = policy_objects_find(all, POLICY_USER, db_col_text(st, "login"));
+        const char *accounts = db_col_text(st, "accounts");
+        if (o != NULL) {
+            o->origin = xstrdup(db_col_text(st, "origin"));
+            o->sso = accounts[0] == '\0' ? NULL : xstrdup(accounts);
+        }
+    }
+    db_done(st);
+    return rc;
+}
+
 static int read_owners(struct db *db, struct policy_objects *all)
 {
     const size_t existing = all->count;
-    struct db_stmt *st = db_prepare(db, "SELECT kind, name, policy, digest FROM policy_objects");
+    struct db_stmt *st = db_prepare(
+        db, "SELECT kind, name, policy, object_id, digest FROM policy_objects");
     int rc;
     while ((rc = db_step(st)) == 1) {
         const struct policy_objects sorted = {.items = all->items, .count = existing};
@@ -185,6 +203,7 @@ static int read_owners(struct db *db, struct policy_objects *all)
             o->deleted = true;
         }
         o->owner = xstrdup(db_col_text(st, "policy"));
+        o->name_reused = o->origin != NULL && strcmp(o->id, db_col_text(st, "object_id")) != 0;
         if (hex_decode(db_col_text(st, "digest"), o->applied, sizeof o->applied) != 0) {
             rc = -ERR_CORRUPT;
             break;
@@ -224,7 +243,8 @@ int policy_export(struct db *db, unsigned level, struct policy_objects *ret)
     }
     if (rc == 0) {
         policy_objects_sort(ret);
-        rc = read_owners(db, ret);
+        rc = read_origins(db, ret);
+        rc = rc != 0 ? rc : read_owners(db, ret);
         policy_objects_sort(ret);
     }
     return rc == 0 && level >= LEVEL_31 ? read_former_users(db, ret) : rc;
