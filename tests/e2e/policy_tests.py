@@ -4,6 +4,7 @@ import os
 import subprocess
 
 from access_tests import offer
+from idp_tests import Terminal, company, way_in
 from lib import OK, clean_env, expect, free_port, items, parse_json, run_rap, wait_until
 from services import Echo, Person, talk
 
@@ -110,6 +111,31 @@ def test_a_plan_shows_what_a_revert_restores_and_what_it_does_not(env):
     text = run_rap(env.rap, "apply", "-f", path, "--overwrite", "--dry-run", "--data-dir", a1.dir).out
     plan = a1.ok("apply", "-f", path, "--overwrite", "--dry-run")
     expect(plan["not_restorable"] == [lost] and f"will not restore:\n  {lost}\n" in text, "a manual change", text, plan)
+
+
+def test_the_name_of_an_sso_user_does_not_identify_the_account(env):
+    site, a1, provider = company(env)
+    expect(Terminal(env, name="laptop").sign_in(provider, "dev1", way_in(site))[0] == OK, "the account gets the name dev1")
+    path = os.path.join(env.folder, "p.yaml")
+    account, = next(o["sso_accounts"] for o in a1.ok("export")["objects"] if o["name"] == "dev1")
+
+    def shows_account(rc, *args):
+        r = run_rap(env.rap, *args, "--data-dir", a1.dir)
+        expect(r.rc == rc and f"is the SSO account {account}" in r.out + r.err, f"rap {' '.join(args)} shows the account", r)
+
+    write(path, "version: 1\npolicy: prod\nusers: {dev1: {roles: [auditor]}}\n")
+    shows_account(CONFLICT, "apply", "-f", path, "--yes")
+    shows_account(OK, "apply", "-f", path, "--adopt", "--dry-run")
+    expect(len(a1.ok("apply", "-f", path, "--adopt", "--dry-run")["accepted_accounts"]) == 1, "the JSON plan lists the account")
+    write(path, f"version: 1\npolicy: prod\nusers: {{dev1: {{sso: '{account}', roles: [auditor]}}}}\n")
+    a1.ok("apply", "-f", path, "--yes")
+    a1.ok("team", "create", "sre")
+    for command in (("user", "role", "add", "dev1", "cluster_admin"), ("team", "add", "sre", "dev1"),
+                    ("grant", "create", "--user", "dev1", "--resource", "db"), ("user", "code", "dev1"),
+                    ("user", "reset", "dev1", "--yes")):
+        shows_account(OK, *command, "--dry-run")
+        shows_account(OK, *command)
+    shows_account(CONFLICT, "user", "create", "dev1")
 
 
 def test_a_plan_is_applied_once_although_its_leader_is_killed(env):
