@@ -1,0 +1,26 @@
+/* An access decision in the form in which listings and plans show it. */
+#ifndef RAP_AUTHORITY_NOUN_SUMMARY_H
+#define RAP_AUTHORITY_NOUN_SUMMARY_H
+
+#include "authority/nouns/access/grants/evaluate.h"
+#include "base/buf.h"
+
+/* These names are part of the API. */
+const char *access_verdict_name(enum access_verdict verdict);
+const char *grant_state_name(enum grant_state state);
+
+/* Whether the subject's own lists have the resource: a grant has not expired, and the device may use the organization. */
+bool access_is_offered(const struct access_decision *d);
+
+#define ACCOUNTS_LISTED_MAX_BYTES 4096
+
+/* Lists of the form "dev,root". */
+struct access_accounts {
+    char allowed[ACCOUNTS_LISTED_MAX_BYTES + 1];
+    char requestable[ACCOUNTS_LISTED_MAX_BYTES + 1]; /* only those that are not allowed */
+};
+void access_sum_accounts(const struct access_decision *d, struct access_accounts *ret);
+/* Appends the rules that a tunnel has now, or would have once it may open, as far as they fit. Appends nothing for a whole subnet. */
+void access_sum_rules(const struct access_decision *d, struct buf *out);
+
+#endif
