@@ -50,8 +50,9 @@
 #define FSM_GRANTS_OF_NODE_29(node) FSM_GRANTS_OF_NODE_(node, FSM_GRANT_COVERS_29)
 /* SQL, from level 30: the target of grant g as listings show it: "db1", "web-*", "env=prod" or "web-* env=prod". r is the
  * grant's resource, if it has one. */
-#define FSM_GRANT_TARGET                                                                      \
-    "CASE WHEN g.selector IS NULL THEN coalesce(g.pattern, r.name) WHEN g.pattern = '*' THEN"  \
+#define FSM_GRANT_TARGET FSM_GRANT_TARGET_OR("r.name")
+#define FSM_GRANT_TARGET_OR(name)                                                               \
+    "CASE WHEN g.selector IS NULL THEN coalesce(g.pattern, " name ") WHEN g.pattern = '*' THEN" \
     " g.selector ELSE g.pattern || ' ' || g.selector END"
 /* SQL: the column max_session, which is the session limit of grant g as users type it. */
 #define FSM_GRANT_MAX_SESSION                                                                  \
