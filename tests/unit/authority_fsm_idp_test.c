@@ -79,6 +79,118 @@ static void test_a_person_s_word_for_a_key_counts_until_most_authorities_see(voi
     end(&c);
 }
 
+/* As an authority does after it has fetched the key k1: it reports the key unless the state needs no report. */
+static void fetch_key(struct company *c, size_t by, const struct soft_passkey *key)
+{
+    struct buf keys, one;
+    struct mp_writer w;
+    buf_init(&keys, 4096);
+    buf_init(&one, 4096);
+    msg_encode(&idp_key_desc, &(struct idp_key){blob_str("k1"), buf_blob(&key->spki)}, &one);
+    mp_writer_init(&w, &keys);
+    mp_put_bin(&w, buf_blob(&one));
+    const struct idp_seen b = {.idp_id = c->idp,
+                               .node_id = c->nodes[by],
+                               .address = blob_str(ISSUER "/auth?scope=openid"),
+                               .keys = {buf_blob(&keys), 1}};
+    c->w->now_ms += 1000;
+    if (!idp_seen_is_known(c->w->fsm, &b)) {
+        fsm_must(c->w, seen(c, by, c->keys[by], "k1", key, c->w->now_ms));
+    }
+    buf_fini(&keys);
+    buf_fini(&one);
+}
+
+static bool fetches_soon(struct company *c, size_t by)
+{
+    char id[UUID_TEXT_MAX];
+    struct db_stmt *st = idps_to_look_at(c->w->fsm, fsm_id(&c->nodes[by], id));
+    assert_int_equal(db_step(st), 1);
+    const bool unseen = db_col_int(st, "unseen") != 0;
+    db_done(st);
+    return unseen;
+}
+
+static bool is_trusted(struct company *c, const struct soft_passkey *key)
+{
+    struct admin device = {.login = ""};
+    const int rc = sign_in(c, &device, &(struct says){.by = key});
+    pki_key_free(device.key);
+    return rc == 0;
+}
+
+/* All authorities have fetched the provider's key. Then an administrator confirms another key with the same id. */
+static void confirm_another_key(struct company *c)
+{
+    for (size_t i = 0; i < ARRAY_SIZE(c->nodes); i++) {
+        fetch_key(c, i, &c->provider);
+    }
+    assert_false(fetches_soon(c, 0));
+    c->w->now_ms += MINUTE;
+    fsm_must(c->w, confirm_keys(c, &c->thief));
+}
+
+static void expect_confirmation_to_end_with_a_quorum(struct company *c)
+{
+    assert_true(fetches_soon(c, 0) && fetches_soon(c, 1) && fetches_soon(c, 2));
+    assert_true(is_trusted(c, &c->thief));
+    fetch_key(c, 0, &c->provider);
+    assert_false(fetches_soon(c, 0));
+    assert_true(is_trusted(c, &c->thief));
+    assert_false(is_trusted(c, &c->provider));
+
+    /* A restarted authority, or a new leader, has only the state. */
+    struct errmsg em = ERRMSG_INIT;
+    struct buf image;
+    buf_init(&image, (size_t)16 << 20);
+    assert_int_equal(fsm_image(c->w->fsm, &image), 0);
+    assert_int_equal(fsm_restore(c->w->fsm, buf_blob(&image), &em), 0);
+    buf_fini(&image);
+
+    fetch_key(c, 2, &c->provider);
+    assert_false(is_trusted(c, &c->thief));
+    assert_true(is_trusted(c, &c->provider));
+}
+
+static void test_a_confirmed_key_ends_when_a_quorum_fetches_unchanged_keys(void **state)
+{
+    struct company c;
+    begin(&c, *state);
+    confirm_another_key(&c);
+    expect_confirmation_to_end_with_a_quorum(&c);
+    end(&c);
+}
+
+static void test_a_key_that_was_confirmed_before_the_upgrade_ends_too(void **state)
+{
+    struct company c;
+    begin_at(&c, *state, LEVEL_30);
+    confirm_another_key(&c);
+    assert_false(fetches_soon(&c, 0));
+    fsm_world_raise(c.w);
+    expect_confirmation_to_end_with_a_quorum(&c);
+    end(&c);
+}
+
+static void test_a_confirmed_key_ends_when_the_other_voters_are_removed(void **state)
+{
+    struct company c;
+    char id[UUID_TEXT_MAX];
+    begin(&c, *state);
+    fsm_must(c.w, confirm_keys(&c, &c.thief));
+    fetch_key(&c, 0, &c.provider);
+    assert_int_equal(
+        db_run(fsm_select(fsm_db(c.w->fsm),
+                          "UPDATE cluster_authorities SET status = 'removed' WHERE node_id <> ?",
+                          fsm_id(&c.nodes[0], id))),
+        0);
+    assert_true(fetches_soon(&c, 0));
+    fetch_key(&c, 0, &c.provider);
+    assert_false(fetches_soon(&c, 0));
+    assert_int_equal(fsm_count(c.w, "SELECT count(*) FROM idp_sightings WHERE node_id = ''"), 0);
+    end(&c);
+}
+
 static void test_a_key_counts_when_most_authorities_saw_it(void **state)
 {
     struct company c;
@@ -306,6 +418,9 @@ int main(void)
         FSM_TEST(test_a_key_counts_when_most_authorities_saw_it),
         FSM_TEST(test_a_sign_in_lasts_longer_by_the_provider_s_word),
         FSM_TEST(test_a_person_s_word_for_a_key_counts_until_most_authorities_see),
+        FSM_TEST(test_a_confirmed_key_ends_when_a_quorum_fetches_unchanged_keys),
+        FSM_TEST(test_a_key_that_was_confirmed_before_the_upgrade_ends_too),
+        FSM_TEST(test_a_confirmed_key_ends_when_the_other_voters_are_removed),
         FSM_TEST(test_a_token_is_for_one_device_of_one_person),
         FSM_TEST(test_a_name_that_a_provider_gave_is_taken_by_nobody),
         FSM_TEST(test_no_passkey_outlives_the_provider_s_word),

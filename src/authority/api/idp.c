@@ -433,7 +433,7 @@ void authority_idp_seen(struct authority *a, const struct uuid *idp_id, struct b
     b.address = blob_str(address);
     b.keys.count = read_keys(doc, fsm_level(a->fsm), &keys);
     b.keys.raw = buf_blob(&keys);
-    if (!a->closing && keys.err == 0 && b.keys.count > 0 && !idp_seen_is_known(state_db(a), &b)) {
+    if (!a->closing && keys.err == 0 && b.keys.count > 0 && !idp_seen_is_known(a->fsm, &b)) {
         uuid_format(&a->cfg.cluster_id, cluster);
         uuid_format(&a->cfg.node_id, self);
         idp_seen_said(cluster, &b, &said);

@@ -200,7 +200,8 @@ const struct cli_cmd cli_access_commands[] = {
       {"ca", "FILE", "CA certificate of the provider, if this host does not trust it", false, false}}},
     {"idp", "keys", "[confirm] P", NULL,
      "If a quorum of authorities cannot reach the provider, run `rap idp keys confirm P` on a host that can. The "
-     "command sends the provider's signing keys to the authorities.",
+     "command sends the provider's signing keys to the authorities, which trust only these keys until a quorum of "
+     "them can fetch the keys.",
      CLI_MUTATES, cli_run_idp_keys,
      {{"ca", "FILE", "CA certificate of the provider, if this host does not trust it", false, false}}},
     {"idp", "ask", "", "Fetch a provider's OIDC discovery document and keys from this host",

@@ -9,6 +9,7 @@
 #include "authority/nouns/access/workspace.h"
 #include "authority/nouns/references.h"
 #include "authority/nouns/identity/oidc/account.h"
+#include "authority/nouns/identity/oidc/idp.h"
 #include "authority/state/settled_time.h"
 
 static int audit_raise(struct fsm_ctx *x, unsigned from)
@@ -112,6 +113,9 @@ int fsm_level_raise(struct fsm_ctx *x, const struct level_raise *b)
     }
     if (rc == 0 && from < LEVEL_31 && b->level >= LEVEL_31) {
         rc = fsm_tell_release_keys(x);
+    }
+    if (rc == 0 && from < LEVEL_31 && b->level >= LEVEL_31) {
+        rc = fsm_idp_confirmations_upgrade(x);
     }
     if (rc != 0) {
         return rc;

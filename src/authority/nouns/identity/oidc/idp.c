@@ -311,13 +311,8 @@ static int begin_seen(struct fsm_ctx *x, const struct sighting *s, struct blob a
 /* A person's word counts until a majority sees for itself. */
 static int end_word(struct fsm_ctx *x, const char *idp)
 {
-    struct db_stmt *st = db_prepare(
-        x->db, "SELECT 1 FROM (SELECT count(*) AS seen FROM idp_sightings z JOIN"
-               " cluster_authorities a ON a.node_id = z.node_id AND a.status = 'voter' WHERE"
-               " z.idp_id = ? AND z.kid = '') WHERE seen * 2 > (SELECT count(*) FROM"
-               " cluster_authorities WHERE status = 'voter')");
-    db_bind_text(st, idp);
-    int rc = fsm_exists(st);
+    const int rc = fsm_exists(
+        fsm_select(x->db, "SELECT 1 WHERE " IDP_CONFIRMATION_IS_OBSOLETE("?1"), idp));
     return rc == 1 ? forget_seen(x, idp, "") : rc;
 }
 
@@ -411,7 +406,11 @@ int fsm_idp_confirm(struct fsm_ctx *x, const struct idp_confirm *b)
                       : fsm_refuse(x, -ERR_NOT_FOUND, WHY_VARIANT(idp_not_found, 2, s.idp),
                                    "there is no identity provider %s", s.idp);
     }
-    rc = begin_seen(x, &s, b->address);
+    /* Without its report, each authority fetches the keys again soon, and reports them even if they have not changed. */
+    rc = x->v->level < LEVEL_31
+             ? 0
+             : db_run(fsm_select(x->db, "DELETE FROM idp_sightings WHERE idp_id = ?", s.idp));
+    rc = rc != 0 ? rc : begin_seen(x, &s, b->address);
     mp_reader_init(&r, b->keys.raw);
     for (uint32_t i = 0; rc == 0 && i < b->keys.count; i++) {
         rc = confirm_key(x, &s, mp_get_str(&r, CMD_BODY_MAX));
@@ -420,6 +419,16 @@ int fsm_idp_confirm(struct fsm_ctx *x, const struct idp_confirm *b)
              ? rc
              : fsm_audit_simple(x, "idp_keys_confirmed", "idp", s.idp, "sign_in_url", b->address);
     return rc != 0 ? rc : put(x, s.idp);
+}
+
+int fsm_idp_confirmations_upgrade(struct fsm_ctx *x)
+{
+    return fsm_each(
+        x,
+        db_prepare(x->db, "SELECT idp_id AS id FROM idp_sightings WHERE node_id = '' AND kid = ''"
+                          " ORDER BY idp_id"),
+        "DELETE FROM idp_sightings WHERE idp_id = ?1 AND node_id <> '' AND seen_at <= (SELECT"
+        " seen_at FROM idp_sightings WHERE idp_id = ?1 AND node_id = '' AND kid = '')");
 }
 
 /* --- removed users --- */

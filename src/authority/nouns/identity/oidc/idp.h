@@ -11,6 +11,16 @@
 #define IDP_SEEN_DOMAIN "rap-idp-seen"
 void idp_seen_said(const char *cluster_id, const struct idp_seen *b, struct buf *out);
 
+/* SQL: whether a manual confirmation of the provider's keys is obsolete, because a quorum of the voters has fetched the keys. From
+ * LEVEL_31, a confirmation discards the earlier reports, so only later ones count. */
+#define IDP_CONFIRMATION_IS_OBSOLETE(idp)                                                           \
+    "(EXISTS (SELECT 1 FROM idp_sightings WHERE idp_id = " idp " AND node_id = '') AND (SELECT"     \
+    " count(*) FROM idp_sightings z JOIN cluster_authorities a ON a.node_id = z.node_id AND"        \
+    " a.status = 'voter' WHERE z.idp_id = " idp " AND z.kid = '') * 2 > (SELECT count(*) FROM"      \
+    " cluster_authorities WHERE status = 'voter'))"
+/* Call at the raise to LEVEL_31. Discards the reports that are older than a manual confirmation. */
+int fsm_idp_confirmations_upgrade(struct fsm_ctx *x);
+
 /* A provider needs HTTPS unless it runs on the authority's own host, because only HTTPS says who answers. */
 bool idp_is_url(struct blob url);
 
@@ -53,14 +63,14 @@ struct db_stmt *idps_listed(struct fsm *f, bool agreed);
 struct db_stmt *idp_named(struct fsm *f, const char *name);
 /* The provider by which somebody signed in on the device with this key (in hex). */
 struct db_stmt *idp_of_device(struct fsm *f, const char *key);
-/* All providers; unseen: this authority has recorded nothing of the provider; others_at: when another
- * authority last saw something new there. */
+/* All providers; unseen: this authority has recorded nothing of the provider, or its report would end a manual confirmation;
+ * others_at: when another authority last saw something new there. */
 struct db_stmt *idps_to_look_at(struct fsm *f, const char *self);
 /* The same columns for the provider with this id, and groups_claim. */
 struct db_stmt *idp_with_id(struct fsm *f, const char *id);
 /* The providers with this issuer, of which there may be several: id. */
 struct db_stmt *idps_of_issuer(struct db *db, const char *issuer);
-/* Whether the state already has exactly this sighting from this authority. */
-bool idp_seen_is_known(struct db *db, const struct idp_seen *b);
+/* Whether the state already has exactly this sighting from this authority, and a report would end no manual confirmation. */
+bool idp_seen_is_known(struct fsm *f, const struct idp_seen *b);
 
 #endif

@@ -44,12 +44,15 @@ struct db_stmt *idp_of_device(struct fsm *f, const char *key)
 
 #define LOOKS                                                                                    \
     "SELECT " ASKED_NOW ", NOT EXISTS (SELECT 1 FROM idp_sightings WHERE idp_id ="  \
-    " i.id AND node_id = ?1) AS unseen, coalesce((SELECT max(seen_at) FROM idp_sightings WHERE"   \
+    " i.id AND node_id = ?1) OR (?2 AND " IDP_CONFIRMATION_IS_OBSOLETE("i.id") ") AS unseen,"    \
+    " coalesce((SELECT max(seen_at) FROM idp_sightings WHERE"   \
     " idp_id = i.id AND node_id NOT IN (?1, '')), 0) AS others_at FROM idps i ORDER BY i.id"
 
 struct db_stmt *idps_to_look_at(struct fsm *f, const char *self)
 {
-    return fsm_select(f->db, LOOKS, self);
+    struct db_stmt *st = fsm_select(f->db, LOOKS, self);
+    db_bind_int(st, fsm_level(f) >= LEVEL_31);
+    return st;
 }
 
 struct db_stmt *idps_of_issuer(struct db *db, const char *issuer)
@@ -57,14 +60,21 @@ struct db_stmt *idps_of_issuer(struct db *db, const char *issuer)
     return fsm_select(db, "SELECT id FROM idps WHERE issuer = ?", issuer);
 }
 
-bool idp_seen_is_known(struct db *db, const struct idp_seen *b)
+bool idp_seen_is_known(struct fsm *f, const struct idp_seen *b)
 {
+    struct db *db = f->db;
     char idp[UUID_TEXT_MAX], self[UUID_TEXT_MAX], hex[2 * IDP_KEY_DER_MAX + 1],
         address[IDP_URL_MAX + 1];
     struct mp_reader r;
     int64_t same = 0, all = 0;
     uuid_format(&b->idp_id, idp);
     uuid_format(&b->node_id, self);
+    /* A change of the voters can complete the quorum without any new report. */
+    if (fsm_level(f) >= LEVEL_31 &&
+        fsm_exists(fsm_select(db, "SELECT 1 WHERE " IDP_CONFIRMATION_IS_OBSOLETE("?1"), idp)) ==
+            1) {
+        return false;
+    }
     (void)snprintf(address, sizeof address, "%.*s", (int)b->address.len,
                    (const char *)b->address.data);
     mp_reader_init(&r, b->keys.raw);
