@@ -97,6 +97,11 @@ static const struct {
      "SELECT user_id, NULL AS organization, 'accredited device ' || id AS detail" LIVE_DEVICES
      " AND accredited_at IS NOT NULL",
      0},
+    /* A device without a limit reaches beyond the user's organizations. */
+    {ACCESS_PLATFORM,
+     PLATFORM("'accredited unlimited device ' || id") LIVE_DEVICES
+     " AND accredited_at IS NOT NULL AND organization_id IS NULL",
+     LEVEL_31},
     {ACCESS_NO_STEP_UP,
      "SELECT DISTINCT user_id, NULL AS organization, 'no factor' AS detail FROM "
      "admin_role_bindings"

@@ -97,10 +97,91 @@ static void test_the_grant_quota_binds_no_reviewer(void **state)
     scene_fini(&s);
 }
 
+/* --- organization administrators --- */
+
+/* The hash of a code is a number, which must be new. who NULL: the local socket. */
+static int create_code(struct scene *s, const struct admin *who, const char *method,
+                       const char *login, uint8_t number)
+{
+    char json[128];
+    (void)snprintf(json, sizeof json, "{\"code_hash\":\"%064x\"}", number);
+    return fsm_request(s->w, who, method, login, json);
+}
+
+/* A code of boss limits the device to acme. The caller frees ret->key. */
+static void add_device(struct scene *s, const struct admin *inviter, const char *login,
+                       uint8_t number, struct admin *ret)
+{
+    const uint8_t hash[PKI_HASH_BYTES] = {[PKI_HASH_BYTES - 1] = number};
+    fsm_must(s->w, create_code(s, inviter, "user.code", login, number));
+    *ret = (struct admin){.login = login, .device = fsm_fake_id(24, number)};
+    fsm_must(s->w, admin_bind(s->w, ret, hash, 0));
+}
+
+static int accredit(struct scene *s, const struct admin *who, const struct admin *device)
+{
+    char id[UUID_TEXT_MAX];
+    return fsm_request(s->w, who, "device.accredit", fsm_id(&device->device, id), "{}");
+}
+
+static void test_an_organization_administrator_accredits_only_limited_devices(void **state)
+{
+    struct scene s;
+    struct admin limited, own, own_limited;
+    scene_init(&s, *state, LEVEL_30);
+    add_device(&s, &s.boss, "ana", 1, &limited);
+    add_device(&s, NULL, "boss", 2, &own);
+    add_device(&s, &s.boss, "boss", 3, &own_limited);
+    fsm_must(s.w, accredit(&s, &s.boss, &s.bo));
+
+    fsm_world_raise(s.w);
+    expect_reason(&s, accredit(&s, &s.boss, &s.ana), "device_outside_organization");
+    fsm_must(s.w, accredit(&s, &s.boss, &limited));
+    /* Another administrator of acme can hold a limited device of boss. */
+    expect_reason(&s, accredit(&s, &own_limited, &own), "device_outside_organization");
+    fsm_must(s.w, accredit(&s, &s.boss, &own));
+    pki_key_free(limited.key);
+    pki_key_free(own.key);
+    pki_key_free(own_limited.key);
+    scene_fini(&s);
+}
+
+static void test_an_organization_administrator_only_restricts_a_reviewer(void **state)
+{
+    static const char reason[] = "reviewer_requires_cluster_admin";
+    struct scene s;
+    struct admin limited, admin;
+    scene_init(&s, *state, LEVEL_30);
+    admin_make(s.w, 4, "ops", "cluster_admin", "", &admin);
+    join_sre(&s, "ana");
+    add_device(&s, &s.boss, "ana", 1, &limited);
+
+    fsm_world_raise(s.w);
+    expect_reason(&s, create_code(&s, &s.boss, "user.code", "ana", 2), reason);
+    expect_reason(&s, create_code(&s, &s.boss, "user.reset", "ana", 2), reason);
+    expect_reason(&s, accredit(&s, &s.boss, &limited), reason);
+    char device[UUID_TEXT_MAX];
+    fsm_must(s.w, fsm_request(s.w, &s.boss, "device.revoke", fsm_id(&s.ana.device, device), "{}"));
+    fsm_must(s.w, fsm_request(s.w, &s.boss, "user.disable", "ana", "{}"));
+    expect_reason(&s, fsm_request(s.w, &s.boss, "user.enable", "ana", "{}"), reason);
+
+    fsm_must(s.w, fsm_request(s.w, &admin, "user.enable", "ana", "{}"));
+    fsm_must(s.w, create_code(&s, &admin, "user.reset", "ana", 2));
+    join_sre(&s, "boss");
+    fsm_must(s.w, create_code(&s, &s.boss, "user.code", "boss", 3));
+    fsm_request_must(s.w, "grant.delete", "root", "%s", "");
+    fsm_must(s.w, create_code(&s, &s.boss, "user.reset", "ana", 4));
+    pki_key_free(limited.key);
+    pki_key_free(admin.key);
+    scene_fini(&s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         FSM_TEST(test_the_grant_quota_binds_no_reviewer),
+        FSM_TEST(test_an_organization_administrator_accredits_only_limited_devices),
+        FSM_TEST(test_an_organization_administrator_only_restricts_a_reviewer),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,6 +3,7 @@
 
 #include "authority/nouns/access/grants/grant.h"
 #include "authority/state/fsm_person.h"
+#include "authority/state/privileges.h"
 
 /* Whether the caller administers one of the organizations in the column organization_id. Takes over the statement. */
 static int administers_any(struct fsm_ctx *x, struct db_stmt *st, bool *ret)
@@ -122,6 +123,54 @@ int delegation_check_user(struct fsm_ctx *x, const char *user_id)
     return rc == 1 ? refuse_disabled_user(x) : rc;
 }
 
+/* Another administrator of the organization can hold a limited device of the caller. */
+static bool is_caller_on_unlimited_device(const struct fsm_ctx *x, const char *user_id)
+{
+    return strcmp(x->person.id, user_id) == 0 && x->person.reach[0] == '\0';
+}
+
+int delegation_check_reviewer(struct fsm_ctx *x, const char *user_id)
+{
+    if (x->v->level < LEVEL_31 || !x->person.delegated ||
+        is_caller_on_unlimited_device(x, user_id)) {
+        return 0;
+    }
+    const int rc = fsm_exists(fsm_select(x->db, "SELECT 1 WHERE " IS_REVIEWER("?1"), user_id));
+    return rc == 1 ? fsm_refuse(x, -ERR_DENIED, WHY_NEW(reviewer_requires_cluster_admin),
+                                "the user is a reviewer of access requests; ask a cluster "
+                                "administrator to run this command")
+                   : rc;
+}
+
+int delegation_check_accreditation(struct fsm_ctx *x, const char *device_id)
+{
+    char user_id[UUID_TEXT_MAX] = "";
+    bool within = false;
+    if (x->v->level < LEVEL_31 || !x->person.delegated) {
+        return 0;
+    }
+    int rc = fsm_one_text(
+        fsm_select(x->db, "SELECT user_id FROM admin_devices WHERE id = ?", device_id), user_id,
+        sizeof user_id);
+    if (rc < 0 || is_caller_on_unlimited_device(x, user_id)) {
+        return rc < 0 ? rc : 0;
+    }
+    rc = administers_any(x,
+                         fsm_select(x->db,
+                                    "SELECT organization_id FROM admin_devices WHERE id = ? AND"
+                                    " organization_id IS NOT NULL",
+                                    device_id),
+                         &within);
+    if (rc != 0) {
+        return rc;
+    }
+    return within ? delegation_check_reviewer(x, user_id)
+                  : fsm_refuse(x, -ERR_DENIED, WHY_NEW(device_outside_organization),
+                               "this device is not limited to your organization; ask a cluster "
+                               "administrator to run `rap device accredit %s`",
+                               device_id);
+}
+
 int delegation_check_enable(struct fsm_ctx *x, const char *user_id)
 {
     bool covered = false;
@@ -130,7 +179,10 @@ int delegation_check_enable(struct fsm_ctx *x, const char *user_id)
     }
     int rc = could_grant_all(
         x, fsm_select(x->db, ACCESS_COLUMNS " FROM " FSM_GRANTS_OF_USER("?1"), user_id), &covered);
-    return rc != 0 || covered ? rc : refuse_disabled_user(x);
+    if (rc != 0) {
+        return rc;
+    }
+    return covered ? delegation_check_reviewer(x, user_id) : refuse_disabled_user(x);
 }
 
 int delegation_record_status(struct fsm_ctx *x, const char *user_id, bool disabled)

@@ -11,6 +11,11 @@ int delegation_check_grant_subject(struct fsm_ctx *x, struct blob kind, const ch
 int delegation_check_approval(struct fsm_ctx *x, const char *lease_id);
 /* Refused if the user was disabled from outside their organization. */
 int delegation_check_user(struct fsm_ctx *x, const char *user_id);
+/* For a command that gives a user a credential. From LEVEL_31, refused if another user is a reviewer: only a cluster administrator
+ * gives that privilege, as with a cluster-wide role. */
+int delegation_check_reviewer(struct fsm_ctx *x, const char *user_id);
+/* From LEVEL_31, refused unless the device is the caller's own, or is limited to the caller's organization and is no reviewer's. */
+int delegation_check_accreditation(struct fsm_ctx *x, const char *device_id);
 /* Refused unless the caller could have granted all the access that enabling the user restores. */
 int delegation_check_enable(struct fsm_ctx *x, const char *user_id);
 

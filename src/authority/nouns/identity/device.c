@@ -6,6 +6,7 @@
 #include "authority/state/step_up.h"
 #include "authority/state/fsm_person.h"
 #include "authority/nouns/membership/computer.h"
+#include "authority/nouns/identity/delegation.h"
 #include "authority/nouns/identity/device.h"
 #include "authority/nouns/identity/quota.h"
 #include "authority/nouns/identity/logout.h"
@@ -420,6 +421,7 @@ int fsm_device_accredit(struct fsm_ctx *x, const struct device_accredit *b)
     char id[UUID_TEXT_MAX];
     bool revoked = false;
     int rc = get_device(x, &b->device_id, id, &revoked);
+    rc = rc != 0 ? rc : delegation_check_accreditation(x, id);
     if (rc != 0) {
         return rc;
     }

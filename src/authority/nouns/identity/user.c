@@ -135,6 +135,7 @@ static int insert_code(struct fsm_ctx *x, const struct user_row *u, struct blob 
                           "--ttl of an invite code must be a positive duration of at most 30 days");
     }
     int rc = fsm_guest_refuse(x, u->id, "create an invite code for");
+    rc = rc != 0 ? rc : delegation_check_reviewer(x, u->id);
     rc = rc != 0 ? rc : find_reach(x, u, organization, reach);
     rc = rc != 0 ? rc : quota_check_login_code(x, reach);
     rc = rc != 0 ? rc : fsm_user_warn_of_origin(x, u->id);
