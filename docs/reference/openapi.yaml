@@ -1134,7 +1134,8 @@ components:
     jwks: {type: object, properties: {keys: {type: [array, 'null'], items: {type: object}, description: "A JSON Web
       Key (RFC 7517) for each serving node"}}}
     user: {type: object, properties: {login: {type: [string, 'null']}, status: {type: string},
-      roles: {type: [array, 'null'], items: {type: string}}, factor: {type: [string, 'null'], description: "passkey,
+      roles: {type: [array, 'null'], items: {type: string}}, reviewer: {type: [boolean, 'null'], description: "Whether
+      a team of the user reviews the access requests of a grant"}, factor: {type: [string, 'null'], description: "passkey,
       password, both separated by a comma, provider or service-account; null if the user has none"},
       devices: {type: [array, 'null'], items: {type: string}},
       team_names: {type: [array, 'null'], items: {type: string}},
@@ -1603,11 +1604,11 @@ paths:
       enum: ["reported", "verified"], description: "With verified, a role has no effect until the capability that it
       needs is verified (default: reported)"}, factors: {type: string, enum: ["optional", "privileged", "required"],
       description: "MFA policy: require a factor of no user, of owners and platform administrators, or of all
-      administrators; only an owner or root on an authority can set it"}, workloads: {type: string, enum: ["any",
-      "signed"], description: "Accept any workload, or only signed releases and images with a digest; only an owner or
-      root on an authority can set it"}, recording_retention: {type: string, examples: [15m], description: "How long
-      session recordings are kept, from 1d to 3660d (default: 90d)"}, recording_size_mib: {type: integer, minimum: 0,
-      description: "Size limit of one session recording in MiB (default: 2048)"}, recording_storage_mib: {type: integer,
+      administrators and reviewers; only an owner or root on an authority can set it"}, workloads: {type: string,
+      enum: ["any", "signed"], description: "Accept any workload, or only signed releases and images with a digest;
+      only an owner or root on an authority can set it"}, recording_retention: {type: string, examples: [15m],
+      description: "How long session recordings are kept, from 1d to 3660d (default: 90d)"}, recording_size_mib: {type: integer,
+      minimum: 0, description: "Size limit of one session recording in MiB (default: 2048)"}, recording_storage_mib: {type: integer,
       minimum: 0, description: "Size limit of all session recordings on an authority in MiB (default: 4096)"}}}}}},
       responses: {'200': {$ref: '#/components/responses/cluster'},
       default: {$ref: '#/components/responses/problem'}}}

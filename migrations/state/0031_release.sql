@@ -46,3 +46,6 @@ CREATE TABLE workload_data (
 
 -- The default channels that lack an alert's last notification, as bits (wire/nouns/alert.h). NULL: none.
 ALTER TABLE cluster_alerts ADD COLUMN unsent_channels INTEGER;
+
+-- Reviewers are privileged users (state/privileges.h).
+CREATE INDEX access_grants_by_reviewers ON access_grants (reviewers_team_id) WHERE reviewers_team_id IS NOT NULL;

@@ -1,7 +1,11 @@
 /* The power to approve is a privilege like a role: for quotas, delegated administration, device trust and the MFA policy. */
 #include "lib/fsm_request.h"
+#include "lib/peer_fixture.h"
+#include "lib/soft_provider.h"
 
+#include "authority/nouns/identity/user.h"
 #include "authority/state/fsm_impl.h"
+#include "authority/state/step_up.h"
 
 #include <setjmp.h>
 
@@ -176,12 +180,162 @@ static void test_an_organization_administrator_only_restricts_a_reviewer(void **
     scene_fini(&s);
 }
 
+/* --- the MFA policy --- */
+
+static void set_policy(struct scene *s, const char *policy)
+{
+    fsm_request_must(s->w, "cluster.update", "", "{\"factors\":\"%s\"}", policy);
+}
+
+static void test_a_reviewer_without_a_required_factor_can_do_all_but_approve(void **state)
+{
+    struct scene s;
+    struct admin fresh;
+    struct pki_key *password;
+    char id[UUID_TEXT_MAX];
+    scene_init(&s, *state, LEVEL_30);
+    join_sre(&s, "ana");
+    s.w->now_ms += ENROLLMENT_WINDOW_MS + MINUTE;
+    set_policy(&s, "required");
+    request_access(&s, "db1", id);
+    fsm_must(s.w, fsm_request(s.w, &s.ana, "access.approve", id, "{}"));
+
+    fsm_world_raise(s.w);
+    fsm_must(s.w, fsm_request(s.w, &s.ana, "access.revoke", id, "{}"));
+    request_access(&s, "db1", id);
+    expect_reason(&s, fsm_request(s.w, &s.ana, "access.approve", id, "{}"), "mfa_factor_required");
+    fsm_must(s.w, fsm_request(s.w, &s.ana, "access.deny", id, "{}"));
+    fsm_request_must(s.w, "grant.create", "", "{\"user\":\"ana\",\"resource\":\"db1\"}");
+    fsm_must(s.w, fsm_request_lease(s.w, &s.ana, "db1"));
+
+    s.w->now_ms += FSM_HOUR; /* a denial blocks new requests for a while */
+    set_policy(&s, "privileged");
+    request_access(&s, "db1", id);
+    fsm_must(s.w, fsm_request(s.w, &s.ana, "access.approve", id, "{}"));
+    fsm_must(s.w, fsm_request(s.w, &s.ana, "access.revoke", id, "{}"));
+
+    set_policy(&s, "required");
+    expect_reason(&s, fsm_request_password(s.w, &s.ana, &password), "mfa_factor_required");
+    pki_key_free(password);
+    add_device(&s, NULL, "ana", 1, &fresh);
+    fsm_must(s.w, fsm_request_password(s.w, &fresh, &password));
+    s.ana.secret = password;
+    s.ana.kind = FACTOR_PASSWORD;
+    request_access(&s, "db1", id);
+    fsm_must(s.w, fsm_request(s.w, &s.ana, "access.approve", id, "{}"));
+    pki_key_free(password);
+    pki_key_free(fresh.key);
+    scene_fini(&s);
+}
+
+static bool is_listed_as_reviewer(struct scene *s, const char *login)
+{
+    struct errmsg em = ERRMSG_INIT;
+    struct mp_writer w;
+    buf_clear(&s->w->doc);
+    mp_writer_init(&w, &s->w->doc);
+    assert_int_equal(query_rows(s->w->fsm, &rows_users, &(struct query_args){.id = login}, &w, &em),
+                     0);
+    return mp_find_bool(buf_blob(&s->w->doc), "reviewer");
+}
+
+static void test_reviewers_are_listed_except_guests_who_cannot_approve(void **state)
+{
+    struct scene s;
+    struct admin guest;
+    struct mp_reader warnings;
+    char warning[512];
+    scene_init(&s, *state, LEVEL_31);
+    join_sre(&s, "ana");
+    admin_make(s.w, 4, "gus", "", "", &guest);
+    join_sre(&s, "gus");
+    peer_fixture_make_guest(s.w, fsm_fake_id(92, 2), &guest);
+    set_policy(&s, "required");
+    mp_reader_init(&warnings, mp_find(buf_blob(&s.w->doc), "warnings"));
+    assert_int_equal(mp_get_array(&warnings, 8), 1);
+    text_copy(warning, sizeof warning, mp_get_str(&warnings, sizeof warning));
+    assert_non_null(strstr(warning, ": ana, boss."));
+    assert_true(is_listed_as_reviewer(&s, "ana"));
+    assert_false(is_listed_as_reviewer(&s, "bo"));
+    assert_false(is_listed_as_reviewer(&s, guest.login));
+    pki_key_free(guest.key);
+    scene_fini(&s);
+}
+
+static void test_the_last_factor_of_a_reviewer_stays(void **state)
+{
+    struct scene s;
+    struct soft_passkey corp;
+    struct pki_key *password;
+    char factor[UUID_TEXT_MAX];
+    scene_init(&s, *state, LEVEL_31);
+    soft_passkey_init(&corp, SOFT_RSA);
+    soft_provider_register(s.w, &corp);
+    fsm_must(s.w, soft_provider_link(s.w, &corp, &s.bo, "bo-at-corp"));
+    fsm_must(s.w, fsm_request_password(s.w, &s.ana, &password));
+    text_copy(factor, sizeof factor, blob_str(fsm_doc_text(s.w, "id")));
+    s.ana.secret = password;
+    s.ana.kind = FACTOR_PASSWORD;
+    join_sre(&s, "ana");
+    join_sre(&s, "bo");
+    set_policy(&s, "required");
+    expect_reason(&s, fsm_request(s.w, &s.ana, "factor.remove", factor, ""),
+                  "last_factor_required");
+    expect_reason(&s, fsm_request(s.w, NULL, "user.unlink", "bo", "{}"),
+                  "user_would_lose_last_factor");
+    expect_reason(&s, fsm_request(s.w, NULL, "idp.delete", "corp", ""),
+                  "user_would_lose_last_factor");
+
+    fsm_request_must(s.w, "grant.delete", "root", "%s", "");
+    fsm_must(s.w, fsm_request(s.w, &s.ana, "factor.remove", factor, ""));
+    fsm_request_must(s.w, "idp.delete", "corp", "%s", "");
+    soft_passkey_fini(&corp);
+    pki_key_free(password);
+    scene_fini(&s);
+}
+
+/* bo requests access, ana approves it from this address without a factor, and the access is revoked. */
+static int approve_from(struct scene *s, const char *address)
+{
+    char id[UUID_TEXT_MAX];
+    request_access(s, "db1", id);
+    s->ana.address = address;
+    const int rc = fsm_request(s->w, &s->ana, "access.approve", id, "{}");
+    fsm_request_must(s->w, rc == 0 ? "access.revoke" : "access.deny", id, "{}");
+    return rc;
+}
+
+static void test_the_accredited_device_of_a_reviewer_confirms_when_it_is_risky(void **state)
+{
+    struct scene s;
+    struct pki_key *password;
+    scene_init(&s, *state, LEVEL_31);
+    join_sre(&s, "ana");
+    fsm_must(s.w, fsm_request_password(s.w, &s.ana, &password));
+    fsm_must(s.w, accredit(&s, NULL, &s.ana));
+    assert_int_equal(approve_from(&s, "192.0.2.9"), 0);
+    set_policy(&s, "required");
+    assert_int_equal(approve_from(&s, "198.51.100.9"), -ERR_TOUCH_NEEDED);
+    for (int period = 0; period < 3; period++) {
+        s.w->now_ms += KNOWN_NETWORK_LIFE_MS - FSM_HOUR;
+        assert_int_equal(approve_from(&s, "192.0.2.9"), 0);
+    }
+    s.w->now_ms += 4 * FSM_HOUR; /* accredited more than 90 days ago */
+    assert_int_equal(approve_from(&s, "192.0.2.9"), -ERR_TOUCH_NEEDED);
+    pki_key_free(password);
+    scene_fini(&s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         FSM_TEST(test_the_grant_quota_binds_no_reviewer),
         FSM_TEST(test_an_organization_administrator_accredits_only_limited_devices),
         FSM_TEST(test_an_organization_administrator_only_restricts_a_reviewer),
+        FSM_TEST(test_a_reviewer_without_a_required_factor_can_do_all_but_approve),
+        FSM_TEST(test_reviewers_are_listed_except_guests_who_cannot_approve),
+        FSM_TEST(test_the_last_factor_of_a_reviewer_stays),
+        FSM_TEST(test_the_accredited_device_of_a_reviewer_confirms_when_it_is_risky),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -8,7 +8,7 @@ export const SETTINGS: (Field & { needsOwner?: true })[] = [
   { key: "name", option: "name", label: "Name" },
   { key: "region", option: "region", label: "Region" },
   { key: "factors", option: "factors", label: "MFA policy", needsOwner: true,
-    choices: [["optional", "Optional"], ["privileged", "Required for owners and platform administrators"], ["required", "Required for all administrators"]] },
+    choices: [["optional", "Optional"], ["privileged", "Required for owners and platform administrators"], ["required", "Required for all administrators and reviewers"]] },
   { key: "workloads", option: "workloads", label: "Workload policy", needsOwner: true,
     choices: [["any", "Any workload"], ["signed", "Only signed releases and images with a digest"]] },
   { key: "capabilities", option: "capabilities", label: "Capabilities for node roles",
@@ -45,7 +45,7 @@ export const editSettings = (cluster: Cluster) => form({
     plan: (input) => ({
       effects: sentences(...input.differences(["heartbeat_sample"]),
         input.changed("heartbeat_sample") && `A heartbeat of each node is stored every ${input.text("heartbeat_sample")}.`,
-        input.changed("factors") && input.text("factors") !== "optional" && "An administrator whom the policy covers cannot make sensitive changes without an MFA factor. An administrator without a factor needs a new invite link to add one.",
+        input.changed("factors") && input.text("factors") !== "optional" && "A user whom the policy covers cannot make sensitive changes without an MFA factor. Such a user without a factor needs a new invite link to add one.",
         input.changed("recording_retention") && `Recordings that are older than ${input.text("recording_retention")} are deleted permanently.`,
         input.changed("capabilities") && input.text("capabilities") === "verified" && "A node role has no effect until its capability is verified."),
       steps: editStep(input, "cluster update", [], "PATCH", "/v1/cluster"),

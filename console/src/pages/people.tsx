@@ -20,6 +20,7 @@ import { DEVICE_COLUMNS } from "./devices";
 
 const DEVICE_PAGES = 64; // A search for a short name also matches the devices of other users.
 const isDisabled = (u: User): boolean => u.status === "disabled";
+const privileges = (u: User): string[] => (u.reviewer === true ? [...u.roles, "reviewer"] : u.roles);
 const factor = (u: User): string => u.factor?.replace(",", ", ").replace("-", " ") ?? "none";
 const grants = ({ resources, team_resources }: User): string => namedOrMore([...new Set([...resources, ...team_resources ?? []])], "grant",
   resources.length >= TARGETS_MAX || (team_resources ?? []).length >= TEAM_TARGETS_MAX);
@@ -39,8 +40,8 @@ export function Users() {
           <Filters><Search label="Search users" /></Filters>
           <Table label="Users" rows={items} id={(u) => u.id} to={(u) => href("people", u.login)} empty={<Empty title="No users match" />} columns={[
             { name: "Name", cell: (u) => <>{u.login}<GuestMark name={u.login} />{isDisabled(u) && <span class="note"> disabled</span>}</>,
-              under: (u) => [...u.roles, teams(u)].filter(Boolean).join(", ") },
-            { name: "Roles", cell: (u) => u.roles.join(", "), wide: true },
+              under: (u) => [...privileges(u), teams(u)].filter(Boolean).join(", ") },
+            { name: "Roles", cell: (u) => privileges(u).join(", "), wide: true },
             { name: "Teams", cell: teams, wide: true },
             { name: "Grants", cell: grants, wide: true },
             { name: "MFA", cell: factor },
@@ -70,7 +71,7 @@ export function PersonPage() {
               {isDisabled(user) ? "This user is disabled and has no access." : "This user is active."}
               {home !== null && ` This user is a guest from the peer ${home}.`}
             </Head>
-            <Facts of={[["Name", user.display_name], ["Email", user.email], ["Roles", user.roles.join(", ") || "none"], ["Teams", user.team_names?.join(", ")], ["MFA factor", home === null && factor(user)]]} />
+            <Facts of={[["Name", user.display_name], ["Email", user.email], ["Roles", privileges(user).join(", ") || "none"], ["Teams", user.team_names?.join(", ")], ["MFA factor", home === null && factor(user)]]} />
             <Access of={user} />
             <Devices of={user} />
             {(user.linked_accounts ?? []).length > 0 && (

@@ -1,5 +1,6 @@
 /* The cluster's MFA policy, and what it means for one user. nouns/identity/mfa.c changes the policy. */
 #include "authority/state/fsm_impl.h"
+#include "authority/state/privileges.h"
 #include "authority/state/step_up.h"
 #include "wire/right.h"
 
@@ -35,11 +36,11 @@ static bool policy_covers(enum mfa_policy policy, enum method_right role)
     return true;
 }
 
-static int is_required(struct db *db, const char *user_id, bool *ret)
+static int is_required(struct db *db, unsigned level, const char *user_id, bool *ret)
 {
     struct db_stmt *st = fsm_select(db,
-                                    "SELECT b.role, coalesce(c.mfa_policy, 'optional') AS policy"
-                                    " FROM admin_role_bindings b, clusters c WHERE b.user_id = ?",
+                                    "SELECT p.role, coalesce(c.mfa_policy, 'optional') AS policy"
+                                    " FROM clusters c, " PRIVILEGES_OF("?1") " p",
                                     user_id);
     bool required = false;
     int rc;
@@ -49,7 +50,10 @@ static int is_required(struct db *db, const char *user_id, bool *ret)
         /* A name that does not parse leaves the strictest value. */
         (void)mfa_policy_parse(blob_str(db_col_text(st, "policy")), &policy);
         (void)right_parse(blob_str(db_col_text(st, "role")), &role);
-        required = required || policy_covers(policy, role);
+        const bool covered = strcmp(db_col_text(st, "role"), PRIVILEGE_REVIEWER) == 0
+                                 ? level >= LEVEL_31 && policy == MFA_REQUIRED
+                                 : policy_covers(policy, role);
+        required = required || covered;
     }
     db_done(st);
     *ret = required;
@@ -64,7 +68,7 @@ int mfa_status_get(struct db *db, unsigned level, const char *user_id, struct mf
         *ret = status;
         return 0;
     }
-    int rc = is_required(db, user_id, &status.required);
+    int rc = is_required(db, level, user_id, &status.required);
     if (rc != 0) {
         return rc;
     }

@@ -19,7 +19,7 @@ const struct when *step_up_rule_29(uint64_t kind);
 enum mfa_policy {
     MFA_OPTIONAL,   /* a user without a factor is not asked for one */
     MFA_PRIVILEGED, /* owners and platform administrators need a factor */
-    MFA_REQUIRED,   /* users with any role except organization_user need a factor */
+    MFA_REQUIRED,   /* all privileged users (privileges.h) need a factor */
 };
 bool mfa_policy_parse(struct blob name, enum mfa_policy *ret);
 
@@ -31,7 +31,7 @@ bool mfa_policy_parse(struct blob name, enum mfa_policy *ret);
     "), (SELECT 'service-account' FROM admin_login_codes WHERE user_id = " user " AND robot = 1))"
 
 struct mfa_status {
-    bool required;   /* the policy covers one of the user's roles */
+    bool required;   /* the policy covers one of the user's privileges */
     bool has_factor; /* a passkey, a password or a linked provider account */
     bool missing;    /* required, and the user has no factor and is not a service account */
 };

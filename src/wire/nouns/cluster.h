@@ -60,7 +60,7 @@ CHANGE(cluster, update, CLUSTER_UPDATE, CLUSTER_ADMIN, "PATCH", "/v1/cluster", 2
         OPTION("capabilities", "reported|verified",
                "With verified, a role has no effect until the capability that it needs is verified (default: reported)"),
         OPTION("factors", "optional|privileged|required",
-               "MFA policy: require a factor of no user, of owners and platform administrators, or of all administrators; only an owner or root on an authority can set it"),
+               "MFA policy: require a factor of no user, of owners and platform administrators, or of all administrators and reviewers; only an owner or root on an authority can set it"),
         OPTION("workloads", "any|signed",
                "Accept any workload, or only signed releases and images with a digest; only an owner or root on an authority can set it"),
         TIME("recording_retention", "T", "How long session recordings are kept, from 1d to 3660d (default: 90d)",

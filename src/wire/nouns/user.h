@@ -3,6 +3,7 @@
 /* clang-format off */
 
 ANSWER(user, COL("NAME", "login", TEXT) COL("STATUS", "status", STATE) COL("ROLES", "roles", LIST)
+       COL("REVIEWER", "reviewer", FLAG, "Whether a team of the user reviews the access requests of a grant")
        COL("FACTOR", "factor", TEXT,
            "passkey, password, both separated by a comma, provider or service-account; null if the user has none")
        COL("DEVICES", "devices", LIST) COL("TEAMS", "team_names", LIST) 

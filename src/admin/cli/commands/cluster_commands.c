@@ -41,7 +41,7 @@ const struct cli_cmd cli_cluster_commands[] = {
       {"api", "IP:PORT", "HTTPS address for logins, the API and the web console", false, false},
       {"packages", "DIR", "Copy the RAP packages in this directory, so that new hosts can install them", false, false},
       {"admin", "NAME", "Create the first administrator with this name (default: no user)", false, false},
-      {"factors", "optional|privileged|required", "MFA policy: which administrators need a factor (default: optional)",
+      {"factors", "optional|privileged|required", "MFA policy: which privileged users need a factor (default: optional)",
        false, false},
       NAME, OWNER_DIR, PASSPHRASE, NO_SERVICE}},
 

@@ -14,7 +14,7 @@ static const struct help_term access_objects[] = {
 static const struct help_term mfa_policies[] = {
     {"optional", "No user needs a factor. This is the default."},
     {"privileged", "Users with the role owner or platform_admin need a factor."},
-    {"required", "Users with any role except organization_user need a factor."},
+    {"required", "Reviewers, and users with any role except organization_user, need a factor."},
     {0},
 };
 
@@ -160,14 +160,14 @@ const struct help_topic help_topics[] = {
          "step-up authentication. The CLI prompts for the password, and scripts pass --password-file. "
          "`rap device accredit` exempts a trusted device.\n\n"
          "A factor also lets a user log in on a new device without an invite code. The cluster's MFA policy "
-         "determines which administrators must have a factor.",
+         "determines which administrators and reviewers must have a factor.",
      .terms_label = "MFA policies",
      .terms = mfa_policies,
      .examples =
          "# Enrol a password with an authenticator app, and create recovery codes.\n"
          "rap factor add password\n"
          "rap factor codes\n"
-         "# Require MFA of all administrators.\n"
+         "# Require MFA of all administrators and reviewers.\n"
          "rap cluster update --factors required\n"
          "# Reset a user who has lost all factors.\n"
          "rap user reset ana\n",

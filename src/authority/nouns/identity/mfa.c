@@ -1,9 +1,13 @@
 #include "authority/nouns/identity/mfa.h"
 
 #include "authority/state/fsm_person.h"
+#include "authority/state/privileges.h"
 #include "authority/state/step_up.h"
 
 #define NAMES_SHOWN_MAX 5
+/* The users of whom a policy can require a factor. */
+#define PRIVILEGED_USERS \
+    "SELECT u.id, u.login FROM admin_users u WHERE u.status = 'active' AND " IS_PRIVILEGED("u.id")
 
 /* The lock-out guard: the user who requires MFA must still be able to administer afterwards. The local socket needs no factor. */
 static int check_caller(struct fsm_ctx *x, enum mfa_policy policy)
@@ -29,9 +33,7 @@ static int check_caller(struct fsm_ctx *x, enum mfa_policy policy)
 /* Counts the active users whose factor is missing, and lists the first of them. */
 static int find_missing(struct fsm_ctx *x, struct buf *names, size_t *ret_count)
 {
-    struct db_stmt *st = db_prepare(
-        x->db, "SELECT id, login FROM admin_users WHERE status = 'active' AND id IN (SELECT user_id"
-               " FROM admin_role_bindings) ORDER BY login");
+    struct db_stmt *st = db_prepare(x->db, PRIVILEGED_USERS " ORDER BY u.login");
     size_t count = 0;
     int rc;
     while ((rc = db_step(st)) == 1) {
@@ -62,7 +64,9 @@ static int warn_of_missing_factors(struct fsm_ctx *x)
         fsm_warning_text(text, sizeof text,
                          "%zu %s no factor and cannot widen access: %s%s. Create a one-time code "
                          "for each with `rap user code NAME`",
-                         count, count == 1 ? "administrator has" : "administrators have",
+                         count,
+                         count == 1 ? "administrator or reviewer has"
+                                    : "administrators or reviewers have",
                          buf_cstr(&names), count > NAMES_SHOWN_MAX ? " and others" : "");
         mp_writer_init(&w, &x->warnings);
         mp_put_array(&w, 1);
@@ -95,10 +99,8 @@ int fsm_mfa_policy_set(struct fsm_ctx *x, struct blob name)
 
 int fsm_mfa_holders_read(struct fsm_ctx *x, struct node_ids *ret)
 {
-    static const char sql[] =
-        "SELECT u.id FROM admin_users u WHERE u.status = 'active' AND u.id IN (SELECT user_id FROM"
-        " admin_role_bindings WHERE role <> 'organization_user') AND " MFA_FACTOR_OF(
-            "u.id") " IS NOT NULL ORDER BY u.login";
+    static const char sql[] = PRIVILEGED_USERS
+        " AND " MFA_FACTOR_OF("u.id") " IS NOT NULL ORDER BY u.login";
     return node_ids_read(db_prepare(x->db, sql), "id", ret);
 }
 

@@ -5,14 +5,14 @@
 #include "authority/nouns/references.h"
 #include "authority/state/fsm_impl.h"
 
-/* Sets the policy, and warns the caller of the administrators who have no factor. Refused unless the caller is the local
+/* Sets the policy, and warns the caller of the privileged users who have no factor. Refused unless the caller is the local
  * administrator, or an owner who has a factor. */
 int fsm_mfa_policy_set(struct fsm_ctx *x, struct blob name);
 
 /* The lock-out guard, for a command that can remove the factors of other users. The handler reads the holders before its change, and
  * checks them afterwards. A refusal undoes the change. `rap user reset` needs no guard, because its new code enrols a factor. */
 
-/* Lists the active administrators who have a factor. The caller frees `ret` in either case. */
+/* Lists the active privileged users who have a factor. The caller frees `ret` in either case. */
 int fsm_mfa_holders_read(struct fsm_ctx *x, struct node_ids *ret);
 /* Refused if the policy requires a factor of one of these users, and that user has none left. */
 int fsm_mfa_holders_check(struct fsm_ctx *x, const struct node_ids *holders);

@@ -3,6 +3,7 @@
 #include "authority/state/command.h"
 #include "authority/nouns/peering/peer.h"
 #include "authority/state/fsm_person.h"
+#include "authority/state/privileges.h"
 #include "authority/state/step_up.h"
 #include "authority/nouns/membership/computer.h"
 #include "authority/nouns/identity/delegation.h"
@@ -605,6 +606,7 @@ void user_by_login(struct fsm *f, const char *login, char ret[UUID_TEXT_MAX])
 #define USER_LABELS ACCOUNT_LABEL("display_name", "w.id") ", " ACCOUNT_LABEL("email", "w.id")
 #define USER_WITH_ACCOUNTS \
     "SELECT w.*, " USER_LABELS ", " LINKED_ACCOUNTS("w.id") " AS linked_accounts, " \
+    IS_REVIEWER("w.id") " AS reviewer, " \
     TEAM_RESOURCES("w.id") " AS team_resources FROM ("                                   \
     USER_WITH_TARGETS(TARGETS_30) ") w"
 
