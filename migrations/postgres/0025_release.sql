@@ -7,6 +7,8 @@ ALTER TABLE rap.cluster_clock ADD COLUMN "period_run_ms" bigint;
 ALTER TABLE rap.cluster_clock ADD COLUMN "skipped_ms" bigint;
 ALTER TABLE rap.cluster_clock ADD COLUMN "skipped_earlier_ms" bigint;
 
+ALTER TABLE rap.admin_devices ADD COLUMN "accredited_privileges" text;
+
 -- The options of audit feeds.
 ALTER TABLE rap.audit_feeds ADD COLUMN "framing" text;
 ALTER TABLE rap.audit_feeds ADD COLUMN "token_ref" text;

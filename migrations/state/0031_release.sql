@@ -7,6 +7,10 @@ ALTER TABLE cluster_clock ADD COLUMN skipped_ms INTEGER;         -- the gaps of 
 ALTER TABLE cluster_clock ADD COLUMN skipped_earlier_ms INTEGER; -- the gaps of the period before it
 ALTER TABLE access_sessions ADD COLUMN recording_ended_at INTEGER;
 
+-- The privileges that an accreditation covers, as a JSON array (nouns/identity/accreditation.h).
+ALTER TABLE admin_devices ADD COLUMN accredited_privileges TEXT;
+CREATE INDEX admin_devices_accredited ON admin_devices (id) WHERE accredited_at IS NOT NULL;
+
 -- The options of audit feeds (wire/http/feed_options.h). NULL selects the default.
 ALTER TABLE audit_feeds ADD COLUMN framing TEXT;
 ALTER TABLE audit_feeds ADD COLUMN token_ref TEXT; -- 'file:NAME'

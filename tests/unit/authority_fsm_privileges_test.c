@@ -1,4 +1,5 @@
 /* The power to approve is a privilege like a role: for quotas, delegated administration, device trust and the MFA policy. */
+#include "lib/fsm_company.h"
 #include "lib/fsm_request.h"
 #include "lib/peer_fixture.h"
 #include "lib/soft_provider.h"
@@ -326,6 +327,130 @@ static void test_the_accredited_device_of_a_reviewer_confirms_when_it_is_risky(v
     scene_fini(&s);
 }
 
+/* --- the end of an accreditation --- */
+
+static int64_t count_accredited(struct fsm_world *w, const char *login)
+{
+    char sql[256];
+    (void)snprintf(sql, sizeof sql,
+                   "SELECT count(accredited_at) FROM admin_devices d JOIN admin_users u ON u.id ="
+                   " d.user_id WHERE u.login GLOB '%s'",
+                   login);
+    return fsm_count(w, sql);
+}
+
+static void test_an_accreditation_ends_when_its_user_gains_a_privilege(void **state)
+{
+    static const char ana[] = "{\"user\":\"ana\"}";
+    /* The device is accredited before each row. */
+    static const struct {
+        const char *method, *id, *json;
+        bool ends;
+    } rows[] = {
+        {"team.create", "", "{\"name\":\"dba\"}", false},
+        {"team.add", "dba", ana, false},
+        {"team.add", "sre", "{\"user\":\"boss\"}", false},
+        {"user.role_add", "ana", "{\"role\":\"organization_user\",\"organization_id\":\"b\"}",
+         false},
+        {"team.add", "sre", ana, true},
+        {"grant.set", "root", "{\"max_session\":\"1h\"}", false},
+        {"team.remove", "sre", ana, false},
+        {"team.add", "sre", ana, false},
+        {"team.remove", "sre", ana, false},
+        {"user.role_add", "ana", "{\"role\":\"auditor\"}", true},
+        {"grant.set", "root", "{\"reviewers\":\"dba\"}", true},
+        {"grant.delete", "root", "", false},
+        {"user.role_add", "ana", "{\"role\":\"organization_admin\",\"organization_id\":\"b\"}",
+         true},
+        {"grant.create", "",
+         "{\"name\":\"again\",\"user\":\"bo\",\"resource\":\"db1\",\"reviewers\":\"dba\"}", true},
+        {"grant.delete", "again", "", false},
+        {"user.role_add", "ana", "{\"role\":\"organization_admin\",\"organization_id\":\"acme\"}",
+         true},
+        {"policy.apply", "",
+         "version: 1\npolicy: prod\ngrants:\n  file: {user: bo, resource: db1, reviewers: dba}\n",
+         true},
+        {"team.remove", "dba", ana, false},
+        {"user.role_add", "ana", "{\"role\":\"cluster_admin\"}", true},
+        {"team.add", "dba", ana, false}, /* a cluster administrator approves every request */
+        {"user.role_add", "ana", "{\"role\":\"owner\"}", true},
+        {"user.role_add", "ana", "{\"role\":\"organization_admin\",\"organization_id\":\"c\"}",
+         false},
+    };
+    struct scene s;
+    int64_t ended = 0;
+    scene_init(&s, *state, LEVEL_31);
+    for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+        if (count_accredited(s.w, "ana") == 0) {
+            fsm_must(s.w, accredit(&s, NULL, &s.ana));
+        }
+        fsm_must(s.w, fsm_request(s.w, NULL, rows[i].method, rows[i].id, rows[i].json));
+        if (count_accredited(s.w, "ana") != (rows[i].ends ? 0 : 1)) {
+            fail_msg("row %zu: %s %s", i, rows[i].method, rows[i].json);
+        }
+        ended += rows[i].ends ? 1 : 0;
+    }
+    assert_int_equal(fsm_count(s.w, "SELECT count(*) FROM cluster_audit_events WHERE event_type ="
+                                    " 'device_accreditation_ended' AND json_extract(details,"
+                                    " '$.login') = 'ana'"),
+                     ended);
+    scene_fini(&s);
+}
+
+static void test_an_accreditation_ends_when_an_sso_group_makes_a_reviewer(void **state)
+{
+    struct company c;
+    struct admin ana = {.login = ""};
+    char device[UUID_TEXT_MAX];
+    begin(&c, *state);
+    see_key(&c);
+    fsm_request_must(c.w, "team.create", "", "{\"name\":\"sre\",\"idp\":\"corp\",\"group\":\"s\"}");
+    fsm_request_must(c.w, "grant.create", "",
+                     "{\"team\":\"dev\",\"resource\":\"*\",\"reviewers\":\"sre\"}");
+    fsm_must(c.w, sign_in(&c, &ana, &(struct says){.head = NULL}));
+    text_copy(device, sizeof device, blob_str(fsm_doc_text(c.w, "id")));
+    fsm_request_must(c.w, "device.accredit", device, "{}");
+    c.w->now_ms += MINUTE;
+    fsm_must(c.w, renew(&c, &ana, &(struct says){.head = NULL}));
+    assert_int_equal(count_accredited(c.w, "*"), 1);
+    c.w->now_ms += MINUTE;
+    fsm_must(c.w, renew(&c, &ana, &(struct says){.more = ",\"groups\":[\"s\"]"}));
+    assert_int_equal(count_accredited(c.w, "*"), 0);
+    pki_key_free(ana.key);
+    end(&c);
+}
+
+static void test_the_upgrade_ends_the_accreditations_that_reach_beyond_an_organization(void **state)
+{
+    struct scene s;
+    struct admin ops;
+    struct pki_key *password;
+    char request[UUID_TEXT_MAX];
+    scene_init(&s, *state, LEVEL_30);
+    admin_make(s.w, 4, "ops", "auditor", "", &ops);
+    fsm_must(s.w, fsm_request_password(s.w, &s.ana, &password));
+    fsm_must(s.w, accredit(&s, &s.boss, &s.ana));
+    fsm_must(s.w, accredit(&s, &s.boss, &s.bo));
+    fsm_must(s.w, accredit(&s, NULL, &s.boss));
+    fsm_must(s.w, accredit(&s, NULL, &ops));
+    join_sre(&s, "ana");
+    join_sre(&s, "ops");
+    fsm_request_must(s.w, "user.role_add", "bo", "{\"role\":\"cluster_admin\"}");
+    assert_int_equal(count_accredited(s.w, "*"), 4);
+
+    fsm_world_raise(s.w);
+    assert_int_equal(count_accredited(s.w, "*"), 2);
+    request_access(&s, "db1", request);
+    expect_reason(&s, fsm_request(s.w, &s.ana, "access.approve", request, "{}"),
+                  "step_up_required");
+    fsm_request_must(s.w, "user.role_add", "boss", "{\"role\":\"auditor\"}");
+    assert_int_equal(count_accredited(s.w, "*"), 1);
+    assert_int_equal(count_accredited(s.w, "ops"), 1);
+    pki_key_free(password);
+    pki_key_free(ops.key);
+    scene_fini(&s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -336,6 +461,9 @@ int main(void)
         FSM_TEST(test_reviewers_are_listed_except_guests_who_cannot_approve),
         FSM_TEST(test_the_last_factor_of_a_reviewer_stays),
         FSM_TEST(test_the_accredited_device_of_a_reviewer_confirms_when_it_is_risky),
+        FSM_TEST(test_an_accreditation_ends_when_its_user_gains_a_privilege),
+        FSM_TEST(test_an_accreditation_ends_when_an_sso_group_makes_a_reviewer),
+        FSM_TEST(test_the_upgrade_ends_the_accreditations_that_reach_beyond_an_organization),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -87,6 +87,7 @@ const SAYS: Record<string, Says> = {
   cluster_viewed: phrase("viewed the cluster summary"),
   command_refused: (_, d) => `was refused the operation “${d("command").replaceAll("_", " ")}”`,
   config_copies_set: (_, d) => `set the number of cached copies of each node configuration to ${d("copies")}`,
+  device_accreditation_ended: (s, d) => `ended the trust in the device ${s}, because ${d("login")} gained a privilege`,
   device_accredited: phrase("marked a device as trusted"),
   device_added: (s) => `added the WireGuard device ${s}`,
   device_bound: (s, d) => `registered a device for ${d("login")}: ${s}`,

@@ -1,4 +1,5 @@
 /* Devices: keys of people, bound by a one-time code; what a device is told of its person. */
+#include "authority/nouns/identity/accreditation.h"
 #include "authority/nouns/identity/wireguard/wireguard.h"
 #include "authority/nouns/access/grants/grant.h"
 #include "authority/nouns/access/grants/grant_rules.h"
@@ -455,6 +456,7 @@ int fsm_device_accredit(struct fsm_ctx *x, const struct device_accredit *b)
     db_bind_int(st, x->now_ms);
     db_bind_text(st, id);
     rc = db_run(st);
+    rc = rc != 0 ? rc : accreditation_record_privileges(x, id);
     rc = rc != 0 ? rc : fsm_device_audit(x, "device_accredited", id, blob_of(NULL, 0));
     return rc != 0 ? rc : fsm_device_put(x, id);
 }

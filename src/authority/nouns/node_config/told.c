@@ -16,6 +16,7 @@
 #include "authority/nouns/network/intent.h"
 #include "authority/nouns/access/lease.h"
 #include "authority/nouns/access/requests/access_request.h"
+#include "authority/nouns/identity/accreditation.h"
 #include "authority/nouns/access/web_app.h"
 #include "authority/nouns/membership/node.h"
 #include "authority/nouns/node_config/peers.h"
@@ -643,7 +644,13 @@ static int finish_entry(struct fsm *f, bool *config_changed)
     return rc != 0 ? rc : fsm_tell(f, config_changed);
 }
 
+static int finish_command(struct fsm_ctx *x, size_t changes_from)
+{
+    const int rc = access_requests_reconcile(x, changes_from);
+    return rc != 0 ? rc : accreditations_reconcile(x, changes_from);
+}
+
 const struct fsm_telling fsm_telling = {.cut_node = cut_node,
                                         .cut_cluster = cut_cluster,
                                         .changed = finish_entry,
-                                        .applied = access_requests_reconcile};
+                                        .applied = finish_command};

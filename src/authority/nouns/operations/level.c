@@ -5,6 +5,7 @@
 #include "authority/nouns/network/vpn.h"
 #include "authority/nouns/node_config/told.h"
 #include "authority/nouns/node_config/peers.h"
+#include "authority/nouns/identity/accreditation.h"
 #include "authority/nouns/identity/user.h"
 #include "authority/nouns/access/workspace.h"
 #include "authority/nouns/references.h"
@@ -107,6 +108,7 @@ int fsm_level_raise(struct fsm_ctx *x, const struct level_raise *b)
     }
     if (rc == 0 && from < LEVEL_31 && b->level >= LEVEL_31) {
         rc = fsm_settled_time_begin(x);
+        rc = rc != 0 ? rc : accreditations_upgrade(x);
     }
     if (rc == 0 && from < LEVEL_31 && b->level >= LEVEL_31) {
         rc = workload_consent_upgrade(x);
