@@ -149,6 +149,52 @@ bool access_rules_next(struct blob *text, struct blob *ret_rule)
     return true;
 }
 
+static bool has_port_range(const struct access_rule *rule, const struct port_range *wanted)
+{
+    for (size_t i = 0; i < rule->ports_count; i++) {
+        if (rule->ports[i].first <= wanted->first && wanted->last <= rule->ports[i].last) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool rule_includes(const struct access_rule *a, const struct access_rule *b)
+{
+    bool included = (a->range.mask & ~b->range.mask) == 0 &&
+                    (b->range.base & a->range.mask) == a->range.base &&
+                    (a->protocol == 0 || a->protocol == b->protocol) &&
+                    (a->ports_count == 0 || b->ports_count > 0);
+    for (size_t i = 0; included && a->ports_count > 0 && i < b->ports_count; i++) {
+        included = has_port_range(a, &b->ports[i]);
+    }
+    return included;
+}
+
+static bool has_including_rule(struct blob rules, const struct access_rule *wanted)
+{
+    struct access_rule rule;
+    for (struct blob text; access_rules_next(&rules, &text);) {
+        if (access_rule_parse(text, &rule, &ERRMSG_INIT) == 0 && rule_includes(&rule, wanted)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool access_rules_include(struct blob allowed, struct blob wanted)
+{
+    struct access_rule rule;
+    struct blob rest = wanted.len > 0 ? wanted : blob_str(ACCESS_RULE_ALL);
+    for (struct blob text; allowed.len > 0 && access_rules_next(&rest, &text);) {
+        if (access_rule_parse(text, &rule, &ERRMSG_INIT) != 0 ||
+            !has_including_rule(allowed, &rule)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 bool access_rule_matches(const struct access_rule *rule, const struct access_endpoint *endpoint)
 {
     if ((endpoint->address & rule->range.mask) != rule->range.base ||

@@ -30,6 +30,8 @@ int access_rule_parse(struct blob text, struct access_rule *ret, struct errmsg *
 void access_rule_format(const struct access_rule *rule, struct buf *out);
 /* Removes the first rule from a text of several. Returns false when the text is empty. */
 bool access_rules_next(struct blob *text, struct blob *ret_rule);
+/* Whether each rule of the text `wanted` lies within one rule of `allowed`. An empty text stands for the whole subnet. */
+bool access_rules_include(struct blob allowed, struct blob wanted);
 
 /* The subnet's end of a packet: the destination of a client's packet, or the source of a reply. */
 struct access_endpoint {

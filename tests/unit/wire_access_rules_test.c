@@ -188,11 +188,40 @@ static void test_random_rules_agree_with_the_reference(void **state)
     assert_in_range(matched, valid / 10, 9 * valid / 10);
 }
 
+static void test_rules_include_only_narrower_rules(void **state)
+{
+    static const struct {
+        const char *allowed, *wanted;
+        bool included;
+    } cases[] = {
+        {"", "", true},
+        {"", "10.20.3.7", true},
+        {"10.20.3.0/24", "", false},
+        {"10.20.3.0/24", "tcp:10.20.3.7:22 icmp:10.20.3.0/25", true},
+        {"10.20.3.0/24", "10.20.3.7 10.20.4.7", false},
+        {"10.20.2.0/24", "10.20.2.0/23", false},
+        {"10.20.4.7 10.20.3.0/24:20-30,443", "udp:10.20.3.7:22-23,443", true},
+        {"10.20.3.0/24:20-30", "10.20.3.7:22,443", false},
+        {"10.20.3.0/24:20-30", "10.20.3.7:19-30", false},
+        {"10.20.3.0/24:20-30", "10.20.3.7:20-31", false},
+        {"10.20.3.0/24:1-65535", "10.20.3.7", false},
+        {"tcp:10.20.3.0/24:22", "10.20.3.7:22", false},
+    };
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        if (access_rules_include(blob_str(cases[i].allowed), blob_str(cases[i].wanted)) !=
+            cases[i].included) {
+            fail_msg("\"%s\" and \"%s\"", cases[i].allowed, cases[i].wanted);
+        }
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_rules_have_a_canonical_text_or_a_clear_error),
         cmocka_unit_test(test_random_rules_agree_with_the_reference),
+        cmocka_unit_test(test_rules_include_only_narrower_rules),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
