@@ -3,6 +3,7 @@
 #define RAP_AUTHORITY_NOTIFICATIONS_H
 
 #include "base/id.h"
+#include "wire/nouns/access.h"
 #include "wire/nouns/team.h"
 
 struct authority;
@@ -12,14 +13,20 @@ struct authority;
  * probe, which the state does not track. */
 #define ALERT_TEAM_DESTINATION "team_destination"
 
+/* Where the reviewers of an access request receive notifications, without repetitions. "" stands for the default
+ * channels. */
+struct request_destinations {
+    size_t count;
+    char names[ACCESS_REQUEST_TEAMS_MAX][TEAM_NOTIFY_MAX_BYTES + 1];
+};
+
 /* An alert, as this authority's copy of the state has it. */
 struct alert_status {
     unsigned told; /* enum alert_told; ALERT_TOLD_OVER if the alert is deleted */
     unsigned
         unsent; /* the default channels that lack the notification that `told` records as sent */
     bool ended; /* the alert is resolved, or its access request is no longer pending */
-    char destination[TEAM_NOTIFY_MAX_BYTES +
-                     1]; /* of the request's reviewers; "": the default channels */
+    struct request_destinations destinations;
 };
 
 /* request_id is "" unless the alert is about one access request. */

@@ -106,14 +106,23 @@ static void add(struct sender *s, size_t alert, enum outbox_kind kind, bool reso
     s->alerts[alert].told = resolved ? ALERT_TELLING_OVER : ALERT_TELLING;
     s->alerts[alert].ended = resolved;
     s->alerts[alert].unsent = 0;
-    outbox_add(&s->outbox, &notice, s->alerts[alert].destination, blob_str("{}"), s->now_ms);
+    const struct request_destinations *to = &s->alerts[alert].destinations;
+    for (size_t i = 0; i == 0 || i < to->count; i++) {
+        outbox_add(&s->outbox, &notice, to->names[i], blob_str("{}"), s->now_ms);
+    }
     pass_ms(s, 0);
+}
+
+static void append_destination(struct sender *s, size_t alert, const char *destination)
+{
+    struct request_destinations *to = &s->alerts[alert].destinations;
+    text_copy(to->names[to->count++], sizeof *to->names, blob_str(destination));
 }
 
 static void set_destination(struct sender *s, size_t alert, const char *destination)
 {
-    text_copy(s->alerts[alert].destination, sizeof s->alerts[alert].destination,
-              blob_str(destination));
+    s->alerts[alert].destinations.count = 0;
+    append_destination(s, alert, destination);
 }
 
 static void add_request(struct sender *s, size_t alert, const char *destination)
@@ -193,15 +202,15 @@ static void test_failing_teams_take_turns_and_leave_room_for_a_working_one(void 
         assert_int_equal(in_progress(s, name) != NULL, i < OUTBOX_TEAM_ATTEMPTS_MAX);
     }
     for (size_t i = 0; i < DEAD; i++) {
-        (void)finish(s, s->alerts[i].destination, "timeout");
+        (void)finish(s, s->alerts[i].destinations.names[0], "timeout");
     }
     pass_ms(s, OUTBOX_RETRY_MIN_MS);
-    assert_null(in_progress(s, s->alerts[OUTBOX_TEAM_RETRIES_MAX].destination));
+    assert_null(in_progress(s, s->alerts[OUTBOX_TEAM_RETRIES_MAX].destinations.names[0]));
     add_request(s, DEAD, TEAM_B);
     assert_int_equal(finish(s, TEAM_B, NULL), DEAD);
     for (size_t i = 0; i < DEAD; i++) {
         s->now_ms += OUTBOX_RETRY_MAX_MS;
-        assert_int_equal(finish(s, s->alerts[i].destination, "timeout"), i);
+        assert_int_equal(finish(s, s->alerts[i].destinations.names[0], "timeout"), i);
     }
 }
 
@@ -299,6 +308,35 @@ static void test_a_request_follows_a_change_of_its_destination(void **state)
     assert_null(in_progress(s, TEAM_A));
     assert_int_equal(finish(s, TEAM_B, NULL), 1);
     assert_int_equal(finish(s, "mail", NULL), 2);
+}
+
+static void test_a_request_reaches_each_of_its_destinations_once(void **state)
+{
+    struct sender *s = *state;
+    set_destination(s, 1, "");
+    append_destination(s, 1, TEAM_A);
+    append_destination(s, 1, TEAM_B);
+    append_destination(s, 1, "file:c");
+    add(s, 1, OUTBOX_REQUEST, false);
+    (void)finish(s, "mail", NULL);
+    (void)finish(s, "webhook", NULL);
+    (void)finish(s, TEAM_A, "status 404");
+    (void)finish(s, TEAM_B, NULL);
+    (void)finish(s, "file:c", "status 404");
+    assert_int_equal(s->alerts[1].told, ALERT_TOLD_BEGUN);
+
+    s->alerts[1].destinations.count--;
+    append_destination(s, 1, "file:d");
+    pass_ms(s, 0);
+    (void)finish(s, "file:d", NULL);
+    assert_null(in_progress(s, "mail"));
+    assert_null(in_progress(s, "team"));
+
+    /* Only a destination that received the request receives its end. */
+    add(s, 1, OUTBOX_REQUEST, true);
+    assert_null(in_progress(s, TEAM_A));
+    assert_true(in_progress(s, TEAM_B)->message->notice.resolved);
+    assert_true(in_progress(s, "file:d")->message->notice.resolved);
 }
 
 static void test_a_probe_is_sent_only_to_an_otherwise_idle_destination(void **state)
@@ -404,6 +442,7 @@ int main(void)
         SENDER_TEST(test_an_undelivered_request_is_not_recorded_as_sent),
         SENDER_TEST(test_the_end_of_a_request_expires_at_a_dead_team),
         SENDER_TEST(test_a_request_follows_a_change_of_its_destination),
+        SENDER_TEST(test_a_request_reaches_each_of_its_destinations_once),
         SENDER_TEST(test_a_probe_is_sent_only_to_an_otherwise_idle_destination),
         SENDER_TEST(test_the_next_leader_retries_only_the_channels_that_lack_an_alert),
         SENDER_TEST(test_a_resumed_alert_ends_without_its_channel_or_after_a_late_delivery),

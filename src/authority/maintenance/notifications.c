@@ -9,6 +9,7 @@
 #include "authority/maintenance/upkeep.h"
 #include "authority/nouns/access/requests/access_request.h"
 #include "authority/nouns/operations/alert.h"
+#include "base/text.h"
 
 #define NEW_LEADER_WAIT_MS 10000 /* for the previous leader to record what it has sent */
 #define RESUME_EVERY_MS 60000    /* in case it records that later */
@@ -19,24 +20,39 @@ static bool notifies_teams(const struct authority *a)
     return a->cfg.tell_team != NULL && fsm_level(a->fsm) >= LEVEL_30;
 }
 
+static void read_destinations(struct authority *a, const char *request_id,
+                              struct request_destinations *ret)
+{
+    struct db_stmt *st = access_request_destinations(state_db(a), request_id);
+    size_t count = 0;
+    ret->names[0][0] = '\0';
+    while (count < ARRAY_SIZE(ret->names) && db_step(st) == 1) {
+        text_copy(ret->names[count++], sizeof *ret->names, blob_str(db_col_text(st, "notify")));
+    }
+    db_done(st);
+    ret->count = count == 0 ? 1 : count;
+}
+
 static void on_claimed(void *data, int rc, struct blob doc)
 {
     struct authority *a = data;
     char kind[ALERT_KIND_MAX_BYTES + 1];
     char subject_id[UUID_TEXT_MAX];
-    char destination[TEAM_NOTIFY_MAX_BYTES + 1] = "";
+    struct request_destinations to = {.count = 1};
     if (rc != 0 || a->closing) {
         return;
     }
     mp_find_str(doc, "kind", kind, sizeof kind);
     mp_find_str(doc, "subject_id", subject_id, sizeof subject_id);
     if (notifies_teams(a) && strcmp(kind, ALERT_ACCESS_REQUEST) == 0) {
-        access_request_destination(state_db(a), subject_id, destination);
+        read_destinations(a, subject_id, &to);
     }
-    if (destination[0] != '\0') {
-        a->cfg.tell_team(a->cfg.data, doc, destination);
-    } else if (a->cfg.tell != NULL) {
-        a->cfg.tell(a->cfg.data, doc);
+    for (size_t i = 0; i < to.count; i++) {
+        if (to.names[i][0] != '\0') {
+            a->cfg.tell_team(a->cfg.data, doc, to.names[i]);
+        } else if (a->cfg.tell != NULL) {
+            a->cfg.tell(a->cfg.data, doc);
+        }
     }
 }
 
@@ -107,6 +123,6 @@ void authority_alert_status(struct authority *a, const struct uuid *alert_id,
     if (request_id[0] != '\0' && fsm_level(a->fsm) >= LEVEL_30) {
         ret->ended = ret->ended ||
                      !access_request_is_pending(state_db(a), request_id, authority_now_ms(a));
-        access_request_destination(state_db(a), request_id, ret->destination);
+        read_destinations(a, request_id, &ret->destinations);
     }
 }

@@ -74,7 +74,7 @@ static void drop_delivery(struct outbox *o, struct outbox_delivery *d, enum outb
 
 static void drop_waiting(struct outbox *o, struct outbox_message *m, enum outbox_drop reason)
 {
-    for (size_t i = 0; i < OUTBOX_CHANNELS; i++) {
+    for (size_t i = 0; i < OUTBOX_DELIVERIES; i++) {
         if (is_waiting(&m->by[i])) {
             drop_delivery(o, &m->by[i], reason);
         }
@@ -84,7 +84,7 @@ static void drop_waiting(struct outbox *o, struct outbox_message *m, enum outbox
 /* For a message that is not lost, because the leader sends it or because it is only a probe. */
 static void cancel_waiting(struct outbox_message *m)
 {
-    for (size_t i = 0; i < OUTBOX_CHANNELS; i++) {
+    for (size_t i = 0; i < OUTBOX_DELIVERIES; i++) {
         if (is_waiting(&m->by[i])) {
             dequeue(&m->by[i]);
         }
@@ -94,7 +94,7 @@ static void cancel_waiting(struct outbox_message *m)
 /* The next leader takes over the channels that the state lists. */
 static void hand_over(struct outbox_message *m)
 {
-    for (size_t i = 0; i < OUTBOX_CHANNELS; i++) {
+    for (size_t i = 0; i < OUTBOX_DELIVERIES; i++) {
         if (is_waiting(&m->by[i]) && (m->unsent >> i & 1) != 0 && m->by[i].settled == NULL) {
             dequeue(&m->by[i]);
         }
@@ -129,22 +129,52 @@ static void make_room(struct outbox *o, struct outbox_receiver *r)
     drop_delivery(o, oldest, OUTBOX_QUEUE_FULL);
 }
 
+/* The message's delivery to this receiver, or else an unused one. NULL if the message has no room. */
+static struct outbox_delivery *delivery_to(struct outbox_message *m,
+                                           const struct outbox_receiver *r)
+{
+    struct outbox_delivery *unused = NULL;
+    if (r->channel != OUTBOX_TEAM) {
+        return &m->by[r->channel];
+    }
+    for (struct outbox_delivery *d = m->by + OUTBOX_TEAM; d < m->by + OUTBOX_DELIVERIES; d++) {
+        if (strcmp(d->destination, r->destination) == 0) {
+            return d;
+        }
+        unused = unused == NULL && d->message == NULL ? d : unused;
+    }
+    return unused;
+}
+
 static void enqueue(struct outbox *o, struct outbox_message *m, struct outbox_receiver *r)
 {
-    struct outbox_delivery *d = &m->by[r->channel];
+    struct outbox_delivery *d = delivery_to(m, r);
     if (r->count == OUTBOX_QUEUE_MAX) {
         make_room(o, r);
     }
     *d = (struct outbox_delivery){.message = m, .receiver = r};
+    memcpy(d->destination, r->destination, sizeof d->destination);
     TAILQ_INSERT_TAIL(&r->queue, d, link);
     r->count++;
 }
 
-static void enqueue_by_default(struct outbox *o, struct outbox_message *m)
+static void enqueue_once(struct outbox *o, struct outbox_message *m, struct outbox_receiver *r)
 {
+    const struct outbox_delivery *d = delivery_to(m, r);
+    if (d != NULL && d->message == NULL && !d->delivered) {
+        enqueue(o, m, r);
+    }
+}
+
+static void add_destination(struct outbox *o, struct outbox_message *m, const char *destination)
+{
+    if (destination[0] != '\0') {
+        enqueue_once(o, m, get_receiver(o, OUTBOX_TEAM, destination));
+        return;
+    }
     for (enum outbox_channel c = OUTBOX_MAIL; c < OUTBOX_TEAM; c++) {
         if (o->env.has_channel[c]) {
-            enqueue(o, m, get_receiver(o, c, ""));
+            enqueue_once(o, m, get_receiver(o, c, ""));
         }
     }
 }
@@ -166,7 +196,7 @@ static bool is_received(const struct outbox_delivery *d)
 static struct message_progress progress_of(const struct outbox_message *m)
 {
     struct message_progress p = {.pending = false};
-    for (const struct outbox_delivery *d = m->by; d < m->by + OUTBOX_CHANNELS; d++) {
+    for (const struct outbox_delivery *d = m->by; d < m->by + OUTBOX_DELIVERIES; d++) {
         p.pending |= d->receiver != NULL;
         p.received |= is_received(d);
         p.dropped |= d->dropped;
@@ -194,13 +224,13 @@ static struct outbox_delivery *firing_before(const struct outbox *o,
 {
     const struct outbox_notice *notice = &d->message->notice;
     struct outbox_message *m = notice->resolved ? find_message(o, &notice->alert_id, false) : NULL;
-    return m == NULL ? NULL : &m->by[d->receiver->channel];
+    return m == NULL ? NULL : delivery_to(m, d->receiver);
 }
 
 static void free_message(struct outbox *o, struct outbox_message *m)
 {
     TAILQ_REMOVE(&o->messages, m, link);
-    for (size_t i = 0; i < OUTBOX_CHANNELS; i++) {
+    for (size_t i = 0; i < OUTBOX_DELIVERIES; i++) {
         CHECK(m->by[i].receiver == NULL);
         free(m->by[i].settled);
     }
@@ -221,7 +251,7 @@ static bool resume_message(const struct outbox *o, struct outbox_message *m)
         status.told != sent_step(&m->notice)) {
         return false;
     }
-    for (size_t i = 0; i < OUTBOX_CHANNELS; i++) {
+    for (size_t i = 0; i < OUTBOX_DELIVERIES; i++) {
         m->by[i].delivered = (status.unsent >> i & 1) == 0;
     }
     return true;
@@ -230,7 +260,11 @@ static bool resume_message(const struct outbox *o, struct outbox_message *m)
 void outbox_add(struct outbox *o, const struct outbox_notice *notice, const char *destination,
                 struct blob json, uint64_t now_ms)
 {
-    if (find_message(o, &notice->alert_id, notice->resolved) != NULL) {
+    struct outbox_message *m = find_message(o, &notice->alert_id, notice->resolved);
+    if (m != NULL) {
+        if (notice->kind == OUTBOX_REQUEST && !progress_of(m).received) {
+            add_destination(o, m, destination);
+        }
         return;
     }
     struct outbox_receiver *team = destination[0] == '\0'
@@ -239,7 +273,7 @@ void outbox_add(struct outbox *o, const struct outbox_notice *notice, const char
     if (notice->kind == OUTBOX_PROBE && (team == NULL || team->count > 0)) {
         return;
     }
-    struct outbox_message *m = xcalloc(1, sizeof *m);
+    m = xcalloc(1, sizeof *m);
     m->notice = *notice;
     m->added_ms = now_ms;
     buf_init(&m->json, json.len + 1);
@@ -247,7 +281,7 @@ void outbox_add(struct outbox *o, const struct outbox_notice *notice, const char
     TAILQ_INSERT_TAIL(&o->messages, m, link);
     if (team == NULL) {
         if (!resume_message(o, m)) {
-            enqueue_by_default(o, m);
+            add_destination(o, m, "");
         }
         return;
     }
@@ -260,7 +294,7 @@ void outbox_add(struct outbox *o, const struct outbox_notice *notice, const char
 /* A receiver that missed the beginning of a request or an outage does not need its end. */
 static void skip_unannounced(struct outbox *o, struct outbox_message *resolved)
 {
-    for (struct outbox_delivery *d = resolved->by; d < resolved->by + OUTBOX_CHANNELS; d++) {
+    for (struct outbox_delivery *d = resolved->by; d < resolved->by + OUTBOX_DELIVERIES; d++) {
         const struct outbox_delivery *firing = is_waiting(d) ? firing_before(o, d) : NULL;
         if (firing != NULL && firing->dropped && !is_received(firing)) {
             drop_delivery(o, d,
@@ -270,20 +304,37 @@ static void skip_unannounced(struct outbox *o, struct outbox_message *resolved)
     }
 }
 
-static void follow_destination(struct outbox *o, struct outbox_message *m, const char *destination)
+static bool has_destination(const struct request_destinations *all, const char *destination)
 {
-    struct outbox_delivery *d = &m->by[OUTBOX_TEAM];
-    if (!is_waiting(d) || is_received(d) || strcmp(d->receiver->destination, destination) == 0) {
-        return;
+    for (size_t i = 0; i < all->count; i++) {
+        if (strcmp(all->names[i], destination) == 0) {
+            return true;
+        }
     }
-    if (destination[0] != '\0') {
-        dequeue(d);
-        enqueue(o, m, get_receiver(o, OUTBOX_TEAM, destination));
-    } else if (memchr(o->env.has_channel, true, sizeof o->env.has_channel) != NULL) {
-        dequeue(d);
-        enqueue_by_default(o, m);
-    } else {
-        drop_delivery(o, d, OUTBOX_NO_RECEIVER);
+    return false;
+}
+
+/* A delivery whose destination has changed goes to those destinations that lack the message. */
+static void follow_destinations(struct outbox *o, struct outbox_message *m,
+                                const struct request_destinations *all)
+{
+    const bool has_receiver = all->count > 1 || all->names[0][0] != '\0' ||
+                              memchr(o->env.has_channel, true, sizeof o->env.has_channel) != NULL;
+    bool moved = false;
+    for (struct outbox_delivery *d = m->by + OUTBOX_TEAM; d < m->by + OUTBOX_DELIVERIES; d++) {
+        if (!is_waiting(d) || is_received(d) || has_destination(all, d->destination)) {
+            continue;
+        }
+        if (has_receiver) {
+            dequeue(d);
+            *d = (struct outbox_delivery){.message = NULL};
+            moved = true;
+        } else {
+            drop_delivery(o, d, OUTBOX_NO_RECEIVER);
+        }
+    }
+    for (size_t i = 0; moved && i < all->count; i++) {
+        add_destination(o, m, all->names[i]);
     }
 }
 
@@ -295,7 +346,7 @@ static void review_request(struct outbox *o, struct outbox_message *m,
     } else if (m->notice.resolved && now_ms - m->added_ms >= OUTBOX_EXPIRY_MS) {
         drop_waiting(o, m, OUTBOX_EXPIRED);
     }
-    follow_destination(o, m, status->destination);
+    follow_destinations(o, m, &status->destinations);
     skip_unannounced(o, m);
 }
 

@@ -8,8 +8,8 @@
  *                   └──> dropped, which is logged and counted
  *
  * A message is the job of whichever authority leads. When one receiver has it, the state records it as sent, with the
- * default channels that still lack it. Only this outbox retries deferred mail recipients, and below level 31 also the
- * other channels (decision 0075). */
+ * default channels that still lack it. Only this outbox retries deferred mail recipients and further destinations of
+ * an access request, and below level 31 also the other channels (decision 0075). */
 #ifndef RAP_NODE_OUTBOX_H
 #define RAP_NODE_OUTBOX_H
 
@@ -33,6 +33,8 @@
 /* The state stores the default channels as bits with these numbers. */
 enum outbox_channel { OUTBOX_MAIL, OUTBOX_WEBHOOK, OUTBOX_PROGRAM, OUTBOX_TEAM };
 #define OUTBOX_CHANNELS (OUTBOX_TEAM + 1)
+/* A message has one delivery for each default channel, followed by one for each destination. */
+#define OUTBOX_DELIVERIES (OUTBOX_TEAM + ACCESS_REQUEST_TEAMS_MAX)
 extern const char *const outbox_channel_names[OUTBOX_CHANNELS];
 
 enum outbox_drop {
@@ -62,12 +64,13 @@ struct outbox_notice {
 
 /* One message for one receiver. */
 struct outbox_delivery {
-    struct outbox_message *message;
+    struct outbox_message *message;   /* NULL: it is unused */
     struct outbox_receiver *receiver; /* NULL unless it is pending or in progress */
     bool delivered, dropped, has_failed;
     uint32_t pause_ms;
     uint64_t due_ms;
     char *settled; /* the mail recipients that need no further attempt; NULL: none */
+    char destination[TEAM_NOTIFY_MAX_BYTES + 1];
     TAILQ_ENTRY(outbox_delivery) link;
 };
 
@@ -78,7 +81,7 @@ struct outbox_message {
     uint64_t record_due_ms;
     unsigned unsent; /* the channels that the state listed at the last review */
     bool is_needed;  /* even without a pending delivery */
-    struct outbox_delivery by[OUTBOX_CHANNELS];
+    struct outbox_delivery by[OUTBOX_DELIVERIES];
     TAILQ_ENTRY(outbox_message) link;
 };
 
@@ -125,7 +128,7 @@ void outbox_fini(struct outbox *o);
 
 /* Queues a copy of the JSON for a team's destination, or for the default channels if `destination` is "". Ignores a
  * notice that is already queued, and a probe for a destination that has other messages. A notice that the state
- * records as sent goes only to the channels that lack it. */
+ * records as sent goes only to the channels that lack it. For an access request, call it once for each destination. */
 void outbox_add(struct outbox *o, const struct outbox_notice *notice, const char *destination,
                 struct blob json, uint64_t now_ms);
 /* Ends an attempt. `failure` is its cause, or NULL after a success. */

@@ -87,6 +87,7 @@ EVENTS("access_request_approved", "access_request_cancelled", "access_request_cr
 #include "wire/msg.h"
 
 #define ACCESS_REQUESTS_PENDING_MAX 5 /* of one user, without those that a connection attempt created */
+#define ACCESS_REQUEST_TEAMS_MAX 16 /* that review one request */
 #define ACCESS_REQUESTS_KEPT 10000
 #define ACCESS_REQUEST_KEPT_MS (30LL * 86400 * 1000)
 #define ACCESS_REQUEST_PENDING_MS (8LL * 3600 * 1000)

@@ -84,7 +84,7 @@ int access_eligible_query(struct db *db, const struct access_viewer *viewer,
 struct db_stmt *access_requests_pending(struct db *db, unsigned level, int64_t now_ms);
 /* From LEVEL_30 on. */
 bool access_request_is_pending(struct db *db, const char *id, int64_t now_ms);
-/* Where the reviewers of a request receive notifications; "" if they have no destination. */
-void access_request_destination(struct db *db, const char *id, char ret[TEAM_NOTIFY_MAX_BYTES + 1]);
+/* The column notify: the distinct destinations of the request's reviewers, with NULL for a team that has none. */
+struct db_stmt *access_request_destinations(struct db *db, const char *id);
 
 #endif

@@ -251,10 +251,7 @@ bool access_request_is_pending(struct db *db, const char *id, int64_t now_ms)
     return fsm_exists(st) == 1;
 }
 
-void access_request_destination(struct db *db, const char *id, char ret[TEAM_NOTIFY_MAX_BYTES + 1])
+struct db_stmt *access_request_destinations(struct db *db, const char *id)
 {
-    if (fsm_one_text(fsm_select(db, "SELECT t.notify" WITH_REVIEWERS " WHERE q.id = ?", id), ret,
-                     TEAM_NOTIFY_MAX_BYTES + 1) != 1) {
-        ret[0] = '\0';
-    }
+    return fsm_select(db, "SELECT t.notify" WITH_REVIEWERS " WHERE q.id = ?", id);
 }
