@@ -239,7 +239,8 @@ static void open_with(struct client *c, const struct config_lease *l)
                    (const char *)l->organization_id.data, l->organization_id.len > 0 ? "/" : "",
                    (int)l->resource_name.len, (const char *)l->resource_name.data);
     if (rq.lease_only) {
-        answer(c, &(struct access_answer){.resource = blob_str(c->resource)});
+        answer(c, &(struct access_answer){.resource = blob_str(c->resource),
+                                          .expires_at_ms = l->expires_at_ms});
         end(c);
         return;
     }

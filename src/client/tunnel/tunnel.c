@@ -6,7 +6,8 @@
  *        └──── lost <── frames both ways ── all said ──> ended
  *
  * The hold is a conversation like a stream, without a duct. So is that about the lease: again and again, once half of the
- * time that it had left is over, the device asks for a later end, which it gets as long as the grant stands. */
+ * time that it had left is over, the device asks for a later end, which it gets as long as the grant stands. An authority can
+ * also extend the lease on its own, so from the last known end on, the device reads the end from the local node. */
 #include "client/tunnel/tunnel.h"
 
 #include "client/login/computer.h"
@@ -45,6 +46,7 @@ struct talk {
     bool was_open;     /* an answer said so, once */
     bool woke;         /* the node of this computer, and has no answer since */
     bool at_once;      /* the next try */
+    bool reads_end;    /* this try of the renewal only reads the lease's end */
     struct uuid egress;
     uv_timer_t again;
     uint64_t lost_ms, pause_ms;
@@ -203,11 +205,10 @@ static int on_subnet_data(void *data, struct blob head, struct blob body)
 
 static void dial(struct talk *k);
 
-/* Not once it is over: that would be a new one, which somebody may have to approve. */
-static bool is_renewal_due(const struct tunnel *t)
+/* A renewal after the end would be a new lease, which a reviewer may have to approve. */
+static bool may_renew(const struct tunnel *t)
 {
-    int64_t now_ms = clock_wall_ms();
-    return now_ms >= t->renew_at_ms && now_ms < t->expires_at_ms - RENEW_MIN_MS;
+    return clock_wall_ms() < t->expires_at_ms - RENEW_MIN_MS;
 }
 
 static void on_again(uv_timer_t *t)
@@ -216,10 +217,13 @@ static void on_again(uv_timer_t *t)
     if (k->number == RENEWAL) {
         computer_renew(k->t->data_dir);
     }
-    if (k->number == RENEWAL && !is_renewal_due(k->t)) {
+    const int64_t due_in_ms = k->t->renew_at_ms - clock_wall_ms();
+    if (k->number == RENEWAL && due_in_ms > 0) {
         k->pause_ms = 0;
-        (void)uv_timer_start(t, on_again, LOOK_AT_LEASE_MS, 0);
+        (void)uv_timer_start(
+            t, on_again, due_in_ms < LOOK_AT_LEASE_MS ? (uint64_t)due_in_ms : LOOK_AT_LEASE_MS, 0);
     } else {
+        k->reads_end = !may_renew(k->t);
         dial(k);
     }
 }
@@ -287,6 +291,11 @@ static void send_request(struct talk *k)
                                                                   : RECORDER_THERE,
                                 .recording_id = t->recording,
                                 .egress_node_id = k->was_open ? k->egress : t->cfg.egress};
+    if (k->number == RENEWAL &&
+        k->reads_end) { /* `resume` keeps the node from requesting a lease */
+        rq.verb = ACCESS_OPEN;
+        rq.look = rq.lease_only = rq.resume = true;
+    }
     access_request_set_ssh_login(&rq, t->cfg.ssh_login);
     buf_init(&ask, ACCESS_ASK_MAX);
     buf_init(&out, FRAME_MAX);
@@ -334,7 +343,9 @@ static void on_renewed(struct talk *k, struct blob frame)
     int64_t ends_ms = 0;
     int rc = msg_decode(&access_answer_desc, MSG_LENIENT, frame, &m);
     rc = rc != 0 ? rc : err_from_wire(m.error);
-    if (rc == 0) {
+    if (rc == 0 && k->reads_end) {
+        ends_ms = m.expires_at_ms;
+    } else if (rc == 0) {
         mp_find_str(m.doc, "expires_at", ends, sizeof ends);
         (void)clock_parse(ends, &ends_ms);
     }
@@ -624,6 +635,7 @@ void tunnel_renew_lease(struct tunnel *t)
         if (k->number == RENEWAL && !k->over && k->line == NULL &&
             clock_wall_ms() < t->expires_at_ms) {
             (void)uv_timer_stop(&k->again);
+            k->reads_end = false;
             dial(k);
         }
     }
