@@ -1,6 +1,8 @@
-/* Access rules as an administrator types them, and the gateway's filter on arbitrary leases and packets. */
+/* Access rules as an administrator types them, and the gateway's filter on arbitrary leases and packets. The input is
+ * also read as the grants of an SSH lease. */
 #include "fuzz/fuzz.h"
 
+#include "agent/access/lease_grants.h"
 #include "agent/vpn/filter.h"
 #include "wire/access_rules.h"
 #include "wire/node_msg.h"
@@ -46,6 +48,19 @@ static bool rules_allow(const char *rules, struct blob packet)
     return allowed;
 }
 
+/* Each listed account can be used with the recording that its session would get. */
+static void check_accounts(struct mp_list grants)
+{
+    enum { NOW_MS = 1000000 };
+    char listed[SSH_LOGINS_MAX_BYTES + 1];
+    struct lease_use use = {.opened_at_ms = 1, .record = RECORD_MUST};
+    lease_grants_accounts(grants, &use, NOW_MS, listed);
+    for (struct blob rest = blob_str(listed); account_list_next(&rest, &use.account);) {
+        use.record = lease_ssh_record(&(struct config_lease){.grants = grants}, &use, NOW_MS);
+        CHECK(lease_grants_cover(grants, &use, 1, NOW_MS) == COVER_APPLIES);
+    }
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     const struct blob in = blob_of(data, size);
@@ -57,5 +72,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     CHECK(!rules_allow("10.20.3.0/24:22", in) || rules_allow("10.20.0.0/16", in));
     CHECK(!allows((struct mp_list){.count = 0}, in));
     (void)allows((struct mp_list){.raw = in, .count = 2}, in); /* must not crash */
+    check_accounts((struct mp_list){.raw = in, .count = 4});
     return 0;
 }

@@ -5,10 +5,10 @@
  * ICMP errors. An error belongs to the flow of the packet that it quotes, so it passes if that packet would. */
 #include "agent/vpn/filter.h"
 
+#include "agent/access/lease_grants.h"
 #include "base/text.h"
 #include "vpn/packets.h"
 #include "wire/access_rules.h"
-#include "wire/grant_hours.h"
 
 #include <linux/icmp.h>
 #include <linux/virtio_net.h>
@@ -23,14 +23,14 @@
 struct filter_grant {
     struct access_rule *rules;
     size_t rules_count;
-    int64_t ends_at_ms;
+    struct lease_grant conditions;
     char hours[GRANT_HOURS_MAX_BYTES + 1];
     bool applies;
 };
 
 struct packet_filter {
     bool refreshed;
-    int64_t refreshed_at_ms;
+    int64_t refreshed_at_ms, opened_at_ms;
     size_t grants_count;
     struct filter_grant grants[];
 };
@@ -52,35 +52,21 @@ static void read_rules(struct blob text, struct filter_grant *grant)
     }
 }
 
-static int64_t end_of(const struct lease_grant *grant, int64_t opened_at_ms)
-{
-    const int64_t expires_at_ms = grant->expires_at_ms == 0 ? INT64_MAX : grant->expires_at_ms;
-    int64_t session_end_ms = INT64_MAX;
-    if (grant->max_session_ms != 0 &&
-        __builtin_add_overflow(opened_at_ms, grant->max_session_ms, &session_end_ms)) {
-        return expires_at_ms;
-    }
-    return session_end_ms < expires_at_ms ? session_end_ms : expires_at_ms;
-}
-
 struct packet_filter *packet_filter_new(const struct config_lease *lease, int64_t opened_at_ms)
 {
-    struct mp_reader r;
+    struct mp_list rest = lease->grants;
     if (!lease->serves_restricted) {
         return NULL;
     }
     struct packet_filter *filter = xcalloc(1, sizeof *filter +
                                                   lease->grants.count * sizeof filter->grants[0]);
-    mp_reader_init(&r, lease->grants.raw);
-    for (uint32_t i = 0; i < lease->grants.count; i++) {
-        struct lease_grant m;
-        const struct blob encoded = mp_get_bin(&r, LEASE_RULES_MAX_BYTES);
-        if (r.err != 0 || msg_decode(&lease_grant_desc, MSG_STRICT, encoded, &m) != 0) {
-            continue;
-        }
+    filter->opened_at_ms = opened_at_ms;
+    for (struct lease_grant m; lease_grants_next(&rest, &m);) {
         struct filter_grant *grant = &filter->grants[filter->grants_count++];
-        grant->ends_at_ms = end_of(&m, opened_at_ms);
         text_copy(grant->hours, sizeof grant->hours, m.hours);
+        grant->conditions = m;
+        grant->conditions.hours = blob_of(grant->hours, m.hours.len);
+        grant->conditions.access_rules = grant->conditions.ssh_logins = blob_of(NULL, 0);
         read_rules(m.access_rules, grant);
     }
     return filter;
@@ -102,12 +88,10 @@ static void refresh_grants(struct packet_filter *filter, int64_t now_ms)
     }
     filter->refreshed = true;
     filter->refreshed_at_ms = now_ms;
+    const struct lease_use use = {.opened_at_ms = filter->opened_at_ms};
     for (size_t i = 0; i < filter->grants_count; i++) {
         struct filter_grant *grant = &filter->grants[i];
-        int64_t until_ms;
-        grant->applies = now_ms < grant->ends_at_ms &&
-                         (grant->hours[0] == '\0' ||
-                          grant_hours(blob_str(grant->hours), now_ms, &until_ms) == 1);
+        grant->applies = lease_grant_cover(&grant->conditions, &use, now_ms) == COVER_APPLIES;
     }
 }
 

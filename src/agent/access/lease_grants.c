@@ -1,0 +1,149 @@
+#include "agent/access/lease_grants.h"
+
+#include "wire/grant_hours.h"
+
+/* --- lists of accounts --- */
+
+bool account_list_next(struct blob *rest, struct blob *ret)
+{
+    if (rest->len == 0) {
+        return false;
+    }
+    const uint8_t *comma = memchr(rest->data, ',', rest->len);
+    *ret = blob_of(rest->data, comma == NULL ? rest->len : (size_t)(comma - rest->data));
+    const size_t used = ret->len + (comma != NULL);
+    *rest = blob_of(rest->data + used, rest->len - used);
+    return true;
+}
+
+bool account_list_has(struct blob list, struct blob account)
+{
+    for (struct blob other; account.len > 0 && account_list_next(&list, &other);) {
+        if (blob_equal(other, account)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool account_list_add(char list[SSH_LOGINS_MAX_BYTES + 1], struct blob account)
+{
+    const size_t len = strlen(list);
+    if (account.len == 0 || account_list_has(blob_of(list, len), account)) {
+        return true;
+    }
+    if (len + (len > 0) + account.len > SSH_LOGINS_MAX_BYTES) {
+        return false;
+    }
+    (void)snprintf(list + len, SSH_LOGINS_MAX_BYTES + 1 - len, "%s%.*s", len > 0 ? "," : "",
+                   (int)account.len, (const char *)account.data);
+    return true;
+}
+
+/* --- one grant --- */
+
+enum lease_cover lease_grant_cover(const struct lease_grant *grant, const struct lease_use *use,
+                                   int64_t now_ms)
+{
+    int64_t until_ms;
+    if (use->account.len > 0 && !account_list_has(grant->ssh_logins, use->account)) {
+        return COVER_NO_GRANT;
+    }
+    if (grant->expires_at_ms != 0 && now_ms >= grant->expires_at_ms) {
+        return COVER_EXPIRED;
+    }
+    if (grant->max_session_ms != 0 && now_ms - use->opened_at_ms >= grant->max_session_ms) {
+        return COVER_SESSION_LIMIT;
+    }
+    if (grant->hours.len > 0 && grant_hours(grant->hours, now_ms, &until_ms) != 1) {
+        return COVER_OUTSIDE_HOURS;
+    }
+    return grant->ssh_record > use->record ? COVER_NEEDS_RECORDING : COVER_APPLIES;
+}
+
+/* --- the list --- */
+
+bool lease_grants_next(struct mp_list *rest, struct lease_grant *ret)
+{
+    struct mp_reader r;
+    mp_reader_init(&r, rest->raw);
+    while (rest->count > 0) {
+        const struct blob encoded = mp_get_bin(&r, rest->raw.len);
+        if (r.err != 0) {
+            break;
+        }
+        const size_t used = (size_t)(encoded.data - rest->raw.data) + encoded.len;
+        rest->raw = blob_of(rest->raw.data + used, rest->raw.len - used);
+        rest->count--;
+        if (msg_decode(&lease_grant_desc, MSG_STRICT, encoded, ret) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+enum lease_cover lease_grants_cover(struct mp_list grants, const struct lease_use *use,
+                                    int64_t before_ms, int64_t now_ms)
+{
+    enum lease_cover cause = COVER_NO_GRANT;
+    for (struct lease_grant grant; lease_grants_next(&grants, &grant);) {
+        const enum lease_cover cover = lease_grant_cover(&grant, use, now_ms);
+        if (cover == COVER_APPLIES) {
+            return cover;
+        }
+        /* A grant that allows a new, recorded session is the most useful thing to report. */
+        if (cover > cause && (cover == COVER_NEEDS_RECORDING ||
+                              lease_grant_cover(&grant, use, before_ms) == COVER_APPLIES)) {
+            cause = cover;
+        }
+    }
+    return cause;
+}
+
+int64_t lease_max_session_ms(const struct config_lease *lease)
+{
+    struct mp_list rest = lease->grants;
+    struct lease_grant own;
+    /* At level 30, a subnet's lease lists its own grant without any condition. */
+    const bool omits_limit = lease->serves_restricted &&
+                             blob_equal(lease->protocol, blob_str("network")) &&
+                             lease_grants_next(&rest, &own) && own.max_session_ms == 0 &&
+                             own.expires_at_ms == 0 && own.hours.len == 0;
+    return lease->grants.count == 0 || omits_limit ? lease->max_session_ms : 0;
+}
+
+enum access_record lease_ssh_record(const struct config_lease *lease, const struct lease_use *use,
+                                    int64_t now_ms)
+{
+    if (lease->grants.count == 0) {
+        return lease->ssh_record < RECORD_MUST ? (enum access_record)lease->ssh_record
+                                               : RECORD_MUST;
+    }
+    struct lease_use tried = *use;
+    tried.record = RECORD_MUST;
+    if (lease_grants_cover(lease->grants, &tried, now_ms, now_ms) != COVER_APPLIES) {
+        tried.account = blob_of(NULL, 0);
+    }
+    tried.record = RECORD_OFF;
+    while (tried.record < RECORD_MUST &&
+           lease_grants_cover(lease->grants, &tried, now_ms, now_ms) != COVER_APPLIES) {
+        tried.record++;
+    }
+    return tried.record;
+}
+
+void lease_grants_accounts(struct mp_list grants, const struct lease_use *use, int64_t now_ms,
+                           char ret[SSH_LOGINS_MAX_BYTES + 1])
+{
+    const struct lease_use session = {.opened_at_ms = use->opened_at_ms, .record = use->record};
+    ret[0] = '\0';
+    if (lease_grants_cover(grants, use, now_ms, now_ms) == COVER_APPLIES) {
+        (void)account_list_add(ret, use->account);
+    }
+    for (struct lease_grant grant; lease_grants_next(&grants, &grant);) {
+        const bool applies = lease_grant_cover(&grant, &session, now_ms) == COVER_APPLIES;
+        for (struct blob account; applies && account_list_next(&grant.ssh_logins, &account);) {
+            (void)account_list_add(ret, account);
+        }
+    }
+}
