@@ -9,7 +9,25 @@
 #define AHEAD "config-stored"
 #define BEHIND "config-not-stored"
 
-/* A lease whose access rules or required features have changed may allow less than before. */
+/* Lists of grants are only compared for equality, so any change may allow less than before. */
+static bool keeps_grants(const struct config_lease *l, const struct config_lease *old)
+{
+    if (old->serves_restricted && !l->serves_restricted && l->grants.count == 0 &&
+        l->max_session_ms == 0) {
+        return true;
+    }
+    return l->serves_restricted <= old->serves_restricted &&
+           blob_equal(l->grants.raw, old->grants.raw);
+}
+
+static bool keeps_terms(const struct config_lease *l, const struct config_lease *old)
+{
+    return (l->serves_if & ~old->serves_if) == 0 && l->ssh_record <= old->ssh_record &&
+           l->expires_at_ms >= old->expires_at_ms &&
+           (l->max_session_ms == 0 || l->max_session_ms == old->max_session_ms) &&
+           blob_equal(l->ssh_logins, old->ssh_logins) && keeps_grants(l, old);
+}
+
 static bool has_lease(const struct config *c, const struct config_lease *old)
 {
     struct config_iter it;
@@ -17,9 +35,7 @@ static bool has_lease(const struct config *c, const struct config_lease *old)
     config_iter_init(&it, c->body.leases);
     while (config_next(&it, &config_lease_desc, &l) == 1) {
         if (uuid_equal(&l.lease_id, &old->lease_id)) {
-            return (l.serves_if & ~old->serves_if) == 0 && l.ssh_record <= old->ssh_record &&
-                   (!l.serves_restricted ||
-                    (old->serves_restricted && blob_equal(l.grants.raw, old->grants.raw)));
+            return keeps_terms(&l, old);
         }
     }
     return false;

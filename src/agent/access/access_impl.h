@@ -81,11 +81,9 @@ void egress_close(struct access *a);
 /* --- ssh.c: this host's own sshd asks whom it may let in --- */
 /* Whether sshd asks this node: `rap ssh-server on` was said. */
 bool ssh_server_asks(const struct access *a);
-/* The accounts that sshd now opens to the person who comes by this lease. */
-struct blob lease_ssh_logins(const struct config_lease *l, char memory[SSH_LOGINS_MAX_BYTES + 1]);
-/* The accounts that are open at now_ms, once a lease's ssh_logins_ms has passed. The lists are those of config_lease. */
-void ssh_logins_remaining(struct blob after, struct blob ends, int64_t now_ms,
-                          char ret[SSH_LOGINS_MAX_BYTES + 1]);
+/* The accounts that a new session can use now. If they do not all fit, `wanted` has priority. */
+struct blob lease_ssh_logins(const struct config_lease *l, struct blob wanted,
+                             char memory[SSH_LOGINS_MAX_BYTES + 1]);
 /* Where who has this key may come from, as this user of the host: [{from, port, login}], a row for each open connection. */
 void ssh_server_answer(struct access *a, const struct access_request *rq, struct buf *out);
 
@@ -130,8 +128,9 @@ void entry_close(struct access *a);
 struct leases {
     struct lease_line {
         struct uuid id;
-        int64_t expires_at_ms, max_session_ms;
-        uint64_t ssh_record;
+        int64_t expires_at_ms, max_session_ms; /* the latter as lease_max_session_ms */
+        struct mp_list grants;                 /* in text */
+        uint64_t ssh_record, clipboard_shut;
         bool serves;
         const char *ssh_logins, *ssh_logins_after, *ssh_login_ends; /* in text */
         int64_t ssh_logins_ms;
@@ -167,8 +166,9 @@ struct access {
     uint64_t looks;   /* at those that wait */
     uint32_t dialled; /* from addresses of this host: the next one */
     struct leases leases;
-    uint64_t upload_refusal;            /* access_set_upload_refusal */
-    LIST_HEAD(, signing) asks;          /* those that wait for a secret */
+    int64_t rechecked_at_ms;   /* wall clock: when sessions were last compared with their leases */
+    uint64_t upload_refusal;   /* access_set_upload_refusal */
+    LIST_HEAD(, signing) asks; /* those that wait for a secret */
     LIST_HEAD(, target_lookup) lookups; /* in progress */
     struct adapters *desks;             /* that browsers show */
     unsigned open;                      /* things that end later: the last one out frees it all */

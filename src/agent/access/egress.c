@@ -370,6 +370,7 @@ static void open_stream(struct way *w, struct session *s, const struct access_re
 {
     struct stream *st = egress_stream_new(s, rq->stream);
     st->way = w;
+    st->clipboard_shut = l->clipboard_shut;
     w->stream = st;
     if (rq->desk) {
         text_copy(st->desk, sizeof st->desk, l->protocol);
@@ -460,6 +461,7 @@ static int decide(struct way *w)
     rc = egress_check_request(w, &rq, &ask, &l, &em);
     struct session *s = rc == 0 ? find_session(a, &ask.session_id, &w->entry, &l.lease_id, &rq)
                                 : NULL;
+    rc = rc != 0 || rq.resume ? rc : egress_check_grants(s, &l, &em);
     if (rc == 0 && !rq.resume && rq.stream != 0) {
         rc = egress_check_clipboard(&rq, &l, &em);
         rc = rc != 0 ? rc : person_check_share(a, s, l.login, &em);
@@ -473,11 +475,12 @@ static int decide(struct way *w)
         refuse(w, rc, em.text);
     } else if (rq.look) {
         char logins[SSH_LOGINS_MAX_BYTES + 1];
+        const struct blob wanted = access_request_ssh_login(&rq);
         answer(w, &(struct access_answer){.expires_at_ms = l.expires_at_ms,
                                           .node_id = a->node_id,
                                           .lease_id = l.lease_id,
                                           .ssh_logins = ask.ssh_key.len > 0 && ssh_server_asks(a)
-                                                            ? lease_ssh_logins(&l, logins)
+                                                            ? lease_ssh_logins(&l, wanted, logins)
                                                             : blob_of(NULL, 0),
                                           .egress_count = rq.egress_count});
         way_close(w);
@@ -501,8 +504,7 @@ static int decide(struct way *w)
                                                              .opened_at_ms = clock_wall_ms()});
         s->expires_at_ms = l.expires_at_ms;
         egress_note_client(s, &rq);
-        s->recording_missed = rq.recorder == RECORDER_TRIED && uuid_is_nil(&rq.recording_id) &&
-                              l.ssh_record == RECORD_OFF;
+        ssh_recording_note_entry(s, &rq, &l);
         if (rq.stream == 0) {
             hold_session(w, s, l.protocol);
         } else {
@@ -606,21 +608,14 @@ static void look_at_waiting(struct access *a, uint64_t now_ms)
     } while (w != NULL);
 }
 
-/* Another grant may stand, but for other users of this host. */
-static void end_lost_logins(struct session *s, const struct lease_line *l, int64_t now_ms)
+/* The grants that keep the lease may allow less than the one under which a stream opened. */
+static void end_uncovered_streams(struct session *s, const struct lease_line *l, int64_t now_ms)
 {
-    char remaining[SSH_LOGINS_MAX_BYTES + 1];
-    const char *logins = l->ssh_logins;
-    struct stream *st, *next;
-    if (l->ssh_logins_ms != 0 && l->ssh_logins_ms <= now_ms) {
-        ssh_logins_remaining(blob_str(l->ssh_logins_after), blob_str(l->ssh_login_ends), now_ms,
-                             remaining);
-        logins = remaining;
-    }
-    for (st = LIST_FIRST(&s->streams); st != NULL; st = next) {
+    for (struct stream *st = LIST_FIRST(&s->streams), *next; st != NULL; st = next) {
         next = LIST_NEXT(st, entry_);
-        if (!ssh_server_stands(st, logins)) {
-            stream_end(st, -ERR_LEASE_ENDED, "the grant no longer allows this SSH account");
+        const char *why = egress_stream_refusal(st, l, now_ms);
+        if (why != NULL) {
+            stream_end(st, -ERR_LEASE_ENDED, why);
         }
     }
 }
@@ -637,15 +632,15 @@ void egress_recheck(struct access *a)
         const struct lease_line *l;
         next = LIST_NEXT(s, entry_);
         int rc = lease_look(&a->leases, &s->lease_id, now_ms, &l);
-        if (rc == 0 && l->max_session_ms != 0 && now_ms - s->opened_at_ms >= l->max_session_ms) {
-            /* Whoever has a network by several nodes is to know that none of them is left. */
-            egress_session_end(
-                s, s->network ? -ERR_EXPIRED : -ERR_LEASE_ENDED, "lease_expired",
-                "the session reached the maximum duration that the grant allows: run the "
-                "command again");
+        const bool has_terms = rc == 0 || (rc == -ERR_EXPIRED && l->grants.count > 0);
+        const enum lease_cover cover = has_terms ? egress_session_cover(s, l, now_ms)
+                                                 : COVER_APPLIES;
+        if (cover != COVER_APPLIES) {
+            const struct egress_ending e = egress_ending_of(s, cover);
+            egress_session_end(s, e.rc, e.reason, e.why);
         } else if (rc == 0 && l->serves && !cut_off) {
             s->expires_at_ms = l->expires_at_ms;
-            end_lost_logins(s, l, now_ms);
+            end_uncovered_streams(s, l, now_ms);
         } else {
             egress_session_end(s, -ERR_LEASE_ENDED,
                                rc == -ERR_EXPIRED ? "lease_expired" : "lease_ended",
@@ -654,6 +649,7 @@ void egress_recheck(struct access *a)
                                                     : "the lease was revoked");
         }
     }
+    a->rechecked_at_ms = now_ms;
 }
 
 void egress_tick(struct access *a, uint64_t now_ms)

@@ -1,7 +1,9 @@
-/* Whether a lease covers the request that an entry node brings. */
+/* Whether a lease covers the request that an entry node brings, and the sessions that are open. */
 #include "agent/access/egress_impl.h"
 
+#include "agent/access/ssh_recording.h"
 #include "agent/desktop/launch.h"
+#include "base/clock.h"
 
 /* Signed by the device of the lease, for the node that brings it. */
 int egress_check_request(const struct way *w, const struct access_request *rq,
@@ -41,4 +43,77 @@ int egress_check_clipboard(const struct access_request *rq, const struct config_
                : errmsg_set(em, -ERR_DENIED,
                             "the grant restricts the clipboard, so this desktop is available only "
                             "in a browser: open it in the web console");
+}
+
+struct lease_use egress_session_use(const struct session *s, struct blob account)
+{
+    return (struct lease_use){
+        .opened_at_ms = s->opened_at_ms, .record = ssh_recording_mode(s), .account = account};
+}
+
+int egress_check_grants(const struct session *s, const struct config_lease *l, struct errmsg *em)
+{
+    const int64_t now_ms = clock_wall_ms();
+    /* ssh_recording_prepare decides how a new stream is recorded. */
+    const struct lease_use use = {.opened_at_ms = s == NULL ? now_ms : s->opened_at_ms,
+                                  .record = RECORD_MUST};
+    return l->grants.count == 0 ||
+                   lease_grants_cover(l->grants, &use, now_ms, now_ms) == COVER_APPLIES
+               ? 0
+               : errmsg_set(em, -ERR_LEASE_ENDED,
+                            "none of your grants for this resource applies now: run `rap whoami` "
+                            "to see their schedules and limits");
+}
+
+enum lease_cover egress_session_cover(const struct session *s, const struct lease_line *l,
+                                      int64_t now_ms)
+{
+    const struct lease_use use = egress_session_use(s, blob_of(NULL, 0));
+    if (l->max_session_ms != 0 && now_ms - s->opened_at_ms >= l->max_session_ms) {
+        return COVER_SESSION_LIMIT;
+    }
+    return l->grants.count == 0
+               ? COVER_APPLIES
+               : lease_grants_cover(l->grants, &use, s->a->rechecked_at_ms, now_ms);
+}
+
+struct egress_ending egress_ending_of(const struct session *s, enum lease_cover cover)
+{
+    switch (cover) {
+        case COVER_EXPIRED:
+            return (struct egress_ending){-ERR_LEASE_ENDED, "lease_expired",
+                                          "the grant or its approval has expired"};
+        case COVER_SESSION_LIMIT:
+            /* A client that reaches a subnet through several gateways must close all its sessions. */
+            return (struct egress_ending){
+                s->network ? -ERR_EXPIRED : -ERR_LEASE_ENDED, "lease_expired",
+                "the session reached the maximum duration that the grant allows: run the "
+                "command again"};
+        case COVER_OUTSIDE_HOURS:
+            return (struct egress_ending){
+                -ERR_LEASE_ENDED, "lease_expired",
+                "the grant's schedule does not allow access at this time"};
+        case COVER_NEEDS_RECORDING:
+            return (struct egress_ending){
+                -ERR_RECORDED, "recording_required",
+                "the remaining grants require session recording: run the command again"};
+        case COVER_APPLIES:
+        case COVER_NO_GRANT:
+            break;
+    }
+    return (struct egress_ending){-ERR_LEASE_ENDED, "lease_ended",
+                                  "no grant allows this session any longer"};
+}
+
+const char *egress_stream_refusal(const struct stream *st, const struct lease_line *l,
+                                  int64_t now_ms)
+{
+    if ((l->clipboard_shut & ~st->clipboard_shut) != 0) {
+        return "the grant now restricts the clipboard: open the desktop again in the web console";
+    }
+    const enum lease_cover cover = ssh_server_cover(st, l, now_ms);
+    if (cover == COVER_NO_GRANT) {
+        return "the grant no longer allows this SSH account";
+    }
+    return cover == COVER_APPLIES ? NULL : egress_ending_of(st->session, cover).why;
 }

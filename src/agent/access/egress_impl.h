@@ -3,6 +3,7 @@
 #define RAP_AGENT_ACCESS_EGRESS_IMPL_H
 
 #include "agent/access/access_impl.h"
+#include "agent/access/lease_grants.h"
 #include "agent/desktop/adapter.h"
 #include "fabric/in_use.h"
 #include "wire/http/http1.h"
@@ -34,6 +35,7 @@ struct stream {
     struct way *way;                /* NULL: it has none since lost_ms */
     struct http1_body request_body; /* with identity headers: what the client may still send */
     uint64_t lost_ms;
+    uint64_t clipboard_shut; /* of the lease, when the stream opened */
     struct sockaddr_in
         from; /* to this host's sshd: it comes from there, and nothing else does. Else zero */
     uint64_t from_ms; /* since then */
@@ -77,8 +79,10 @@ struct session {
     struct uuid asked; /* what its client calls it */
     struct uuid entry, lease_id, resource_id;
     uint8_t device_key[PKI_KEY_BYTES];
-    uint8_t ssh_key[PKI_KEY_BYTES];      /* access_ask; zero: none */
-    struct uuid recording;               /* at the entry node; nil: none */
+    uint8_t ssh_key[PKI_KEY_BYTES];  /* access_ask; zero: none */
+    struct uuid recording;           /* at the entry node; nil: none */
+    enum access_record entry_record; /* the mode of that recording */
+    bool record_by_list;             /* the lease's list of grants chose how this node records */
     struct ssh_recording *ssh_recording; /* at this node; NULL: none is wanted */
     bool recording_missed;               /* the entry node could not start its recording */
     char resource_name[NAME_MAX_BYTES + 1];
@@ -121,9 +125,9 @@ void egress_session_end(struct session *s, int rc, const char *reason, const cha
 /* Makes a stream without a way and without a connection. */
 struct stream *egress_stream_new(struct session *s, uint64_t number);
 
-/* ssh.c: whether the grant still stands by which sshd let this stream in as a user of the host. logins: of its lease
- * now. */
-bool ssh_server_stands(const struct stream *st, const char *logins);
+/* ssh.c: whether the lease still allows each account that sshd admitted on this stream, or why not. */
+enum lease_cover ssh_server_cover(const struct stream *st, const struct lease_line *l,
+                                  int64_t now_ms);
 
 /* Audits a denial if the client announced an account that its lease does not allow. Such a client offers no key of RAP's, so sshd
  * does not ask. */
@@ -140,6 +144,23 @@ int egress_check_request(const struct way *w, const struct access_request *rq,
                          struct access_ask *ask, const struct config_lease *l, struct errmsg *em);
 int egress_check_clipboard(const struct access_request *rq, const struct config_lease *l,
                            struct errmsg *em);
+
+/* Refuses a request that none of the lease's grants covers now. s NULL: the session is new. */
+int egress_check_grants(const struct session *s, const struct config_lease *l, struct errmsg *em);
+/* What the lease's grants are compared with. The account may be empty. */
+struct lease_use egress_session_use(const struct session *s, struct blob account);
+/* Whether the lease's terms still cover the session, or why not. */
+enum lease_cover egress_session_cover(const struct session *s, const struct lease_line *l,
+                                      int64_t now_ms);
+/* The arguments of egress_session_end for a session or stream that is no longer covered. */
+struct egress_ending {
+    int rc;
+    const char *reason, *why;
+};
+struct egress_ending egress_ending_of(const struct session *s, enum lease_cover cover);
+/* Why a stream of a covered session must close, or NULL. */
+const char *egress_stream_refusal(const struct stream *st, const struct lease_line *l,
+                                  int64_t now_ms);
 
 /* egress_keep.c */
 void egress_leave(struct access *a);

@@ -27,7 +27,9 @@
     X(T, 14, LIST, streams, SESSION_STREAMS_MAX, 0) /* of bin: kept_stream; each has the next descriptor */ \
     X(T, 15, ID, asked_id, 0, 0) /* nil: the client's name for it is session_id */ \
     X(T, 30, ID, recording_id, 0, 0)                               \
-    X(T, 31, BIN, ssh_recording, 256, 0) /* ssh_recording_state */
+    X(T, 31, BIN, ssh_recording, 256, 0) /* ssh_recording_state */ \
+    X(T, 32, FLAG, entry_only_tries, 0, 0) /* the recording of recording_id may fail */ \
+    X(T, 33, FLAG, record_by_list, 0, 0)
 MSG_DECLARE(kept_session, KEPT_SESSION_FIELDS)
 MSG_DEFINE(kept_session, KEPT_SESSION_FIELDS)
 
@@ -110,6 +112,8 @@ static void leave_session(struct leaving *l, struct session *s)
                                        .streams_total = s->streams_total,
                                        .held = s->held,
                                        .recording_id = s->recording,
+                                       .entry_only_tries = s->entry_record == RECORD_TRY,
+                                       .record_by_list = s->record_by_list,
                                        .ssh_recording = buf_blob(&recording),
                                        .streams = {.raw = buf_blob(&raw), .count = count}};
         uint32_t one = 0;
@@ -209,6 +213,10 @@ static void take_session(struct access *a, struct blob bytes, const int *fds, si
     s->bytes_out = m.bytes_out;
     s->streams_total = m.streams_total;
     s->held = m.held;
+    s->record_by_list = m.record_by_list;
+    if (!uuid_is_nil(&m.recording_id)) {
+        s->entry_record = m.entry_only_tries ? RECORD_TRY : RECORD_MUST;
+    }
     ssh_recording_restore(s, m.ssh_recording);
     s->hold_lost_ms = clock_mono_ms();
     mp_reader_init(&r, m.streams.raw);

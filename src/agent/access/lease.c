@@ -1,5 +1,6 @@
 #include "agent/access/access_impl.h"
 
+#include "agent/access/lease_grants.h"
 #include "base/text.h"
 
 #include <unistd.h>
@@ -62,7 +63,8 @@ void leases_refresh(struct leases *all, const struct config *c)
     size_t room = 0;
     config_iter_init(&it, c->body.leases);
     while (config_next(&it, &config_lease_desc, &l) == 1) {
-        room += l.ssh_logins.len + l.ssh_logins_after.len + l.ssh_login_ends.len + 3;
+        room += l.ssh_logins.len + l.ssh_logins_after.len + l.ssh_login_ends.len + 3 +
+                l.grants.raw.len;
     }
     char *text = all->text = xcalloc(room + 1, 1);
     all->line = xcalloc(c->body.leases.count, sizeof *all->line);
@@ -70,8 +72,9 @@ void leases_refresh(struct leases *all, const struct config *c)
     while (config_next(&it, &config_lease_desc, &l) == 1) {
         all->line[all->count++] = (struct lease_line){.id = l.lease_id,
                                                       .expires_at_ms = l.expires_at_ms,
-                                                      .max_session_ms = l.max_session_ms,
+                                                      .max_session_ms = lease_max_session_ms(&l),
                                                       .ssh_record = l.ssh_record,
+                                                      .clipboard_shut = l.clipboard_shut,
                                                       .serves = config_lease_is_served(&l),
                                                       .ssh_logins = text,
                                                       .ssh_logins_ms = l.ssh_logins_ms,
@@ -84,6 +87,12 @@ void leases_refresh(struct leases *all, const struct config *c)
         all->line[all->count - 1].ssh_login_ends = text;
         text_copy(text, l.ssh_login_ends.len + 1, l.ssh_login_ends);
         text += l.ssh_login_ends.len + 1;
+        if (l.grants.count > 0) {
+            memcpy(text, l.grants.raw.data, l.grants.raw.len);
+            all->line[all->count - 1].grants = (struct mp_list){
+                .raw = blob_of(text, l.grants.raw.len), .count = l.grants.count};
+            text += l.grants.raw.len;
+        }
     }
     qsort(all->line, all->count, sizeof *all->line, by_id);
 }

@@ -23,50 +23,38 @@ bool ssh_server_asks(const struct access *a)
     return ssh_server_mark_is_set(a->cfg.member->data_dir);
 }
 
-/* "dev,root" */
-static bool has_login(struct blob all, struct blob login)
-{
-    size_t from = 0;
-    for (size_t i = 0; i <= all.len; i++) {
-        if (i == all.len || all.data[i] == ',') {
-            if (blob_equal(blob_of(all.data + from, i - from), login)) {
-                return login.len > 0;
-            }
-            from = i + 1;
-        }
-    }
-    return false;
-}
-
-void ssh_logins_remaining(struct blob after, struct blob ends, int64_t now_ms,
-                          char ret[SSH_LOGINS_MAX_BYTES + 1])
+/* The accounts that are open at now_ms, once a lease's ssh_logins_ms has passed. The lists are those of config_lease. */
+static struct blob remaining_logins(struct blob after, struct blob ends, int64_t now_ms,
+                                    char memory[SSH_LOGINS_MAX_BYTES + 1])
 {
     char entries[SSH_LOGINS_MAX_BYTES + 1];
     char *rest = NULL;
-    text_copy(ret, SSH_LOGINS_MAX_BYTES + 1, after);
+    text_copy(memory, SSH_LOGINS_MAX_BYTES + 1, after);
     text_copy(entries, sizeof entries, ends);
     for (const char *entry = strtok_r(entries, ",", &rest); entry != NULL;
          entry = strtok_r(NULL, ",", &rest)) {
         const size_t len = strcspn(entry, "=");
-        const size_t at = strlen(ret);
-        if (entry[len] == '=' && strtoll(entry + len + 1, NULL, 10) > now_ms &&
-            at + 1 + len <= SSH_LOGINS_MAX_BYTES &&
-            !has_login(blob_str(ret), blob_of(entry, len))) {
-            (void)snprintf(ret + at, SSH_LOGINS_MAX_BYTES + 1 - at, "%s%.*s", at > 0 ? "," : "",
-                           (int)len, entry);
+        if (entry[len] == '=' && strtoll(entry + len + 1, NULL, 10) > now_ms) {
+            (void)account_list_add(memory, blob_of(entry, len));
         }
     }
+    return blob_str(memory);
 }
 
 /* A grant for one of them may end before the lease does, and no authority be there to say so. */
-struct blob lease_ssh_logins(const struct config_lease *l, char memory[SSH_LOGINS_MAX_BYTES + 1])
+struct blob lease_ssh_logins(const struct config_lease *l, struct blob wanted,
+                             char memory[SSH_LOGINS_MAX_BYTES + 1])
 {
     const int64_t now_ms = clock_wall_ms();
-    if (l->ssh_logins_ms == 0 || l->ssh_logins_ms > now_ms) {
-        return l->ssh_logins;
+    if (l->grants.count > 0) {
+        const struct lease_use use = {
+            .opened_at_ms = now_ms, .record = RECORD_MUST, .account = wanted};
+        lease_grants_accounts(l->grants, &use, now_ms, memory);
+        return blob_str(memory);
     }
-    ssh_logins_remaining(l->ssh_logins_after, l->ssh_login_ends, now_ms, memory);
-    return blob_str(memory);
+    return l->ssh_logins_ms == 0 || l->ssh_logins_ms > now_ms
+               ? l->ssh_logins
+               : remaining_logins(l->ssh_logins_after, l->ssh_login_ends, now_ms, memory);
 }
 
 static bool admits(const struct session *s, struct blob login, struct blob key)
@@ -74,39 +62,50 @@ static bool admits(const struct session *s, struct blob login, struct blob key)
     struct config_lease l;
     char logins[SSH_LOGINS_MAX_BYTES + 1];
     const struct access *a = s->a;
-    return key.len == sizeof s->ssh_key && pki_equal(key, blob_of(s->ssh_key, sizeof s->ssh_key)) &&
-           lease_find(a->cfg.config(a->cfg.data), &(struct lease_wanted){.id = &s->lease_id},
-                      clock_wall_ms(), &l) == 0 &&
-           config_lease_is_served(&l) && has_login(lease_ssh_logins(&l, logins), login);
+    const int64_t now_ms = clock_wall_ms();
+    const struct lease_use use = egress_session_use(s, login);
+    if (login.len == 0 || key.len != sizeof s->ssh_key ||
+        !pki_equal(key, blob_of(s->ssh_key, sizeof s->ssh_key)) ||
+        lease_find(a->cfg.config(a->cfg.data), &(struct lease_wanted){.id = &s->lease_id}, now_ms,
+                   &l) != 0 ||
+        !config_lease_is_served(&l)) {
+        return false;
+    }
+    return l.grants.count > 0 ? lease_grants_cover(l.grants, &use, now_ms, now_ms) == COVER_APPLIES
+                              : account_list_has(lease_ssh_logins(&l, login, logins), login);
 }
 
-bool ssh_server_stands(const struct stream *st, const char *logins)
+static enum lease_cover account_cover(const struct session *s, struct blob account,
+                                      const struct lease_line *l, int64_t now_ms)
 {
-    bool stands = true;
-    for (const char *p = st->ssh_logins; *p != '\0' && stands;) {
-        size_t len = strcspn(p, ",");
-        stands = has_login(blob_str(logins), blob_of(p, len));
-        p += len + (p[len] == ',');
+    char memory[SSH_LOGINS_MAX_BYTES + 1];
+    if (l->grants.count > 0) {
+        const struct lease_use use = egress_session_use(s, account);
+        return lease_grants_cover(l->grants, &use, s->a->rechecked_at_ms, now_ms);
     }
-    return stands;
+    const struct blob logins = l->ssh_logins_ms == 0 || l->ssh_logins_ms > now_ms
+                                   ? blob_str(l->ssh_logins)
+                                   : remaining_logins(blob_str(l->ssh_logins_after),
+                                                      blob_str(l->ssh_login_ends), now_ms, memory);
+    return account_list_has(logins, account) ? COVER_APPLIES : COVER_NO_GRANT;
+}
+
+enum lease_cover ssh_server_cover(const struct stream *st, const struct lease_line *l,
+                                  int64_t now_ms)
+{
+    enum lease_cover cover = COVER_APPLIES;
+    struct blob rest = blob_str(st->ssh_logins), account;
+    while (cover == COVER_APPLIES && account_list_next(&rest, &account)) {
+        cover = account_cover(st->session, account, l, now_ms);
+    }
+    return cover;
 }
 
 /* False: it said that it comes as somebody else, or there is no room. So it is not let in. */
 static bool note_login(struct stream *st, struct blob login)
 {
-    size_t len = strlen(st->ssh_logins);
-    if (st->ssh_login[0] != '\0' && !blob_equal(login, blob_str(st->ssh_login))) {
-        return false;
-    }
-    if (has_login(blob_str(st->ssh_logins), login)) {
-        return true;
-    }
-    if (len + 1 + login.len >= sizeof st->ssh_logins) {
-        return false;
-    }
-    (void)snprintf(st->ssh_logins + len, sizeof st->ssh_logins - len, "%s%.*s", len > 0 ? "," : "",
-                   (int)login.len, (const char *)login.data);
-    return true;
+    return (st->ssh_login[0] == '\0' || blob_equal(login, blob_str(st->ssh_login))) &&
+           account_list_add(st->ssh_logins, login);
 }
 
 /* Whether sshd may still be authenticating this stream. */
@@ -121,7 +120,7 @@ static void note_denial(const struct stream *st, struct blob login)
 {
     char *denied = st->session->denied_accounts;
     const size_t len = strlen(denied), size = sizeof st->session->denied_accounts;
-    if (!has_login(blob_str(denied), login) && len + 1 + login.len < size) {
+    if (!account_list_has(blob_str(denied), login) && len + 1 + login.len < size) {
         (void)snprintf(denied + len, size - len, "%.*s,", (int)login.len, (const char *)login.data);
         egress_audit_login(st, login, false);
     }
@@ -137,8 +136,8 @@ void ssh_server_check_claim(const struct stream *st)
                    clock_wall_ms(), &l) != 0) {
         return;
     }
-    const struct blob logins = lease_ssh_logins(&l, memory);
-    if (logins.len > 0 && !has_login(logins, blob_str(st->ssh_login))) {
+    const struct blob logins = lease_ssh_logins(&l, blob_str(st->ssh_login), memory);
+    if (logins.len > 0 && !account_list_has(logins, blob_str(st->ssh_login))) {
         note_denial(st, blob_str(st->ssh_login));
     }
 }
@@ -185,7 +184,7 @@ void ssh_server_answer(struct access *a, const struct access_request *rq, struct
         LIST_FOREACH(st, &s->streams, entry_)
         {
             char from[INET_ADDRSTRLEN];
-            const bool audited = has_login(blob_str(st->ssh_logins), login);
+            const bool audited = account_list_has(blob_str(st->ssh_logins), login);
             if (!is_logging_in(st) || uv_ip4_name(&st->from, from, sizeof from) != 0 ||
                 !note_login(st, login)) {
                 continue;

@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "wire/messages/recording_msg.h"
 #include "wire/messages/recording_gap.h"
+#include "wire/messages/ssh_login.h"
 
 #define RAP_CONF_MAX (1U << 20)
 #define LINGER_MS 3000
@@ -59,6 +60,49 @@ struct uuid ssh_recording_of_entry(const struct access *a, const struct uuid *en
     return is_authority(a, entry) ? rq->recording_id : UUID_NIL;
 }
 
+static enum access_record wanted_mode(const struct session *s, const struct config_lease *l,
+                                      struct blob account)
+{
+    const struct lease_use use = egress_session_use(s, account);
+    return lease_ssh_record(l, &use, clock_wall_ms());
+}
+
+/* An entry node records as the lease's own grant requires, which is the first of a list. */
+static enum access_record mode_of_entry(const struct config_lease *l)
+{
+    struct mp_list rest = l->grants;
+    struct lease_grant own;
+    const uint64_t mode = lease_grants_next(&rest, &own) ? own.ssh_record : l->ssh_record;
+    return mode >= RECORD_MUST || l->record >= RECORD_MUST ? RECORD_MUST : RECORD_TRY;
+}
+
+void ssh_recording_note_entry(struct session *s, const struct access_request *rq,
+                              const struct config_lease *l)
+{
+    const enum access_record wanted = wanted_mode(s, l, access_request_ssh_login(rq));
+    s->recording_missed = rq->recorder == RECORDER_TRIED && uuid_is_nil(&rq->recording_id) &&
+                          wanted == RECORD_OFF;
+    if (uuid_is_nil(&s->recording) || s->entry_record != RECORD_OFF) {
+        return;
+    }
+    if (wanted > mode_of_entry(l)) {
+        s->recording = UUID_NIL; /* the entry node would continue after a failure */
+    } else {
+        s->entry_record = mode_of_entry(l);
+    }
+}
+
+enum access_record ssh_recording_mode(const struct session *s)
+{
+    if (!uuid_is_nil(&s->recording)) {
+        return s->entry_record;
+    }
+    if (s->ssh_recording != NULL) {
+        return ssh_recording_is_required(s) ? RECORD_MUST : RECORD_TRY;
+    }
+    return LIST_EMPTY(&s->streams) ? RECORD_MUST : RECORD_OFF;
+}
+
 static uint64_t check_spool(const struct access *a)
 {
     const struct recording_limits limits = current_limits(a);
@@ -96,7 +140,7 @@ static int check_host(const struct stream *st, const struct target *target, stru
         return REFUSE("this connection does not use keyless SSH: connect with `rap ssh`, or with "
                       "ssh after `rap ssh-config`");
     }
-    if (s->ssh_recording->state.mode != RECORD_MUST) {
+    if (!ssh_recording_is_required(s)) {
         return REFUSE("this session began without that requirement: run the command again");
     }
     const uint64_t stopped_by = s->ssh_recording->state.stopped_by;
@@ -118,14 +162,20 @@ int ssh_recording_prepare(struct stream *st, const struct config_lease *l,
                           const struct target *target, struct errmsg *em)
 {
     struct session *s = st->session;
-    const bool must = l->ssh_record >= RECORD_MUST;
-    if (l->ssh_record == RECORD_OFF || !uuid_is_nil(&s->recording)) {
+    const bool listed = l->grants.count > 0, alone = s->streams_now == 1;
+    const enum access_record wanted = wanted_mode(s, l, blob_str(st->ssh_login));
+    const bool must = wanted == RECORD_MUST || (listed && ssh_recording_is_required(s));
+    if (!uuid_is_nil(&s->recording)) {
         return 0;
     }
-    if (s->ssh_recording == NULL) {
-        s->ssh_recording = recording_new(s, must && s->streams_now == 1 ? RECORD_MUST : RECORD_TRY);
+    s->record_by_list = s->record_by_list || listed;
+    /* Under a list, a further stream must not make the unrecorded ones of its session appear recorded. */
+    if (s->ssh_recording == NULL && wanted != RECORD_OFF && (alone || !listed)) {
+        s->ssh_recording = recording_new(s, must && alone ? RECORD_MUST : RECORD_TRY);
     }
-    s->ssh_recording->lingers_ms = 0;
+    if (s->ssh_recording != NULL) {
+        s->ssh_recording->lingers_ms = 0;
+    }
     return must ? check_host(st, target, em) : 0;
 }
 
@@ -287,13 +337,14 @@ static bool has_unverified_login(const struct session *s, uint64_t now_ms)
     return false;
 }
 
-/* Sessions from authorities are exempt, because they may be browser terminals that an older process handed over. */
+/* Sessions from authorities are exempt, because they may be browser terminals that an older process handed over.
+ * egress_recheck handles leases that list grants. */
 static bool began_before_requirement(const struct session *s)
 {
     const struct lease_line *l;
     return !ssh_recording_is_required(s) && !LIST_EMPTY(&s->streams) &&
            lease_look(&s->a->leases, &s->lease_id, 0, &l) == 0 && l->ssh_record >= RECORD_MUST &&
-           !is_authority(s->a, &s->entry);
+           l->grants.count == 0 && (s->record_by_list || !is_authority(s->a, &s->entry));
 }
 
 /* May free the session. */

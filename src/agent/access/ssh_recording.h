@@ -52,6 +52,11 @@ struct ssh_recording {
 /* The recording that the entry node claims to make. Only an authority is believed. */
 struct uuid ssh_recording_of_entry(const struct access *a, const struct uuid *entry,
                                    const struct access_request *rq);
+/* Call for each request that opens or joins a session. Decides whether the entry node's recording is sufficient. */
+void ssh_recording_note_entry(struct session *s, const struct access_request *rq,
+                              const struct config_lease *l);
+/* How the session is recorded, by either node. A session that has shown nothing yet meets every requirement. */
+enum access_record ssh_recording_mode(const struct session *s);
 /* Call before a stream is dialled. Refuses a stream that must be recorded and cannot be. */
 int ssh_recording_prepare(struct stream *st, const struct config_lease *l,
                           const struct target *target, struct errmsg *em);
