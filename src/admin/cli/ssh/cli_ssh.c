@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "package/handover.h"
 #include "package/install_hint.h"
+#include "wire/messages/ssh_login.h"
 
 #include <errno.h>
 #include <strings.h>
@@ -167,7 +168,8 @@ struct there {
 /* Behind a pool of nodes are several hosts, each with a key of its own: one is chosen first, and its key is filed under the
  * resource and the node. What will not be otherwise a moment later is said here, for ssh would add riddles of its own to it: false
  * then. */
-static bool look_there(struct cli *c, const struct use *u, const char *resource, struct there *ret)
+static bool look_there(struct cli *c, const struct use *u, const char *resource,
+                       const char *account, struct there *ret)
 {
     struct access_request rq = {.verb = ACCESS_OPEN, .look = true};
     struct access_answer a;
@@ -175,6 +177,7 @@ static bool look_there(struct cli *c, const struct use *u, const char *resource,
     struct buf raw, ask;
     uint8_t signature[PKI_SIG_BYTES], ssh_key[PKI_KEY_BYTES];
     *ret = (struct there){.node = ""};
+    access_request_set_ssh_login(&rq, blob_str(account));
     buf_init(&raw, RPC_FRAME_MAX);
     buf_init(&ask, ACCESS_ASK_MAX);
     struct pki_key *own = ssh_key_shown(&u->device);
@@ -325,11 +328,17 @@ static bool look_or_request(struct cli *c, struct use *u, const char *resource, 
 {
     char account[SSH_LOGIN_MAX_BYTES + 1] = "";
     bool approved = false;
-    bool may = look_there(c, u, resource, ret);
+    bool may = look_there(c, u, resource, "", ret);
     const bool has_lease = may;
     const bool may_lack_account = may && (ret->logins[0] != '\0' || cli_get(c, "reason") != NULL);
     if ((may_lack_account || ret->needs_approval[0] != '\0') && names_user(c)) {
         configured_user(c, rest, account);
+    }
+    /* A full list may omit the account, unless the request specifies it. */
+    if (account[0] != '\0' && !has_login(ret->logins, account) &&
+        strlen(ret->logins) + 1 + strlen(account) > SSH_LOGINS_MAX_BYTES &&
+        !look_there(c, u, resource, account, ret)) {
+        return false;
     }
     if ((ret->needs_approval[0] != '\0' ||
          (account[0] != '\0' && !has_login(ret->logins, account))) &&
@@ -339,7 +348,7 @@ static bool look_or_request(struct cli *c, struct use *u, const char *resource, 
     }
     for (const uint64_t end_ms = clock_mono_ms() + APPROVAL_ARRIVES_MS; approved;
          clock_pause_ms(50)) {
-        may = look_there(c, u, resource, ret);
+        may = look_there(c, u, resource, account, ret);
         if (!may || !has_lease || has_login(ret->logins, account) || clock_mono_ms() >= end_ms) {
             break;
         }
