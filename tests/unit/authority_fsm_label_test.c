@@ -649,24 +649,6 @@ static void test_a_users_pages_are_filled_and_name_no_other_resource(void **stat
 }
 
 /* The browser terminal opens the first account of this row by default. */
-static void test_a_users_list_shows_their_own_grant_before_a_teams(void **state)
-{
-    struct scene *s = *state;
-    struct buf page;
-    struct mp_reader r;
-    char cursor[RESOURCES_CURSOR_MAX + 1] = "";
-    publish(s, "db", ",'labels':['env=prod']");
-    run(s, "grant.create", "", "{'team':'dev','resource':'db','login':'root'}");
-    run(s, "grant.create", "", "{'user':'ana','labels':['env=prod'],'login':'deploy'}");
-    buf_init(&page, RPC_FRAME_MAX);
-    read_own_resources(s, cursor, &page);
-    mp_reader_init(&r, mp_find(buf_blob(&page), "resources"));
-    assert_int_equal(mp_get_array(&r, 1), 1);
-    mp_find_str(mp_skip(&r), "ssh_logins", s->text, sizeof s->text);
-    assert_string_equal(s->text, "deploy");
-    buf_fini(&page);
-}
-
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -685,7 +667,6 @@ int main(void)
         TEST(test_effective_access_is_the_same_on_the_first_and_later_pages),
         TEST(test_teams_and_users_list_a_limited_number_of_grants),
         TEST(test_a_users_pages_are_filled_and_name_no_other_resource),
-        TEST(test_a_users_list_shows_their_own_grant_before_a_teams),
         FSM_TEST_RAISED(test_a_token_publishes_its_hosts_until_they_leave),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -216,7 +216,8 @@ void use_show_resources(struct cli *c, struct blob doc)
         {"RESOURCE", "name", OUT_TEXT},     {"PROTOCOL", "protocol", OUT_TEXT},
         {"ALIAS", "alias", OUT_TEXT},       {"ORGANIZATION", "organization_id", OUT_TEXT},
         {"EXPIRES", "expires_at", OUT_AGE}, {"SCHEDULE", "hours", OUT_TEXT},
-        {"APPROVAL", "approval", OUT_TEXT}, {"TO", "access_rules", OUT_TEXT},
+        {"APPROVAL", "approval", OUT_TEXT}, {"ACCESS", "verdict", OUT_TEXT},
+        {"TO", "access_rules", OUT_TEXT},
     };
     struct mp_reader r;
     mp_reader_init(&r, mp_find(doc, "resources"));

@@ -532,50 +532,41 @@ int fsm_devices_expire(struct fsm_ctx *x, int64_t before_ms)
 
 /* --- what is told of them --- */
 
-#define WHOSE_DEVICE(more)                                                                      \
-    "SELECT d.id, d.name, d.user_id, u.login" more " FROM admin_devices d JOIN admin_users u ON"         \
+#define WHOSE_DEVICE                                                                            \
+    "SELECT d.id, d.name, d.user_id, u.login FROM admin_devices d JOIN admin_users u ON" \
     " u.id = d.user_id WHERE d.public_key = ?1 AND d.trust_state <> 'revoked' AND u.status = 'active'"
 
 int query_of_device(struct fsm *f, struct blob key, struct blob cursor, int64_t now_ms,
                     struct mp_writer *w, struct errmsg *em)
 {
     char text[HEX32];
-    char user[UUID_TEXT_MAX] = "";
     struct mp_doc d;
-    struct db *db = fsm_db(f);
-    char reach[ORGANIZATION_MAX_BYTES + 1] = "";
-    const unsigned level = fsm_level(f);
-    struct db_stmt *st = db_prepare(
-        db, level >= LEVEL_29
-                ? WHOSE_DEVICE(
-                      ", coalesce(d.organization_id, '') AS reach") " AND coalesce(d.expires_at > "
-                                                                    "?2, 1)"
-            : level >= LEVEL_FACTORS ? WHOSE_DEVICE("") " AND coalesce(d.expires_at > ?2, 1)"
-                                     : WHOSE_DEVICE("") " AND ?2 > 0");
+    struct db_stmt *st = db_prepare(fsm_db(f), fsm_level(f) >= LEVEL_FACTORS ? WHOSE_DEVICE
+                                                   " AND coalesce(d.expires_at > ?2, 1)"
+                                                                             : WHOSE_DEVICE
+                                                   " AND ?2 > 0");
     db_bind_text(st, fsm_hex(key, text));
     db_bind_int(st, now_ms);
     int rc = db_step(st);
     mp_doc_begin(w, &d);
-    if (rc == 1) {
-        (void)snprintf(user, sizeof user, "%s", db_col_text(st, "user_id"));
-        (void)snprintf(reach, sizeof reach, "%s",
-                       level >= LEVEL_29 ? db_col_text(st, "reach") : "");
-        mp_doc_str(w, &d, "login", db_col_text(st, "login"));
-        mp_doc_str(w, &d, "device", db_col_text(st, "name"));
-        mp_doc_str(w, &d, "device_id", db_col_text(st, "id"));
-    }
-    db_done(st);
     if (rc == 0) {
+        db_done(st);
         return errmsg_set(em, -ERR_NOT_LOGGED_IN,
                           "this device is not registered or was revoked; run `rap login --code "
                           "CODE` with an invite code from an administrator");
     }
-    mp_doc_bool(w, &d, "needs_code", logout_needs_new_code(f, user));
     if (rc == 1) {
-        const struct user_resources_query query = {
-            .user_id = user, .organization = reach, .cursor = cursor, .now_ms = now_ms};
+        const struct user_resources_query query = {.user_id = db_col_text(st, "user_id"),
+                                                   .device_id = db_col_text(st, "id"),
+                                                   .cursor = cursor,
+                                                   .now_ms = now_ms};
+        mp_doc_str(w, &d, "login", db_col_text(st, "login"));
+        mp_doc_str(w, &d, "device", db_col_text(st, "name"));
+        mp_doc_str(w, &d, "device_id", query.device_id);
+        mp_doc_bool(w, &d, "needs_code", logout_needs_new_code(f, query.user_id));
         rc = user_resources_put(f, &query, w, &d);
     }
+    db_done(st);
     mp_doc_end(w, &d);
     return rc < 0 ? errmsg_set(em, rc, "query: %s", err_text(rc)) : 0;
 }

@@ -6,9 +6,8 @@
 #include "wire/mp.h"
 
 struct user_resources_query {
-    const char *user_id;
-    const char *organization; /* to which the login is limited; or "" */
-    struct blob cursor;       /* the previous page's `resources_cursor`; empty for the first page */
+    const char *user_id, *device_id;
+    struct blob cursor; /* the previous page's `resources_cursor`; empty for the first page */
     int64_t now_ms;
 };
 

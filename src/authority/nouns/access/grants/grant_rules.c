@@ -218,49 +218,6 @@ int grant_rules_restrict_lease(struct db *state, const char *lease_id, enum leas
     return rc;
 }
 
-/* --- what the user sees --- */
-
-static void append_rules(struct buf *out, const char *rules)
-{
-    if (out->len + 1 + strlen(rules) <= out->max) {
-        buf_addf(out, "%s%s", out->len > 0 ? " " : "", rules);
-    }
-}
-
-int grant_rules_describe(struct db *state, const struct grant_rules_query *query, struct buf *out)
-{
-    char waiting[GRANT_RULES_MAX_BYTES + 1] = ""; /* of the first grant that does not apply yet */
-    bool has_waiting = false;
-    bool whole = false;
-    int rc = 0;
-    struct db_stmt *st = db_prepare(state,
-                                    GRANTS_FOR_SUBNET(FSM_GRANTS_OF_USER_FOR("?1", "SELECT ?2")));
-    db_bind_text(st, query->user_id);
-    db_bind_text(st, query->resource_id);
-    while (!whole && (rc = db_step(st)) == 1) {
-        const char *rules = db_col_text(st, "access_rules");
-        const struct blob hours = blob_str(db_col_text(st, "hours"));
-        const int64_t expires_at_ms = db_col_int(st, "expires_at");
-        int64_t until_ms;
-        if (expires_at_ms != 0 && expires_at_ms <= query->now_ms) {
-            continue;
-        }
-        if (db_col_int(st, "approval") == 0 &&
-            (hours.len == 0 || grant_hours(hours, query->now_ms, &until_ms) == 1)) {
-            whole = rules[0] == '\0'; /* such grants come first */
-            append_rules(out, rules);
-        } else if (!has_waiting) {
-            has_waiting = true;
-            text_copy(waiting, sizeof waiting, blob_str(rules));
-        }
-    }
-    db_done(st);
-    if (!whole && out->len == 0) {
-        append_rules(out, waiting);
-    }
-    return rc < 0 ? rc : 0;
-}
-
 /* --- the gateways that need a new configuration --- */
 
 /* A lease whose own grant has no rules does not depend on other grants. */

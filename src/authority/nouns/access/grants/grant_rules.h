@@ -18,14 +18,6 @@ enum lease_rules_scope {
 int grant_rules_restrict_lease(struct db *state, const char *lease_id, enum lease_rules_scope scope,
                                struct buf *raw, struct config_lease *lease);
 
-/* Appends the rules that a tunnel of the user to this subnet has now, or would have once it may open. Appends nothing if the user
- * has the whole subnet. */
-struct grant_rules_query {
-    const char *user_id, *resource_id;
-    int64_t now_ms;
-};
-int grant_rules_describe(struct db *state, const struct grant_rules_query *query, struct buf *out);
-
 /* For told.c: the gateways whose leases may depend on a changed grant, team member, or row with a node_id. */
 int grant_rules_tell_grant(struct fsm_ctx *x, const struct told_row *row);
 int grant_rules_tell_user(struct fsm_ctx *x, const struct told_row *row);
