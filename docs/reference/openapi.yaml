@@ -1206,16 +1206,16 @@ components:
       has the form ROLE@ORGANIZATION"}, local_admin: {type: [string, 'null'], description: "The cluster's local_admin
       setting"}, device_id: {type: [string, 'null']}, needs_code: {type: [boolean, 'null']},
       can: {type: [array, 'null'], items: {type: string}, description: "The methods that the user may call"},
-      resources: {type: [array, 'null'], items: {type: object}, description: "The resources that the user may use;
-      about 2,000 per page"}, resources_cursor: {type: [string, 'null'], description: "Present if more resources
-      follow: the parameter for the next page"}, api_addresses: {type: [array, 'null'], items: {type: string},
-      description: "The addresses, as HOST:PORT, at which the authorities serve the API"},
-      api_single_authority: {type: [boolean, 'null'], description: "Whether the cluster has several authorities and
-      only one serves the API"}, peers: {type: [array, 'null'], items: {type: object}, description: "The clusters to
-      which the user is exported: name, state, url, cluster_id and root"}, page: {type: [string, 'null'], description:
-      "The URL of the web console at the web ingress or node that was asked; absent if it has none"},
-      pages: {type: [string, 'null'], description: "Through a web ingress, the domain of the web applications, such as
-      apps.example.com"}}}
+      resources: {type: [array, 'null'], items: {type: object}, description: "The user's resources, each with a
+      verdict (allow, request or deny); up to 2,000 per page"}, resources_cursor: {type: [string, 'null'],
+      description: "Present if more resources follow: the parameter for the next page"},
+      api_addresses: {type: [array, 'null'], items: {type: string}, description: "The addresses, as HOST:PORT, at
+      which the authorities serve the API"}, api_single_authority: {type: [boolean, 'null'], description: "Whether the
+      cluster has several authorities and only one serves the API"},
+      peers: {type: [array, 'null'], items: {type: object}, description: "The clusters to which the user is exported:
+      name, state, url, cluster_id and root"}, page: {type: [string, 'null'], description: "The URL of the web console
+      at the web ingress or node that was asked; absent if it has none"}, pages: {type: [string, 'null'], description:
+      "Through a web ingress, the domain of the web applications, such as apps.example.com"}}}
     login: {type: object, properties: {chain: {type: [string, 'null'], description: "The certificates, in PEM format"},
       cluster_id: {type: [string, 'null']}, cluster_name: {type: [string, 'null']}, root: {type: [string, 'null']},
       proof: {type: [string, 'null']}}}
@@ -1280,7 +1280,9 @@ components:
       policy_name: {type: [string, 'null'], description: "The policy that owns the grant (see `rap help apply`); null
       if there is none"}}}
     who: {type: object, properties: {login: {type: [string, 'null']}, team_name: {type: [string, 'null']},
-      resource_name: {type: [string, 'null']}, ssh_logins: {type: [string, 'null']},
+      resource_name: {type: [string, 'null']}, applies: {type: [boolean, 'null'], description: "Whether the grant
+      gives access now, without a request"}, state: {type: [string, 'null'], description: "Why the grant applies or
+      not, such as chosen, outside_hours or user_disabled"}, ssh_logins: {type: [string, 'null']},
       expires_at: {type: [string, 'null'], format: date-time}, hours: {type: [string, 'null']},
       record: {type: [string, 'null']}, approval: {type: [boolean, 'null']}, access_rules: {type: [string, 'null']},
       wireguard: {type: [string, 'null'], description: "deny if WireGuard devices cannot use the grant, otherwise null"},
@@ -1288,13 +1290,15 @@ components:
       subject_kind: {type: [string, 'null']}, status: {type: [string, 'null']},
       max_session_ms: {type: [integer, 'null']}}}
     user_access: {type: object, properties: {resource_name: {type: [string, 'null']},
-      organization_id: {type: [string, 'null']}, protocol: {type: [string, 'null']}, source: {type: [string, 'null'],
-      description: "user, team, or request for an approved access request"}, team_name: {type: [string, 'null']},
-      selected_by: {type: [string, 'null'], description: "The grant's wildcard and labels; null if it names the
-      resource"}, ssh_logins: {type: [string, 'null'], description: "The Unix accounts for keyless SSH, or none; null
-      for other protocols"}, record: {type: [string, 'null']}, approval: {type: [boolean, 'null']},
-      expires_at: {type: [string, 'null'], format: date-time}, hours: {type: [string, 'null']},
-      max_session: {type: [string, 'null']}, access_rules: {type: [string, 'null']},
+      organization_id: {type: [string, 'null']}, protocol: {type: [string, 'null']}, applies: {type: [boolean, 'null'],
+      description: "Whether the grant gives access now, without a request"}, state: {type: [string, 'null'],
+      description: "Why the grant applies or not, such as chosen, outside_hours or user_disabled"},
+      source: {type: [string, 'null'], description: "user, team, or request for an approved access request"},
+      team_name: {type: [string, 'null']}, selected_by: {type: [string, 'null'], description: "The grant's wildcard
+      and labels; null if it names the resource"}, ssh_logins: {type: [string, 'null'], description: "The Unix
+      accounts for keyless SSH, or none; null for other protocols"}, record: {type: [string, 'null']},
+      approval: {type: [boolean, 'null']}, expires_at: {type: [string, 'null'], format: date-time},
+      hours: {type: [string, 'null']}, max_session: {type: [string, 'null']}, access_rules: {type: [string, 'null']},
       wireguard: {type: [string, 'null'], description: "deny if WireGuard devices cannot use the grant, otherwise null"},
       grant_name: {type: [string, 'null']}, grant_id: {type: [string, 'null']}, user_id: {type: [string, 'null']},
       resource_id: {type: [string, 'null']}, position: {type: [string, 'null'], description: "The cursor that

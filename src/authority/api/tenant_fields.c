@@ -47,11 +47,12 @@ static const struct {
      " id cluster_id organization_id subject_kind subject_id subject_name resource_id"
      " resource_name protocol expires_at hours approval ssh_logins record clipboard wireguard"
      " access_rules max_session_ms max_session pattern labels parent_grant_id created_at "},
-    {"who", " login user_id status subject_kind team_name resource_id resource_name grant_id"
-            " ssh_logins expires_at hours approval record access_rules wireguard max_session_ms "},
+    {"who",
+     " login user_id status subject_kind team_name resource_id resource_name grant_id applies state"
+     " ssh_logins expires_at hours approval record access_rules wireguard max_session_ms "},
     {"user_access", " resource_name resource_id organization_id protocol source selected_by"
                     " ssh_logins record approval expires_at hours max_session max_session_ms"
-                    " access_rules wireguard grant_id user_id position "},
+                    " access_rules wireguard grant_id user_id position applies state "},
     {"access", " id login resource_name account duration duration_ms reason status reviewers"
                " created_at expires_at approved_by approved_at ended_by ended_at end_reason"
                " organization_id resource_id grant_id lease_id relation "},

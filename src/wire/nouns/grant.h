@@ -99,6 +99,8 @@ CHANGE(grant, delete, GRANT_DELETE, ORGANIZATION_ADMIN, "DELETE", "/v1/grants/{i
         "close " REVOCATION_TIME ".")
 
 ANSWER(who, COL("USER", "login", TEXT) COL("TEAM", "team_name", TEXT) COL("RESOURCE", "resource_name", TEXT)
+       COL("APPLIES", "applies", FLAG, "Whether the grant gives access now, without a request")
+       COL("STATE", "state", TEXT, "Why the grant applies or not, such as chosen, outside_hours or user_disabled")
        COL("LOGINS", "ssh_logins", TEXT) COL("EXPIRES", "expires_at", TIME) COL("SCHEDULE", "hours", TEXT)
        COL("RECORD", "record", TEXT) COL("APPROVAL", "approval", FLAG) COL("TO", "access_rules", TEXT)
        COL("WIREGUARD", "wireguard", TEXT, "deny if WireGuard devices cannot use the grant, otherwise null") COL("GRANT", "grant_id", ID)
@@ -111,6 +113,8 @@ QUERY(grant, who, who, ORGANIZATION_ADMIN, "/v1/resources/{id}/who",
 
 ANSWER(user_access, COL("RESOURCE", "resource_name", TEXT) COL("ORGANIZATION", "organization_id", TEXT)
        COL("PROTOCOL", "protocol", TEXT)
+       COL("APPLIES", "applies", FLAG, "Whether the grant gives access now, without a request")
+       COL("STATE", "state", TEXT, "Why the grant applies or not, such as chosen, outside_hours or user_disabled")
        COL("SOURCE", "source", TEXT, "user, team, or request for an approved access request")
        COL("TEAM", "team_name", TEXT)
        COL("SELECTED BY", "selected_by", TEXT, "The grant's wildcard and labels; null if it names the resource")

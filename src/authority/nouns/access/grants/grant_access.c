@@ -1,73 +1,170 @@
-/* A user's effective access: one row for each resource and each grant that covers it, with the grant's source. */
-#include "authority/nouns/access/grants/grant.h"
-#include "authority/nouns/access/grants/grant_terms.h"
+/* The access reviews: a user's resources (`rap user show`) and a resource's users (`rap grant who`). Each has one row for each grant,
+ * with the grant's state on a device that has no limits. */
+#include "authority/nouns/access/grants/candidates.h"
+#include "authority/nouns/access/grants/schema_view.h"
+#include "authority/nouns/access/grants/summary.h"
+#include "authority/state/rows.h"
+#include "base/text.h"
 
-/* ?3 is the user. `position` orders the pages. */
-#define ACCESS_OF_USER(grants, logins, record, more)                                             \
-    "SELECT * FROM (SELECT r.name AS resource_name, r.id AS resource_id, ?3 AS user_id,"             \
-    " nullif(r.organization_id, '') AS organization_id, r.protocol, t.name AS team_name, CASE"    \
-    " WHEN r.protocol = 'ssh' THEN coalesce(" logins ", " OWN_SSH_LOGIN("?3") ", 'none') END"   \
-    " AS ssh_logins, " record " AS record, g.approval, g.expires_at, g.hours, g.max_session_ms, " \
-    FSM_GRANT_MAX_SESSION ", g.id AS grant_id, " more " FROM " grants " LEFT JOIN teams t ON"     \
-    " g.subject_kind = 'team' AND t.id = g.subject_id) WHERE position > ?1 ORDER BY"              \
-    " resource_name, resource_id, grant_id LIMIT ?2"
-#define POSITION "r.name || ' ' || r.id || ' ' || g.id AS position"
+#define REVIEW_PAGE_BYTES (RPC_FRAME_MAX / 2)
+#define POSITION_MAX 256
 
-#define ACCESS_29                                                                                \
-    ACCESS_OF_USER(FSM_GRANTS_OF_USER_29("?3"), "g.ssh_logins", "g.record",                      \
-                   "g.subject_kind AS source, g.pattern AS selected_by, " POSITION)
-/* A user with several pages has many resources. Later pages therefore read the resources in order from the cursor, instead of
- * sorting all of the user's access again. A tenant's view has no named indexes, so INDEXED BY cannot be used. */
-#define GRANTS_FROM_CURSOR                                                                       \
-    "organization_resources r CROSS JOIN " FSM_SUBJECTS_OF_USER("?3")                             \
-    " CROSS JOIN access_grants g ON r.name >= substr(?1, 1, instr(?1, ' ') - 1) AND "             \
-    FSM_GRANT_MAY_COVER("SELECT r.id") " AND " FSM_GRANT_COVERS
-#define LABEL_SETS \
-    "(WITH RECURSIVE sets (labels) AS (SELECT '' UNION ALL " SQL_NEXT_LABEL_SET ") SELECT labels FROM sets)"
-#define OWN_GRANTS FSM_SUBJECTS_OF_USER("?3") " CROSS JOIN access_grants g ON " FSM_GRANT_OF_SUBJECT
-/* The first page starts from the grants, because most users have few resources. Grants by label are the second half. */
-#define GRANTS_FROM_START                                                                        \
-    "(SELECT g.id AS of_grant, r.id AS of_resource FROM " OWN_GRANTS " AND g.selector IS NULL"    \
-    " JOIN organization_resources r ON " FSM_GRANT_COVERS " UNION ALL SELECT g.id, r.id FROM "    \
-    OWN_GRANTS " AND g.selector IS NOT NULL CROSS JOIN " LABEL_SETS " s ON "                      \
-    SQL_LABELS_MATCH("s.labels", "g.selector") " CROSS JOIN organization_resources r ON"          \
-    " r.labels = s.labels AND +r.organization_id = g.organization_id AND r.name GLOB g.pattern)"  \
-    " p CROSS JOIN access_grants g ON g.id = p.of_grant CROSS JOIN organization_resources r ON"   \
-    " r.id = p.of_resource"
-#define ACCESS_30(grants)                                                                        \
-    ACCESS_OF_USER(grants, SQL_EFFECTIVE_LOGINS, SQL_EFFECTIVE_RECORD,                           \
-                   "iif(g.parent_grant_id IS NULL, g.subject_kind, 'request') AS source, CASE"   \
-                   " WHEN g.pattern IS NOT NULL THEN " FSM_GRANT_TARGET " END AS selected_by,"   \
-                   " g.name AS grant_name, g.access_rules, g.wireguard, " POSITION)
+struct review {
+    struct mp_writer *w;
+    bool of_user;
+    const char *resource_name; /* unless of_user */
+    /* The cursor is "RESOURCE RESOURCE_ID GRANT_ID" or "SUBJECT.GRANT_ID". Here it is split after the name. */
+    char after_name[POSITION_MAX];
+    const char *after_ids;
+    char position[POSITION_MAX]; /* of the last row */
+    size_t at;
+    uint32_t count, limit;
+};
 
-static int query_access(struct db *db, const char *sql, const struct query_args *args,
+static void put_if_set(struct mp_writer *w, struct mp_doc *d, const char *key, const char *text)
+{
+    mp_doc_str(w, d, key, text[0] == '\0' ? NULL : text);
+}
+
+static void put_terms(const struct access_entry *e, const struct grant_part *p, struct mp_writer *w,
+                      struct mp_doc *d)
+{
+    static const char *const modes[] = {
+        [RECORD_OFF] = NULL, [RECORD_TRY] = "try", [RECORD_MUST] = "must"};
+    const struct access_grant *g = p->grant;
+    const bool disabled = e->facts.subject.disabled;
+    mp_doc_bool(w, d, "applies", !disabled && grant_applies(p));
+    mp_doc_str(w, d, "state", disabled ? "user_disabled" : grant_state_name(p->state));
+    mp_doc_str(w, d, "ssh_logins",
+               e->facts.resource.kind != RESOURCE_SSH ? NULL
+               : p->accounts[0] == '\0'               ? "none"
+                                                      : p->accounts);
+    mp_doc_str(w, d, "record", modes[p->record]);
+    mp_doc_bool(w, d, "approval", g->approval);
+    mp_doc_time(w, d, "expires_at", g->expires_at_ms == ACCESS_NEVER ? 0 : g->expires_at_ms);
+    put_if_set(w, d, "hours", g->hours);
+    mp_doc_int(w, d, "max_session_ms", g->max_session_ms == ACCESS_NEVER ? 0 : g->max_session_ms);
+    put_if_set(w, d, "access_rules", g->access_rules);
+    mp_doc_str(w, d, "wireguard", g->excludes_wireguard ? "deny" : NULL);
+    mp_doc_str(w, d, "grant_id", g->id);
+}
+
+static void put_review_row(const struct review *r, const struct access_entry *e,
+                           const struct listed_grant *g)
+{
+    struct mp_writer *w = r->w;
+    struct mp_doc d;
+    mp_doc_begin(w, &d);
+    if (r->of_user) {
+        mp_doc_str(w, &d, "resource_name", e->name);
+        put_if_set(w, &d, "organization_id", e->facts.resource.organization);
+        mp_doc_str(w, &d, "protocol", e->protocol);
+        mp_doc_str(w, &d, "source", g->part->grant->temporary ? "request" : g->subject_kind);
+        put_if_set(w, &d, "selected_by", g->selected_by);
+        put_if_set(w, &d, "grant_name", g->name);
+        put_if_set(w, &d, "max_session", g->max_session);
+        mp_doc_str(w, &d, "position", r->position);
+    } else {
+        mp_doc_str(w, &d, "login", e->name);
+        mp_doc_str(w, &d, "status",
+                   e->user_id[0] == '\0'       ? NULL
+                   : e->facts.subject.disabled ? "disabled"
+                                               : "active");
+        mp_doc_str(w, &d, "subject_kind", g->subject_kind);
+        mp_doc_str(w, &d, "resource_name",
+                   g->selected_by[0] != '\0' ? g->selected_by : r->resource_name);
+    }
+    mp_doc_str(w, &d, "resource_id", e->facts.resource.id);
+    put_if_set(w, &d, "user_id", e->user_id);
+    put_if_set(w, &d, "team_name", g->team_name);
+    put_terms(e, g->part, w, &d);
+    mp_doc_end(w, &d);
+}
+
+static int put_review_rows(void *data, const struct access_entry *e)
+{
+    struct review *r = data;
+    for (const struct listed_grant *g = e->grants; g < e->grants + e->facts.count; g++) {
+        char ids[2 * UUID_TEXT_MAX];
+        (void)snprintf(ids, sizeof ids, "%s%s%s", r->of_user ? e->facts.resource.id : "",
+                       r->of_user ? " " : "", g->part->grant->id);
+        if (strcmp(e->name, r->after_name) == 0 && strcmp(ids, r->after_ids) <= 0) {
+            continue;
+        }
+        if (r->count == r->limit || r->w->out->len - r->at > REVIEW_PAGE_BYTES) {
+            return 1;
+        }
+        (void)snprintf(r->position, sizeof r->position, "%s%c%s", e->name, r->of_user ? ' ' : '.',
+                       ids);
+        put_review_row(r, e, g);
+        r->count++;
+    }
+    return 0;
+}
+
+static int put_review(struct db *db, struct review *r, const char *id,
+                      const struct query_args *args)
+{
+    struct mp_doc d;
+    text_copy(r->after_name, sizeof r->after_name,
+              blob_str(args->cursor == NULL ? "" : args->cursor));
+    char *separator = r->of_user ? strchr(r->after_name, ' ') : strrchr(r->after_name, '.');
+    r->after_ids = separator == NULL ? "" : separator + 1;
+    if (separator != NULL) {
+        *separator = '\0';
+    }
+    const struct access_listing listing = {.question = {.now_ms = args->now_ms},
+                                           .after_name = r->after_name,
+                                           .after_id = "",
+                                           .page_rows = r->limit,
+                                           .visit = put_review_rows,
+                                           .data = r};
+    mp_doc_begin(r->w, &d);
+    mp_doc_key(r->w, &d, "items");
+    r->at = mp_list_begin(r->w);
+    const int rc = r->of_user ? access_each_resource(db, id, &listing)
+                              : access_each_subject(db, id, &listing);
+    mp_list_end(r->w, r->at, r->count);
+    mp_doc_str(r->w, &d, "next_cursor", rc == 1 ? r->position : NULL);
+    mp_doc_end(r->w, &d);
+    return rc;
+}
+
+static int query_review(struct db *db, const struct rows *of, const struct query_args *args,
                         struct mp_writer *w, struct errmsg *em)
 {
-    char user[QUERY_FOUND_MAX];
-    struct query_page page = {.cursor_column = "position"};
-    int rc = query_find(db, &rows_users.find, args->id == NULL ? "" : args->id, user, em);
-    rc = rc != 0 ? rc : query_page_limit(args, &page.limit, em);
+    char id[QUERY_FOUND_MAX], name[NAME_MAX_BYTES + 1] = "";
+    struct review r = {.w = w, .of_user = of == &rows_users, .resource_name = name};
+    struct access_schema_view view;
+    int64_t level = 0;
+    int rc = query_find(db, &of->find, args->id == NULL ? "" : args->id, id, em);
+    rc = rc != 0 ? rc : query_page_limit(args, &r.limit, em);
     if (rc != 0) {
         return rc;
     }
-    struct db_stmt *st = query_begin_page(db, sql, args, page.limit);
-    db_bind_text(st, user);
-    return query_put_page(&page, st, w, em);
+    rc = db_version(db, &level);
+    if (rc == 0 && !r.of_user) {
+        rc = fsm_one_text(
+            fsm_select(db, "SELECT name FROM organization_resources WHERE id = ?", id), name,
+            sizeof name);
+    }
+    access_schema_view_begin(&view, db, (unsigned)level);
+    rc = rc < 0 ? rc : put_review(db, &r, id, args);
+    access_schema_view_end(&view, db);
+    return rc < 0 ? errmsg_set(em, rc, "query: %s", err_text(rc)) : 0;
 }
 
-static int query_access_29(struct db *db, const struct query_args *args, struct mp_writer *w,
-                           struct errmsg *em)
+static int query_access(struct db *db, const struct query_args *args, struct mp_writer *w,
+                        struct errmsg *em)
 {
-    return query_access(db, ACCESS_29, args, w, em);
+    return query_review(db, &rows_users, args, w, em);
 }
 
-static int query_access_30(struct db *db, const struct query_args *args, struct mp_writer *w,
-                           struct errmsg *em)
+static int query_who(struct db *db, const struct query_args *args, struct mp_writer *w,
+                     struct errmsg *em)
 {
-    const bool first = args->cursor == NULL || args->cursor[0] == '\0';
-    return query_access(db, first ? ACCESS_30(GRANTS_FROM_START) : ACCESS_30(GRANTS_FROM_CURSOR),
-                        args, w, em);
+    return query_review(db, &rows_resources, args, w, em);
 }
 
-ROWS(user_access, .query = {{.level = LEVEL_30, .run = query_access_30},
-                            {.level = LEVEL_29, .run = query_access_29}});
+ROWS(user_access, .query = {{.level = LEVEL_29, .run = query_access}});
+ROWS(who, .query = {{.level = LEVEL_29, .run = query_who}});

@@ -1,7 +1,6 @@
-/* Finds the grant under which a lease is issued, and the users who have a grant for a resource. */
+/* Finds the grant under which a lease is issued. */
 #include "authority/nouns/access/grants/grant.h"
 
-#include "authority/nouns/access/grants/grant_terms.h"
 #include "authority/nouns/identity/wireguard/wireguard.h"
 #include "wire/grant_hours.h"
 
@@ -126,64 +125,3 @@ int fsm_grant_find_for_device(struct fsm_ctx *x, const struct grant_lookup *sear
     db_done(st);
     return rc < 0 ? rc : found;
 }
-
-/* --- rap grant who --- */
-
-/* A row for each person and each grant that lets them use ?3; hosts and groups of hosts stand for whoever is root there. */
-#define WHO_MAY(target, logins, more, covers)                                                   \
-    "SELECT coalesce(u.login, 'node:' || n.name, 'group:' || f.name, 'network:' || w.name) AS login, u.id AS user_id," \
-    " u.status, g.subject_kind, t.name AS team_name, " target " AS"             \
-    " resource_name, r.id AS resource_id, CASE WHEN r.protocol <> 'ssh' THEN NULL ELSE"          \
-    " coalesce(" logins ", " OWN_SSH_LOGIN("u.id") ") END AS ssh_logins, g.expires_at,"                     \
-    " g.max_session_ms, g.hours, g.approval" more ", g.id AS grant_id FROM organization_resources r JOIN" \
-    " (SELECT * FROM access_grants WHERE resource_id = ?3 UNION ALL SELECT * FROM access_grants" \
-    " WHERE pattern IS NOT NULL AND organization_id = (SELECT organization_id FROM"              \
-    " organization_resources WHERE id = ?3) AND (SELECT name FROM organization_resources WHERE"  \
-    " id = ?3) GLOB pattern) g LEFT JOIN teams t ON g.subject_kind = 'team' AND t.id ="          \
-    " g.subject_id LEFT JOIN team_members m ON g.subject_kind = 'team' AND"      \
-    " m.team_id = g.subject_id LEFT JOIN admin_users u ON"                                       \
-    " u.id = CASE g.subject_kind WHEN 'user' THEN g.subject_id ELSE m.user_id END LEFT JOIN"     \
-    " nodes n ON g.subject_kind = 'node' AND n.id = g.subject_id LEFT JOIN node_groups f ON"     \
-    " g.subject_kind = 'group' AND f.id = g.subject_id LEFT JOIN organization_resources w ON"    \
-    " g.subject_kind = 'network' AND w.id = g.subject_id WHERE r.id = ?3 AND (g.subject_kind <>"  \
-    " 'team' OR u.id IS NOT NULL) AND " covers
-
-#define PAGE_OF_WHO(...)                                                       \
-    "SELECT * FROM (" WHO_MAY(__VA_ARGS__) ") WHERE login || '.' || grant_id > ?1"    \
-    " ORDER BY login || '.' || grant_id LIMIT ?2"
-
-static int query_who(struct db *db, const char *sql, const struct query_args *args,
-                     struct mp_writer *w, struct errmsg *em)
-{
-    char resource[QUERY_FOUND_MAX];
-    struct query_page p = {.cursor_column = "login", .second_column = "grant_id"};
-    int rc = query_find(db, &rows_resources.find, args->id == NULL ? "" : args->id, resource, em);
-    rc = rc != 0 ? rc : query_page_limit(args, &p.limit, em);
-    if (rc != 0) {
-        return rc;
-    }
-    struct db_stmt *st = query_begin_page(db, sql, args, p.limit);
-    db_bind_text(st, resource);
-    return query_put_page(&p, st, w, em);
-}
-
-static int query_who_29(struct db *db, const struct query_args *args, struct mp_writer *w,
-                        struct errmsg *em)
-{
-    return query_who(db, PAGE_OF_WHO("coalesce(g.pattern, r.name)", "g.ssh_logins", "", "1"), args,
-                     w, em);
-}
-
-static int query_who_30(struct db *db, const struct query_args *args, struct mp_writer *w,
-                        struct errmsg *em)
-{
-    return query_who(db,
-                     PAGE_OF_WHO(FSM_GRANT_TARGET, SQL_EFFECTIVE_LOGINS,
-                                 ", g.access_rules, g.wireguard, " SQL_EFFECTIVE_RECORD
-                                 " AS record",
-                                 FSM_GRANT_COVERS),
-                     args, w, em);
-}
-
-ROWS(who,
-     .query = {{.level = LEVEL_30, .run = query_who_30}, {.level = LEVEL_29, .run = query_who_29}});

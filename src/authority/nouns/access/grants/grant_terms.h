@@ -5,11 +5,6 @@
 #include "authority/state/command.h"
 #include "base/labels.h"
 
-/* SQL, from level 30: the terms that apply when grant g is used for resource r. The stricter recording mode applies, and a
- * self-service resource opens no Unix account. */
-#define SQL_EFFECTIVE_RECORD "iif(r.record IS 'must', r.record, coalesce(g.record, r.record))"
-#define SQL_EFFECTIVE_LOGINS "iif(r.self_service, 'none', g.ssh_logins)"
-
 /* --- grant_terms.c --- */
 
 struct grant_pattern {
