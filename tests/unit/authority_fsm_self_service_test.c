@@ -181,7 +181,7 @@ static void test_a_self_service_resource_displaces_no_name(void **state)
     fsm_must(s.w, boss_creates(&s, "wiki", "wiki.corp.example", ""));
     open_lease(&s, "acme/wiki");
     assert_int_equal(resource_by_name(&p, "wiki", &s.host, key, &found), 1);
-    assert_false(resource_by_alias(&p, "wiki.corp.example", key, &found));
+    assert_false(resource_by_alias(&p, "wiki.corp.example", &UUID_NIL, key, &found));
 
     fsm_request_must(s.w, "resource.create", "",
                      "{\"name\":\"wiki\",\"node\":\"gw\",\"protocol\":\"http\"}");

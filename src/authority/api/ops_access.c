@@ -69,7 +69,8 @@ int op_lease_issue(struct prepare *p)
         rc = rc == -ERR_AMBIGUOUS ? -ERR_NOT_FOUND : rc;
     }
     rc = rc > 0 ? 0 : rc;
-    if (rc == -ERR_NOT_FOUND && resource_by_alias(p, name, body.device_key, &body.resource_id)) {
+    if (rc == -ERR_NOT_FOUND &&
+        resource_by_alias(p, name, &body.entry_node_id, body.device_key, &body.resource_id)) {
         rc = 0;
     }
     if (rc == -ERR_NOT_FOUND) {

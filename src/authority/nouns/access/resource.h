@@ -14,10 +14,9 @@ int fsm_resource_remove(struct fsm_ctx *x, const char *id, const char *reason);
 int fsm_resource_put(struct fsm_ctx *x, const char *id);
 /* A node serves no resource any more. */
 int fsm_resource_forget_node(struct fsm_ctx *x, const char *node_id);
-/* Finds a web resource by the host name of its target. Among several, a resource that the device's person was granted
- * comes first. */
-bool resource_by_alias(struct prepare *p, const char *host, struct blob device_key,
-                       struct uuid *ret);
+/* Finds a web resource by the host name of its target. Among several, it prefers one that the device can use. */
+bool resource_by_alias(struct prepare *p, const char *host, const struct uuid *entry,
+                       struct blob device_key, struct uuid *ret);
 /* Finds the resource that this device may use, by a name without an organization. 1, 0 none, -ERR_AMBIGUOUS. */
 int resource_by_name(struct prepare *p, const char *name, const struct uuid *entry,
                      struct blob device_key, struct uuid *ret);

@@ -1,109 +1,154 @@
-/* Which resource somebody means who asks for one: by its name, or by the host that browsers know. Of several, what was granted. */
-#include "authority/nouns/access/grants/grant.h"
+/* Finds the resource that a lease request means, by its name or by the host name that browsers use. Among several, it prefers one
+ * that the requester can use. Only the leader runs this, before it proposes the lease. */
+#include "authority/nouns/access/grants/candidates.h"
+#include "authority/nouns/access/grants/schema_view.h"
 #include "authority/nouns/access/resource.h"
+#include "authority/state/fsm_impl.h"
+#include "authority/state/prepare.h"
+#include "base/text.h"
 #include "wire/protocol.h"
 
-#define USER_OF_KEY "(SELECT user_id FROM admin_devices WHERE public_key = ?1)"
-/* A device that is limited to an organization can use only that organization's resources. */
-#define DEVICE_MAY_USE                                                                    \
-    "coalesce((SELECT organization_id FROM admin_devices WHERE public_key = ?1) ="        \
-    " r.organization_id, 1)"
+/* The best comes first. A self-service resource follows every other one with a grant that has not expired, so that an organization
+ * cannot take over a name, not even while a schedule is closed. */
+enum match {
+    MATCH_USABLE,
+    MATCH_DENIED,
+    MATCH_SELF_SERVICE_USABLE,
+    MATCH_SELF_SERVICE_DENIED,
+    MATCH_EXPIRED,
+    MATCH_NO_GRANT,
+    MATCH_NOTHING,
+};
 
-/* By the host of its target: of several, one that the device's person was granted. A self-service resource has no
- * such alias, because its organization could claim any host name. */
-bool resource_by_alias(struct prepare *p, const char *host, struct blob device_key,
-                       struct uuid *ret)
+struct name_search {
+    const char *name;
+    bool by_alias;
+    char subject_id[UUID_TEXT_MAX];
+    enum subject_kind kind;
+    struct access_question question;
+
+    enum match best;
+    struct uuid found; /* the first of the best */
+    int count;         /* of the best */
+    char choices[160]; /* "acme/db or lab/db" */
+};
+
+static enum match match_of(const struct access_result *r)
 {
-#define BY_ALIAS_(more, granted)                                                               \
-    "SELECT r.id, r.protocol, r.target_ref FROM organization_resources r WHERE r.protocol IN"   \
-    " ('http', 'https') AND r.target_ref IS NOT NULL" more " ORDER BY r.id IN (" granted ") DESC, r.id"
-    char key[2 * PKI_KEY_BYTES + 1];
-    char alias[ALIAS_MAX_BYTES + 1];
-    bool found = false;
-    if (strchr(host, '.') == NULL || device_key.len != PKI_KEY_BYTES) {
-        return false;
+    const bool usable = r->decision.verdict != ACCESS_DENY;
+    if (r->facts.count == 0 || r->decision.reason == ACCESS_OTHER_ORGANIZATION) {
+        return MATCH_NO_GRANT;
     }
-    hex_encode(device_key.data, device_key.len, key);
-    struct db_stmt *st = db_prepare(
-        fsm_db(p->fsm),
-        fsm_level(p->fsm) >= LEVEL_30
-            ? BY_ALIAS_(" AND r.self_service IS NULL",
-                        "SELECT r.id FROM " FSM_GRANTS_OF_USER(USER_OF_KEY))
-        : fsm_level(p->fsm) >= LEVEL_29
-            ? BY_ALIAS_("", "SELECT r.id FROM " FSM_GRANTS_OF_USER_29(USER_OF_KEY))
-            : BY_ALIAS_("", "SELECT resource_id FROM access_grants WHERE subject_kind = 'user' AND"
-                            " subject_id = " USER_OF_KEY));
-#undef BY_ALIAS_
-    db_bind_text(st, key);
-    while (!found && db_step(st) == 1) {
-        found = protocol_alias(blob_str(db_col_text(st, "protocol")),
-                               blob_str(db_col_text(st, "target_ref")), alias) != 0 &&
-                strcmp(alias, host) == 0 && uuid_parse(db_col_text(st, "id"), ret) == 0;
+    if (r->decision.decisive->state == GRANT_EXPIRED) {
+        return MATCH_EXPIRED;
+    }
+    if (r->facts.resource.self_service) {
+        return usable ? MATCH_SELF_SERVICE_USABLE : MATCH_SELF_SERVICE_DENIED;
+    }
+    return usable ? MATCH_USABLE : MATCH_DENIED;
+}
+
+static int consider_resource(struct db *db, struct db_stmt *row, struct name_search *s)
+{
+    struct access_result result;
+    const struct access_pair pair = {
+        .kind = s->kind, .subject_id = s->subject_id, .resource_id = db_col_text(row, "id")};
+    int rc = access_evaluate(db, &pair, &s->question, &result);
+    const enum match match = rc == 0 ? match_of(&result) : MATCH_NOTHING;
+    if (match < s->best) {
+        s->best = match;
+        s->count = 0;
+        s->choices[0] = '\0';
+        rc = uuid_parse(pair.resource_id, &s->found);
+    }
+    if (match == s->best) {
+        const size_t at = strlen(s->choices);
+        (void)snprintf(s->choices + at, sizeof s->choices - at, "%s%s/%s",
+                       s->count++ == 0 ? "" : " or ", result.facts.resource.organization, s->name);
+    }
+    access_result_fini(&result);
+    return rc;
+}
+
+/* A key that belongs to no device is that of the entry node. */
+static int load_requester(struct db *db, const struct uuid *entry, struct blob device_key,
+                          struct name_search *s)
+{
+    char key[HEX32], node_id[UUID_TEXT_MAX];
+    uuid_format(entry, node_id);
+    struct db_stmt *st = fsm_select(
+        db, "SELECT id, user_id FROM admin_devices WHERE public_key = ?",
+        device_key.len == PKI_KEY_BYTES ? fsm_hex(device_key, key) : "");
+    int rc = db_step(st);
+    if (rc >= 0) {
+        s->kind = rc == 1 ? SUBJECT_USER : SUBJECT_NODE;
+        text_copy(s->subject_id, sizeof s->subject_id,
+                  blob_str(rc == 1 ? db_col_text(st, "user_id") : node_id));
+        rc = access_device_load(db, rc == 1 ? db_col_text(st, "id") : "", node_id,
+                                &s->question.device);
     }
     db_done(st);
-    return found;
+    return rc;
 }
 
-/* ?1 the key of a device, or of a node; ?2 the name; ?3 the node. */
-static const char *sql_by_name(struct prepare *p, const char *key)
+static bool has_alias(struct db_stmt *row, const char *host)
 {
-#define BY_NAME_(granted)                                                                      \
-    "SELECT r.id, r.organization_id || '/' || r.name AS whole FROM organization_resources r"    \
-    " WHERE r.name = ?2 AND ?1 = ?1 AND ?3 = ?3 AND r.id IN (" granted ") ORDER BY"             \
-    " r.organization_id, r.id"
-/* A self-service resource counts only if no other granted resource has the name, so an organization cannot displace a name. */
-#define SELF_SERVICE_LAST(grants)                                                              \
-    BY_NAME_("SELECT id FROM (SELECT r.id AS id, rank() OVER (ORDER BY r.self_service IS NOT NULL)" \
-             " AS place FROM " grants ") WHERE place = 1")
-    struct db_stmt *st = db_prepare(fsm_db(p->fsm),
-                                    "SELECT 1 FROM admin_devices WHERE public_key = ?");
-    db_bind_text(st, key);
-    bool person = fsm_exists(st) == 1;
-    if (fsm_level(p->fsm) >= LEVEL_30) {
-        return person ? SELF_SERVICE_LAST(FSM_GRANTS_OF_USER_FOR(
-                            USER_OF_KEY, "SELECT id FROM organization_resources WHERE name = "
-                                         "?2") " WHERE r.name = ?2 AND " DEVICE_MAY_USE)
-                      : SELF_SERVICE_LAST(FSM_GRANTS_OF_NODE("?3") " WHERE r.name = ?2");
-    }
-    if (fsm_level(p->fsm) >= LEVEL_29) {
-        return person
-                   ? BY_NAME_("SELECT r.id FROM " FSM_GRANTS_OF_USER_29(
-                         USER_OF_KEY) " WHERE r.name = ?2 AND " DEVICE_MAY_USE)
-                   : BY_NAME_("SELECT r.id FROM " FSM_GRANTS_OF_NODE_29("?3") " WHERE r.name = ?2");
-    }
-    return person
-               ? BY_NAME_("SELECT resource_id FROM access_grants WHERE subject_kind = 'user' AND"
-                          " subject_id = " USER_OF_KEY)
-               : BY_NAME_("SELECT resource_id FROM access_grants WHERE (subject_kind = 'node' AND"
-                          " subject_id = ?3) OR (subject_kind = 'group' AND subject_id = (SELECT"
-                          " group_id FROM cluster_memberships WHERE node_id = ?3))");
-#undef BY_NAME_
+    char alias[ALIAS_MAX_BYTES + 1];
+    return protocol_alias(blob_str(db_col_text(row, "protocol")),
+                          blob_str(db_col_text(row, "target_ref")), alias) != 0 &&
+           strcmp(alias, host) == 0;
 }
 
-/* By its name without an organization: the one that this device may use. 1, 0 none, -ERR_AMBIGUOUS. */
+static int search_resources(struct prepare *p, const struct uuid *entry, struct blob device_key,
+                            struct name_search *s)
+{
+    struct db *db = fsm_db(p->fsm);
+    struct access_schema_view view;
+    s->best = MATCH_NOTHING;
+    s->question.now_ms = p->now_ms;
+    access_schema_view_begin(&view, db, fsm_level(p->fsm));
+    int rc = load_requester(db, entry, device_key, s);
+    /* A self-service resource has no alias, because its organization could claim any host name. */
+    struct db_stmt *st = s->by_alias
+                             ? db_prepare(db, "SELECT id, protocol, target_ref FROM"
+                                              " organization_resources WHERE protocol IN ('http',"
+                                              " 'https') AND self_service IS NULL ORDER BY id")
+                             : fsm_select(db,
+                                          "SELECT id FROM organization_resources WHERE name = ?"
+                                          " ORDER BY organization_id, id",
+                                          s->name);
+    while (rc == 0 && (rc = db_step(st)) == 1) {
+        rc = !s->by_alias || has_alias(st, s->name) ? consider_resource(db, st, s) : 0;
+    }
+    db_done(st);
+    access_schema_view_end(&view, db);
+    return rc;
+}
+
+bool resource_by_alias(struct prepare *p, const char *host, const struct uuid *entry,
+                       struct blob device_key, struct uuid *ret)
+{
+    struct name_search s = {.name = host, .by_alias = true};
+    if (strchr(host, '.') == NULL || search_resources(p, entry, device_key, &s) != 0 ||
+        s.best == MATCH_NOTHING) {
+        return false;
+    }
+    *ret = s.found;
+    return true;
+}
+
 int resource_by_name(struct prepare *p, const char *name, const struct uuid *entry,
                      struct blob device_key, struct uuid *ret)
 {
-    char key[2 * PKI_KEY_BYTES + 1] = "";
-    char node[UUID_TEXT_MAX];
-    char all[160] = "";
-    int count = 0;
-    if (device_key.len == PKI_KEY_BYTES) {
-        hex_encode(device_key.data, device_key.len, key);
+    struct name_search s = {.name = name};
+    const int rc = search_resources(p, entry, device_key, &s);
+    if (rc != 0 || s.best >= MATCH_NO_GRANT) {
+        return rc;
     }
-    struct db_stmt *st = db_prepare(fsm_db(p->fsm), sql_by_name(p, key));
-    db_bind_text(st, key);
-    db_bind_text(st, name);
-    uuid_format(entry, node);
-    db_bind_text(st, node);
-    while (db_step(st) == 1) {
-        size_t at = strlen(all);
-        (void)snprintf(all + at, sizeof all - at, "%s%s", count == 0 ? "" : " or ",
-                       db_col_text(st, "whole"));
-        count += uuid_parse(db_col_text(st, "id"), ret) == 0;
+    if (s.count > 1 && (s.best == MATCH_USABLE || s.best == MATCH_SELF_SERVICE_USABLE)) {
+        return errmsg_set(p->em, -ERR_AMBIGUOUS, "\"%s\" is ambiguous; specify %s", name,
+                          s.choices);
     }
-    db_done(st);
-    return count > 1
-               ? errmsg_set(p->em, -ERR_AMBIGUOUS, "\"%s\" is ambiguous; specify %s", name, all)
-               : count;
+    *ret = s.found;
+    return 1;
 }
