@@ -1,7 +1,7 @@
 /* The identity that a serving node sends to a web application, and the keys that verify it. */
 #include "authority/nouns/access/web_app.h"
 
-#include "authority/nouns/access/grants/grant.h"
+#include "authority/nouns/access/grants/coverage.h"
 #include "authority/nouns/access/resource_check.h"
 #include "authority/nouns/membership/node.h"
 #include "authority/nouns/node_config/peers.h"
@@ -14,13 +14,10 @@
 static int put_teams(struct db *state, const char *user_id, const char *resource_id,
                      struct buf *out, bool *ret_truncated)
 {
-    struct db_stmt *st = fsm_select(
-        state,
-        "SELECT DISTINCT t.name FROM " FSM_GRANTS_OF_USER_FOR(
-            "?1", "SELECT ?2") " JOIN teams t ON t.id = w.id WHERE"
-                               " w.kind = 'team' AND r.id = ?2 AND r.self_service IS NOT 1 ORDER "
-                               "BY t.name",
-        user_id);
+    struct db_stmt *st = fsm_select(state,
+                                    "SELECT DISTINCT t.name FROM " COVERAGE_TEAMS(
+                                        "?1", "?2") " AND r.self_service IS NOT 1 ORDER BY t.name",
+                                    user_id);
     db_bind_text(st, resource_id);
     int rc;
     while ((rc = db_step(st)) == 1) {

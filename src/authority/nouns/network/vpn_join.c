@@ -1,5 +1,5 @@
 /* Two sites are joined by a grant of one network for another. This file finds what keeps the hosts of the first from the second. */
-#include "authority/nouns/access/grants/grant.h"
+#include "authority/nouns/access/grants/coverage.h"
 #include "authority/nouns/network/vpn.h"
 #include "wire/messages/vpn_msg.h"
 
@@ -19,10 +19,10 @@
     " JOIN nodes n ON n.id = a.node_id WHERE a.pool_id = f.egress_pool_id AND n.id <>"            \
     " v.owner_node_id) END AS next, CASE ?1 WHEN f.egress_pool_id THEN f.name WHEN"               \
     " r.egress_pool_id THEN r.name ELSE iif((" COUNT_("f") ", f.name) > (" COUNT_("r") ","        \
-    " r.name), f.name, r.name) END AS leave FROM vpn_connections v CROSS JOIN access_grants g ON" \
-    " g.subject_kind = 'network' AND g.subject_id = v.id CROSS JOIN vpn_connections w ON w.id <>" \
-    " v.id JOIN organization_resources f ON f.id = v.id JOIN organization_resources r ON r.id ="  \
-    " w.id WHERE " FSM_GRANT_COVERS_29 " AND ?1 IN (g.id, f.id, r.id, f.egress_pool_id,"             \
+    " r.name), f.name, r.name) END AS leave FROM vpn_connections v CROSS JOIN access_grants g"    \
+    " CROSS JOIN vpn_connections w ON w.id <> v.id JOIN organization_resources f ON f.id = v.id"  \
+    " JOIN organization_resources r ON r.id = w.id WHERE " COVERAGE_JOINS_SITE("v.id")            \
+    " AND ?1 IN (g.id, f.id, r.id, f.egress_pool_id,"                                             \
     " r.egress_pool_id) ORDER BY f.name, r.name"
 
 struct warning {

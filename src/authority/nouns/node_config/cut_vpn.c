@@ -1,6 +1,6 @@
 /* The networks that a node is told of: those that it may lead to, if it has a role for that. */
 #include "authority/nouns/access/lease.h"
-#include "authority/nouns/access/grants/grant.h"
+#include "authority/nouns/access/grants/coverage.h"
 #include "authority/nouns/node_config/told.h"
 #include "authority/nouns/network/vpn.h"
 #include "wire/vpn_routes.h"
@@ -47,8 +47,8 @@ static int put_joined(struct db *state, const char *id, struct buf *raw, struct 
     struct db_stmt *st = db_prepare(
         state,
         "SELECT r.name FROM organization_resources r JOIN vpn_connections v ON v.id = r.id"
-        " WHERE r.id <> ?1 AND EXISTS (SELECT 1 FROM access_grants g WHERE g.subject_kind ="
-        " 'network' AND g.subject_id = ?1 AND " FSM_GRANT_COVERS_29 ") ORDER BY r.name LIMIT ?2");
+        " WHERE r.id <> ?1 AND EXISTS (SELECT 1 FROM access_grants g WHERE " COVERAGE_JOINS_SITE(
+            "?1") ") ORDER BY r.name LIMIT ?2");
     db_bind_text(st, id);
     db_bind_int(st, VPNS_MAX);
     while ((rc = db_step(st)) == 1) {

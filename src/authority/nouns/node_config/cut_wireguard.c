@@ -1,5 +1,5 @@
 /* The part of a gateway's configuration that lists its devices and their services. */
-#include "authority/nouns/access/grants/grant.h"
+#include "authority/nouns/access/grants/coverage.h"
 #include "authority/nouns/identity/wireguard/wireguard.h"
 #include "authority/nouns/node_config/peers.h"
 #include "authority/nouns/membership/node.h"
@@ -28,13 +28,13 @@ struct builder {
 /* Grants for single resources come first, so that a large wildcard cannot displace them. */
 #define GRANTS_OF_DEVICES                                                                         \
     DEVICES(GRANT_OF_DEVICE, " JOIN access_grants g ON g.subject_kind = 'user' AND g.subject_id = u.id") \
-    " AND g.wireguard IS NULL UNION ALL "                                                         \
+    " AND " COVERAGE_FOR_WIREGUARD " UNION ALL "                                                  \
     DEVICES(GRANT_OF_DEVICE, " JOIN team_members m ON m.user_id = u.id JOIN access_grants g ON"   \
             " g.subject_kind = 'team' AND g.subject_id = m.team_id")                              \
-    " AND g.wireguard IS NULL ORDER BY wildcard, grant_id, organization"
+    " AND " COVERAGE_FOR_WIREGUARD " ORDER BY wildcard, grant_id, organization"
 #define RESOURCES_OF_GRANT                                                                        \
     "SELECT r.id, r.name, r.organization_id, r.protocol, coalesce(r.target_ref, '') AS target,"   \
-    " r.self_service FROM access_grants g JOIN organization_resources r ON " FSM_GRANT_COVERS     \
+    " r.self_service FROM " COVERAGE_PAIRS                                                        \
     " WHERE g.id = ?1 AND ?2 IN ('', r.organization_id) AND NOT (r.protocol = 'network' AND"      \
     " r.target_ref IS 'internet') ORDER BY r.id"
 /* clang-format on */

@@ -1,5 +1,5 @@
 /* Lookups and API answers about WireGuard devices and gateways. */
-#include "authority/nouns/access/grants/grant.h"
+#include "authority/nouns/access/grants/coverage.h"
 #include "authority/nouns/identity/wireguard/wireguard.h"
 
 int wireguard_is_device(struct db *db, unsigned level, const char *device_id)
@@ -34,9 +34,9 @@ int wireguard_key_is_delegated(struct db *db, unsigned level, const char *key_he
     ADDRESS("d.wireguard_host") " || '/32' AS address, " ADDRESS("1") " AS dns, 1280 AS mtu,"     \
     " (SELECT json_group_array(network) FROM (SELECT 1 AS place, w.device_network AS network"     \
     " UNION SELECT 2, w.service_network UNION SELECT 3, r.target_ref FROM "                       \
-    FSM_GRANTS_OF_USER("(SELECT user_id FROM admin_devices WHERE id = ?1)")                       \
-    " WHERE r.protocol = 'network' AND r.target_ref <> 'internet' AND g.wireguard IS NULL AND"    \
-    " coalesce(g.expires_at > ?2, 1) AND coalesce(d.organization_id = r.organization_id, 1)"      \
+    COVERAGE_WIREGUARD_RESOURCES("(SELECT user_id FROM admin_devices WHERE id = ?1)", "?2")       \
+    " AND r.protocol = 'network' AND r.target_ref <> 'internet' AND"                              \
+    " coalesce(d.organization_id = r.organization_id, 1)"                                         \
     " ORDER BY 1, 2)) AS allowed_ips, d.last_handshake_at, d.last_endpoint FROM admin_devices d"  \
     " JOIN admin_users u ON u.id = d.user_id JOIN nodes n ON n.id = d.gateway_node_id"            \
     " JOIN wireguard_gateways w ON w.node_id = n.id WHERE d.id = ?1"
