@@ -1,10 +1,11 @@
-/* What a company's grants cost, in CPU time: 2,000 people and 1,024 services, granted one by one (20,000 grants, as many as there may
- * be), and by 200 teams with patterns of names. A line each: a lease, what a person may use, and who may use one service - all pages
- * of it, the first time for those that a team let use it, the second for a team of everybody. */
+/* The CPU time of access decisions for 2,000 users and 1,024 resources. They are granted one by one (20,000 grants, which is the limit),
+ * by 200 teams with a pattern each, and by 20,000 grants of which one team has 2,000 patterns. The figures are for a lease, and for all
+ * pages of `rap grant who`, `rap whoami` and `rap user show`. */
 #include "bench/size.h"
 #include "lib/fsm_people.h"
 #include "wire/messages/access_msg.h"
 
+#include "authority/nouns/identity/device.h"
 #include "authority/state/rows.h"
 
 #include <time.h>
@@ -15,6 +16,9 @@
 #define TEAMS 200
 #define TEAMS_OF_ONE 5
 #define GRANTS_OF_ONE 10
+#define PATTERNS PEOPLE
+#define LISTINGS_MAX 9u
+#define LISTINGS SIZED(LISTINGS_MAX, 1u)
 #define LEASES_MAX 500u
 #define LEASES SIZED(LEASES_MAX, 10u)
 
@@ -48,14 +52,19 @@ static void give(struct fsm_world *w, struct grant_create g)
     fsm_must(w, fsm_do(w, CMD_GRANT_CREATE, &g));
 }
 
-static void grant_one_by_one(struct fsm_world *w)
+static void grant_to_users(struct fsm_world *w, uint32_t count)
 {
-    for (uint32_t i = 0; i < PEOPLE * GRANTS_OF_ONE; i++) {
+    for (uint32_t i = 0; i < count; i++) {
         give(w, (struct grant_create){
                     .subject_kind = blob_str("user"),
                     .subject_id = people[i % PEOPLE].user,
                     .resource_id = fsm_fake_id(26, (i % TEAMS + 101 * (i / PEOPLE)) % SERVICES)});
     }
+}
+
+static void grant_one_by_one(struct fsm_world *w)
+{
+    grant_to_users(w, PEOPLE * GRANTS_OF_ONE);
 }
 
 static void join(struct fsm_world *w, uint32_t team, uint32_t person)
@@ -65,15 +74,34 @@ static void join(struct fsm_world *w, uint32_t team, uint32_t person)
                                              .user_id = people[person].user}));
 }
 
+static void give_pattern(struct fsm_world *w, uint32_t team, const char *pattern)
+{
+    give(w, (struct grant_create){.subject_kind = blob_str("team"),
+                                  .subject_id = fsm_fake_id(71, team),
+                                  .resource_id = cluster_of(w),
+                                  .pattern = blob_str(pattern)});
+}
+
 static void make_team(struct fsm_world *w, uint32_t n, const char *name, const char *pattern)
 {
     fsm_must(w,
              fsm_do(w, CMD_TEAM_CREATE,
                     &(struct team_create){.team_id = fsm_fake_id(71, n), .name = blob_str(name)}));
-    give(w, (struct grant_create){.subject_kind = blob_str("team"),
-                                  .subject_id = fsm_fake_id(71, n),
-                                  .resource_id = cluster_of(w),
-                                  .pattern = blob_str(pattern)});
+    give_pattern(w, n, pattern);
+}
+
+static void grant_by_patterns(struct fsm_world *w)
+{
+    grant_to_users(w, PEOPLE * GRANTS_OF_ONE - PATTERNS);
+    make_team(w, 0, "wide", "t0-0*");
+    for (uint32_t i = 1; i < PATTERNS; i++) {
+        char pattern[32];
+        (void)snprintf(pattern, sizeof pattern, "t%u-%u*", i % TEAMS, i);
+        give_pattern(w, 0, pattern);
+    }
+    for (uint32_t i = 0; i < LEASES; i++) {
+        join(w, 0, i);
+    }
 }
 
 static void grant_by_teams(struct fsm_world *w)
@@ -125,9 +153,10 @@ static double lease(struct fsm_world *w, struct uuid node, uint32_t i)
     return took;
 }
 
-static double who_may(struct fsm_world *w, const char *service, size_t *ret_count)
+/* Reads all pages of a query. Without a kind, it reads those of `rap whoami` for the first user. */
+static double list_once(struct fsm_world *w, const char *kind, const char *id, size_t *ret_count)
 {
-    char cursor[128] = "";
+    char cursor[256] = "";
     struct buf doc;
     *ret_count = 0;
     double began = cpu_us();
@@ -135,16 +164,21 @@ static double who_may(struct fsm_world *w, const char *service, size_t *ret_coun
         struct mp_writer out;
         struct errmsg em = ERRMSG_INIT;
         struct mp_reader r;
-        const struct query_args args = {
-            .id = service, .limit = PAGE_MAX, .cursor = cursor[0] == '\0' ? NULL : cursor};
+        const struct query_args args = {.id = id,
+                                        .limit = PAGE_MAX,
+                                        .now_ms = w->now_ms,
+                                        .cursor = cursor[0] == '\0' ? NULL : cursor};
         buf_init(&doc, 1u << 24);
         mp_writer_init(&out, &doc);
-        if (query_run(w->fsm, "who", &args, &out, &em) != 0) {
-            fatal("who may use %s: %s", service, em.text);
+        if ((kind != NULL ? query_run(w->fsm, kind, &args, &out, &em)
+                          : query_of_device(w->fsm, blob_of(people[0].public_key, PKI_KEY_BYTES),
+                                            blob_str(cursor), w->now_ms, &out, &em)) != 0) {
+            fatal("listing for %s: %s", id, em.text);
         }
-        mp_reader_init(&r, mp_find(buf_blob(&doc), "items"));
-        *ret_count += mp_get_array(&r, PAGE_MAX);
-        mp_find_str(buf_blob(&doc), "next_cursor", cursor, sizeof cursor);
+        mp_reader_init(&r, mp_find(buf_blob(&doc), kind != NULL ? "items" : "resources"));
+        *ret_count += mp_get_array(&r, UINT32_MAX);
+        mp_find_str(buf_blob(&doc), kind != NULL ? "next_cursor" : "resources_cursor", cursor,
+                    sizeof cursor);
         buf_fini(&doc);
     } while (cursor[0] != '\0');
     return cpu_us() - began;
@@ -175,51 +209,71 @@ static void found(struct company *c)
     c->grant(&c->w);
 }
 
-/* What a lease took, the median. */
+static void report_listings(struct company *c)
+{
+    static const struct {
+        const char *title, *kind, *id;
+    } listings[] = {
+        {"who may", "who", "t7-7"}, {"whoami", NULL, "p0"}, {"user show", "user_access", "p0"}};
+    people = c->people;
+    for (size_t i = 0; i < ARRAY_SIZE(listings); i++) {
+        double times[LISTINGS_MAX];
+        size_t count = 0;
+        for (uint32_t k = 0; k < LISTINGS; k++) {
+            times[k] = list_once(&c->w, listings[i].kind, listings[i].id, &count);
+        }
+        qsort(times, LISTINGS, sizeof times[0], by_size);
+        (void)printf("   %s: %4zu rows in %6.2f ms", listings[i].title, count,
+                     times[LISTINGS / 2] / 1000);
+    }
+    (void)printf("\n");
+}
+
+/* Returns the median time of a lease. */
 static double report(struct company *c)
 {
-    size_t count;
     qsort(c->leases, LEASES, sizeof c->leases[0], by_size);
-    double who = who_may(&c->w, "t7-7", &count);
-    (void)printf("%-12s a lease %6.0f us   who may: %5zu rows in %5.1f ms\n", c->how,
-                 c->leases[LEASES / 2], count, who / 1000);
+    (void)printf("%-12s a lease %6.0f us", c->how, c->leases[LEASES / 2]);
+    report_listings(c);
     return c->leases[LEASES / 2];
 }
 
 static void report_team_of_all(struct company *c)
 {
-    size_t count;
     people = c->people;
     make_team(&c->w, TEAMS, "all", "*");
     for (uint32_t i = 0; i < PEOPLE; i++) {
         join(&c->w, TEAMS, i);
     }
-    double who = who_may(&c->w, "t7-7", &count);
-    (void)printf("%-12s %17s   who may: %5zu rows in %5.1f ms\n", "and for all", "", count,
-                 who / 1000);
+    (void)printf("%-12s %17s", "and for all", "");
+    report_listings(c);
 }
 
 int main(int argc, char **argv)
 {
     (void)bench_read_size(argc, argv); /* there are no other arguments */
-    static struct company both[] = {{.how = "one by one", .grant = grant_one_by_one},
-                                    {.how = "by teams", .grant = grant_by_teams}};
-    found(&both[0]);
-    found(&both[1]);
-    for (uint32_t i = 0; i < 2 * LEASES; i++) { /* in turns: a machine's speed changes */
-        struct company *c = &both[i % 2];
-        people = c->people;
-        c->leases[i / 2] = lease(&c->w, c->node, i / 2);
+    static struct company all[] = {{.how = "one by one", .grant = grant_one_by_one},
+                                   {.how = "by teams", .grant = grant_by_teams},
+                                   {.how = "by patterns", .grant = grant_by_patterns}};
+    const uint32_t count = ARRAY_SIZE(all);
+    for (uint32_t i = 0; i < count; i++) {
+        found(&all[i]);
     }
-    const double one_by_one = report(&both[0]);
-    const double by_teams = report(&both[1]);
-    report_team_of_all(&both[1]);
+    for (uint32_t i = 0; i < count * LEASES; i++) { /* in turns: a machine's speed changes */
+        struct company *c = &all[i % count];
+        people = c->people;
+        c->leases[i / count] = lease(&c->w, c->node, i / count);
+    }
+    const double one_by_one = report(&all[0]);
+    const double by_teams = report(&all[1]);
+    report_team_of_all(&all[1]);
+    (void)report(&all[2]);
     (void)printf("ratio lease_by_teams_vs_one_by_one %.2f target 1.10\n", by_teams / one_by_one);
-    for (size_t k = 0; k < ARRAY_SIZE(both); k++) {
+    for (size_t k = 0; k < count; k++) {
         for (uint32_t i = 0; i < PEOPLE; i++) {
-            pki_key_free(both[k].people[i].key);
+            pki_key_free(all[k].people[i].key);
         }
-        fsm_world_fini(&both[k].w);
+        fsm_world_fini(&all[k].w);
     }
     return 0;
 }
