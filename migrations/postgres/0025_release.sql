@@ -48,3 +48,6 @@ CREATE TABLE rap.workload_data (
 SELECT rap.protect('workload_data');
 
 ALTER TABLE rap.cluster_alerts ADD COLUMN "unsent_channels" bigint;
+
+ALTER TABLE rap.service_channel_leases ADD COLUMN "terms" bytea;
+ALTER TABLE rap.service_channel_leases ADD COLUMN "grant_ends_at" bigint;

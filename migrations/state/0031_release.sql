@@ -53,3 +53,9 @@ ALTER TABLE cluster_alerts ADD COLUMN unsent_channels INTEGER;
 
 -- Reviewers are privileged users (state/privileges.h).
 CREATE INDEX access_grants_by_reviewers ON access_grants (reviewers_team_id) WHERE reviewers_team_id IS NOT NULL;
+
+-- The decision of an active lease (nouns/access/lease_terms.h), and the end of its grant or approval; NULL: never.
+ALTER TABLE service_channel_leases ADD COLUMN terms BLOB;
+ALTER TABLE service_channel_leases ADD COLUMN grant_ends_at INTEGER;
+CREATE INDEX service_channel_leases_outlasting ON service_channel_leases (grant_ends_at, id)
+    WHERE grant_ends_at < expires_at;

@@ -356,7 +356,7 @@ static void test_leases_with_long_names_are_refused_before_a_node_cannot_be_told
         " cluster_id, organization_id, resource_id, service_class, entry_node_id, grant_id, "
         "user_id,"
         " device_id, printf('%064x', i), status, issued_at, expires_at, approved_by_user_id, "
-        "by_name, NULL"
+        "by_name, NULL, terms, grant_ends_at"
         " FROM service_channel_leases, n");
     db_bind_int(st, more);
     assert_int_equal(db_run(st), 0);
