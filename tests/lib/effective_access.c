@@ -1,6 +1,7 @@
 #include "lib/effective_access.h"
 
 #include "authority/state/fsm_cut.h"
+#include "authority/state/fsm_impl.h"
 #include "base/text.h"
 #include "wire/messages/access_msg.h"
 
@@ -275,29 +276,44 @@ static struct access_fact fact_of(enum access_kind kind, struct db_stmt *row)
     return fact;
 }
 
-/* The accounts that the configuration of the row's serving node opens for the row's lease. */
-static void read_lease_accounts(struct fsm_world *w, struct db_stmt *row,
-                                char ret[SSH_LOGINS_MAX_BYTES + 1])
+static struct lease_accounts read_lease_accounts(struct fsm_world *w, const char *node,
+                                                 const char *id)
 {
+    struct lease_accounts accounts = {.now = ""};
     struct uuid node_id;
     struct uuid lease_id;
     struct cut config;
     struct mp_reader r;
-    assert_int_equal(uuid_parse(db_col_text(row, "node_id"), &node_id), 0);
-    assert_int_equal(uuid_parse(db_col_text(row, "id"), &lease_id), 0);
+    assert_int_equal(uuid_parse(node, &node_id), 0);
+    assert_int_equal(uuid_parse(id, &lease_id), 0);
     cut_init(&config);
     assert_int_equal(cut_node(fsm_db(w->fsm), fsm_level(w->fsm), &node_id, &config), 0);
     mp_reader_init(&r, config.body.leases.raw);
-    ret[0] = '\0';
     for (uint32_t i = 0; i < config.body.leases.count; i++) {
         struct config_lease lease;
         assert_int_equal(
             msg_decode(&config_lease_desc, MSG_STRICT, mp_get_bin(&r, SIZE_MAX), &lease), 0);
         if (uuid_equal(&lease.lease_id, &lease_id)) {
-            text_copy(ret, SSH_LOGINS_MAX_BYTES + 1, lease.ssh_logins);
+            text_copy(accounts.now, sizeof accounts.now, lease.ssh_logins);
+            text_copy(accounts.lasting, sizeof accounts.lasting,
+                      lease.ssh_logins_ms == 0 ? lease.ssh_logins : lease.ssh_logins_after);
         }
     }
     cut_fini(&config);
+    return accounts;
+}
+
+struct lease_accounts lease_accounts(struct fsm_world *w, const char *lease_id)
+{
+    char node[UUID_TEXT_MAX];
+    struct db_stmt *st = fsm_select(
+        fsm_db(w->fsm),
+        "SELECT coalesce(r.node_id, (SELECT node_id FROM egress_pool_members WHERE pool_id ="
+        " r.egress_pool_id)) FROM service_channel_leases l JOIN organization_resources r ON r.id ="
+        " l.resource_id WHERE l.id = ?",
+        lease_id);
+    assert_int_equal(fsm_one_text(st, node, sizeof node), 1);
+    return read_lease_accounts(w, node, lease_id);
 }
 
 static void read_open_accounts(struct fsm_world *w, struct effective_access *ret)
@@ -312,10 +328,10 @@ static void read_open_accounts(struct fsm_world *w, struct effective_access *ret
         " WHERE pool_id = r.egress_pool_id)) AND n.enrollment_status = 'enrolled'"
         " WHERE l.status = 'active' AND r.protocol = 'ssh'");
     while (db_step(st) == 1) {
-        char accounts[SSH_LOGINS_MAX_BYTES + 1];
+        struct lease_accounts accounts = read_lease_accounts(w, db_col_text(st, "node_id"),
+                                                             db_col_text(st, "id"));
         char *rest = NULL;
-        read_lease_accounts(w, st, accounts);
-        for (const char *account = strtok_r(accounts, ",", &rest); account != NULL;
+        for (const char *account = strtok_r(accounts.now, ",", &rest); account != NULL;
              account = strtok_r(NULL, ",", &rest)) {
             struct access_fact fact = fact_of(ACCESS_SSH_ACCOUNT, st);
             (void)snprintf(fact.detail, sizeof fact.detail, "device %s has a shell as %s",

@@ -36,4 +36,10 @@ bool effective_access_has(const struct effective_access *all, const struct acces
 void effective_access_add(struct effective_access *all, const struct access_fact *fact);
 void effective_access_fini(struct effective_access *all);
 
+/* The accounts "dev,root" that an active lease opens on a serving node of any release: now, and for as long as the lease lasts. */
+struct lease_accounts {
+    char now[SSH_LOGINS_MAX_BYTES + 1], lasting[SSH_LOGINS_MAX_BYTES + 1];
+};
+struct lease_accounts lease_accounts(struct fsm_world *w, const char *lease_id);
+
 #endif

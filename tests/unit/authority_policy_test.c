@@ -1,4 +1,5 @@
 /* Plans on the state machine: atomicity, rights, ownership, previews and policy tests. */
+#include "lib/effective_access.h"
 #include "lib/escalation_scene.h"
 #include "lib/fsm_request.h"
 #include "lib/policy_fixture.h"
@@ -513,17 +514,18 @@ struct decision {
 static struct decision ask_for_lease(struct fsm_world *w, const struct admin *user, int resource)
 {
     struct decision d = {.verdict = "deny"};
-    struct ssh_logins logins;
     char name[8], id[UUID_TEXT_MAX];
     (void)snprintf(name, sizeof name, "r%d", resource);
     if (fsm_request_lease(w, user, name) == 0) {
         text_copy(d.verdict, sizeof d.verdict,
                   blob_str(strcmp(fsm_doc_text(w, "status"), "active") == 0 ? "allow" : "request"));
         text_copy(id, sizeof id, blob_str(fsm_doc_text(w, "id")));
-        assert_int_equal(fsm_ssh_logins(fsm_db(w->fsm), fsm_level(w->fsm), id, &logins), 0);
-        d.root = strstr(logins.now, "root") != NULL;
-        fsm_must(w, d.verdict[0] == 'a' ? fsm_request(w, NULL, "lease.revoke", id, "{}")
-                                        : fsm_request(w, user, "access.cancel", id, "{}"));
+        if (strcmp(d.verdict, "request") == 0) {
+            fsm_request_must(w, "lease.approve", id, "{}");
+        }
+        const struct lease_accounts accounts = lease_accounts(w, id);
+        d.root = strstr(accounts.now, "root") != NULL;
+        fsm_request_must(w, "lease.revoke", id, "{}");
     }
     return d;
 }

@@ -368,7 +368,7 @@ static int run_new(struct fsm_ctx *x, const struct fsm_command *c, struct fsm_re
     }
     x->v->time_ms = x->now_ms;
     int result = dispatch(x, c);
-    result = result != 0 ? result : fsm_telling.applied(x, at.changes_len);
+    result = result != 0 ? result : fsm_telling.applied(x, at.changes_len, at.before_len);
     if (result == UNREAD) {
         return undo_unread(x, &at, c, ret);
     }

@@ -66,8 +66,8 @@ struct fsm_telling {
     int (*cut_node)(struct db *state, unsigned level, const struct uuid *node_id, struct cut *c);
     int (*cut_cluster)(struct db *state, unsigned level, struct cut *c);
     int (*changed)(struct fsm *f, bool *config_changed);
-    /* After each handler that succeeds. changes_from: where the command's row changes begin. */
-    int (*applied)(struct fsm_ctx *x, size_t changes_from);
+    /* After each handler that succeeds. The command's row changes, and their old rows, begin at these offsets. */
+    int (*applied)(struct fsm_ctx *x, size_t changes_from, size_t before_from);
 };
 extern const struct fsm_telling fsm_telling;
 

@@ -5,6 +5,7 @@
 #include "authority/nouns/identity/device.h"
 #include "authority/nouns/access/grants/grant.h"
 #include "authority/nouns/access/lease.h"
+#include "authority/nouns/access/lease_terms.h"
 #include "authority/nouns/access/recording.h"
 #include "authority/nouns/access/requests/access_request.h"
 #include "authority/nouns/membership/membership.h"
@@ -104,6 +105,12 @@ int fsm_leases_end(struct fsm_ctx *x, struct db_stmt *ids, const char *reason)
     return rc;
 }
 
+int fsm_lease_end(struct fsm_ctx *x, const char *id, const char *reason)
+{
+    return fsm_leases_end(
+        x, fsm_select(x->db, "SELECT id FROM service_channel_leases WHERE id = ?", id), reason);
+}
+
 int fsm_leases_end_from(struct fsm_ctx *x, const char *node_id, const char *reason)
 {
     struct db_stmt *st = db_prepare(
@@ -185,9 +192,7 @@ int fsm_lease_revoke(struct fsm_ctx *x, const struct lease_revoke *b)
     (void)snprintf(reason, sizeof reason, "%.*s", (int)b->reason.len, (const char *)b->reason.data);
     rc = fsm_doc_put(x, FSM_SQL_LEASE " WHERE l.id = ?", id);
     rc = rc != 0 ? rc : access_request_lease_revoked(x, id, b->reason);
-    st = db_prepare(x->db, "SELECT id FROM service_channel_leases WHERE id = ?");
-    db_bind_text(st, id);
-    int ended = fsm_leases_end(x, st, reason[0] == '\0' ? "revoked" : reason);
+    int ended = fsm_lease_end(x, id, reason[0] == '\0' ? "revoked" : reason);
     return rc != 0 ? rc : ended;
 }
 
@@ -224,13 +229,9 @@ int fsm_lease_expire(struct fsm_ctx *x, const struct lease_expire *b)
 /* --- the beginning --- */
 
 struct asking {
-    char entry[UUID_TEXT_MAX];
-    char entry_name[NAME_MAX_BYTES + 1];
+    struct lease_holder holder;
     char key[HEX32];
-    char user[UUID_TEXT_MAX]; /* "": the entry node itself */
-    char device[UUID_TEXT_MAX];
     char login[NAME_MAX_BYTES + 8];
-    char resource[UUID_TEXT_MAX];
     char resource_name[NAME_MAX_BYTES + 1];
     char organization[ORGANIZATION_MAX_BYTES + 1];
     char reach[ORGANIZATION_MAX_BYTES +
@@ -276,12 +277,6 @@ static bool is_over(const struct fsm_ctx *x, int64_t ends_ms)
     return ends_ms != 0 && ends_ms <= x->now_ms;
 }
 
-/* No lease outlives the device it is for. */
-static void end_with_device(struct grant_found *g, int64_t ends_ms)
-{
-    g->until_ms = ends_ms != 0 && ends_ms < g->until_ms ? ends_ms : g->until_ms;
-}
-
 #define WHO_(reach, key)                                                                    \
     "SELECT d.id, d.user_id, d.trust_state, u.login, u.status, " reach " AS reach FROM"     \
     " admin_devices d JOIN admin_users u ON u.id = d.user_id WHERE " key
@@ -303,15 +298,15 @@ static int find_person(struct fsm_ctx *x, const struct fsm_node *entry, struct a
     }
     int rc = db_step(st);
     if (rc == 1) {
-        (void)snprintf(a->device, sizeof a->device, "%s", db_col_text(st, "id"));
-        (void)snprintf(a->user, sizeof a->user, "%s", db_col_text(st, "user_id"));
+        (void)snprintf(a->holder.device, sizeof a->holder.device, "%s", db_col_text(st, "id"));
+        (void)snprintf(a->holder.user, sizeof a->holder.user, "%s", db_col_text(st, "user_id"));
         (void)snprintf(a->login, sizeof a->login, "%s", db_col_text(st, "login"));
         (void)snprintf(a->reach, sizeof a->reach, "%s", db_col_text(st, "reach"));
         revoked = strcmp(db_col_text(st, "trust_state"), "revoked") == 0;
         disabled = strcmp(db_col_text(st, "status"), "disabled") == 0;
     }
     db_done(st);
-    int known = rc == 1 ? fsm_device_end(x, a->device, &a->device_ends_ms) : 0;
+    int known = rc == 1 ? fsm_device_end(x, a->holder.device, &a->device_ends_ms) : 0;
     rc = known != 0 ? known : rc;
     if (rc == 1 && is_over(x, a->device_ends_ms)) {
         return fsm_refuse(x, -ERR_NOT_LOGGED_IN, WHY(login_expired, a->login),
@@ -343,21 +338,57 @@ static int find_person(struct fsm_ctx *x, const struct fsm_node *entry, struct a
                    : (rc < 0 ? rc : 0);
 }
 
-static int no_grant(struct fsm_ctx *x, const struct asking *a, const char *name, const char *why)
+static int no_grant(struct fsm_ctx *x, const struct asking *a, const char *name)
 {
-    bool node = a->user[0] == '\0';
+    bool node = a->holder.user[0] == '\0';
     const char *who = node ? a->login + 5 : a->login;
-    if (strcmp(why, "hours") == 0) {
-        return fsm_refuse(
-            x, -ERR_NO_GRANT, WHY(grant_outside_schedule, who, name),
-            "%s may not use %s at this time, because the grant's schedule does not allow it", who,
-            name);
+    return fsm_refuse(
+        x, -ERR_NO_GRANT, WHY(grant_required, who, name, node ? "node" : "user", who, name),
+        "%s has no grant for \"%s\"; run `rap access explain %s %s` for details, or ask "
+        "an administrator to run `rap grant create --%s %s --resource %s`",
+        who, name, a->login, name, node ? "node" : "user", who, name);
+}
+
+/* From level 30, a resource that the user may not use is refused exactly like one that does not exist. */
+static int refuse_offer(struct fsm_ctx *x, const struct asking *a, struct blob asked,
+                        enum lease_refusal refusal)
+{
+    char name[RESOURCE_TEXT_MAX + 1];
+    const char *who = a->holder.user[0] == '\0' ? a->login + 5 : a->login;
+    text_copy(name, sizeof name, x->v->level >= LEVEL_30 ? asked : blob_str(a->resource_name));
+    switch (refusal) {
+        case LEASE_GRANTED:
+            return 0;
+        case LEASE_NO_GRANT:
+            break;
+        case LEASE_OUTSIDE_HOURS:
+            return fsm_refuse(x, -ERR_NO_GRANT, WHY(grant_outside_schedule, who, name),
+                              "%s may not use %s at this time, because the grant's schedule does "
+                              "not allow it; run `rap access explain %s %s` for details",
+                              who, name, a->login, name);
+        case LEASE_OTHER_ORGANIZATION:
+            return fsm_refuse(
+                x, -ERR_NO_GRANT, WHY(device_limited_to_organization, a->login, a->reach, a->login),
+                "user %s logged in with an invite code that is valid only for organization %s; "
+                "ask a cluster administrator to run `rap user code %s`",
+                a->login, a->reach, a->login);
+        case LEASE_NEEDS_RECORDING:
+            return fsm_refuse(x, -ERR_RECORDED, WHY(recording_requires_console, a->resource_name),
+                              "%s requires session recording, which works only in the browser; "
+                              "open the resource in the web console",
+                              a->resource_name);
+        case LEASE_CANNOT_RECORD:
+            return fsm_refuse(
+                x, -ERR_RECORDED, WHY_NEW(recording_impossible),
+                "the grant for %s requires session recording, which is impossible for "
+                "this connection; run `rap access explain %s %s` for details",
+                a->resource_name, a->login, name);
+        case LEASE_NEEDS_BROWSER:
+            return fsm_refuse(x, -ERR_DENIED, WHY_NEW(clipboard_requires_console),
+                              "the grant restricts the clipboard, so this desktop is available "
+                              "only in a browser: open it in the web console");
     }
-    return fsm_refuse(x, -ERR_NO_GRANT,
-                      WHY(grant_required, who, name, node ? "node" : "user", who, name),
-                      "%s has no grant for \"%s\"; run `rap whoami` to list your resources, or ask "
-                      "an administrator to run `rap grant create --%s %s --resource %s`",
-                      who, name, node ? "node" : "user", who, name);
+    return no_grant(x, a, name);
 }
 
 /* The resource that was asked for by name is the one that the leader found. */
@@ -369,7 +400,7 @@ static int find_resource(struct fsm_ctx *x, const struct lease_issue *b,
         x->db, "SELECT name, organization_id, protocol, coalesce(target_ref, '') AS target_ref,"
                " id = ?2 OR name = ?2 OR organization_id || '/' || name = ?2 AS named"
                " FROM organization_resources WHERE id = ?1");
-    db_bind_text(st, fsm_id(&b->resource_id, a->resource));
+    db_bind_text(st, fsm_id(&b->resource_id, a->holder.resource));
     db_bind_textn(st, (const char *)ask->resource.data, ask->resource.len);
     int rc = db_step(st);
     if (rc == 1 && db_col_int(st, "named") == 0 &&
@@ -389,36 +420,59 @@ static int find_resource(struct fsm_ctx *x, const struct lease_issue *b,
         char name[RESOURCE_TEXT_MAX + 1];
         (void)snprintf(name, sizeof name, "%.*s", (int)ask->resource.len,
                        (const char *)ask->resource.data);
-        return no_grant(x, a, name, "none");
+        return no_grant(x, a, name);
     }
     return rc < 0 ? rc : 0;
 }
 
-/* What there is already: 1 it will do, 0 none; one that is half over, or by another grant, is ended. */
-static int find_lease(struct fsm_ctx *x, const struct asking *a, const struct grant_found *g,
-                      char ret[UUID_TEXT_MAX])
+/* The lease that this device already has for the resource, if any. */
+static int find_lease(struct fsm_ctx *x, const struct asking *a, struct lease_row *ret)
 {
-    bool good = false;
-    ret[0] = '\0';
-    struct db_stmt *st = db_prepare(
-        x->db, "SELECT id, grant_id, status, issued_at, expires_at FROM service_channel_leases"
-               " WHERE device_key = ? AND entry_node_id = ? AND resource_id = ?");
-    db_bind_text(st, a->key);
-    db_bind_text(st, a->entry);
-    db_bind_text(st, a->resource);
-    int rc = db_step(st);
+    char id[UUID_TEXT_MAX];
+    *ret = (struct lease_row){.holder = a->holder};
+    struct db_stmt *st = fsm_select(x->db,
+                                    "SELECT id FROM service_channel_leases WHERE device_key = ? AND"
+                                    " entry_node_id = ? AND resource_id = ?",
+                                    a->key);
+    db_bind_text(st, a->holder.entry);
+    db_bind_text(st, a->holder.resource);
+    int rc = fsm_one_text(st, id, sizeof id);
     if (rc == 1) {
-        int64_t ends = db_col_int(st, "expires_at");
-        bool pending = strcmp(db_col_text(st, "status"), "pending") == 0;
-        (void)snprintf(ret, UUID_TEXT_MAX, "%s", db_col_text(st, "id"));
-        good = strcmp(db_col_text(st, "grant_id"), g->id) == 0 && ends > x->now_ms &&
-               (pending || g->approval || 2 * (ends - x->now_ms) > g->until_ms - x->now_ms);
+        rc = fsm_lease_load(x, id, ret);
+        ret->holder = a->holder;
     }
-    db_done(st);
-    return rc < 0 ? rc : good;
+    return rc < 0 ? rc : 0;
 }
 
-static int insert_lease(struct fsm_ctx *x, const struct asking *a, const struct grant_found *g,
+/* A lease that is half over, or under another grant, is renewed. */
+static bool still_serves(const struct fsm_ctx *x, const struct lease_row *held,
+                         const struct lease_offer *offer)
+{
+    return strcmp(held->grant_id, offer->grant_id) == 0 && held->expires_at_ms > x->now_ms &&
+           (held->pending || offer->needs_approval ||
+            2 * (held->expires_at_ms - x->now_ms) > offer->until_ms - x->now_ms);
+}
+
+int fsm_lease_store_terms(struct fsm_ctx *x, const char *id, const struct lease_offer *offer)
+{
+    if (offer->terms_len == 0) {
+        return 0;
+    }
+    struct db_stmt *st = fsm_select(
+        x->db,
+        "UPDATE service_channel_leases SET terms = ?2, grant_ends_at = nullif(?3, 0), expires_at ="
+        " ?4, approved_by_user_id = iif(?5, approved_by_user_id, NULL) WHERE id = ?1 AND (terms,"
+        " grant_ends_at, expires_at, approved_by_user_id IS NOT NULL) IS NOT (?2, nullif(?3, 0),"
+        " ?4, ?5)",
+        id);
+    db_bind_blob(st, blob_of(offer->terms, offer->terms_len));
+    db_bind_int(st, offer->grant_ends_ms);
+    db_bind_int(st, offer->until_ms);
+    db_bind_int(st, offer->approved);
+    return db_run(st);
+}
+
+static int insert_lease(struct fsm_ctx *x, const struct asking *a, const struct lease_offer *g,
                         const char *id)
 {
     struct db_stmt *st = db_prepare(
@@ -429,33 +483,35 @@ static int insert_lease(struct fsm_ctx *x, const struct asking *a, const struct 
     db_bind_text(st, id);
     db_bind_text(st, x->cluster_id);
     db_bind_text(st, a->organization);
-    db_bind_text(st, a->resource);
-    db_bind_text(st, a->entry);
-    db_bind_text(st, g->id);
-    db_bind_text(st, a->user);
-    db_bind_text(st, a->device);
+    db_bind_text(st, a->holder.resource);
+    db_bind_text(st, a->holder.entry);
+    db_bind_text(st, g->grant_id);
+    db_bind_text(st, a->holder.user);
+    db_bind_text(st, a->holder.device);
     db_bind_text(st, a->key);
-    db_bind_text(st, g->approval ? "pending" : "active");
+    db_bind_text(st, g->needs_approval ? "pending" : "active");
     db_bind_int(st, x->now_ms);
-    db_bind_int(st, g->approval ? x->now_ms + LEASE_PENDING_MS : g->until_ms);
+    db_bind_int(st, g->needs_approval ? x->now_ms + LEASE_PENDING_MS : g->until_ms);
     int rc = db_run(st);
+    rc = rc != 0 ? rc : fsm_lease_store_terms(x, id, g);
     rc = rc != 0 ? rc : lease_store_address(x, id, a->address);
-    rc = rc != 0 ? rc : g->approval ? access_request_lease_pending(x, id) : tell_ends(x, id);
-    return rc != 0 ? rc
-                   : audit_lease(x, g->approval ? "lease_requested" : "lease_issued", id, NULL);
+    rc = rc != 0 ? rc : g->needs_approval ? access_request_lease_pending(x, id) : tell_ends(x, id);
+    return rc != 0
+               ? rc
+               : audit_lease(x, g->needs_approval ? "lease_requested" : "lease_issued", id, NULL);
 }
 
-/* Longer than half of a lease is left to whoever asks: an older one goes on with a later end. */
-static int extend_lease(struct fsm_ctx *x, const struct grant_found *g, const char *id)
+int fsm_lease_extend(struct fsm_ctx *x, const char *id, const struct lease_offer *g)
 {
     struct db_stmt *st = db_prepare(x->db, "UPDATE service_channel_leases SET grant_id = ?,"
                                            " status = 'active', expires_at = ? WHERE id = ?");
-    db_bind_text(st, g->id);
+    db_bind_text(st, g->grant_id);
     db_bind_int(st, g->until_ms);
     db_bind_text(st, id);
     int rc = db_run(st);
+    rc = rc != 0 ? rc : fsm_lease_store_terms(x, id, g);
     rc = rc != 0 ? rc : tell_ends(x, id);
-    rc = rc != 0 ? rc : access_request_lease_moved(x, id);
+    rc = rc != 0 || g->approved ? rc : access_request_lease_moved(x, id);
     return rc != 0 ? rc : audit_lease(x, "lease_extended", id, NULL);
 }
 
@@ -472,168 +528,73 @@ static int note_name(struct fsm_ctx *x, const struct asking *a, const char *id, 
     return db_run(st);
 }
 
-static int find_grant(struct fsm_ctx *x, const struct asking *a, struct grant_found *ret,
-                      const char **ret_why)
+static int replace_lease(struct fsm_ctx *x, const struct asking *a, const struct lease_row *held,
+                         const struct lease_offer *offer, const char *id)
 {
-    const struct grant_lookup search = {.user_id = a->user[0] == '\0' ? NULL : a->user,
-                                        .device_id = a->device,
-                                        .node_id = a->entry,
-                                        .resource_id = a->resource};
-    return fsm_grant_find_for_device(x, &search, ret, ret_why);
-}
-
-/* From level 30, a resource that the user may not use is refused exactly like one that does not exist. A device that is limited to
- * one organization learns nothing about the user's grants in another. */
-static int conceal_resource(struct fsm_ctx *x, const struct asking *a, struct blob asked)
-{
-    struct grant_found g;
-    const char *why = "none";
-    char name[RESOURCE_TEXT_MAX + 1];
-    if (x->v->level < LEVEL_30) {
-        return 0;
+    const struct lease_holder *h = &a->holder;
+    int rc = held->id[0] == '\0' ? 0 : fsm_lease_end(x, held->id, "replaced");
+    if (rc == 0 && offer->needs_approval) {
+        rc = access_request_admit_lease(x, h->user, a->login, h->resource, offer->grant_id);
     }
-    const bool foreign = a->reach[0] != '\0' && a->organization[0] != '\0' &&
-                         strcmp(a->reach, a->organization) != 0;
-    int rc = foreign ? 0 : find_grant(x, a, &g, &why);
-    if (rc != 0) {
-        return rc < 0 ? rc : 0;
-    }
-    text_copy(name, sizeof name, asked);
-    return no_grant(x, a, name, why);
+    rc = rc != 0 ? rc : fsm_lease_room(x, h->entry, h->resource);
+    return rc != 0 ? rc : insert_lease(x, a, offer, id);
 }
 
 COMMAND_OF_NOBODY(lease_issue);
 
 int fsm_lease_issue(struct fsm_ctx *x, const struct lease_issue *b)
 {
-    struct asking a = {.user = "", .address = b->client_address};
+    struct asking a = {.address = b->client_address};
     struct fsm_node entry;
     struct access_ask ask;
-    struct grant_found g;
-    const char *why;
-    char held[UUID_TEXT_MAX];
-    char id[UUID_TEXT_MAX];
+    struct lease_row held;
+    struct lease_offer offer;
+    char fresh_id[UUID_TEXT_MAX];
     int rc = fsm_node_get_active(x, &b->entry_node_id, &entry);
     rc = rc != 0 ? rc : fsm_node_is_actor(x, &entry);
     rc = rc != 0 ? rc : check_ask(x, b, &ask);
     if (rc != 0) {
         return rc;
     }
-    (void)snprintf(a.entry, sizeof a.entry, "%s", entry.id);
+    (void)snprintf(a.holder.entry, sizeof a.holder.entry, "%s", entry.id);
     (void)fsm_hex(b->device_key, a.key);
     rc = find_person(x, &entry, &a);
     rc = rc != 0 ? rc : find_resource(x, b, &ask, &a);
-    rc = rc != 0 ? rc : conceal_resource(x, &a, ask.resource);
+    rc = rc != 0 ? rc : find_lease(x, &a, &held);
+    rc = rc != 0 ? rc : access_rule_set(x->v->level)->offer(x, &held, &offer);
+    rc = rc != 0 ? rc : refuse_offer(x, &a, ask.resource, offer.refusal);
     if (rc != 0) {
         return rc;
     }
-    if (a.reach[0] != '\0' && strcmp(a.reach, a.organization) != 0) {
-        return fsm_refuse(x, -ERR_NO_GRANT,
-                          WHY(device_limited_to_organization, a.login, a.reach, a.login),
-                          "user %s logged in with an invite code that is valid only for "
-                          "organization %s; ask a cluster administrator to run `rap user code %s`",
-                          a.login, a.reach, a.login);
-    }
-    rc = find_grant(x, &a, &g, &why);
-    if (rc <= 0) {
-        return rc < 0 ? rc : no_grant(x, &a, a.resource_name, why);
-    }
-    /* Only browser sessions are recorded by an authority, so a gateway on an authority counts as an ordinary node. */
-    const int wireguard = wireguard_is_device(x->db, x->v->level, a.device);
-    rc = wireguard < 0 ? wireguard
-                       : fsm_lease_recorded(x, &g, wireguard == 1 ? "" : a.entry, a.resource,
-                                            a.resource_name);
-    if (rc != 0) {
-        return rc;
-    }
-    end_with_device(&g, a.device_ends_ms);
-    (void)fsm_id(&b->lease_id, id);
-    rc = find_lease(x, &a, &g, held);
-    const int anew = rc == 0 && held[0] != '\0' ? fsm_lease_unrecorded(x, &g, held) : 0;
-    rc = anew < 0 ? anew : rc;
-    if (rc > 0) {
-        rc = lease_store_address(x, held, a.address);
-        rc = rc != 0 ? rc : note_name(x, &a, held, false);
-    } else if (rc == 0 && held[0] != '\0' && !g.approval && anew == 0) {
-        rc = lease_store_address(x, held, a.address);
-        rc = rc != 0 ? rc : extend_lease(x, &g, held);
-        rc = rc != 0 ? rc : note_name(x, &a, held, false);
-    } else if (rc == 0) {
-        if (held[0] != '\0') {
-            struct db_stmt *st = db_prepare(x->db,
-                                            "SELECT id FROM service_channel_leases WHERE id = ?");
-            db_bind_text(st, held);
-            rc = fsm_leases_end(x, st, "replaced");
-            held[0] = '\0';
-        }
-        if (rc == 0 && g.approval) {
-            rc = access_request_admit_lease(x, a.user, a.login, a.resource, g.id);
-        }
-        rc = rc != 0 ? rc : fsm_lease_room(x, a.entry, a.resource);
-        rc = rc != 0 ? rc : insert_lease(x, &a, &g, id);
-        rc = rc != 0 ? rc : note_name(x, &a, id, true);
-    }
-    return rc < 0 ? rc : fsm_doc_put(x, FSM_SQL_LEASE " WHERE l.id = ?", held[0] ? held : id);
+    const bool serves = still_serves(x, &held, &offer);
+    const bool fresh = !serves && (held.id[0] == '\0' || offer.needs_approval || offer.replaces);
+    const char *id = fresh ? fsm_id(&b->lease_id, fresh_id) : held.id;
+    rc = fresh ? replace_lease(x, &a, &held, &offer, id) : lease_store_address(x, id, a.address);
+    rc = rc != 0 || fresh || serves ? rc : fsm_lease_extend(x, id, &offer);
+    rc = rc != 0 ? rc : note_name(x, &a, id, fresh);
+    return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_LEASE " WHERE l.id = ?", id);
 }
 
-/* 1 it goes on by another grant of theirs, 0 there is none. */
-static int stand_on_another(struct fsm_ctx *x, const char *id)
+int fsm_lease_lost(struct fsm_ctx *x, const char *id, const char *reason)
 {
-    char user[UUID_TEXT_MAX] = "", entry[UUID_TEXT_MAX] = "", resource[UUID_TEXT_MAX] = "";
-    char device[UUID_TEXT_MAX] = "";
-    struct grant_found g;
-    const char *why;
-    int64_t ends_ms;
-    struct db_stmt *st = db_prepare(
-        x->db, "SELECT coalesce(user_id, '') AS user_id, coalesce(device_id, '') AS device_id,"
-               " entry_node_id, resource_id FROM service_channel_leases WHERE id = ? AND status ="
-               " 'active' AND expires_at > ?");
-    db_bind_text(st, id);
-    db_bind_int(st, x->now_ms);
-    int rc = db_step(st);
-    if (rc == 1) {
-        (void)snprintf(user, sizeof user, "%s", db_col_text(st, "user_id"));
-        (void)snprintf(device, sizeof device, "%s", db_col_text(st, "device_id"));
-        (void)snprintf(entry, sizeof entry, "%s", db_col_text(st, "entry_node_id"));
-        (void)snprintf(resource, sizeof resource, "%s", db_col_text(st, "resource_id"));
-    }
-    db_done(st);
-    const struct grant_lookup search = {.user_id = user[0] == '\0' ? NULL : user,
-                                        .device_id = device,
-                                        .node_id = entry,
-                                        .resource_id = resource};
-    rc = rc != 1 ? rc : fsm_grant_find_for_device(x, &search, &g, &why);
-    if (rc != 1 || g.approval) {
-        return rc < 0 ? rc : 0;
-    }
-    rc = fsm_lease_unrecorded(x, &g, id);
-    if (rc != 0) {
-        return rc < 0 ? rc : 0;
-    }
-    rc = fsm_device_end(x, device, &ends_ms);
-    if (rc != 0 || is_over(x, ends_ms)) {
+    struct lease_row lease;
+    int rc = fsm_lease_load(x, id, &lease);
+    if (rc != 1) {
         return rc;
     }
-    end_with_device(&g, ends_ms);
-    rc = extend_lease(x, &g, id);
-    return rc != 0 ? rc : 1;
+    rc = access_rule_set(x->v->level)->keep_lease(x, &lease);
+    return rc < 0 ? rc : rc == 1 ? 0 : fsm_lease_end(x, id, reason);
 }
 
 int fsm_leases_lost(struct fsm_ctx *x, struct db_stmt *ids, const char *reason)
 {
     struct node_ids all = {0};
     int rc = node_ids_read(ids, "id", &all);
-    for (size_t i = 0; rc >= 0 && i < all.count; i++) {
-        rc = stand_on_another(x, all.id[i]);
-        if (rc == 0) {
-            struct db_stmt *st = db_prepare(x->db,
-                                            "SELECT id FROM service_channel_leases WHERE id = ?");
-            db_bind_text(st, all.id[i]);
-            rc = fsm_leases_end(x, st, reason);
-        }
+    for (size_t i = 0; rc == 0 && i < all.count; i++) {
+        rc = fsm_lease_lost(x, all.id[i], reason);
     }
     node_ids_fini(&all);
-    return rc < 0 ? rc : 0;
+    return rc;
 }
 
 int fsm_lease_announce_approval(struct fsm_ctx *x, const char *id)

@@ -2,6 +2,7 @@
 #ifndef RAP_AUTHORITY_NOUN_LEASE_H
 #define RAP_AUTHORITY_NOUN_LEASE_H
 
+#include "authority/nouns/access/rule_set.h"
 #include "authority/state/fsm_impl.h"
 #include "authority/state/rows.h"
 #include "wire/workspace_batch.h"
@@ -30,11 +31,19 @@
 /* Every lease that the statement names in its column id ends, and both its ends hear of it. Takes over the
  * statement. reason is audited. */
 int fsm_leases_end(struct fsm_ctx *x, struct db_stmt *ids, const char *reason);
+int fsm_lease_end(struct fsm_ctx *x, const char *id, const char *reason);
 /* Ends the leases of the people who work on this node. */
 int fsm_leases_end_from(struct fsm_ctx *x, const char *node_id, const char *reason);
 /* As fsm_leases_end, for leases whose grant counts no more. A lease goes on when another grant of the same person
  * covers it. */
 int fsm_leases_lost(struct fsm_ctx *x, struct db_stmt *ids, const char *reason);
+int fsm_lease_lost(struct fsm_ctx *x, const char *id, const char *reason);
+/* Returns 1, or 0 if there is no such lease. */
+int fsm_lease_load(struct fsm_ctx *x, const char *id, struct lease_row *ret);
+/* Gives the lease the offer's grant, end and terms, and audits that. */
+int fsm_lease_extend(struct fsm_ctx *x, const char *id, const struct lease_offer *offer);
+/* Stores the offer's terms and end, if it has terms and they differ. */
+int fsm_lease_store_terms(struct fsm_ctx *x, const char *id, const struct lease_offer *offer);
 /* Both ends of every lease for this resource get a new configuration: call it before and after what they
  * are told of the resource changes. 0 below LEVEL_ACCESS. */
 int fsm_leases_resource(struct fsm_ctx *x, const char *resource_id);
@@ -58,21 +67,7 @@ int fsm_lease_announce_approval(struct fsm_ctx *x, const char *id);
 /* The nodes that leases let this node reach: a statement with the column node_id, ?1 bound. */
 struct db_stmt *fsm_leases_peers(struct db *state, const char *node_id);
 
-struct grant_found;
-/* Refuses a lease if its grant or its resource requires a recording that neither end can make. */
-int fsm_lease_recorded(struct fsm_ctx *x, const struct grant_found *g, const char *entry,
-                       const char *resource, const char *name);
-/* Returns 1 when the lease's next grant demands a recording and its present grant does not. What is open may then be
- * unrecorded, so the lease has to end and be opened anew. */
-struct grant_found;
-int fsm_lease_unrecorded(struct fsm_ctx *x, const struct grant_found *next, const char *id);
 /* Whether lease_expire would find something: a lease, a grant, a one-time code or a sign-in that is over. */
 bool leases_overdue(struct fsm *f, int64_t now_ms);
-
-struct grant_found;
-/* An approved lease takes all its terms from the grant under which it was requested. Returns as fsm_grant_find. */
-int fsm_lease_own_grant(struct fsm_ctx *x, const char *lease_id, const char *user_id,
-                        const char *entry, const char *resource, struct grant_found *ret,
-                        const char **ret_why);
 
 #endif

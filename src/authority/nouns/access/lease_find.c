@@ -3,6 +3,7 @@
 #include "authority/state/rows.h"
 #include "authority/nouns/access/lease.h"
 #include "authority/nouns/access/requests/access_request.h"
+#include "base/text.h"
 
 /* What an approval of a pending lease would give. */
 #define IF_PENDING(value) "(SELECT " value " FROM access_grants g WHERE g.id = l.grant_id AND l.status = 'pending')"
@@ -20,17 +21,25 @@ ROWS(leases,
                {.level = LEVEL_29, LEASE_QUERIES(FSM_SQL_LEASE_NOW)},
                {.level = LEVEL_ACCESS, LEASE_QUERIES(FSM_SQL_LEASE)}});
 
-int fsm_lease_own_grant(struct fsm_ctx *x, const char *lease_id, const char *user_id,
-                        const char *entry, const char *resource, struct grant_found *ret,
-                        const char **ret_why)
+int fsm_lease_load(struct fsm_ctx *x, const char *id, struct lease_row *ret)
 {
-    char grant_id[UUID_TEXT_MAX];
-    int rc = fsm_one_text(
-        fsm_select(x->db, "SELECT grant_id FROM service_channel_leases WHERE id = ?", lease_id),
-        grant_id, sizeof grant_id);
-    if (rc < 0) {
-        return rc;
+    struct db_stmt *st = fsm_select(
+        x->db,
+        "SELECT grant_id, user_id, device_id, entry_node_id, resource_id,"
+        " status, expires_at FROM service_channel_leases WHERE id = ?",
+        id);
+    const int rc = db_step(st);
+    if (rc == 1) {
+        struct lease_holder *h = &ret->holder;
+        text_copy(ret->id, sizeof ret->id, blob_str(id));
+        text_copy(ret->grant_id, sizeof ret->grant_id, blob_str(db_col_text(st, "grant_id")));
+        text_copy(h->user, sizeof h->user, blob_str(db_col_text(st, "user_id")));
+        text_copy(h->device, sizeof h->device, blob_str(db_col_text(st, "device_id")));
+        text_copy(h->entry, sizeof h->entry, blob_str(db_col_text(st, "entry_node_id")));
+        text_copy(h->resource, sizeof h->resource, blob_str(db_col_text(st, "resource_id")));
+        ret->expires_at_ms = db_col_int(st, "expires_at");
+        ret->pending = strcmp(db_col_text(st, "status"), "pending") == 0;
     }
-    return fsm_grant_find_by_id(x, x->v->level >= LEVEL_30 ? grant_id : NULL, user_id, entry,
-                                resource, ret, ret_why);
+    db_done(st);
+    return rc;
 }

@@ -1,6 +1,7 @@
 /* How many leases nodes can be told: those that begin at one of two nodes, or end there. */
 #include "authority/nouns/identity/device.h"
 #include "authority/nouns/access/lease.h"
+#include "authority/nouns/access/lease_terms.h"
 #include "authority/nouns/access/recording.h"
 #include "authority/nouns/access/requests/access_request.h"
 #include "authority/nouns/identity/oidc/account.h"

@@ -1,51 +1,6 @@
-/* Leases that require a recording, and playback. */
+/* The playback of recordings. */
 #include "authority/state/command.h"
-#include "authority/nouns/access/grants/grant.h"
-#include "authority/nouns/access/lease.h"
 #include "authority/nouns/access/session.h"
-
-int fsm_lease_recorded(struct fsm_ctx *x, const struct grant_found *g, const char *entry,
-                       const char *resource, const char *name)
-{
-    int required = g->must_record;
-    if (x->v->level >= LEVEL_30) {
-        /* The serving node of an SSH resource records native sessions, or refuses them. */
-        struct db_stmt *policy = fsm_select(x->db,
-                                            "SELECT 1 FROM organization_resources WHERE id = ? AND"
-                                            " (record IS 'must' OR ?) AND protocol <> 'ssh'",
-                                            resource);
-        db_bind_int(policy, g->must_record);
-        required = fsm_exists(policy);
-    }
-    if (required <= 0) {
-        return required;
-    }
-    struct db_stmt *st = db_prepare(
-        x->db,
-        "SELECT 1 FROM cluster_authorities a JOIN organization_resources r ON r.id = ?2"
-        " WHERE a.node_id = ?1 AND a.status <> 'removed' AND r.protocol IN ('ssh', 'vnc', 'rdp')");
-    db_bind_text(st, entry);
-    db_bind_text(st, resource);
-    int rc = fsm_exists(st);
-    return rc == 0 ? fsm_refuse(x, -ERR_RECORDED, WHY(recording_requires_console, name),
-                                "%s requires session recording, which works only in the browser; "
-                                "open the resource in the web console",
-                                name)
-                   : (rc < 0 ? rc : 0);
-}
-
-int fsm_lease_unrecorded(struct fsm_ctx *x, const struct grant_found *next, const char *id)
-{
-    if (!next->must_record) {
-        return 0;
-    }
-    struct db_stmt *st = db_prepare(x->db,
-                                    "SELECT 1 FROM service_channel_leases l JOIN access_grants g"
-                                    " ON g.id = l.grant_id WHERE l.id = ? AND g.record = 'must'");
-    db_bind_text(st, id);
-    int rc = fsm_exists(st);
-    return rc < 0 ? rc : rc == 0;
-}
 
 COMMAND(session_watch, IN_CLUSTER, NEUTRAL,
         .asked = {ASKED(session_watch, session, watch, AT(session_id, sessions))});

@@ -1,8 +1,7 @@
 /* The labels of resources. Grants select resources by label, so a label is an access decision of a cluster administrator. */
 #include "authority/nouns/access/resource_labels.h"
 
-#include "authority/nouns/access/grants/grant.h"
-#include "authority/nouns/access/lease.h"
+#include "authority/nouns/access/rule_set.h"
 #include "authority/nouns/access/resource.h"
 #include "authority/nouns/access/resource_relabel.h"
 #include "authority/state/command.h"
@@ -141,28 +140,9 @@ static int audit_labels(struct fsm_ctx *x, const struct labelled_resource *befor
     return rc;
 }
 
-/* A temporary grant for the resource ends when its parent no longer selects the resource. */
 int fsm_resource_enforce_labels(struct fsm_ctx *x, const char *resource_id)
 {
-    const int rc = fsm_grants_end(
-        x,
-        fsm_select(x->db,
-                   "SELECT c.id FROM access_grants c JOIN access_grants g ON g.id ="
-                   " c.parent_grant_id JOIN organization_resources r ON r.id = c.resource_id WHERE"
-                   " c.resource_id = ? AND " FSM_GRANT_COVERS " IS NOT 1 ORDER BY c.id",
-                   resource_id),
-        "resource_labelled");
-    if (rc != 0) {
-        return rc;
-    }
-    return fsm_leases_lost(
-        x,
-        fsm_select(x->db,
-                   "SELECT l.id FROM service_channel_leases l JOIN access_grants g ON g.id ="
-                   " l.grant_id JOIN organization_resources r ON r.id = l.resource_id WHERE"
-                   " l.resource_id = ? AND " FSM_GRANT_COVERS " IS NOT 1 ORDER BY l.id",
-                   resource_id),
-        "resource_labelled");
+    return access_revoke(x, &(struct revocation){.kind = REVOKE_RELABELLED, .id = resource_id});
 }
 
 static int judge_label(struct prepare *p, const void *body)

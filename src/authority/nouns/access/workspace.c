@@ -412,22 +412,6 @@ void fsm_clipboard_tell(const struct fsm_ctx *x, struct db_stmt *grant, struct f
     }
 }
 
-int fsm_clipboard_shut(struct db *state, const char *lease_id, uint64_t *ret)
-{
-    struct db_stmt *st = db_prepare(
-        state, "SELECT coalesce(g.clipboard, '') AS clipboard FROM service_channel_leases l JOIN"
-               " access_grants g ON g.id = l.grant_id WHERE l.id = ?");
-    db_bind_text(st, lease_id);
-    int rc = db_step(st);
-    const char *way = rc == 1 ? db_col_text(st, "clipboard") : "";
-    *ret = strcmp(way, "in") == 0     ? BATCH_TO_PAGE
-           : strcmp(way, "out") == 0  ? BATCH_TO_WORKER
-           : strcmp(way, "none") == 0 ? BATCH_BOTH
-                                      : BATCH_NO_WAY;
-    db_done(st);
-    return rc < 0 ? rc : 0;
-}
-
 /* --- what the node is told --- */
 
 #define OPEN_HERE_(more) \

@@ -22,7 +22,5 @@ int fsm_workspace_role_removed(struct fsm_ctx *x, const struct uuid *node_id, st
 int fsm_clipboard_set(struct fsm_ctx *x, struct blob way, const char *grant_id);
 /* Adds the clipboard's way to the details of an audit event, from a row of grants. */
 void fsm_clipboard_tell(const struct fsm_ctx *x, struct db_stmt *grant, struct fsm_json *ret);
-/* The ways that the grant of this lease shuts for the clipboard: enum batch_way. */
-int fsm_clipboard_shut(struct db *state, const char *lease_id, uint64_t *ret);
 
 #endif

@@ -4,6 +4,7 @@
 #include "authority/nouns/access/grants/grant.h"
 #include "authority/nouns/access/grants/grant.h"
 #include "authority/nouns/access/lease.h"
+#include "authority/nouns/access/rule_set.h"
 #include "authority/nouns/identity/team.h"
 #include "authority/nouns/identity/user.h"
 #include "authority/nouns/identity/user_origin.h"
@@ -161,12 +162,8 @@ static int leave(struct fsm_ctx *x, const struct team *t, const char *user)
     db_bind_text(st, user);
     int rc = db_run(st);
     if (rc == 0) {
-        st = db_prepare(x->db, "SELECT l.id FROM service_channel_leases l JOIN access_grants g ON"
-                               " g.id = l.grant_id WHERE l.user_id = ? AND g.subject_kind = 'team'"
-                               " AND g.subject_id = ? ORDER BY l.id");
-        db_bind_text(st, user);
-        db_bind_text(st, t->id);
-        rc = fsm_leases_lost(x, st, "left_team");
+        rc = access_revoke(
+            x, &(struct revocation){.kind = REVOKE_LEFT_TEAM, .id = user, .other_id = t->id});
     }
     return rc != 0 ? rc : audit_member(x, "team_left", t, user);
 }

@@ -4,6 +4,7 @@
 #include "authority/nouns/access/grants/grant.h"
 #include "authority/nouns/held.h"
 #include "authority/nouns/access/lease.h"
+#include "authority/nouns/access/rule_set.h"
 #include "authority/nouns/membership/membership.h"
 #include "authority/nouns/references.h"
 
@@ -223,21 +224,6 @@ int fsm_group_move(struct fsm_ctx *x, const struct group_move *b)
     return rc != 0 ? rc : fsm_doc_put(x, FSM_SQL_GROUP " WHERE g.id = ?", id);
 }
 
-/* What the node was let by other groups than this one ("": none) is over. */
-static int end_of_others(struct fsm_ctx *x, const char *node_id, const char *group)
-{
-    if (x->v->level < LEVEL_29) {
-        return 0;
-    }
-    struct db_stmt *st = db_prepare(
-        x->db, "SELECT l.id FROM service_channel_leases l JOIN access_grants g ON g.id = l.grant_id"
-               " WHERE l.entry_node_id = ? AND g.subject_kind = 'group' AND g.subject_id <> ?"
-               " ORDER BY l.id");
-    db_bind_text(st, node_id);
-    db_bind_text(st, group);
-    return fsm_leases_end(x, st, "left_group");
-}
-
 COMMAND(group_delete, IN_CLUSTER, NARROWS,
         .asked = {ASKED(group_delete, group, delete, AT(group_id, groups))});
 
@@ -301,7 +287,9 @@ int fsm_group_assign(struct fsm_ctx *x, const struct group_assign *b)
     bind_parent(st, group);
     db_bind_text(st, n.id);
     rc = db_run(st);
-    rc = rc != 0 ? rc : end_of_others(x, n.id, group);
+    rc = rc != 0 ? rc
+                 : access_revoke(x, &(struct revocation){
+                                        .kind = REVOKE_LEFT_GROUP, .id = n.id, .other_id = group});
     if (rc == 0) {
         rc = fsm_audit_simple(x, "node_grouped", "node", n.id, "group", blob_str(g.name));
     }

@@ -4,6 +4,7 @@
 #include "authority/nouns/held.h"
 #include "authority/nouns/network/intent.h"
 #include "authority/nouns/access/lease.h"
+#include "authority/nouns/access/rule_set.h"
 #include "authority/nouns/membership/membership.h"
 #include "authority/nouns/identity/organization.h"
 #include "authority/nouns/network/pool.h"
@@ -201,7 +202,11 @@ int fsm_pool_member(struct fsm_ctx *x, const struct pool_member *b)
         db_bind_int(st, x->now_ms);
     }
     rc = db_run(st);
-    rc = rc != 0 ? rc : b->removed ? fsm_vpn_left(x, pool.id, n.id) : fsm_vpn_is_apart(x, pool.id);
+    rc = rc != 0      ? rc
+         : b->removed ? access_revoke(x, &(struct revocation){.kind = REVOKE_LEFT_POOL,
+                                                              .id = n.id,
+                                                              .other_id = pool.id})
+                      : fsm_vpn_is_apart(x, pool.id);
     rc = rc != 0 ? rc : fsm_intents_pool(x, pool.id);
     rc = rc != 0 ? rc : fsm_leases_pool(x, pool.id);
     rc = rc != 0

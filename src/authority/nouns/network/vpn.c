@@ -86,20 +86,6 @@ int fsm_vpn_peer(struct fsm_ctx *x, const char *node_id)
     return fsm_nodes_config(x, st);
 }
 
-int fsm_vpn_left(struct fsm_ctx *x, const char *pool_id, const char *node_id)
-{
-    if (x->v->level < LEVEL_29) {
-        return 0;
-    }
-    struct db_stmt *st = db_prepare(
-        x->db, "SELECT l.id FROM service_channel_leases l JOIN access_grants g ON g.id = l.grant_id"
-               " JOIN organization_resources r ON r.id = g.subject_id WHERE l.entry_node_id = ? AND"
-               " g.subject_kind = 'network' AND r.egress_pool_id = ? ORDER BY l.id");
-    db_bind_text(st, node_id);
-    db_bind_text(st, pool_id);
-    return fsm_leases_end(x, st, "left_network");
-}
-
 int fsm_vpn_is_none(struct fsm_ctx *x, const char *resource_id, const char *name)
 {
     if (x->v->level < LEVEL_29) {

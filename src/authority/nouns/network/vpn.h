@@ -27,9 +27,6 @@ int fsm_vpn_new_epoch(struct fsm_ctx *x);
 /* Nodes that may lead to the same network as this one get a new configuration: they have to know its address. */
 int fsm_vpn_peer(struct fsm_ctx *x, const char *node_id);
 
-/* What the node was let for the hosts of that pool's network is over. From LEVEL_29 on. */
-int fsm_vpn_left(struct fsm_ctx *x, const char *pool_id, const char *node_id);
-
 /* Adds an audit event with the network's settings, and answers with the network. */
 int fsm_vpn_report(struct fsm_ctx *x, const char *event, const char *vpn_id);
 

@@ -1,9 +1,7 @@
 /* The leases that a node is told of: those that begin there, and those whose resources it dials. */
-#include "authority/nouns/access/grants/grant.h"
-#include "authority/nouns/access/grants/grant_rules.h"
+#include "authority/nouns/access/rule_set.h"
 #include "authority/nouns/access/self_service.h"
 #include "authority/nouns/access/web_app.h"
-#include "authority/nouns/access/workspace.h"
 #include "authority/nouns/network/vpn.h"
 #include "authority/state/fsm_cut.h"
 #include "base/buf.h"
@@ -40,32 +38,11 @@ static int cut_egress(struct db *state, const char *lease_id, struct buf *raw, s
     return rc;
 }
 
-/* An organization administrator can log in with a code that they made for a user, but cannot grant SSH accounts. From level 30, a
- * device that is limited to an organization therefore opens none. Nor does a WireGuard device, whose gateway could
- * put its own SSH key into the request. */
-static int cut_ssh_logins(struct db *state, unsigned level, const char *lease_id,
-                          struct ssh_logins *ret)
-{
-    if (level >= LEVEL_30) {
-        int rc = fsm_exists(
-            fsm_select(state,
-                       "SELECT 1 FROM service_channel_leases l JOIN admin_devices d"
-                       " ON d.id = l.device_id WHERE l.id = ? AND"
-                       " (d.organization_id IS NOT NULL OR d.gateway_node_id IS NOT NULL)",
-                       lease_id));
-        if (rc != 0) {
-            return rc < 0 ? rc : 0;
-        }
-    }
-    return fsm_ssh_logins(state, level, lease_id, ret);
-}
-
 /* From level 30, the serving node records native SSH. An entry node that is not an authority belongs to the user, so an older
  * serving node must refuse the lease. An authority records its browser terminals itself, with a serving node of any version, and
  * refuses a native session unless the serving node confirms the recording. */
 static int cut_ssh_recording(struct db *state, struct db_stmt *row, struct config_lease *m)
 {
-    m->ssh_record = (uint64_t)db_col_int(row, "record");
     if (m->ssh_record == RECORD_OFF) {
         return 0;
     }
@@ -76,11 +53,11 @@ static int cut_ssh_recording(struct db *state, struct db_stmt *row, struct confi
         db_col_text(row, "entry_node_id"));
     db_bind_text(st, db_col_text(row, "device_key"));
     const int rc = fsm_exists(st);
-    if (rc != 0) {
-        return rc < 0 ? rc : 0;
+    if (rc < 0) {
+        return rc;
     }
-    m->record = RECORD_OFF;
-    if (m->ssh_record == RECORD_MUST) {
+    m->record = rc == 1 ? m->record : RECORD_OFF;
+    if (m->ssh_record == RECORD_MUST && m->record != RECORD_MUST) {
         config_lease_require(m, db_col_int(row, "begins") != 0, LEASE_FEATURE_SSH_RECORDING);
     }
     return 0;
@@ -93,14 +70,39 @@ struct leases_pass {
     size_t rules_bytes;
 };
 
+/* `memory` holds what the terms point to. */
+static int cut_terms(struct db *state, unsigned level, struct db_stmt *row,
+                     enum lease_rules_scope scope, struct buf *memory, struct config_lease *m)
+{
+    const struct lease_cut cut = {.state = state,
+                                  .level = level,
+                                  .id = db_col_text(row, "id"),
+                                  .terms = db_col_blob(row, "terms"),
+                                  .scope = scope,
+                                  .serves = db_col_int(row, "serves") != 0,
+                                  .memory = memory};
+    int rc = access_rule_set(level)->cut_lease(&cut, m);
+    if (rc == 1) {
+        m->serves = false;
+        m->serves_restricted = true;
+    }
+    if (!blob_equal(m->protocol, blob_str("ssh"))) {
+        m->ssh_record = RECORD_OFF;
+    }
+    rc = rc < 0 ? rc : cut_ssh_recording(state, row, m);
+    if (db_col_int(row, "begins") == 0) {
+        m->record = RECORD_OFF;
+    }
+    return rc;
+}
+
 static int cut_lease(struct db *state, unsigned level, struct db_stmt *row, struct cut *c,
                      struct leases_pass *pass)
 {
-    struct ssh_logins logins = {.until_ms = 0};
     uint8_t key[PKI_KEY_BYTES];
     char alias[ALIAS_MAX_BYTES + 1];
     struct buf egress;
-    struct buf grants;
+    struct buf terms;
     bool begins = db_col_int(row, "begins") != 0;
     bool serves = db_col_int(row, "serves") != 0;
     const bool self_service = db_col_int(row, "self_service") != 0;
@@ -114,8 +116,6 @@ static int cut_lease(struct db *state, unsigned level, struct db_stmt *row, stru
         .serves = serves && !self_service,
         .serves_restricted = serves && self_service,
         .self_service = begins && self_service,
-        .max_session_ms = db_col_int(row, "max_session_ms"),
-        .record = !begins ? RECORD_OFF : (uint64_t)db_col_int(row, "record"),
         .whole_name = begins && db_col_int(row, "by_name") == 0,
     };
     if (uuid_parse(db_col_text(row, "id"), &m.lease_id) != 0 ||
@@ -142,23 +142,9 @@ static int cut_lease(struct db *state, unsigned level, struct db_stmt *row, stru
     char dns[SPLIT_DNS_TEXT_MAX_BYTES + 1] = "";
     int rc = m.network.len == 0 ? 0 : fsm_vpn_dns_text(state, db_col_text(row, "resource_id"), dns);
     m.dns = blob_str(dns);
-    if (rc == 0 && m.serves && level >= LEVEL_29 && blob_equal(m.protocol, blob_str("ssh"))) {
-        rc = cut_ssh_logins(state, level, db_col_text(row, "id"), &logins);
-        m.ssh_logins = blob_str(logins.now);
-        m.ssh_logins_ms = logins.until_ms;
-        m.ssh_logins_after = blob_str(logins.until_ms == 0 ? "" : logins.after);
-        m.ssh_login_ends = blob_str(level >= LEVEL_30 ? logins.ends : "");
-    }
-    if (rc == 0 && level >= LEVEL_30 && blob_equal(m.protocol, blob_str("ssh"))) {
-        rc = cut_ssh_recording(state, row, &m);
-    }
-    if (rc == 0 && serves && level >= LEVEL_29 &&
-        (blob_equal(m.protocol, blob_str("vnc")) || blob_equal(m.protocol, blob_str("rdp")))) {
-        rc = fsm_clipboard_shut(state, db_col_text(row, "id"), &m.clipboard_shut);
-    }
-    buf_init(&grants, (size_t)2 * LEASE_RULES_MAX_BYTES);
-    if (rc == 0 && serves && level >= LEVEL_30 && blob_equal(m.protocol, blob_str("network"))) {
-        rc = grant_rules_restrict_lease(state, db_col_text(row, "id"), pass->scope, &grants, &m);
+    buf_init(&terms, (size_t)2 * LEASE_RULES_MAX_BYTES);
+    if (rc == 0) {
+        rc = cut_terms(state, level, row, pass->scope, &terms, &m);
         pass->rules_bytes += m.grants.raw.len;
     }
     struct buf identity;
@@ -176,27 +162,23 @@ static int cut_lease(struct db *state, unsigned level, struct db_stmt *row, stru
         msg_list_add(&config_lease_desc, &m, &c->buf[CUT_LEASES], &pass->count);
     }
     buf_fini(&identity);
-    buf_fini(&grants);
+    buf_fini(&terms);
     buf_fini(&egress);
     return rc;
 }
 
-#define RECORD_29 "CASE g.record WHEN 'must' THEN 2 WHEN 'try' THEN 1 ELSE 0 END"
-#define RECORD_30 "max(" RECORD_29 ", CASE r.record WHEN 'must' THEN 2 WHEN 'try' THEN 1 ELSE 0 END)"
-/* by_name_, record_, legacy_rdp_, targets_: columns that came later. */
-#define LEASES_(by_name_, record_, legacy_rdp_, targets_) \
+/* by_name_, terms_, legacy_rdp_, targets_: columns that came later. */
+#define LEASES_(by_name_, terms_, legacy_rdp_, targets_) \
     "SELECT * FROM (SELECT l.id, l.entry_node_id, l.resource_id, l.device_key, l.expires_at," \
     " coalesce(u.login, 'node:' || e.name) AS login, r.name, r.organization_id, r.protocol," \
     " coalesce(r.target_ref, '') AS target_ref, coalesce(r.credential_ref, '') AS" \
     " credential_ref, r.local_allowed, l.entry_node_id = ?1 AS begins," \
-    " coalesce(g.max_session_ms, 0) AS max_session_ms, " by_name_ " AS by_name," \
-    " " record_ " AS record, " legacy_rdp_ " AS legacy_rdp_allowed," \
+    " " by_name_ " AS by_name, " terms_ " AS terms, " legacy_rdp_ " AS legacy_rdp_allowed," \
     " " targets_ " AS allowed_targets, (" targets_ ") IS NOT NULL AS self_service," \
     " (coalesce(r.node_id, '') = ?1 OR EXISTS (SELECT 1 FROM egress_pool_members m WHERE" \
     "  m.pool_id = r.egress_pool_id AND m.node_id = ?1)) AS serves" \
     " FROM service_channel_leases l JOIN organization_resources r ON r.id = l.resource_id" \
     " JOIN nodes e ON e.id = l.entry_node_id LEFT JOIN admin_users u ON u.id = l.user_id" \
-    " LEFT JOIN access_grants g ON g.id = l.grant_id" \
     " WHERE l.status = 'active' AND (l.entry_node_id = ?1 OR r.node_id = ?1 OR" \
     " r.egress_pool_id IN (SELECT pool_id FROM egress_pool_members WHERE node_id = ?1)))" \
     " ORDER BY id LIMIT ?2"
@@ -206,10 +188,12 @@ static int cut_leases(struct db *state, unsigned level, const char *id, struct c
 {
     int rc;
     struct db_stmt *st = db_prepare(
-        state, level >= LEVEL_30
-                   ? LEASES_("l.by_name", RECORD_30, "r.legacy_rdp_allowed", SELF_SERVICE_TARGETS)
-               : level >= LEVEL_29 ? LEASES_("l.by_name", RECORD_29, "0", "NULL")
-                                   : LEASES_("1", "0", "0", "NULL"));
+        state, level >= LEVEL_31
+                   ? LEASES_("l.by_name", "l.terms", "r.legacy_rdp_allowed", SELF_SERVICE_TARGETS)
+               : level >= LEVEL_30
+                   ? LEASES_("l.by_name", "NULL", "r.legacy_rdp_allowed", SELF_SERVICE_TARGETS)
+               : level >= LEVEL_29 ? LEASES_("l.by_name", "NULL", "0", "NULL")
+                                   : LEASES_("1", "NULL", "0", "NULL"));
     db_bind_text(st, id);
     db_bind_int(st, 2 * LEASES_OF_NODE_MAX);
     while ((rc = db_step(st)) == 1) {

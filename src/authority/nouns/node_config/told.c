@@ -15,8 +15,8 @@
 #include "authority/nouns/node_config/told.h"
 #include "authority/nouns/network/intent.h"
 #include "authority/nouns/access/lease.h"
-#include "authority/nouns/access/requests/access_request.h"
 #include "authority/nouns/identity/accreditation.h"
+#include "authority/nouns/access/rule_set.h"
 #include "authority/nouns/access/web_app.h"
 #include "authority/nouns/membership/node.h"
 #include "authority/nouns/node_config/peers.h"
@@ -440,7 +440,7 @@ static const struct told_way ways[] = {
     {"team_members", " team_id user_id ", who_serves_the_member},
     {"service_channel_leases",
      " id entry_node_id resource_id grant_id user_id device_id device_key status expires_at"
-     " by_name ",
+     " by_name terms ",
      of_the_lease},
     {0},
 };
@@ -493,14 +493,17 @@ bool fsm_told_knows(const char *table, const char *column)
     return false;
 }
 
-static bool is_news(const struct told_way *way, const struct told_row *old,
-                    const struct told_row *new)
+bool told_differs(const struct told_row *old, const struct told_row *new, const char *table,
+                  const char *columns)
 {
     char word[80];
     const struct fsm_table *t = new->table;
+    if (strcmp(table, t->name) != 0) {
+        return false;
+    }
     for (int i = 0; i < t->columns_count; i++) {
         (void)snprintf(word, sizeof word, " %s ", t->columns[i]);
-        if (strstr(way->columns, word) != NULL &&
+        if (strstr(columns, word) != NULL &&
             !blob_equal(cell(old, t->columns[i]), cell(new, t->columns[i]))) {
             return true;
         }
@@ -513,8 +516,8 @@ static int tell_row(struct fsm_ctx *x, const struct told_row *old, const struct 
     int rc = 0;
     for (size_t i = 0; i < ARRAY_SIZE(tellings); i++) {
         for (const struct told_way *way = tellings[i]->ways; rc == 0 && way->table != NULL; way++) {
-            if (x->v->level < tellings[i]->since || strcmp(way->table, new->table->name) != 0 ||
-                !is_news(way, old, new)) {
+            if (x->v->level < tellings[i]->since ||
+                !told_differs(old, new, way->table, way->columns)) {
                 continue;
             }
             rc = old->row.len == 0 ? 0 : way->tell(x, old);
@@ -575,6 +578,31 @@ static int tell_rows(struct fsm_ctx *x, struct blob changes, struct blob before)
             const struct fsm_table *t = fsm_track_table(x->f, c.table);
             rc = tell_row(x, &(struct told_row){t, c.op == 'D' ? c.row : old, leases},
                           &(struct told_row){t, c.op == 'D' ? blob_of(NULL, 0) : c.row, leases});
+        }
+    }
+    return rc;
+}
+
+struct told_mark told_mark(const struct fsm *f)
+{
+    return (struct told_mark){.changes = f->changes.len, .before = f->before.len};
+}
+
+int told_each_change(struct fsm *f, struct told_mark since, told_visit visit, void *data)
+{
+    const bool told_all = f->told_changes > since.changes;
+    struct blob changes = rest_of(&f->changes, told_all ? f->told_changes : since.changes);
+    struct blob before = rest_of(&f->before, told_all ? f->told_before : since.before);
+    struct fsm_change c;
+    int rc = 0;
+    while (rc == 0 && fsm_change_next(&changes, &c)) {
+        const struct fsm_table *t = fsm_track_table(f, c.table);
+        const struct told_row row = {.table = t, .row = c.row};
+        const struct told_row old = {.table = t,
+                                     .row = c.op == 'U' ? take_old(&before) : blob_of(NULL, 0)};
+        rc = visit(data, &row, &old);
+        if (rc == 0 && c.op == 'U') {
+            rc = visit(data, &old, &row);
         }
     }
     return rc;
@@ -644,9 +672,10 @@ static int finish_entry(struct fsm *f, bool *config_changed)
     return rc != 0 ? rc : fsm_tell(f, config_changed);
 }
 
-static int finish_command(struct fsm_ctx *x, size_t changes_from)
+static int finish_command(struct fsm_ctx *x, size_t changes_from, size_t before_from)
 {
-    const int rc = access_requests_reconcile(x, changes_from);
+    const struct told_mark since = {.changes = changes_from, .before = before_from};
+    const int rc = access_review(x, since);
     return rc != 0 ? rc : accreditations_reconcile(x, changes_from);
 }
 

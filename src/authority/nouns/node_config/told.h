@@ -16,6 +16,20 @@ struct told_row;
 const char *told_text(const struct told_row *v, const char *column, char ret[TOLD_TEXT_MAX + 1]);
 bool told_is_null(const struct told_row *v, const char *column);
 
+/* Whether the two versions belong to this table, and differ in one of the columns. Each column stands between spaces. */
+bool told_differs(const struct told_row *old, const struct told_row *new, const char *table,
+                  const char *columns);
+
+/* A position in the row changes of the current entry. */
+struct told_mark {
+    size_t changes, before;
+};
+struct told_mark told_mark(const struct fsm *f);
+/* Visits each version of each row that has changed since the mark, together with its other version, which can be empty. The visitor must
+ * not write to the state. */
+typedef int (*told_visit)(void *data, const struct told_row *row, const struct told_row *other);
+int told_each_change(struct fsm *f, struct told_mark since, told_visit visit, void *data);
+
 struct told_way {
     const char *table;   /* NULL: the list ends */
     const char *columns; /* each between spaces: a change of others is no news */

@@ -1,4 +1,5 @@
 /* Schema levels: the state changes its shape at an index of the log, on every replica alike. */
+#include "authority/nouns/access/lease_terms.h"
 #include "authority/state/command.h"
 #include "authority/nouns/access/recording.h"
 #include "authority/nouns/deployment/workload_consent.h"

@@ -1,6 +1,7 @@
 #include "authority/nouns/policy/access.h"
 
 #include "authority/nouns/access/grants/grant.h"
+#include "authority/nouns/access/lease_terms.h"
 
 #define CHOICES_MAX 64
 #define FAILED_TESTS_MAX 200

@@ -1,6 +1,7 @@
 #include "authority/nouns/policy/policy.h"
 
 #include "authority/nouns/access/resource_relabel.h"
+#include "authority/nouns/access/rule_set.h"
 #include "authority/nouns/identity/team.h"
 #include "authority/nouns/identity/user.h"
 #include "authority/state/command.h"
@@ -152,6 +153,7 @@ static int run_requests(struct fsm_ctx *x, struct policy_run *run)
 {
     const struct policy_decoded_plan *plan = run->plan;
     const uint64_t audit_seq = x->v->audit_seq;
+    const struct told_mark start = told_mark(x->f);
     struct node_ids relabelled = {0};
     int rc = 0;
     for (uint32_t i = 0; rc == 0 && i < plan->head.requests.count; i++) {
@@ -169,7 +171,11 @@ static int run_requests(struct fsm_ctx *x, struct policy_run *run)
         }
     }
     node_ids_fini(&relabelled);
-    return rc;
+    if (rc == 0) {
+        run->change = POLICY_NONE;
+        rc = access_review_plan(x, start);
+    }
+    return rc != 0 ? rc : check_event_count(x, run, audit_seq);
 }
 
 int policy_plan_run(struct fsm_ctx *x, struct policy_run *run)

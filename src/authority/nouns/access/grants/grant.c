@@ -330,31 +330,16 @@ static int drop_grant(struct fsm_ctx *x, const char *id)
     return db_run(st);
 }
 
-/* Only the grant's row shows that its leases are recorded, so they look for another grant while the row exists and has expired. */
-static int move_recorded_leases(struct fsm_ctx *x, const char *id, const char *reason)
-{
-    if (x->v->level < LEVEL_30) {
-        return 0;
-    }
-    struct db_stmt *st = fsm_select(
-        x->db, "UPDATE access_grants SET expires_at = ?2 WHERE id = ?1 AND record = 'must'", id);
-    db_bind_int(st, x->now_ms);
-    const int rc = db_run(st);
-    if (rc != 0 || db_changes(x->db) == 0) {
-        return rc;
-    }
-    st = fsm_select(x->db, "SELECT id FROM service_channel_leases WHERE grant_id = ? ORDER BY id",
-                    id);
-    return fsm_leases_lost(x, st, reason);
-}
-
 static int end_grant(struct fsm_ctx *x, const char *id, const char *reason)
 {
     struct db_stmt *st;
     int rc = 0;
     if (x->v->level >= LEVEL_29) {
         rc = audit_grant(x, "grant_deleted", id, reason);
-        rc = rc != 0 ? rc : move_recorded_leases(x, id, reason);
+        rc = rc != 0 ? rc
+                     : access_revoke(x, &(struct revocation){.kind = REVOKE_GRANT_DELETED,
+                                                             .id = id,
+                                                             .other_id = reason});
         rc = rc != 0 ? rc : drop_grant(x, id);
     }
     if (rc != 0) {

@@ -69,16 +69,7 @@
 #define OWN_SSH_LOGIN(user)                                                                    \
     "(SELECT nullif(login, 'root') FROM admin_users WHERE id = " user " AND id NOT IN (SELECT" \
     " user_id FROM idp_people WHERE joined = 0) AND instr(login, ':') = 0)"
-/* The accounts that the host of a resource opens to the person who comes by a lease: "dev,root", or "" for none. From
- * LEVEL_29 on. */
-struct ssh_logins {
-    char now[SSH_LOGINS_MAX_BYTES + 1];
-    int64_t until_ms; /* a grant for one of them ends then, and the lease later; 0: none does */
-    char after[SSH_LOGINS_MAX_BYTES + 1]; /* the accounts that last as long as the lease */
-    /* The accounts that end between until_ms and the lease, each with its end: "ops=1780003600000". An account that does not fit
-     * ends at until_ms. */
-    char ends[SSH_LOGINS_MAX_BYTES + 1];
-};
+struct ssh_logins;
 int fsm_ssh_logins(struct db *state, unsigned level, const char *lease_id, struct ssh_logins *ret);
 
 int fsm_grants_end_about(struct fsm_ctx *x, const char *subject_kind, const char *subject_id,

@@ -4,7 +4,6 @@
 #include "authority/nouns/node_config/peers.h"
 #include "base/text.h"
 #include "wire/access_rules.h"
-#include "wire/grant_hours.h"
 #include "wire/vpn_routes.h"
 
 /* --- a new grant --- */
@@ -111,110 +110,6 @@ int grant_rules_store(struct fsm_ctx *x, const struct grant_create *b, const cha
         rc = db_run(st);
     }
     buf_fini(&rules);
-    return rc;
-}
-
-/* --- the grants that add up --- */
-
-/* ?1 is the user or node, and ?2 the subnet. A wildcard grant may require a recording, which no tunnel can provide. */
-#define GRANTS_FOR_SUBNET(grants)                                                              \
-    "SELECT DISTINCT g.id, coalesce(g.access_rules, '') AS access_rules, g.expires_at,"        \
-    " g.max_session_ms, coalesce(g.hours, '') AS hours, g.approval, g.wireguard FROM " grants " WHERE r.id" \
-    " = ?2 AND g.record IS NOT 'must' ORDER BY g.approval, g.access_rules IS NOT NULL, g.id"
-
-/* A grant that does not fit is left out, which only narrows the lease. */
-static void add_grant(const struct lease_grant *grant, struct buf *raw, uint32_t *count)
-{
-    const size_t len = raw->len;
-    const uint32_t count_before = *count;
-    msg_list_add(&lease_grant_desc, grant, raw, count);
-    if (raw->len > LEASE_RULES_MAX_BYTES || *count > LEASE_GRANTS_MAX) {
-        raw->len = len;
-        *count = count_before;
-    }
-}
-
-/* Adds the other grants of the lease's holder, each with its conditions: a configuration does not depend on the time, so the
- * gateway evaluates them. Sets ret_whole if one of them allows the whole subnet for as long as the lease lasts. */
-static int add_other_grants(struct db *state, struct db_stmt *lease, struct buf *raw,
-                            uint32_t *count, bool *ret_whole)
-{
-    const char *user_id = db_col_text(lease, "user_id");
-    const bool is_user = user_id[0] != '\0';
-    int rc = 0;
-    struct db_stmt *st = db_prepare(
-        state, is_user ? GRANTS_FOR_SUBNET(FSM_GRANTS_OF_USER_FOR("?1", "SELECT ?2"))
-                       : GRANTS_FOR_SUBNET(FSM_GRANTS_OF_NODE("?1")));
-    db_bind_text(st, is_user ? user_id : db_col_text(lease, "entry_node_id"));
-    db_bind_text(st, db_col_text(lease, "resource_id"));
-    while (!*ret_whole && (rc = db_step(st)) == 1) {
-        if (db_col_int(st, "approval") != 0 ||
-            (db_col_int(lease, "of_wireguard") != 0 && !db_col_is_null(st, "wireguard")) ||
-            strcmp(db_col_text(st, "id"), db_col_text(lease, "grant_id")) == 0) {
-            continue;
-        }
-        struct lease_grant grant = {.access_rules = blob_str(db_col_text(st, "access_rules")),
-                                    .expires_at_ms = db_col_int(st, "expires_at"),
-                                    .max_session_ms = db_col_int(st, "max_session_ms"),
-                                    .hours = blob_str(db_col_text(st, "hours"))};
-        if (grant.expires_at_ms >= db_col_int(lease, "expires_at")) {
-            grant.expires_at_ms = 0;
-        }
-        if (grant.access_rules.len == 0) {
-            grant.access_rules = blob_str(ACCESS_RULE_ALL);
-            *ret_whole = grant.expires_at_ms == 0 && grant.max_session_ms == 0 &&
-                         grant.hours.len == 0;
-        }
-        add_grant(&grant, raw, count);
-    }
-    db_done(st);
-    return rc < 0 ? rc : 0;
-}
-
-static int restrict_lease(struct db *state, struct db_stmt *row, enum lease_rules_scope scope,
-                          struct buf *raw, struct config_lease *lease)
-{
-    uint32_t count = 0;
-    bool whole = false;
-    /* The lease's own grant needs no conditions, because the lease and its sessions end with them. */
-    add_grant(&(struct lease_grant){.access_rules = blob_str(db_col_text(row, "access_rules"))},
-              raw, &count);
-    const struct mp_list own = {.raw.len = raw->len, .count = count};
-    int rc = add_other_grants(state, row, raw, &count, &whole);
-    if (rc != 0 || whole) {
-        return rc;
-    }
-    lease->serves = false;
-    lease->serves_restricted = true;
-    switch (scope) {
-        case LEASE_RULES_ALL:
-            lease->grants = (struct mp_list){.raw = buf_blob(raw), .count = count};
-            break;
-        case LEASE_RULES_OWN_GRANT:
-            lease->grants = (struct mp_list){.raw = blob_of(raw->data, own.raw.len),
-                                             .count = own.count};
-            break;
-        case LEASE_RULES_NONE:
-            break;
-    }
-    return raw->err;
-}
-
-int grant_rules_restrict_lease(struct db *state, const char *lease_id, enum lease_rules_scope scope,
-                               struct buf *raw, struct config_lease *lease)
-{
-    struct db_stmt *st = fsm_select(
-        state,
-        "SELECT coalesce(l.user_id, '') AS user_id, l.entry_node_id, l.resource_id, l.grant_id,"
-        " EXISTS (SELECT 1 FROM admin_devices WHERE delegated_key = l.device_key) AS of_wireguard,"
-        " l.expires_at, g.access_rules FROM service_channel_leases l JOIN access_grants g ON g.id ="
-        " l.grant_id WHERE l.id = ? AND g.access_rules IS NOT NULL",
-        lease_id);
-    int rc = db_step(st);
-    if (rc == 1) {
-        rc = restrict_lease(state, st, scope, raw, lease);
-    }
-    db_done(st);
     return rc;
 }
 

@@ -2,7 +2,7 @@
  * stays open if its user could open it again under the new terms or under another grant. */
 #include "authority/nouns/access/grants/grant.h"
 #include "authority/nouns/access/grants/grant_terms.h"
-#include "authority/nouns/access/lease.h"
+#include "authority/nouns/access/rule_set.h"
 #include "authority/nouns/identity/delegation.h"
 
 /* --- the request --- */
@@ -254,101 +254,6 @@ static int check_editable(struct fsm_ctx *x, const struct edit *e)
                                           db_col_text(e->row, "subject_id"));
 }
 
-/* --- the leases of the grant --- */
-
-struct held_lease {
-    char user[UUID_TEXT_MAX], entry[UUID_TEXT_MAX], resource[UUID_TEXT_MAX];
-    char device[UUID_TEXT_MAX];
-    bool pending;
-};
-
-static int load_lease(struct fsm_ctx *x, const char *id, struct held_lease *ret)
-{
-    struct db_stmt *st = fsm_select(
-        x->db,
-        "SELECT user_id, device_id, entry_node_id, resource_id, status = 'pending' AS pending"
-        " FROM service_channel_leases WHERE id = ?",
-        id);
-    const int rc = db_step(st);
-    if (rc == 1) {
-        text_copy(ret->user, sizeof ret->user, blob_str(db_col_text(st, "user_id")));
-        text_copy(ret->entry, sizeof ret->entry, blob_str(db_col_text(st, "entry_node_id")));
-        text_copy(ret->resource, sizeof ret->resource, blob_str(db_col_text(st, "resource_id")));
-        text_copy(ret->device, sizeof ret->device, blob_str(db_col_text(st, "device_id")));
-        ret->pending = db_col_int(st, "pending") != 0;
-    }
-    db_done(st);
-    return rc;
-}
-
-static int shorten_lease(struct fsm_ctx *x, const char *id, int64_t until_ms)
-{
-    struct db_stmt *st = db_prepare(
-        x->db,
-        "UPDATE service_channel_leases SET expires_at = ?1 WHERE id = ?2 AND expires_at > ?1");
-    db_bind_int(st, until_ms);
-    db_bind_text(st, id);
-    return db_run(st);
-}
-
-static struct db_stmt *select_lease(struct fsm_ctx *x, const char *id)
-{
-    return fsm_select(x->db, "SELECT id FROM service_channel_leases WHERE id = ?", id);
-}
-
-struct terms_before {
-    bool approval, must_record;
-};
-
-static int review_lease(struct fsm_ctx *x, const char *grant_id, const struct terms_before *before,
-                        const char *id)
-{
-    static const char reason[] = "grant_changed";
-    struct held_lease lease;
-    struct grant_found own, best;
-    const char *why;
-    int rc = load_lease(x, id, &lease);
-    if (rc != 1) {
-        return rc;
-    }
-    const char *user = lease.user[0] == '\0' ? NULL : lease.user;
-    struct grant_lookup search = {.grant_id = grant_id,
-                                  .user_id = user,
-                                  .device_id = lease.device,
-                                  .node_id = lease.entry,
-                                  .resource_id = lease.resource};
-    const int covered = fsm_grant_find_for_device(x, &search, &own, &why);
-    search.grant_id = NULL;
-    rc = covered < 0 ? covered : fsm_grant_find_for_device(x, &search, &best, &why);
-    if (rc < 0) {
-        return rc;
-    }
-    if (lease.pending) { /* Without the need for approval, the next attempt gets an active lease. */
-        return covered == 1 && own.approval ? 0 : fsm_leases_end(x, select_lease(x, id), reason);
-    }
-    const bool unrecorded = !before->must_record; /* the open sessions may have no recording */
-    if (covered == 1 && own.approval && before->approval && !(own.must_record && unrecorded)) {
-        return shorten_lease(x, id, own.until_ms); /* the approval stands, but is not extended */
-    }
-    return rc == 1 && best.must_record && unrecorded
-               ? fsm_leases_end(x, select_lease(x, id), reason)
-               : fsm_leases_lost(x, select_lease(x, id), reason);
-}
-
-static int review_leases(struct fsm_ctx *x, const char *grant_id, const struct terms_before *before)
-{
-    struct node_ids leases = {0};
-    int rc = node_ids_read(
-        fsm_select(x->db, "SELECT id FROM service_channel_leases WHERE grant_id = ? ORDER BY id",
-                   grant_id),
-        "id", &leases);
-    for (size_t i = 0; rc == 0 && i < leases.count; i++) {
-        rc = review_lease(x, grant_id, before, leases.id[i]);
-    }
-    node_ids_fini(&leases);
-    return rc;
-}
-
 /* --- the command --- */
 
 static int store(struct fsm_ctx *x, const char *id, const struct edit *e)
@@ -427,7 +332,7 @@ static bool only_renames(const struct grant_set *b)
 int fsm_grant_set(struct fsm_ctx *x, const struct grant_set *b)
 {
     char id[UUID_TEXT_MAX];
-    struct terms_before before = {.approval = false};
+    struct revocation edited = {.kind = REVOKE_GRANT_EDITED, .id = id};
     struct edit e = {.changes = b};
     /* SQLite keeps the column values of a stepped statement while the table changes. */
     e.row = fsm_select(
@@ -440,8 +345,8 @@ int fsm_grant_set(struct fsm_ctx *x, const struct grant_set *b)
     buf_init(&e.rules, CMD_BODY_MAX);
     int rc = db_step(e.row);
     if (rc == 1) {
-        before.approval = db_col_int(e.row, "approval") != 0;
-        before.must_record = strcmp(db_col_text(e.row, "record"), "must") == 0;
+        edited.had_approval = db_col_int(e.row, "approval") != 0;
+        edited.had_must_record = strcmp(db_col_text(e.row, "record"), "must") == 0;
         rc = edit_grant(x, id, &e);
     } else if (rc == 0) {
         rc = fsm_refuse(x, -ERR_NOT_FOUND, WHY(grant_not_found, id),
@@ -451,7 +356,7 @@ int fsm_grant_set(struct fsm_ctx *x, const struct grant_set *b)
     buf_fini(&e.labels);
     buf_fini(&e.rules);
     if (rc == 0 && !only_renames(b)) {
-        rc = review_leases(x, id, &before);
+        rc = access_revoke(x, &edited);
     }
     return rc != 0 ? rc : grant_put(x, id);
 }

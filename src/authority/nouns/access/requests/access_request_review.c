@@ -166,19 +166,6 @@ static int insert_temporary_grant(struct fsm_ctx *x, const char *id, int64_t unt
     return rc != 0 ? rc : fsm_grant_audit_created(x, id);
 }
 
-/* A recorded grant adds no account to an unrecorded lease, so the user's leases move to the temporary grant. */
-static int move_unrecorded_leases(struct fsm_ctx *x, const char *id)
-{
-    return fsm_leases_lost(
-        x,
-        fsm_select(x->db,
-                   "SELECT l.id FROM access_grants g JOIN service_channel_leases l ON l.user_id ="
-                   " g.subject_id AND l.resource_id = g.resource_id WHERE g.id = ? AND g.record IS"
-                   " NOT NULL AND g.ssh_logins <> 'none' ORDER BY l.id",
-                   id),
-        "replaced");
-}
-
 static int approve_with_grant(struct fsm_ctx *x, const struct request_row *r, int64_t until_ms,
                               struct blob reason)
 {
@@ -198,7 +185,8 @@ static int approve_with_grant(struct fsm_ctx *x, const struct request_row *r, in
     if (rc == 0) {
         rc = insert_temporary_grant(x, r->id, until_ms);
     }
-    return rc != 0 ? rc : move_unrecorded_leases(x, r->id);
+    return rc != 0 ? rc
+                   : access_revoke(x, &(struct revocation){.kind = REVOKE_APPROVED, .id = r->id});
 }
 
 COMMAND(access_request_approve, FOR_THEMSELF, WIDENS,

@@ -92,13 +92,16 @@ static int mark_ended(struct fsm_ctx *x, const char *id, const char *status, str
 /* The request has ended already, so the hooks that these calls reach do nothing. */
 static int end_access(struct fsm_ctx *x, const char *id, const char *cause)
 {
-    const int rc = fsm_leases_end(
-        x,
-        fsm_select(x->db,
-                   "SELECT l.id FROM access_requests q JOIN service_channel_leases l ON l.id ="
-                   " q.lease_id WHERE q.id = ?",
-                   id),
-        cause);
+    const int rc =
+        access_rule_set(x->v->level)
+            ->end_approvals(
+                x,
+                fsm_select(
+                    x->db,
+                    "SELECT l.id FROM access_requests q JOIN service_channel_leases l ON l.id ="
+                    " q.lease_id WHERE q.id = ?",
+                    id),
+                cause);
     return rc != 0 ? rc
                    : fsm_grants_end(x,
                                     fsm_select(x->db,

@@ -1,7 +1,7 @@
 /* As whom a host lets in who holds a lease: the users that its grants name. */
 #include "authority/nouns/access/grants/grant.h"
 
-#include "authority/nouns/access/grants/evaluate.h"
+#include "authority/nouns/access/lease_terms.h"
 
 #define OF_LEASE_(column) "(SELECT " column " FROM service_channel_leases WHERE id = ?1)"
 #define BESIDE_LEASE                                                                              \
@@ -29,19 +29,6 @@ static struct db_stmt *select_logins(struct db *state, unsigned level, const cha
                       lease_id);
 }
 
-static void add_ends(struct ssh_logins *all, const char *logins, int64_t ends_ms)
-{
-    /* Both lists together are no longer than one may be, so that the lease's share of a configuration does not grow. */
-    const size_t room = SSH_LOGINS_MAX_BYTES - strlen(all->after);
-    for (const char *from = logins; *from != '\0';) {
-        char entry[SSH_LOGINS_MAX_BYTES + 24];
-        const size_t len = strcspn(from, ",");
-        (void)snprintf(entry, sizeof entry, "%.*s=%lld", (int)len, from, (long long)ends_ms);
-        accounts_add(all->ends, room, entry);
-        from += len + (from[len] != '\0');
-    }
-}
-
 /* Fills in ret->ends, once the other members are known. */
 static int find_later_ends(struct db *state, unsigned level, const char *lease_id,
                            struct ssh_logins *ret)
@@ -53,7 +40,7 @@ static int find_later_ends(struct db *state, unsigned level, const char *lease_i
         const int64_t ends = db_col_int(st, "ends_at");
         if (ends > ret->until_ms && ends < db_col_int(st, "lease_ends_at") &&
             strcmp(logins, "none") != 0) {
-            add_ends(ret, logins, ends);
+            ssh_logins_add_end(ret, logins, ends);
         }
     }
     db_done(st);
@@ -77,12 +64,7 @@ int fsm_ssh_logins(struct db *state, unsigned level, const char *lease_id, struc
         if (strcmp(logins, "none") == 0 || (!named && strlen(logins) > login_max)) {
             continue;
         }
-        accounts_add(ret->now, room, logins);
-        if (ends == 0 || ends >= db_col_int(st, "lease_ends_at")) {
-            accounts_add(ret->after, room, logins);
-        } else {
-            ret->until_ms = ret->until_ms == 0 || ends < ret->until_ms ? ends : ret->until_ms;
-        }
+        ssh_logins_add(ret, room, logins, ends >= db_col_int(st, "lease_ends_at") ? 0 : ends);
     }
     db_done(st);
     return rc != 0 || ret->until_ms == 0 ? rc : find_later_ends(state, level, lease_id, ret);

@@ -1,10 +1,7 @@
 /* Finds the grant under which a lease is issued. */
 #include "authority/nouns/access/grants/grant.h"
-
 #include "authority/nouns/identity/wireguard/wireguard.h"
 #include "wire/grant_hours.h"
-
-/* --- which one counts --- */
 
 #define COLUMNS_ "SELECT g.id, g.expires_at, g.max_session_ms, coalesce(g.hours, '') AS hours, g.approval"
 /* ?1 who, ?2 the resource. One is enough: the one that says least against it. */

@@ -1,0 +1,245 @@
+/* The stored form of a lease's decision, and its copy in a node's configuration. */
+#include "authority/nouns/access/lease_terms.h"
+
+#include "wire/access_rules.h"
+
+#include <stdio.h>
+
+/* The fields mean the same as in config_lease. */
+#define LEASE_TERMS_FIELDS(X, T)                            \
+    X(T, 1, U64, record, 0, 0) /* of the chosen grant */    \
+    X(T, 2, U64, ssh_record, 0, 0)                          \
+    X(T, 3, I64, max_session_ms, 0, 0)                      \
+    X(T, 4, U64, clipboard_shut, 0, 0)                      \
+    X(T, 5, STR, ssh_logins, SSH_LOGINS_MAX_BYTES, 0)       \
+    X(T, 6, I64, ssh_logins_ms, 0, 0)                       \
+    X(T, 7, STR, ssh_logins_after, SSH_LOGINS_MAX_BYTES, 0) \
+    X(T, 8, STR, ssh_login_ends, SSH_LOGINS_MAX_BYTES, 0)   \
+    X(T, 9, FLAG, restricted, 0, 0) /* by access rules */   \
+    X(T, 10, LIST, grants, LEASE_GRANTS_MAX, 0)
+MSG_DECLARE(lease_terms, LEASE_TERMS_FIELDS)
+MSG_DEFINE(lease_terms, LEASE_TERMS_FIELDS)
+
+/* The grants of a lease, the chosen one first. */
+struct members {
+    const struct grant_part *parts[LEASE_GRANTS_MAX];
+    size_t count;
+    int64_t until_ms;
+};
+
+static void find_members(const struct access_decision *d, int64_t until_ms, struct members *ret)
+{
+    *ret = (struct members){.parts = {d->chosen}, .count = 1, .until_ms = until_ms};
+    for (const struct grant_part *p = d->parts; p < d->parts + d->count; p++) {
+        if (p->in_lease && p != d->chosen) {
+            ret->parts[ret->count++] = p;
+        }
+    }
+}
+
+static int64_t zero_if_never(int64_t ms)
+{
+    return ms == ACCESS_NEVER ? 0 : ms;
+}
+
+/* Until when a grant applies for certain, if a node does not evaluate schedules. */
+static int64_t certain_until(const struct members *m, size_t i)
+{
+    const struct grant_part *p = m->parts[i];
+    return i == 0 || p->grant->hours[0] == '\0' ? p->ends_ms : 0;
+}
+
+/* --- the list of grants --- */
+
+static bool is_restricted(const struct members *m)
+{
+    int64_t longest_ms = 0;
+    bool has_rules = false;
+    for (size_t i = 0; i < m->count; i++) {
+        const struct access_grant *g = m->parts[i]->grant;
+        longest_ms = g->max_session_ms > longest_ms ? g->max_session_ms : longest_ms;
+        has_rules = has_rules || g->access_rules[0] != '\0';
+    }
+    for (size_t i = 0; has_rules && i < m->count; i++) {
+        const struct access_grant *g = m->parts[i]->grant;
+        has_rules = g->access_rules[0] != '\0' || certain_until(m, i) < m->until_ms ||
+                    g->max_session_ms < longest_ms;
+    }
+    return has_rules;
+}
+
+/* Without accounts and access rules, the lease's end and one session limit usually say it all. */
+static bool needs_list(const struct members *m, enum resource_kind kind, int64_t max_session_ms)
+{
+    bool needed = kind == RESOURCE_SSH && m->count > 1;
+    for (size_t i = 0; i < m->count; i++) {
+        needed = needed || m->parts[i]->grant->max_session_ms > max_session_ms;
+    }
+    return needed;
+}
+
+static void list_grants(const struct members *m, enum resource_kind kind, struct buf *raw,
+                        struct lease_terms *t)
+{
+    for (size_t i = 0; i < m->count; i++) {
+        const struct grant_part *p = m->parts[i];
+        const char *rules = p->grant->access_rules[0] != '\0' ? p->grant->access_rules
+                                                              : ACCESS_RULE_ALL;
+        const struct lease_grant entry = {
+            .access_rules = blob_str(t->restricted ? rules : ""),
+            .expires_at_ms = p->expires_at_ms < m->until_ms ? p->expires_at_ms : 0,
+            .max_session_ms = zero_if_never(p->grant->max_session_ms),
+            .hours = blob_str(certain_until(m, i) < m->until_ms ? p->grant->hours : ""),
+            .ssh_logins = blob_str(p->accounts),
+            .ssh_record = kind == RESOURCE_SSH ? p->record : RECORD_OFF};
+        msg_list_add(&lease_grant_desc, &entry, raw, &t->grants.count);
+    }
+    t->grants.raw = buf_blob(raw);
+}
+
+/* --- the terms for a node that does not get the list or cannot read it --- */
+
+/* Such a node has one session limit and one recording mode. They are the strictest ones if the lease outlasts its grant. An approved
+ * account is worth a stricter recording of the others. */
+static void limit_all_sessions(const struct members *m, int64_t *ret_max_session_ms,
+                               enum access_record *ret_record)
+{
+    const bool outlasts = m->parts[0]->ends_ms < m->until_ms;
+    *ret_max_session_ms = m->parts[0]->grant->max_session_ms;
+    *ret_record = m->parts[0]->record;
+    for (size_t i = 1; i < m->count; i++) {
+        const struct grant_part *p = m->parts[i];
+        if (outlasts && p->grant->max_session_ms < *ret_max_session_ms) {
+            *ret_max_session_ms = p->grant->max_session_ms;
+        }
+        if ((outlasts || p->grant->temporary) && p->record > *ret_record) {
+            *ret_record = p->record;
+        }
+    }
+}
+
+void ssh_logins_add(struct ssh_logins *all, size_t room, const char *accounts, int64_t ends_ms)
+{
+    accounts_add(all->now, room, accounts);
+    if (ends_ms == 0) {
+        accounts_add(all->after, room, accounts);
+    } else if (all->until_ms == 0 || ends_ms < all->until_ms) {
+        all->until_ms = ends_ms;
+    }
+}
+
+void ssh_logins_add_end(struct ssh_logins *all, const char *accounts, int64_t ends_ms)
+{
+    /* Both lists together are no longer than one may be, so that the lease's share of a configuration does not grow. */
+    const size_t room = SSH_LOGINS_MAX_BYTES - strlen(all->after);
+    for (const char *from = accounts; *from != '\0';) {
+        char entry[SSH_LOGINS_MAX_BYTES + 24];
+        const size_t len = strcspn(from, ",");
+        (void)snprintf(entry, sizeof entry, "%.*s=%lld", (int)len, from, (long long)ends_ms);
+        accounts_add(all->ends, room, entry);
+        from += len + (from[len] != '\0');
+    }
+}
+
+static void list_accounts(const struct members *m, int64_t max_session_ms,
+                          enum access_record record, struct ssh_logins *ret)
+{
+    const size_t room = strlen(m->parts[0]->accounts) > SSH_LOGINS_OF_ALL ? SSH_LOGINS_MAX_BYTES
+                                                                          : SSH_LOGINS_OF_ALL;
+    int64_t ends_ms[LEASE_GRANTS_MAX];
+    for (size_t i = 0; i < m->count; i++) {
+        const struct grant_part *p = m->parts[i];
+        const bool fits = p->accounts[0] != '\0' && p->grant->max_session_ms >= max_session_ms &&
+                          p->record <= record;
+        ends_ms[i] = fits ? certain_until(m, i) : 0;
+        if (ends_ms[i] != 0) {
+            ssh_logins_add(ret, room, p->accounts, ends_ms[i] < m->until_ms ? ends_ms[i] : 0);
+        }
+    }
+    for (size_t i = 0; i < m->count; i++) {
+        if (ends_ms[i] > ret->until_ms && ends_ms[i] < m->until_ms) {
+            ssh_logins_add_end(ret, m->parts[i]->accounts, ends_ms[i]);
+        }
+    }
+}
+
+/* --- the column --- */
+
+void lease_terms_encode(const struct access_case *c, const struct access_decision *d,
+                        struct lease_offer *offer)
+{
+    struct members m;
+    struct ssh_logins logins = {.until_ms = 0};
+    int64_t max_session_ms;
+    enum access_record record;
+    struct buf grants, out;
+    find_members(d, offer->until_ms, &m);
+    limit_all_sessions(&m, &max_session_ms, &record);
+    list_accounts(&m, max_session_ms, record, &logins);
+    struct lease_terms t = {.record = d->chosen->record,
+                            .ssh_record = c->resource.kind == RESOURCE_SSH ? record : RECORD_OFF,
+                            .max_session_ms = zero_if_never(max_session_ms),
+                            .clipboard_shut = d->chosen->clipboard_shut,
+                            .ssh_logins = blob_str(logins.now),
+                            .ssh_logins_ms = logins.until_ms,
+                            .ssh_logins_after = blob_str(logins.until_ms == 0 ? "" : logins.after),
+                            .ssh_login_ends = blob_str(logins.ends),
+                            .restricted = is_restricted(&m)};
+    buf_init(&grants, LEASE_RULES_MAX_BYTES);
+    buf_init(&out, sizeof offer->terms);
+    if (t.restricted || needs_list(&m, c->resource.kind, max_session_ms)) {
+        list_grants(&m, c->resource.kind, &grants, &t);
+    }
+    msg_encode(&lease_terms_desc, &t, &out);
+    CHECK(grants.err == 0 && out.err == 0); /* the evaluator has counted the bytes */
+    memcpy(offer->terms, out.data, out.len);
+    offer->terms_len = out.len;
+    buf_fini(&out);
+    buf_fini(&grants);
+}
+
+enum access_record lease_terms_record(struct blob terms)
+{
+    struct lease_terms t;
+    return msg_decode(&lease_terms_desc, MSG_STRICT, terms, &t) == 0 ? (enum access_record)t.record
+                                                                     : RECORD_MUST;
+}
+
+static struct mp_list grants_within(const struct lease_terms *t, enum lease_rules_scope scope)
+{
+    struct mp_reader r;
+    mp_reader_init(&r, t->grants.raw);
+    switch (scope) {
+        case LEASE_RULES_ALL:
+            return t->grants;
+        case LEASE_RULES_OWN_GRANT:
+            if (t->restricted) {
+                return (struct mp_list){.raw = mp_skip(&r), .count = 1};
+            }
+            break;
+        case LEASE_RULES_NONE:
+            break;
+    }
+    return (struct mp_list){.count = 0};
+}
+
+int lease_terms_cut(const struct lease_cut *c, struct config_lease *ret)
+{
+    struct lease_terms t;
+    if (msg_decode(&lease_terms_desc, MSG_STRICT, c->terms, &t) != 0) {
+        return -ERR_CORRUPT;
+    }
+    ret->max_session_ms = t.max_session_ms;
+    ret->record = t.record;
+    ret->ssh_record = c->serves ? t.ssh_record : t.record;
+    if (!c->serves) {
+        return 0;
+    }
+    ret->clipboard_shut = t.clipboard_shut;
+    ret->ssh_logins = t.ssh_logins;
+    ret->ssh_logins_ms = t.ssh_logins_ms;
+    ret->ssh_logins_after = t.ssh_logins_after;
+    ret->ssh_login_ends = t.ssh_login_ends;
+    ret->grants = grants_within(&t, c->scope);
+    return t.restricted;
+}

@@ -1,0 +1,39 @@
+#include "authority/nouns/access/rule_set.h"
+
+#include "authority/nouns/access/lease.h"
+#include "authority/nouns/access/lease_terms.h"
+#include "authority/nouns/access/level_30/level_30.h"
+#include "authority/nouns/access/requests/access_request.h"
+
+static const struct access_rule_set released = {
+    .offer = level_30_offer,
+    .offer_approved = level_30_offer_approved,
+    .keep_lease = level_30_keep_lease,
+    .end_approvals = fsm_leases_end,
+    .cut_lease = level_30_cut_lease,
+    .revoke = level_30_revoke,
+};
+
+const struct access_rule_set *access_rule_set(unsigned level)
+{
+    (void)level;
+    return &released;
+}
+
+int access_revoke(struct fsm_ctx *x, const struct revocation *r)
+{
+    const struct access_rule_set *rules = access_rule_set(x->v->level);
+    return rules->revoke == NULL ? 0 : rules->revoke(x, r);
+}
+
+int access_review(struct fsm_ctx *x, struct told_mark since)
+{
+    const struct access_rule_set *rules = access_rule_set(x->v->level);
+    const int rc = access_requests_reconcile(x, since.changes);
+    return rc != 0 || rules->review_leases == NULL ? rc : rules->review_leases(x, since);
+}
+
+int access_review_plan(struct fsm_ctx *x, struct told_mark since)
+{
+    return access_rule_set(x->v->level)->review_leases == NULL ? 0 : access_review(x, since);
+}
