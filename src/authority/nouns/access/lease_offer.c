@@ -1,0 +1,241 @@
+/* Applies the evaluator to one lease: at its issue, at its approval, and after a change. */
+#include "authority/nouns/access/grants/candidates.h"
+#include "authority/nouns/access/lease.h"
+#include "authority/nouns/access/lease_terms.h"
+#include "base/text.h"
+
+/* The columns of a lease that level 31 has added. */
+struct stored_terms {
+    int64_t grant_ends_ms;     /* 0: never */
+    int64_t approved_until_ms; /* 0: the lease has no approval */
+    enum access_record record;
+};
+
+static int load_stored(struct fsm_ctx *x, const struct lease_row *lease, struct stored_terms *ret)
+{
+    *ret = (struct stored_terms){.record = RECORD_MUST};
+    if (lease->id[0] == '\0' || lease->pending) {
+        return 0;
+    }
+    struct db_stmt *st = fsm_select(
+        x->db,
+        "SELECT terms, grant_ends_at, CASE WHEN approved_by_user_id IS NOT NULL THEN"
+        " coalesce(grant_ends_at, expires_at) END AS approved_until FROM service_channel_leases"
+        " WHERE id = ?",
+        lease->id);
+    const int rc = db_step(st);
+    if (rc == 1) {
+        *ret = (struct stored_terms){.grant_ends_ms = db_col_int(st, "grant_ends_at"),
+                                     .approved_until_ms = db_col_int(st, "approved_until"),
+                                     .record = lease_terms_record(db_col_blob(st, "terms"))};
+    }
+    db_done(st);
+    return rc < 0 ? rc : 0;
+}
+
+/* Fills in the device and the time of the question. */
+static int evaluate(struct fsm_ctx *x, const struct lease_holder *h, struct access_question *q,
+                    struct access_result *ret)
+{
+    const bool of_user = h->user[0] != '\0';
+    const struct access_pair pair = {.kind = of_user ? SUBJECT_USER : SUBJECT_NODE,
+                                     .subject_id = of_user ? h->user : h->entry,
+                                     .resource_id = h->resource};
+    *ret = (struct access_result){.capacity = 0};
+    q->now_ms = x->now_ms;
+    const int rc = access_device_load(x->db, h->device, h->entry, &q->device);
+    return rc != 0 ? rc : access_evaluate(x->db, &pair, q, ret);
+}
+
+static enum lease_refusal refusal_of_grant(const struct grant_part *p)
+{
+    switch (p->state) {
+        case GRANT_CHOSEN:
+        case GRANT_ADDS:
+        case GRANT_REDUNDANT:
+        case GRANT_REQUESTABLE:
+            return LEASE_GRANTED;
+        case GRANT_OUTSIDE_HOURS:
+            return LEASE_OUTSIDE_HOURS;
+        case GRANT_REQUIRES_BROWSER:
+            return p->record == RECORD_MUST ? LEASE_NEEDS_RECORDING : LEASE_NEEDS_BROWSER;
+        case GRANT_CANNOT_RECORD:
+            return LEASE_CANNOT_RECORD;
+        case GRANT_SHADOWED:
+        case GRANT_NO_ROOM:
+        case GRANT_EXCLUDES_DEVICE:
+        case GRANT_EXPIRED:
+            break;
+    }
+    return LEASE_NO_GRANT;
+}
+
+/* A device that is limited to one organization learns nothing about the user's grants in another. */
+static enum lease_refusal refusal_of(const struct access_result *r)
+{
+    const struct access_decision *d = &r->decision;
+    const enum lease_refusal of_grant = d->decisive == NULL ? LEASE_NO_GRANT
+                                                            : refusal_of_grant(d->decisive);
+    switch (d->reason) {
+        case ACCESS_BY_GRANT:
+            return of_grant;
+        case ACCESS_OTHER_ORGANIZATION:
+            return of_grant == LEASE_NO_GRANT || r->facts.resource.organization[0] != '\0'
+                       ? LEASE_NO_GRANT
+                       : LEASE_OTHER_ORGANIZATION;
+        case ACCESS_NO_GRANT:
+        case ACCESS_NO_ACCOUNT:
+        case ACCESS_USER_DISABLED:
+        case ACCESS_LOGIN_EXPIRED:
+            break;
+    }
+    return LEASE_NO_GRANT;
+}
+
+/* Leaves the terms to the caller, who may still change until_ms. */
+static void make_offer(const struct access_result *r, const struct access_question *q,
+                       const struct stored_terms *stored, struct lease_offer *ret)
+{
+    const struct access_decision *d = &r->decision;
+    *ret = (struct lease_offer){.refusal = refusal_of(r),
+                                .needs_approval = d->verdict == ACCESS_REQUEST};
+    if (d->verdict != ACCESS_DENY) {
+        text_copy(ret->grant_id, sizeof ret->grant_id, blob_str(d->decisive->grant->id));
+    }
+    if (d->verdict == ACCESS_ALLOW) {
+        ret->until_ms = d->until_ms;
+        ret->approved = d->chosen->grant->approval;
+        ret->grant_ends_ms = d->chosen->ends_ms == ACCESS_NEVER ? 0 : d->chosen->ends_ms;
+        ret->replaces = access_requires_new_lease(&q->device, stored->record, d->chosen->record);
+    }
+}
+
+/* A renewal takes the best grant, unless the lease has an approval or waits for one. */
+int lease_offer(struct fsm_ctx *x, const struct lease_row *lease, struct lease_offer *ret)
+{
+    struct stored_terms stored;
+    struct access_result r;
+    int rc = load_stored(x, lease, &stored);
+    if (rc != 0) {
+        return rc;
+    }
+    struct access_question q = {
+        .held_grant_id = lease->pending || stored.approved_until_ms != 0 ? lease->grant_id : NULL,
+        .approved_until_ms = stored.approved_until_ms};
+    rc = evaluate(x, &lease->holder, &q, &r);
+    if (rc == 0) {
+        make_offer(&r, &q, &stored, ret);
+    }
+    if (rc == 0 && r.decision.verdict == ACCESS_ALLOW) {
+        lease_terms_encode(&r.facts, &r.decision, ret);
+    }
+    access_result_fini(&r);
+    return rc;
+}
+
+static const struct grant_part *part_of_lease(const struct access_decision *d,
+                                              const struct lease_row *lease)
+{
+    for (const struct grant_part *p = d->parts; p < d->parts + d->count; p++) {
+        if (strcmp(p->grant->id, lease->grant_id) == 0 && d->reason == ACCESS_BY_GRANT) {
+            return p;
+        }
+    }
+    return NULL;
+}
+
+int lease_offer_approved(struct fsm_ctx *x, const struct lease_row *lease, int64_t until_ms,
+                         struct lease_offer *ret)
+{
+    struct access_question q = {.held_grant_id = lease->grant_id, .approved_until_ms = until_ms};
+    struct access_result r;
+    const int rc = evaluate(x, &lease->holder, &q, &r);
+    const struct grant_part *own = rc == 0 ? part_of_lease(&r.decision, lease) : NULL;
+    if (own != NULL && own->state == GRANT_CHOSEN) {
+        make_offer(&r, &q, &(struct stored_terms){.record = RECORD_MUST}, ret);
+        lease_terms_encode(&r.facts, &r.decision, ret);
+    } else {
+        *ret = (struct lease_offer){.refusal = own != NULL && own->state == GRANT_OUTSIDE_HOURS
+                                                   ? LEASE_OUTSIDE_HOURS
+                                                   : LEASE_NO_GRANT};
+    }
+    access_result_fini(&r);
+    return rc;
+}
+
+static bool may_wait(const struct access_decision *d, const struct lease_row *lease)
+{
+    const struct grant_part *own = part_of_lease(d, lease);
+    return own != NULL && own->grant->approval &&
+           (own->state == GRANT_REQUESTABLE || own->state == GRANT_OUTSIDE_HOURS);
+}
+
+static bool ends_by(int64_t ends_ms, int64_t limit_ms)
+{
+    return ends_ms != 0 && ends_ms <= limit_ms;
+}
+
+/* A change renews a lease only if the lease needs another grant, or was due to end with its own. Other leases are not rewritten. */
+static int update_lease(struct fsm_ctx *x, const struct lease_row *lease,
+                        const struct stored_terms *stored, const struct access_result *r,
+                        struct lease_offer *offer)
+{
+    const bool moves = strcmp(offer->grant_id, lease->grant_id) != 0 ||
+                       offer->approved != (stored->approved_until_ms != 0);
+    const bool was_cut_short = ends_by(stored->grant_ends_ms, lease->expires_at_ms) ||
+                               ends_by(offer->grant_ends_ms, lease->expires_at_ms);
+    const bool renews = moves || (was_cut_short && offer->until_ms > lease->expires_at_ms);
+    if (!renews && offer->until_ms > lease->expires_at_ms) {
+        offer->until_ms = lease->expires_at_ms;
+    }
+    lease_terms_encode(&r->facts, &r->decision, offer);
+    return renews ? fsm_lease_extend(x, lease->id, offer)
+                  : fsm_lease_store_terms(x, lease->id, offer);
+}
+
+int lease_decide_again(struct fsm_ctx *x, const struct lease_row *lease)
+{
+    struct stored_terms stored;
+    struct lease_offer offer;
+    struct access_result r;
+    int rc = load_stored(x, lease, &stored);
+    if (rc != 0 || lease->expires_at_ms <= x->now_ms) {
+        return rc;
+    }
+    struct access_question q = {.held_grant_id = lease->grant_id,
+                                .approved_until_ms = stored.approved_until_ms};
+    bool continues = false;
+    rc = evaluate(x, &lease->holder, &q, &r);
+    if (rc == 0 && lease->pending) {
+        continues = may_wait(&r.decision, lease);
+    } else if (rc == 0) {
+        make_offer(&r, &q, &stored, &offer);
+        continues = r.decision.verdict == ACCESS_ALLOW && !offer.replaces;
+        rc = continues ? update_lease(x, lease, &stored, &r, &offer) : 0;
+    }
+    access_result_fini(&r);
+    return rc != 0 ? rc : continues;
+}
+
+static int end_approval(struct fsm_ctx *x, const char *id, const char *reason)
+{
+    struct lease_row lease;
+    int rc = fsm_lease_load(x, id, &lease);
+    if (rc != 1 || lease.pending) {
+        return rc != 1 ? rc : fsm_lease_end(x, id, reason);
+    }
+    rc = db_run(fsm_select(
+        x->db, "UPDATE service_channel_leases SET approved_by_user_id = NULL WHERE id = ?", id));
+    return rc != 0 ? rc : fsm_lease_lost(x, id, reason);
+}
+
+int leases_end_approvals(struct fsm_ctx *x, struct db_stmt *ids, const char *reason)
+{
+    struct node_ids all = {0};
+    int rc = node_ids_read(ids, "id", &all);
+    for (size_t i = 0; rc == 0 && i < all.count; i++) {
+        rc = end_approval(x, all.id[i], reason);
+    }
+    node_ids_fini(&all);
+    return rc;
+}
