@@ -1,4 +1,5 @@
 /* Access requests on the state machine: who decides, what an approval opens, and what ends it. */
+#include "lib/effective_access.h"
 #include "lib/fsm_request.h"
 #include "lib/peer_fixture.h"
 #include "lib/fsm_time.h"
@@ -121,16 +122,15 @@ static void expect_status(struct scene *s, const char *want)
 static void expect_accounts(struct scene *s, const char *now, const char *after)
 {
     char lease[UUID_TEXT_MAX];
-    struct ssh_logins logins;
     struct db *db = fsm_db(s->w.fsm);
     assert_int_equal(
         fsm_one_text(
             db_prepare(db, "SELECT id FROM service_channel_leases WHERE status = 'active'"), lease,
             sizeof lease),
         1);
-    assert_int_equal(fsm_ssh_logins(db, fsm_levels(), lease, &logins), 0);
+    const struct lease_accounts logins = lease_accounts(&s->w, lease);
     assert_string_equal(logins.now, now);
-    assert_string_equal(logins.after, after);
+    assert_string_equal(logins.lasting, after);
 }
 
 static void pass_time(struct scene *s, int64_t ms)
@@ -226,17 +226,15 @@ static void test_a_lease_under_an_approval_names_the_approver(void **state)
                 "lease_issued lease_ended");
 }
 
-static void test_a_recorded_approval_takes_over_the_lease(void **state)
+static void test_a_recorded_approval_adds_its_account_to_the_lease(void **state)
 {
     struct scene *s = *state;
     fsm_request_must(&s->w, "grant.set", "root", "{\"record\":\"try\"}");
     fsm_must(&s->w, fsm_request_lease(&s->w, &s->bob, "db1"));
     approve_root(s);
-    expect_accounts(s, "root,deploy", "root,deploy");
+    expect_accounts(s, "deploy,root", "deploy");
     expect_text(
-        s,
-        "SELECT g.record FROM service_channel_leases l JOIN access_grants g ON g.id = l.grant_id",
-        "try");
+        s, "SELECT count(*) || '' FROM cluster_audit_events WHERE event_type = 'lease_ended'", "0");
 }
 
 /* The commands are applied without the leader's checks, as a compromised leader would propose them. */
@@ -655,7 +653,7 @@ int main(void)
         SCENE_TEST(test_an_approval_adds_the_account_from_the_approval_until_its_end),
         SCENE_TEST(test_a_full_table_drops_an_ended_request_and_keeps_the_open_ones),
         SCENE_TEST(test_a_lease_under_an_approval_names_the_approver),
-        SCENE_TEST(test_a_recorded_approval_takes_over_the_lease),
+        SCENE_TEST(test_a_recorded_approval_adds_its_account_to_the_lease),
         SCENE_TEST(test_only_a_current_reviewer_or_an_administrator_approves),
         SCENE_TEST(test_a_guest_cannot_approve),
         SCENE_TEST(test_a_retry_creates_nothing_and_repeats_the_denial),

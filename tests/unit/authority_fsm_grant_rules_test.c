@@ -198,7 +198,7 @@ static void test_grants_add_up_with_their_conditions(void **state)
     fsm_request_must(s->w, "team.delete", "weekend", "{}");
     assert_string_equal(at_gateway(s), SSH " + " WEB " expiring limited");
     fsm_request_must(s->w, "grant.delete", "ana%2Foffice", "{}");
-    assert_string_equal(at_gateway(s), WEB);
+    assert_string_equal(at_gateway(s), WEB " limited");
 }
 
 static void test_an_approved_lease_has_the_rules_of_the_requested_grant(void **state)
@@ -264,11 +264,11 @@ static void test_the_grants_of_a_host_follow_its_group_and_its_subnets(void **st
 }
 
 /* The option "to" with this many rules of 22 characters. */
-static const char *many_rules(unsigned count, struct buf *terms)
+static const char *many_rules(unsigned count, unsigned first, struct buf *terms)
 {
     buf_clear(terms);
     for (unsigned i = 0; i < count; i++) {
-        buf_addf(terms, "%s\"10.20.%u.0/24:443,993\"", i == 0 ? ",\"to\":[" : ",", 100 + i);
+        buf_addf(terms, "%s\"10.20.%u.0/24:443,993\"", i == 0 ? ",\"to\":[" : ",", first + i);
     }
     buf_add_str(terms, "]");
     return buf_cstr(terms);
@@ -279,24 +279,26 @@ static void test_rules_that_do_not_fit_are_refused_or_left_out(void **state)
     struct scene *s = *state;
     struct buf terms;
     buf_init(&terms, 2048);
-    char *json = xasprintf("{\"user\":\"ana\",\"resource\":\"office\"%s}", many_rules(45, &terms));
+    char *json = xasprintf("{\"user\":\"ana\",\"resource\":\"office\"%s}",
+                           many_rules(45, 100, &terms));
     assert_int_equal(fsm_request(s->w, NULL, "grant.create", "", json), -ERR_TOO_LARGE);
     free(json);
     grant_ana(s, TO(SSH));
     fsm_must(s->w, fsm_request_lease(s->w, &s->ana, "office"));
     for (char team[] = "a"; team[0] < 'f'; team[0]++) {
-        grant_through(s, team, "office", many_rules(44, &terms));
+        grant_through(s, team, "office", many_rules(44, 100 + (unsigned)(team[0] - 'a'), &terms));
     }
-    assert_in_range(strlen(at_gateway(s)), 3 * GRANT_RULES_MAX_BYTES, LEASE_RULES_MAX_BYTES);
+    assert_in_range(strlen(at_gateway(s)), 3 * (GRANT_RULES_MAX_BYTES - 22), LEASE_RULES_MAX_BYTES);
     /* Ana has 120 more devices, whose leases would not fit into the gateway's configuration. */
-    run_sql(s, "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 120)"
-               " INSERT INTO service_channel_leases (id, cluster_id, organization_id, resource_id,"
-               " service_class, entry_node_id, grant_id, user_id, device_id, device_key, status,"
-               " issued_at, expires_at) SELECT format('ffffffff-0000-7000-8000-%012d', i),"
-               " cluster_id, organization_id, resource_id, service_class,"
-               " (SELECT id FROM nodes WHERE name = 'gateway'), grant_id,"
-               " user_id, device_id, format('%064d', i), status, issued_at, expires_at FROM n,"
-               " service_channel_leases");
+    run_sql(s,
+            "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 120)"
+            " INSERT INTO service_channel_leases (id, cluster_id, organization_id, resource_id,"
+            " service_class, entry_node_id, grant_id, user_id, device_id, device_key, status,"
+            " issued_at, expires_at, terms) SELECT format('ffffffff-0000-7000-8000-%012d', i),"
+            " cluster_id, organization_id, resource_id, service_class,"
+            " (SELECT id FROM nodes WHERE name = 'gateway'), grant_id,"
+            " user_id, device_id, format('%064d', i), status, issued_at, expires_at, terms FROM n,"
+            " service_channel_leases");
     grant_through(s, "web", "office", TO(WEB));
     assert_string_equal(at_gateway(s), SSH);
     buf_fini(&terms);

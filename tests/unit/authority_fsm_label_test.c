@@ -1,4 +1,5 @@
 /* Labels, grants by label, edits of grants, effective access, and the resources that join tokens publish. */
+#include "lib/effective_access.h"
 #include "lib/fsm_request.h"
 #include "lib/fsm_signed.h"
 
@@ -103,10 +104,8 @@ static const char *leases(struct scene *s)
 
 static const char *accounts(struct scene *s)
 {
-    struct ssh_logins logins;
-    assert_int_equal(fsm_ssh_logins(fsm_db(s->w->fsm), fsm_level(s->w->fsm),
-                                    text_of(s, "SELECT id FROM service_channel_leases"), &logins),
-                     0);
+    const struct lease_accounts logins = lease_accounts(
+        s->w, text_of(s, "SELECT id FROM service_channel_leases"));
     text_copy(s->text, sizeof s->text, blob_str(logins.now));
     return s->text;
 }
@@ -219,7 +218,7 @@ static void test_an_edit_keeps_exactly_the_leases_that_are_still_allowed(void **
         {"{'labels':['env=test']}", ""},
         {"{'resource':'web'}", ""},
         {"{'approval':true}", ""},
-        {"{'record':'must'}", ""},
+        {"{'record':'must'}", "db:g"}, /* the serving node closes the unrecorded sessions */
         {"{'hours':'sun 03:00-04:00'}", ""},
     };
     struct scene *s = *state;

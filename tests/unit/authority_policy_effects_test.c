@@ -55,8 +55,7 @@ static void test_a_label_that_changes_in_resource_and_grant_keeps_the_lease(void
 
 static void test_only_a_recorded_lease_moves_to_a_grant_that_requires_recording(void **state)
 {
-    struct fsm_world *w = platform_with_lease(state, BOX("test") BY_LABEL("test"));
-    assert_int_equal(db_exec(fsm_db(w->fsm), "UPDATE access_grants SET record = 'must'", NULL), 0);
+    struct fsm_world *w = platform_with_lease(state, BOX("test") RECORDED("first"));
     apply(w, BOX("test") RECORDED("renamed"));
     assert_int_equal(leases(w), 1);
     apply(w, BOX("test") BY_LABEL("test"));

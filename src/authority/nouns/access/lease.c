@@ -223,6 +223,9 @@ int fsm_lease_expire(struct fsm_ctx *x, const struct lease_expire *b)
         rc = rc != 0 ? rc : fsm_recordings_expire(x, settled_ms);
         rc = rc != 0 ? rc : access_requests_expire(x, b->before_ms, settled_ms);
     }
+    if (rc == 0 && x->v->level >= LEVEL_31) {
+        rc = leases_follow_grants(x);
+    }
     return rc != 0 ? rc : fsm_devices_expire(x, settled_ms - SIGN_IN_KEPT_MS);
 }
 

@@ -258,6 +258,9 @@ bool leases_overdue(struct fsm *f, int64_t now_ms)
     if (settled_time(f->db, fsm_level(f), now_ms, &settled_ms) != 0) {
         return false;
     }
+    if (fsm_level(f) >= LEVEL_31 && leases_outlast_grants(f->db, now_ms)) {
+        return true;
+    }
     if (fsm_level(f) >= LEVEL_30 &&
         (device_logins_overdue(f->db, now_ms) || accounts_teams_overdue(f->db, now_ms) ||
          recordings_overdue(f, settled_ms) || access_requests_overdue(f->db, now_ms, settled_ms))) {

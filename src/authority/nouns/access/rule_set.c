@@ -14,10 +14,18 @@ static const struct access_rule_set released = {
     .revoke = level_30_revoke,
 };
 
+static const struct access_rule_set current = {
+    .offer = lease_offer,
+    .offer_approved = lease_offer_approved,
+    .keep_lease = lease_decide_again,
+    .end_approvals = leases_end_approvals,
+    .cut_lease = lease_terms_cut,
+    .review_leases = leases_review,
+};
+
 const struct access_rule_set *access_rule_set(unsigned level)
 {
-    (void)level;
-    return &released;
+    return level >= LEVEL_31 ? &current : &released;
 }
 
 int access_revoke(struct fsm_ctx *x, const struct revocation *r)

@@ -116,6 +116,7 @@ int fsm_level_raise(struct fsm_ctx *x, const struct level_raise *b)
     }
     if (rc == 0 && from < LEVEL_31 && b->level >= LEVEL_31) {
         rc = fsm_tell_release_keys(x);
+        rc = rc != 0 ? rc : leases_upgrade(x);
     }
     if (rc == 0 && from < LEVEL_31 && b->level >= LEVEL_31) {
         rc = fsm_idp_confirmations_upgrade(x);
