@@ -7,9 +7,8 @@
  *
  * tests/unit/authority_fsm_told_test.c holds the list below against the columns that cut.c reads, and the tree that is
  * kept against one made anew. */
-#include "authority/nouns/access/grants/grant.h"
 #include "authority/nouns/peering/peer.h"
-#include "authority/nouns/access/grants/grant_rules.h"
+#include "authority/nouns/access/level_30/level_30.h"
 #include "authority/state/fsm_impl.h"
 #include "authority/state/fsm_cut.h"
 #include "authority/nouns/node_config/told.h"
@@ -335,50 +334,6 @@ static int tell_device_leases(struct fsm_ctx *x, const struct told_row *v)
     return tell_each(x, ENDS_OF_LEASES_("device_id"), told_text(v, "id", id));
 }
 
-/* As whom sshd lets somebody in is read from all of their grants: whoever serves what they use is told. */
-static int who_serves_user(struct fsm_ctx *x, const char *user)
-{
-    return tell_each(x,
-                     "SELECT r.node_id FROM service_channel_leases l JOIN organization_resources r"
-                     " ON r.id = l.resource_id WHERE l.user_id = ?1 AND r.protocol = 'ssh' AND"
-                     " r.node_id IS NOT NULL UNION SELECT m.node_id FROM service_channel_leases l"
-                     " JOIN organization_resources r ON r.id = l.resource_id JOIN"
-                     " egress_pool_members m ON m.pool_id = r.egress_pool_id WHERE l.user_id = ?1"
-                     " AND r.protocol = 'ssh'",
-                     user);
-}
-
-static int who_serves_the_member(struct fsm_ctx *x, const struct told_row *v)
-{
-    char user[CELL_MAX + 1];
-    return who_serves_user(x, told_text(v, "user_id", user));
-}
-
-static int who_serves_them(struct fsm_ctx *x, const struct told_row *v)
-{
-    char kind[CELL_MAX + 1], id[CELL_MAX + 1];
-    struct node_ids all = {0};
-    (void)told_text(v, "subject_kind", kind);
-    (void)told_text(v, "subject_id", id);
-    if (strcmp(kind, "user") == 0) {
-        return who_serves_user(x, id);
-    }
-    if (strcmp(kind, "team") != 0) {
-        return 0;
-    }
-    struct db_stmt *st = db_prepare(
-        x->db,
-        "SELECT DISTINCT user_id FROM service_channel_leases WHERE user_id IN (SELECT user_id"
-        " FROM team_members WHERE team_id = ?) ORDER BY user_id");
-    db_bind_text(st, id);
-    int rc = node_ids_read(st, "user_id", &all);
-    for (size_t i = 0; rc == 0 && i < all.count; i++) {
-        rc = who_serves_user(x, all.id[i]);
-    }
-    node_ids_fini(&all);
-    return rc;
-}
-
 /* --- which row leads which way --- */
 
 static const struct told_way ways[] = {
@@ -386,13 +341,13 @@ static const struct told_way ways[] = {
     {"access_grants",
      " id subject_kind subject_id resource_id organization_id pattern max_session_ms hours approval"
      " ssh_logins record selector ",
-     who_serves_them},
-    {"access_grants", " expires_at ", who_serves_them},
+     level_30_tell_ssh_nodes_of_grant},
+    {"access_grants", " expires_at ", level_30_tell_ssh_nodes_of_grant},
     {"access_grants",
      " id subject_kind subject_id resource_id organization_id pattern expires_at max_session_ms"
      " hours approval record access_rules selector wireguard ",
-     grant_rules_tell_grant},
-    {"team_members", " team_id user_id ", grant_rules_tell_user},
+     level_30_tell_gateways_of_grant},
+    {"team_members", " team_id user_id ", level_30_tell_gateways_of_user},
     {"team_members", " team_id user_id ", web_app_tell_user},
     {"idp_people", " idp_id user_id joined ", web_app_tell_user},
     {"access_grants", " subject_kind subject_id resource_id organization_id pattern selector ",
@@ -400,8 +355,8 @@ static const struct told_way ways[] = {
     {"idps", " id name ", web_app_tell_all},
     {"teams", " id name ", web_app_tell_all},
     {"organization_resources", " identity ", of_the_resource},
-    {"cluster_memberships", " node_id group_id ", grant_rules_tell_node},
-    {"egress_pool_members", " pool_id node_id ", grant_rules_tell_node},
+    {"cluster_memberships", " node_id group_id ", level_30_tell_gateways_of_node},
+    {"egress_pool_members", " pool_id node_id ", level_30_tell_gateways_of_node},
     {"admin_devices", " id organization_id ", tell_device_leases},
     {"admin_devices", " id user_id organization_id ", tell_client_of_device},
     {"admin_role_bindings", " user_id organization_id ", tell_clients_of_member},
@@ -422,7 +377,7 @@ static const struct told_way ways[] = {
     {"egress_pools", " id name organization_id ", of_the_pool},
     {"egress_pools", " targets ", tell_pool_of_targets},
     {"fault_settings", " allowed seq ", everybody},
-    {"idp_people", " user_id joined ", who_serves_the_member},
+    {"idp_people", " user_id joined ", level_30_tell_ssh_nodes_of_member},
     {"mesh_settings", " overlay synthetic cut_off_after_ms ", everybody},
     {"node_mesh_settings", " node_id overlay synthetic kind region bandwidth_mbps trust ",
      of_the_settings},
@@ -437,7 +392,7 @@ static const struct told_way ways[] = {
      of_the_resource},
     {"qos_policies", " channel_class priority rate droppable floor_permille limit_kib life_ms ",
      everybody},
-    {"team_members", " team_id user_id ", who_serves_the_member},
+    {"team_members", " team_id user_id ", level_30_tell_ssh_nodes_of_member},
     {"service_channel_leases",
      " id entry_node_id resource_id grant_id user_id device_id device_key status expires_at"
      " by_name terms ",

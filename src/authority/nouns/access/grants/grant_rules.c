@@ -1,12 +1,9 @@
 #include "authority/nouns/access/grants/grant_rules.h"
 
 #include "authority/nouns/access/grants/grant.h"
-#include "authority/nouns/node_config/peers.h"
 #include "base/text.h"
 #include "wire/access_rules.h"
 #include "wire/vpn_routes.h"
-
-/* --- a new grant --- */
 
 struct subnet {
     char name[NAME_MAX_BYTES + 1];
@@ -111,44 +108,4 @@ int grant_rules_store(struct fsm_ctx *x, const struct grant_create *b, const cha
     }
     buf_fini(&rules);
     return rc;
-}
-
-/* --- the gateways that need a new configuration --- */
-
-/* A lease whose own grant has no rules does not depend on other grants. */
-#define GATEWAYS_OF_RESTRICTED_LEASES(condition)                                              \
-    "SELECT DISTINCT m.node_id FROM vpn_connections v CROSS JOIN organization_resources r ON" \
-    " r.id = v.id CROSS JOIN egress_pool_members m ON m.pool_id = r.egress_pool_id WHERE"     \
-    " EXISTS (SELECT 1 FROM service_channel_leases l JOIN access_grants g ON g.id ="          \
-    " l.grant_id WHERE l.resource_id = r.id AND g.access_rules IS NOT NULL AND " condition ")"
-
-static int tell_gateways(struct fsm_ctx *x, const char *sql, const struct told_row *row,
-                         const char *column)
-{
-    char value[TOLD_TEXT_MAX + 1];
-    if (x->v->level < LEVEL_30) {
-        return 0;
-    }
-    return fsm_nodes_config(x, fsm_select(x->db, sql, told_text(row, column, value)));
-}
-
-int grant_rules_tell_grant(struct fsm_ctx *x, const struct told_row *row)
-{
-    char pattern[TOLD_TEXT_MAX + 1];
-    if (told_text(row, "pattern", pattern)[0] != '\0') {
-        return tell_gateways(x, GATEWAYS_OF_RESTRICTED_LEASES("r.name GLOB ?1"), row, "pattern");
-    }
-    return tell_gateways(x, GATEWAYS_OF_RESTRICTED_LEASES("r.id = ?1"), row, "resource_id");
-}
-
-int grant_rules_tell_user(struct fsm_ctx *x, const struct told_row *row)
-{
-    return tell_gateways(x, GATEWAYS_OF_RESTRICTED_LEASES("l.user_id = ?1"), row, "user_id");
-}
-
-int grant_rules_tell_node(struct fsm_ctx *x, const struct told_row *row)
-{
-    return tell_gateways(
-        x, GATEWAYS_OF_RESTRICTED_LEASES("l.user_id IS NULL AND l.entry_node_id = ?1"), row,
-        "node_id");
 }
