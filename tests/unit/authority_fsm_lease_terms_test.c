@@ -1,0 +1,252 @@
+/* A lease under several grants: when it ends, and what its serving node gets. The fixture's time is a Thursday, 20:26:40 UTC. */
+#include "lib/fsm_request.h"
+#include "lib/fsm_signed.h"
+#include "lib/fsm_time.h"
+
+#include "agent/access/lease_grants.h"
+#include "authority/state/fsm_cut.h"
+#include "base/text.h"
+
+#include <setjmp.h>
+
+#include <cmocka.h>
+
+#define MINUTE_MS (60 * 1000LL)
+
+struct scene {
+    void *signed_state;
+    struct fsm_world *w;
+    struct admin ana;
+    struct uuid host;
+    struct cut config;
+    char lease_id[UUID_TEXT_MAX], text[256];
+    int64_t opened_ms;
+};
+
+/* The JSON has single quotes. */
+static void run_as(struct scene *s, const struct admin *who, const char *method, const char *id,
+                   const char *json)
+{
+    char text[512];
+    text_copy(text, sizeof text, blob_str(json));
+    for (char *c = strchr(text, '\''); c != NULL; c = strchr(c, '\'')) {
+        *c = '"';
+    }
+    fsm_must(s->w, fsm_request(s->w, who, method, id, text));
+}
+
+static void run(struct scene *s, const char *method, const char *id, const char *json)
+{
+    run_as(s, NULL, method, id, json);
+}
+
+static void grant(struct scene *s, const char *name, const char *terms)
+{
+    char json[400];
+    (void)snprintf(json, sizeof json, "{'user':'ana','resource':'db','name':'%s',%s}", name, terms);
+    run(s, "grant.create", "", json);
+}
+
+static int setup_at(void **state, unsigned level)
+{
+    struct scene *s = *state = xcalloc(1, sizeof *s);
+    assert_int_equal(fsm_signed_setup(&s->signed_state), 0);
+    struct fsm_signed *x = s->signed_state;
+    s->w = &x->w;
+    fsm_world_raise_to(s->w, level);
+    fsm_must(s->w, fsm_signed_propose(x, &(struct witness_set){.known = false}, 1, &x->self, 1,
+                                      x->ca.root_key, &UUID_NIL));
+    (void)fsm_make_node(s->w, 1, "laptop");
+    s->host = fsm_make_node(s->w, 2, "host");
+    admin_make(s->w, 1, "ana", "", "", &s->ana);
+    run(s, "resource.create", "", "{'name':'db','protocol':'ssh','node':'host'}");
+    cut_init(&s->config);
+    return 0;
+}
+
+static int setup(void **state)
+{
+    return setup_at(state, LEVEL_31);
+}
+
+static int setup_30(void **state)
+{
+    return setup_at(state, LEVEL_30);
+}
+
+static int teardown(void **state)
+{
+    struct scene *s = *state;
+    cut_fini(&s->config);
+    pki_key_free(s->ana.key);
+    const int rc = fsm_signed_teardown(&s->signed_state);
+    free(s);
+    return rc;
+}
+
+static void open_session(struct scene *s)
+{
+    fsm_must(s->w, fsm_request_lease(s->w, &s->ana, "db"));
+    text_copy(s->lease_id, sizeof s->lease_id, blob_str(fsm_doc_text(s->w, "id")));
+    s->opened_ms = s->w->now_ms;
+}
+
+static void request_and_approve(struct scene *s, const char *json)
+{
+    char id[UUID_TEXT_MAX];
+    run_as(s, &s->ana, "access.request", "", json);
+    text_copy(id, sizeof id, blob_str(fsm_doc_text(s->w, "id")));
+    run(s, "access.approve", id, "{}");
+}
+
+/* The session's lease in the serving node's configuration, which must be the one that the node was sent. */
+static struct config_lease served(struct scene *s)
+{
+    uint8_t sent[PKI_HASH_BYTES], rebuilt[PKI_HASH_BYTES];
+    char id[UUID_TEXT_MAX];
+    struct config_lease lease;
+    struct mp_reader r;
+    merkle_root(fsm_tree(s->w->fsm), sent);
+    fsm_witness_rebuilt(s->w->fsm, rebuilt);
+    assert_memory_equal(sent, rebuilt, sizeof sent);
+    cut_fini(&s->config);
+    cut_init(&s->config);
+    assert_int_equal(cut_node(fsm_db(s->w->fsm), fsm_level(s->w->fsm), &s->host, &s->config), 0);
+    assert_int_equal(s->config.body.leases.count, 1);
+    mp_reader_init(&r, s->config.body.leases.raw);
+    assert_int_equal(msg_decode(&config_lease_desc, MSG_STRICT, mp_get_bin(&r, SIZE_MAX), &lease),
+                     0);
+    assert_string_equal(fsm_id(&lease.lease_id, id), s->lease_id);
+    return lease;
+}
+
+static int64_t minutes_of_lease(struct scene *s)
+{
+    return (served(s).expires_at_ms - s->opened_ms) / MINUTE_MS;
+}
+
+/* The accounts that the serving node allows to the unrecorded session after so many minutes, if it hears of no change. */
+static const char *accounts_after(struct scene *s, int64_t minutes)
+{
+    const struct config_lease lease = served(s);
+    assert_int_not_equal(lease.grants.count, 0);
+    lease_grants_accounts(lease.grants, &(struct lease_use){.opened_at_ms = s->opened_ms},
+                          s->opened_ms + minutes * MINUTE_MS, s->text);
+    return s->text;
+}
+
+static const char *grant_of_lease(struct scene *s)
+{
+    struct db_stmt *st = fsm_select(fsm_db(s->w->fsm),
+                                    "SELECT g.name FROM service_channel_leases l JOIN access_grants"
+                                    " g ON g.id = l.grant_id WHERE l.id = ?",
+                                    s->lease_id);
+    return fsm_one_text(st, s->text, sizeof s->text) == 1 ? s->text : "no lease";
+}
+
+static void test_an_approved_extension_prolongs_the_open_lease(void **state)
+{
+    struct scene *s = *state;
+    grant(s, "root", "'login':'root','approval':true");
+    request_and_approve(s, "{'resource':'db','reason':'incident','for':'10m'}");
+    open_session(s);
+    assert_int_equal(minutes_of_lease(s), 10);
+    request_and_approve(s, "{'resource':'db','reason':'it takes longer','for':'1h'}");
+    assert_int_equal(minutes_of_lease(s), 60);
+    fsm_world_run(s->w, 11 * MINUTE_MS);
+    assert_int_equal(minutes_of_lease(s), 60);
+    fsm_world_run(s->w, 50 * MINUTE_MS);
+    assert_string_equal(grant_of_lease(s), "no lease");
+}
+
+static void test_a_lease_follows_schedules_until_they_leave_a_gap(void **state)
+{
+    struct scene *s = *state;
+    grant(s, "evening", "'login':'dev','hours':'18:00-21:00'");
+    grant(s, "late", "'login':'dev,ops','hours':'21:00-22:00'");
+    grant(s, "night", "'login':'dev','hours':'22:01-23:00'");
+    open_session(s);
+    assert_int_equal(minutes_of_lease(s), 93);
+    assert_string_equal(accounts_after(s, 33), "dev");
+    assert_string_equal(accounts_after(s, 34), "dev,ops");
+    fsm_world_run(s->w, 34 * MINUTE_MS);
+    assert_string_equal(grant_of_lease(s), "late");
+    run(s, "grant.set", "night", "{'hours':'22:00-23:00'}");
+    assert_int_equal(minutes_of_lease(s), 153);
+    run(s, "grant.delete", "night", "");
+    assert_int_equal(minutes_of_lease(s), 93);
+}
+
+static void test_each_account_keeps_its_own_conditions(void **state)
+{
+    struct scene *s = *state;
+    grant(s, "ops", "'login':'ops','max_session':'30m'");
+    grant(s, "dev", "'login':'dev'");
+    grant(s, "audited", "'login':'root','record':'must'");
+    open_session(s);
+    assert_string_equal(accounts_after(s, 29), "dev,ops");
+    assert_string_equal(accounts_after(s, 30), "dev");
+    const struct config_lease lease = served(s);
+    const struct lease_use root = {.opened_at_ms = s->opened_ms, .account = blob_str("root")};
+    assert_int_equal(lease_ssh_record(&lease, &root, s->opened_ms), RECORD_MUST);
+    assert_true(blob_equal(lease.ssh_logins, blob_str("dev"))); /* for a node of release 0.2.0 */
+}
+
+static void test_an_older_node_gets_the_strictest_terms_of_successive_grants(void **state)
+{
+    struct scene *s = *state;
+    grant(s, "first", "'login':'dev','for':'10m'");
+    grant(s, "second", "'login':'ops','max_session':'1h','record':'try'");
+    open_session(s);
+    const struct config_lease lease = served(s);
+    assert_int_equal(lease.expires_at_ms, s->opened_ms + FSM_HOUR);
+    assert_int_equal(lease.max_session_ms, FSM_HOUR);
+    assert_int_equal(lease.ssh_record, RECORD_TRY);
+    assert_int_equal(lease.ssh_logins_ms, s->opened_ms + 10 * MINUTE_MS);
+    assert_true(blob_equal(lease.ssh_logins_after, blob_str("ops")));
+}
+
+static void test_a_further_grant_does_not_take_an_approval_away(void **state)
+{
+    struct scene *s = *state;
+    grant(s, "root", "'login':'root','approval':true,'max_session':'1h'");
+    open_session(s);
+    run(s, "lease.approve", s->lease_id, "{}");
+    grant(s, "dev", "'login':'dev'");
+    open_session(s);
+    assert_string_equal(accounts_after(s, 59), "root,dev");
+    assert_string_equal(accounts_after(s, 60), "dev");
+    run(s, "access.revoke", s->lease_id, "{}");
+    assert_string_equal(grant_of_lease(s), "dev");
+    assert_true(blob_equal(served(s).ssh_logins, blob_str("dev")));
+    run(s, "grant.delete", "dev", "");
+    assert_string_equal(grant_of_lease(s), "no lease");
+}
+
+static void test_the_upgrade_gives_open_leases_the_displaced_accounts(void **state)
+{
+    struct scene *s = *state;
+    grant(s, "ops", "'login':'ops','max_session':'30m'");
+    grant(s, "dev", "'login':'dev'");
+    open_session(s);
+    assert_int_equal(served(s).grants.count, 0);
+    fsm_world_raise(s->w);
+    assert_string_equal(accounts_after(s, 0), "dev,ops");
+    assert_int_equal(minutes_of_lease(s), 8 * 60);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(test_an_approved_extension_prolongs_the_open_lease),
+        TEST(test_a_lease_follows_schedules_until_they_leave_a_gap),
+        TEST(test_each_account_keeps_its_own_conditions),
+        TEST(test_an_older_node_gets_the_strictest_terms_of_successive_grants),
+        TEST(test_a_further_grant_does_not_take_an_approval_away),
+        cmocka_unit_test_setup_teardown(test_the_upgrade_gives_open_leases_the_displaced_accounts,
+                                        setup_30, teardown),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
