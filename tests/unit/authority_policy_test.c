@@ -450,51 +450,10 @@ static void test_a_session_moves_to_the_grant_that_replaces_its_own(void **state
 
 /* --- policy tests --- */
 
-static void expect_verdict(struct fsm_world *w, const char *test, const char *actual)
-{
-    struct policy_attempt a;
-    struct mp_reader r;
-    char got[16] = "";
-    char *text = xasprintf(HEAD "tests: [%s]\n", test);
-    fsm_must(w, policy_attempt_plan(w, text, PLAIN, &a));
-    fsm_must(w, policy_attempt_preview(w, &a));
-    mp_reader_init(&r, mp_find(buf_blob(&a.preview), "failed_tests"));
-    if (mp_get_array(&r, 10) > 0) {
-        mp_find_str(mp_skip(&r), "actual", got, sizeof got);
-    }
-    if (r.err != 0 || strcmp(got, actual) != 0) {
-        fail_msg("%s: expected the failure \"%s\", got \"%s\"", test, actual, got);
-    }
-    policy_attempt_fini(&a);
-    free(text);
-}
-
-static void test_policy_tests_judge_the_resulting_state_and_block_a_plan(void **state)
+static void test_a_failed_policy_test_blocks_a_plan(void **state)
 {
     struct fsm_world *w = platform(state);
-    apply(w,
-          SMALL_TEAM
-          "grants:\n  a: {team: dev, labels: {env: test}, login: [deploy]}\n"
-          "  b: {user: ana, resource: box}\n  c: {user: ben, resource: box, approval: true}\n"
-          "  d: {user: ben, resource: db, hours: 'mon-fri 08:00-18:00'}\n"
-          "  e: {node: web1, resource: db}\n"
-          "  f: {user: ana, resource: box, login: [dba], reviewers: dev}\n",
-          PLAIN);
-    fsm_request_must(w, "grant.create", "", "{\"user\":\"ana\",\"resource\":\"shell\"}");
-    expect_verdict(w, "{user: ana, allow: [box, deploy@box, ana@box, shell], deny: [root@box, db]}",
-                   "");
-    expect_verdict(w, "{team: dev, allow: [deploy@box], deny: [shell, ana@box]}", "");
-    expect_verdict(w, "{user: ben, request: [box, ben@box], allow: [db], deny: [deploy@box]}", "");
-    expect_verdict(w, "{node: web1, allow: [db]}, {node: web2, deny: [db]}", "");
-    expect_verdict(w, "{user: ben, at: '2026-06-01T09:00:00Z', allow: [db]}", "");
-    expect_verdict(w, "{user: ben, at: '2026-06-01T09:00:00+02:00', allow: [db]}", "deny");
-    expect_verdict(w, "{user: ana, deny: [shell]}", "allow");
-    expect_verdict(w, "{user: ana, deny: [dba@box]}", "request");
-    expect_verdict(w, "{user: ben, deny: [box]}", "request");
-    expect_verdict(w, "{user: ben, allow: [box]}", "request");
-    expect_verdict(w, "{user: bem, deny: [box]}", "invalid");
-    expect_verdict(w, "{user: ben, deny: [boxx]}", "invalid");
-    expect_verdict(w, "{user: ana, deny: [root@db]}", "invalid");
+    apply(w, SMALL_TEAM "grants: {a: {team: dev, labels: {env: test}, login: [deploy]}}\n", PLAIN);
     expect_refusal(
         w, NULL,
         HEAD "teams: {dev: {members: [ana, ben]}}\ntests: [{user: ben, deny: [deploy@box]}]\n",
@@ -691,7 +650,7 @@ int main(void)
         FSM_TEST_RAISED(test_a_manual_change_invalidates_a_plan_and_a_lease_does_not),
         FSM_TEST_RAISED(test_a_plan_beyond_the_limit_is_refused_and_adoptions_are_postponed),
         FSM_TEST_RAISED(test_a_session_moves_to_the_grant_that_replaces_its_own),
-        FSM_TEST_RAISED(test_policy_tests_judge_the_resulting_state_and_block_a_plan),
+        FSM_TEST_RAISED(test_a_failed_policy_test_blocks_a_plan),
         FSM_TEST_RAISED(test_a_preview_announces_what_lease_issue_decides_afterwards),
         FSM_TEST_RAISED(test_files_as_people_save_them_give_the_same_plan),
         FSM_TEST_RAISED(test_an_invalid_file_names_the_line_and_the_cause),

@@ -1,5 +1,5 @@
-/* Access questions about a scratch copy of the state (fsm_scratch_open). The answers come from the statements that decide
- * leases, so the functions here add rows to the copy and must never see the replicated state. */
+/* Access questions about a scratch copy of the state (fsm_scratch_open). The functions here delete the copy's temporary grants,
+ * so they must never see the replicated state. */
 #ifndef RAP_AUTHORITY_NOUN_POLICY_ACCESS_H
 #define RAP_AUTHORITY_NOUN_POLICY_ACCESS_H
 

@@ -2,7 +2,7 @@
  * that may be affected, and access_describe decides each pair in both states. */
 #include "authority/nouns/policy/access.h"
 
-#include "authority/nouns/access/grants/grant.h"
+#include "authority/nouns/access/grants/coverage.h"
 
 #define PAIRS_MAX 200000 /* a pair counts once for each state and cause */
 #define TIME_MAX_MS 15000
@@ -25,16 +25,17 @@ struct comparison {
 
 /* --- the pairs --- */
 
-#define PAIR_COLUMNS                                                                              \
-    "SELECT CASE WHEN t.id IS NOT NULL THEN 'team' WHEN u.id IS NOT NULL THEN 'user' ELSE 'node'"  \
-    " END AS kind, coalesce(t.name, u.login, n.name) AS subject, coalesce(nullif("                 \
+#define PAIR_COLUMNS(team)                                                                        \
+    "SELECT CASE WHEN " team " IS NOT NULL THEN 'team' WHEN u.id IS NOT NULL THEN 'user' ELSE"     \
+    " 'node' END AS kind, coalesce(" team ", u.login, n.name) AS subject, coalesce(nullif("        \
     "r.organization_id, '') || '/', '') || r.name AS resource"
-/* A team's own user has the team's id (access_state_init). */
+/* The grant of a team gives a pair for each member, and one for the team itself. */
 #define PAIRS_WHERE(condition)                                                                    \
-    PAIR_COLUMNS " FROM access_grants g JOIN organization_resources r ON " FSM_GRANT_COVERS        \
-    " LEFT JOIN team_members m ON g.subject_kind = 'team' AND m.team_id = g.subject_id"            \
-    " LEFT JOIN admin_users u ON u.id = CASE g.subject_kind WHEN 'user' THEN g.subject_id ELSE"    \
-    " m.user_id END LEFT JOIN teams t ON t.id = u.id LEFT JOIN nodes n ON n.id IN (SELECT"         \
+    PAIR_COLUMNS("t.name") " FROM " COVERAGE_PAIRS " CROSS JOIN (SELECT 0 AS itself UNION ALL"     \
+    " SELECT 1) k ON NOT k.itself OR g.subject_kind = 'team' LEFT JOIN teams t ON k.itself AND"    \
+    " t.id = g.subject_id LEFT JOIN team_members m ON NOT k.itself AND g.subject_kind = 'team'"    \
+    " AND m.team_id = g.subject_id LEFT JOIN admin_users u ON u.id = CASE g.subject_kind WHEN"     \
+    " 'user' THEN g.subject_id ELSE m.user_id END LEFT JOIN nodes n ON n.id IN (SELECT"            \
     " g.subject_id UNION ALL SELECT node_id FROM cluster_memberships WHERE group_id ="             \
     " g.subject_id UNION ALL SELECT p.node_id FROM organization_resources v JOIN"                  \
     " egress_pool_members p ON p.pool_id = v.egress_pool_id WHERE v.id = g.subject_id) WHERE "     \
@@ -80,8 +81,8 @@ static int add_pairs_of_members(struct comparison *c, struct db *db,
         struct db_stmt *st = fsm_select(
             db,
             "SELECT 'user' AS kind, ?2 AS subject, coalesce(nullif(r.organization_id, '') || '/',"
-            " '') || r.name AS resource FROM access_grants g JOIN organization_resources r ON"
-            " " FSM_GRANT_COVERS " WHERE g.subject_kind = 'team' AND g.subject_id = ?1",
+            " '') || r.name AS resource FROM " COVERAGE_PAIRS
+            " WHERE g.subject_kind = 'team' AND g.subject_id = ?1",
             team->id);
         db_bind_opt(st, login);
         rc = add_pairs(c, st);
@@ -141,11 +142,12 @@ static int add_closed_sessions(struct comparison *c)
 {
     struct db_stmt *st = db_prepare(
         c->before->x->db,
-        PAIR_COLUMNS ", l.id, count(*) AS sessions FROM access_sessions s JOIN"
-                     " service_channel_leases l ON l.id = s.lease_id JOIN organization_resources r"
-                     " ON r.id = l.resource_id JOIN nodes n ON n.id = l.entry_node_id LEFT JOIN"
-                     " admin_users u ON u.id = l.user_id LEFT JOIN teams t ON t.id = u.id WHERE"
-                     " s.closed_at IS NULL GROUP BY l.id");
+        PAIR_COLUMNS(
+            "NULL") ", l.id, count(*) AS sessions FROM access_sessions s JOIN"
+                    " service_channel_leases l ON l.id = s.lease_id JOIN organization_resources r"
+                    " ON r.id = l.resource_id JOIN nodes n ON n.id = l.entry_node_id LEFT JOIN"
+                    " admin_users u ON u.id = l.user_id WHERE"
+                    " s.closed_at IS NULL GROUP BY l.id");
     int rc;
     while ((rc = db_step(st)) == 1) {
         rc = fsm_exists(fsm_select(c->after->x->db,

@@ -41,6 +41,17 @@ bool access_is_offered(const struct access_decision *d)
     return d->reason == ACCESS_BY_GRANT && d->decisive->state != GRANT_EXPIRED;
 }
 
+bool grant_can_matter(const struct access_decision *d, const struct grant_part *p)
+{
+    if (d->reason != ACCESS_BY_GRANT) {
+        return false;
+    }
+    if (p->state == GRANT_REDUNDANT) { /* but perhaps not on a WireGuard device */
+        return d->chosen->grant->excludes_wireguard && !p->grant->excludes_wireguard;
+    }
+    return p->state <= GRANT_OUTSIDE_HOURS;
+}
+
 void access_sum_accounts(const struct access_decision *d, struct access_accounts *ret)
 {
     char all[sizeof ret->allowed];

@@ -12,6 +12,9 @@ const char *grant_state_name(enum grant_state state);
 /* Whether the subject's own lists have the resource: a grant has not expired, and the device may use the organization. */
 bool access_is_offered(const struct access_decision *d);
 
+/* Whether the grant gives or offers something that the other grants do not, now or after the chosen grant has ended. */
+bool grant_can_matter(const struct access_decision *d, const struct grant_part *p);
+
 #define ACCOUNTS_LISTED_MAX_BYTES 4096
 
 /* Lists of the form "dev,root". */
