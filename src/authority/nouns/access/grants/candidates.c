@@ -333,7 +333,7 @@ static void walk_fini(struct walk *w)
 /* --- a user's resources --- */
 
 #define LAST "~" /* sorts after every name and id */
-#define MANY_GRANTS "2000"
+#define MANY_GRANTS 2000
 
 /* clang-format off */
 /* The pairs of a grant of user ?1 and a resource with a name from ?2 to ?3. Each kind of grant has its own index, so that the work
@@ -376,6 +376,7 @@ struct range {
     char name[NAME_MAX_BYTES + 1], last[NAME_MAX_BYTES + 1];
     int64_t rows;
     bool many_grants;
+    bool few_pairs; /* all of the user's pairs are known to fit one range */
 };
 
 static struct db_stmt *select_range(struct db *db, const char *sql, const struct range *range)
@@ -390,9 +391,9 @@ static struct db_stmt *select_range(struct db *db, const char *sql, const struct
 static int limit_range(struct db *db, struct range *range)
 {
     char last[NAME_MAX_BYTES + 1];
-    int rc = 1;
+    int rc = range->few_pairs ? 0 : 1;
     text_copy(range->last, sizeof range->last, blob_str(LAST));
-    if (!range->many_grants) {
+    if (!range->few_pairs && !range->many_grants) {
         struct db_stmt *st = select_range(
             db, WITH_PAIRS(SINGLE_BY_GRANTS) "SELECT 1 FROM pairs LIMIT 1 OFFSET ?4", range);
         db_bind_int(st, range->rows);
@@ -412,6 +413,26 @@ static int limit_range(struct db *db, struct range *range)
     return rc < 0 ? rc : 0;
 }
 
+static int count_grants(struct db *db, struct range *range)
+{
+    struct db_stmt *st = fsm_select(
+        db,
+        "SELECT count(*) AS singles, EXISTS (SELECT 1 FROM " GRANTS_OF_SUBJECTS
+        " WHERE g.pattern IS"
+        " NOT NULL) AS patterns FROM (SELECT 1 FROM " GRANTS_OF_SUBJECTS " WHERE g.pattern IS NULL"
+        " LIMIT ?2)",
+        range->user_id);
+    db_bind_int(st, MANY_GRANTS);
+    const int rc = db_step(st);
+    if (rc == 1) {
+        range->many_grants = db_col_int(st, "singles") == MANY_GRANTS;
+        range->few_pairs = !range->many_grants && db_col_int(st, "patterns") == 0 &&
+                           db_col_int(st, "singles") <= range->rows;
+    }
+    db_done(st);
+    return rc < 0 ? rc : 0;
+}
+
 static void read_resource_entry(struct db_stmt *row, struct access_entry *ret)
 {
     read_resource(row, &ret->facts.resource);
@@ -424,12 +445,8 @@ int access_each_resource(struct db *db, const char *user_id, const struct access
     struct range range = {.user_id = user_id, .id = listing->after_id, .rows = listing->page_rows};
     text_copy(range.name, sizeof range.name, blob_str(listing->after_name));
     text_copy(w.entry.user_id, sizeof w.entry.user_id, blob_str(user_id));
-    int rc = fsm_exists(fsm_select(db,
-                                   "SELECT 1 FROM " GRANTS_OF_SUBJECTS
-                                   " WHERE g.pattern IS NULL LIMIT 1 OFFSET " MANY_GRANTS,
-                                   user_id));
-    range.many_grants = rc == 1;
-    rc = rc < 0 ? rc : load_user(db, user_id, &w.entry.facts.subject);
+    int rc = count_grants(db, &range);
+    rc = rc != 0 ? rc : load_user(db, user_id, &w.entry.facts.subject);
     while (rc == 0 && strcmp(range.last, LAST) != 0 && (rc = limit_range(db, &range)) == 0) {
         struct db_stmt *st = select_range(db,
                                           range.many_grants ? PAIRS_IN_RANGE(SINGLE_BY_RESOURCES)
@@ -447,20 +464,22 @@ int access_each_resource(struct db *db, const char *user_id, const struct access
 
 /* --- a resource's subjects --- */
 
+/* The OFFSET keeps the sort in a subquery, so that only the rows of one page look up an account. */
 /* clang-format off */
 #define SUBJECTS_OF_RESOURCE                                                                      \
+    "SELECT s.*, " OWN_SSH_LOGIN("s.id") " AS account FROM ("                                     \
     "SELECT * FROM (SELECT coalesce(u.login, CASE g.subject_kind WHEN 'node' THEN (SELECT 'node:'" \
     " || name FROM nodes WHERE id = g.subject_id) WHEN 'group' THEN (SELECT 'group:' || name FROM" \
     " node_groups WHERE id = g.subject_id) WHEN 'network' THEN (SELECT 'network:' || name FROM"   \
     " organization_resources WHERE id = g.subject_id) END) AS name, coalesce(u.id, g.subject_id)" \
-    " AS id, u.status, " OWN_SSH_LOGIN("u.id") " AS account, g.id AS grant_id FROM (SELECT id,"   \
+    " AS id, u.status, g.id AS grant_id FROM (SELECT id,"                                         \
     " subject_kind, subject_id FROM access_grants WHERE resource_id = ?1 UNION ALL SELECT g.id,"  \
     " g.subject_kind, g.subject_id FROM organization_resources r CROSS JOIN access_grants g ON"   \
     " g.pattern IS NOT NULL AND g.organization_id = r.organization_id AND r.name GLOB g.pattern"  \
     " AND (g.selector IS NULL OR " SQL_LABELS_MATCH("r.labels", "g.selector") ") WHERE r.id ="    \
     " ?1) g LEFT JOIN team_members m ON g.subject_kind = 'team' AND m.team_id = g.subject_id"     \
     " LEFT JOIN admin_users u ON u.id = iif(g.subject_kind = 'user', g.subject_id, m.user_id))"   \
-    " WHERE name >= ?2 ORDER BY name, id, grant_id"
+    " WHERE name >= ?2 ORDER BY name, id, grant_id LIMIT -1 OFFSET 0) s"
 /* clang-format on */
 
 static void read_subject_entry(struct db_stmt *row, struct access_entry *ret)
