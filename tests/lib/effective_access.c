@@ -1,5 +1,6 @@
 #include "lib/effective_access.h"
 
+#include "authority/nouns/access/grants/evaluate.h"
 #include "authority/state/fsm_cut.h"
 #include "authority/state/fsm_impl.h"
 #include "base/text.h"
@@ -276,6 +277,20 @@ static struct access_fact fact_of(enum access_kind kind, struct db_stmt *row)
     return fact;
 }
 
+static void add_accounts_of_grants(const struct mp_list *grants, struct lease_accounts *accounts)
+{
+    struct mp_reader r;
+    mp_reader_init(&r, grants->raw);
+    for (uint32_t i = 0; i < grants->count; i++) {
+        char logins[SSH_LOGINS_MAX_BYTES + 1];
+        struct lease_grant grant;
+        assert_int_equal(
+            msg_decode(&lease_grant_desc, MSG_STRICT, mp_get_bin(&r, SIZE_MAX), &grant), 0);
+        text_copy(logins, sizeof logins, grant.ssh_logins);
+        accounts_add(accounts->all, sizeof accounts->all - 1, logins);
+    }
+}
+
 static struct lease_accounts read_lease_accounts(struct fsm_world *w, const char *node,
                                                  const char *id)
 {
@@ -297,6 +312,8 @@ static struct lease_accounts read_lease_accounts(struct fsm_world *w, const char
             text_copy(accounts.now, sizeof accounts.now, lease.ssh_logins);
             text_copy(accounts.lasting, sizeof accounts.lasting,
                       lease.ssh_logins_ms == 0 ? lease.ssh_logins : lease.ssh_logins_after);
+            text_copy(accounts.all, sizeof accounts.all, lease.ssh_logins);
+            add_accounts_of_grants(&lease.grants, &accounts);
         }
     }
     cut_fini(&config);
@@ -331,7 +348,7 @@ static void read_open_accounts(struct fsm_world *w, struct effective_access *ret
         struct lease_accounts accounts = read_lease_accounts(w, db_col_text(st, "node_id"),
                                                              db_col_text(st, "id"));
         char *rest = NULL;
-        for (const char *account = strtok_r(accounts.now, ",", &rest); account != NULL;
+        for (const char *account = strtok_r(accounts.all, ",", &rest); account != NULL;
              account = strtok_r(NULL, ",", &rest)) {
             struct access_fact fact = fact_of(ACCESS_SSH_ACCOUNT, st);
             (void)snprintf(fact.detail, sizeof fact.detail, "device %s has a shell as %s",

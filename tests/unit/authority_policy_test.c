@@ -483,7 +483,7 @@ static struct decision ask_for_lease(struct fsm_world *w, const struct admin *us
             fsm_request_must(w, "lease.approve", id, "{}");
         }
         const struct lease_accounts accounts = lease_accounts(w, id);
-        d.root = strstr(accounts.now, "root") != NULL;
+        d.root = strstr(accounts.all, "root") != NULL;
         fsm_request_must(w, "lease.revoke", id, "{}");
     }
     return d;
