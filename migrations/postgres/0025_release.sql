@@ -51,3 +51,20 @@ ALTER TABLE rap.cluster_alerts ADD COLUMN "unsent_channels" bigint;
 
 ALTER TABLE rap.service_channel_leases ADD COLUMN "terms" bytea;
 ALTER TABLE rap.service_channel_leases ADD COLUMN "grant_ends_at" bigint;
+
+CREATE TABLE rap.cluster_peer_users (
+    "cluster_id" text COLLATE "C" NOT NULL,
+    "peer_id" text COLLATE "C" NOT NULL,
+    "shard" bigint NOT NULL,
+    "login" text COLLATE "C" NOT NULL,
+    "user_id" text COLLATE "C" NOT NULL,
+    "entry" bytea,
+    "devices_count" bigint,
+    "omitted_devices_count" bigint,
+    "expires_at" bigint,
+    "added_at" bigint,
+    PRIMARY KEY ("cluster_id", "peer_id", "shard", "login", "user_id")
+);
+SELECT rap.protect('cluster_peer_users');
+ALTER TABLE rap.cluster_peers ADD COLUMN "devices_count" bigint;
+ALTER TABLE rap.cluster_peers ADD COLUMN "omitted_devices_count" bigint;

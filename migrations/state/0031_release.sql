@@ -20,6 +20,24 @@ ALTER TABLE audit_feeds ADD COLUMN token_header TEXT;
 ALTER TABLE cluster_peers ADD COLUMN announced_addresses TEXT; -- of the other cluster: HOST:PORT,...
 ALTER TABLE cluster_peers ADD COLUMN addresses_changed_at INTEGER; -- home: its own changed after the host's last poll
 
+-- The members of the teams that a home cluster exports, for each peer (nouns/peering/export_users.c).
+CREATE TABLE cluster_peer_users (
+    peer_id TEXT NOT NULL,
+    shard INTEGER NOT NULL,
+    login TEXT NOT NULL,
+    user_id TEXT NOT NULL,
+    cluster_id TEXT NOT NULL,
+    entry BLOB,                     -- the user as the shard lists it; NULL: the user is omitted
+    devices_count INTEGER NOT NULL, -- in the entry
+    omitted_devices_count INTEGER NOT NULL,
+    expires_at INTEGER,             -- the first expiry of a device in the entry
+    added_at INTEGER NOT NULL,
+    PRIMARY KEY (peer_id, shard, login, user_id)
+) STRICT, WITHOUT ROWID;
+CREATE INDEX cluster_peer_users_by_user ON cluster_peer_users (user_id, peer_id);
+ALTER TABLE cluster_peers ADD COLUMN devices_count INTEGER;
+ALTER TABLE cluster_peers ADD COLUMN omitted_devices_count INTEGER;
+
 -- The users that a policy has released, and the teams from which it removed them (nouns/policy/ownership.c).
 CREATE TABLE policy_former_users (
     user_id TEXT PRIMARY KEY NOT NULL,

@@ -216,6 +216,7 @@ const struct reference reference_rules[] = {
     RULE(USER, "policy_former_users", "user_id", DELETE, KEEP, .since = LEVEL_31),
     RULE(USER, "policy_former_members", "user_id", DELETE, KEEP, .since = LEVEL_31),
     KEPT(USER, "access_sessions", "user_id", ),
+    KEPT(USER, "cluster_peer_users", "user_id", .since = LEVEL_31), /* fsm_peering_users_follow deletes the row */
 
     /* A revoked client node keeps its device id, which tells it from a host. A token checks its device when it is used. */
     RULE(DEVICE, "service_channel_leases", "device_id", CALL, CALL, .call = end_device_leases),
@@ -233,6 +234,7 @@ const struct reference reference_rules[] = {
     RULE(PEER, "admin_users", "peer_id", CALL, KEEP, .call = delete_guests),
     RULE(PEER, "teams", "peer_id", CALL, KEEP, .call = delete_guest_teams),
     RULE(PEER, "cluster_peer_teams", "peer_id", DELETE, KEEP, ),
+    KEPT(PEER, "cluster_peer_users", "peer_id", .since = LEVEL_31), /* these rows follow the teams */
 
     /* Accounts and bans belong to the issuer and outlive the provider (identity/oidc/account.h). */
     RULE(IDP, "admin_devices", "idp_id", CALL, KEEP, .call = end_sso_logins),
