@@ -490,18 +490,18 @@ static void a_limited_login_adds_only_limited_devices_within_a_quota(void **stat
 static void a_peer_cluster_receives_only_client_devices(void **state)
 {
     struct scene *s = *state;
-    struct peering_export list;
+    struct buf shard;
     fsm_request_must(s->w, "team.create", "", "{\"name\":\"ops\"}");
     fsm_request_must(s->w, "team.add", "ops", "{\"user\":\"ana\"}");
-    run_sql(s, "INSERT INTO cluster_peer_teams (cluster_id, peer_id, team_id) SELECT cluster_id,"
-               " 'peer', id FROM teams");
-    assert_int_equal(
-        peering_export_build(fsm_db(s->w->fsm), &(struct peering){.id_text = "peer"}, "", &list),
-        0);
-    const struct buf *shard = &list.shards[peering_shard_of(blob_str("ana"))];
-    assert_non_null(memmem(shard->data, shard->len, s->ana.public_key, PKI_KEY_BYTES));
-    assert_null(memmem(shard->data, shard->len, "phone", strlen("phone")));
-    peering_export_fini(&list);
+    fsm_request_must(s->w, "peer.offer", "",
+                     "{\"name\":\"site-b\",\"teams\":[\"ops\"],\"offer_key\":\"%064x\"}", 1u);
+    buf_init(&shard, PEER_SHARD_MAX);
+    assert_int_equal(peering_shard_encode(fsm_db(s->w->fsm), fsm_doc_text(s->w, "id"),
+                                          peering_shard_of(blob_str("ana")), &shard),
+                     0);
+    assert_non_null(memmem(shard.data, shard.len, s->ana.public_key, PKI_KEY_BYTES));
+    assert_null(memmem(shard.data, shard.len, "phone", strlen("phone")));
+    buf_fini(&shard);
 }
 
 static void revoked_devices_do_not_accumulate(void **state)

@@ -49,10 +49,10 @@ static void apply_and_list(struct fsm_world *w, const char *text, struct policy_
 
 /* --- the whole state as text --- */
 
-/* History, sessions, and what the leader derives. Every other table is compared, including those of later levels. */
+/* History, sessions and derived rows. Every other table is compared, including those of later levels. */
 #define UNCOMPARED_TABLES                                                                                     \
     "'cluster_audit_events', 'request_results', 'authority_applied', 'fsm_state', 'policy_revisions', "        \
-    "'service_channel_leases', 'access_sessions', 'spent_keys'"
+    "'service_channel_leases', 'access_sessions', 'spent_keys', 'cluster_peer_users'"
 /* Omits when and by whom a row was written. */
 #define COMPARED_COLUMNS                                                                                      \
     "SELECT name FROM pragma_table_info(?) WHERE name NOT IN ('created_at', 'updated_at', 'added_at',"         \

@@ -630,8 +630,9 @@ static int finish_entry(struct fsm *f, bool *config_changed)
 static int finish_command(struct fsm_ctx *x, size_t changes_from, size_t before_from)
 {
     const struct told_mark since = {.changes = changes_from, .before = before_from};
-    const int rc = access_review(x, since);
-    return rc != 0 ? rc : accreditations_reconcile(x, changes_from);
+    int rc = access_review(x, since);
+    rc = rc != 0 ? rc : accreditations_reconcile(x, changes_from);
+    return rc != 0 ? rc : fsm_peering_users_follow(x, changes_from);
 }
 
 const struct fsm_telling fsm_telling = {.cut_node = cut_node,

@@ -9,6 +9,7 @@
 #include "authority/nouns/identity/accreditation.h"
 #include "authority/nouns/identity/user.h"
 #include "authority/nouns/access/workspace.h"
+#include "authority/nouns/peering/peer.h"
 #include "authority/nouns/references.h"
 #include "authority/nouns/identity/oidc/account.h"
 #include "authority/nouns/identity/oidc/idp.h"
@@ -113,6 +114,7 @@ int fsm_level_raise(struct fsm_ctx *x, const struct level_raise *b)
     }
     if (rc == 0 && from < LEVEL_31 && b->level >= LEVEL_31) {
         rc = workload_consent_upgrade(x);
+        rc = rc != 0 ? rc : fsm_peering_users_upgrade(x);
     }
     if (rc == 0 && from < LEVEL_31 && b->level >= LEVEL_31) {
         rc = fsm_tell_release_keys(x);

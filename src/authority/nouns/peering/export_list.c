@@ -1,192 +1,85 @@
-/* The list of the users that the home cluster exports to one host. The list depends on the rows alone, never on the
- * time, because its hash is an item of the tree that a quorum signs. */
+/* The list that the home cluster signs for one host: the teams, the addresses and the hash of each shard. An entry
+ * hashes only the shards whose rows it has changed. */
 #include "authority/nouns/peering/peer.h"
 
 #include "authority/nouns/membership/api_address.h"
+#include "authority/state/fsm_change.h"
 #include "wire/node_msg.h"
 
-#define ARRAY_HEADER_MAX 5
-#define LONG_AGO_MS 1
-
-struct builder {
-    struct db *db;
-    struct peering_export *out;
-    struct node_ids teams;
-    struct buf users[PEER_SHARDS];
-    uint32_t users_count[PEER_SHARDS], devices_count[PEER_SHARDS];
-    uint32_t all_devices_count;
-};
-
-static int put_teams(struct builder *b, const char *peer_id, struct buf *raw, uint32_t *count)
+int peering_list_encode(struct db *db, const struct peering *p, struct blob shard_hashes,
+                        const char *own_addresses, struct buf *out)
 {
-    struct db_stmt *st = fsm_select(
-        b->db,
-        "SELECT t.id, t.name FROM cluster_peer_teams p JOIN teams t ON t.id = p.team_id WHERE"
-        " p.peer_id = ? ORDER BY t.id",
-        peer_id);
-    int rc;
-    while ((rc = db_step(st)) == 1 && *count < PEER_TEAMS_MAX) {
-        struct peer_team team = {.name = blob_str(db_col_text(st, "name"))};
-        if (uuid_parse(db_col_text(st, "id"), &team.team_id) == 0) {
-            node_ids_add(&b->teams, db_col_text(st, "id"));
-            msg_list_add(&peer_team_desc, &team, raw, count);
-        }
-    }
-    db_done(st);
-    return rc < 0 ? rc : 0;
-}
-
-static int team_mask(const struct builder *b, const char *user_id, uint64_t *ret)
-{
-    struct db_stmt *st = fsm_select(b->db, "SELECT team_id FROM team_members WHERE user_id = ?",
-                                    user_id);
-    int rc;
-    while ((rc = db_step(st)) == 1) {
-        for (size_t i = 0; i < b->teams.count; i++) {
-            *ret |= (uint64_t)(strcmp(b->teams.id[i], db_col_text(st, "team_id")) == 0) << i;
-        }
-    }
-    db_done(st);
-    return rc;
-}
-
-/* The devices of a disabled user are listed as expired, so that the host keeps the user's grants and client nodes. A
- * device that is limited to an organization is not exported: that organization's administrators can create one. */
-static int put_devices(struct db *db, const char *user_id, bool disabled, struct buf *out,
-                       uint32_t *count)
-{
-    struct mp_writer w;
-    struct db_stmt *st = fsm_select(
-        db,
-        "SELECT public_key, name, expires_at FROM admin_devices WHERE "
-        "user_id = ? AND trust_state <>"
-        " 'revoked' AND organization_id IS NULL AND gateway_node_id IS NULL ORDER BY id",
-        user_id);
-    int rc;
-    mp_writer_init(&w, out);
-    while ((rc = db_step(st)) == 1) {
-        uint8_t key[PKI_KEY_BYTES];
-        if (hex_decode(db_col_text(st, "public_key"), key, sizeof key) == 0) {
-            mp_put_array(&w, 3);
-            mp_put_bin(&w, blob_of(key, sizeof key));
-            mp_put_str(&w, db_col_text(st, "name"));
-            mp_put_i64(&w, disabled ? LONG_AGO_MS : db_col_int(st, "expires_at"));
-            (*count)++;
-        }
-    }
-    db_done(st);
-    return rc;
-}
-
-/* A user who does not fit is omitted, and so has no access to the host. */
-static void add_if_room(struct builder *b, unsigned shard, const struct buf *user, uint32_t devices)
-{
-    if (user->err != 0 || b->out->users_count == PEER_USERS_MAX ||
-        b->all_devices_count + devices > PEER_DEVICES_MAX ||
-        b->users_count[shard] == PEER_SHARD_USERS_MAX ||
-        b->devices_count[shard] + devices > PEER_SHARD_DEVICES_MAX ||
-        b->users[shard].len + user->len + ARRAY_HEADER_MAX > PEER_SHARD_MAX) {
-        b->out->omitted_count++;
-        return;
-    }
-    buf_add(&b->users[shard], user->data, user->len);
-    b->users_count[shard]++;
-    b->devices_count[shard] += devices;
-    b->all_devices_count += devices;
-    b->out->users_count++;
-}
-
-static int add_user(struct builder *b, struct db_stmt *row)
-{
-    const char *id = db_col_text(row, "id"), *login = db_col_text(row, "login");
-    struct uuid user_id;
-    struct buf user, devices;
-    struct mp_writer w;
-    uint64_t teams = 0;
-    uint32_t count = 0;
-    buf_init(&user, PEER_SHARD_MAX);
-    buf_init(&devices, PEER_SHARD_MAX);
-    int rc = uuid_parse(id, &user_id) == 0 ? team_mask(b, id, &teams) : -ERR_CORRUPT;
-    if (rc == 0) {
-        const bool disabled = strcmp(db_col_text(row, "status"), "active") != 0;
-        rc = put_devices(b->db, id, disabled, &devices, &count);
-    }
-    if (rc == 0) {
-        mp_writer_init(&w, &user);
-        mp_put_array(&w, 4);
-        mp_put_uuid(&w, &user_id);
-        mp_put_str(&w, login);
-        mp_put_u64(&w, teams);
-        mp_put_array(&w, count);
-        buf_add(&user, devices.data, devices.len);
-        user.err = devices.err != 0 ? devices.err : user.err;
-        add_if_room(b, peering_shard_of(blob_str(login)), &user, count);
-    }
-    buf_fini(&user);
-    buf_fini(&devices);
-    return rc;
-}
-
-static int add_users(struct builder *b, const char *peer_id)
-{
-    /* Trust is not transitive: a guest is never exported, even as a member of a local team. */
-    struct db_stmt *st = fsm_select(b->db,
-                                    "SELECT id, login, status FROM admin_users WHERE peer_id IS "
-                                    "NULL AND id IN (SELECT m.user_id"
-                                    " FROM cluster_peer_teams p JOIN team_members m ON m.team_id = "
-                                    "p.team_id WHERE p.peer_id = ?)"
-                                    " ORDER BY login",
-                                    peer_id);
-    int rc;
-    while ((rc = db_step(st)) == 1) {
-        rc = add_user(b, st);
-        if (rc != 0) {
-            break;
-        }
-    }
-    db_done(st);
-    return rc;
-}
-
-int peering_export_build(struct db *db, const struct peering *p, const char *own_addresses,
-                         struct peering_export *ret)
-{
-    uint8_t hashes[PEER_SHARDS][PKI_HASH_BYTES] = {0};
-    struct builder b = {.db = db, .out = ret};
-    struct peer_list list = {.shard_hashes = blob_of(hashes, sizeof hashes),
+    struct peer_list list = {.shard_hashes = shard_hashes,
                              .ended = peering_is_over(p->state),
                              .addresses = blob_str(own_addresses)};
     struct buf teams;
-    *ret = (struct peering_export){.users_count = 0};
-    buf_init(&ret->list, PEER_LIST_MAX);
+    struct db_stmt *st = fsm_select(
+        db,
+        "SELECT t.id, t.name FROM cluster_peer_teams p JOIN teams t ON t.id = p.team_id WHERE"
+        " p.peer_id = ? ORDER BY t.id",
+        p->id_text);
+    int rc;
     buf_init(&teams, PEER_LIST_MAX);
-    for (size_t i = 0; i < PEER_SHARDS; i++) {
-        buf_init(&b.users[i], PEER_SHARD_MAX);
-        buf_init(&ret->shards[i], PEER_SHARD_MAX);
+    while ((rc = db_step(st)) == 1 && list.teams.count < PEER_TEAMS_MAX) {
+        struct peer_team team = {.name = blob_str(db_col_text(st, "name"))};
+        if (uuid_parse(db_col_text(st, "id"), &team.team_id) == 0) {
+            msg_list_add(&peer_team_desc, &team, &teams, &list.teams.count);
+        }
     }
-    int rc = put_teams(&b, p->id_text, &teams, &list.teams.count);
-    rc = rc != 0 ? rc : add_users(&b, p->id_text);
-    for (size_t i = 0; i < PEER_SHARDS; i++) {
-        struct mp_writer w;
-        mp_writer_init(&w, &ret->shards[i]);
-        mp_put_array(&w, b.users_count[i]);
-        buf_add(&ret->shards[i], b.users[i].data, b.users[i].len);
-        pki_sha256(buf_blob(&ret->shards[i]), hashes[i]);
-        buf_fini(&b.users[i]);
-    }
+    db_done(st);
     list.teams.raw = buf_blob(&teams);
-    msg_encode(&peer_list_desc, &list, &ret->list);
+    msg_encode(&peer_list_desc, &list, out);
     buf_fini(&teams);
-    node_ids_fini(&b.teams);
+    return rc < 0 ? rc : 0;
+}
+
+int fsm_peering_list_store(struct fsm *f, const struct peering *p, struct blob list)
+{
+    if (blob_equal(p->list, list)) {
+        return 0;
+    }
+    struct db_stmt *st = fsm_select(
+        f->db, "UPDATE cluster_peers SET list = ?2, list_index = ?3 WHERE id = ?1", p->id_text);
+    db_bind_blob(st, list);
+    db_bind_int(st, (int64_t)f->vars.index);
+    return db_run(st);
+}
+
+int peering_shard_encode(struct db *db, const char *peer_id, size_t number, struct buf *out)
+{
+    struct buf users;
+    struct mp_writer w;
+    uint32_t count = 0;
+    struct db_stmt *st = fsm_select(db,
+                                    "SELECT entry FROM cluster_peer_users WHERE peer_id = ? AND"
+                                    " shard = ? AND entry IS NOT NULL ORDER BY login",
+                                    peer_id);
+    int rc;
+    db_bind_int(st, (int64_t)number);
+    buf_init(&users, PEER_SHARD_MAX);
+    while ((rc = db_step(st)) == 1) {
+        const struct blob entry = db_col_blob(st, "entry");
+        buf_add(&users, entry.data, entry.len);
+        count++;
+    }
+    db_done(st);
+    mp_writer_init(&w, out);
+    mp_put_array(&w, count);
+    buf_add(out, users.data, users.len);
+    rc = rc != 0 ? rc : users.err != 0 ? users.err : out->err;
+    buf_fini(&users);
     return rc;
 }
 
-void peering_export_fini(struct peering_export *e)
+static int hash_shard(struct db *db, const char *peer_id, size_t number,
+                      uint8_t ret[PKI_HASH_BYTES])
 {
-    buf_fini(&e->list);
-    for (size_t i = 0; i < PEER_SHARDS; i++) {
-        buf_fini(&e->shards[i]);
-    }
+    struct buf shard;
+    buf_init(&shard, PEER_SHARD_MAX);
+    const int rc = peering_shard_encode(db, peer_id, number, &shard);
+    pki_sha256(buf_blob(&shard), ret);
+    buf_fini(&shard);
+    return rc;
 }
 
 static bool has_other_addresses(struct blob list, const char *own_addresses)
@@ -208,53 +101,76 @@ static int note_changed_addresses(struct fsm *f, const char *id)
     return db_run(st);
 }
 
-/* Until a host has claimed the offer, the row has counts but no list. */
-static int update_list(struct fsm *f, const char *id, const char *own_addresses)
+struct outdated_list {
+    char peer_id[UUID_TEXT_MAX];
+    bool shards[PEER_SHARDS];
+};
+
+/* Until a host has claimed the offer, the peer has no list. */
+static int update_list(struct fsm *f, const struct outdated_list *outdated,
+                       const char *own_addresses)
 {
+    uint8_t hashes[PEER_SHARDS][PKI_HASH_BYTES];
     struct peering p;
-    struct peering_export e;
-    int rc = peering_get(f->db, id, &p);
-    if (rc <= 0 || p.is_host) {
+    struct peer_list_view held;
+    struct buf list;
+    int rc = peering_get(f->db, outdated->peer_id, &p);
+    if (rc <= 0 || p.is_host || p.root.len == 0) {
         return rc < 0 ? rc : 0;
     }
-    rc = peering_export_build(f->db, &p, own_addresses, &e);
-    if (rc == 0 && f->vars.level >= LEVEL_31 && has_other_addresses(p.list, own_addresses)) {
-        rc = note_changed_addresses(f, id);
+    const bool has_list = peer_list_parse(p.list, &held) == 0;
+    rc = has_other_addresses(p.list, own_addresses) ? note_changed_addresses(f, p.id_text) : 0;
+    for (size_t i = 0; rc == 0 && i < PEER_SHARDS; i++) {
+        if (has_list && !outdated->shards[i]) {
+            memcpy(hashes[i], held.list.shard_hashes.data + i * PKI_HASH_BYTES, PKI_HASH_BYTES);
+        } else {
+            rc = hash_shard(f->db, p.id_text, i, hashes[i]);
+        }
     }
-    if (rc == 0 && p.root.len > 0 && !blob_equal(p.list, buf_blob(&e.list))) {
-        struct db_stmt *st = fsm_select(
-            f->db, "UPDATE cluster_peers SET list = ?2, list_index = ?3 WHERE id = ?1", id);
-        db_bind_blob(st, buf_blob(&e.list));
-        db_bind_int(st, (int64_t)f->vars.index);
-        rc = db_run(st);
-    }
-    if (rc == 0) {
-        struct db_stmt *st = fsm_select(
-            f->db,
-            "UPDATE cluster_peers SET users_count = ?2, omitted_count = ?3 WHERE id = ?1 AND"
-            " (users_count IS NOT ?2 OR omitted_count IS NOT ?3)",
-            id);
-        db_bind_int(st, e.users_count);
-        db_bind_int(st, e.omitted_count);
-        rc = db_run(st);
-    }
-    peering_export_fini(&e);
+    buf_init(&list, PEER_LIST_MAX);
+    rc = rc != 0
+             ? rc
+             : peering_list_encode(f->db, &p, blob_of(hashes, sizeof hashes), own_addresses, &list);
+    rc = rc != 0 ? rc : fsm_peering_list_store(f, &p, buf_blob(&list));
+    buf_fini(&list);
     return rc;
 }
 
-static bool affects_lists(struct blob changes)
+struct outdated_lists {
+    struct outdated_list *all;
+    size_t count;
+};
+
+static struct outdated_list *outdate(struct outdated_lists *lists, const char *peer_id)
 {
-    static const char *const tables[] = {"admin_users", "admin_devices", "team_members",
-                                         "cluster_peers", "cluster_peer_teams"};
-    struct fsm_change c;
-    while (fsm_change_next(&changes, &c)) {
-        for (size_t i = 0; i < ARRAY_SIZE(tables); i++) {
-            if (blob_equal(c.table, blob_str(tables[i]))) {
-                return true;
-            }
+    for (size_t i = lists->count; i-- > 0;) {
+        if (strcmp(lists->all[i].peer_id, peer_id) == 0) {
+            return &lists->all[i];
         }
     }
-    return false;
+    lists->all = xrealloc(lists->all, (lists->count + 1) * sizeof *lists->all);
+    struct outdated_list *ret = &lists->all[lists->count++];
+    *ret = (struct outdated_list){0};
+    text_copy(ret->peer_id, sizeof ret->peer_id, blob_str(peer_id));
+    return ret;
+}
+
+static void outdate_changed(struct fsm *f, struct outdated_lists *lists)
+{
+    char id[UUID_TEXT_MAX];
+    struct blob changes = buf_blob(&f->changes);
+    struct fsm_change c;
+    while (fsm_change_next(&changes, &c)) {
+        if (blob_equal(c.table, blob_str("cluster_peers"))) {
+            (void)outdate(lists, fsm_change_id(f, &c, "id", id));
+        } else if (blob_equal(c.table, blob_str("cluster_peer_teams"))) {
+            (void)outdate(lists, fsm_change_id(f, &c, "peer_id", id));
+        } else if (blob_equal(c.table, blob_str("cluster_peer_users"))) {
+            struct mp_reader shard = fsm_change_column(f, &c, "shard");
+            outdate(lists, fsm_change_id(f, &c, "peer_id", id))
+                ->shards[mp_get_u64(&shard) % PEER_SHARDS] = true;
+        }
+    }
 }
 
 /* All lists have the same addresses, so one list shows whether they are current. A cluster without a host gets "". */
@@ -274,19 +190,25 @@ static int read_own_addresses(struct fsm *f, char ret[PEER_ADDRESSES_MAX + 1], b
 int fsm_peering_lists_update(struct fsm *f)
 {
     char addresses[PEER_ADDRESSES_MAX + 1] = "";
+    struct outdated_lists lists = {0};
     struct node_ids ids = {0};
     bool moved = false;
     if (f->vars.level < LEVEL_30 || f->changes.err != 0) {
         return 0;
     }
-    int rc = f->vars.level < LEVEL_31 ? 0 : read_own_addresses(f, addresses, &moved);
-    if (rc != 0 || (!moved && !affects_lists(buf_blob(&f->changes)))) {
-        return rc;
+    if (f->vars.level < LEVEL_31) {
+        return fsm_peering_lists_update_30(f);
     }
-    rc = peering_ids(f->db, &ids);
-    for (size_t i = 0; rc == 0 && i < ids.count; i++) {
-        rc = update_list(f, ids.id[i], addresses);
+    outdate_changed(f, &lists);
+    int rc = read_own_addresses(f, addresses, &moved);
+    rc = rc != 0 || !moved ? rc : peering_ids(f->db, &ids);
+    for (size_t i = 0; i < ids.count; i++) {
+        (void)outdate(&lists, ids.id[i]);
+    }
+    for (size_t i = 0; rc == 0 && i < lists.count; i++) {
+        rc = update_list(f, &lists.all[i], addresses);
     }
     node_ids_fini(&ids);
+    free(lists.all);
     return rc;
 }

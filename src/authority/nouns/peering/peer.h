@@ -2,7 +2,8 @@
  *
  *   peer.c          the row, removal, the observed state and the queries
  *   export.c        home: offers and the verification of polls
- *   export_list.c   home: the list of exported users
+ *   export_users.c  home: the users and devices that are exported, within the limits
+ *   export_list.c   home: the list that a quorum signs; export_list_30.c at level 30
  *   import.c        host: terms and the verification of what home signed
  *   guest.c         host: the rows of guests, their devices and their teams
  *   exchange.c      the poll that a host sends, and the response of home */
@@ -38,7 +39,8 @@ struct peering {
     struct blob root, trust_record, list, offer_key, claim, authority_set, shard_hashes;
     uint64_t trust_seq, acked_trust_seq, list_epoch, list_index;
     int64_t expires_at_ms, offer_expires_at_ms, synced_at_ms, signed_at_ms, fresh_at_ms;
-    int64_t stale_after_ms, updated_at_ms, omitted_count, addresses_changed_at_ms;
+    int64_t stale_after_ms, updated_at_ms, addresses_changed_at_ms;
+    int64_t omitted_count, omitted_devices_count;
     uint8_t memory[2 * TRUST_SIGNED_MAX + PEER_LIST_MAX + PEER_DOCUMENT_MAX + 2048];
 };
 /* Returns 1, 0 if there is no such row, or an error. */
@@ -96,17 +98,31 @@ bool peering_poll_is_news(const struct verified_poll *v, unsigned level, int64_t
 /* Why the host seems unable to reach this cluster, and the remedy. "" if the host polls. */
 const char *peering_host_silence(const struct peering *p, int64_t now_ms);
 
+#define PEER_LONG_AGO_MS 1 /* the expiry of the devices of a disabled user */
+
+/* Makes the rows of cluster_peer_users follow the row changes of a command, and warns the caller about an overflow. */
+int fsm_peering_users_follow(struct fsm_ctx *x, size_t changes_from);
+/* Creates these rows from the lists of level 30. */
+int fsm_peering_users_upgrade(struct fsm_ctx *x);
+/* Updates the stored lists. The engine calls this after the last command of each entry. */
+int fsm_peering_lists_update(struct fsm *f);
+int fsm_peering_list_store(struct fsm *f, const struct peering *p, struct blob list);
+/* Appends a peer_list. */
+int peering_list_encode(struct db *db, const struct peering *p, struct blob shard_hashes,
+                        const char *own_addresses, struct buf *out);
+/* Appends a shard. Needs LEVEL_31. */
+int peering_shard_encode(struct db *db, const char *peer_id, size_t number, struct buf *out);
+
+/* At level 30, a list and its shards are computed from the users. */
 struct peering_export {
     struct buf list; /* a peer_list */
     struct buf shards[PEER_SHARDS];
     int64_t users_count, omitted_count;
 };
-/* Computes a peer's list from the rows. The caller calls peering_export_fini, also after an error. */
-int peering_export_build(struct db *db, const struct peering *p, const char *own_addresses,
-                         struct peering_export *ret);
+/* The caller calls peering_export_fini, also after an error. */
+int peering_export_build(struct db *db, const struct peering *p, struct peering_export *ret);
 void peering_export_fini(struct peering_export *e);
-/* Updates the stored lists. The engine calls this after the last command of each entry. */
-int fsm_peering_lists_update(struct fsm *f);
+int fsm_peering_lists_update_30(struct fsm *f);
 
 /* --- host --- */
 
