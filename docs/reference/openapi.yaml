@@ -1186,14 +1186,17 @@ components:
       synced_at: {type: [string, 'null'], format: date-time}, expires_at: {type: [string, 'null'], format: date-time},
       state: {type: string, description: "offered, pending, active, unreachable, broken, stale, expired or ended"},
       url: {type: [string, 'null']}, detail: {type: [string, 'null'], description: "The cause of the last failure"},
+      omitted_count: {type: [integer, 'null'], description: "The number of users that the home cluster omits because
+      of a limit"}, omitted_devices_count: {type: [integer, 'null'], description: "The number of devices of exported
+      users that it omits because of a limit"}, omitted_names: {type: [array, 'null'], items: {type: string},
+      description: "The first 20 users that are omitted or have an omitted device"},
       announced_addresses: {type: [string, 'null'], description: "The API addresses of the peer's authorities,
       separated by commas"}, id: {type: [string, 'null']}, cluster_id: {type: [string, 'null']},
       peer_cluster_id: {type: [string, 'null']}, role: {type: [string, 'null']},
       created_by_user_id: {type: [string, 'null']}, created_at: {type: [string, 'null'], format: date-time},
       stale_at: {type: [string, 'null'], format: date-time, description: "When the guests lose access unless the host
-      reaches the home cluster"}, omitted_count: {type: [integer, 'null'], description: "The number of users that the
-      home cluster omits because of a limit"}, root_records_behind: {type: [integer, 'null'], description: "The number
-      of this home cluster's root CA changes that the host lacks"}}}
+      reaches the home cluster"}, root_records_behind: {type: [integer, 'null'], description: "The number of this home
+      cluster's root CA changes that the host lacks"}}}
     peer_offer: {type: object, properties: {id: {type: [string, 'null']}, name: {type: [string, 'null']},
       cluster_id: {type: [string, 'null']}, expires_at: {type: [string, 'null'], format: date-time},
       root: {type: [string, 'null'], description: "The home cluster's root certificate and authority set, in hex"},

@@ -72,13 +72,16 @@ void alert_find_peering(const struct peering *p, int64_t now_ms, struct findings
         (void)snprintf(one->detail, sizeof one->detail,
                        "Its list of guests may be out of date: %s.", p->detail);
     }
-    if (p->omitted_count > 0) {
+    if (p->omitted_count > 0 || p->omitted_devices_count > 0) {
         struct finding *one = add_finding(f, p, "peer_limit", false);
-        (void)snprintf(one->title, sizeof one->title, "%lld users are not exported to peer %s",
-                       (long long)p->omitted_count, p->name);
+        (void)snprintf(one->title, sizeof one->title, "The export to peer %s is over a limit",
+                       p->name);
         (void)snprintf(one->detail, sizeof one->detail,
-                       "A peering carries at most %d users and %d devices.", PEER_USERS_MAX,
-                       PEER_DEVICES_MAX);
+                       "Users that are not exported: %lld. Devices of other users that are not "
+                       "exported: %lld. "
+                       "A peering carries at most %d users and %d devices.",
+                       (long long)p->omitted_count, (long long)p->omitted_devices_count,
+                       PEER_USERS_MAX, PEER_DEVICES_MAX);
     }
 }
 

@@ -108,6 +108,7 @@ int cli_run_peer_offer(struct cli *c)
         out_doc(c, buf_blob(&answer));
     } else if (rc == CLI_OK) {
         rc = make_token(c, buf_blob(&answer), url, secret);
+        util_warnings(c, buf_blob(&answer));
     }
     pki_wipe(secret, sizeof secret);
     util_body_fini(&body);

@@ -85,6 +85,7 @@ static bool copy_row(struct db_stmt *st, struct peering *p)
     p->stale_after_ms = db_col_int(st, "stale_after_ms");
     p->updated_at_ms = db_col_int(st, "updated_at");
     p->omitted_count = db_col_int(st, "omitted_count");
+    p->omitted_devices_count = db_col_int(st, "omitted_devices_count");
     p->addresses_changed_at_ms = db_col_int(st, "addresses_changed_at");
     return uuid_parse(p->id_text, &p->id) == 0 &&
            state_parse(blob_str(db_col_text(st, "state")), &p->state) && copy_blobs(st, p);
@@ -95,8 +96,8 @@ int peering_get(struct db *db, const char *id, struct peering *ret)
     /* The first column of a name is read, so the NULLs count only below LEVEL_31. */
     struct db_stmt *st = fsm_select(
         db,
-        "SELECT *, NULL AS announced_addresses, NULL AS addresses_changed_at"
-        " FROM cluster_peers WHERE id = ?",
+        "SELECT *, NULL AS announced_addresses, NULL AS addresses_changed_at,"
+        " NULL AS omitted_devices_count FROM cluster_peers WHERE id = ?",
         id);
     int rc = db_step(st);
     if (rc == 1 && !copy_row(st, ret)) {
@@ -246,7 +247,12 @@ int fsm_peering_end(struct fsm_ctx *x, const struct peering *p, enum peering_sta
 }
 
 #define PEER_ROWS PEER_ROWS_WITH("")
-#define PEER_ROWS_31 PEER_ROWS_WITH(" p.announced_addresses,")
+#define PEER_ROWS_31                                                                               \
+    PEER_ROWS_WITH(" p.announced_addresses, coalesce(p.omitted_devices_count, 0) AS"               \
+                   " omitted_devices_count, (SELECT json_group_array(login) FROM (SELECT login"    \
+                   " FROM cluster_peer_users WHERE p.omitted_count + p.omitted_devices_count > 0"  \
+                   " AND peer_id = p.id AND (entry IS NULL OR omitted_devices_count > 0) ORDER BY" \
+                   " added_at, login LIMIT 20)) AS omitted_names,")
 #define PEER_ROWS_WITH(more)                                                                       \
     "SELECT p.id, p.cluster_id, p.name, p.side, p.state, p.detail, p.url," more                    \
     " p.peer_cluster_id,"                                                                          \
