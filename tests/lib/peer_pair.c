@@ -9,16 +9,21 @@
 
 /* --- the clusters --- */
 
-void site_init(struct site *s, uint8_t number)
+static void site_init_at(struct site *s, uint8_t number, unsigned level)
 {
     test_ca_init(&s->ca, number, (uint8_t)(number + 1));
     fsm_world_init_owned(&s->w, &s->ca);
-    fsm_world_raise(&s->w);
+    fsm_world_raise_to(&s->w, level);
     s->w.now_ms = TEST_NOW_MS;
     s->key = pki_key_generate();
     struct pki_cert spec = test_leaf_spec(&s->ca, (uint8_t)(number + 1), s->key);
     spec.authority = true;
     test_issue(&s->ca, &spec, &s->leaf);
+}
+
+void site_init(struct site *s, uint8_t number)
+{
+    site_init_at(s, number, fsm_levels());
 }
 
 void site_fini(struct site *s)
@@ -365,13 +370,52 @@ int64_t pair_host_count(struct pair *p, const char *from)
     return fsm_count(&p->host.w, sql);
 }
 
+void pair_add_staff(struct pair *p, const char *team, unsigned count, unsigned devices_each)
+{
+    char *sql = xasprintf(
+        "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < %u)"
+        " INSERT INTO admin_users (id, cluster_id, login, status, created_at, updated_at)"
+        " SELECT printf('00000000-0000-7000-8000-%%012d', i), '', "
+        "printf('jane.doe%%d@corp.example',"
+        " i), 'active', 0, 0 FROM n;"
+        "INSERT INTO team_members (team_id, user_id, cluster_id, added_at) SELECT t.id, u.id, '', 0"
+        " FROM teams t, admin_users u WHERE t.name = '%s' AND u.created_at = 0;"
+        "WITH RECURSIVE n(k) AS (SELECT 1 UNION ALL SELECT k + 1 FROM n WHERE k < %u)"
+        " INSERT INTO admin_devices (id, cluster_id, user_id, name, public_key, trust_state,"
+        " created_at) SELECT printf('%%08d%%s', k, substr(u.id, 9)), '', u.id, 'thinkpad-' || k,"
+        " printf('%%052d%%s', k, substr(u.id, -12)), 'known', 0 FROM admin_users u, n WHERE"
+        " u.created_at = 0 AND k <= %u",
+        count, team, devices_each, devices_each);
+    assert_int_equal(db_exec(fsm_db(p->home.w.fsm), sql, NULL), 0);
+    free(sql);
+}
+
+void pair_add_host(struct pair *p, uint8_t number, const char *teams)
+{
+    char name[16];
+    struct site host;
+    struct steps steps;
+    (void)snprintf(name, sizeof name, "site-%u", number);
+    site_init(&host, number);
+    pair_offer(p, name, teams);
+    fsm_must(&host.w, pair_accept_terms(p, &host, pair_terms_for(p, &host)));
+    fsm_must(&p->home.w, pair_poll_home(p, &host, QUORUM, &steps));
+    buf_fini(&steps.response);
+    site_fini(&host);
+}
+
 int pair_setup(void **state)
+{
+    return pair_setup_at(state, fsm_levels(), fsm_levels());
+}
+
+int pair_setup_at(void **state, unsigned home_level, unsigned host_level)
 {
     struct pair *p = xcalloc(1, sizeof *p);
     p->epoch = 1;
     buf_init(&p->anchor, PEER_DOCUMENT_MAX);
-    site_init(&p->home, 1);
-    site_init(&p->host, 3);
+    site_init_at(&p->home, 1, home_level);
+    site_init_at(&p->host, 3, host_level);
     pair_replace_authorities(p, true);
     admin_make(&p->home.w, 1, "ana", "", "", &p->ana);
     fsm_request_must(&p->home.w, "team.create", "", "{\"name\":\"ops\"}");

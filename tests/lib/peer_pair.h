@@ -58,10 +58,16 @@ int pair_apply_step(struct site *host, struct peer_sync step);
 void pair_synchronize(struct pair *p, struct site *host);
 void pair_expect_refusal(struct fsm_world *w, int rc, int want, const char *reason);
 void pair_add_user(struct pair *p, const char *login, const char *team);
+/* Inserts the members jane.doe1@corp.example and so on, with the devices thinkpad-1 and so on. No command does that, so
+ * only the next offer of the team exports them. */
+void pair_add_staff(struct pair *p, const char *team, unsigned count, unsigned devices_each);
+/* Peers the home cluster with a further host, which polls once. Numbers start at 5. */
+void pair_add_host(struct pair *p, uint8_t number, const char *teams);
 int pair_ana_asks(struct pair *p);
 int64_t pair_host_count(struct pair *p, const char *from);
 /* ana is in the exported team ops, which has a grant for db on the host. ben is in a team that is not exported. */
 int pair_setup(void **state);
+int pair_setup_at(void **state, unsigned home_level, unsigned host_level);
 int pair_teardown(void **state);
 
 #endif

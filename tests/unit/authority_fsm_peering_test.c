@@ -318,31 +318,6 @@ static void test_a_removed_and_added_peer_starts_without_grants(void **state)
     assert_int_equal(fsm_count(&p->home.w, "SELECT count(*) FROM cluster_peers"), 1);
 }
 
-static void test_users_beyond_the_limit_are_omitted(void **state)
-{
-    struct pair *p = *state;
-    assert_int_equal(
-        db_exec(
-            fsm_db(p->home.w.fsm),
-            "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 1000)"
-            " INSERT INTO admin_users (id, cluster_id, login, status, created_at, updated_at)"
-            " SELECT printf('00000000-0000-7000-8000-%012d', i), '', printf("
-            "'jane.doe%d@corp.example', i), 'active', 0, 0 FROM n;"
-            "INSERT INTO team_members (team_id, user_id, cluster_id, added_at) SELECT t.id, u.id,"
-            " '', 0 FROM teams t, admin_users u WHERE t.name = 'ops' AND u.created_at = 0;"
-            "INSERT INTO admin_devices (id, cluster_id, user_id, name, public_key, trust_state,"
-            " created_at) SELECT u.id || k, '', u.id, 'jane-doe-thinkpad-x1', printf('%051d%s%d',"
-            " 0, substr(u.id, -12), k), 'known', 0 FROM admin_users u, (SELECT 1 AS k UNION"
-            " SELECT 2) WHERE u.created_at = 0",
-            NULL),
-        0);
-    fsm_request_must(&p->home.w, "user.disable", "ben", "{}");
-    pair_synchronize(p, &p->host);
-    assert_int_equal(pair_host_count(p, "admin_users"), PEER_USERS_MAX);
-    assert_int_equal(pair_host_count(p, "admin_devices"), PEER_DEVICES_MAX - 1);
-    assert_int_equal(fsm_count(&p->home.w, "SELECT omitted_count FROM cluster_peers"), 1);
-}
-
 static void test_a_split_warns_that_peers_stay_behind(void **state)
 {
     struct root_keys keys;
@@ -577,7 +552,6 @@ int main(void)
         PAIR_TEST(test_a_list_cannot_take_over_a_local_device),
         PAIR_TEST(test_access_ends_when_the_copy_is_stale_or_the_peering_expires),
         PAIR_TEST(test_a_removed_and_added_peer_starts_without_grants),
-        PAIR_TEST(test_users_beyond_the_limit_are_omitted),
         cmocka_unit_test(test_a_split_warns_that_peers_stay_behind),
         cmocka_unit_test(test_the_copy_converges_despite_faults_restores_and_rotations),
     };
