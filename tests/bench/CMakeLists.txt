@@ -44,6 +44,11 @@ add_executable(bench_grants bench_grants.c size.c)
 target_link_libraries(bench_grants PRIVATE rap_testlib rap_authority)
 target_include_directories(bench_grants PRIVATE ..)
 
+# Logins at a home cluster with many peers.
+add_executable(bench_peering bench_peering.c size.c)
+target_link_libraries(bench_peering PRIVATE rap_testlib rap_authority)
+target_include_directories(bench_peering PRIVATE ..)
+
 # Every program of this directory, and the programs that the scripts start.
 get_property(bench_programs DIRECTORY PROPERTY BUILDSYSTEM_TARGETS)
 add_custom_target(benchmarks)
