@@ -548,6 +548,27 @@ static void test_an_access_request_is_an_alert_until_it_is_approved(void **state
     pki_key_free(ana.key);
 }
 
+static void test_an_alert_that_a_full_list_omits_is_not_resolved(void **state)
+{
+    struct leader *l = *state;
+    struct findings *f = xcalloc(1, sizeof *f);
+    assert_false(alert_may_last(&l->a, f, "peer_limit", "id"));
+    f->count = FINDINGS_MAX;
+    assert_true(alert_may_last(&l->a, f, "peer_limit", "id"));
+    assert_false(alert_may_last(&l->a, f, "access_request", "id"));
+    free(f);
+
+    assert_int_equal(
+        db_exec(fsm_db(l->w.fsm),
+                "INSERT INTO rollouts (id, cluster_id, back, status, at_most, failures,"
+                " window_ms, watch_ms, created_at) VALUES ('id', '', 0, 'halted', 1, 1, 0, 0, 0)",
+                NULL),
+        0);
+    assert_true(alert_lasts(&l->a, "rollout", "id"));
+    assert_int_equal(db_exec(fsm_db(l->w.fsm), "UPDATE rollouts SET status = 'running'", NULL), 0);
+    assert_false(alert_lasts(&l->a, "rollout", "id"));
+}
+
 #define LEADER_TEST(name) cmocka_unit_test_setup_teardown(name, leader_setup, leader_teardown)
 
 int main(void)
@@ -564,6 +585,7 @@ int main(void)
         LEADER_TEST(test_many_failing_checks_are_one_alert),
         LEADER_TEST(test_a_manifest_is_an_alert_until_it_is_approved),
         LEADER_TEST(test_an_access_request_is_an_alert_until_it_is_approved),
+        LEADER_TEST(test_an_alert_that_a_full_list_omits_is_not_resolved),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

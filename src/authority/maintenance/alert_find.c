@@ -520,7 +520,8 @@ bool alert_lasts(struct authority *a, const char *kind, const char *subject_id)
     } rows[] = {{"certificate", trust_has_alarm},
                 {"ca", trust_has_alarm},
                 {"host_waits", request_is_pending},
-                {"fault", fault_is_open}};
+                {"fault", fault_is_open},
+                {"rollout", rollout_is_halted}};
     for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
         if (strcmp(rows[i].kind, kind) == 0) {
             return rows[i].lasts(state_db(a), subject_id);

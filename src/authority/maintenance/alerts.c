@@ -98,6 +98,15 @@ static void read_open(struct authority *a, struct alerting *s)
     db_done(st);
 }
 
+bool alert_may_last(struct authority *a, const struct findings *f, const char *kind,
+                    const char *subject_id)
+{
+    if (strcmp(kind, ALERT_ACCESS_REQUEST) == 0) {
+        return alert_request_lasts(a, subject_id);
+    }
+    return f->count == FINDINGS_MAX || alert_lasts(a, kind, subject_id);
+}
+
 static struct open_alert *find_open(struct alerting *s, const struct finding *f)
 {
     for (size_t i = 0; i < s->open_count; i++) {
@@ -107,12 +116,6 @@ static struct open_alert *find_open(struct alerting *s, const struct finding *f)
         }
     }
     return NULL;
-}
-
-static bool cause_lasts(struct authority *a, const struct open_alert *o)
-{
-    return strcmp(o->kind, ALERT_ACCESS_REQUEST) == 0 ? alert_request_lasts(a, o->subject_id)
-                                                      : alert_lasts(a, o->kind, o->subject_id);
 }
 
 /* --- commands --- */
@@ -154,7 +157,7 @@ static void look(struct authority *a, struct alerting *s)
     }
     for (size_t i = 0; i < s->open_count; i++) {
         const struct open_alert *o = &s->open[i];
-        if (!o->found && !cause_lasts(a, o) &&
+        if (!o->found && !alert_may_last(a, &s->findings, o->kind, o->subject_id) &&
             has_held(s, o->kind, o->subject_id, false, OVER_MS) && proposed++ < AT_ONCE) {
             const struct alert_over body = {.alert_id = o->id};
             call_system(a, "alert.over", &alert_over_desc, &body, call_ignore, NULL);

@@ -38,6 +38,9 @@ void release_alerts_find(struct authority *a, struct findings *f);
 /* For an open alert that was not found again: whether its cause lasts among too many to be named, or nobody can know
  * yet. */
 bool alert_lasts(struct authority *a, const char *kind, const char *subject_id);
+/* alerts.c: whether an open alert that is not among the findings stays open. A full list may have had no room for it. */
+bool alert_may_last(struct authority *a, const struct findings *f, const char *kind,
+                    const char *subject_id);
 
 /* alert_destinations.c: adds the alerts about failing destinations of teams, and probes those destinations. */
 void alert_find_destinations(struct authority *a, struct findings *f);

@@ -47,6 +47,8 @@ int rollout_work_forget(struct fsm_ctx *x, const char *workload);
 /* --- rollout_find.c --- */
 /* The halted rollouts: id, and workload, which is "" for the rollout of a release. From LEVEL_29 on. */
 struct db_stmt *rollouts_halted(struct fsm *f);
+/* Whether the rollout is one of those, also beyond their limit. */
+bool rollout_is_halted(struct db *db, const char *id);
 /* Whether people named the node, or a place that the node is in, as a canary of this rollout. */
 bool rollout_is_canary(struct db *db, const char *rollout, const char *node);
 /* The id of the workload whose manifest the rollout brings; "" when the rollout brings a release. */

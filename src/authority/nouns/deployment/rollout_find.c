@@ -4,12 +4,18 @@
 #include "authority/nouns/deployment/release.h"
 #include "authority/nouns/deployment/workload.h"
 
+#define HALTED_ROLLOUTS                                                                                \
+    "SELECT o.id, w.name AS workload FROM rollouts o LEFT JOIN workloads w ON w.id = o.workload_id" \
+    " WHERE o.status = 'halted' AND (w.id IS NOT NULL OR o.id = (" ROLLOUT_LATEST "))"
+
 struct db_stmt *rollouts_halted(struct fsm *f)
 {
-    return db_prepare(fsm_db(f),
-                      "SELECT o.id, w.name AS workload FROM rollouts o LEFT JOIN workloads w ON"
-                      " w.id = o.workload_id WHERE o.status = 'halted' AND (w.id IS NOT NULL OR"
-                      " o.id = (" ROLLOUT_LATEST ")) ORDER BY o.id LIMIT 50");
+    return db_prepare(fsm_db(f), HALTED_ROLLOUTS " ORDER BY o.id LIMIT 50");
+}
+
+bool rollout_is_halted(struct db *db, const char *id)
+{
+    return fsm_exists(fsm_select(db, HALTED_ROLLOUTS " AND o.id = ?", id)) == 1;
 }
 
 bool rollout_is_canary(struct db *db, const char *rollout, const char *node)
