@@ -77,3 +77,6 @@ ALTER TABLE service_channel_leases ADD COLUMN terms BLOB;
 ALTER TABLE service_channel_leases ADD COLUMN grant_ends_at INTEGER;
 CREATE INDEX service_channel_leases_outlasting ON service_channel_leases (grant_ends_at, id)
     WHERE grant_ends_at < expires_at;
+
+-- Access requests (nouns/access/requests/).
+CREATE INDEX access_requests_open_by_resource ON access_requests (resource_id, id) WHERE ended_at IS NULL;

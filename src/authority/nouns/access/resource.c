@@ -8,6 +8,7 @@
 #include "authority/nouns/network/intent.h"
 #include "authority/nouns/access/lease.h"
 #include "authority/nouns/access/recording.h"
+#include "authority/nouns/access/requests/access_request.h"
 #include "authority/nouns/membership/membership.h"
 #include "authority/nouns/identity/organization.h"
 #include "authority/nouns/access/resource.h"
@@ -442,6 +443,46 @@ static int end_leases_elsewhere(struct fsm_ctx *x, const char *id, const struct 
     return fsm_leases_end(x, st, "resource_changed");
 }
 
+/* ?1 is the resource, and ?2 and ?3 are its new node and pool. */
+#define IS_MOVED "(r.node_id IS NOT ?2 OR r.egress_pool_id IS NOT ?3)"
+
+/* Even a remote target can be another machine for another node, because sites reuse private addresses and names. An approval therefore
+ * never follows a move. An ordinary lease follows unless the target is local, as its grant does. */
+static int end_access_to_previous_service(struct fsm_ctx *x, const char *id,
+                                          const struct resource_set *b)
+{
+    char node[UUID_TEXT_MAX];
+    char pool[UUID_TEXT_MAX];
+    if (x->v->level < LEVEL_31) {
+        return 0;
+    }
+    struct db_stmt *st = fsm_select(
+        x->db,
+        "SELECT id FROM organization_resources r WHERE id = ?1 AND (" IS_MOVED " OR protocol <> ?4"
+        " OR target_ref IS NOT ?5 OR credential_ref IS NOT ?6 OR local_allowed <> ?7 OR"
+        " coalesce(identity, 0) <> ?8)",
+        id);
+    bind_id(st, &b->node_id, node);
+    bind_id(st, &b->egress_pool_id, pool);
+    db_bind_opt(st, b->protocol);
+    db_bind_opt(st, b->target_ref);
+    db_bind_opt(st, b->credential_ref);
+    db_bind_int(st, b->local_allowed);
+    db_bind_int(st, b->identity);
+    const int rc = access_requests_end_for_resources(x, st, "resource_changed");
+    if (rc != 0) {
+        return rc;
+    }
+    st = fsm_select(x->db,
+                    "SELECT l.id FROM organization_resources r JOIN service_channel_leases l ON"
+                    " l.resource_id = r.id WHERE r.id = ?1 AND " IS_MOVED
+                    " AND " SQL_TARGET_IS_LOCAL " ORDER BY l.id",
+                    id);
+    bind_id(st, &b->node_id, node);
+    bind_id(st, &b->egress_pool_id, pool);
+    return fsm_leases_end(x, st, "resource_changed");
+}
+
 int fsm_resource_set(struct fsm_ctx *x, const struct resource_set *b)
 {
     struct resource_row row;
@@ -454,6 +495,7 @@ int fsm_resource_set(struct fsm_ctx *x, const struct resource_set *b)
     rc = rc != 0 ? rc : check_server(x, &b->node_id, &b->egress_pool_id, row.organization);
     rc = rc != 0 ? rc : fsm_resource_record_set(x, row.id, b);
     rc = rc != 0 ? rc : end_leases_elsewhere(x, row.id, b);
+    rc = rc != 0 ? rc : end_access_to_previous_service(x, row.id, b);
     rc = rc != 0 ? rc : self_service_end_leases_if_moved(x, row.id, &b->egress_pool_id);
     rc = rc != 0 ? rc : fsm_leases_resource(x, row.id); /* who served it hears of it, too */
     if (rc != 0) {

@@ -21,4 +21,7 @@ bool resource_by_alias(struct prepare *p, const char *host, const struct uuid *e
 int resource_by_name(struct prepare *p, const char *name, const struct uuid *entry,
                      struct blob device_key, struct uuid *ret);
 
+/* SQL: whether the target of resource r is, or may be, its serving node itself. Other nodes refuse an address of their own. */
+#define SQL_TARGET_IS_LOCAL "(r.target_ref IS NULL OR r.local_allowed)"
+
 #endif

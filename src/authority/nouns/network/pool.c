@@ -5,6 +5,8 @@
 #include "authority/nouns/network/intent.h"
 #include "authority/nouns/access/lease.h"
 #include "authority/nouns/access/rule_set.h"
+#include "authority/nouns/access/requests/access_request.h"
+#include "authority/nouns/access/resource.h"
 #include "authority/nouns/membership/membership.h"
 #include "authority/nouns/identity/organization.h"
 #include "authority/nouns/network/pool.h"
@@ -169,6 +171,19 @@ static int member_change_widens(struct db *db, const void *body, bool *ret)
     return 0;
 }
 
+/* A new member is a further host behind each local target. The routers of a subnet all serve the same range. */
+static int end_local_approvals(struct fsm_ctx *x, const char *pool_id)
+{
+    if (x->v->level < LEVEL_31) {
+        return 0;
+    }
+    struct db_stmt *st = fsm_select(x->db,
+                                    "SELECT id FROM organization_resources r WHERE egress_pool_id ="
+                                    " ? AND " SQL_TARGET_IS_LOCAL,
+                                    pool_id);
+    return access_requests_end_for_resources(x, st, "pool_node_added");
+}
+
 COMMAND(pool_member, IN_CLUSTER, WIDENS_WHEN(member_change_widens),
         .asked = {ASKED(pool_member, pool, add, AT(pool_id, pools), NAMED(node_id, "node", nodes),
                         IS(removed, 0)),
@@ -207,6 +222,7 @@ int fsm_pool_member(struct fsm_ctx *x, const struct pool_member *b)
                                                               .id = n.id,
                                                               .other_id = pool.id})
                       : fsm_vpn_is_apart(x, pool.id);
+    rc = rc != 0 || b->removed ? rc : end_local_approvals(x, pool.id);
     rc = rc != 0 ? rc : fsm_intents_pool(x, pool.id);
     rc = rc != 0 ? rc : fsm_leases_pool(x, pool.id);
     rc = rc != 0

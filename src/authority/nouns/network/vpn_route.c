@@ -1,6 +1,7 @@
 /* Route policies of a network: one for each part of it that has any. What they mean is wire/vpn_routes.h. */
 #include "authority/nouns/network/vpn.h"
 
+#include "authority/nouns/access/requests/access_request.h"
 #include "authority/state/command.h"
 #include "wire/vpn_routes.h"
 
@@ -108,6 +109,46 @@ static int tell_of(struct fsm_ctx *x, const char *event, const struct place *p)
     return rc != 0 ? rc : fsm_doc_put(x, POLICY_ " WHERE p.id = ?", p->id);
 }
 
+static bool is_opened(const struct vpn_routes *before, const struct vpn_routes *after,
+                      uint32_t address)
+{
+    return vpn_routes_decide(before, address)->action != VPN_REACH &&
+           vpn_routes_decide(after, address)->action == VPN_REACH;
+}
+
+/* The action of an address differs from that of the previous address only where a policy's range begins or has ended. */
+static bool opens_addresses(const struct vpn_routes *before, const struct vpn_routes *after)
+{
+    bool opens = false;
+    for (uint32_t i = 0; !opens && i < before->count + after->count; i++) {
+        const struct vpn_network *part = i < before->count ? &before->rule[i].part
+                                                           : &after->rule[i - before->count].part;
+        opens = is_opened(before, after, part->base) ||
+                is_opened(before, after, (part->base | ~part->mask) + 1);
+    }
+    return opens;
+}
+
+/* Takes over the statement, which changes one policy. An approval for the subnet must not come to cover further addresses. */
+static int change_policy(struct fsm_ctx *x, const char *vpn_id, struct db_stmt *change)
+{
+    struct vpn_routes before, after;
+    if (x->v->level < LEVEL_31) {
+        return db_run(change);
+    }
+    int rc = fsm_vpn_routes(x->db, vpn_id, &before);
+    if (rc != 0) {
+        db_done(change);
+        return rc;
+    }
+    rc = db_run(change);
+    rc = rc != 0 ? rc : fsm_vpn_routes(x->db, vpn_id, &after);
+    return rc != 0 || !opens_addresses(&before, &after)
+               ? rc
+               : access_requests_end_for_resources(x, fsm_select(x->db, "SELECT ? AS id", vpn_id),
+                                                   "route_opened");
+}
+
 #define PRIORITIES "the priority must be between 1 and 65535 (the lowest value wins)"
 
 static int check_words(struct fsm_ctx *x, const struct vpn_route *b)
@@ -192,7 +233,7 @@ int fsm_vpn_route(struct fsm_ctx *x, const struct vpn_route *b)
     db_bind_int(st, (int64_t)b->priority);
     db_bind_opt(st, b->qos_class);
     db_bind_int(st, x->now_ms);
-    rc = db_run(st);
+    rc = change_policy(x, p.vpn_id, st);
     return rc != 0 ? rc : tell_of(x, "vpn_route_set", &p);
 }
 
@@ -215,5 +256,5 @@ int fsm_vpn_unroute(struct fsm_ctx *x, const struct vpn_unroute *b)
     struct db_stmt *st = db_prepare(x->db,
                                     "DELETE FROM vpn_connection_route_policies WHERE id = ?");
     db_bind_text(st, p.id);
-    return db_run(st);
+    return change_policy(x, p.vpn_id, st);
 }

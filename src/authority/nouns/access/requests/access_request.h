@@ -52,6 +52,9 @@ int access_request_audit_lease(struct fsm_ctx *x, const char *lease_id, struct f
 
 /* Ends the open requests in the statement's column id, with their access. Takes over the statement. */
 int access_requests_end(struct fsm_ctx *x, struct db_stmt *ids, const char *cause);
+/* From LEVEL_31 on, ends the open requests for the resources in the statement's column id, which no longer mean what was requested.
+ * Takes over the statement. */
+int access_requests_end_for_resources(struct fsm_ctx *x, struct db_stmt *ids, const char *cause);
 /* Ends the requests that their grants no longer cover. changes_from: where the command's row changes begin. */
 int access_requests_reconcile(struct fsm_ctx *x, size_t changes_from);
 /* The same, whatever has changed. */

@@ -355,10 +355,29 @@ static int check_earlier_requests(struct fsm_ctx *x, const char *user_id, const 
     return rc;
 }
 
+#define LOSS_TEXT_MAX 128
+
+/* Explains why the user's latest approval has ended, if a change has ended it recently. Otherwise ret is empty. */
+static int describe_lost_approval(struct fsm_ctx *x, const char *user_id, const char *resource_id,
+                                  char ret[LOSS_TEXT_MAX])
+{
+    struct db_stmt *st = fsm_select(
+        x->db,
+        "SELECT ', and your last approval was revoked (' || replace(end_reason, '`', char(39)) || "
+        "')'"
+        " FROM (SELECT * FROM access_requests WHERE user_id = ? AND resource_id = ? ORDER BY"
+        " created_at DESC, id DESC LIMIT 1) WHERE status = 'revoked' AND ended_by IS NULL AND"
+        " ended_at > ?",
+        user_id);
+    db_bind_text(st, resource_id);
+    db_bind_int(st, x->now_ms - ACCESS_REQUEST_DENIAL_MS);
+    return fsm_one_text(st, ret, LOSS_TEXT_MAX);
+}
+
 int access_request_admit_lease(struct fsm_ctx *x, const char *user_id, const char *login,
                                const char *resource_id, const char *grant_id)
 {
-    char name[RESOURCE_TEXT_MAX + 1];
+    char name[RESOURCE_TEXT_MAX + 1], loss[LOSS_TEXT_MAX] = "";
     if (x->v->level < LEVEL_30) {
         return 0;
     }
@@ -373,11 +392,15 @@ int access_request_admit_lease(struct fsm_ctx *x, const char *user_id, const cha
         resource_id);
     db_bind_text(st, grant_id);
     rc = fsm_one_text(st, name, sizeof name);
-    return rc <= 0 ? rc
-                   : fsm_refuse(x, -ERR_APPROVAL, WHY_NEW(access_request_required),
-                                "%s requires an approved access request; run `rap access request "
-                                "%s --reason TEXT`",
-                                name, name);
+    if (rc <= 0) {
+        return rc;
+    }
+    rc = describe_lost_approval(x, user_id, resource_id, loss);
+    return rc < 0 ? rc
+                  : fsm_refuse(x, -ERR_APPROVAL, WHY_NEW(access_request_required),
+                               "%s requires an approved access request%s; run `rap access request "
+                               "%s --reason TEXT`",
+                               name, loss, name);
 }
 
 int access_request_lease_pending(struct fsm_ctx *x, const char *lease_id)

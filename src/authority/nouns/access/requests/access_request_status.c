@@ -157,6 +157,22 @@ int access_requests_end(struct fsm_ctx *x, struct db_stmt *ids, const char *caus
     return rc;
 }
 
+int access_requests_end_for_resources(struct fsm_ctx *x, struct db_stmt *ids, const char *cause)
+{
+    struct node_ids resources = {0};
+    int rc = node_ids_read(ids, "id", &resources);
+    for (size_t i = 0; rc == 0 && x->v->level >= LEVEL_31 && i < resources.count; i++) {
+        rc = access_requests_end(x,
+                                 fsm_select(x->db,
+                                            "SELECT id FROM access_requests WHERE resource_id = ?"
+                                            " AND ended_at IS NULL ORDER BY id",
+                                            resources.id[i]),
+                                 cause);
+    }
+    node_ids_fini(&resources);
+    return rc;
+}
+
 int access_requests_expire(struct fsm_ctx *x, int64_t before_ms, int64_t settled_ms)
 {
     struct db_stmt *st = db_prepare(x->db,
