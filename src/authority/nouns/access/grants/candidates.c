@@ -212,6 +212,26 @@ int access_device_load(struct db *db, const char *device_id, const char *entry_n
     return rc < 0 ? rc : 0;
 }
 
+#define RESOURCES_NAMED(text)                                                                 \
+    "SELECT id FROM organization_resources WHERE id = lower(" text ") OR name = lower(" text ")" \
+    " OR organization_id || '/' || name = lower(" text ")"
+#define REQUESTABLE(grants) "SELECT DISTINCT r.id FROM " grants " WHERE g.approval AND r.id >= ?2"
+
+struct db_stmt *access_select_requestable(struct db *db, const char *user_id, const char *named,
+                                          const char *first_id)
+{
+    /* clang-format off */
+    struct db_stmt *st = fsm_select(
+        db, named == NULL ? REQUESTABLE(FSM_GRANTS_OF_USER("?1")) " AND ?3 IS NULL ORDER BY r.id"
+                          : REQUESTABLE(FSM_GRANTS_OF_USER_FOR("?1", RESOURCES_NAMED("?3")))
+                            " AND r.id IN (" RESOURCES_NAMED("?3") ") ORDER BY r.id",
+        user_id);
+    /* clang-format on */
+    db_bind_text(st, first_id);
+    db_bind_text(st, named);
+    return st;
+}
+
 /* --- listings --- */
 
 /* A listing reads each grant once, however many entries have it. */

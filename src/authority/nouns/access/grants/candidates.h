@@ -36,6 +36,11 @@ void access_result_fini(struct access_result *r);
 int access_device_load(struct db *db, const char *device_id, const char *entry_node_id,
                        struct access_device *ret);
 
+/* The column id: the resources, from first_id on and sorted, for which a user has a grant that requires approval. `named` is NULL for
+ * all, or NAME, ORGANIZATION/NAME or an id. */
+struct db_stmt *access_select_requestable(struct db *db, const char *user_id, const char *named,
+                                          const char *first_id);
+
 /* --- listings --- */
 
 /* No string is NULL, and "" stands for a value that is not set. */

@@ -193,34 +193,6 @@ int access_requests_query(struct db *db, const struct access_viewer *viewer,
     return query_put_page(&page, st, w, em);
 }
 
-int access_eligible_query(struct db *db, const struct access_viewer *viewer,
-                          const struct query_args *args, const struct access_filter *filter,
-                          struct mp_writer *w, struct errmsg *em)
-{
-    struct query_page page = {.cursor_column = "resource_id", .second_column = "grant_id"};
-    const int rc = query_page_limit(args, &page.limit, em);
-    if (rc != 0) {
-        return rc;
-    }
-    /* clang-format off */
-    struct db_stmt *st = query_begin_page(
-        db,
-        "SELECT r.name AS resource_name, r.protocol, " SQL_GRANT_ACCOUNTS("?3") " AS accounts, "
-        SQL_DURATION_TEXT(SQL_APPROVAL_MAX_MS) " AS max_duration, " SQL_APPROVAL_MAX_MS " AS max_duration_ms,"
-        " (SELECT name FROM teams WHERE id = g.reviewers_team_id) AS reviewers, g.hours,"
-        " nullif(r.organization_id, '') AS organization_id, r.id AS resource_id, g.id AS grant_id FROM "
-        FSM_GRANTS_OF_USER("?3") " WHERE g.approval AND ?4 IN ('', r.organization_id) AND"
-        " coalesce(g.expires_at > ?5, 1) AND coalesce(" SQL_RESOURCE_IS_NAMED("?6") ", 1) AND"
-        " r.id || '.' || g.id > ?1 ORDER BY r.id, g.id LIMIT ?2",
-        args, page.limit);
-    /* clang-format on */
-    db_bind_text(st, viewer->user_id);
-    db_bind_text(st, viewer->device_organization);
-    db_bind_int(st, args->now_ms);
-    db_bind_text(st, filter->resource);
-    return query_put_page(&page, st, w, em);
-}
-
 #define WITH_REVIEWERS                                                                     \
     " FROM access_requests q LEFT JOIN access_grants g ON g.id = q.grant_id LEFT JOIN teams t" \
     " ON t.id = g.reviewers_team_id"
