@@ -6,10 +6,10 @@
 #include "base/text.h"
 
 /* What an approval of a pending lease would give. */
-#define IF_PENDING(value) "(SELECT " value " FROM access_grants g WHERE g.id = l.grant_id AND l.status = 'pending')"
+#define IF_PENDING(value) "(SELECT " value " FROM access_requests q WHERE q.id = l.id AND l.status = 'pending')"
 #define FSM_SQL_LEASE_30 \
-    FSM_SQL_LEASE_NOW_(", " IF_PENDING(SQL_LEASE_ACCOUNTS("l.id", "l.user_id")) " AS account, " \
-                       IF_PENDING(SQL_DURATION_TEXT(SQL_APPROVAL_MAX_MS)) " AS duration")
+    FSM_SQL_LEASE_NOW_(", " IF_PENDING("q.account") " AS account, " \
+                       IF_PENDING(SQL_DURATION_TEXT("q.duration_ms")) " AS duration")
 
 ROWS(leases,
      .find = {.noun = "lease",

@@ -12,6 +12,13 @@ static const struct access_rule_set released = {
     .end_approvals = fsm_leases_end,
     .cut_lease = level_30_cut_lease,
     .revoke = level_30_revoke,
+    .request_terms = level_30_request_terms,
+    .insert_lease_request = level_30_insert_lease_request,
+    .choose_parent = level_30_choose_parent,
+    .review_requests = level_30_review_requests,
+    .review_all_requests = level_30_review_all_requests,
+    .could_grant_lease = level_30_could_grant_lease,
+    .could_grant_user = level_30_could_grant_user,
 };
 
 static const struct access_rule_set current = {
@@ -21,6 +28,13 @@ static const struct access_rule_set current = {
     .end_approvals = leases_end_approvals,
     .cut_lease = lease_terms_cut,
     .review_leases = leases_review,
+    .request_terms = level_30_request_terms,
+    .insert_lease_request = level_30_insert_lease_request,
+    .choose_parent = level_30_choose_parent,
+    .review_requests = level_30_review_requests,
+    .review_all_requests = level_30_review_all_requests,
+    .could_grant_lease = level_30_could_grant_lease,
+    .could_grant_user = level_30_could_grant_user,
 };
 
 const struct access_rule_set *access_rule_set(unsigned level)
@@ -37,7 +51,7 @@ int access_revoke(struct fsm_ctx *x, const struct revocation *r)
 int access_review(struct fsm_ctx *x, struct told_mark since)
 {
     const struct access_rule_set *rules = access_rule_set(x->v->level);
-    const int rc = access_requests_reconcile(x, since.changes);
+    const int rc = rules->review_requests(x, since);
     return rc != 0 || rules->review_leases == NULL ? rc : rules->review_leases(x, since);
 }
 

@@ -80,6 +80,9 @@ struct revocation {
     bool had_approval, had_must_record; /* of an edited grant */
 };
 
+struct request_row;
+struct request_terms;
+
 struct access_rule_set {
     int (*offer)(struct fsm_ctx *x, const struct lease_row *lease, struct lease_offer *ret);
     /* The same for a pending lease that is approved until until_ms at the latest. */
@@ -94,6 +97,20 @@ struct access_rule_set {
     /* One of these two is NULL. Level 30 revokes in each command, and the evaluator once, from the rows that have changed. */
     int (*revoke)(struct fsm_ctx *x, const struct revocation *r);
     int (*review_leases)(struct fsm_ctx *x, struct told_mark since);
+
+    /* Access requests. */
+    /* Finds the grant and the terms of a user's new request, or refuses. */
+    int (*request_terms)(struct fsm_ctx *x, const struct access_request_create *b,
+                         struct request_terms *ret);
+    int (*insert_lease_request)(struct fsm_ctx *x, const char *lease_id);
+    /* Returns 1 if the caller can approve the request under a grant that is valid now. That grant becomes the request's. */
+    int (*choose_parent)(struct fsm_ctx *x, const struct request_row *r, int64_t *ret_ends_ms);
+    /* Ends the requests that the changed rows no longer allow. */
+    int (*review_requests)(struct fsm_ctx *x, struct told_mark since);
+    int (*review_all_requests)(struct fsm_ctx *x);
+    /* Whether the caller, an organization administrator, could grant what the pending lease opens, or all that the user has. */
+    int (*could_grant_lease)(struct fsm_ctx *x, const char *lease_id, bool *ret);
+    int (*could_grant_user)(struct fsm_ctx *x, const char *user_id, bool *ret);
 };
 
 const struct access_rule_set *access_rule_set(unsigned level);

@@ -1,7 +1,7 @@
 /* A delegated administrator never obtains, restores or approves more access than they could grant. */
 #include "authority/nouns/identity/delegation.h"
 
-#include "authority/nouns/access/grants/grant.h"
+#include "authority/nouns/access/rule_set.h"
 #include "authority/state/fsm_person.h"
 #include "authority/state/privileges.h"
 
@@ -29,30 +29,6 @@ static int administers_user(struct fsm_ctx *x, const char *user_id, bool *ret)
         fsm_select(x->db, "SELECT organization_id FROM admin_role_bindings WHERE user_id = ?",
                    user_id),
         ret);
-}
-
-/* The columns that could_grant_all reads, for a grant g and a resource r that it covers. A grant that names no SSH account opens
- * the user's own account. */
-#define ACCESS_COLUMNS                                                                     \
-    "SELECT r.organization_id, r.protocol = 'ssh' AND g.ssh_logins IS NOT 'none' AS opens_account"
-
-/* Whether the caller could grant the access in every row. Takes over the statement. */
-static int could_grant_all(struct fsm_ctx *x, struct db_stmt *st, bool *ret)
-{
-    int rc;
-    *ret = true;
-    while ((rc = db_step(st)) == 1) {
-        rc = db_col_int(st, "opens_account") != 0
-                 ? 0
-                 : fsm_person_has(x, RIGHT_ORGANIZATION_ADMIN,
-                                  blob_str(db_col_text(st, "organization_id")));
-        if (rc != 1) {
-            *ret = false;
-            break;
-        }
-    }
-    db_done(st);
-    return rc < 0 ? rc : 0;
 }
 
 int delegation_check_grant_subject(struct fsm_ctx *x, struct blob kind, const char *id)
@@ -89,14 +65,7 @@ int delegation_check_approval(struct fsm_ctx *x, const char *lease_id)
     if (rc != 0) {
         return rc;
     }
-    rc = could_grant_all(x,
-                         fsm_select(x->db,
-                                    ACCESS_COLUMNS
-                                    " FROM service_channel_leases l JOIN organization_resources r"
-                                    " ON r.id = l.resource_id LEFT JOIN access_grants g"
-                                    " ON g.id = l.grant_id WHERE l.id = ?",
-                                    lease_id),
-                         &covered);
+    rc = access_rule_set(x->v->level)->could_grant_lease(x, lease_id, &covered);
     if (rc != 0 || (member && covered)) {
         return rc;
     }
@@ -177,8 +146,7 @@ int delegation_check_enable(struct fsm_ctx *x, const char *user_id)
     if (!x->person.delegated) {
         return 0;
     }
-    int rc = could_grant_all(
-        x, fsm_select(x->db, ACCESS_COLUMNS " FROM " FSM_GRANTS_OF_USER("?1"), user_id), &covered);
+    const int rc = access_rule_set(x->v->level)->could_grant_user(x, user_id, &covered);
     if (rc != 0) {
         return rc;
     }

@@ -1,6 +1,6 @@
 #include "authority/nouns/policy/simulate.h"
 
-#include "authority/nouns/access/requests/access_request.h"
+#include "authority/nouns/access/rule_set.h"
 #include "authority/nouns/policy/access.h"
 #include "authority/nouns/references.h"
 #include "authority/state/command.h"
@@ -175,7 +175,8 @@ static int run_plan(struct simulation *s)
     int rc = policy_plan_run(&s->x, &s->run);
     if (rc == 0) {
         s->run.change = POLICY_NONE;
-        rc = access_requests_end_unfounded(&s->x); /* as the engine does after the command */
+        /* as the engine does after the command */
+        rc = access_rule_set(s->x.v->level)->review_all_requests(&s->x);
     }
     if (rc == 0) {
         rc = access_state_init(&s->after, &s->x);

@@ -17,16 +17,6 @@
     "CASE 0 WHEN (" ms ") % 86400000 THEN ((" ms ") / 86400000) || 'd' WHEN (" ms ") % 3600000" \
     " THEN ((" ms ") / 3600000) || 'h' WHEN (" ms ") % 60000 THEN ((" ms ") / 60000) || 'm'"    \
     " ELSE (((" ms ") + 999) / 1000) || 's' END"
-/* SQL: the longest access that an approval under grant g gives. */
-#define SQL_APPROVAL_MAX_MS "coalesce(nullif(g.max_session_ms, 0), 28800000)"
-_Static_assert(LEASE_LIFE_MS == 28800000, "SQL_APPROVAL_MAX_MS must match");
-/* SQL: the Unix accounts that grant g opens on resource r, or NULL. A self-service resource opens none. Needs grants/grant.h. */
-#define SQL_GRANT_ACCOUNTS(user) \
-    "CASE WHEN r.protocol = 'ssh' AND r.self_service IS NOT 1 THEN nullif(coalesce(g.ssh_logins, " OWN_SSH_LOGIN(user) "), 'none') END"
-/* SQL: the same for the lease with this id, which may be NULL. A lease of a WireGuard device opens no account. */
-#define SQL_LEASE_ACCOUNTS(lease_id, user)                                                              \
-    "CASE WHEN NOT EXISTS (SELECT 1 FROM service_channel_leases wl JOIN admin_devices wd ON wd.id ="    \
-    " wl.device_id WHERE wl.id = " lease_id " AND wd.gateway_node_id IS NOT NULL) THEN " SQL_GRANT_ACCOUNTS(user) " END"
 /* SQL: the condition for a request that has not ended. */
 #define SQL_REQUEST_IS_OPEN "status IN ('pending', 'approved')"
 
@@ -55,10 +45,6 @@ int access_requests_end(struct fsm_ctx *x, struct db_stmt *ids, const char *caus
 /* From LEVEL_31 on, ends the open requests for the resources in the statement's column id, which no longer mean what was requested.
  * Takes over the statement. */
 int access_requests_end_for_resources(struct fsm_ctx *x, struct db_stmt *ids, const char *cause);
-/* Ends the requests that their grants no longer cover. changes_from: where the command's row changes begin. */
-int access_requests_reconcile(struct fsm_ctx *x, size_t changes_from);
-/* The same, whatever has changed. */
-int access_requests_end_unfounded(struct fsm_ctx *x);
 /* Ends unanswered requests, and deletes those that are old by settled time. */
 int access_requests_expire(struct fsm_ctx *x, int64_t before_ms, int64_t settled_ms);
 bool access_requests_overdue(struct db *db, int64_t now_ms, int64_t settled_ms);

@@ -1,15 +1,8 @@
 /* The creation of an access request, by a user's command or by a connection attempt. */
 #include "authority/nouns/access/requests/access_request_impl.h"
 
+#include "authority/nouns/access/rule_set.h"
 #include "authority/state/command.h"
-
-/* The grant and the terms under which a request is created. */
-struct request_terms {
-    int64_t duration_ms;
-    char grant_id[UUID_TEXT_MAX];
-    char resource_id[UUID_TEXT_MAX];
-    char account[SSH_LOGINS_MAX_BYTES + 1];
-};
 
 int access_request_check_reason(struct fsm_ctx *x, struct blob reason)
 {
@@ -100,56 +93,8 @@ static int record_creation(struct fsm_ctx *x, const char *id)
 
 /* --- a user's command --- */
 
-/* Why no grant fits, from the least to the most specific cause. */
-enum mismatch { MISMATCH_RESOURCE, MISMATCH_ACCOUNT, MISMATCH_SCHEDULE, MISMATCH_DURATION };
-
-struct grant_search {
-    struct request_terms terms;
-    int64_t longest_ms;
-    enum mismatch mismatch;
-    char longest[32];
-};
-
-static int note_mismatch(struct grant_search *s, enum mismatch m)
-{
-    s->mismatch = m > s->mismatch ? m : s->mismatch;
-    return 0;
-}
-
-/* Returns 1 and fills in s->terms if the grant in the current row allows the request. */
-static int try_grant(struct fsm_ctx *x, const struct access_request_create *b, struct db_stmt *row,
-                     struct grant_search *s)
-{
-    const char *accounts = db_col_text(row, "accounts");
-    const int64_t max_ms = db_col_int(row, "max_ms");
-    struct request_terms *t = &s->terms;
-    struct grant_found found;
-    const char *why;
-    text_copy(t->account, sizeof t->account, b->account.len > 0 ? b->account : blob_str(accounts));
-    if (!accounts_include(accounts, t->account)) {
-        return note_mismatch(s, MISMATCH_ACCOUNT);
-    }
-    text_copy(t->grant_id, sizeof t->grant_id, blob_str(db_col_text(row, "id")));
-    const int rc = fsm_grant_find_by_id(x, t->grant_id, x->person.id, NULL, t->resource_id, &found,
-                                        &why);
-    if (rc <= 0) {
-        return rc < 0 ? rc : note_mismatch(s, MISMATCH_SCHEDULE);
-    }
-    if (b->duration_ms > max_ms) {
-        if (max_ms > s->longest_ms) {
-            s->longest_ms = max_ms;
-            text_copy(s->longest, sizeof s->longest, blob_str(db_col_text(row, "max_text")));
-        }
-        return note_mismatch(s, MISMATCH_DURATION);
-    }
-    t->duration_ms = b->duration_ms != 0                  ? b->duration_ms
-                     : max_ms < ACCESS_REQUEST_DEFAULT_MS ? max_ms
-                                                          : ACCESS_REQUEST_DEFAULT_MS;
-    return 1;
-}
-
-static int refuse_mismatch(struct fsm_ctx *x, const struct access_request_create *b,
-                           const struct grant_search *s, const char *name)
+int access_request_refuse_mismatch(struct fsm_ctx *x, const struct access_request_create *b,
+                                   const struct grant_search *s, const char *name)
 {
     switch (s->mismatch) {
         case MISMATCH_RESOURCE:
@@ -174,59 +119,12 @@ static int refuse_mismatch(struct fsm_ctx *x, const struct access_request_create
                       name);
 }
 
-/* ?1 the user, ?2 the resource as typed, ?3 the device's organization, ?4 the time. */
-#define REQUESTABLE_GRANTS                                                                      \
-    FSM_GRANTS_OF_USER("?1") " WHERE g.approval AND " SQL_RESOURCE_IS_NAMED("?2") " AND ?3 IN"   \
-    " ('', r.organization_id) AND coalesce(g.expires_at > ?4, 1)"
-
-static struct db_stmt *select_requestable(struct fsm_ctx *x, const char *sql, const char *name)
+int access_request_refuse_ambiguous(struct fsm_ctx *x, const char *name)
 {
-    struct db_stmt *st = fsm_select(x->db, sql, x->person.id);
-    db_bind_text(st, name);
-    db_bind_text(st, x->person.reach);
-    db_bind_int(st, x->now_ms);
-    return st;
-}
-
-/* Grants with reviewers come first, because a request under another grant reaches only administrators. */
-static int find_terms(struct fsm_ctx *x, const struct access_request_create *b,
-                      struct request_terms *ret)
-{
-    struct grant_search s = {.mismatch = MISMATCH_RESOURCE};
-    char name[RESOURCE_TEXT_MAX + 1];
-    int64_t resources = 0;
-    text_copy(name, sizeof name, b->resource);
-    int rc = fsm_one_int(
-        select_requestable(x, "SELECT count(DISTINCT r.id) FROM " REQUESTABLE_GRANTS, name),
-        &resources);
-    if (rc < 0) {
-        return rc;
-    }
-    if (resources > 1) {
-        return fsm_refuse(x, -ERR_AMBIGUOUS, WHY_NEW(access_resource_ambiguous),
-                          "several resources are named %s; specify ORGANIZATION/NAME or the "
-                          "resource_id from `rap access eligible -o json`",
-                          name);
-    }
-    /* clang-format off */
-    struct db_stmt *st = select_requestable(
-        x, "SELECT g.id, r.id AS resource_id, " SQL_GRANT_ACCOUNTS("?1") " AS accounts, " SQL_APPROVAL_MAX_MS
-           " AS max_ms, " SQL_DURATION_TEXT(SQL_APPROVAL_MAX_MS) " AS max_text FROM " REQUESTABLE_GRANTS
-           " ORDER BY g.reviewers_team_id IS NULL, g.id", name);
-    /* clang-format on */
-    while ((rc = db_step(st)) == 1) {
-        text_copy(s.terms.resource_id, UUID_TEXT_MAX, blob_str(db_col_text(st, "resource_id")));
-        rc = try_grant(x, b, st, &s);
-        if (rc != 0) {
-            break;
-        }
-    }
-    db_done(st);
-    if (rc == 1) {
-        *ret = s.terms;
-        return 0;
-    }
-    return rc < 0 ? rc : refuse_mismatch(x, b, &s, name);
+    return fsm_refuse(x, -ERR_AMBIGUOUS, WHY_NEW(access_resource_ambiguous),
+                      "several resources are named %s; specify ORGANIZATION/NAME or the "
+                      "resource_id from `rap access eligible -o json`",
+                      name);
 }
 
 static int check_arguments(struct fsm_ctx *x, const struct access_request_create *b)
@@ -309,7 +207,7 @@ int fsm_access_request_create(struct fsm_ctx *x, const struct access_request_cre
     char id[UUID_TEXT_MAX];
     int rc = check_arguments(x, b);
     if (rc == 0) {
-        rc = find_terms(x, b, &terms);
+        rc = access_rule_set(x->v->level)->request_terms(x, b, &terms);
     }
     if (rc == 0) {
         rc = find_repeated(x, &terms, b->reason, id);
@@ -408,17 +306,6 @@ int access_request_lease_pending(struct fsm_ctx *x, const char *lease_id)
     if (x->v->level < LEVEL_30) {
         return 0;
     }
-    /* clang-format off */
-    const int rc = db_run(fsm_select(
-        x->db,
-        "INSERT INTO access_requests (id, cluster_id, organization_id, user_id, login, resource_id, resource_name,"
-        " account, duration_ms, grant_id, lease_id, status, created_at, expires_at) SELECT l.id, l.cluster_id,"
-        " l.organization_id, l.user_id, coalesce(u.login, 'node:' || n.name), r.id, r.name, "
-        SQL_LEASE_ACCOUNTS("l.id", "l.user_id") ", " SQL_APPROVAL_MAX_MS ", g.id, l.id, 'pending', l.issued_at, l.expires_at"
-        " FROM service_channel_leases l JOIN organization_resources r ON r.id = l.resource_id JOIN access_grants g"
-        " ON g.id = l.grant_id JOIN nodes n ON n.id = l.entry_node_id LEFT JOIN admin_users u ON u.id = l.user_id"
-        " WHERE l.id = ?",
-        lease_id));
-    /* clang-format on */
+    const int rc = access_rule_set(x->v->level)->insert_lease_request(x, lease_id);
     return rc != 0 ? rc : record_creation(x, lease_id);
 }

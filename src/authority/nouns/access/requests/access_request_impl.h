@@ -6,16 +6,53 @@
 #include "authority/nouns/access/grants/grant.h"
 #include "authority/nouns/access/requests/access_request.h"
 
-/* SQL: whether resource r is the one that the text names. */
-#define SQL_RESOURCE_IS_NAMED(text) \
-    "lower(" text ") IN (r.id, r.name, r.organization_id || '/' || r.name)"
-
 enum access_relation {
     RELATION_REQUESTER,
     RELATION_REVIEWER,
     RELATION_ADMINISTRATOR,
     RELATION_ORGANIZATION_ADMIN,
     RELATION_AUDITOR,
+};
+
+/* The grant and the terms under which a request is created. */
+struct request_terms {
+    int64_t duration_ms;
+    char grant_id[UUID_TEXT_MAX];
+    char resource_id[UUID_TEXT_MAX];
+    char account[SSH_LOGINS_MAX_BYTES + 1];
+};
+
+/* Why no grant fits, from the least to the most specific cause. */
+enum mismatch { MISMATCH_RESOURCE, MISMATCH_ACCOUNT, MISMATCH_SCHEDULE, MISMATCH_DURATION };
+
+struct grant_search {
+    struct request_terms terms;
+    int64_t longest_ms;
+    enum mismatch mismatch;
+    char longest[32];
+};
+
+static inline int note_mismatch(struct grant_search *s, enum mismatch m)
+{
+    s->mismatch = m > s->mismatch ? m : s->mismatch;
+    return 0;
+}
+
+int access_request_refuse_mismatch(struct fsm_ctx *x, const struct access_request_create *b,
+                                   const struct grant_search *s, const char *name);
+int access_request_refuse_ambiguous(struct fsm_ctx *x, const char *name);
+
+/* A request, as its approver sees it. */
+struct request_row {
+    int64_t duration_ms;
+    enum access_relation relation;
+    bool has_lease, opens_account;
+    char id[UUID_TEXT_MAX];
+    char user_id[UUID_TEXT_MAX];
+    char resource_id[UUID_TEXT_MAX];
+    char grant_id[UUID_TEXT_MAX];
+    char status[16];
+    char duration[32];
 };
 
 /* Finds the request that the text names among those that the viewer may see. -ERR_NOT_FOUND, -ERR_AMBIGUOUS. */
@@ -31,6 +68,7 @@ int access_request_mark_approved(struct fsm_ctx *x, const char *id, int64_t unti
                                  struct blob reason);
 /* The caller ends an open request with this status, and the request's lease or temporary grant ends too. */
 int access_request_close(struct fsm_ctx *x, const char *id, const char *status, struct blob reason);
+int access_requests_end_each(struct fsm_ctx *x, const struct node_ids *ids, const char *cause);
 
 /* Refuses a reason that could change how the text around it is displayed. */
 int access_request_check_reason(struct fsm_ctx *x, struct blob reason);

@@ -5,18 +5,6 @@
 #include "authority/nouns/identity/quota.h"
 #include "authority/state/command.h"
 
-struct request_row {
-    int64_t duration_ms;
-    enum access_relation relation;
-    bool has_lease, opens_account;
-    char id[UUID_TEXT_MAX];
-    char user_id[UUID_TEXT_MAX];
-    char resource_id[UUID_TEXT_MAX];
-    char grant_id[UUID_TEXT_MAX];
-    char status[16];
-    char duration[32];
-};
-
 static int load_request(struct fsm_ctx *x, struct blob typed, struct request_row *ret)
 {
     struct errmsg em = ERRMSG_INIT;
@@ -169,15 +157,14 @@ static int insert_temporary_grant(struct fsm_ctx *x, const char *id, int64_t unt
 static int approve_with_grant(struct fsm_ctx *x, const struct request_row *r, int64_t until_ms,
                               struct blob reason)
 {
-    struct grant_found parent;
-    const char *why;
-    int rc = fsm_grant_find_by_id(x, r->grant_id, r->user_id, NULL, r->resource_id, &parent, &why);
+    int64_t parent_ends_ms = 0;
+    int rc = access_rule_set(x->v->level)->choose_parent(x, r, &parent_ends_ms);
     if (rc <= 0) {
         return rc < 0 ? rc
                       : fsm_refuse(x, -ERR_NO_GRANT, WHY_NEW(access_request_grant_not_valid),
                                    "the grant of this access request is not valid at this time");
     }
-    until_ms = parent.until_ms < until_ms ? parent.until_ms : until_ms;
+    until_ms = parent_ends_ms < until_ms ? parent_ends_ms : until_ms;
     rc = check_grant_limits(x, r);
     if (rc == 0) {
         rc = access_request_mark_approved(x, r->id, until_ms, reason);

@@ -2,7 +2,6 @@
 #include "authority/nouns/access/requests/access_request_impl.h"
 
 #include "authority/nouns/access/lease.h"
-#include "wire/grant_hours.h"
 
 /* The user's login, or the actor id of a caller on the local socket. */
 static struct blob caller_name(const struct fsm_ctx *x)
@@ -137,7 +136,7 @@ static int end_by_cause(struct fsm_ctx *x, const char *id, const char *cause)
     return rc <= 0 ? rc : end_access(x, id, cause);
 }
 
-static int end_each(struct fsm_ctx *x, const struct node_ids *ids, const char *cause)
+int access_requests_end_each(struct fsm_ctx *x, const struct node_ids *ids, const char *cause)
 {
     int rc = 0;
     for (size_t i = 0; rc == 0 && i < ids->count; i++) {
@@ -151,7 +150,7 @@ int access_requests_end(struct fsm_ctx *x, struct db_stmt *ids, const char *caus
     struct node_ids all = {0};
     int rc = node_ids_read(ids, "id", &all);
     if (rc == 0) {
-        rc = end_each(x, &all, cause);
+        rc = access_requests_end_each(x, &all, cause);
     }
     node_ids_fini(&all);
     return rc;
@@ -269,98 +268,4 @@ int access_request_audit_lease(struct fsm_ctx *x, const char *lease_id, struct f
     }
     db_done(st);
     return rc < 0 ? rc : 0;
-}
-
-/* --- requests that their grants no longer cover --- */
-
-/* One row for each open request q, with its grant g and its temporary grant t. An approved lease follows its grant by itself. */
-/* clang-format off */
-#define OPEN_REQUESTS                                                                                                \
-    "SELECT q.id, q.lease_id, q.account, " SQL_LEASE_ACCOUNTS("q.lease_id", "q.user_id") " AS accounts, g.hours,"    \
-    " q.duration_ms = " SQL_APPROVAL_MAX_MS " AS same_duration, t.expires_at, u.status = 'disabled' AS disabled,"    \
-    " g.subject_kind = 'team' AND NOT EXISTS (SELECT 1 FROM team_members m WHERE m.team_id = g.subject_id AND"       \
-    " m.user_id = q.user_id) AS left_team, g.approval AND " FSM_GRANT_COVERS " AND (t.id IS NULL OR ("               \
-    " coalesce(t.expires_at <= g.expires_at, 1) AND q.duration_ms <= " SQL_APPROVAL_MAX_MS                           \
-    " AND (g.record IS NULL OR t.record IN (g.record, 'must'))"                                                      \
-    " AND (g.clipboard IS NULL OR t.clipboard IN (g.clipboard, 'none'))"                                             \
-    " AND (g.wireguard IS NULL OR t.wireguard IS NOT NULL)"                                                          \
-    " AND (g.access_rules IS NULL OR t.access_rules = g.access_rules))) AS covered"                                  \
-    " FROM access_requests q LEFT JOIN access_grants g ON g.id = q.grant_id LEFT JOIN organization_resources r ON"   \
-    " r.id = q.resource_id LEFT JOIN admin_users u ON u.id = q.user_id LEFT JOIN access_grants t ON t.id ="          \
-    " q.temporary_grant_id WHERE q." SQL_REQUEST_IS_OPEN " AND q.expires_at > ? AND (q.lease_id IS NULL OR"          \
-    " q.status = 'pending') ORDER BY q.id"
-/* clang-format on */
-
-static bool is_covered(const struct fsm_ctx *x, struct db_stmt *row)
-{
-    const char *account = db_col_text(row, "account"), *accounts = db_col_text(row, "accounts");
-    const char *hours = db_col_text(row, "hours");
-    int64_t schedule_ends_ms = 0;
-    if (db_col_int(row, "covered") == 0) {
-        return false;
-    }
-    /* A lease takes the terms of its grant, which must be the terms that the approver sees. */
-    if (!db_col_is_null(row, "lease_id")) {
-        return strcmp(account, accounts) == 0 && db_col_int(row, "same_duration") != 0;
-    }
-    return accounts_include(accounts, account) &&
-           (hours[0] == '\0' || db_col_is_null(row, "expires_at") ||
-            (grant_hours_joined(blob_str(hours), x->now_ms, &schedule_ends_ms) == 1 &&
-             schedule_ends_ms >= db_col_int(row, "expires_at")));
-}
-
-static bool may_affect_coverage(struct blob changes)
-{
-    static const char *const tables[] = {"access_grants", "admin_users", "organization_resources",
-                                         "team_members"};
-    struct fsm_change c;
-    while (fsm_change_next(&changes, &c)) {
-        for (size_t i = 0; c.op != 'I' && i < ARRAY_SIZE(tables); i++) {
-            if (blob_equal(c.table, blob_str(tables[i]))) {
-                return true;
-            }
-        }
-    }
-    return false;
-}
-
-int access_requests_reconcile(struct fsm_ctx *x, size_t changes_from)
-{
-    const struct buf *changes = &x->f->changes;
-    if (x->v->level < LEVEL_30 || changes->len <= changes_from ||
-        !may_affect_coverage(blob_of(changes->data + changes_from, changes->len - changes_from))) {
-        return 0;
-    }
-    return access_requests_end_unfounded(x);
-}
-
-int access_requests_end_unfounded(struct fsm_ctx *x)
-{
-    struct node_ids disabled = {0}, left_team = {0}, uncovered = {0};
-    int rc;
-    struct db_stmt *st = db_prepare(x->db, OPEN_REQUESTS);
-    db_bind_int(st, x->now_ms);
-    while ((rc = db_step(st)) == 1) {
-        struct node_ids *list = db_col_int(st, "disabled") != 0    ? &disabled
-                                : db_col_int(st, "left_team") != 0 ? &left_team
-                                : !is_covered(x, st)               ? &uncovered
-                                                                   : NULL;
-        if (list != NULL) {
-            node_ids_add(list, db_col_text(st, "id"));
-        }
-    }
-    db_done(st);
-    if (rc == 0) {
-        rc = end_each(x, &disabled, "user_disabled");
-    }
-    if (rc == 0) {
-        rc = end_each(x, &left_team, "left_team");
-    }
-    if (rc == 0) {
-        rc = end_each(x, &uncovered, "grant_changed");
-    }
-    node_ids_fini(&disabled);
-    node_ids_fini(&left_team);
-    node_ids_fini(&uncovered);
-    return rc;
 }
