@@ -68,3 +68,8 @@ CREATE TABLE rap.cluster_peer_users (
 SELECT rap.protect('cluster_peer_users');
 ALTER TABLE rap.cluster_peers ADD COLUMN "devices_count" bigint;
 ALTER TABLE rap.cluster_peers ADD COLUMN "omitted_devices_count" bigint;
+
+ALTER TABLE rap.access_requests ADD COLUMN "reviewer_teams" text;
+ALTER TABLE rap.access_requests ADD COLUMN "record_mode" bigint;
+ALTER TABLE rap.access_requests ADD COLUMN "clipboard_shut" bigint;
+ALTER TABLE rap.access_requests ADD COLUMN "access_rules" text;

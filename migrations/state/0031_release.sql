@@ -78,5 +78,11 @@ ALTER TABLE service_channel_leases ADD COLUMN grant_ends_at INTEGER;
 CREATE INDEX service_channel_leases_outlasting ON service_channel_leases (grant_ends_at, id)
     WHERE grant_ends_at < expires_at;
 
--- Access requests (nouns/access/requests/).
+-- Access requests (nouns/access/requests/). The last three columns hold the terms that the approver of a lease approves.
+ALTER TABLE access_requests ADD COLUMN reviewer_teams TEXT;    -- a JSON array of ids; NULL: the reviewers of its grant
+ALTER TABLE access_requests ADD COLUMN record_mode INTEGER;    -- enum access_record
+ALTER TABLE access_requests ADD COLUMN clipboard_shut INTEGER; -- enum batch_way
+ALTER TABLE access_requests ADD COLUMN access_rules TEXT;      -- '': the whole subnet
+CREATE INDEX access_requests_by_grant ON access_requests (grant_id);
+CREATE INDEX access_requests_by_temporary_grant ON access_requests (temporary_grant_id) WHERE temporary_grant_id IS NOT NULL;
 CREATE INDEX access_requests_open_by_resource ON access_requests (resource_id, id) WHERE ended_at IS NULL;

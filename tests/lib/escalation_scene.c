@@ -145,7 +145,8 @@ void scene_create_access_requests(struct fsm_world *w, const struct admin *attac
                          "{\"user\":\"%s\",\"resource\":\"" SCENE_TENANT
                          "/*\",\"login\":\"root,ops\",\"reviewers\":\"sre\"}",
                          fsm_id(&requesters[i]->user, id));
-        request_access(w, requesters[i], SCENE_TENANT "/host", "root", id);
+        /* Without an account, the attacker requests all that the device can open. */
+        request_access(w, requesters[i], SCENE_TENANT "/host", i == 0 ? "root" : "", id);
         request_access(w, requesters[i], SCENE_TENANT "/app", "", id);
     }
     request_access(w, &member, SCENE_TENANT "/host", "ops", id);

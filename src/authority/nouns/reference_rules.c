@@ -5,6 +5,7 @@
 #include "authority/nouns/access/grants/grant.h"
 #include "authority/nouns/access/lease.h"
 #include "authority/nouns/access/requests/access_request.h"
+#include "authority/nouns/access/rule_set.h"
 #include "authority/nouns/access/resource.h"
 #include "authority/nouns/access/resource_publish.h"
 #include "authority/nouns/access/session.h"
@@ -65,6 +66,12 @@ static int forget_reviewers(struct fsm_ctx *x, const struct reference_end *e)
 static int end_access_requests(struct fsm_ctx *x, const struct reference_end *e)
 {
     return access_requests_end(x, ids_of(x, e), e->reason);
+}
+
+/* A pending request continues if another grant covers it. */
+static int move_access_requests(struct fsm_ctx *x, const struct reference_end *e)
+{
+    return access_rule_set(x->v->level)->requests_lose_grant(x, ids_of(x, e), e->reason);
 }
 
 static int unbind_roles(struct fsm_ctx *x, const struct reference_end *e)
@@ -312,7 +319,7 @@ const struct reference reference_rules[] = {
 
     RULE(GRANT, "access_grants", "parent_grant_id", CALL, KEEP, .call = end_grants),
     RULE(GRANT, "service_channel_leases", "grant_id", CALL, CALL, .call = move_leases),
-    OPEN_REQUESTS_END(GRANT, "grant_id", KEEP),
+    RULE(GRANT, "access_requests", "grant_id", CALL, KEEP, .call = move_access_requests, .only = SQL_REQUEST_IS_OPEN),
     OPEN_REQUESTS_END(GRANT, "temporary_grant_id", KEEP),
 
     RULE(WORKLOAD, "rollouts", "workload_id", CALL, KEEP, .call = delete_rollouts),

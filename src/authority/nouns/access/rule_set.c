@@ -4,6 +4,7 @@
 #include "authority/nouns/access/lease_terms.h"
 #include "authority/nouns/access/level_30/level_30.h"
 #include "authority/nouns/access/requests/access_request.h"
+#include "authority/nouns/access/requests/request_rules.h"
 
 static const struct access_rule_set released = {
     .offer = level_30_offer,
@@ -17,6 +18,7 @@ static const struct access_rule_set released = {
     .choose_parent = level_30_choose_parent,
     .review_requests = level_30_review_requests,
     .review_all_requests = level_30_review_all_requests,
+    .requests_lose_grant = access_requests_end,
     .could_grant_lease = level_30_could_grant_lease,
     .could_grant_user = level_30_could_grant_user,
 };
@@ -28,11 +30,12 @@ static const struct access_rule_set current = {
     .end_approvals = leases_end_approvals,
     .cut_lease = lease_terms_cut,
     .review_leases = leases_review,
-    .request_terms = level_30_request_terms,
-    .insert_lease_request = level_30_insert_lease_request,
-    .choose_parent = level_30_choose_parent,
-    .review_requests = level_30_review_requests,
-    .review_all_requests = level_30_review_all_requests,
+    .request_terms = request_find_terms,
+    .insert_lease_request = request_insert_for_lease,
+    .choose_parent = request_choose_parent,
+    .review_requests = requests_review,
+    .review_all_requests = requests_review_all,
+    .requests_lose_grant = requests_lose_grant,
     .could_grant_lease = level_30_could_grant_lease,
     .could_grant_user = level_30_could_grant_user,
 };

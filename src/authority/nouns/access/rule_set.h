@@ -108,6 +108,8 @@ struct access_rule_set {
     /* Ends the requests that the changed rows no longer allow. */
     int (*review_requests)(struct fsm_ctx *x, struct told_mark since);
     int (*review_all_requests)(struct fsm_ctx *x);
+    /* The grant of the requests in the statement's column id is gone. Takes over the statement. */
+    int (*requests_lose_grant)(struct fsm_ctx *x, struct db_stmt *ids, const char *cause);
     /* Whether the caller, an organization administrator, could grant what the pending lease opens, or all that the user has. */
     int (*could_grant_lease)(struct fsm_ctx *x, const char *lease_id, bool *ret);
     int (*could_grant_user)(struct fsm_ctx *x, const char *user_id, bool *ret);

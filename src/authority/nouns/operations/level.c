@@ -1,5 +1,6 @@
 /* Schema levels: the state changes its shape at an index of the log, on every replica alike. */
 #include "authority/nouns/access/lease_terms.h"
+#include "authority/nouns/access/requests/request_rules.h"
 #include "authority/state/command.h"
 #include "authority/nouns/access/recording.h"
 #include "authority/nouns/deployment/workload_consent.h"
@@ -118,6 +119,7 @@ int fsm_level_raise(struct fsm_ctx *x, const struct level_raise *b)
     }
     if (rc == 0 && from < LEVEL_31 && b->level >= LEVEL_31) {
         rc = fsm_tell_release_keys(x);
+        rc = rc != 0 ? rc : requests_review_all(x);
         rc = rc != 0 ? rc : leases_upgrade(x);
     }
     if (rc == 0 && from < LEVEL_31 && b->level >= LEVEL_31) {

@@ -1,7 +1,7 @@
 /* The creation of an access request, by a user's command or by a connection attempt. */
 #include "authority/nouns/access/requests/access_request_impl.h"
 
-#include "authority/nouns/access/rule_set.h"
+#include "authority/nouns/access/requests/request_rules.h"
 #include "authority/state/command.h"
 
 int access_request_check_reason(struct fsm_ctx *x, struct blob reason)
@@ -87,7 +87,10 @@ static int record_creation(struct fsm_ctx *x, const char *id)
         x->db, "SELECT id FROM access_requests WHERE ended_at IS NOT NULL ORDER BY ended_at, id"
                " LIMIT max(0, (SELECT count(*) FROM access_requests) - ?)");
     db_bind_int(st, ACCESS_REQUESTS_KEPT);
-    const int rc = fsm_each(x, st, "DELETE FROM access_requests WHERE id = ?");
+    int rc = fsm_each(x, st, "DELETE FROM access_requests WHERE id = ?");
+    if (rc == 0 && x->v->level >= LEVEL_31) {
+        rc = request_review(x, id, "grant_changed"); /* stores its reviewers and terms */
+    }
     return rc != 0 ? rc : access_request_audit(x, "access_request_created", id, blob_str(""));
 }
 
@@ -104,6 +107,18 @@ int access_request_refuse_mismatch(struct fsm_ctx *x, const struct access_reques
                               "you cannot request the account %.*s on %s; run `rap access "
                               "eligible` to list the accounts that you can request",
                               (int)b->account.len, (const char *)b->account.data, name);
+        case MISMATCH_DEVICE:
+            return fsm_refuse(x, -ERR_NO_GRANT, WHY_NEW(access_account_from_limited_device),
+                              "you cannot request an account on %s, because this device's login is "
+                              "limited to organization %s; ask a cluster administrator to run `rap "
+                              "user code %s`",
+                              name, x->person.reach, x->person.login);
+        case MISMATCH_RECORDING:
+            return fsm_refuse(x, -ERR_NO_GRANT, WHY_NEW(access_request_cannot_record),
+                              "you cannot request %s, because the grant requires a recording and "
+                              "only SSH and desktop sessions can be recorded; ask an administrator "
+                              "for a grant without --record must",
+                              name);
         case MISMATCH_SCHEDULE:
             return fsm_refuse(x, -ERR_NO_GRANT, WHY_NEW(access_request_outside_schedule),
                               "you cannot request %s at this time, because the grant's schedule "

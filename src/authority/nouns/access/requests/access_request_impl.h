@@ -23,7 +23,14 @@ struct request_terms {
 };
 
 /* Why no grant fits, from the least to the most specific cause. */
-enum mismatch { MISMATCH_RESOURCE, MISMATCH_ACCOUNT, MISMATCH_SCHEDULE, MISMATCH_DURATION };
+enum mismatch {
+    MISMATCH_RESOURCE,
+    MISMATCH_ACCOUNT,
+    MISMATCH_DEVICE,
+    MISMATCH_RECORDING,
+    MISMATCH_SCHEDULE,
+    MISMATCH_DURATION
+};
 
 struct grant_search {
     struct request_terms terms;
@@ -46,11 +53,12 @@ int access_request_refuse_ambiguous(struct fsm_ctx *x, const char *name);
 struct request_row {
     int64_t duration_ms;
     enum access_relation relation;
-    bool has_lease, opens_account;
+    bool has_lease;
     char id[UUID_TEXT_MAX];
     char user_id[UUID_TEXT_MAX];
     char resource_id[UUID_TEXT_MAX];
     char grant_id[UUID_TEXT_MAX];
+    char account[SSH_LOGINS_MAX_BYTES + 1];
     char status[16];
     char duration[32];
 };

@@ -40,7 +40,7 @@ static int load_request(struct fsm_ctx *x, struct blob typed, struct request_row
         text_copy(ret->duration, sizeof ret->duration, blob_str(db_col_text(st, "duration")));
         ret->duration_ms = db_col_int(st, "duration_ms");
         ret->has_lease = !db_col_is_null(st, "lease_id");
-        ret->opens_account = !db_col_is_null(st, "account");
+        text_copy(ret->account, sizeof ret->account, blob_str(db_col_text(st, "account")));
     }
     db_done(st);
     return rc < 0 ? rc : 0;
@@ -100,7 +100,7 @@ static int check_approval(struct fsm_ctx *x, const struct request_row *r, int64_
                                    "a guest from a peer cluster cannot approve an access request; "
                                    "ask a reviewer or an administrator of this cluster");
     }
-    if (r->relation == RELATION_ORGANIZATION_ADMIN && r->opens_account) {
+    if (r->relation == RELATION_ORGANIZATION_ADMIN && r->account[0] != '\0') {
         return fsm_refuse(x, -ERR_DENIED, WHY_NEW(account_approval_requires_reviewer),
                           "only a reviewer or a cluster administrator can approve this request, "
                           "because it opens an SSH account");
