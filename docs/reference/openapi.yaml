@@ -1330,13 +1330,13 @@ components:
       keyless SSH, separated by commas; null if there are none"}, duration: {type: [string, 'null'], description: "duration_ms
       as text, such as 90m"}, reason: {type: [string, 'null'], description: "The requester's reason; null if a
       connection attempt created the request"}, status: {type: string, description: "pending, approved, denied,
-      cancelled, expired or revoked"}, reviewers: {type: [string, 'null'], description: "The team that reviews the
-      request; null if only administrators do"}, created_at: {type: [string, 'null'], format: date-time},
-      expires_at: {type: [string, 'null'], format: date-time, description: "The end of a pending request, or of the
-      approved access"}, approved_by: {type: [string, 'null']}, ended_by: {type: [string, 'null']},
-      end_reason: {type: [string, 'null'], description: "The reason that ended_by gave, or the cause if no user ended
-      the request"}, organization_id: {type: [string, 'null']}, resource_id: {type: [string, 'null']},
-      grant_id: {type: [string, 'null']}, duration_ms: {type: [integer, 'null']},
+      cancelled, expired or revoked"}, reviewers: {type: [string, 'null'], description: "The teams that review the
+      request, separated by commas; null if only administrators do"},
+      created_at: {type: [string, 'null'], format: date-time}, expires_at: {type: [string, 'null'], format: date-time,
+      description: "The end of a pending request, or of the approved access"}, approved_by: {type: [string, 'null']},
+      ended_by: {type: [string, 'null']}, end_reason: {type: [string, 'null'], description: "The reason that ended_by
+      gave, or the cause if no user ended the request"}, organization_id: {type: [string, 'null']},
+      resource_id: {type: [string, 'null']}, grant_id: {type: [string, 'null']}, duration_ms: {type: [integer, 'null']},
       approved_at: {type: [string, 'null'], format: date-time}, ended_at: {type: [string, 'null'], format: date-time},
       lease_id: {type: [string, 'null'], description: "If a connection attempt created the request, the only lease
       that an approval activates"}, relation: {type: [string, 'null'], description: "The caller's relation to the

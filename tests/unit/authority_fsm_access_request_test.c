@@ -504,12 +504,12 @@ static void expect_visible(struct scene *s, const struct admin *who,
     buf_init(&page, 65536);
     buf_init(&seen, 1024);
     mp_writer_init(&w, &page);
-    assert_int_equal(access_requests_query(
-                         fsm_db(s->w.fsm),
-                         &(struct access_viewer){fsm_id(&who->user, user), device_organization},
-                         &(struct query_args){.limit = 0},
-                         &(struct access_filter){.resource = NULL}, &w, &em),
-                     0);
+    assert_int_equal(
+        access_requests_query(
+            fsm_db(s->w.fsm),
+            &(struct access_viewer){fsm_id(&who->user, user), device_organization, fsm_levels()},
+            &(struct query_args){.limit = 0}, &(struct access_filter){.resource = NULL}, &w, &em),
+        0);
     mp_reader_init(&r, mp_find(buf_blob(&page), "items"));
     for (uint32_t n = mp_get_array(&r, PAGE_MAX); n > 0; n--) {
         const struct blob item = mp_skip(&r);

@@ -15,7 +15,8 @@ export const accessOf = (r: AccessRequest): string => (r.account == null ? resou
 
 export const accountsIn = (list: string | null | undefined): string[] => list?.split(",") ?? [];
 
-export const reviewersOf = (of: AccessRequest | Eligible): string => (of.reviewers == null ? "an administrator" : `team ${of.reviewers}`);
+export const reviewersOf = (of: AccessRequest | Eligible): string =>
+  of.reviewers == null ? "an administrator" : `team ${of.reviewers.split(",").join(" or ")}`;
 
 /** The local socket has no login. */
 export const deciderName = (actor: string): string => (actor.startsWith("uid:") ? "an administrator" : actor);

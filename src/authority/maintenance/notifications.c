@@ -23,7 +23,7 @@ static bool notifies_teams(const struct authority *a)
 static void read_destinations(struct authority *a, const char *request_id,
                               struct request_destinations *ret)
 {
-    struct db_stmt *st = access_request_destinations(state_db(a), request_id);
+    struct db_stmt *st = access_request_destinations(state_db(a), fsm_level(a->fsm), request_id);
     size_t count = 0;
     ret->names[0][0] = '\0';
     while (count < ARRAY_SIZE(ret->names) && db_step(st) == 1) {

@@ -7,7 +7,7 @@ ANSWER(access, COL("ID", "id", ID) COL("USER", "login", TEXT) COL("RESOURCE", "r
        COL("DURATION", "duration", TEXT, "duration_ms as text, such as 90m")
        COL("REASON", "reason", TEXT, "The requester's reason; null if a connection attempt created the request")
        COL("STATUS", "status", STATE, "pending, approved, denied, cancelled, expired or revoked")
-       WIDE("REVIEWERS", "reviewers", TEXT, "The team that reviews the request; null if only administrators do")
+       WIDE("REVIEWERS", "reviewers", TEXT, "The teams that review the request, separated by commas; null if only administrators do")
        WIDE("REQUESTED", "created_at", TIME)
        WIDE("EXPIRES", "expires_at", TIME, "The end of a pending request, or of the approved access")
        WIDE("APPROVED BY", "approved_by", TEXT) WIDE("ENDED BY", "ended_by", TEXT)

@@ -20,7 +20,7 @@ struct request_view {
     char status[16];
     char resource[NAME_MAX_BYTES + 1];
     char account[SSH_LOGINS_MAX_BYTES + 1];
-    char reviewers[2 * NAME_MAX_BYTES + 2];
+    char reviewers[ACCESS_REQUEST_TEAMS_MAX * (2 * NAME_MAX_BYTES + 2)]; /* "dba,sre" */
     char duration[32];
     char decided_by[NAME_MAX_BYTES + 1]; /* "": no user ended the request */
     char end_reason[REASON_MAX_BYTES + 1];
@@ -103,10 +103,18 @@ static void format_local_time(const char *rfc3339, char *out, size_t size)
 static void announce_wait(struct cli *c, const struct request_view *r)
 {
     char until[64];
+    struct buf reviewers;
+    buf_init(&reviewers, 2 * sizeof r->reviewers);
+    for (const char *team = r->reviewers; *team != '\0';) {
+        const size_t len = strcspn(team, ",");
+        buf_addf(&reviewers, "%s%.*s", team == r->reviewers ? "team " : " or ", (int)len, team);
+        team += len + (team[len] == ',');
+    }
     format_local_time(r->expires_at, until, sizeof until);
-    cli_note(c, "access request %s for %s%s%s (%s) is waiting for %s%s", id_suffix(r), r->account,
+    cli_note(c, "access request %s for %s%s%s (%s) is waiting for %s", id_suffix(r), r->account,
              r->account[0] == '\0' ? "" : " on ", r->resource, r->duration,
-             r->reviewers[0] == '\0' ? "an administrator" : "team ", r->reviewers);
+             reviewers.len == 0 ? "an administrator" : buf_cstr(&reviewers));
+    buf_fini(&reviewers);
     cli_note(c, "Ctrl-C stops the wait, and leaves the request open until %s", until);
 }
 

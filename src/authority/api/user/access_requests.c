@@ -31,7 +31,8 @@ static int run_query(struct pending_call *pc, access_query query, struct buf *ou
     const struct access_filter filter = {.resource = resource[0] == '\0' ? NULL : resource,
                                          .relation = relation[0] == '\0' ? NULL : relation};
     mp_writer_init(&w, out);
-    rc = query(state_db(pc->a), &(struct access_viewer){pc->who.user, pc->who.reach}, &args,
+    rc = query(state_db(pc->a),
+               &(struct access_viewer){pc->who.user, pc->who.reach, fsm_level(pc->a->fsm)}, &args,
                &filter, &w, em);
     return rc != 0 ? rc : out->err;
 }

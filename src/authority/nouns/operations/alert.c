@@ -4,6 +4,7 @@
  *   untold ──> telling ──> told that it began ──> telling that it is over ──> told
  *                 └── a minute later another authority may begin anew: the first one is gone */
 #include "authority/state/command.h"
+#include "authority/nouns/access/requests/access_request.h"
 #include "authority/nouns/operations/alert.h"
 
 #define SQL_ALERT_WITH(told)                                                                  \
@@ -310,10 +311,9 @@ struct db_stmt *alerts_open(struct db *db)
     " WHERE m.kind = a.kind AND m.subject_id = a.subject_id AND m.ends_at > ?1))"                         \
     " OR (a.told = 2 AND a.ended_at IS NOT NULL) OR (a.told IN (1, 3) AND a.told_at <= ?2))"              \
     " AND iif(" IS_OBSOLETE ", ?3, " condition ")) WHERE place <= 16 ORDER BY id"
-#define HAS_TEAM_DESTINATION                                                                              \
-    "a.kind = 'access_request' AND EXISTS (SELECT 1 FROM access_requests q JOIN"                          \
-    " access_grants g ON g.id = q.grant_id JOIN teams t ON t.id = g.reviewers_team_id WHERE"              \
-    " q.id = a.subject_id AND t.notify IS NOT NULL)"
+#define TEAM_ALERTS_TO_TELL(teams)                                                                        \
+    ALERTS_TO_TELL("a.kind = 'access_request' AND EXISTS (SELECT 1 FROM access_requests q CROSS JOIN "    \
+                   teams " WHERE q.id = a.subject_id AND t.notify IS NOT NULL)")
 /* clang-format on */
 _Static_assert(ALERT_WITHDRAW == 5 && ALERTS_TO_TELL_MAX == 4 * 2 * 16,
                "the statement above says so");
@@ -321,7 +321,7 @@ _Static_assert(ALERT_WITHDRAW == 5 && ALERTS_TO_TELL_MAX == 4 * 2 * 16,
 struct db_stmt *alerts_to_tell(struct db *db, unsigned level, int64_t now_ms, int64_t lost_ms,
                                bool teams_only)
 {
-    struct db_stmt *st = db_prepare(db, teams_only ? ALERTS_TO_TELL(HAS_TEAM_DESTINATION)
+    struct db_stmt *st = db_prepare(db, teams_only ? WITH_REVIEWER_TEAMS(level, TEAM_ALERTS_TO_TELL)
                                                    : ALERTS_TO_TELL("1"));
     db_bind_int(st, now_ms);
     db_bind_int(st, lost_ms);

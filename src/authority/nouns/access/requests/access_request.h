@@ -17,6 +17,18 @@
     "CASE 0 WHEN (" ms ") % 86400000 THEN ((" ms ") / 86400000) || 'd' WHEN (" ms ") % 3600000" \
     " THEN ((" ms ") / 3600000) || 'h' WHEN (" ms ") % 60000 THEN ((" ms ") / 60000) || 'm'"    \
     " ELSE (((" ms ") + 999) / 1000) || 's' END"
+/* SQL for a FROM: the teams t that review request q. Below level 31, and for the request of a lease, they are its grant's. */
+#define REVIEWER_TEAMS_30 \
+    "access_grants rg JOIN teams t ON rg.id = q.grant_id AND t.id = rg.reviewers_team_id"
+#define REVIEWER_TEAMS_31                                                                       \
+    "json_each(coalesce(q.reviewer_teams, (SELECT json_array(reviewers_team_id) FROM"            \
+    " access_grants WHERE id = q.grant_id))) rt CROSS JOIN teams t ON t.id = rt.value"
+/* The statement that the macro `sql` makes of the one of these two that fits the level. */
+#define WITH_REVIEWER_TEAMS(level, sql) \
+    ((level) >= LEVEL_31 ? sql(REVIEWER_TEAMS_31) : sql(REVIEWER_TEAMS_30))
+/* SQL: their names, such as "dba,sre", or NULL. */
+#define SQL_REVIEWER_NAMES(teams) \
+    "(SELECT group_concat(name) FROM (SELECT t.name FROM " teams " ORDER BY t.name))"
 /* SQL: the condition for a request that has not ended. */
 #define SQL_REQUEST_IS_OPEN "status IN ('pending', 'approved')"
 
@@ -54,6 +66,7 @@ bool access_requests_overdue(struct db *db, int64_t now_ms, int64_t settled_ms);
 struct access_viewer {
     const char *user_id;             /* "": root on the local socket */
     const char *device_organization; /* the device is limited to this organization; "": it is not */
+    unsigned level;                  /* of the state */
 };
 struct access_filter {
     const char *resource; /* NAME, ORGANIZATION/NAME or an id; NULL: all */
@@ -68,12 +81,12 @@ int access_eligible_query(struct db *db, const struct access_viewer *viewer,
                           const struct query_args *args, const struct access_filter *filter,
                           struct mp_writer *w, struct errmsg *em);
 /* The pending requests, at any level from LEVEL_ACCESS on: id, login, name (of the resource), account, duration, reason, and notify
- * (the reviewers' destination). Columns without a value are NULL. The destinations take turns, each with its oldest
+ * (the first of the reviewers' destinations). Columns without a value are NULL. The destinations take turns, each with its oldest
  * request first. */
 struct db_stmt *access_requests_pending(struct db *db, unsigned level, int64_t now_ms);
 /* From LEVEL_30 on. */
 bool access_request_is_pending(struct db *db, const char *id, int64_t now_ms);
 /* The column notify: the distinct destinations of the request's reviewers, with NULL for a team that has none. */
-struct db_stmt *access_request_destinations(struct db *db, const char *id);
+struct db_stmt *access_request_destinations(struct db *db, unsigned level, const char *id);
 
 #endif

@@ -17,25 +17,39 @@ static const char *const relation_names[] = {[RELATION_REQUESTER] = "requester",
 /* clang-format off */
 #define HAS_ROLE(user, condition) \
     "EXISTS (SELECT 1 FROM admin_role_bindings b WHERE b.user_id = " user " AND b.organization_id = q.organization_id" condition ")"
-#define VISIBLE_REQUESTS                                                                                             \
-    "(SELECT q.*, t.name AS reviewers, CASE WHEN ?2 NOT IN ('', q.organization_id) THEN NULL"                        \
+#define VISIBLE_REQUESTS(teams)                                                                                           \
+    "(SELECT q.*, CASE WHEN ?2 NOT IN ('', q.organization_id) THEN NULL"                        \
     " WHEN q.user_id = ?1 THEN 'requester'"                                                                          \
-    " WHEN ?2 = '' AND EXISTS (SELECT 1 FROM team_members m WHERE m.team_id = t.id AND m.user_id = ?1) THEN 'reviewer'" \
+    " WHEN ?2 = '' AND EXISTS (SELECT 1 FROM " teams " CROSS JOIN team_members m ON m.team_id = t.id AND"          \
+    " m.user_id = ?1) THEN 'reviewer'"                                                                               \
     " WHEN ?3 IS NOT 'administrator' AND q.organization_id <> '' AND " HAS_ROLE("q.user_id", "")                     \
     " AND " HAS_ROLE("?1", " AND b.role = 'organization_admin'") " THEN 'organization_admin'"                        \
-    " ELSE ?3 END AS relation FROM access_requests q LEFT JOIN access_grants g ON g.id = q.grant_id"                 \
-    " LEFT JOIN teams t ON t.id = g.reviewers_team_id) q WHERE relation IS NOT NULL"
+    " ELSE ?3 END AS relation FROM access_requests q) q WHERE relation IS NOT NULL"
 
 /* An organization's administrator sees no team, and no user from outside the organization. */
 #define SEES_PLATFORM "(relation <> 'organization_admin' OR ?3 IS NOT NULL)"
 #define VISIBLE_LOGIN(column) \
     "CASE WHEN " SEES_PLATFORM " OR " HAS_ROLE("(SELECT id FROM admin_users WHERE login = q." column ")", "") \
     " THEN " column " END AS " column
-#define REQUEST_DOCUMENTS                                                                                            \
+#define REQUEST_DOCUMENTS(teams)                                                                                     \
     "SELECT id, login, resource_name, account, " SQL_DURATION_TEXT("duration_ms") " AS duration, duration_ms,"       \
-    " reason, status, CASE WHEN " SEES_PLATFORM " THEN reviewers END AS reviewers, created_at, expires_at, "         \
+    " reason, status, CASE WHEN " SEES_PLATFORM " THEN " SQL_REVIEWER_NAMES(teams) " END AS reviewers,"              \
+    " created_at, expires_at, "                                                                                      \
     VISIBLE_LOGIN("approved_by") ", approved_at, " VISIBLE_LOGIN("ended_by") ", ended_at, end_reason,"               \
-    " nullif(organization_id, '') AS organization_id, resource_id, grant_id, lease_id, relation FROM " VISIBLE_REQUESTS
+    " nullif(organization_id, '') AS organization_id, resource_id, grant_id, lease_id, relation FROM " VISIBLE_REQUESTS(teams)
+#define RELATION_BY_ID(teams) "SELECT id, relation FROM " VISIBLE_REQUESTS(teams) " AND id = lower(?4)"
+#define RELATION_BY_SUFFIX(teams) \
+    "SELECT id, relation FROM " VISIBLE_REQUESTS(teams) " AND length(?4) >= 4 AND substr(id, -length(?4)) = lower(?4)"
+#define ONE_REQUEST(teams) REQUEST_DOCUMENTS(teams) " AND id = ?4"
+#define PAGE_OF_REQUESTS(teams)                                                                                      \
+    REQUEST_DOCUMENTS(teams) " AND coalesce(id < ?4, 1) AND coalesce(status = ?5, 1) AND coalesce(lower(?6) IN"      \
+    " (resource_id, resource_name, organization_id || '/' || resource_name), 1) AND coalesce(?7 = CASE WHEN relation" \
+    " IN ('requester', 'auditor') THEN relation ELSE 'approver' END, 1) ORDER BY id DESC LIMIT ?8"
+#define PENDING_REQUESTS(teams)                                                                                      \
+    "SELECT * FROM (SELECT q.id, q.login, q.resource_name AS name, q.account, " SQL_DURATION_TEXT("q.duration_ms")   \
+    " AS duration, q.reason, (SELECT min(t.notify) FROM " teams ") AS notify FROM access_requests q WHERE q.status =" \
+    " 'pending' AND q.expires_at > ?) ORDER BY row_number() OVER (PARTITION BY notify ORDER BY id), id"
+#define DESTINATIONS(teams) "SELECT DISTINCT t.notify FROM access_requests q CROSS JOIN " teams " WHERE q.id = ? ORDER BY 1"
 /* clang-format on */
 
 /* The relation that the viewer's cluster-wide roles give; NULL without such a role. */
@@ -85,9 +99,8 @@ int access_request_find(struct db *db, const struct access_viewer *viewer, const
     size_t relation = 0;
     int rc = select_visible(db, viewer,
                             strlen(text) == UUID_TEXT_MAX - 1
-                                ? "SELECT id, relation FROM " VISIBLE_REQUESTS " AND id = lower(?4)"
-                                : "SELECT id, relation FROM " VISIBLE_REQUESTS
-                                  " AND length(?4) >= 4 AND substr(id, -length(?4)) = lower(?4)",
+                                ? WITH_REVIEWER_TEAMS(viewer->level, RELATION_BY_ID)
+                                : WITH_REVIEWER_TEAMS(viewer->level, RELATION_BY_SUFFIX),
                             &st);
     if (rc != 0) {
         return rc;
@@ -126,7 +139,7 @@ static int put_request(struct db *db, const struct access_viewer *viewer, const 
                        struct mp_writer *w)
 {
     struct db_stmt *st;
-    int rc = select_visible(db, viewer, REQUEST_DOCUMENTS " AND id = ?4", &st);
+    int rc = select_visible(db, viewer, WITH_REVIEWER_TEAMS(viewer->level, ONE_REQUEST), &st);
     if (rc != 0) {
         return rc;
     }
@@ -141,7 +154,8 @@ static int put_request(struct db *db, const struct access_viewer *viewer, const 
 
 int access_request_put_result(struct fsm_ctx *x, const char *id)
 {
-    return put_request(x->db, &(struct access_viewer){x->person.id, x->person.reach}, id, &x->doc);
+    return put_request(x->db, &(struct access_viewer){x->person.id, x->person.reach, x->v->level},
+                       id, &x->doc);
 }
 
 static int check_filter(const char *name, const char *value, const char *choices, struct errmsg *em)
@@ -173,14 +187,7 @@ int access_requests_query(struct db *db, const struct access_viewer *viewer,
         rc = query_page_limit(args, &page.limit, em);
     }
     if (rc == 0) {
-        rc = select_visible(
-            db, viewer,
-            REQUEST_DOCUMENTS
-            " AND coalesce(id < ?4, 1) AND coalesce(status = ?5, 1) AND coalesce(lower(?6) IN"
-            " (resource_id, resource_name, organization_id || '/' || resource_name), 1) AND"
-            " coalesce(?7 = CASE WHEN relation IN ('requester', 'auditor') THEN relation ELSE"
-            " 'approver' END, 1) ORDER BY id DESC LIMIT ?8",
-            &st);
+        rc = select_visible(db, viewer, WITH_REVIEWER_TEAMS(viewer->level, PAGE_OF_REQUESTS), &st);
     }
     if (rc != 0) {
         return rc;
@@ -193,18 +200,12 @@ int access_requests_query(struct db *db, const struct access_viewer *viewer,
     return query_put_page(&page, st, w, em);
 }
 
-#define WITH_REVIEWERS                                                                     \
-    " FROM access_requests q LEFT JOIN access_grants g ON g.id = q.grant_id LEFT JOIN teams t" \
-    " ON t.id = g.reviewers_team_id"
-
 struct db_stmt *access_requests_pending(struct db *db, unsigned level, int64_t now_ms)
 {
     /* clang-format off */
     struct db_stmt *st = db_prepare(
         db, level >= LEVEL_30
-                ? "SELECT q.id, q.login, q.resource_name AS name, q.account, " SQL_DURATION_TEXT("q.duration_ms")
-                  " AS duration, q.reason, t.notify" WITH_REVIEWERS " WHERE q.status = 'pending' AND"
-                  " q.expires_at > ? ORDER BY row_number() OVER (PARTITION BY t.notify ORDER BY q.id), q.id"
+                ? WITH_REVIEWER_TEAMS(level, PENDING_REQUESTS)
                 : "SELECT l.id, coalesce(u.login, 'A node') AS login, r.name, NULL AS account, NULL AS duration,"
                   " NULL AS reason, NULL AS notify FROM service_channel_leases l JOIN organization_resources r ON"
                   " r.id = l.resource_id LEFT JOIN admin_users u ON u.id = l.user_id WHERE l.status = 'pending'"
@@ -223,7 +224,7 @@ bool access_request_is_pending(struct db *db, const char *id, int64_t now_ms)
     return fsm_exists(st) == 1;
 }
 
-struct db_stmt *access_request_destinations(struct db *db, const char *id)
+struct db_stmt *access_request_destinations(struct db *db, unsigned level, const char *id)
 {
-    return fsm_select(db, "SELECT t.notify" WITH_REVIEWERS " WHERE q.id = ?", id);
+    return fsm_select(db, WITH_REVIEWER_TEAMS(level, DESTINATIONS), id);
 }

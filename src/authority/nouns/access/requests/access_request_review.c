@@ -11,8 +11,9 @@ static int load_request(struct fsm_ctx *x, struct blob typed, struct request_row
     char text[65];
     text_copy(text, sizeof text, typed);
     *ret = (struct request_row){.relation = RELATION_AUDITOR};
-    int rc = access_request_find(x->db, &(struct access_viewer){x->person.id, x->person.reach},
-                                 text, ret->id, &ret->relation, &em);
+    int rc = access_request_find(
+        x->db, &(struct access_viewer){x->person.id, x->person.reach, x->v->level}, text, ret->id,
+        &ret->relation, &em);
     if (rc == -ERR_NOT_FOUND) {
         return fsm_refuse(x, rc, WHY_NEW(access_request_not_found), "%s", em.text);
     }

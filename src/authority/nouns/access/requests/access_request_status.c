@@ -9,18 +9,17 @@ static struct blob caller_name(const struct fsm_ctx *x)
     return x->person.id[0] != '\0' ? blob_str(x->person.login) : x->actor_id;
 }
 
+#define AUDITED_REQUEST(teams)                                                 \
+    "SELECT q.*, q.resource_name AS resource, " SQL_REVIEWER_NAMES(teams) " AS" \
+    " reviewers FROM access_requests q WHERE q.id = ?"
+
 int access_request_audit(struct fsm_ctx *x, const char *event, const char *id, struct blob comment)
 {
     static const char *const texts[] = {"login",    "resource",    "account",  "reason",
                                         "grant_id", "approved_by", "ended_by", "reviewers"};
     char organization[ORGANIZATION_MAX_BYTES + 1] = "";
     struct fsm_json j;
-    struct db_stmt *st = fsm_select(
-        x->db,
-        "SELECT q.*, q.resource_name AS resource, t.name AS reviewers FROM access_requests q LEFT"
-        " JOIN access_grants g ON g.id = q.grant_id LEFT JOIN teams t ON t.id = g.reviewers_team_id"
-        " WHERE q.id = ?",
-        id);
+    struct db_stmt *st = fsm_select(x->db, WITH_REVIEWER_TEAMS(x->v->level, AUDITED_REQUEST), id);
     fsm_json_begin(&j);
     int rc = db_step(st);
     for (size_t i = 0; rc == 1 && i < ARRAY_SIZE(texts); i++) {
