@@ -5,6 +5,7 @@
 #include "authority/nouns/access/level_30/level_30.h"
 #include "authority/nouns/access/requests/access_request.h"
 #include "authority/nouns/access/requests/request_rules.h"
+#include "authority/nouns/identity/delegation.h"
 
 static const struct access_rule_set released = {
     .offer = level_30_offer,
@@ -36,8 +37,8 @@ static const struct access_rule_set current = {
     .review_requests = requests_review,
     .review_all_requests = requests_review_all,
     .requests_lose_grant = requests_lose_grant,
-    .could_grant_lease = level_30_could_grant_lease,
-    .could_grant_user = level_30_could_grant_user,
+    .could_grant_lease = delegation_could_grant_lease,
+    .could_grant_user = delegation_could_grant_user,
 };
 
 const struct access_rule_set *access_rule_set(unsigned level)

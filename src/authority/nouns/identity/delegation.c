@@ -1,6 +1,7 @@
 /* A delegated administrator never obtains, restores or approves more access than they could grant. */
 #include "authority/nouns/identity/delegation.h"
 
+#include "authority/nouns/access/grants/candidates.h"
 #include "authority/nouns/access/rule_set.h"
 #include "authority/state/fsm_person.h"
 #include "authority/state/privileges.h"
@@ -29,6 +30,54 @@ static int administers_user(struct fsm_ctx *x, const char *user_id, bool *ret)
         fsm_select(x->db, "SELECT organization_id FROM admin_role_bindings WHERE user_id = ?",
                    user_id),
         ret);
+}
+
+/* Returns 1 if the caller could grant this access. */
+static int could_grant(struct fsm_ctx *x, const char *organization, const char *accounts)
+{
+    return accounts[0] != '\0'
+               ? 0
+               : fsm_person_has(x, RIGHT_ORGANIZATION_ADMIN, blob_str(organization));
+}
+
+/* The lease's request has the accounts that the evaluator found. */
+int delegation_could_grant_lease(struct fsm_ctx *x, const char *lease_id, bool *ret)
+{
+    struct db_stmt *st = fsm_select(
+        x->db, "SELECT organization_id, account FROM access_requests WHERE id = ?", lease_id);
+    int rc = db_step(st);
+    if (rc == 1) {
+        rc = could_grant(x, db_col_text(st, "organization_id"), db_col_text(st, "account"));
+    }
+    db_done(st);
+    *ret = rc == 1;
+    return rc < 0 ? rc : 0;
+}
+
+/* Stops the listing at the first grant that the caller could not have created. */
+static int find_foreign_grant(void *data, const struct access_entry *e)
+{
+    int rc = 1;
+    for (size_t i = 0; rc == 1 && i < e->decision.count; i++) {
+        const struct grant_part *p = &e->decision.parts[i];
+        rc = p->state == GRANT_EXPIRED
+                 ? 1
+                 : could_grant(data, e->facts.resource.organization, p->accounts);
+    }
+    return rc < 0 ? rc : rc == 0;
+}
+
+int delegation_could_grant_user(struct fsm_ctx *x, const char *user_id, bool *ret)
+{
+    const struct access_listing listing = {.question = {.now_ms = x->now_ms},
+                                           .after_name = "",
+                                           .after_id = "",
+                                           .page_rows = PAGE_MAX,
+                                           .visit = find_foreign_grant,
+                                           .data = x};
+    const int rc = access_each_resource(x->db, user_id, &listing);
+    *ret = rc == 0;
+    return rc < 0 ? rc : 0;
 }
 
 int delegation_check_grant_subject(struct fsm_ctx *x, struct blob kind, const char *id)

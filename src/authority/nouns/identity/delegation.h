@@ -24,4 +24,8 @@ int delegation_record_status(struct fsm_ctx *x, const char *user_id, bool disabl
 /* Whether a cluster administrator disables a user whom a delegated administrator has disabled already. */
 int delegation_overrides_disable(struct fsm_ctx *x, const char *user_id, bool *ret);
 
+/* Members of struct access_rule_set. */
+int delegation_could_grant_lease(struct fsm_ctx *x, const char *lease_id, bool *ret);
+int delegation_could_grant_user(struct fsm_ctx *x, const char *user_id, bool *ret);
+
 #endif
