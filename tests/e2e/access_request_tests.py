@@ -102,6 +102,8 @@ def test_connect_on_a_terminal_asks_for_a_reason_and_waits(env):
     offer(a1, "orders", a1, Echo(env).target)
     bob, alice, carol = (Person(env, name, a1).log_in(a1) for name in ("bob", "alice", "carol"))
     create_teams(a1, sre="alice")
+    a1.ok("team", "create", "dba")
+    a1.ok("grant", "create", "--user", "bob", "--resource", "order*", "--reviewers", "dba")
     a1.ok("grant", "create", "--user", "bob", "--resource", "orders", "--reviewers", "sre")
     script = bob.rap("connect", "orders", "--", "true")
     expect(script.rc == CONFLICT and "rap access request orders --reason" in script.err and pending(alice) == [],
@@ -118,7 +120,7 @@ def test_connect_on_a_terminal_asks_for_a_reason_and_waits(env):
     client, screen = on_terminal(bob, "connect", "orders", "--", "echo", "connected")
     read_until(screen, "requires approval. Reason")
     screen.write(b"month-end report\n")
-    read_until(screen, "is waiting for team sre")
+    read_until(screen, "is waiting for team dba or sre")
     request, = pending(alice)
     expect(carol.rap("access", "show", request["id"]).rc == NOT_FOUND and pending(carol) == [], "other users see nothing")
     approval, prompt = on_terminal(alice, "access", "approve", request["id"][-4:])
@@ -170,7 +172,12 @@ def test_reviewers_are_notified_at_their_own_destination(env):
            all(text in letter.get_payload(decode=True).decode() for text in (reason, f"#/access/{ids['dba']}")), "the email", str(letter))
     expect("hunter2" not in a1.log(), "another secret stays out of the log")
     a1.ok("access", "deny", ids["sre"])
+    a1.ok("grant", "create", "--user", "bob", "--resource", "of-sr*", "--reviewers", "dba")
+    shared = json.loads(bob.rap("access", "request", "of-sre", "--reason", "again", "--no-wait", "-o", "json").out)["id"]
     hear(hook, "resolved: bob is waiting for access to of-sre")
+    wait_until(lambda: any(shared in alert["text"] for _, alert in hook.seen) and
+               any(shared in mail.get_payload(decode=True).decode() for mail in mailbox.Maildir(post.folder)),
+               "both teams to receive the request that their grants share", limit=10)
 
 
 def test_a_browser_requests_access_and_a_reviewer_decides(env):

@@ -456,6 +456,80 @@ static void test_a_device_that_is_limited_to_an_organization_requests_no_account
     expect_text(s, "SELECT coalesce(account, 'none') FROM access_requests WHERE id = ?1", "none");
 }
 
+/* Reads pages of one row. `want` has "RESOURCE:ACCOUNTS:REVIEWERS" for each row. */
+static void expect_eligible(struct scene *s, const char *resource, const char *want)
+{
+    static const char *const keys[] = {"resource_name", "accounts", "reviewers"};
+    char user[UUID_TEXT_MAX], cursor[128] = "", text[NAME_MAX_BYTES + 1];
+    const struct access_viewer viewer = {fsm_id(&s->bob.user, user), "", fsm_levels()};
+    struct buf page, seen;
+    buf_init(&page, 4096);
+    buf_init(&seen, 256);
+    do {
+        const struct query_args args = {.limit = 1, .cursor = cursor, .now_ms = s->w.now_ms};
+        struct mp_writer w;
+        struct mp_reader r;
+        buf_clear(&page);
+        mp_writer_init(&w, &page);
+        assert_int_equal(access_eligible_query(fsm_db(s->w.fsm), &viewer, &args,
+                                               &(struct access_filter){.resource = resource}, &w,
+                                               &ERRMSG_INIT),
+                         0);
+        mp_reader_init(&r, mp_find(buf_blob(&page), "items"));
+        const struct blob item = mp_get_array(&r, 1) == 1 ? mp_skip(&r) : blob_of(NULL, 0);
+        for (size_t i = 0; item.len > 0 && i < ARRAY_SIZE(keys); i++) {
+            mp_find_str(item, keys[i], text, sizeof text);
+            buf_addf(&seen, "%s%s", text, i + 1 < ARRAY_SIZE(keys) ? ":" : " ");
+        }
+        mp_find_str(buf_blob(&page), "next_cursor", cursor, sizeof cursor);
+    } while (cursor[0] != '\0');
+    assert_string_equal(buf_cstr(&seen), want);
+    buf_fini(&page);
+    buf_fini(&seen);
+}
+
+static void test_only_usable_grants_are_eligible(void **state)
+{
+    struct scene *s = *state;
+    s->w.now_ms += 10; /* The list follows the ids, which begin with the time. */
+    fsm_request_must(&s->w, "resource.create", "",
+                     "{\"name\":\"db2\",\"protocol\":\"postgres\",\"node\":\"host\"}");
+    grant(s, "strict", "db*", "\"reviewers\":\"dba\",\"record\":\"must\"");
+    s->w.now_ms += 10;
+    grant(s, "night", "db*",
+          "\"reviewers\":\"sre\",\"login\":\"root\",\"hours\":\"mon 23:58-23:59\"");
+    grant(s, "standing", "db*", "\"login\":\"dev\"");
+    grant(s, "brief", "db*", "\"reviewers\":\"sec\",\"for\":\"1h\"");
+    s->w.now_ms += FSM_HOUR;
+    expect_eligible(s, NULL, "db1:bob:dba db1:root:sre db2::sre ");
+    expect_eligible(s, "DB2", "db2::sre ");
+    expect_eligible(s, "db3", "");
+}
+
+static void test_a_self_service_resource_is_within_its_administrators_limits(void **state)
+{
+    struct scene *s = *state;
+    struct admin boss, eve;
+    admin_make(&s->w, 5, "boss", "organization_admin", "acme", &boss);
+    admin_make(&s->w, 6, "eve", "organization_user", "acme", &eve);
+    fsm_request_must(&s->w, "pool.create", "", "{\"name\":\"office\"}");
+    fsm_request_must(&s->w, "pool.add", "office", "{\"node\":\"host\"}");
+    fsm_request_must(&s->w, "pool.set", "office",
+                     "{\"organization_id\":\"acme\",\"targets\":[\"10.1.0.0/16\"]}");
+    fsm_must(&s->w, fsm_request(&s->w, &boss, "resource.create", "",
+                                "{\"name\":\"shell\",\"pool\":\"office\",\"protocol\":\"ssh\","
+                                "\"target_ref\":\"10.1.0.1\"}"));
+    fsm_request_must(&s->w, "grant.create", "",
+                     "{\"user\":\"eve\",\"resource\":\"acme/*\",\"approval\":true}");
+    fsm_must(&s->w, fsm_request_lease(&s->w, &eve, "acme/shell"));
+    remember_id(s);
+    fsm_must(&s->w, decide(s, &boss, "lease.approve"));
+    fsm_must(&s->w, fsm_request(&s->w, &boss, "user.disable", "eve", "{}"));
+    fsm_must(&s->w, fsm_request(&s->w, &boss, "user.enable", "eve", "{}"));
+    pki_key_free(boss.key);
+    pki_key_free(eve.key);
+}
+
 /* The request is made stale behind the state machine's back, so any review of it ends it. */
 static void test_a_change_reviews_only_the_requests_that_it_can_affect(void **state)
 {
@@ -496,6 +570,8 @@ int main(void)
         SCENE_TEST(test_the_requests_of_level_30_get_their_reviewers_and_terms_at_the_raise),
         SCENE_TEST(test_a_request_that_cannot_be_recorded_is_refused),
         SCENE_TEST(test_a_device_that_is_limited_to_an_organization_requests_no_account),
+        SCENE_TEST(test_only_usable_grants_are_eligible),
+        SCENE_TEST(test_a_self_service_resource_is_within_its_administrators_limits),
         SCENE_TEST(test_a_change_reviews_only_the_requests_that_it_can_affect),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
