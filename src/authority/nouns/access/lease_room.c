@@ -63,6 +63,9 @@ struct leases_there {
     " access_grants WHERE id = l.grant_id), 0)) ELSE 0 END"
 #define RULES_BYTES \
     "coalesce((SELECT length(access_rules) FROM access_grants WHERE id = l.grant_id), 0)"
+/* From level 31, the lease's terms have both. A configuration omits long lists of grants if it has no room for them. */
+#define TERMS_BYTES "max(iif(r.protocol = 'ssh', ?3, 0), min(coalesce(length(l.terms), 0), 1024))"
+_Static_assert(GRANT_RULES_MAX_BYTES == 1024, "TERMS_BYTES must cover the rules of one grant");
 /* An administrator can add DNS settings to a subnet at any time, so their room is reserved. */
 #define DNS_BYTES "CASE WHEN r.protocol = 'network' AND l.entry_node_id = ?1 THEN 570 ELSE 0 END"
 _Static_assert(SPLIT_DNS_LEASE_MAX_BYTES < 570, "DNS_BYTES must cover the settings");
@@ -71,6 +74,7 @@ _Static_assert(SPLIT_DNS_LEASE_MAX_BYTES < 570, "DNS_BYTES must cover the settin
 _Static_assert(POOL_TARGETS_MAX_BYTES + 8 <= 330, "TARGETS_BYTES must cover the ranges");
 #define IDENTITY_BYTES "CASE WHEN r.identity THEN 440 ELSE 0 END"
 _Static_assert(LEASE_IDENTITY_MAX + 8 <= 440, "IDENTITY_BYTES must cover the user and the teams");
+#define RESOURCE_BYTES " + " DNS_BYTES " + " TARGETS_BYTES " + " IDENTITY_BYTES
 #define THERE_(logins)                                                                        \
     "SELECT count(*) AS n, coalesce(sum(" logins " + 2 * length(CAST(r.name AS BLOB))"         \
     " + length(CAST(r.organization_id AS BLOB))"                                               \
@@ -112,12 +116,11 @@ static int add_gateway_bytes(struct fsm_ctx *x, const char *entry, const char *r
 static int look_there(struct fsm_ctx *x, const char *entry, const char *resource,
                       struct leases_there *ret)
 {
-    struct db_stmt *st = db_prepare(x->db, x->v->level >= LEVEL_30
-                                               ? THERE_(LOGINS_BYTES
-                                                        " + " RULES_BYTES " + " DNS_BYTES
-                                                        " + " TARGETS_BYTES " + " IDENTITY_BYTES)
-                                           : x->v->level >= LEVEL_29 ? THERE_(LOGINS_BYTES)
-                                                                     : THERE_("0 * ?3"));
+    struct db_stmt *st = db_prepare(
+        x->db, x->v->level >= LEVEL_31   ? THERE_(TERMS_BYTES RESOURCE_BYTES)
+               : x->v->level >= LEVEL_30 ? THERE_(LOGINS_BYTES " + " RULES_BYTES RESOURCE_BYTES)
+               : x->v->level >= LEVEL_29 ? THERE_(LOGINS_BYTES)
+                                         : THERE_("0 * ?3"));
     db_bind_text(st, entry);
     db_bind_text(st, resource);
     db_bind_int(st, SSH_LOGINS_OF_ALL);
