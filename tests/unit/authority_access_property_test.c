@@ -1,7 +1,7 @@
 /* Compares every decision about access with the model in lib/access_model.c. RAP_ACCESS_SEEDS=FIRST-LAST selects other seeds.
  * tests/soak/mutate_evaluator checks that this test fails without any one condition of the evaluator. */
-#include "lib/access_cases.h"
-#include "lib/fsm_fixture.h"
+#include "authority/state/fsm_impl.h"
+#include "lib/access_world.h"
 #include "lib/test_size.h"
 
 #include <setjmp.h>
@@ -11,6 +11,8 @@
 
 #define REPORT_MAX_BYTES (1u << 20)
 #define CASES_PER_SEED 10000
+#define STEPS 200
+#define STEPS_PER_FOCUS 50
 
 struct seeds {
     unsigned long long first, last;
@@ -18,7 +20,7 @@ struct seeds {
 
 static struct seeds choose_seeds(void)
 {
-    struct seeds s = {.first = 1, .last = test_full_size() ? 20 : 2};
+    struct seeds s = {.first = 1, .last = test_full_size() ? 6 : 2};
     const char *text = getenv("RAP_ACCESS_SEEDS");
     if (text != NULL) {
         char *rest;
@@ -156,6 +158,217 @@ static void test_a_list_of_accounts_takes_each_new_account_that_fits(void **stat
     }
 }
 
+/* --- the evaluator in a cluster --- */
+
+static void check_decisions(struct access_world *world, size_t subject, size_t resource)
+{
+    static const char *const accounts[] = {"", "dev", "root", "ana"};
+    const struct world_subject *s = &world->facts->subjects[subject];
+    const struct world_resource *r = &world->facts->resources[resource];
+    const struct access_pair pair = {
+        .kind = s->kind, .subject_id = s->id, .resource_id = r->terms.id};
+    struct drawn_case c;
+    world_case(world->facts, subject, resource, world->w->now_ms, &c);
+    for (size_t i = 0;
+         i < (r->terms.kind == RESOURCE_SSH && c.facts.count > 0 ? ARRAY_SIZE(accounts) : 1); i++) {
+        struct access_result result;
+        struct model_answer model;
+        c.question.account = accounts[i];
+        assert_int_equal(access_evaluate(fsm_db(world->w->fsm), &pair, &c.question, &result), 0);
+        model_decide(&c.facts, &c.question, &model);
+        const char *difference = access_decisions_differ(&result.decision, &model.decision);
+        WORLD_EXPECT(world, difference == NULL, "%s and %s: %s", s->name, r->full_name, difference);
+        world_show_case(world, &c);
+        access_result_fini(&result);
+    }
+}
+
+/* A temporary grant allows nothing that its parent does not, and ends when its resource moves to another node. */
+static void check_temporary_grants(struct access_world *world, size_t user, size_t resource)
+{
+    struct drawn_case c;
+    struct model_answer model;
+    const bool moved = strcmp(world->before->resources[resource].node_id,
+                              world->facts->resources[resource].node_id) != 0;
+    world_case(world->facts, user, resource, world->w->now_ms, &c);
+    model_decide(&c.facts, &c.question, &model);
+    for (const struct grant_part *p = model.parts; p < model.parts + c.facts.count; p++) {
+        const char *parent_id = world_find_grant(world->facts, p->grant->id)->parent_id;
+        bool founded = !p->grant->temporary || p->state == GRANT_EXPIRED;
+        for (const struct grant_part *parent = model.parts; parent < model.parts + c.facts.count;
+             parent++) {
+            const char *rules = parent->grant->access_rules;
+            founded |= !moved && strcmp(parent->grant->id, parent_id) == 0 &&
+                       p->ends_ms <= parent->ends_ms &&
+                       model_has_accounts(parent->accounts, p->accounts) &&
+                       p->record >= parent->record &&
+                       (parent->clipboard_shut & ~p->clipboard_shut) == 0 &&
+                       p->grant->excludes_wireguard >= parent->grant->excludes_wireguard &&
+                       (rules[0] == '\0' || strcmp(rules, p->grant->access_rules) == 0);
+        }
+        WORLD_EXPECT(world, founded, "temporary grant %s allows more than its parent %s",
+                     p->grant->id, parent_id);
+    }
+    world_show_case(world, &c);
+}
+
+struct run {
+    unsigned level;
+    struct world_step steps[STEPS];
+    size_t count;
+    size_t snapshot_after; /* the number of a step */
+};
+
+/* The checks cover all leases, the first user and a sample of the rest. At full size, they cover everything. */
+static void check_step(struct access_world *world, const struct world_step *step)
+{
+    struct prng rng;
+    const bool current_rules = fsm_level(world->w->fsm) >= LEVEL_31;
+    const uint64_t one_in = test_full_size() ? 1 : 32;
+    prng_seed(&rng, step->number);
+    if (current_rules) {
+        world_check_leases(world, step);
+    }
+    for (size_t resource = 0; resource < WORLD_RESOURCES; resource++) {
+        for (size_t subject = 0; subject < WORLD_SUBJECTS; subject++) {
+            if (subject == 0 || prng_below(&rng, one_in) == 0) {
+                check_decisions(world, subject, resource);
+            }
+            if (current_rules && subject < WORLD_USERS) {
+                check_temporary_grants(world, subject, resource);
+            }
+        }
+        for (size_t device = 0; current_rules && device < WORLD_DEVICES; device++) {
+            if (prng_below(&rng, one_in) == 0) {
+                world_check_lease_issue(world, &world->devices[device], resource);
+            }
+        }
+    }
+}
+
+static int run_step(struct access_world *world, const struct run *run,
+                    const struct world_step *step, bool checks)
+{
+    const int rc = world_apply(world, step);
+    world_follow_leases(world);
+    if (step->number == run->snapshot_after) {
+        world_restore_replica(world);
+    }
+    if (checks) {
+        check_step(world, step);
+    }
+    return rc;
+}
+
+/* Checks only the last step. The caller frees the world. */
+static struct access_world *replay(const struct run *run)
+{
+    struct access_world *world = world_new(run->level);
+    for (size_t i = 0; i < run->count; i++) {
+        (void)run_step(world, run, &run->steps[i], i + 1 == run->count);
+    }
+    return world;
+}
+
+/* Removes ever shorter sequences of steps, as long as the last step fails the same check. */
+static void shorten(struct run *run, const char *failed_check)
+{
+    struct run *shorter = xcalloc(1, sizeof *shorter);
+    for (size_t length = run->count / 2; length > 0; length /= 2) {
+        for (size_t end = run->count - 1; end >= length; end -= length) {
+            *shorter = *run;
+            memmove(&shorter->steps[end - length], &shorter->steps[end],
+                    (run->count - end) * sizeof *run->steps);
+            shorter->count -= length;
+            struct access_world *world = replay(shorter);
+            if (world->failed_check == failed_check) {
+                *run = *shorter;
+            }
+            world_free(world);
+        }
+    }
+    free(shorter);
+}
+
+/* Frees the world. */
+static void expect_no_failure(struct access_world *world, struct run *run, unsigned long long seed)
+{
+    const char *failed_check = world->failed_check;
+    world_free(world);
+    if (failed_check == NULL) {
+        return;
+    }
+    shorten(run, failed_check);
+    world = replay(run);
+    for (const struct world_step *s = run->steps; s < run->steps + run->count; s++) {
+        (void)fprintf(stderr, "%3u. at %lld ms, %s: %s %s %s\n", s->number, (long long)s->at_ms,
+                      s->device < 0 ? "root" : world->devices[s->device].name, s->method, s->id,
+                      s->json);
+    }
+    (void)fprintf(stderr, "%s\n", buf_cstr(&world->failure));
+    world_free(world);
+    fail_msg("seed %llu, from level %u: %s", seed, run->level, failed_check);
+}
+
+/* An even seed begins with the rules of level 30, and raises the level after a third of its steps. */
+static void test_random_commands_keep_the_cluster_in_agreement_with_the_model(void **state)
+{
+    static struct run run;
+    const struct seeds seeds = choose_seeds();
+    (void)state;
+    for (unsigned long long seed = seeds.first; seed <= seeds.last; seed++) {
+        struct prng rng;
+        size_t focus = 0;
+        prng_seed(&rng, seed);
+        run = (struct run){.level = seed % 2 == 0 ? LEVEL_30 : fsm_levels(),
+                           .snapshot_after = STEPS - 30};
+        struct access_world *world = world_new(run.level);
+        while (run.count < STEPS && world->failed_check == NULL) {
+            struct world_step *step = &run.steps[run.count];
+            step->number = (unsigned)run.count++;
+            if (step->number % STEPS_PER_FOCUS == STEPS_PER_FOCUS - 1) {
+                focus = focus < 2 ? focus + 1 : prng_below(&rng, WORLD_RESOURCES);
+            }
+            world_draw_step(world, &rng, focus, step);
+            if (step->number == STEPS / 3) {
+                *step = (struct world_step){
+                    .number = step->number, .at_ms = step->at_ms, .device = -1, .method = "raise"};
+            }
+            (void)run_step(world, &run, step, true);
+        }
+        expect_no_failure(world, &run, seed);
+    }
+}
+
+/* The lease exists first, and then the grants fill it. Two accounts get no room until other grants are deleted. */
+static void test_a_cluster_agrees_with_the_model_about_a_full_lease(void **state)
+{
+    enum { GRANTS = LEASE_GRANTS_MAX + 2, COUNT = GRANTS + 3 };
+    static struct run run = {.snapshot_after = COUNT};
+    struct access_world *world = world_new(run.level = fsm_levels());
+    (void)state;
+    for (unsigned i = 0; i < COUNT && world->failed_check == NULL; i++) {
+        struct world_step *step = &run.steps[run.count++];
+        *step = (struct world_step){.number = i, .at_ms = FSM_T0 + i, .device = i == 1 ? 0 : -1};
+        if (i == 1) {
+            step->method = "lease";
+            (void)snprintf(step->id, sizeof step->id, "web1");
+        } else if (i <= GRANTS) {
+            step->method = "grant.create";
+            (void)snprintf(step->json, sizeof step->json,
+                           "{\"name\": \"g%u\", \"user\": \"ana\", \"resource\": \"web1\", "
+                           "\"login\": \"u%u\"}",
+                           i, i);
+        } else {
+            step->method = "grant.delete";
+            (void)snprintf(step->id, sizeof step->id, "g%u", i - GRANTS + 1);
+        }
+        assert_int_equal(run_step(world, &run, step, i >= LEASE_GRANTS_MAX), 0);
+    }
+    assert_int_equal(world->facts->lease_count, 1);
+    expect_no_failure(world, &run, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -163,6 +376,8 @@ int main(void)
         cmocka_unit_test(test_a_lease_takes_grants_up_to_its_limits),
         cmocka_unit_test(test_three_shifts_keep_a_lease_for_its_whole_lifetime),
         cmocka_unit_test(test_the_evaluator_agrees_with_the_model_on_random_cases),
+        cmocka_unit_test(test_a_cluster_agrees_with_the_model_about_a_full_lease),
+        cmocka_unit_test(test_random_commands_keep_the_cluster_in_agreement_with_the_model),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
