@@ -206,6 +206,33 @@ static void test_an_older_node_gets_the_strictest_terms_of_successive_grants(voi
     assert_true(blob_equal(lease.ssh_logins_after, blob_str("ops")));
 }
 
+static void test_an_older_node_gets_a_new_lease_for_an_approved_recorded_account(void **state)
+{
+    struct scene *s = *state;
+    grant(s, "dev", "'login':'dev'");
+    grant(s, "root", "'login':'root','approval':true,'record':'must'");
+    open_session(s);
+    assert_int_equal(
+        db_run(db_prepare(fsm_db(s->w->fsm),
+                          "UPDATE nodes SET agent_version = '0.2.0' WHERE name = 'host'")),
+        0);
+    request_and_approve(s, "{'resource':'db','reason':'incident','login':'root'}");
+    assert_string_equal(grant_of_lease(s), "no lease");
+    open_session(s);
+    assert_int_equal(served(s).ssh_record, RECORD_MUST);
+    assert_true(blob_equal(served(s).ssh_logins, blob_str("dev,root")));
+}
+
+static void test_an_approved_recorded_account_leaves_other_sessions_open(void **state)
+{
+    struct scene *s = *state;
+    grant(s, "dev", "'login':'dev'");
+    grant(s, "root", "'login':'root','approval':true,'record':'must'");
+    open_session(s);
+    request_and_approve(s, "{'resource':'db','reason':'incident','login':'root'}");
+    assert_string_equal(accounts_after(s, 0), "dev");
+}
+
 static void test_a_further_grant_does_not_take_an_approval_away(void **state)
 {
     struct scene *s = *state;
@@ -244,6 +271,8 @@ int main(void)
         TEST(test_a_lease_follows_schedules_until_they_leave_a_gap),
         TEST(test_each_account_keeps_its_own_conditions),
         TEST(test_an_older_node_gets_the_strictest_terms_of_successive_grants),
+        TEST(test_an_older_node_gets_a_new_lease_for_an_approved_recorded_account),
+        TEST(test_an_approved_recorded_account_leaves_other_sessions_open),
         TEST(test_a_further_grant_does_not_take_an_approval_away),
         cmocka_unit_test_setup_teardown(test_the_upgrade_gives_open_leases_the_displaced_accounts,
                                         setup_30, teardown),

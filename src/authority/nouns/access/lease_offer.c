@@ -9,11 +9,12 @@ struct stored_terms {
     int64_t grant_ends_ms;     /* 0: never */
     int64_t approved_until_ms; /* 0: the lease has no approval */
     enum access_record record;
+    bool records_all;
 };
 
 static int load_stored(struct fsm_ctx *x, const struct lease_row *lease, struct stored_terms *ret)
 {
-    *ret = (struct stored_terms){.record = RECORD_MUST};
+    *ret = (struct stored_terms){.record = RECORD_MUST, .records_all = true};
     if (lease->id[0] == '\0' || lease->pending) {
         return 0;
     }
@@ -25,9 +26,11 @@ static int load_stored(struct fsm_ctx *x, const struct lease_row *lease, struct 
         lease->id);
     const int rc = db_step(st);
     if (rc == 1) {
-        *ret = (struct stored_terms){.grant_ends_ms = db_col_int(st, "grant_ends_at"),
-                                     .approved_until_ms = db_col_int(st, "approved_until"),
-                                     .record = lease_terms_record(db_col_blob(st, "terms"))};
+        *ret = (struct stored_terms){
+            .grant_ends_ms = db_col_int(st, "grant_ends_at"),
+            .approved_until_ms = db_col_int(st, "approved_until"),
+            .record = lease_terms_record(db_col_blob(st, "terms")),
+            .records_all = lease_terms_record_all(db_col_blob(st, "terms"))};
     }
     db_done(st);
     return rc < 0 ? rc : 0;
@@ -110,6 +113,23 @@ static void make_offer(const struct access_result *r, const struct access_questi
     }
 }
 
+/* A node of release 0.2.0 admits the accounts of the new terms on connections that it opened without a recording. */
+static int replace_for_older_node(struct fsm_ctx *x, const struct lease_row *lease,
+                                  const struct stored_terms *stored, struct lease_offer *offer)
+{
+    if (stored->records_all || !lease_terms_record_all(blob_of(offer->terms, offer->terms_len))) {
+        return 0;
+    }
+    const int rc = fsm_exists(fsm_select(
+        x->db,
+        "SELECT 1 FROM organization_resources r LEFT JOIN egress_pool_members m ON m.pool_id ="
+        " r.egress_pool_id JOIN nodes n ON n.id IN (r.node_id, m.node_id) WHERE r.id = ? AND"
+        " n.agent_version GLOB '0.2.*'",
+        lease->holder.resource));
+    offer->replaces = offer->replaces || rc == 1;
+    return rc < 0 ? rc : 0;
+}
+
 /* A renewal takes the best grant, unless the lease has an approval or waits for one. */
 int lease_offer(struct fsm_ctx *x, const struct lease_row *lease, struct lease_offer *ret)
 {
@@ -128,6 +148,7 @@ int lease_offer(struct fsm_ctx *x, const struct lease_row *lease, struct lease_o
     }
     if (rc == 0 && r.decision.verdict == ACCESS_ALLOW) {
         lease_terms_encode(&r.facts, &r.decision, ret);
+        rc = replace_for_older_node(x, lease, &stored, ret);
     }
     access_result_fini(&r);
     return rc;
@@ -189,6 +210,10 @@ static int update_lease(struct fsm_ctx *x, const struct lease_row *lease,
         offer->until_ms = lease->expires_at_ms;
     }
     lease_terms_encode(&r->facts, &r->decision, offer);
+    const int rc = replace_for_older_node(x, lease, stored, offer);
+    if (rc != 0 || offer->replaces) {
+        return rc;
+    }
     return renews ? fsm_lease_extend(x, lease->id, offer)
                   : fsm_lease_store_terms(x, lease->id, offer);
 }
@@ -212,6 +237,7 @@ int lease_decide_again(struct fsm_ctx *x, const struct lease_row *lease)
         make_offer(&r, &q, &stored, &offer);
         continues = r.decision.verdict == ACCESS_ALLOW && !offer.replaces;
         rc = continues ? update_lease(x, lease, &stored, &r, &offer) : 0;
+        continues = continues && !offer.replaces;
     }
     access_result_fini(&r);
     return rc != 0 ? rc : continues;

@@ -205,6 +205,13 @@ enum access_record lease_terms_record(struct blob terms)
                                                                      : RECORD_MUST;
 }
 
+bool lease_terms_record_all(struct blob terms)
+{
+    struct lease_terms t;
+    return terms.len == 0 || msg_decode(&lease_terms_desc, MSG_STRICT, terms, &t) != 0 ||
+           t.ssh_record == RECORD_MUST;
+}
+
 static struct mp_list grants_within(const struct lease_terms *t, enum lease_rules_scope scope)
 {
     struct mp_reader r;

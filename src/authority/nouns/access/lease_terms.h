@@ -29,6 +29,8 @@ void lease_terms_encode(const struct access_case *c, const struct access_decisio
                         struct lease_offer *offer);
 /* The recording mode of the chosen grant. A lease from level 30 has no terms yet, and its sessions satisfy its grant. */
 enum access_record lease_terms_record(struct blob terms);
+/* Whether a serving node that cannot read the list of grants must record every SSH session. True for a lease without terms. */
+bool lease_terms_record_all(struct blob terms);
 int lease_terms_cut(const struct lease_cut *c, struct config_lease *ret);
 
 /* --- lease_offer.c --- */
