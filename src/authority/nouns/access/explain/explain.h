@@ -1,0 +1,18 @@
+/* `rap access explain`: the evaluator's decision for one subject and resource, as far as the caller may know it. */
+#ifndef RAP_AUTHORITY_NOUN_EXPLAIN_H
+#define RAP_AUTHORITY_NOUN_EXPLAIN_H
+
+#include "authority/state/fsm.h"
+
+struct explain_query {
+    struct blob device_key; /* of the caller; empty: root on the local socket */
+    struct blob args;       /* the document {user, resource, account, at} */
+    struct blob checks;     /* the document of observation_put_checks; may be empty */
+    int64_t now_ms;
+};
+
+/* Writes the answer of the method access.explain. */
+int access_explain(struct fsm *f, const struct explain_query *query, struct mp_writer *w,
+                   struct errmsg *em);
+
+#endif
