@@ -1,0 +1,236 @@
+/* What can refuse a connection that the grants allow, as far as the control plane has observed it. */
+#include "authority/nouns/access/explain/explain_impl.h"
+
+#include "authority/nouns/access/grants/summary.h"
+#include "base/net/place.h"
+#include "package/package_name.h"
+#include "wire/protocol.h"
+
+struct obstacle_list {
+    const struct explanation *e;
+    struct db_stmt *resource;
+    const struct grant_part *grant; /* that allows the access or could be requested; may be NULL */
+    struct mp_writer *w;
+    uint32_t count;
+};
+
+/* A command, which consists of the words that are not NULL. */
+struct remedy {
+    const char *verb, *object, *options;
+};
+#define NO_REMEDY ((struct remedy){.verb = NULL})
+
+static void put_obstacle(struct obstacle_list *l, const char *reason, struct remedy remedy,
+                         const char *detail)
+{
+    struct buf command;
+    struct mp_doc d;
+    buf_init(&command, EXPLAIN_COMMAND_MAX);
+    if (remedy.verb != NULL && l->e->sees_cluster) {
+        buf_add_str(&command, remedy.verb);
+        explain_add_word(&command, remedy.object);
+        buf_add_str(&command, remedy.options == NULL ? "" : remedy.options);
+    }
+    mp_doc_begin(l->w, &d);
+    mp_doc_str(l->w, &d, "reason", reason);
+    mp_doc_str(l->w, &d, "detail", detail);
+    mp_doc_str(l->w, &d, "command", command.len == 0 ? NULL : buf_cstr(&command));
+    mp_doc_end(l->w, &d);
+    buf_fini(&command);
+    l->count++;
+}
+
+static void put_node_obstacle(struct obstacle_list *l, const char *reason, struct remedy remedy,
+                              const char *node, const char *problem)
+{
+    const bool named = l->e->sees_cluster;
+    char *detail = xasprintf("The serving node %s%s%s.", named ? node : "", named ? " " : "",
+                             problem);
+    put_obstacle(l, reason, remedy, detail);
+    free(detail);
+}
+
+/* --- serving nodes --- */
+
+/* Before release 0.3.0 and level 31, all accounts of a lease have the conditions of the lease's own grant. */
+static bool account_has_own_conditions(const struct obstacle_list *l)
+{
+    const struct grant_part *p = l->grant, *chosen = l->e->result.decision.chosen;
+    return p != NULL && chosen != NULL && grant_applies(p) &&
+           !accounts_include(chosen->accounts, l->e->account) &&
+           (p->grant->hours[0] != '\0' || p->record > chosen->record ||
+            p->grant->max_session_ms < chosen->grant->max_session_ms);
+}
+
+/* Returns what a node of this version lacks, or NULL. */
+static const char *find_missing_feature(const struct obstacle_list *l, const char *version)
+{
+    if (version[0] == '\0' || package_version_compare(version, "0.3") >= 0) {
+        return NULL;
+    }
+    if (account_has_own_conditions(l)) {
+        return "must be upgraded, because this account has conditions of its own";
+    }
+    if (l->grant == NULL || package_version_compare(version, "0.2") >= 0) {
+        return NULL;
+    }
+    const struct access_resource *r = &l->e->result.facts.resource;
+    return r->kind == RESOURCE_SSH && l->grant->record == RECORD_MUST
+               ? "must be upgraded to record SSH sessions outside the browser"
+           : l->grant->grant->access_rules[0] != '\0' ? "must be upgraded to apply access rules"
+           : r->self_service ? "must be upgraded to serve self-service resources"
+           : db_col_int(l->resource, "identity") != 0 ? "must be upgraded to send identity headers"
+                                                      : NULL;
+}
+
+static void put_unavailable_node(struct obstacle_list *l, struct db_stmt *node)
+{
+    const char *name = db_col_text(node, "name");
+    const char *status = db_col_text(node, "membership_status");
+    if (strcmp(status, "disabled") == 0) {
+        put_node_obstacle(l, "node_disabled", (struct remedy){"rap node enable", name, NULL}, name,
+                          "is disabled");
+    } else if (strcmp(status, "active") != 0) {
+        put_node_obstacle(l, "node_revoked", NO_REMEDY, name, "is revoked");
+    } else {
+        put_node_obstacle(l, "node_offline", NO_REMEDY, name, "is offline");
+    }
+}
+
+/* A host name other than localhost is resolved only by the serving node. */
+static void check_target(struct obstacle_list *l, const char *node_address)
+{
+    const char *target = db_col_text(l->resource, "target_ref");
+    char host[RESOURCE_REF_MAX_BYTES + 1], text[RESOURCE_REF_MAX_BYTES + 8];
+    struct addr address, own;
+    if (target[0] == '\0' || l->e->result.facts.resource.kind == RESOURCE_SUBNET) {
+        return;
+    }
+    protocol_target_host(blob_str(target), host);
+    const bool ipv6 = strchr(host, ':') != NULL;
+    (void)snprintf(text, sizeof text, "%s%s%s:1", ipv6 ? "[" : "",
+                   strcmp(host, "localhost") == 0 ? "127.0.0.1" : host, ipv6 ? "]" : "");
+    if (addr_parse(text, &address, NULL) != 0) {
+        return;
+    }
+    const bool own_is_known = addr_parse(node_address, &own, NULL) == 0;
+    const enum place place = place_of(&address, &own, own_is_known);
+    if (place == PLACE_FORBIDDEN) {
+        put_obstacle(l, "target_forbidden", NO_REMEDY,
+                     "The target is a link-local, metadata service or reserved address.");
+    } else if (place == PLACE_HERE && db_col_int(l->resource, "local_allowed") == 0) {
+        put_obstacle(
+            l, "local_target",
+            (struct remedy){"rap resource set", l->e->resource, " --allow-local on"},
+            "The target is on the serving node itself, which the resource does not allow.");
+    }
+}
+
+/* A connection needs only one node of a pool, so the best node counts: an available one, and then the newest. */
+static int check_serving_nodes(struct obstacle_list *l)
+{
+    struct db_stmt *node = fsm_select(
+        l->e->db,
+        "SELECT n.name, n.address, n.agent_version, m.membership_status, m.membership_status ="
+        " 'active' AND n.health_status <> 'stale' AS available FROM nodes n JOIN"
+        " cluster_memberships m ON m.node_id = n.id WHERE n.id IN (SELECT ?1 UNION SELECT node_id"
+        " FROM egress_pool_members WHERE pool_id = ?2) ORDER BY available DESC, "
+        "m.membership_status,"
+        " n.agent_version DESC, n.name",
+        db_col_text(l->resource, "node_id"));
+    db_bind_text(node, db_col_text(l->resource, "egress_pool_id"));
+    const int rc = db_step(node);
+    if (rc == 0) {
+        put_obstacle(l, "no_serving_node", NO_REMEDY, "No node serves the resource.");
+    } else if (rc == 1) {
+        const char *missing = find_missing_feature(l, db_col_text(node, "agent_version"));
+        if (db_col_int(node, "available") == 0) {
+            put_unavailable_node(l, node);
+        }
+        if (missing != NULL) {
+            put_node_obstacle(l, "node_outdated", NO_REMEDY, db_col_text(node, "name"), missing);
+        }
+        /* A tenant could otherwise find the address of a node by trying targets. */
+        check_target(l, l->e->sees_cluster ? db_col_text(node, "address") : "");
+    }
+    db_done(node);
+    return rc < 0 ? rc : 0;
+}
+
+/* --- the resource --- */
+
+static void check_health(struct obstacle_list *l)
+{
+    const struct blob result = mp_find(l->e->query->checks, l->e->resource_id);
+    char health[16], cause[256];
+    mp_find_str(result, "health", health, sizeof health);
+    mp_find_str(result, "health_detail", cause, sizeof cause);
+    const bool degraded = strcmp(health, "degraded") == 0;
+    const bool explained = l->e->sees_cluster && cause[0] != '\0';
+    if (degraded || strcmp(health, "unhealthy") == 0) {
+        char *detail = xasprintf("The health check fails%s%s%s.",
+                                 degraded ? " on some serving nodes" : "", explained ? ": " : "",
+                                 explained ? cause : "");
+        put_obstacle(l, "health_check_failed", NO_REMEDY, detail);
+        free(detail);
+    }
+}
+
+static void check_client(struct obstacle_list *l)
+{
+    const struct explanation *e = l->e;
+    const struct access_decision *d = &e->result.decision;
+    struct access_question q = e->question;
+    struct access_decision client;
+    q.device.kind = DEVICE_CLIENT;
+    access_decide(&e->result.facts, &q, &client);
+    if (client.verdict != d->verdict) {
+        put_obstacle(l, "browser_only", NO_REMEDY,
+                     "The desktop opens only in the web console, because it is recorded or its "
+                     "clipboard is restricted.");
+    }
+    access_decision_fini(&client);
+    struct access_accounts accounts;
+    access_sum_accounts(d, &accounts);
+    const bool keyless = accounts.allowed[0] != '\0' &&
+                         accounts_include(accounts.allowed, e->account);
+    if (e->result.facts.resource.kind == RESOURCE_SSH && d->chosen != NULL &&
+        d->chosen->record == RECORD_MUST && !keyless && d->verdict != ACCESS_REQUEST) {
+        put_obstacle(l, "recording_requires_account", NO_REMEDY,
+                     "Sessions must be recorded, which requires an account for keyless SSH or the "
+                     "terminal of the web console.");
+    }
+}
+
+int explain_put_obstacles(const struct explanation *e, struct mp_writer *w)
+{
+    const struct access_decision *d = &e->result.decision;
+    struct obstacle_list l = {
+        .e = e, .w = w, .grant = d->verdict == ACCESS_DENY ? NULL : d->decisive};
+    const size_t at = mp_list_begin(w);
+    l.resource = fsm_select(
+        e->db,
+        "SELECT r.node_id, r.egress_pool_id, r.target_ref, r.local_allowed, r.identity,"
+        " v.desired_state IS 'disabled' AS disabled FROM organization_resources r LEFT JOIN"
+        " vpn_connections v ON v.id = r.id WHERE r.id = ?",
+        e->resource_id);
+    int rc = db_step(l.resource);
+    if (rc == 1) {
+        if (db_col_int(l.resource, "disabled") != 0) {
+            put_obstacle(&l, "subnet_disabled",
+                         (struct remedy){"rap vpn enable", e->resource, NULL},
+                         "The subnet is disabled.");
+        }
+        rc = check_serving_nodes(&l);
+        if (fsm_level(e->fsm) < LEVEL_31 && account_has_own_conditions(&l)) {
+            put_obstacle(&l, "cluster_outdated", NO_REMEDY,
+                         "All authorities must be upgraded, because this account has conditions "
+                         "of its own.");
+        }
+        check_health(&l);
+        check_client(&l);
+    }
+    db_done(l.resource);
+    mp_list_end(w, at, l.count);
+    return rc;
+}
