@@ -521,6 +521,9 @@ components:
       {type: object, required: [items, next_cursor],
       properties: {items: {type: array, items: {$ref: '#/components/schemas/eligible'}},
       next_cursor: {type: [string, 'null']}}}}}}
+    explanation: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
+      Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
+      {$ref: '#/components/schemas/explanation'}}}}
     lease_page: {description: Success, headers: {Rap-Index: {$ref: '#/components/headers/Rap-Index'},
       Rap-Last-Contact-Ms: {$ref: '#/components/headers/Rap-Last-Contact-Ms'}}, content: {application/json: {schema:
       {type: object, required: [items, next_cursor],
@@ -1346,6 +1349,26 @@ components:
       max_duration: {type: [string, 'null']}, reviewers: {type: [string, 'null']}, hours: {type: [string, 'null']},
       organization_id: {type: [string, 'null']}, resource_id: {type: [string, 'null']},
       grant_id: {type: [string, 'null']}, max_duration_ms: {type: [integer, 'null']}}}
+    explanation: {type: object, properties: {verdict: {type: [string, 'null'], description: "allow, request or deny"},
+      reason: {type: [string, 'null'], description: "granted, no_grant, no_account, user_disabled, or the state of the
+      first grant, such as outside_hours"}, detail: {type: [string, 'null'], description: "The reason as a sentence"},
+      resource_verdict: {type: [string, 'null'], description: "The verdict for a connection to the resource, whatever
+      the account"}, login: {type: [string, 'null']}, resource: {type: [string, 'null']},
+      account: {type: [string, 'null']}, resource_id: {type: [string, 'null'], description: "null if a user without a
+      role has no grant for the resource, or it does not exist"}, accounts: {type: [string, 'null'], description: "The
+      Unix accounts for keyless SSH that need no request, separated by commas"},
+      at: {type: [string, 'null'], format: date-time, description: "The time to which the answer applies"},
+      until: {type: [string, 'null'], format: date-time, description: "With allow, the access lasts at least until
+      this time; null if it has no end"}, grants: {type: [array, 'null'], items: {type: object}, description: "Up to
+      100 grants that cover the resource, the decisive one first: id, name, state, detail, source, source_name,
+      selected_by, accounts, access_rules, hours, expires_at, max_session, record, clipboard, wireguard and reviewers"},
+      grant_count: {type: [integer, 'null'], description: "The number of all grants that cover the resource"},
+      obstacles: {type: [array, 'null'], items: {type: object}, description: "The known problems that can refuse an
+      allowed connection: reason, detail and command"}, devices: {type: [array, 'null'], items: {type: object},
+      description: "The user's devices that have another verdict or no keyless SSH: name, verdict, reason, detail and
+      accounts"}, commands: {type: [array, 'null'], items: {type: object}, description: "The commands that change the
+      verdict, in order: command, run_by (user, approver or administrator), and alternative, which is true if the
+      command can replace the previous one"}}}
     lease: {type: object, properties: {login: {type: [string, 'null']}, resource_name: {type: [string, 'null']},
       entry_node_name: {type: [string, 'null']}, account: {type: [string, 'null'], description: "For a pending lease,
       the Unix accounts that an approval opens"}, duration: {type: [string, 'null'], description: "For a pending
@@ -3138,6 +3161,15 @@ paths:
       {name: resource, in: query, schema: {type: string}, description: "Show only this resource"},
       {$ref: '#/components/parameters/stale'}, {$ref: '#/components/parameters/timeout'}],
       responses: {'200': {$ref: '#/components/responses/eligible_page'},
+      default: {$ref: '#/components/responses/problem'}}}
+  /v1/access-explanation:
+    get: {operationId: access.explain, tags: [access], x-right: self, summary: "Explain why a user can or cannot use a
+      resource", parameters: [{name: resource, in: query, required: true, schema: {type: string}, description: "The
+      resource"}, {name: user, in: query, schema: {type: string}, description: "The user, or node:NAME (default: the
+      caller, on the calling device)"}, {name: account, in: query, schema: {type: string}, description: "A Unix
+      account for keyless SSH"}, {name: at, in: query, schema: {type: string}, description: "Evaluate the current
+      grants at this time in UTC, such as 2027-03-31T18:00:00Z"}, {$ref: '#/components/parameters/stale'},
+      {$ref: '#/components/parameters/timeout'}], responses: {'200': {$ref: '#/components/responses/explanation'},
       default: {$ref: '#/components/responses/problem'}}}
   /v1/access-requests/{id}/approve:
     post: {operationId: access.approve, tags: [access], x-right: self, summary: "Approve an access request",

@@ -370,7 +370,9 @@ static enum observed_topic topic_of(const char *method)
     if (kind != NULL && (strcmp(kind, "cluster") == 0 || strcmp(kind, "role_kinds") == 0)) {
         return OBSERVED_CLUSTER;
     }
-    return kind != NULL && strcmp(kind, "resources") == 0 ? OBSERVED_CHECKS : OBSERVED_NOTHING;
+    return (kind != NULL && strcmp(kind, "resources") == 0) || strcmp(method, "access.explain") == 0
+               ? OBSERVED_CHECKS
+               : OBSERVED_NOTHING;
 }
 
 struct blob call_seen_args(const struct pending_call *pc)

@@ -58,6 +58,13 @@ static const struct {
                " organization_id resource_id grant_id lease_id relation "},
     {"eligible", " resource_name protocol accounts max_duration max_duration_ms reviewers hours"
                  " organization_id resource_id grant_id "},
+    {"explanation", " verdict reason detail resource_verdict login resource resource_id account"
+                    " accounts at until grants grant_count obstacles devices commands "},
+    {"explanation.grants", " id state detail source selected_by accounts access_rules hours"
+                           " expires_at max_session record clipboard wireguard reviewers "},
+    {"explanation.obstacles", " reason detail "},
+    {"explanation.devices", " name verdict reason detail accounts "},
+    {"explanation.commands", " command run_by alternative "},
     {"lease", " id cluster_id organization_id status login user_id device_id device_name"
               " resource_id resource_name service_class grant_id issued_at expires_at stream_path"
               " stream_media_type account duration "},

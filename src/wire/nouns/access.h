@@ -22,6 +22,28 @@ ANSWER(eligible, COL("RESOURCE", "resource_name", TEXT) COL("PROTOCOL", "protoco
        COL("MAX DURATION", "max_duration", TEXT) COL("REVIEWERS", "reviewers", TEXT) COL("SCHEDULE", "hours", TEXT)
        KEYS(TEXT, "organization_id resource_id grant_id") KEYS(NUMBER, "max_duration_ms"))
 
+ANSWER(explanation, KEYS(TEXT, "verdict", "allow, request or deny")
+       KEYS(TEXT, "reason",
+            "granted, no_grant, no_account, user_disabled, or the state of the first grant, such as outside_hours")
+       KEYS(TEXT, "detail", "The reason as a sentence")
+       KEYS(TEXT, "resource_verdict", "The verdict for a connection to the resource, whatever the account")
+       KEYS(TEXT, "login resource account")
+       KEYS(TEXT, "resource_id", "null if a user without a role has no grant for the resource, or it does not exist")
+       KEYS(TEXT, "accounts", "The Unix accounts for keyless SSH that need no request, separated by commas")
+       KEYS(TIME, "at", "The time to which the answer applies")
+       KEYS(TIME, "until", "With allow, the access lasts at least until this time; null if it has no end")
+       KEYS(DOCS, "grants",
+            "Up to 100 grants that cover the resource, the decisive one first: id, name, state, detail, source, "
+            "source_name, selected_by, accounts, access_rules, hours, expires_at, max_session, record, clipboard, "
+            "wireguard and reviewers")
+       KEYS(NUMBER, "grant_count", "The number of all grants that cover the resource")
+       KEYS(DOCS, "obstacles", "The known problems that can refuse an allowed connection: reason, detail and command")
+       KEYS(DOCS, "devices",
+            "The user's devices that have another verdict or no keyless SSH: name, verdict, reason, detail and accounts")
+       KEYS(DOCS, "commands",
+            "The commands that change the verdict, in order: command, run_by (user, approver or administrator), and "
+            "alternative, which is true if the command can replace the previous one"))
+
 CHANGE(access, request, ACCESS_REQUEST_CREATE, SELF, "POST", "/v1/access-requests", 201,
     "Request temporary access to a resource",
     .fields = {
@@ -53,6 +75,20 @@ CALL(access, eligible, INDEX, READ, SELF, "GET", "/v1/requestable-access", 200,
     "List the resources and accounts that you can request",
     .fields = {PAGE, FILTER("resource", "R", "Show only this resource")},
     .many = true, .answer = "eligible", .empty = "None of your grants requires an access request.")
+
+CALL(access, explain, INDEX, READ, SELF, "GET", "/v1/access-explanation", 200,
+    "Explain why a user can or cannot use a resource",
+    .fields = {
+        FILTER("resource", NULL, "The resource", .required = true),
+        FILTER("user", NULL, "The user, or node:NAME (default: the caller, on the calling device)"),
+        FILTER("account", NULL, "A Unix account for keyless SSH"),
+        FILTER("at", "TIME", "Evaluate the current grants at this time in UTC, such as 2027-03-31T18:00:00Z")},
+    .details = "The verdict is allow, request or deny. The answer also lists each grant that covers the resource, known "
+        "problems of the serving node, the user's devices that get another verdict, and the command that would change "
+        "the verdict. The exit code is 0 for every verdict.\n\n"
+        "Without a user, the answer is for you on this device. Administrators and auditors can name any user, or "
+        "node:NAME for root on a node. An organization administrator can name the users of the organization.",
+    .answer = "explanation")
 
 CHANGE(access, approve, ACCESS_REQUEST_APPROVE, SELF, "POST", "/v1/access-requests/{id}/approve", 200,
     "Approve an access request",

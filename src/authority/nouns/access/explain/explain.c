@@ -1,0 +1,433 @@
+/* The verdict, the grants and the devices of an explanation. Every statement about access comes from access_decide. */
+#include "authority/nouns/access/explain/explain_impl.h"
+
+#include "authority/nouns/access/grants/grant.h"
+#include "authority/nouns/access/grants/summary.h"
+#include "base/clock.h"
+#include "base/text.h"
+#include "wire/messages/ssh_login.h"
+
+#define GRANTS_SHOWN_MAX 100
+/* Schedules that alternate would otherwise be followed without end. */
+#define END_STEPS_MAX 64
+
+static const char *or_null(const char *text)
+{
+    return text[0] == '\0' ? NULL : text;
+}
+
+static void put_time(struct mp_writer *w, struct mp_doc *d, const char *key, int64_t ms)
+{
+    mp_doc_time(w, d, key, ms == ACCESS_NEVER ? 0 : ms);
+}
+
+/* --- the question --- */
+
+static int read_arguments(struct explanation *e, char ret_resource[RESOURCE_TEXT_MAX + 2],
+                          struct errmsg *em)
+{
+    char account[SSH_LOGIN_MAX_BYTES + 2], at[64];
+    mp_find_str(e->query->args, "resource", ret_resource, RESOURCE_TEXT_MAX + 2);
+    mp_find_str(e->query->args, "account", account, sizeof account);
+    mp_find_str(e->query->args, "at", at, sizeof at);
+    const size_t len = strlen(ret_resource);
+    if (len == 0 || len > RESOURCE_TEXT_MAX || ret_resource[0] == '-' ||
+        strchr(ret_resource, '*') != NULL || !text_is_clean(ret_resource, len)) {
+        return errmsg_set(em, -ERR_INVALID,
+                          "specify one resource, such as db1 or ORGANIZATION/db1");
+    }
+    if (account[0] != '\0' && !ssh_login_is_valid(blob_str(account))) {
+        return errmsg_set(em, -ERR_INVALID,
+                          "not a valid account name: the limit is 64 letters, digits and . _ - @ "
+                          "+, with an optional DOMAIN\\ in front");
+    }
+    text_copy(e->account, sizeof e->account, blob_str(account));
+    e->question = (struct access_question){.now_ms = e->query->now_ms, .account = e->account};
+    if (at[0] != '\0' && (clock_parse(at, &e->question.now_ms) != 0 || e->question.now_ms <= 0)) {
+        return errmsg_set(em, -ERR_INVALID,
+                          "--at must be a time in UTC, such as 2027-03-31T18:00:00Z");
+    }
+    return 0;
+}
+
+/* The approval of a connection attempt creates no grant. It applies only to the lease of that device, or of that node. */
+static int load_approval(const struct explanation *e, const char *device_id,
+                         struct access_question *q, char ret_grant_id[UUID_TEXT_MAX])
+{
+    struct db_stmt *st = fsm_select(
+        e->db,
+        "SELECT q.grant_id, q.expires_at FROM access_requests q JOIN service_channel_leases l ON"
+        " l.id = q.lease_id WHERE q.status = 'approved' AND q.resource_id = ? AND"
+        " coalesce(l.device_id, l.entry_node_id) = ? ORDER BY q.expires_at DESC",
+        e->resource_id);
+    db_bind_text(st, device_id);
+    const int rc = db_step(st);
+    if (rc == 1) {
+        text_copy(ret_grant_id, UUID_TEXT_MAX, blob_str(db_col_text(st, "grant_id")));
+        q->held_grant_id = ret_grant_id;
+        q->approved_until_ms = db_col_int(st, "expires_at");
+    }
+    db_done(st);
+    return rc < 0 ? rc : 0;
+}
+
+/* A user can renew a login that is still valid, and can change from the client to the browser, so neither limits the answer. */
+static int ask_for_device(const struct explanation *e, const char *device_id,
+                          struct access_question *ret, char ret_grant_id[UUID_TEXT_MAX])
+{
+    *ret = (struct access_question){.now_ms = e->question.now_ms, .account = e->account};
+    const int rc = access_device_load(e->db, device_id, "", &ret->device);
+    if (ret->device.kind == DEVICE_CLIENT) {
+        ret->device.kind = DEVICE_BROWSER;
+    }
+    if (ret->device.ends_ms > e->query->now_ms) {
+        ret->device.ends_ms = 0;
+    }
+    return rc != 0 ? rc : load_approval(e, device_id, ret, ret_grant_id);
+}
+
+static int load_device(struct explanation *e)
+{
+    char key[HEX32], id[UUID_TEXT_MAX];
+    int rc = 0;
+    if (e->kind == SUBJECT_NODE) {
+        rc = access_device_load(e->db, "", e->subject_id, &e->question.device);
+        return rc != 0 ? rc : load_approval(e, e->subject_id, &e->question, e->approved_grant_id);
+    }
+    if (e->about_caller) {
+        rc = fsm_one_text(fsm_select(e->db, "SELECT id FROM admin_devices WHERE public_key = ?",
+                                     fsm_hex(e->query->device_key, key)),
+                          id, sizeof id);
+    }
+    return rc == 1 ? ask_for_device(e, id, &e->question, e->approved_grant_id) : rc;
+}
+
+/* --- decisions in words --- */
+
+static const char *describe_state(enum grant_state state)
+{
+    switch (state) {
+        case GRANT_CHOSEN:
+            return "applies";
+        case GRANT_ADDS:
+            return "applies, and adds to the other grants";
+        case GRANT_REDUNDANT:
+            return "applies, but another grant allows at least as much";
+        case GRANT_REQUESTABLE:
+            return "requires an approved access request";
+        case GRANT_SHADOWED:
+            return "is not used, because another grant has looser recording or clipboard settings";
+        case GRANT_NO_ROOM:
+            return "is not used, because too many grants overlap";
+        case GRANT_OUTSIDE_HOURS:
+            return "is outside its schedule";
+        case GRANT_REQUIRES_BROWSER:
+            return "applies only in the browser";
+        case GRANT_CANNOT_RECORD:
+            return "requires a recording that this connection cannot have";
+        case GRANT_EXCLUDES_DEVICE:
+            return "excludes WireGuard devices";
+        case GRANT_EXPIRED:
+            break;
+    }
+    return "has expired";
+}
+
+static const char *reason_name(const struct access_decision *d)
+{
+    switch (d->reason) {
+        case ACCESS_BY_GRANT:
+            break;
+        case ACCESS_NO_GRANT:
+            return "no_grant";
+        case ACCESS_NO_ACCOUNT:
+            return "no_account";
+        case ACCESS_USER_DISABLED:
+            return "user_disabled";
+        case ACCESS_LOGIN_EXPIRED:
+            return "login_expired";
+        case ACCESS_OTHER_ORGANIZATION:
+            return "other_organization";
+    }
+    return d->verdict == ACCESS_ALLOW ? "granted" : grant_state_name(d->decisive->state);
+}
+
+static const char *describe_missing_account(const struct access_resource *r,
+                                            const struct access_device *device)
+{
+    if (r->self_service) {
+        return "A self-service resource has no accounts for keyless SSH.";
+    }
+    if (device->kind == DEVICE_WIREGUARD) {
+        return "A WireGuard device cannot use keyless SSH.";
+    }
+    return device->organization[0] != '\0'
+               ? "A device that is limited to an organization cannot use keyless SSH."
+               : "No grant lists this account for keyless SSH.";
+}
+
+/* Returns a new string. */
+static char *describe(const struct explanation *e, const struct access_device *device,
+                      const struct access_decision *d)
+{
+    switch (d->reason) {
+        case ACCESS_BY_GRANT:
+            break;
+        case ACCESS_NO_GRANT:
+            return xstrdup(e->resource_id[0] == '\0'
+                               ? "You have no grant for this resource, or it does not exist."
+                               : "No grant covers this resource.");
+        case ACCESS_NO_ACCOUNT:
+            return xstrdup(describe_missing_account(&e->result.facts.resource, device));
+        case ACCESS_USER_DISABLED:
+            return xstrdup("The user is disabled.");
+        case ACCESS_LOGIN_EXPIRED:
+            return xstrdup("The login on the device has expired.");
+        case ACCESS_OTHER_ORGANIZATION:
+            return xasprintf("The device is limited to organization %s.", device->organization);
+    }
+    return d->verdict == ACCESS_ALLOW
+               ? xstrdup("A grant allows this access.")
+               : xasprintf("The grant %s.", describe_state(d->decisive->state));
+}
+
+static void put_decision(const struct explanation *e, const struct access_device *device,
+                         const struct access_decision *decision, struct mp_writer *w,
+                         struct mp_doc *d)
+{
+    struct access_accounts accounts;
+    char *detail = describe(e, device, decision);
+    access_sum_accounts(decision, &accounts);
+    mp_doc_str(w, d, "verdict", access_verdict_name(decision->verdict));
+    mp_doc_str(w, d, "reason", reason_name(decision));
+    mp_doc_str(w, d, "detail", detail);
+    mp_doc_str(w, d, "accounts", or_null(accounts.allowed));
+    free(detail);
+}
+
+/* The first time at which the verdict is no longer `allow`. */
+static int64_t find_end(const struct explanation *e)
+{
+    struct access_question q = e->question;
+    bool allowed = true;
+    for (size_t step = 0; allowed && q.now_ms != ACCESS_NEVER && step < END_STEPS_MAX; step++) {
+        struct access_decision d;
+        access_decide(&e->result.facts, &q, &d);
+        allowed = d.verdict == ACCESS_ALLOW;
+        for (const struct grant_part *p = d.parts; allowed && p < d.parts + d.count; p++) {
+            if (grant_applies(p) && accounts_include(p->accounts, e->account) &&
+                p->ends_ms > q.now_ms) {
+                q.now_ms = p->ends_ms;
+            }
+        }
+        access_decision_fini(&d);
+    }
+    return q.now_ms;
+}
+
+/* --- grants --- */
+
+static int put_grant(const struct explanation *e, const struct grant_part *p, struct mp_writer *w)
+{
+    static const char *const records[] = {[RECORD_TRY] = "try", [RECORD_MUST] = "must"};
+    static const char *const texts[] = {"name",      "source",   "source_name", "selected_by",
+                                        "reviewers", "hours",    "max_session", "access_rules",
+                                        "clipboard", "wireguard"};
+    struct mp_doc d;
+    struct db_stmt *st = fsm_select(
+        e->db,
+        "SELECT iif(?2, g.name, NULL) AS name, iif(g.parent_grant_id IS NULL, g.subject_kind,"
+        " 'request') AS source, iif(?2, coalesce((SELECT name FROM teams WHERE id = g.subject_id),"
+        " (SELECT name FROM node_groups WHERE id = g.subject_id), (SELECT name FROM"
+        " organization_resources WHERE id = g.subject_id)), NULL) AS source_name, CASE WHEN"
+        " g.pattern IS NOT NULL THEN " FSM_GRANT_TARGET " END AS selected_by, (SELECT name FROM"
+        " teams WHERE id = g.reviewers_team_id AND (?2 OR ?3)) AS reviewers, g.hours,"
+        " g.access_rules, g.clipboard, g.wireguard, " FSM_GRANT_MAX_SESSION " FROM access_grants g"
+        " LEFT JOIN organization_resources r ON r.id = g.resource_id WHERE g.id = ?1",
+        p->grant->id);
+    db_bind_int(st, e->sees_cluster);
+    db_bind_int(st, e->about_caller);
+    const int rc = db_step(st);
+    mp_doc_begin(w, &d);
+    mp_doc_str(w, &d, "id", p->grant->id);
+    for (size_t i = 0; rc == 1 && i < ARRAY_SIZE(texts); i++) {
+        mp_doc_str(w, &d, texts[i], or_null(db_col_text(st, texts[i])));
+    }
+    db_done(st);
+    const bool disabled = e->result.facts.subject.disabled;
+    mp_doc_str(w, &d, "state", disabled ? "user_disabled" : grant_state_name(p->state));
+    mp_doc_str(w, &d, "detail",
+               disabled ? "is not used, because the user is disabled" : describe_state(p->state));
+    mp_doc_str(w, &d, "accounts", or_null(p->accounts));
+    mp_doc_str(w, &d, "record", records[p->record]);
+    put_time(w, &d, "expires_at", p->expires_at_ms);
+    mp_doc_end(w, &d);
+    return rc < 0 ? rc : 0;
+}
+
+static int put_grants(const struct explanation *e, struct mp_writer *w)
+{
+    const struct access_decision *d = &e->result.decision;
+    const size_t at = mp_list_begin(w);
+    uint32_t count = d->decisive != NULL;
+    int rc = d->decisive == NULL ? 0 : put_grant(e, d->decisive, w);
+    for (size_t i = 0; rc == 0 && i < d->count && count < GRANTS_SHOWN_MAX; i++) {
+        if (&d->parts[i] != d->decisive) {
+            rc = put_grant(e, &d->parts[i], w);
+            count++;
+        }
+    }
+    mp_list_end(w, at, count);
+    return rc;
+}
+
+/* --- devices --- */
+
+/* The name of a device can be that of a host, which the tenant view hides. */
+static int name_device(const struct explanation *e, const char *id, char ret[NAME_MAX_BYTES + 1])
+{
+    const char *sql = "SELECT name FROM admin_devices WHERE id = ?";
+    struct tenant_view view = {.fsm = e->fsm};
+    int rc = e->about_caller ? 0 : explain_view_begin(e, &view);
+    if (rc == 0) {
+        rc = fsm_one_text(fsm_select(e->db, sql, id), ret, NAME_MAX_BYTES + 1);
+    }
+    tenant_view_end(&view);
+    return rc < 0 ? rc : 0;
+}
+
+/* Returns 1 if the device has another verdict or lacks keyless SSH, and was written. */
+static int put_device(const struct explanation *e, const char *id, struct mp_writer *w)
+{
+    char grant_id[UUID_TEXT_MAX], name[NAME_MAX_BYTES + 1];
+    struct access_accounts accounts, usual;
+    struct access_question q;
+    struct access_decision decision;
+    struct mp_doc d;
+    int rc = ask_for_device(e, id, &q, grant_id);
+    rc = rc != 0 ? rc : name_device(e, id, name);
+    if (rc != 0) {
+        return rc;
+    }
+    access_decide(&e->result.facts, &q, &decision);
+    access_sum_accounts(&decision, &accounts);
+    access_sum_accounts(&e->result.decision, &usual);
+    const bool same_verdict = decision.verdict == e->result.decision.verdict;
+    if (same_verdict && decision.verdict == ACCESS_ALLOW && e->account[0] == '\0' &&
+        usual.allowed[0] != '\0' && accounts.allowed[0] == '\0') {
+        decision.reason = ACCESS_NO_ACCOUNT; /* It can connect, but not without a key. */
+    } else if (same_verdict) {
+        access_decision_fini(&decision);
+        return 0;
+    }
+    mp_doc_begin(w, &d);
+    mp_doc_str(w, &d, "name", name);
+    put_decision(e, &q.device, &decision, w, &d);
+    mp_doc_end(w, &d);
+    access_decision_fini(&decision);
+    return 1;
+}
+
+/* A tenant must not learn of the other organizations of a member. A limited device gets no list of its user's devices. */
+static int put_devices(const struct explanation *e, struct mp_writer *w)
+{
+    const size_t at = mp_list_begin(w);
+    uint32_t count = 0;
+    int rc = 0;
+    struct db_stmt *st = fsm_select(
+        e->db,
+        "SELECT id FROM admin_devices WHERE user_id = ? AND trust_state <> 'revoked' AND (? OR"
+        " coalesce(organization_id = ?, 1)) ORDER BY name, id",
+        e->about_caller && e->caller.reach[0] != '\0' ? NULL : e->subject_id);
+    db_bind_int(st, e->sees_cluster || e->about_caller);
+    db_bind_text(st, e->result.facts.resource.organization);
+    while (rc >= 0 && (rc = db_step(st)) == 1) {
+        rc = put_device(e, db_col_text(st, "id"), w);
+        count += rc == 1;
+    }
+    db_done(st);
+    mp_list_end(w, at, count);
+    return rc;
+}
+
+/* --- the answer --- */
+
+static enum access_verdict resource_verdict(const struct explanation *e)
+{
+    struct access_question q = e->question;
+    struct access_decision d;
+    q.account = NULL;
+    access_decide(&e->result.facts, &q, &d);
+    access_decision_fini(&d);
+    return d.verdict;
+}
+
+static int put_answer(const struct explanation *e, struct mp_writer *w)
+{
+    const struct access_decision *decision = &e->result.decision;
+    const enum access_verdict of_resource = resource_verdict(e);
+    char login[sizeof e->subject + sizeof "node:"];
+    struct mp_doc d;
+    (void)snprintf(login, sizeof login, "%s%s", e->kind == SUBJECT_NODE ? "node:" : "", e->subject);
+    mp_doc_begin(w, &d);
+    put_decision(e, &e->question.device, decision, w, &d);
+    mp_doc_str(w, &d, "resource_verdict", access_verdict_name(of_resource));
+    mp_doc_str(w, &d, "login", login);
+    mp_doc_str(w, &d, "resource", e->resource);
+    mp_doc_str(w, &d, "resource_id", or_null(e->resource_id));
+    mp_doc_str(w, &d, "account", or_null(e->account));
+    put_time(w, &d, "at", e->question.now_ms);
+    put_time(w, &d, "until", decision->verdict == ACCESS_ALLOW ? find_end(e) : ACCESS_NEVER);
+    mp_doc_int(w, &d, "grant_count", (int64_t)decision->count);
+    mp_doc_key(w, &d, "grants");
+    int rc = put_grants(e, w);
+    mp_doc_key(w, &d, "obstacles");
+    if (e->about_caller && !e->sees_cluster && of_resource == ACCESS_DENY) {
+        mp_put_array(w, 0); /* The user could not learn them by connecting either. */
+    } else if (rc == 0) {
+        rc = explain_put_obstacles(e, w);
+    }
+    mp_doc_key(w, &d, "devices");
+    rc = rc != 0 ? rc : put_devices(e, w);
+    mp_doc_key(w, &d, "commands");
+    rc = rc != 0 ? rc : explain_put_commands(e, w);
+    mp_doc_end(w, &d);
+    return rc;
+}
+
+/* A concealed resource is a case without grants, in the organization of the device. */
+static void decide_concealed(struct explanation *e)
+{
+    struct access_resource *r = &e->result.facts.resource;
+    r->kind = RESOURCE_SSH;
+    memcpy(r->organization, e->question.device.organization, sizeof r->organization);
+    access_decide(&e->result.facts, &e->question, &e->result.decision);
+}
+
+int access_explain(struct fsm *f, const struct explain_query *query, struct mp_writer *w,
+                   struct errmsg *em)
+{
+    struct explanation e = {.fsm = f, .db = fsm_db(f), .query = query, .kind = SUBJECT_USER};
+    char user[160], resource[RESOURCE_TEXT_MAX + 2];
+    if (fsm_level(f) < LEVEL_30) {
+        return errmsg_set(em, -ERR_UNSUPPORTED, FSM_LEVEL_TEXT, fsm_level(f), "rap access explain",
+                          LEVEL_30);
+    }
+    mp_find_str(query->args, "user", user, sizeof user);
+    int rc = read_arguments(&e, resource, em);
+    rc = rc != 0 ? rc : explain_find(&e, user, resource, em);
+    rc = rc != 0 ? rc : load_device(&e);
+    if (rc == 0 && e.resource_id[0] == '\0') {
+        decide_concealed(&e);
+    } else if (rc == 0) {
+        rc = access_evaluate(e.db, &(struct access_pair){e.kind, e.subject_id, e.resource_id},
+                             &e.question, &e.result);
+    }
+    if (rc == 0 && e.account[0] != '\0' && e.result.facts.resource.kind != RESOURCE_SSH) {
+        rc = errmsg_set(em, -ERR_INVALID, "%s is not an SSH resource; omit the account",
+                        e.resource);
+    }
+    rc = rc != 0 ? rc : put_answer(&e, w);
+    access_result_fini(&e.result);
+    return rc;
+}
