@@ -57,6 +57,8 @@ static const struct {
     {"connect", NULL, "R", "granted"},
     {"desktop", NULL, "R", "granted"},
     {"access", "request", "R", "granted"},
+    {"access", "explain", "U", "explained"},
+    {"access", "explain", "ACCOUNT@", "resources"},
     {"disconnect", NULL, "R", "kept"},
     {"user", NULL, "U", "users"},
     {"workload", NULL, "W", "workloads"},
@@ -151,7 +153,11 @@ static void print_granted(struct cli *c)
 
 static void print_kind(struct cli *c, const char *kind)
 {
-    if (strcmp(kind, "granted") == 0) {
+    const bool explained = strcmp(kind, "explained") == 0; /* a user, or the caller's resource */
+    if (explained) {
+        print_from_cluster(c, "/v1/users", "login");
+    }
+    if (explained || strcmp(kind, "granted") == 0) {
         print_granted(c);
         return;
     }

@@ -500,6 +500,9 @@ static int print_problem(struct cli *c, int rc, struct blob doc)
         next = "ask an administrator to assign a role with `rap user role add`, or run `rap "
                "whoami` to see your access";
     }
+    if (rc == -ERR_NOT_FOUND && strcmp(detail, "unknown API path") == 0) {
+        next = "upgrade the authorities, whose release does not have this command";
+    }
     next = next == NULL ? advice(c, rc, other) : next;
     char *with_hint = needs_login ? login_advice(rc, next) : NULL;
     next = needs_login ? with_hint : next;

@@ -104,3 +104,33 @@ int cli_run_access_approve(struct cli *c)
     c->operands[0] = typed;
     return rc;
 }
+
+int cli_run_access_explain(struct cli *c)
+{
+    const bool names_user = c->operands[1] != NULL;
+    const char *target = c->operands[names_user];
+    const char *at = strrchr(target, '@'); /* An account can contain @ too. */
+    struct qualified_name name;
+    struct buf path, doc;
+    if (at == target || (names_user && c->operands[0][0] == '\0')) {
+        return cli_usage(c, NULL, "the user and the account cannot be empty");
+    }
+    const char *resource = use_resource(c, at == NULL ? target : at + 1, &name);
+    int rc = choose_login(c, false);
+    if (rc != CLI_OK) {
+        return rc;
+    }
+    char *account = at == NULL ? NULL : xasprintf("%.*s", (int)(at - target), target);
+    buf_init(&doc, CLIENT_DOC_MAX);
+    access_explanation_path(&path, resource, account);
+    client_query(&path, "user", names_user ? c->operands[0] : NULL);
+    client_query(&path, "at", cli_get(c, "at"));
+    rc = client_get(c, &path, &doc);
+    if (rc == CLI_OK) {
+        (c->json ? out_json : access_print_explanation)(c, buf_blob(&doc));
+    }
+    buf_fini(&doc);
+    buf_fini(&path);
+    free(account);
+    return rc;
+}

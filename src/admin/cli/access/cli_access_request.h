@@ -14,6 +14,12 @@
 int cli_run_access(struct cli *c);
 int cli_run_access_request(struct cli *c);
 int cli_run_access_approve(struct cli *c);
+int cli_run_access_explain(struct cli *c);
+
+/* --- cli_access_explain.c --- */
+/* Initializes `ret` with the path and query of the method access.explain. account may be NULL. */
+void access_explanation_path(struct buf *ret, const char *resource, const char *account);
+void access_print_explanation(struct cli *c, struct blob doc);
 
 /* --- cli_access_wait.c --- */
 

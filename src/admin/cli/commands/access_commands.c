@@ -133,6 +133,7 @@ const struct cli_cmd cli_access_commands[] = {
     {"access", "list", "", NULL, NULL, CLI_READS | CLI_LISTS | CLI_FIELDS, cli_run_access, {{0}}},
     {"access", "show", "ID", NULL, NULL, CLI_READS, cli_run_access, {{0}}},
     {"access", "eligible", "", NULL, NULL, CLI_READS | CLI_LISTS | CLI_FIELDS, cli_run_access, {{0}}},
+    {"access", "explain", "[U] [ACCOUNT@]R", NULL, NULL, CLI_READS | CLI_FIELDS, cli_run_access_explain, {{0}}},
     {"access", "approve", "ID", NULL, NULL, CLI_MUTATES | CLI_FIELDS, cli_run_access_approve, {{0}}},
     {"access", "deny", "ID", NULL, NULL, CLI_MUTATES | CLI_FIELDS, cli_run_access, {{0}}},
     {"access", "revoke", "ID", NULL, NULL, CLI_MUTATES | CLI_FIELDS, cli_run_access, {{0}}},

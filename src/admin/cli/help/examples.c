@@ -127,6 +127,11 @@ const struct help_example help_examples[] = {
      "rap grant delete ana/db1\n"},
     {"access request",
      "rap access request db1 --login root --reason 'INC-4312: disk full' --for 1h\n"},
+    {"access explain",
+     "# Check your own access on this device.\n"
+     "rap access explain root@db1\n"
+     "# As an administrator, check another user's access at a later time.\n"
+     "rap access explain ana db1 --at 2027-03-31T18:00:00Z\n"},
     {"access approve",
      "rap access list --status pending\n"
      "rap access approve ID --for 30m\n"},

@@ -1,0 +1,155 @@
+/* The question and the printed answer of `rap access explain`. The authority decides, and also words each state. */
+#include "admin/cli/access/cli_access_request.h"
+
+#include "admin/cli/cli_util.h"
+#include "wire/method.h"
+
+#define LINE_MAX_BYTES 4096
+#define FIELD_MAX_BYTES 2048
+
+void access_explanation_path(struct buf *ret, const char *resource, const char *account)
+{
+    buf_init(ret, CLI_PATH_MAX);
+    buf_add_str(ret, METHOD(access, explain)->path);
+    client_query(ret, "resource", resource);
+    client_query(ret, "account", account);
+}
+
+struct report {
+    struct cli *c;
+    struct buf line;
+};
+
+/* Appends the prefix and the field, unless the field is null. */
+static bool add_field(struct report *r, const char *prefix, struct blob doc, const char *key)
+{
+    char value[FIELD_MAX_BYTES];
+    mp_find_str(doc, key, value, sizeof value);
+    if (value[0] != '\0') {
+        buf_addf(&r->line, "%s%s", prefix, value);
+    }
+    return value[0] != '\0';
+}
+
+static bool has_value(struct blob doc, const char *key, const char *wanted)
+{
+    char value[32];
+    mp_find_str(doc, key, value, sizeof value);
+    return strcmp(value, wanted) == 0;
+}
+
+static void end_line(struct report *r)
+{
+    out_line(r->c, buf_cstr(&r->line));
+    buf_clear(&r->line);
+}
+
+static void print_field(struct report *r, const char *prefix, struct blob doc, const char *key)
+{
+    if (add_field(r, prefix, doc, key)) {
+        end_line(r);
+    }
+}
+
+static void print_verdict(struct report *r, struct blob doc)
+{
+    const bool allowed = has_value(doc, "verdict", "allow");
+    add_field(r, "", doc, "verdict");
+    add_field(r, ": ", doc, "login");
+    buf_add_str(&r->line, allowed                                ? " can use "
+                          : has_value(doc, "verdict", "request") ? " can request "
+                                                                 : " cannot use ");
+    add_field(r, add_field(r, "", doc, "account") ? "@" : "", doc, "resource");
+    if (cli_get(r->c, "at") != NULL) {
+        add_field(r, " at ", doc, "at");
+    }
+    add_field(r, " until ", doc, "until");
+    end_line(r);
+    if (!allowed) {
+        print_field(r, "", doc, "detail");
+    }
+    if (has_value(doc, "reason", "no_account") && has_value(doc, "resource_verdict", "allow")) {
+        out_line(r->c,
+                 "The connection is allowed, so the host may still accept a key or password.");
+    }
+}
+
+static void print_grant(struct report *r, struct blob grant)
+{
+    static const struct {
+        const char *key, *label;
+    } terms[] = {
+        {"accounts", "accounts "},   {"access_rules", "only to "},    {"hours", "schedule "},
+        {"expires_at", "expires "},  {"max_session", "max session "}, {"record", "record "},
+        {"clipboard", "clipboard "}, {"wireguard", "wireguard "},     {"reviewers", "reviewers "}};
+    if (!add_field(r, "  ", grant, "name")) {
+        add_field(r, "  ", grant, "id");
+    }
+    add_field(r, has_value(grant, "source", "request") ? " (approved " : " (", grant, "source");
+    add_field(r, " ", grant, "source_name");
+    add_field(r, ", selects ", grant, "selected_by");
+    print_field(r, ") ", grant, "detail");
+    for (size_t i = 0; i < ARRAY_SIZE(terms); i++) {
+        char *prefix = xasprintf("%s%s", r->line.len == 0 ? "    " : "; ", terms[i].label);
+        add_field(r, prefix, grant, terms[i].key);
+        free(prefix);
+    }
+    if (r->line.len > 0) {
+        end_line(r);
+    }
+}
+
+static void print_obstacle(struct report *r, struct blob obstacle)
+{
+    print_field(r, "  ", obstacle, "detail");
+    print_field(r, "    ", obstacle, "command");
+}
+
+static void print_device(struct report *r, struct blob device)
+{
+    add_field(r, "  ", device, "name");
+    add_field(r, ": ", device, "verdict");
+    print_field(r, ". ", device, "detail");
+}
+
+static void print_command(struct report *r, struct blob command)
+{
+    const char *actor = has_value(command, "run_by", "user") ? "the user"
+                        : has_value(command, "run_by", "approver")
+                            ? "a reviewer or an administrator"
+                            : "an administrator";
+    buf_addf(&r->line, "  %s %s:", mp_find_bool(command, "alternative") ? "Or, as" : "As", actor);
+    end_line(r);
+    print_field(r, "    ", command, "command");
+}
+
+static uint32_t print_section(struct report *r, const char *title, struct blob list,
+                              void (*print)(struct report *r, struct blob item))
+{
+    struct mp_reader items;
+    mp_reader_init(&items, list);
+    const uint32_t count = mp_get_array(&items, PAGE_MAX);
+    if (count > 0) {
+        fprintf(r->c->out, "\n%s\n", title);
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        print(r, mp_skip(&items));
+    }
+    return count;
+}
+
+void access_print_explanation(struct cli *c, struct blob doc)
+{
+    struct report r = {.c = c};
+    buf_init(&r.line, LINE_MAX_BYTES);
+    print_verdict(&r, doc);
+    const int64_t omitted = mp_find_int(doc, "grant_count") -
+                            print_section(&r, "Grants", mp_find(doc, "grants"), print_grant);
+    if (omitted > 0) {
+        fprintf(c->out, "  and %lld more\n", (long long)omitted);
+    }
+    (void)print_section(&r, "Connection problems", mp_find(doc, "obstacles"), print_obstacle);
+    (void)print_section(&r, "Devices that differ", mp_find(doc, "devices"), print_device);
+    (void)print_section(&r, "To get access", mp_find(doc, "commands"), print_command);
+    buf_fini(&r.line);
+}
