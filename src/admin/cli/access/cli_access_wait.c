@@ -222,7 +222,8 @@ static uint32_t read_items(struct cli *c, const char *list, const char *resource
 
 enum eligibility { ELIGIBLE_NOT, ELIGIBLE_RESOURCE, ELIGIBLE_ACCOUNT };
 
-static enum eligibility find_eligibility(struct cli *c, const struct access_need *need)
+/* For an authority of release 0.2.0, which has no verdict to give. */
+static enum eligibility list_eligibility(struct cli *c, const struct access_need *need)
 {
     enum eligibility found = ELIGIBLE_NOT;
     struct mp_reader items;
@@ -238,6 +239,26 @@ static enum eligibility find_eligibility(struct cli *c, const struct access_need
     }
     buf_fini(&doc);
     return found;
+}
+
+static enum eligibility find_eligibility(struct cli *c, const struct access_need *need)
+{
+    char verdict[16], of_resource[16];
+    struct buf path, doc;
+    buf_init(&doc, CLIENT_DOC_MAX);
+    access_explanation_path(&path, need->resource, need->account[0] == '\0' ? NULL : need->account);
+    const int rc = read_once(c, &path, &doc);
+    mp_find_str(buf_blob(&doc), "verdict", verdict, sizeof verdict);
+    mp_find_str(buf_blob(&doc), "resource_verdict", of_resource, sizeof of_resource);
+    buf_fini(&path);
+    buf_fini(&doc);
+    if (rc != 0) {
+        return list_eligibility(c, need);
+    }
+    if (need->account[0] != '\0' && strcmp(verdict, "request") == 0) {
+        return ELIGIBLE_ACCOUNT;
+    }
+    return strcmp(of_resource, "deny") == 0 ? ELIGIBLE_NOT : ELIGIBLE_RESOURCE;
 }
 
 /* Copies the user's pending request for the account into ret, or else the latest one. ret stays empty if there is none. */

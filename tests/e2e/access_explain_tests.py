@@ -1,0 +1,55 @@
+"""`rap access explain` agrees with real connections, and the commands that it prints can be pasted."""
+
+import shlex
+
+from access_tests import offer
+from lib import DENIED, OK, expect, release_program, run_rap, wait_until
+from peering_tests import start_cluster
+from services import Person
+from ssh_server_tests import Host
+
+
+def test_explain_agrees_with_ssh_and_its_commands_give_access(env):
+    a1 = env.cluster(authorities=1, nodes=0).a1
+    host = Host(env, a1)
+    host.turn("on")
+    offer(a1, "db1", a1, f"localhost:{host.port}", "ssh")
+    bob = Person(env, "bob", a1).log_in(a1)
+
+    def explain(account, verdict):
+        answer = bob.rap("access", "explain", f"{account}@db1", "-o", "json")
+        expect(answer.rc == OK and answer.json["verdict"] == verdict, f"{account}: {verdict}", answer)
+        return [shlex.split(c["command"])[1:] for c in answer.json["commands"]]
+
+    def ssh(account):
+        return bob.rap("ssh", f"{account}@db1", "-o", "BatchMode=yes", "id -un")
+
+    expect(ssh("dev").rc != OK, "no shell without a grant")
+    a1.ok(*explain("dev", "deny")[0])
+    expect(explain("dev", "allow") == [] and ssh("dev").out == "dev\n", "the printed command opens the account")
+    refused = ssh("ops")
+    expect(refused.rc != OK and "`rap access explain ops@db1`" in refused.err, "the refusal points to the command", refused)
+
+    a1.ok("grant", "create", "--user", "bob", "--resource", "db1", "--login", "ops", "--approval", "--name", "on-call")
+    bob.ok(env.client, *explain("ops", "request")[0], "--no-wait")
+    a1.ok(*explain("ops", "request")[0])
+    explain("ops", "allow")
+    wait_until(lambda: ssh("ops").out == "ops\n", "the approved account to open")
+
+    a1.ok(*explain("CORP\\bob@hq", "deny")[0])
+    shown = run_rap(a1.rap, "access", "explain", "bob", "CORP\\bob@hq@db1", "--data-dir", a1.dir).out
+    expect(shown.startswith("allow: bob can use CORP\\bob@hq@db1\n") and "  on-call (user) requires an approved" in shown,
+           "an administrator reads the verdict and the grants", shown)
+    expect(bob.rap("access", "explain", "alice", "db1").rc == DENIED, "a user cannot ask about others")
+
+
+def test_a_client_offers_an_access_request_with_an_authority_of_87c776b1(env):
+    a1 = start_cluster(env, "old", rap=release_program("87c776b1")).a1
+    offer(a1, "db1", a1, "localhost:22", "ssh")
+    bob = Person(env, "bob", a1).log_in(a1)
+    a1.ok("grant", "create", "--user", "bob", "--resource", "db1", "--login", "dev,ops", "--approval")
+    bob.rap("ssh", "--reason", "disk full", "--timeout", "1s", "ops@db1", "true")
+    pending = a1.ok("access", "list", "--status", "pending")["items"]
+    expect([r["account"] for r in pending] == ["ops"], "the request names the account", pending)
+    unsupported = bob.rap("access", "explain", "db1")
+    expect(unsupported.rc != OK and "upgrade the authorities" in unsupported.err, "explain asks for an upgrade", unsupported)
