@@ -1,10 +1,17 @@
 /** What the console and the browser terminal share about access requests. */
-import type { AccessRequest, Eligible } from "./types";
+import type { Device } from "../keys/device";
+import { call } from "./call";
+import type { AccessRequest, Eligible, Explanation } from "./types";
 
 export const REQUESTS = "/v1/access-requests";
 export const REASON_MAX = 200;
 const HOUR_MINUTES = 60;
 const COMMON_MINUTES = [15, HOUR_MINUTES, 4 * HOUR_MINUTES, 8 * HOUR_MINUTES];
+
+/** Without a user, the answer is for this device. */
+export const explain = (device: Device, question: { resource: string; account?: string; user?: string; at?: string }): Promise<Explanation> =>
+  call(device, "GET", `/v1/access-explanation?${Object.entries(question).filter(([, value]) => value !== "")
+    .map(([name, value]) => `${name}=${encodeURIComponent(value)}`).join("&")}`);
 
 /** The resource's name as commands take it. */
 export const resourceOf = (of: AccessRequest | Eligible): string =>

@@ -19,12 +19,14 @@ export interface Service {
   name: string;
   organization_id?: string | null;
   protocol: string;
+  verdict?: Verdict;
   approval?: boolean | null;
   hours?: string | null;
   expires_at?: string | null;
   purpose?: string | null;
   max_session_ms?: number | null;
   ssh_logins?: string | null; // "dev,root": whom the grant lets them be there
+  requestable_accounts?: string | null;
   access_rules?: string | null; // for a subnet: the allowed addresses and ports
   labels?: string[] | null;
   open?: number | null;
@@ -145,6 +147,20 @@ export type UserAccess = Sure<Schemas["user_access"], "resource_name" | "resourc
 export type Who = Sure<Schemas["who"], "login" | "grant_id">;
 export type AccessRequest = Sure<Schemas["access"], "id" | "login" | "resource_name" | "duration" | "status" | "relation" | "created_at" | "expires_at">;
 export type Eligible = Sure<Schemas["eligible"], "resource_name" | "max_duration" | "max_duration_ms">;
+export type Verdict = "allow" | "request" | "deny";
+export interface ExplainedGrant extends Partial<Record<"name" | "source_name" | "accounts" | "hours" | "record" | "reviewers" | "expires_at", string | null>> {
+  id: string;
+  source: string;
+  detail: string;
+}
+export type Explanation = Sure<Schemas["explanation"], "login" | "resource" | "reason" | "detail" | "grant_count", {
+  verdict: Verdict;
+  resource_verdict: Verdict;
+  grants: ExplainedGrant[];
+  obstacles: { reason: string; detail: string; command: string | null }[];
+  devices: { name: string; verdict: Verdict; detail: string }[];
+  commands: { command: string; run_by: "user" | "approver" | "administrator"; alternative: boolean }[];
+}>;
 export type Session = Sure<Schemas["session"], "id" | "opened_at" | "bytes_in" | "bytes_out">;
 
 export interface Certificate {

@@ -66,7 +66,8 @@ function OnRequest() {
 
 const limits = (s: Service): string => [
   s.access_rules != null && `only to ${s.access_rules}`,
-  s.approval === true && "approval required", s.hours, s.max_session_ms != null && s.max_session_ms > 0 &&
+  s.verdict === "deny" && "not available now", (s.verdict === undefined ? s.approval : s.verdict === "request") && "approval required",
+  s.verdict === "allow" && s.requestable_accounts != null && `${s.requestable_accounts} on request`, s.hours, s.max_session_ms != null && s.max_session_ms > 0 &&
     `sessions up to ${duration(s.max_session_ms)}`, s.expires_at != null && `access expires in ${duration(until(s.expires_at))}`,
 ].filter(Boolean).join(" · ");
 
@@ -86,6 +87,6 @@ const Card = ({ service: s, page }: { service: Service; page: string | null }) =
       <a class="button whole" href={`desktop#${encodeURIComponent(fullName(s))}`} target="_blank"
         aria-label={`Open desktop ${fullName(s)}`}>Open desktop</a>
     )}
-    <Command text={commandFor(s)} />
+    <Command text={s.verdict === "deny" ? `rap access explain ${fullName(s)}` : commandFor(s)} />
   </li>
 );

@@ -4,6 +4,7 @@ import { useEffect, useState } from "preact/hooks";
 import { Problem } from "../api/problem";
 import { fullName, pageOf } from "../api/ways";
 import { opening, useAddress } from "../base/address";
+import { word } from "../base/format";
 import { Empty } from "../parts/page";
 import { usePerson, useSession } from "../parts/signed_in";
 import { signedAsk } from "../terminal/ask";
@@ -27,6 +28,6 @@ export function OpenPage() {
     }
   }, [page, node, of]);
   return page === null
-    ? <Empty alone title={`You have no access to a web application named ${id}`}><a href="#/mine">Go to My services</a></Empty>
+    ? <Empty alone title={`You have no access to a web application named ${id}`} command={`rap access explain ${word(id)}`}><a href="#/mine">Go to My services</a></Empty>
     : <Empty alone title={`Opening ${id}…`}>{why}</Empty>;
 }

@@ -1,9 +1,8 @@
 /** Before a shell opens: if it needs an approval, asks for a reason, creates the access request and waits for the decision. */
-import { accessOf, accountsIn, describeEnd, durationsFor, REQUESTS, reviewersOf } from "../api/access";
-import { call, readPerson } from "../api/call";
+import { accessOf, accountsIn, describeEnd, durationsFor, explain, REQUESTS, reviewersOf } from "../api/access";
+import { call } from "../api/call";
 import { asProblem, isSignedOut } from "../api/problem";
 import type { AccessRequest, Eligible, Page } from "../api/types";
-import { fullName } from "../api/ways";
 import type { Device } from "../keys/device";
 
 const POLL_MS = 1000;
@@ -27,15 +26,12 @@ const list = async <T>({ device, resource }: Attempt, path: string): Promise<T[]
 
 /** The grant under which the shell must be requested, if it must be. */
 async function findNeed(a: Attempt): Promise<Eligible | undefined> {
-  const offers = await list<Eligible>(a, "/v1/requestable-access?");
-  if (offers.length === 0) {
-    return undefined;
+  let answer = await explain(a.device, { resource: a.resource, account: a.account });
+  if (answer.verdict === "deny" && answer.resource_verdict === "request") { // The account then logs in with a password.
+    answer = await explain(a.device, { resource: a.resource });
   }
-  const person = await readPerson(a.device);
-  const current = person.resources?.find((s) => fullName(s) === a.resource);
-  const forAccount = offers.find((e) => accountsIn(e.accounts).includes(a.account));
-  return current === undefined || current.approval === true ? forAccount ?? offers[0]
-    : accountsIn(current.ssh_logins ?? person.login).includes(a.account) ? undefined : forAccount;
+  const grant = answer.verdict === "request" ? answer.grants[0] : undefined;
+  return grant && (await list<Eligible>(a, "/v1/requestable-access?")).find((e) => e.grant_id === grant.id);
 }
 
 /** Shows the form until the cluster accepts a request. */

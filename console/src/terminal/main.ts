@@ -2,12 +2,13 @@
 import { FitAddon } from "@xterm/addon-fit";
 import { Terminal } from "@xterm/xterm";
 import "@xterm/xterm/css/xterm.css";
-import { readPerson } from "../api/call";
+import { explain } from "../api/access";
 import { retireKey } from "../api/logout";
 import { asProblem } from "../api/problem";
 import { keepRenewing } from "../api/renewal";
 import type { Person } from "../api/types";
 import { fullName } from "../api/ways";
+import { word } from "../base/format";
 import { shortcutKey } from "../base/shortcut";
 import { read, write } from "../base/stored";
 import { isIdle, load, onForgotten, touched, type Session } from "../keys/keep";
@@ -63,15 +64,19 @@ function tell(text: string, over: boolean): void {
   again.textContent = over ? "Reconnect" : "Switch user";
 }
 
-/** Whom their grant lets them be there. */
-const granted = (p: Person): string | undefined =>
-  (p.resources ?? []).find((s) => fullName(s) === resource)?.ssh_logins?.split(",")[0];
+/** The first account that the user can open, or else can request. */
+function granted(p: Person): string | undefined {
+  const service = (p.resources ?? []).find((s) => fullName(s) === resource);
+  return (service?.ssh_logins ?? service?.requestable_accounts)?.split(",")[0];
+}
 
 /** Why there is no shell: the answer to a WebSocket is kept from scripts, that to any other request is not. */
 async function why(session: Session): Promise<string> {
   try {
-    const now = await readPerson(session.device);
-    return (now.resources ?? []).length === 0 ? "You no longer have access to any resource."
+    const now = await explain(session.device, { resource }).catch((e: unknown) => { // An earlier release cannot explain.
+      return ["not_found", "unsupported"].includes(asProblem(e).code) ? undefined : Promise.reject(e);
+    });
+    return now?.verdict === "deny" ? `${now.detail} For details, run: rap access explain ${word(resource)}`
       : "Cannot open the terminal. You can have at most 8 terminals and desktops open, and an authority serves at most 64. "
         + "A reverse proxy must pass WebSockets.";
   } catch (e) {
