@@ -39,10 +39,16 @@ await run(async (given, browser) => {
   await page.getByRole("link", { name: "dev", exact: true }).click();
   await page.getByRole("heading", { name: "dev", exact: true }).waitFor();
   await copied("rap user show dev");
+  await page.getByRole("row", { name: /^acme\/wiki.* applies/ }).waitFor();
+  await page.getByRole("form", { name: "Check access" }).getByLabel("Resource").fill("wiki");
+  await button("Check").click();
+  await page.getByText("dev can use acme/wiki.").waitFor();
   await decide(`Revoke ${given.device} of dev`, "Revoke", "key is no longer accepted", `revoked ${given.device} of dev`);
   await page.getByRole("row", { name: new RegExp(`^${given.device} revoked`) }).waitFor();
   await decide("Disable dev", "Disable", "cannot open new ones", "disabled dev");
   await page.getByText("This user is disabled and has no access.").waitFor();
+  await button("Check").click();
+  await copied("rap user enable dev");
   await decide("Enable dev", "Enable", "The user regains their previous access.", "enabled dev");
   await page.getByRole("link", { name: "Audit events of dev" }).click();
   await page.getByRole("heading", { name: "Audit log" }).waitFor();

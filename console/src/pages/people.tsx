@@ -9,13 +9,14 @@ import { FormButton, PermittedAct } from "../forms/dialog";
 import { createGrant } from "../forms/grant";
 import { createInvite, editUser, inviteUser, resetUser } from "../forms/user";
 import { Command } from "../parts/command";
-import { asAccounts, conditions } from "../parts/conditions";
+import { asAccounts, conditions, stateOf } from "../parts/conditions";
 import { Facts } from "../parts/facts";
 import { Filters, Search } from "../parts/filters";
 import { useLongList } from "../parts/long_list";
 import { Empty, Head, Section, With } from "../parts/page";
 import { GuestMark, homeOf } from "../parts/peers";
 import { Table } from "../parts/table";
+import { CheckAccess } from "./check_access";
 import { DEVICE_COLUMNS } from "./devices";
 
 const DEVICE_PAGES = 64; // A search for a short name also matches the devices of other users.
@@ -73,6 +74,7 @@ export function PersonPage() {
             </Head>
             <Facts of={[["Name", user.display_name], ["Email", user.email], ["Roles", privileges(user).join(", ") || "none"], ["Teams", user.team_names?.join(", ")], ["MFA factor", home === null && factor(user)]]} />
             <Access of={user} />
+            <CheckAccess key={user.id} login={user.login} />
             <Devices of={user} />
             {(user.linked_accounts ?? []).length > 0 && (
               <p class="foot">Linked accounts that also log in as this user: {user.linked_accounts?.join(", ")}. <Command text={`rap user unlink ${word(user.login)}`} /></p>
@@ -109,6 +111,7 @@ function Access({ of: user }: { of: User }) {
                 {a.team_name == null ? sourceOf(a) : <a href={href("teams", a.team_name)}>{sourceOf(a)}</a>}
                 {a.selected_by != null && <div class="note">matches {a.selected_by}</div>}
               </> },
+              { name: "State", cell: stateOf },
               { name: "SSH accounts", cell: (a) => a.ssh_logins, wide: true },
               { name: "Conditions", cell: conditions, wide: true },
             ]} />

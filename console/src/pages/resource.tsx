@@ -9,7 +9,7 @@ import { FormButton, PermittedAct } from "../forms/dialog";
 import { isClusterAdmin } from "../forms/form";
 import { createGrant } from "../forms/grant";
 import { editResource } from "../forms/resource";
-import { conditions } from "../parts/conditions";
+import { conditions, stateOf } from "../parts/conditions";
 import { Facts } from "../parts/facts";
 import { Labels } from "../parts/labels";
 import { useLongList } from "../parts/long_list";
@@ -77,6 +77,7 @@ function Access({ id, name }: { id: string; name: string }) {
               { name: "User", cell: (w) => <strong>{w.login}</strong>, under: (w) => `${w.team_name ?? "direct grant"}, ${conditions(w)}` },
               { name: "Granted through", wide: true, cell: (w) => w.team_name == null ? "direct grant" : <a href={href("teams", w.team_name)}>{w.team_name}</a> },
               { name: "Resource", wide: true, cell: (w) => w.resource_name },
+              { name: "State", cell: stateOf },
               { name: "Conditions", wide: true, cell: conditions },
               { name: "SSH accounts", end: true, cell: (w) => w.ssh_logins },
             ]} />

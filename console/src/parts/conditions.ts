@@ -8,6 +8,7 @@ interface Terms {
   hours?: string | null;
   record?: string | null;
   max_session_ms?: number | null;
+  max_session?: string | null;
   clipboard?: string | null;
   wireguard?: string | null;
   expires_at?: string | null;
@@ -18,7 +19,7 @@ export const conditions = (t: Terms): string => [
   t.record === "must" ? "recording required" : t.record === "try" && "recorded if possible",
   t.access_rules != null && `only to ${t.access_rules}`,
   t.hours,
-  (t.max_session_ms ?? 0) > 0 && `sessions up to ${durationOption(t.max_session_ms)}`,
+  (t.max_session_ms ?? 0) > 0 ? `sessions up to ${durationOption(t.max_session_ms)}` : t.max_session != null && `sessions up to ${t.max_session}`,
   t.clipboard != null && (t.clipboard === "none" ? "no clipboard" : `clipboard ${t.clipboard} only`),
   t.wireguard === "deny" && "no WireGuard devices",
   t.expires_at != null && (until(t.expires_at) < 0 ? "expired" : `expires in ${duration(until(t.expires_at))}`),
@@ -26,3 +27,11 @@ export const conditions = (t: Terms): string => [
 
 /** The part of a row's summary on a phone that names the Unix accounts. */
 export const asAccounts = (logins: string | null | undefined): string => (logins == null || logins === "none" ? "" : ` as ${logins}`);
+
+const STATES: Record<string, string> = {
+  chosen: "applies", adds: "applies", redundant: "applies, redundant", requestable: "on request", shadowed: "overridden",
+  no_room: "too many grants", outside_hours: "outside its schedule", requires_browser: "browser only", cannot_record: "cannot be recorded",
+};
+
+/** The part that a grant has in a user's access now. */
+export const stateOf = ({ state }: { state?: string | null }): string => STATES[state ?? ""] ?? state?.replaceAll("_", " ") ?? "";
