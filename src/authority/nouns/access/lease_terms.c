@@ -163,6 +163,18 @@ static void list_accounts(const struct members *m, int64_t max_session_ms,
     }
 }
 
+bool lease_terms_list_account(const struct access_decision *d, const char *account)
+{
+    struct members m;
+    struct ssh_logins logins = {.until_ms = 0};
+    int64_t max_session_ms;
+    enum access_record record;
+    find_members(d, d->until_ms, &m);
+    limit_all_sessions(&m, &max_session_ms, &record);
+    list_accounts(&m, max_session_ms, record, &logins);
+    return accounts_include(logins.now, account);
+}
+
 /* --- the column --- */
 
 void lease_terms_encode(const struct access_case *c, const struct access_decision *d,

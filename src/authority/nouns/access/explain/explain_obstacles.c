@@ -2,6 +2,7 @@
 #include "authority/nouns/access/explain/explain_impl.h"
 
 #include "authority/nouns/access/grants/summary.h"
+#include "authority/nouns/access/lease_terms.h"
 #include "base/net/place.h"
 #include "package/package_name.h"
 #include "wire/protocol.h"
@@ -52,14 +53,11 @@ static void put_node_obstacle(struct obstacle_list *l, const char *reason, struc
 
 /* --- serving nodes --- */
 
-/* Before release 0.3.0 and level 31, all accounts of a lease have the conditions of the lease's own grant. */
-static bool account_has_own_conditions(const struct obstacle_list *l)
+/* Before release 0.3.0 and level 31, a lease has one short list of accounts, which share their conditions. */
+static bool account_needs_grant_list(const struct obstacle_list *l)
 {
-    const struct grant_part *p = l->grant, *chosen = l->e->result.decision.chosen;
-    return p != NULL && chosen != NULL && grant_applies(p) &&
-           !accounts_include(chosen->accounts, l->e->account) &&
-           (p->grant->hours[0] != '\0' || p->record > chosen->record ||
-            p->grant->max_session_ms < chosen->grant->max_session_ms);
+    const struct access_decision *d = &l->e->result.decision;
+    return d->verdict == ACCESS_ALLOW && !lease_terms_list_account(d, l->e->account);
 }
 
 /* Returns what a node of this version lacks, or NULL. */
@@ -68,8 +66,8 @@ static const char *find_missing_feature(const struct obstacle_list *l, const cha
     if (version[0] == '\0' || package_version_compare(version, "0.3") >= 0) {
         return NULL;
     }
-    if (account_has_own_conditions(l)) {
-        return "must be upgraded, because this account has conditions of its own";
+    if (account_needs_grant_list(l)) {
+        return "must be upgraded to open this account of an additional grant";
     }
     if (l->grant == NULL || package_version_compare(version, "0.2") >= 0) {
         return NULL;
@@ -222,10 +220,10 @@ int explain_put_obstacles(const struct explanation *e, struct mp_writer *w)
                          "The subnet is disabled.");
         }
         rc = check_serving_nodes(&l);
-        if (fsm_level(e->fsm) < LEVEL_31 && account_has_own_conditions(&l)) {
-            put_obstacle(&l, "cluster_outdated", NO_REMEDY,
-                         "All authorities must be upgraded, because this account has conditions "
-                         "of its own.");
+        if (fsm_level(e->fsm) < LEVEL_31 && account_needs_grant_list(&l)) {
+            put_obstacle(
+                &l, "cluster_outdated", NO_REMEDY,
+                "All authorities must be upgraded to open this account of an additional grant.");
         }
         check_health(&l);
         check_client(&l);
