@@ -186,6 +186,7 @@ static void test_listings_work_for_a_tenant_before_the_level_is_raised(void **st
     uuid_format(&s.ana.user, ana);
     const struct tenant tenant = {
         .user_id = ana, .device_organization = "", .right = RIGHT_ORGANIZATION_ADMIN};
+    assert_string_equal(review(&s, "who", "api", "login ssh_logins"), "ana ana;");
     assert_int_equal(tenant_view_begin(&view, s.w->fsm, &tenant), 0);
     assert_string_equal(review(&s, "who", "api", "login team_name state"), "ana  requestable;");
     assert_string_equal(review(&s, "user_access", "ana", "resource_name team_name"), "api ;");

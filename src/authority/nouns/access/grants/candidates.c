@@ -484,22 +484,22 @@ int access_each_resource(struct db *db, const char *user_id, const struct access
 
 /* --- a resource's subjects --- */
 
-/* The OFFSET keeps the sort in a subquery, so that only the rows of one page look up an account. */
+/* The subjects of resource ?1 from the name ?2 on. Their accounts are read only if ?3 is true. */
 /* clang-format off */
 #define SUBJECTS_OF_RESOURCE                                                                      \
-    "SELECT s.*, " OWN_SSH_LOGIN("s.id") " AS account FROM ("                                     \
     "SELECT * FROM (SELECT coalesce(u.login, CASE g.subject_kind WHEN 'node' THEN (SELECT 'node:'" \
     " || name FROM nodes WHERE id = g.subject_id) WHEN 'group' THEN (SELECT 'group:' || name FROM" \
     " node_groups WHERE id = g.subject_id) WHEN 'network' THEN (SELECT 'network:' || name FROM"   \
     " organization_resources WHERE id = g.subject_id) END) AS name, coalesce(u.id, g.subject_id)" \
-    " AS id, u.status, g.id AS grant_id FROM (SELECT id,"                                         \
+    " AS id, u.status, iif(?3, " OWN_SSH_LOGIN("u.id") ", NULL) AS account, g.id AS grant_id"     \
+    " FROM (SELECT id,"                                                                           \
     " subject_kind, subject_id FROM access_grants WHERE resource_id = ?1 UNION ALL SELECT g.id,"  \
     " g.subject_kind, g.subject_id FROM organization_resources r CROSS JOIN access_grants g ON"   \
     " g.pattern IS NOT NULL AND g.organization_id = r.organization_id AND r.name GLOB g.pattern"  \
     " AND (g.selector IS NULL OR " SQL_LABELS_MATCH("r.labels", "g.selector") ") WHERE r.id ="    \
     " ?1) g LEFT JOIN team_members m ON g.subject_kind = 'team' AND m.team_id = g.subject_id"     \
     " LEFT JOIN admin_users u ON u.id = iif(g.subject_kind = 'user', g.subject_id, m.user_id))"   \
-    " WHERE name >= ?2 ORDER BY name, id, grant_id LIMIT -1 OFFSET 0) s"
+    " WHERE name >= ?2 ORDER BY name, id, grant_id"
 /* clang-format on */
 
 static void read_subject_entry(struct db_stmt *row, struct access_entry *ret)
@@ -517,6 +517,7 @@ int access_each_subject(struct db *db, const char *resource_id,
     if (rc == 0) {
         struct db_stmt *st = fsm_select(db, SUBJECTS_OF_RESOURCE, resource_id);
         db_bind_text(st, listing->after_name);
+        db_bind_int(st, w.entry.facts.resource.kind == RESOURCE_SSH);
         rc = walk_rows(&w, st, read_subject_entry);
     }
     walk_fini(&w);
