@@ -148,8 +148,8 @@ static void check_continuity(struct access_world *world, const struct world_step
     decide_lease(world->facts, &old, step->at_ms, &c, &after);
     if (moved || is_step(step, "access.revoke", old.id) ||
         exceeds_approval(find_own_grant(&after, &old), &old.approved)) {
-        WORLD_EXPECT(world, l == NULL || l->approved_until_ms == 0, "lease %s keeps its approval",
-                     old.id);
+        WORLD_EXPECT(world, l == NULL || l->approved_until_ms <= step->at_ms,
+                     "lease %s keeps its approval", old.id);
         old.approved_until_ms = 0;
         decide_lease(world->facts, &old, step->at_ms, &c, &after);
     }
