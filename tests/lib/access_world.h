@@ -136,4 +136,9 @@ void world_check_leases(struct access_world *world, const struct world_step *ste
 void world_check_lease_issue(struct access_world *world, const struct world_device *device,
                              size_t resource);
 
+/* access_readers.c: checks each list with a probability of 1 in one_in. */
+void world_check_readers(struct access_world *world, struct prng *rng, uint64_t one_in);
+/* Call it after a policy was applied. */
+void world_check_plan(struct access_world *world);
+
 #endif

@@ -229,6 +229,10 @@ static void check_step(struct access_world *world, const struct world_step *step
     if (current_rules) {
         world_check_leases(world, step);
     }
+    if (world->plan.len > 0) {
+        world_check_plan(world);
+    }
+    world_check_readers(world, &rng, one_in);
     for (size_t resource = 0; resource < WORLD_RESOURCES; resource++) {
         for (size_t subject = 0; subject < WORLD_SUBJECTS; subject++) {
             if (subject == 0 || prng_below(&rng, one_in) == 0) {
