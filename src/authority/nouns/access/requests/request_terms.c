@@ -170,13 +170,13 @@ static int find_parent(struct fsm_ctx *x, const struct request_row *r,
         const int rc = is_reviewer ? caller_reviews(x, p->grant) : 0;
         if (rc != 0) {
             *ret = p;
-            return rc;
+            return rc < 0 ? rc : 0;
         }
         if (administers && (*ret == NULL || strcmp(p->grant->id, r->grant_id) == 0)) {
             *ret = p;
         }
     }
-    return *ret != NULL;
+    return 0;
 }
 
 int request_choose_parent(struct fsm_ctx *x, const struct request_row *r, int64_t *ret_ends_ms)
@@ -188,7 +188,7 @@ int request_choose_parent(struct fsm_ctx *x, const struct request_row *r, int64_
     if (rc == 0 && result.decision.reason == ACCESS_BY_GRANT) {
         rc = find_parent(x, r, &result.decision, &parent);
     }
-    if (rc == 1) {
+    if (rc == 0 && parent != NULL) {
         struct db_stmt *st = fsm_select(
             x->db, "UPDATE access_requests SET grant_id = ?2 WHERE id = ?1 AND grant_id <> ?2",
             r->id);
